@@ -13,6 +13,9 @@
  */
 int vm_start(const struct vm_opts *opts, struct ferry_error *err);
 
+/* Wait while the domain that an unfinished start has left is being destroyed. */
+void vm_start_await_guard(const struct vm_ctx *vm);
+
 /*
  * Stop the guest according to stop_mode; success proves that its QEMU is gone. A held guest is
  * saved in any mode. If that fails it is destroyed, unless on_full=fail.

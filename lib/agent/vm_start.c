@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The start action of ocf:ferry:vm. It boots only if it finds no held guest or valid checkpoint. */
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 
 #include "lib/agent/vm.h"
@@ -17,15 +18,20 @@
 #include "lib/migration/recover.h"
 #include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/detach.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/managed_save.h"
 
 #define POLL_MS 200
+#define GUARD_TIMEOUT_S 30
 
+static const struct statefile guard_lock = { STATEFILE_LOCK, ".guard", domain_name_valid };
 static const struct run_meta reserved_meta = { .state = RUN_META_RESERVED };
 
 /* libvirt must neither autostart a persistent domain nor restore it from a managed save. */
@@ -249,6 +255,81 @@ static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_
 	return r;
 }
 
+/*
+ * Without a gate, "virsh resume" of a domain that has not claimed an epoch would change the disk
+ * under a valid checkpoint. So a process destroys it if its start fails or is killed.
+ */
+struct guard {
+	struct vm_ctx *vm;
+	int pipe[2]; /* the last byte says whether the start has a domain that is not yet resumed */
+};
+
+static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
+{
+	const struct guard *guard = arg;
+	struct vm_ctx *vm = guard->vm;
+	struct vm_opts opts = *vm->opts;
+	G_GNUC_UNUSED ferry_autoclose int lock =
+		statefile_lock(&guard_lock, vm->domain, LOCK_SH, opts.deadline, NULL);
+	struct owner_record owner;
+	bool armed = false, found = false;
+	enum verdict verdict;
+
+	close(guard->pipe[1]);
+	detach_succeed(self);
+	while (TEMP_FAILURE_RETRY(read(guard->pipe[0], &armed, sizeof armed)) > 0)
+		;
+	if (!armed)
+		return 0;
+
+	detach_exit_after(GUARD_TIMEOUT_S);
+	opts.deadline = vm->guest.deadline = deadline_in(GUARD_TIMEOUT_S * 1000);
+	vm->opts = &opts;
+	if (await_stable_state(vm, err) < 0 || vm->info.state != VIRT_PAUSED_USER ||
+	    vm->info.meta.state == RUN_META_RUNNING)
+		return 0;
+	/* If its claim may have reached the record, it has the only valid copy of the memory. */
+	if (vm->info.meta.claim[0]) {
+		if (vm_ctx_load_shared_owner(vm, err) < 0 || !vm->guest.resource ||
+		    guest_read_owner(&vm->guest, &vm->info.meta, &found, &owner, err) < 0)
+			return 0;
+		verdict = verdict_of(&vm->info.meta, vm->info.uuid, found ? &owner : NULL);
+		if (verdict != VERDICT_RUN_ORIGINAL && verdict != VERDICT_BOOT)
+			return 0;
+	}
+	return guest_destroy(vm->dom, &vm->info, opts.deadline, err);
+}
+
+static int guard_begin(struct guard *guard, struct ferry_error *err)
+{
+	if (pipe2(guard->pipe, O_CLOEXEC) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
+	return detach_run(guard_main, guard, err);
+}
+
+static void guard_arm(const struct guard *guard, bool armed)
+{
+	if (guard->pipe[1] >= 0)
+		io_write_all(guard->pipe[1], &armed, sizeof armed);
+}
+
+static void guard_end(struct guard *guard)
+{
+	if (guard->pipe[1] < 0)
+		return;
+	close(guard->pipe[0]);
+	close(guard->pipe[1]);
+	vm_start_await_guard(guard->vm);
+}
+
+void vm_start_await_guard(const struct vm_ctx *vm)
+{
+	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	G_GNUC_UNUSED ferry_autoclose int lock =
+		statefile_lock(&guard_lock, vm->domain, LOCK_EX,
+			       deadline_min(half, GUARD_TIMEOUT_S * 1000), NULL);
+}
+
 /* Like vm_identify(), but a new domain does not inherit the identity of a guest that has left. */
 static int identify_for_start(struct vm_ctx *vm, const struct vm_opts *opts,
 			      struct ferry_error *err)
@@ -263,7 +344,7 @@ static int identify_for_start(struct vm_ctx *vm, const struct vm_opts *opts,
 }
 
 /* Create the domain unless it is active, and resume it if its disks are writable. */
-static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
+static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct ferry_error *err)
 {
 	bool inactive;
 	int r = await_stable_state(vm, err);
@@ -289,6 +370,7 @@ static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
 		/* After a cleanup, no stop has followed the end of the guest's last QEMU. */
 		if (vm->opts->gate)
 			gate_replicator_stop(vm->opts->gate, vm->opts->deadline);
+		guard_arm(guard, vm->guest.resource != NULL);
 		r = create_domain(vm, err);
 		if (r < 0)
 			return r;
@@ -305,6 +387,7 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 	const struct storage_handoff *handoff = storage_driver(opts)->handoff;
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };
+	ferry_cleanup(guard_end) struct guard guard = { &vm, { -1, -1 } };
 	int r = identify_for_start(&vm, &effective, err);
 
 	if (r < 0)
@@ -319,6 +402,11 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
+	vm_start_await_guard(&vm);
+	r = handoff ? 0 : guard_begin(&guard, err);
+	if (r < 0)
+		return r;
+
 	r = migration_recover(vm.domain, opts, err);
 	if (r < 0)
 		return r;
@@ -327,9 +415,10 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
-	r = start_domain(&vm, err);
+	r = start_domain(&vm, &guard, err);
 	if (r < 0)
 		return r;
+	guard_arm(&guard, false);
 	if (handoff) {
 		r = handoff->reacquire(&vm, err);
 		if (r < 0)

@@ -239,6 +239,18 @@ if kill_save checkpoint-stored; then
 	check "after its commit, nothing is left to resume by hand" not virsh resume sealed
 	returns "and the checkpoint is restored" 0 start "$@"
 	is "and consumed" "$(find /var/lib/ferry/checkpoint -name 'sealed.*.json')" ""
+	for event in restored claim-recorded epoch-advanced; do
+		agent stop "$@"
+		echo kill >/run/ferry/test/ferry-vm.$event
+		agent start "$@"
+		flock /run/ferry/lock/sealed.guard true
+		if [ $event = epoch-advanced ]; then
+			check "a start is killed after its claim: the domain stays" qemu_pid sealed
+		else
+			check "a start is killed at $event: nothing to resume" not qemu_pid sealed
+		fi
+		returns "and the next one has the memory" 0 start "$@"
+	done
 else
 	skip "a killed save" "needs --enable-fault-injection"
 fi
