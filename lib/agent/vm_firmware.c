@@ -181,14 +181,34 @@ bool vm_firmware_define(const struct vm_ctx *vm)
 	struct domstatus status;
 
 	if (vm->opts->gate || vm->info.persistent || !virt_status_active(vm->domain, &status) ||
-	    !status.firmware.tpm[0])
+	    !status.transient_tpm)
 		return false;
-	if (virt_get_xml(vm->dom, &xml, &err) == 0 && matches(xml, DOMXML_TRANSIENT_TPM) &&
-	    set_definition(vm, NULL, xml, &err) == 0)
+	if (virt_get_xml(vm->dom, &xml, &err) == 0 && set_definition(vm, NULL, xml, &err) == 0)
 		return true;
 	if (err.code)
 		log_warning("%s: cannot keep its TPM state: %s", vm->domain, err.text);
 	return false;
+}
+
+/* For bounded(), because libvirtd may hang. The parent's connection is not the child's to use. */
+static int define_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+{
+	struct vm_ctx *vm = arg;
+
+	vm->conn = NULL;
+	vm->dom = NULL;
+	if (vm_ctx_connect(vm, err) == 0 && vm->dom)
+		vm_firmware_define(vm);
+	return 0;
+}
+
+void vm_firmware_protect(struct vm_ctx *vm, const struct domstatus *status)
+{
+	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+
+	if (status->transient_tpm && !status->gate[0] && status->job == VIRT_JOB_NONE)
+		bounded("defining the domain", define_in_child, vm, NULL, 0,
+			deadline_min(half, KEEP_TIMEOUT_MS), NULL);
 }
 
 void vm_firmware_undefine(const struct vm_ctx *vm)

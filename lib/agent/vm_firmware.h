@@ -44,3 +44,6 @@ void vm_firmware_before_boot(const struct vm_ctx *vm);
  */
 bool vm_firmware_define(const struct vm_ctx *vm);
 void vm_firmware_undefine(const struct vm_ctx *vm);
+
+/* QEMU may also crash or power off, so a monitor defines such a domain. That definition stays. */
+void vm_firmware_protect(struct vm_ctx *vm, const struct domstatus *status);

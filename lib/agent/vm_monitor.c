@@ -328,6 +328,7 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 	if (active && !vm_is_unproved(vm->opts->instance, vm->domain)) {
 		vm_identity_record(vm);
 		vm_overlay_watch(vm);
+		vm_firmware_protect(vm, &status);
 	}
 	if (active && result->code == OCF_SUCCESS && status.state == VIRT_RUNNING &&
 	    !vm->opts->probe)

@@ -41,6 +41,7 @@ struct domstatus {
 	struct run_meta meta;
 	struct origin origin;
 	bool incoming; /* it still has the flag of a migration without a gate */
+	bool transient_tpm; /* libvirt deletes its state with the domain, unless that is defined */
 	bool frozen; /* its file systems were frozen for a save (metadata.h) */
 	char gate[NAME_SIZE]; /* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
 	struct domxml_firmware firmware;

@@ -229,6 +229,13 @@ if needs swtpm_setup "a TPM without a gate"; then
 	check "the state outlasts a crash, and a probe copies it" \
 		cmp "$state" /var/lib/ferry/firmware/vm1.*.tpm
 
+	virsh create "$xml" >/dev/null
+	agent probe config="$xml"
+	kill -KILL "$(qemu_pid vm1)"
+	until_true 30 not state_is running 2>/dev/null
+	check "it also outlasts a crash of a guest that Ferry has only probed" test -s "$state"
+	virsh undefine vm1 --keep-tpm >/dev/null
+
 	crm_attribute -n maintenance-mode -v true
 	cibadmin -R -o resources -X "<resources>
 		<primitive id='vm1' class='ocf' provider='ferry' type='vm'>
