@@ -4,11 +4,14 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/operate/adoption.h"
 #include "lib/operate/state.h"
 #include "lib/owner/cib.h"
+#include "lib/owner/disk.h"
 #include "lib/storage/storage.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
@@ -181,6 +184,49 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 			 def->name, cause.text);
 }
 
+/*
+ * An owner record on DRBD outlives its guest's resources, which may return. So ask the disk itself.
+ * The record may be on another volume, but one of OURS keeps that up to date, or is not started.
+ */
+static int revoke_on_drbd(const struct domxml_disk *disk, bool ours, struct ferry_error *err)
+{
+	char resource[NAME_SIZE];
+	struct guest_ctx ctx = {
+		.resource = resource,
+		.node = g_get_host_name(),
+		.deadline = deadline_in(REVOKE_TIMEOUT_MS),
+	};
+	struct drbd_state drbd;
+	struct stat st;
+
+	if (disk->readonly || stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
+	    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+		return 0;
+	if (drbd_resource_of((int)minor(st.st_rdev), ctx.deadline, resource, sizeof resource,
+			     NULL) < 0 ||
+	    drbd_get_state(resource, ctx.deadline, &drbd, NULL) < 0)
+		return 0;
+	for (unsigned int i = 0; i < drbd.nvolumes; i++) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		struct owner_record owner;
+		enum owner_state state;
+
+		ctx.owner_minor = drbd.volumes[i].minor;
+		if (ours && ctx.owner_minor != (int)minor(st.st_rdev))
+			continue;
+		if (owner_disk_read(ctx.owner_minor, ctx.deadline, &state, &owner, NULL, 0, NULL) <
+			    0 ||
+		    state != OWNER_VALID || strcmp(owner.resource, resource) != 0)
+			continue;
+		/* This writes only once: from now on the guest may use the record's place. */
+		if (guest_revoke(&ctx, owner.domain, owner.uuid, owner.has_token, &cause) < 0)
+			return error_set(err, OCF_ERR_PERM, EPERM,
+					 "%s: cannot mark its checkpoints as stale: %s",
+					 owner.domain, cause.text);
+	}
+	return 0;
+}
+
 /* MIGRATING is true in both calls for an incoming domain, and INCOMING in the first. */
 static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 			struct ferry_deadline deadline, struct ferry_error *err)
@@ -220,5 +266,7 @@ int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline 
 
 	statefile_remove(&arrival, def->name, NULL);
 	r = check_domain(def, incoming, migrating, deadline, err);
+	for (unsigned int i = 0; r == 0 && !migrating && i < def->ndisks; i++)
+		r = revoke_on_drbd(&def->disks[i], virt_start_is_ours(def->name), err);
 	return r == 0 && incoming ? statefile_write(&arrival, def->name, "", err) : r;
 }

@@ -48,6 +48,15 @@ done
 ok "the guest can be configured again" configure checkpoint
 ok "it runs" runs
 ok "it has resumed from its checkpoint" witness_since r0 "$since"
+
+ok "it is saved" stop_vm vm1
+nonce=$(witness_now r0 | cut -d' ' -f1)
+promoted_on c-disk-vm1 "$at" || at=$(peer_of "$at")
+ok "the hook admits a domain without a resource on its DRBD device" on "$at" '
+	sed -E "/<uuid>/d; s,<name>vm1,<name>plain,
+		s,/dev/mapper/ferry-r0-0,$(drbdadm sh-dev r0/0)," /etc/ferry/vm1.xml | ferry admit'
+admin 'crm resource start vm1' >/dev/null 2>&1
+ok "which makes the checkpoint stale" wait_until "a reboot" 240 witness_rebooted r0 "$nonce"
 none "no node was fenced" fencing_requests
 ok "never two Primaries" never_two_primaries r0 "$start"
 test_end
