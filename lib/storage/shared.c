@@ -41,9 +41,9 @@ static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *d
 		if (store_has_owner(conf->minors[n], def->uuid, vm->opts->deadline))
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "'%s' has its owner record on volume %d of DRBD resource "
-					 "'%s', and would run without advancing it; set "
-					 "checkpoint_store=volume:%s/%d again, or wipe that "
-					 "volume's first and last MiB",
+					 "'%s', and would run without advancing it; set gate or "
+					 "checkpoint_store=volume:%s/%d as before; or, only if "
+					 "that volume is not a disk, wipe its first and last MiB",
 					 vm->domain, conf->volumes[n], conf->resource,
 					 conf->resource, conf->volumes[n]);
 	}
