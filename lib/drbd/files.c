@@ -32,7 +32,7 @@ struct extraction {
 	const char *resource;
 	FILE *out;
 	GHashTable *seen; /* real paths: like drbdadm, read each file only once */
-	bool has_global, has_resource;
+	bool has_global, has_resource, is_stacked;
 	char **ret_path; /* of the resource; may be NULL */
 	char template[PATH_MAX]; /* the resource's template-file, once that is known */
 };
@@ -84,6 +84,7 @@ static void copy_section(struct extraction *ctx, const char *path, const char *t
 	ctx->has_global |= section->kind == DRBD_SECTION_GLOBAL;
 	if (section->kind == DRBD_SECTION_RESOURCE && ctx->ret_path && !*ctx->ret_path)
 		*ctx->ret_path = g_strdup(path);
+	ctx->is_stacked |= section->is_stacked;
 	ctx->has_resource |= section->kind == DRBD_SECTION_RESOURCE;
 }
 
@@ -242,6 +243,12 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "DRBD resource %s is not in "
 				 "drbdadm's configuration; see /etc/drbd.d",
+				 resource);
+	/* It is up only where the lower resource is Primary, so its peer is no fixed node. */
+	if (ctx.is_stacked)
+		return error_set(err, OCF_ERR_INSTALLED, ENOTSUP,
+				 "DRBD resource %s is stacked, so its peer cannot be fenced; use "
+				 "one DRBD 9 resource with three replicas",
 				 resource);
 	*ret_text =
 		g_strconcat(ctx.has_global ? "" : "global {" NO_IP_CHECK " }\n", sections, NULL);

@@ -113,6 +113,7 @@ bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 			section.template = peek_value(value);
 			section.template_text = (struct drbd_span){ key.begin, token.end };
 		}
+		section.is_stacked |= depth == 1 && drbd_span_is(token, "stacked-on-top-of");
 		key = value;
 		value = token;
 	}

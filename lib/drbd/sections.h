@@ -29,6 +29,7 @@ struct drbd_section {
 	struct drbd_span template; /* the value of template-file, without quotes; or NULLs */
 	struct drbd_span template_text; /* that whole statement */
 	const char *body; /* after the opening brace; NULL if there is none */
+	bool is_stacked; /* it has a stacked-on-top-of section */
 };
 
 /*

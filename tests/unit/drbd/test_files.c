@@ -96,6 +96,17 @@ static void test_unknown_resource_is_local(void **state)
 	assert_int_equal(err.code, OCF_ERR_INSTALLED);
 }
 
+/* check_good() reads the lower resource. */
+static void test_stacked(void **state)
+{
+	char *text = NULL;
+
+	(void)state;
+	assert_int_equal(drbd_files_extract(fixture_path("drbd/etc/drbd.conf"), "upper", &text,
+					    NULL),
+			 -ENOTSUP);
+}
+
 #define CONNECT "<6>[ 1.0] drbd r1: conn( StandAlone -> Unconnected ) \n"
 #define BIND(err) "<3>[ 1.0] drbd r1: bind before listen failed, err = " err "\n"
 #define SPLIT(device) \
@@ -142,6 +153,7 @@ int main(void)
 		cmocka_unit_test(test_mistyped_neighbour_is_left_out),
 		cmocka_unit_test(test_relative_template),
 		cmocka_unit_test(test_unknown_resource_is_local),
+		cmocka_unit_test(test_stacked),
 		cmocka_unit_test(test_last_attempt),
 	};
 
