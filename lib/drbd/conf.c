@@ -188,6 +188,17 @@ static int read_volumes(const xmlNode *host, int *volumes, int *minors, unsigned
 	return 0;
 }
 
+/* Copy the first group of PATTERN in the <up> of NODE's document. Without a match, BUF is kept. */
+static void search_commands(const xmlNode *node, const char *pattern, char *buf, size_t size)
+{
+	xmlChar *commands = xmlNodeGetContent(xml_child(xmlDocGetRootElement(node->doc), "up"));
+	g_auto(GStrv) parts = g_regex_split_simple(pattern, commands ? (char *)commands : "", 0, 0);
+
+	if (parts && parts[0] && parts[1])
+		g_strlcpy(buf, parts[1], size);
+	xmlFree(commands);
+}
+
 /* Read the per-host settings. read_volumes() has validated HOST and returned MINORS. */
 static int read_local_host(const xmlNode *host, const int *minors, struct drbd_conf *conf,
 			   struct ferry_error *err)
@@ -196,8 +207,8 @@ static int read_local_host(const xmlNode *host, const int *minors, struct drbd_c
 
 	memcpy(conf->minors, minors, conf->nvolumes * sizeof minors[0]);
 	for (const xmlNode *vol = xml_child(host, "volume"); vol; vol = xml_next(vol, "volume")) {
-		char fencing[sizeof conf->fencing];
-		uint64_t number;
+		char fencing[sizeof conf->fencing], pattern[64];
+		uint64_t number, minor = 0;
 		bool found;
 		int r = xml_attr_u64(vol, "vnr", 65535, &number, err);
 
@@ -213,6 +224,9 @@ static int read_local_host(const xmlNode *host, const int *minors, struct drbd_c
 		r = read_option(vol, "disk", "fencing", fencing, sizeof fencing, &found, err);
 		if (r < 0)
 			return r;
+		xml_attr_u64(xml_child(vol, "device"), "minor", 1048575, &minor, NULL);
+		snprintf(pattern, sizeof pattern, " attach %d .* --fencing=(\\S+)", (int)minor);
+		search_commands(host, pattern, fencing, sizeof fencing);
 		if (strcmp(fencing, "resource-and-stonith") != 0)
 			strcpy(weakest, fencing);
 	}

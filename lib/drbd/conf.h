@@ -6,6 +6,9 @@
  * Dump the whole configuration: `drbdadm dump-xml RES` omits the common section, including any
  * protocol or fencing policy set there (drbd-utils 9.22). Source: drbdadm(8); fixtures in
  * tests/fixtures/drbd.
+ *
+ * The dump also omits the options of a volume outside the host sections. Where that matters,
+ * drbd_files_dump() adds an element <up>, with the commands that `drbdadm up` would run here.
  */
 #pragma once
 

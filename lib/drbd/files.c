@@ -302,8 +302,8 @@ static int snapshot_error(int r, struct ferry_error *err)
  * frees *RET_OUTPUT.
  */
 static int run_with_config(const char *text, const char *command, const char *object,
-			   struct ferry_deadline deadline, char **ret_output,
-			   struct ferry_error *err)
+			   const char *const env[], struct ferry_deadline deadline,
+			   char **ret_output, struct ferry_error *err)
 {
 	char temp[] = SNAPSHOT_DIR "/.new-XXXXXX";
 	const char *const argv[] = { "drbdadm", "--config-file",
@@ -320,7 +320,7 @@ static int run_with_config(const char *text, const char *command, const char *ob
 	if (fd < 0)
 		return snapshot_error(-errno, err);
 	r = io_write_all(fd, text, strlen(text));
-	r = r < 0 ? snapshot_error(r, err) : run(argv, NULL, deadline, &res, err);
+	r = r < 0 ? snapshot_error(r, err) : run(argv, env, deadline, &res, err);
 	unlink(temp);
 	if (r == -ENOENT)
 		error_context(err, "install drbd-utils");
@@ -328,6 +328,28 @@ static int run_with_config(const char *text, const char *command, const char *ob
 		return r;
 	*ret_output = take_ptr(res.out);
 	return res.status == 0 ? 0 : drbdadm_error(res.err, temp, text, err);
+}
+
+int drbd_files_dump(const char *text, const char *resource, const char *const env[],
+		    struct ferry_deadline deadline, char **ret_xml, struct ferry_error *err)
+{
+	g_autofree char *commands = NULL, *tail = NULL, *head = NULL;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = run_with_config(text, "dump-xml", NULL, env, deadline, ret_xml, err);
+	char *end = r < 0 ? NULL : g_strrstr(*ret_xml, "</config>");
+
+	if (!end || !g_regex_match_simple("volume.*fencing", text, G_REGEX_DOTALL, 0))
+		return r;
+	r = run_with_config(text, "up", resource, env, deadline, &commands, &cause);
+	if (r == -EINVAL) /* It cannot be brought up on this host. */
+		return 0;
+	if (r < 0)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	*end = '\0';
+	head = *ret_xml;
+	tail = g_markup_printf_escaped("<up>%s</up></config>\n", commands);
+	*ret_xml = g_strconcat(head, tail, NULL);
+	return 0;
 }
 
 static int parse_local(const char *xml, const char *resource, struct drbd_conf *ret_conf,
@@ -351,7 +373,7 @@ int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 
 	if (r < 0)
 		return r;
-	r = run_with_config(text, "dump-xml", NULL, deadline, &xml, err);
+	r = drbd_files_dump(text, resource, NULL, deadline, &xml, err);
 	return r < 0 ? r : parse_local(xml, resource, ret_conf, err);
 }
 
@@ -360,14 +382,14 @@ int drbd_files_dry_run(const char *text, const char *resource, struct ferry_dead
 {
 	ferry_autofree char *xml = NULL;
 	struct drbd_conf conf;
-	int r = run_with_config(text, "dump-xml", NULL, deadline, &xml, err);
+	int r = drbd_files_dump(text, resource, NULL, deadline, &xml, err);
 
 	if (r < 0)
 		return r;
 	r = parse_local(xml, resource, &conf, err);
 	if (r < 0)
 		return r == -ENOENT ? -ENXIO : r;
-	return run_with_config(text, "up", resource, deadline, ret_commands, err);
+	return run_with_config(text, "up", resource, NULL, deadline, ret_commands, err);
 }
 
 int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline deadline,
@@ -380,7 +402,7 @@ int drbd_files_check_metadata(const char *resource, int volume, struct ferry_dea
 	if (r < 0)
 		return r;
 	snprintf(object, sizeof object, "%s/%d", resource, volume);
-	r = run_with_config(text, "dstate", object, deadline, &state, err);
+	r = run_with_config(text, "dstate", object, NULL, deadline, &state, err);
 	if (r == -EINVAL)
 		error_context(err,
 			      "cannot read the metadata of %s (see A NEW RESOURCE in "
@@ -404,7 +426,7 @@ int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 		return r;
 	if (statefile_read(&conf_file, resource, &old, NULL, NULL) == 0 && strcmp(old, text) == 0)
 		return 0;
-	r = run_with_config(text, "dump-xml", NULL, deadline, &xml, err);
+	r = drbd_files_dump(text, resource, NULL, deadline, &xml, err);
 	if (r < 0)
 		return r;
 	r = parse_local(xml, resource, &conf, err);
@@ -412,7 +434,7 @@ int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 		r = drbd_conf_check_local(&conf, err);
 	/* dump-xml accepts some files that the other commands refuse, and so would the handlers. */
 	if (r == 0 && old)
-		r = run_with_config(text, "up", resource, deadline, &commands, err);
+		r = run_with_config(text, "up", resource, NULL, deadline, &commands, err);
 	if (r < 0)
 		return r;
 	r = statefile_write(&xml_file, resource, xml, err);

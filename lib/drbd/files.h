@@ -36,6 +36,13 @@ char **drbd_files_list_resources(void);
 int drbd_files_dry_run(const char *text, const char *resource, struct ferry_deadline deadline,
 		       char **ret_commands, struct ferry_error *err);
 
+/*
+ * Get the input for drbd_conf_parse() from the snapshot TEXT. The caller frees it in any case. ENV
+ * is for drbdadm, as in run().
+ */
+int drbd_files_dump(const char *text, const char *resource, const char *const env[],
+		    struct ferry_deadline deadline, char **ret_xml, struct ferry_error *err);
+
 /* The path of the file that defines RESOURCE, which the caller frees; or NULL. */
 char *drbd_files_find(const char *resource);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Extraction of one resource from a broken configuration, and parsing of the kernel log. */
 #include <errno.h>
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -107,6 +108,40 @@ static void test_stacked(void **state)
 			 -ENOTSUP);
 }
 
+/* Read the resource with BODY as this host would. The temporary file needs root. */
+static int read_here(const char *version, const char *body, struct drbd_conf *ret_conf)
+{
+	g_autofree char *xml = NULL;
+	g_autofree char *override = g_strconcat("DRBD_DRIVER_VERSION_OVERRIDE=", version, NULL);
+	const char *const env[] = { override, strstr(body, "on a") ? "__DRBD_NODE__=a" : NULL,
+				    NULL };
+	char text[1024];
+
+	if (access("/sbin/drbdadm", X_OK) < 0 || geteuid() != 0)
+		skip();
+	snprintf(text, sizeof text, "global { disable-ip-verification; } resource r { %s }", body);
+	assert_int_equal(drbd_files_dump(text, "r", env, deadline_in(60000), &xml, NULL), 0);
+	return drbd_conf_parse(xml, strlen(xml), "r", "a", ret_conf, NULL);
+}
+
+#define DEVICE "device minor 1; disk /dev/a; meta-disk internal; "
+#define HOSTS "on a { address 192.0.2.1:7788; } on b { address 192.0.2.2:7788; }"
+#define STONITH "disk { fencing resource-and-stonith; } "
+
+static void test_fencing_of_volume(void **state)
+{
+	const char *only = "volume 0 { " DEVICE STONITH "} " HOSTS;
+	const char *weaker = "volume 0 { " DEVICE STONITH "} "
+			     "volume 1 { device minor 2; disk /dev/b; meta-disk internal; } " HOSTS;
+	struct drbd_conf conf;
+
+	(void)state;
+	assert_int_equal(read_here("8.4.11", only, &conf), 0);
+	assert_string_equal(conf.fencing, "resource-and-stonith");
+	assert_int_equal(read_here("8.4.11", weaker, &conf), 0);
+	assert_string_equal(conf.fencing, "dont-care");
+}
+
 #define CONNECT "<6>[ 1.0] drbd r1: conn( StandAlone -> Unconnected ) \n"
 #define BIND(err) "<3>[ 1.0] drbd r1: bind before listen failed, err = " err "\n"
 #define SPLIT(device) \
@@ -154,6 +189,7 @@ int main(void)
 		cmocka_unit_test(test_relative_template),
 		cmocka_unit_test(test_unknown_resource_is_local),
 		cmocka_unit_test(test_stacked),
+		cmocka_unit_test(test_fencing_of_volume),
 		cmocka_unit_test(test_last_attempt),
 	};
 
