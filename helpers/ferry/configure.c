@@ -212,11 +212,8 @@ static int name_hosts(const struct guest *guest, const xmlNode *nodes, char host
 
 	*ret_names = g_new0(char *, count + 1);
 	for (unsigned int i = 0; i < count; i++) {
-		if (!cib_node_name(nodes, hosts[i], node))
-			return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
-					 "DRBD resource %s: host %s matches no cluster node; set "
-					 "that node's attribute " CIB_HOSTNAME_ATTRIBUTE " to it",
-					 guest->drbd_resource, hosts[i]);
+		if (cib_require_node(nodes, guest->drbd_resource, hosts[i], node, err) < 0)
+			return -ENOENT;
 		(*ret_names)[i] = g_strdup(node);
 	}
 	return 0;

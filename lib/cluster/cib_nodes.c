@@ -3,10 +3,12 @@
 /* Pure: no I/O, no clock. */
 #include "lib/cluster/cib_nodes.h"
 
+#include <errno.h>
 #include <glib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 const char *cib_attr(const xmlNode *node, const char *name)
@@ -82,6 +84,17 @@ uint64_t cib_seconds(const char *value)
 	return !unit[0] || unit[0] == 's' ? number : 0;
 }
 
+/* DRBD 9 names a floating peer "192.0.2.1:7788" or "ipv6 [::1]:7788". */
+static bool has_address(const xmlNode *node, const char *host)
+{
+	const char *start = strchr(host, '[') ? strchr(host, '[') + 1 : host;
+	const bool ipv6 = strchr(host, ':') != strrchr(host, ':');
+	g_autofree char *address = g_strndup(start, strcspn(start, ipv6 ? "%]" : ":"));
+	g_auto(GStrv) list = g_strsplit(cib_param(node, CIB_ADDRESSES_ATTRIBUTE), " ", 0);
+
+	return g_strv_contains((const char *const *)list, address);
+}
+
 enum match { NO_MATCH, BY_SHORT_NAME, BY_NAME, BY_ATTRIBUTE };
 
 static enum match match_host(const xmlNode *node, const char *host)
@@ -89,7 +102,9 @@ static enum match match_host(const xmlNode *node, const char *host)
 	const char *name = cib_attr(node, "uname");
 	size_t len = strcspn(host, ".");
 
-	if (strcasecmp(cib_nvpair(node, "instance_attributes", CIB_HOSTNAME_ATTRIBUTE), host) == 0)
+	if (strcasecmp(cib_nvpair(node, "instance_attributes", CIB_HOSTNAME_ATTRIBUTE), host) ==
+		    0 ||
+	    has_address(node, host))
 		return BY_ATTRIBUTE;
 	if (strcasecmp(name, host) == 0)
 		return BY_NAME;
@@ -125,4 +140,18 @@ bool cib_node_name(const xmlNode *nodes, const char *host, char ret_name[NAME_SI
 		return false;
 	strcpy(ret_name, name);
 	return true;
+}
+
+int cib_require_node(const xmlNode *nodes, const char *resource, const char *host,
+		     char ret_name[NAME_SIZE], struct ferry_error *err)
+{
+	const char *hint = g_hostname_is_ip_address(host)
+				   ? "add it to that node's attribute " CIB_ADDRESSES_ATTRIBUTE
+				   : "set that node's attribute " CIB_HOSTNAME_ATTRIBUTE " to it";
+
+	if (cib_node_name(nodes, host, ret_name))
+		return 0;
+	return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+			 "DRBD resource %s: host %s matches no cluster node; %s", resource, host,
+			 hint);
 }

@@ -9,10 +9,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/util/error.h"
 #include "lib/util/ids.h"
 
 /* The permanent node attribute that holds `uname -n`, where that is not the node's name. */
 #define CIB_HOSTNAME_ATTRIBUTE "ferry-hostname"
+
+/* The one that lists the node's addresses, for DRBD's floating hosts, which have no names. */
+#define CIB_ADDRESSES_ATTRIBUTE "ferry-addresses"
 
 /*
  * A promotion score is the transient node attribute with this prefix and the resource's ID.
@@ -22,13 +26,17 @@
 #define CIB_PROMOTION_PREFIX "master-"
 
 /*
- * Find HOST in NODES, the CIB's <nodes>: by CIB_HOSTNAME_ATTRIBUTE, else by name, else by name
+ * Find HOST in NODES, the CIB's <nodes>: by one of those attributes, else by name, else by name
  * without the domain. NULL if no node matches, or several do.
  */
 const xmlNode *cib_node_of_host(const xmlNode *nodes, const char *host);
 
 /* The node name of HOST. False if there is no such node, or its name is not name_valid(). */
 bool cib_node_name(const xmlNode *nodes, const char *host, char ret_name[NAME_SIZE]);
+
+/* The same, with -ENOENT and an error that says how to make HOST of the DRBD RESOURCE known. */
+int cib_require_node(const xmlNode *nodes, const char *resource, const char *host,
+		     char ret_name[NAME_SIZE], struct ferry_error *err);
 
 /* An attribute's value, owned by the document; "" if NODE is NULL or has none. */
 const char *cib_attr(const xmlNode *node, const char *name);

@@ -574,12 +574,10 @@ static int find_drbd_peers(struct conversion *conv, const xmlNode *cib,
 		const char *host =
 			i < conf->nhosts ? conf->hosts[i] : conf->tiebreakers[i - conf->nhosts];
 
-		if (!cib_node_name(xml_child(cib, "nodes"), host, node) ||
-		    conv->npeers == DRBD_MAX_PEERS)
-			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-					 "DRBD resource %s: host %s matches no cluster node; set "
-					 "that node's attribute " CIB_HOSTNAME_ATTRIBUTE " to it",
-					 conv->resource, host);
+		if (cib_require_node(xml_child(cib, "nodes"), conv->resource, host, node, err) < 0)
+			return -ENOENT;
+		if (conv->npeers == DRBD_MAX_PEERS)
+			return refuse(conv, err, "is on a DRBD resource with too many hosts");
 		if (strcmp(node, conv->node) != 0)
 			strcpy(conv->peers[conv->npeers++], node);
 	}

@@ -6,7 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/disk/disk_priv.h"
 #include "lib/disk/handoff_file.h"
 #include "lib/disk/takeover_lock.h"
@@ -97,6 +99,24 @@ static int create_gates(const struct disk_opts *opts, const struct drbd_conf *co
 	return 0;
 }
 
+/* The peers must fence the node that really has a floating address. */
+static int check_floating(const struct disk_opts *opts, const struct drbd_conf *conf,
+			  struct ferry_error *err)
+{
+	char node[NAME_SIZE];
+	int r;
+
+	if (!conf->is_floating || !opts->instance)
+		return 0;
+	r = pacemaker_local_node(opts->deadline, node, err);
+	if (r < 0 || cluster_host_is(conf->address, node, opts->deadline))
+		return r;
+	return error_set(err, OCF_ERR_INSTALLED, ENXIO,
+			 "DRBD resource %s: list its floating address %s in the node "
+			 "attribute " CIB_ADDRESSES_ATTRIBUTE " of %s only",
+			 opts->resource, conf->address, node);
+}
+
 /* A running resource is left unchanged if its configuration files have become invalid. */
 static int configure(const struct disk_opts *opts, struct drbd_conf *conf, struct ferry_error *err)
 {
@@ -117,6 +137,8 @@ static int configure(const struct disk_opts *opts, struct drbd_conf *conf, struc
 		return disk_check_host(opts, conf, err);
 	}
 	r = disk_check_host(opts, conf, err);
+	if (r == 0)
+		r = check_floating(opts, conf, err);
 	return r < 0 ? r : drbd_up(opts->resource, opts->deadline, err);
 }
 

@@ -237,11 +237,11 @@ static int read_local_host(const xmlNode *host, const int *minors, struct drbd_c
 static int add_hosts(char **names, bool diskless, struct drbd_conf *conf, struct ferry_error *err)
 {
 	if (!*names)
-		return dump_error(err, conf->resource, "floating host (use \"on HOST\")");
+		return dump_error(err, conf->resource, "host without a name");
 	for (; *names; names++) {
 		if (conf->nhosts + conf->ntiebreakers >= DRBD_MAX_HOSTS)
 			return dump_error(err, conf->resource, "too many hosts");
-		if (!name_valid(*names))
+		if (!name_valid(*names) && !g_hostname_is_ip_address(*names))
 			return dump_error(err, conf->resource, "invalid host name");
 		g_strlcpy(diskless ? conf->tiebreakers[conf->ntiebreakers++]
 				   : conf->hosts[conf->nhosts++],
@@ -266,19 +266,27 @@ static bool names_host(char **names, const char *host)
 static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *conf,
 		      struct ferry_error *err)
 {
+	char own[sizeof conf->address] = "";
 	bool found = false;
 
+	/* The first address is the local one: ipv4:192.0.2.1:7788, or ipv6:\[::1\]:7788. */
+	search_commands(res,
+			" (?:connect|new-path \\S+) \\S+ \\w+:[\\\\[]*([[:xdigit:].:]+)\\S*:\\d+ ",
+			own, sizeof own);
 	for (const xmlNode *node = xml_child(res, "host"); node; node = xml_next(node, "host")) {
 		int volumes[DRBD_MAX_VOLUMES], minors[DRBD_MAX_VOLUMES];
 		const bool diskless = !xml_xpath_node(node, "volume/disk[. != '' and . != 'none']");
+		const bool floating = xml_prop_is(node, "floating", "1");
 		const unsigned int seen = conf->nhosts + conf->ntiebreakers;
 		unsigned int n = 0;
 		char list[DRBD_MAX_HOSTS * NAME_SIZE] = ""; /* "on" takes several names */
 		g_auto(GStrv) names = NULL;
-		int r = xml_attr(node, "name", list, sizeof list, err);
+		int r = floating ? xml_text(xml_child(node, "address"), list, sizeof list, err)
+				 : xml_attr(node, "name", list, sizeof list, err);
 
 		if (r < 0)
 			return r;
+		list[strcspn(list, "%")] = '\0'; /* the scope of a link-local address */
 		names = g_strsplit(list, " ", -1);
 		r = add_hosts(names, diskless, conf, err);
 		if (r < 0)
@@ -293,7 +301,8 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 			   memcmp(volumes, conf->volumes, n * sizeof volumes[0]) != 0) {
 			return dump_error(err, conf->resource, "hosts with different volumes");
 		}
-		if (!found && (!host || names_host(names, host))) {
+		if (!found && (!host || names_host(names, floating ? own : host))) {
+			conf->is_floating = floating;
 			conf->is_tiebreaker = diskless;
 			found = true;
 			r = read_local_host(node, minors, conf, err);
@@ -308,7 +317,8 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 	if (host && !found)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "DRBD resource %s has no section "
-				 "\"on %s\": use the name that uname -n prints",
+				 "\"on %s\": use the name that uname -n prints, or a floating "
+				 "address that this host has",
 				 conf->resource, host);
 	return 0;
 }

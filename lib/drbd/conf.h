@@ -7,8 +7,9 @@
  * protocol or fencing policy set there (drbd-utils 9.22). Source: drbdadm(8); fixtures in
  * tests/fixtures/drbd.
  *
- * The dump also omits the options of a volume outside the host sections. Where that matters,
- * drbd_files_dump() adds an element <up>, with the commands that `drbdadm up` would run here.
+ * The dump also omits the options of a volume outside the host sections. Nor does it say which
+ * floating host this is. Where either matters, drbd_files_dump() adds an element <up>, with the
+ * commands that `drbdadm up` would run here.
  */
 #pragma once
 
@@ -24,9 +25,10 @@
 struct drbd_conf {
 	char resource[NAME_SIZE];
 	unsigned int nhosts, ntiebreakers;
-	char hosts[DRBD_MAX_HOSTS][NAME_SIZE]; /* those with a replica */
+	char hosts[DRBD_MAX_HOSTS][NAME_SIZE]; /* those with a replica; floating ones by address */
 	char tiebreakers[DRBD_MAX_HOSTS][NAME_SIZE]; /* those with "disk none" for every volume */
 	bool is_tiebreaker; /* this host is one of the latter */
+	bool is_floating; /* this host is known only by its address */
 	unsigned int nvolumes; /* volumes must agree between hosts */
 	int volumes[DRBD_MAX_VOLUMES]; /* volume numbers, ascending */
 	int minors[DRBD_MAX_VOLUMES]; /* minor of each, on this host */

@@ -79,8 +79,11 @@ static int parse_field(struct event *event, const char *key, const char *value,
 /* Splits BUF in place; EVENT points into it. */
 static int parse_event(char *buf, struct event *event, struct ferry_error *err)
 {
-	char *save = NULL;
+	char *save = NULL, *floating = strstr(buf, "ipv6 [");
 
+	/* The name of a floating peer is the only one with a space. */
+	if (floating)
+		floating[strlen("ipv6")] = ':';
 	memset(event, 0, sizeof *event);
 	event->volume = event->minor = event->node_id = event->out_of_sync = -1;
 	event->kind = strtok_r(buf, " ", &save);

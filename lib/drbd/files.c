@@ -338,7 +338,7 @@ int drbd_files_dump(const char *text, const char *resource, const char *const en
 	int r = run_with_config(text, "dump-xml", NULL, env, deadline, ret_xml, err);
 	char *end = r < 0 ? NULL : g_strrstr(*ret_xml, "</config>");
 
-	if (!end || !g_regex_match_simple("volume.*fencing", text, G_REGEX_DOTALL, 0))
+	if (!end || !g_regex_match_simple("floating|volume.*fencing", text, G_REGEX_DOTALL, 0))
 		return r;
 	r = run_with_config(text, "up", resource, env, deadline, &commands, &cause);
 	if (r == -EINVAL) /* It cannot be brought up on this host. */

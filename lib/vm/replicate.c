@@ -15,7 +15,7 @@ static char **target_nodes(const struct vm_ctx *vm, const struct cluster_members
 {
 	const bool on_drbd = vm->conf.nhosts > 0;
 	const unsigned int n = on_drbd ? vm->conf.nhosts : members->nnodes;
-	char **nodes;
+	char **nodes, buf[NAME_SIZE];
 
 	if (strcmp(vm->opts->checkpoint_peers, REPLICATE_ALL) != 0)
 		return g_strsplit(vm->opts->checkpoint_peers, " ", 0);
@@ -23,7 +23,9 @@ static char **target_nodes(const struct vm_ctx *vm, const struct cluster_members
 		return g_strsplit(vm->opts->peers, " ", 0);
 	nodes = g_new0(char *, n + 1);
 	for (unsigned int i = 0; i < n; i++)
-		nodes[i] = g_strdup(on_drbd ? vm->conf.hosts[i] : members->nodes[i]);
+		nodes[i] = g_strdup(on_drbd ? cluster_node_of_host(members, vm->conf.hosts[i],
+								   vm->opts->deadline, buf)
+					    : members->nodes[i]);
 	return nodes;
 }
 

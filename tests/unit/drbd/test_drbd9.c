@@ -123,12 +123,17 @@ static void test_lookups(void **state)
 {
 	ferry_autofree char *show = fixture_read("drbd/9.3.3/drbdsetup-show.txt", NULL);
 	ferry_autofree char *now = fixture_read(NOW("primary-connected"), NULL);
+	const char *floating = "exists connection name:r0 peer-node-id:1 conn-name:ipv6 [::9]:7788";
+	struct drbd_state drbd;
 	char name[NAME_SIZE];
 
 	(void)state;
 	assert_false(dual_allowed_in(show));
 	assert_int_equal(drbd_find_minor(now, 0, name, sizeof name), 0);
 	assert_string_equal(name, "r0");
+	drbd_state_init(&drbd, "r0");
+	assert_int_equal(drbd_state_feed(&drbd, floating, strlen(floating), NULL), 0);
+	assert_string_equal(drbd.peers[0].name, "ipv6:[::9]:7788");
 }
 
 int main(void)

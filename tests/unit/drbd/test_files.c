@@ -11,11 +11,13 @@
 
 #include <cmocka.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/find.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/util/xml.h"
 #include "tests/unit/fixture.h"
 
 static char *extract(const char *resource)
@@ -142,6 +144,33 @@ static void test_fencing_of_volume(void **state)
 	assert_string_equal(conf.fencing, "dont-care");
 }
 
+static void test_floating(void **state)
+{
+	static const char *const versions[] = { "8.4.11", "9.1.0" };
+	static const char *const names[] = { "203.0.113.1", "203.0.113.1:7788", "fd00::9",
+					     "ipv6 [fd00::9]:7788" };
+	const char *here = DEVICE "floating 203.0.113.1:7788; "
+				  "floating 127.0.0.1:7788 { disk /dev/b; }";
+	const char *elsewhere = DEVICE "floating 203.0.113.1:7788; floating 203.0.113.2:7788;";
+	const char *nodes = "<nodes><node uname='n'><instance_attributes>"
+			    "<nvpair name='ferry-addresses' value='fd00::9 203.0.113.1'/>"
+			    "</instance_attributes></node></nodes>";
+	xml_autodoc xmlDoc *doc = NULL;
+	struct drbd_conf conf;
+
+	(void)state;
+	for (size_t i = 0; i < G_N_ELEMENTS(versions); i++) {
+		assert_int_equal(read_here(versions[i], here, &conf), 0);
+		assert_string_equal(conf.disks[0], "/dev/b");
+		assert_string_equal(conf.hosts[0], names[0]);
+		assert_int_equal(read_here(versions[i], elsewhere, &conf), -ENOENT);
+	}
+	assert_int_equal(xml_read_doc(nodes, strlen(nodes), 1024, "nodes", &doc, NULL), 0);
+	for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+		assert_non_null(cib_node_of_host(xmlDocGetRootElement(doc), names[i]));
+	assert_null(cib_node_of_host(xmlDocGetRootElement(doc), "203.0.113.10"));
+}
+
 #define CONNECT "<6>[ 1.0] drbd r1: conn( StandAlone -> Unconnected ) \n"
 #define BIND(err) "<3>[ 1.0] drbd r1: bind before listen failed, err = " err "\n"
 #define SPLIT(device) \
@@ -190,6 +219,7 @@ int main(void)
 		cmocka_unit_test(test_unknown_resource_is_local),
 		cmocka_unit_test(test_stacked),
 		cmocka_unit_test(test_fencing_of_volume),
+		cmocka_unit_test(test_floating),
 		cmocka_unit_test(test_last_attempt),
 	};
 
