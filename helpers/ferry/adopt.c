@@ -35,6 +35,7 @@ struct adoption {
 	const struct managed_guest *guest;
 	struct guest_state state;
 	GPtrArray *nodes; /* that may run the guest: first its own, or else DRBD's Primary */
+	GStrv disk_nodes; /* DRBD's other nodes, such as a tiebreaker, which run only the disk */
 	GPtrArray *params; /* NAME=VALUE; ends with NULL once it is complete */
 	struct json_object *home; /* the reply of in_place_op_inspect from the first node */
 	struct json_object *reservation; /* that of in_place_op_reserve, if this run has one */
@@ -48,6 +49,7 @@ static void adoption_clear(struct adoption *adoption)
 	json_object_put(adoption->reservation);
 	g_clear_pointer(&adoption->nodes, g_ptr_array_unref);
 	g_clear_pointer(&adoption->params, g_ptr_array_unref);
+	g_strfreev(adoption->disk_nodes);
 	state_clear(&adoption->state);
 	view_clear(&adoption->view);
 }
@@ -99,10 +101,9 @@ static int load(struct adoption *adoption, struct ferry_error *err)
 }
 
 /* Each operation takes what it needs of these arguments. */
-static int call(const struct adoption *adoption, unsigned int index, const struct node_op *op,
-		struct json_object **ret_reply, struct ferry_error *err)
+static int call_node(const struct adoption *adoption, const char *node, const struct node_op *op,
+		     struct json_object **ret_reply, struct ferry_error *err)
 {
-	const char *node = adoption->nodes->pdata[index];
 	struct json_object *args = json_object_new_object();
 
 	json_add_string(args, "config", cib_param(adoption->guest->primitive, "config"));
@@ -111,17 +112,78 @@ static int call(const struct adoption *adoption, unsigned int index, const struc
 	json_add_string(args, "node", node);
 	json_add_string(args, "gated_xml", json_get_string(adoption->home, "gated_xml"));
 	json_add_string(args, "stamp", json_get_string(adoption->reservation, "stamp"));
-	json_add(args, "primary", json_object_new_boolean(index == 0));
+	json_add(args, "primary", json_object_new_boolean(node == adoption->nodes->pdata[0]));
 	return view_call(&adoption->view, node, op, args, adoption->deadline, ret_reply, err);
 }
 
-/* The guest's own node comes last. */
+static int call(const struct adoption *adoption, unsigned int index, const struct node_op *op,
+		struct json_object **ret_reply, struct ferry_error *err)
+{
+	return call_node(adoption, adoption->nodes->pdata[index], op, ret_reply, err);
+}
+
+/* On all of DRBD's nodes. The guest's own comes last. */
 static int call_all(const struct adoption *adoption, const struct node_op *op,
 		    struct ferry_error *err)
 {
-	for (unsigned int i = adoption->nodes->len; i-- > 0;)
+	for (unsigned int i = 1; i < adoption->nodes->len; i++)
 		if (call(adoption, i, op, NULL, err) < 0)
 			return -EIO;
+	for (char **node = adoption->disk_nodes; *node; node++)
+		if (call_node(adoption, *node, op, NULL, err) < 0)
+			return -EIO;
+	return call(adoption, 0, op, NULL, err);
+}
+
+static bool is_guest_node(const struct adoption *adoption, const char *node,
+			  unsigned int *ret_index)
+{
+	return g_ptr_array_find_with_equal_func(adoption->nodes, node, g_str_equal, ret_index);
+}
+
+static unsigned int count_hosts(const struct adoption *adoption)
+{
+	return (unsigned int)json_array_length(json_object_object_get(adoption->home, "hosts"));
+}
+
+static int inspect_home(struct adoption *adoption, struct ferry_error *err)
+{
+	g_clear_pointer(&adoption->home, json_object_put);
+	return call(adoption, 0, &in_place_op_inspect, &adoption->home, err);
+}
+
+/* Sets ADOPTION->disk_nodes from ->home, and takes the tiebreakers out of ->nodes. */
+static int find_disk_nodes(struct adoption *adoption, struct ferry_error *err)
+{
+	struct json_object *hosts = json_object_object_get(adoption->home, "hosts");
+	const xmlNode *nodes = xml_child(adoption->view.configuration, "nodes");
+	g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+
+	for (unsigned int i = 0; i < count_hosts(adoption); i++) {
+		const char *host = json_object_get_string(json_object_array_get_idx(hosts, i));
+		char node[NAME_SIZE];
+		unsigned int index;
+
+		/* Two hosts are the guest's two nodes, and will record their names themselves. */
+		if (!host || (count_hosts(adoption) == 2 && !g_hostname_is_ip_address(host)))
+			continue;
+		if (cib_require_node(nodes, adoption->guest->drbd, host, node, err) < 0)
+			return -ENOENT;
+		if (is_guest_node(adoption, node, &index)) {
+			if (i < json_get_number(adoption->home, "replicas"))
+				continue;
+			/* A stopped guest may have left its firmware state there. */
+			if (index == 0 || adoption->state.copies == 0)
+				return error_set(err, OCF_ERR_GENERIC, EBUSY,
+						 "%s may have last run on the tiebreaker %s; first "
+						 "run it on a node with a replica",
+						 adoption->guest->id, node);
+			g_ptr_array_remove_index(adoption->nodes, index);
+		}
+		g_strv_builder_add(names, node);
+	}
+	g_strfreev(adoption->disk_nodes);
+	adoption->disk_nodes = g_strv_builder_end(names);
 	return 0;
 }
 
@@ -172,14 +234,15 @@ static const char *find_obstacle(const struct adoption *adoption)
 		return "the cluster has no fencing";
 	if (guest->parts->len != 3) /* itself, the clone and its primitive */
 		return "it is in a group, or uses a file system or several DRBD resources";
-	return adoption->nodes->len == 2 ? NULL : "constraints must allow it on exactly two nodes";
+	return adoption->nodes->len > 1 ? NULL : "constraints allow it on only one node";
 }
 
-/* Sets ADOPTION->gated and ->home. */
+/* Sets ADOPTION->gated, ->home and ->disk_nodes. A node that is none of DRBD's is an obstacle. */
 static int inspect(struct adoption *adoption, struct ferry_error *err)
 {
 	const struct managed_guest *guest = adoption->guest;
 	g_autofree char *obstacle = guest->disk ? g_strdup(find_obstacle(adoption)) : NULL;
+	g_autoptr(GPtrArray) allowed = g_ptr_array_copy(adoption->nodes, NULL, NULL);
 
 	adoption->gated = guest->disk && !obstacle;
 	for (unsigned int i = 0; i < adoption->nodes->len; i++) {
@@ -191,10 +254,17 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 			obstacle =
 				g_strdup_printf("%s: %s", (const char *)adoption->nodes->pdata[i],
 						json_get_string(reply, "obstacle"));
-		if (i == 0)
-			adoption->home = take_ptr(reply);
+		if (i > 0)
+			continue;
+		adoption->home = take_ptr(reply);
+		if (!obstacle && find_disk_nodes(adoption, err) < 0)
+			return -EINVAL;
 	}
 	adoption->gated &= !obstacle;
+	if (!adoption->gated) {
+		g_ptr_array_unref(adoption->nodes);
+		adoption->nodes = take_ptr(allowed);
+	}
 	if (obstacle)
 		log_warning("%s keeps its agent, and %s gets no gate: %s",
 			    cib_attr(guest->disk, "id"), guest->id, obstacle);
@@ -202,7 +272,7 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 	    (adoption->state.redundancy != REDUNDANCY_FULL || !find_primary(adoption)[0]))
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 				 "DRBD resource %s must have a Primary, and be UpToDate and in "
-				 "sync on both nodes",
+				 "sync on all nodes",
 				 guest->drbd);
 	if (adoption->gated && adoption->state.verifying)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
@@ -216,27 +286,30 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 static int find_home(const struct adoption *adoption, struct ferry_error *err)
 {
 	const char *const *nodes = (const char *const *)adoption->nodes->pdata;
-	json_auto struct json_object *first = NULL, *second = NULL;
+	json_auto struct json_object *surveys = json_object_new_array();
+	g_autoptr(GString) names = g_string_new(NULL);
 	int r, named = -1;
 
-	if (!adoption->gated || adoption->nodes->len != 2 || adoption->state.copies > 0)
+	if (!adoption->gated || adoption->state.copies > 0)
 		return 0;
-	r = call(adoption, 0, &in_place_op_survey, &first, err);
-	if (r < 0)
-		return r;
-	r = call(adoption, 1, &in_place_op_survey, &second, err);
-	if (r < 0)
-		return r;
-	for (int i = 0; i < 2; i++)
+	for (unsigned int i = 0; i < adoption->nodes->len; i++) {
+		json_auto struct json_object *survey = NULL;
+
+		r = call(adoption, i, &in_place_op_survey, &survey, err);
+		if (r < 0)
+			return r;
+		json_object_array_add(surveys, take_ptr(survey));
+		g_string_append_printf(names, "%s%s", i ? " and " : "", nodes[i]);
 		if (g_strcmp0(adoption->options.firmware_from, nodes[i]) == 0)
-			named = i;
-	r = in_place_choose_node(first, second, named);
+			named = (int)i;
+	}
+	r = in_place_choose_node(surveys, named);
 	if (r >= 0)
 		return r;
 	return error_set(err, OCF_ERR_CONFIGURED, ENOTUNIQ,
-			 "%s has different UEFI variables or TPM state on %s and %s; name the one "
+			 "%s has different UEFI variables or TPM state on %s; name the one "
 			 "on which it has last run with --firmware-from",
-			 adoption->guest->id, nodes[0], nodes[1]);
+			 adoption->guest->id, names->str);
 }
 
 /* A disk may be on a file system or volume group that Pacemaker moves with the guest. */
@@ -357,10 +430,12 @@ static int edit_configuration(const struct adoption *adoption, GPtrArray *change
 	if (domxml_new(xml, strlen(xml), &def, err) < 0)
 		return -EINVAL;
 	for (unsigned int i = 0; adoption->gated && i < adoption->view.nodes->len; i++)
-		if (!inventory_may_run(adoption->guest, VIEW_NODE(&adoption->view, i)->name))
+		if (!is_guest_node(adoption, VIEW_NODE(&adoption->view, i)->name, NULL))
 			g_ptr_array_add(banned, (char *)VIEW_NODE(&adoption->view, i)->name);
 	g_ptr_array_add(banned, NULL);
 	layout.banned_nodes = (char **)banned->pdata;
+	layout.tiebreakers = adoption->disk_nodes;
+	layout.drbd_nodes = count_hosts(adoption);
 	layout.domain = def->name;
 	layout.memory_mib = def->memory_mib;
 
@@ -383,11 +458,11 @@ static void show_changes(const struct adoption *adoption, GPtrArray *changes)
 		g_ptr_array_add(changes, g_strdup_printf("enlarge volume 0 of %s by 4 MiB, for the "
 							 "owner record",
 							 guest->drbd));
-		g_ptr_array_add(changes, g_strdup_printf("edit the DRBD resource %s on both nodes: "
+		g_ptr_array_add(changes, g_strdup_printf("edit the DRBD resource %s on all nodes: "
 							 "one Primary, and Ferry's fencing",
 							 guest->drbd));
 		g_ptr_array_add(changes,
-				g_strdup_printf("edit %s on both nodes: the disks are gates",
+				g_strdup_printf("edit %s on all nodes: the disks are gates",
 						cib_param(guest->primitive, "config")));
 	}
 	if (adoption->state.state == STATE_RUNNING)
@@ -504,11 +579,12 @@ static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	if (r > 0)
-		g_ptr_array_add(adoption->nodes, g_ptr_array_steal_index(adoption->nodes, 0));
-	g_clear_pointer(&adoption->home, json_object_put);
-	if (call_all(adoption, &in_place_op_configure, err) < 0 ||
-	    call(adoption, 0, &in_place_op_inspect, &adoption->home, err) < 0)
+	g_ptr_array_insert(adoption->nodes, 0, g_ptr_array_steal_index(adoption->nodes, (guint)r));
+	if (inspect_home(adoption, err) < 0 || find_disk_nodes(adoption, err) < 0)
+		return -EIO;
+	/* Inspect it again, because the devices may not have existed. */
+	if (count_hosts(adoption) > 0 && (call_all(adoption, &in_place_op_configure, err) < 0 ||
+					  inspect_home(adoption, err) < 0))
 		return -EIO;
 	if (!json_get_string(adoption->home, "gated_xml")[0])
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s",

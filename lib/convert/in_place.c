@@ -172,9 +172,10 @@ static int check_extensible(const struct drbd_conf *conf, struct ferry_deadline 
 				     NULL };
 	g_autofree char *out = NULL;
 
-	if (conf->nhosts != 2 || conf->ntiebreakers > 0 || conf->volumes[0] != 0)
+	if (conf->nhosts < 2 || conf->volumes[0] != 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "%s must have two hosts and a volume 0", conf->resource);
+				 "%s must have at least two replicas and a volume 0",
+				 conf->resource);
 	if (conf->disks[0][0] != '/' || run_checked(argv, deadline, &out, NULL) < 0)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOTBLK,
 				 "%s is no logical volume, and so cannot be enlarged",
@@ -202,6 +203,18 @@ static int check_live(const struct subject *guest, const struct drbd_conf *conf,
 	return 0;
 }
 
+static void add_hosts(struct json_object *reply, const struct drbd_conf *conf)
+{
+	struct json_object *hosts = json_object_new_array();
+
+	for (unsigned int i = 0; i < conf->nhosts; i++)
+		json_object_array_add(hosts, json_object_new_string(conf->hosts[i]));
+	for (unsigned int i = 0; i < conf->ntiebreakers; i++)
+		json_object_array_add(hosts, json_object_new_string(conf->tiebreakers[i]));
+	json_add(reply, "hosts", hosts);
+	json_add(reply, "replicas", json_object_new_int64(conf->nhosts));
+}
+
 static int inspect_drbd(struct json_object *args, const struct subject *guest, const char *xml,
 			struct json_object *reply, struct ferry_deadline deadline,
 			struct ferry_error *err)
@@ -212,8 +225,10 @@ static int inspect_drbd(struct json_object *args, const struct subject *guest, c
 	if (!hypervisor_has(HYPERVISOR_HOLD))
 		return error_set(err, OCF_ERR_CONFIGURED, ENOTSUP, "%s does not support gates",
 				 hypervisor_get()->name);
-	if (load_conf(args, deadline, &conf, err) < 0 ||
-	    make_gated(xml, guest->info.uuid, &conf, &gated, err) < 0 ||
+	if (load_conf(args, deadline, &conf, err) < 0)
+		return -EINVAL;
+	add_hosts(reply, &conf);
+	if (make_gated(xml, guest->info.uuid, &conf, &gated, err) < 0 ||
 	    check_live(guest, &conf, err) < 0)
 		return -EINVAL;
 	json_add_string(reply, "gated_xml", gated);
@@ -266,7 +281,11 @@ static int run_extend(struct json_object *args, struct json_object *reply,
 	int r;
 
 	(void)reply;
-	if (load_conf(args, deadline, &conf, err) < 0 || check_extensible(&conf, deadline, err) < 0)
+	if (load_conf(args, deadline, &conf, err) < 0)
+		return -EINVAL;
+	if (conf.is_tiebreaker)
+		return 0;
+	if (check_extensible(&conf, deadline, err) < 0)
 		return -EINVAL;
 	r = remove_gates(conf.resource, deadline, err);
 	if (r < 0)
@@ -675,15 +694,24 @@ static bool includes(struct json_object *survey, struct json_object *other)
 	return true;
 }
 
-int in_place_choose_node(struct json_object *first, struct json_object *second, int named)
+int in_place_choose_node(struct json_object *surveys, int named)
 {
-	if (json_get_bool(first, "is_saved"))
-		return 0;
-	if (json_get_bool(second, "is_saved"))
-		return 1;
-	if (includes(first, second) && includes(second, first))
-		return json_get_bool(second, "has_image") && !json_get_bool(first, "has_image");
-	if (includes(first, second))
-		return 0;
-	return includes(second, first) ? 1 : named;
+	const size_t count = json_array_length(surveys);
+	bool has_image = false;
+	int best = -1;
+
+	for (size_t i = 0; i < count; i++) {
+		struct json_object *survey = json_object_array_get_idx(surveys, i);
+		bool has_all = true;
+
+		if (json_get_bool(survey, "is_saved"))
+			return (int)i;
+		for (size_t j = 0; j < count; j++)
+			has_all &= includes(survey, json_object_array_get_idx(surveys, j));
+		if (has_all && (best < 0 || (!has_image && json_get_bool(survey, "has_image")))) {
+			best = (int)i;
+			has_image = json_get_bool(survey, "has_image");
+		}
+	}
+	return best < 0 ? named : best;
 }

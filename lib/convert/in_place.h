@@ -11,24 +11,24 @@
 /*
  * Takes "config". Replies with that file as "xml", or an error. With "drbd", also with
  * "gated_xml" if a gate fits, and any "obstacle" to one. If the domain is active, its UUID and its
- * disks count.
+ * disks count. DRBD's "hosts" begin with those that have a disk, whose number is "replicas".
  */
 extern const struct node_op in_place_op_inspect;
 
 /*
- * On both nodes, for the stopped guest of "config". Replies with "has_image" if its memory is here,
+ * On all nodes, for the stopped guest of "config". Replies with "has_image" if its memory is here,
  * "is_saved" if that matches the disks, and the digests "nvram" and "tpm" of any such files.
  */
 extern const struct node_op in_place_op_survey;
 
 /*
- * Which of two such replies is from the guest's node: 0 or 1. If their firmware files contradict
+ * The index of the guest's node in an array of such replies. If their firmware files contradict
  * each other, the result is NAMED, the administrator's choice or -1. Neither DRBD's roles nor the
  * times of files on two nodes show where a guest has last run.
  */
-int in_place_choose_node(struct json_object *first, struct json_object *second, int named);
+int in_place_choose_node(struct json_object *surveys, int named);
 
-/* On both nodes: remove any gates, and enlarge the logical volume of volume 0. */
+/* On all nodes: remove any gates, and enlarge the logical volume of volume 0. */
 extern const struct node_op in_place_op_extend;
 
 /*
@@ -37,7 +37,7 @@ extern const struct node_op in_place_op_extend;
  */
 extern const struct node_op in_place_op_reserve;
 
-/* On both nodes, the guest's last: adapt DRBD's configuration. Demotes unless "primary". */
+/* On all nodes, the guest's last: adapt DRBD's configuration. Demotes unless "primary". */
 extern const struct node_op in_place_op_configure;
 
 /*

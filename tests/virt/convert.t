@@ -244,6 +244,10 @@ choose() { step choose "[$(survey "$1" yesterday), $(survey "$2" now)]" && cat "
 is "clocks do not decide between different firmware files" "$(choose new old)" -1
 is "equal files need no decision" "$(choose same same)" 0
 is "nor do those that only one node has" "$(choose only '') $(choose '' only)" "0 1"
+step choose '[{}, {"nvram": "a"}, {"nvram": "a", "tpm": "b"}]'
+is "a third node may have them" "$(cat "$tmp/output")" 2
+step choose '[{"nvram": "a"}, {"nvram": "a"}, {"nvram": "b"}]'
+is "... and is not outvoted" "$(cat "$tmp/output")" -1
 
 mkdir -p /dev/vg0
 domain_xml vm7 "<disk><source file='$tmp/copy'/><target dev='vda'/></disk>" >"$tmp/vm7.xml"

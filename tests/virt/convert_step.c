@@ -184,8 +184,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 			return r;
 		}
 	if (g_str_equal(step, "choose")) {
-		printf("%d\n", in_place_choose_node(json_object_array_get_idx(args, 0),
-						    json_object_array_get_idx(args, 1), -1));
+		printf("%d\n", in_place_choose_node(args, -1));
 		return 0;
 	}
 	r = conversion_from_json(args, &conv, err);
