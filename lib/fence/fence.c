@@ -107,7 +107,9 @@ static int find_peer_node(struct view *view, const struct drbd_peer *peer, struc
 	}
 	return error_set(err, OCF_ERR_GENERIC, ENXIO,
 			 "DRBD's peer matches no cluster node; set its node "
-			 "attribute " CIB_HOSTNAME_ATTRIBUTE " to its uname -n");
+			 "attribute " CIB_HOSTNAME_ATTRIBUTE
+			 " to its uname -n, or " CIB_ADDRESSES_ATTRIBUTE
+			 " to its floating address");
 }
 
 /* NULL if there is none: DRBD 8.4 lists no connection while it is StandAlone. */
