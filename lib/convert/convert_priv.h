@@ -26,10 +26,12 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
 
 /*
  * Until the guest has its resources, only a definition records a snapshot beyond the end of QEMU.
- * The first function gives it one. The second moves it to the journal, with any edits, or fails if
- * the disks have changed.
+ * The first function gives it one. The second copies it to the journal, with any edits, or fails if
+ * the disks have changed. The third does that too, and then removes it.
  */
 int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err);
+int copy_read_tracked(struct conversion *conv, const struct subject *guest,
+		      const struct convert_opts *opts, struct ferry_error *err);
 int copy_end_tracking(struct conversion *conv, struct subject *guest, struct ferry_error *err);
 
 /*

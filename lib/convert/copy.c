@@ -80,6 +80,7 @@ static bool is_mirrored(const struct subject *guest, const struct convert_disk *
 int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 		     struct ferry_error *err)
 {
+	const bool to_images = conv->to_plain && !conversion_in_place(conv);
 	unsigned int on_gate = 0, copied = 0, matches = 0;
 
 	for (unsigned int i = 0; i < def->ndisks; i++) {
@@ -94,7 +95,7 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 		matches += found && strcmp(found->source, current) == 0;
 	}
 	if (matches == conv->ndisks &&
-	    matches == (conv->to_plain ? on_gate + conversion_switched(conv) : copied))
+	    matches == (to_images ? on_gate + conversion_switched(conv) : copied))
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "the disks of %s have changed since the conversion began; undo that",
@@ -598,6 +599,16 @@ static int ask_for_restore(const struct conversion *conv, const struct convert_o
 			 conv->domain, conv->instance[0] ? past_hook : "", conv->domain);
 }
 
+int copy_read_tracked(struct conversion *conv, const struct subject *guest,
+		      const struct convert_opts *opts, struct ferry_error *err)
+{
+	if (conv->step != CONVERT_FINISH || !guest->info.persistent)
+		return 0;
+	if (guest->info.managed_save)
+		return ask_for_restore(conv, opts, err);
+	return record_edits(conv, guest, err);
+}
+
 int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		 struct ferry_error *err)
 {
@@ -620,14 +631,8 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 	}
 	if (conv->step == CONVERT_SWITCH)
 		return end_switch(conv, guest, err);
-	if (conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0] &&
-	    guest->info.persistent) {
-		if (guest->info.managed_save)
-			return ask_for_restore(conv, opts, err);
-		if (conversion_in_place(conv))
-			return copy_end_tracking(conv, guest, err);
-		return record_edits(conv, guest, err); /* drop_definition() follows */
-	}
+	if (conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0])
+		return copy_read_tracked(conv, guest, opts, err);
 	if (conv->step == CONVERT_COPY && conv->to_plain && conv->tracked &&
 	    guest->info.managed_save)
 		return ask_for_restore(conv, opts, err);

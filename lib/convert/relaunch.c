@@ -115,17 +115,13 @@ static int quiesce(const struct relaunch *relaunch, const struct subject *guest,
 }
 
 /*
- * Nothing should boot the guest while its memory is in the image. But libvirt deletes the TPM state
- * when the QEMU of a guest without a definition exits, unless Ferry has started that behind a gate.
+ * libvirt deletes the TPM state when the QEMU of a guest without a definition exits, unless Ferry
+ * has started that behind a gate.
  */
-static int prepare_definition(const struct relaunch *relaunch, const struct subject *guest,
-			      const char *xml, struct ferry_error *err)
+static int protect_tpm(const struct subject *guest, const char *xml, struct ferry_error *err)
 {
-	int r;
+	int r = guest->info.persistent ? 0 : virt_define(guest->conn, xml, err);
 
-	if (!relaunch->to_gate || !guest->def->firmware.tpm[0])
-		return undefine_guest(guest, err);
-	r = guest->info.persistent ? 0 : virt_define(guest->conn, xml, err);
 	return r < 0 ? r : virt_sync_definitions(err);
 }
 
@@ -133,6 +129,7 @@ static int pause_and_save(const struct relaunch *relaunch, const struct subject 
 			  const char *xml, struct ferry_error *err)
 {
 	g_autofree char *image = statefile_path(&image_file, relaunch->domain, NULL);
+	const bool needs_definition = relaunch->to_gate && guest->def->firmware.tpm[0];
 	int r = quiesce(relaunch, guest, err);
 
 	if (r < 0)
@@ -143,13 +140,16 @@ static int pause_and_save(const struct relaunch *relaunch, const struct subject 
 	r = record_writes(relaunch, xml, err);
 	if (r < 0)
 		return r;
-	r = prepare_definition(relaunch, guest, xml, err);
+	r = needs_definition ? protect_tpm(guest, xml, err) : 0;
 	if (r < 0)
 		return r;
 	trace_event("checkpoint-begin", "%s", relaunch->domain);
 	r = virt_save_file(guest->dom, image, err);
 	if (r < 0)
 		return r;
+	/* Nothing should boot it now. If this fails, it is repeated after the restore. */
+	if (!needs_definition)
+		undefine_guest(guest, NULL);
 	trace_event("checkpoint-written", "%s", relaunch->domain);
 	return hypervisor_has(HYPERVISOR_HOLD) ? 0 : record_writes(relaunch, xml, err);
 }

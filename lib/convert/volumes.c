@@ -339,7 +339,8 @@ static int prepare_volume(const struct conversion *conv, unsigned int i,
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "%s has been changed meanwhile; abort, and convert again",
 				 names.old);
-	if (needed > conv->disks[i].bytes && guard_growth(conv, volume.bytes >= needed, err) < 0)
+	if (conv->step != CONVERT_FINISH && needed > conv->disks[i].bytes &&
+	    guard_growth(conv, volume.bytes >= needed, err) < 0)
 		return -ESTALE;
 	if (volume.bytes < needed && run_checked(extend, deadline, NULL, err) < 0)
 		return -EIO;
@@ -405,8 +406,15 @@ static int switch_guest(const struct conversion *conv, struct subject *guest,
 			struct ferry_error *err)
 {
 	const struct relaunch relaunch = get_relaunch(conv);
-	int r = relaunch_guest(&relaunch, guest, err);
+	g_autofree char *xml = NULL;
+	int r;
 
+	/* It may have run since it was saved, and is about to lose its definition. */
+	if (guest->info.persistent && relaunch_has_image(conv->domain) &&
+	    (virt_get_definition(guest->dom, &xml, err) < 0 ||
+	     check_on_volumes(conv, xml, err) < 0))
+		return -EIO;
+	r = relaunch_guest(&relaunch, guest, err);
 	return r < 0 ? r : statefile_remove(&grown_file, conv->domain, err);
 }
 
@@ -459,28 +467,46 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 int volumes_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		    struct ferry_error *err)
 {
+	sigset_t old;
+	int r;
+
 	/* It may have changed since an earlier run, and a stopped guest is about to lose it. */
 	if (conv->step == CONVERT_PREPARE && guest->info.persistent &&
 	    (refresh_definition(conv, guest, err) < 0 || journal_write(conv, err) < 0))
 		return -EIO;
-	if (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
-	    convert_prepare_replica(conv, opts, err) < 0 ||
-	    (conv->step != CONVERT_FINISH && move_onto_drbd(conv, guest, opts, err) < 0))
+	if ((conv->step == CONVERT_PREPARE && copy_track_disks(conv, guest, err) < 0) ||
+	    for_each_volume(conv, prepare_volume, opts, err) < 0 ||
+	    convert_prepare_replica(conv, opts, err) < 0)
 		return -EIO;
-	return for_each_volume(conv, rename_volume, opts, err);
+
+	/* The guest must not be left running without a definition. */
+	block_interruptions(&old);
+	r = conv->step == CONVERT_FINISH ? 0 : move_onto_drbd(conv, guest, opts, err);
+	if (r == 0)
+		r = for_each_volume(conv, rename_volume, opts, err);
+	if (r == 0)
+		r = copy_track_disks(conv, guest, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
 }
 
 /* Reverting */
 
-int volumes_check_current(const struct conversion *conv, const struct subject *guest,
-			  const struct convert_opts *opts, struct ferry_error *err)
+/* Whether an abort has taken the guest off DRBD. */
+static bool is_back(const struct conversion *conv, const struct subject *guest)
 {
 	const struct domxml_disk *live =
 		guest->def ? definition_find_disk(guest->def, conv->disks[0].target) : NULL;
+
+	return conv->to_plain && live && strcmp(live->source, conv->disks[0].source) == 0;
+}
+
+int volumes_check_current(const struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
 	struct drbd_state state;
 
-	/* An earlier abort has taken it off DRBD. */
-	if (conv->to_plain && live && strcmp(live->source, conv->disks[0].source) == 0)
+	if (is_back(conv, guest))
 		return 0;
 	if (conv->step != CONVERT_FINISH && !(guest->def && is_on_destinations(conv, guest->def)))
 		return 0;
@@ -493,15 +519,13 @@ int volumes_check_current(const struct conversion *conv, const struct subject *g
 	return check_up_to_date(conv, err);
 }
 
-int volumes_revert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
-		   struct ferry_error *err)
+static int move_off_drbd(struct conversion *conv, struct subject *guest,
+			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	g_autofree struct conversion *back = g_memdup2(conv, sizeof *conv);
 	g_autofree char *xml = NULL;
-	int r = volumes_check_current(conv, guest, opts, err);
+	int r;
 
-	if (r < 0)
-		return r;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		strcpy(back->disks[i].source, conv->disks[i].dest);
 		strcpy(back->disks[i].dest, conv->disks[i].source);
@@ -510,6 +534,11 @@ int volumes_revert(struct conversion *conv, struct subject *guest, const struct 
 		disown_replica(conv);
 	if (for_each_volume(conv, revert_volume, opts, err) < 0 ||
 	    switch_guest(back, guest, err) < 0)
+		return -EIO;
+	/* Such a definition has only served to track its disks. */
+	if (guest->def &&
+	    (is_active(guest) ? !conv->was_persistent : is_on_destinations(conv, guest->def)) &&
+	    (undefine_guest(guest, err) < 0 || subject_load(guest, conv->domain, err) < 0))
 		return -EIO;
 	conv->step = CONVERT_PREPARE;
 	r = journal_write(conv, err);
@@ -522,4 +551,20 @@ int volumes_revert(struct conversion *conv, struct subject *guest, const struct 
 	    (virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
 	return subject_load(guest, conv->domain, err);
+}
+
+int volumes_revert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	sigset_t old;
+	int r = volumes_check_current(conv, guest, opts, err);
+
+	if (r == 0 && !is_back(conv, guest))
+		r = copy_read_tracked(conv, guest, opts, err);
+	if (r < 0)
+		return r;
+	block_interruptions(&old);
+	r = move_off_drbd(conv, guest, opts, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
 }

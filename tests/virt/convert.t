@@ -335,4 +335,23 @@ instance=vm9
 returns "a transient guest with a TPM stops" 0 stop config=$own stop_mode=destroy
 check "and keeps its file in libvirt's directory" cmp $own "$tmp/vm9.xml"
 
+truncate -s 1M "$tmp/kept"
+domain_xml vm11 "<disk><source file='$tmp/kept'/><target dev='vda'/></disk>" >"$tmp/vm11.xml"
+virsh -q "define $tmp/vm11.xml; start vm11" >/dev/null
+own=/etc/libvirt/qemu/vm11.xml
+step volumes "$(journal vm11 ".disks[0].source = \"$tmp/kept\"")" OUTPUT="$volume" FAIL_SAVE=1
+expect_output "the save of a switch fails" "cannot save"
+is "the guest runs on with its definition" "$(state vm11) $(ls $own)" "running $own"
+virsh -q define "$tmp/vm11.xml" >/dev/null
+switched=".step = 3 | .disks[0] += { dest: \"$tmp/kept\", switched: true }"
+step abort "$(journal vm11 "$switched")" PRIMARY=1 FAIL_SAVE=1
+expect_output "that of an abort fails" "cannot save"
+virsh -q "snapshot-create-as vm11 top --disk-only --no-metadata; destroy vm11" >/dev/null
+back=$(cat /var/lib/ferry/convert/vm11.json)
+step abort "$back" PRIMARY=1
+expect_output "a later snapshot is not forgotten" "disks of vm11 have changed"
+virsh -q define "$tmp/vm11.xml" >/dev/null
+step abort "$back" PRIMARY=1
+is "without it, the guest gets its volume back" "$? $(grep -c "$tmp/root" $own)" "0 1"
+
 tap_end

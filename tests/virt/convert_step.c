@@ -6,7 +6,8 @@
  * peer. JSON has the arguments of a node's operation, or a journal. Every program that would be run
  * is named on stdout, and answers with $OUTPUT; with $EXTENDED after an lvextend; and with nothing
  * if its arguments contain $ABSENT. The variables that run_hook() is given are shell commands.
- * After $LOSE_SAVE, a complete save fails. With $PRIMARY, DRBD seems to have that role.
+ * After $LOSE_SAVE, a complete save fails. With $FAIL_SAVE, none begins. With $PRIMARY, DRBD seems
+ * to have that role, and an UpToDate volume.
  */
 #include <errno.h>
 #include <signal.h>
@@ -69,7 +70,9 @@ WRAP(int, drbd_conf_load, const char *resource, struct ferry_deadline deadline,
 WRAP(int, drbd_get_state, const char *resource, struct ferry_deadline deadline,
      struct drbd_state *ret_state, struct ferry_error *err)
 {
-	*ret_state = (struct drbd_state){ .role = DRBD_PRIMARY };
+	*ret_state = (struct drbd_state){ .role = DRBD_PRIMARY,
+					  .nvolumes = 1,
+					  .volumes[0].disk = DRBD_UPTODATE };
 	return getenv("PRIMARY") ? 0 : __real_drbd_get_state(resource, deadline, ret_state, err);
 }
 
@@ -150,7 +153,7 @@ WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const cha
 
 WRAP(int, virt_save_file, struct virt_dom *dom, const char *path, struct ferry_error *err)
 {
-	int r = __real_virt_save_file(dom, path, err);
+	int r = __real_virt_save_file(dom, getenv("FAIL_SAVE") ? "/dev/null/x" : path, err);
 
 	if (r < 0 || !getenv("LOSE_SAVE"))
 		return r;
