@@ -266,6 +266,15 @@ static int load_or_plan(const struct command *cmd, struct conversion *conv,
 	int r = journal_read(options->guest, conv, err);
 	const bool aborting = r == 0 && conv->to_plain && conv->has_replica;
 
+	/* The conversion to DRBD lacks at most its handover to Pacemaker. */
+	if (r == 0 && options->to_plain && !conv->to_plain && conv->configured) {
+		r = options->dry_run ? 0 : convert_run(conv, opts, err);
+		if (r < 0)
+			return r;
+		conversion_clear(conv);
+		memset(conv, 0, sizeof *conv);
+		r = -ENOENT;
+	}
 	if (r == 0 && !options->abort && (aborting || conv->to_plain != options->to_plain))
 		return error_set(err, OCF_ERR_ARGS, EBUSY,
 				 "%s has an unfinished conversion; repeat that command, or --abort",
@@ -353,7 +362,7 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = load_or_plan(&cmd, &conv, &opts, err);
 	if (r < 0)
 		return r;
-	if (options->abort)
+	if (options->abort && !conv.configured)
 		show_abort(&cmd, &conv);
 	else
 		show_plan(&cmd, &conv,

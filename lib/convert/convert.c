@@ -89,8 +89,8 @@ int convert_set_managed(const struct conversion *conv, bool managed,
 }
 
 /*
- * Whether a conversion to DRBD has added its resources. Until then DRBD is its own. Returns 1 if
- * Pacemaker manages the guest too, which may then have moved, so that it is too late for an abort.
+ * Returns 1 if a conversion to DRBD has added its resources. Until then DRBD is its own. Afterwards
+ * nothing proves that Pacemaker has never moved or saved the guest, so it is too late for an abort.
  */
 static int check_instance(struct conversion *conv, const struct convert_opts *opts,
 			  struct ferry_error *err)
@@ -114,7 +114,7 @@ static int check_instance(struct conversion *conv, const struct convert_opts *op
 	if (r == 0)
 		conv->instance[0] = '\0';
 	conv->configured |= r > 0;
-	return r <= 0 ? r : resources_is_managed(xmlDocGetRootElement(resources.cib), id);
+	return r;
 }
 
 static int begin_copy_step(struct conversion *conv, struct ferry_error *err)

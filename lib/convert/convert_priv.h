@@ -79,9 +79,6 @@ int refresh_definition(struct conversion *conv, const struct subject *guest,
  */
 int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err);
 
-/* Make the owner record refuse every guest. A failure is logged. */
-void disown_replica(const struct conversion *conv);
-
 /* Durably; a transient guest is left alone. */
 int undefine_guest(const struct subject *guest, struct ferry_error *err);
 

@@ -361,7 +361,7 @@ static int disown(void *arg, struct owner_record *owner, struct ferry_error *err
 }
 
 /* In case the administrator ends the maintenance. DRBD is down after a crash. */
-void disown_replica(const struct conversion *conv)
+static void disown_replica(const struct conversion *conv)
 {
 	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
 	const unsigned int volume = conv->replica.owner_volume;

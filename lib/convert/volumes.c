@@ -530,8 +530,6 @@ static int move_off_drbd(struct conversion *conv, struct subject *guest,
 		strcpy(back->disks[i].source, conv->disks[i].dest);
 		strcpy(back->disks[i].dest, conv->disks[i].source);
 	}
-	if (conv->instance[0])
-		disown_replica(conv);
 	if (for_each_volume(conv, revert_volume, opts, err) < 0 ||
 	    switch_guest(back, guest, err) < 0)
 		return -EIO;

@@ -189,13 +189,6 @@ int resources_manage(const struct removal *resources, struct ferry_deadline dead
 			   deadline, err);
 }
 
-bool resources_is_managed(const xmlNode *cib, const char *id)
-{
-	const xmlNode *primitive = cib_child(xml_child(cib, "resources"), "primitive", "id", id);
-
-	return !g_str_equal(cib_nvpair(primitive, "meta_attributes", "is-managed"), "false");
-}
-
 int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *const argv[] = {

@@ -58,9 +58,6 @@ int resources_release(const struct removal *resources, struct ferry_deadline dea
 int resources_manage(const struct removal *resources, struct ferry_deadline deadline,
 		     struct ferry_error *err);
 
-/* Whether the primitive ID in CIB, a <configuration>, lacks is-managed=false. */
-bool resources_is_managed(const xmlNode *cib, const char *id);
-
 /* Set target-role=Stopped. Does not wait. */
 int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
 

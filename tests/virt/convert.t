@@ -354,4 +354,14 @@ virsh -q define "$tmp/vm11.xml" >/dev/null
 step abort "$back" PRIMARY=1
 is "without it, the guest gets its volume back" "$? $(grep -c "$tmp/root" $own)" "0 1"
 
+cibadmin -C -o resources -X "<primitive id='vm11' class='ocf' provider='ferry' type='vm'>
+	<instance_attributes id='vm11-i'>
+	<nvpair id='vm11-c' name='config' value='/etc/ferry/vm11.xml'/></instance_attributes>
+	<meta_attributes id='vm11-m'><nvpair id='vm11-u' name='is-managed' value='false'/>
+	</meta_attributes></primitive>"
+virsh -q undefine vm11 >/dev/null
+step abort "$(journal vm11 "$switched")" PRIMARY=1
+is "an abort leaves a guest in the cluster, even if it is unmanaged" \
+	"$? $(grep -c lvs "$tmp/output")" "1 0"
+
 tap_end

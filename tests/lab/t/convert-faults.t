@@ -25,7 +25,7 @@ is_ordinary() {
 pid=$(qemu_pid)
 on node1 'virsh -q autostart vm1' >/dev/null
 for event in volume-created replica-created copy-begin suspended pivoted switched sync-begin \
-	configured; do
+	xml-distributed; do
 	before=$(guest_disks node1 vm1)
 	ok "killed at $event" convert_killed node1 "$event" vm1
 	ok "$event: --abort" convert_guest node1 vm1 --abort

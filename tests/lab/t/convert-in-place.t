@@ -31,7 +31,7 @@ wait_until "the guest to boot" 120 test -s "$FERRY_LAB_DIR/witness.vg0" || bail_
 start=$(now_ms)
 goes_on() { witness_ticks vg0 5 && witness_since vg0 "$start"; }
 
-for event in volume-prepared checkpoint-written configured; do
+for event in volume-prepared checkpoint-written xml-distributed; do
 	ok "killed at $event" convert_killed node1 $event vm1 --in-place
 	ok "aborted" convert_guest node1 vm1 --abort
 	ok "the guest has its memory" goes_on
@@ -39,7 +39,7 @@ for event in volume-prepared checkpoint-written configured; do
 	ok "and its definition" on node1 'virsh -q list --autostart --persistent | grep -q vm1'
 	none "nothing is left" convert_leftovers vm1
 done
-ok "killed when the resources are added" convert_killed node1 configured vm1 --in-place
+ok "killed before the resources are added" convert_killed node1 xml-distributed vm1 --in-place
 ok "its abort is killed after the save" convert_killed node1 checkpoint-written vm1 --abort
 ok "aborted again" convert_guest node1 vm1 --abort
 ok "the guest has its memory after two aborts" goes_on
