@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/image.h"
 #include "lib/convert/ops.h"
@@ -55,6 +56,16 @@ static void resources_clear(struct resources *resources)
 	xmlFreeDoc(resources->cib);
 }
 
+/* Another guest may have the same ID. The gate identifies one whose file has been moved. */
+static bool has_own_resource(const struct conversion *conv, const xmlNode *cib)
+{
+	g_autofree char *xpath = g_strdup_printf("resources//primitive[@id='%s']", conv->instance);
+	const xmlNode *vm = xml_xpath_node(cib, xpath);
+
+	return vm && (g_str_equal(cib_param(vm, "config"), conv->config) ||
+		      g_str_equal(cib_param(vm, "gate"), conv->resource));
+}
+
 /* Returns 1, or 0 if the cluster has none. */
 static int find_resources(const struct conversion *conv, const struct convert_opts *opts,
 			  struct resources *resources, struct ferry_error *err)
@@ -67,6 +78,8 @@ static int find_resources(const struct conversion *conv, const struct convert_op
 	r = resources_read_configuration(opts->deadline, &resources->cib, err);
 	if (r < 0)
 		return r;
+	if (!has_own_resource(conv, xmlDocGetRootElement(resources->cib)))
+		return 0;
 	r = resources_plan_remove(xmlDocGetRootElement(resources->cib), conv->instance,
 				  &resources->removal, &cause);
 	if (r == -ENOENT)

@@ -209,6 +209,7 @@ static int install_on_shared(struct cross_end *end, struct ferry_error *err)
 			      args, opts.deadline, NULL, err) < 0)
 			return -EIO;
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
+	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
 	if (opts.configure(opts.arg, conv, err) < 0 || resources_await_idle(opts.deadline, err) < 0)
 		return -EIO;
 	return convert_set_managed(conv, true, &opts, err);

@@ -364,4 +364,8 @@ step abort "$(journal vm11 "$switched")" PRIMARY=1
 is "an abort leaves a guest in the cluster, even if it is unmanaged" \
 	"$? $(grep -c lvs "$tmp/output")" "1 0"
 
+cibadmin -M -X "<nvpair id='vm11-c' name='config' value='/etc/ferry/other.xml'/>"
+step abort "$(journal vm11 "$switched")" PRIMARY=1
+is "another guest's resource with its ID is left alone" "$? $(grep -c crm_ "$tmp/output")" "0 0"
+
 tap_end
