@@ -244,7 +244,8 @@ static int volume_write(const struct owner_store *store, struct owner_record *ow
 static const struct owner_backend volume_backend = {
 	.read = volume_read,
 	.write = volume_write,
-	.binds_node = true,
+	/* With two Primaries, a live migration moves the guest within the same epoch. */
+	.binds_node = false,
 };
 
 static const struct owner_backend *get_backend(const struct guest_ctx *ctx)

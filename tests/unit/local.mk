@@ -133,7 +133,7 @@ UNIT_TESTS += \
 	tests/unit/guest/test_owner \
 	tests/unit/guest/test_resume_policy
 tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \
-	owner_disk_read)
+	owner_disk_read owner_reclaim virt_get_info)
 tests_unit_guest_test_checkpoint_LDFLAGS = $(call wrap, \
 	virt_get_info virt_find_instance virt_instance_start virt_instance_alive \
 	virt_instance_wait_gone virt_save_begin virt_save_end image_pack signature_sign \

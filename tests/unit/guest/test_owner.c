@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* When a prefetched owner record may be used, and when the disk must be read again. */
+/* When a prefetched owner record may be used, and when a record binds the guest to a node. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +9,9 @@
 #include <cmocka.h>
 
 #include "lib/guest/guest.h"
+#include "lib/owner/claim.h"
 #include "lib/owner/disk.h"
+#include "tests/unit/wrap.h"
 
 #define NONCE "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define MIGRATION "11111111111111111111111111111111"
@@ -80,10 +82,29 @@ static void test_prefetched_record(void **state)
 			 6);
 }
 
+WRAP(int, virt_get_info, struct virt_dom *dom, struct virt_info *ret_info, struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(int, owner_reclaim, const struct owner_store *store, const struct owner_guest *guest,
+     struct ferry_error *err)
+{
+	return store->backend->binds_node;
+}
+
+/* Without a gate, the record still names the source after a live migration. */
+static void test_only_a_gate_binds_the_node(void **state)
+{
+	assert_true(guest_reclaim(NULL, &(struct guest_ctx){ .owner_in_store = false }, NULL));
+	assert_false(guest_reclaim(NULL, &(struct guest_ctx){ .owner_in_store = true }, NULL));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_prefetched_record),
+		cmocka_unit_test(test_only_a_gate_binds_the_node),
 	};
 
 	return cmocka_run_group_tests_name("guest_owner", tests, NULL, NULL);
