@@ -88,8 +88,9 @@ static int claim(const struct owner_store *store, const struct owner_guest *gues
 }
 
 /*
- * An interrupted claim reached the record, so this instance owns OWNER's epoch. It has been paused
- * since, and a migration whose reply was lost may have duplicated it, claim included: claim anew.
+ * An interrupted claim reached the record, so this instance owns OWNER's epoch. A migration whose
+ * reply was lost may have duplicated it, claim included: claim anew. The old claim is its only
+ * proof of ownership, and therefore becomes its nonce.
  */
 static int claim_again(const struct owner_store *store, const struct owner_guest *guest,
 		       const struct owner_record *owner, struct ferry_error *err)
@@ -105,7 +106,10 @@ static int claim_again(const struct owner_store *store, const struct owner_guest
 	}
 
 	original.meta = run_meta_held(owner->epoch, guest->meta.claim);
-	original.meta.user_paused = guest->meta.state == RUN_META_HELD && guest->meta.user_paused;
+	if (guest->meta.state != RUN_META_RESERVED) {
+		original.meta.state = guest->meta.state;
+		original.meta.user_paused = guest->meta.user_paused;
+	}
 	return claim(store, &original, owner->epoch, err);
 }
 
@@ -396,6 +400,8 @@ int owner_reclaim(const struct owner_store *store, const struct owner_guest *gue
 	r = check_node(store, guest, &owner, err);
 	if (r < 0)
 		return r;
+	if (verdict == VERDICT_RUN_CLAIMED)
+		return claim_again(store, guest, &owner, err);
 	return claim(store, guest, owner.epoch, err);
 }
 
@@ -418,6 +424,8 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	/* A paused instance may be left by a failed migration, so it never replaces an owner. */
 	if (!guest->running && (owner.epoch > 0 || guest->meta.epoch > 0))
 		return 0;
+	if (verdict == VERDICT_RUN_CLAIMED)
+		return claim_again(store, guest, &owner, err);
 
 	r = nonce_generate(nonce, err);
 	if (r < 0)
@@ -523,6 +531,7 @@ int owner_seal(const struct owner_store *store, const struct owner_guest *guest,
 		return r;
 
 	memcpy(owner.nonce, meta.claim, sizeof owner.nonce);
+	g_strlcpy(owner.node, store->node, sizeof owner.node);
 	owner.held = true;
 	owner.saved = false;
 	r = store->backend->write(store, &owner, err);

@@ -264,13 +264,15 @@ static int check_migration(struct vm_ctx *vm, const char *target, bool relay,
 static int adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
 		       struct ferry_error *err)
 {
-	const struct run_meta held = run_meta_held(vm->info.meta.epoch, vm->info.meta.nonce);
+	struct run_meta held = run_meta_held(vm->info.meta.epoch, vm->info.meta.nonce);
 	int r;
 
 	if (!record->paused || vm->info.state != VIRT_PAUSED_USER ||
 	    vm->info.meta.state != RUN_META_RUNNING)
 		return 0;
 	trace_event("pause-adopted", "%s", vm->domain);
+	/* If a claim was interrupted, the record may have that instead of the nonce. */
+	memcpy(held.claim, vm->info.meta.claim, sizeof held.claim);
 	r = virt_set_run_meta(vm->dom, &held, err);
 	return r < 0 ? r : virt_get_info(vm->dom, &vm->info, err);
 }

@@ -28,6 +28,7 @@
 
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define RUN "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+#define CLAIM "cccccccccccccccccccccccccccccccc"
 #define OTHER "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 #define MIGRATION_ID "11111111111111111111111111111111"
 #define QEMU_PID (INT32_MAX - 1) /* no real process */
@@ -225,7 +226,7 @@ int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *err)
 	(void)err;
 	v->info = (struct virt_info){
 		.state = VIRT_PAUSED_USER,
-		.meta = { .state = RUN_META_RUNNING, .epoch = 5, .nonce = RUN }
+		.meta = { .state = RUN_META_RUNNING, .epoch = 5, .nonce = RUN, .claim = CLAIM }
 	};
 	return 0;
 }
@@ -234,6 +235,7 @@ int __wrap_virt_set_run_meta(struct virt_dom *d, const struct run_meta *m, struc
 {
 	(void)d;
 	(void)err;
+	assert_string_equal(m->claim, CLAIM);
 	note(run_meta_state_name(m->state));
 	return 0;
 }

@@ -306,6 +306,53 @@ static void test_interrupted_with_sidecar(void **state)
 	interrupt_everywhere(&pair, reserved, 10);
 }
 
+static int reclaim(int fault)
+{
+	struct owner_guest guest = begin_call(fault);
+
+	guest.user_paused = !sim.running;
+	return owner_reclaim(&sim.store, &guest, NULL);
+}
+
+static void interrupt_reclaim(const struct owner_backend *backend, bool running)
+{
+	for (int first = 1; first <= MAX_FAULT_POINTS; first++) {
+		for (int second = 0; second <= MAX_FAULT_POINTS; second++) {
+			reset(backend, held);
+			assert_int_equal(resume(0), 0);
+			sim.running = running;
+			reclaim(first);
+			reclaim(second);
+			assert_int_equal(sim.meta.state, RUN_META_RUNNING);
+			assert_int_equal(reclaim(0), 0);
+			assert_claimed();
+			assert_int_equal(sim.running, running);
+		}
+	}
+}
+
+static void test_interrupted_reclaim(void **state)
+{
+	interrupt_reclaim(&single, true);
+	interrupt_reclaim(&single, false);
+	interrupt_reclaim(&pair, true);
+	interrupt_reclaim(&pair, false);
+}
+
+static void test_register_after_interruption(void **state)
+{
+	for (int fault = 0; fault <= MAX_FAULT_POINTS; fault++) {
+		struct owner_guest guest;
+
+		reset(&pair, held);
+		assert_int_equal(resume(0), 0);
+		assert_int_equal(reclaim(4), -EINTR);
+		guest = begin_call(fault);
+		owner_register(&sim.store, &guest, NULL);
+		assert_true(may_resume(&sim.meta));
+	}
+}
+
 /* The guest has run, although its metadata still says "reserved": its memory must be kept. */
 static void test_hold_after_interruption(void **state)
 {
@@ -344,6 +391,7 @@ static void test_parted_replica(void **state)
 	assert_int_equal(seal(0), 0);
 	assert_true(may_resume(&sim.meta));
 	assert_true(sim.record.held);
+	assert_string_equal(sim.record.node, "node2");
 
 	sim.record = parted;
 	assert_int_equal(seal(0), 0);
@@ -489,6 +537,8 @@ int main(void)
 		cmocka_unit_test(test_order),
 		cmocka_unit_test(test_interrupted),
 		cmocka_unit_test(test_interrupted_with_sidecar),
+		cmocka_unit_test(test_interrupted_reclaim),
+		cmocka_unit_test(test_register_after_interruption),
 		cmocka_unit_test(test_hold_after_interruption),
 		cmocka_unit_test(test_parted_replica),
 		cmocka_unit_test(test_interrupted_seal),
