@@ -147,9 +147,9 @@ static int parse_domain(const xmlNode *domain, struct domstatus *status, struct 
 		parse_disk(disk, status);
 	if (domxml_read_firmware(domain, status->uuid, &status->firmware, err) < 0)
 		return -EINVAL;
-	origin_from_domain(domain, &status->origin);
 	status->transient_tpm =
 		status->firmware.tpm[0] && xml_xpath_node(domain, DOMXML_TRANSIENT_TPM);
+	origin_from_domain(domain, status->name, status->uuid, &status->origin);
 	status->frozen = frozen_in_domain(domain);
 	status->incoming = xml_metadata_next(domain, NULL, INCOMING_URI) != NULL;
 	return run_meta_from_domain(domain, &status->meta, err);

@@ -243,7 +243,7 @@ static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_
 	if (domxml_read_firmware(domain, def->uuid, &def->firmware, err) < 0)
 		return -EINVAL;
 	def->memory_mib = parse_memory(domain);
-	origin_from_domain(domain, &def->origin);
+	origin_from_domain(domain, def->name, def->uuid, &def->origin);
 	takeover_request_from_domain(domain, &def->takeover);
 	def->incoming = xml_metadata_next(domain, NULL, INCOMING_URI) != NULL;
 	return run_meta_from_domain(domain, &def->meta, err);

@@ -17,7 +17,7 @@
 
 int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin)
 {
-	struct origin origin;
+	struct origin origin = { 0 };
 
 	if (strlen(path) >= sizeof origin.path)
 		return -ENAMETOOLONG;
@@ -28,20 +28,24 @@ int origin_of(const char *path, const void *content, size_t len, struct origin *
 	return 0;
 }
 
-static bool parse_origin(const xmlNode *node, struct origin *origin)
+static bool parse_origin(const xmlNode *node, const char *name, const char *uuid,
+			 struct origin *origin)
 {
 	return xml_attr(node, "path", origin->path, sizeof origin->path, NULL) == 0 &&
 	       origin->path[0] == '/' &&
 	       xml_attr(node, "hash", origin->hash, sizeof origin->hash, NULL) == 0 &&
-	       strspn(origin->hash, "0123456789abcdef") == ORIGIN_HASH - 1;
+	       strspn(origin->hash, "0123456789abcdef") == ORIGIN_HASH - 1 &&
+	       xml_prop(node, "domain", origin->domain, sizeof origin->domain, NULL) == 0 &&
+	       (!origin->domain[0] || strcmp(origin->domain, uuid) == 0 ||
+		strcmp(origin->domain, name) == 0);
 }
 
-bool origin_from_xml(const char *xml, struct origin *ret_origin)
+bool origin_from_xml(const char *xml, const char *name, const char *uuid, struct origin *ret_origin)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 
 	return xml_read_doc(xml, strlen(xml), ORIGIN_MAX, "the origin", &doc, NULL) == 0 &&
-	       parse_origin(xmlDocGetRootElement(doc), ret_origin);
+	       parse_origin(xmlDocGetRootElement(doc), name, uuid, ret_origin);
 }
 
 bool frozen_in_domain(const xmlNode *domain)
@@ -49,14 +53,15 @@ bool frozen_in_domain(const xmlNode *domain)
 	return xml_metadata_next(domain, NULL, FROZEN_URI) != NULL;
 }
 
-void origin_from_domain(const xmlNode *domain, struct origin *ret_origin)
+void origin_from_domain(const xmlNode *domain, const char *name, const char *uuid,
+			struct origin *ret_origin)
 {
 	const xmlNode *node = NULL;
 	struct origin origin;
 
 	memset(ret_origin, 0, sizeof *ret_origin);
 	while ((node = xml_metadata_next(domain, node, ORIGIN_URI)))
-		if (parse_origin(node, &origin))
+		if (parse_origin(node, name, uuid, &origin))
 			*ret_origin = origin;
 }
 
@@ -65,7 +70,8 @@ xmlNode *origin_to_node(const struct origin *origin)
 	xmlNode *node = xmlNewNode(NULL, (const xmlChar *)"file");
 
 	if (node && xmlNewProp(node, (const xmlChar *)"path", (const xmlChar *)origin->path) &&
-	    xmlNewProp(node, (const xmlChar *)"hash", (const xmlChar *)origin->hash))
+	    xmlNewProp(node, (const xmlChar *)"hash", (const xmlChar *)origin->hash) &&
+	    xmlNewProp(node, (const xmlChar *)"domain", (const xmlChar *)origin->domain))
 		return node;
 	xmlFreeNode(node);
 	return NULL;

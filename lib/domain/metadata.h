@@ -6,7 +6,11 @@
  * The origin is the path and hash of the XML file that the domain was started from. With it, a node
  * that lacks the file can still identify the domain, and others can detect that theirs differs:
  *
- *   <ferry-origin:file xmlns:ferry-origin="urn:ferry:origin:1" path="..." hash="16 hex digits"/>
+ *   <ferry-origin:file xmlns:ferry-origin="urn:ferry:origin:1" path="..." hash="16 hex digits"
+ *                      domain="..."/>
+ *
+ * A clone inherits the element, so it counts only in the domain that it names: by UUID, or by name
+ * if the file leaves the UUID to libvirt. Earlier releases neither write nor read that attribute.
  *
  * The frozen flag is set before the guest's file systems are frozen for a save, and cleared after
  * the thaw, so whichever node resumes the domain knows that it must thaw them. It is a separate
@@ -60,19 +64,22 @@ struct takeover_request {
 struct origin {
 	char path[512]; /* "" if not started from a file */
 	char hash[ORIGIN_HASH]; /* XXH3 of the file's bytes */
+	char domain[NAME_SIZE]; /* UUID or name; "" if it is not bound to a domain */
 };
 
 /* The origin for the file PATH with this content. -ENAMETOOLONG. */
 int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin);
 
 /* The origin in the <metadata> of a <domain>; path "" if there is none, or no valid one. */
-void origin_from_domain(const xmlNode *domain, struct origin *ret_origin);
+void origin_from_domain(const xmlNode *domain, const char *name, const char *uuid,
+			struct origin *ret_origin);
 
 /* Returns a new element without namespace, owned by the caller; NULL if out of memory. */
 xmlNode *origin_to_node(const struct origin *origin);
 
-/* Parse the result of virDomainGetMetadata(). Returns false if it is invalid. */
-bool origin_from_xml(const char *xml, struct origin *ret_origin);
+/* Parse the result of virDomainGetMetadata(). Returns false if it is invalid or inherited. */
+bool origin_from_xml(const char *xml, const char *name, const char *uuid,
+		     struct origin *ret_origin);
 
 /* Format for virDomainSetMetadata(). The caller frees the result; NULL if out of memory. */
 char *origin_to_xml(const struct origin *origin);

@@ -100,7 +100,7 @@ static bool domain_matches(const struct virt_api *api, virDomainPtr dom, const c
 			   const char *config)
 {
 	ferry_autofree char *xml = NULL;
-	char dom_uuid[UUID_SIZE];
+	char dom_uuid[UUID_SIZE] = "";
 	struct origin origin;
 
 	if (api->virDomainGetUUIDString(dom, dom_uuid) == 0 && strcmp(dom_uuid, uuid) == 0)
@@ -109,7 +109,8 @@ static bool domain_matches(const struct virt_api *api, virDomainPtr dom, const c
 		return false;
 	xml = api->virDomainGetMetadata(dom, VIR_DOMAIN_METADATA_ELEMENT, ORIGIN_URI,
 					VIR_DOMAIN_AFFECT_LIVE);
-	return xml && origin_from_xml(xml, &origin) && strcmp(origin.path, config) == 0;
+	return xml && origin_from_xml(xml, api->virDomainGetName(dom), dom_uuid, &origin) &&
+	       strcmp(origin.path, config) == 0;
 }
 
 int virt_lookup_active(struct virt_conn *conn, const char *uuid, const char *config,

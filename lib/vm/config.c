@@ -110,9 +110,14 @@ bool vm_config_hangs(const struct vm_opts *opts)
 
 int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_error *err)
 {
+	ferry_autofree struct domxml *def = NULL;
 	struct origin origin = { .path = "" };
+	int r = domxml_new(vm->xml, vm->xml_len, &def, err);
 
+	if (r < 0)
+		return r;
 	origin_of(vm->opts->config, vm->xml, vm->xml_len, &origin);
+	g_strlcpy(origin.domain, def->uuid[0] ? def->uuid : def->name, sizeof origin.domain);
 	return domxml_with_origin(vm->xml, vm->xml_len, &origin, ret_xml, err);
 }
 

@@ -82,6 +82,7 @@ void vm_identity_label(const struct vm_ctx *vm)
 	    strcmp(status.origin.path, vm->opts->config) == 0 ||
 	    origin_of(vm->opts->config, vm->xml, vm->xml_len, &origin) < 0)
 		return;
+	strcpy(origin.domain, status.uuid);
 	if (virt_set_origin(vm->dom, &origin, &err) < 0)
 		log_warning("%s: %s", vm->domain, err.text);
 }
@@ -175,10 +176,13 @@ static bool is_foreign(const struct vm_ctx *vm, const struct domstatus *status, 
 		return other_file && other_resource;
 	if (other_file || other_resource)
 		return true;
+	/* An origin that is not bound to its domain may be a clone's. */
+	if (match == BY_ORIGIN)
+		return !status->origin.domain[0] && has_other_disks(vm, status);
 	/* Ferry has started or adopted it, from a file that may have been moved and edited. */
 	if (!vm->uuid[0] && (status->origin.path[0] || status->meta.state != RUN_META_NONE))
 		return false;
-	return match != BY_ORIGIN && has_other_disks(vm, status);
+	return has_other_disks(vm, status);
 }
 
 /* Returns 1 if the guest is in *RET, -EEXIST if only another with its name or UUID is, else 0. */

@@ -122,6 +122,30 @@ check "the namesake is left alone" qemu_pid vm1
 namesake alias >"$xml"
 expect_stopped "the same disk by another path" config="$xml"
 
+# A clone has the metadata of its original.
+for uuid in "<uuid>$(domain_uuid vm1)</uuid>" ""; do
+	namesake ours | sed "s,</name>,&$uuid," >"$xml"
+	returns "an original starts${uuid:+ with a UUID}" 0 start config="$xml"
+	virsh dumpxml vm1 | sed 's,<name>vm1,<name>clone,; /<uuid>/d; s,/ours,/theirs,' >"$tmp/dump"
+	rm -r /run/ferry/guest
+	rename_domain
+	new_uuid
+	sed -i s,/ours,/other, "$xml"
+	expect_stopped "known by its origin alone" config="$xml"
+	namesake ours | sed "s,</name>,&$uuid," >"$xml"
+	# The second is what an earlier release wrote.
+	for edit in '' '/ferry-origin/s, domain="[^"]*",,'; do
+		sed "$edit" "$tmp/dump" >"$tmp/clone.xml"
+		virsh -q create "$tmp/clone.xml" >/dev/null
+		returns "its clone${edit:+, with an unbound origin}: probe" 7 probe config="$xml"
+		returns "stop" 0 stop config="$xml" stop_mode=destroy
+		check "the clone is left alone" virsh destroy clone
+	done
+done
+sed s,/theirs,/ours, "$tmp/clone.xml" | virsh -q create /dev/stdin >/dev/null
+returns "an unbound origin and the same disk: stop" 0 stop config="$xml" stop_mode=destroy
+check "that is the guest" not qemu_pid clone
+
 ids=+4711:+$(stat -c %g /var/lib/libvirt/qemu)
 label="<seclabel type='static' model='dac' relabel='yes'><label>$ids</label></seclabel>"
 domain_xml vm1 | sed "s,</domain>,$label&," >"$xml"

@@ -155,6 +155,7 @@ static void test_origin(void **state)
 		"<f:file xmlns:f='urn:ferry:origin:1' path='/vm1.xml' hash='0123456789abcde'/>",
 		"<f:file xmlns:f='urn:ferry:origin:1' path='/vm1.xml' hash='0123456789abcdex'/>",
 		"<f:file xmlns:f='urn:ferry:origin:1'/>",
+		"<file xmlns='urn:ferry:origin:1' path='/x' hash='0123456789abcdef' domain='x'/>",
 		"<f:file xmlns:f='urn:ferry:origin:2' path='/x' hash='0123456789abcdef'/>",
 	};
 	const struct run_meta held = { .state = RUN_META_HELD,
