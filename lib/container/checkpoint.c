@@ -25,6 +25,9 @@
 /* In the dump: its struct dump_format, and as "pre_dump" the signature of that. */
 #define FORMAT_FILE "ferry.json"
 
+/* In the staging directory: the container's proc_pid_mountinfo(5) before it was dumped here. */
+#define MOUNTS_FILE "mountinfo"
+
 #define CATALOG_TIMEOUT_MS 10000
 #define LOCATIONS_MAX 16
 
@@ -98,8 +101,12 @@ static int expire_in_child(void *arg, void *reply, struct ferry_error *err)
 int container_expire(const struct container *ct, uint64_t epoch, struct ferry_error *err)
 {
 	char domain[NAME_SIZE];
-	int r = bounded("deleting checkpoints", expire_in_child, &(struct expiry){ ct, epoch },
-			NULL, 0, deadline_min(ct->deadline, EXPIRE_TIMEOUT_MS), err);
+	int r = container_flush_volumes(ct, err);
+
+	if (r < 0)
+		return r;
+	r = bounded("deleting checkpoints", expire_in_child, &(struct expiry){ ct, epoch }, NULL, 0,
+		    deadline_min(ct->deadline, EXPIRE_TIMEOUT_MS), err);
 
 	/* A node that misses this keeps a checkpoint that the owner record refuses. */
 	for (enum part part = 0; part < PART_COUNT && container_store_is_local(ct->opts); part++)
@@ -346,6 +353,9 @@ static int prepare_running(struct save *save, struct ferry_error *err)
 	r = container_adopt(ct, err);
 	if (r < 0)
 		return r;
+	r = container_flush_volumes(ct, err);
+	if (r < 0)
+		return r;
 	r = expire_local(ct, ct->state.meta.epoch, err);
 	if (r < 0)
 		return r;
@@ -372,18 +382,65 @@ static int prepare_held(struct save *save, struct ferry_error *err)
 	return ct->state.format.incremental ? store_pre_dump(save, err) : 0;
 }
 
+static int note_mounts(const struct container *ct, struct ferry_error *err)
+{
+	g_autofree char *from = g_strdup_printf("/proc/%d/mountinfo", (int)ct->info.pid);
+	g_autofree char *to = g_build_filename(ct->staging, MOUNTS_FILE, NULL), *text = NULL;
+	g_autoptr(GError) error = NULL;
+
+	if (!g_file_get_contents(from, &text, NULL, &error) ||
+	    !g_file_set_contents_full(to, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, &error))
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
+	return 0;
+}
+
+/* Flush each of the node's file systems that the container could write to. */
+static int flush_mounts(const struct container *ct, struct ferry_error *err)
+{
+	g_autofree char *path = g_build_filename(ct->staging, MOUNTS_FILE, NULL);
+	g_autofree char *inside = NULL, *outside = NULL;
+	g_autoptr(GError) error = NULL;
+	g_auto(GStrv) lines = NULL;
+
+	if (access(path, F_OK) < 0 && errno == ENOENT) /* the dump is from a checkpoint */
+		return 0;
+	if (!g_file_get_contents(path, &inside, NULL, &error) ||
+	    !g_file_get_contents("/proc/self/mountinfo", &outside, NULL, &error))
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
+	lines = g_strsplit(g_strchomp(outside), "\n", 0);
+	for (char **line = lines; *line; line++) {
+		g_auto(GStrv) fields = g_strsplit(*line, " ", 0);
+		g_autofree char *writable = g_strdup_printf(" %s [^ ]+ [^ ]+ rw", fields[2]);
+		g_autofree char *dir = g_strcompress(fields[4]);
+		int r;
+
+		if (!g_regex_match_simple(writable, inside, G_REGEX_RAW, 0))
+			continue;
+		r = io_sync_file_system(dir);
+		/* NFS may keep root out, but it flushes a file when that is closed. */
+		if (r < 0 && r != -ENOTDIR && r != -ENOENT && r != -EACCES)
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", dir,
+					 strerror(-r));
+	}
+	return 0;
+}
+
 static int dump_running(const struct save *save, struct ferry_error *err)
 {
 	struct container *ct = save->ct;
 	const uint64_t needed = ct->driver->dump_copies * save->size;
 	const uint64_t available = io_free_space(ct->staging);
+	int r;
 
 	if (available < needed)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
 				 "%s: not enough space for the dump: need %llu bytes, have %llu",
 				 CONTAINER_STAGING, (unsigned long long)needed,
 				 (unsigned long long)available);
-	return container_hold(ct, save->pre_dump[0], err);
+	r = note_mounts(ct, err);
+	if (r == 0)
+		r = flush_mounts(ct, err); /* so that little is left for the downtime */
+	return r < 0 ? r : container_hold(ct, save->pre_dump[0], err);
 }
 
 static int write_format(const struct save *save, struct ferry_error *err)
@@ -432,6 +489,9 @@ static int write_checkpoint(struct container *ct, const char *target, struct fer
 	if (r < 0)
 		return r;
 	r = running ? dump_running(&save, err) : 0;
+	if (r < 0)
+		return r;
+	r = flush_mounts(ct, err);
 	if (r < 0)
 		return r;
 	r = write_format(&save, err);

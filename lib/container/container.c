@@ -635,6 +635,25 @@ static int undo_dump(struct container *ct, struct ferry_error *err)
 	return r;
 }
 
+static int flush_volumes(void *arg, void *reply, struct ferry_error *err)
+{
+	const char *dir = arg;
+	const int r = io_sync_file_system(dir);
+
+	(void)reply;
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", dir, strerror(-r)) : 0;
+}
+
+int container_flush_volumes(const struct container *ct, struct ferry_error *err)
+{
+	g_autofree char *dir = g_strdup(ct->info.volume_dir);
+
+	if (!dir[0] || !ct->state.restored)
+		return 0;
+	return bounded("flushing its volumes", flush_volumes, dir, NULL, 0,
+		       deadline_reserve(ct->deadline, 2, INT32_MAX), err);
+}
+
 static int restore_or_start(const struct owner_guest *guest, struct ferry_error *err)
 {
 	struct container *ct = guest->opaque;
@@ -656,7 +675,7 @@ static int restore_or_start(const struct owner_guest *guest, struct ferry_error 
 	note_process(ct);
 	if (ct->driver->remove_images)
 		ct->driver->remove_images(ct);
-	if (from_dump && ct->driver->release_volumes)
+	if (from_dump && ct->driver->release_volumes && container_flush_volumes(ct, NULL) == 0)
 		ct->driver->release_volumes(ct);
 	return 0;
 }

@@ -224,6 +224,9 @@ int container_adopt(struct container *ct, struct ferry_error *err);
  */
 int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err);
 
+/* Make the anonymous volumes durable. Call this before deleting what they were restored from. */
+int container_flush_volumes(const struct container *ct, struct ferry_error *err);
+
 /* Dump the memory of the running container to CT->pre_dump_dir. It keeps running. */
 int container_pre_dump(struct container *ct, struct ferry_error *err);
 

@@ -155,6 +155,13 @@ int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode)
 	return sync_parent(path);
 }
 
+int io_sync_file_system(const char *dir)
+{
+	ferry_autoclose int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	return fd < 0 || syncfs(fd) < 0 ? -errno : 0;
+}
+
 int io_remove_file(const char *path)
 {
 	if (unlink(path) < 0)

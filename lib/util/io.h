@@ -35,6 +35,9 @@ int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode);
 /* fsync(2) for a file, a directory or a block device. */
 int io_sync(const char *path);
 
+/* syncfs(2) for the file system of the directory DIR. */
+int io_sync_file_system(const char *dir);
+
 /* Delete PATH durably, if it exists. */
 int io_remove_file(const char *path);
 

@@ -246,6 +246,25 @@ returns "renamed while it runs, its stop outlasts an error of the CIB" 0 stop st
 wait $!
 check "and ends it" not runs
 
+# flushes ACTION: prints its flushes of podman's volumes, dumps, commits and deletions, in order
+flushes() {
+	cp /run/agent-vm "$tmp/agent"
+	sed -i "s|^exec |&strace -DfyI1 -o $tmp/trace -e trace=syncfs,%file |" /run/agent-vm
+	agent "$1" pre_dump=false
+	cp "$tmp/agent" /run/agent-vm
+	sed -nE 's/.*syncfs.*<.run(.runtime.volumes)?>.*/flush/p; s/.*execve.*"--export".*/dump/p
+		s/.*(rename| link).*redis@container.*/commit/p
+		s/.*unlink.*(dumped-|redis@container.*ram").*= 0/delete/p' "$tmp/trace" |
+		uniq | xargs
+}
+if needs strace "the order of flushes"; then
+	start_with_volume flushed
+	is "its files are flushed before the commit" "$(flushes stop)" "flush dump flush commit"
+	is "a restored volume is flushed before its copies are deleted" "$(flushes start)" \
+		"flush delete flush delete"
+	agent stop stop_mode=destroy
+fi
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
