@@ -471,6 +471,8 @@ static int stop(struct container *ct, struct ferry_error *err)
 	error_clear(&cause);
 	if (container_is_active(ct))
 		adopt_or_warn(ct);
+	else
+		container_record_checkpoint(ct);
 	if (!should_save(ct))
 		return shut_down(ct, err);
 	r = save(ct, NULL, &cause);

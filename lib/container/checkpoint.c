@@ -15,6 +15,7 @@
 #include "lib/checkpoint/store_dir.h"
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
+#include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -545,6 +546,32 @@ static int read_owner(struct container *ct, const struct run_meta *meta,
 				 OWNER_REASON_SIZE, err);
 }
 
+static int record_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+	char conflict[OWNER_REASON_SIZE];
+	struct container *ct = arg;
+	struct owner_record owner;
+	int r = find_dump(ct, &manifest, err);
+
+	(void)reply;
+	if (r < 0)
+		return r;
+	ct->state.meta = manifest_run_meta(&manifest);
+	owner_shared_set_caching(&ct->shared, false);
+	r = read_owner(ct, &ct->state.meta, &owner, conflict, err);
+	if (r == 0 && !owner.saved)
+		add_to_record(ct, manifest.id);
+	return r;
+}
+
+void container_record_checkpoint(struct container *ct)
+{
+	bounded("recording the checkpoint", record_in_child, ct, NULL, 0,
+		deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX), EXPIRE_TIMEOUT_MS),
+		NULL);
+}
+
 /* Only spares the extraction: the claim decides. */
 static int check_epoch(struct container *ct, const struct manifest *manifest,
 		       struct ferry_error *err)
@@ -799,12 +826,31 @@ static bool needs_other_copy(int r)
 	return r == -ENOENT || r == -ESTALE || is_unreadable(r);
 }
 
+/* Only the store that has the sidecar file can show that a migration has left no checkpoint. */
+static int check_store(struct container *ct, struct ferry_error *err)
+{
+	struct owner_record owner;
+	bool found = false;
+	int r;
+
+	if (access(ct->shared.file, F_OK) == 0)
+		return 0;
+	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
+	if (r < 0 || !found || !owner.has_sidecar)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s is missing, so the store is new or not mounted", ct->shared.file);
+}
+
 int container_load(struct container *ct, const char *fingerprint, struct ferry_error *err)
 {
 	struct ferry_error failure = FERRY_ERROR_INIT;
 	enum part damaged = PART_DUMP;
-	int r = load_local(ct, fingerprint, &damaged, err);
+	int r = container_store_is_local(ct->opts) ? 0 : check_store(ct, err);
 
+	if (r < 0)
+		return r;
+	r = load_local(ct, fingerprint, &damaged, err);
 	if (!needs_other_copy(r) || !container_store_is_local(ct->opts))
 		return r;
 	if (fetch(ct, is_unreadable(r) ? damaged : PART_COUNT, &failure)) {

@@ -17,6 +17,9 @@
  */
 int container_save(struct container *ct, const char *target, struct ferry_error *err);
 
+/* Add a valid checkpoint to the owner record, if a migration or an interruption has left one. */
+void container_record_checkpoint(struct container *ct);
+
 /*
  * Verify the current checkpoint and extract it, so that the container is held. FINGERPRINT is from
  * container_prepare(). -ENOENT: there is none. container_is_unusable() tells the errors to which

@@ -265,6 +265,18 @@ if needs strace "the order of flushes"; then
 	agent stop stop_mode=destroy
 fi
 
+agent start $shared && agent stop $shared stop_mode=destroy
+mv $store $store.away
+returns "a store that is not mounted may have a migration's dump" 1 start $shared on_stale=fail
+agent stop $shared stop_mode=destroy
+mkdir -m 700 $store.upper $store.work
+mount -t overlay -o lowerdir=$store.away,upperdir=$store.upper,workdir=$store.work shared $store
+agent start $shared && agent migrate_to $shared CRM_meta_migrate_target=node2
+agent stop $shared && rm $store/redis@*
+returns "the stop after a failed migration records the dump" 1 start $shared on_stale=fail
+agent stop $shared stop_mode=destroy
+umount $store
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
