@@ -39,7 +39,8 @@ static const struct statefile lock_file = { STATEFILE_LOCK, ".container", name_v
 
 static bool is_held(const struct container *ct)
 {
-	return !container_is_active(ct) && (ct->state.dumped || container_is_unexported(ct));
+	return !container_is_active(ct) &&
+	       (ct->state.dumped || ct->state.restore_failed || container_is_unexported(ct));
 }
 
 /* ---- health ---- */
@@ -338,6 +339,8 @@ static int reload(struct container *ct, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
+	if (ct->state.restore_failed)
+		return container_settle_restore(ct, err);
 	r = container_refresh(ct, err);
 	if (r < 0 || ct->state.meta.state != RUN_META_HELD)
 		return r;
@@ -482,6 +485,9 @@ static int stop(struct container *ct, struct ferry_error *err)
 		r = save(ct, NULL, &cause);
 	if (r == 0)
 		return 0;
+	/* A rollback that has failed may have restored it all the same. */
+	if (!container_is_active(ct) && reload(ct, err) < 0)
+		return -EIO;
 	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || is_held(ct)))
 		return error_set(err, OCF_ERR_GENERIC, -r, "on_full='fail': cannot save it: %s",
 				 cause.text);

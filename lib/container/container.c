@@ -85,6 +85,7 @@ static int parse_state(struct json_object *obj, struct container_state *state,
 	g_strlcpy(state->instance, json_get_string(obj, "instance"), sizeof state->instance);
 	state->dumped = json_get_bool(obj, "dumped");
 	state->dumping = json_get_bool(obj, "dumping");
+	state->restore_failed = json_get_bool(obj, "restore_failed");
 	state->restored = json_get_bool(obj, "restored");
 	state->format = dump_format_from_json(obj);
 	state->pid = json_object_get_int(json_object_object_get(obj, "pid"));
@@ -131,6 +132,7 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 	json_add_string(obj, "fingerprint", state->fingerprint);
 	json_add(obj, "dumped", json_object_new_boolean(state->dumped));
 	json_add(obj, "dumping", json_object_new_boolean(state->dumping));
+	json_add(obj, "restore_failed", json_object_new_boolean(state->restore_failed));
 	json_add(obj, "restored", json_object_new_boolean(state->restored));
 	dump_format_to_json(&state->format, obj);
 	json_add(obj, "pid", json_object_new_int(state->pid));
@@ -557,27 +559,41 @@ static void note_process(struct container *ct)
 		state->pid = 0;
 }
 
-/* The dump stays valid only with proof that nothing has run from it. */
+int container_settle_restore(struct container *ct, struct ferry_error *err)
+{
+	int r = container_refresh(ct, err);
+
+	if (r == 0)
+		r = criu_terminate(ct->info.criu_dir, deadline_in(0), ct->deadline, err);
+	if (r == 0 && container_is_active(ct))
+		r = container_refresh(ct, err);
+	ct->state.restore_failed = r < 0;
+	ct->state.dumped =
+		r == 0 && criu_restore_progress(ct->info.criu_dir) != CRIU_MAY_HAVE_RESUMED;
+	return container_write_state(ct, err) < 0 ? -EIO : r;
+}
+
+/* Returns 0 if the container runs nevertheless. */
 static int restore_failed(struct container *ct, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	enum criu_progress progress;
 
-	if (container_refresh(ct, &cause) < 0 ||
-	    criu_terminate(ct->info.criu_dir, deadline_in(0), ct->deadline, &cause) < 0) {
+	if (container_settle_restore(ct, &cause) < 0) {
 		log_warning("%s: %s", ct->opts->name, cause.text);
 		return -EIO;
+	}
+	if (container_is_active(ct) && criu_has_restored(ct->info.criu_dir)) {
+		log_warning("%s: %s; it runs nevertheless", ct->opts->name, err->text);
+		error_clear(err);
+		return 0;
 	}
 	criu_explain(ct->info.criu_dir, CRIU_RESTORE_LOG, err);
 	progress = criu_restore_progress(ct->info.criu_dir);
-	ct->state.dumped = progress != CRIU_MAY_HAVE_RESUMED;
 	if (container_destroy(ct, &cause) < 0) {
-		ct->state.dumped = false;
 		log_warning("%s: %s", ct->opts->name, cause.text);
 		return -EIO;
 	}
-	if (container_write_state(ct, &cause) < 0)
-		log_warning("%s", cause.text);
 	return progress == CRIU_NOT_STARTED ? -EIO : -ENOEXEC;
 }
 
@@ -597,8 +613,9 @@ int container_restore(struct container *ct, struct ferry_error *err)
 	ct->deadline = deadline_reserve(deadline, RESTORE_SHARE, RESTORE_RESERVE_MAX_MS);
 	r = ct->driver->restore(ct, err);
 	ct->deadline = deadline;
-	if (r < 0) {
+	if (r < 0)
 		r = restore_failed(ct, err);
+	if (r < 0) {
 		error_context(err, "cannot restore");
 		return r;
 	}

@@ -74,6 +74,7 @@ struct container_state {
 	struct dump_format format;
 
 	bool dumping; /* a dump has begun and not succeeded, and nothing has run from it */
+	bool restore_failed; /* and container_settle_restore() has yet to succeed */
 	bool restored; /* the container and its anonymous volumes were made from a dump */
 
 	/* The first process, so that a monitor need not run the runtime. 0 if unknown. */
@@ -223,6 +224,9 @@ int container_adopt(struct container *ct, struct ferry_error *err);
  * STARTING: the resource runs nowhere, so also memory that the record does not mention.
  */
 int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err);
+
+/* After a failed restore, end CRIU. The dump is held again if provably nothing has run from it. */
+int container_settle_restore(struct container *ct, struct ferry_error *err);
 
 /* Make the anonymous volumes durable. Call this before deleting what they were restored from. */
 int container_flush_volumes(const struct container *ct, struct ferry_error *err);

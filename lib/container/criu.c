@@ -231,6 +231,11 @@ bool criu_has_dumped(const char *dir)
 	return search_log(dir, CRIU_DUMP_LOG, "Dumping finished successfully", NULL) > 0;
 }
 
+bool criu_has_restored(const char *dir)
+{
+	return search_log(dir, CRIU_RESTORE_LOG, "Restore finished successfully", NULL) > 0;
+}
+
 /* CRIU dumps private pages once for each process that maps them, and shared ones once. */
 uint64_t criu_estimate_size(pid_t pid)
 {

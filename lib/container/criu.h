@@ -44,3 +44,6 @@ uint64_t criu_estimate_size(pid_t pid);
 
 /* Whether the log in DIR proves that a dump is complete, and has ended the processes. */
 bool criu_has_dumped(const char *dir);
+
+/* Whether the log in DIR shows that a restore has resumed all processes. */
+bool criu_has_restored(const char *dir);

@@ -277,6 +277,17 @@ returns "the stop after a failed migration records the dump" 1 start $shared on_
 agent stop $shared stop_mode=destroy
 umount $store
 
+for call in "container inspect" rm; do
+	agent start && agent stop
+	echo "$call" >/run/runtime/next-fault
+	agent start || agent stop
+	returns "a restore fails, and then '$call': the memory is kept" 0 start on_stale=fail
+done
+agent start && agent stop
+touch /run/runtime/late-fault
+returns "podman fails after CRIU has resumed it: it runs on" 0 start on_stale=fail
+agent stop stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
