@@ -38,10 +38,12 @@
 #define RESTORE_RESERVE_MAX_MS 120000
 
 #define RETRY_MS 1000
+#define SIDECAR_TIMEOUT_MS 3000
 
 static const struct statefile state_file = { STATEFILE_RUN "/container", ".json", name_valid };
 static const struct statefile failed_file = { STATEFILE_RUN "/container", ".failed", name_valid };
 static const struct statefile namesake_file = { STATEFILE_LIB "/namesake", ".run", name_valid };
+static const struct statefile revoke_file = { STATEFILE_LIB "/namesake", ".due", name_valid };
 
 bool container_name_valid(const char *name)
 {
@@ -766,7 +768,15 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	guest = get_guest(ct);
-	return owner_register(&store, &guest, err);
+	r = owner_register(&store, &guest, err);
+	if (r == 0)
+		statefile_remove(&revoke_file, ct->opts->name, NULL);
+	return r;
+}
+
+bool container_must_revoke(const struct container *ct)
+{
+	return statefile_exists(&revoke_file, ct->opts->name);
 }
 
 int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err)
@@ -778,16 +788,24 @@ int container_note_namesake(struct container *ct, bool starting, struct ferry_er
 	bool found = false;
 	int r;
 
-	if (statefile_read(&namesake_file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
+	if (!container_must_revoke(ct) &&
+	    statefile_read(&namesake_file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
 	    strcmp(noted, ct->info.last_run) == 0)
 		return 0;
 	r = container_claim_store(ct, err);
+	if (r != -EEXIST)
+		statefile_write(&revoke_file, ct->opts->name, "", NULL);
 	if (r < 0)
 		return r;
 	r = starting ? owner_invalidate(&store, &guest, err)
 		     : owner_revoke_saved(&store, &guest, err);
-	if (r < 0)
+	if (r < 0) {
+		/* Without the CIB, only this reaches the other nodes. */
+		owner_shared_advance_file(&ct->shared, deadline_in(SIDECAR_TIMEOUT_MS));
+		owner_shared_set_caching(&ct->shared, false);
 		return r;
+	}
+	statefile_remove(&revoke_file, ct->opts->name, NULL);
 	/* Any later checkpoint is younger than this run, whatever the clocks say. */
 	if (ct->info.last_run[0] &&
 	    owner_cib_read(ct->uuid, ct->deadline, &found, &owner, NULL) == 0 &&

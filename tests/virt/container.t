@@ -288,6 +288,18 @@ touch /run/runtime/late-fault
 returns "podman fails after CRIU has resumed it: it runs on" 0 start on_stale=fail
 agent stop stop_mode=destroy
 
+agent start && agent stop
+podman run -d --name=redis --network none redis
+agent probe && crash
+returns "started by hand: a probe makes the checkpoint stale" 1 start on_stale=fail
+agent start && agent stop
+podman run -d --name=redis --network none redis
+mount --bind /dev/null "$libcib"
+returns "started by hand: it is stopped without the CIB" 0 stop stop_mode=shutdown
+umount -l "$libcib"
+returns "started by hand: that makes the checkpoint stale too" 1 start on_stale=fail
+agent stop stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
