@@ -102,6 +102,36 @@ static int check_node(struct json_object *args, struct json_object *reply,
 
 const struct node_op cross_op_check_node = { "cross-check-node", check_node };
 
+/* These are not copied. NODE, which is NULL for this one, shares them or has declared copies. */
+static int check_readonly(const struct plan *plan, const char *node, struct ferry_error *err)
+{
+	struct json_object *disks = json_object_object_get(plan->request, "disks");
+
+	for (size_t i = 0; i < json_array_length(disks); i++) {
+		struct json_object *disk = json_object_array_get_idx(disks, i);
+		const char *target = json_get_string(disk, "target");
+		const struct domxml_disk *live = definition_find_disk(plan->live, target);
+		json_auto struct json_object *reply = NULL;
+		int r;
+
+		if (!live || !live->readonly || json_get_bool(disk, "is_assumed"))
+			continue;
+		r = node_call(node, &sharing_op_check, disk, plan->opts.deadline, &reply, err);
+		if (r < 0)
+			return r;
+		if (json_get_number(reply, "sharing") == SHARING_PROVED)
+			continue;
+		r = error_set(err, OCF_ERR_CONFIGURED, ENODATA,
+			      "%s: the read-only %s is not shared; copy it here, and add "
+			      "--assume-shared %s",
+			      target, json_get_string(disk, "path"), target);
+		if (node)
+			error_context(err, "%s", node);
+		return r;
+	}
+	return 0;
+}
+
 /* This node */
 
 static int check_host(const struct plan *plan, struct ferry_error *err)
@@ -149,14 +179,8 @@ static int sort_disks(struct plan *plan, const struct conversion *offered, struc
 		const bool in_doubt = sharing == SHARING_UNKNOWN || sharing == SHARING_SAME_ADDRESS;
 		const struct convert_disk *copy = NULL;
 
-		if (live && live->readonly) {
-			if (sharing == SHARING_PROVED || json_get_bool(disk, "is_assumed"))
-				continue;
-			return error_set(err, OCF_ERR_CONFIGURED, ENODATA,
-					 "%s: the read-only %s is not shared; copy it here, and "
-					 "add --assume-shared %s",
-					 target, json_get_string(disk, "path"), target);
-		}
+		if (live && live->readonly)
+			continue;
 		for (unsigned int j = 0; j < offered->ndisks; j++)
 			if (strcmp(offered->disks[j].target, target) == 0 && live &&
 			    !live->shareable)
@@ -273,6 +297,10 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 	opts->address_attribute = layout_param(plan->params, "migration_address_attribute");
 	if (convert_plan_replica(plan->conv, conv->xml, opts, err) < 0)
 		return -EINVAL;
+	for (unsigned int i = 0; i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i) &&
+		    check_readonly(plan, conv->peers[i], err) < 0)
+			return -EINVAL;
 	peers = conversion_join_peers(conv, " and ");
 	plan->storage = g_strdup_printf("DRBD resource %s in %s, on %s and %s", conv->resource,
 					conv->replica.vg, conv->node, peers);
@@ -413,6 +441,8 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
 		r = node_call(*node, &cross_op_check_node, args, plan->opts.deadline, NULL, &cause);
+		if (r == 0)
+			r = check_readonly(plan, *node, &cause);
 		if (r == 0) {
 			g_string_append_printf(nodes, " %s", *node);
 			r = check_transport(plan, *node, err);
@@ -489,8 +519,9 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 	    subject_load(&end->guest, conv->domain, err) < 0 ||
 	    map_networks(&plan, json_get_string(request, "live_xml"), ret_live_xml, err) < 0 ||
 	    map_networks(&plan, offered.xml, &conv->xml, err) < 0 ||
-	    sort_disks(&plan, &offered, err) < 0 || check_host(&plan, err) < 0 ||
-	    plan_storage(&plan, err) < 0 || check_options(&plan, err) < 0)
+	    check_readonly(&plan, NULL, err) < 0 || sort_disks(&plan, &offered, err) < 0 ||
+	    check_host(&plan, err) < 0 || plan_storage(&plan, err) < 0 ||
+	    check_options(&plan, err) < 0)
 		return -EINVAL;
 	choose_nvram(&plan);
 	if (localize(&plan, ret_live_xml, err) < 0 || localize(&plan, &conv->xml, err) < 0)

@@ -109,5 +109,17 @@ moves "to a cluster's shared pool" node4 node1 /srv/shared/vm1-vda.qcow2 --pool 
 moves "between clusters that share the image" node1 node6 /srv/shared/vm1-vda.qcow2
 expect_result "... which is not copied" 0 "vda: /srv/shared/vm1-vda.qcow2 is shared"
 is "... and both nodes may run it" "$(on node6 'crm_resource -r vm1 -g peers')" "node6 node5"
+
+# node2 has another file where node4 and node1 share a read-only disk.
+shared_mount node4
+on_each "node1 node4" 'ln -s /srv/shared/ro.img /srv/ro.img'
+on_each "node2 node4" 'truncate -s 4M /srv/ro.img /srv/rw.img'
+echo "<domain type='qemu'><name>ro</name><memory>16384</memory><os><type>hvm</type></os></domain>" |
+	on -i node4 'virsh -q define /dev/stdin &&
+		virsh -q attach-disk ro /srv/rw.img vda --config &&
+		virsh -q attach-disk ro /srv/ro.img vdb --config --mode readonly &&
+		virsh -q start ro' >/dev/null
+ferry node4 migrate ro --to-cluster node1 --dry-run "$CONVERT_PARAMS"
+expect_result "refused: another read-only disk on the peer" 6 "node2: vdb: the read-only"
 none "no node was fenced" fencing_requests
 test_end
