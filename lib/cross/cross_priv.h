@@ -24,14 +24,16 @@ struct cross_record {
 	bool applied; /* this end has done all that CROSS_COMMITTED or CROSS_ABORTED asks for */
 	struct conversion conv;
 	int64_t since_ms; /* by the wall clock: from when on nothing may run it at this end; or 0 */
-	struct domlog_position log; /* before the migration */
 
 	/* The source */
+	struct domlog_position log; /* before the migration */
 	bool sent; /* libvirt has reported its success */
 
 	/* The destination */
 	bool is_cluster;
-	char boot_id[UUID_SIZE]; /* the kernel's, when LOG was taken; or "" */
+	int64_t absent_ms; /* by the wall clock: when there was no QEMU, and nothing to keep */
+	char boot_id[UUID_SIZE]; /* the kernel's at that time, or "" */
+	uint64_t qemu_start; /* virt_instance_start() of the QEMU that has arrived, or 0 */
 	char nodes[CLUSTER_MAX_NODES * NAME_SIZE]; /* on shared storage: those that may run it */
 	char new_nvram[512]; /* the file for its UEFI variables, or "" */
 };

@@ -39,6 +39,15 @@ static int flush(const char *path, struct ferry_error *err)
 		     : 0;
 }
 
+/* Within one boot, this tells a domain's QEMUs apart. 0 if there is none, or it is unknown. */
+static uint64_t get_qemu_start(const struct cross_record *record)
+{
+	const pid_t pid = virt_find_instance(record->conv.domain, record->uuid);
+	uint64_t start;
+
+	return pid > 0 && virt_instance_start(pid, &start) == 0 ? start : 0;
+}
+
 /* libvirt gives the domain this state at the end of its migration. Only then is all of it here. */
 static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct ferry_error *err)
 {
@@ -56,6 +65,9 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	if (r == 0 && tpm[0] && access(tpm, F_OK) == 0)
 		r = flush(tpm, err);
 	end->record.since_ms = g_get_real_time() / 1000;
+	/* A recovery may see a later QEMU, which knows nothing of the writes of the first. */
+	if (end->began)
+		end->record.qemu_start = get_qemu_start(&end->record);
 	*ret_memory = MEMORY_MOVED;
 	return r;
 }
@@ -64,7 +76,6 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 static bool may_have_new_data(const struct cross_end *end)
 {
 	const struct cross_record *record = &end->record;
-	const enum domlog_fate fate = qemu_log_fate(record->conv.domain, &record->log);
 	char boot_id[UUID_SIZE];
 
 	if (record->conv.ndisks == 0)
@@ -72,15 +83,13 @@ static bool may_have_new_data(const struct cross_end *end)
 	/* libvirt does not flush its log, so after a crash that may lack a whole run. */
 	if (proc_boot_id(boot_id) < 0 || strcmp(boot_id, record->boot_id) != 0)
 		return true;
-	/* A later QEMU knows nothing of the writes of the first. */
-	if (fate == DOMLOG_RESTARTED || (fate == DOMLOG_ROTATED && !end->began))
-		return true;
+	if (record->since_ms > 0)
+		return !is_ours(end) || !record->qemu_start ||
+		       get_qemu_start(record) != record->qemu_start ||
+		       qmp_may_have_written(end->guest.dom);
 	/* Only the process that has followed the migration knows that nothing has arrived. */
-	if (end->began && record->since_ms <= 0)
-		return false;
-	if (is_ours(end))
-		return qmp_may_have_written(end->guest.dom);
-	return record->since_ms > 0 || fate == DOMLOG_STARTED;
+	return !end->began &&
+	       (is_ours(end) || qemu_log_changed(record->conv.domain, record->absent_ms));
 }
 
 static int clean_up(struct cross_end *end, struct ferry_error *err)
@@ -110,7 +119,7 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 	/* Nobody can resume it any more, and a second attempt could not ask its QEMU. */
 	end->record.since_ms = 0;
 	proc_boot_id(end->record.boot_id);
-	end->record.log = qemu_log_mark(domain);
+	end->record.absent_ms = wall_ms();
 	/* The file system may be full of the very copy that is to be deleted. */
 	cross_end_write(end, CROSS_ABORTED, NULL);
 	if (end->record.new_nvram[0])
@@ -303,7 +312,7 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 
 	end->began = true;
 	proc_boot_id(record->boot_id);
-	record->log = qemu_log_mark(record->conv.domain);
+	record->absent_ms = wall_ms();
 	if (cross_end_write(end, CROSS_RECEIVING, err) < 0 || cross_create_storage(end, err) < 0 ||
 	    write_nvram(record->new_nvram, record->id, json_get_string(message, "nvram"), err) <
 		    0 ||

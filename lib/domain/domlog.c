@@ -92,20 +92,3 @@ bool domlog_started(const struct domlog_position *since, const char *text, size_
 	}
 	return false;
 }
-
-enum domlog_fate domlog_fate(const struct domlog_position *since, const char *text, size_t len)
-{
-	static const struct domlog_position all = { 0 };
-	const size_t tail_len = (size_t)(since->size - domlog_tail_offset(since->size));
-	const char *first;
-
-	if (len < tail_len || domlog_position(text, since->size).sum != since->sum)
-		return DOMLOG_ROTATED;
-	first = memmem(text + tail_len, len - tail_len, start, strlen(start));
-	if (!first)
-		return DOMLOG_NOT_STARTED;
-	len -= (size_t)(first - text);
-	if (domlog_started(&all, first + 1, len - 1))
-		return DOMLOG_RESTARTED;
-	return domlog_started(&all, first, len) ? DOMLOG_STARTED : DOMLOG_NOT_STARTED;
-}

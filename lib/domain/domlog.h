@@ -42,13 +42,3 @@ bool domlog_migrated(const struct domlog_position *since, const char *text, size
  * TEXT is as above. Returns true if the log was rotated.
  */
 bool domlog_started(const struct domlog_position *since, const char *text, size_t len);
-
-enum domlog_fate {
-	DOMLOG_NOT_STARTED, /* there was no start, or it has failed */
-	DOMLOG_STARTED,
-	DOMLOG_RESTARTED, /* a later start has not failed */
-	DOMLOG_ROTATED,
-};
-
-/* What has become of the first start after SINCE. TEXT is as above. */
-enum domlog_fate domlog_fate(const struct domlog_position *since, const char *text, size_t len);

@@ -189,12 +189,6 @@ bool virt_log_started(const char *domain, const struct domlog_position *since);
 /* Whether the domain's log was written or rotated after that time of the wall clock. */
 bool qemu_log_changed(const char *domain, int64_t since_ms);
 
-/* Like virt_log_position(), but the position is still valid after a crash of the host. */
-struct domlog_position qemu_log_mark(const char *domain);
-
-/* See domlog_fate(). A log that cannot be read counts as rotated. */
-enum domlog_fate qemu_log_fate(const char *domain, const struct domlog_position *since);
-
 /* Whether its last QEMU was ended to revert to a snapshot. True when in doubt. */
 bool qemu_log_reverting(const char *domain);
 

@@ -226,26 +226,6 @@ bool qemu_log_reverting(const char *domain)
 	return !last || g_str_has_prefix(strchr(last, '='), "=from snapshot");
 }
 
-struct domlog_position qemu_log_mark(const char *domain)
-{
-	g_autofree char *path = g_strdup_printf(QEMU_LOG_DIR "/%s.log", domain);
-	const struct domlog_position position = virt_log_position(domain);
-
-	io_sync(path);
-	io_sync(QEMU_LOG_DIR);
-	return position;
-}
-
-enum domlog_fate qemu_log_fate(const char *domain, const struct domlog_position *since)
-{
-	uint64_t size = 0;
-	ferry_autofree char *text = read_log(domain, MAX(since->size, 1), &size);
-
-	if (text)
-		return domlog_fate(since, text, (size_t)(size - domlog_tail_offset(since->size)));
-	return since->size || virt_log_position(domain).size ? DOMLOG_ROTATED : DOMLOG_NOT_STARTED;
-}
-
 bool qemu_log_changed(const char *domain, int64_t since_ms)
 {
 	g_autofree char *path = g_strdup_printf(QEMU_LOG_DIR "/%s.log", domain);

@@ -172,17 +172,17 @@ virsh destroy vm1 >/dev/null
 
 # The copy has been resumed by hand, and the source has aborted.
 aborted() {
+	on2 virsh -q create --paused "$tmp/vm1.xml" >/dev/null
 	on2 truncate -s 0 /var/log/libvirt/qemu/vm1.log
-	jq '.state = "aborted" | .since_ms = 1 | .new_nvram = "/srv/shared/other.fd"' \
+	jq --argjson start "$(cut -d' ' -f22 "/proc/$(qemu_pid vm1)/stat")" '.qemu_start = $start |
+		.state = "aborted" | .since_ms = 1 | .new_nvram = "/srv/shared/other.fd"' \
 		"$tmp/destination.json" >"$state2/cross/vm1.json"
 }
 touch /srv/shared/other.fd
 aborted
-on2 virsh -q create --paused "$tmp/vm1.xml" >/dev/null
 gives "a copy that has not written is deleted" 0 "is undone" ferry2 recover vm1
 check "UEFI variables that Ferry has not created are kept" test -e /srv/shared/other.fd
 aborted
-on2 virsh -q create --paused "$tmp/vm1.xml" >/dev/null
 on2 virsh qemu-monitor-command vm1 --hmp \
 	'qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend "aio_write 0 4k"' >/dev/null
 gives "a paused copy that has written is kept" 1 "recover vm1 --discard" ferry2 recover vm1
@@ -193,16 +193,15 @@ gives "and one whose host has crashed, which logs nothing" 1 "recover vm1 --disc
 	ferry2 recover vm1
 gives "the advised command deletes it" 0 "is undone" ferry2 recover vm1 --discard
 aborted
-on2 virsh -q "create $tmp/vm1.xml; destroy vm1; create --paused $tmp/vm1.xml" >/dev/null
+on2 virsh -q "destroy vm1; create --paused $tmp/vm1.xml" >/dev/null
 gives "a copy that has been restarted is kept" 1 "recover vm1 --discard" ferry2 recover vm1
 ferry2 recover vm1 --discard
-aborted
 cp "$tmp/destination.json" "$state2/cross/vm1.json"
 on2 virsh -q "create $tmp/vm1.xml; destroy vm1" >/dev/null
 gives "so is one that has run without a recorded arrival" 1 "vm1 --discard" ferry2 recover vm1
-on2 sed -i '/shutting down/d' /var/log/libvirt/qemu/vm1.log
-gives "even if its end is not logged" 1 "vm1 --discard" ferry2 recover vm1
-aborted
+on2 truncate -s 0 /var/log/libvirt/qemu/vm1.log
+gives "even if its log has been rotated" 1 "vm1 --discard" ferry2 recover vm1
+on2 rm /var/log/libvirt/qemu/vm1.log
 jq '.boot_id = "earlier"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 gives "or a crash has cost the whole log" 1 "vm1 --discard" ferry2 recover vm1
 ferry2 recover vm1 --discard
