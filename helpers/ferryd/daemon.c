@@ -94,6 +94,9 @@ static void announce(void *arg)
 	int r = 0;
 
 	daemon->announce_timer = 0;
+	/* Before the first scan, an empty list would deny checkpoints that are here. */
+	if (!local->node[0])
+		return;
 	do {
 		struct catalog_message msg =
 			build_announce(daemon, local->entries, local->n, offset);
@@ -175,6 +178,25 @@ static const char *member_address(const struct catalog_member *member)
 	return member->address[0] ? member->address : member->node;
 }
 
+static struct json_object *members_json(const struct daemon *daemon)
+{
+	struct json_object *list = json_object_new_array();
+
+	for (size_t i = 0; i < daemon->catalog.n; i++) {
+		const struct catalog_member *member = &daemon->catalog.members[i];
+		struct json_object *obj = json_object_new_object();
+
+		json_object_object_add(obj, "node", json_object_new_string(member->node));
+		json_object_object_add(obj, "address",
+				       json_object_new_string(member_address(member)));
+		json_object_object_add(obj, "port", json_object_new_int(member->port));
+		json_object_object_add(obj, "checkpoints",
+				       json_object_new_int64((int64_t)member->n));
+		json_object_array_add(list, obj);
+	}
+	return list;
+}
+
 static struct json_object *handle_locate(struct daemon *daemon, struct json_object *request)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
@@ -197,6 +219,7 @@ static struct json_object *handle_locate(struct daemon *daemon, struct json_obje
 	}
 	reply = json_object_new_object();
 	json_object_object_add(reply, "held", list);
+	json_object_object_add(reply, "members", members_json(daemon));
 	return reply;
 }
 
@@ -237,25 +260,6 @@ static struct json_object *handle_cancel(struct daemon *daemon, struct json_obje
 	json_object_object_add(obj, "sessions",
 			       json_object_new_uint64(sessions_cancel(&daemon->sessions, name)));
 	return obj;
-}
-
-static struct json_object *members_json(const struct daemon *daemon)
-{
-	struct json_object *list = json_object_new_array();
-
-	for (size_t i = 0; i < daemon->catalog.n; i++) {
-		const struct catalog_member *member = &daemon->catalog.members[i];
-		struct json_object *obj = json_object_new_object();
-
-		json_object_object_add(obj, "node", json_object_new_string(member->node));
-		json_object_object_add(obj, "address",
-				       json_object_new_string(member_address(member)));
-		json_object_object_add(obj, "port", json_object_new_int(member->port));
-		json_object_object_add(obj, "checkpoints",
-				       json_object_new_int64((int64_t)member->n));
-		json_object_array_add(list, obj);
-	}
-	return list;
 }
 
 static struct json_object *stores_json(const struct daemon *daemon)

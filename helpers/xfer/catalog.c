@@ -59,7 +59,7 @@ static void print_time(int64_t ms)
 int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	static struct catalog_location found[128];
-	struct json_object *list;
+	json_auto struct json_object *reply = NULL;
 	struct xfer_params params = { 0 };
 	size_t n = 0;
 	int r = cli_read_params(cli, &params, err);
@@ -67,16 +67,13 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = ferryd_locate(params.domain, cli_deadline(cli), found, sizeof found / sizeof *found, &n,
-			  err);
+	r = ferryd_locate(params.domain, cli_deadline(cli), &reply, err);
 	if (r < 0)
 		return r;
-	list = json_object_new_array();
-	for (size_t i = 0; i < n; i++)
-		json_object_array_add(list,
-				      catalog_location_to_json(found[i].node, found[i].address,
-							       found[i].port, &found[i].entry));
-	cli_answer(cli, "held", list);
+	r = catalog_locations_read(reply, found, sizeof found / sizeof *found, &n, err);
+	if (r < 0)
+		return r;
+	json_object_object_foreach(reply, key, value) cli_answer(cli, key, json_object_get(value));
 	if (cli_json(cli))
 		return 0;
 	if (n == 0)

@@ -28,12 +28,24 @@ static int run_xfer(const char *const argv[], struct ferry_deadline deadline,
 	return r;
 }
 
+static bool has_announced(struct json_object *reply, const char *node)
+{
+	struct json_object *members = json_object_object_get(reply, "members");
+
+	for (size_t i = 0; i < json_array_length(members); i++)
+		if (g_str_equal(json_get_string(json_object_array_get_idx(members, i), "node"),
+				node))
+			return true;
+	return false;
+}
+
 int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		      struct catalog_location *ret, size_t max, size_t *ret_n,
-		      struct ferry_error *err)
+		      struct cluster_membership *ret_silent, struct ferry_error *err)
 {
 	const char *const argv[] = { "ferry-xfer", "locate", "--domain", domain, "--json", NULL };
 	json_auto struct json_object *reply = NULL;
+	struct cluster_membership members;
 	struct run_result result;
 	int r = run_xfer(argv, deadline, &result, err);
 
@@ -41,7 +53,17 @@ int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		return r;
 	reply = json_read_object(result.out, result.out_len, err);
 	run_result_clear(&result);
-	return reply ? catalog_locations_read(reply, ret, max, ret_n, err) : -EINVAL;
+	if (!reply)
+		return -EINVAL;
+	r = cluster_get_membership(deadline, &members, err);
+	if (r < 0)
+		return r;
+	ret_silent->nnodes = 0;
+	for (unsigned int i = 0; i < members.nnodes; i++)
+		if (!has_announced(reply, members.nodes[i]))
+			g_strlcpy(ret_silent->nodes[ret_silent->nnodes++], members.nodes[i],
+				  NAME_SIZE);
+	return catalog_locations_read(reply, ret, max, ret_n, err);
 }
 
 int ferryd_run_expire(const char *domain, const char *uuid, uint64_t epoch,

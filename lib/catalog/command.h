@@ -7,11 +7,15 @@
 #pragma once
 
 #include "lib/catalog/location.h"
+#include "lib/cluster/cluster.h"
 #include "lib/util/deadline.h"
 
+#define REPLICA_HINT "correct that, or unset checkpoint_peers to do without replicas"
+
+/* *RET_SILENT gets the cluster's members whose ferryd has not said what they have. */
 int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		      struct catalog_location *ret, size_t max, size_t *ret_n,
-		      struct ferry_error *err);
+		      struct cluster_membership *ret_silent, struct ferry_error *err);
 
 int ferryd_run_expire(const char *domain, const char *uuid, uint64_t epoch,
 		      struct ferry_deadline deadline, struct ferry_error *err);

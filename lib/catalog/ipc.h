@@ -6,6 +6,7 @@
  *   "op"      Arguments          Reply
  *   "ping"                       {}
  *   "who"     "domain"           "held": locations (lib/catalog/location.h), newest first
+ *                                "members": the ferryds that this covers, as in "status"
  *   "expire"  "domain", "epoch"  "members": number of nodes notified of the expiry
  *             optional "uuid"
  *   "cancel"  "name"             "sessions": number of sessions cancelled
@@ -55,9 +56,9 @@ struct json_object *ferryd_request_new(const char *op);
 int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
 		   struct json_object **ret_reply, struct ferry_error *err);
 
-/* Get up to MAX locations of DOMAIN's checkpoints, newest first. */
-int ferryd_locate(const char *domain, struct ferry_deadline deadline, struct catalog_location *ret,
-		  size_t max, size_t *ret_n, struct ferry_error *err);
+/* The request "who". The caller frees *RET_REPLY. */
+int ferryd_locate(const char *domain, struct ferry_deadline deadline,
+		  struct json_object **ret_reply, struct ferry_error *err);
 
 /*
  * Have all members delete DOMAIN's checkpoints up to and including EPOCH. RET_MEMBERS, if not NULL,

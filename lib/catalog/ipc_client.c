@@ -108,15 +108,10 @@ static struct json_object *domain_request_new(const char *op, const char *domain
 	return take_ptr(request);
 }
 
-int ferryd_locate(const char *domain, struct ferry_deadline deadline, struct catalog_location *ret,
-		  size_t max, size_t *ret_n, struct ferry_error *err)
+int ferryd_locate(const char *domain, struct ferry_deadline deadline,
+		  struct json_object **ret_reply, struct ferry_error *err)
 {
-	json_auto struct json_object *reply = NULL;
-	int r = ferryd_request(domain_request_new("who", domain), deadline, &reply, err);
-
-	if (r < 0)
-		return r;
-	return catalog_locations_read(reply, ret, max, ret_n, err);
+	return ferryd_request(domain_request_new("who", domain), deadline, ret_reply, err);
 }
 
 int ferryd_expire(const char *domain, const char *uuid, uint64_t epoch,

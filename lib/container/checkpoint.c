@@ -753,6 +753,24 @@ static bool expects_replica(const struct container *ct, const struct owner_recor
 	       strcmp(owner->node, ct->opts->node) != 0;
 }
 
+/* Sets FAILURE if one of the SILENT nodes has saved the container, or gets its replicas. */
+static void check_silent(const struct container *ct, const struct owner_record *owner,
+			 const struct cluster_membership *silent, struct ferry_error *failure)
+{
+	const char *peers = ct->opts->checkpoint_peers;
+	g_auto(GStrv) named = g_strsplit(peers, " ", 0);
+
+	for (unsigned int i = 0; i < silent->nnodes; i++) {
+		const char *node = silent->nodes[i];
+
+		if (strcmp(node, ct->opts->node) != 0 &&
+		    (strcmp(node, owner->node) == 0 || strcmp(peers, REPLICATE_ALL) == 0 ||
+		     g_strv_contains((const char *const *)named, node)))
+			error_set(failure, OCF_ERR_GENERIC, EAGAIN,
+				  "no answer from ferryd on %s; " REPLICA_HINT, node);
+	}
+}
+
 /*
  * Returns whether it has fetched anything. REPLACE: also what this node has, which is damaged.
  * FAILURE is set if another node may have a copy that has not come.
@@ -765,14 +783,17 @@ static bool fetch_part(const struct container *ct, enum part part, const struct 
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	const struct store store = get_store(ct);
 	char domain[NAME_SIZE];
+	struct cluster_membership silent = { .nnodes = 0 };
 	bool fetched = false;
 	size_t n = 0;
 	int r = ferryd_run_locate(part_domain(ct, part, domain),
 				  deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), locations,
-				  LOCATIONS_MAX, &n, &cause);
+				  LOCATIONS_MAX, &n, &silent, &cause);
 
 	if ((r == -ETIMEDOUT && owner->saved) || (r < 0 && expects_replica(ct, owner)))
 		*failure = cause;
+	if (ct->opts->checkpoint_peers && owner->saved)
+		check_silent(ct, owner, &silent, failure);
 	for (size_t i = 0; i < n; i++) {
 		ferry_cleanup(manifest_clear) struct manifest local = { 0 };
 		const struct catalog_entry *entry = &locations[i].entry;

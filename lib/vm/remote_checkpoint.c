@@ -26,6 +26,7 @@
 #include "lib/virt/store.h"
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/endpoint.h"
+#include "lib/vm/replicate.h"
 
 #define CATALOG_TIMEOUT_MS 5000
 #define LOCATIONS_MAX 16
@@ -87,12 +88,14 @@ void remote_checkpoint_scan(struct virt_conn *conn, const struct vm_opts *opts, 
 
 /* The caller frees *RET_LOCATIONS, even after an error. */
 static int query_catalog(const struct vm_ctx *vm, struct catalog_location **ret_locations,
-			 size_t *ret_n, struct ferry_error *err)
+			 size_t *ret_n, struct cluster_membership *ret_silent,
+			 struct ferry_error *err)
 {
 	*ret_locations = g_new0(struct catalog_location, LOCATIONS_MAX);
 	*ret_n = 0;
+	ret_silent->nnodes = 0;
 	if (ferryd_run_locate(vm->domain, deadline_min(vm->opts->deadline, CATALOG_TIMEOUT_MS),
-			      *ret_locations, LOCATIONS_MAX, ret_n, err) < 0)
+			      *ret_locations, LOCATIONS_MAX, ret_n, ret_silent, err) < 0)
 		return -EAGAIN; /* whatever the cause, it says nothing about a checkpoint */
 	return 0;
 }
@@ -129,11 +132,16 @@ void remote_checkpoint_locate(const struct vm_ctx *vm, struct remote_checkpoint 
 {
 	ferry_autofree struct catalog_location *locations = NULL;
 	struct ferry_error err = FERRY_ERROR_INIT;
+	const char *node = vm->opts->node;
+	struct cluster_membership silent;
 	size_t n;
 
-	remote->catalog_failed = query_catalog(vm, &locations, &n, &err) < 0;
-	if (remote->catalog_failed)
+	/* The guest's hosts are searched through libvirt, which also works in standby. */
+	if (query_catalog(vm, &locations, &n, &silent, &err) < 0)
 		log_info("%s: cannot locate checkpoint replicas: %s", vm->domain, err.text);
+	else
+		node = vm_find_replica_node(vm, &silent, true);
+	g_strlcpy(remote->silent_node, node ? node : "", sizeof remote->silent_node);
 	for (size_t i = 0; i < n; i++)
 		if (strcmp(locations[i].node, vm->opts->node) != 0)
 			merge_location(remote, &locations[i]);
@@ -320,12 +328,14 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
 	ferry_autofree struct catalog_location *locations = NULL;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct store_name dirs[CHECKPOINT_DIRS];
+	struct cluster_membership silent;
+	const char *unknown;
 	size_t n;
 	int r = vm_checkpoint_dirs(vm->opts, dirs, err);
 
 	if (r < 0)
 		return r;
-	r = query_catalog(vm, &locations, &n, err);
+	r = query_catalog(vm, &locations, &n, &silent, err);
 	if (r < 0)
 		return r;
 
@@ -359,6 +369,10 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
 		log_warning("%s: cannot fetch checkpoint from %s: %s", vm->domain, node,
 			    cause.text);
 	}
+	unknown = vm_find_replica_node(vm, &silent, false);
+	if (r == -ENOENT && unknown)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "no answer from ferryd on %s",
+				 unknown);
 	if (r == -ENOENT)
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "no other node has the checkpoint");
 	return error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);

@@ -24,7 +24,7 @@ struct remote_checkpoint {
 	 * peer. */
 	unsigned int unsearched;
 	char unsearched_node[NAME_SIZE];
-	bool catalog_failed;
+	char silent_node[NAME_SIZE]; /* one whose ferryd has not answered, or "" */
 };
 
 /*
@@ -36,7 +36,7 @@ void remote_checkpoint_scan(struct virt_conn *conn, const struct vm_opts *opts, 
 
 /*
  * Update REMOTE if the catalog has a newer checkpoint. This also covers nodes that cannot run the
- * guest. An error is logged, and noted in REMOTE->catalog_failed.
+ * guest. An error is logged, and noted in REMOTE->silent_node.
  */
 void remote_checkpoint_locate(const struct vm_ctx *vm, struct remote_checkpoint *remote);
 

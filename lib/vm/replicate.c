@@ -11,14 +11,15 @@
 #define QUERY_TIMEOUT_MS 5000
 
 /* Expand checkpoint_peers. The result may contain empty strings; free it with g_strfreev(). */
-static char **target_nodes(const struct vm_ctx *vm, const struct cluster_membership *members)
+static char **target_nodes(const struct vm_ctx *vm, const char *peers,
+			   const struct cluster_membership *members)
 {
 	const bool on_drbd = vm->conf.nhosts > 0;
 	const unsigned int n = on_drbd ? vm->conf.nhosts : members->nnodes;
 	char **nodes, buf[NAME_SIZE];
 
-	if (strcmp(vm->opts->checkpoint_peers, REPLICATE_ALL) != 0)
-		return g_strsplit(vm->opts->checkpoint_peers, " ", 0);
+	if (strcmp(peers, REPLICATE_ALL) != 0)
+		return g_strsplit(peers, " ", 0);
 	if (!on_drbd && vm->opts->peers)
 		return g_strsplit(vm->opts->peers, " ", 0);
 	nodes = g_new0(char *, n + 1);
@@ -27,6 +28,24 @@ static char **target_nodes(const struct vm_ctx *vm, const struct cluster_members
 								   vm->opts->deadline, buf)
 					    : members->nodes[i]);
 	return nodes;
+}
+
+const char *vm_find_replica_node(const struct vm_ctx *vm, const struct cluster_membership *among,
+				 bool skip_hosts)
+{
+	const char *peers = vm->opts->checkpoint_peers;
+	g_auto(GStrv) targets = target_nodes(vm, peers ? peers : "", among);
+	g_auto(GStrv) hosts = target_nodes(vm, REPLICATE_ALL, among);
+
+	for (unsigned int i = 0; i < among->nnodes; i++) {
+		const char *node = among->nodes[i];
+		const bool is_host = g_strv_contains((const char *const *)hosts, node);
+
+		if (strcmp(node, vm->opts->node) != 0 &&
+		    (is_host ? !skip_hosts : g_strv_contains((const char *const *)targets, node)))
+			return node;
+	}
+	return NULL;
 }
 
 /*
@@ -61,7 +80,7 @@ struct replication *vm_replicate_begin(const struct vm_ctx *vm, const struct sto
 	}
 	expire_old_replicas(vm);
 
-	nodes = target_nodes(vm, &members);
+	nodes = target_nodes(vm, vm->opts->checkpoint_peers, &members);
 	return replicate_begin(&(struct replicate_opts){
 		.dir = store->path,
 		.domain = vm->domain,

@@ -6,13 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/catalog/command.h"
 #include "lib/guest/checkpoint.h"
 #include "lib/guest/guest.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
-
-#define REPLICA_HINT "correct that, or unset checkpoint_peers to do without replicas"
 
 /* The best local checkpoint so far. */
 struct candidate {
@@ -275,11 +274,11 @@ static int check_peers_searched(const struct vm_ctx *vm, const struct remote_che
 	const int n = vm_checkpoint_dirs(vm->opts, dirs, NULL);
 
 	for (int i = 0; i < n; i++) {
-		if (remote->catalog_failed && vm_checkpoint_is_expected(vm, dirs[i].dir))
+		if (remote->silent_node[0] && vm_checkpoint_is_expected(vm, dirs[i].dir))
 			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 					 "%s: cannot locate its checkpoint: no answer from "
-					 "ferryd; " REPLICA_HINT,
-					 vm->domain);
+					 "ferryd on %s; " REPLICA_HINT,
+					 vm->domain, remote->silent_node);
 		if ((remote->unsearched & 1U << i) && vm_checkpoint_is_expected(vm, dirs[i].dir))
 			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 					 "%s: cannot search %s:%s for its checkpoint; start it "

@@ -68,6 +68,8 @@ check_eventually "a new checkpoint is announced" \
 	xfer_prints node3 "node2 +epoch 5 .* $new" locate vm1
 check_eventually "the entry has the domain's UUID" \
 	xfer_prints node3 '"uuid":"11111111-' locate vm1 --json
+check_eventually "locate names the ferryds that it covers" \
+	xfer_prints node3 '"members":.*"node":"node2"' locate vm1 --json
 on node3 "$xfer" locate vm1 | head -n 1 >"$tmp/out"
 check_lines "the newest comes first" node2
 on node3 "$xfer" locate vm1 --json | jq -c '.held[0] | [.address, .port]' >"$tmp/out"

@@ -29,14 +29,14 @@ int __wrap_owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadli
 
 int __wrap_ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 			     struct catalog_location *ret, size_t max, size_t *ret_n,
-			     struct ferry_error *err);
+			     struct cluster_membership *ret_silent, struct ferry_error *err);
 
 /* Terminated by an empty node name. NULL: ferryd does not answer. */
 static const struct catalog_location *catalog;
 
 int __wrap_ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 			     struct catalog_location *ret, size_t max, size_t *ret_n,
-			     struct ferry_error *err)
+			     struct cluster_membership *ret_silent, struct ferry_error *err)
 {
 	(void)deadline;
 	assert_string_equal(domain, "vm1");
@@ -44,6 +44,7 @@ int __wrap_ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "mock");
 	for (*ret_n = 0; *ret_n < max && catalog[*ret_n].node[0]; ++*ret_n)
 		ret[*ret_n] = catalog[*ret_n];
+	*ret_silent = (struct cluster_membership){ .nnodes = 2, .nodes = { "node4", "node5" } };
 	return 0;
 }
 
@@ -216,6 +217,32 @@ static void test_name_reused(void **state)
 	}
 }
 
+/* No ferryd runs on node4 and node5. */
+static void assert_silent(const char *hosts, const char *peers, const char *node, int fetched)
+{
+	static const struct catalog_location none[] = { { .node = "" } };
+	const struct vm_opts opts = { .node = "node1",
+				      .store = "/srv",
+				      .peers = hosts,
+				      .checkpoint_peers = peers };
+	const struct vm_ctx vm = { .opts = &opts, .domain = "vm1" };
+	struct remote_checkpoint remote = { .found = false };
+
+	catalog = none;
+	remote_checkpoint_locate(&vm, &remote);
+	assert_string_equal(remote.silent_node, node);
+	assert_int_equal(remote_checkpoint_fetch_id(&vm, RUN, NULL), fetched);
+}
+
+static void test_silent_ferryd(void **state)
+{
+	(void)state;
+	assert_silent("node1 node2", "node5", "node5", -EAGAIN);
+	assert_silent("node1 node4", "all", "", -EAGAIN);
+	assert_silent("node1 node2", "all", "", -ENOENT);
+	assert_silent("node1 node2", "node3", "", -ENOENT);
+}
+
 static void test_owner_unknown(void **state)
 {
 	(void)state;
@@ -233,7 +260,7 @@ int main(void)
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_check_epoch),   cmocka_unit_test(test_check_after_migration),
 		cmocka_unit_test(test_name_reused),   cmocka_unit_test(test_owner_unknown),
-		cmocka_unit_test(test_locate_newest),
+		cmocka_unit_test(test_locate_newest), cmocka_unit_test(test_silent_ferryd),
 	};
 
 	return cmocka_run_group_tests_name("remote_checkpoint", tests, NULL, NULL);

@@ -214,7 +214,8 @@ static void test_passing_io_error(void **state)
 }
 
 WRAP(int, ferryd_run_locate, const char *domain, struct ferry_deadline deadline,
-     struct catalog_location *ret, size_t max, size_t *ret_n, struct ferry_error *err)
+     struct catalog_location *ret, size_t max, size_t *ret_n, struct cluster_membership *ret_silent,
+     struct ferry_error *err)
 {
 	*ret = (struct catalog_location){ .node = "node2",
 					  .entry = { .domain = DOMAIN, .id = ID_A } };
