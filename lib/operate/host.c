@@ -12,6 +12,7 @@
 #include "lib/util/io.h"
 #include "lib/util/proc.h"
 #include "lib/virt/host_info.h"
+#include "lib/vm/config_file.h"
 #include "lib/vm/peer.h"
 
 #define CONNECT_TIMEOUT_MS 30000
@@ -114,6 +115,18 @@ static int describe_domain(const struct host_check *check, struct ferry_error *e
 	return 0;
 }
 
+/* A live migration does not need the file, but the next start on this node does. */
+static void check_config(struct host_check *check)
+{
+	const char *config = layout_param(check->params, "config");
+	struct ferry_error err = FERRY_ERROR_INIT;
+	g_autofree char *xml = NULL;
+
+	if (config && config[0] && json_get_bool(check->args, "live") &&
+	    config_file_read(config, &xml, &err) < 0)
+		add_message(check, LOG_LEVEL_WARNING, err.text);
+}
+
 static int check_source(struct json_object *args, struct json_object *reply,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -122,6 +135,7 @@ static int check_source(struct json_object *args, struct json_object *reply,
 
 	(void)err;
 	check_init(&check, args, reply, deadline);
+	check_config(&check);
 	if (json_get_bool(args, "container"))
 		return 0;
 	if (describe_domain(&check, &cause) < 0)
@@ -167,6 +181,7 @@ static int check_target(struct json_object *args, struct json_object *reply,
 
 	(void)err;
 	check_init(&check, args, reply, deadline);
+	check_config(&check);
 	json_add(reply, "available", json_object_new_uint64(host_available_memory()));
 	if (!json_get_bool(args, "container") && describe_host(&check, &conn, &cause) < 0)
 		add_message(&check, LOG_LEVEL_ERROR, cause.text);

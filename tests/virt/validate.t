@@ -171,6 +171,11 @@ target_says() {
 		>"$tmp/output"
 }
 needs jq "the CPU checks of ferry check" || tap_end
+for side in source target; do
+	node_op check-$side '{"name": "vm1", "live": true, "params": ["config=/lost.xml"]}' |
+		jq .warnings >"$tmp/output"
+	expect_output "ferry check misses the XML file on the $side" "put the domain's XML there"
+done
 edit "s|<devices>|<cpu mode='host-model' check='none'/>&|"
 virsh -q create "$xml" >/dev/null
 node_op check-source '{"name": "vm1"}' >"$tmp/source"
