@@ -390,6 +390,8 @@ static void add_entry(struct report *report, struct json_object *request,
 	entry->kind = (enum guest_kind)json_get_number(request, "kind");
 	entry->name =
 		name[0] ? g_strdup(name) : report_read_name(json_get_string(request, "config"));
+	if (!entry->name)
+		entry->name = vm_identity_name(id);
 	if (!entry->name || !domain_name_valid(entry->name)) {
 		g_free(entry->name);
 		entry->name = g_strdup(id); /* as ferry configure names it */

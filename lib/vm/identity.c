@@ -3,6 +3,7 @@
 #include "lib/vm/identity.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -70,6 +71,13 @@ bool vm_identity_recorded(const struct vm_opts *opts)
 	struct identity identity;
 
 	return has_instance(opts) && record_read(opts->instance, &identity);
+}
+
+char *vm_identity_name(const char *instance)
+{
+	struct identity identity;
+
+	return record_read(instance, &identity) ? g_strdup(identity.name) : NULL;
 }
 
 void vm_identity_label(const struct vm_ctx *vm)

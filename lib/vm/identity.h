@@ -44,6 +44,9 @@ void vm_identity_record(const struct vm_ctx *vm);
 void vm_identity_delete(const struct vm_opts *opts);
 bool vm_identity_recorded(const struct vm_opts *opts);
 
+/* The domain's name in that record, or NULL. The caller frees it. */
+char *vm_identity_name(const char *instance);
+
 /* Whether a migration has left DOMAIN paused here, and nothing has confirmed its arrival. */
 bool vm_is_unproved(const char *instance, const char *domain);
 

@@ -171,6 +171,12 @@ target_says() {
 		>"$tmp/output"
 }
 needs jq "the CPU checks of ferry check" || tap_end
+instance=web
+domain_xml lost >/lost.xml
+agent start config=/lost.xml
+rm /lost.xml
+node_op report '{"guests": [{"id": "web", "kind": 0, "config": "/lost.xml"}]}' >"$tmp/output"
+expect_output "a guest is found without its XML file" '"state":"running"'
 for side in source target; do
 	node_op check-$side '{"name": "vm1", "live": true, "params": ["config=/lost.xml"]}' |
 		jq .warnings >"$tmp/output"
