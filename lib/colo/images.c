@@ -349,6 +349,11 @@ static int check_recorded(const struct colo_opts *opts, struct json_object *reco
 {
 	const char *known = json_get_string(record, key);
 
+	if (json_object_object_get(json_object_object_get(record, "outdated"), path))
+		return error_set(err, OCF_ERR_INSTALLED, ESTALE,
+				 "the guest's %s, %s, may be newer on the other node; remove them "
+				 "from %s, or to use these, run: ferry-colo claim %s --force",
+				 what, path, opts->config, opts->domain);
 	if (!known[0] || (access(known, F_OK) == 0 && (!path[0] || strcmp(known, path) == 0)))
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, ESTALE,
@@ -390,6 +395,16 @@ static bool add_omitted(struct json_object *outdated, struct json_object *known,
 	return any;
 }
 
+/* Likewise for a file of the firmware, which was at KNOWN and is now at PATH. Either may be "". */
+static bool add_omitted_file(struct json_object *outdated, const char *known, const char *path)
+{
+	json_object_object_del(outdated, path);
+	if (!known[0] || strcmp(known, path) == 0)
+		return false;
+	json_add_string(outdated, known, "firmware");
+	return true;
+}
+
 int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 		       enum colo_images_use use, struct ferry_deadline deadline)
 {
@@ -397,7 +412,7 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 	struct json_object *images = json_object_new_object(), *known = NULL;
 	struct json_object *outdated = json_object_new_object();
 	struct ferry_error err = FERRY_ERROR_INIT;
-	bool omits;
+	bool omits = false;
 	int r;
 
 	if (read_record(opts->domain, &old, NULL) == 0)
@@ -410,7 +425,12 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 	r = list_images(opts, def, use == COLO_IMAGES_RUNNING ? known : NULL, images, deadline,
 			&err);
 	add_omitted(outdated, json_object_object_get(old, "outdated"), images);
-	omits = use == COLO_IMAGES_SYNC && add_omitted(outdated, known, images);
+	if (use == COLO_IMAGES_SYNC) {
+		omits = add_omitted(outdated, known, images);
+		omits |= add_omitted_file(outdated, json_get_string(old, "nvram"),
+					  def->firmware.nvram);
+		omits |= add_omitted_file(outdated, json_get_string(old, "tpm"), def->firmware.tpm);
+	}
 	if (r == 0)
 		r = statefile_write_json(&images_file, opts->domain, record, &err);
 	if (r < 0)

@@ -32,7 +32,7 @@ int colo_images_check_firmware(const struct colo_opts *opts, const struct domxml
 enum colo_images_use {
 	COLO_IMAGES_BOOT,
 	COLO_IMAGES_RUNNING, /* it still has the recorded disks, whatever is at their paths now */
-	COLO_IMAGES_SYNC, /* omitted disks become outdated: the other node may have written them */
+	COLO_IMAGES_SYNC, /* what it omits becomes outdated: the other node may have written it */
 };
 
 /*

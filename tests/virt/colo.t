@@ -257,6 +257,19 @@ accepted "a disk that has moved on the primary" "$(guest "$(disk file "file='/sr
 does_not_boot "the old image, which this node's XML still names"
 
 new_node
+rm -rf "$state"
+step receive "$tpm"
+virsh -q destroy vm1 >/dev/null 2>&1
+accepted "a synchronization that leaves the TPM out" "$(guest)"
+step boot
+expect_output "no boot with its outdated state" "permall, may be newer on the other node"
+virsh -q destroy vm1 >/dev/null 2>&1
+rm -rf "$state"
+step receive "$tpm"
+virsh -q destroy vm1 >/dev/null 2>&1
+is "the next one that includes it ends that" "$(jq -c .outdated $record)" "{}"
+
+new_node
 accepted "a new replica"
 fill
 check_node
