@@ -89,16 +89,6 @@ static void set(xmlNode *node, const char *name, const char *value)
 	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
 }
 
-static void remove_all(const xmlNode *root, const char *xpath)
-{
-	g_autofree xmlNode **nodes = xml_xpath_nodes(root, xpath);
-
-	for (size_t i = 0; nodes[i]; i++) {
-		xmlUnlinkNode(nodes[i]);
-		xmlFreeNode(nodes[i]);
-	}
-}
-
 /* filter-rewriter computes whole checksums, which the host would complete a second time. */
 static void derive_interface(xmlNode *interface)
 {
@@ -145,10 +135,10 @@ int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struc
 	for (size_t i = 0; tpms[i]; i++)
 		set(tpms[i], "persistent_state", "yes");
 
-	remove_all(root, INCOMING);
-	remove_all(root, COMMANDLINE "[not(*)]");
+	xml_remove_all(root, INCOMING);
+	xml_remove_all(root, COMMANDLINE "[not(*)]");
 	if (use != COLO_XML_BOOT)
-		remove_all(root, DISKS "/backingStore");
+		xml_remove_all(root, DISKS "/backingStore");
 	if (use == COLO_XML_SECONDARY)
 		add_incoming(root);
 	return xml_print(doc, ret_xml, err);
@@ -163,6 +153,22 @@ int colo_domain_with_uuid(const char *xml, const char *uuid, char **ret_xml,
 	if (r < 0)
 		return r;
 	xmlNodeSetContent(xml_need_child(xmlDocGetRootElement(doc), "uuid"), BAD_CAST uuid);
+	return xml_print(doc, ret_xml, err);
+}
+
+int colo_domain_without_backing(const char *xml, const char *target, char **ret_xml,
+				struct ferry_error *err)
+{
+	g_autofree xmlNode **disks = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	disks = xml_xpath_nodes(xmlDocGetRootElement(doc), DISKS);
+	for (size_t i = 0; disks[i]; i++)
+		if (xml_prop_is(xml_child(disks[i], "target"), "dev", target))
+			xml_remove_all(disks[i], "backingStore");
 	return xml_print(doc, ret_xml, err);
 }
 

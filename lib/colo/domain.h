@@ -47,5 +47,9 @@ int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struc
 int colo_domain_with_uuid(const char *xml, const char *uuid, char **ret_xml,
 			  struct ferry_error *err);
 
+/* Copy XML without the <backingStore> of the disk TARGET. The caller frees *RET_XML. */
+int colo_domain_without_backing(const char *xml, const char *target, char **ret_xml,
+				struct ferry_error *err);
+
 /* Get the aliases from the XML of an active domain. */
 int colo_domain_devices(const char *xml, struct colo_devices *ret_devices, struct ferry_error *err);

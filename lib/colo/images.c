@@ -405,6 +405,16 @@ static bool add_omitted_file(struct json_object *outdated, const char *known, co
 	return true;
 }
 
+/* Give RECORD the list of copies in OLD, and return it. */
+static struct json_object *keep_copies(struct json_object *record, struct json_object *old)
+{
+	struct json_object *copies = json_object_new_object();
+
+	add_omitted(copies, json_object_object_get(old, "copies"), NULL);
+	json_add(record, "copies", copies);
+	return copies;
+}
+
 int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 		       enum colo_images_use use, struct ferry_deadline deadline)
 {
@@ -422,6 +432,7 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 	json_add_string(record, "tpm", def->firmware.tpm);
 	json_add(record, "images", images);
 	json_add(record, "outdated", outdated);
+	keep_copies(record, old);
 	r = list_images(opts, def, use == COLO_IMAGES_RUNNING ? known : NULL, images, deadline,
 			&err);
 	add_omitted(outdated, json_object_object_get(old, "outdated"), images);
@@ -439,6 +450,41 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 	return omits ? r : 0;
 }
 
+void colo_images_mark_copies(const char *domain)
+{
+	json_auto struct json_object *record = NULL;
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (read_record(domain, &record, &err) == 0 && record) {
+		add_omitted(keep_copies(record, record), json_object_object_get(record, "images"),
+			    NULL);
+		statefile_write_json(&images_file, domain, record, &err);
+	}
+	if (err.code)
+		log_warning("%s: cannot record its disks: %s", domain, err.text);
+}
+
+int colo_images_drop_backing(const struct colo_opts *opts, const struct domxml *def, char **xml,
+			     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+	int r = read_record(opts->domain, &record, err);
+
+	for (unsigned int i = 0; r == 0 && i < def->ndisks; i++) {
+		g_autofree char *path = NULL, *id = NULL, *old = NULL;
+
+		if (!colo_disk_is_replicated(&def->disks[i]))
+			continue;
+		r = get_path(opts, &def->disks[i], deadline, &path, err);
+		if (r < 0 || blockdev_get_id(path, &id) < 0 ||
+		    !is_recorded(json_object_object_get(record, "copies"), path, id))
+			continue;
+		old = take_ptr(*xml);
+		r = colo_domain_without_backing(old, def->disks[i].target, xml, err);
+	}
+	return r;
+}
+
 char *colo_images_uuid(const char *domain)
 {
 	json_auto struct json_object *record = NULL;
@@ -451,10 +497,11 @@ char *colo_images_uuid(const char *domain)
 /* Without a list, the disks in the config file would count as the guest's. */
 int colo_images_forget(const char *domain, struct ferry_error *err)
 {
-	json_auto struct json_object *record = new_record();
-	g_autofree char *uuid = colo_images_uuid(domain);
+	json_auto struct json_object *record = new_record(), *old = NULL;
 
-	json_add_string(record, "uuid", uuid ? uuid : "");
+	read_record(domain, &old, NULL);
+	json_add_string(record, "uuid", json_get_string(old, "uuid"));
+	keep_copies(record, old);
 	json_add(record, "images", json_object_new_object());
 	json_add(record, "forgotten", json_object_new_boolean(true));
 	return statefile_write_json(&images_file, domain, record, err);

@@ -42,7 +42,17 @@ enum colo_images_use {
 int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 		       enum colo_images_use use, struct ferry_deadline deadline);
 
-/* Keep only the UUID. Any disk may then be booted, and none that has data overwritten. */
+/* Note that a synchronization is about to overwrite the recorded disks. A failure is logged. */
+void colo_images_mark_copies(const char *domain);
+
+/*
+ * Replace *XML, from which DEF is parsed, by one without a <backingStore> for such disks. They were
+ * written over the backing files that their headers name, if any, and are right only with those.
+ */
+int colo_images_drop_backing(const struct colo_opts *opts, const struct domxml *def, char **xml,
+			     struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Afterwards any disk may be booted, and none that has data overwritten. The UUID is kept. */
 int colo_images_forget(const char *domain, struct ferry_error *err);
 
 /* The recorded UUID, or NULL. The caller frees it. */

@@ -105,6 +105,9 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 	r = colo_images_check_boot(launch->opts, def, launch->deadline, err);
 	if (r < 0)
 		return r;
+	r = colo_images_drop_backing(launch->opts, def, &xml, launch->deadline, err);
+	if (r < 0)
+		return r;
 	/* If libvirt chose the UUID, the QEMU of an interrupted start could not be recognized. */
 	if (!def->uuid[0]) {
 		uuid = colo_images_uuid(launch->opts->domain);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/colo/host.h"
+#include "lib/colo/images.h"
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor_priv.h"
 #include "lib/owner/disk.h"
@@ -135,6 +136,7 @@ static int receive(struct supervisor *sv, struct ferry_error *err)
 	    colo_secondary_listen(&sv->qemu, status->self.address, err) < 0 ||
 	    set_disk(sv, COLO_DISK_INCONSISTENT, err) < 0)
 		return -EIO;
+	colo_images_mark_copies(sv->opts->domain);
 	supervisor_set_problem(sv, "");
 	supervisor_set_phase(sv, COLO_RECEIVING, NULL);
 	return 0;

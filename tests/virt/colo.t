@@ -270,6 +270,18 @@ virsh -q destroy vm1 >/dev/null 2>&1
 is "the next one that includes it ends that" "$(jq -c .outdated $record)" "{}"
 
 new_node
+truncate -s 4M /srv/base
+base="<backingStore type='file'><format type='raw'/><source file='/srv/base'/></backingStore>"
+layered=$(guest "$(disk file "file='$image'" qcow2)" | sed "s|</disk>|$base&|")
+bases() { step boot; virsh dumpxml vm1 | grep -c /srv/base; virsh -q destroy vm1 >/dev/null; }
+accepted "a disk with a backing file" "$layered"
+is "an image that was not overwritten keeps its <backingStore>" "$(bases)" 1
+step copy
+is "a flat copy does not get it" "$(bases)" 0
+colo claim vm1 --force && colo claim vm1 --force
+is "nor after a claim" "$(bases)" 0
+
+new_node
 accepted "a new replica"
 fill
 check_node

@@ -2,7 +2,7 @@
 /*
  * One step of a COLO supervisor, for colo.t, which has no second node to make it take any:
  *
- *	colo_step boot|offer|destroy
+ *	colo_step boot|offer|copy|destroy
  *	colo_step receive XML		for a primary with one disk of 4 MiB
  *	colo_step receive-blind XML	likewise, without evidence that the disk is not shared
  *	colo_step receive-own		for the guest on this node, and so with the same disk
@@ -10,6 +10,7 @@
 #include <glib.h>
 #include <stdio.h>
 
+#include "lib/colo/images.h"
 #include "lib/colo/launch.h"
 #include "lib/node/sharing.h"
 
@@ -55,6 +56,10 @@ static int run_step(char **argv, struct ferry_error *err)
 			r = receive(&opts, &offer, err);
 		colo_withdraw(&offer);
 		return r;
+	}
+	if (g_str_equal(argv[1], "copy")) {
+		colo_images_mark_copies(opts.domain);
+		return 0;
 	}
 	if (g_str_equal(argv[1], "destroy"))
 		return colo_kill(&opts, deadline_in(60000), err);
