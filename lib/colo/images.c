@@ -447,7 +447,7 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 	if (r < 0)
 		log_warning("%s: cannot record its disks: %s", opts->domain, err.text);
 	/* A guest must be protected even if the file system of the record is full. */
-	return omits ? r : 0;
+	return omits || use == COLO_IMAGES_RUNNING ? r : 0;
 }
 
 void colo_images_mark_copies(const char *domain)

@@ -37,7 +37,7 @@ enum colo_images_use {
 
 /*
  * Record the replicated disks of DEF as that guest's. A failure is logged, and is returned only if
- * it leaves an outdated disk recorded as current.
+ * it may leave an outdated disk recorded as current.
  */
 int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 		       enum colo_images_use use, struct ferry_deadline deadline);

@@ -18,9 +18,11 @@
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
+#include "lib/util/xml.h"
 
 #define DESCRIBE_TIMEOUT_MS 30000
 #define WITHDRAW_TIMEOUT_MS 5000
+#define RECORD_TIMEOUT_MS 5000
 
 struct launch {
 	const struct colo_opts *opts;
@@ -298,6 +300,32 @@ int colo_describe(const struct colo_opts *opts, struct colo_offer *offer,
 	g_strlcpy(offer->sharing, description->sharing, sizeof offer->sharing);
 	*ret_devices = description->devices;
 	return 0;
+}
+
+static int record_running(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct launch *launch = arg;
+	g_autofree char *path = virt_status_path(launch->opts->domain), *text = NULL, *xml = NULL;
+	g_autofree struct domxml *def = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	size_t len;
+
+	(void)reply;
+	if (io_read_file(path, DOMXML_MAX, &text, &len) < 0 ||
+	    xml_read_doc(text, len, DOMXML_MAX, path, &doc, err) < 0)
+		return -EIO;
+	xmlFreeNode(xmlDocSetRootElement(doc, xml_child(xmlDocGetRootElement(doc), "domain")));
+	if (xml_print(doc, &xml, err) < 0 || domxml_new(xml, strlen(xml), &def, err) < 0)
+		return -EINVAL;
+	return colo_images_record(launch->opts, def, COLO_IMAGES_RUNNING, launch->deadline);
+}
+
+int colo_record_running(const struct colo_opts *opts)
+{
+	struct launch launch = { opts, NULL, deadline_in(RECORD_TIMEOUT_MS) };
+
+	return bounded("recording the disks", record_running, &launch, NULL, 0, launch.deadline,
+		       NULL);
 }
 
 static int withdraw(void *offer, void *reply, struct ferry_error *err)

@@ -27,6 +27,9 @@ int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer 
 int colo_describe(const struct colo_opts *opts, struct colo_offer *offer,
 		  struct colo_devices *ret_devices, struct ferry_error *err);
 
+/* Record the disks in libvirt's status file. Only a pool's volumes need libvirtd. */
+int colo_record_running(const struct colo_opts *opts);
+
 /* Delete the files that colo_describe() has created beside the images, if any. */
 void colo_withdraw(struct colo_offer *offer);
 

@@ -181,6 +181,24 @@ static void observe_failure(struct supervisor *sv)
 	sv->failed = failed && (sv->failed || colo_probe_write(sv->opts->domain, NULL) == 0);
 }
 
+/* After a block copy or a snapshot, the image in the config file must not be booted any more. */
+static void observe_disks(struct supervisor *sv)
+{
+	uint64_t hash = sv->status.pid;
+	struct domstatus status;
+
+	if (!sv->status.pid || !deadline_passed(sv->record_at) ||
+	    virt_status_read(sv->opts->domain, &status) < 0 ||
+	    (uint64_t)status.pid != sv->status.pid)
+		return;
+	for (unsigned int i = 0; i < status.nsources; i++)
+		hash = hash * 31 + status.sources[i];
+	if (hash == sv->recorded || colo_record_running(sv->opts) == 0)
+		sv->recorded = hash;
+	else
+		sv->record_at = deadline_in(REFRESH_MS);
+}
+
 static void observe_qemu(struct supervisor *sv)
 {
 	struct colo_status *status = &sv->status;
@@ -450,6 +468,7 @@ static void reconcile(void *arg)
 	int64_t delay_ms;
 
 	sv->timer = 0;
+	observe_disks(sv);
 	observe_qemu(sv);
 	observe_failure(sv);
 	observe_files(sv);

@@ -281,6 +281,31 @@ is "a flat copy does not get it" "$(bases)" 0
 colo claim vm1 --force && colo claim vm1 --force
 is "nor after a claim" "$(bases)" 0
 
+# supervise PHASE: boot the guest, and give it a supervisor in that phase, which an old QEMU cannot
+supervise() {
+	returns "$1: a supervisor starts" 0 start
+	status=$(cat /run/ferry/colo/vm1.status)
+	returns "$1: and stops" 0 stop
+	step boot
+	pid=$(qemu_pid vm1)
+	echo "$status" | jq ".self.phase = \"$1\" | .pid = $pid | .interval = 600000 |
+		.start_time = $(cut -d' ' -f22 "/proc/$pid/stat")" >/run/ferry/colo/vm1.status
+	echo '{"goal":"run","serial":1}' >/run/ferry/colo/vm1.goal
+	returns "$1: another continues" 0 start
+	until_true 60 grep -q '"goal": *"run"' /run/ferry/colo/vm1.status
+}
+new_node
+fill
+echo "$xml" >/etc/ferry/vm1.xml
+supervise unprotected
+check "a snapshot is taken while the peer is away" \
+	virsh snapshot-create-as vm1 top --disk-only --no-metadata
+returns "the guest is stopped" 0 stop
+until_true 60 forgotten
+does_not_boot "the image below the snapshot"
+guest "$(disk file "file='/srv/vm1.top'" qcow2)" >/etc/ferry/vm1.xml
+boots "the snapshot's overlay"
+
 new_node
 accepted "a new replica"
 fill
