@@ -117,6 +117,12 @@ static inline bool colo_has_guest(enum colo_phase phase)
 	return phase >= COLO_TAKING_OVER;
 }
 
+/* For monitoring. QEMU replicates without the peer's supervisor, but cannot take over. */
+static inline enum colo_phase colo_reported_phase(enum colo_phase phase, bool peer_present)
+{
+	return phase == COLO_PRIMARY && !peer_present ? COLO_UNPROTECTED : phase;
+}
+
 static inline bool colo_runs_guest(enum colo_phase phase)
 {
 	return phase >= COLO_UNPROTECTED;

@@ -384,6 +384,8 @@ static const char *summarize(const struct colo_view *view)
 			return "the other node is not available";
 		return peer_newest ? colo_boot_obstacle(view) : "waiting to synchronize";
 	case COLO_PRIMARY:
+		if (!view->peer_present)
+			return "not protected: the other node's supervisor is absent";
 		return "protected";
 	case COLO_ISOLATED:
 		return "output is held until the secondary is stopped or fenced";
@@ -438,7 +440,8 @@ static void update_cluster(struct supervisor *sv)
 	if (!sv->opts->instance)
 		return;
 	g_snprintf(value, sizeof value, copying ? "%s %u%%" : "%s",
-		   colo_phase_name(view.self.phase), self->percent / 10 * 10);
+		   colo_phase_name(colo_reported_phase(view.self.phase, !view.peer_missing)),
+		   self->percent / 10 * 10);
 	if (refresh || score != sv->score)
 		cluster_set_promotion(sv->opts->instance, score, deadline, &err);
 	if (refresh || strcmp(value, sv->attribute) != 0)

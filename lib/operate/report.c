@@ -107,7 +107,9 @@ static void report_colo(const struct entry *entry)
 	if (!colo_supervisor_pid(entry->name) || colo_status_read(entry->name, &status, NULL) < 0)
 		return;
 	obj = json_object_new_object();
-	json_add(obj, "phase", json_object_new_int((int)status.self.member.phase));
+	json_add(obj, "phase",
+		 json_object_new_int(
+			 (int)colo_reported_phase(status.self.member.phase, status.peer_present)));
 	json_add(obj, "percent", json_object_new_int((int)status.self.percent));
 	json_add_string(obj, "summary", status.summary);
 	json_add_string(obj, "problem", status.self.problem);

@@ -306,6 +306,12 @@ does_not_boot "the image below the snapshot"
 guest "$(disk file "file='/srv/vm1.top'" qcow2)" >/etc/ferry/vm1.xml
 boots "the snapshot's overlay"
 
+supervise primary
+colo status vm1 >"$tmp/output"
+expect_output "a primary needs the peer's supervisor" "not protected: the other node"
+virsh -q destroy vm1 >/dev/null
+returns "its own is stopped" 0 stop
+
 new_node
 accepted "a new replica"
 fill
