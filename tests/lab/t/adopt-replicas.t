@@ -20,8 +20,8 @@ resource vm1 {
 	connection { address 10.78.0.2:7795; address 10.78.0.3:7795; }
 }
 END
-	ok "$node: DRBD is up" on "$node" \
-		'lvcreate -q -y -L 16M -n vm1 vg0 && drbdadm create-md --force vm1 && drbdadm up vm1'
+	ok "$node: DRBD is up" on "$node" 'lvcreate -q -y -L 16M -n vm1 vg0 &&
+		drbdadm create-md --force vm1 && drbdadm up vm1'
 	guest_xml vm1 none | sed "s,/dev/mapper/ferry-none-0,/dev/drbd5," |
 		on -i "$node" 'cat >/etc/vm1.xml'
 done

@@ -40,7 +40,8 @@ start=$(now_ms)
 ok "standby: it migrates without node2" replicas_migrate node1
 ok "standby: the handoff has waited for no handler" no traced "$start" 'ferry-fence fence-peer'
 is "standby: the ban was checked before the gate opened" \
-	"$(timeline "$start" node1 | grep -oE 'peer-excluded|gate-opened' | head -n 1)" peer-excluded
+	"$(timeline "$start" node1 | grep -oE 'peer-excluded|gate-opened' | head -n 1)" \
+	peer-excluded
 diag "$(matching handoff-downtime timeline)"
 
 inject node1 ferry-fence banning stop
