@@ -56,13 +56,18 @@ struct progress {
 };
 
 /* The lock is held until the child exits. */
+static int take_lock(const struct view *view, enum fence_file kind, struct ferry_error *err)
+{
+	const int r = fence_file_lock(view->opts->resource, kind);
+
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "cannot lock: %s", strerror(-r)) : 0;
+}
+
 static int read_drbd(struct view *view, struct ferry_error *err)
 {
-	int r = fence_file_lock(view->opts->resource, FENCE_FILE_UPDATE);
+	const int r = take_lock(view, FENCE_FILE_UPDATE, err);
 
-	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot lock: %s", strerror(-r));
-	return drbd_get_state(view->opts->resource, deadline_never(), &view->drbd, err);
+	return r < 0 ? r : drbd_get_state(view->opts->resource, deadline_never(), &view->drbd, err);
 }
 
 static int read_cib(struct view *view, struct ferry_error *err)
@@ -386,9 +391,12 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	struct view view = { .opts = arg };
 	const char *resource = view.opts->resource;
 	enum fence_ban ban;
-	int r = read_drbd(&view, err);
+	int r = take_lock(&view, FENCE_FILE_RELAX, err);
 
 	(void)reply;
+	if (r < 0)
+		return r;
+	r = read_drbd(&view, err);
 	if (r < 0)
 		return r;
 	r = read_cib(&view, err);

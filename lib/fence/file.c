@@ -15,6 +15,7 @@
 static const struct statefile files[] = {
 	[FENCE_FILE_ACTIVE] = { STATEFILE_LOCK, ".fence-active", name_valid },
 	[FENCE_FILE_UPDATE] = { STATEFILE_LOCK, ".fence-update", name_valid },
+	[FENCE_FILE_RELAX] = { STATEFILE_LOCK, ".fence-relax", name_valid },
 	[FENCE_FILE_OVERRIDE] = { STATEFILE_LOCK, ".fence-override", name_valid },
 	[FENCE_FILE_CLEAR] = { STATEFILE_RUN "/fence", ".clear", name_valid },
 	[FENCE_FILE_BANNED] = { STATEFILE_RUN "/fence", ".banned", name_valid },
@@ -31,7 +32,7 @@ int fence_file_lock(const char *resource, enum fence_file kind)
 int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
-	const int fd = statefile_lock(&files[FENCE_FILE_UPDATE], resource, LOCK_EX, deadline, err);
+	const int fd = statefile_lock(&files[FENCE_FILE_RELAX], resource, LOCK_EX, deadline, err);
 
 	if (fd == -EWOULDBLOCK)
 		error_set(err, OCF_ERR_GENERIC, EBUSY,
