@@ -11,6 +11,7 @@
 struct disk_opts {
 	const char *resource;
 	const char *instance; /* Pacemaker's resource ID; NULL outside the cluster */
+	bool has_clone; /* promote: Pacemaker manages it, although INSTANCE is NULL */
 	bool during_migration; /* dual_primary=during_migration */
 	const char *promoting; /* notify: the nodes to be promoted, space-separated, or NULL */
 	bool probe; /* the monitor is a probe */

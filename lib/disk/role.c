@@ -200,7 +200,7 @@ int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = promote(opts, watch, err);
-	if (r == 0 && opts->instance)
+	if (r == 0 && (opts->instance || opts->has_clone))
 		r = exclude_outdated_peers(opts, watch, err);
 	drbd_watch_close(watch);
 	if (r < 0)

@@ -59,7 +59,9 @@ static int resume_guest(const struct gate_opts *opts, int owner_minor, struct fe
 static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 			 struct ferry_error *err)
 {
-	const struct disk_opts disk = { .resource = opts->resource, .deadline = opts->deadline };
+	const struct disk_opts disk = { .resource = opts->resource,
+					.has_clone = true,
+					.deadline = opts->deadline };
 	int r;
 
 	/* The handoff may have been killed after demoting only some of the volumes. */
