@@ -484,6 +484,7 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	ferry_autoclose int lock = -1;
 
 	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence &&
+	    (conf->nhosts <= 2 || strstr(conf->disconnected, FENCE)) &&
 	    drbd_conf_check_local(conf, NULL) == 0)
 		return 0;
 	lock = drbd_files_lock(deadline, err);

@@ -463,9 +463,9 @@ void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *f
 			  "DRBD resource %s: crm-unfence-peer can remove a ban that is still "
 			  "needed; use only the handlers of ferry-fence(8)",
 			  conf->resource);
-	else if (conf->nhosts > 2 && !conf->disconnected[0])
+	else if (conf->nhosts > 2 && !strstr(conf->disconnected, "ferry-fence"))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has %u replicas, but no \"disconnected\" handler; "
-			  "add it as in ferry-fence(8)",
+			  "DRBD resource %s has %u replicas, but lacks the \"disconnected\" "
+			  "handler of ferry-fence(8); add that",
 			  conf->resource, conf->nhosts);
 }
