@@ -123,12 +123,16 @@ bool fence_was_skipped(const struct drbd_state *state)
 	return state->npeers == 0; /* DRBD 8.4 lists no peer while it is StandAlone */
 }
 
+bool fence_peer_is_outdated(const struct drbd_peer *peer)
+{
+	return !peer->connected && peer->nvolumes > 0 && !drbd_peer_is_tiebreaker(peer) &&
+	       peer->volumes[0].disk == DRBD_OUTDATED;
+}
+
 bool fence_has_outdated_peer(const struct drbd_state *state)
 {
 	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected && state->peers[i].nvolumes > 0 &&
-		    !drbd_peer_is_tiebreaker(&state->peers[i]) &&
-		    state->peers[i].volumes[0].disk == DRBD_OUTDATED)
+		if (fence_peer_is_outdated(&state->peers[i]))
 			return drbd_all_uptodate(state);
 	return false;
 }

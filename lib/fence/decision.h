@@ -76,6 +76,9 @@ struct fence_decision {
 
 struct fence_decision fence_decide(const struct fence_facts *facts);
 
+/* Whether PEER is a disconnected replica that DRBD knows as Outdated. */
+bool fence_peer_is_outdated(const struct drbd_peer *peer);
+
 /* The role and the worst disk state of the local node. */
 enum fence_local fence_local_state(const struct drbd_state *state);
 

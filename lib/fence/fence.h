@@ -23,8 +23,8 @@ struct fence_opts {
 int fence_peer(const struct fence_opts *opts, struct ferry_error *err);
 
 /*
- * Wait while a Primary is suspended for fence_peer(), and knows another replica as Outdated. A
- * reconnection would resume its I/O before that replica is banned.
+ * Wait while a Primary is suspended for fence_peer(), and knows another replica as Outdated that is
+ * not banned. A reconnection would resume its I/O without that ban.
  */
 int fence_delay_reconnection(const struct fence_opts *opts, struct ferry_error *err);
 

@@ -86,7 +86,9 @@ mtype memory = unsent;	/* the copy that node 0 sends to node 1 */
 #ifdef NO_DELAY
 #define DELAYED(i, j) false
 #else
-#define DELAYED(i, j) ((primary & (1 << i)) && excluded[i] && (DISKS & (1 << j) & ~excluded[i]))
+#define COVERED(i) ((exempt & (1 << i)) && !(exempt & excluded[i]) && updater != (1 << i))
+#define DELAYED(i, j) ((primary & (1 << i)) && (DISKS & (1 << j) & ~excluded[i]) && \
+		       excluded[i] && !COVERED(i))
 #endif
 
 #ifdef NO_TOKEN

@@ -44,6 +44,9 @@ is "standby: the ban was checked before the gate opened" \
 	peer-excluded
 diag "$(matching handoff-downtime timeline)"
 
+# As just after node2 has left. The marker keeps the monitor from writing the ban again.
+ok "standby: the ban is missing" on node1 'touch /run/ferry/fence/vm1.banned &&
+	cibadmin -D -X "<rsc_location id=\"drbd-fence-by-handler-vm1-c-disk-vm1\"/>"'
 inject node1 ferry-fence banning stop
 cut_between node1 node3
 ok "standby: the last link fails" wait_until "the handler" 60 injected node1 ferry-fence banning
