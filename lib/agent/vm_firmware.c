@@ -205,10 +205,17 @@ static int define_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_er
 void vm_firmware_protect(struct vm_ctx *vm, const struct domstatus *status)
 {
 	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	g_autofree char *definition =
+		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, vm->domain);
 
-	if (status->transient_tpm && !status->gate[0] && status->job == VIRT_JOB_NONE)
-		bounded("defining the domain", define_in_child, vm, NULL, 0,
-			deadline_min(half, KEEP_TIMEOUT_MS), NULL);
+	if (!status->transient_tpm || status->gate[0] || status->job != VIRT_JOB_NONE ||
+	    access(definition, F_OK) == 0)
+		return;
+	/* Without a UUID, each boot gets a new TPM, and would collide with the definition. */
+	if (vm->xml && !matches(vm->xml, "/domain/uuid"))
+		return;
+	bounded("defining the domain", define_in_child, vm, NULL, 0,
+		deadline_min(half, KEEP_TIMEOUT_MS), NULL);
 }
 
 void vm_firmware_undefine(const struct vm_ctx *vm)

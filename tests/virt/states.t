@@ -236,6 +236,13 @@ if needs swtpm_setup "a TPM without a gate"; then
 	check "it also outlasts a crash of a guest that Ferry has only probed" test -s "$state"
 	virsh undefine vm1 --keep-tpm >/dev/null
 
+	agent stop config="$xml"
+	sed 's,<uuid>.*</uuid>,,' "$xml" >"$tmp/no-uuid.xml"
+	virsh create "$tmp/no-uuid.xml" >/dev/null
+	agent probe config="$tmp/no-uuid.xml"
+	agent stop config="$tmp/no-uuid.xml" stop_mode=destroy
+	check "a guest without a UUID gets no lasting definition" not virsh dominfo vm1
+
 	crm_attribute -n maintenance-mode -v true
 	cibadmin -R -o resources -X "<resources>
 		<primitive id='vm1' class='ocf' provider='ferry' type='vm'>
