@@ -129,14 +129,15 @@ static void handle_missing_state(struct container *ct)
 static int check_namesake(struct container *ct, bool starting, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = ct->deadline;
+	const int64_t due_ms = container_revocation_due(ct);
 	const bool runs_outside = container_is_active(ct) &&
 				  (ct->state.meta.state == RUN_META_NONE || ct->state.dumped);
 	int r = 0;
 
 	ct->deadline = deadline_reserve(deadline, 2, INT32_MAX);
-	if (runs_outside || container_must_revoke(ct) ||
+	if (runs_outside || (due_ms && !container_predates_checkpoint(ct, due_ms)) ||
 	    ((ct->info.name_taken || ct->info.ran_outside) && ct->info.may_have_written &&
-	     !container_predates_checkpoint(ct)))
+	     !container_predates_checkpoint(ct, ct->info.finished_ms)))
 		r = container_note_namesake(ct, starting, err);
 	ct->deadline = deadline;
 	return r < 0 ? r : container_check_name(ct, err);

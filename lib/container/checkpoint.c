@@ -117,25 +117,24 @@ int container_expire(const struct container *ct, uint64_t epoch, struct ferry_er
 	return r;
 }
 
-static int check_age(void *arg, void *reply, struct ferry_error *err)
+static int read_dump_time(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
-	const struct container *ct = arg;
-	int r = find_dump(ct, &manifest, err);
+	const int r = find_dump(arg, &manifest, err);
 
-	*(bool *)reply = r == 0 && ct->info.finished_ms + AGE_MARGIN_MS < manifest.made_ms;
+	*(int64_t *)reply = manifest.made_ms;
 	return r;
 }
 
-bool container_predates_checkpoint(struct container *ct)
+bool container_predates_checkpoint(struct container *ct, int64_t finished_ms)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
-	bool older = false;
+	int64_t made_ms = 0;
 
-	return ct->info.finished_ms &&
-	       bounded("reading the checkpoint", check_age, ct, &older, sizeof older,
+	return finished_ms &&
+	       bounded("reading the checkpoint", read_dump_time, ct, &made_ms, sizeof made_ms,
 		       deadline_reserve(ct->deadline, 2, INT32_MAX), &err) == 0 &&
-	       older;
+	       finished_ms + AGE_MARGIN_MS < made_ms;
 }
 
 /* ---- saving ---- */

@@ -29,8 +29,8 @@ int container_load(struct container *ct, const char *fingerprint, struct ferry_e
 
 bool container_is_unusable(int r);
 
-/* Whether the container in CT->info is known to have exited long before the checkpoint. */
-bool container_predates_checkpoint(struct container *ct);
+/* Whether FINISHED_MS, by the wall clock or 0 if unknown, was long before the checkpoint. */
+bool container_predates_checkpoint(struct container *ct, int64_t finished_ms);
 
 /* Delete the checkpoints up to EPOCH, here and on the nodes that run ferryd. */
 int container_expire(const struct container *ct, uint64_t epoch, struct ferry_error *err);

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
@@ -774,9 +775,12 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	return r;
 }
 
-bool container_must_revoke(const struct container *ct)
+int64_t container_revocation_due(const struct container *ct)
 {
-	return statefile_exists(&revoke_file, ct->opts->name);
+	g_autofree char *path = statefile_path(&revoke_file, ct->opts->name, NULL);
+	struct stat st;
+
+	return path && stat(path, &st) == 0 ? st.st_mtime * INT64_C(1000) : 0;
 }
 
 int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err)
@@ -788,7 +792,7 @@ int container_note_namesake(struct container *ct, bool starting, struct ferry_er
 	bool found = false;
 	int r;
 
-	if (!container_must_revoke(ct) &&
+	if (!container_revocation_due(ct) &&
 	    statefile_read(&namesake_file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
 	    strcmp(noted, ct->info.last_run) == 0)
 		return 0;

@@ -225,8 +225,11 @@ int container_adopt(struct container *ct, struct ferry_error *err);
  */
 int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err);
 
-/* Whether that has failed, and must be repeated even if the container is gone. */
-bool container_must_revoke(const struct container *ct);
+/*
+ * When that has last failed, in ms of the wall clock, or 0. It must then be repeated even if the
+ * container is gone.
+ */
+int64_t container_revocation_due(const struct container *ct);
 
 /* After a failed restore, end CRIU. The dump is held again if provably nothing has run from it. */
 int container_settle_restore(struct container *ct, struct ferry_error *err);
