@@ -522,6 +522,7 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 
 static int discard(struct container *ct, struct ferry_error *err)
 {
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
 	if (container_is_active(ct))
@@ -530,7 +531,14 @@ static int discard(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = shut_down(ct, err);
-	return r < 0 ? r : container_expire(ct, INT64_MAX, err);
+	if (r < 0)
+		return r;
+	r = container_expire(ct, INT64_MAX, err);
+	/* Otherwise a start would go on looking for replicas. The cluster may be stopped. */
+	if (r == 0 && container_revoke_saved(ct, &cause) < 0)
+		log_warning("%s: its owner record still expects the checkpoint: %s", ct->opts->name,
+			    cause.text);
+	return r;
 }
 
 /* ---- running an action ---- */

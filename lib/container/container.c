@@ -775,6 +775,14 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	return r;
 }
 
+int container_revoke_saved(struct container *ct, struct ferry_error *err)
+{
+	const struct owner_store store = container_owner_store(ct);
+	const struct owner_guest guest = get_guest(ct);
+
+	return owner_revoke_saved(&store, &guest, err);
+}
+
 int64_t container_revocation_due(const struct container *ct)
 {
 	g_autofree char *path = statefile_path(&revoke_file, ct->opts->name, NULL);

@@ -231,6 +231,9 @@ int container_note_namesake(struct container *ct, bool starting, struct ferry_er
  */
 int64_t container_revocation_due(const struct container *ct);
 
+/* owner_revoke_saved() for the container. */
+int container_revoke_saved(struct container *ct, struct ferry_error *err);
+
 /* After a failed restore, end CRIU. The dump is held again if provably nothing has run from it. */
 int container_settle_restore(struct container *ct, struct ferry_error *err);
 

@@ -202,6 +202,7 @@ returns "a node that lacks the AppArmor profile fails the start" 5 start
 check "and keeps the checkpoint" ls /var/lib/ferry/checkpoint/redis@container.*.ram
 agent stop stop_mode=destroy
 check "which can be discarded" "$builddir/ferry-container" discard --name redis --yes
+returns "no memory is expected after that" 0 start on_stale=fail
 
 agent start && agent stop CRM_meta_on_node=node2
 mv /var/lib/ferry/checkpoint /var/lib/ferry/elsewhere
