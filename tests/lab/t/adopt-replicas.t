@@ -6,8 +6,10 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab adopt-replicas
-{ ssh_up && vg_up; } || bail_out "cannot prepare the nodes"
+{ ssh_up && vg_up && guest_build; } || bail_out "cannot prepare the nodes"
 
+# drbdadm names a floating peer ADDRESS:PORT, which DRBD itself refuses by default.
+on_each "$NODES" 'echo 0 >/sys/module/drbd/parameters/strict_names' >/dev/null
 for node in $NODES; do
 	on -i "$node" 'cat >/etc/drbd.d/vm1.res' <<END
 resource vm1 {
