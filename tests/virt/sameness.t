@@ -294,8 +294,8 @@ gives "another server needs the administrator's word" 6 "add --assume-shared vda
 gives "with that, it is shared" 0 "vda: nbd://192.0.2.1/ is shared" "$@" --assume-shared vda
 on2 virsh -q pool-create-as images dir --target /var/lib/libvirt/images >/dev/null
 gives "with --pool, it is copied" 0 " -> /var/lib/libvirt/images/" "$@" --pool images
-start "$(disk file "<source file='/srv/local/vm1.img'/><readonly/>")"
-gives "a read-only disk is not trusted by its path" 6 "the read-only /srv/local/vm1.img" "$@"
+start "$(disk file "<source file='/srv/local/base.img'/><readonly/>")"
+gives "a read-only disk is not trusted by its path" 6 "the read-only /srv/local/base.img" "$@"
 check "but with the administrator's word" "$@" --assume-shared vda
 virsh destroy vm1 >/dev/null
 
