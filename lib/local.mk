@@ -96,6 +96,8 @@ libferry_a_SOURCES += \
 	lib/drbd/watch.c
 
 libferry_a_SOURCES += \
+	lib/fence/ban.c \
+	lib/fence/ban.h \
 	lib/fence/cib.c \
 	lib/fence/cib.h \
 	lib/fence/decision.c \

@@ -54,6 +54,11 @@ static int load_libraries(struct ferry_error *err)
 			   G_N_ELEMENTS(symbols), err);
 }
 
+void pacemaker_preload(void)
+{
+	load_libraries(NULL);
+}
+
 /* Like bounded(), but never inline. */
 static int run_in_child(const char *what, int (*fn)(void *, void *, struct ferry_error *),
 			void *arg, void *reply, size_t size, struct ferry_deadline deadline,

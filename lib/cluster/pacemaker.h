@@ -17,6 +17,9 @@
 
 #include "lib/cluster/cluster.h"
 
+/* Load the libraries without calling them, so that the children of later calls need not. */
+void pacemaker_preload(void);
+
 /*
  * Get the element that XPATH selects (NULL: the whole CIB) from NODE's copy of the CIB (NULL: the
  * local copy). Several matches are wrapped in <xpath-query>. The caller frees *RET_DOC, which is

@@ -8,6 +8,7 @@
 #include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
+#include "lib/fence/ban.h"
 #include "lib/fence/decision.h"
 #include "lib/fence/file.h"
 #include "lib/gate/device.h"
@@ -147,12 +148,14 @@ static int exclude_outdated_peers(const struct disk_opts *opts, const struct drb
 {
 	static const char program[] = FERRY_SBINDIR "/ferry-fence";
 	const char *const argv[] = { program, "exclude", "--drbd-resource", opts->resource, NULL };
+	const struct drbd_state *state = drbd_watch_all_peers(watch);
+	const struct ferry_deadline deadline =
+		deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS);
 
-	if (!fence_peer_may_catch_up(drbd_watch_all_peers(watch)) ||
-	    gate_resource_state(opts->resource) == GATE_OPEN)
+	if (!fence_peer_may_catch_up(state) || gate_resource_state(opts->resource) == GATE_OPEN ||
+	    fence_ban_covers_outdated(state, deadline))
 		return 0;
-	return run_checked(argv, deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS),
-			   NULL, err);
+	return run_checked(argv, deadline, NULL, err);
 }
 
 int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,

@@ -10,6 +10,7 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/quorum.h"
 #include "lib/drbd/drbd.h"
+#include "lib/fence/ban.h"
 #include "lib/fence/cib.h"
 #include "lib/fence/fencer.h"
 #include "lib/fence/file.h"
@@ -479,44 +480,6 @@ static int fence_if_lost(const struct fence_opts *opts, struct ferry_error *err)
 	return 0;
 }
 
-static int check_ban(void *arg, void *reply, struct ferry_error *err)
-{
-	struct view *view = arg;
-	int r = take_lock(view, FENCE_FILE_RELAX, err);
-
-	(void)reply;
-	if (r < 0)
-		return r;
-	r = read_cib(view, err);
-	if (r < 0)
-		return r;
-	for (unsigned int i = 0; i < view->drbd.npeers; i++) {
-		const struct drbd_peer *peer = &view->drbd.peers[i];
-
-		if (!fence_peer_is_outdated(peer))
-			continue;
-		if (!is_peer_host(view, peer->name) ||
-		    fence_cib_ban(view->constraints, &view->rsc, view->self, view->peer) !=
-			    FENCE_BAN_PEER)
-			return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s is not banned",
-					 peer->name);
-	}
-	fence_file_mark(view->opts->resource, FENCE_FILE_BANNED);
-	return 0;
-}
-
-/*
- * Whether the ban covers each Outdated peer already, as it does soon after a node has left. Only
- * this Primary could relax it, so nothing need wait for those nodes to answer, or to be fenced.
- */
-static bool outdated_peers_are_banned(const struct fence_opts *opts, const struct drbd_state *state)
-{
-	struct view view = { .opts = opts, .drbd = *state };
-
-	return bounded("reading the ban", check_ban, &view, NULL, 0, deadline_in(ROUND_TIMEOUT_MS),
-		       NULL) == 0;
-}
-
 int fence_exclude(const struct fence_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
@@ -524,10 +487,9 @@ int fence_exclude(const struct fence_opts *opts, struct ferry_error *err)
 
 	if (r < 0 || state.role != DRBD_PRIMARY || !fence_peer_may_catch_up(&state))
 		return r;
-	if (!outdated_peers_are_banned(opts, &state))
-		return for_each_lost_peer(opts, &state, fence_if_lost, err);
-	trace_event("peer-excluded", "it is outdated, and banned already");
-	return 0;
+	if (fence_ban_covers_outdated(&state, deadline_in(ROUND_TIMEOUT_MS)))
+		return 0;
+	return for_each_lost_peer(opts, &state, fence_if_lost, err);
 }
 
 int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
@@ -551,7 +513,8 @@ int fence_delay_reconnection(const struct fence_opts *opts, struct ferry_error *
 	struct drbd_state state;
 	const int r = drbd_get_state(opts->resource, deadline_never(), &state, err);
 
-	if (r < 0 || may_reconnect(&state, NULL) || outdated_peers_are_banned(opts, &state))
+	if (r < 0 || may_reconnect(&state, NULL) ||
+	    fence_ban_covers_outdated(&state, deadline_in(ROUND_TIMEOUT_MS)))
 		return r;
 	return drbd_wait(opts->resource, may_reconnect, NULL, deadline_never(), &state, err);
 }

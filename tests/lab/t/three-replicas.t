@@ -38,11 +38,12 @@ ok "standby: the monitor bans it" wait_until "the ban" 60 replicas_exempt "node1
 wait_dc_idle 120
 start=$(now_ms)
 ok "standby: it migrates without node2" replicas_migrate node1
-ok "standby: the handoff has waited for no handler" no traced "$start" 'ferry-fence fence-peer'
+ok "standby: the handoff has waited for no handler" \
+	no traced "$start" 'ferry-fence (fence-peer|exclude)'
 is "standby: the ban was checked before the gate opened" \
 	"$(timeline "$start" node1 | grep -oE 'peer-excluded|gate-opened' | head -n 1)" \
 	peer-excluded
-diag "$(matching handoff-downtime timeline)"
+diag "$(matching 'takeover (promoted|peer-excluded|handoff-downtime)' timeline)"
 
 # As just after node2 has left. The marker keeps the monitor from writing the ban again.
 ok "standby: the ban is missing" on node1 'touch /run/ferry/fence/vm1.banned &&

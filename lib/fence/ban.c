@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The check of an existing ban. */
+#include "lib/fence/ban.h"
+
+#include <glib.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/fence/cib.h"
+#include "lib/fence/file.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/xml.h"
+
+static bool covers_outdated(const xmlNode *cib, const struct drbd_state *state)
+{
+	const xmlNode *nodes = fence_cib_section(cib, "nodes");
+	const xmlNode *constraints = fence_cib_section(cib, "constraints");
+	char self[NAME_SIZE], peer[NAME_SIZE];
+	struct fence_resource rsc;
+
+	if (fence_cib_resource(cib, state->resource, &rsc, NULL) < 0 ||
+	    !cib_node_name(nodes, g_get_host_name(), self))
+		return false;
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		if (!fence_peer_is_outdated(&state->peers[i]))
+			continue;
+		if (!cib_node_name(nodes, state->peers[i].name, peer) ||
+		    fence_cib_ban(constraints, &rsc, self, peer) != FENCE_BAN_PEER)
+			return false;
+	}
+	return true;
+}
+
+bool fence_ban_covers_outdated(const struct drbd_state *state, struct ferry_deadline deadline)
+{
+	ferry_autoclose int lock = fence_file_lock_ban(state->resource, deadline, NULL);
+	xml_autodoc xmlDoc *doc = NULL;
+
+	if (lock < 0 || pacemaker_query(NULL, "/cib/configuration", deadline, &doc, NULL) < 0)
+		return false;
+	/* The document is the parent of <configuration>, as <cib> would be. */
+	if (!covers_outdated((const xmlNode *)doc, state))
+		return false;
+	fence_file_mark(state->resource, FENCE_FILE_BANNED);
+	trace_event("peer-excluded", "it is outdated, and banned already");
+	return true;
+}
