@@ -139,6 +139,11 @@ static void refresh_config_and_connection(const struct disk_opts *opts,
 	error_clear(&cause);
 	if (!opts->probe && drbd_reconnect(state, deadline, &cause) < 0)
 		log_warning("%s", cause.text);
+	error_clear(&cause);
+	if (!opts->probe &&
+	    drbd_restart_stalled_resync(state, deadline_reserve(opts->deadline, 2, INT32_MAX),
+					&cause) < 0)
+		log_warning("%s", cause.text);
 }
 
 /* A resource that Pacemaker finds running gets no start, which would apply its files. */

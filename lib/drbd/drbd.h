@@ -102,6 +102,14 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 		   struct ferry_error *err);
 
 /*
+ * When two Secondaries lose their Primary, DRBD 9.3 can leave one waiting for a bitmap that the
+ * other never sends. Its disk then stays Outdated, even beside a new Primary. Call this from each
+ * monitor: it reconnects the two once that has lasted for half a minute.
+ */
+int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
+				struct ferry_error *err);
+
+/*
  * Promote, never with --force. STATE supplies the minors, which 8.4 promotes one by one. Returns
  * -EBUSY if a peer is still Primary after a few seconds. Without DRBD's quorum, the fence-peer
  * handler decides.

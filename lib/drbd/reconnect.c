@@ -12,6 +12,7 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/klog.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -21,10 +22,16 @@
 #include "lib/drbd/find.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "lib/util/run.h"
 #include "lib/util/statefile.h"
 
 /* Exists while a resource waits for its address, because the kernel log may wrap. */
 static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnect", NULL };
+
+/* Dates from when a monitor first saw the resource wait for another Secondary's bitmap. */
+static const struct statefile bitmap_file = { STATEFILE_RUN "/drbd", ".bitmap", NULL };
+
+#define BITMAP_TIMEOUT_S 30
 
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
@@ -51,6 +58,46 @@ void drbd_read_last_attempt(struct drbd_state *state)
 
 	if (log && klogctl(SYSLOG_ACTION_READ_ALL, log, LOG_BYTES) >= 0)
 		state->last_attempt = drbd_find_attempt(log, state);
+}
+
+static const struct drbd_peer *find_bitmap_source(const struct drbd_state *state)
+{
+	if (state->npeers < 2 || state->role != DRBD_SECONDARY)
+		return NULL;
+	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
+	     peer++)
+		for (unsigned int i = 0; i < peer->nvolumes; i++)
+			if (peer->role == DRBD_SECONDARY &&
+			    strcmp(peer->volumes[i].replication, "WFBitMapT") == 0)
+				return peer;
+	return NULL;
+}
+
+int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
+				struct ferry_error *err)
+{
+	const struct drbd_peer *peer = find_bitmap_source(state);
+	char id[16];
+	const char *const down[] = {
+		"drbdsetup", "disconnect", state->resource, id, "--force", NULL
+	};
+	const char *const up[] = { "drbdsetup", "connect", state->resource, id, NULL };
+
+	if (!peer)
+		return statefile_remove(&bitmap_file, state->resource, err);
+	if (!statefile_exists(&bitmap_file, state->resource))
+		return statefile_write(&bitmap_file, state->resource, "", err);
+	if (statefile_is_recent(&bitmap_file, state->resource, BITMAP_TIMEOUT_S))
+		return 0;
+
+	log_warning("%s: the resync from %s does not begin; reconnecting", state->resource,
+		    peer->name);
+	trace_event("resync-restarted", "%s: %s", state->resource, peer->name);
+	statefile_remove(&bitmap_file, state->resource, NULL);
+	snprintf(id, sizeof id, "%d", peer->node_id);
+	/* Even after an error, the connection may be down. */
+	run_checked(down, deadline_reserve(deadline, 4, INT32_MAX), NULL, NULL);
+	return run_checked(up, deadline, NULL, err);
 }
 
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,

@@ -75,10 +75,19 @@ ok "to node3: the guest writes on" witness_ticks vg0 10
 ferry node1 check vm1 node3
 expect_result "to node3: it cannot move there" 1 'node3 is not connected'
 
+# If node2 tells node3 of the Primary's loss only after it has synchronized that, DRBD stalls.
+on -i node2 'cat >/usr/local/bin/slow && chmod +x /usr/local/bin/slow &&
+	echo -n /usr/local/bin/slow >/sys/module/drbd/parameters/usermode_helper' <<'END'
+#!/bin/sh
+[ "$1" != disconnected ] || sleep 3
+exec /sbin/drbdadm "$@"
+END
 replicas_isolate_primary
+on node2 'echo -n /sbin/drbdadm >/sys/module/drbd/parameters/usermode_helper'
 heal_between node3 node3
 cut_between node2 node1
 ok "to node2: node3 is readmitted alone" wait_until "the ban" 90 replicas_exempt "node1 node3"
+diag "$(matching resync-restarted timeline)"
 ok "the guest has had its memory throughout" witness_since vg0 "$start"
 is "nobody has been fenced" "$(power_count 0 'asks: (reboot|off)')" 0
 stop_if_failed
