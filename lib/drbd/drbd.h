@@ -104,7 +104,7 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 /*
  * When two Secondaries lose their Primary, DRBD 9.3 can leave one waiting for a bitmap that the
  * other never sends. Its disk then stays Outdated, even beside a new Primary. Call this from each
- * monitor: it reconnects the two once that has lasted for half a minute.
+ * monitor: after half a minute it reconnects to the Secondary, and then to the Primary if need be.
  */
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err);

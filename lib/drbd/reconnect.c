@@ -9,6 +9,7 @@
  * With three nodes, DRBD 9 may do so if a failover changes the data during a handshake.
  */
 #include <errno.h>
+#include <glib.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,10 +29,12 @@
 /* Exists while a resource waits for its address, because the kernel log may wrap. */
 static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnect", NULL };
 
-/* Dates from when a monitor first saw the resource wait for another Secondary's bitmap. */
-static const struct statefile bitmap_file = { STATEFILE_RUN "/drbd", ".bitmap", NULL };
+/* Dates from when a monitor first saw that a resync does not begin. */
+static const struct statefile stalled_file = { STATEFILE_RUN "/drbd", ".stalled", NULL };
+/* Has the node ID of the peer that was disconnected for that, until it is connected again. */
+static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart", NULL };
 
-#define BITMAP_TIMEOUT_S 30
+#define STALL_TIMEOUT_S 30
 
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
@@ -60,44 +63,82 @@ void drbd_read_last_attempt(struct drbd_state *state)
 		state->last_attempt = drbd_find_attempt(log, state);
 }
 
-static const struct drbd_peer *find_bitmap_source(const struct drbd_state *state)
+/* The peer of ROLE with which an Outdated volume is in the state REPLICATION, or NULL. */
+static const struct drbd_peer *find_source(const struct drbd_state *state, enum drbd_role role,
+					   const char *replication)
 {
-	if (state->npeers < 2 || state->role != DRBD_SECONDARY)
-		return NULL;
-	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
-	     peer++)
-		for (unsigned int i = 0; i < peer->nvolumes; i++)
-			if (peer->role == DRBD_SECONDARY &&
-			    strcmp(peer->volumes[i].replication, "WFBitMapT") == 0)
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		const struct drbd_peer *peer = &state->peers[i];
+
+		for (unsigned int j = 0; j < MIN(peer->nvolumes, state->nvolumes); j++)
+			if (peer->role == role && state->volumes[j].disk == DRBD_OUTDATED &&
+			    (role != DRBD_PRIMARY || peer->volumes[j].disk == DRBD_UPTODATE) &&
+			    strcmp(peer->volumes[j].replication, replication) == 0)
 				return peer;
+	}
 	return NULL;
+}
+
+/* A resync from the Primary ends Outdated during that wait, and DRBD does not repeat it. */
+static const struct drbd_peer *find_stalled_source(const struct drbd_state *state)
+{
+	const struct drbd_peer *peer = find_source(state, DRBD_SECONDARY, "WFBitMapT");
+
+	return peer ? peer : find_source(state, DRBD_PRIMARY, "Established");
+}
+
+/* drbdsetup may return before the connection is StandAlone, so the next monitor connects. */
+static int begin_restart(const char *resource, const struct drbd_peer *peer,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	const char *const argv[] = { "drbdsetup", "disconnect", resource, id, "--force", NULL };
+	const int r = statefile_write(&restart_file, resource, id, err);
+
+	if (r < 0)
+		return r;
+	log_warning("%s: the resync from %s does not begin; reconnecting", resource, peer->name);
+	trace_event("resync-restarted", "%s: %s", resource, peer->name);
+	statefile_remove(&stalled_file, resource, NULL);
+	return run_checked(argv, deadline, NULL, err);
+}
+
+static int finish_restart(const struct drbd_state *state, const char *id,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = { "drbdsetup", "connect", state->resource, id, NULL };
+	int r = 0;
+
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		const struct drbd_peer *peer = &state->peers[i];
+
+		if (peer->node_id != atoi(id))
+			continue;
+		if (strcmp(peer->connection, "Disconnecting") == 0)
+			return 0;
+		if (strcmp(peer->connection, "StandAlone") == 0)
+			r = run_checked(argv, deadline, NULL, err);
+	}
+	return r < 0 ? r : statefile_remove(&restart_file, state->resource, err);
 }
 
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err)
 {
-	const struct drbd_peer *peer = find_bitmap_source(state);
-	char id[16];
-	const char *const down[] = {
-		"drbdsetup", "disconnect", state->resource, id, "--force", NULL
-	};
-	const char *const up[] = { "drbdsetup", "connect", state->resource, id, NULL };
+	const struct drbd_peer *peer = find_stalled_source(state);
+	g_autofree char *id = NULL;
 
-	if (!peer)
-		return statefile_remove(&bitmap_file, state->resource, err);
-	if (!statefile_exists(&bitmap_file, state->resource))
-		return statefile_write(&bitmap_file, state->resource, "", err);
-	if (statefile_is_recent(&bitmap_file, state->resource, BITMAP_TIMEOUT_S))
+	if (state->npeers < 2)
 		return 0;
-
-	log_warning("%s: the resync from %s does not begin; reconnecting", state->resource,
-		    peer->name);
-	trace_event("resync-restarted", "%s: %s", state->resource, peer->name);
-	statefile_remove(&bitmap_file, state->resource, NULL);
-	snprintf(id, sizeof id, "%d", peer->node_id);
-	/* Even after an error, the connection may be down. */
-	run_checked(down, deadline_reserve(deadline, 4, INT32_MAX), NULL, NULL);
-	return run_checked(up, deadline, NULL, err);
+	if (statefile_read(&restart_file, state->resource, &id, NULL, NULL) == 0)
+		return finish_restart(state, id, deadline, err);
+	if (!peer || state->role != DRBD_SECONDARY)
+		return statefile_remove(&stalled_file, state->resource, err);
+	if (!statefile_exists(&stalled_file, state->resource))
+		return statefile_write(&stalled_file, state->resource, "", err);
+	if (statefile_is_recent(&stalled_file, state->resource, STALL_TIMEOUT_S))
+		return 0;
+	return begin_restart(state->resource, peer, deadline, err);
 }
 
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,

@@ -86,7 +86,7 @@ replicas_isolate_primary
 on node2 'echo -n /sbin/drbdadm >/sys/module/drbd/parameters/usermode_helper'
 heal_between node3 node3
 cut_between node2 node1
-ok "to node2: node3 is readmitted alone" wait_until "the ban" 90 replicas_exempt "node1 node3"
+ok "to node2: node3 is readmitted alone" wait_until "the ban" 240 replicas_exempt "node1 node3"
 diag "$(matching resync-restarted timeline)"
 ok "the guest has had its memory throughout" witness_since vg0 "$start"
 is "nobody has been fenced" "$(power_count 0 'asks: (reboot|off)')" 0
