@@ -12,6 +12,9 @@
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
 
+/* A handoff may have the lock while its flush waits for the fence-peer handler. */
+#define LOCK_TIMEOUT_MS 2000
+
 static bool covers_outdated(const xmlNode *cib, const struct drbd_state *state)
 {
 	const xmlNode *nodes = fence_cib_section(cib, "nodes");
@@ -34,7 +37,8 @@ static bool covers_outdated(const xmlNode *cib, const struct drbd_state *state)
 
 bool fence_ban_covers_outdated(const struct drbd_state *state, struct ferry_deadline deadline)
 {
-	ferry_autoclose int lock = fence_file_lock_ban(state->resource, deadline, NULL);
+	ferry_autoclose int lock =
+		fence_file_lock_ban(state->resource, deadline_min(deadline, LOCK_TIMEOUT_MS), NULL);
 	xml_autodoc xmlDoc *doc = NULL;
 
 	if (lock < 0 || pacemaker_query(NULL, "/cib/configuration", deadline, &doc, NULL) < 0)
