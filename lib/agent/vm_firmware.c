@@ -205,11 +205,8 @@ static int define_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_er
 void vm_firmware_protect(struct vm_ctx *vm, const struct domstatus *status)
 {
 	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
-	g_autofree char *definition =
-		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, vm->domain);
 
-	if (!status->transient_tpm || status->gate[0] || status->job != VIRT_JOB_NONE ||
-	    access(definition, F_OK) == 0)
+	if (!status->transient_tpm || status->gate[0] || status->job != VIRT_JOB_NONE)
 		return;
 	/* Without a UUID, each boot gets a new TPM, and would collide with the definition. */
 	if (vm->xml && !matches(vm->xml, "/domain/uuid"))
