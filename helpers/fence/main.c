@@ -27,7 +27,6 @@ enum {
 	V_RECONCILE = 1 << 2,
 	V_OUTDATE_PEER = 1 << 3,
 	V_EXCLUDE = 1 << 4,
-	V_DISCONNECTED = 1 << 5,
 };
 
 struct fence_params {
@@ -177,16 +176,6 @@ static int verb_unfence_peer(const struct cli *cli, int *ret_code, struct ferry_
 	return run_in_background(fence_update_ban, cli, err);
 }
 
-/* DRBD 9 does not connect to that peer again until this returns. */
-static int verb_disconnected(const struct cli *cli, int *ret_code, struct ferry_error *err)
-{
-	struct fence_params params;
-	int r = read_params(cli, &params, err);
-
-	(void)ret_code;
-	return r < 0 ? r : run_handler(fence_delay_reconnection, &params.fence, err);
-}
-
 static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
@@ -239,17 +228,6 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "DRBD handler: remove the ban once the peer is in sync",
 		.longdesc = "DRBD's unfence-peer handler: remove this node's ban on its peers if "
 			    "all replicas are in sync. Runs in the background.",
-	},
-	{
-		.name = "disconnected",
-		.id = V_DISCONNECTED,
-		.flags = VERB_QUIET,
-		.run = verb_disconnected,
-		.shortdesc = "DRBD handler for three replicas: let fence-peer finish",
-		.longdesc =
-			"DRBD 9's disconnected handler, for three or more replicas. If a Primary "
-			"loses a peer while another is outdated, it delays the reconnection "
-			"until fence-peer has banned both. Not limited by --timeout.",
 	},
 	{
 		.name = "reconcile",

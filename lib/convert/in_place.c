@@ -462,8 +462,6 @@ static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 	if (drbd9)
 		set_option(&text, conf, "options", "auto-promote", "no");
 	set_option(&text, conf, drbd9 ? "net" : "disk", "fencing", "resource-and-stonith");
-	if (conf->nhosts > 2)
-		set_option(&text, conf, "handlers", "disconnected", "\"" FENCE " disconnected\"");
 	set_option(&text, conf, "handlers", "unfence-peer", "\"" FENCE " unfence-peer\"");
 	set_option(&text, conf, "handlers", "fence-peer", "\"" FENCE " fence-peer\"");
 	if (write_and_read(path, text, conf, deadline, err) < 0)
@@ -484,7 +482,6 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	ferry_autoclose int lock = -1;
 
 	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence &&
-	    (conf->nhosts <= 2 || strstr(conf->disconnected, FENCE)) &&
 	    drbd_conf_check_local(conf, NULL) == 0)
 		return 0;
 	lock = drbd_files_lock(deadline, err);

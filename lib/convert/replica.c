@@ -155,7 +155,7 @@ static const char header[] = "# Made by ferry convert (%s).\n"
 			     "\thandlers {\n"
 			     "\t\tfence-peer \"" HANDLER " fence-peer\";\n"
 			     "\t\tunfence-peer \"" HANDLER " unfence-peer\";\n"
-			     "%s\t}\n"
+			     "\t}\n"
 			     "\tnet {\n"
 			     "\t\tprotocol C;\n"
 			     "\t\tallow-two-primaries no;\n"
@@ -163,8 +163,6 @@ static const char header[] = "# Made by ferry convert (%s).\n"
 			     "\t\tafter-sb-1pri disconnect;\n"
 			     "\t\tafter-sb-2pri disconnect;\n"
 			     "\t\tverify-alg crc32c;\n";
-
-static const char disconnected[] = "\t\tdisconnected \"" HANDLER " disconnected\";\n";
 
 static const char authentication[] = "\t\tcram-hmac-alg " DRBD_SECRET_ALGORITHM ";\n"
 				     "\t\tshared-secret \"%s\";\n";
@@ -203,11 +201,9 @@ static void format_host(GString *text, const struct replica *replica, unsigned i
 char *replica_format_config(const struct replica *replica, int drbd_major)
 {
 	const bool drbd9 = drbd_major >= 9;
-	const bool has_third_replica = replica->nhosts > 2 && replica_host_has_disk(replica, 2);
 	GString *text = g_string_new(NULL);
 
-	g_string_printf(text, header, replica->id, replica->resource,
-			has_third_replica ? disconnected : "");
+	g_string_printf(text, header, replica->id, replica->resource);
 	if (replica->secret[0])
 		g_string_append_printf(text, authentication, replica->secret);
 	g_string_append_printf(text, "%s\t}\n", drbd9 ? fencing : "");

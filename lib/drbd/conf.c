@@ -120,10 +120,6 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 
 	if (is_crm_unfence(scope, "after-resync-target") || is_crm_unfence(scope, "unfence-peer"))
 		conf->crm_unfence = true;
-	r = read_option(scope, "handlers", "disconnected", conf->disconnected,
-			sizeof conf->disconnected, &found, err);
-	if (r < 0)
-		return r;
 	return read_option(scope, "handlers", "fence-peer", conf->fence_peer,
 			   sizeof conf->fence_peer, &found, err);
 }
@@ -463,9 +459,4 @@ void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *f
 			  "DRBD resource %s: crm-unfence-peer can remove a ban that is still "
 			  "needed; use only the handlers of ferry-fence(8)",
 			  conf->resource);
-	else if (conf->nhosts > 2 && !strstr(conf->disconnected, "ferry-fence"))
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has %u replicas, but lacks the \"disconnected\" "
-			  "handler of ferry-fence(8); add that",
-			  conf->resource, conf->nhosts);
 }

@@ -42,7 +42,6 @@ struct drbd_conf {
 	bool auto_promote_set; /* configured explicitly */
 	char cram_hmac_alg[64], shared_secret[256]; /* "" if not set */
 	char fence_peer[256]; /* handler, "" if none */
-	char disconnected[256]; /* likewise */
 	bool crm_unfence; /* some handler is DRBD's crm-unfence-peer script */
 };
 

@@ -495,28 +495,14 @@ int fence_exclude(const struct fence_opts *opts, struct ferry_error *err)
 int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
 {
 	const int r = exclude_peer(opts, err);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int others;
 
-	/* A peer of DRBD 9 may be synchronizing an Outdated replica by now, so ban that too. */
-	if (r < 0 || opts->peer_node_id < 0)
+	if (opts->peer_node_id < 0 || (r < 0 && r != -ECANCELED))
 		return r;
-	return fence_exclude(opts, err);
-}
-
-static bool may_reconnect(const struct drbd_state *state, void *arg)
-{
-	(void)arg;
-	return !fence_is_suspended(state) || !fence_peer_may_catch_up(state);
-}
-
-int fence_delay_reconnection(const struct fence_opts *opts, struct ferry_error *err)
-{
-	struct drbd_state state;
-	const int r = drbd_get_state(opts->resource, deadline_never(), &state, err);
-
-	if (r < 0 || may_reconnect(&state, NULL) ||
-	    fence_ban_covers_outdated(&state, deadline_in(ROUND_TIMEOUT_MS)))
-		return r;
-	return drbd_wait(opts->resource, may_reconnect, NULL, deadline_never(), &state, err);
+	/* Even if it is back, a peer of DRBD 9 may have synchronized an Outdated replica. */
+	others = fence_exclude(opts, &cause);
+	return others < 0 ? error_set(err, cause.code, -others, "%s", cause.text) : r;
 }
 
 /* ARG: the state for which the peers were excluded. It must still hold, and so must the ban. */

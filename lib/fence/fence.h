@@ -22,12 +22,6 @@ struct fence_opts {
  */
 int fence_peer(const struct fence_opts *opts, struct ferry_error *err);
 
-/*
- * Wait while a Primary is suspended for fence_peer(), and knows another replica as Outdated that is
- * not banned. A reconnection would resume its I/O without that ban.
- */
-int fence_delay_reconnection(const struct fence_opts *opts, struct ferry_error *err);
-
 /* Remove this node's ban if all replicas are in sync; write it again if it has been lost. */
 int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err);
 

@@ -82,7 +82,7 @@ mtype memory = unsent;	/* the copy that node 0 sends to node 1 */
 #define HANDLER_BANS (PEER | excluded[n])
 #endif
 
-/* The "disconnected" handler of node i, for its peer j */
+/* An assumption, see fencing.md: the handler of node i ends before its peer j is back. */
 #ifdef NO_DELAY
 #define DELAYED(i, j) false
 #else

@@ -48,13 +48,16 @@ diag "$(matching 'takeover (promoted|peer-excluded|handoff-downtime)' timeline)"
 # As just after node2 has left. The marker keeps the monitor from writing the ban again.
 ok "standby: the ban is missing" on node1 'touch /run/ferry/fence/vm1.banned &&
 	cibadmin -D -X "<rsc_location id=\"drbd-fence-by-handler-vm1-c-disk-vm1\"/>"'
-inject node1 ferry-fence banning stop
+inject node1 ferry-fence begin stop
 cut_between node1 node3
-ok "standby: the last link fails" wait_until "the handler" 60 injected node1 ferry-fence banning
+ok "standby: the last link fails" wait_until "the handler" 60 injected node1 ferry-fence begin
 heal_between node1 node3
-none "standby: DRBD does not reconnect before the ban" \
-	matching -i '^(un)?connect' on node1 'drbdadm cstate vm1:node3'
+ok "standby: it returns before the handler has begun its work" \
+	wait_until "the link" 60 prints_exactly Connected on node1 'drbdadm cstate vm1:node3'
+start=$(now_ms)
 continue_helper node1 ferry-fence
+ok "standby: that bans node2 even so" \
+	wait_until "the ban" 60 traced "$start" 'fence-peer peer-excluded' node1
 ok "standby: the guest writes on" witness_ticks vg0 10
 admin 'crm_standby -N node2 -D' >/dev/null
 ok "standby: all replicas are back" replicas_whole
@@ -75,19 +78,10 @@ ok "to node3: the guest writes on" witness_ticks vg0 10
 ferry node1 check vm1 node3
 expect_result "to node3: it cannot move there" 1 'node3 is not connected'
 
-# If node2 tells node3 of the Primary's loss only after it has synchronized that, DRBD stalls.
-on -i node2 'cat >/usr/local/bin/slow && chmod +x /usr/local/bin/slow &&
-	echo -n /usr/local/bin/slow >/sys/module/drbd/parameters/usermode_helper' <<'END'
-#!/bin/sh
-[ "$1" != disconnected ] || sleep 3
-exec /sbin/drbdadm "$@"
-END
 replicas_isolate_primary
-on node2 'echo -n /sbin/drbdadm >/sys/module/drbd/parameters/usermode_helper'
 heal_between node3 node3
 cut_between node2 node1
 ok "to node2: node3 is readmitted alone" wait_until "the ban" 240 replicas_exempt "node1 node3"
-diag "$(matching resync-restarted timeline)"
 ok "the guest has had its memory throughout" witness_since vg0 "$start"
 is "nobody has been fenced" "$(power_count 0 'asks: (reboot|off)')" 0
 stop_if_failed
