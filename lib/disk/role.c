@@ -44,6 +44,27 @@ static bool resync_done(const struct drbd_state *state, void *arg)
 	return !state->exists || !disk_is_catching_up(state);
 }
 
+/* The connected, Outdated Secondary for which DRBD keeps this disk Consistent, or NULL. */
+static const struct drbd_peer *find_stalled_peer(const struct drbd_state *state)
+{
+	if (state->npeers < 2 || disk_score(state) != DISK_SCORE_CONSISTENT)
+		return NULL;
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		const struct drbd_peer *peer = &state->peers[i];
+
+		if (peer->role == DRBD_SECONDARY && peer->volumes[0].disk == DRBD_OUTDATED &&
+		    g_str_equal(peer->volumes[0].replication, "Established"))
+			return peer;
+	}
+	return NULL;
+}
+
+static bool is_uptodate(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	return drbd_all_uptodate(state);
+}
+
 /*
  * A node that crashed as Primary may be back before this one is promoted in its place, and then
  * resyncs its last writes to this disk. Refusing the promotion meanwhile would count as a failure,
@@ -52,11 +73,20 @@ static bool resync_done(const struct drbd_state *state, void *arg)
 static void wait_for_resync(const struct disk_opts *opts, struct drbd_watch *watch,
 			    struct drbd_state *state)
 {
+	const struct drbd_peer *stalled;
+
 	if (resync_done(state, NULL))
 		return;
 	trace_event("resync-awaited", "%s", opts->resource);
 	drbd_watch_until(watch, resync_done, NULL, deadline_min(opts->deadline, RESYNC_TIMEOUT_MS),
 			 state, NULL);
+	stalled = find_stalled_peer(state);
+	if (stalled)
+		drbd_restart_connection(opts->resource, stalled, opts->deadline, NULL);
+	/* Whichever side has ended that connection, the disk follows a moment later. */
+	if (state->npeers > 1)
+		drbd_watch_until(watch, is_uptodate, NULL,
+				 deadline_min(opts->deadline, CONFIRM_TIMEOUT_MS), state, NULL);
 }
 
 static bool no_peer_is_primary(const struct drbd_state *state, void *arg)

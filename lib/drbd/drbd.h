@@ -101,11 +101,11 @@ void drbd_read_last_attempt(struct drbd_state *state);
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);
 
-/*
- * When two Secondaries lose their Primary, DRBD 9.3 can leave one waiting for a bitmap that the
- * other never sends. Its disk then stays Outdated, even beside a new Primary. Call this from each
- * monitor: after half a minute it reconnects to the Secondary, and then to the Primary if need be.
- */
+/* Disconnect from PEER, another Secondary. drbd_restart_stalled_resync() connects it again. */
+int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
+			    struct ferry_deadline deadline, struct ferry_error *err);
+
+/* End what "Stalled resyncs" in doc/design/drbd9.md describes. Call this from each monitor. */
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err);
 

@@ -34,7 +34,7 @@ static const struct statefile stalled_file = { STATEFILE_RUN "/drbd", ".stalled"
 /* Has the node ID of the peer that was disconnected for that, until it is connected again. */
 static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart", NULL };
 
-#define STALL_TIMEOUT_S 30
+#define STALL_TIMEOUT_S 15
 
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
@@ -88,8 +88,8 @@ static const struct drbd_peer *find_stalled_source(const struct drbd_state *stat
 }
 
 /* drbdsetup may return before the connection is StandAlone, so the next monitor connects. */
-static int begin_restart(const char *resource, const struct drbd_peer *peer,
-			 struct ferry_deadline deadline, struct ferry_error *err)
+int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
+			    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
 	const char *const argv[] = { "drbdsetup", "disconnect", resource, id, "--force", NULL };
@@ -97,9 +97,8 @@ static int begin_restart(const char *resource, const struct drbd_peer *peer,
 
 	if (r < 0)
 		return r;
-	log_warning("%s: the resync from %s does not begin; reconnecting", resource, peer->name);
+	log_warning("%s: the resync with %s does not begin; reconnecting", resource, peer->name);
 	trace_event("resync-restarted", "%s: %s", resource, peer->name);
-	statefile_remove(&stalled_file, resource, NULL);
 	return run_checked(argv, deadline, NULL, err);
 }
 
@@ -122,6 +121,30 @@ static int finish_restart(const struct drbd_state *state, const char *id,
 	return r < 0 ? r : statefile_remove(&restart_file, state->resource, err);
 }
 
+/*
+ * Such a volume gets the Primary's generations but not its writes. After a reconnection DRBD would
+ * call it UpToDate without any resync, so only a full one is safe.
+ */
+static int resync_outdated(const struct drbd_state *state, const struct drbd_peer *primary,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *source = g_strdup_printf("--sync-from-peer-node-id=%d", primary->node_id);
+	int r = 0;
+
+	log_warning("%s stays Outdated beside its Primary %s; starting a full resync",
+		    state->resource, primary->name);
+	trace_event("resync-forced", "%s: %s", state->resource, primary->name);
+	for (unsigned int i = 0; r == 0 && i < MIN(primary->nvolumes, state->nvolumes); i++) {
+		g_autofree char *minor = g_strdup_printf("%d", state->volumes[i].minor);
+		const char *const argv[] = { "drbdsetup", "invalidate", minor, source, NULL };
+
+		if (state->volumes[i].disk == DRBD_OUTDATED &&
+		    primary->volumes[i].disk == DRBD_UPTODATE)
+			r = run_checked(argv, deadline, NULL, err);
+	}
+	return r;
+}
+
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err)
 {
@@ -130,15 +153,24 @@ int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_dea
 
 	if (state->npeers < 2)
 		return 0;
-	if (statefile_read(&restart_file, state->resource, &id, NULL, NULL) == 0)
-		return finish_restart(state, id, deadline, err);
+	if (statefile_read(&restart_file, state->resource, &id, NULL, NULL) == 0) {
+		/* First, because the other Secondary would be synchronized from this one. */
+		const int r = peer && peer->role == DRBD_PRIMARY
+				      ? resync_outdated(state, peer, deadline, err)
+				      : 0;
+
+		return r < 0 ? r : finish_restart(state, id, deadline, err);
+	}
 	if (!peer || state->role != DRBD_SECONDARY)
 		return statefile_remove(&stalled_file, state->resource, err);
 	if (!statefile_exists(&stalled_file, state->resource))
 		return statefile_write(&stalled_file, state->resource, "", err);
 	if (statefile_is_recent(&stalled_file, state->resource, STALL_TIMEOUT_S))
 		return 0;
-	return begin_restart(state->resource, peer, deadline, err);
+	statefile_remove(&stalled_file, state->resource, NULL);
+	if (peer->role == DRBD_PRIMARY)
+		return resync_outdated(state, peer, deadline, err);
+	return drbd_restart_connection(state->resource, peer, deadline, err);
 }
 
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
