@@ -96,3 +96,34 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 	}
 	return last;
 }
+
+bool drbd_volume_is_left_behind(const struct drbd_volume *volume, const struct drbd_peer *peer)
+{
+	if (volume->disk != DRBD_OUTDATED || peer->role != DRBD_PRIMARY)
+		return false;
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (peer->volumes[i].volume == volume->volume)
+			return peer->volumes[i].disk == DRBD_UPTODATE &&
+			       strcmp(peer->volumes[i].replication, "Established") == 0;
+	return false;
+}
+
+const struct drbd_peer *drbd_find_stalled_peer(const struct drbd_state *state)
+{
+	const struct drbd_peer *primary = NULL;
+
+	if (state->role != DRBD_SECONDARY)
+		return NULL;
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		const struct drbd_peer *peer = &state->peers[i];
+
+		for (unsigned int j = 0; j < peer->nvolumes; j++)
+			if (peer->role == DRBD_SECONDARY &&
+			    g_str_has_prefix(peer->volumes[j].replication, "WFBitMap"))
+				return peer;
+		for (unsigned int j = 0; j < state->nvolumes; j++)
+			if (drbd_volume_is_left_behind(&state->volumes[j], peer))
+				primary = peer;
+	}
+	return primary;
+}

@@ -17,3 +17,12 @@ int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t si
  * Source: drbd_try_connect(), prepare_listen_socket() and drbd_sync_handshake() in drbd_receiver.c.
  */
 enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *state);
+
+/* Whether VOLUME is Outdated, and gets no resync although PEER is an UpToDate Primary. */
+bool drbd_volume_is_left_behind(const struct drbd_volume *volume, const struct drbd_peer *peer);
+
+/*
+ * On a Secondary: another Secondary with which it exchanges bitmaps, or else a Primary that leaves
+ * a volume behind, or NULL. Either is normal for a moment. The result points into STATE.
+ */
+const struct drbd_peer *drbd_find_stalled_peer(const struct drbd_state *state);

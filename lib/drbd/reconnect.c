@@ -63,30 +63,6 @@ void drbd_read_last_attempt(struct drbd_state *state)
 		state->last_attempt = drbd_find_attempt(log, state);
 }
 
-/* The peer of ROLE with which an Outdated volume is in the state REPLICATION, or NULL. */
-static const struct drbd_peer *find_source(const struct drbd_state *state, enum drbd_role role,
-					   const char *replication)
-{
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		const struct drbd_peer *peer = &state->peers[i];
-
-		for (unsigned int j = 0; j < MIN(peer->nvolumes, state->nvolumes); j++)
-			if (peer->role == role && state->volumes[j].disk == DRBD_OUTDATED &&
-			    (role != DRBD_PRIMARY || peer->volumes[j].disk == DRBD_UPTODATE) &&
-			    strcmp(peer->volumes[j].replication, replication) == 0)
-				return peer;
-	}
-	return NULL;
-}
-
-/* A resync from the Primary ends Outdated during that wait, and DRBD does not repeat it. */
-static const struct drbd_peer *find_stalled_source(const struct drbd_state *state)
-{
-	const struct drbd_peer *peer = find_source(state, DRBD_SECONDARY, "WFBitMapT");
-
-	return peer ? peer : find_source(state, DRBD_PRIMARY, "Established");
-}
-
 /* drbdsetup may return before the connection is StandAlone, so the next monitor connects. */
 int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err)
@@ -134,12 +110,11 @@ static int resync_outdated(const struct drbd_state *state, const struct drbd_pee
 	log_warning("%s stays Outdated beside its Primary %s; starting a full resync",
 		    state->resource, primary->name);
 	trace_event("resync-forced", "%s: %s", state->resource, primary->name);
-	for (unsigned int i = 0; r == 0 && i < MIN(primary->nvolumes, state->nvolumes); i++) {
+	for (unsigned int i = 0; r == 0 && i < state->nvolumes; i++) {
 		g_autofree char *minor = g_strdup_printf("%d", state->volumes[i].minor);
 		const char *const argv[] = { "drbdsetup", "invalidate", minor, source, NULL };
 
-		if (state->volumes[i].disk == DRBD_OUTDATED &&
-		    primary->volumes[i].disk == DRBD_UPTODATE)
+		if (drbd_volume_is_left_behind(&state->volumes[i], primary))
 			r = run_checked(argv, deadline, NULL, err);
 	}
 	return r;
@@ -148,20 +123,19 @@ static int resync_outdated(const struct drbd_state *state, const struct drbd_pee
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err)
 {
-	const struct drbd_peer *peer = find_stalled_source(state);
+	const struct drbd_peer *peer = drbd_find_stalled_peer(state);
 	g_autofree char *id = NULL;
+	int r = 0;
 
 	if (state->npeers < 2)
 		return 0;
 	if (statefile_read(&restart_file, state->resource, &id, NULL, NULL) == 0) {
 		/* First, because the other Secondary would be synchronized from this one. */
-		const int r = peer && peer->role == DRBD_PRIMARY
-				      ? resync_outdated(state, peer, deadline, err)
-				      : 0;
-
+		if (peer && peer->role == DRBD_PRIMARY)
+			r = resync_outdated(state, peer, deadline, err);
 		return r < 0 ? r : finish_restart(state, id, deadline, err);
 	}
-	if (!peer || state->role != DRBD_SECONDARY)
+	if (!peer)
 		return statefile_remove(&stalled_file, state->resource, err);
 	if (!statefile_exists(&stalled_file, state->resource))
 		return statefile_write(&stalled_file, state->resource, "", err);

@@ -126,6 +126,28 @@ static void test_failed_handshake(void **state)
 	assert_int_equal(drbd_find_attempt(SPLIT FAILED, &drbd), DRBD_ATTEMPT_SPLIT_BRAIN);
 }
 
+static void test_stalled_resync(void **state)
+{
+	struct drbd_state drbd;
+
+	(void)state;
+	init_secondary(&drbd);
+	assert_null(drbd_find_stalled_peer(&drbd));
+	feed(&drbd, "peer-device peer-node-id:2 volume:0 replication:WFBitMapS");
+	assert_ptr_equal(drbd_find_stalled_peer(&drbd), &drbd.peers[1]);
+	feed(&drbd, "device volume:0 disk:Outdated");
+	feed(&drbd, "peer-device peer-node-id:2 volume:0 replication:WFBitMapT");
+	assert_ptr_equal(drbd_find_stalled_peer(&drbd), &drbd.peers[1]);
+	feed(&drbd, "peer-device peer-node-id:2 volume:0 replication:Established");
+	assert_ptr_equal(drbd_find_stalled_peer(&drbd), &drbd.peers[0]);
+
+	/* Nothing is invalidated while a resync begins, or if the Primary has no good disk. */
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:WFBitMapT");
+	assert_null(drbd_find_stalled_peer(&drbd));
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Established peer-disk:Failed");
+	assert_null(drbd_find_stalled_peer(&drbd));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -134,6 +156,7 @@ int main(void)
 		cmocka_unit_test(test_padding_is_ignored),
 		cmocka_unit_test(test_only_the_primarys_link_counts),
 		cmocka_unit_test(test_failed_handshake),
+		cmocka_unit_test(test_stalled_resync),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
