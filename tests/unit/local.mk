@@ -171,12 +171,12 @@ tests_unit_storage_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
 	drbd_secondary gate_list gate_get_info gate_set_state run_checked \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
-	drbd_watch_poll virt_find_instance takeover_exclude)
+	drbd_watch_poll drbd_watch_all_peers virt_find_instance takeover_exclude)
 tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major drbd_get_state \
 	gate_check_space gate_open virt_find_instance takeover_exclude takeover_cancel \
-	handoff_file_begin handoff_file_done drbd_watch_poll drbd_secondary)
+	handoff_file_begin handoff_file_done drbd_watch_poll drbd_watch_all_peers drbd_secondary)
 tests_unit_storage_test_peers_LDFLAGS = $(call wrap, drbd_conf_load \
 	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy virt_was_sent \
 	vm_ctx_load_shared_owner guest_reclaim virt_state_name cluster_get_membership)
@@ -186,7 +186,7 @@ tests_unit_storage_test_takeover_LDFLAGS = $(call wrap, \
 	drbd_get_state drbd_primary drbd_secondary quorum_query owner_disk_read gate_list \
 	gate_resource_state gate_open virt_status_active vm_ctx_connect virt_dom_free \
 	guest_resume pacemaker_local_node detach_run detach_succeed \
-	detach_exit_after proc_set_urgent)
+	detach_exit_after proc_set_urgent drbd_watch_all_peers)
 
 UNIT_TESTS += \
 	tests/unit/migration/test_target \

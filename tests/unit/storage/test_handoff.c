@@ -208,6 +208,14 @@ WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline
 	return -ENOENT;
 }
 
+WRAP(const struct drbd_state *, drbd_watch_all_peers, const struct drbd_watch *watch)
+{
+	static struct drbd_state state;
+
+	__wrap_drbd_get_state("r0", deadline_never(), &state, NULL);
+	return &state;
+}
+
 WRAP(int, drbd_watch_poll, struct drbd_watch *watch, const struct drbd_state **ret_state,
      struct ferry_error *err)
 {

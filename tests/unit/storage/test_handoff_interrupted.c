@@ -77,6 +77,11 @@ WRAP(int, drbd_watch_open, const char *resource, struct drbd_watch **ret_watch,
 	return 0;
 }
 
+WRAP(const struct drbd_state *, drbd_watch_all_peers, const struct drbd_watch *watch)
+{
+	return &drbd;
+}
+
 WRAP(int, drbd_watch_poll, struct drbd_watch *watch, const struct drbd_state **ret_state,
      struct ferry_error *err)
 {

@@ -109,6 +109,11 @@ WRAP(int, drbd_watch_until, struct drbd_watch *watch,
 	return simulated(-ETIMEDOUT, err);
 }
 
+WRAP(const struct drbd_state *, drbd_watch_all_peers, const struct drbd_watch *watch)
+{
+	return &node.drbd;
+}
+
 WRAP(int, drbd_watch_poll, struct drbd_watch *watch, const struct drbd_state **ret_state,
      struct ferry_error *err)
 {
