@@ -32,6 +32,8 @@
 #define TIE_BREAK_S 25
 /* With two Primaries, the head start of the one that runs the guest. */
 #define PRECEDENCE_MS 15000
+/* A connection that lasts this long has answered DRBD's pings: three times the default ping-int. */
+#define KEEPALIVE_MS 30000
 /* The timeout for the peer's CIB manager starts short, since the peer may be dead, and grows. */
 #define PEER_TIMEOUT_MIN_S 2
 #define PEER_TIMEOUT_MAX_S 20
@@ -52,7 +54,7 @@ struct view {
 struct progress {
 	bool is_promotion, was_primary;
 	int peer_timeout_s;
-	struct ferry_deadline precedence, grace;
+	struct ferry_deadline precedence, grace, keepalive;
 	struct fence_decision decision;
 };
 
@@ -96,9 +98,13 @@ static bool is_peer_host(struct view *view, const char *host)
 static int find_peer_node(struct view *view, const struct drbd_peer *peer, struct ferry_error *err)
 {
 	const xmlNode *first = xml_child(view->nodes, "node");
+	const int named_id = view->opts->peer_node_id;
+	const bool is_named = !peer || named_id < 0 || peer->node_id == named_id;
 	struct drbd_conf conf;
 
-	if (is_peer_host(view, view->opts->peer_host) || (peer && is_peer_host(view, peer->name)))
+	if (is_named && is_peer_host(view, view->opts->peer_host))
+		return 0;
+	if (peer && is_peer_host(view, peer->name))
 		return 0;
 	/* With one peer, it is the other of the cluster's two nodes, or of DRBD's two hosts. */
 	if (view->drbd.npeers <= 1) {
@@ -295,6 +301,46 @@ static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 					   : remove_from_ban(view, view->self, view->peer, err);
 }
 
+static bool peer_answers(struct view *view, const struct drbd_peer *peer, struct progress *progress)
+{
+	struct fence_facts facts = { .flags = 0 };
+
+	if (read_cib(view, NULL) == 0 && find_peer_node(view, peer, NULL) == 0)
+		query_peer(view, progress, &facts);
+	return (facts.flags & FENCE_PEER_ANSWERS) != 0;
+}
+
+/*
+ * A tiebreaker needs no ban, but its loss may be the first sign of a partition. An agreement makes
+ * a Primary begin a data generation, and a replica that is promoted without having heard of that
+ * later reports a split brain. So each replica must first prove to be there, or be excluded.
+ */
+static int decide_on_tiebreaker(struct view *view, struct progress *progress,
+				struct ferry_error *err)
+{
+	for (unsigned int i = 0; progress->was_primary && i < view->drbd.npeers; i++) {
+		const struct drbd_peer *peer = &view->drbd.peers[i];
+
+		if (drbd_peer_is_tiebreaker(peer))
+			continue;
+		if (peer->connected && !deadline_passed(progress->keepalive) &&
+		    !peer_answers(view, peer, progress)) {
+			progress->decision.action = FENCE_WAIT;
+			progress->decision.reason = "another replica does not answer either";
+			return 0;
+		}
+		if (!peer->connected && peer->volumes[0].disk == DRBD_DISK_UNKNOWN) {
+			const int r = decide_and_act(view, peer, progress, err);
+
+			if (r < 0 || progress->decision.action != FENCE_RELEASE)
+				return r;
+		}
+	}
+	progress->decision.action = FENCE_RELEASE;
+	progress->decision.reason = "the peer has no disk";
+	return 0;
+}
+
 static int fence_round(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
@@ -313,11 +359,8 @@ static int fence_round(void *arg, void *reply, struct ferry_error *err)
 	/* A promotion with DRBD 8.4 blocks the handshake, so check the peer's role too. */
 	if (peer && peer->connected && peer->role != DRBD_ROLE_UNKNOWN)
 		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "the peer is connected");
-	if (peer && drbd_peer_is_tiebreaker(peer)) {
-		progress->decision.action = FENCE_RELEASE;
-		progress->decision.reason = "the peer has no disk";
-		return 0;
-	}
+	if (peer && drbd_peer_is_tiebreaker(peer))
+		return decide_on_tiebreaker(&view, progress, err);
 	r = decide_and_act(&view, peer, progress, err);
 	if (r < 0 || progress->decision.action != FENCE_WRITE_BAN)
 		return r;
@@ -331,6 +374,7 @@ static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 		.peer_timeout_s = PEER_TIMEOUT_MIN_S,
 		.precedence = deadline_in(PRECEDENCE_MS),
 		.grace = deadline_never(),
+		.keepalive = deadline_in(KEEPALIVE_MS),
 	};
 	/* DRBD 8.4 calls the handler up to four times for one promotion. */
 	bool retry = fence_file_is_recent(opts->resource, FENCE_FILE_TIMEOUT, RETRY_S);

@@ -60,7 +60,16 @@ ok "the guest has had its memory throughout" witness_since vg0 "$start"
 is "nobody has been fenced" "$(power_count 0 'asks: (reboot|off)')" 0
 stop_if_failed
 
-replicas_fail_over "partition" node1 cut_link node1 all
+# The Primary notices the loss of the tiebreaker first, and that of the other replica much later.
+partition() {
+	inject node1 ferry-fence begin stop
+	cut_link node3 data
+	wait_until "the handler" 60 injected node1 ferry-fence begin || bail_out "no handler"
+	cut_link node1 all
+	continue_helper node1 ferry-fence
+	heal_link node3 data
+}
+replicas_fail_over "partition" node1 partition
 ok "partition: node1 rejoins" replicas_rejoin node1
 ok "partition: it heals" replicas_whole
 stop_if_failed
