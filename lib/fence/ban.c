@@ -12,7 +12,7 @@
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
 
-/* A handoff may have the lock while its flush waits for the fence-peer handler. */
+/* A demotion may have the lock while it waits for the fence-peer handler. */
 #define LOCK_TIMEOUT_MS 2000
 
 static bool covers_outdated(const xmlNode *cib, const struct drbd_state *state)

@@ -30,8 +30,9 @@ static struct gate_opts make_gate_opts(const struct vm_opts *opts, const char *d
 }
 
 static int release_disk(const struct gate_opts *gate, const struct drbd_state *state,
-			struct ferry_error *err)
+			bool shares_ban, struct ferry_error *err)
 {
+	ferry_autoclose int lock = -1;
 	/* Write the records first: a monitor may run at any moment. */
 	int r = handoff_file_begin(HANDOFF_GATE, gate->resource, HANDOFF_RELEASED, err);
 
@@ -46,6 +47,12 @@ static int release_disk(const struct gate_opts *gate, const struct drbd_state *s
 		return r;
 	handoff_file_done(HANDOFF_GATE, gate->resource, HANDOFF_RELEASED);
 
+	/* Not earlier: the gate's flush may wait for a fence-peer handler that needs this lock. */
+	if (shares_ban) {
+		lock = fence_file_lock_ban(gate->resource, gate->deadline, err);
+		if (lock < 0)
+			return lock;
+	}
 	r = drbd_secondary(state, gate->deadline, err);
 	if (r < 0) {
 		/* DRBD 8.4 demotes volume by volume, and a guest that returns needs them all. */
@@ -63,14 +70,8 @@ void handoff_release(struct vm_ctx *vm, const struct drbd_state *state)
 		make_gate_opts(vm->opts, vm->domain,
 			       deadline_min(vm->opts->deadline, RELEASE_TIMEOUT_MS));
 	struct ferry_error err = FERRY_ERROR_INIT;
-	ferry_autoclose int lock = -1;
-	int r = 0;
 
-	if (vm->conf.nhosts > 2)
-		r = lock = fence_file_lock_ban(gate.resource, gate.deadline, &err);
-	if (r >= 0)
-		r = release_disk(&gate, state, &err);
-	if (r < 0)
+	if (release_disk(&gate, state, vm->conf.nhosts > 2, &err) < 0)
 		trace_event("handoff-deferred", "%s: %s", gate.resource, err.text);
 	else
 		trace_event("handoff-released", "%s", gate.resource);
