@@ -27,6 +27,7 @@
 #define HINT "on this node, run: ferry upgrade-drbd"
 #define MIB (1024 * 1024)
 #define DUMP_MAX (1024 * MIB)
+#define DIGEST_CHARS 64 /* SHA-256 */
 #define UUID_JUST_CREATED 4 /* linux/drbd.h */
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".upgrade", name_valid };
@@ -180,6 +181,20 @@ static char *journal_header(const struct volume *volume)
 			       device_id);
 }
 
+/* What follows the header of ENTRY, or NULL if that describes another device. */
+static const char *journal_body(const char *entry, const struct volume *volume)
+{
+	g_autofree char *header = journal_header(volume);
+	const size_t len = strcspn(entry, "\n");
+	size_t len_without_ids;
+
+	if (!header || entry[len] != '\n' || strncmp(entry, header, len) != 0)
+		return NULL;
+	/* Earlier versions ended the header after the digest. */
+	len_without_ids = strlen(volume->device) + 1 + strlen(volume->index) + 1 + DIGEST_CHARS;
+	return header[len] == '\n' || len == len_without_ids ? entry + len + 1 : NULL;
+}
+
 static int write_journal(const struct upgrade *upgrade, const struct statefile *journal,
 			 const struct volume *volume, const char *text, struct ferry_error *err)
 {
@@ -209,7 +224,7 @@ static int complete_format(const struct upgrade *upgrade, const struct volume *v
 	if (edited)
 		return write_superblock(upgrade, volume, edited, err);
 	error_set(err, OCF_ERR_GENERIC, ESTALE,
-		  "%s has other metadata by now; if that is intended, delete this file",
+		  "%s has other metadata by now; if that is intended, move this file away",
 		  volume->device);
 	statefile_error_context(&format_journal, upgrade->opts->resource, err);
 	return -ESTALE;
@@ -387,19 +402,19 @@ static int resume(const struct upgrade *upgrade, const struct statefile *journal
 		return r == -ENOENT ? 0 : r;
 	for (unsigned int i = 0; i < upgrade->setup.nvolumes; i++) {
 		const struct volume *volume = &upgrade->setup.volumes[i];
-		g_autofree char *header = journal_header(volume);
+		const char *body = journal_body(entry, volume);
 
-		if (!header || !g_str_has_prefix(entry, header))
+		if (!body)
 			continue;
 		if (!announce(upgrade, "%s: finish the change that was interrupted",
 			      volume->device))
 			return 0;
-		r = step(upgrade, volume, entry + strlen(header), err);
+		r = step(upgrade, volume, body, err);
 		return r < 0 ? r : statefile_remove(journal, upgrade->opts->resource, err);
 	}
 	error_set(err, OCF_ERR_GENERIC, ESTALE,
 		  "its device is missing or has been replaced; activate it, or if it is lost, "
-		  "delete this file");
+		  "move this file away");
 	statefile_error_context(journal, upgrade->opts->resource, err);
 	return -ESTALE;
 }

@@ -97,6 +97,8 @@ ok "a volume with the same name and beginning takes its place" on node2 '
 ferry node2 upgrade-drbd ext
 expect_result "that does not get its metadata" 1 "has been replaced"
 on node2 'lvremove -q -y vg0/ext && lvrename vg0 aside ext' >/dev/null
+ok "the journal is of a version without device IDs" on node2 \
+	'sed -Ei "1s/( [0-9a-f]{64}) .*/\1/" /var/lib/ferry/drbd/ext.*'
 ok "node2: ferry upgrade-drbd" on -t 300 node2 'ferry upgrade-drbd'
 is "there is room for three peers" \
 	"$(slots node2 vm1) $(slots node2 full) $(slots node2 ext)" "3; 3; 3;"
