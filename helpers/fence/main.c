@@ -27,6 +27,7 @@ enum {
 	V_RECONCILE = 1 << 2,
 	V_OUTDATE_PEER = 1 << 3,
 	V_EXCLUDE = 1 << 4,
+	V_AFTER_RESYNC = 1 << 5,
 };
 
 struct fence_params {
@@ -176,6 +177,12 @@ static int verb_unfence_peer(const struct cli *cli, int *ret_code, struct ferry_
 	return run_in_background(fence_update_ban, cli, err);
 }
 
+static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	(void)ret_code;
+	return run_in_background(fence_check_resync, cli, err);
+}
+
 static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
@@ -228,6 +235,16 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "DRBD handler: remove the ban once the peer is in sync",
 		.longdesc = "DRBD's unfence-peer handler: remove this node's ban on its peers if "
 			    "all replicas are in sync. Runs in the background.",
+	},
+	{
+		.name = "after-resync-target",
+		.id = V_AFTER_RESYNC,
+		.flags = VERB_QUIET,
+		.run = verb_after_resync,
+		.shortdesc = "DRBD handler: repeat a resync that has left the disk Outdated",
+		.longdesc = "DRBD's after-resync-target handler, which three replicas need: if the "
+			    "disk is still Outdated beside an UpToDate Primary, start a full "
+			    "resync. Runs in the background.",
 	},
 	{
 		.name = "reconcile",

@@ -466,9 +466,11 @@ static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 	set_option(&text, conf, "handlers", "fence-peer", "\"" FENCE " fence-peer\"");
 	if (write_and_read(path, text, conf, deadline, err) < 0)
 		return -EINVAL;
-	if (!conf->crm_unfence)
+	/* Any other handler is the administrator's own. */
+	if (conf->after_resync[0] && !conf->crm_unfence)
 		return 0;
-	set_option(&text, conf, "handlers", "after-resync-target", "\"/bin/true\"");
+	set_option(&text, conf, "handlers", "after-resync-target",
+		   "\"" FENCE " after-resync-target\"");
 	return write_and_read(path, text, conf, deadline, err);
 }
 
@@ -482,7 +484,7 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	ferry_autoclose int lock = -1;
 
 	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence &&
-	    drbd_conf_check_local(conf, NULL) == 0)
+	    !drbd_conf_lacks_resync_handler(conf) && drbd_conf_check_local(conf, NULL) == 0)
 		return 0;
 	lock = drbd_files_lock(deadline, err);
 	if (lock < 0)

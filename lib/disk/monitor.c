@@ -137,10 +137,10 @@ static void refresh_config_and_connection(const struct disk_opts *opts,
 	if (drbd_snapshot_register(state, &cause) < 0)
 		log_warning("%s", cause.text);
 	error_clear(&cause);
-	if (!opts->probe && drbd_reconnect(state, deadline, &cause) < 0)
+	if (!opts->probe && drbd_restart_stalled_resync(state, deadline, &cause) < 0)
 		log_warning("%s", cause.text);
 	error_clear(&cause);
-	if (!opts->probe && drbd_restart_stalled_resync(state, deadline, &cause) < 0)
+	if (!opts->probe && drbd_reconnect(state, deadline, &cause) < 0)
 		log_warning("%s", cause.text);
 }
 

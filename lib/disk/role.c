@@ -8,6 +8,7 @@
 #include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
+#include "lib/drbd/find.h"
 #include "lib/fence/ban.h"
 #include "lib/fence/decision.h"
 #include "lib/fence/file.h"
@@ -44,21 +45,6 @@ static bool resync_done(const struct drbd_state *state, void *arg)
 	return !state->exists || !disk_is_catching_up(state);
 }
 
-/* The connected, Outdated Secondary for which DRBD keeps this disk Consistent, or NULL. */
-static const struct drbd_peer *find_stalled_peer(const struct drbd_state *state)
-{
-	if (state->npeers < 2 || disk_score(state) != DISK_SCORE_CONSISTENT)
-		return NULL;
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		const struct drbd_peer *peer = &state->peers[i];
-
-		if (peer->role == DRBD_SECONDARY && peer->volumes[0].disk == DRBD_OUTDATED &&
-		    g_str_equal(peer->volumes[0].replication, "Established"))
-			return peer;
-	}
-	return NULL;
-}
-
 static bool is_uptodate(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
@@ -80,8 +66,8 @@ static void wait_for_resync(const struct disk_opts *opts, struct drbd_watch *wat
 	trace_event("resync-awaited", "%s", opts->resource);
 	drbd_watch_until(watch, resync_done, NULL, deadline_min(opts->deadline, RESYNC_TIMEOUT_MS),
 			 state, NULL);
-	stalled = find_stalled_peer(state);
-	if (stalled)
+	stalled = drbd_find_outdated_peer(state);
+	if (stalled && disk_score(state) == DISK_SCORE_CONSISTENT)
 		drbd_restart_connection(opts->resource, stalled, opts->deadline, NULL);
 	/* Whichever side has ended that connection, the disk follows a moment later. */
 	if (state->npeers > 1)

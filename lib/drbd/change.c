@@ -159,22 +159,40 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
 	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
 }
 
+int drbd_connect_peer(const char *resource, const struct drbd_peer *peer,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	const char *const argv[] = { "drbdsetup", "connect", resource, id, NULL };
+
+	if (strcmp(peer->connection, "StandAlone") != 0)
+		return 0;
+	return run_checked(argv, deadline, NULL, err);
+}
+
+int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	const char *const argv[] = {
+		"drbdsetup", "disconnect", resource, id, force ? "--force" : NULL, NULL
+	};
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
 int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
-	char path[DRBD_SNAPSHOT_PATH_SIZE], id[16];
-	const char *const argv[] = { "drbdsetup", "connect", state->resource, id, NULL };
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
 	int r = 0;
 
 	if (state->npeers <= 1)
 		return run_drbdadm(drbd_snapshot_path(state->resource, path), "connect",
 				   state->resource, deadline, err);
 	/* drbdadm would fail at the first peer that is connected. */
-	for (unsigned int i = 0; r == 0 && i < state->npeers; i++) {
-		snprintf(id, sizeof id, "%d", state->peers[i].node_id);
-		if (strcmp(state->peers[i].connection, "StandAlone") == 0)
-			r = run_checked(argv, deadline, NULL, err);
-	}
+	for (unsigned int i = 0; r == 0 && i < state->npeers; i++)
+		r = drbd_connect_peer(state->resource, &state->peers[i], deadline, err);
 	return r;
 }
 
@@ -394,16 +412,10 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 static void leave_primary(const struct drbd_state *state, bool force,
 			  struct ferry_deadline deadline)
 {
-	char id[16];
-	const char *const argv[] = {
-		"drbdsetup", "disconnect", state->resource, id, force ? "--force" : NULL, NULL
-	};
-
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		snprintf(id, sizeof id, "%d", state->peers[i].node_id);
+	for (unsigned int i = 0; i < state->npeers; i++)
 		if (state->peers[i].role == DRBD_PRIMARY)
-			run_checked(argv, deadline, NULL, NULL);
-	}
+			drbd_disconnect_peer(state->resource, &state->peers[i], force, deadline,
+					     NULL);
 }
 
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
@@ -416,6 +428,11 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 
 	if (r < 0 || !state.exists)
 		return r;
+	r = drbd_resync_left_behind(&state, retry_deadline, &cause);
+	if (r < 0)
+		log_warning("%s", cause.text);
+	error_clear(&cause);
+	drbd_forget_connections(resource);
 	/*
 	 * That outdates this disk. If the other Secondaries see it, their promotion needs no
 	 * handler, which would add to the downtime of a migration.

@@ -120,6 +120,10 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 
 	if (is_crm_unfence(scope, "after-resync-target") || is_crm_unfence(scope, "unfence-peer"))
 		conf->crm_unfence = true;
+	r = read_option(scope, "handlers", "after-resync-target", conf->after_resync,
+			sizeof conf->after_resync, &found, err);
+	if (r < 0)
+		return r;
 	return read_option(scope, "handlers", "fence-peer", conf->fence_peer,
 			   sizeof conf->fence_peer, &found, err);
 }
@@ -447,6 +451,11 @@ int drbd_conf_check(const struct drbd_conf *conf, bool drbd9, struct ferry_error
 	return findings_report(&findings, err);
 }
 
+bool drbd_conf_lacks_resync_handler(const struct drbd_conf *conf)
+{
+	return conf->nhosts > 2 && !strstr(conf->after_resync, "ferry-fence");
+}
+
 void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *findings)
 {
 	if (strstr(conf->fence_peer, "crm-fence-peer"))
@@ -458,5 +467,10 @@ void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *f
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "DRBD resource %s: crm-unfence-peer can remove a ban that is still "
 			  "needed; use only the handlers of ferry-fence(8)",
+			  conf->resource);
+	if (drbd_conf_lacks_resync_handler(conf))
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s: a third replica can miss writes after a resync; add "
+			  "\"ferry-fence after-resync-target\" to the handler of that name",
 			  conf->resource);
 }

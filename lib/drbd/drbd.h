@@ -83,6 +83,12 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
  */
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
+/* DRBD 9 only. The first does nothing unless PEER is StandAlone. FORCE does not ask the peer. */
+int drbd_connect_peer(const char *resource, const struct drbd_peer *peer,
+		      struct ferry_deadline deadline, struct ferry_error *err);
+int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
+			 struct ferry_deadline deadline, struct ferry_error *err);
+
 /* Connect what is StandAlone. Never discards data: DRBD itself refuses that after a split brain. */
 int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err);
@@ -104,6 +110,13 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 /* Disconnect from PEER, another Secondary. drbd_restart_stalled_resync() connects it again. */
 int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err);
+
+/* If SEEN has a volume that drbd_volume_is_left_behind(), and it still is, resync it in full. */
+int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline deadline,
+			    struct ferry_error *err);
+
+/* Drop what the monitors have noted about the connections of a resource that goes down. */
+void drbd_forget_connections(const char *resource);
 
 /* End what "Stalled resyncs" in doc/design/drbd9.md describes. Call this from each monitor. */
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,

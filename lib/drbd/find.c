@@ -108,22 +108,48 @@ bool drbd_volume_is_left_behind(const struct drbd_volume *volume, const struct d
 	return false;
 }
 
-const struct drbd_peer *drbd_find_stalled_peer(const struct drbd_state *state)
+const struct drbd_peer *drbd_find_unfollowed_primary(const struct drbd_state *state)
 {
-	const struct drbd_peer *primary = NULL;
+	if (state->role != DRBD_SECONDARY || state->npeers < 2)
+		return NULL;
+	for (unsigned int i = 0; i < state->npeers; i++)
+		for (unsigned int j = 0; j < state->nvolumes; j++)
+			if (drbd_volume_is_left_behind(&state->volumes[j], &state->peers[i]))
+				return &state->peers[i];
+	return NULL;
+}
 
-	if (state->role != DRBD_SECONDARY)
+static const struct drbd_peer *find_secondary(const struct drbd_state *state,
+					      bool (*matches)(const struct drbd_peer_volume *))
+{
+	if (state->role != DRBD_SECONDARY || state->npeers < 2)
 		return NULL;
 	for (unsigned int i = 0; i < state->npeers; i++) {
 		const struct drbd_peer *peer = &state->peers[i];
 
 		for (unsigned int j = 0; j < peer->nvolumes; j++)
-			if (peer->role == DRBD_SECONDARY &&
-			    g_str_has_prefix(peer->volumes[j].replication, "WFBitMap"))
+			if (peer->role == DRBD_SECONDARY && matches(&peer->volumes[j]))
 				return peer;
-		for (unsigned int j = 0; j < state->nvolumes; j++)
-			if (drbd_volume_is_left_behind(&state->volumes[j], peer))
-				primary = peer;
 	}
-	return primary;
+	return NULL;
+}
+
+static bool exchanges_bitmaps(const struct drbd_peer_volume *volume)
+{
+	return g_str_has_prefix(volume->replication, "WFBitMap");
+}
+
+const struct drbd_peer *drbd_find_stalled_peer(const struct drbd_state *state)
+{
+	return find_secondary(state, exchanges_bitmaps);
+}
+
+static bool stays_outdated(const struct drbd_peer_volume *volume)
+{
+	return volume->disk == DRBD_OUTDATED && strcmp(volume->replication, "Established") == 0;
+}
+
+const struct drbd_peer *drbd_find_outdated_peer(const struct drbd_state *state)
+{
+	return find_secondary(state, stays_outdated);
 }

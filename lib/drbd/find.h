@@ -21,8 +21,13 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 /* Whether VOLUME is Outdated, and gets no resync although PEER is an UpToDate Primary. */
 bool drbd_volume_is_left_behind(const struct drbd_volume *volume, const struct drbd_peer *peer);
 
-/*
- * On a Secondary: another Secondary with which it exchanges bitmaps, or else a Primary that leaves
- * a volume behind, or NULL. Either is normal for a moment. The result points into STATE.
- */
+/* These return a pointer into STATE, or NULL. They apply to a Secondary with several peers. */
+
+/* The Primary that leaves a volume behind. */
+const struct drbd_peer *drbd_find_unfollowed_primary(const struct drbd_state *state);
+
+/* Another Secondary with which this one exchanges bitmaps, which is normal for a moment. */
 const struct drbd_peer *drbd_find_stalled_peer(const struct drbd_state *state);
+
+/* Another Secondary that is Outdated and gets no resync: the other end of such a stall. */
+const struct drbd_peer *drbd_find_outdated_peer(const struct drbd_state *state);

@@ -29,7 +29,7 @@
 /* Exists while a resource waits for its address, because the kernel log may wrap. */
 static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnect", NULL };
 
-/* Dates from when a monitor first saw that a resync does not begin. */
+/* Has the node ID of a peer with which a resync does not begin, and dates from the first sight. */
 static const struct statefile stalled_file = { STATEFILE_RUN "/drbd", ".stalled", NULL };
 /* Has the node ID of the peer that was disconnected for that, until it is connected again. */
 static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart", NULL };
@@ -68,83 +68,137 @@ int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-	const char *const argv[] = { "drbdsetup", "disconnect", resource, id, "--force", NULL };
 	const int r = statefile_write(&restart_file, resource, id, err);
 
 	if (r < 0)
 		return r;
 	log_warning("%s: the resync with %s does not begin; reconnecting", resource, peer->name);
 	trace_event("resync-restarted", "%s: %s", resource, peer->name);
-	return run_checked(argv, deadline, NULL, err);
+	return drbd_disconnect_peer(resource, peer, true, deadline, err);
 }
 
-static int finish_restart(const struct drbd_state *state, const char *id,
-			  struct ferry_deadline deadline, struct ferry_error *err)
+static bool names_peer(const struct statefile *file, const char *resource,
+		       const struct drbd_peer *peer)
 {
-	const char *const argv[] = { "drbdsetup", "connect", state->resource, id, NULL };
+	g_autofree char *id = NULL;
+
+	return statefile_read(file, resource, &id, NULL, NULL) == 0 && atoi(id) == peer->node_id;
+}
+
+static int finish_restart(const struct drbd_state *state, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
 	int r = 0;
 
 	for (unsigned int i = 0; i < state->npeers; i++) {
 		const struct drbd_peer *peer = &state->peers[i];
 
-		if (peer->node_id != atoi(id))
+		if (!names_peer(&restart_file, state->resource, peer))
 			continue;
 		if (strcmp(peer->connection, "Disconnecting") == 0)
 			return 0;
-		if (strcmp(peer->connection, "StandAlone") == 0)
-			r = run_checked(argv, deadline, NULL, err);
+		/* STATE may be older than a handler's disconnection. */
+		if (peer->connected &&
+		    statefile_is_recent(&restart_file, state->resource, STALL_TIMEOUT_S))
+			return 0;
+		r = drbd_connect_peer(state->resource, peer, deadline, err);
 	}
 	return r < 0 ? r : statefile_remove(&restart_file, state->resource, err);
 }
 
 /*
- * Such a volume gets the Primary's generations but not its writes. After a reconnection DRBD would
- * call it UpToDate without any resync, so only a full one is safe.
+ * Such a volume gets the Primary's generations but not its writes, and almost any change of a
+ * connection makes DRBD call it UpToDate. So it is invalidated before anything else: from then on
+ * DRBD's own metadata says that it needs a resync.
  */
-static int resync_outdated(const struct drbd_state *state, const struct drbd_peer *primary,
-			   struct ferry_deadline deadline, struct ferry_error *err)
+int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline deadline,
+			    struct ferry_error *err)
 {
-	g_autofree char *source = g_strdup_printf("--sync-from-peer-node-id=%d", primary->node_id);
-	int r = 0;
+	const struct drbd_peer *primary, *stalled;
+	g_autofree char *source = NULL;
+	struct drbd_state state;
+	int r;
 
-	log_warning("%s stays Outdated beside its Primary %s; starting a full resync",
-		    state->resource, primary->name);
-	trace_event("resync-forced", "%s: %s", state->resource, primary->name);
-	for (unsigned int i = 0; r == 0 && i < state->nvolumes; i++) {
-		g_autofree char *minor = g_strdup_printf("%d", state->volumes[i].minor);
+	if (!drbd_find_unfollowed_primary(seen))
+		return 0;
+	/* drbdsetup reads the disks and the peers at different times, so look again. */
+	r = drbd_get_state(seen->resource, deadline, &state, err);
+	if (r < 0)
+		return r;
+	primary = drbd_find_unfollowed_primary(&state);
+	if (!primary)
+		return 0;
+
+	source = g_strdup_printf("--sync-from-peer-node-id=%d", primary->node_id);
+	for (unsigned int i = 0; i < state.nvolumes; i++) {
+		g_autofree char *minor = g_strdup_printf("%d", state.volumes[i].minor);
 		const char *const argv[] = { "drbdsetup", "invalidate", minor, source, NULL };
 
-		if (drbd_volume_is_left_behind(&state->volumes[i], primary))
-			r = run_checked(argv, deadline, NULL, err);
+		if (!drbd_volume_is_left_behind(&state.volumes[i], primary))
+			continue;
+		r = run_checked(argv, deadline, NULL, err);
+		if (r < 0)
+			return r;
 	}
-	return r;
+	log_warning("%s stayed Outdated beside its Primary %s; started a full resync",
+		    state.resource, primary->name);
+	trace_event("resync-forced", "%s: %s", state.resource, primary->name);
+
+	/* Otherwise this resync would end like the last one. */
+	stalled = drbd_find_stalled_peer(&state);
+	return stalled ? drbd_restart_connection(state.resource, stalled, deadline, err) : 0;
 }
 
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err)
 {
 	const struct drbd_peer *peer = drbd_find_stalled_peer(state);
-	g_autofree char *id = NULL;
-	int r = 0;
 
 	if (state->npeers < 2)
 		return 0;
-	if (statefile_read(&restart_file, state->resource, &id, NULL, NULL) == 0) {
-		/* First, because the other Secondary would be synchronized from this one. */
-		if (peer && peer->role == DRBD_PRIMARY)
-			r = resync_outdated(state, peer, deadline, err);
-		return r < 0 ? r : finish_restart(state, id, deadline, err);
-	}
+	if (drbd_find_unfollowed_primary(state))
+		return drbd_resync_left_behind(state, deadline, err);
+	if (statefile_exists(&restart_file, state->resource))
+		return finish_restart(state, deadline, err);
 	if (!peer)
 		return statefile_remove(&stalled_file, state->resource, err);
-	if (!statefile_exists(&stalled_file, state->resource))
-		return statefile_write(&stalled_file, state->resource, "", err);
+	if (!names_peer(&stalled_file, state->resource, peer)) {
+		g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+
+		return statefile_write(&stalled_file, state->resource, id, err);
+	}
 	if (statefile_is_recent(&stalled_file, state->resource, STALL_TIMEOUT_S))
 		return 0;
 	statefile_remove(&stalled_file, state->resource, NULL);
-	if (peer->role == DRBD_PRIMARY)
-		return resync_outdated(state, peer, deadline, err);
 	return drbd_restart_connection(state->resource, peer, deadline, err);
+}
+
+void drbd_forget_connections(const char *resource)
+{
+	statefile_remove(&waiting_file, resource, NULL);
+	statefile_remove(&stalled_file, resource, NULL);
+	statefile_remove(&restart_file, resource, NULL);
+}
+
+/* Of several peers, the administrator may have disconnected one. */
+static int connect_failed_peers(const struct drbd_state *state, struct ferry_deadline deadline,
+				struct ferry_error *err)
+{
+	int r = 0;
+
+	if (state->npeers <= 1)
+		return drbd_connect(state, deadline, err);
+	for (unsigned int i = 0; r == 0 && i < state->npeers; i++) {
+		struct drbd_state alone = *state;
+
+		for (unsigned int j = 0; j < alone.npeers; j++)
+			if (j != i)
+				alone.peers[j].connection[0] = '\0';
+		drbd_read_last_attempt(&alone);
+		if (alone.last_attempt != DRBD_ATTEMPT_OTHER)
+			r = drbd_connect_peer(state->resource, &state->peers[i], deadline, err);
+	}
+	return r;
 }
 
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
@@ -175,7 +229,7 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 	}
 	if (drbd_snapshot_read(state->resource, &conf) == 0 && drbd_address_missing(&conf))
 		return 0;
-	r = drbd_connect(state, deadline, err);
+	r = connect_failed_peers(state, deadline, err);
 	if (r < 0)
 		return r;
 	statefile_remove(&waiting_file, state->resource, NULL);

@@ -489,6 +489,15 @@ int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err)
 		       deadline_in(ROUND_TIMEOUT_MS), err);
 }
 
+int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(ROUND_TIMEOUT_MS);
+	struct drbd_state state;
+	const int r = drbd_get_state(opts->resource, deadline, &state, err);
+
+	return r < 0 ? r : drbd_resync_left_behind(&state, deadline, err);
+}
+
 /* Call FN for each disconnected peer of STATE, until it fails. -ECANCELED if there is none. */
 static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_state *state,
 			      int (*fn)(const struct fence_opts *, struct ferry_error *),

@@ -33,3 +33,6 @@ int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err);
 
 /* On a Primary with fence_peer_may_catch_up(): wait until no lost peer can be promoted. */
 int fence_exclude(const struct fence_opts *opts, struct ferry_error *err);
+
+/* After a resync of this node's disk: see "Stalled resyncs" in doc/design/drbd9.md. */
+int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err);

@@ -31,8 +31,13 @@ heal_between node3 node3
 cut_between node2 node1
 ok "node3 returns to the Primary" wait_until "a connection" 60 \
 	prints_exactly Connected on node1 'drbdadm cstate vm1:node3'
+ok "its resync ends" wait_until "the resync" 60 on node3 \
+	'drbdsetup events2 --now vm1 | grep -q "conn-name:node1 .*replication:Established"'
+ok "and the guest writes on" witness_ticks vg0 30
 ok "a block is written only once" on node1 \
 	'dd if=/dev/urandom of=/dev/mapper/ferry-vm1-0 bs=4k seek=3000 count=1 oflag=direct'
+ok "node3 reconnects before its next monitor" on node3 'drbdadm disconnect --force vm1:node1 &&
+	until drbdadm connect vm1:node1; do sleep 0.2; done'
 ok "node3 is readmitted" wait_until "the ban" 120 replicas_exempt "node1 node3"
 ok "it has all writes" vg_replicas_identical node3
 [ "$tap_failed" = 0 ] || test_end

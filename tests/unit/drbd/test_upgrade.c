@@ -138,14 +138,21 @@ static void test_stalled_resync(void **state)
 	feed(&drbd, "device volume:0 disk:Outdated");
 	feed(&drbd, "peer-device peer-node-id:2 volume:0 replication:WFBitMapT");
 	assert_ptr_equal(drbd_find_stalled_peer(&drbd), &drbd.peers[1]);
+	assert_ptr_equal(drbd_find_unfollowed_primary(&drbd), &drbd.peers[0]);
 	feed(&drbd, "peer-device peer-node-id:2 volume:0 replication:Established");
-	assert_ptr_equal(drbd_find_stalled_peer(&drbd), &drbd.peers[0]);
+	assert_ptr_equal(drbd_find_unfollowed_primary(&drbd), &drbd.peers[0]);
 
 	/* Nothing is invalidated while a resync begins, or if the Primary has no good disk. */
 	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:WFBitMapT");
 	assert_null(drbd_find_stalled_peer(&drbd));
+	assert_null(drbd_find_unfollowed_primary(&drbd));
 	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Established peer-disk:Failed");
-	assert_null(drbd_find_stalled_peer(&drbd));
+	assert_null(drbd_find_unfollowed_primary(&drbd));
+
+	assert_null(drbd_find_outdated_peer(&drbd));
+	feed(&drbd, "peer-device peer-node-id:2 volume:1 replication:Established");
+	feed(&drbd, "peer-device peer-node-id:2 volume:1 peer-disk:Outdated");
+	assert_ptr_equal(drbd_find_outdated_peer(&drbd), &drbd.peers[1]);
 }
 
 int main(void)
