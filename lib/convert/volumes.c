@@ -4,8 +4,11 @@
  * restored on top of it. See doc/design/conversion.md.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <linux/fs.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -173,6 +176,18 @@ static void names_clear(struct names *names)
 	g_free(names->old);
 	g_free(names->new);
 	g_free(names->link);
+}
+
+/* DRBD writes past a volume's page cache, and keeps that alive by holding the volume open. */
+static int drop_cache(const struct conversion *conv, unsigned int i, struct ferry_error *err)
+{
+	g_autofree char *path = g_strdup_printf("/dev/%s/%s", conv->replica.vg, conv->disks[i].lv);
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 ? errno == ENOENT : ioctl(fd, BLKFLSBUF, 0) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, errno, "cannot drop the cache of %s: %s", path,
+			 strerror(errno));
 }
 
 static bool is_on_destinations(const void *arg, const struct domxml *def)
@@ -384,7 +399,7 @@ static int revert_volume(const struct conversion *conv, unsigned int i,
 	    volume.bytes > conv->disks[i].bytes)
 		log_warning("%s stays %" PRIu64 " MiB larger than it was", names.old,
 			    (volume.bytes - conv->disks[i].bytes) / MIB);
-	return 0;
+	return drop_cache(conv, i, err);
 }
 
 static int for_each_volume(const struct conversion *conv,
@@ -415,6 +430,8 @@ static int switch_guest(const struct conversion *conv, struct subject *guest,
 	     check_on_volumes(conv, xml, err) < 0))
 		return -EIO;
 	r = relaunch_guest(&relaunch, guest, err);
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		r = drop_cache(conv, i, err);
 	return r < 0 ? r : statefile_remove(&grown_file, conv->domain, err);
 }
 

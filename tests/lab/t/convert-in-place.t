@@ -40,7 +40,11 @@ for event in volume-prepared checkpoint-written xml-distributed; do
 	none "nothing is left" convert_leftovers vm1
 done
 ok "killed before the resources are added" convert_killed node1 xml-distributed vm1 --in-place
+block="bs=4k count=1 status=none"
+on node1 "dd if=/dev/vg0/vm1-drbd0 of=/dev/null skip=301 $block
+	echo fresh | dd of=/dev/mapper/ferry-vm1-0 seek=301 conv=sync oflag=direct $block"
 ok "its abort is killed after the save" convert_killed node1 checkpoint-written vm1 --abort
+ok "the volume has no stale pages" on node1 "dd if=/dev/vg0/root skip=301 $block | grep -q fresh"
 ok "aborted again" convert_guest node1 vm1 --abort
 ok "the guest has its memory after two aborts" goes_on
 
