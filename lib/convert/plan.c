@@ -380,7 +380,9 @@ static bool name_is_used(const struct replica *replica, const struct inventory *
 	for (unsigned int i = 0; i < replica->nvolumes; i++) {
 		g_autofree char *lv = replica_lv(replica, i);
 		g_autofree char *meta_lv = replica_metadata_lv(replica, i);
+		g_autofree char *link = g_strconcat("/dev/", lv, NULL);
 
+		used |= g_file_test(link, G_FILE_TEST_IS_SYMLINK);
 		used |= is_used(inventory, "lv:%s", lv) || is_used(inventory, "lv:%s", meta_lv);
 	}
 	/* The latter is drbdadm's word for all resources. */

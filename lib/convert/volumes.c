@@ -178,6 +178,14 @@ static void names_clear(struct names *names)
 	g_free(names->link);
 }
 
+/* Two guests whose names are alike may have been planned with the same link. */
+static bool is_own_link(const char *link, const struct convert_disk *disk)
+{
+	g_autofree char *target = g_file_read_link(link, NULL);
+
+	return g_strcmp0(target, disk->lv) == 0;
+}
+
 /* DRBD writes past a volume's page cache, and keeps that alive by holding the volume open. */
 static int drop_cache(const struct conversion *conv, unsigned int i, struct ferry_error *err)
 {
@@ -359,9 +367,9 @@ static int prepare_volume(const struct conversion *conv, unsigned int i,
 		return -ESTALE;
 	if (volume.bytes < needed && run_checked(extend, deadline, NULL, err) < 0)
 		return -EIO;
-	if (symlink(conv->disks[i].lv, names.link) < 0 && errno != EEXIST)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", names.link,
-				 strerror(errno));
+	if (!is_own_link(names.link, &conv->disks[i]) && symlink(conv->disks[i].lv, names.link) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s; abort, and convert again",
+				 names.link, strerror(errno));
 	trace_event("volume-prepared", "%s", names.old);
 	return 0;
 }
@@ -377,7 +385,8 @@ static int rename_volume(const struct conversion *conv, unsigned int i,
 
 	if (r != 0)
 		return MIN(r, 0);
-	unlink(names.link);
+	if (is_own_link(names.link, &conv->disks[i]))
+		unlink(names.link);
 	r = run_checked(argv, deadline, NULL, err);
 	if (r == 0)
 		trace_event("volume-renamed", "%s", names.new);
@@ -390,11 +399,13 @@ static int revert_volume(const struct conversion *conv, unsigned int i,
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
 	const char *const argv[] = { "lvrename", names.new, names.old, NULL };
 	struct volume volume = { .bytes = 0 };
-	int r = find_by_name(names.new, deadline, &volume, err);
+	/* Before that step, a volume with the new name is somebody else's. */
+	int r = conv->step == CONVERT_FINISH ? find_by_name(names.new, deadline, &volume, err) : 0;
 
 	if (r < 0 || (r > 0 && run_checked(argv, deadline, NULL, err) < 0))
 		return -EIO;
-	unlink(names.link);
+	if (is_own_link(names.link, &conv->disks[i]))
+		unlink(names.link);
 	if (find_by_name(names.old, deadline, &volume, NULL) > 0 &&
 	    volume.bytes > conv->disks[i].bytes)
 		log_warning("%s stays %" PRIu64 " MiB larger than it was", names.old,

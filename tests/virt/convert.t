@@ -368,4 +368,13 @@ cibadmin -M -X "<nvpair id='vm11-c' name='config' value='/etc/ferry/other.xml'/>
 step abort "$(journal vm11 "$switched")" PRIMARY=1
 is "another guest's resource with its ID is left alone" "$? $(grep -c crm_ "$tmp/output")" "0 0"
 
+truncate -s 1M "$tmp/base"
+domain_xml vm12 "<disk><source file='$tmp/base'/><target dev='vda'/></disk>" >"$tmp/vm12.xml"
+ln -sf other /dev/vg0/r0-drbd0
+step volumes "$(journal vm12 '.disks[0].bytes = 2097152')" \
+	ABSENT=r0-drbd0 OUTPUT="vg0 root -wi-a----- 2097152 1048576"
+expect_output "a link to another guest's volume is not used" "File exists"
+step abort "$(journal vm12)"
+is "nor removed" "$? $(readlink /dev/vg0/r0-drbd0)" "0 other"
+
 tap_end
