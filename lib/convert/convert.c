@@ -301,6 +301,11 @@ static int release_guest(const struct conversion *conv, const struct subject *gu
 	args = json_object_new_object();
 	json_add_string(args, "config", conv->config);
 	json_add_string(args, "instance", conv->instance);
+	/* In an abort, a file that does not name the new disk is somebody else's. */
+	if (conv->has_replica)
+		json_add_string(args, "disk",
+				conversion_in_place(conv) ? conv->disks[0].dest
+							  : conv->disks[0].source);
 	return call_all(conv, &convert_op_release, args, opts, err);
 }
 

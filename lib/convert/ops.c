@@ -524,12 +524,15 @@ static int release(struct json_object *args, struct json_object *reply,
 {
 	const struct vm_opts opts = { .config = json_get_string(args, "config"),
 				      .instance = json_get_string(args, "instance") };
+	const char *disk = json_get_string(args, "disk");
 	int r;
 
 	(void)reply;
 	(void)deadline;
 	if (opts.config[0] != '/')
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid path of the domain XML");
+	if (disk[0] && !file_is_ours(opts.config, disk))
+		return 0;
 	r = config_file_put_back(opts.config, err);
 	if (r < 0)
 		return r;

@@ -31,7 +31,10 @@ extern const struct node_op convert_op_create;
 /* Write "xml" to CONFIG_DIR/"domain".xml. A different file there is set aside. */
 extern const struct node_op convert_op_write_xml;
 
-/* Make the vm agent forget "domain": its file "config", and the state of "instance". */
+/*
+ * Make the vm agent forget "domain": its file "config", and the state of "instance".
+ * With "disk", only if the file names that.
+ */
 extern const struct node_op convert_op_release;
 
 /* Take "resource" down and disable its file. With "id", delete that and its tagged volumes. */

@@ -377,4 +377,11 @@ expect_output "a link to another guest's volume is not used" "File exists"
 step abort "$(journal vm12)"
 is "nor removed" "$? $(readlink /dev/vg0/r0-drbd0)" "0 other"
 
+echo mine >/etc/ferry/vm12.xml
+step abort "$(journal vm12 .step=0)"
+check "an abort leaves a file that is not the conversion's" test -e /etc/ferry/vm12.xml
+echo /dev/mapper/ferry-r0-0 >/etc/ferry/vm12.xml
+step abort "$(journal vm12 .step=0)"
+check "but not its own" test ! -e /etc/ferry/vm12.xml
+
 tap_end
