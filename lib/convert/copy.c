@@ -448,7 +448,7 @@ static int end_switch(struct conversion *conv, struct subject *guest, struct fer
 		conv->disks[i].switched |= is_pivoted(guest, &conv->disks[i]);
 	if (conversion_switched(conv) > 0) {
 		/* A definition with other disks could boot from a source, and is replaced. */
-		if (guest->info.persistent && !conv->to_plain)
+		if (guest->info.persistent)
 			read_definition(conv, guest, NULL);
 		conv->tracked = false;
 		if (journal_write(conv, err) < 0 || retire_sources(conv, guest, err) < 0)

@@ -384,4 +384,11 @@ echo /dev/mapper/ferry-r0-0 >/etc/ferry/vm12.xml
 step abort "$(journal vm12 .step=0)"
 check "but not its own" test ! -e /etc/ferry/vm12.xml
 
+own=/etc/libvirt/qemu/vm12.xml
+on_base=".disks[0] += { dest: \"$tmp/base\", switched: true }"
+plain="$on_base | . + { to_plain: true, has_replica: false, config: \"$own\" }"
+virsh -q "define $tmp/vm12.xml; desc vm12 --config precious" >/dev/null
+step run "$(journal vm12 "$plain | .step = 2")"
+check "--to-plain keeps an edit from the time of the copy" grep precious $own
+
 tap_end
