@@ -291,10 +291,11 @@ static int to_drbd(struct conversion *conv, struct subject *guest, const struct 
 /* To plain images */
 
 /* Afterwards the vm agent cannot identify the guest, so the stop of its resource is harmless. */
-static int release_guest(const struct conversion *conv, const struct subject *guest,
+static int release_guest(struct conversion *conv, const struct subject *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
-	struct json_object *args;
+	json_auto struct json_object *args = NULL;
+	int r;
 
 	if (guest->info.state != VIRT_OFF && virt_clear_metadata(guest->dom, err) < 0)
 		return -EIO;
@@ -306,7 +307,12 @@ static int release_guest(const struct conversion *conv, const struct subject *gu
 		json_add_string(args, "disk",
 				conversion_in_place(conv) ? conv->disks[0].dest
 							  : conv->disks[0].source);
-	return call_all(conv, &convert_op_release, args, opts, err);
+	/* This node is last: its file may be libvirt's, and stays away until the resource is gone.
+	 */
+	r = call_peers(conv, &convert_op_release, args, opts, err);
+	if (r == 0 && !conv->has_replica)
+		r = copy_record_definition(conv, guest, err);
+	return r < 0 ? r : node_call(NULL, &convert_op_release, args, opts->deadline, NULL, err);
 }
 
 int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,

@@ -297,13 +297,38 @@ static int define(const struct conversion *conv, const struct subject *guest,
 	return virt_sync_definitions(err);
 }
 
+int copy_record_definition(struct conversion *conv, const struct subject *guest,
+			   struct ferry_error *err)
+{
+	char *xml;
+	int r;
+
+	if (!guest->info.persistent)
+		return 0;
+	r = virt_get_definition(guest->dom, &xml, err);
+	if (r < 0)
+		return r;
+	g_free(conv->xml);
+	conv->xml = xml;
+	return journal_write(conv, err);
+}
+
 int copy_keep_definition(const struct conversion *conv, const struct subject *guest,
 			 struct ferry_error *err)
 {
 	g_autofree char *path =
 		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, conv->domain);
+	g_autofree struct domxml *def = NULL;
+	char gate[NAME_SIZE];
+	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
 
-	return access(path, F_OK) == 0 ? 0 : define(conv, guest, err);
+	if (r < 0 || access(path, F_OK) == 0)
+		return r;
+	/* Only XML from before the switch needs the images. Any later one may have overlays. */
+	if (domxml_find_gate(def, gate))
+		return define(conv, guest, err);
+	r = virt_define(guest->conn, conv->xml, err);
+	return r < 0 ? r : virt_sync_definitions(err);
 }
 
 /*

@@ -391,4 +391,8 @@ virsh -q "define $tmp/vm12.xml; desc vm12 --config precious" >/dev/null
 step run "$(journal vm12 "$plain | .step = 2")"
 check "--to-plain keeps an edit from the time of the copy" grep precious $own
 
+sed s,/base,/overlay, "$tmp/vm12.xml" | virsh -q define /dev/stdin >/dev/null
+step run "$(journal vm12 "$plain | .step = 3")"
+check "and an overlay from after the switch" grep /overlay $own
+
 tap_end
