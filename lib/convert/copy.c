@@ -402,16 +402,16 @@ static void disown_replica(const struct conversion *conv)
 }
 
 /* After a snapshot, for example. Only libvirt's definition has that. */
-static bool has_newer_disk(const struct conversion *conv, const struct subject *guest)
+static const char *find_newer_disk(const struct conversion *conv, const struct subject *guest)
 {
 	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
 	     disk++) {
 		const struct domxml_disk *live = live_disk(guest, disk);
 
 		if (live && strcmp(live->source, disk->source) != 0 && !is_pivoted(guest, disk))
-			return true;
+			return live->source;
 	}
-	return false;
+	return NULL;
 }
 
 /* Keep what virsh edit has changed, before the definition is replaced or removed. */
@@ -441,7 +441,7 @@ static int retire_sources(const struct conversion *conv, const struct subject *g
 {
 	if (conv->to_plain)
 		disown_replica(conv);
-	if (guest->info.persistent && has_newer_disk(conv, guest))
+	if (guest->info.persistent && find_newer_disk(conv, guest))
 		return virt_sync_definitions(err);
 	return define(conv, guest, err);
 }
@@ -634,9 +634,30 @@ int copy_read_tracked(struct conversion *conv, const struct subject *guest,
 	return record_edits(conv, guest, err);
 }
 
+/* A killed run may have left no definition, without which that disk is forgotten at a shutdown. */
+static int check_no_newer_disk(const struct conversion *conv, const struct subject *guest,
+			       struct ferry_error *err)
+{
+	const char *newer = find_newer_disk(conv, guest);
+	g_autofree char *xml = NULL;
+
+	if (!newer)
+		return 0;
+	if (!guest->info.persistent &&
+	    (virt_get_definition(guest->dom, &xml, err) < 0 ||
+	     virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "the disks of %s have changed, and its latest data is in %s; merge or "
+			 "copy that back, and run this again",
+			 conv->domain, newer);
+}
+
 int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		 struct ferry_error *err)
 {
+	const bool awaits_resources =
+		conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0];
 	bool pivoted = false;
 	int r = subject_load(guest, conv->domain, err);
 
@@ -656,7 +677,13 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 	}
 	if (conv->step == CONVERT_SWITCH)
 		return end_switch(conv, guest, err);
-	if (conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0])
+	if (awaits_resources ||
+	    (conversion_in_place(conv) && conv->step != CONVERT_PREPARE && !conv->instance[0])) {
+		r = check_no_newer_disk(conv, guest, err);
+		if (r < 0)
+			return r;
+	}
+	if (awaits_resources)
 		return copy_read_tracked(conv, guest, opts, err);
 	if (conv->step == CONVERT_COPY && conv->to_plain && conv->tracked &&
 	    guest->info.managed_save)
@@ -731,12 +758,12 @@ static int copy_remaining(struct conversion *conv, struct subject *guest,
 
 /*
  * libvirt deletes the TPM state when the QEMU of a guest without a definition exits. So the
- * definition stays until the guest has stopped, or has its firmware replicator.
+ * definition stays until the guest has stopped, or until copy_end_tracking().
  */
 static int drop_definition(const struct conversion *conv, struct subject *guest,
 			   struct ferry_error *err)
 {
-	int r = 0;
+	int r;
 
 	if (conv->to_plain || !guest->info.persistent)
 		return 0;
@@ -746,9 +773,10 @@ static int drop_definition(const struct conversion *conv, struct subject *guest,
 	if (is_active(guest) && guest->info.state != VIRT_RUNNING)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
 				 virt_state_name(guest->info.state));
+	if (!guest->dom || is_active(guest))
+		return 0;
 	/* It may have stopped just before it got the replicator. */
-	if (guest->dom && !is_active(guest))
-		r = save_firmware(conv, guest, err);
+	r = save_firmware(conv, guest, err);
 	return r < 0 ? r : undefine_guest(guest, err);
 }
 

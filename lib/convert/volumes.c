@@ -437,6 +437,7 @@ static int switch_guest(const struct conversion *conv, struct subject *guest,
 
 	/* It may have run since it was saved, and is about to lose its definition. */
 	if (guest->info.persistent && relaunch_has_image(conv->domain) &&
+	    !is_on_destinations(conv, guest->def) &&
 	    (virt_get_definition(guest->dom, &xml, err) < 0 ||
 	     check_on_volumes(conv, xml, err) < 0))
 		return -EIO;
@@ -474,7 +475,7 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 	/* Without a definition, or with an image, it may have been switched already. */
 	if (subject_load(guest, conv->domain, err) < 0 ||
 	    (guest->info.persistent && !relaunch_has_image(conv->domain) &&
-	     refresh_definition(conv, guest, err) < 0))
+	     !is_on_destinations(conv, guest->def) && refresh_definition(conv, guest, err) < 0))
 		return -EIO;
 	conv->step = CONVERT_COPY;
 	if (journal_write(conv, err) < 0 || forget_replica(conv, opts, err) < 0)

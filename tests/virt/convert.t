@@ -395,4 +395,12 @@ sed s,/base,/overlay, "$tmp/vm12.xml" | virsh -q define /dev/stdin >/dev/null
 step run "$(journal vm12 "$plain | .step = 3")"
 check "and an overlay from after the switch" grep /overlay $own
 
+virsh -q "undefine vm12; create $tmp/vm12.xml" >/dev/null
+virsh -q snapshot-create-as vm12 top --disk-only --no-metadata >/dev/null
+for at in 1 3; do
+	step run "$(journal vm12 "$on_base | .step = $at")" OUTPUT="$volume"
+	check "a snapshot after a kill in step $at will outlast QEMU" grep /base.top $own
+	virsh -q undefine vm12 >/dev/null
+done
+
 tap_end
