@@ -67,6 +67,13 @@ static const char *connection_message(const char *line, const struct drbd_state 
 	return strstr(line, prefix) ? strstr(line, prefix) + strlen(prefix) : "";
 }
 
+/* The data is "unrelated" if the generation at which it has diverged is no longer on record. */
+static bool reports_divergence(const char *line)
+{
+	return strstr(line, ": Split-Brain detected but unresolved") ||
+	       strstr(line, ": Unrelated data, aborting");
+}
+
 enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *state)
 {
 	enum drbd_attempt last = DRBD_ATTEMPT_UNKNOWN;
@@ -90,8 +97,7 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 		else if (g_str_has_prefix(text, "error receiving P_STATE,") && state->npeers > 1 &&
 			 last != DRBD_ATTEMPT_SPLIT_BRAIN)
 			last = DRBD_ATTEMPT_PROTOCOL_ERROR;
-		else if (strstr(line, ": Split-Brain detected but unresolved") &&
-			 names_device(line, state))
+		else if (reports_divergence(line) && names_device(line, state))
 			last = DRBD_ATTEMPT_SPLIT_BRAIN;
 	}
 	return last;

@@ -116,6 +116,7 @@ static void test_failed_handshake(void **state)
 {
 #define FAILED "drbd r0 node3: error receiving P_STATE, e: -5 l: 0!\n"
 #define OTHER_PEER "drbd r0 node1: conn( Unconnected -> Connecting )\n"
+#define UNRELATED "drbd r0/0 drbd0 node3: Unrelated data, aborting!\n"
 #define SPLIT "drbd r0/0 drbd0 node3: Split-Brain detected but unresolved, dropping connection!\n"
 	struct drbd_state drbd;
 
@@ -124,6 +125,7 @@ static void test_failed_handshake(void **state)
 	feed(&drbd, "connection peer-node-id:2 connection:StandAlone");
 	assert_int_equal(drbd_find_attempt(FAILED OTHER_PEER, &drbd), DRBD_ATTEMPT_PROTOCOL_ERROR);
 	assert_int_equal(drbd_find_attempt(SPLIT FAILED, &drbd), DRBD_ATTEMPT_SPLIT_BRAIN);
+	assert_int_equal(drbd_find_attempt(UNRELATED, &drbd), DRBD_ATTEMPT_SPLIT_BRAIN);
 }
 
 static void test_stalled_resync(void **state)
