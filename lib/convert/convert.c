@@ -307,8 +307,7 @@ static int release_guest(struct conversion *conv, const struct subject *guest,
 		json_add_string(args, "disk",
 				conversion_in_place(conv) ? conv->disks[0].dest
 							  : conv->disks[0].source);
-	/* This node is last: its file may be libvirt's, and stays away until the resource is gone.
-	 */
+	/* This node is last, because its file may be libvirt's definition of the guest. */
 	r = call_peers(conv, &convert_op_release, args, opts, err);
 	if (r == 0 && !conv->has_replica)
 		r = copy_record_definition(conv, guest, err);
