@@ -373,8 +373,14 @@ static int prepare_held(struct save *save, struct ferry_error *err)
 {
 	ferry_cleanup(manifest_clear) struct manifest stored = { 0 };
 	struct container *ct = save->ct;
-	int r = container_hold(ct, false, err); /* takes over an epoch that it has claimed */
+	const struct owner_store store = container_owner_store(ct);
+	int r;
 
+	do
+		r = owner_settle_claim(&store, &ct->state.meta, err);
+	while (r < 0 && r != -ENOLINK && container_should_retry(ct, -EIO, ct->deadline, err));
+	if (r == 0)
+		r = container_write_state(ct, err);
 	if (r < 0)
 		return r;
 	if (find_dump(ct, &stored, NULL) == 0 && strcmp(stored.nonce, ct->state.meta.nonce) == 0)

@@ -471,24 +471,31 @@ int owner_revoke_saved(const struct owner_store *store, const struct owner_guest
 	return r < 0 ? r : advance_epoch(store, guest, owner.epoch + 1, nonce, err);
 }
 
-/*
- * If the guest's claim is in the record, its memory belongs to the record's epoch, whatever the run
- * metadata says: the claim was interrupted between steps 3 and 4.
- */
+int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,
+		       struct ferry_error *err)
+{
+	struct owner_record owner;
+	bool found = false;
+	int r = meta->claim[0] ? store->backend->read(store, meta, &found, &owner, err) : 0;
+
+	if (r < 0 || !found || owner.has_token || strcmp(owner.nonce, meta->claim) != 0)
+		return r;
+	/* Only the claim explains a sidecar file that is behind. */
+	if (store->backend->complete_write)
+		r = store->backend->complete_write(store, &owner, err);
+	if (r == 0)
+		*meta = run_meta_held(owner.epoch, owner.nonce);
+	return r;
+}
+
 static struct run_meta held_meta(const struct owner_store *store, const struct owner_guest *guest)
 {
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct run_meta meta = guest->meta;
 
-	if (store && meta.claim[0]) {
-		struct ferry_error cause = FERRY_ERROR_INIT;
-		struct owner_record owner;
-		bool found = false;
-
-		if (store->backend->read(store, &meta, &found, &owner, &cause) < 0)
-			log_warning("%s", cause.text);
-		else if (found && !owner.has_token && strcmp(owner.nonce, meta.claim) == 0)
-			return run_meta_held(owner.epoch, owner.nonce);
-	}
+	/* After an error the guest keeps its claim, and so its proof of ownership. */
+	if (store && owner_settle_claim(store, &meta, &cause) < 0)
+		log_warning("%s", cause.text);
 	if (meta.state == RUN_META_RUNNING) {
 		meta.state = RUN_META_HELD;
 		meta.user_paused = false; /* the user has resumed it since */

@@ -97,6 +97,13 @@ int owner_invalidate(const struct owner_store *store, const struct owner_guest *
 int owner_revoke_saved(const struct owner_store *store, const struct owner_guest *guest,
 		       struct ferry_error *err);
 
+/*
+ * If an interrupted claim of META has reached the record, complete step 2, and make META that of an
+ * instance held in the claimed epoch. Otherwise, and after an error, META is unchanged.
+ */
+int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,
+		       struct ferry_error *err);
+
 /* Mark GUEST as held in its current epoch, and suspend it. STORE is NULL if it is unavailable. */
 int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	       struct ferry_error *err);

@@ -113,8 +113,8 @@ static int sidecar_read(const char *path, struct ferry_deadline deadline,
 		       ret_sidecar, sizeof *ret_sidecar, deadline, err);
 }
 
-int owner_shared_sync_file(const struct owner_shared *shared, const struct owner_record *owner,
-			   struct ferry_deadline deadline, struct ferry_error *err)
+static int sidecar_write(const struct owner_shared *shared, const struct owner_record *owner,
+			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct sidecar_request req = { .path = shared->file, .owner = owner };
 
@@ -122,6 +122,19 @@ int owner_shared_sync_file(const struct owner_shared *shared, const struct owner
 		return 0;
 	return bounded("writing the owner record's sidecar file", sidecar_write_child, &req, NULL,
 		       0, deadline, err);
+}
+
+int owner_shared_sync_file(struct owner_shared *shared, const struct owner_record *owner,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r;
+
+	if (!owner->has_sidecar || strcmp(shared->cache.file.nonce, owner->nonce) == 0)
+		return 0;
+	shared->cache_valid = false;
+	/* The other partition may lack the claim, and would take its checkpoint for stale. */
+	r = owner_shared_check_quorum(err);
+	return r < 0 ? r : sidecar_write(shared, owner, deadline, err);
 }
 
 bool owner_shared_advance_file(const struct owner_shared *shared, struct ferry_deadline deadline)
@@ -134,7 +147,7 @@ bool owner_shared_advance_file(const struct owner_shared *shared, struct ferry_d
 	sidecar.owner.epoch++;
 	sidecar.owner.saved = false;
 	sidecar.owner.has_sidecar = true;
-	return owner_shared_sync_file(shared, &sidecar.owner, deadline, NULL) == 0;
+	return sidecar_write(shared, &sidecar.owner, deadline, NULL) == 0;
 }
 
 void owner_shared_set_caching(struct owner_shared *shared, bool enable)
@@ -363,7 +376,7 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	owner->has_sidecar = cache->writable;
 
 	/* A checkpoint goes to the file first, so only a rollback leaves the file without it. */
-	r = owner->saved ? owner_shared_sync_file(shared, owner, deadline, err) : 0;
+	r = owner->saved ? sidecar_write(shared, owner, deadline, err) : 0;
 	if (r < 0)
 		return r;
 	r = owner_cib_replace(old, owner, deadline, err);
@@ -375,7 +388,7 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	r = wait_confirmed(owner, &shared->members, deadline, err);
 	if (r < 0)
 		return r;
-	r = owner->saved ? 0 : owner_shared_sync_file(shared, owner, deadline, err);
+	r = owner->saved ? 0 : sidecar_write(shared, owner, deadline, err);
 	if (r < 0)
 		return r;
 

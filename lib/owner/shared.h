@@ -54,10 +54,10 @@ int owner_shared_exists(const struct owner_shared *shared, struct ferry_deadline
 			bool *ret_found, struct ferry_error *err);
 
 /*
- * Copy OWNER, the CIB's record, to the sidecar file. Only for the instance that claimed its epoch:
- * otherwise this would conceal a rollback of the disk.
+ * Copy OWNER, which owner_shared_read() has just returned, to the sidecar file if that is behind.
+ * Only for the instance that claimed its epoch: otherwise this would conceal a disk's rollback.
  */
-int owner_shared_sync_file(const struct owner_shared *shared, const struct owner_record *owner,
+int owner_shared_sync_file(struct owner_shared *shared, const struct owner_record *owner,
 			   struct ferry_deadline deadline, struct ferry_error *err);
 
 /*

@@ -301,6 +301,23 @@ umount -l "$libcib"
 returns "started by hand: that makes the checkpoint stale too" 1 start on_stale=fail
 agent stop stop_mode=destroy
 
+# hold: leaves a held dump that has claimed an epoch, and the sidecar file from before in $tmp
+hold() {
+	agent start $shared && agent stop $shared
+	cp $store/redis.ferry-stamp "$tmp"
+	echo "container restore" >/run/runtime/fault
+	agent start $shared
+}
+mount -t tmpfs -o size=16M,mode=700 small $store
+hold
+echo unreadable >$store/redis.ferry-stamp
+returns "a claim that cannot be looked up fails the save" 1 stop $shared on_full=fail \
+	CRM_meta_timeout=8000
+cp "$tmp/redis.ferry-stamp" $store
+agent stop $shared
+returns "a claim that has missed the sidecar file keeps the memory" 0 start $shared on_stale=fail
+agent stop $shared stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json

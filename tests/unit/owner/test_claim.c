@@ -370,6 +370,19 @@ static void test_hold_after_interruption(void **state)
 	assert_true(may_resume(&sim.meta));
 }
 
+static void test_hold_completes_sidecar(void **state)
+{
+	for (int fault = 0; fault <= 1; fault++) {
+		struct owner_guest guest;
+
+		reset(&pair, held);
+		assert_int_equal(resume(4), -EINTR);
+		guest = begin_call(fault);
+		assert_int_equal(owner_hold(&sim.store, &guest, NULL), 0);
+		assert_true(may_resume(&sim.meta));
+	}
+}
+
 static int seal(int fault)
 {
 	const struct owner_guest guest = begin_call(fault);
@@ -540,6 +553,7 @@ int main(void)
 		cmocka_unit_test(test_interrupted_reclaim),
 		cmocka_unit_test(test_register_after_interruption),
 		cmocka_unit_test(test_hold_after_interruption),
+		cmocka_unit_test(test_hold_completes_sidecar),
 		cmocka_unit_test(test_parted_replica),
 		cmocka_unit_test(test_interrupted_seal),
 		cmocka_unit_test(test_resumed_by_hand_outdates_checkpoint),
