@@ -521,8 +521,7 @@ int container_save(struct container *ct, const char *target, struct ferry_error 
 		return r;
 	r = write_checkpoint(ct, target, err);
 	/* Rather give up checkpoints that the owner record refuses than the only valid dump. */
-	if (r == -ENOSPC && !running && !ct->opts->full_fails &&
-	    expire_local(ct, ct->state.meta.epoch - 1, NULL) == 0) {
+	if (r == -ENOSPC && !running && expire_local(ct, ct->state.meta.epoch - 1, NULL) == 0) {
 		error_clear(err);
 		r = write_checkpoint(ct, target, err);
 	}

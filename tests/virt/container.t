@@ -318,6 +318,12 @@ agent stop $shared
 returns "a claim that has missed the sidecar file keeps the memory" 0 start $shared on_stale=fail
 agent stop $shared stop_mode=destroy
 
+hold
+cat /dev/zero >$store/filler 2>/dev/null
+returns "a stale checkpoint makes room for a held dump" 0 stop $shared on_full=fail
+agent stop $shared stop_mode=destroy
+umount $store
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
