@@ -368,8 +368,8 @@ static int collect_expired(void *arg, const char *id, const struct manifest *man
 
 	/* Its epoch is unknown, so it may be the only copy of the newest checkpoint. */
 	if (!manifest) {
-		log_warning("checkpoint %s is not pruned: %s; to delete only this one, see "
-			    "ferry-vm checkpoint-discard --id",
+		log_warning("checkpoint %s is not pruned: %s; to delete only this one, remove its "
+			    "files, or for a volume see ferry-vm checkpoint-discard --id",
 			    id, cause->text);
 		return 0;
 	}

@@ -299,7 +299,7 @@ static int activate(struct container *ct, bool migrating, struct ferry_error *er
 		return r;
 	history_set(ct->opts->instance, HISTORY_DUE);
 
-	if (container_expire(ct, ct->state.meta.epoch, &cause) < 0)
+	if (container_expire(ct, &cause) < 0)
 		log_warning("%s: cannot delete used checkpoints: %s", ct->opts->name, cause.text);
 	if (ct->opts->stop_mode == CONTAINER_CHECKPOINT)
 		keyring_prepare(ct->deadline);
@@ -386,7 +386,7 @@ static int roll_back(struct container *ct, struct ferry_error *err)
 	} else {
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "the dump has ended it");
 	}
-	return r < 0 ? r : container_expire(ct, ct->state.meta.epoch, err);
+	return r < 0 ? r : container_expire(ct, err);
 }
 
 /*
@@ -533,7 +533,7 @@ static int discard(struct container *ct, struct ferry_error *err)
 	r = shut_down(ct, err);
 	if (r < 0)
 		return r;
-	r = container_expire(ct, INT64_MAX, err);
+	r = container_delete_checkpoints(ct, err);
 	/* Otherwise a start would go on looking for replicas. The cluster may be stopped. */
 	if (r == 0 && container_revoke_saved(ct, &cause) < 0)
 		log_warning("%s: its owner record still expects the checkpoint: %s", ct->opts->name,

@@ -86,35 +86,66 @@ static int expire_local(const struct container *ct, uint64_t epoch, struct ferry
 			    NULL, err);
 }
 
-struct expiry {
-	const struct container *ct;
-	uint64_t epoch;
-};
-
 static int expire_in_child(void *arg, void *reply, struct ferry_error *err)
 {
-	const struct expiry *expiry = arg;
+	const struct container *ct = arg;
 
 	(void)reply;
-	return expire_local(expiry->ct, expiry->epoch, err);
+	return expire_local(ct, ct->state.meta.epoch, err);
 }
 
-int container_expire(const struct container *ct, uint64_t epoch, struct ferry_error *err)
+/* ferryd may do this at any later time, so EPOCH must have ended. */
+static void expire_replicas(const struct container *ct, uint64_t epoch)
 {
 	char domain[NAME_SIZE];
-	int r = container_flush_volumes(ct, err);
-
-	if (r < 0)
-		return r;
-	r = bounded("deleting checkpoints", expire_in_child, &(struct expiry){ ct, epoch }, NULL, 0,
-		    deadline_min(ct->deadline, EXPIRE_TIMEOUT_MS), err);
 
 	/* A node that misses this keeps a checkpoint that the owner record refuses. */
 	for (enum part part = 0; part < PART_COUNT && container_store_is_local(ct->opts); part++)
 		if (ferryd_run_expire(part_domain(ct, part, domain), ct->uuid, epoch,
 				      deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), NULL) < 0)
 			break;
+}
+
+int container_expire(struct container *ct, struct ferry_error *err)
+{
+	int r = container_flush_volumes(ct, err);
+
+	if (r < 0)
+		return r;
+	r = bounded("deleting checkpoints", expire_in_child, ct, NULL, 0,
+		    deadline_min(ct->deadline, EXPIRE_TIMEOUT_MS), err);
+	expire_replicas(ct, MAX(ct->state.meta.epoch, 1) - 1);
 	return r;
+}
+
+/* The result is zeroed if ferryd knows of no dump. */
+static struct catalog_entry newest_replica(const struct container *ct)
+{
+	struct catalog_location newest = { 0 };
+	struct cluster_membership silent;
+	char domain[NAME_SIZE];
+	size_t n;
+
+	if (container_store_is_local(ct->opts))
+		ferryd_run_locate(part_domain(ct, PART_DUMP, domain),
+				  deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), &newest, 1, &n,
+				  &silent, NULL);
+	return newest.entry;
+}
+
+int container_delete_checkpoints(const struct container *ct, struct ferry_error *err)
+{
+	const struct store store = get_store(ct);
+	char domain[NAME_SIZE];
+	struct store_discard guest = { .epoch = newest_replica(ct).epoch };
+	int r;
+
+	memcpy(guest.uuid, ct->uuid, sizeof guest.uuid);
+	r = store_discard(&store, 1, part_domain(ct, PART_DUMP, domain), &guest, err);
+	if (r < 0)
+		return r;
+	expire_replicas(ct, guest.epoch); /* a dump ends its epoch, but a pre-dump does not */
+	return store_discard(&store, 1, part_domain(ct, PART_PRE_DUMP, domain), &guest, err);
 }
 
 static int read_dump_time(void *arg, void *reply, struct ferry_error *err)

@@ -32,5 +32,8 @@ bool container_is_unusable(int r);
 /* Whether FINISHED_MS, by the wall clock or 0 if unknown, was long before the checkpoint. */
 bool container_predates_checkpoint(struct container *ct, int64_t finished_ms);
 
-/* Delete the checkpoints up to EPOCH, here and on the nodes that run ferryd. */
-int container_expire(const struct container *ct, uint64_t epoch, struct ferry_error *err);
+/* Delete the running container's old checkpoints, here and on the nodes that run ferryd. */
+int container_expire(struct container *ct, struct ferry_error *err);
+
+/* Delete the stopped container's checkpoints likewise, and here also unreadable ones. */
+int container_delete_checkpoints(const struct container *ct, struct ferry_error *err);

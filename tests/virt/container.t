@@ -324,6 +324,17 @@ returns "a stale checkpoint makes room for a held dump" 0 stop $shared on_full=f
 agent stop $shared stop_mode=destroy
 umount $store
 
+# This ferry-xfer logs its calls, and knows of the replicas in /run/runtime/catalog.
+rm -f /usr/sbin/ferry-xfer /usr/local/sbin/ferry-xfer
+printf '%s\n' '#!/bin/sh' 'cd /run/runtime; echo "$*" >>calls; cat catalog' >/usr/sbin/ferry-xfer
+chmod +x /usr/sbin/ferry-xfer
+expired() { awk '/^expire / { epoch = $5 } END { print epoch }' /run/runtime/calls; }
+agent start && agent stop
+epoch=$(jq .epoch /var/lib/ferry/checkpoint/redis@container.*.json)
+is "a late ferryd cannot expire the next checkpoint" "$(expired)" $((epoch - 1))
+"$builddir/ferry-container" discard --name redis --yes 2>/dev/null
+is "nor after a discard" "$(expired)" "$epoch"
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
