@@ -152,9 +152,10 @@ static int read_dump_time(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
 	const int r = find_dump(arg, &manifest, err);
+	const int64_t replica_ms = newest_replica(arg).made_ms;
 
-	*(int64_t *)reply = manifest.made_ms;
-	return r;
+	*(int64_t *)reply = MAX(manifest.made_ms, replica_ms);
+	return replica_ms ? 0 : r;
 }
 
 bool container_predates_checkpoint(struct container *ct, int64_t finished_ms)

@@ -335,6 +335,17 @@ is "a late ferryd cannot expire the next checkpoint" "$(expired)" $((epoch - 1))
 "$builddir/ferry-container" discard --name redis --yes 2>/dev/null
 is "nor after a discard" "$(expired)" "$epoch"
 
+agent start && agent stop
+jq '{held: [. + {address: "node1", port: 1, bytes: 1, store: "/store"}]}' \
+	/var/lib/ferry/checkpoint/redis@container.*.json >/run/runtime/catalog
+mkdir -p /var/lib/ferry/namesake && touch -d '3 days ago' /var/lib/ferry/namesake/redis.due
+mv /var/lib/ferry/checkpoint/redis@* "$tmp"
+agent probe
+mv "$tmp"/redis@* /var/lib/ferry/checkpoint
+returns "an old revocation spares a dump that is not fetched yet" 0 start on_stale=fail
+rm /usr/sbin/ferry-xfer /var/lib/ferry/namesake/redis.due
+agent stop stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
