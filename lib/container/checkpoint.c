@@ -454,7 +454,7 @@ static int flush_mounts(const struct container *ct, struct ferry_error *err)
 
 		if (!g_regex_match_simple(writable, inside, G_REGEX_RAW, 0))
 			continue;
-		r = io_sync_file_system(dir);
+		r = container_sync(ct, dir);
 		/* NFS may keep root out, but it flushes a file when that is closed. */
 		if (r < 0 && r != -ENOTDIR && r != -ENOENT && r != -EACCES)
 			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", dir,
@@ -549,6 +549,8 @@ int container_save(struct container *ct, const char *target, struct ferry_error 
 	const bool running = container_is_active(ct);
 	int r = running ? container_check_current(ct, err) : 0;
 
+	if (r == 0)
+		r = container_check_writes(ct, err);
 	if (r < 0)
 		return r;
 	r = write_checkpoint(ct, target, err);

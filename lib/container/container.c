@@ -43,6 +43,7 @@
 
 static const struct statefile state_file = { STATEFILE_RUN "/container", ".json", name_valid };
 static const struct statefile failed_file = { STATEFILE_RUN "/container", ".failed", name_valid };
+static const struct statefile lost_file = { STATEFILE_RUN "/container", ".lost", name_valid };
 static const struct statefile namesake_file = { STATEFILE_LIB "/namesake", ".run", name_valid };
 static const struct statefile revoke_file = { STATEFILE_LIB "/namesake", ".due", name_valid };
 
@@ -344,6 +345,7 @@ void container_forget(struct container *ct)
 	if (statefile_remove(&state_file, ct->opts->name, &err) < 0)
 		log_warning("%s", err.text);
 	container_set_failed(ct, false);
+	statefile_remove(&lost_file, ct->opts->name, NULL);
 	reset_state(ct);
 	r = io_remove_tree(ct->staging);
 	if (r < 0)
@@ -655,22 +657,41 @@ static int undo_dump(struct container *ct, struct ferry_error *err)
 	return r;
 }
 
-static int flush_volumes(void *arg, void *reply, struct ferry_error *err)
+int container_sync(const struct container *ct, const char *dir)
 {
-	const char *dir = arg;
 	const int r = io_sync_file_system(dir);
 
-	(void)reply;
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", dir, strerror(-r)) : 0;
+	if (r == -EIO || r == -ENOSPC || r == -EDQUOT)
+		statefile_write(&lost_file, ct->opts->name, "", NULL);
+	return r;
 }
 
-int container_flush_volumes(const struct container *ct, struct ferry_error *err)
+int container_check_writes(const struct container *ct, struct ferry_error *err)
 {
-	g_autofree char *dir = g_strdup(ct->info.volume_dir);
-
-	if (!dir[0] || !ct->state.restored)
+	if (!statefile_exists(&lost_file, ct->opts->name))
 		return 0;
-	return bounded("flushing its volumes", flush_volumes, dir, NULL, 0,
+	return error_set(err, OCF_ERR_GENERIC, EUCLEAN,
+			 "a flush has failed, so its files may not match its memory; only a stop "
+			 "with on_full=shutdown ends that");
+}
+
+static int flush_volumes(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct container *ct = arg;
+	const char *dir = ct->info.volume_dir;
+	const int r = container_sync(ct, dir);
+
+	(void)reply;
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", dir, strerror(-r));
+	return container_check_writes(ct, err);
+}
+
+int container_flush_volumes(struct container *ct, struct ferry_error *err)
+{
+	if (!ct->info.volume_dir[0] || !ct->state.restored)
+		return 0;
+	return bounded("flushing its volumes", flush_volumes, ct, NULL, 0,
 		       deadline_reserve(ct->deadline, 2, INT32_MAX), err);
 }
 
@@ -851,6 +872,8 @@ int container_resume(struct container *ct, bool no_boot, struct ferry_error *err
 	struct owner_guest guest;
 	int r = container_check_name(ct, err);
 
+	if (r == 0 && held)
+		r = container_check_writes(ct, err);
 	if (r < 0)
 		return r;
 	/* Before the claim, so that a node that cannot run it leaves the checkpoint valid. */

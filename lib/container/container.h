@@ -237,8 +237,14 @@ int container_revoke_saved(struct container *ct, struct ferry_error *err);
 /* After a failed restore, end CRIU. The dump is held again if provably nothing has run from it. */
 int container_settle_restore(struct container *ct, struct ferry_error *err);
 
+/* Flush the file system of DIR. The kernel reports lost writes only once, so this records them. */
+int container_sync(const struct container *ct, const char *dir);
+
+/* -EUCLEAN from then on, until container_forget(): the memory must not be saved or restored. */
+int container_check_writes(const struct container *ct, struct ferry_error *err);
+
 /* Make the anonymous volumes durable. Call this before deleting what they were restored from. */
-int container_flush_volumes(const struct container *ct, struct ferry_error *err);
+int container_flush_volumes(struct container *ct, struct ferry_error *err);
 
 /* Dump the memory of the running container to CT->pre_dump_dir. It keeps running. */
 int container_pre_dump(struct container *ct, struct ferry_error *err);

@@ -346,6 +346,16 @@ returns "an old revocation spares a dump that is not fetched yet" 0 start on_sta
 rm /usr/sbin/ferry-xfer /var/lib/ferry/namesake/redis.due
 agent stop stop_mode=destroy
 
+if needs strace "a failed flush"; then
+	agent start
+	cp /run/agent-vm "$tmp/agent"
+	sed -i "s|^exec |&strace -DfI1 -o /dev/null -e inject=syncfs:error=EIO |" /run/agent-vm
+	agent stop on_full=fail
+	cp "$tmp/agent" /run/agent-vm
+	returns "a failed flush is remembered" 1 stop on_full=fail
+	returns "until the container is shut down" 0 stop
+fi
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
