@@ -496,13 +496,6 @@ static int set_meta(const struct owner_guest *guest, const struct run_meta *meta
 	return container_write_state(ct, err);
 }
 
-/* CRIU has injected code into the processes and locked the network, and was killed meanwhile. */
-static void check_dump_timeout(const struct container *ct, int r)
-{
-	if (r == -ETIMEDOUT)
-		container_set_failed(ct, true);
-}
-
 int container_pre_dump(struct container *ct, struct ferry_error *err)
 {
 	int r = make_empty_dir(ct->pre_dump_dir, err);
@@ -511,7 +504,6 @@ int container_pre_dump(struct container *ct, struct ferry_error *err)
 		return r;
 	remove_log(ct, CRIU_DUMP_LOG);
 	r = ct->driver->pre_dump(ct, err);
-	check_dump_timeout(ct, r);
 	if (r < 0) {
 		criu_explain(ct->info.criu_dir, CRIU_DUMP_LOG, err);
 		io_remove_tree(ct->pre_dump_dir);
@@ -534,7 +526,9 @@ int container_dump(struct container *ct, struct ferry_error *err)
 		return r;
 	trace_event("dump-begin", "%s", ct->opts->name);
 	r = ct->driver->dump(ct, err);
-	check_dump_timeout(ct, r);
+	/* CRIU may have left the network locked. on_full=fail leaves that to the health check. */
+	if (r == -ETIMEDOUT && !ct->opts->full_fails)
+		container_set_failed(ct, true);
 	if (r < 0) {
 		criu_explain(ct->info.criu_dir, CRIU_DUMP_LOG, err);
 		return r;

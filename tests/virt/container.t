@@ -356,6 +356,13 @@ if needs strace "a failed flush"; then
 	returns "until the container is shut down" 0 stop
 fi
 
+agent start
+touch /run/runtime/slow-export
+returns "a pre-dump times out" 1 stop on_full=fail CRM_meta_timeout=8000
+rm /run/runtime/slow-export
+agent stop on_full=fail
+check "the next stop saves the container" ls /var/lib/ferry/checkpoint/redis@container.*.ram
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
