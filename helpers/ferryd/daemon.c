@@ -157,11 +157,13 @@ static void on_message(void *arg, uint32_t nodeid, uint32_t pid, const char *tex
 		log_warning("invalid catalog message from node %u: %s", nodeid, err.text);
 }
 
-static void on_stores_changed(void *arg, const struct catalog_entry *entries, size_t n)
+static void on_stores_changed(void *arg, const struct catalog_entry *entries, size_t n,
+			      bool partial)
 {
 	struct daemon *daemon = arg;
 	size_t offset = 0;
 
+	daemon->self.partial = partial;
 	do {
 		struct catalog_message msg = build_announce(daemon, entries, n, offset);
 
@@ -190,6 +192,7 @@ static struct json_object *members_json(const struct daemon *daemon)
 		json_object_object_add(obj, "address",
 				       json_object_new_string(member_address(member)));
 		json_object_object_add(obj, "port", json_object_new_int(member->port));
+		json_object_object_add(obj, "partial", json_object_new_boolean(member->partial));
 		json_object_object_add(obj, "checkpoints",
 				       json_object_new_int64((int64_t)member->n));
 		json_object_array_add(list, obj);

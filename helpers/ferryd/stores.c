@@ -39,7 +39,7 @@ struct expiry {
 
 /* Input and result of the scan process, in shared memory. */
 struct scan {
-	bool prune, done;
+	bool prune, done, partial;
 	size_t n_expiries, n;
 	struct expiry expiries[EXPIRIES_MAX];
 	struct ferry_error error;
@@ -80,8 +80,8 @@ static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid
 		catalog_expire_local(stores->opts->stores, scan->expiries[i].domain,
 				     scan->expiries[i].uuid, scan->expiries[i].epoch, &deleted,
 				     &scan->error);
-	catalog_list_local(stores->opts->stores, scan->entries, CATALOG_MEMBER_ENTRIES, &scan->n,
-			   &scan->error);
+	scan->partial = catalog_list_local(stores->opts->stores, scan->entries,
+					   CATALOG_MEMBER_ENTRIES, &scan->n, &scan->error) < 0;
 	scan->done = true;
 	_exit(0);
 }
@@ -144,7 +144,8 @@ bool stores_child_exited(struct stores *stores, pid_t pid)
 	if (stores->scan->error.code)
 		log_warning("%s", stores->scan->error.text);
 	if (stores->scan->done) {
-		stores->on_change(stores->arg, stores->scan->entries, stores->scan->n);
+		stores->on_change(stores->arg, stores->scan->entries, stores->scan->n,
+				  stores->scan->partial);
 	} else {
 		log_warning("store scan was killed; retrying in a minute");
 		stores->unwatched = true;
@@ -202,7 +203,7 @@ static int32_t on_mounts(int32_t fd, int32_t events, void *arg)
 static void on_minute(void *arg)
 {
 	struct stores *stores = arg;
-	bool due = stores->unwatched;
+	bool due = stores->unwatched || stores->scan->partial;
 
 	qb_loop_timer_add(stores->loop, QB_LOOP_LOW, MINUTE_NS, stores, on_minute,
 			  &stores->minute_timer);

@@ -16,7 +16,8 @@
 #include "lib/util/error.h"
 
 struct stores;
-typedef void (*stores_changed_fn)(void *arg, const struct catalog_entry *entries, size_t n);
+typedef void (*stores_changed_fn)(void *arg, const struct catalog_entry *entries, size_t n,
+				  bool partial);
 
 /* ON_CHANGE receives the list of checkpoints after every scan. OPTS must outlive *ret_stores. */
 int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_fn on_change,

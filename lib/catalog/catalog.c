@@ -62,6 +62,7 @@ static int apply_announce(struct catalog_member *member, const struct catalog_me
 	memcpy(member->node, msg->node, sizeof member->node);
 	memcpy(member->address, msg->address, sizeof member->address);
 	member->port = msg->port;
+	member->partial = msg->partial;
 	if (msg->first)
 		member->sources = msg->sources;
 	if (added < msg->n)

@@ -7,6 +7,7 @@
  *   "node"             the sender
  *   "address", "port"  where its ferryd listens; an empty address means the node name
  *   "first"            true replaces its earlier announcements, false extends them
+ *   "partial"          optional: true if it may have checkpoints that it could not list
  *   "from"             optional, only with "first": its numeric source addresses
  *   "held"             [{"domain", "id", "epoch", "made_ms", "bytes", "store", optional "uuid"}]
  *
@@ -55,7 +56,7 @@ struct catalog_message {
 	/* CATALOG_ANNOUNCE */
 	char node[NAME_SIZE], address[ADDRESS_SIZE];
 	uint16_t port;
-	bool first;
+	bool first, partial;
 	struct catalog_sources sources;
 	size_t n;
 	struct catalog_entry entries[CATALOG_MESSAGE_ENTRIES];
@@ -81,6 +82,7 @@ struct catalog_member {
 	uint32_t nodeid, pid;
 	char node[NAME_SIZE], address[ADDRESS_SIZE]; /* "" until its first announcement */
 	uint16_t port;
+	bool partial;
 	struct catalog_sources sources;
 	size_t n;
 	struct catalog_entry *entries;

@@ -35,7 +35,7 @@ static bool has_announced(struct json_object *reply, const char *node)
 	for (size_t i = 0; i < json_array_length(members); i++)
 		if (g_str_equal(json_get_string(json_object_array_get_idx(members, i), "node"),
 				node))
-			return true;
+			return !json_get_bool(json_object_array_get_idx(members, i), "partial");
 	return false;
 }
 

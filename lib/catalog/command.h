@@ -10,9 +10,9 @@
 #include "lib/cluster/cluster.h"
 #include "lib/util/deadline.h"
 
-#define REPLICA_HINT "correct that, or unset checkpoint_peers to do without replicas"
+#define REPLICA_HINT "see its log, or unset checkpoint_peers to do without replicas"
 
-/* *RET_SILENT gets the cluster's members whose ferryd has not said what they have. */
+/* *RET_SILENT gets the cluster's members whose ferryd has not listed all that they have. */
 int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		      struct catalog_location *ret, size_t max, size_t *ret_n,
 		      struct cluster_membership *ret_silent, struct ferry_error *err);

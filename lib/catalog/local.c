@@ -2,15 +2,18 @@
 /* Listing and expiry of local checkpoints. */
 #include "lib/catalog/local.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/checkpoint/store.h"
+#include "lib/util/ocf.h"
 
 struct entry_list {
 	const char *store;
 	struct catalog_entry *entries;
 	size_t n, max;
+	struct ferry_error error; /* the first */
 };
 
 static int add_entry(void *arg, const char *id, const struct manifest *manifest,
@@ -19,11 +22,13 @@ static int add_entry(void *arg, const char *id, const struct manifest *manifest,
 	struct entry_list *list = arg;
 	struct catalog_entry *entry = &list->entries[list->n];
 
-	(void)cause;
+	if (!manifest && (cause->err == EIO || cause->err == ESTALE || cause->err == ENOMEM))
+		error_set(&list->error, cause->code, cause->err, "%s", cause->text);
 	if (!manifest)
 		return 0;
 	if (list->n == list->max)
-		return 1;
+		return error_set(&list->error, OCF_ERR_GENERIC, ENOSPC,
+				 "cannot list more than %zu checkpoints", list->max);
 	*entry = (struct catalog_entry){ .epoch = manifest->epoch,
 					 .bytes = manifest->stored_bytes,
 					 .made_ms = manifest->made_ms };
@@ -39,19 +44,17 @@ int catalog_list_local(const char *const *stores, struct catalog_entry *ret, siz
 		       size_t *ret_n, struct ferry_error *err)
 {
 	struct entry_list list = { .entries = ret, .max = max };
-	int first_error = 0;
 
 	for (; *stores; stores++) {
 		const struct store store = { STORE_DIRECTORY, *stores };
-		int r;
 
 		list.store = *stores;
-		r = store_each(&store, NULL, add_entry, &list, err);
-		if (r < 0 && first_error == 0)
-			first_error = r;
+		store_each(&store, NULL, add_entry, &list, &list.error);
 	}
 	*ret_n = list.n;
-	return first_error;
+	if (list.error.code)
+		return error_set(err, list.error.code, list.error.err, "%s", list.error.text);
+	return 0;
 }
 
 int catalog_expire_local(const char *const *stores, const char *domain, const char *uuid,

@@ -12,8 +12,8 @@
 #include "lib/util/error.h"
 
 /*
- * List up to MAX checkpoints, skipping damaged ones. Continues after an unreadable store and
- * returns the first error; RET and *ret_n are valid even then.
+ * List up to MAX checkpoints, skipping damaged ones. An error means that there may be more;
+ * RET and *ret_n are valid even then.
  */
 int catalog_list_local(const char *const *stores, struct catalog_entry *ret, size_t max,
 		       size_t *ret_n, struct ferry_error *err);

@@ -60,6 +60,7 @@ static bool add_announce(struct json_object *obj, const struct catalog_message *
 	    !json_add(obj, "node", json_object_new_string(msg->node)) ||
 	    !json_add(obj, "address", json_object_new_string(msg->address)) ||
 	    !json_add(obj, "port", json_object_new_int(msg->port)) ||
+	    (msg->partial && !json_add(obj, "partial", json_object_new_boolean(true))) ||
 	    !json_add(obj, "first", json_object_new_boolean(msg->first))) {
 		json_object_put(list);
 		return false;
@@ -176,6 +177,7 @@ static int parse_announce(struct json_object *obj, struct catalog_message *msg,
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "member \"first\" is missing or invalid");
 	msg->first = json_object_get_boolean(first);
+	msg->partial = json_get_bool(obj, "partial");
 	r = parse_sources(obj, &msg->sources, err);
 	if (r < 0)
 		return r;

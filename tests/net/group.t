@@ -129,6 +129,13 @@ on node3 umount $store
 check_eventually "the hidden checkpoint returns after unmounting" \
 	xfer_prints node1 "node3 +epoch 1 .* $hidden" locate vm5
 
+on node3 mount -t tmpfs -o mode=777 none $store
+check_eventually "a store that cannot be listed is not announced as empty" \
+	xfer_prints node1 '"node":"node3"[^}]*"partial":true' locate vm5 --json
+on node3 umount $store
+check_eventually "the list is complete again afterwards" \
+	xfer_prints node1 '"node":"node3"[^}]*"partial":false' locate vm5 --json
+
 # check_unauthenticated DESCRIPTION MAX: node1 has 1 to MAX unauthenticated sessions
 check_unauthenticated() {
 	count=$(on node1 "$xfer" status --json |
