@@ -135,6 +135,11 @@ static const xmlNode *node_state(const xmlNode *cib, const char *node)
 	return cib_child(xml_child(cib, "status"), "node_state", "uname", node);
 }
 
+bool fence_cib_has_history(const xmlNode *cib, const char *node)
+{
+	return xml_xpath_node(node_state(cib, node), "lrm/*/lrm_resource") != NULL;
+}
+
 /* RESOURCE_last_0 is the latest non-recurring operation, whether pending, failed or successful. */
 static enum fence_role resource_role(const xmlNode *state, const char *primitive)
 {

@@ -56,3 +56,6 @@ unsigned int fence_cib_nexempt(const xmlNode *constraints, const struct fence_re
 /* The XML of a ban on all nodes but those in EXEMPT, valid in CIB's schema. Caller frees. */
 char *fence_cib_format_ban(const xmlNode *cib, const struct fence_resource *rsc,
 			   char exempt[][NAME_SIZE], unsigned int nexempt);
+
+/* Whether any operation is recorded for NODE. A shutdown keeps those, and fencing erases them. */
+bool fence_cib_has_history(const xmlNode *cib, const char *node);

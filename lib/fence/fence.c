@@ -187,7 +187,8 @@ static int64_t grace_ms(const struct view *view)
 static int gather_facts(const struct view *view, struct progress *progress,
 			struct fence_facts *facts, struct ferry_error *err)
 {
-	bool pending = false;
+	const bool is_known = fence_cib_has_history(view->cib, view->peer);
+	struct fencer_history history = { .is_pending = false };
 	int r = 0;
 
 	*facts = (struct fence_facts){ .local = fence_local_state(&view->drbd) };
@@ -199,9 +200,12 @@ static int gather_facts(const struct view *view, struct progress *progress,
 		facts->flags |= FENCE_NO_QUORUM;
 	if (facts->node == FENCE_NODE_MEMBER)
 		query_peer(view, progress, facts);
-	if (facts->node == FENCE_NODE_LOST)
-		r = fencer_is_pending(view->peer, &pending, err);
-	if (pending)
+	if (facts->node == FENCE_NODE_LOST || (facts->node == FENCE_NODE_DOWN && !is_known))
+		r = fencer_get_history(view->peer, &history, err);
+	/* In the CIB, a node that this cluster has never probed looks as if it were fenced. */
+	if (facts->node == FENCE_NODE_DOWN && !is_known && !history.has_succeeded)
+		facts->node = FENCE_NODE_LOST;
+	if (facts->node == FENCE_NODE_LOST && history.is_pending)
 		facts->flags |= FENCE_PENDING;
 
 	if (facts->node != FENCE_NODE_LOST || (facts->flags & (FENCE_PENDING | FENCE_NO_QUORUM)))

@@ -36,25 +36,28 @@ static int connect_fencer(struct ferry_error *err)
 	return check_legacy_rc(rc, "connect to the fencer", err);
 }
 
-int fencer_is_pending(const char *node, bool *ret_pending, struct ferry_error *err)
+int fencer_get_history(const char *node, struct fencer_history *ret_history, struct ferry_error *err)
 {
 	stonith_history_t *history = NULL;
 	int rc, r = connect_fencer(err);
 
-	*ret_pending = false;
+	*ret_history = (struct fencer_history){ .is_pending = false };
 	if (r < 0)
 		return r;
 	rc = fencer->cmds->history(fencer, st_opt_sync_call, node, &history, CALL_TIMEOUT_S);
-	for (const stonith_history_t *op = history; op; op = op->next)
+	for (const stonith_history_t *op = history; op; op = op->next) {
 		if (op->state != st_done && op->state != st_failed)
-			*ret_pending = true;
+			ret_history->is_pending = true;
+		if (op->state == st_done && g_strcmp0(op->action, "on") != 0)
+			ret_history->has_succeeded = true;
+	}
 	stonith_history_free(history);
 	return check_legacy_rc(rc, "read the fencing history", err);
 }
 
 int fencer_request(const char *node, const char *action, int tolerance_s, struct ferry_error *err)
 {
-	bool pending;
+	struct fencer_history history;
 	int rc, r = connect_fencer(err);
 
 	if (r < 0)
@@ -63,5 +66,5 @@ int fencer_request(const char *node, const char *action, int tolerance_s, struct
 	if (rc < 0)
 		return check_legacy_rc(rc, "request fencing", err);
 	/* A synchronous call: the fencer drops the unread requests of a client that has exited. */
-	return fencer_is_pending(node, &pending, err);
+	return fencer_get_history(node, &history, err);
 }

@@ -12,8 +12,12 @@
 
 #include "lib/util/error.h"
 
-/* Whether NODE is being fenced. */
-int fencer_is_pending(const char *node, bool *ret_pending, struct ferry_error *err);
+struct fencer_history {
+	bool is_pending; /* the node is being fenced */
+	bool has_succeeded; /* at some time since the cluster has started */
+};
+
+int fencer_get_history(const char *node, struct fencer_history *ret_history, struct ferry_error *err);
 
 /* Request fencing unless NODE was fenced in the last TOLERANCE_S seconds. Does not wait for it. */
 int fencer_request(const char *node, const char *action, int tolerance_s, struct ferry_error *err);
