@@ -166,7 +166,8 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 			resize_gates(opts, ret_code, err);
 		if (opts->domain && *ret_code == OCF_SUCCESS)
 			check_blocked_migration(opts, ret_code, err);
-		if (opts->domain && *ret_code == OCF_SUCCESS)
+		/* A resize has stopped it, even if that has failed. */
+		if (opts->domain)
 			check_replicator(opts, ret_code, err);
 		return 0;
 	}

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "lib/gate/device.h"
+#include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
@@ -55,7 +56,24 @@ static int io_error(const char *resource, int r, struct ferry_error *err)
 	return r;
 }
 
-/* The area begins where the gate ends, also if the volume has just grown. */
+static bool has_owner_at(const struct replica *replica, off_t offset)
+{
+	struct owner_record owner;
+
+	return io_pread_all(replica->fd, replica->slots, OWNER_SLOTS, offset) == 0 &&
+	       owner_decode(replica->slots, &owner, NULL, 0) == OWNER_VALID;
+}
+
+/* On a volume that has grown, the area stays at the gate's end until its record has moved. */
+static off_t find_area(const struct replica *replica, off_t gate_end)
+{
+	const off_t last = lseek(replica->fd, 0, SEEK_END) - OWNER_AREA;
+
+	if (last > gate_end && !has_owner_at(replica, gate_end) && has_owner_at(replica, last))
+		return last;
+	return gate_end;
+}
+
 static int replica_read(struct replica *replica, const char *resource, struct ferry_error *err)
 {
 	struct gate_device gate = { .volume = 0 };
@@ -69,13 +87,13 @@ static int replica_read(struct replica *replica, const char *resource, struct fe
 		return r;
 	if (info.state != GATE_OPEN || blockdev_path(info.major, info.minor, path, sizeof path) < 0)
 		return io_error(resource, -EROFS, err);
-	replica->offset = (off_t)info.sectors * 512 + FIRMWARE_OFFSET;
 	replica->slots = aligned_alloc(DIRECT_IO_ALIGNMENT, FIRMWARE_SLOTS);
 	if (!replica->slots)
 		return io_error(resource, -ENOMEM, err);
 	replica->fd = open(path, O_RDWR | O_DIRECT | O_DSYNC | O_CLOEXEC);
 	if (replica->fd < 0)
 		return io_error(resource, errno ? -errno : -EIO, err);
+	replica->offset = find_area(replica, (off_t)info.sectors * 512) + FIRMWARE_OFFSET;
 	r = io_pread_all(replica->fd, replica->slots, FIRMWARE_SLOTS, replica->offset);
 	return r < 0 ? io_error(resource, r, err) : 0;
 }

@@ -82,7 +82,14 @@ for node in $NODES; do
 	on "$node" 'sed -i "/{ size /d" /etc/drbd.d/vm1.res &&
 		lvextend -q -L +8M vg0/vm1-drbd0' >/dev/null
 done
-on node2 'drbdadm resize vm1'
+# At first a partition of 8 GiB prevents the relocation.
+on node2 'disk=/dev/mapper/ferry-vm1-0 && head -c 512 $disk >/tmp/mbr &&
+	{ head -c 450 /dev/zero; printf "\203\0\0\0\0\10\0\0\0\0\0\1"; head -c 48 /dev/zero
+	printf "\125\252"; } | dd of=$disk conv=fsync status=none && drbdadm resize vm1'
+ok "the replicator returns after a failed resize" \
+	wait_until "the replicator" 60 traced "$since" firmware-watched node2
+ok "which has left the gate as it was" no traced "$since" gate-resized node2
+on node2 'dd if=/tmp/mbr of=/dev/mapper/ferry-vm1-0 conv=fsync status=none'
 ok "the volume grows" wait_until "the resize" 60 traced "$since" "node2 .* gate-resized"
 ok "by the new space" \
 	on node2 'test $(blockdev --getsize64 /dev/mapper/ferry-vm1-0) -gt 25000000'
