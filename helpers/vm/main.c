@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry-vm and ocf:ferry:vm: verbs and actions. */
 #include <errno.h>
+#include <glib.h>
 #include <json-c/json.h>
 #include <string.h>
 #include <unistd.h>
@@ -197,6 +198,7 @@ static int verb_watch(const struct cli *cli, int *ret_code, struct ferry_error *
 static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_error conflict = FERRY_ERROR_INIT;
+	ferry_autofree char *domain = NULL;
 	struct vm_params params;
 	int r = vm_params_read(cli, &params, err);
 
@@ -205,6 +207,13 @@ static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error 
 		return r;
 	if (vm_params_check_migration(cli, &params, &conflict) < 0)
 		log_warning("%s", conflict.text);
+	domain = vm_identity_name(params.vm.instance);
+	if (domain) {
+		struct vm_ctx vm = { .opts = &params.vm };
+
+		g_strlcpy(vm.domain, domain, sizeof vm.domain);
+		vm_write_resume_policy(&vm);
+	}
 	return 0;
 }
 
@@ -349,8 +358,8 @@ static const struct cli_verb verbs[] = {
 		.flags = VERB_QUIET | VERB_LENIENT,
 		.run = verb_reload,
 		.shortdesc = "Warn about invalid reloadable parameters",
-		.longdesc = "Warn about invalid reloadable parameters. There is nothing to reload, "
-			    "because every verb reads the parameters again.\n"
+		.longdesc = "Warn about invalid reloadable parameters, and pass on_stale and "
+			    "sync_time on to the gate. Every verb reads the parameters again.\n"
 			    "Like stop, monitor and migrate-from, this verb replaces such a value "
 			    "by its default; monitor then exits with 190. While the domain is "
 			    "active, stop and monitor also ignore an invalid name, path or URI.",

@@ -292,15 +292,14 @@ const struct param vm_param_table[] = {
 		.longdesc = "Whether the guest's clock is set to the host's after the guest has "
 			    "resumed from a stop, as by virsh domtime. This needs the QEMU guest "
 			    "agent; without a channel for it, the guest must correct its own "
-			    "clock. An unresponsive agent is logged and costs at most 15 seconds. "
-			    "A change takes effect at the next start or migration.",
+			    "clock. An unresponsive agent is logged and costs at most 15 seconds.",
 	},
 	{
 		.name = "on_stale",
 		PARAM_ENUM(vm.stale_fails, { "boot", false }, { "fail", true }),
 		.default_value = "boot",
 		.flags = PARAM_RELOADABLE,
-		.verbs = START_VERBS,
+		.verbs = START_VERBS | V_MIGRATE_FROM,
 		.shortdesc = "What to do if a checkpoint is unusable",
 		.longdesc = "What start does if the checkpoint is older than the disk, corrupt, "
 			    "incompatible with the node, not signed by this cluster, or missing. "

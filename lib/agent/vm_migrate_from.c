@@ -153,7 +153,6 @@ static void record_arrival(struct vm_ctx *vm)
 {
 	vm_identity_record(vm);
 	vm_overlay_watch(vm);
-	vm_write_resume_policy(vm);
 	/* For a guest that is still held, the action that resumes it does this. */
 	if (vm->info.meta.state != RUN_META_HELD)
 		guest_log_downtime(vm->dom, vm->opts->downtime_ms);
@@ -174,6 +173,7 @@ static int complete_arrival(const struct vm_opts *opts, const char *source, stru
 	r = await_guest(&vm, source, err);
 	if (r < 0)
 		return r;
+	vm_write_resume_policy(&vm);
 	r = resume_if_reversed(&vm, err);
 	if (r < 0)
 		return r;

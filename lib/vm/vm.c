@@ -123,14 +123,15 @@ void vm_write_resume_policy(const struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct resume_policy policy;
+	struct store_name store;
 
 	resume_policy_read(vm->domain, &policy);
-	if (policy.keep_clock == vm->opts->keep_clock &&
-	    policy.downtime_ms == vm->guest.downtime_ms)
-		return;
+	policy.stale_fails = vm->opts->stale_fails;
 	policy.keep_clock = vm->opts->keep_clock;
 	policy.downtime_ms = vm->guest.downtime_ms;
+	if (!policy.id[0] && vm->opts->store &&
+	    store_name_parse(vm->opts->store, &store, NULL) == 0 && store.is_volume)
+		snprintf(policy.store, sizeof policy.store, "%s", vm->opts->store);
 	if (resume_policy_write(vm->domain, &policy, &err) < 0)
-		log_warning("%s: cannot store sync_time and migration_downtime: %s", vm->domain,
-			    err.text);
+		log_warning("%s: cannot store on_stale and sync_time: %s", vm->domain, err.text);
 }

@@ -123,7 +123,7 @@ void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def);
 void vm_delete_shared_owner(const struct vm_ctx *vm);
 
 /*
- * Store sync_time and VM->guest.downtime_ms for the action that resumes the guest on this node.
- * After a live migration no local start has stored them. Failures are logged.
+ * Store on_stale, sync_time, a checkpoint volume and VM->guest.downtime_ms for the action that
+ * resumes the guest on this node. Failures are logged.
  */
 void vm_write_resume_policy(const struct vm_ctx *vm);

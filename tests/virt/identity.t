@@ -163,6 +163,14 @@ check "it was restored" grep -q '"restored"' /var/lib/ferry/trace/ferry-vm.jsonl
 returns "stop by name" 0 stop domain="$name" stop_mode=destroy
 check "QEMU is gone" not pgrep -f 'guest=.*,'
 
+domain_xml policy >"$xml"
+for action in start reload-agent migrate_from; do
+	agent start config="$xml"
+	agent $action config="$xml" on_stale=fail
+	check "$action passes on_stale on" grep 'stale_fails":1' /run/ferry/resume/policy
+done
+agent stop config="$xml" stop_mode=destroy
+
 domain_xml .hidden >"$xml"
 returns "invalid name: validate" 5 validate-all config="$xml"
 returns "start" 5 start config="$xml"

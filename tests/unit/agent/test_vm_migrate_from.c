@@ -120,6 +120,7 @@ WRAP(void, vm_identity_record, const struct vm_ctx *vm)
 
 WRAP(void, vm_write_resume_policy, const struct vm_ctx *vm)
 {
+	assert_false(node.resume_tried);
 }
 
 WRAP(void, vm_config_recreate, struct vm_ctx *vm)
