@@ -13,6 +13,7 @@
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
 #include "lib/storage/storage.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
@@ -184,6 +185,41 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 			 def->name, cause.text);
 }
 
+static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_volume *volume,
+			    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct owner_record owner;
+	enum owner_state state;
+	char disk[PATH_MAX];
+	unsigned int block;
+	uint64_t bytes;
+	int r = owner_disk_read(volume->minor, deadline, &state, &owner, NULL, 0, err);
+
+	/* QEMU cannot open such a Secondary either, unless another hook promotes it. */
+	if (r < 0 && drbd->role != DRBD_PRIMARY && !deadline_passed(deadline)) {
+		error_clear(err);
+		if (drbd_device_limits(volume->minor, &bytes, &block, NULL) < 0 ||
+		    drbd_backing_disk(drbd->resource, volume->volume, deadline, disk, sizeof disk,
+				      NULL) < 0)
+			return 0;
+		r = owner_disk_peek(disk, bytes, deadline, &state, &owner, err);
+	}
+	if (r == -ENOSPC) { /* too small for a record */
+		error_clear(err);
+		return 0;
+	}
+	if (r < 0)
+		return r;
+	if (state == OWNER_NEWER)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "upgrade Ferry on this node");
+	/* This writes only once: from now on the guest may use the record's place. */
+	if (state != OWNER_VALID || strcmp(owner.resource, drbd->resource) != 0 ||
+	    !(owner.saved || owner.held || owner.has_token))
+		return 0;
+	log_warning("%s: its data may change, so its saved memory is stale", owner.domain);
+	return owner_disk_revoke(volume->minor, deadline, err);
+}
+
 /*
  * An owner record on DRBD outlives its guest's resources, which may return. So ask the disk itself.
  * The record may be on another volume, but one of OURS keeps that up to date, or is not started.
@@ -191,39 +227,28 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 static int revoke_on_drbd(const struct domxml_disk *disk, bool ours, struct ferry_error *err)
 {
 	char resource[NAME_SIZE];
-	struct guest_ctx ctx = {
-		.resource = resource,
-		.node = g_get_host_name(),
-		.deadline = deadline_in(REVOKE_TIMEOUT_MS),
-	};
+	const struct ferry_deadline deadline = deadline_in(REVOKE_TIMEOUT_MS);
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_state drbd;
 	struct stat st;
+	int r;
 
 	if (disk->readonly || stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
 	    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
 		return 0;
-	if (drbd_resource_of((int)minor(st.st_rdev), ctx.deadline, resource, sizeof resource,
-			     NULL) < 0 ||
-	    drbd_get_state(resource, ctx.deadline, &drbd, NULL) < 0)
+	r = drbd_resource_of((int)minor(st.st_rdev), deadline, resource, sizeof resource, &cause);
+	if (r == 0)
+		r = drbd_get_state(resource, deadline, &drbd, &cause);
+	/* The resource is down, or exceeds the limits of one that Ferry could have used. */
+	if (r == -ENOENT || r == -ENAMETOOLONG || r == -EINVAL)
 		return 0;
-	for (unsigned int i = 0; i < drbd.nvolumes; i++) {
-		struct ferry_error cause = FERRY_ERROR_INIT;
-		struct owner_record owner;
-		enum owner_state state;
-
-		ctx.owner_minor = drbd.volumes[i].minor;
-		if (ours && ctx.owner_minor != (int)minor(st.st_rdev))
-			continue;
-		if (owner_disk_read(ctx.owner_minor, ctx.deadline, &state, &owner, NULL, 0, NULL) <
-			    0 ||
-		    state != OWNER_VALID || strcmp(owner.resource, resource) != 0)
-			continue;
-		/* This writes only once: from now on the guest may use the record's place. */
-		if (guest_revoke(&ctx, owner.domain, owner.uuid, owner.has_token, &cause) < 0)
-			return error_set(err, OCF_ERR_PERM, EPERM,
-					 "%s: cannot mark its checkpoints as stale: %s",
-					 owner.domain, cause.text);
-	}
+	for (unsigned int i = 0; r == 0 && i < drbd.nvolumes; i++)
+		if (!ours || drbd.volumes[i].minor == (int)minor(st.st_rdev))
+			r = revoke_on_volume(&drbd, &drbd.volumes[i], deadline, &cause);
+	if (r < 0)
+		return error_set(err, OCF_ERR_PERM, EPERM,
+				 "%s: cannot mark its checkpoints as stale: %s", disk->source,
+				 cause.text);
 	return 0;
 }
 

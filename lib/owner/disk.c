@@ -35,6 +35,7 @@ struct request {
 	/* owner_disk_update() */
 	owner_update_fn update;
 	void *arg;
+	bool exposed; /* a guest may have written to the area */
 
 	/* owner_disk_clear() */
 	bool clear;
@@ -224,6 +225,15 @@ static int check_overlap(const struct area *area, const struct request *req, boo
 	return 0;
 }
 
+/* Whether the slot that does not have record SEQ is valid too. This changes AREA's buffer. */
+static bool has_other_slot(const struct area *area, uint64_t seq)
+{
+	struct owner_record other;
+
+	memset((char *)area->buf + seq % 2 * OWNER_SLOT, 0, OWNER_SLOT);
+	return owner_decode(area->buf, &other, NULL, 0) == OWNER_VALID;
+}
+
 static int update_record(const struct area *area, const struct request *req, struct result *res,
 			 struct ferry_error *err)
 {
@@ -240,6 +250,8 @@ static int update_record(const struct area *area, const struct request *req, str
 	if (r <= 0)
 		return r;
 	owner.seq = res->owner.seq + 1;
+	if (req->exposed && !has_other_slot(area, res->owner.seq))
+		owner.seq++;
 	r = write_slot(area, &owner, res, err);
 	return r < 0 ? r : 1;
 }
@@ -338,6 +350,27 @@ int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadlin
 		     struct ferry_error *err)
 {
 	int r = owner_disk_update(minor, replace_record, owner, deadline, owner, err);
+
+	return r < 0 ? r : 0;
+}
+
+static int revoke_record(void *arg, struct owner_record *owner, struct ferry_error *err)
+{
+	int r = nonce_generate(owner->nonce, err);
+
+	(void)arg;
+	if (r < 0 || owner->seq == 0)
+		return r;
+	owner->epoch++;
+	owner->saved = owner->held = owner->has_token = false;
+	return 1;
+}
+
+int owner_disk_revoke(int minor, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct request req = { .minor = minor, .update = revoke_record, .exposed = true };
+	struct result res;
+	int r = run_request("writing the owner record", &req, deadline, &res, err);
 
 	return r < 0 ? r : 0;
 }

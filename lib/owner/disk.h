@@ -39,6 +39,9 @@ int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadlin
 int owner_disk_update(int minor, owner_update_fn update, void *arg, struct ferry_deadline deadline,
 		      struct owner_record *ret_owner, struct ferry_error *err);
 
+/* Advance the epoch on a volume that a guest may have used whole. Only a valid slot is written. */
+int owner_disk_revoke(int minor, struct ferry_deadline deadline, struct ferry_error *err);
+
 /*
  * -ENOSPC if the disk has no record yet and existing data (content.h) may extend into its last MiB.
  * Every write checks this too. A disk with a record is not probed, so that nothing a guest writes

@@ -343,6 +343,12 @@ check "an unmanaged guest is booted and ended by hand" boot_by_hand
 agent start "$@"
 expect_output "its old memory is stale" "older than the disk"
 
+mknod "$tmp/drbd" b 147 0
+printf '#!/bin/sh\nexit 20\n' | install /dev/stdin /usr/sbin/drbdsetup
+domain_xml bare "<disk type='block'><source dev='$tmp/drbd'/><target dev='vda'/></disk>" |
+	/etc/libvirt/hooks/qemu bare prepare begin - 2>"$tmp/output"
+expect_output "nothing starts on DRBD that does not answer" "cannot mark its checkpoints"
+
 domain_xml twin >"$tmp/twin.xml"
 add_resource twin colo "<instance_attributes id='twin-params'>
 	<nvpair id='twin-config' name='config' value='$tmp/twin.xml'/></instance_attributes>"

@@ -269,6 +269,21 @@ static void test_interrupted_relocation(void **state)
 				assert_survives(seq, growth_kib[i] * 1024, crash);
 }
 
+static void test_revocation_spares_guest_data(void **state)
+{
+	const int fd = given_grown_volume(2, 0);
+	struct owner_record owner;
+	char slots[OWNER_SLOTS];
+
+	assert_int_equal(io_pwrite_all(fd, "data", 5, OLD_OFFSET + OWNER_SLOT), 0);
+	assert_int_equal(owner_disk_revoke(MINOR, deadline_never(), NULL), 0);
+	assert_int_equal(io_pread_all(fd, slots, sizeof slots, OLD_OFFSET), 0);
+	assert_string_equal(slots + OWNER_SLOT, "data");
+	assert_int_equal(owner_decode(slots, &owner, NULL, 0), OWNER_VALID);
+	assert_int_equal(owner.epoch, 3);
+	close(fd);
+}
+
 static int sizes_error;
 
 /* The sizes that the gate has had. */
@@ -339,6 +354,7 @@ int main(void)
 		cmocka_unit_test(test_each_unsaved_copy_is_kept),
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
 		cmocka_unit_test(test_interrupted_relocation),
+		cmocka_unit_test(test_revocation_spares_guest_data),
 		cmocka_unit_test(test_record_is_found_before_relocation),
 		cmocka_unit_test(test_checkpoint_volume_grows),
 		cmocka_unit_test(test_unreadable_sizes),
