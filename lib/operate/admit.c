@@ -29,6 +29,9 @@ static const struct statefile arrival = { STATEFILE_RUN "/arrival", "", domain_n
 /* The administrator holds this lock to vouch for a start that the cluster cannot judge. */
 static const struct statefile manual_lock = { STATEFILE_LOCK, ".manual", domain_name_valid };
 
+/* This tells the hook to keep the domain's TPM state when it ends. */
+static const struct statefile tpm_note = { STATEFILE_RUN "/tpm", "", domain_name_valid };
+
 static int refuse_migration(const char *guest, struct ferry_error *err)
 {
 	return error_set(err, OCF_ERR_PERM, EPERM,
@@ -252,6 +255,12 @@ static int revoke_on_drbd(const struct domxml_disk *disk, bool ours, struct ferr
 	return 0;
 }
 
+static void note_tpm(const struct domxml *def)
+{
+	if (def->firmware.tpm[0] && !writes_to_gate(def))
+		statefile_write(&tpm_note, def->name, "", NULL);
+}
+
 /* MIGRATING is true in both calls for an incoming domain, and INCOMING in the first. */
 static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 			struct ferry_deadline deadline, struct ferry_error *err)
@@ -261,15 +270,19 @@ static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 	char resource[NAME_SIZE];
 	int r;
 
-	if (virt_start_is_ours(def->name) || (migrating && is_sent_by_ferry(def)))
+	if (virt_start_is_ours(def->name) || (migrating && is_sent_by_ferry(def))) {
+		note_tpm(def);
 		return 0;
+	}
 	/* It would arrive behind a closed gate, and without a handoff token. */
 	if (incoming && def->meta.state == RUN_META_RUNNING && domxml_find_gate(def, resource))
 		return refuse_migration(def->name, err);
 
 	r = view_load(&view, def->name, VIEW_NO_REPORTS | VIEW_BY_NAME, deadline, NULL);
-	if (r == 0)
+	if (r == 0) {
 		guest = view.guests->pdata[0];
+		note_tpm(def);
+	}
 	if (guest && guest->kind == GUEST_COLO)
 		return refuse_colo(def->name, err);
 	if (guest && guest->kind != GUEST_VM)

@@ -343,6 +343,27 @@ check "an unmanaged guest is booted and ended by hand" boot_by_hand
 agent start "$@"
 expect_output "its old memory is stale" "older than the disk"
 
+if needs swtpm_setup "the TPM of a transient domain"; then
+	tpm=/var/lib/libvirt/swtpm/$(domain_uuid sealed)
+	domain_xml sealed "<tpm><backend type='emulator' version='2.0'/></tpm>" >"$tmp/sealed.xml"
+	add_resource sealed colo "<instance_attributes id='sealed-params'>
+		<nvpair id='sealed-xml' name='config' value='$tmp/sealed.xml'/>
+		</instance_attributes>"
+	bypass() { flock /run/ferry/lock/sealed.start virsh -q create "$tmp/sealed.xml"; }
+	is_kept() { test -s "$tpm/tpm2/tpm2-00.permall" && test ! -e "$tpm.ferry"; }
+	bypass >/dev/null
+	cp -a "$tpm" "$tmp/tpm"
+	virsh -q destroy sealed >/dev/null
+	check "the TPM state outlasts a run by hand" until_true 10 is_kept
+	mkdir -p "$tpm" && mount --bind "$tmp/tpm" "$tpm"
+	check "another one is refused" not virsh create "$tmp/sealed.xml"
+	check "shared state outlasts that too" until_true 10 is_kept
+	umount "$tpm" && rm -r "$tpm" && mv "$tmp/tpm" "$tpm.ferry"
+	bypass >/dev/null
+	check "a start puts back what a crash has left" is_kept
+	virsh -q destroy sealed >/dev/null
+fi
+
 mknod "$tmp/drbd" b 147 0
 printf '#!/bin/sh\nexit 20\n' | install /dev/stdin /usr/sbin/drbdsetup
 domain_xml bare "<disk type='block'><source dev='$tmp/drbd'/><target dev='vda'/></disk>" |
