@@ -202,5 +202,5 @@ int store_pick_end(struct store_pick *pick, int scan_result, const char *path, c
 int store_track_owner(int minor, const char *resource, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
-/* Whether that device is seen to have an owner record of UUID, at its end or as noted. */
-bool store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline);
+/* 1 if that device has an owner record of UUID, at its end or as noted; 0 if not; or -errno. */
+int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline);

@@ -513,7 +513,7 @@ static int find_owner_child(void *arg, void *reply, struct ferry_error *err)
 	return r < 0 ? r : read_owner_note(path, fd, reply, err);
 }
 
-bool store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline)
+int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline)
 {
 	g_autofree char *path = g_strdup_printf("/dev/drbd%d", minor);
 	struct owner_record owner;
@@ -526,7 +526,9 @@ bool store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline
 			    sizeof noted, deadline, NULL);
 	if (r == 0 && noted > 0)
 		r = owner_disk_peek(path, noted + OWNER_AREA, deadline, &state, &owner, NULL);
-	return r == 0 && state == OWNER_VALID && strcmp(owner.uuid, uuid) == 0;
+	if (r < 0)
+		return r;
+	return state == OWNER_VALID && strcmp(owner.uuid, uuid) == 0;
 }
 
 const struct store_ops store_volume_ops = {

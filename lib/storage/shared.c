@@ -38,7 +38,15 @@ static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *d
 				 const struct drbd_conf *conf, struct ferry_error *err)
 {
 	for (unsigned int n = 0; n < conf->nvolumes; n++) {
-		if (store_has_owner(conf->minors[n], def->uuid, vm->opts->deadline))
+		const int r = store_has_owner(conf->minors[n], def->uuid, vm->opts->deadline);
+
+		/* A volume that is tiny has no record, and on a Secondary no guest can run. */
+		if (r == -EIO || r == -ETIMEDOUT)
+			return error_set(err, OCF_ERR_GENERIC, -r,
+					 "cannot look for an owner record on volume %d of DRBD "
+					 "resource '%s': %s; see drbdadm status",
+					 conf->volumes[n], conf->resource, strerror(-r));
+		if (r > 0)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "'%s' has its owner record on volume %d of DRBD resource "
 					 "'%s', and would run without advancing it; set gate or "

@@ -341,7 +341,7 @@ static void test_checkpoint_volume_grows(void **state)
 		assert_true(found);
 		assert_int_equal(owner.epoch, 2);
 		assert_int_equal(ftruncate(fd, i * OLD_OFFSET), 0);
-		assert_true(store_has_owner(MINOR, UUID, ctx.deadline));
+		assert_int_equal(store_has_owner(MINOR, UUID, ctx.deadline), 1);
 	}
 	close(fd);
 }
