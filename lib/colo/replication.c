@@ -508,24 +508,47 @@ static void delete_objects(struct script *s, const char *prefix)
 	      "id");
 }
 
+/*
+ * A snapshot or a pivot replaces libvirt's node. Once the device is parked, only the status knows
+ * which it was, so a change fails the step: the status is written before the next one. Returns the
+ * node, which during a block job is a filter. TOP is what the device has.
+ */
+static const char *follow_node(struct script *s, struct json_object *top,
+			       struct colo_device_disk *disk)
+{
+	const char *node = json_get_string(top, "node-name");
+	struct json_object *child;
+
+	for_each (child, get(top, "children"))
+		if (g_str_has_prefix(node, ID "top") &&
+		    !g_str_has_prefix(json_get_string(child, "node-name"), ID))
+			node = json_get_string(child, "node-name");
+	if (g_str_has_prefix(node, "libvirt-") && name_valid(node) &&
+	    strcmp(node, disk->node) != 0) {
+		g_strlcpy(disk->node, node, sizeof disk->node);
+		fail(s, EAGAIN, "disk %s has a new image", disk->alias);
+	}
+	return g_str_has_prefix(node, ID) ? disk->node : node;
+}
+
 /* QEMU aborts if a device is attached to the node that it has. */
 static void restore_drives(struct script *s)
 {
 	json_auto struct json_object *blocks = json_object_get(query(s, "query-block"));
 
 	for (unsigned int i = 0; i < s->devices->ndisks; i++) {
-		const struct colo_device_disk *disk = &s->devices->disks[i];
+		struct colo_device_disk *disk = &s->qemu->devices->disks[i];
 		g_autofree char *top = g_strdup_printf("'node-name':'" ID "top%u'", i);
-		const char *node = json_get_string(get(find_block(blocks, disk), "inserted"), "node"
-											      "-nam"
-											      "e");
+		struct json_object *inserted = get(find_block(blocks, disk), "inserted");
+		const char *node = json_get_string(inserted, "node-name"), *below;
 
+		if (!g_str_has_prefix(node, ID))
+			continue;
+		below = follow_node(s, inserted, disk);
 		if (g_str_has_prefix(node, ID "top"))
 			attach_node(s, i, "parking");
-		if (g_str_has_prefix(node, ID)) {
-			qmp_if_needed(s, "blockdev-del", top);
-			set_drive(s, i, disk->node);
-		}
+		qmp_if_needed(s, "blockdev-del", top);
+		set_drive(s, i, below);
 	}
 }
 
@@ -766,6 +789,9 @@ int colo_primary_switch_over(struct colo_qemu *qemu, struct ferry_error *err)
 	apply(&s, list_ids(query(&s, "query-jobs"), "id", ID), "block-job-cancel", "device");
 	finish_jobs(&s, true);
 	for (unsigned int i = 0; i < s.devices->ndisks; i++) {
+		struct colo_device_disk *disk = &qemu->devices->disks[i];
+
+		follow_node(&s, get(find_block(query(&s, "query-block"), disk), "inserted"), disk);
 		attach_node(&s, i, "parking");
 		qmp(&s, "blockdev-add",
 		    "'driver':'quorum','node-name':'" ID "top%u','children':['%s','" ID "nbd%u'],"

@@ -159,6 +159,7 @@ UNIT_TESTS += tests/unit/container/test_parsers
 UNIT_TESTS += \
 	tests/unit/colo/test_domain \
 	tests/unit/colo/test_rules
+tests_unit_colo_test_rules_LDFLAGS = $(call wrap, monitor_call)
 
 UNIT_TESTS += \
 	tests/unit/storage/test_handoff \

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The supervisor's rules: their invariants over every view, and the ordinary procedures. */
+#include <errno.h>
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,6 +12,7 @@
 
 #include "lib/colo/replication.h"
 #include "lib/colo/rules.h"
+#include "tests/unit/wrap.h"
 
 static unsigned int pick(unsigned long *n, unsigned int choices)
 {
@@ -180,6 +183,37 @@ static void a_handover_waits_for_a_synchronization(void **state)
 	       .peer = MEMBER(SECONDARY, REPLICA, STANDBY), PRESENT);
 }
 
+static char last_drive[256];
+
+/* As QEMU 11.1 answers after a snapshot. */
+WRAP(int, monitor_call, struct monitor *monitor, const char *command, const char *arguments,
+     struct ferry_deadline deadline, struct json_object **ret_result, struct ferry_error *err)
+{
+	static const char blocks[] = "[{'qdev':'sda','inserted':{'node-name':'ferry-top0',"
+				     "'children':[{'node-name':'ferry-nbd0'},"
+				     "{'node-name':'libvirt-2-format'}]}}]";
+
+	if (strcmp(command, "query-block") == 0)
+		*ret_result = json_tokener_parse(blocks);
+	if (strcmp(command, "qom-set") == 0)
+		g_strlcpy(last_drive, arguments, sizeof last_drive);
+	return 0;
+}
+
+static void a_failover_follows_a_snapshot(void **state)
+{
+	struct colo_devices devices = { .ndisks = 1,
+					.disks = {
+						{ .alias = "sda", .node = "libvirt-1-format" } } };
+	struct colo_qemu qemu = { .opts = &(struct colo_opts){ 0 }, .devices = &devices };
+
+	(void)state;
+	assert_int_equal(colo_primary_detach(&qemu, NULL), -EAGAIN);
+	assert_string_equal(last_drive, "");
+	assert_int_equal(colo_primary_detach(&qemu, NULL), 0);
+	assert_non_null(strstr(last_drive, "libvirt-2-format"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -188,6 +222,7 @@ int main(void)
 		cmocka_unit_test(the_primary_fails),
 		cmocka_unit_test(the_primary_cannot_read),
 		cmocka_unit_test(both_nodes_start),
+		cmocka_unit_test(a_failover_follows_a_snapshot),
 		cmocka_unit_test(a_node_is_reinstalled),
 		cmocka_unit_test(a_handover_waits_for_a_synchronization),
 	};
