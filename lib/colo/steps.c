@@ -22,8 +22,6 @@
 #define RETRY_MAX_MS 60000
 #define HANDOVER_ATTEMPTS 5
 #define THROTTLED_MAX_MS 60000
-/* A guest whose failover QEMU refuses for this long is destroyed. Pacemaker then restarts it. */
-#define FAILOVER_TIMEOUT_MS 90000
 
 static int set_disk(struct supervisor *sv, enum colo_disk disk, struct ferry_error *err)
 {
@@ -419,19 +417,9 @@ int64_t supervisor_step(struct supervisor *sv, struct colo_decision decision)
 	const enum colo_step step = decision.step;
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (run_step(sv, decision, &err) == 0) {
-		sv->gives_up_at = deadline_never();
+	if (run_step(sv, decision, &err) == 0)
 		return step == COLO_SYNCHRONIZE || step == COLO_REFUSE ? POLL_MS : 0;
-	}
 	supervisor_set_problem(sv, err.text);
-	/* A QEMU that does not answer may be waiting for its storage, with the only memory. */
-	if (err.err != EIO) {
-		sv->gives_up_at = deadline_never();
-	} else if (step == COLO_TAKE_OVER || step == COLO_RESUME || step == COLO_DETACH) {
-		sv->gives_up_at = deadline_min(sv->gives_up_at, FAILOVER_TIMEOUT_MS);
-		if (deadline_passed(sv->gives_up_at))
-			destroy(sv, "the failover has failed", NULL);
-	}
 	/* The guest may be waiting for the step that cleans up. */
 	return step == COLO_SYNCHRONIZE ? 0 : FAILED_STEP_MS;
 }

@@ -129,7 +129,6 @@ void supervisor_release(struct supervisor *sv)
 		close(take_fd(&sv->pidfd));
 	}
 	sv->qemu.events = (struct colo_events){ 0 };
-	sv->gives_up_at = deadline_never();
 	sv->hung = false;
 	sv->status.pid = 0;
 	sv->status.devices = (struct colo_devices){ 0 };
@@ -557,7 +556,7 @@ int colo_supervise(const struct colo_opts *opts, struct detached *self, struct f
 	sv->opts = opts;
 	sv->pidfd = -1;
 	sv->missing_at = deadline_in(MISSING_MS);
-	sv->exit_at = sv->gives_up_at = deadline_never();
+	sv->exit_at = deadline_never();
 	sv->loop = qb_loop_create();
 	if (!sv->loop ||
 	    qb_loop_signal_add(sv->loop, QB_LOOP_MED, SIGUSR1, sv, on_signal, NULL) < 0)

@@ -18,7 +18,6 @@ struct supervisor {
 	uint64_t moved; /* bytes */
 	int64_t retry_ms;
 	unsigned int failures; /* since the goal was set */
-	struct ferry_deadline gives_up_at; /* never, unless a failover is failing */
 	bool hung, failed; /* see colo_view.failed */
 
 	/* The loop */
