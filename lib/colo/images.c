@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "lib/colo/host.h"
+#include "lib/guest/firmware.h"
 #include "lib/node/sharing.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
@@ -448,6 +449,21 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 		log_warning("%s: cannot record its disks: %s", opts->domain, err.text);
 	/* A guest must be protected even if the file system of the record is full. */
 	return omits || use == COLO_IMAGES_RUNNING ? r : 0;
+}
+
+int colo_images_keep_nvram(const char *domain, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+	int r = read_record(domain, &record, err);
+	const char *path = json_get_string(record, "nvram");
+
+	if (r < 0 || !path[0])
+		return r;
+	r = firmware_keep_copy(domain, FIRMWARE_NVRAM, path, NULL);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot copy %s to %s: %s", path,
+				 STATEFILE_LIB, strerror(-r));
+	return 0;
 }
 
 void colo_images_mark_copies(const char *domain)

@@ -42,6 +42,9 @@ enum colo_images_use {
 int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 		       enum colo_images_use use, struct ferry_deadline deadline);
 
+/* Keep a copy of a former primary's UEFI variables: no checkpoint has carried the last ones. */
+int colo_images_keep_nvram(const char *domain, struct ferry_error *err);
+
 /* Note that a synchronization is about to overwrite the recorded disks. A failure is logged. */
 void colo_images_mark_copies(const char *domain);
 

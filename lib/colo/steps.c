@@ -382,6 +382,8 @@ static int run_step(struct supervisor *sv, struct colo_decision decision, struct
 	case COLO_MARK_NEWEST:
 		return set_disk(sv, COLO_DISK_NEWEST, err);
 	case COLO_MARK_REPLICA:
+		if (colo_images_keep_nvram(sv->opts->domain, err) < 0)
+			return -EIO;
 		return set_disk(sv, COLO_DISK_REPLICA, err);
 	case COLO_BOOT:
 		return boot(sv, err);

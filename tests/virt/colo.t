@@ -133,6 +133,8 @@ accepted "missing UEFI variables" "$uefi"
 accepted "the guest's own UEFI variables" "$uefi"
 step boot
 check "it boots with them" virsh -q destroy vm1
+step mark-replica
+check "a former primary keeps a copy" cmp /srv/vm1_VARS.fd /var/lib/ferry/firmware/vm1.*.nvram
 mv /srv/vm1_VARS.fd /srv/other_VARS.fd
 step boot
 expect_output "but not without" "vm1_VARS.fd, are missing"

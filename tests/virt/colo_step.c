@@ -2,7 +2,7 @@
 /*
  * One step of a COLO supervisor, for colo.t, which has no second node to make it take any:
  *
- *	colo_step boot|offer|copy|destroy
+ *	colo_step boot|offer|copy|mark-replica|destroy
  *	colo_step receive XML		for a primary with one disk of 4 MiB
  *	colo_step receive-blind XML	likewise, without evidence that the disk is not shared
  *	colo_step receive-own		for the guest on this node, and so with the same disk
@@ -12,6 +12,7 @@
 
 #include "lib/colo/images.h"
 #include "lib/colo/launch.h"
+#include "lib/colo/supervisor_priv.h"
 #include "lib/node/sharing.h"
 
 /* A marker that has been deleted looks like one on another node's disk. */
@@ -60,6 +61,11 @@ static int run_step(char **argv, struct ferry_error *err)
 	if (g_str_equal(argv[1], "copy")) {
 		colo_images_mark_copies(opts.domain);
 		return 0;
+	}
+	if (g_str_equal(argv[1], "mark-replica")) {
+		static struct supervisor sv = { .opts = &opts };
+
+		return supervisor_step(&sv, (struct colo_decision){ COLO_MARK_REPLICA, NULL }) != 0;
 	}
 	if (g_str_equal(argv[1], "destroy"))
 		return colo_kill(&opts, deadline_in(60000), err);
