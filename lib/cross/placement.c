@@ -102,8 +102,27 @@ static int check_node(struct json_object *args, struct json_object *reply,
 
 const struct node_op cross_op_check_node = { "cross-check-node", check_node };
 
-/* These are not copied. NODE, which is NULL for this one, shares them or has declared copies. */
-static int check_readonly(const struct plan *plan, const char *node, struct ferry_error *err)
+/* swtpm overwrites whatever is at the path. */
+static int check_tpm(const struct plan *plan, const char *node, struct ferry_error *err)
+{
+	struct json_object *tpm = json_object_object_get(plan->request, "tpm");
+	json_auto struct json_object *reply = NULL;
+	int r;
+
+	if (!tpm)
+		return 0;
+	r = node_call(node, &sharing_op_check, tpm, plan->opts.deadline, &reply, err);
+	if (r < 0 || json_get_number(reply, "sharing") == SHARING_PROVED ||
+	    json_get_number(reply, "sharing") == SHARING_ABSENT)
+		return r;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "%s on %s has TPM state that is not known to be this guest's; move it "
+			 "away, and correct the <tpm> of any other domain that uses it",
+			 json_get_string(tpm, "path"), node ? node : g_get_host_name());
+}
+
+/* NODE, which is NULL for this one, must share the read-only disks or have declared copies. */
+static int check_kept_paths(const struct plan *plan, const char *node, struct ferry_error *err)
 {
 	struct json_object *disks = json_object_object_get(plan->request, "disks");
 
@@ -129,7 +148,7 @@ static int check_readonly(const struct plan *plan, const char *node, struct ferr
 			error_context(err, "%s", node);
 		return r;
 	}
-	return 0;
+	return check_tpm(plan, node, err);
 }
 
 /* This node */
@@ -299,7 +318,7 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 		return -EINVAL;
 	for (unsigned int i = 0; i < conv->npeers; i++)
 		if (conversion_peer_has_disk(conv, i) &&
-		    check_readonly(plan, conv->peers[i], err) < 0)
+		    check_kept_paths(plan, conv->peers[i], err) < 0)
 			return -EINVAL;
 	peers = conversion_join_peers(conv, " and ");
 	plan->storage = g_strdup_printf("DRBD resource %s in %s, on %s and %s", conv->resource,
@@ -442,7 +461,7 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 
 		r = node_call(*node, &cross_op_check_node, args, plan->opts.deadline, NULL, &cause);
 		if (r == 0)
-			r = check_readonly(plan, *node, &cause);
+			r = check_kept_paths(plan, *node, &cause);
 		if (r == 0) {
 			g_string_append_printf(nodes, " %s", *node);
 			r = check_transport(plan, *node, err);
@@ -519,7 +538,7 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 	    subject_load(&end->guest, conv->domain, err) < 0 ||
 	    map_networks(&plan, json_get_string(request, "live_xml"), ret_live_xml, err) < 0 ||
 	    map_networks(&plan, offered.xml, &conv->xml, err) < 0 ||
-	    check_readonly(&plan, NULL, err) < 0 || sort_disks(&plan, &offered, err) < 0 ||
+	    check_kept_paths(&plan, NULL, err) < 0 || sort_disks(&plan, &offered, err) < 0 ||
 	    check_host(&plan, err) < 0 || plan_storage(&plan, err) < 0 ||
 	    check_options(&plan, err) < 0)
 		return -EINVAL;

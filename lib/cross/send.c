@@ -34,6 +34,7 @@ struct sender {
 	char *live_xml; /* as it is offered */
 	char *params; /* for the destination, quoted as in the shell */
 	struct json_object *disks; /* all that are writable, with their proofs (sharing.h) */
+	struct json_object *tpm; /* likewise its TPM state, unless the path has its UUID */
 	struct conversion *plan; /* the destination's */
 	char drbd[NAME_SIZE]; /* the DRBD resource that only this guest uses, or "" */
 
@@ -46,6 +47,7 @@ struct sender {
 
 static void end_proofs(struct sender *sender)
 {
+	sharing_end(sender->tpm);
 	for (size_t i = 0; i < json_array_length(sender->disks); i++)
 		sharing_end(json_object_array_get_idx(sender->disks, i));
 }
@@ -60,6 +62,7 @@ static void sender_clear(struct sender *sender)
 	g_free(sender->params);
 	g_free(sender->live_xml);
 	json_object_put(sender->disks);
+	json_object_put(sender->tpm);
 }
 
 /* The guest */
@@ -260,6 +263,13 @@ static void begin_proofs(struct sender *sender, const char *xml)
 {
 	const struct domxml *def = sender->end.guest.def;
 
+	if (def->firmware.tpm[0] && !strstr(def->firmware.tpm, def->uuid)) {
+		struct domxml_disk tpm = { .type = "file", .target = "tpm" };
+
+		g_strlcpy(tpm.source, def->firmware.tpm, sizeof tpm.source);
+		sender->tpm =
+			sharing_begin(&tpm, sender->end.record.id, sender->request->assume_shared);
+	}
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
 		struct json_object *obj;
 
@@ -310,6 +320,8 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	json_add(offer, "guest", guest);
 	json_add_string(offer, "live_xml", live);
 	json_add(offer, "disks", json_object_get(sender->disks));
+	if (sender->tpm)
+		json_add(offer, "tpm", json_object_get(sender->tpm));
 	json_add_string(offer, "cpu", host.host_cpu);
 	json_add(offer, "resident",
 		 json_object_new_uint64(host_resident_memory(record->conv.domain)));

@@ -260,6 +260,27 @@ gives "the advised commands work" 0 "is complete" ferry2 recover vm1
 check "a definition keeps its newer disk" on2 grep late.img /etc/libvirt/qemu/vm1.xml
 on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
 
+# An older libvirt has no <source> for a TPM, so the offer gets one on its way.
+# with_tpm DIR
+with_tpm() {
+	id=$(jq -r .id "$tmp/source.json")
+	touch "$1/tpm" "$1/tpm.ferry-$id"
+	tpm=$(jq -nc --arg p "$1/tpm" --arg id "$id" '{source: $p, path: $p, marker: $id}')
+	install /dev/stdin /srv/shared/filter <<-EOF
+	#!/bin/bash
+	exec "$builddir/ferry" "\$@" < <(sed -u 's|"live_xml"|"tpm":$tpm,&|')
+	EOF
+	for dir in /usr/sbin /usr/local/sbin; do ln -sf /srv/shared/filter $dir/ferry; done
+	ferry migrate vm1 --to-cluster node2 --dry-run
+	for dir in /usr/sbin /usr/local/sbin; do ln -sf "$builddir/ferry" $dir/ferry; done
+	rm "$1/tpm.ferry-$id"
+}
+start "$(image /srv/shared/vm1.img)"
+gives "TPM state may go to a free path" 0 "would migrate" with_tpm /srv/local
+gives "or be shared" 0 "would migrate" with_tpm /srv/shared
+on2 touch /srv/local/tpm
+gives "but does not replace another" 0 "has TPM state" with_tpm /srv/local
+
 # --- The disks of a cross-cluster migration
 nbd() { disk network "<source protocol='nbd'><host $1/></source>"; }
 set -- qemu-nbd --fork --persistent --shared=0 --format=raw
