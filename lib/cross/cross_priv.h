@@ -24,9 +24,9 @@ struct cross_record {
 	bool applied; /* this end has done all that CROSS_COMMITTED or CROSS_ABORTED asks for */
 	struct conversion conv;
 	int64_t since_ms; /* by the wall clock: from when on nothing may run it at this end; or 0 */
+	struct domlog_position log; /* before the migration, or at the arrival */
 
 	/* The source */
-	struct domlog_position log; /* before the migration */
 	bool sent; /* libvirt has reported its success */
 
 	/* The destination */

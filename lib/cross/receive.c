@@ -65,6 +65,7 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	if (r == 0 && tpm[0] && access(tpm, F_OK) == 0)
 		r = flush(tpm, err);
 	end->record.since_ms = g_get_real_time() / 1000;
+	end->record.log = qemu_log_flush(conv->domain);
 	/* A recovery may see a later QEMU, which knows nothing of the writes of the first. */
 	if (end->began)
 		end->record.qemu_start = get_qemu_start(&end->record);
@@ -155,11 +156,16 @@ static int install_on_host(struct cross_end *end, struct ferry_error *err)
 
 	if (cross_refresh_definition(end, err) < 0 || check_disks(end, err) < 0 ||
 	    virt_define(end->guest.conn, conv->xml, err) < 0 ||
-	    subject_load(&end->guest, conv->domain, err) < 0 ||
-	    (conv->autostart && virt_set_autostart(end->guest.dom, err) < 0) ||
+	    subject_load(&end->guest, conv->domain, err) < 0)
+		return -EIO;
+	end->may_boot = is_ours(end) || !qemu_log_may_have_left(conv->domain, &end->record.log);
+	if (!end->may_boot)
+		log_warning("%s is not booted, because it may have been migrated on; if it has run "
+			    "nowhere else, run on %s: virsh start '%s'",
+			    conv->domain, g_get_host_name(), conv->domain);
+	if ((end->may_boot && conv->autostart && virt_set_autostart(end->guest.dom, err) < 0) ||
 	    virt_sync_definitions(err) < 0)
 		return -EIO;
-	end->may_boot = true;
 	return cross_make_running(end, VIRT_PAUSED_USER, err);
 }
 

@@ -529,7 +529,7 @@ static void follow_rotation(struct cross_end *end)
 
 	if (!virt_log_started(end->record.conv.domain, &end->record.log))
 		return;
-	position = virt_log_position(end->record.conv.domain);
+	position = qemu_log_flush(end->record.conv.domain);
 	/* A log counts as rotated for as long as it is empty. */
 	if (position.sum == end->record.log.sum || virt_job_active(end->guest.dom, NULL) <= 0)
 		return;
@@ -644,7 +644,7 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	end->record.since_ms = g_get_real_time() / 1000;
-	end->record.log = virt_log_position(end->record.conv.domain);
+	end->record.log = qemu_log_flush(end->record.conv.domain);
 	r = cross_end_write(end, CROSS_SENDING, err);
 	if (r < 0)
 		return r;

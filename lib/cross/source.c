@@ -280,13 +280,15 @@ static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
 	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
 }
 
-/* Whether libvirt's definition has followed all snapshots and pivots. */
-static bool knows_disks(const struct cross_end *end)
+/* Only this migration may have taken it away, and its definition must have all snapshots. */
+static bool is_safe_to_boot(const struct cross_end *end)
 {
 	const struct cross_record *record = &end->record;
+	const bool started = virt_log_started(record->conv.domain, &record->log);
 
-	return end->guest.info.persistent && (record->conv.was_persistent ||
-					      !virt_log_started(record->conv.domain, &record->log));
+	if ((started || !record->sent) && qemu_log_may_have_left(record->conv.domain, &record->log))
+		return false;
+	return end->guest.info.persistent && (record->conv.was_persistent || !started);
 }
 
 static int take_back(struct cross_end *end, struct ferry_error *err)
@@ -300,12 +302,12 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 	    (virt_define(end->guest.conn, conv->xml, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
 	end->may_boot = !conv->instance[0] && (end->may_boot || end->record.sent);
-	if (end->may_boot && end->guest.info.state == VIRT_OFF && !knows_disks(end)) {
+	if (end->may_boot && end->guest.info.state == VIRT_OFF && !is_safe_to_boot(end)) {
 		end->may_boot = false;
 		if (set_definition_aside(end, err) < 0)
 			return -EIO;
-		log_warning("%s is not booted, because it may have run with other disks; check "
-			    "them, and run: virsh create %s/%s.xml.unused",
+		log_warning("%s is not booted, because it may have run on another host or with "
+			    "other disks; if it has not, run: virsh create %s/%s.xml.unused",
 			    conv->domain, CONFIG_DIR, conv->domain);
 	}
 	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)

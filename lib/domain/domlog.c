@@ -92,3 +92,17 @@ bool domlog_started(const struct domlog_position *since, const char *text, size_
 	}
 	return false;
 }
+
+bool domlog_may_have_left(const struct domlog_position *since, const char *text, size_t len)
+{
+	static const char left[] = "shutting down, reason=migrated";
+	const size_t tail_len = (size_t)(since->size - domlog_tail_offset(since->size));
+	const char *end = text + len, *last = NULL;
+
+	if (len < tail_len || domlog_position(text, since->size).sum != since->sum)
+		return true;
+	for (text += tail_len; (text = memmem(text, (size_t)(end - text), left, strlen(left)));
+	     text++)
+		last = text;
+	return last && !domlog_started(&(struct domlog_position){ 0 }, last, (size_t)(end - last));
+}

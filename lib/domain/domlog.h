@@ -42,3 +42,6 @@ bool domlog_migrated(const struct domlog_position *since, const char *text, size
  * TEXT is as above. Returns true if the log was rotated.
  */
 bool domlog_started(const struct domlog_position *since, const char *text, size_t len);
+
+/* Likewise, whether it may have migrated to any host, and has not been started here again. */
+bool domlog_may_have_left(const struct domlog_position *since, const char *text, size_t len);

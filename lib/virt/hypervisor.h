@@ -186,6 +186,12 @@ bool virt_log_migrated(const char *domain, const struct domlog_position *since);
 /* Whether the domain may have been started after SINCE. True when in doubt. */
 bool virt_log_started(const char *domain, const struct domlog_position *since);
 
+/* As virt_log_position(), for a position that is to outlast a crash. */
+struct domlog_position qemu_log_flush(const char *domain);
+
+/* Whether the domain's last run here may have ended in a migration after SINCE. True in doubt. */
+bool qemu_log_may_have_left(const char *domain, const struct domlog_position *since);
+
 /* Whether the domain's log was written or rotated after that time of the wall clock. */
 bool qemu_log_changed(const char *domain, int64_t since_ms);
 

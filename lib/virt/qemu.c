@@ -226,6 +226,24 @@ bool qemu_log_reverting(const char *domain)
 	return !last || g_str_has_prefix(strchr(last, '='), "=from snapshot");
 }
 
+struct domlog_position qemu_log_flush(const char *domain)
+{
+	g_autofree char *path = g_strdup_printf(QEMU_LOG_DIR "/%s.log", domain);
+	const struct domlog_position position = qemu_log_position(domain);
+
+	io_sync(path);
+	return position;
+}
+
+bool qemu_log_may_have_left(const char *domain, const struct domlog_position *since)
+{
+	uint64_t size = 0;
+	ferry_autofree char *text = read_log(domain, MAX(since->size, 1), &size);
+
+	return !text ||
+	       domlog_may_have_left(since, text, (size_t)(size - domlog_tail_offset(since->size)));
+}
+
 bool qemu_log_changed(const char *domain, int64_t since_ms)
 {
 	g_autofree char *path = g_strdup_printf(QEMU_LOG_DIR "/%s.log", domain);

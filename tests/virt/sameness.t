@@ -208,6 +208,7 @@ ferry2 recover vm1 --discard
 
 jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 on2 qemu-img create -q -f qcow2 "$(jq -r '.guest.disks[0].dest' "$tmp/destination.json")" 1M
+on2 sh -c 'echo starting up >/var/log/libvirt/qemu/vm1.log'
 as_namesake /var/lib/ferry
 gives "a namesake of the source leaves the guest in doubt" 1 "add --force" ferry2 recover vm1
 lacks "no hint advises --discard" --discard
@@ -259,6 +260,19 @@ on2 virsh -q start vm1 >/dev/null
 gives "the advised commands work" 0 "is complete" ferry2 recover vm1
 check "a definition keeps its newer disk" on2 grep late.img /etc/libvirt/qemu/vm1.xml
 on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
+
+# Somebody has moved the guest on with virsh migrate.
+moved="echo shutting down, reason=migrated >/var/log/libvirt/qemu/vm1.log"
+virsh -q define "$tmp/vm1.xml" >/dev/null
+sh -c "$moved"
+jq '.log_size = 0 | .log_sum = 0' "$tmp/source.json" >$record
+gives "the source boots no second instance" 0 "is not booted" ferry recover vm1
+virsh -q "destroy vm1; undefine vm1" >/dev/null 2>&1
+on2 virsh -q define "$tmp/vm1.xml" >/dev/null
+on2 sh -c "$moved"
+jq '.state = "committed"' "$tmp/destination.json" >"$state2/cross/vm1.json"
+gives "nor does the destination" 0 "is not booted" ferry2 recover vm1
+on2 virsh -q "destroy vm1; undefine vm1" >/dev/null 2>&1
 
 # An older libvirt has no <source> for a TPM, so the offer gets one on its way.
 # with_tpm DIR
