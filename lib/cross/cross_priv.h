@@ -123,6 +123,9 @@ int cross_bar_source(struct cross_end *end, struct ferry_error *err);
  */
 int cross_bar_definition(struct cross_end *end, struct ferry_error *err);
 
+/* Whether libvirt has provably sent the guest, and has not started it on this host since. */
+bool cross_is_proved_sent(const struct cross_end *end);
+
 /*
  * Returns 1 if the guest may have been started on another node of the source's cluster since the
  * migration began, else 0; or -EINPROGRESS if a node does not tell.

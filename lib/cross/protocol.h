@@ -21,8 +21,8 @@ enum cross_state {
 /* What an end's own libvirt shows. */
 enum cross_memory {
 	MEMORY_MOVING, /* libvirt's migration may still succeed */
-	MEMORY_MOVED, /* it has, provably */
-	MEMORY_STAYED, /* it has failed, or nothing proves its success */
+	MEMORY_MOVED, /* it has; a source without proof must not act on CROSS_ARRIVED */
+	MEMORY_STAYED, /* it has failed, or the guest has run at the source since */
 };
 
 /* The state that follows STATE, or STATE itself. */

@@ -55,6 +55,15 @@ static int decide(struct cross_end *end, enum cross_state peer, struct ferry_err
 			if (r > 0)
 				memory = MEMORY_STAYED;
 		}
+		if (before == CROSS_SENDING && memory == MEMORY_MOVED && peer == CROSS_ARRIVED &&
+		    !cross_is_proved_sent(end))
+			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
+					 "%s stays paused on %s: libvirt's log at the source does "
+					 "not show whether it has run since. If it has not, run on "
+					 "%s: ferry recover %s --force. Otherwise use --discard at "
+					 "the source",
+					 end->record.conv.domain, end->record.host,
+					 end->record.host, end->record.conv.domain);
 		/* Without a session, nothing is being sent any more. */
 		if (cross_step(end, memory, before == CROSS_RECEIVING ? CROSS_UNKNOWN : peer, err) <
 		    0)

@@ -134,6 +134,19 @@ static int await_job(struct cross_end *end, struct ferry_error *err)
 	return subject_load(&end->guest, domain, err);
 }
 
+/*
+ * If somebody has lifted the bar, the disks here are newer than all that was sent. The process that
+ * has just sent the guest does not ask, because the log may be rotated in a long copy.
+ */
+bool cross_is_proved_sent(const struct cross_end *end)
+{
+	const struct cross_record *record = &end->record;
+
+	if (!record->sent)
+		return virt_log_migrated(record->conv.domain, &record->log);
+	return !end->may_boot || !virt_log_started(record->conv.domain, &record->log);
+}
+
 static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_min(end->opts->deadline, JOB_TIMEOUT_MS);
@@ -143,14 +156,10 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	if (r < 0)
 		return r;
 	*ret_memory = MEMORY_STAYED;
-	if (!record->sent && !virt_log_migrated(record->conv.domain, &record->log))
-		return 0;
-	/*
-	 * If somebody has lifted the bar, the disks here are newer than all that was sent. The
-	 * process that has just sent the guest does not ask, because the log may be rotated in a
-	 * long copy.
-	 */
-	if (end->may_boot && virt_log_started(record->conv.domain, &record->log))
+	/* Without proof either way, the destination may have the only memory: see decide(). */
+	if (!cross_is_proved_sent(end) &&
+	    (virt_find_instance(record->conv.domain, record->uuid) > 0 ||
+	     !qemu_log_may_have_left(record->conv.domain, &record->log)))
 		return 0;
 	*ret_memory = MEMORY_MOVED;
 	while (virt_find_instance(record->conv.domain, record->uuid) != 0) {

@@ -135,7 +135,11 @@ in_doubt() {
 	jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 }
 in_doubt .
-gives "so does one whose log has been rotated" 0 "is undone" ferry recover vm1
+gives "a rotated log decides nothing" 1 "stays paused on node2" ferry recover vm1
+in_doubt '.sent = false'
+gives "nor after the sender's death" 1 "stays paused on node2" ferry recover vm1
+gives "the administrator does" 0 "is undone" ferry recover vm1 --discard
+rm -f /var/lib/ferry/override/*
 
 in_doubt '.log_size = 0 | .log_sum = 0 | .guest.instance = "vm1"'
 cibadmin -C -o nodes -X '<node id="3" uname="node3"/>'
