@@ -8,8 +8,6 @@
 #include "lib/convert/steps.h"
 #include "lib/cross/cross.h"
 
-#define CROSS_NVRAM_MAX (2 * 1024 * 1024) /* bytes; only QEMU sends a larger file */
-
 /*
  * One end's record, in /var/lib/ferry/cross/DOMAIN.json. CONV has the disks that are copied, and
  * the guest's definition and resource at this end.
@@ -25,6 +23,7 @@ struct cross_record {
 	struct conversion conv;
 	int64_t since_ms; /* by the wall clock: from when on nothing may run it at this end; or 0 */
 	struct domlog_position log; /* before the migration, or at the arrival */
+	char new_nvram[512]; /* the file for its UEFI variables at this end, or "" */
 
 	/* The source */
 	bool sent; /* libvirt has reported its success */
@@ -35,7 +34,7 @@ struct cross_record {
 	char boot_id[UUID_SIZE]; /* the kernel's at that time, or "" */
 	uint64_t qemu_start; /* virt_instance_start() of the QEMU that has arrived, or 0 */
 	char nodes[CLUSTER_MAX_NODES * NAME_SIZE]; /* on shared storage: those that may run it */
-	char new_nvram[512]; /* the file for its UEFI variables, or "" */
+	uint64_t nvram_sum; /* of what Ferry has written to NEW_NVRAM; 0 until that is complete */
 };
 
 /* One end at work. */
@@ -134,6 +133,13 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 
 /* Start the domain XML, unless it is active already, and resume it if it is in state PAUSED. */
 int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err);
+
+/*
+ * send.c and receive.c. QEMU brings the UEFI variables along, but writes them only when the guest
+ * resumes. For a crash before that, they are also sent at the beginning and with the commit.
+ */
+void cross_add_nvram(const struct cross_record *record, struct json_object *message);
+int cross_take_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err);
 
 /* placement.c */
 

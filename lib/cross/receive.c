@@ -19,6 +19,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/util/xxh3.h"
 #include "lib/vm/managed_save.h"
 
 static bool is_ours(const struct cross_end *end)
@@ -267,30 +268,67 @@ static int await_message(struct session *session, struct json_object **ret_messa
 	return r;
 }
 
-/*
- * QEMU brings the UEFI variables along, but writes them only when the guest resumes. This copy is
- * for a crash just before that.
- */
-static int write_nvram(const char *path, const char *id, const char *base64,
-		       struct ferry_error *err)
+/* Never 0, and JSON can hold it. */
+static uint64_t get_sum(const void *data, size_t len)
 {
-	g_autofree char *dir = g_path_get_dirname(path);
-	size_t len = 0;
-	g_autofree unsigned char *data = g_base64_decode(base64, &len);
+	return XXH3_64bits(data, len) >> 1 | 1;
+}
+
+/* In place, because QEMU may have it open. */
+static int write_nvram(struct cross_end *end, GBytes *bytes, struct ferry_error *err)
+{
+	struct cross_record *record = &end->record;
+	const char *path = record->new_nvram;
+	g_autofree char *dir = g_path_get_dirname(path), *old = NULL;
+	size_t len, old_len;
+	const void *data = g_bytes_get_data(bytes, &len);
+	const uint64_t sum = get_sum(data, len);
 	ferry_autoclose int fd = -1;
 	int r;
 
-	if (!path[0] || len == 0)
+	if (sum == record->nvram_sum)
 		return 0;
+	/* A guest that was resumed by hand has newer ones. */
+	if (record->nvram_sum && io_read_file(path, FIRMWARE_FILE_MAX, &old, &old_len) == 0 &&
+	    get_sum(old, old_len) != record->nvram_sum)
+		return 0;
+	record->nvram_sum = 0;
 	io_make_dirs(dir, 0755);
-	r = image_create(path, id, err);
+	if (record->state == CROSS_RECEIVING)
+		r = image_create(path, record->id, err);
+	else
+		r = cross_end_write(end, record->state, err);
 	if (r < 0)
 		return r;
-	fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+	fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	r = fd < 0 ? -errno : io_pwrite_all(fd, data, len, 0);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
-	return flush(path, err);
+	record->nvram_sum = sum;
+	r = flush(path, err);
+	return r < 0 ? r : cross_end_write(end, record->state, err);
+}
+
+static int unpack_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
+	size_t len = 0;
+	g_autofree unsigned char *slot = g_base64_decode(json_get_string(message, "nvram"), &len);
+	g_autofree unsigned char *slots = NULL;
+
+	if (!end->record.new_nvram[0] || len == 0)
+		return 0;
+	slots = memcpy(g_malloc0(FIRMWARE_SLOTS), slot, MIN(len, FIRMWARE_SLOT));
+	state = firmware_decode(slots, end->record.uuid);
+	return state.files[FIRMWARE_NVRAM] ? write_nvram(end, state.files[FIRMWARE_NVRAM], err) : 0;
+}
+
+int cross_take_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err)
+{
+	if (end->record.state != CROSS_ARRIVED ||
+	    cross_state_parse(json_get_string(message, "state")) != CROSS_COMMITTED)
+		return 0;
+	return unpack_nvram(end, message, err);
 }
 
 /* An abort must not delete the TPM state: both ends may have the same directory for it. */
@@ -320,8 +358,7 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	proc_boot_id(record->boot_id);
 	record->absent_ms = wall_ms();
 	if (cross_end_write(end, CROSS_RECEIVING, err) < 0 || cross_create_storage(end, err) < 0 ||
-	    write_nvram(record->new_nvram, record->id, json_get_string(message, "nvram"), err) <
-		    0 ||
+	    unpack_nvram(end, message, err) < 0 ||
 	    (!record->is_cluster && cross_bar_definition(end, err) < 0))
 		return -EIO;
 	sockets = cross_sockets_create(record, err);
@@ -388,7 +425,7 @@ static int follow(struct cross_end *end, struct session *session, struct ferry_e
 			arrived_ms = now_ms();
 			r = observe(end, &memory, err);
 		}
-		if (r < 0 ||
+		if (r < 0 || cross_take_nvram(end, message, err) < 0 ||
 		    cross_step(end, memory,
 			       message ? cross_state_parse(json_get_string(message, "state"))
 				       : CROSS_SENDING,

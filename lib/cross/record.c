@@ -40,6 +40,7 @@ static int parse(struct json_object *obj, struct cross_record *record, struct fe
 	record->since_ms = json_get_number(obj, "since_ms");
 	record->absent_ms = json_get_number(obj, "absent_ms");
 	record->qemu_start = (uint64_t)json_get_number(obj, "qemu_start");
+	record->nvram_sum = (uint64_t)json_get_number(obj, "nvram_sum");
 	record->log.size = (uint64_t)json_get_number(obj, "log_size");
 	record->log.sum = (uint64_t)json_get_number(obj, "log_sum");
 	if (record->state < CROSS_SENDING)
@@ -85,6 +86,7 @@ static int write_record(const struct cross_record *record, enum cross_state stat
 	json_add(obj, "since_ms", json_object_new_int64(record->since_ms));
 	json_add(obj, "absent_ms", json_object_new_int64(record->absent_ms));
 	json_add(obj, "qemu_start", json_object_new_uint64(record->qemu_start));
+	json_add(obj, "nvram_sum", json_object_new_uint64(record->nvram_sum));
 	json_add(obj, "log_size", json_object_new_uint64(record->log.size));
 	json_add(obj, "log_sum", json_object_new_uint64(record->log.sum));
 	json_add_string(obj, "nodes", record->nodes);

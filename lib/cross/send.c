@@ -14,6 +14,7 @@
 #include "lib/operate/host.h"
 #include "lib/operate/state.h"
 #include "lib/owner/disk.h"
+#include "lib/owner/firmware_slot.h"
 #include "lib/resources/layout.h"
 #include "lib/resources/plan.h"
 #include "lib/util/io.h"
@@ -240,6 +241,8 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 	record->is_source = true;
 	strcpy(record->uuid, end->guest.info.uuid);
 	g_strlcpy(record->host, sender->request->host, sizeof record->host);
+	if (end->guest.def->firmware.nvram[0] == '/')
+		strcpy(record->new_nvram, end->guest.def->firmware.nvram);
 	read_config(end);
 	if (convert_read_disks(&record->conv, &end->guest, err) < 0 ||
 	    convert_check_devices(end->guest.def, err) < 0)
@@ -463,11 +466,37 @@ static int agree(struct sender *sender, struct ferry_error *err)
 
 /* The migration */
 
+void cross_add_nvram(const struct cross_record *record, struct json_object *message)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state state = { .seq = 1 };
+	g_autofree unsigned char *slot = NULL;
+	g_autofree char *data = NULL, *text = NULL;
+	size_t len;
+	int r;
+
+	if (!record->is_source || !record->new_nvram[0] || record->state == CROSS_ABORTED)
+		return;
+	r = io_read_file(record->new_nvram, FIRMWARE_FILE_MAX, &data, &len);
+	if (r == 0) {
+		slot = g_malloc(FIRMWARE_SLOT);
+		state.files[FIRMWARE_NVRAM] = g_bytes_new_take(take_ptr(data), len);
+		r = firmware_encode(&state, record->uuid, slot, NULL);
+	}
+	if (r < 0) {
+		log_warning("cannot send %s: %s; copy it to %s if the guest loses its memory",
+			    record->new_nvram, strerror(-r), record->host);
+		return;
+	}
+	text = g_base64_encode(slot, (size_t)r);
+	json_add_string(message, "nvram", text);
+}
+
 static void send_state(struct sender *sender)
 {
 	struct json_object *message = json_object_new_object();
 
 	json_add_string(message, "state", cross_state_name(sender->end.record.state));
+	cross_add_nvram(&sender->end.record, message);
 	session_send(sender->session, message);
 }
 
@@ -621,20 +650,6 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	return r;
 }
 
-static struct json_object *make_go(const struct sender *sender)
-{
-	const char *path = sender->end.guest.def->firmware.nvram;
-	struct json_object *message = json_object_new_object();
-	g_autofree char *data = NULL, *text = NULL;
-	size_t len;
-
-	if (path[0] && io_read_file(path, CROSS_NVRAM_MAX, &data, &len) == 0) {
-		text = g_base64_encode((const unsigned char *)data, len);
-		json_add_string(message, "nvram", text);
-	}
-	return message;
-}
-
 static int transfer(struct sender *sender, struct ferry_error *err)
 {
 	struct cross_end *end = &sender->end;
@@ -648,7 +663,7 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 	r = cross_end_write(end, CROSS_SENDING, err);
 	if (r < 0)
 		return r;
-	session_send(sender->session, make_go(sender));
+	send_state(sender);
 	if (cross_bar_source(end, err) < 0 || cross_sockets_link(&end->record, err) < 0)
 		return -EIO;
 	trace_event("cross-barred", "%s", end->record.conv.domain);

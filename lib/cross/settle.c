@@ -123,9 +123,12 @@ static enum cross_state exchange(struct cross_end *end, struct ferry_error *err)
 	json_add_string(args, "id", end->record.id);
 	json_add_string(args, "state", cross_state_name(end->record.state));
 	json_add(args, "from_source", json_object_new_boolean(end->record.is_source));
+	cross_add_nvram(&end->record, args);
 	if (node_call(end->record.host, &settle_op, args, end->opts->deadline, &reply, err) < 0)
 		return CROSS_UNKNOWN;
 	end->met_stranger = !is_other_end(&end->record, reply);
+	if (!end->met_stranger && cross_take_nvram(end, reply, err) < 0)
+		return CROSS_UNKNOWN;
 	if (!end->met_stranger)
 		return cross_state_parse(json_get_string(reply, "state"));
 	error_set(err, OCF_ERR_GENERIC, ENOENT,
@@ -183,8 +186,10 @@ int cross_serve(struct json_object *args, struct json_object *reply, const struc
 		return answer_from_override(id, domain, peer, reply, err);
 	json_add(reply, "knows_id", json_object_new_boolean(true));
 	end.may_boot = true;
-	if (cross_advance(&end, peer, err) < 0)
+	if (cross_take_nvram(&end, args, err) < 0 || cross_advance(&end, peer, err) < 0)
 		return -EIO;
+	if (peer == CROSS_ARRIVED)
+		cross_add_nvram(record, reply);
 	json_add_string(reply, "state", cross_state_name(record->state));
 	return 0;
 }

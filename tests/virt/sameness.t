@@ -278,6 +278,32 @@ jq '.state = "committed"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 gives "nor does the destination" 0 "is not booted" ferry2 recover vm1
 on2 virsh -q "destroy vm1; undefine vm1" >/dev/null 2>&1
 
+# The source's UEFI variables change during the copy, and the arrived QEMU is lost.
+truncate -s 128K /srv/shared/code.fd
+truncate -s 3M /srv/local/vars.fd
+flash="<loader readonly='yes' type='pflash'>/srv/shared/code.fd</loader>"
+domain_xml vm1 | sed "s|</os>|$flash<nvram>/srv/local/vars.fd</nvram>&|" >"$tmp/uefi.xml"
+virsh -q create "$tmp/uefi.xml" >/dev/null
+on2 sed -i "1a [ \$2 != migrate ] || { cp $record /srv/shared; \
+	cp /srv/node1/cross/vm1.json $tmp; }" /etc/libvirt/hooks/qemu
+gives "a UEFI guest migrates" 0 "is running on node2" ferry migrate vm1 --to-cluster node2
+on2 sed -i 2d /etc/libvirt/hooks/qemu
+# recovered_vars COMMAND TEXT: prints how the destination's variables begin, which had TEXT before
+recovered_vars() {
+	on2 virsh -q destroy vm1 >/dev/null
+	on2 sh -c "printf '$2' >/srv/local/vars.fd; truncate -s 3M /srv/local/vars.fd"
+	jq '.state = "committed" | .applied = true' "$tmp/vm1.json" >$record
+	sed s/receiving/arrived/ /srv/shared/vm1.json >"$state2/cross/vm1.json"
+	"$1" recover vm1
+	on2 head -c 5 /srv/local/vars.fd
+}
+printf final 1<>/srv/local/vars.fd
+is "the commit brings the last variables" "$(recovered_vars ferry '')" final
+is "also if the destination asks" "$(recovered_vars ferry2 '')" final
+is "but does not replace newer ones" "$(recovered_vars ferry newer)" newer
+check "the guest is booted" on2 virsh -q destroy vm1
+on2 virsh -q undefine vm1 --nvram >/dev/null
+
 # An older libvirt has no <source> for a TPM, so the offer gets one on its way.
 # with_tpm DIR
 with_tpm() {
