@@ -328,8 +328,13 @@ static void show_outcome(const struct cli *cli, const char *domain,
 	cli_answer(cli, "state", json_object_new_string(cross_state_name(outcome->state)));
 	if (outcome->state == CROSS_NONE)
 		say_line(cli, "The migration of %s has ended meanwhile; see virsh list.", domain);
+	else if (outcome->overridden && moved == outcome->is_source)
+		say_line(cli,
+			 "This host has given up %s. %s has not confirmed that it has it; run "
+			 "there: ferry recover %s",
+			 domain, outcome->host, domain);
 	else
-		say_line(cli, "The migration of %s is %s: it is on %s.", domain,
+		say_line(cli, "The migration of %s is %s: it belongs to %s.", domain,
 			 moved ? "complete" : "undone",
 			 moved == outcome->is_source ? outcome->host : "this host");
 }

@@ -71,6 +71,7 @@ struct cross_outcome {
 	bool is_source;
 	enum cross_state state; /* the last one before CROSS_NONE */
 	bool at_work; /* only from cross_inspect(): a process is still running for it */
+	bool overridden; /* only from cross_recover(): the other end has not confirmed it */
 	bool is_back; /* it is aborted, and only the other end has yet to confirm that */
 	char host[NAME_SIZE]; /* the other end */
 };

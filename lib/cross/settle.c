@@ -295,6 +295,7 @@ int cross_recover(const char *domain, enum cross_override override, const struct
 	cross_end_auto struct cross_end end = CROSS_END_INIT(opts);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = cross_end_open(&end, domain, OWN_WAIT_MS, err);
+	bool overridden;
 
 	if (r < 0)
 		return r;
@@ -302,10 +303,12 @@ int cross_recover(const char *domain, enum cross_override override, const struct
 	end.may_discard = override == OVERRIDE_DISCARD;
 	/* An override applies only if the other end cannot settle it. */
 	r = end.record.state == CROSS_NONE ? 0 : cross_settle(&end, CROSS_UNKNOWN, &cause);
-	if (r == -EINPROGRESS && override != OVERRIDE_NONE)
+	overridden = r == -EINPROGRESS && override != OVERRIDE_NONE;
+	if (overridden)
 		r = override_state(&end, override, err);
 	else if (r < 0)
 		error_set(err, cause.code, -r, "%s", cause.text);
 	*ret_outcome = cross_get_outcome(&end);
+	ret_outcome->overridden = overridden;
 	return r;
 }

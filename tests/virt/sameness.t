@@ -139,6 +139,9 @@ gives "a rotated log decides nothing" 1 "stays paused on node2" ferry recover vm
 in_doubt '.sent = false'
 gives "nor after the sender's death" 1 "stays paused on node2" ferry recover vm1
 gives "the administrator does" 0 "is undone" ferry recover vm1 --discard
+in_doubt '.state = "committed" | .applied = true | .host = "node9.invalid"'
+gives "a silent destination is not said to have it" 0 "has not confirmed that it has it" \
+	ferry recover vm1 --discard
 rm -f /var/lib/ferry/override/*
 
 in_doubt '.log_size = 0 | .log_sum = 0 | .guest.instance = "vm1"'
