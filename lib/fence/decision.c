@@ -109,16 +109,24 @@ bool fence_is_suspended(const struct drbd_state *state)
 		strcmp(state->suspended_reason, "fencing,quorum") == 0);
 }
 
+/* What was last seen as Inconsistent may have finished its resync as the connection broke. */
+static bool may_be_uptodate(const struct drbd_peer *peer)
+{
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (!peer->volumes[i].client && (peer->volumes[i].disk == DRBD_DISK_UNKNOWN ||
+						 peer->volumes[i].disk == DRBD_INCONSISTENT))
+			return true;
+	return false;
+}
+
 bool fence_was_skipped(const struct drbd_state *state)
 {
 	if (state->role != DRBD_PRIMARY || state->suspended || !drbd_all_uptodate(state))
 		return false;
 	if (fence_peer_may_catch_up(state))
 		return true;
-	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
-	     peer++)
-		if (!peer->connected && peer->nvolumes > 0 && !peer->volumes[0].client &&
-		    peer->volumes[0].disk == DRBD_DISK_UNKNOWN)
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected && may_be_uptodate(&state->peers[i]))
 			return true;
 	return state->npeers == 0; /* DRBD 8.4 lists no peer while it is StandAlone */
 }

@@ -90,8 +90,8 @@ bool fence_is_suspended(const struct drbd_state *state);
 
 /*
  * Whether this Primary writes without a peer for which DRBD may have called no handler. Either the
- * connection was lost while there was no fencing policy, as during a conversion, or the peer has
- * outdated itself, which a third node can undo.
+ * connection was lost during a resync or while there was no fencing policy, as in a conversion, or
+ * the peer has outdated itself, which a third node can undo.
  */
 bool fence_was_skipped(const struct drbd_state *state);
 

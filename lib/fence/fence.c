@@ -419,11 +419,26 @@ static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 	}
 }
 
-static bool needs_ban(const struct drbd_state *state)
+/* A handshake that has succeeded only at the peer's end can leave that UpToDate. */
+static bool peer_claims_uptodate(struct view *view)
 {
-	return fence_was_skipped(state) ||
-	       (fence_has_outdated_peer(state) &&
-		fence_file_is_marked(state->resource, FENCE_FILE_BANNED));
+	struct fence_facts facts = { .flags = 0 };
+
+	if (find_peer_node(view, &view->drbd.peers[0], NULL) == 0)
+		fence_cib_facts(view->cib, &view->rsc, view->self, view->peer, &facts);
+	return (facts.flags & FENCE_PEER_UPTODATE) && facts.role != FENCE_ROLE_STOPPED;
+}
+
+static bool needs_ban(struct view *view)
+{
+	if (fence_was_skipped(&view->drbd))
+		return true;
+	if (!fence_has_outdated_peer(&view->drbd))
+		return false;
+	if (fence_file_is_marked(view->drbd.resource, FENCE_FILE_BANNED))
+		return true;
+	return view->drbd.role == DRBD_PRIMARY && view->drbd.npeers == 1 &&
+	       peer_claims_uptodate(view);
 }
 
 /* Peers must be able to find this node by its host name, even while it is down. */
@@ -456,7 +471,7 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	ban = fence_cib_ban(view.constraints, &view.rsc, view.self, "");
-	if (ban == FENCE_BAN_NONE && needs_ban(&view.drbd)) {
+	if (ban == FENCE_BAN_NONE && needs_ban(&view)) {
 		log_warning("%s: the ban on the outdated peer is missing from the CIB", resource);
 		if (!is_quorate(&view))
 			return 0;

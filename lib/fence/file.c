@@ -66,16 +66,23 @@ bool fence_file_is_recent(const char *resource, enum fence_file kind, int second
 	return statefile_is_recent(&files[kind], resource, seconds);
 }
 
-bool fence_file_reconcile_due(const struct drbd_state *state)
+static bool has_work(const struct drbd_state *state)
 {
-	bool due;
+	const char *resource = state->resource;
 
 	if (drbd_fully_redundant(state))
-		due = !fence_file_is_recent(state->resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
-	else
-		due = fence_is_suspended(state) ||
-		      ((fence_was_skipped(state) ||
-			fence_file_is_marked(state->resource, FENCE_FILE_BANNED)) &&
-		       !fence_file_is_recent(state->resource, FENCE_FILE_BANNED, BANNED_VALID_S));
-	return due && !fence_file_is_locked(state->resource, FENCE_FILE_ACTIVE);
+		return !fence_file_is_recent(resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
+	if (fence_is_suspended(state))
+		return true;
+	if (fence_was_skipped(state) || fence_file_is_marked(resource, FENCE_FILE_BANNED))
+		return !fence_file_is_recent(resource, FENCE_FILE_BANNED, BANNED_VALID_S);
+	/* Only the CIB shows whether that peer still takes itself for outdated. */
+	if (state->role == DRBD_PRIMARY && fence_has_outdated_peer(state))
+		return !fence_file_is_recent(resource, FENCE_FILE_CLEAR, BANNED_VALID_S);
+	return false;
+}
+
+bool fence_file_reconcile_due(const struct drbd_state *state)
+{
+	return has_work(state) && !fence_file_is_locked(state->resource, FENCE_FILE_ACTIVE);
 }

@@ -315,6 +315,9 @@ static void test_outdated_one_of_three_needs_a_ban(void **state)
 	feed(&drbd, "exists peer-device name:r0 peer-node-id:2 conn-name:c volume:0 "
 		    "replication:Off peer-disk:Outdated");
 	assert_false(fence_was_skipped(&drbd));
+	feed(&drbd, "change peer-device name:r0 peer-node-id:2 volume:0 peer-disk:Inconsistent");
+	assert_true(fence_was_skipped(&drbd));
+	feed(&drbd, "change peer-device name:r0 peer-node-id:2 volume:0 peer-disk:Outdated");
 	feed(&drbd, "exists connection name:r0 peer-node-id:1 conn-name:b connection:Connected");
 	assert_true(fence_was_skipped(&drbd));
 }
