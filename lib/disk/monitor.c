@@ -145,16 +145,13 @@ static void refresh_config_and_connection(const struct disk_opts *opts,
 }
 
 /* A resource that Pacemaker finds running gets no start, which would apply its files. */
-static void restore_fencing_policy(const struct disk_opts *opts)
+static void restore_safety(const struct disk_opts *opts)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, REFRESH_TIMEOUT_MS);
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = drbd_restore_fencing(opts->resource, deadline, &cause);
 
-	if (r < 0)
-		log_warning("%s may run without fencing: %s", opts->resource, cause.text);
-	else if (r > 0)
-		log_info("%s: set the fencing policy of its configuration", opts->resource);
+	if (drbd_restore_safety(opts->resource, deadline, &cause) < 0)
+		log_warning("%s may run with unsafe options: %s", opts->resource, cause.text);
 }
 
 struct handoff_record {
@@ -233,7 +230,7 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	drbd_read_last_attempt(ret_state);
 	refresh_config_and_connection(opts, ret_state);
 	if (opts->probe && opts->instance)
-		restore_fencing_policy(opts);
+		restore_safety(opts);
 	reconcile_fencing(opts, ret_state);
 	r = check_health(opts, ret_state, err);
 	if (r < 0) {

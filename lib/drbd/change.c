@@ -20,6 +20,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
+#define WEAK_FENCING "dont-care|resource-only"
 #define RETRY_MS 200
 #define PEER_DEMOTE_MS 5000 /* how long to wait for a peer's demotion to become visible */
 
@@ -245,34 +246,44 @@ int drbd_restore_quorum(const char *resource, struct ferry_deadline deadline,
 	return r < 0 || !conf.quorum[0] ? r : set_quorum(resource, conf.quorum, deadline, err);
 }
 
-/* Returns 1 if the kernel would not call the fence-peer handler for some peer, else 0 or -errno. */
-static int lacks_fencing(const char *resource, struct ferry_deadline deadline,
-			 struct ferry_error *err)
+/* SETTINGS is from drbd_show(), and VALUES is a regular expression. */
+static bool has_setting(const char *settings, const char *name, const char *values)
 {
-	g_autofree char *text = NULL;
-	int r = drbd_show(resource, deadline, &text, err);
+	g_autofree char *pattern = g_strdup_printf("^\\s*%s\\s+(%s);", name, values);
 
-	return r < 0 ? r
-		     : g_regex_match_simple("^\\s*fencing\\s+dont-care;", text, G_REGEX_MULTILINE,
-					    0);
+	return g_regex_match_simple(pattern, settings, G_REGEX_MULTILINE, 0);
 }
 
-int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
-			 struct ferry_error *err)
+/* Whether the kernel is known to wait for the fence-peer handler of every peer. */
+static bool has_fencing(const char *resource, struct ferry_deadline deadline)
 {
-	const char *command = drbd_module_major() >= 9 ? "net-options" : "disk-options";
-	g_autofree char *policy = NULL;
+	g_autofree char *settings = NULL;
+
+	return drbd_show(resource, deadline, &settings, NULL) == 0 &&
+	       !has_setting(settings, "fencing", WEAK_FENCING);
+}
+
+int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err)
+{
+	const char *fencing_command = drbd_module_major() >= 9 ? "net-options" : "disk-options";
+	g_autofree char *settings = NULL, *policy = NULL;
 	struct drbd_conf conf;
 	int r;
 
-	if (drbd_snapshot_read(resource, &conf) < 0 || strcmp(conf.fencing, "dont-care") == 0)
+	if (drbd_snapshot_read(resource, &conf) < 0)
 		return 0;
-	r = lacks_fencing(resource, deadline, err);
-	if (r <= 0)
-		return r;
 	policy = g_strconcat("--fencing=", conf.fencing, NULL);
-	r = set_options(resource, command, policy, NULL, deadline, err);
-	return r < 0 ? r : 1;
+	r = drbd_show(resource, deadline, &settings, err);
+	if (r == 0 && strcmp(conf.fencing, "dont-care") != 0 &&
+	    has_setting(settings, "fencing", WEAK_FENCING))
+		r = set_options(resource, fencing_command, policy, NULL, deadline, err);
+	if (r == 0 && conf.protocol == 'C' && has_setting(settings, "protocol", "A|B"))
+		r = set_options(resource, "net-options", "--protocol=C", NULL, deadline, err);
+	if (r == 0 && !conf.auto_promote && has_setting(settings, "auto-promote", "yes"))
+		r = set_options(resource, "resource-options", "--auto-promote=no", NULL, deadline,
+				err);
+	return r;
 }
 
 /*
@@ -304,8 +315,7 @@ int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
 		r = set_role(state, "primary", deadline, &code, &cause);
-		if (r < 0 && code == KERNEL_NO_QUORUM &&
-		    lacks_fencing(state->resource, deadline, NULL) == 0) {
+		if (r < 0 && code == KERNEL_NO_QUORUM && has_fencing(state->resource, deadline)) {
 			error_clear(&cause);
 			r = promote_without_quorum(state, deadline, &code, &cause);
 		}

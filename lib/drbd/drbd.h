@@ -150,11 +150,11 @@ int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_t
 	      struct ferry_error *err);
 
 /*
- * If the kernel has the fencing policy dont-care and the snapshot (files.h) has another, set that.
- * Returns 1 if so, and 0 if there was nothing to do.
+ * Set the fencing policy, the protocol and auto-promote as in the snapshot (files.h), if the kernel
+ * has weaker ones. A file may have been corrected without "drbdadm adjust".
  */
-int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
-			 struct ferry_error *err);
+int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err);
 
 /*
  * Turn DRBD 9's quorum off, or set it as configured again. Both do nothing with DRBD 8.4. See
