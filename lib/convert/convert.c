@@ -176,7 +176,7 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	g_autofree char *id = layout_id(conv->domain);
 	int r = copy_end_tracking(conv, guest, err);
 
-	if (r == 0 && conv->was_running && replica_is_gated(&conv->replica))
+	if (r == 0 && replica_is_gated(&conv->replica))
 		r = copy_stopped_firmware(conv, guest, opts, err);
 	if (r < 0)
 		return r;
