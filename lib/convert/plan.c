@@ -601,6 +601,11 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 		return error_set(err, OCF_ERR_GENERIC, EROFS,
 				 "DRBD resource %s is not Primary here; run this where %s runs",
 				 conv->resource, conv->domain);
+	/* The other replica may be the good one. StandAlone is also how a split brain looks. */
+	if (drbd_repair_needed(&state) != DRBD_REPAIR_NONE)
+		return refuse(conv, err,
+			      "has replicas that differ or are StandAlone; first "
+			      "see " DRBD_REPAIR_GUIDE);
 	r = gate_list_configured(conf, gates.devices, &gates.count, err);
 	if (r < 0)
 		return r;

@@ -290,6 +290,8 @@ cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
 cibadmin -C -o resources -X "<primitive id='ro' class='ocf' provider='ferry' type='vm'>
 	<instance_attributes id='ro-i'><nvpair id='ro-g' name='gate' value='r0'/>
 	<nvpair id='ro-c' name='config' value='$tmp/ro.xml'/></instance_attributes></primitive>"
+step plan-plain "$(journal ro '.instance = "ro"')" PRIMARY=1 STANDALONE=1
+expect_output "--to-plain does not pick a side of a split brain" "replicas that differ"
 step plan-plain "$(journal ro '. + { instance: "ro", has_replica: false, disks: [] }')" PRIMARY=1
 is "--to-plain takes a read-only disk along" "$? $(cat "$tmp/output")" "0 "
 check "with its data" qemu-img compare -U $gate /tmp/ro-vda.qcow2

@@ -7,7 +7,7 @@
  * is named on stdout, and answers with $OUTPUT; with $EXTENDED after an lvextend; and with nothing
  * if its arguments contain $ABSENT. The variables that run_hook() is given are shell commands.
  * After $LOSE_SAVE, a complete save fails. With $FAIL_SAVE, none begins. With $PRIMARY, DRBD seems
- * to have that role, and an UpToDate volume.
+ * to have that role, and an UpToDate volume; with $STANDALONE too, it is in that state.
  */
 #include <errno.h>
 #include <signal.h>
@@ -71,6 +71,7 @@ WRAP(int, drbd_get_state, const char *resource, struct ferry_deadline deadline,
      struct drbd_state *ret_state, struct ferry_error *err)
 {
 	*ret_state = (struct drbd_state){ .role = DRBD_PRIMARY,
+					  .exists = getenv("STANDALONE") != NULL,
 					  .nvolumes = 1,
 					  .volumes[0].disk = DRBD_UPTODATE };
 	return getenv("PRIMARY") ? 0 : __real_drbd_get_state(resource, deadline, ret_state, err);
