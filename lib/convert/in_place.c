@@ -457,6 +457,11 @@ static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 	set_option(&text, conf, "startup", "become-primary-on", NULL);
 	if (conf->allow_two_primaries)
 		set_option(&text, conf, "net", "allow-two-primaries", "no");
+	if (conf->resolves_split_brain) {
+		set_option(&text, conf, "net", "after-sb-0pri", "disconnect");
+		set_option(&text, conf, "net", "after-sb-1pri", "disconnect");
+		set_option(&text, conf, "net", "after-sb-2pri", "disconnect");
+	}
 	if (conf->protocol != 'C')
 		set_option(&text, conf, "net", "protocol", "C");
 	if (drbd9)
@@ -483,7 +488,7 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	struct drbd_conf edited = *conf;
 	ferry_autoclose int lock = -1;
 
-	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence &&
+	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence && !conf->resolves_split_brain &&
 	    !drbd_conf_lacks_resync_handler(conf) && drbd_conf_check_local(conf, NULL) == 0)
 		return 0;
 	lock = drbd_files_lock(deadline, err);

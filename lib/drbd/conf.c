@@ -110,6 +110,16 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 	if (r < 0)
 		return r;
 
+	for (int primaries = 0; primaries <= 2; primaries++) {
+		char key[32], policy[64] = "disconnect";
+
+		snprintf(key, sizeof key, "after-sb-%dpri", primaries);
+		r = read_option(scope, "net", key, policy, sizeof policy, &found, err);
+		if (r < 0)
+			return r;
+		conf->resolves_split_brain |= found && strcmp(policy, "disconnect") != 0;
+	}
+
 	r = read_flag(scope, "net", "allow-two-primaries", &conf->allow_two_primaries, &found, err);
 	if (r < 0)
 		return r;
@@ -151,6 +161,7 @@ static int read_connections(const xmlNode *res, struct drbd_conf *conf, struct f
 			memcpy(weakest.fencing, current.fencing, sizeof weakest.fencing);
 		if (!current.cram_hmac_alg[0] || !current.shared_secret[0])
 			weakest.cram_hmac_alg[0] = '\0';
+		weakest.resolves_split_brain |= current.resolves_split_brain;
 		weakest.allow_two_primaries |= current.allow_two_primaries;
 	}
 	*conf = weakest;

@@ -405,4 +405,8 @@ for at in 1 3; do
 	virsh -q undefine vm12 >/dev/null
 done
 
+sed '/# 8\.4$/d; s/1pri disconnect/1pri discard-secondary/' "$srcdir/doc/examples/r0.res" >$res
+step in-place-configure '{ "drbd": "r0", "primary": true }'
+is "an adoption lets DRBD discard no side of a split brain" "$(grep -c 'pri disconnect' $res)" 3
+
 tap_end
