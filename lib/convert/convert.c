@@ -9,6 +9,7 @@
 #include "lib/convert/image.h"
 #include "lib/convert/ops.h"
 #include "lib/convert/relaunch.h"
+#include "lib/disk/disk.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
@@ -213,13 +214,24 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 			     struct ferry_error *err)
 {
 	struct drbd_state state;
-	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+	const struct disk_opts disk = { .resource = conv->resource,
+					.no_peer_wait = true,
+					.deadline = opts->deadline };
 
-	if (r < 0)
-		return r;
-	if (state.exists && (drbd_up(conv->resource, opts->deadline, err) < 0 ||
-			     resources_await_probes(conv->instance, opts->deadline, err) < 0))
+	if (drbd_load_module(opts->deadline, err) < 0 ||
+	    drbd_get_state(conv->resource, opts->deadline, &state, err) < 0 ||
+	    (state.exists ? drbd_up(conv->resource, opts->deadline, err) : disk_start(&disk, err)) <
+		    0)
 		return -EIO;
+	if (state.exists && state.role == DRBD_PRIMARY &&
+	    resources_await_probes(conv->instance, opts->deadline, err) < 0)
+		return -EIO;
+	/* A peer that was lost without that policy believes itself UpToDate until it connects. */
+	if (await_connection(conv, opts->deadline, &state, err) < 0) {
+		error_context(err, "a peer may be outdated (if DRBD is down there: drbdadm up %s)",
+			      conv->resource);
+		return -ENOTCONN;
+	}
 	return convert_set_managed(conv, true, opts, err);
 }
 

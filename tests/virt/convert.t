@@ -365,6 +365,7 @@ virsh -q undefine vm11 >/dev/null
 step abort "$(journal vm11 "$switched")" PRIMARY=1
 is "an abort leaves a guest in the cluster, even if it is unmanaged" \
 	"$? $(grep -c lvs "$tmp/output")" "1 0"
+expect_output "Pacemaker gets it only after DRBD has connected" drbd_wait
 
 cibadmin -M -X "<nvpair id='vm11-c' name='config' value='/etc/ferry/other.xml'/>"
 step abort "$(journal vm11 "$switched")" PRIMARY=1
