@@ -627,10 +627,10 @@ static int ask_for_restore(const struct conversion *conv, const struct convert_o
 int copy_read_tracked(struct conversion *conv, const struct subject *guest,
 		      const struct convert_opts *opts, struct ferry_error *err)
 {
+	if (guest->info.managed_save && has_left_a_source(conv, guest))
+		return ask_for_restore(conv, opts, err);
 	if (conv->step != CONVERT_FINISH || !guest->info.persistent)
 		return 0;
-	if (guest->info.managed_save)
-		return ask_for_restore(conv, opts, err);
 	return record_edits(conv, guest, err);
 }
 

@@ -286,6 +286,10 @@ static int save_and_restore(const struct relaunch *relaunch, struct subject *gue
 	/* Before it writes to the new paths, nothing must be able to boot it from the old ones. */
 	if (r == 0 && was_saved)
 		r = undefine_guest(guest, err);
+	if (r == 0 && was_saved && is_active(guest) && relaunch->definition &&
+	    (virt_define(guest->conn, relaunch->definition, err) < 0 ||
+	     virt_sync_definitions(err) < 0))
+		return -EIO;
 	return r < 0 ? r : finish(relaunch, guest, err);
 }
 

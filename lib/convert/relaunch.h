@@ -16,6 +16,7 @@ struct relaunch {
 	const char *domain;
 	const char *resource; /* of DRBD */
 	bool to_gate; /* the guest gets the gate of RESOURCE, which is open */
+	const char *definition; /* XML that a restored guest is defined with; may be NULL */
 
 	/* Whether DEF, an active domain, has the new paths. */
 	bool (*is_done)(const void *arg, const struct domxml *def);
@@ -28,8 +29,9 @@ struct relaunch {
 
 /*
  * Leave the guest, if it is active or saved, running on the new paths. If it is saved for that,
- * it is undefined. GUEST is loaded again. This can be repeated after an error or an interruption,
- * also with other paths. Signals that would end the process wait meanwhile. Returns 0 or -errno.
+ * it loses its old definition. GUEST is loaded again. This can be repeated after an error or an
+ * interruption, also with other paths. Signals that would end the process wait meanwhile.
+ * Returns 0 or -errno.
  */
 int relaunch_guest(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err);
 

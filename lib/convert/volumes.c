@@ -314,15 +314,15 @@ static int guard_growth(const struct conversion *conv, bool has_grown, struct fe
 	g_autofree char *instance = NULL, *recorded = NULL;
 	const struct relaunch relaunch = get_relaunch(conv);
 	uint64_t start = 0;
-	bool on_volume;
 	int r = relaunch_is_current(&relaunch, err);
 
 	if (r != 0)
 		return MIN(r, 0);
 	if (subject_load(&guest, conv->domain, err) < 0)
 		return -EIO;
-	on_volume = is_active(&guest) && !is_on_destinations(conv, guest.def);
-	if ((!guest.info.persistent && !on_volume) || (!has_grown && id == 0))
+	if (!guest.dom || is_on_destinations(conv, guest.def))
+		return virt_sync_definitions(err);
+	if (!has_grown && id == 0)
 		return undefine_guest(&guest, err);
 	if (id > 0)
 		virt_instance_start(id, &start);
@@ -431,9 +431,18 @@ static int for_each_volume(const struct conversion *conv,
 static int switch_guest(const struct conversion *conv, struct subject *guest,
 			struct ferry_error *err)
 {
-	const struct relaunch relaunch = get_relaunch(conv);
-	g_autofree char *xml = NULL;
+	g_autofree struct conversion *after = g_memdup2(conv, sizeof *conv);
+	struct relaunch relaunch = get_relaunch(conv);
+	g_autofree char *xml = NULL, *definition = NULL;
 	int r;
+
+	/* Only a definition records a snapshot beyond the end of QEMU. */
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		after->disks[i].switched |= !conv->to_plain;
+	if (replica_is_gated(&conv->replica) &&
+	    definition_format(after, false, &definition, err) < 0)
+		return -EINVAL;
+	relaunch.definition = definition;
 
 	/* It may have run since it was saved, and is about to lose its definition. */
 	if (guest->info.persistent && relaunch_has_image(conv->domain) &&
@@ -482,7 +491,8 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 		return -EIO;
 	if (replica_is_gated(&conv->replica) && save_firmware(conv, guest, err) < 0)
 		return -EIO;
-	if (switch_guest(conv, guest, err) < 0 || undefine_guest(guest, err) < 0)
+	if (switch_guest(conv, guest, err) < 0 ||
+	    (guest->def && !is_on_destinations(conv, guest->def) && undefine_guest(guest, err) < 0))
 		return -EIO;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched = true;
@@ -490,7 +500,8 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 	if (journal_write(conv, err) < 0)
 		return -EIO;
 	trace_event("switched", "%s", conv->domain);
-	return copy_adopt(conv, guest, err);
+	r = subject_load(guest, conv->domain, err);
+	return r < 0 ? r : copy_adopt(conv, guest, err);
 }
 
 int volumes_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
@@ -514,7 +525,11 @@ int volumes_convert(struct conversion *conv, struct subject *guest, const struct
 	if (r == 0)
 		r = for_each_volume(conv, rename_volume, opts, err);
 	if (r == 0)
+		r = copy_read_tracked(conv, guest, opts, err);
+	if (r == 0)
 		r = copy_track_disks(conv, guest, err);
+	if (r == 0)
+		trace_event("disks-tracked", "%s", conv->domain);
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return r;
 }

@@ -86,6 +86,8 @@ is "the data is unchanged" "$(sums node1 /dev/vg0/root /dev/vg0/data)" "$data"
 for event in volume-prepared replica-created checkpoint-begin checkpoint-written restored resumed \
 	switched volume-renamed disks-tracked configured; do
 	ok "killed at $event" convert_killed node1 $event vm1 --in-place
+	[ $event != resumed ] || ok "it is defined with its gates by then" \
+		on node1 'grep -q ferry-vm1-0 /etc/libvirt/qemu/vm1.xml'
 done
 ok "run again, it finishes" convert_guest node1 vm1
 ok "the guest has its memory" goes_on
