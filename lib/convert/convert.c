@@ -263,10 +263,11 @@ static int check_not_moved(const struct conversion *conv, const struct subject *
 
 	if (is_active(guest) || conversion_switched(conv) > 0)
 		return 0;
-	if (virt_migrated_away(&guest->info))
+	if (virt_migrated_away(&guest->info) ||
+	    (conversion_in_place(conv) && volumes_guest_is_gone(conv, guest)))
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s has been migrated away; --abort this, and convert it where it "
-				 "is now",
+				 "%s has been migrated away or undefined; --abort this, and "
+				 "convert it where it is now",
 				 conv->domain);
 	json_add_string(args, "domain", conv->domain);
 	return call_peers(conv, &convert_op_absent, args, opts, err);
@@ -375,7 +376,8 @@ static int to_plain(struct conversion *conv, struct subject *guest, const struct
 				      : copy_to_plain(conv, guest, opts, err) < 0)
 		return -EIO;
 	gate_replicator_stop(conv->resource, opts->deadline);
-	if ((conv->autostart && guest->dom && virt_set_autostart(guest->dom, err) < 0) ||
+	if ((conv->autostart && guest->dom && !virt_migrated_away(&guest->info) &&
+	     virt_set_autostart(guest->dom, err) < 0) ||
 	    release_guest(conv, guest, opts, err) < 0)
 		return -EIO;
 	trace_event("released", "%s", conv->domain);

@@ -89,6 +89,9 @@ void block_interruptions(sigset_t *ret_old);
 
 /* volumes.c */
 
+/* Whether somebody else has taken the guest out of libvirt. It may run on another host then. */
+bool volumes_guest_is_gone(const struct conversion *conv, const struct subject *guest);
+
 /* Check that the disks of CONV can be converted in place, and describe them in CONV->replica. */
 int volumes_plan(struct conversion *conv, const struct subject *guest,
 		 const struct convert_opts *opts, struct ferry_error *err);
@@ -98,7 +101,7 @@ int volumes_convert(struct conversion *conv, struct subject *guest, const struct
 		    struct ferry_error *err);
 
 /* Fail unless the local volumes have all that the guest has written. */
-int volumes_check_current(const struct conversion *conv, const struct subject *guest,
+int volumes_check_current(struct conversion *conv, const struct subject *guest,
 			  const struct convert_opts *opts, struct ferry_error *err);
 
 /* Undo any part of that, but leave the DRBD resource, which is outdated then. */

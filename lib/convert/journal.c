@@ -124,6 +124,7 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 		return -EINVAL;
 	conv->step = (enum convert_step)step;
 	conv->configured = json_get_bool(obj, "configured");
+	conv->undefined = json_get_bool(obj, "undefined");
 	conv->tracked = json_get_bool(obj, "tracked");
 	if (json_get_string(obj, "image_id")[0] &&
 	    json_read_string(obj, "image_id", nonce_valid, conv->image_id, NONCE_SIZE, err) < 0)
@@ -197,6 +198,7 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 	json_add_string(obj, "peer", peers);
 	json_add(obj, "step", json_object_new_int((int)conv->step));
 	json_add(obj, "configured", json_object_new_boolean(conv->configured));
+	json_add(obj, "undefined", json_object_new_boolean(conv->undefined));
 	json_add(obj, "tracked", json_object_new_boolean(conv->tracked));
 	json_add_string(obj, "image_id", conv->image_id);
 	json_add(obj, "disks", disks);

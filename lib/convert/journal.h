@@ -41,6 +41,7 @@ struct conversion {
 	bool was_running, was_persistent, autostart;
 	bool created_paused; /* it was stopped, and has been created only to copy its disks */
 	bool tracked; /* libvirt has a definition, in which it records any pivot, also by hand */
+	bool undefined; /* in place: if libvirt lacks the guest, that is this conversion's doing */
 	bool configured; /* its resources have been added, so it may have run on any node */
 	char image_id[NONCE_SIZE]; /* marks the plain images as its own (image.h); may be "" */
 	bool has_replica; /* REPLICA is this conversion's work, so an abort deletes it */

@@ -34,6 +34,9 @@
 static const struct statefile grown_file = { STATEFILE_RUN "/convert", ".grown",
 					     domain_name_valid };
 
+/* The definition of a guest that an abort has not found. */
+static const struct statefile xml_file = { STATEFILE_LIB "/convert", ".xml", domain_name_valid };
+
 struct volume {
 	char vg[NAME_SIZE], lv[NAME_SIZE], attributes[16];
 	uint64_t bytes, extent;
@@ -302,12 +305,24 @@ static struct relaunch get_relaunch(const struct conversion *conv)
 	};
 }
 
+bool volumes_guest_is_gone(const struct conversion *conv, const struct subject *guest)
+{
+	return !guest->dom && !conv->undefined && conv->step != CONVERT_FINISH &&
+	       !relaunch_has_image(conv->domain);
+}
+
+static int record_undefined(struct conversion *conv, bool undefined, struct ferry_error *err)
+{
+	conv->undefined = undefined;
+	return journal_write(conv, err);
+}
+
 /*
  * A guest that boots sees the new space, and may grow its file system into the owner record. So
  * while it is defined or runs on the volume itself, it must keep the instance that it had, or have
  * written nothing since that was saved.
  */
-static int guard_growth(const struct conversion *conv, bool has_grown, struct ferry_error *err)
+static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_error *err)
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	const pid_t id = virt_find_instance(conv->domain, NULL);
@@ -323,7 +338,7 @@ static int guard_growth(const struct conversion *conv, bool has_grown, struct fe
 	if (!guest.dom || is_on_destinations(conv, guest.def))
 		return virt_sync_definitions(err);
 	if (!has_grown && id == 0)
-		return undefine_guest(&guest, err);
+		return record_undefined(conv, true, err) < 0 ? -EIO : undefine_guest(&guest, err);
 	if (id > 0)
 		virt_instance_start(id, &start);
 	instance = g_strdup_printf("%d %" PRIu64, (int)id, start);
@@ -342,8 +357,8 @@ static int guard_growth(const struct conversion *conv, bool has_grown, struct fe
  * Make the volume fit to be a backing device, but leave it its name: the guest can still be booted,
  * and QEMU opens it again to save the guest.
  */
-static int prepare_volume(const struct conversion *conv, unsigned int i,
-			  struct ferry_deadline deadline, struct ferry_error *err)
+static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
+			  struct ferry_error *err)
 {
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
 	const uint64_t needed = replica_device_bytes(&conv->replica, i);
@@ -375,8 +390,8 @@ static int prepare_volume(const struct conversion *conv, unsigned int i,
 }
 
 /* Once the old name is gone, no old configuration can boot the guest and write past DRBD. */
-static int rename_volume(const struct conversion *conv, unsigned int i,
-			 struct ferry_deadline deadline, struct ferry_error *err)
+static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
+			 struct ferry_error *err)
 {
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
 	const char *const argv[] = { "lvrename", names.old, names.new, NULL };
@@ -393,8 +408,8 @@ static int rename_volume(const struct conversion *conv, unsigned int i,
 	return r;
 }
 
-static int revert_volume(const struct conversion *conv, unsigned int i,
-			 struct ferry_deadline deadline, struct ferry_error *err)
+static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
+			 struct ferry_error *err)
 {
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
 	const char *const argv[] = { "lvrename", names.new, names.old, NULL };
@@ -413,9 +428,9 @@ static int revert_volume(const struct conversion *conv, unsigned int i,
 	return drop_cache(conv, i, err);
 }
 
-static int for_each_volume(const struct conversion *conv,
-			   int (*step)(const struct conversion *, unsigned int,
-				       struct ferry_deadline, struct ferry_error *),
+static int for_each_volume(struct conversion *conv,
+			   int (*step)(struct conversion *, unsigned int, struct ferry_deadline,
+				       struct ferry_error *),
 			   const struct convert_opts *opts, struct ferry_error *err)
 {
 	int r = 0;
@@ -486,12 +501,20 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 	    (guest->info.persistent && !relaunch_has_image(conv->domain) &&
 	     !is_on_destinations(conv, guest->def) && refresh_definition(conv, guest, err) < 0))
 		return -EIO;
+	if (conv->step == CONVERT_PREPARE &&
+	    (volumes_guest_is_gone(conv, guest) || virt_migrated_away(&guest->info)))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s has left this node meanwhile; --abort this", conv->domain);
 	conv->step = CONVERT_COPY;
+	conv->undefined = !is_active(guest);
 	if (journal_write(conv, err) < 0 || forget_replica(conv, opts, err) < 0)
 		return -EIO;
 	if (replica_is_gated(&conv->replica) && save_firmware(conv, guest, err) < 0)
 		return -EIO;
-	if (switch_guest(conv, guest, err) < 0 ||
+	r = switch_guest(conv, guest, err);
+	if (r < 0 && relaunch_has_image(conv->domain)) /* which the administrator may delete */
+		record_undefined(conv, true, NULL);
+	if (r < 0 ||
 	    (guest->def && !is_on_destinations(conv, guest->def) && undefine_guest(guest, err) < 0))
 		return -EIO;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
@@ -545,7 +568,7 @@ static bool is_back(const struct conversion *conv, const struct subject *guest)
 	return conv->to_plain && live && strcmp(live->source, conv->disks[0].source) == 0;
 }
 
-int volumes_check_current(const struct conversion *conv, const struct subject *guest,
+int volumes_check_current(struct conversion *conv, const struct subject *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
@@ -574,7 +597,15 @@ static int move_off_drbd(struct conversion *conv, struct subject *guest,
 		strcpy(back->disks[i].source, conv->disks[i].dest);
 		strcpy(back->disks[i].dest, conv->disks[i].source);
 	}
-	if (for_each_volume(conv, revert_volume, opts, err) < 0 ||
+	r = for_each_volume(conv, revert_volume, opts, err);
+	if (r < 0)
+		return r;
+	if (volumes_guest_is_gone(conv, guest)) {
+		log_warning("%s may run elsewhere, and is not defined again; its XML is kept in %s",
+			    conv->domain, xml_file.dir);
+		return statefile_write(&xml_file, conv->domain, conv->xml, err);
+	}
+	if (record_undefined(conv, !is_active(guest) || !is_back(conv, guest), err) < 0 ||
 	    switch_guest(back, guest, err) < 0)
 		return -EIO;
 	/* Such a definition has only served to track its disks. */
@@ -592,7 +623,8 @@ static int move_off_drbd(struct conversion *conv, struct subject *guest,
 	if (conv->was_persistent && !guest->info.persistent &&
 	    (virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
-	return subject_load(guest, conv->domain, err);
+	r = record_undefined(conv, false, err);
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
 }
 
 int volumes_revert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,

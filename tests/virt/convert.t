@@ -410,4 +410,12 @@ sed '/# 8\.4$/d; s/1pri disconnect/1pri discard-secondary/' "$srcdir/doc/example
 step in-place-configure '{ "drbd": "r0", "primary": true }'
 is "an adoption lets DRBD discard no side of a split brain" "$(grep -c 'pri disconnect' $res)" 3
 
+domain_xml vm13 >"$tmp/vm13.xml"
+step run "$(journal vm13 .step=0)"
+expect_output "a guest that has left is not converted in place" "migrated away or undefined"
+step abort "$(journal vm13 .step=0)"
+is "nor defined by an abort" "$? $(virsh list --all | grep -c vm13)" "0 0"
+step abort "$(journal vm13 '.step = 0 | .undefined = true')"
+is "unless the conversion has undefined it" "$? $(state vm13)" "0 shut off"
+
 tap_end
