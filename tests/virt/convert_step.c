@@ -67,6 +67,11 @@ WRAP(int, drbd_conf_load, const char *resource, struct ferry_deadline deadline,
 	return 0;
 }
 
+WRAP(int, drbd_module_major, void)
+{
+	return 9; /* as drbdadm assumes without a module */
+}
+
 WRAP(int, drbd_get_state, const char *resource, struct ferry_deadline deadline,
      struct drbd_state *ret_state, struct ferry_error *err)
 {
