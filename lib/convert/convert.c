@@ -217,18 +217,24 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 	const struct disk_opts disk = { .resource = conv->resource,
 					.no_peer_wait = true,
 					.deadline = opts->deadline };
+	int r = drbd_load_module(opts->deadline, err);
 
-	if (drbd_load_module(opts->deadline, err) < 0 ||
-	    drbd_get_state(conv->resource, opts->deadline, &state, err) < 0 ||
-	    (state.exists ? drbd_up(conv->resource, opts->deadline, err) : disk_start(&disk, err)) <
-		    0)
-		return -EIO;
+	if (r == 0)
+		r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+	if (r < 0)
+		return r;
+	r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : disk_start(&disk, err);
+	if (r < 0)
+		return r;
 	if (state.exists && state.role == DRBD_PRIMARY &&
 	    resources_await_probes(conv->instance, opts->deadline, err) < 0)
 		return -EIO;
 	/* A peer that was lost without that policy believes itself UpToDate until it connects. */
 	if (await_connection(conv, opts->deadline, &state, err) < 0) {
-		error_context(err, "a peer may be outdated (if DRBD is down there: drbdadm up %s)",
+		error_context(err,
+			      "a peer may be outdated (if DRBD is down there: drbdadm up %s; if it "
+			      "is lost for good: crm resource manage, for the guest, gate and "
+			      "disk)",
 			      conv->resource);
 		return -ENOTCONN;
 	}
