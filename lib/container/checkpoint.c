@@ -62,15 +62,46 @@ static struct store get_store(const struct container *ct)
 	return (struct store){ STORE_DIRECTORY, ct->opts->store };
 }
 
-static int find_dump(const struct container *ct, struct manifest *ret_manifest,
-		     struct ferry_error *err)
-{
-	const struct store_filter authentic = { keyring_accepts, &ct->deadline };
-	const struct store store = get_store(ct);
-	char domain[NAME_SIZE];
+struct dump_search {
+	const char *nonce;
+	struct ferry_deadline deadline;
+};
 
-	return store_find_for(&store, part_domain(ct, PART_DUMP, domain), ct->uuid, &authentic,
-			      ret_manifest, err);
+static int accept_current(const void *arg, const struct manifest *manifest, struct ferry_error *err)
+{
+	const struct dump_search *search = arg;
+
+	if (strcmp(manifest->nonce, search->nonce) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "checkpoint %s is stale",
+				 manifest->id);
+	return keyring_accepts(&search->deadline, manifest, err);
+}
+
+/* The one that the record names, else the latest. After a rollback of the CIB, they can differ. */
+static int find_dump(struct container *ct, struct manifest *ret_manifest, struct ferry_error *err)
+{
+	const struct run_meta reserved = { .state = RUN_META_RESERVED };
+	struct owner_record owner = { 0 };
+	const struct dump_search search = { owner.nonce, ct->deadline };
+	const struct store_filter authentic = { keyring_accepts, &ct->deadline };
+	const struct store_filter current = { accept_current, &search };
+	const struct store store = get_store(ct);
+	char domain[NAME_SIZE], conflict[OWNER_REASON_SIZE];
+	struct manifest named;
+	bool found;
+	int r = store_find_for(&store, part_domain(ct, PART_DUMP, domain), ct->uuid, &authentic,
+			       ret_manifest, err);
+
+	if (r == 0)
+		r = owner_shared_read(&ct->shared, &reserved, ct->deadline, &found, &owner,
+				      conflict, sizeof conflict, err);
+	if (r == 0 && ret_manifest->epoch >= owner.epoch &&
+	    strcmp(ret_manifest->nonce, owner.nonce) != 0 &&
+	    store_find_for(&store, domain, ct->uuid, &current, &named, NULL) == 0) {
+		manifest_clear(ret_manifest);
+		*ret_manifest = named;
+	}
+	return r;
 }
 
 static int expire_local(const struct container *ct, uint64_t epoch, struct ferry_error *err)
@@ -155,7 +186,7 @@ static int read_dump_time(void *arg, void *reply, struct ferry_error *err)
 	const int64_t replica_ms = newest_replica(arg).made_ms;
 
 	*(int64_t *)reply = MAX(manifest.made_ms, replica_ms);
-	return replica_ms ? 0 : r;
+	return replica_ms || manifest.made_ms ? 0 : r;
 }
 
 bool container_predates_checkpoint(struct container *ct, int64_t finished_ms)

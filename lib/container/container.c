@@ -360,6 +360,7 @@ struct owner_store container_owner_store(struct container *ct)
 		.node = ct->opts->node,
 		.deadline = ct->deadline,
 		.shared = &ct->shared,
+		.epoch_base = (uint64_t)wall_ms() / 1000,
 	};
 }
 

@@ -363,6 +363,18 @@ rm /run/runtime/slow-export
 agent stop on_full=fail
 check "the next stop saves the container" ls /var/lib/ferry/checkpoint/redis@container.*.ram
 
+# The CIB is rolled back.
+dumps=/var/lib/ferry/checkpoint
+keep_record() { cibadmin -Q --xpath "$record" >"$tmp/record.xml"; }
+reset_record() { cibadmin -R -o resources -x "$tmp/record.xml"; }
+agent start && keep_record && agent stop
+agent start && agent stop && agent start && agent stop
+reset_record
+agent start && agent stop
+returns "a stale dump of a later epoch does not hide the valid one" 0 start on_stale=fail
+agent stop stop_mode=destroy
+rm -f $dumps/redis@*
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
