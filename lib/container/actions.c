@@ -138,7 +138,7 @@ static int check_namesake(struct container *ct, bool starting, struct ferry_erro
 	if (runs_outside || (due_ms && !container_predates_checkpoint(ct, due_ms)) ||
 	    ((ct->info.name_taken || ct->info.ran_outside) && ct->info.may_have_written &&
 	     !container_predates_checkpoint(ct, ct->info.finished_ms)))
-		r = container_note_namesake(ct, starting, err);
+		r = container_note_namesake(ct, starting || container_has_checkpoint(ct), err);
 	ct->deadline = deadline;
 	return r < 0 ? r : container_check_name(ct, err);
 }

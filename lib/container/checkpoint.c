@@ -200,6 +200,27 @@ bool container_predates_checkpoint(struct container *ct, int64_t finished_ms)
 	       finished_ms + AGE_MARGIN_MS < made_ms;
 }
 
+static int find_current(void *arg, void *reply, struct ferry_error *err)
+{
+	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+	struct container *ct = arg;
+	struct owner_record owner;
+	bool found = false;
+
+	(void)reply;
+	if (owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err) < 0 || !found)
+		return -ENOENT;
+	if (find_dump(ct, &manifest, NULL) == 0 && strcmp(manifest.nonce, owner.nonce) == 0)
+		return 0;
+	return newest_replica(ct).epoch == owner.epoch ? 0 : -ENOENT;
+}
+
+bool container_has_checkpoint(struct container *ct)
+{
+	return bounded("reading the checkpoint", find_current, ct, NULL, 0,
+		       deadline_reserve(ct->deadline, 2, INT32_MAX), NULL) == 0;
+}
+
 /* ---- saving ---- */
 
 struct save {

@@ -29,6 +29,9 @@ int container_load(struct container *ct, const char *fingerprint, struct ferry_e
 
 bool container_is_unusable(int r);
 
+/* Whether a dump of the present epoch is known, even if the owner record does not mention it. */
+bool container_has_checkpoint(struct container *ct);
+
 /* Whether FINISHED_MS, by the wall clock or 0 if unknown, was long before the checkpoint. */
 bool container_predates_checkpoint(struct container *ct, int64_t finished_ms);
 

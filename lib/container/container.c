@@ -807,37 +807,67 @@ int64_t container_revocation_due(const struct container *ct)
 	return path && stat(path, &st) == 0 ? st.st_mtime * INT64_C(1000) : 0;
 }
 
-int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err)
+static bool runs_elsewhere(const struct container *ct, const char *node)
+{
+	const char *const argv[] = { "crm_resource", "--locate",	 "--quiet",
+				     "--resource",   ct->opts->instance, NULL };
+	struct cluster_membership members;
+	g_autofree char *out = NULL;
+
+	return ct->opts->instance && strcmp(node, ct->opts->node) != 0 &&
+	       cluster_get_membership(ct->deadline, &members, NULL) == 0 &&
+	       cluster_has_node(&members, node) &&
+	       run_checked(argv, ct->deadline, &out, NULL) == 0 &&
+	       strcmp(g_strchomp(out), node) == 0;
+}
+
+static bool file_differs(const struct statefile *file, const struct container *ct, const char *text)
+{
+	g_autofree char *noted = NULL;
+
+	return statefile_read(file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
+	       strcmp(noted, text) != 0;
+}
+
+/* revoke_file has the nonce of the epoch that must end, or is empty if that is unknown. */
+int container_note_namesake(struct container *ct, bool stopped, struct ferry_error *err)
 {
 	const struct owner_store store = container_owner_store(ct);
 	const struct owner_guest guest = get_guest(ct);
+	bool found = false, is_new = guest.running || ct->info.name_taken || ct->info.ran_outside;
 	g_autofree char *noted = NULL;
 	struct owner_record owner;
-	bool found = false;
 	int r;
 
-	if (!container_revocation_due(ct) &&
-	    statefile_read(&namesake_file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
+	if (statefile_read(&namesake_file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
 	    strcmp(noted, ct->info.last_run) == 0)
+		is_new = false;
+	if (!is_new && !container_revocation_due(ct))
 		return 0;
 	r = container_claim_store(ct, err);
-	if (r != -EEXIST)
+	if (r != -EEXIST && is_new)
 		statefile_write(&revoke_file, ct->opts->name, "", NULL);
 	if (r < 0)
 		return r;
-	r = starting ? owner_invalidate(&store, &guest, err)
-		     : owner_revoke_saved(&store, &guest, err);
+	r = store.backend->read(&store, &guest.meta, &found, &owner, err);
+	if (r == 0 && found && !is_new && owner.nonce[0] &&
+	    file_differs(&revoke_file, ct, owner.nonce))
+		return statefile_remove(&revoke_file, ct->opts->name, err);
+	if (r == 0)
+		r = stopped ? owner_invalidate(&store, &guest, err)
+			    : owner_revoke_saved(&store, &guest, err);
 	if (r < 0) {
 		/* Without the CIB, only this reaches the other nodes. */
 		owner_shared_advance_file(&ct->shared, deadline_in(SIDECAR_TIMEOUT_MS));
 		owner_shared_set_caching(&ct->shared, false);
 		return r;
 	}
-	statefile_remove(&revoke_file, ct->opts->name, NULL);
-	/* Any later checkpoint is younger than this run, whatever the clocks say. */
-	if (ct->info.last_run[0] &&
-	    owner_cib_read(ct->uuid, ct->deadline, &found, &owner, NULL) == 0 &&
-	    !(found && owner.saved))
+	/* Otherwise the epoch may have ended with a checkpoint that could not be recorded. */
+	if (!found || stopped || owner.saved || runs_elsewhere(ct, owner.node))
+		statefile_remove(&revoke_file, ct->opts->name, NULL);
+	else if (is_new)
+		statefile_write(&revoke_file, ct->opts->name, owner.nonce, NULL);
+	if (ct->info.last_run[0])
 		statefile_write(&namesake_file, ct->opts->name, ct->info.last_run, NULL);
 	return 0;
 }

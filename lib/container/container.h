@@ -221,12 +221,12 @@ int container_adopt(struct container *ct, struct ferry_error *err);
 
 /*
  * Make the saved memory stale, because the container in CT->info may have used its data.
- * STARTING: the resource runs nowhere, so also memory that the record does not mention.
+ * STOPPED: the resource runs nowhere, so also memory that the record does not mention.
  */
-int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err);
+int container_note_namesake(struct container *ct, bool stopped, struct ferry_error *err);
 
 /*
- * When that has last failed, in ms of the wall clock, or 0. It must then be repeated even if the
+ * Since when that is pending, in ms of the wall clock, or 0. It must then be repeated even if the
  * container is gone.
  */
 int64_t container_revocation_due(const struct container *ct);

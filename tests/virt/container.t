@@ -375,6 +375,17 @@ returns "a stale dump of a later epoch does not hide the valid one" 0 start on_s
 agent stop stop_mode=destroy
 rm -f $dumps/redis@*
 
+# As without quorum
+save_unrecorded() { agent start "$@" && keep_record && agent stop "$@" && reset_record; }
+for place in $dumps/ "$tmp"; do
+	save_unrecorded
+	mv $dumps/redis@* "$place" 2>/dev/null
+	podman run -d --name=redis --network none redis
+	agent probe && podman rm redis
+	mv "$place"/redis@* $dumps 2>/dev/null
+	returns "a run by hand makes an unrecorded dump stale" 1 start on_stale=fail
+done
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
