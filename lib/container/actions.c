@@ -123,6 +123,9 @@ static void handle_missing_state(struct container *ct)
 		io_remove_tree(ct->staging);
 	else if (!ct->opts->probe)
 		adopt_or_warn(ct);
+	/* A stop without quorum could not do this. */
+	if (ct->opts->probe && !container_is_active(ct))
+		container_record_checkpoint(ct);
 }
 
 /* The error advises to remove the other container, and then nothing shows that it has run. */

@@ -861,6 +861,20 @@ static void check_silent(const struct container *ct, const struct owner_record *
 	}
 }
 
+/* NODE may have saved it without quorum, and so without a record. SILENT is NULL if all are. */
+static void check_last_node(const struct container *ct, const char *node,
+			    const struct cluster_membership *silent, struct ferry_error *failure)
+{
+	struct cluster_membership members;
+
+	if (strcmp(node, ct->opts->node) == 0 ||
+	    (!silent && cluster_get_membership(ct->deadline, &members, failure) < 0))
+		return;
+	if (cluster_has_node(silent ? silent : &members, node))
+		error_set(failure, OCF_ERR_GENERIC, EAGAIN,
+			  "no answer from ferryd on %s; start that, or set on_stale=boot", node);
+}
+
 /*
  * Returns whether it has fetched anything. REPLACE: also what this node has, which is damaged.
  * FAILURE is set if another node may have a copy that has not come.
@@ -884,6 +898,9 @@ static bool fetch_part(const struct container *ct, enum part part, const struct 
 		*failure = cause;
 	if (ct->opts->checkpoint_peers && owner->saved)
 		check_silent(ct, owner, &silent, failure);
+	else if (ct->opts->checkpoint_peers && ct->opts->stale_fails &&
+		 ct->opts->stop_mode == CONTAINER_CHECKPOINT)
+		check_last_node(ct, owner->node, r < 0 ? NULL : &silent, failure);
 	for (size_t i = 0; i < n; i++) {
 		ferry_cleanup(manifest_clear) struct manifest local = { 0 };
 		const struct catalog_entry *entry = &locations[i].entry;

@@ -386,6 +386,12 @@ for place in $dumps/ "$tmp"; do
 	returns "a run by hand makes an unrecorded dump stale" 1 start on_stale=fail
 done
 
+save_unrecorded
+agent probe
+rm $dumps/redis@*
+returns "a probe records a dump" 1 start on_stale=fail
+agent stop stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
