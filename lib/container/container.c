@@ -45,6 +45,7 @@ static const struct statefile state_file = { STATEFILE_RUN "/container", ".json"
 static const struct statefile failed_file = { STATEFILE_RUN "/container", ".failed", name_valid };
 static const struct statefile lost_file = { STATEFILE_RUN "/container", ".lost", name_valid };
 static const struct statefile namesake_file = { STATEFILE_LIB "/namesake", ".run", name_valid };
+static const struct statefile own_run_file = { STATEFILE_LIB "/namesake", ".own", name_valid };
 static const struct statefile revoke_file = { STATEFILE_LIB "/namesake", ".due", name_valid };
 
 bool container_name_valid(const char *name)
@@ -278,10 +279,26 @@ bool container_should_retry(const struct container *ct, int r, struct ferry_dead
 	return true;
 }
 
+/* False if FILE is missing or empty. */
+static bool file_differs(const struct statefile *file, const struct container *ct, const char *text)
+{
+	g_autofree char *noted = NULL;
+
+	return statefile_read(file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
+	       strcmp(noted, text) != 0;
+}
+
+static const char *format_start(const struct container *ct, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "%lld", (long long)ct->info.started_ms);
+	return buf;
+}
+
 int container_refresh(struct container *ct, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct container_info info;
+	char start[NAME_SIZE];
 	int r;
 
 	do
@@ -290,6 +307,9 @@ int container_refresh(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	ct->info = info;
+	if (info.status == CONTAINER_STOPPED && info.started_ms &&
+	    ct->state.meta.state == RUN_META_NONE)
+		ct->info.ran_outside |= file_differs(&own_run_file, ct, format_start(ct, start));
 	return 0;
 }
 
@@ -346,6 +366,7 @@ void container_forget(struct container *ct)
 		log_warning("%s", err.text);
 	container_set_failed(ct, false);
 	statefile_remove(&lost_file, ct->opts->name, NULL);
+	statefile_remove(&own_run_file, ct->opts->name, NULL);
 	reset_state(ct);
 	r = io_remove_tree(ct->staging);
 	if (r < 0)
@@ -552,7 +573,12 @@ static int dump(const struct owner_guest *guest, struct ferry_error *err)
 static void note_process(struct container *ct)
 {
 	struct container_state *state = &ct->state;
+	char start[NAME_SIZE];
 
+	/* After a reboot, only this tells Ferry's run from a later one by hand. */
+	if (ct->info.started_ms &&
+	    statefile_write(&own_run_file, ct->opts->name, format_start(ct, start), NULL) < 0)
+		statefile_remove(&own_run_file, ct->opts->name, NULL);
 	state->has_healthcheck = ct->info.has_healthcheck;
 	state->pid = ct->info.pid;
 	if (proc_start_time(state->pid, &state->start_time, NULL) < 0)
@@ -819,14 +845,6 @@ static bool runs_elsewhere(const struct container *ct, const char *node)
 	       cluster_has_node(&members, node) &&
 	       run_checked(argv, ct->deadline, &out, NULL) == 0 &&
 	       strcmp(g_strchomp(out), node) == 0;
-}
-
-static bool file_differs(const struct statefile *file, const struct container *ct, const char *text)
-{
-	g_autofree char *noted = NULL;
-
-	return statefile_read(file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
-	       strcmp(noted, text) != 0;
 }
 
 /* revoke_file has the nonce of the epoch that must end, or is empty if that is unknown. */

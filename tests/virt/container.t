@@ -392,6 +392,20 @@ rm $dumps/redis@*
 returns "a probe records a dump" 1 start on_stale=fail
 agent stop stop_mode=destroy
 
+# The node has crashed with a run of 2020, and another one has saved the container since.
+for year in 2020 2021; do
+	agent start $mount
+	edit '.State.StartedAt = "2020-01-01T00:00:00Z" | .Mounts = [{Type: "bind", RW: true}]'
+	agent start $mount
+	cp -r /run/runtime/container /var/lib/ferry/namesake "$tmp"
+	agent stop $mount
+	cp "$tmp/container" /run/runtime && cp -r "$tmp/namesake" /var/lib/ferry
+	edit ".State.StartedAt = \"$year-01-01T00:00:00Z\""
+	returns "only a run by hand counts after a reboot: $year" $((year - 2020)) start $mount \
+		on_stale=fail
+	agent stop stop_mode=destroy
+done
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
