@@ -13,7 +13,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
 
-#define TRIAL_NAME "ferry-trial"
+#define TRIAL_NAME "_ferry-trial" /* no resource can have it: see CONTAINER_NAME_RULE */
 #define TRIAL_BUNDLE STATEFILE_RUN "/trial"
 #define TRIAL_PROGRAM FERRY_PKGLIBEXECDIR "/ferry-trial"
 #define TRIAL_LAST_FD 5 /* see helpers/container/trial.c */
