@@ -527,7 +527,9 @@ static int dump_running(const struct save *save, struct ferry_error *err)
 				 "%s: not enough space for the dump: need %llu bytes, have %llu",
 				 CONTAINER_STAGING, (unsigned long long)needed,
 				 (unsigned long long)available);
-	r = note_mounts(ct, err);
+	r = podman_check_volumes(ct, err);
+	if (r == 0)
+		r = note_mounts(ct, err);
 	if (r == 0)
 		r = flush_mounts(ct, err); /* so that little is left for the downtime */
 	return r < 0 ? r : container_hold(ct, save->pre_dump[0], err);

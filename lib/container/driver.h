@@ -104,5 +104,8 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 /* Have podman check the options and networks in run_opts (else OCF_ERR_INSTALLED). */
 int podman_check_options(const struct container *ct, struct ferry_error *err);
 
+/* -EBUSY if another container uses an anonymous volume, so that no restore could replace it. */
+int podman_check_volumes(const struct container *ct, struct ferry_error *err);
+
 /* The program that podman runs containers with. The caller frees *RET_NAME. */
 int podman_get_runtime(const struct container *ct, char **ret_name, struct ferry_error *err);

@@ -249,6 +249,30 @@ int podman_check_options(const struct container *ct, struct ferry_error *err)
 	return r;
 }
 
+int podman_check_volumes(const struct container *ct, struct ferry_error *err)
+{
+	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++) {
+		g_autofree char *filter =
+			g_strconcat("--filter=volume=", ct->info.anonymous_volumes[i], NULL);
+		const char *const argv[] = { "podman", "ps", "--all", "--format={{.Names}}",
+					     filter,   NULL };
+		g_autofree char *out = NULL;
+		g_auto(GStrv) users = NULL;
+		int r = run_checked(argv, ct->deadline, &out, err);
+
+		if (r < 0)
+			return r;
+		users = g_strsplit(g_strchomp(out), "\n", 0);
+		for (char **user = users; *user; user++)
+			if (strcmp(*user, ct->opts->name) != 0)
+				return error_set(err, OCF_ERR_GENERIC, EBUSY,
+						 "the container %s uses one of its volumes; remove "
+						 "that container",
+						 *user);
+	}
+	return 0;
+}
+
 static bool profile_is_loaded(const char *profile)
 {
 	g_autofree char *line = g_strconcat("\n", profile, " (", NULL);

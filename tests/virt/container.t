@@ -406,6 +406,13 @@ for year in 2020 2021; do
 	agent stop stop_mode=destroy
 done
 
+start_with_volume borrowed
+echo backup >/run/runtime/users
+returns "another container uses its volume: it is not dumped" 1 stop on_full=fail
+check "and runs on" runs
+rm /run/runtime/users
+returns "it is saved once that is gone" 0 stop on_full=fail
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
