@@ -23,6 +23,7 @@
 
 #define NS_PER_MS (1000ULL * 1000)
 #define DEBOUNCE_NS (50 * NS_PER_MS) /* an arriving checkpoint causes several events */
+#define OVERDUE_NS (2000 * NS_PER_MS)
 #define MINUTE_NS (60ULL * 1000 * NS_PER_MS)
 #define PRUNE_MINUTES 60
 #define PRUNE_AGE_MS (24LL * 3600 * 1000)
@@ -59,7 +60,9 @@ struct stores {
 	size_t n_expiries;
 	struct expiry expiries[EXPIRIES_MAX];
 	struct scan *scan;
-	qb_loop_timer_handle scan_timer, minute_timer;
+	size_t n_listed;
+	struct catalog_entry listed[CATALOG_MEMBER_ENTRIES]; /* by the last scan that has ended */
+	qb_loop_timer_handle scan_timer, minute_timer, overdue_timer;
 };
 
 static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid_t parent)
@@ -86,6 +89,15 @@ static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid
 	_exit(0);
 }
 
+/* A scan hangs, was killed or could not begin, so the last list may lack something. */
+static void on_overdue(void *arg)
+{
+	struct stores *stores = arg;
+
+	stores->overdue_timer = 0;
+	stores->on_change(stores->arg, stores->listed, stores->n_listed, true);
+}
+
 static void start_scan(void *arg)
 {
 	struct stores *stores = arg;
@@ -104,6 +116,9 @@ static void start_scan(void *arg)
 	stores->scan->n = 0;
 	stores->scan->done = false;
 	error_clear(&stores->scan->error);
+	if (!stores->overdue_timer)
+		qb_loop_timer_add(stores->loop, QB_LOOP_LOW, OVERDUE_NS, stores, on_overdue,
+				  &stores->overdue_timer);
 	stores->pid = fork();
 	if (stores->pid == 0)
 		scan_main(stores, parent);
@@ -144,6 +159,12 @@ bool stores_child_exited(struct stores *stores, pid_t pid)
 	if (stores->scan->error.code)
 		log_warning("%s", stores->scan->error.text);
 	if (stores->scan->done) {
+		if (stores->overdue_timer)
+			qb_loop_timer_del(stores->loop, stores->overdue_timer);
+		stores->overdue_timer = 0;
+		stores->n_listed = stores->scan->n;
+		memcpy(stores->listed, stores->scan->entries,
+		       stores->n_listed * sizeof *stores->listed);
 		stores->on_change(stores->arg, stores->scan->entries, stores->scan->n,
 				  stores->scan->partial);
 	} else {
@@ -281,6 +302,8 @@ void stores_close(struct stores *stores)
 		return;
 	if (stores->scan_timer)
 		qb_loop_timer_del(stores->loop, stores->scan_timer);
+	if (stores->overdue_timer)
+		qb_loop_timer_del(stores->loop, stores->overdue_timer);
 	if (stores->minute_timer)
 		qb_loop_timer_del(stores->loop, stores->minute_timer);
 	if (stores->inotify_fd >= 0) {
