@@ -154,7 +154,7 @@ edit ".Mounts = [{Type: \"volume\", Name: \"${volume##*/}\", Source: \"$volume/_
 touch /run/runtime/slow-export
 echo "container restore" >/run/runtime/fault
 returns "an export times out and cannot be undone: the stop fails" 1 stop on_full=fail \
-	CRM_meta_timeout=12000
+	pre_dump=false CRM_meta_timeout=12000
 returns "a probe finds podman's dump" 1 probe
 rm -f /run/runtime/slow-export /run/runtime/fault
 returns "the next stop saves it" 0 stop on_full=fail
