@@ -109,24 +109,18 @@ bool fence_is_suspended(const struct drbd_state *state)
 		strcmp(state->suspended_reason, "fencing,quorum") == 0);
 }
 
-/* What was last seen as Inconsistent may have finished its resync as the connection broke. */
-static bool may_be_uptodate(const struct drbd_peer *peer)
+bool fence_peer_is_behind(const struct drbd_peer *peer)
 {
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (!peer->volumes[i].client && (peer->volumes[i].disk == DRBD_DISK_UNKNOWN ||
-						 peer->volumes[i].disk == DRBD_INCONSISTENT))
-			return true;
-	return false;
+	return !fence_peer_in_sync(peer) && !drbd_peer_is_tiebreaker(peer) &&
+	       peer->role != DRBD_PRIMARY;
 }
 
-bool fence_was_skipped(const struct drbd_state *state)
+bool fence_is_ahead(const struct drbd_state *state)
 {
 	if (state->role != DRBD_PRIMARY || state->suspended || !drbd_all_uptodate(state))
 		return false;
-	if (fence_peer_may_catch_up(state))
-		return true;
 	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected && may_be_uptodate(&state->peers[i]))
+		if (fence_peer_is_behind(&state->peers[i]))
 			return true;
 	return state->npeers == 0; /* DRBD 8.4 lists no peer while it is StandAlone */
 }

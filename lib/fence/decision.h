@@ -88,12 +88,14 @@ bool fence_peer_in_sync(const struct drbd_peer *peer);
 /* Whether this is a Primary whose I/O is suspended for fencing, and at most for quorum too. */
 bool fence_is_suspended(const struct drbd_state *state);
 
+/* Whether PEER is a replica that is neither in sync nor a second Primary. */
+bool fence_peer_is_behind(const struct drbd_peer *peer);
+
 /*
- * Whether this Primary writes without a peer for which DRBD may have called no handler. Either the
- * connection was lost during a resync or while there was no fencing policy, as in a conversion, or
- * the peer has outdated itself, which a third node can undo.
+ * Whether this Primary writes while a replica is behind. That must be banned even if DRBD has
+ * called no handler, because it can become UpToDate without this node hearing of it.
  */
-bool fence_was_skipped(const struct drbd_state *state);
+bool fence_is_ahead(const struct drbd_state *state);
 
 /* Whether DRBD lets this node write without a disconnected peer. */
 bool fence_has_outdated_peer(const struct drbd_state *state);

@@ -238,8 +238,8 @@ static int create_ban(const struct view *view, struct ferry_error *err)
 	return pacemaker_create("constraints", ban, deadline_never(), err);
 }
 
-/* Exempt a replica that is in sync again while another one is still away. */
-static int readmit_peers(const struct view *view, struct ferry_error *err)
+/* While one replica is away, follow another that has caught up or has fallen behind. */
+static int update_exemptions(const struct view *view, struct ferry_error *err)
 {
 	g_autofree char *xpath = g_strdup_printf(BAN_XPATH, view->rsc.ban_id, view->self);
 	g_autofree char *ban = format_ban(view);
@@ -250,12 +250,20 @@ static int readmit_peers(const struct view *view, struct ferry_error *err)
 	     fence_cib_nexempt(view->constraints, &view->rsc) > 1))
 		return 0;
 	for (unsigned int i = 0; i < view->drbd.npeers; i++) {
-		if (!fence_peer_in_sync(&view->drbd.peers[i]) ||
-		    !cib_node_name(view->nodes, view->drbd.peers[i].name, node) ||
-		    fence_cib_ban(view->constraints, &view->rsc, view->self, node) !=
-			    FENCE_BAN_PEER)
+		const struct drbd_peer *peer = &view->drbd.peers[i];
+		bool is_banned;
+
+		if (!cib_node_name(view->nodes, peer->name, node))
 			continue;
-		trace_event("readmitting", "%s: %s", view->rsc.ban_id, node);
+		is_banned = fence_cib_ban(view->constraints, &view->rsc, view->self, node) ==
+			    FENCE_BAN_PEER;
+		if (is_banned && fence_peer_in_sync(peer))
+			trace_event("readmitting", "%s: %s", view->rsc.ban_id, node);
+		else if (!is_banned && fence_peer_is_behind(peer) && fence_is_ahead(&view->drbd) &&
+			 is_quorate(view))
+			trace_event("banning", "%s: it is behind", node);
+		else
+			continue;
 		return pacemaker_replace(xpath, ban, deadline_never(), err);
 	}
 	return 0;
@@ -419,26 +427,10 @@ static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 	}
 }
 
-/* A handshake that has succeeded only at the peer's end can leave that UpToDate. */
-static bool peer_claims_uptodate(struct view *view)
+static bool needs_ban(const struct drbd_state *state)
 {
-	struct fence_facts facts = { .flags = 0 };
-
-	if (find_peer_node(view, &view->drbd.peers[0], NULL) == 0)
-		fence_cib_facts(view->cib, &view->rsc, view->self, view->peer, &facts);
-	return (facts.flags & FENCE_PEER_UPTODATE) && facts.role != FENCE_ROLE_STOPPED;
-}
-
-static bool needs_ban(struct view *view)
-{
-	if (fence_was_skipped(&view->drbd))
-		return true;
-	if (!fence_has_outdated_peer(&view->drbd))
-		return false;
-	if (fence_file_is_marked(view->drbd.resource, FENCE_FILE_BANNED))
-		return true;
-	return view->drbd.role == DRBD_PRIMARY && view->drbd.npeers == 1 &&
-	       peer_claims_uptodate(view);
+	return fence_is_ahead(state) || (fence_has_outdated_peer(state) &&
+					 fence_file_is_marked(state->resource, FENCE_FILE_BANNED));
 }
 
 /* Peers must be able to find this node by its host name, even while it is down. */
@@ -471,8 +463,8 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	ban = fence_cib_ban(view.constraints, &view.rsc, view.self, "");
-	if (ban == FENCE_BAN_NONE && needs_ban(&view)) {
-		log_warning("%s: the ban on the outdated peer is missing from the CIB", resource);
+	if (ban == FENCE_BAN_NONE && needs_ban(&view.drbd)) {
+		log_info("%s: banning the replicas that are behind", resource);
 		if (!is_quorate(&view))
 			return 0;
 		r = create_ban(&view, err);
@@ -483,7 +475,7 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	if (ban == FENCE_BAN_PEER) {
 		fence_file_mark(resource, FENCE_FILE_BANNED);
 		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc)))
-			return view.drbd.npeers > 1 ? readmit_peers(&view, err) : 0;
+			return view.drbd.npeers > 1 ? update_exemptions(&view, err) : 0;
 		r = remove_from_ban(&view, view.self, NULL, err);
 		if (r < 0)
 			return r;

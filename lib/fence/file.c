@@ -74,11 +74,8 @@ static bool has_work(const struct drbd_state *state)
 		return !fence_file_is_recent(resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
 	if (fence_is_suspended(state))
 		return true;
-	if (fence_was_skipped(state) || fence_file_is_marked(resource, FENCE_FILE_BANNED))
+	if (fence_is_ahead(state) || fence_file_is_marked(resource, FENCE_FILE_BANNED))
 		return !fence_file_is_recent(resource, FENCE_FILE_BANNED, BANNED_VALID_S);
-	/* Only the CIB shows whether that peer still takes itself for outdated. */
-	if (state->role == DRBD_PRIMARY && fence_has_outdated_peer(state))
-		return !fence_file_is_recent(resource, FENCE_FILE_CLEAR, BANNED_VALID_S);
 	return false;
 }
 

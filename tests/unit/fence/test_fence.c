@@ -298,12 +298,12 @@ static void test_standalone_primary_needs_a_ban(void **state)
 	drbd_state_init(&drbd, "r0");
 	feed(&drbd, "exists resource name:r0 role:Secondary suspended:no");
 	feed(&drbd, "exists device name:r0 volume:0 minor:0 disk:UpToDate");
-	assert_false(fence_was_skipped(&drbd));
+	assert_false(fence_is_ahead(&drbd));
 	feed(&drbd, "change resource name:r0 role:Primary");
-	assert_true(fence_was_skipped(&drbd));
+	assert_true(fence_is_ahead(&drbd));
 }
 
-static void test_outdated_one_of_three_needs_a_ban(void **state)
+static void test_replica_that_is_behind_needs_a_ban(void **state)
 {
 	struct drbd_state drbd;
 
@@ -314,12 +314,12 @@ static void test_outdated_one_of_three_needs_a_ban(void **state)
 	feed(&drbd, "exists connection name:r0 peer-node-id:2 conn-name:c connection:Connecting");
 	feed(&drbd, "exists peer-device name:r0 peer-node-id:2 conn-name:c volume:0 "
 		    "replication:Off peer-disk:Outdated");
-	assert_false(fence_was_skipped(&drbd));
+	assert_true(fence_is_ahead(&drbd));
+	feed(&drbd, "change connection name:r0 peer-node-id:2 connection:Connected");
 	feed(&drbd, "change peer-device name:r0 peer-node-id:2 volume:0 peer-disk:Inconsistent");
-	assert_true(fence_was_skipped(&drbd));
-	feed(&drbd, "change peer-device name:r0 peer-node-id:2 volume:0 peer-disk:Outdated");
-	feed(&drbd, "exists connection name:r0 peer-node-id:1 conn-name:b connection:Connected");
-	assert_true(fence_was_skipped(&drbd));
+	assert_true(fence_is_ahead(&drbd));
+	feed(&drbd, "change peer-device name:r0 peer-node-id:2 volume:0 peer-disk:UpToDate");
+	assert_false(fence_is_ahead(&drbd));
 }
 
 static int require_fencing(const char *property, const char *value, const char *resources)
@@ -370,7 +370,7 @@ int main(void)
 		cmocka_unit_test(test_drbd9_calls),
 		cmocka_unit_test(test_no_detach_with_requests_in_flight),
 		cmocka_unit_test(test_standalone_primary_needs_a_ban),
-		cmocka_unit_test(test_outdated_one_of_three_needs_a_ban),
+		cmocka_unit_test(test_replica_that_is_behind_needs_a_ban),
 		cmocka_unit_test(test_require_fencing),
 	};
 
