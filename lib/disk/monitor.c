@@ -144,7 +144,7 @@ static void refresh_config_and_connection(const struct disk_opts *opts,
 		log_warning("%s", cause.text);
 }
 
-/* A resource that Pacemaker finds running gets no start, which would apply its files. */
+/* Pacemaker may have found it running, or somebody may have adjusted it to an unsafe file. */
 static void restore_safety(const struct disk_opts *opts)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, REFRESH_TIMEOUT_MS);
@@ -229,7 +229,7 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 		cluster_recheck_promotion(opts->instance);
 	drbd_read_last_attempt(ret_state);
 	refresh_config_and_connection(opts, ret_state);
-	if (opts->probe && opts->instance)
+	if (opts->instance && (opts->probe || ret_state->role == DRBD_PRIMARY))
 		restore_safety(opts);
 	reconcile_fencing(opts, ret_state);
 	r = check_health(opts, ret_state, err);

@@ -275,11 +275,12 @@ int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
 		return 0;
 	policy = g_strconcat("--fencing=", conf.fencing, NULL);
 	r = drbd_show(resource, deadline, &settings, err);
+	/* First, because DRBD refuses resource-and-stonith with protocol A. */
+	if (r == 0 && conf.protocol == 'C' && has_setting(settings, "protocol", "A|B"))
+		r = set_options(resource, "net-options", "--protocol=C", NULL, deadline, err);
 	if (r == 0 && strcmp(conf.fencing, "dont-care") != 0 &&
 	    has_setting(settings, "fencing", WEAK_FENCING))
 		r = set_options(resource, fencing_command, policy, NULL, deadline, err);
-	if (r == 0 && conf.protocol == 'C' && has_setting(settings, "protocol", "A|B"))
-		r = set_options(resource, "net-options", "--protocol=C", NULL, deadline, err);
 	if (r == 0 && !conf.auto_promote && has_setting(settings, "auto-promote", "yes"))
 		r = set_options(resource, "resource-options", "--auto-promote=no", NULL, deadline,
 				err);

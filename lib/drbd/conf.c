@@ -117,7 +117,10 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 		r = read_option(scope, "net", key, policy, sizeof policy, &found, err);
 		if (r < 0)
 			return r;
-		conf->resolves_split_brain |= found && strcmp(policy, "disconnect") != 0;
+		if (found) /* which overrides the common section */
+			conf->resolves_split_brain &= ~(1U << primaries);
+		if (found && strcmp(policy, "disconnect") != 0)
+			conf->resolves_split_brain |= 1U << primaries;
 	}
 
 	r = read_flag(scope, "net", "allow-two-primaries", &conf->allow_two_primaries, &found, err);
@@ -478,6 +481,11 @@ void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *f
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "DRBD resource %s: crm-unfence-peer can remove a ban that is still "
 			  "needed; use only the handlers of ferry-fence(8)",
+			  conf->resource);
+	if (conf->resolves_split_brain)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s may discard one side of a split brain by itself; set "
+			  "every after-sb option to disconnect",
 			  conf->resource);
 	if (drbd_conf_lacks_resync_handler(conf))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,

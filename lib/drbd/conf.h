@@ -38,7 +38,7 @@ struct drbd_conf {
 	char fencing[32]; /* "dont-care" if not set, which is DRBD's default */
 	char quorum[16]; /* "" if not set */
 	bool allow_two_primaries;
-	bool resolves_split_brain; /* some after-sb-* policy is not "disconnect" */
+	unsigned int resolves_split_brain; /* bit N: after-sb-Npri is not "disconnect" */
 	bool auto_promote; /* DRBD 9 defaults to yes */
 	bool auto_promote_set; /* configured explicitly */
 	char cram_hmac_alg[64], shared_secret[256]; /* "" if not set */

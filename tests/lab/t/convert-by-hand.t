@@ -58,9 +58,8 @@ ok "the peer's XML has that edit" on node2 'grep edited-meanwhile /etc/ferry/vm1
 ok "the probe restores the fencing policy" \
 	wait_until "the policy" 60 kernel_has node1 'fencing\s+resource-and-stonith'
 wait_cluster_idle 120
-ok "the protocol is weakened" on node1 'drbdadm net-options --protocol=A vm1'
-admin 'crm_resource --refresh -r disk-vm1 -N node1' >/dev/null
-ok "a probe restores that too" wait_until "the protocol" 60 on node1 \
+ok "the protocol is weakened" on node1 'drbdadm net-options --protocol=B vm1'
+ok "the monitor restores that too" wait_until "the protocol" 60 on node1 \
 	'drbdsetup show --show-defaults vm1 | grep -E "protocol\s+C"'
 wait_cluster_idle 120
 fencing_off

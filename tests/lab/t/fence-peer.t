@@ -22,6 +22,8 @@ validate_with 's,/usr/sbin/ferry-fence fence-peer,/usr/lib/drbd/crm-fence-peer.9
 expect_result "validation reports DRBD's own handler" 5 'loses writes'
 validate_with 's,/usr/sbin/ferry-fence unfence-peer,/usr/lib/drbd/crm-unfence-peer.sh,'
 expect_result "validation reports DRBD's own unfence handler" 5 crm-unfence-peer
+validate_with 's,1pri disconnect,1pri discard-secondary,'
+expect_result "validation reports a policy that discards data" 5 'split brain'
 validate_with 's,/usr/sbin/,/opt/,'
 expect_result "validation reports a handler that is not installed" 5 \
 	'/opt/ferry-fence is not installed'
