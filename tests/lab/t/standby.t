@@ -32,6 +32,7 @@ for round in 1 2; do
 	ok "standby of $at ($round): $(witness_since r0 "$since")" witness_since r0 "$since"
 	ok "$to reports the lost redundancy" \
 		wait_until "the degradation attribute" 60 degradation_is $to r0 disconnected
+	ok "and bans $at before its resync" wait_until "the ban" 60 ban_exempts node3 r0 $to
 	none "the standby causes no failed action" failed_actions
 	if [ $round = 1 ]; then
 		online_late "$at"
