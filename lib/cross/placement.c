@@ -25,6 +25,7 @@
 #include "lib/virt/validate.h"
 
 #define MIB (1024 * 1024)
+#define NVRAM_NAMES 10
 #define IMAGES_DIR "/var/lib/libvirt/images"
 
 struct plan {
@@ -369,17 +370,49 @@ static int replace_disks(const struct plan *plan, char **xml, struct ferry_error
 	return definition_format(conv, true, xml, err);
 }
 
+/* Returns 1 if PATH exists here or on one of OTHERS, 0 if not, or -errno if that is unknown. */
+static int is_taken(const struct plan *plan, char **others, const char *path)
+{
+	json_auto struct json_object *offer = json_object_new_object();
+
+	if (access(path, F_OK) == 0)
+		return 1;
+	json_add_string(offer, "source", path);
+	for (char **node = others; node && *node; node++) {
+		json_auto struct json_object *reply = NULL;
+		int r = node_call(*node, &sharing_op_check, offer, plan->opts.deadline, &reply,
+				  NULL);
+
+		if (r < 0 && r != -ENOPKG)
+			return r;
+		if (r == 0 && json_get_number(reply, "sharing") != SHARING_ABSENT)
+			return 1;
+	}
+	return 0;
+}
+
 /* A file that exists belongs to a renamed domain, or to the guest's own old disks. */
 static void choose_nvram(const struct plan *plan)
 {
 	const char *wanted = plan->live->firmware.nvram;
 	const int stem = (int)strlen(wanted) - (g_str_has_suffix(wanted, ".fd") ? 3 : 0);
 	char *path = plan->end->record.new_nvram;
+	g_auto(GStrv) others = NULL;
+	char self[NAME_SIZE];
+	int r;
 
 	strcpy(path, wanted);
-	for (unsigned int n = 2; path[0] && access(path, F_OK) == 0; n++)
+	if (!path[0])
+		return;
+	r = plan->cib ? cross_list_nodes(plan->opts.deadline, self, &others, NULL) : 0;
+	for (unsigned int n = 2;
+	     r >= 0 && (r = is_taken(plan, others, path)) > 0 && n < NVRAM_NAMES; n++)
 		snprintf(path, sizeof plan->end->record.new_nvram, "%.*s-%u.fd", MIN(stem, 480),
 			 wanted, n);
+	/* No node has a file with the ID of this migration. */
+	if (r != 0)
+		snprintf(path, sizeof plan->end->record.new_nvram, "%.*s-%s.fd", MIN(stem, 440),
+			 wanted, plan->end->record.id);
 }
 
 static int replace_nvram(const struct plan *plan, char **xml, struct ferry_error *err)
