@@ -126,8 +126,8 @@ int cross_bar_definition(struct cross_end *end, struct ferry_error *err);
 bool cross_is_proved_sent(const struct cross_end *end);
 
 /*
- * Returns 1 if the guest may have been started on another node of the source's cluster since the
- * migration began, else 0; or -EINPROGRESS if a node does not tell.
+ * Returns 1 if the guest is running on another node of the source's cluster; 0 if none has started
+ * it since the migration began; or -EINPROGRESS if that is unknown.
  */
 int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err);
 

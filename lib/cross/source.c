@@ -183,7 +183,13 @@ static int was_started(struct json_object *args, struct json_object *reply,
 	(void)deadline;
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
 		return -EINVAL;
-	started = virt_find_instance(domain, NULL) != 0 || qemu_log_changed(domain, since_ms);
+	started = virt_find_instance(NULL, json_get_string(args, "uuid")) > 0;
+	if (!started && virt_find_instance(domain, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ENODATA,
+				 "a domain of that name may be running");
+	/* A refused start and a rotation change the log too. */
+	if (!started && qemu_log_changed(domain, since_ms))
+		return error_set(err, OCF_ERR_GENERIC, ENODATA, "libvirt's log of it has changed");
 	json_add(reply, "started", json_object_new_boolean(started));
 	return 0;
 }
@@ -208,6 +214,7 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
 		json_add_string(args, "domain", domain);
+		json_add_string(args, "uuid", record->uuid);
 		json_add(args, "age_ms", json_object_new_int64(record->since_ms > 0 ? age_ms : 0));
 		r = node_call(*node, &cross_op_started, args, end->opts->deadline, &reply, &cause);
 		if (r == -ENOPKG) /* It may be only for quorum. */
@@ -221,8 +228,8 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 					 domain, record->host, *node, cause.text, record->host,
 					 domain);
 		if (json_get_bool(reply, "started")) {
-			log_warning("%s may have run on %s, so its migrated memory is stale",
-				    domain, *node);
+			log_warning("%s was started on %s, so its migrated memory is stale", domain,
+				    *node);
 			return 1;
 		}
 	}

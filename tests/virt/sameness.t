@@ -151,7 +151,8 @@ gives "a silent node of the source's cluster delays the commit" 1 "until node3 c
 echo '192.0.2.2 node3' >>/etc/hosts
 on2 sh -c 'mkdir -p /var/log/libvirt/qemu && echo starting up >>/var/log/libvirt/qemu/vm1.log'
 ferry recover vm1
-expect_output "a start on that node prevents it" "may have run on node3"
+expect_output "so does a change of its log" "log of it has changed" "use --discard there"
+check "the arrived memory is kept" grep -q arrived "$state2/cross/vm1.json"
 check "the migration is not committed" not grep -s committed $record "$tmp/output"
 cibadmin -M -o nodes -X '<node id="3" uname="node3.invalid"/>'
 in_doubt '.state = "committed" | .guest.instance = "vm1"'
