@@ -193,11 +193,14 @@ static void show_result(const struct cli *cli, struct json_object *report)
 	const char *resource = json_get_string(report, "outdated_drbd_resource");
 	g_autofree char *downtime = format_duration(json_get_number(report, "downtime_ms"));
 	const bool measured = json_object_object_get(report, "downtime_ms");
+	const bool running = json_get_bool(report, "running");
 
-	say_line(cli, "%s is running on %s%s%s%s.", json_get_string(report, "guest"),
-		 json_get_string(report, "host"),
+	say_line(cli, "%s %s %s%s%s%s.", json_get_string(report, "guest"),
+		 running ? "is running on" : "belongs to", json_get_string(report, "host"),
 		 json_get_bool(report, "cluster") ? ", managed by Pacemaker" : "",
 		 measured ? "; downtime " : "", measured ? downtime : "");
+	if (!running)
+		say_line(cli, "It was not seen running; run there: virsh list --all");
 	if (resource[0])
 		say_line(cli,
 			 "These are outdated now. When you wish, delete them and the DRBD resource "

@@ -376,8 +376,11 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 static void send_state(const struct cross_end *end, struct session *session, int64_t downtime_ms)
 {
 	struct json_object *message = json_object_new_object();
+	struct domstatus status;
 
 	json_add_string(message, "state", cross_state_name(end->record.state));
+	if (end->record.state == CROSS_NONE && virt_status_active(end->record.conv.domain, &status))
+		json_add(message, "running", json_object_new_boolean(status.state == VIRT_RUNNING));
 	if (downtime_ms >= 0)
 		json_add(message, "downtime_ms", json_object_new_int64(downtime_ms));
 	session_send(session, message);

@@ -513,6 +513,8 @@ static int read_state(struct sender *sender, struct ferry_deadline deadline)
 	if (r <= 0)
 		return r;
 	sender->peer = cross_state_parse(json_get_string(message, "state"));
+	json_add(sender->report, "running",
+		 json_object_new_boolean(json_get_bool(message, "running")));
 	if (json_object_object_get(message, "downtime_ms"))
 		json_add(sender->report, "downtime_ms",
 			 json_object_new_int64(json_get_number(message, "downtime_ms")));
