@@ -12,11 +12,13 @@
 #include "lib/guest/firmware.h"
 #include "lib/node/sharing.h"
 #include "lib/util/blockdev.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
 #include "lib/virt/block.h"
+#include "lib/virt/hypervisor.h"
 
 #define IMAGES_FORMAT 1
 
@@ -136,6 +138,33 @@ static char *describe_data(const struct domxml_disk *disk, const char *path,
 	return g_strdup_printf("may have data (%s)", r < 0 ? cause.text : result.err);
 }
 
+/* NULL unless another domain's XML in DIR has the disk with this ID. The caller frees it. */
+static char *describe_user(const struct colo_opts *opts, const char *dir, const char *id,
+			   struct ferry_deadline deadline)
+{
+	g_autoptr(GDir) files = g_dir_open(dir, 0, NULL);
+	const char *name;
+
+	while (files && (name = g_dir_read_name(files))) {
+		g_autofree char *file = g_build_filename(dir, name, NULL), *xml = NULL;
+		g_autofree struct domxml *def = NULL;
+		size_t len;
+
+		if (!g_str_has_suffix(name, ".xml") ||
+		    io_read_file(file, DOMXML_MAX, &xml, &len) < 0 ||
+		    domxml_new(xml, len, &def, NULL) < 0 || strcmp(def->name, opts->domain) == 0)
+			continue;
+		for (unsigned int i = 0; i < def->ndisks; i++) {
+			g_autofree char *path = NULL, *other = NULL;
+
+			if (get_path(opts, &def->disks[i], deadline, &path, NULL) == 0 &&
+			    blockdev_get_id(path, &other) == 0 && strcmp(id, other) == 0)
+				return g_strconcat("is a disk of the domain ", def->name, NULL);
+		}
+	}
+	return NULL;
+}
+
 static int check_disk(const struct colo_opts *opts, const struct proof *proof,
 		      const struct domxml_disk *disk, const char *path,
 		      struct ferry_deadline deadline, struct ferry_error *err)
@@ -156,7 +185,10 @@ static int check_disk(const struct colo_opts *opts, const struct proof *proof,
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s", path, strerror(-r));
 	if (is_proved(proof, disk, path, id))
 		return 0;
-	if (!proof->given_up)
+	problem = describe_user(opts, hypervisor_get()->config_dir, id, deadline);
+	if (!problem)
+		problem = describe_user(opts, CONFIG_DIR, id, deadline);
+	if (!problem && !proof->given_up)
 		problem = describe_data(disk, path, deadline);
 	if (problem)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,

@@ -181,6 +181,10 @@ accepted "the replica that it has become"
 
 new_node
 head -c 4M /dev/zero >$image
+domain_xml other "$(disk file "file='$image'")" >"$tmp/other.xml"
+virsh -q define "$tmp/other.xml" >/dev/null
+refused "another domain's empty image"
+virsh -q undefine other >/dev/null
 accepted "an empty image"
 
 new_node
