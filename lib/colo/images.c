@@ -21,6 +21,7 @@
 #include "lib/virt/hypervisor.h"
 
 #define IMAGES_FORMAT 1
+#define SAMPLE_SIZE (16 << 20)
 
 /* Only a disk that is full of zeros has to be read to its end. */
 #define READ_TIMEOUT_MS 60000
@@ -205,6 +206,69 @@ static int check_disk(const struct colo_opts *opts, const struct proof *proof,
 			 path, opts->domain, quoted);
 }
 
+/* The path of a read-only disk of DEF that is in KNOWN and not in EXCEPT. The caller frees it. */
+static char *find_read_only(const struct colo_opts *opts, const struct domxml *def,
+			    struct json_object *known, struct json_object *except,
+			    struct ferry_deadline deadline)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		g_autofree char *path = NULL, *id = NULL;
+
+		if (disk->readonly && get_path(opts, disk, deadline, &path, NULL) == 0 &&
+		    json_object_object_get(known, path) && blockdev_get_id(path, &id) == 0 &&
+		    is_recorded(known, path, id) && !is_recorded(except, path, id))
+			return take_ptr(path);
+	}
+	return NULL;
+}
+
+/* Nothing copies a disk that has become read-only, and the primary may have written it before. */
+static int check_read_only(const struct colo_opts *opts, const struct domxml *def,
+			   struct json_object *record, struct ferry_deadline deadline,
+			   struct ferry_error *err)
+{
+	struct json_object *discarded = json_object_object_get(record, "discarded");
+	g_autofree char *path = find_read_only(opts, def, json_object_object_get(record, "images"),
+					       discarded, deadline);
+	g_autofree char *quoted = NULL;
+
+	if (!path)
+		path = find_read_only(opts, def, json_object_object_get(record, "outdated"),
+				      discarded, deadline);
+	if (!path)
+		return 0;
+	quoted = g_shell_quote(path);
+	return error_set(err, OCF_ERR_INSTALLED, ESTALE,
+			 "the read-only %s may be outdated; copy it from the primary, and then "
+			 "run on that node: ferry-colo discard %s --disk %s --yes",
+			 path, opts->domain, quoted);
+}
+
+struct json_object *colo_images_sample(const struct colo_opts *opts, const struct domxml *def,
+				       struct ferry_deadline deadline)
+{
+	struct json_object *samples = json_object_new_object();
+	g_autofree guchar *data = g_malloc(SAMPLE_SIZE);
+
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		g_autofree char *path = NULL, *digest = NULL, *sample = NULL;
+		ferry_autoclose int fd = -1;
+		ssize_t len;
+
+		if (!disk->readonly || strcmp(disk->device, "disk") != 0 ||
+		    get_path(opts, disk, deadline, &path, NULL) < 0)
+			continue;
+		fd = open(path, O_RDONLY | O_CLOEXEC);
+		len = fd < 0 ? -1 : read(fd, data, SAMPLE_SIZE);
+		if (len < 0)
+			continue;
+		digest = g_compute_checksum_for_data(G_CHECKSUM_SHA256, data, (size_t)len);
+		sample = g_strdup_printf("%lld %s", (long long)lseek(fd, 0, SEEK_END), digest);
+		json_add_string(samples, disk->target, sample);
+	}
+	return samples;
+}
+
 /* After a takeover, this node would boot that guest instead, or take its QEMU for this one's. */
 static int check_config(const struct colo_opts *opts, const struct domxml *config,
 			const struct domxml *def, struct ferry_error *err)
@@ -294,7 +358,7 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 			return r;
 		}
 	}
-	return 0;
+	return check_read_only(opts, def, record, deadline, err);
 }
 
 /* Add the IDs of DEF's replicated disks to IMAGES, by path. Those in KEPT take precedence. */
@@ -357,6 +421,7 @@ int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *de
 			   struct ferry_deadline deadline, struct ferry_error *err)
 {
 	json_auto struct json_object *record = NULL, *images = json_object_new_object();
+	g_autofree char *read_only = NULL;
 	const char *path;
 	int r = read_record(opts->domain, &record, err);
 
@@ -368,6 +433,10 @@ int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *de
 	path = find_replacement(images, json_object_object_get(record, "images"));
 	if (!path)
 		path = find_recorded(images, json_object_object_get(record, "outdated"));
+	if (!path)
+		path = read_only =
+			find_read_only(opts, def, json_object_object_get(record, "outdated"), NULL,
+				       deadline);
 	if (!path)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, ESTALE,
@@ -471,6 +540,10 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 	add_omitted(outdated, json_object_object_get(old, "outdated"), images);
 	if (use == COLO_IMAGES_SYNC) {
 		omits = add_omitted(outdated, known, images);
+		/* These have passed check_read_only(). */
+		for (char *path; (path = find_read_only(opts, def, outdated, NULL, deadline));
+		     g_free(path))
+			json_object_object_del(outdated, path);
 		omits |= add_omitted_file(outdated, json_get_string(old, "nvram"),
 					  def->firmware.nvram);
 		omits |= add_omitted_file(outdated, json_get_string(old, "tpm"), def->firmware.tpm);

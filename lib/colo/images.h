@@ -21,6 +21,13 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		      struct json_object *offers, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
+/*
+ * The size of each read-only disk of DEF and a digest of its beginning, by target. The supervisor
+ * cannot wait for all of a large one. The caller releases the result.
+ */
+struct json_object *colo_images_sample(const struct colo_opts *opts, const struct domxml *def,
+				       struct ferry_deadline deadline);
+
 /* -ESTALE if a disk of DEF is outdated, or replaces a recorded one. Others may come and go. */
 int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *def,
 			   struct ferry_deadline deadline, struct ferry_error *err);

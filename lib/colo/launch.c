@@ -196,6 +196,24 @@ static struct json_object *read_sharing(const struct colo_offer *offer)
 	return json_read_object(offer->sharing, strlen(offer->sharing), NULL);
 }
 
+/* The guest's memory has cached parts of its read-only disks. */
+static int check_samples(const struct launch *launch, const struct domxml *def,
+			 struct json_object *offered, struct ferry_error *err)
+{
+	json_auto struct json_object *own = colo_images_sample(launch->opts, def, launch->deadline);
+
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		const char *sample = json_get_string(offered, disk->target);
+
+		if (sample[0] && strcmp(sample, json_get_string(own, disk->target)) != 0)
+			return error_set(err, OCF_ERR_INSTALLED, ESTALE,
+					 "disk %s: the read-only %s is missing or different; "
+					 "copy it from %s",
+					 disk->target, disk->source, launch->opts->peer);
+	}
+	return 0;
+}
+
 static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct launch *launch = arg;
@@ -216,6 +234,7 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	    colo_check_same_qemu(version, launch->offer->qemu_version, opts->peer, err) < 0 ||
 	    colo_check_memory(def, true, err) < 0 ||
 	    colo_images_check(opts, def, offers, launch->deadline, err) < 0 ||
+	    check_samples(launch, def, json_object_object_get(sharing, "samples"), err) < 0 ||
 	    create_config(opts->config, xml, err) < 0 || create_images(launch, def, err) < 0)
 		return -EINVAL;
 	/* A record that still names other disks would let this node boot those. */
@@ -244,15 +263,16 @@ int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer 
 		       launch.deadline, err);
 }
 
-static int begin_sharing(struct description *description, struct ferry_deadline deadline,
-			 struct ferry_error *err)
+static int begin_sharing(const struct launch *launch, const struct domxml *def,
+			 struct description *description, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object();
 	json_auto struct json_object *sharing = json_object_new_object();
 	int r;
 
 	json_add_string(args, "xml", description->xml);
-	r = sharing_op_begin.run(args, sharing, deadline, err);
+	json_add(sharing, "samples", colo_images_sample(launch->opts, def, launch->deadline));
+	r = sharing_op_begin.run(args, sharing, launch->deadline, err);
 	if (r == 0)
 		g_strlcpy(description->sharing, json_object_to_json_string(sharing),
 			  COLO_SHARING_SIZE);
@@ -283,7 +303,7 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG, "the domain XML exceeds %d KiB",
 				 COLO_XML_MAX / 1024);
 	r = get_devices(dom, &description->devices, err);
-	return r < 0 ? r : begin_sharing(description, launch->deadline, err);
+	return r < 0 ? r : begin_sharing(launch, def, description, err);
 }
 
 int colo_describe(const struct colo_opts *opts, struct colo_offer *offer,

@@ -287,6 +287,23 @@ is "a flat copy does not get it" "$(bases)" 0
 colo claim vm1 --force && colo claim vm1 --force
 is "nor after a claim" "$(bases)" 0
 
+new_node
+accepted "a disk that is still writable"
+read_only=$(echo "$xml" | sed 's|</disk>|<readonly/>&|')
+step receive "$read_only"
+expect_output "refused: its old copy, once it is read-only" "$image may be outdated"
+virsh -q destroy vm1 >/dev/null 2>&1
+colo discard vm1 --disk $image --yes
+accepted "its new copy" "$read_only"
+accepted "that copy again" "$read_only"
+echo "$read_only" | create
+# The secondary runs the emulator after the offer is made, and before it reads the disk.
+sed -i "1a echo other 1<>$image" /usr/local/bin/qemu
+step receive-own
+expect_output "refused: a read-only disk with other data" "is missing or different"
+sed -i 2d /usr/local/bin/qemu
+virsh -q destroy vm1 >/dev/null
+
 # supervise PHASE: boot the guest, and give it a supervisor in that phase, which an old QEMU cannot
 supervise() {
 	returns "$1: a supervisor starts" 0 start
