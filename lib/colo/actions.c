@@ -226,11 +226,19 @@ static int shut_down(const struct colo_action *action, bool started, struct ferr
 	struct shutdown shutdown = { &action->opts,
 				     deadline_reserve(action->deadline, KILL_SHARE, KILL_MAX_MS) };
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	enum colo_disk disk;
 	int r = 0;
 
 	if (started)
 		r = reach(action, COLO_GOAL_SHUT_DOWN, is_alone, shutdown.deadline, &cause);
 	shutdown.deadline = deadline_min(shutdown.deadline, action->shutdown_timeout_s * 1000LL);
+	/* Without the supervisor, only a guest that the peer cannot run may be resumed. */
+	colo_disk_read(domain, &disk, NULL);
+	if (r < 0 && disk == COLO_DISK_NEWEST && !deadline_passed(shutdown.deadline)) {
+		log_warning("%s", cause.text);
+		error_clear(&cause);
+		r = 0;
+	}
 	if (r == 0 && colo_find_guest(&action->opts) != 0)
 		r = bounded("shutting down", shut_down_domain, &shutdown, NULL, 0,
 			    shutdown.deadline, &cause);

@@ -15,6 +15,7 @@
 /* Longer than any step of the supervisor. */
 #define STALE_MS 300000
 #define RECORD_SIZE 32
+#define RESERVED_SIZE 8192
 
 #define RUN_DIR STATEFILE_RUN "/colo"
 
@@ -53,11 +54,41 @@ int colo_disk_write(const char *domain, enum colo_disk disk, struct ferry_error 
 	return statefile_write(&disk_file, domain, text, err);
 }
 
+/* Likewise if /run is full. The padding reserves the space, and the lock keeps readers out. */
+static int write_reserved(const struct statefile *file, const char *domain, struct json_object *obj,
+			  struct ferry_error *err)
+{
+	g_autofree char *path = statefile_path(file, domain, NULL);
+	g_autofree char *json = json_write_line(json_object_get(obj));
+	g_autofree char *text =
+		json ? g_strdup_printf("%-*s\n", RESERVED_SIZE - 1, g_strchomp(json)) : NULL;
+	ferry_autoclose int fd = -1;
+
+	if (statefile_write(file, domain, text, NULL) == 0)
+		return 0;
+	fd = path && text ? open(path, O_WRONLY | O_CLOEXEC) : -1;
+	if (fd >= 0 && lseek(fd, 0, SEEK_END) == (off_t)strlen(text) && flock(fd, LOCK_EX) == 0 &&
+	    io_pwrite_all(fd, text, strlen(text), 0) == 0)
+		return 0;
+	return statefile_write(file, domain, text, err);
+}
+
+static int read_reserved(const struct statefile *file, const char *domain,
+			 struct json_object **ret_obj, struct ferry_error *err)
+{
+	g_autofree char *path = statefile_path(file, domain, NULL);
+	ferry_autoclose int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+
+	if (fd >= 0)
+		flock(fd, LOCK_SH);
+	return statefile_read_json(file, domain, ret_obj, err);
+}
+
 int colo_goal_read(const char *domain, enum colo_goal *ret_goal, uint64_t *ret_serial,
 		   struct ferry_error *err)
 {
 	json_auto struct json_object *obj = NULL;
-	int r = statefile_read_json(&goal_file, domain, &obj, err);
+	int r = read_reserved(&goal_file, domain, &obj, err);
 
 	if (r < 0)
 		return r;
@@ -73,13 +104,13 @@ int colo_goal_write(const char *domain, enum colo_goal goal, uint64_t *ret_seria
 	*ret_serial = (uint64_t)g_get_monotonic_time();
 	json_add_string(obj, "goal", colo_goal_name(goal));
 	json_add(obj, "serial", json_object_new_uint64(*ret_serial));
-	return statefile_write_json(&goal_file, domain, obj, err);
+	return write_reserved(&goal_file, domain, obj, err);
 }
 
 int colo_status_read(const char *domain, struct colo_status *ret_status, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = NULL;
-	int r = statefile_read_json(&status_file, domain, &obj, err);
+	int r = read_reserved(&status_file, domain, &obj, err);
 
 	*ret_status = (struct colo_status){ 0 };
 	if (r < 0)
@@ -95,7 +126,7 @@ int colo_status_write(const char *domain, const struct colo_status *status, stru
 	json_auto struct json_object *obj = colo_status_format(status);
 
 	json_add(obj, "written", json_object_new_int64(now_ms())); /* the wall clock may be set */
-	return statefile_write_json(&status_file, domain, obj, err);
+	return write_reserved(&status_file, domain, obj, err);
 }
 
 bool colo_status_is_stale(const char *domain)
@@ -103,7 +134,7 @@ bool colo_status_is_stale(const char *domain)
 	json_auto struct json_object *obj = NULL;
 	int64_t written;
 
-	return statefile_read_json(&status_file, domain, &obj, NULL) == 0 &&
+	return read_reserved(&status_file, domain, &obj, NULL) == 0 &&
 	       json_read_i64(obj, "written", &written, NULL) == 0 && now_ms() - written > STALE_MS;
 }
 

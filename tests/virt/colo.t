@@ -329,6 +329,15 @@ does_not_boot "the image below the snapshot"
 guest "$(disk file "file='/srv/vm1.top'" qcow2)" >/etc/ferry/vm1.xml
 boots "the snapshot's overlay"
 
+mkdir -p /run/ferry/colo && mount -t tmpfs -o size=1M full /run/ferry/colo
+supervise unprotected
+agent promote
+head -c 2M /dev/zero >/run/ferry/colo/filler 2>/dev/null
+returns "a promotion needs no space in /run" 0 promote
+returns "nor does a stop" 0 stop
+umount /run/ferry/colo
+until_true 60 forgotten
+
 supervise primary
 colo status vm1 >"$tmp/output"
 expect_output "a primary needs the peer's supervisor" "not protected: the other node"
