@@ -369,6 +369,10 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 		*ret_code = OCF_RUNNING_PROMOTED;
 		return 0;
 	}
+	if (status.self.member.phase == COLO_TAKING_OVER && status.self.problem[0]) {
+		*ret_code = OCF_DEGRADED;
+		error_set(err, OCF_DEGRADED, 0, "%s: %s", domain, status.self.problem);
+	}
 	/* The stop that a demote has expected was not carried out. */
 	if (goal != COLO_GOAL_STANDBY && status.self.member.phase == COLO_IDLE &&
 	    set_standby(action, err) < 0)

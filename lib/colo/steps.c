@@ -419,8 +419,14 @@ int64_t supervisor_step(struct supervisor *sv, struct colo_decision decision)
 	const enum colo_step step = decision.step;
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (run_step(sv, decision, &err) == 0)
+	if (run_step(sv, decision, &err) == 0) {
+		if (step == COLO_TAKE_OVER)
+			supervisor_set_problem(sv, "");
 		return step == COLO_SYNCHRONIZE || step == COLO_REFUSE ? POLL_MS : 0;
+	}
+	if (step == COLO_TAKE_OVER)
+		error_context(&err, "the takeover is being retried (a restart of the resource "
+				    "gives up the memory)");
 	supervisor_set_problem(sv, err.text);
 	/* The guest may be waiting for the step that cleans up. */
 	return step == COLO_SYNCHRONIZE ? 0 : FAILED_STEP_MS;

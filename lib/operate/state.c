@@ -303,6 +303,8 @@ static void read_colo(struct json_object *colo, const char *node, struct guest_s
 	state->node = node;
 	if (state->state == STATE_UNKNOWN || state->state == STATE_STOPPED || phase == COLO_HELD)
 		state->state = phase == COLO_HELD ? STATE_HELD : STATE_RUNNING;
+	if (phase == COLO_TAKING_OVER && problem[0])
+		state->state = STATE_HELD;
 	state->sync_percent = (int)MIN(json_get_number(colo, "percent"), 100);
 	state->redundancy_problem = problem[0] ? problem : json_get_string(colo, "summary");
 	if (phase == COLO_PRIMARY)

@@ -338,6 +338,14 @@ returns "nor does a stop" 0 stop
 umount /run/ferry/colo
 until_true 60 forgotten
 
+supervise taking-over
+echo '{"goal":"standby","serial":2}' >/run/ferry/colo/vm1.goal
+until_true 30 grep -q "being retried" /run/ferry/colo/vm1.status
+returns "a takeover that fails degrades the monitor" 190 monitor
+expect_output "it names the way out" "a restart of the resource"
+returns "the stop ends it" 0 stop OCF_RESKEY_CRM_meta_timeout=15000
+until_true 60 forgotten
+
 supervise primary
 colo status vm1 >"$tmp/output"
 expect_output "a primary needs the peer's supervisor" "not protected: the other node"
