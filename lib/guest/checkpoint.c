@@ -205,7 +205,7 @@ static int finish_save(struct virt_save *save, struct virt_dom *dom,
 	    (r == -ETIMEDOUT || virt_get_info(dom, &info, NULL) < 0))
 		return 0;
 
-	/* libvirt reports that the save has failed, so the image may be truncated. */
+	/* libvirt reports that the save has failed, so the domain may run again. */
 	if (store_remove(&writer->store, manifest->domain, manifest->id, &cause) < 0)
 		log_warning("cannot delete checkpoint %s, whose domain is still active: %s",
 			    manifest->id, cause.text);

@@ -15,12 +15,13 @@
 #include "lib/virt/save.h"
 
 #define IMAGE_FORMAT "image_format" /* VIR_DOMAIN_SAVE_PARAM_IMAGE_FORMAT, since libvirt 11.2 */
+#define LATCH_POLL_MS 2
 
 struct virt_save {
 	struct virt_fifo fifo;
 	struct virt_dom *dom;
 	int stream_fd; /* read end of the first FIFO */
-	int latch_fd; /* the second FIFO, opened read-write; -1 until data arrives */
+	int latch_fd; /* the second FIFO, opened read-only; -1 until data arrives */
 	size_t latch_bytes; /* padding still in the latch */
 	unsigned char header[HYPERVISOR_SAVE_HEADER_MAX];
 	size_t header_size, header_read;
@@ -127,20 +128,22 @@ static int fill_latch(struct virt_save *save, int fd)
 static int set_latch(struct virt_save *save, struct ferry_error *err)
 {
 	char tmp[sizeof save->fifo.path];
-	ferry_autoclose int fd = -1;
+	ferry_autoclose int fd = -1, reader = -1;
 	int r = fifo_create_sibling(&save->fifo, tmp, err);
 
 	if (r < 0)
 		return r;
 	fd = open(tmp, O_RDWR | O_NONBLOCK | O_CLOEXEC);
 	r = fd < 0 ? -errno : fill_latch(save, fd);
-	if (r == 0 && rename(tmp, save->fifo.path) < 0)
+	if (r == 0)
+		reader = open(tmp, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	if (r == 0 && (reader < 0 || rename(tmp, save->fifo.path) < 0))
 		r = -errno;
 	if (r < 0) {
 		unlink(tmp);
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", tmp, strerror(-r));
 	}
-	save->latch_fd = take_fd(&fd);
+	save->latch_fd = take_fd(&reader);
 	/*
 	 * Only now: if the whole image fitted into the first FIFO, the save could complete without
 	 * the latch.
@@ -149,9 +152,17 @@ static int set_latch(struct virt_save *save, struct ferry_error *err)
 	return 0;
 }
 
+/* Whether libvirt has opened the latch, which it does only after it has written a whole image. */
+static bool is_at_latch(const struct virt_save *save)
+{
+	return poll(&(struct pollfd){ .fd = save->latch_fd }, 1, 0) == 0; /* no POLLHUP */
+}
+
 /* Read bytes of the stream; 0 at its end. */
 static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct ferry_error *err)
 {
+	struct pollfd done = { .fd = save->fifo.done_fd, .events = POLLIN };
+
 	for (;;) {
 		/*
 		 * Check the deadline here too: if the store is slower than QEMU, there is always
@@ -168,15 +179,19 @@ static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct
 		if (n > 0 && !save->has_data && save->header_size == 0)
 			fifo_enlarge(save->stream_fd);
 		save->has_data |= n > 0;
-		if (n > 0 || (n == 0 && save->latch_fd >= 0))
+		if (n > 0 || (n == 0 && save->latch_fd >= 0 && is_at_latch(save)))
 			return n;
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
 			return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", save->fifo.path,
 					 strerror(errno));
 		/* Without a latch, only the call's result tells a whole image from a part. */
-		if (n == 0 && save->has_data)
+		if (n == 0 && save->has_data && save->latch_fd < 0)
 			return fifo_join(&save->fifo, err);
-		r = fifo_wait(&save->fifo, save->stream_fd, POLLIN);
+		/* The stream also ends if QEMU or libvirtd dies, but then the call returns. */
+		if (n == 0 && save->has_data)
+			r = poll(&done, 1, LATCH_POLL_MS) <= 0;
+		else
+			r = fifo_wait(&save->fifo, save->stream_fd, POLLIN);
 		if (r == 1)
 			continue;
 		if (r == 0) { /* the call returned before the end of the stream */

@@ -25,7 +25,7 @@ struct virt_restore;
 int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
 		    struct virt_save **ret_save, struct ferry_error *err);
 
-/* Returns the number of bytes read, 0 at the end, or -errno. ARG is the struct virt_save. */
+/* Returns the number of bytes read, 0 after a whole image, or -errno. ARG is the virt_save. */
 ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err);
 
 /*

@@ -287,6 +287,32 @@ else
 	skip "a killed save" "needs --enable-fault-injection"
 fi
 
+# With a slow store, the FIFO is never empty before the stream ends.
+agent stop config="$xml" stop_mode=destroy
+head -c 48M /dev/urandom >"$tmp/noise"
+loader="<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><arg value='-device'/>"
+loader="$loader<arg value='loader,file=$tmp/noise,addr=0x200000,force-raw=on'/></commandline>"
+is_saving() { virsh domjobinfo "$1" | grep -q 'Data processed:.*MiB'; }
+for victim in libvirtd qemu; do
+	domain_xml $victim | sed "s,>16<,>64<,; s|</domain>|$loader&|" >"$xml"
+	returns "$victim dies in a save: start" 0 start "$@"
+	agent stop "$@" checkpoint_bandwidth=3 &
+	saver=$!
+	check "the save begins" until_true 30 is_saving $victim
+	if [ $victim = qemu ]; then
+		kill -KILL "$(qemu_pid qemu)"
+	else
+		libvirtd_kill
+		kill -KILL "$(pgrep libvirt_iohelpe)"
+		libvirtd_start
+	fi
+	wait $saver
+	is "nothing is committed" "$(find /var/lib/ferry/checkpoint -name "$victim.*.json")" ""
+	[ $victim = qemu ] || check "the guest survives" qemu_pid $victim
+	returns "the next start succeeds" 0 start config="$xml"
+	agent stop config="$xml" stop_mode=destroy
+done
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf
