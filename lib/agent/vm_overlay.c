@@ -517,3 +517,23 @@ int vm_overlay_check_start(const struct vm_ctx *vm, struct ferry_error *err)
 		error_context(err, "%s", vm->domain);
 	return r;
 }
+
+int vm_overlay_check_restored(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	g_autofree char *xml = vm_xml_for_boot(vm);
+	g_autofree struct domxml *def = parse(xml);
+	struct domstatus status;
+
+	if (!virt_status_active(vm->domain, &status))
+		return 0;
+	for (unsigned int i = 0; i < status.ndisks; i++) {
+		const struct domstatus_disk *disk = &status.disks[i];
+
+		if (!disk->transient && find_substitute(def, disk))
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "%s: saved with %s on %s; put that back in its XML, or "
+					 "discard the checkpoint: see doc/howto/checkpoints.md",
+					 vm->domain, disk->target, disk->source);
+	}
+	return 0;
+}

@@ -168,6 +168,8 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 				 "%s: %s %d is unknown to libvirt; restart libvirtd, or kill it",
 				 vm->domain, hypervisor_get()->instance_name, (int)pid);
 	r = fetch_or_restore(vm, &created, err);
+	if (r == 0 && created && !storage_has_handoff(vm->opts))
+		r = vm_overlay_check_restored(vm, err);
 	if (r < 0)
 		return r;
 	if (!created) {

@@ -313,6 +313,24 @@ for victim in libvirtd qemu; do
 	agent stop config="$xml" stop_mode=destroy
 done
 
+mkdir "$tmp/here"
+truncate -s 1M "$tmp/here/disk"
+domain_xml moved "<disk><source file='$tmp/here/disk'/><target dev='vda'/></disk>" >"$xml"
+agent start "$@"
+agent stop "$@"
+cp -a "$tmp/here" "$tmp/there"
+sed -i s,/here/,/there/, "$xml"
+returns "a saved guest whose disk was replaced does not start" 1 start config="$xml"
+expect_output "with the reason" "saved with vda on $tmp/here/disk"
+check "nothing is left to resume" not qemu_pid moved
+sed -i s,/there/,/here/, "$xml"
+returns "it is restored with the former XML" 0 start "$@"
+agent stop "$@"
+sed -i s,/here/,/there/, "$xml"
+check "or its checkpoint is discarded" ferry-vm discard --config "$xml" --node node1 --yes
+returns "and it boots" 0 start config="$xml"
+agent stop config="$xml" stop_mode=destroy
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf
