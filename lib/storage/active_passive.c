@@ -5,10 +5,7 @@
  * of the checkpoint volume.
  */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #include "lib/storage/storage_priv.h"
 #include "lib/util/ocf.h"
@@ -18,20 +15,6 @@ static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			 struct findings *findings)
 {
 	vm_checkpoint_check_domain(opts, def, findings_next(findings));
-}
-
-/* Whether PATH is CONF's volume at index N. If the resource is down, go by DRBD's udev names. */
-static bool is_volume(const char *path, const struct drbd_conf *conf, unsigned int n)
-{
-	char by_minor[32], by_res[NAME_SIZE + 32];
-	struct stat st;
-
-	if (stat(path, &st) == 0)
-		return S_ISBLK(st.st_mode) && major(st.st_rdev) == DRBD_BLOCK_MAJOR &&
-		       (int)minor(st.st_rdev) == conf->minors[n];
-	snprintf(by_minor, sizeof by_minor, "/dev/drbd%d", conf->minors[n]);
-	snprintf(by_res, sizeof by_res, "/dev/drbd/by-res/%s/%d", conf->resource, conf->volumes[n]);
-	return strcmp(path, by_minor) == 0 || strcmp(path, by_res) == 0;
 }
 
 /* The checkpoint and all disks must be promoted together. */
@@ -49,7 +32,7 @@ static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct
 		if (disk->readonly || (strcmp(disk->device, "floppy") == 0 && !disk->source[0]))
 			continue;
 		for (unsigned int n = 0; n < vm->conf.nvolumes; n++)
-			own |= is_volume(disk->source, &vm->conf, n) &&
+			own |= vm_disk_is_volume(disk->source, &vm->conf, n) &&
 			       vm->conf.minors[n] != vm->guest.owner_minor;
 		if (!own)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,

@@ -193,6 +193,31 @@ static int off_drbd_error(const char *domain, const struct domstatus_disk *disk,
 			 domain, disk->target, disk->source);
 }
 
+/* The owner record proves nothing about a disk outside its own DRBD resource. */
+static int check_same_resource(const struct vm_ctx *vm, const struct domstatus *status,
+			       struct ferry_error *err)
+{
+	const char *resource = vm->opts->gate;
+	struct store_name store;
+
+	if (storage_driver(vm->opts) == &storage_active_passive &&
+	    store_name_parse(vm->opts->store, &store, NULL) == 0)
+		resource = store.resource;
+	for (unsigned int i = 0; resource && i < status->ndisks; i++) {
+		const struct domstatus_disk *disk = &status->disks[i];
+		const int r = vm_disk_is_on(vm, disk->source, resource, err);
+
+		if (r < 0)
+			return r;
+		if (r == 0)
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "'%s' writes %s to %s, not to DRBD resource '%s'; detach "
+					 "it, or copy it to a volume of that resource",
+					 vm->domain, disk->target, disk->source, resource);
+	}
+	return 0;
+}
+
 int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *status,
 			     struct ferry_error *err)
 {
@@ -213,7 +238,8 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
 		    (def ? domstatus_is_drbd(configured_source(def, disk->target)) : disk->overlay))
 			return off_drbd_error(vm->domain, disk, err);
 	}
-	return 0;
+	/* This may run drbdadm, which is too slow for a monitor. */
+	return status == &current ? check_same_resource(vm, status, err) : 0;
 }
 
 void storage_log_diverted(const struct vm_ctx *vm)

@@ -172,7 +172,8 @@ bool storage_handoff_unconfirmed(const struct vm_opts *opts);
 
 /*
  * -EXDEV, naming the disk and its file, if the guest belongs on DRBD and writes elsewhere: after an
- * external snapshot, a block copy or a hot plug. If STATUS is NULL, it is read.
+ * external snapshot, a block copy or a hot plug. If STATUS is NULL, it is read, and each writable
+ * disk must also be on the DRBD resource that has the owner record.
  */
 int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *status,
 			     struct ferry_error *err);

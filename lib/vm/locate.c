@@ -38,7 +38,6 @@ static int check_replicated(const struct vm_ctx *vm, struct virt_dom *dom, const
 {
 	ferry_autofree struct domxml *def = NULL;
 	ferry_autofree char *xml = NULL;
-	char gate[NAME_SIZE];
 	int r = virt_get_live_xml(dom, &xml, err);
 
 	if (r < 0)
@@ -47,11 +46,11 @@ static int check_replicated(const struct vm_ctx *vm, struct virt_dom *dom, const
 	if (r < 0)
 		return r;
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
-		if (disk->source[0] && !disk->readonly && !domstatus_is_drbd(disk->source) &&
-		    !domxml_gate_resource(disk->source, gate))
+		if (disk->source[0] && !disk->readonly &&
+		    vm_disk_is_on(vm, disk->source, vm->opts->gate, NULL) <= 0)
 			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "%s: held on %s, with disk %s outside DRBD; start it "
-					 "there",
+					 "%s: held on %s, with disk %s outside its DRBD resource; "
+					 "start it there",
 					 vm->domain, node, disk->target);
 	return 0;
 }

@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "lib/drbd/drbd.h"
 #include "lib/guest/resume_policy_file.h"
@@ -134,4 +136,36 @@ void vm_write_resume_policy(const struct vm_ctx *vm)
 		snprintf(policy.store, sizeof policy.store, "%s", vm->opts->store);
 	if (resume_policy_write(vm->domain, &policy, &err) < 0)
 		log_warning("%s: cannot store on_stale and sync_time: %s", vm->domain, err.text);
+}
+
+bool vm_disk_is_volume(const char *path, const struct drbd_conf *conf, unsigned int n)
+{
+	char by_minor[32], by_res[NAME_SIZE + 32];
+	struct stat st;
+
+	if (stat(path, &st) == 0)
+		return S_ISBLK(st.st_mode) && major(st.st_rdev) == DRBD_BLOCK_MAJOR &&
+		       (int)minor(st.st_rdev) == conf->minors[n];
+	snprintf(by_minor, sizeof by_minor, "/dev/drbd%d", conf->minors[n]);
+	snprintf(by_res, sizeof by_res, "/dev/drbd/by-res/%s/%d", conf->resource, conf->volumes[n]);
+	return strcmp(path, by_minor) == 0 || strcmp(path, by_res) == 0;
+}
+
+int vm_disk_is_on(const struct vm_ctx *vm, const char *path, const char *resource,
+		  struct ferry_error *err)
+{
+	struct drbd_conf conf = vm->conf;
+	char gate[NAME_SIZE];
+	struct stat st;
+	int r;
+
+	if (domxml_gate_resource(path, gate))
+		return strcmp(gate, resource) == 0;
+	if (!domstatus_is_drbd(path) &&
+	    (stat(path, &st) < 0 || major(st.st_rdev) != DRBD_BLOCK_MAJOR))
+		return 0;
+	r = conf.nvolumes > 0 ? 0 : drbd_conf_load(resource, vm->opts->deadline, &conf, err);
+	for (unsigned int n = 0; r == 0 && n < conf.nvolumes; n++)
+		r = vm_disk_is_volume(path, &conf, n);
+	return r;
 }

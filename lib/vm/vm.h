@@ -127,3 +127,10 @@ void vm_delete_shared_owner(const struct vm_ctx *vm);
  * resumes the guest on this node. Failures are logged.
  */
 void vm_write_resume_policy(const struct vm_ctx *vm);
+
+/* Whether PATH is CONF's volume at index N. If the resource is down, go by DRBD's udev names. */
+bool vm_disk_is_volume(const char *path, const struct drbd_conf *conf, unsigned int n);
+
+/* Whether PATH is a gate or a volume of RESOURCE, the guest's DRBD resource: 1, 0 or -errno. */
+int vm_disk_is_on(const struct vm_ctx *vm, const char *path, const char *resource,
+		  struct ferry_error *err);

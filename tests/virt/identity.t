@@ -331,6 +331,13 @@ check "or its checkpoint is discarded" ferry-vm discard --config "$xml" --node n
 returns "and it boots" 0 start config="$xml"
 agent stop config="$xml" stop_mode=destroy
 
+truncate -s 1M "$tmp/web"
+domain_xml web "<disk><source file='$tmp/web'/><target dev='vda'/></disk>" >"$xml"
+agent start "$@"
+agent stop "$@" checkpoint_store=volume:r0/1
+expect_output "no save with a disk outside the record's resource" "not to DRBD resource 'r0'"
+agent stop config="$xml" stop_mode=destroy
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf
