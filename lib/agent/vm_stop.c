@@ -633,8 +633,8 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		r = stop_guest(&vm, &effective, err);
 		if (r < 0)
 			return r;
-	} else if (opts->config && !opts->must_save) {
-		/* A missing or invalid file must not get the node fenced. */
+	} else if ((opts->config || cause.err == EEXIST) && !opts->must_save) {
+		/* A namesake, or a missing or invalid file, must not get the node fenced. */
 		log_warning("%s; its guest is not on this node, nothing to stop", cause.text);
 	} else {
 		return error_set(err, cause.code, cause.err, "%s", cause.text);

@@ -169,14 +169,30 @@ static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *sta
 	return has_writable;
 }
 
+/* Whether the resource has a gate, and nothing but its name ties the domain to it. */
+static bool is_off_gate(const struct vm_ctx *vm, const struct domstatus *status)
+{
+	const char *gate = vm->opts->gate;
+	ferry_autofree char *journal = NULL;
+
+	if (!gate || status->meta.state != RUN_META_NONE || strcmp(status->gate, gate) == 0 ||
+	    statefile_read(&vm_conversion_journal, status->name, &journal, NULL, NULL) == 0)
+		return false;
+	for (unsigned int i = 0; i < status->ndisks; i++)
+		if (status->disks[i].overlay ||
+		    vm_disk_is_on(vm, status->disks[i].source, gate, NULL) != 0)
+			return false;
+	return true;
+}
+
 /* Whether the domain is another guest, even though the criteria in MATCH apply to it. */
 static bool is_foreign(const struct vm_ctx *vm, const struct domstatus *status, int match)
 {
 	const bool multiple = match & (match - 1);
 	bool other_file, other_resource;
 
-	if (!vm->xml) /* no evidence against it */
-		return false;
+	if (!vm->xml)
+		return match == BY_NAME && is_off_gate(vm, status);
 	other_file = !(match & BY_ORIGIN) && status->origin.path[0] &&
 		     access(status->origin.path, F_OK) == 0;
 	other_resource = belongs_to_other_resource(vm->opts->instance, status->uuid);
@@ -201,7 +217,8 @@ static int find_best_match(const struct vm_ctx *vm, struct domstatus *ret)
 	int best = 0, r = 0;
 
 	if (domain_name_valid(vm->domain) && virt_status_active(vm->domain, ret) &&
-	    matching_criteria(vm, ret) == available_criteria(vm))
+	    matching_criteria(vm, ret) == available_criteria(vm) &&
+	    (vm->opts->config || !is_off_gate(vm, ret)))
 		return 1;
 	while (virt_status_next(&dir, &status)) {
 		const int match = matching_criteria(vm, &status);
@@ -271,6 +288,11 @@ int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 	}
 	if (r < 0 && (found < 0 || !vm->domain[0] || vm_find_instance(vm) == 0))
 		return error_set(err, cause.code, -r, "%s", cause.text);
+	if (found < 0 && !vm->xml)
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "domain='%s': the guest of that name here has no disk on "
+				 "gate='%s'; shut it down, or correct the parameters",
+				 status.name, opts->gate);
 	if (found < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
 				 "config='%s': <%s> is already used by guest '%s'; change it",

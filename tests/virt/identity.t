@@ -338,6 +338,15 @@ agent stop "$@" checkpoint_store=volume:r0/1
 expect_output "no save with a disk outside the record's resource" "not to DRBD resource 'r0'"
 agent stop config="$xml" stop_mode=destroy
 
+virsh -q define "$xml" >/dev/null
+for config in "" /nonexistent.xml; do
+	virsh -q start web >/dev/null 2>&1
+	returns "a namesake that is not on the gate: probe" 7 probe domain=web gate=r0 \
+		config="$config"
+	returns "stop" 0 stop domain=web gate=r0 config="$config" stop_mode=destroy
+	check "it is left alone" qemu_pid web
+done
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf
