@@ -72,6 +72,7 @@ static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
 static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree char *with_origin = NULL, *xml = NULL;
+	ferry_autofree struct domxml *def = NULL;
 	int r;
 
 	if (!vm->xml)
@@ -86,14 +87,19 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
-	/* A later virsh start would restore it on the disks that this boot changes. */
-	r = vm_managed_save_rename(vm->dom, &vm->info, err);
-	if (r < 0)
-		return r;
 	r = vm_config_with_origin(vm, &with_origin, err);
 	if (r < 0)
 		return r;
 	r = domxml_with_run_meta(with_origin, strlen(with_origin), &reserved_meta, &xml, err);
+	if (r < 0)
+		return r;
+	/*
+	 * A later virsh start would restore it on the disks that this boot changes. If it is a
+	 * namesake's, libvirt refuses the boot.
+	 */
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r == 0 && strcmp(def->uuid, vm->info.uuid) == 0)
+		r = vm_managed_save_rename(vm->dom, &vm->info, err);
 	if (r < 0)
 		return r;
 	virt_dom_free(take_ptr(vm->dom)); /* libvirt may have an inactive domain of this name */

@@ -347,6 +347,16 @@ for config in "" /nonexistent.xml; do
 	check "it is left alone" qemu_pid web
 done
 
+virsh -q "start web; managedsave web" >/dev/null 2>&1
+for edit in 's,<uuid>0,<uuid>1,' '/<uuid>/d'; do
+	domain_xml web | sed "$edit" >"$tmp/web.xml"
+	check "a defined namesake prevents the start ($edit)" not agent start config="$tmp/web.xml"
+	check "and keeps its managed save" test -e /var/lib/libvirt/qemu/save/web.save
+done
+returns "the guest itself starts" 0 start config="$xml"
+check "and its managed save is set aside" ls /var/lib/libvirt/qemu/save/web.save.set-aside-*
+agent stop config="$xml" stop_mode=destroy
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf
