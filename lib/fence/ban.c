@@ -46,7 +46,7 @@ bool fence_ban_covers_outdated(const struct drbd_state *state, struct ferry_dead
 	/* The document is the parent of <configuration>, as <cib> would be. */
 	if (!covers_outdated((const xmlNode *)doc, state))
 		return false;
-	fence_file_mark(state->resource, FENCE_FILE_BANNED);
+	fence_file_mark_banned(state);
 	trace_event("peer-excluded", "it is outdated, and banned already");
 	return true;
 }

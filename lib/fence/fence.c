@@ -305,7 +305,7 @@ static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 	}
 	if (progress->decision.action == FENCE_WRITE_BAN ||
 	    progress->decision.action == FENCE_RELEASE)
-		fence_file_mark(view->opts->resource, FENCE_FILE_BANNED);
+		fence_file_mark_banned(&view->drbd);
 	if (progress->decision.action != FENCE_WRITE_BAN)
 		return 0;
 	trace_event("banning", "%s: %s", view->peer, progress->decision.reason);
@@ -469,11 +469,11 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 			return 0;
 		r = create_ban(&view, err);
 		if (r == 0) /* so that the monitor removes it after the resync */
-			fence_file_mark(resource, FENCE_FILE_BANNED);
+			fence_file_mark_banned(&view.drbd);
 		return r;
 	}
 	if (ban == FENCE_BAN_PEER) {
-		fence_file_mark(resource, FENCE_FILE_BANNED);
+		fence_file_mark_banned(&view.drbd);
 		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc)))
 			return view.drbd.npeers > 1 ? update_exemptions(&view, err) : 0;
 		r = remove_from_ban(&view, view.self, NULL, err);

@@ -3,6 +3,7 @@
 #include "lib/fence/file.h"
 
 #include <errno.h>
+#include <glib.h>
 
 #include "lib/fence/decision.h"
 #include "lib/util/ocf.h"
@@ -49,11 +50,39 @@ bool fence_file_is_locked(const char *resource, enum fence_file kind)
 
 void fence_file_mark(const char *resource, enum fence_file kind)
 {
-	enum fence_file other = kind == FENCE_FILE_CLEAR ? FENCE_FILE_BANNED : FENCE_FILE_CLEAR;
-
 	statefile_write(&files[kind], resource, "", NULL);
-	if (kind != FENCE_FILE_TIMEOUT)
-		statefile_remove(&files[other], resource, NULL);
+	if (kind == FENCE_FILE_CLEAR)
+		statefile_remove(&files[FENCE_FILE_BANNED], resource, NULL);
+}
+
+/* The node IDs of the peers that are behind. The caller frees the result. */
+static char *list_peers_behind(const struct drbd_state *state)
+{
+	GString *ids = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (fence_peer_is_behind(&state->peers[i]))
+			g_string_append_printf(ids, "%d\n", state->peers[i].node_id);
+	return g_string_free(ids, FALSE);
+}
+
+void fence_file_mark_banned(const struct drbd_state *state)
+{
+	g_autofree char *ids = list_peers_behind(state);
+
+	/* An empty file needs no space. */
+	if (statefile_write(&files[FENCE_FILE_BANNED], state->resource, ids, NULL) < 0)
+		fence_file_mark(state->resource, FENCE_FILE_BANNED);
+	statefile_remove(&files[FENCE_FILE_CLEAR], state->resource, NULL);
+}
+
+static bool ban_is_current(const struct drbd_state *state)
+{
+	g_autofree char *ids = list_peers_behind(state), *noted = NULL;
+
+	statefile_read(&files[FENCE_FILE_BANNED], state->resource, &noted, NULL, NULL);
+	return g_strcmp0(ids, noted) == 0 &&
+	       fence_file_is_recent(state->resource, FENCE_FILE_BANNED, BANNED_VALID_S);
 }
 
 bool fence_file_is_marked(const char *resource, enum fence_file kind)
@@ -75,7 +104,7 @@ static bool has_work(const struct drbd_state *state)
 	if (fence_is_suspended(state))
 		return true;
 	if (fence_is_ahead(state) || fence_file_is_marked(resource, FENCE_FILE_BANNED))
-		return !fence_file_is_recent(resource, FENCE_FILE_BANNED, BANNED_VALID_S);
+		return !ban_is_current(state);
 	return false;
 }
 

@@ -36,6 +36,9 @@ bool fence_file_is_locked(const char *resource, enum fence_file kind);
 /* Set a marker; CLEAR and BANNED remove each other. Best effort. */
 void fence_file_mark(const char *resource, enum fence_file kind);
 
+/* BANNED also lists the peers that are behind, so that the monitor notices one more. */
+void fence_file_mark_banned(const struct drbd_state *state);
+
 bool fence_file_is_marked(const char *resource, enum fence_file kind);
 
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds);
