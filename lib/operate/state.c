@@ -11,6 +11,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/colo/rules.h"
+#include "lib/fence/cib.h"
 #include "lib/operate/adoption.h"
 #include "lib/owner/claim.h"
 #include "lib/util/ocf.h"
@@ -521,6 +522,18 @@ static bool has_failed_start(const struct view *view, const struct managed_guest
 	return false;
 }
 
+/* ferry-fence removes its ban only a moment after the resync, or at the next monitor. */
+static bool is_still_banned(const struct view *view, const struct managed_guest *guest,
+			    const char *node)
+{
+	const xmlNode *constraints = xml_child(view->configuration, "constraints");
+	struct fence_resource rsc;
+
+	return guest->gate[0] &&
+	       fence_cib_resource(view->configuration->parent, guest->gate, &rsc, NULL) == 0 &&
+	       fence_cib_ban(constraints, &rsc, node, node) == FENCE_BAN_SELF;
+}
+
 /* Whether the guest could start on NODE, by that node's own report and by the constraints. */
 static enum redundancy read_readiness(const struct view *view, const struct managed_guest *guest,
 				      const struct view_node *node, struct guest_state *state)
@@ -541,6 +554,11 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 		attend(state,
 		       "the constraint %s keeps it off that node; run: crm resource clear %s", ban,
 		       guest->placed);
+		return REDUNDANCY_LOST;
+	}
+	if (state->redundancy == REDUNDANCY_FULL && is_still_banned(view, guest, node->name)) {
+		attend(state, "the disk on %s is in sync but still banned; see ferry-fence(8)",
+		       node->name);
 		return REDUNDANCY_LOST;
 	}
 	if (has_failed_start(view, guest, node->name)) {

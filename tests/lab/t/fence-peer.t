@@ -6,6 +6,7 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin fence-peer
+ssh_up || bail_out "no ssh between the nodes"
 
 at=$(locate_resource vm1)
 peer=$(peer_of "$at")
@@ -53,18 +54,22 @@ ok "the lost ban is recreated" ban_becomes r0 "$at"
 heal_all
 ok "the resync removes the recreated ban" ban_becomes r0 ""
 ok "a stale ban appears" admin 'cibadmin --create --scope constraints --xml-file /tmp/ban.xml'
+ok "the guest is not redundant with it" on "$at" 'ferry status | grep "still banned"'
 expire_markers "$at"
 ok "the stale ban is removed" ban_becomes r0 ""
 
 # --- the link fails while there is no fencing policy, as at the end of a conversion
 since=$(now_ms)
+enter_maintenance # or a monitor would restore the policy first
 on "$at" 'drbdsetup disk-options 0 --fencing=dont-care'
 cut_link "$peer" data
+wait_until "the loss" 60 prints_exactly WFConnection on "$at" 'drbdadm cstate r0'
+admin 'crm_attribute -n maintenance-mode -v false -q' >/dev/null
 ok "a peer that was lost without a fencing policy is banned" ban_becomes r0 "$at"
 ok "although DRBD has called no handler for it" no traced "$since" "$at ferry-fence fence-peer"
 heal_all
 ok "the resync removes that ban" ban_becomes r0 ""
-on "$at" 'drbdsetup disk-options 0 --fencing=resource-and-stonith'
+ok "the monitor has restored the policy" on "$at" 'drbdsetup show r0 | grep resource-and-stonith'
 
 # --- the handler is killed
 since=$(now_ms)
