@@ -36,7 +36,8 @@ static int connect_fencer(struct ferry_error *err)
 	return check_legacy_rc(rc, "connect to the fencer", err);
 }
 
-int fencer_get_history(const char *node, struct fencer_history *ret_history, struct ferry_error *err)
+int fencer_get_history(const char *node, struct fencer_history *ret_history,
+		       struct ferry_error *err)
 {
 	stonith_history_t *history = NULL;
 	int rc, r = connect_fencer(err);

@@ -17,7 +17,8 @@ struct fencer_history {
 	bool has_succeeded; /* at some time since the cluster has started */
 };
 
-int fencer_get_history(const char *node, struct fencer_history *ret_history, struct ferry_error *err);
+int fencer_get_history(const char *node, struct fencer_history *ret_history,
+		       struct ferry_error *err);
 
 /* Request fencing unless NODE was fenced in the last TOLERANCE_S seconds. Does not wait for it. */
 int fencer_request(const char *node, const char *action, int tolerance_s, struct ferry_error *err);
