@@ -7,6 +7,7 @@
 #include <sys/ioctl.h>
 
 #include "lib/convert/convert_priv.h"
+#include "lib/convert/ops.h"
 #include "lib/disk/disk.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
@@ -136,6 +137,26 @@ int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
 				deadline, err);
 }
 
+/* If the local disk has dropped out before a restart, only a peer knows that it is outdated. */
+static int consult_peers(const struct conversion *conv, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	json_auto struct json_object *replica = replica_to_json(&conv->replica);
+	struct drbd_state state;
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		r = node_call(conv->peers[i], &convert_op_create, replica, deadline, NULL, err);
+	if (r == 0)
+		r = await_connection(conv, deadline, &state, err);
+	if (r < 0)
+		error_context(err,
+			      "a peer may have newer data (if it is lost for good: drbdadm primary "
+			      "--force %s, then --abort)",
+			      conv->resource);
+	return r;
+}
+
 /*
  * No other node has ever been Primary, or can be before Pacemaker has the resource. So the fencing
  * policy and quorum are off until then: they would suspend the guest's I/O if a peer were lost.
@@ -150,6 +171,7 @@ static int promote_new(const struct conversion *conv, bool is_primary,
 	if (drbdadm(section, "--fencing=dont-care", conv->resource, deadline, err) < 0 ||
 	    drbd_lift_quorum(conv->resource, deadline, err) < 0 ||
 	    (is_empty && !is_primary && choose_first_sync(conv, opts, deadline, err) < 0) ||
+	    (!is_empty && !is_primary && consult_peers(conv, deadline, err) < 0) ||
 	    drbdadm("primary", is_empty ? "--force" : NULL, conv->resource, deadline, err) < 0)
 		return -EIO;
 	return is_empty && !conversion_in_place(conv) ? init_owner(conv, deadline, err) : 0;

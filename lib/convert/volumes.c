@@ -580,8 +580,7 @@ int volumes_check_current(struct conversion *conv, const struct subject *guest,
 	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0)
 		return -EIO;
 	if (state.role != DRBD_PRIMARY && (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
-					   attach_drbd(conv, opts, err) < 0 ||
-					   await_connection(conv, opts->deadline, &state, err) < 0))
+					   attach_drbd(conv, opts, err) < 0))
 		return -EIO;
 	return check_up_to_date(conv, err);
 }

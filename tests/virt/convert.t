@@ -418,4 +418,9 @@ is "nor defined by an abort" "$? $(virsh list --all | grep -c vm13)" "0 0"
 step abort "$(journal vm13 '.step = 0 | .undefined = true')"
 is "unless the conversion has undefined it" "$? $(state vm13)" "0 shut off"
 
+domain_xml vm14 >"$tmp/vm14.xml"
+step attach "$(journal vm14)" PRIMARY=1 SECONDARY=1 PEER_LOST=1
+expect_output "a replica is not promoted without its peer" "may have newer data"
+check "except by hand" step attach "$(journal vm14)" PRIMARY=1 PEER_LOST=1
+
 tap_end

@@ -7,7 +7,8 @@
  * is named on stdout, and answers with $OUTPUT; with $EXTENDED after an lvextend; and with nothing
  * if its arguments contain $ABSENT. The variables that run_hook() is given are shell commands.
  * After $LOSE_SAVE, a complete save fails. With $FAIL_SAVE, none begins. With $PRIMARY, DRBD seems
- * to have that role, and an UpToDate volume; with $STANDALONE too, it is in that state.
+ * to have that role, and an UpToDate volume; with $STANDALONE too, it is in that state. With
+ * $SECONDARY too, it has that role instead. With $PEER_LOST, no peer can be reached.
  */
 #include <errno.h>
 #include <signal.h>
@@ -75,10 +76,11 @@ WRAP(int, drbd_module_major, void)
 WRAP(int, drbd_get_state, const char *resource, struct ferry_deadline deadline,
      struct drbd_state *ret_state, struct ferry_error *err)
 {
-	*ret_state = (struct drbd_state){ .role = DRBD_PRIMARY,
-					  .exists = getenv("STANDALONE") != NULL,
-					  .nvolumes = 1,
-					  .volumes[0].disk = DRBD_UPTODATE };
+	*ret_state =
+		(struct drbd_state){ .role = getenv("SECONDARY") ? DRBD_SECONDARY : DRBD_PRIMARY,
+				     .exists = getenv("STANDALONE") != NULL,
+				     .nvolumes = 1,
+				     .volumes[0].disk = DRBD_UPTODATE };
 	return getenv("PRIMARY") ? 0 : __real_drbd_get_state(resource, deadline, ret_state, err);
 }
 
@@ -112,6 +114,8 @@ WRAP(int, run_checked, const char *const *argv, struct ferry_deadline deadline, 
 WRAP(int, node_call, const char *node, const struct node_op *op, struct json_object *args,
      struct ferry_deadline deadline, struct json_object **ret_reply, struct ferry_error *err)
 {
+	if (node && getenv("PEER_LOST"))
+		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH, "no route");
 	return node ? 0 : __real_node_call(node, op, args, deadline, ret_reply, err);
 }
 
@@ -199,6 +203,8 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	r = conversion_from_json(args, &conv, err);
 	if (r < 0)
 		return r;
+	if (g_str_equal(step, "attach"))
+		return __real_attach_drbd(&conv, &opts, err);
 	if (g_str_equal(step, "volumes"))
 		return volumes_convert(&conv, &guest, &opts, err);
 	if (g_str_equal(step, "plan-plain")) {
