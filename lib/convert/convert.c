@@ -253,14 +253,6 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
 	return attach_drbd(conv, opts, err);
 }
 
-static int copy_to_drbd(struct conversion *conv, struct subject *guest,
-			const struct convert_opts *opts, struct ferry_error *err)
-{
-	if (convert_prepare_replica(conv, opts, err) < 0 || begin_copy_step(conv, err) < 0)
-		return -EIO;
-	return copy_disks(conv, guest, opts, err);
-}
-
 /* Between two runs, virsh migrate may have left only its definition here, and outdated disks. */
 static int check_not_moved(const struct conversion *conv, const struct subject *guest,
 			   const struct convert_opts *opts, struct ferry_error *err)
@@ -269,14 +261,24 @@ static int check_not_moved(const struct conversion *conv, const struct subject *
 
 	if (is_active(guest) || conversion_switched(conv) > 0)
 		return 0;
-	if (virt_migrated_away(&guest->info) ||
-	    (conversion_in_place(conv) && volumes_guest_is_gone(conv, guest)))
+	if (virt_migrated_away(&guest->info) || volumes_guest_is_gone(conv, guest))
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "%s has been migrated away or undefined; --abort this, and "
 				 "convert it where it is now",
 				 conv->domain);
 	json_add_string(args, "domain", conv->domain);
 	return call_peers(conv, &convert_op_absent, args, opts, err);
+}
+
+static int copy_to_drbd(struct conversion *conv, struct subject *guest,
+			const struct convert_opts *opts, struct ferry_error *err)
+{
+	/* The guest may leave while DRBD connects. */
+	if (convert_prepare_replica(conv, opts, err) < 0 ||
+	    subject_load(guest, conv->domain, err) < 0 ||
+	    check_not_moved(conv, guest, opts, err) < 0 || begin_copy_step(conv, err) < 0)
+		return -EIO;
+	return copy_disks(conv, guest, opts, err);
 }
 
 static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,

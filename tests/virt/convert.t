@@ -423,4 +423,8 @@ step attach "$(journal vm14)" PRIMARY=1 SECONDARY=1 PEER_LOST=1
 expect_output "a replica is not promoted without its peer" "may have newer data"
 check "except by hand" step attach "$(journal vm14)" PRIMARY=1 PEER_LOST=1
 
+transient=$(journal vm14 '.step = 0 | .replica.kept = 0 | .was_persistent = false')
+step run "$transient"
+expect_output "a transient guest that has left is not copied" "migrated away or undefined"
+
 tap_end
