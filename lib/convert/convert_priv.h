@@ -65,7 +65,7 @@ int copy_adopt(const struct conversion *conv, const struct subject *guest, struc
  */
 int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err);
 
-/* Copy the definition to the journal; and define that again if libvirt's file is gone. */
+/* Copy the definition to the journal; and define that again if libvirt's file was set aside. */
 int copy_record_definition(struct conversion *conv, const struct subject *guest,
 			   struct ferry_error *err);
 int copy_keep_definition(const struct conversion *conv, const struct subject *guest,

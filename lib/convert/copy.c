@@ -313,6 +313,17 @@ int copy_record_definition(struct conversion *conv, const struct subject *guest,
 	return journal_write(conv, err);
 }
 
+/* Whether CONFIG has been set aside, and was the file PATH until then. */
+static bool was_same_file(const char *config, const char *path)
+{
+	g_autofree char *old_config = g_strconcat(config, IO_ASIDE_SUFFIX, NULL);
+	g_autofree char *old_path = g_strconcat(path, IO_ASIDE_SUFFIX, NULL);
+	struct stat a, b;
+
+	return stat(old_config, &a) == 0 && stat(old_path, &b) == 0 && a.st_dev == b.st_dev &&
+	       a.st_ino == b.st_ino;
+}
+
 int copy_keep_definition(const struct conversion *conv, const struct subject *guest,
 			 struct ferry_error *err)
 {
@@ -322,7 +333,7 @@ int copy_keep_definition(const struct conversion *conv, const struct subject *gu
 	char gate[NAME_SIZE];
 	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
 
-	if (r < 0 || access(path, F_OK) == 0)
+	if (r < 0 || access(path, F_OK) == 0 || !was_same_file(conv->config, path))
 		return r;
 	/* Only XML from before the switch needs the images. Any later one may have overlays. */
 	if (domxml_find_gate(def, gate))

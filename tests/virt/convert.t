@@ -427,4 +427,7 @@ transient=$(journal vm14 '.step = 0 | .replica.kept = 0 | .was_persistent = fals
 step run "$transient"
 expect_output "a transient guest that has left is not copied" "migrated away or undefined"
 
+step run "$(journal vm14 '. + { to_plain: true, has_replica: false, step: 3, disks: [] }')"
+is "nor does --to-plain define one that has left" "$? $(virsh list --all | grep -c vm14)" "0 0"
+
 tap_end
