@@ -311,6 +311,32 @@ static int to_drbd(struct conversion *conv, struct subject *guest, const struct 
 
 /* To plain images */
 
+/* An abort may SKIP_LOST peers, because no resource of the cluster uses what stays there. */
+static int clean_peers(const struct conversion *conv, const struct node_op *op,
+		       struct json_object *args, bool skip_lost, const struct convert_opts *opts,
+		       struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < conv->npeers; i++) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		int r = node_call(conv->peers[i], op, args, opts->deadline, NULL, &cause);
+
+		if (r == 0)
+			continue;
+		if (r != -EHOSTUNREACH || !skip_lost)
+			return error_set(err, cause.code, -r, "%s", cause.text);
+		log_warning("%s", cause.text);
+		if (op == &convert_op_release)
+			log_warning("if %s returns, delete %s there if it uses DRBD resource %s",
+				    conv->peers[i], conv->config, conv->resource);
+		else
+			log_warning("if %s returns, run there: echo "
+				    "'{\"version\":\"" PACKAGE_VERSION
+				    "\",\"operation\":\"%s\",\"arguments\":%s}' | ferry node",
+				    conv->peers[i], op->name, json_object_to_json_string(args));
+	}
+	return 0;
+}
+
 /* Afterwards the vm agent cannot identify the guest, so the stop of its resource is harmless. */
 static int release_guest(struct conversion *conv, const struct subject *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
@@ -329,7 +355,7 @@ static int release_guest(struct conversion *conv, const struct subject *guest,
 				conversion_in_place(conv) ? conv->disks[0].dest
 							  : conv->disks[0].source);
 	/* This node is last, because its file may be libvirt's definition of the guest. */
-	r = call_peers(conv, &convert_op_release, args, opts, err);
+	r = clean_peers(conv, &convert_op_release, args, conv->has_replica, opts, err);
 	if (r == 0 && !conv->has_replica)
 		r = copy_record_definition(conv, guest, err);
 	return r < 0 ? r : node_call(NULL, &convert_op_release, args, opts->deadline, NULL, err);
@@ -349,14 +375,22 @@ int convert_remove_resources(const struct conversion *conv, const struct convert
 	return removal_run(&resources.removal, opts->deadline, err);
 }
 
-int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
-			   struct ferry_error *err)
+static int remove_replica(const struct conversion *conv, bool skip_lost,
+			  const struct convert_opts *opts, struct ferry_error *err)
 {
-	struct json_object *args = json_object_new_object();
+	json_auto struct json_object *args = json_object_new_object();
+	int r;
 
 	json_add_string(args, "resource", conv->resource);
 	json_add_string(args, "id", conv->has_replica ? conv->replica.id : "");
-	return call_all(conv, &convert_op_remove, args, opts, err);
+	r = node_call(NULL, &convert_op_remove, args, opts->deadline, NULL, err);
+	return r < 0 ? r : clean_peers(conv, &convert_op_remove, args, skip_lost, opts, err);
+}
+
+int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err)
+{
+	return remove_replica(conv, false, opts, err);
 }
 
 static int copy_to_plain(struct conversion *conv, struct subject *guest,
@@ -393,7 +427,7 @@ static int to_plain(struct conversion *conv, struct subject *guest, const struct
 		return -EIO;
 	/* The file that has been set aside may be libvirt's own, unless this is an abort. */
 	r = conv->has_replica ? 0 : copy_keep_definition(conv, guest, err);
-	return r < 0 ? r : convert_remove_replica(conv, opts, err);
+	return r < 0 ? r : remove_replica(conv, conv->has_replica, opts, err);
 }
 
 int convert_run(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
@@ -556,6 +590,6 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	if (conversion_switched(conv) > 0)
 		return reverse(conv, opts, err) < 0 ? -EINVAL : convert_run(conv, opts, err);
 	r = conv->to_plain ? abort_to_plain(conv, &guest, opts, err)
-			   : convert_remove_replica(conv, opts, err);
+			   : remove_replica(conv, true, opts, err);
 	return r < 0 ? r : journal_delete(conv, err);
 }

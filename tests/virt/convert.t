@@ -430,4 +430,9 @@ expect_output "a transient guest that has left is not copied" "migrated away or 
 step run "$(journal vm14 '. + { to_plain: true, has_replica: false, step: 3, disks: [] }')"
 is "nor does --to-plain define one that has left" "$? $(virsh list --all | grep -c vm14)" "0 0"
 
+step abort "$transient" PEER_LOST=1
+is "an abort finishes without a lost peer" "$?" 0
+sed -n 's/.*run there: //p' "$tmp/output" | PATH=$builddir:$PATH sh >"$tmp/reply" 2>&1
+check "and its command for that peer works" grep '"reply"' "$tmp/reply"
+
 tap_end

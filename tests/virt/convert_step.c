@@ -26,6 +26,7 @@
 #include "lib/node/drbd_secret.h"
 #include "lib/operate/definition.h"
 #include "lib/util/blockdev.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/virt/save.h"
@@ -219,6 +220,11 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	return convert_run(&conv, &opts, err);
 }
 
+static void print_log(void *arg, enum log_level level, const char *line)
+{
+	puts(line);
+}
+
 int main(int argc, char **argv)
 {
 	json_auto struct json_object *args = argc == 3 ? json_tokener_parse(argv[2]) : NULL;
@@ -228,6 +234,8 @@ int main(int argc, char **argv)
 		return 2;
 	signal(SIGPIPE, SIG_IGN); /* as the helpers do */
 	setlinebuf(stdout);
+	if (getenv("PEER_LOST"))
+		log_set_sink(print_log, NULL);
 	if (run_step(argv[1], args, &err) == 0)
 		return 0;
 	puts(err.text);
