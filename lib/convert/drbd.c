@@ -51,6 +51,12 @@ static bool is_connected(const struct drbd_state *state, void *arg)
 	return state->npeers > 0;
 }
 
+/* In the peers of a conversion. DRBD 8.4 gives its only peer the ID 0. */
+static unsigned int peer_index(const struct drbd_peer *peer)
+{
+	return (unsigned int)CLAMP(peer->node_id, 1, DRBD_PEER_SLOTS) - 1;
+}
+
 int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
 		     struct drbd_state *ret_state, struct ferry_error *err)
 {
@@ -60,11 +66,14 @@ int await_connection(const struct conversion *conv, struct ferry_deadline deadli
 	if (drbd_wait(conv->resource, is_connected, NULL,
 		      deadline_min(deadline, CONNECT_TIMEOUT_MS), ret_state, NULL) == 0)
 		return 0;
+	if (drbd_standalone(ret_state))
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+				 "DRBD is StandAlone; see the kernel's log for the cause, then "
+				 "run: drbdadm adjust %s",
+				 conv->resource);
 	for (unsigned int i = 0; i < ret_state->npeers; i++)
 		if (!peer_is_connected(ret_state, &ret_state->peers[i]))
-			lost = (unsigned int)CLAMP(ret_state->peers[i].node_id, 1,
-						   DRBD_PEER_SLOTS) -
-			       1;
+			lost = peer_index(&ret_state->peers[i]);
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 			 "DRBD does not connect to %s; is port %u open between %s and %s?",
 			 conv->peers[lost], conv->replica.port, conv->replica.hosts[0].address,
@@ -240,6 +249,24 @@ static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline dead
 	return kib * 1024;
 }
 
+/* The node whose disk DRBD has detached, or NULL. */
+static const char *find_failed_disk(const struct conversion *conv, const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (state->volumes[i].disk == DRBD_DISKLESS)
+			return conv->node;
+	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
+	     peer++) {
+		const unsigned int index = peer_index(peer);
+
+		for (unsigned int i = 0; i < peer->nvolumes; i++)
+			if (peer->volumes[i].disk == DRBD_DISKLESS &&
+			    conversion_peer_has_disk(conv, index))
+				return conv->peers[index];
+	}
+	return NULL;
+}
+
 static bool sync_has_ended(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
@@ -264,7 +291,13 @@ int await_replica(const struct conversion *conv, const struct convert_opts *opts
 	trace_event("sync-begin", "%s", conv->resource);
 	while (!opts->no_wait && !drbd_fully_redundant(&state)) {
 		const uint64_t left = get_out_of_sync(conv->resource, opts->deadline);
+		const char *failed = find_failed_disk(conv, &state);
 
+		if (failed)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "the disk of %s has failed on %s; repair it, and run "
+					 "there: drbdadm attach %s",
+					 conv->resource, failed, conv->resource);
 		if (sync_has_ended(&state, NULL) || deadline_passed(opts->deadline))
 			return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 					 "DRBD has not finished synchronizing with %s", peers);
