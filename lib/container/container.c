@@ -88,6 +88,7 @@ static int parse_state(struct json_object *obj, struct container_state *state,
 	g_strlcpy(state->fingerprint, json_get_string(obj, "fingerprint"),
 		  sizeof state->fingerprint);
 	g_strlcpy(state->instance, json_get_string(obj, "instance"), sizeof state->instance);
+	g_strlcpy(state->id, json_get_string(obj, "id"), sizeof state->id);
 	state->dumped = json_get_bool(obj, "dumped");
 	state->dumping = json_get_bool(obj, "dumping");
 	state->restore_failed = json_get_bool(obj, "restore_failed");
@@ -140,6 +141,7 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 	json_add(obj, "restore_failed", json_object_new_boolean(state->restore_failed));
 	json_add(obj, "restored", json_object_new_boolean(state->restored));
 	dump_format_to_json(&state->format, obj);
+	json_add_string(obj, "id", state->id);
 	json_add(obj, "pid", json_object_new_int(state->pid));
 	json_add(obj, "start_time", json_object_new_uint64(state->start_time));
 	json_add(obj, "healthcheck", json_object_new_boolean(state->has_healthcheck));
@@ -581,6 +583,7 @@ static void note_process(struct container *ct)
 		statefile_remove(&own_run_file, ct->opts->name, NULL);
 	state->has_healthcheck = ct->info.has_healthcheck;
 	state->pid = ct->info.pid;
+	memcpy(state->id, ct->info.id, sizeof state->id);
 	if (proc_start_time(state->pid, &state->start_time, NULL) < 0)
 		state->pid = 0;
 }

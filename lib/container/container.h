@@ -80,6 +80,7 @@ struct container_state {
 	/* The first process, so that a monitor need not run the runtime. 0 if unknown. */
 	pid_t pid;
 	uint64_t start_time;
+	char id[NAME_SIZE]; /* of the container that has this process; "" if unknown */
 	bool has_healthcheck;
 };
 

@@ -83,8 +83,8 @@ static bool adopt(const struct container *ct, const struct container_info *info)
 	return true;
 }
 
-static int podman_query(const struct container *ct, struct container_info *ret_info,
-			struct ferry_error *err)
+static int query_name(const struct container *ct, struct container_info *ret_info,
+		      struct ferry_error *err)
 {
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 	int r;
@@ -115,6 +115,33 @@ static int podman_query(const struct container *ct, struct container_info *ret_i
 				ct->state.meta.state == RUN_META_NONE &&
 				ret_info->started_ms > wall_ms() - g_get_monotonic_time() / 1000;
 	return 0;
+}
+
+/* The name may have been changed by podman rename. */
+static const char *id_or_name(const struct container *ct)
+{
+	return ct->state.id[0] && container_has_process(ct, ct->state.pid) ? ct->state.id
+									   : ct->opts->name;
+}
+
+/* A renamed container gets its name back, because a dump would be restored under the other. */
+static int podman_query(const struct container *ct, struct container_info *ret_info,
+			struct ferry_error *err)
+{
+	const char *const argv[] = { "podman", "rename", ct->state.id, ct->opts->name, NULL };
+	int r = query_name(ct, ret_info, err);
+
+	if (r < 0 || !container_has_process(ct, ct->state.pid))
+		return r;
+	if (ret_info->status != CONTAINER_ABSENT &&
+	    (!ct->state.id[0] || strcmp(ret_info->id, ct->state.id) == 0))
+		return 0;
+	if (ct->state.id[0] && run_checked(argv, ct->deadline, NULL, NULL) == 0)
+		return query_name(ct, ret_info, err);
+	return error_set(err, OCF_ERR_GENERIC, EIO,
+			 "its process %d runs, but not under this name; undo any podman rename, "
+			 "or end the process",
+			 (int)ct->state.pid);
 }
 
 static int add_image_id(const struct container *ct, GChecksum *fingerprint, struct ferry_error *err)
@@ -547,7 +574,7 @@ static int podman_exec(const struct container *ct, const char *const argv[],
 {
 	g_autoptr(GPtrArray) command = podman(ct);
 
-	command_add(command, "exec", ct->opts->name, NULL);
+	command_add(command, "exec", id_or_name(ct), NULL);
 	command_add_all(command, argv);
 	return command_run(command, plain_env, ct->deadline, err);
 }
@@ -556,7 +583,7 @@ static int podman_healthcheck(const struct container *ct, struct ferry_error *er
 {
 	g_autoptr(GPtrArray) command = podman(ct);
 
-	command_add(command, "healthcheck", "run", ct->opts->name, NULL);
+	command_add(command, "healthcheck", "run", id_or_name(ct), NULL);
 	return command_run(command, plain_env, ct->deadline, err);
 }
 

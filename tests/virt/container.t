@@ -413,6 +413,11 @@ check "and runs on" runs
 rm /run/runtime/users
 returns "it is saved once that is gone" 0 stop on_full=fail
 
+agent start && podman rename redis other
+returns "after podman rename: stop" 0 stop stop_mode=shutdown
+check "after podman rename: it has ended" not runs
+podman rm other
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
