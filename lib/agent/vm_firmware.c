@@ -24,8 +24,6 @@
 	"os[@firmware='efi' or loader/@type='pflash'][not(loader/@stateless='yes')]" \
 	"[not(nvram/source)]"
 
-#define SHARED_TYPES "nfs4?|cifs|smb3|ceph|gfs2|ocfs2|gpfs|lustre|beegfs|9p|virtiofs|fuse\\.\\S+"
-
 #define KEEP_TIMEOUT_MS 5000
 #define POLL_MS 100
 
@@ -71,7 +69,7 @@ static enum firmware_place get_place(const struct domxml *def, const char *path)
 		return FIRMWARE_MISSING;
 	if (is_on_device("/", st.st_dev))
 		return FIRMWARE_LOCAL;
-	if (io_is_on_file_system(path, SHARED_TYPES))
+	if (io_is_on_file_system(path, IO_SHARED_TYPES))
 		return FIRMWARE_SHARED;
 	for (unsigned int i = 0; i < def->ndisks; i++)
 		if (!def->disks[i].readonly && is_on_device(def->disks[i].source, st.st_dev))

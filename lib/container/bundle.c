@@ -51,17 +51,28 @@ static void make_absolute(struct json_object *obj, const char *key, const char *
 		json_add_string(obj, key, absolute);
 }
 
-static bool is_bind_mount(struct json_object *mount)
+static bool has_option(struct json_object *mount, const char *name)
 {
 	struct json_object *options = json_object_object_get(mount, "options");
 
 	for (size_t i = 0; i < json_array_length(options); i++) {
 		const char *option = json_object_get_string(json_object_array_get_idx(options, i));
 
-		if (g_strcmp0(option, "bind") == 0 || g_strcmp0(option, "rbind") == 0)
+		if (g_strcmp0(option, name) == 0)
 			return true;
 	}
-	return strcmp(json_get_string(mount, "type"), "bind") == 0;
+	return false;
+}
+
+static bool is_bind_mount(struct json_object *mount)
+{
+	return has_option(mount, "bind") || has_option(mount, "rbind") ||
+	       strcmp(json_get_string(mount, "type"), "bind") == 0;
+}
+
+bool bundle_is_writable_bind(struct json_object *mount)
+{
+	return is_bind_mount(mount) && !has_option(mount, "ro");
 }
 
 int bundle_adapt(struct json_object *config, const char *bundle, const char *cgroup,

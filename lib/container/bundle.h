@@ -26,5 +26,8 @@ int bundle_adapt(struct json_object *config, const char *bundle, const char *cgr
  */
 void bundle_resolve_mounts(struct json_object *config, char *(*resolve)(const char *path));
 
+/* MOUNT is an element of "mounts". */
+bool bundle_is_writable_bind(struct json_object *mount);
+
 /* The root file system's path in CONFIG, or "". */
 const char *bundle_root(struct json_object *config);

@@ -515,6 +515,36 @@ static int flush_mounts(const struct container *ct, struct ferry_error *err)
 	return 0;
 }
 
+static bool is_on_shared_storage(const char *path)
+{
+	g_autofree char *inside = g_strconcat(path, "/.", NULL); /* triggers an automount */
+
+	return io_is_on_file_system(access(inside, F_OK) == 0 ? inside : path, IO_SHARED_TYPES);
+}
+
+static void note_shared_paths(struct container *ct)
+{
+	g_auto(GStrv) paths = g_strsplit(ct->info.writable_paths, "\n", 0);
+
+	ct->state.format.shared_paths[0] = '\0';
+	for (char **path = paths; *path; path++)
+		if (g_path_is_absolute(*path) && is_on_shared_storage(*path))
+			path_list_add(ct->state.format.shared_paths, *path);
+}
+
+static int check_shared_paths(const struct container *ct, struct ferry_error *err)
+{
+	g_auto(GStrv) paths = g_strsplit(ct->state.format.shared_paths, "\n", 0);
+
+	for (char **path = paths; *path; path++)
+		if (!is_on_shared_storage(*path))
+			return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
+					 "%s was on a shared file system when the container was "
+					 "saved; mount that on this node",
+					 *path);
+	return 0;
+}
+
 static int dump_running(const struct save *save, struct ferry_error *err)
 {
 	struct container *ct = save->ct;
@@ -527,6 +557,7 @@ static int dump_running(const struct save *save, struct ferry_error *err)
 				 "%s: not enough space for the dump: need %llu bytes, have %llu",
 				 CONTAINER_STAGING, (unsigned long long)needed,
 				 (unsigned long long)available);
+	note_shared_paths(ct);
 	r = podman_check_volumes(ct, err);
 	if (r == 0)
 		r = note_mounts(ct, err);
@@ -764,6 +795,9 @@ static int extract_all(struct container *ct, const struct manifest *manifest,
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
 	ct->state.format = dump_format_from_json(format);
+	r = check_shared_paths(ct, err);
+	if (r < 0)
+		return r;
 	if (ct->state.format.incremental) {
 		*ret_damaged = PART_PRE_DUMP;
 		r = extract_pre_dump(ct, json_get_string(format, "pre_dump"), err);

@@ -58,6 +58,7 @@ void dump_format_to_json(const struct dump_format *format, struct json_object *o
 {
 	json_add(obj, "incremental", json_object_new_boolean(format->incremental));
 	json_add(obj, "tcp_established", json_object_new_boolean(format->tcp_established));
+	json_add_string(obj, "shared_paths", format->shared_paths);
 	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
 }
 
@@ -68,6 +69,8 @@ struct dump_format dump_format_from_json(struct json_object *obj)
 
 	g_strlcpy(format.apparmor_profile, json_get_string(obj, "apparmor_profile"),
 		  sizeof format.apparmor_profile);
+	g_strlcpy(format.shared_paths, json_get_string(obj, "shared_paths"),
+		  sizeof format.shared_paths);
 	return format;
 }
 

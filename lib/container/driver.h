@@ -71,6 +71,16 @@ struct container_driver {
 
 extern const struct container_driver podman_driver, oci_driver;
 
+/* Append PATH as a line to LIST, if it fits. */
+static inline void path_list_add(char list[PATH_MAX], const char *path)
+{
+	if (strlen(list) + strlen(path) + 1 >= PATH_MAX)
+		return;
+	if (list[0])
+		g_strlcat(list, "\n", PATH_MAX);
+	g_strlcat(list, path, PATH_MAX);
+}
+
 /* An argument vector that ends with NULL and owns its strings. */
 GPtrArray *command_new(const char *program);
 

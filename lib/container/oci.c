@@ -117,6 +117,20 @@ static bool is_own_bundle(const struct container *ct, const char *bundle)
 	       (ct->opts->bundle && is_same_directory(bundle, ct->opts->bundle));
 }
 
+static void read_writable_paths(struct json_object *config, struct container_info *info)
+{
+	struct json_object *mounts = json_object_object_get(config, "mounts");
+
+	if (!json_get_bool(json_object_object_get(config, "root"), "readonly"))
+		path_list_add(info->writable_paths, bundle_root(config));
+	for (size_t i = 0; i < json_array_length(mounts); i++) {
+		struct json_object *mount = json_object_array_get_idx(mounts, i);
+
+		if (bundle_is_writable_bind(mount))
+			path_list_add(info->writable_paths, json_get_string(mount, "source"));
+	}
+}
+
 static int parse_state(const struct container *ct, const struct run_result *result,
 		       struct container_info *info, struct ferry_error *err)
 {
@@ -142,8 +156,10 @@ static int parse_state(const struct container *ct, const struct run_result *resu
 		info->pid = pid;
 	else
 		info->ran_outside = !is_same_directory(bundle, copy);
-	if (read_config(bundle, &config, NULL) == 0)
+	if (read_config(bundle, &config, NULL) == 0) {
 		info->address_moves = has_own_network(ct, config);
+		read_writable_paths(config, info);
+	}
 	return 0;
 }
 

@@ -60,5 +60,8 @@ int io_can_make_dirs(const char *path);
 /* The bytes that are free in the file system of PATH; 0 if it is read-only, or on error. */
 uint64_t io_free_space(const char *path);
 
+/* Network and cluster file systems */
+#define IO_SHARED_TYPES "nfs4?|cifs|smb3|ceph|gfs2|ocfs2|gpfs|lustre|beegfs|9p|virtiofs|fuse\\.\\S+"
+
 /* Whether the type of PATH's file system matches the regular expression TYPES. False on error. */
 bool io_is_on_file_system(const char *path, const char *types);

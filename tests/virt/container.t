@@ -418,6 +418,17 @@ returns "after podman rename: stop" 0 stop stop_mode=shutdown
 check "after podman rename: it has ended" not runs
 podman rm other
 
+# There is no NFS here, so the list is put into a held dump, which the next stop saves.
+agent start && agent stop
+echo none >/run/runtime/next-fault && agent start
+held=/run/ferry/container/redis.json
+jq '.shared_paths = "/run"' $held >"$tmp/held" && cp "$tmp/held" $held && agent stop
+returns "a shared file system is not mounted: the start fails" 1 start
+expect_output "it says why" "/run was on a shared file system" "checkpoint is kept"
+agent stop stop_mode=destroy
+rm -f /run/runtime/fault
+"$builddir/ferry-container" discard --name redis --yes
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
