@@ -129,7 +129,7 @@ int owner_shared_sync_file(struct owner_shared *shared, const struct owner_recor
 {
 	int r;
 
-	if (!owner->has_sidecar || strcmp(shared->cache.file.nonce, owner->nonce) == 0)
+	if (owner->has_sidecar && strcmp(shared->cache.file.nonce, owner->nonce) == 0)
 		return 0;
 	shared->cache_valid = false;
 	/* The other partition may lack the claim, and would take its checkpoint for stale. */
