@@ -147,7 +147,8 @@ const struct param container_param_table[] = {
 			    "Established TCP connections survive if podman run gets a fixed --ip "
 			    "or --mac-address, as on a macvlan network. Otherwise they are closed. "
 			    "Keep data in directories on replicated or shared storage: a container "
-			    "with a named volume cannot be saved.",
+			    "with a named volume, or an overlay (:O) without upperdir, cannot be "
+			    "saved.",
 	},
 	{
 		.name = "run_cmd",

@@ -107,7 +107,7 @@ struct container_info {
 	bool labelled; /* it was created by Ferry */
 	bool same_command; /* it was created with exactly this image, run_opts and run_cmd */
 	bool has_healthcheck, unhealthy;
-	char named_volume[NAME_SIZE]; /* one that it uses, or "" */
+	char named_volume[NAME_SIZE]; /* one that it uses, or a temporary overlay, or "" */
 	char anonymous_volumes[ANONYMOUS_VOLUMES_MAX][NAME_SIZE]; /* unused ones are "" */
 	char volume_dir[PATH_MAX]; /* has their files, in NAME/_data; "" if unknown */
 	int64_t started_ms, finished_ms; /* by the wall clock; 0 if unknown */

@@ -11,6 +11,7 @@
 #define FIXED_ADDRESS_PATTERN "^--(ip6?|mac-address)(=|$)|[:,](ip6?|mac)="
 
 #define MOUNT_PATTERN "(^|\\W)(-[dit]*v|--mount)" /* also --volume and --volumes-from */
+#define OVERLAY_PATTERN ":/[^:]*:(?!.*upperdir=)([^:]*,)?O(,|$)" /* its writes are in no dump */
 #define NEVER "0001-01-01"
 
 /* Of a container, and the name of an anonymous volume */
@@ -38,27 +39,28 @@ static bool is_runtime(const char *name)
 	return strcmp(name, "runc") == 0 || strcmp(name, "crun") == 0;
 }
 
-/* Each node allocates other addresses on its own, so they could be taken on the next one. */
-static bool has_fixed_address(struct json_object *config)
+/* The first word of the command that has created it which matches PATTERN, or NULL. */
+static const char *find_argument(struct json_object *config, const char *pattern)
 {
 	struct json_object *words = json_object_object_get(config, "CreateCommand");
 
 	for (size_t i = 0; i < json_array_length(words); i++) {
 		const char *word = json_object_get_string(json_object_array_get_idx(words, i));
 
-		if (word && g_regex_match_simple(FIXED_ADDRESS_PATTERN, word, 0, 0))
-			return true;
+		if (word && g_regex_match_simple(pattern, word, 0, 0))
+			return word;
 	}
-	return false;
+	return NULL;
 }
 
+/* Each node allocates other addresses on its own, so they could be taken on the next one. */
 static bool address_moves(struct json_object *root)
 {
 	struct json_object *host_config = json_object_object_get(root, "HostConfig");
 	const char *mode = json_get_string(host_config, "NetworkMode");
 
 	if (strcmp(mode, "bridge") == 0)
-		return has_fixed_address(json_object_object_get(root, "Config"));
+		return find_argument(json_object_object_get(root, "Config"), FIXED_ADDRESS_PATTERN);
 	return strcmp(mode, "none") == 0;
 }
 
@@ -127,8 +129,12 @@ static bool is_anonymous(struct json_object *root, const char *name)
 static void read_volumes(struct json_object *root, struct container_info *info)
 {
 	struct json_object *mounts = json_object_object_get(root, "Mounts");
+	const char *overlay =
+		find_argument(json_object_object_get(root, "Config"), OVERLAY_PATTERN);
 	size_t anonymous = 0;
 
+	if (overlay)
+		g_strlcpy(info->named_volume, overlay, sizeof info->named_volume);
 	for (size_t i = 0; i < json_array_length(mounts); i++) {
 		struct json_object *mount = json_object_array_get_idx(mounts, i);
 		const char *name = json_get_string(mount, "Name");

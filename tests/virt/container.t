@@ -429,6 +429,11 @@ agent stop stop_mode=destroy
 rm -f /run/runtime/fault
 "$builddir/ferry-container" discard --name redis --yes
 
+overlay=run_opts=--volume=/srv:/data:O
+agent start $overlay
+returns "a container with a temporary overlay is not saved" 1 stop $overlay on_full=fail
+agent stop stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json

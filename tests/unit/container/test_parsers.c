@@ -69,6 +69,10 @@ static void other_states(void **state)
 	assert_false(inspect("redis", "\"-d\"", "\"--ipc=host\"").address_moves);
 	assert_false(inspect("redis", "\"CMD\"", "\"NONE\"").has_healthcheck);
 	assert_string_equal(inspect("redis", "\"volume\"", "\"bind\"").named_volume, "");
+	assert_non_null(strstr(inspect("redis", "\"Mounts\":[",
+				       "\"Mounts\":[{\"Source\":\"/a\",\"RW\":true},")
+				       .writable_paths,
+			       "/a"));
 }
 
 static void whose_it_is(void **state)
