@@ -236,12 +236,17 @@ static const char *find_changed_parameter(const struct container *ct)
 	};
 	g_autofree char *xpath = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
+	const char *name;
 
 	if (!opts->instance)
 		return NULL;
 	xpath = g_strdup_printf(PLAIN_RESOURCE_XPATH, opts->instance);
 	if (pacemaker_query(NULL, xpath, ct->deadline, &doc, NULL) < 0 || !doc)
 		return NULL;
+	name = cib_nvpair(xmlDocGetRootElement(doc), "instance_attributes", "name");
+	if (strcmp(name[0] ? name : opts->instance, opts->name) != 0 &&
+	    strcmp(name, CIB_SECRET) != 0)
+		return "name";
 	for (size_t i = 0; i < G_N_ELEMENTS(params); i++) {
 		const char *value =
 			cib_nvpair(xmlDocGetRootElement(doc), "instance_attributes", params[i][0]);

@@ -434,6 +434,15 @@ agent start $overlay
 returns "a container with a temporary overlay is not saved" 1 stop $overlay on_full=fail
 agent stop stop_mode=destroy
 
+agent start
+cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="ferry" type="container">
+	<meta_attributes id="m"><nvpair id="n" name="is-managed" value="false"/></meta_attributes>
+	<instance_attributes id="i"><nvpair id="j" name="name" value="new"/></instance_attributes>
+	</primitive>'
+agent stop
+expect_output "it is not saved under its old name" "the parameter name has changed"
+cibadmin -D --xpath "//primitive[@id='redis']"
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
