@@ -524,7 +524,7 @@ static void podman_release_volumes(const struct container *ct)
 }
 
 /* Not by rm --volumes: a restored container's volumes no longer count as anonymous. */
-static int remove_volumes(const struct container *ct, struct ferry_error *err)
+static void remove_volumes(const struct container *ct)
 {
 	const struct container_state *state = &ct->state;
 	const bool copies =
@@ -532,22 +532,22 @@ static int remove_volumes(const struct container *ct, struct ferry_error *err)
 	const bool ours = ct->info.labelled || copies;
 
 	/* Those of an adopted container stay in place, unless they are in a dump. */
-	if (!ct->info.anonymous_volumes[0][0] || (!ours && !state->dumped))
-		return 0;
+	if (!ours && !state->dumped)
+		return;
 	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++) {
-		int r = remove_volume(ct, ct->info.anonymous_volumes[i], ours && state->dumped,
-				      err);
+		const char *volume = ct->info.anonymous_volumes[i];
+		struct ferry_error err = FERRY_ERROR_INIT;
 
-		if (r < 0)
-			return r;
+		if (remove_volume(ct, volume, ours && state->dumped, &err) < 0)
+			log_warning("%s: a volume is left, which prevents a restore on this node: "
+				    "%s; copy what you need of it, and run: podman volume rm %s",
+				    ct->opts->name, err.text, volume);
 	}
-	return 0;
 }
 
 static int podman_destroy(const struct container *ct, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) command = podman(ct);
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = 0;
 
 	if (ct->info.status == CONTAINER_ABSENT)
@@ -559,8 +559,8 @@ static int podman_destroy(const struct container *ct, struct ferry_error *err)
 		return r;
 	command_add(command, "rm", "--force", "--ignore", "--time", "0", ct->info.id, NULL);
 	r = command_run(command, plain_env, ct->deadline, err);
-	if (r == 0 && remove_volumes(ct, &cause) < 0)
-		log_warning("%s: cannot remove its volumes: %s", ct->opts->name, cause.text);
+	if (r == 0)
+		remove_volumes(ct);
 	return r;
 }
 
