@@ -190,6 +190,19 @@ for change in snapshot copy; do
 	returns "a $change and a crash without a watcher: no start" 1 start config="$xml"
 	delete_note
 done
+
+# An older libvirt has no <source> for a TPM, so the hook is called by hand.
+tpm_hook() {
+	printf '%s\n' "  <uuid>$(domain_uuid sealed)</uuid>" "<backend type='emulator'>" \
+		"<source type='file' path='$tmp/tpm'/>" | /etc/libvirt/hooks/qemu sealed "$1"
+}
+echo secret >"$tmp/tpm"
+install -D /dev/null /run/ferry/tpm/sealed
+printf '#!/bin/sh\nrm %s\nexit 1\n' "$tmp/tpm" | install -D /dev/stdin "$tmp/deleter/virsh"
+(PATH=$tmp/deleter:$PATH tpm_hook release)
+until_true 10 test ! -e "$tmp/tpm" || rm "$tmp/tpm"
+tpm_hook prepare 2>/dev/null
+check "the hook keeps TPM state that is one file" grep secret "$tmp/tpm"
 rm /etc/libvirt/hooks/qemu
 
 start_fresh
