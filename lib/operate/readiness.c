@@ -103,6 +103,17 @@ static int read_xml(const struct vm_opts *opts, const char *id, struct virt_dom 
 	return 0;
 }
 
+/* Each node's libvirt completes a definition in its own way, so only the guest's data count. */
+static char *digest_definition(const struct domxml *def)
+{
+	g_autoptr(GString) text = g_string_new(def->uuid);
+
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (!disk->readonly && disk->source[0])
+			g_string_append_printf(text, "\n%s %s", disk->pool, disk->source);
+	return g_compute_checksum_for_string(G_CHECKSUM_SHA256, text->str, -1);
+}
+
 static void examine_guest(struct virt_conn *conn, struct json_object *request,
 			  struct json_object *result, struct findings *findings)
 {
@@ -125,12 +136,12 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 	virt_validate(conn, def, xml, strlen(xml), findings);
 	note_missing_cds(def, result);
 	note_firmware(xml, result);
-	if (!opts.config)
-		return;
 
-	digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
+	digest = !opts.config ? digest_definition(def)
+			      : g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
 	json_add_string(result, "digest", digest);
-	if (virt_lookup(conn, def->name, &dom, NULL) == 0)
+	json_add(result, "defined", json_object_new_boolean(!opts.config));
+	if (opts.config && virt_lookup(conn, def->name, &dom, NULL) == 0)
 		note_edit(dom, id, xml, result);
 }
 

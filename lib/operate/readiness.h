@@ -13,7 +13,8 @@
  *
  *   obstacle  why a start would fail, or ""
  *   notice    what else needs attention, with a hint; or ""
- *   digest    of the domain XML file, or ""
+ *   digest    of the domain XML file, or of the UUID and writable disks of a definition, or ""
+ *   defined   true if the digest is that of a definition in libvirt
  */
 struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline);
 

@@ -579,15 +579,24 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
 		const struct view_node *node = VIEW_NODE(view, i);
 		struct json_object *all = json_object_object_get(node->report, "readiness");
-		const char *digest =
-			json_get_string(json_object_object_get(all, guest->id), "digest");
+		struct json_object *result = json_object_object_get(all, guest->id);
+		const char *digest = json_get_string(result, "digest");
 
 		if (!digest[0] || !inventory_may_run(guest, node->name))
 			continue;
 		if (!first) {
 			first = node->name;
 			first_digest = digest;
-		} else if (strcmp(digest, first_digest) != 0) {
+		}
+		if (strcmp(digest, first_digest) == 0)
+			continue;
+		if (json_get_bool(result, "defined")) {
+			attend(state,
+			       "its UUID or disks differ between its definitions on %s and %s; "
+			       "compare them with virsh dumpxml --inactive, and define the right "
+			       "one",
+			       first, node->name);
+		} else {
 			attend(state,
 			       "its XML file differs between %s and %s; copy the right one, or "
 			       "run: ferry save %s",
