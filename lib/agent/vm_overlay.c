@@ -39,6 +39,10 @@ static const struct statefile lock_file = { STATEFILE_LOCK, ".overlay", name_val
 /* The watcher's arguments, one a line. libvirt's hook replaces a dead one as QEMU ends. */
 static const struct statefile args_file = { STATEFILE_RUN "/watcher", "", domain_name_valid };
 
+/* The definition that the first watcher of a QEMU has seen, with the PID of that QEMU. */
+static const struct statefile first_def_file = { STATEFILE_RUN "/defined", ".json",
+						 domain_name_valid };
+
 static bool applies(const struct vm_opts *opts)
 {
 	return opts->instance && name_valid(opts->instance) &&
@@ -144,6 +148,8 @@ struct watcher {
 	GSList *pivots; /* the sources from or to which a disk has changed */
 	char **inherited; /* the files in the note of an earlier watcher; NULL until it is read */
 	char *note; /* "" without an overlay; NULL while that is unknown */
+	bool published; /* this watcher has put a note in the CIB, and has not deleted it */
+	bool followed; /* somebody else has, so the other nodes' definitions name its files */
 	bool pending; /* the CIB may differ from the note */
 	struct ferry_deadline retry;
 };
@@ -214,14 +220,43 @@ static void find_pivot(struct watcher *watcher, const struct domstatus *status,
 }
 
 /* The XML as it is now, or NULL. The caller frees it. */
-static struct domxml *read_def(const struct vm_opts *opts)
+static char *read_xml(const struct vm_opts *opts)
 {
 	g_autofree char *defined =
 		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, opts->domain);
-	g_autofree char *xml = NULL;
+	char *xml = NULL;
 
 	io_read_file(opts->config ? opts->config : defined, DOMXML_MAX, &xml, NULL);
+	return xml;
+}
+
+static struct domxml *read_def(const struct vm_opts *opts)
+{
+	g_autofree char *xml = read_xml(opts);
+
 	return parse(xml);
+}
+
+/* At a pivot, libvirt rewrites the definition, but only on this node. */
+static void recall_first_def(struct watcher *watcher)
+{
+	json_auto struct json_object *old = NULL, *first = json_object_new_object();
+	const struct vm_opts *opts = watcher->opts;
+	g_autofree char *xml = NULL;
+	struct domstatus status;
+
+	if (opts->config || virt_status_read(opts->domain, &status) < 0 || status.gate[0])
+		return;
+	if (statefile_read_json(&first_def_file, opts->domain, &old, NULL) == 0 &&
+	    (pid_t)json_get_number(old, "pid") == status.pid) {
+		free(watcher->def);
+		watcher->def = parse(json_get_string(old, "xml"));
+		return;
+	}
+	xml = read_xml(opts);
+	json_add(first, "pid", json_object_new_int(status.pid));
+	json_add_string(first, "xml", xml ? xml : "");
+	statefile_write_json(&first_def_file, opts->domain, first, NULL);
 }
 
 static bool needs_note(struct watcher *watcher, const struct domstatus_disk *disk)
@@ -237,6 +272,8 @@ static bool needs_note(struct watcher *watcher, const struct domstatus_disk *dis
 		return false;
 	if (!watcher->def)
 		watcher->def = read_def(watcher->opts);
+	if (watcher->followed && !watcher->status.gate[0])
+		return true;
 	if (disk->overlay || !watcher->def || find_substitute(watcher->def, disk))
 		return true;
 	/* The XML may have followed the disk to an image that it has left again. */
@@ -309,6 +346,20 @@ static bool inherit(struct watcher *watcher, struct ferry_deadline deadline)
 	return true;
 }
 
+/* With config=, the local file tells that instead. Returns false if the CIB does not answer. */
+static bool check_followed(struct watcher *watcher, struct ferry_deadline deadline)
+{
+	g_autofree char *note = NULL;
+
+	if (!watcher->published || watcher->opts->config)
+		return true;
+	if (cluster_get_overlay_note(watcher->opts->instance, deadline, &note, NULL) < 0)
+		return false;
+	watcher->followed |= !note;
+	update_note(watcher);
+	return true;
+}
+
 static void publish(struct watcher *watcher, struct ferry_deadline deadline)
 {
 	const char *rsc = watcher->opts->instance;
@@ -316,7 +367,7 @@ static void publish(struct watcher *watcher, struct ferry_deadline deadline)
 
 	if (!watcher->pending)
 		return;
-	if (!watcher->inherited && !inherit(watcher, deadline))
+	if (!(watcher->inherited ? check_followed(watcher, deadline) : inherit(watcher, deadline)))
 		log_info("%s: cannot read the note of its overlays", rsc);
 	else if (!watcher->note[0])
 		watcher->pending = cluster_delete_overlay_note(rsc, deadline, NULL) < 0;
@@ -324,6 +375,8 @@ static void publish(struct watcher *watcher, struct ferry_deadline deadline)
 		watcher->pending = false;
 	else
 		log_warning("%s: cannot note the overlay %s: %s", rsc, watcher->note, err.text);
+	if (!watcher->pending)
+		watcher->published = watcher->note[0] != '\0';
 	watcher->retry = deadline_in(RETRY_MS);
 }
 
@@ -350,6 +403,7 @@ static int watcher_main(void *arg, struct detached *self, struct ferry_error *er
 	dir = open(hypervisor_get()->status_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (dir < 0 || fcntl(dir, F_NOTIFY, DN_RENAME | DN_MULTISHOT) < 0)
 		log_info("%s: polling its status file: %s", watcher->opts->domain, strerror(errno));
+	recall_first_def(watcher);
 	if (!watcher->def)
 		watcher->def = read_def(watcher->opts);
 	observe(watcher);
@@ -443,6 +497,7 @@ void vm_overlay_unwatch(const struct vm_ctx *vm)
 	uint64_t start;
 
 	statefile_remove(&args_file, vm->domain, NULL);
+	statefile_remove(&first_def_file, vm->domain, NULL);
 	if (pid <= 0 || proc_start_time(pid, &start, NULL) < 0)
 		return;
 	kill(pid, SIGTERM);

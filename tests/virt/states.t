@@ -206,6 +206,25 @@ check "the hook keeps TPM state that is one file" grep secret "$tmp/tpm"
 rm /etc/libvirt/hooks/qemu
 
 start_fresh
+agent stop config="$xml" stop_mode=destroy
+virsh define "$xml" >/dev/null
+agent start domain=vm1
+snapshot backup >/dev/null
+until_true 10 noted eq backup
+virsh blockcommit vm1 vda --active --pivot >/dev/null
+check "a defined guest: a backup leaves no note" until_true 10 not noted eq ""
+end_watcher >/dev/null
+snapshot rewritten >/dev/null
+agent monitor domain=vm1
+check "a new watcher is not misled by the rewritten definition" until_true 10 noted eq rewritten
+delete_note
+virsh blockcommit vm1 vda --active --pivot >/dev/null
+check "a pivot back is noted if the other nodes have followed" until_true 10 noted eq disk
+agent stop domain=vm1 stop_mode=destroy
+virsh undefine vm1 >/dev/null
+delete_note
+
+start_fresh
 hmp 'o/b 0x505 1' >/dev/null	# pvpanic
 expect_state crashed
 expect_monitor "panic" 1
