@@ -573,6 +573,24 @@ int vm_overlay_check_start(const struct vm_ctx *vm, struct ferry_error *err)
 	return r;
 }
 
+int vm_overlay_check_leftover(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	g_autofree char *note = NULL, *xml = NULL;
+	g_autofree struct domxml *def = NULL;
+	int r;
+
+	if (!applies(vm->opts))
+		return 0;
+	r = cluster_get_overlay_note(vm->opts->instance, vm->opts->deadline, &note, err);
+	if (r < 0 || !note)
+		return r;
+	r = virt_get_xml(vm->dom, &xml, err);
+	if (r < 0)
+		return r;
+	def = parse(xml);
+	return vm_overlay_check_note(def, note, err);
+}
+
 int vm_overlay_check_restored(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	g_autofree char *xml = vm_xml_for_boot(vm);

@@ -38,5 +38,8 @@ int vm_overlay_check_start(const struct vm_ctx *vm, struct ferry_error *err);
 /* -EXDEV unless each file in NOTE, which may be "", is a disk of DEF, which may be NULL. */
 int vm_overlay_check_note(const struct domxml *def, const char *note, struct ferry_error *err);
 
+/* Before an earlier start's paused domain is resumed: -EXDEV unless it uses the noted files. */
+int vm_overlay_check_leftover(const struct vm_ctx *vm, struct ferry_error *err);
+
 /* After a restore, which uses the saved XML: -EXDEV if a boot would use another disk. */
 int vm_overlay_check_restored(const struct vm_ctx *vm, struct ferry_error *err);

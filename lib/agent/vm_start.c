@@ -251,6 +251,8 @@ static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_
 
 	if (waiting && !peers_checked)
 		r = storage_check_inactive_elsewhere(vm, vm->opts->deadline, err);
+	if (r == 0 && waiting && !peers_checked)
+		r = vm_overlay_check_leftover(vm, err);
 	if (r == 0)
 		r = adopt(vm, err);
 	if (r != -ESTALE || !waiting || !vm->guest.shared)

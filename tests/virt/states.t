@@ -222,6 +222,20 @@ virsh blockcommit vm1 vda --active --pivot >/dev/null
 check "a pivot back is noted if the other nodes have followed" until_true 10 noted eq disk
 agent stop domain=vm1 stop_mode=destroy
 virsh undefine vm1 >/dev/null
+
+# leave_reserved IMAGE: as a start does that is killed
+leave_reserved() {
+	mark="<f:mark xmlns:f='urn:ferry:mark:1' state='reserved' epoch='0'/>"
+	sed "s,<devices>,<metadata>$mark</metadata>&,; s,$tmp/disk,$tmp/$1," "$xml" >"$tmp/left.xml"
+	virsh create --paused "$tmp/left.xml" >/dev/null
+}
+leave_reserved backup
+returns "a leftover domain without the noted image: no start" 1 start config="$xml"
+expect_output "the reason names the image" "latest writes are in"
+agent stop config="$xml" stop_mode=destroy
+leave_reserved disk
+returns "one with that image: start" 0 start config="$xml"
+agent stop config="$xml" stop_mode=destroy
 delete_note
 
 start_fresh
