@@ -22,6 +22,8 @@
 #include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 
+#define RESUME_POLL_MS 200
+
 static const struct statefile copies[FIRMWARE_FILES] = {
 	[FIRMWARE_NVRAM] = { STATEFILE_LIB "/firmware", ".nvram", NULL },
 	[FIRMWARE_TPM] = { STATEFILE_LIB "/firmware", ".tpm", NULL },
@@ -167,12 +169,22 @@ int firmware_install(const char *resource, const char *uuid, const struct domxml
 	return r;
 }
 
-/* After a migration or a restore, QEMU writes the variables to its file only when it resumes. */
 static bool needs_replicator(const char *resource, const char *domain, struct domstatus *ret_status)
 {
 	return virt_status_active(domain, ret_status) && has_files(&ret_status->firmware) &&
-	       ret_status->state == VIRT_RUNNING && ret_status->meta.state == RUN_META_RUNNING &&
+	       (ret_status->state == VIRT_RUNNING || ret_status->meta.user_paused) &&
+	       ret_status->meta.state == RUN_META_RUNNING &&
 	       strcmp(ret_status->gate, resource) == 0;
+}
+
+static void set_pending(const char *resource, const struct domstatus *status)
+{
+	const struct firmware_source source = get_source(status->uuid, &status->firmware);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (gate_firmware_set_pending(resource, &source, &err) < 0)
+		log_warning("%s: a stop cannot stand in for its firmware replicator: %s",
+			    status->name, err.text);
 }
 
 int firmware_start_replicator(const char *resource, const char *domain,
@@ -181,17 +193,13 @@ int firmware_start_replicator(const char *resource, const char *domain,
 	static const char program[] = FERRY_SBINDIR "/ferry-gate";
 	const char *const argv[] = { program, "replicate", "--drbd-resource", resource, "--domain",
 				     domain,  NULL };
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct firmware_source source;
 	struct domstatus status;
 	int r;
 
 	if (gate_replicator_is_running(resource) || !needs_replicator(resource, domain, &status))
 		return 0;
-	source = get_source(status.uuid, &status.firmware);
-	if (gate_firmware_set_pending(resource, &source, &cause) < 0)
-		log_warning("%s: a stop cannot stand in for its firmware replicator: %s", domain,
-			    cause.text);
+	if (status.state == VIRT_RUNNING)
+		set_pending(resource, &status);
 	r = run_checked(argv, deadline, NULL, err);
 	if (r < 0)
 		error_context(err, "%s: UEFI variables or TPM state are not replicated", domain);
@@ -246,6 +254,24 @@ static bool await_change(struct replicator *rep)
 	return true;
 }
 
+/*
+ * After a migration or a restore, QEMU writes the variables to its file only when it resumes, which
+ * may be up to its user. Returns false if QEMU or this process is to end before that.
+ */
+static bool await_resume(struct replicator *rep)
+{
+	struct domstatus status;
+	bool is_ending;
+
+	do {
+		is_ending = poll(rep->fds + FD_QEMU, FDS - FD_QEMU, RESUME_POLL_MS) > 0;
+		if (virt_status_active(rep->status.name, &status) &&
+		    status.pid == rep->status.pid && status.state == VIRT_RUNNING)
+			return true;
+	} while (!is_ending);
+	return false;
+}
+
 /* After "virsh undefine --nvram", QEMU goes on writing to a file that has no name. */
 static int rescue_nvram(const struct replicator *rep, struct ferry_error *err)
 {
@@ -280,10 +306,17 @@ static int replicator_main(void *arg, struct detached *self, struct ferry_error 
 	lock = gate_replicator_lock(rep->resource, err);
 	if (lock < 0)
 		return lock == -EBUSY ? 0 : lock;
+	if (status->state != VIRT_RUNNING) {
+		detach_succeed(self);
+		if (!await_resume(rep))
+			return 0;
+		set_pending(rep->resource, status);
+	}
 	r = firmware_save(rep->resource, status->uuid, &status->firmware, err);
 	if (r < 0)
 		return r;
-	detach_succeed(self);
+	if (status->state == VIRT_RUNNING)
+		detach_succeed(self);
 	trace_event("firmware-watched", "%s", status->name);
 
 	for (bool more = true; more && r == 0;) {

@@ -33,10 +33,12 @@ admin 'crm resource migrate vm1 node2' >/dev/null 2>&1
 ok "it migrates" wait_until "vm1 on node2" 180 is_protected vm1 node2
 wait_cluster_idle
 admin 'crm resource clear vm1' >/dev/null 2>&1
-! qemu_loses_writes ||
-	ok "until it is resumed, the target's files are not replicated" no replicator node2
+! qemu_loses_writes || ok "until it is resumed, the target's files are not replicated" \
+	no traced "$since" 'firmware-(watched|saved)' node2
+enter_maintenance
 migration_resume node2 vm1
-ok "the target has a replicator" wait_until "that" 60 traced "$since" "node2 .* firmware-watched"
+ok "then they are, without a monitor" wait_until "that" 60 traced "$since" firmware-watched node2
+admin 'crm configure property maintenance-mode=false' >/dev/null 2>&1
 ok "the source's replicator has ended" no replicator node1
 ok "the geometry of its SATA disk is filled in" \
 	on node2 "virsh dumpxml vm1 | grep \"geometry cyls='32' heads='16' secs='63'\""
