@@ -206,6 +206,25 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	return r;
 }
 
+/* Whether Pacemaker is known to manage all of the guest's resources already. */
+static bool is_handed_over(const struct conversion *conv, const struct convert_opts *opts)
+{
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+
+	if (find_resources(conv, opts, &resources, NULL) <= 0)
+		return false;
+	for (unsigned int i = 0; i < resources.removal.resources->len; i++) {
+		g_autofree char *xpath =
+			g_strdup_printf("resources/*[@id='%s']//"
+					"nvpair[@name='is-managed'][@value='false']",
+					(const char *)resources.removal.resources->pdata[i]);
+
+		if (xml_xpath_node(xmlDocGetRootElement(resources.cib), xpath))
+			return false;
+	}
+	return true;
+}
+
 /*
  * drbd_up() restores the fencing policy, whose handler needs the resources. So this is due even if
  * the administrator has made Pacemaker manage them meanwhile.
@@ -223,6 +242,8 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 		r = drbd_get_state(conv->resource, opts->deadline, &state, err);
 	if (r < 0)
 		return r;
+	if (is_handed_over(conv, opts))
+		return convert_set_managed(conv, true, opts, err);
 	r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : disk_start(&disk, err);
 	if (r < 0)
 		return r;
@@ -574,6 +595,11 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	r = check_instance(conv, opts, err);
 	if (r != 0)
 		return r < 0 ? r : finish_instead(conv, opts, err);
+	if (!conv->to_plain && statefile_exists(&vm_cross_record, conv->domain))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "this conversion is part of a migration from another cluster; "
+				 "finish that with: ferry recover %s",
+				 conv->domain);
 	if (copy_recover(conv, &guest, opts, err) < 0)
 		return -EIO;
 	if (conversion_in_place(conv) && !conv->to_plain) {

@@ -606,6 +606,12 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 		return refuse(conv, err,
 			      "has replicas that differ or are StandAlone; first "
 			      "see " DRBD_REPAIR_GUIDE);
+	/* Only the peer may know of a split brain, and the conversion could not end without it. */
+	for (unsigned int i = 0; i < state.npeers; i++)
+		if (!state.peers[i].connected)
+			return refuse(conv, err,
+				      "has a DRBD peer that is not connected; bring that node "
+				      "online first");
 	r = gate_list_configured(conf, gates.devices, &gates.count, err);
 	if (r < 0)
 		return r;
