@@ -20,6 +20,7 @@ resource r0 {
 		# before that, which loses writes.
 		fence-peer "/usr/sbin/ferry-fence fence-peer";
 		unfence-peer "/usr/sbin/ferry-fence unfence-peer";
+		before-resync-source "/usr/sbin/ferry-fence before-resync-source || true";
 	}
 	disk {	# 8.4
 		fencing resource-and-stonith;	# 8.4

@@ -28,6 +28,7 @@ enum {
 	V_OUTDATE_PEER = 1 << 3,
 	V_EXCLUDE = 1 << 4,
 	V_AFTER_RESYNC = 1 << 5,
+	V_BEFORE_RESYNC = 1 << 6,
 };
 
 struct fence_params {
@@ -177,6 +178,17 @@ static int verb_unfence_peer(const struct cli *cli, int *ret_code, struct ferry_
 	return run_in_background(fence_update_ban, cli, err);
 }
 
+static int verb_before_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct fence_params params;
+	int r = read_params(cli, &params, err);
+
+	(void)ret_code;
+	if (r == 0)
+		r = read_peer(&params.fence, err);
+	return r < 0 ? r : run_handler(fence_before_resync, &params.fence, err);
+}
+
 static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
@@ -235,6 +247,16 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "DRBD handler: remove the ban once the peer is in sync",
 		.longdesc = "DRBD's unfence-peer handler: remove this node's ban on its peers if "
 			    "all replicas are in sync. Runs in the background.",
+	},
+	{
+		.name = "before-resync-source",
+		.id = V_BEFORE_RESYNC,
+		.flags = VERB_QUIET,
+		.run = verb_before_resync,
+		.shortdesc = "DRBD handler: ban the peer that is about to be synchronized",
+		.longdesc = "DRBD's before-resync-source handler: on a Primary, ban the peer until "
+			    "its resync has ended. Follow it with \"|| true\", because DRBD "
+			    "disconnects if this handler fails.",
 	},
 	{
 		.name = "after-resync-target",

@@ -467,6 +467,9 @@ static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 	if (drbd9)
 		set_option(&text, conf, "options", "auto-promote", "no");
 	set_option(&text, conf, drbd9 ? "net" : "disk", "fencing", "resource-and-stonith");
+	if (!conf->has_before_resync)
+		set_option(&text, conf, "handlers", "before-resync-source",
+			   "\"" FENCE " before-resync-source || true\"");
 	set_option(&text, conf, "handlers", "unfence-peer", "\"" FENCE " unfence-peer\"");
 	set_option(&text, conf, "handlers", "fence-peer", "\"" FENCE " fence-peer\"");
 	if (write_and_read(path, text, conf, deadline, err) < 0)

@@ -148,22 +148,24 @@ char *replica_metadata_lv(const struct replica *replica, unsigned int volume)
 	return g_strdup_printf("%s/%s-meta%u", replica->vg, replica->resource, volume);
 }
 
-static const char header[] = "# Made by ferry convert (%s).\n"
-			     "# Keep it the same on all nodes.\n"
-			     "# To grow a volume, first delete its size.\n"
-			     "resource \"%s\" {\n"
-			     "\thandlers {\n"
-			     "\t\tfence-peer \"" HANDLER " fence-peer\";\n"
-			     "\t\tunfence-peer \"" HANDLER " unfence-peer\";\n"
-			     "\t\tafter-resync-target \"" HANDLER " after-resync-target\";\n"
-			     "\t}\n"
-			     "\tnet {\n"
-			     "\t\tprotocol C;\n"
-			     "\t\tallow-two-primaries no;\n"
-			     "\t\tafter-sb-0pri disconnect;\n"
-			     "\t\tafter-sb-1pri disconnect;\n"
-			     "\t\tafter-sb-2pri disconnect;\n"
-			     "\t\tverify-alg crc32c;\n";
+static const char header[] =
+	"# Made by ferry convert (%s).\n"
+	"# Keep it the same on all nodes.\n"
+	"# To grow a volume, first delete its size.\n"
+	"resource \"%s\" {\n"
+	"\thandlers {\n"
+	"\t\tfence-peer \"" HANDLER " fence-peer\";\n"
+	"\t\tunfence-peer \"" HANDLER " unfence-peer\";\n"
+	"\t\tbefore-resync-source \"" HANDLER " before-resync-source || true\";\n"
+	"\t\tafter-resync-target \"" HANDLER " after-resync-target\";\n"
+	"\t}\n"
+	"\tnet {\n"
+	"\t\tprotocol C;\n"
+	"\t\tallow-two-primaries no;\n"
+	"\t\tafter-sb-0pri disconnect;\n"
+	"\t\tafter-sb-1pri disconnect;\n"
+	"\t\tafter-sb-2pri disconnect;\n"
+	"\t\tverify-alg crc32c;\n";
 
 static const char authentication[] = "\t\tcram-hmac-alg " DRBD_SECRET_ALGORITHM ";\n"
 				     "\t\tshared-secret \"%s\";\n";

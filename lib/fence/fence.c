@@ -24,6 +24,8 @@
 /* A round that takes longer is killed and repeated. */
 #define ROUND_TIMEOUT_MS 90000
 #define ROUND_INTERVAL_MS 1000
+/* The guest's writes may wait for before-resync-source. The monitor makes up for a timeout. */
+#define RESYNC_DELAY_MS 2000
 /* A call this soon after a timeout belongs to the same promotion. */
 #define RETRY_S 10
 /* Time for the DC to request fencing before the handler does. */
@@ -442,6 +444,15 @@ static int publish_hostname(const struct view *view, struct ferry_error *err)
 					    deadline_never(), err);
 }
 
+/* After a resize, the peer is still UpToDate when DRBD calls before-resync-source. */
+static void anticipate_resync(struct drbd_state *state, int node_id)
+{
+	const struct drbd_peer *peer = find_connection(state, node_id);
+
+	if (peer)
+		state->peers[peer - state->peers].volumes[0].disk = DRBD_INCONSISTENT;
+}
+
 static int update_ban(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
@@ -455,6 +466,8 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	r = read_drbd(&view, err);
 	if (r < 0)
 		return r;
+	if (view.opts->resync_begins)
+		anticipate_resync(&view.drbd, view.opts->peer_node_id);
 	r = read_cib(&view, err);
 	if (r == -ENOENT) { /* no clone, so no ban */
 		fence_file_mark(resource, FENCE_FILE_CLEAR);
@@ -498,6 +511,22 @@ int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err)
 {
 	return bounded("updating the ban", update_ban, (void *)opts, NULL, 0,
 		       deadline_in(ROUND_TIMEOUT_MS), err);
+}
+
+int fence_before_resync(const struct fence_opts *opts, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(RESYNC_DELAY_MS);
+	struct fence_opts resync_opts = *opts;
+	struct drbd_state state;
+	const int r = drbd_get_state(opts->resource, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	anticipate_resync(&state, opts->peer_node_id);
+	if (!fence_is_ahead(&state) || fence_file_ban_is_current(&state))
+		return 0;
+	resync_opts.resync_begins = true;
+	return bounded("writing the ban", update_ban, &resync_opts, NULL, 0, deadline, err);
 }
 
 int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)

@@ -14,6 +14,7 @@ struct fence_opts {
 	const char *peer_host; /* uname -n of the lost peer; NULL: look it up */
 	int peer_node_id; /* its node-id with DRBD 9; -1: the first peer */
 	struct ferry_deadline deadline; /* does not apply to a suspended Primary */
+	bool resync_begins; /* set by fence_before_resync() */
 };
 
 /*
@@ -33,6 +34,9 @@ int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err);
 
 /* On a Primary with fence_peer_may_catch_up(): wait until no lost peer can be promoted. */
 int fence_exclude(const struct fence_opts *opts, struct ferry_error *err);
+
+/* On a Primary, ban the peer that is about to be synchronized. Takes at most two seconds. */
+int fence_before_resync(const struct fence_opts *opts, struct ferry_error *err);
 
 /* After a resync of this node's disk: see "Stalled resyncs" in doc/design/drbd9.md. */
 int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err);

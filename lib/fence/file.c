@@ -76,7 +76,7 @@ void fence_file_mark_banned(const struct drbd_state *state)
 	statefile_remove(&files[FENCE_FILE_CLEAR], state->resource, NULL);
 }
 
-static bool ban_is_current(const struct drbd_state *state)
+bool fence_file_ban_is_current(const struct drbd_state *state)
 {
 	g_autofree char *ids = list_peers_behind(state), *noted = NULL;
 
@@ -104,7 +104,7 @@ static bool has_work(const struct drbd_state *state)
 	if (fence_is_suspended(state))
 		return true;
 	if (fence_is_ahead(state) || fence_file_is_marked(resource, FENCE_FILE_BANNED))
-		return !ban_is_current(state);
+		return !fence_file_ban_is_current(state);
 	return false;
 }
 

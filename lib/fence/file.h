@@ -39,6 +39,9 @@ void fence_file_mark(const char *resource, enum fence_file kind);
 /* BANNED also lists the peers that are behind, so that the monitor notices one more. */
 void fence_file_mark_banned(const struct drbd_state *state);
 
+/* Whether that was done within the last minute, and for the same peers. */
+bool fence_file_ban_is_current(const struct drbd_state *state);
+
 bool fence_file_is_marked(const char *resource, enum fence_file kind);
 
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds);

@@ -71,6 +71,14 @@ heal_all
 ok "the resync removes that ban" ban_becomes r0 ""
 ok "the monitor has restored the policy" on "$at" 'drbdsetup show r0 | grep resource-and-stonith'
 
+# --- a resync that no monitor sees
+enter_maintenance
+on "$at" 'drbdadm pause-sync r0 && drbdadm invalidate-remote r0'
+ok "the target of a resync is banned" ban_becomes r0 "$at"
+on "$at" 'drbdadm resume-sync r0'
+ok "until that has ended" ban_becomes r0 ""
+admin 'crm_attribute -n maintenance-mode -v false -q' >/dev/null
+
 # --- the handler is killed
 since=$(now_ms)
 inject "$at" ferry-fence begin kill
