@@ -114,6 +114,7 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 		char key[32], policy[64] = "disconnect";
 
 		snprintf(key, sizeof key, "after-sb-%dpri", primaries);
+		found = false;
 		r = read_option(scope, "net", key, policy, sizeof policy, &found, err);
 		if (r < 0)
 			return r;
