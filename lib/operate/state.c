@@ -529,8 +529,8 @@ static bool is_still_banned(const struct view *view, const struct managed_guest 
 	const xmlNode *constraints = xml_child(view->configuration, "constraints");
 	struct fence_resource rsc;
 
-	return guest->gate[0] &&
-	       fence_cib_resource(view->configuration->parent, guest->gate, &rsc, NULL) == 0 &&
+	return guest->drbd[0] &&
+	       fence_cib_resource(view->configuration->parent, guest->drbd, &rsc, NULL) == 0 &&
 	       fence_cib_ban(constraints, &rsc, node, node) == FENCE_BAN_SELF;
 }
 
