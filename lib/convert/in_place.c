@@ -467,7 +467,7 @@ static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 	if (drbd9)
 		set_option(&text, conf, "options", "auto-promote", "no");
 	set_option(&text, conf, drbd9 ? "net" : "disk", "fencing", "resource-and-stonith");
-	if (!conf->has_before_resync)
+	if (!conf->before_resync[0])
 		set_option(&text, conf, "handlers", "before-resync-source",
 			   "\"" FENCE " before-resync-source || true\"");
 	set_option(&text, conf, "handlers", "unfence-peer", "\"" FENCE " unfence-peer\"");
@@ -492,7 +492,8 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	ferry_autoclose int lock = -1;
 
 	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence && !conf->resolves_split_brain &&
-	    !drbd_conf_lacks_resync_handler(conf) && drbd_conf_check_local(conf, NULL) == 0)
+	    conf->before_resync[0] && !drbd_conf_lacks_resync_handler(conf) &&
+	    drbd_conf_check_local(conf, NULL) == 0)
 		return 0;
 	lock = drbd_files_lock(deadline, err);
 	if (lock < 0)

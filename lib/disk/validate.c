@@ -89,6 +89,11 @@ static void check_handlers(const struct drbd_conf *conf, bool validating, struct
 			  "use " FERRY_SBINDIR "/ferry-fence",
 			  conf->resource, program);
 	drbd_conf_handler_findings(conf, findings);
+	/* The monitor does its work too, unless a resync is very short. */
+	if (strstr(conf->fence_peer, "ferry-fence") && !strstr(conf->before_resync, "ferry-fence"))
+		log_warning("DRBD resource %s: add the before-resync-source handler of "
+			    "ferry-fence(8), or a partition during a resync can lose writes",
+			    conf->resource);
 	if (findings_report(&warnings, &cause) < 0)
 		log_warning("%s", cause.text);
 }

@@ -134,8 +134,10 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 
 	if (is_crm_unfence(scope, "after-resync-target") || is_crm_unfence(scope, "unfence-peer"))
 		conf->crm_unfence = true;
-	if (xml_xpath_node(scope, "section[@name='handlers']/*[@name='before-resync-source']"))
-		conf->has_before_resync = true;
+	r = read_option(scope, "handlers", "before-resync-source", conf->before_resync,
+			sizeof conf->before_resync, &found, err);
+	if (r < 0)
+		return r;
 	r = read_option(scope, "handlers", "after-resync-target", conf->after_resync,
 			sizeof conf->after_resync, &found, err);
 	if (r < 0)

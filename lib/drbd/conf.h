@@ -42,8 +42,7 @@ struct drbd_conf {
 	bool auto_promote; /* DRBD 9 defaults to yes */
 	bool auto_promote_set; /* configured explicitly */
 	char cram_hmac_alg[64], shared_secret[256]; /* "" if not set */
-	char fence_peer[256], after_resync[1024]; /* handlers, "" if none */
-	bool has_before_resync; /* there is some before-resync-source handler */
+	char fence_peer[256], before_resync[1024], after_resync[1024]; /* handlers, "" if none */
 	bool crm_unfence; /* some handler is DRBD's crm-unfence-peer script */
 };
 

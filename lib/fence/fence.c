@@ -486,9 +486,14 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 		return r;
 	}
 	if (ban == FENCE_BAN_PEER) {
-		fence_file_mark_banned(&view.drbd);
-		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc)))
-			return view.drbd.npeers > 1 ? update_exemptions(&view, err) : 0;
+		/* Without its list of peers, the marker makes the next monitor try again. */
+		fence_file_mark(resource, FENCE_FILE_BANNED);
+		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc))) {
+			r = view.drbd.npeers > 1 ? update_exemptions(&view, err) : 0;
+			if (r == 0)
+				fence_file_mark_banned(&view.drbd);
+			return r;
+		}
 		r = remove_from_ban(&view, view.self, NULL, err);
 		if (r < 0)
 			return r;

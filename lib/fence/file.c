@@ -53,6 +53,8 @@ void fence_file_mark(const char *resource, enum fence_file kind)
 	statefile_write(&files[kind], resource, "", NULL);
 	if (kind == FENCE_FILE_CLEAR)
 		statefile_remove(&files[FENCE_FILE_BANNED], resource, NULL);
+	if (kind == FENCE_FILE_BANNED)
+		statefile_remove(&files[FENCE_FILE_CLEAR], resource, NULL);
 }
 
 /* The node IDs of the peers that are behind. The caller frees the result. */

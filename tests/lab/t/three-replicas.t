@@ -46,14 +46,18 @@ is "standby: the ban was checked before the gate opened" \
 diag "$(matching 'takeover (promoted|peer-excluded|handoff-downtime)' timeline)"
 
 # As just after node2 has left. The marker keeps the monitor from writing the ban again.
-ok "standby: the ban is missing" on node1 'touch /run/ferry/fence/vm1.banned &&
-	cibadmin -D -X "<rsc_location id=\"drbd-fence-by-handler-vm1-c-disk-vm1\"/>"'
+delete_ban() {
+	on node1 'touch /run/ferry/fence/vm1.banned &&
+		cibadmin -D -X "<rsc_location id=\"drbd-fence-by-handler-vm1-c-disk-vm1\"/>"'
+}
+ok "standby: the ban is missing" delete_ban
 inject node1 ferry-fence begin stop
 cut_between node1 node3
 ok "standby: the last link fails" wait_until "the handler" 60 injected node1 ferry-fence begin
 heal_between node1 node3
 ok "standby: it returns before the handler has begun its work" \
 	wait_until "the link" 60 prints_exactly Connected on node1 'drbdadm cstate vm1:node3'
+delete_ban # which a resync would have written again
 start=$(now_ms)
 continue_helper node1 ferry-fence
 ok "standby: that bans node2 even so" \
