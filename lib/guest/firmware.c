@@ -310,6 +310,7 @@ static int replicator_main(void *arg, struct detached *self, struct ferry_error 
 		detach_succeed(self);
 		if (!await_resume(rep))
 			return 0;
+		deadline_sleep(deadline_never(), FIRMWARE_SETTLE_MS); /* QEMU writes the file now */
 		set_pending(rep->resource, status);
 	}
 	r = firmware_save(rep->resource, status->uuid, &status->firmware, err);
