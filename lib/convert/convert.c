@@ -242,8 +242,10 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 		r = drbd_get_state(conv->resource, opts->deadline, &state, err);
 	if (r < 0)
 		return r;
-	if (is_handed_over(conv, opts))
-		return convert_set_managed(conv, true, opts, err);
+	if (is_handed_over(conv, opts)) {
+		r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : 0;
+		return r < 0 ? r : convert_set_managed(conv, true, opts, err);
+	}
 	r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : disk_start(&disk, err);
 	if (r < 0)
 		return r;

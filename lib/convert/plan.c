@@ -610,8 +610,8 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 	for (unsigned int i = 0; i < state.npeers; i++)
 		if (!state.peers[i].connected)
 			return refuse(conv, err,
-				      "has a DRBD peer that is not connected; bring that node "
-				      "online first");
+				      "has a DRBD peer that is not connected; first restore that "
+				      "node or its link: see " DRBD_REPAIR_GUIDE);
 	r = gate_list_configured(conf, gates.devices, &gates.count, err);
 	if (r < 0)
 		return r;
