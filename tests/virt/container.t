@@ -343,7 +343,9 @@ mv /var/lib/ferry/checkpoint/redis@* "$tmp"
 agent probe
 mv "$tmp"/redis@* /var/lib/ferry/checkpoint
 returns "an old revocation spares a dump that is not fetched yet" 0 start on_stale=fail
-rm /usr/sbin/ferry-xfer /var/lib/ferry/namesake/redis.due
+rm /usr/sbin/ferry-xfer
+agent stop
+returns "and the next one too" 0 start on_stale=fail
 agent stop stop_mode=destroy
 
 if needs strace "a failed flush"; then
