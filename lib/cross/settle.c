@@ -213,7 +213,7 @@ static int report_unsettled(const struct cross_end *end, const char *cause, stru
 		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
 				 "%s has left this host, and may be paused on %s; once that "
 				 "answers, run: ferry recover %s. If it is lost, add --discard to "
-				 "boot the guest here",
+				 "take the guest back",
 				 domain, host, domain);
 	case CROSS_ARRIVED:
 		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
