@@ -593,9 +593,9 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 		if (json_get_bool(result, "defined")) {
 			attend(state,
 			       "its UUID or disks differ between its definitions on %s and %s; "
-			       "compare them with virsh dumpxml --inactive, and define the right "
-			       "one",
-			       first, node->name);
+			       "compare them with virsh dumpxml --inactive %s, and define the "
+			       "right one",
+			       first, node->name, inventory_name(guest));
 		} else {
 			attend(state,
 			       "its XML file differs between %s and %s; copy the right one, or "
