@@ -175,6 +175,11 @@ static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best,
 {
 	int r;
 
+	/* This guest's record says nothing about it, and what is stale gets deleted. */
+	if (uuid[0] && strcmp(best->manifest.uuid, uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "it belongs to another guest of that name, with UUID %s",
+				 best->manifest.uuid);
 	if (vm->guest.shared)
 		r = check_shared_owner(vm, &best->manifest, uuid, false, err);
 	else

@@ -127,5 +127,7 @@ check "a discard by an ambiguous name is refused" \
 	not "$builddir/ferry-vm" discard --domain vm1 --yes
 check "a discard by the guest's XML" "$builddir/ferry-vm" discard --config "$xml" --yes
 is "leaves only the other guest's checkpoint" "$(ls $store)" "$namesake"
+vm "the guest boots beside it" 0 start on_stale=boot
+is "and does not delete it as stale" "$(ls $store)" "$namesake"
 
 tap_end
