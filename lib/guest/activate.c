@@ -7,10 +7,12 @@
 #include <string.h>
 
 #include "lib/catalog/command.h"
+#include "lib/drbd/drbd.h"
 #include "lib/guest/agent.h"
 #include "lib/guest/checkpoint.h"
 #include "lib/guest/guest.h"
 #include "lib/guest/resume_policy_file.h"
+#include "lib/owner/disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -151,6 +153,62 @@ static int restore_checkpoint(struct virt_conn *conn, struct virt_dom **dom,
 	return 0;
 }
 
+/* MINOR has an owner record of the guest, which is no longer the one in use. */
+static int revoke_former_record(const struct guest_ctx *ctx, const char *domain, int minor,
+				struct ferry_error *err)
+{
+	struct owner_record owner;
+	enum owner_state state;
+	int r = owner_disk_read(minor, ctx->deadline, &state, &owner, NULL, 0, err);
+
+	if (r == 0 && state != OWNER_VALID) { /* the volume has grown */
+		r = store_track_owner(minor, ctx->resource, ctx->deadline, err);
+		if (r == 0)
+			r = owner_disk_read(minor, ctx->deadline, &state, &owner, NULL, 0, err);
+	}
+	if (r < 0 || state != OWNER_VALID || !(owner.saved || owner.held || owner.has_token))
+		return r;
+	if (ctx->policy.stale_fails)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "on_stale='fail': %s was saved with its owner record on "
+				 "/dev/drbd%d; set gate and checkpoint_store as before, or set "
+				 "on_stale=boot",
+				 domain, minor);
+	log_warning("%s: the memory that was saved with its former owner record, on /dev/drbd%d, "
+		    "is not restored, and is now stale",
+		    domain, minor);
+	return owner_disk_revoke(minor, ctx->deadline, err);
+}
+
+/*
+ * A change of gate or checkpoint_store moves the owner record to another volume. If the change were
+ * undone after a boot, the former record would still vouch for the former memory.
+ */
+static int revoke_former_records(const struct guest_ctx *ctx, const struct virt_info *info,
+				 struct ferry_error *err)
+{
+	struct drbd_state drbd;
+	int r = drbd_get_state(ctx->resource, ctx->deadline, &drbd, err);
+
+	for (unsigned int i = 0; r == 0 && i < drbd.nvolumes; i++) {
+		const struct drbd_volume *volume = &drbd.volumes[i];
+		int found;
+
+		if (volume->minor == ctx->owner_minor)
+			continue;
+		found = store_has_owner(volume->minor, info->uuid, ctx->deadline);
+		/* Other errors mean that the volume cannot have a record. */
+		if (found == -EIO || found == -ETIMEDOUT)
+			return error_set(err, OCF_ERR_GENERIC, -found,
+					 "cannot look for an owner record on volume %d of DRBD "
+					 "resource '%s': %s; see drbdadm status",
+					 volume->volume, ctx->resource, strerror(-found));
+		if (found > 0)
+			r = revoke_former_record(ctx, info->name, volume->minor, err);
+	}
+	return r;
+}
+
 static int restore_if_needed(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx *ctx,
 			     struct ferry_error *err)
 {
@@ -170,6 +228,11 @@ static int restore_if_needed(struct virt_conn *conn, struct virt_dom **dom, stru
 	r = guest_read_owner(ctx, &info.meta, &found, &owner, err);
 	if (r < 0)
 		return r;
+	if (info.meta.state == RUN_META_RESERVED && !ctx->shared) {
+		r = revoke_former_records(ctx, &info, err);
+		if (r < 0)
+			return r;
+	}
 	if (!found || !is_replaceable(ctx, &info, &owner))
 		return 0;
 

@@ -128,10 +128,14 @@ tests_unit_virt_test_migrate_LDFLAGS = $(call wrap, \
 	virt_status_read)
 
 UNIT_TESTS += \
+	tests/unit/guest/test_activate \
 	tests/unit/guest/test_checkpoint \
 	tests/unit/guest/test_compat \
 	tests/unit/guest/test_owner \
 	tests/unit/guest/test_resume_policy
+tests_unit_guest_test_activate_LDFLAGS = $(call wrap, \
+	virt_get_info guest_read_owner drbd_get_state store_has_owner owner_disk_read \
+	owner_disk_revoke guest_resume)
 tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \
 	owner_disk_read owner_reclaim virt_get_info)
 tests_unit_guest_test_checkpoint_LDFLAGS = $(call wrap, \
