@@ -34,6 +34,8 @@
 #define FINISH_SHARE 10
 #define FINISH_MAX_MS 10000
 
+#define RECORD_TIMEOUT_MS 5000
+
 /* Bytes to leave free in STORE_FALLBACK, whose file system libvirt and Pacemaker use too. */
 #define FALLBACK_MIN_FREE (128 * 1024 * 1024)
 
@@ -220,6 +222,31 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	return 0;
 }
 
+/* After a change of checkpoint_store, the next start may be unable to use a checkpoint. */
+static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct guest_ctx ctx = vm->guest;
+	struct owner_record owner;
+	enum verdict verdict;
+	bool found = false;
+
+	ctx.deadline = deadline_min(ctx.deadline, RECORD_TIMEOUT_MS);
+	/* Whatever does not answer is no reason to give up the memory. */
+	if (ctx.shared && vm->xml &&
+	    storage_check_disks(vm, vm->xml, vm->xml_len, &cause) == -EINVAL)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s", cause.text);
+	if (!ctx.owner_in_store || guest_read_owner(&ctx, &vm->info.meta, &found, &owner, NULL) < 0)
+		return 0;
+	verdict = verdict_of(&vm->info.meta, vm->info.uuid, found ? &owner : NULL);
+	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s: the owner record on checkpoint_store='%s' does not name it; set the "
+			 "store with which it was started",
+			 vm->domain, vm->opts->store);
+}
+
 static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct store_name name;
@@ -237,6 +264,9 @@ static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: epoch is unknown: it was started without an owner record",
 				 vm->domain);
+	r = check_restorable(vm, err);
+	if (r < 0)
+		return r;
 	if (vm->opts->rescue && !name.is_volume)
 		select_rescue_store(vm, &name);
 	return save_guest(vm, &name, false, err);

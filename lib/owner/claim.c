@@ -411,6 +411,7 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	struct owner_record owner;
 	enum verdict verdict;
 	char nonce[NONCE_SIZE];
+	uint64_t epoch;
 	int r;
 
 	if (!(guest->running || guest->user_paused) || is_held_or_reserved(guest))
@@ -430,10 +431,12 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	r = nonce_generate(nonce, err);
 	if (r < 0)
 		return r;
-	r = advance_epoch(store, guest, next_epoch(store, owner.epoch), nonce, err);
+	/* Its epoch may be that of another record, whose checkpoints must rank below. */
+	epoch = MAX(next_epoch(store, owner.epoch), guest->meta.epoch + 1);
+	r = advance_epoch(store, guest, epoch, nonce, err);
 	if (r < 0)
 		return r;
-	return finish_claim(guest, next_epoch(store, owner.epoch), nonce, err);
+	return finish_claim(guest, epoch, nonce, err);
 }
 
 int owner_invalidate(const struct owner_store *store, const struct owner_guest *guest,

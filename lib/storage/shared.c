@@ -97,7 +97,18 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 	return peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? remote : NULL, err);
 }
 
-/* Returns 1 if the guest has an owner record that may not know of this run, 0 or -errno. */
+static int check_live_disks(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_live_xml(vm->dom, &xml, err);
+
+	return r < 0 ? r : storage_check_disks(vm, xml, strlen(xml), err);
+}
+
+/*
+ * Returns 1 if the guest has an owner record, 0 or -errno. The record may not know of this run:
+ * checkpoint_store can be changed while the guest runs.
+ */
 static int load_record(struct vm_ctx *vm, struct ferry_error *err)
 {
 	int r = storage_load(vm, err);
@@ -109,11 +120,13 @@ static int load_record(struct vm_ctx *vm, struct ferry_error *err)
 		return r;
 	if (vm->guest.shared)
 		return 1;
-	/* On DRBD the record is current, unless the guest has no run metadata. */
-	if (!vm->guest.resource || vm->info.meta.state != RUN_META_NONE)
+	if (!vm->guest.resource)
 		return 0;
 	/* Perhaps no start has checked that the record's volume is not one of the disks. */
-	r = vm->xml ? storage_check_disks(vm, vm->xml, vm->xml_len, err) : 0;
+	if (vm->info.meta.state != RUN_META_NONE)
+		r = check_live_disks(vm, err);
+	else if (vm->xml)
+		r = storage_check_disks(vm, vm->xml, vm->xml_len, err);
 	return r < 0 ? r : 1;
 }
 

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which storage driver the parameters select, and what callers may assume of each. */
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "lib/storage/storage.h"
+#include "tests/unit/wrap.h"
 
 static const struct {
 	struct vm_opts opts;
@@ -66,12 +69,63 @@ static void test_defaults(void **state)
 	assert_false(storage_handoff_unconfirmed(&opts));
 }
 
+static bool registered;
+
+WRAP(int, virt_get_live_xml, struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	*ret_xml = strdup("<domain type='kvm'><name>vm1</name>"
+			  "<uuid>11111111-2222-3333-4444-555555555555</uuid><devices>"
+			  "<disk type='block'><source dev='/dev/drbd/by-res/r0/0'/>"
+			  "<target dev='vda'/></disk></devices></domain>");
+	return 0;
+}
+
+WRAP(int, guest_register, struct virt_dom *dom, const struct guest_ctx *ctx,
+     struct ferry_error *err)
+{
+	registered = true;
+	return 0;
+}
+
+WRAP(int, virt_get_info, struct virt_dom *dom, struct virt_info *ret, struct ferry_error *err)
+{
+	return 0;
+}
+
+/* Whether a guest that was started with another store gets a record on VOLUME. */
+static bool registers_on(int volume)
+{
+	g_autofree char *store = g_strdup_printf("volume:r0/%d", volume);
+	const struct vm_opts opts = { .store = store, .stop_mode = VM_STOP_CHECKPOINT };
+	struct vm_ctx vm = {
+		.opts = &opts,
+		.conf = { .resource = "r0",
+			  .nvolumes = 2,
+			  .volumes = { 0, 1 },
+			  .minors = { 0, 1 } },
+		.guest = { .resource = "r0", .owner_minor = volume },
+		.info = { .state = VIRT_RUNNING,
+			  .meta = { .state = RUN_META_RUNNING, .nonce = "a" } },
+	};
+
+	registered = false;
+	storage_register_run(&vm);
+	return registered;
+}
+
+static void test_volume_set_while_running(void **state)
+{
+	assert_true(registers_on(1));
+	assert_false(registers_on(0)); /* its disk */
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_selection),
 		cmocka_unit_test(test_required_operations),
 		cmocka_unit_test(test_defaults),
+		cmocka_unit_test(test_volume_set_while_running),
 	};
 
 	return cmocka_run_group_tests_name("storage", tests, NULL, NULL);
