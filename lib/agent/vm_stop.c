@@ -688,7 +688,9 @@ int vm_discard(const struct vm_opts *opts, struct ferry_error *err)
 	r = vm_ctx_connect(&vm, err);
 	if (r < 0)
 		return r;
+	/* A pause by the user, an I/O error or a switchover leaves the run metadata "running". */
 	if (vm.info.state == VIRT_RUNNING ||
+	    (vm.info.state != VIRT_OFF && vm.info.meta.state == RUN_META_RUNNING) ||
 	    (vm.info.state != VIRT_PAUSED_USER && vm.info.meta.state != RUN_META_HELD &&
 	     domstate_leave_alone(vm.info.state)))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,

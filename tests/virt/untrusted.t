@@ -130,4 +130,9 @@ is "leaves only the other guest's checkpoint" "$(ls $store)" "$namesake"
 vm "the guest boots beside it" 0 start on_stale=boot
 is "and does not delete it as stale" "$(ls $store)" "$namesake"
 
+discard() { "$builddir/ferry-vm" discard --config "$xml" --node node1 --yes; }
+virsh -q suspend vm1 >/dev/null
+check "a guest that its user has paused is not discarded" not discard
+check "and can be resumed" virsh resume vm1
+
 tap_end
