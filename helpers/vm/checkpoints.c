@@ -9,7 +9,9 @@
 
 #include "helpers/vm/params.h"
 #include "lib/agent/vm.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/guest/checkpoint.h"
+#include "lib/operate/view.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
@@ -179,8 +181,35 @@ int verb_checkpoint_discard(const struct cli *cli, int *ret_code, struct ferry_e
 	return store_discard(&req.store, 1, params->vm.domain, &(struct store_discard){ 0 }, err);
 }
 
+static void inherit(const struct managed_guest *guest, const char *name, const char **value)
+{
+	if (!*value && cib_param(guest->primitive, name)[0])
+		*value = cib_param(guest->primitive, name);
+}
+
+/* The domain's resource supplies what was not given. OPTS then points into VIEW. */
+static void complete_from_cib(struct vm_opts *opts, struct view *view)
+{
+	const struct managed_guest *guest;
+	vm_autoctx struct vm_ctx vm = { 0 };
+
+	if (vm_ctx_init(&vm, opts, NULL) < 0 ||
+	    view_load(view, vm.domain, VIEW_NO_REPORTS | VIEW_BY_NAME,
+		      deadline_reserve(opts->deadline, 2, INT32_MAX), NULL) < 0)
+		return;
+	guest = view->guests->pdata[0];
+	if (guest->kind != GUEST_VM)
+		return;
+	if (g_strcmp0(opts->store, STORE_DEFAULT) == 0)
+		opts->store = NULL;
+	inherit(guest, "config", &opts->config);
+	inherit(guest, "gate", &opts->gate);
+	inherit(guest, "checkpoint_store", &opts->store);
+}
+
 int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	view_auto struct view view = { 0 };
 	struct vm_params params;
 	int r = vm_params_read(cli, &params, err);
 
@@ -189,6 +218,7 @@ int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		return r;
 	if (!params.yes)
 		return not_confirmed(err);
+	complete_from_cib(&params.vm, &view);
 	return vm_discard(&params.vm, err);
 }
 

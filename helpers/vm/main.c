@@ -393,6 +393,10 @@ static const struct cli_verb verbs[] = {
 			    "local ferryd(8) has the other nodes delete their replicas. The "
 			    "guest's memory is lost, so --yes is required. A running domain is "
 			    "refused.\n"
+			    "If this node has no domain, all of the guest's saved memory also "
+			    "becomes stale, wherever it is. On DRBD, only the Primary can do that. "
+			    "--config, --gate and --checkpoint-store default to those of the "
+			    "domain's resource.\n"
 			    "A checkpoint on a volume is not deleted: use checkpoint-discard on "
 			    "the Primary.",
 	},

@@ -24,6 +24,7 @@
 #include "lib/guest/firmware.h"
 #include "lib/migration/recover.h"
 #include "lib/migration/supervisor.h"
+#include "lib/owner/disk.h"
 #include "lib/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
@@ -678,6 +679,54 @@ static int delete_checkpoints(const struct vm_ctx *vm, struct ferry_error *err)
 	return 0;
 }
 
+static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	static const struct run_meta none = { .state = RUN_META_NONE };
+	struct owner_record owner;
+	struct drbd_state drbd;
+	bool found = false;
+	int r = drbd_get_state(vm->guest.resource, vm->opts->deadline, &drbd, err);
+
+	if (r == -ENOENT || (r == 0 && drbd.role != DRBD_PRIMARY)) {
+		error_clear(err);
+		log_warning("%s: memory that is saved elsewhere stays valid until this is run on "
+			    "the Primary of '%s'",
+			    vm->domain, vm->guest.resource);
+		return 0;
+	}
+	if (r < 0)
+		return r;
+	r = guest_read_owner(&vm->guest, &none, &found, &owner, err);
+	if (r < 0 || !found || !(owner.saved || owner.held || owner.has_token))
+		return r;
+	if (vm->uuid[0] ? strcmp(owner.uuid, vm->uuid) != 0 : strcmp(owner.domain, vm->domain) != 0)
+		return 0;
+	return owner_disk_revoke(vm->guest.owner_minor, vm->opts->deadline, err);
+}
+
+/* Files may be out of reach, on a node that is down, so only the owner record ends them all. */
+static int revoke_saved(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r = storage_load(vm, err);
+
+	if (r < 0)
+		return r;
+	if (vm->dom && !vm->uuid[0])
+		memcpy(vm->uuid, vm->info.uuid, sizeof vm->uuid);
+	if (vm->guest.resource)
+		return revoke_on_drbd(vm, err);
+	if (!vm->uuid[0]) {
+		log_warning("%s: its owner record is unknown, so memory that is saved elsewhere "
+			    "stays valid; add --config, and --gate if it has one",
+			    vm->domain);
+		return 0;
+	}
+	r = vm_ctx_load_shared_owner(vm, err);
+	if (r < 0 || !vm->guest.shared)
+		return r;
+	return guest_revoke(&vm->guest, vm->domain, vm->uuid, false, err);
+}
+
 int vm_discard(const struct vm_opts *opts, struct ferry_error *err)
 {
 	vm_autoctx struct vm_ctx vm = { 0 };
@@ -705,5 +754,13 @@ int vm_discard(const struct vm_opts *opts, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	return delete_checkpoints(&vm, err);
+	r = delete_checkpoints(&vm, err);
+	/* A domain may be a leftover, which is discarded so that the real guest can run. */
+	if (r < 0 || vm.info.state != VIRT_OFF)
+		return r;
+	r = revoke_saved(&vm, err);
+	if (r < 0)
+		error_context(err, "%s: deleted on this node, but still valid elsewhere",
+			      vm.domain);
+	return r;
 }

@@ -135,4 +135,15 @@ virsh -q suspend vm1 >/dev/null
 check "a guest that its user has paused is not discarded" not discard
 check "and can be resumed" virsh resume vm1
 
+vm "it is saved" 0 stop
+mkdir "$tmp/away"
+for file in "$store"/*; do
+	echo "$namesake" | grep -qxF "${file##*/}" || mv "$file" "$tmp/away"
+done
+rm -f $store/*
+check "a discard while the checkpoint is out of reach" discard
+cp "$tmp"/away/* $store
+vm "which is not restored when it returns" 1 start
+expect_output "because it is stale" "older than the disk"
+
 tap_end
