@@ -555,8 +555,8 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 	}
 	if (src.state != OWNER_VALID)
 		return 0;
-	/* While there was no gate, the administrator may have extended data over the old area. */
-	if (req->resource && check_overlap(&old_area, req, false, NULL) < 0)
+	/* Unless the gate was open, the administrator may have extended data over the old area. */
+	if (check_overlap(&old_area, req, false, NULL) < 0)
 		return 0;
 	/* The guest is about to see this part of the disk, which has had the secrets of its TPM. */
 	return zero_range(&area, old_area.offset, get_erase_end(&old_area, &area), err);
