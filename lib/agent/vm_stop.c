@@ -713,6 +713,8 @@ static int revoke_saved(struct vm_ctx *vm, struct ferry_error *err)
 		return r;
 	if (vm->dom && !vm->uuid[0])
 		memcpy(vm->uuid, vm->info.uuid, sizeof vm->uuid);
+	if (vm->guest.owner_in_store) /* it may have been saved before that was its store */
+		vm_delete_shared_owner(vm);
 	if (vm->guest.resource)
 		return revoke_on_drbd(vm, err);
 	if (!vm->uuid[0]) {

@@ -77,6 +77,9 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 	*ret_fetched = false;
 	if (r < 0)
 		return r;
+	r = vm_check_shared_unsaved(vm, err);
+	if (r < 0)
+		return r;
 	vm_delete_shared_owner(vm);
 	return 0;
 }

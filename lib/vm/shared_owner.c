@@ -80,6 +80,22 @@ static int delete_record(const struct vm_ctx *vm, struct ferry_error *err)
 	return 0;
 }
 
+int vm_check_shared_unsaved(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct owner_shared shared;
+	struct owner_record owner;
+	bool found = false;
+
+	if (!(vm->dom || vm->xml) || locate_record(vm, &shared, NULL) < 0 || !shared.uuid[0] ||
+	    owner_cib_read(shared.uuid, vm->opts->deadline, &found, &owner, NULL) < 0 || !found ||
+	    !owner.saved)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+			 "%s: saved in %s, from where a volume cannot take it over; start it once "
+			 "with that checkpoint_store, or run: ferry-vm discard --domain '%s' --yes",
+			 vm->domain, owner.checkpoint.store, vm->domain);
+}
+
 void vm_delete_shared_owner(const struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;

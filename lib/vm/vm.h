@@ -116,6 +116,9 @@ int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
 /* Set VM->guest.shared in any case, and without libvirt. DEF is the guest's XML, or NULL. */
 void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def);
 
+/* Fail if the guest's owner record in the CIB names a checkpoint, which only it can vouch for. */
+int vm_check_shared_unsaved(const struct vm_ctx *vm, struct ferry_error *err);
+
 /*
  * Delete the owner record from the CIB once there is one on DRBD; it could later validate a stale
  * checkpoint. Only for the active-passive driver: a gate is a different disk. Failures are logged.
