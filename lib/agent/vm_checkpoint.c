@@ -247,6 +247,31 @@ static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 			 vm->domain, vm->opts->store);
 }
 
+/* The volume NAME may have been hot-plugged, or have become the store, since the start. */
+static int check_not_a_disk(const struct vm_ctx *vm, const struct store_name *name,
+			    struct ferry_error *err)
+{
+	ferry_autofree struct domxml *def = NULL;
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_live_xml(vm->dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	for (unsigned int n = 0; n < vm->conf.nvolumes; n++)
+		for (unsigned int i = 0; i < def->ndisks; i++)
+			if (vm->conf.volumes[n] == name->volume &&
+			    vm_disk_is_volume(def->disks[i].source, &vm->conf, n))
+				return error_set(err, OCF_ERR_GENERIC, EINVAL,
+						 "checkpoint_store='%s': that volume is the "
+						 "guest's "
+						 "disk %s; use a separate volume",
+						 vm->opts->store, def->disks[i].target);
+	return vm_checkpoint_check_domain(vm->opts, def, err);
+}
+
 static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct store_name name;
@@ -264,6 +289,9 @@ static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: epoch is unknown: it was started without an owner record",
 				 vm->domain);
+	r = name.is_volume ? check_not_a_disk(vm, &name, err) : 0;
+	if (r < 0)
+		return r;
 	r = check_restorable(vm, err);
 	if (r < 0)
 		return r;
