@@ -170,7 +170,7 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 		.node = view->self[0] ? view->self : g_get_host_name(),
 		.deadline = deadline_in(REVOKE_TIMEOUT_MS),
 	};
-	const bool booted = guest && def->meta.state == RUN_META_NONE;
+	const bool booted = def->meta.state == RUN_META_NONE;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	vm_autoctx struct vm_ctx vm = { 0 };
 
