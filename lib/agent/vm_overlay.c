@@ -259,6 +259,14 @@ static void recall_first_def(struct watcher *watcher)
 	statefile_write_json(&first_def_file, opts->domain, first, NULL);
 }
 
+static bool has_target(const struct domxml *def, const char *target)
+{
+	for (unsigned int i = 0; def && i < def->ndisks; i++)
+		if (strcmp(def->disks[i].target, target) == 0)
+			return true;
+	return false;
+}
+
 static bool needs_note(struct watcher *watcher, const struct domstatus_disk *disk)
 {
 	g_autofree struct domxml *current = NULL;
@@ -278,6 +286,9 @@ static bool needs_note(struct watcher *watcher, const struct domstatus_disk *dis
 		return true;
 	/* The XML may have followed the disk to an image that it has left again. */
 	current = read_def(watcher->opts);
+	/* For a disk that was added since the start, nothing says what the other nodes have. */
+	if (!has_target(watcher->def, disk->target) && has_target(current, disk->target))
+		return true;
 	configured = find_substitute(current, disk);
 	for (const GSList *pivot = watcher->pivots; configured && pivot; pivot = pivot->next)
 		if (has_source(configured, pivot->data))
