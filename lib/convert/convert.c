@@ -419,6 +419,10 @@ int convert_remove_replica(const struct conversion *conv, const struct convert_o
 static int copy_to_plain(struct conversion *conv, struct subject *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
+	int r = copy_retire_replica(conv, opts, err);
+
+	if (r < 0)
+		return r;
 	/* Pacemaker must neither migrate the guest nor start it from DRBD, which becomes outdated.
 	 */
 	if (conv->step != CONVERT_FINISH &&
@@ -429,7 +433,12 @@ static int copy_to_plain(struct conversion *conv, struct subject *guest,
 	if (conv->step != CONVERT_FINISH && !conv->has_replica && conversion_switched(conv) == 0 &&
 	    check_replica_complete(conv, opts, err) < 0)
 		return -EINVAL;
-	return copy_disks(conv, guest, opts, err);
+	if (copy_record_epoch(conv, err) < 0 || copy_disks(conv, guest, opts, err) < 0 ||
+	    copy_retire_replica(conv, opts, err) < 0)
+		return -EIO;
+	/* Even without a record. DRBD is taken apart next, so a later run could not look again. */
+	conv->bootable = false;
+	return journal_write(conv, err);
 }
 
 static int to_plain(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,

@@ -56,6 +56,15 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 	       struct ferry_error *err);
 
+/*
+ * The cluster boots from DRBD if the maintenance is ended between a pivot and the next run. So the
+ * first function puts the owner record's epoch in the journal, until a disk is switched. From then
+ * on the second prevents such a boot, and fails unless it can prove that there has been none.
+ */
+int copy_record_epoch(struct conversion *conv, struct ferry_error *err);
+int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts,
+			struct ferry_error *err);
+
 /* Make the owner record name a running guest that is on DRBD, as if Ferry had started it. */
 int copy_adopt(const struct conversion *conv, const struct subject *guest, struct ferry_error *err);
 

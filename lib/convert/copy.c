@@ -11,6 +11,7 @@
 
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/image.h"
+#include "lib/disk/disk.h"
 #include "lib/drbd/drbd.h"
 #include "lib/guest/firmware.h"
 #include "lib/guest/guest.h"
@@ -382,34 +383,103 @@ int subject_undefine(const struct subject *guest, const char *config, struct fer
 	return r < 0 ? r : config_result;
 }
 
+static int find_owner_minor(const struct conversion *conv, struct ferry_deadline deadline,
+			    struct ferry_error *err)
+{
+	const unsigned int volume = conv->replica.owner_volume;
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (state.nvolumes <= volume)
+		return error_set(err, OCF_ERR_GENERIC, ENODEV, "%s is down", conv->resource);
+	return state.volumes[volume].minor;
+}
+
+int copy_record_epoch(struct conversion *conv, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(ADOPT_TIMEOUT_MS);
+	struct owner_record owner;
+	enum owner_state state;
+	int r, minor;
+
+	if (!conv->instance[0] || conversion_switched(conv) > 0)
+		return 0;
+	minor = find_owner_minor(conv, deadline, err);
+	if (minor < 0)
+		return minor;
+	r = owner_disk_read(minor, deadline, &state, &owner, NULL, 0, err);
+	if (r < 0)
+		return r;
+	conv->bootable = true;
+	conv->epoch = state == OWNER_VALID ? owner.epoch : 0;
+	return journal_write(conv, err);
+}
+
 /* For owner_disk_update(). No domain has this UUID, so every one is refused as foreign. */
 static int disown(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
 	static const char nobody[] = "00000000-0000-0000-0000-000000000000";
+	const struct conversion *conv = arg;
 
-	(void)arg;
-	(void)err;
 	/* Another write would make the guest's saved memory look outdated. */
-	if (strcmp(owner->uuid, nobody) == 0)
+	if (owner->seq == 0 || strcmp(owner->uuid, nobody) == 0)
 		return 0;
+	if (conv->bootable && owner->epoch != conv->epoch)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "it has run on DRBD since it was switched to images");
 	strcpy(owner->uuid, nobody);
-	return owner->seq > 0;
+	return 1;
 }
 
-/* In case the administrator ends the maintenance. DRBD is down after a crash. */
-static void disown_replica(const struct conversion *conv)
+/* In case the administrator ends the maintenance. A disk without a record stays bootable. */
+static int disown_replica(struct conversion *conv, struct ferry_deadline deadline,
+			  struct ferry_error *err)
 {
-	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
-	const unsigned int volume = conv->replica.owner_volume;
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct drbd_state state;
+	struct owner_record owner;
+	int r, minor = find_owner_minor(conv, deadline, err);
 
-	if (drbd_get_state(conv->resource, deadline, &state, NULL) == 0 &&
-	    state.nvolumes > volume &&
-	    owner_disk_update(state.volumes[volume].minor, disown, NULL, deadline, NULL, &cause) <
-		    0)
-		log_warning("%s: its old disk %s can still be booted: %s", conv->domain,
-			    conv->resource, cause.text);
+	if (minor < 0)
+		return minor;
+	r = owner_disk_update(minor, disown, conv, deadline, &owner, err);
+	if (r < 0)
+		return r;
+	if (owner.seq > 0)
+		conv->bootable = false;
+	return 0;
+}
+
+int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts,
+			struct ferry_error *err)
+{
+	const struct disk_opts disk = { .resource = conv->resource,
+					.deadline =
+						deadline_min(opts->deadline, ADOPT_TIMEOUT_MS) };
+	struct drbd_state state;
+	int r;
+
+	if (!conv->bootable || conversion_switched(conv) == 0)
+		return 0;
+	/* DRBD is down after a crash. The gate stays closed, or it would prevent a demotion. */
+	if (drbd_load_module(disk.deadline, err) < 0 ||
+	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0)
+		return -EIO;
+	r = state.role == DRBD_PRIMARY ? 0 : disk_start(&disk, err);
+	if (r == 0 && state.role != DRBD_PRIMARY)
+		r = disk_promote(&disk, err);
+	if (r == 0)
+		r = disown_replica(conv, disk.deadline, err);
+	if (r == 0)
+		return journal_write(conv, err);
+	if (state.role != DRBD_PRIMARY)
+		disk_demote(&disk, NULL);
+	error_context(err,
+		      "%s: DRBD may be newer than the images, so both are kept (to go on with "
+		      "DRBD, "
+		      "delete " STATEFILE_LIB "/convert/%s.json)",
+		      conv->domain, conv->domain);
+	return r;
 }
 
 /* After a snapshot, for example. Only libvirt's definition has that. */
@@ -447,11 +517,15 @@ static int read_definition(struct conversion *conv, const struct subject *guest,
 }
 
 /* From now on nothing must boot the guest from the sources. */
-static int retire_sources(const struct conversion *conv, const struct subject *guest,
+static int retire_sources(struct conversion *conv, const struct subject *guest,
 			  struct ferry_error *err)
 {
-	if (conv->to_plain)
-		disown_replica(conv);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	/* The guest must not stay paused for this, which copy_retire_replica() makes up for. */
+	if (conv->to_plain && disown_replica(conv, deadline_in(DRAIN_TIMEOUT_MS), &cause) < 0)
+		log_warning("%s: its old disk %s can still be booted: %s", conv->domain,
+			    conv->resource, cause.text);
 	if (guest->info.persistent && find_newer_disk(conv, guest))
 		return virt_sync_definitions(err);
 	return define(conv, guest, err);

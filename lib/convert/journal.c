@@ -31,7 +31,9 @@ struct field {
 };
 
 #define FIELD(type, member, valid) \
-	{ #member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid }
+	{ \
+#member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid \
+	}
 
 static const struct field conversion_fields[] = {
 	FIELD(conversion, to_plain, NULL),
@@ -126,6 +128,9 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 	conv->configured = json_get_bool(obj, "configured");
 	conv->undefined = json_get_bool(obj, "undefined");
 	conv->tracked = json_get_bool(obj, "tracked");
+	conv->bootable = json_get_bool(obj, "bootable");
+	if (conv->bootable && json_read_u64(obj, "epoch", UINT64_MAX, &conv->epoch, err) < 0)
+		return -EINVAL;
 	if (json_get_string(obj, "image_id")[0] &&
 	    json_read_string(obj, "image_id", nonce_valid, conv->image_id, NONCE_SIZE, err) < 0)
 		return -EINVAL;
@@ -200,6 +205,8 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 	json_add(obj, "configured", json_object_new_boolean(conv->configured));
 	json_add(obj, "undefined", json_object_new_boolean(conv->undefined));
 	json_add(obj, "tracked", json_object_new_boolean(conv->tracked));
+	json_add(obj, "bootable", json_object_new_boolean(conv->bootable));
+	json_add(obj, "epoch", json_object_new_uint64(conv->epoch));
 	json_add_string(obj, "image_id", conv->image_id);
 	json_add(obj, "disks", disks);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {

@@ -43,6 +43,8 @@ struct conversion {
 	bool tracked; /* libvirt has a definition, in which it records any pivot, also by hand */
 	bool undefined; /* in place: if libvirt lacks the guest, that is this conversion's doing */
 	bool configured; /* its resources have been added, so it may have run on any node */
+	bool bootable; /* to plain: the cluster can still boot DRBD, whose owner record had EPOCH */
+	uint64_t epoch;
 	char image_id[NONCE_SIZE]; /* marks the plain images as its own (image.h); may be "" */
 	bool has_replica; /* REPLICA is this conversion's work, so an abort deletes it */
 	struct replica replica;

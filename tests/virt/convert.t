@@ -435,4 +435,19 @@ is "an abort finishes without a lost peer" "$?" 0
 sed -n 's/.*run there: //p' "$tmp/output" | PATH=$builddir:$PATH sh >"$tmp/reply" 2>&1
 check "and its command for that peer works" grep '"reply"' "$tmp/reply"
 
+# vm15 was pivoted to an image when DRBD was in epoch 4.
+truncate -s 1M "$tmp/image"
+domain_xml vm15 "<disk><source file='$tmp/image'/><target dev='vda'/></disk>" >"$tmp/vm15.xml"
+pivoted=$(journal vm15 ". + { to_plain: true, has_replica: false, step: 2, bootable: true,
+	epoch: 4 } | .disks[0].dest = \"$tmp/image\"")
+for direction in run abort; do
+	cp "$tmp/vm15.xml" /etc/ferry/vm15.xml
+	virsh -q define "$tmp/vm15.xml" >/dev/null
+	step $direction "$pivoted" PRIMARY=1 EPOCH=5
+	expect_output "$direction: --to-plain does not finish if DRBD has run since" "has run on DRBD"
+	check "and the guest keeps its XML" test -e /etc/ferry/vm15.xml
+done
+step run "$pivoted" PRIMARY=1 EPOCH=4
+is "otherwise it does" "$? $(ls /etc/ferry/vm15.xml*)" "0 /etc/ferry/vm15.xml.unused"
+
 tap_end

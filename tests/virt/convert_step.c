@@ -9,6 +9,7 @@
  * After $LOSE_SAVE, a complete save fails. With $FAIL_SAVE, none begins. With $PRIMARY, DRBD seems
  * to have that role, and an UpToDate volume; with $STANDALONE too, it is in that state. With
  * $SECONDARY too, it has that role instead. With $PEER_LOST, no peer can be reached.
+ * With $EPOCH, there is an owner record of that epoch, which node2 has written.
  */
 #include <errno.h>
 #include <signal.h>
@@ -25,6 +26,7 @@
 #include "lib/guest/guest.h"
 #include "lib/node/drbd_secret.h"
 #include "lib/operate/definition.h"
+#include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -90,6 +92,34 @@ WRAP(int, gate_find_owner, const char *resource, const struct gate_device *gate,
 {
 	return getenv("PRIMARY") ? 0
 				 : __real_gate_find_owner(resource, gate, deadline, ret_owner, err);
+}
+
+WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
+     struct owner_record *ret_owner, char *reason, size_t reason_size, struct ferry_error *err)
+{
+	const char *epoch = getenv("EPOCH");
+
+	*ret_state = epoch ? OWNER_VALID : OWNER_ABSENT;
+	*ret_owner = (struct owner_record){ .seq = 0 };
+	if (epoch)
+		*ret_owner = (struct owner_record){ .seq = 1,
+						    .epoch = strtoull(epoch, NULL, 10),
+						    .node = "node2" };
+	return 0;
+}
+
+WRAP(int, owner_disk_update, int minor, owner_update_fn update, void *arg,
+     struct ferry_deadline deadline, struct owner_record *ret_owner, struct ferry_error *err)
+{
+	struct owner_record owner;
+	enum owner_state state;
+	int r;
+
+	__wrap_owner_disk_read(minor, deadline, &state, &owner, NULL, 0, err);
+	r = update(arg, &owner, err);
+	if (ret_owner)
+		*ret_owner = owner;
+	return r;
 }
 
 WRAP(int, blockdev_written, unsigned int major, unsigned int minor, uint64_t *ret_sectors)
