@@ -96,6 +96,15 @@ int undefine_guest(const struct subject *guest, struct ferry_error *err);
 /* While a guest is paused: block the signals that would end this process. */
 void block_interruptions(sigset_t *ret_old);
 
+/* in_place.c */
+
+/* The FILES of an inactive DEF, which may lack the path that libvirt chooses for the variables. */
+int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
+		      struct ferry_error *err);
+
+/* Copy those files to DRBD. */
+int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err);
+
 /* volumes.c */
 
 /* Whether somebody else has taken the guest out of libvirt. It may run on another host then. */

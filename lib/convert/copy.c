@@ -583,6 +583,8 @@ static int save_firmware(const struct conversion *conv, const struct subject *gu
 {
 	if (conv->to_plain)
 		return 0;
+	if (!is_active(guest))
+		return save_inactive_firmware(conv->resource, guest->def, err);
 	return firmware_save(conv->resource, guest->def->uuid, &guest->def->firmware, err);
 }
 
@@ -629,6 +631,7 @@ int copy_stopped_firmware(const struct conversion *conv, const struct subject *g
 {
 	g_autofree struct domxml *undefined = NULL;
 	const struct domxml *def = guest->def;
+	struct domxml_firmware files;
 	int r;
 
 	if (conv->to_plain || conv->instance[0] || is_active(guest))
@@ -639,10 +642,11 @@ int copy_stopped_firmware(const struct conversion *conv, const struct subject *g
 			return r;
 		def = undefined;
 	}
-	if (!def->firmware.nvram[0] && !def->firmware.tpm[0])
-		return 0;
+	r = complete_firmware(def, &files, err);
+	if (r < 0 || (!files.nvram[0] && !files.tpm[0]))
+		return r;
 	r = attach_drbd(conv, opts, err);
-	return r < 0 ? r : firmware_save(conv->resource, def->uuid, &def->firmware, err);
+	return r < 0 ? r : firmware_save(conv->resource, def->uuid, &files, err);
 }
 
 static bool has_left_a_source(const struct conversion *conv, const struct subject *guest)

@@ -109,20 +109,17 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 /* Firmware state */
 
 /* Parse the resource's XML, which may leave the path of the UEFI variables to libvirt. */
-static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_error *err)
+int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
+		      struct ferry_error *err)
 {
 	static const char *const suffixes[] = { "fd", "qcow2" };
-	struct domxml_firmware *files;
-	int r = domxml_new(xml, strlen(xml), ret_def, err);
 
-	if (r < 0)
-		return r;
-	files = &(*ret_def)->firmware;
+	*files = def->firmware;
 	if (files->nvram[0])
 		return 0;
 	for (size_t i = 0; i < G_N_ELEMENTS(suffixes); i++) {
 		g_autofree char *nvram =
-			g_strdup_printf(NVRAM_DIR "/%s_VARS.%s", (*ret_def)->name, suffixes[i]);
+			g_strdup_printf(NVRAM_DIR "/%s_VARS.%s", def->name, suffixes[i]);
 
 		if (access(nvram, F_OK) < 0)
 			continue;
@@ -133,6 +130,21 @@ static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_e
 		g_strlcpy(files->nvram, nvram, sizeof files->nvram);
 	}
 	return 0;
+}
+
+int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err)
+{
+	struct domxml_firmware files;
+	int r = complete_firmware(def, &files, err);
+
+	return r < 0 ? r : firmware_save(resource, def->uuid, &files, err);
+}
+
+static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_error *err)
+{
+	int r = domxml_new(xml, strlen(xml), ret_def, err);
+
+	return r < 0 ? r : complete_firmware(*ret_def, &(*ret_def)->firmware, err);
 }
 
 /* Nothing is added for a file that is missing or empty. */

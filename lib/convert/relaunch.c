@@ -93,6 +93,8 @@ static int save_firmware(const struct relaunch *relaunch, const struct subject *
 {
 	if (!relaunch->to_gate || !guest->def)
 		return 0;
+	if (!is_active(guest))
+		return save_inactive_firmware(relaunch->resource, guest->def, err);
 	return firmware_save(relaunch->resource, guest->def->uuid, &guest->def->firmware, err);
 }
 

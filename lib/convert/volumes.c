@@ -483,6 +483,8 @@ static int save_firmware(const struct conversion *conv, const struct subject *gu
 	if (!def && domxml_new(conv->xml, strlen(conv->xml), &stopped, err) < 0)
 		return -EINVAL;
 	def = def ? def : stopped;
+	if (!is_active(guest))
+		return save_inactive_firmware(conv->resource, def, err);
 	return firmware_save(conv->resource, def->uuid, &def->firmware, err);
 }
 

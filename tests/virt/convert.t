@@ -450,4 +450,12 @@ done
 step run "$pivoted" PRIMARY=1 EPOCH=4
 is "otherwise it does" "$? $(ls /etc/ferry/vm15.xml*)" "0 /etc/ferry/vm15.xml.unused"
 
+domain_xml vm16 >"$tmp/vm16.xml"
+echo variables >/var/lib/libvirt/qemu/nvram/vm16_VARS.fd
+step volumes "$(journal vm16)" OUTPUT="$volume"
+expect_output "in place, variables are copied from a path that libvirt has chosen" \
+	gate_firmware_save
+step abort "$(journal vm16 '.step = 3 | .replica.kept = 0 | .disks[0].switched = true')"
+expect_output "also after an interrupted copy" gate_firmware_save
+
 tap_end
