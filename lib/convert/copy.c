@@ -58,6 +58,17 @@ int subject_load(struct subject *guest, const char *domain, struct ferry_error *
 	return domxml_new(xml, strlen(xml), &guest->def, err);
 }
 
+int subject_resume(const struct subject *guest, struct ferry_error *err)
+{
+	const enum run_meta_state state = guest->info.meta.state;
+
+	if (state != RUN_META_HELD && state != RUN_META_RESERVED)
+		return virt_resume(guest->dom, err);
+	log_warning("%s is held by the cluster, and stays paused; see: ferry status",
+		    guest->def->name);
+	return 0;
+}
+
 /* Unless the administrator has resumed or restarted it. */
 static bool is_only_for_copy(const struct conversion *conv, const struct subject *guest)
 {
@@ -567,7 +578,7 @@ static int end_switch(struct conversion *conv, struct subject *guest, struct fer
 	}
 	if (conv->step == CONVERT_SWITCH && guest->info.state == VIRT_PAUSED_USER &&
 	    !conv->created_paused) {
-		r = virt_resume(guest->dom, err);
+		r = subject_resume(guest, err);
 		if (r < 0)
 			return r;
 		trace_event("resumed", "%s", conv->domain);

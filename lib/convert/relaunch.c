@@ -63,7 +63,7 @@ static int finish(const struct relaunch *relaunch, struct subject *guest, struct
 
 	if (is_active(guest) && guest->info.state != VIRT_RUNNING &&
 	    statefile_exists(&record_file, relaunch->domain)) {
-		r = virt_resume(guest->dom, err);
+		r = subject_resume(guest, err);
 		if (r < 0)
 			return r;
 		trace_event("resumed", "%s", relaunch->domain);

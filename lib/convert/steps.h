@@ -17,6 +17,12 @@ struct subject {
 int subject_load(struct subject *guest, const char *domain, struct ferry_error *err);
 void subject_clear(struct subject *guest);
 
+/*
+ * End a pause that a journal or a record claims as its own. That note may be left over, so a domain
+ * that the vm agent holds stays paused: only the owner record can say whether its memory may run.
+ */
+int subject_resume(const struct subject *guest, struct ferry_error *err);
+
 /* Undefine GUEST durably. Its resource's file CONFIG, if any, stays even if it is libvirt's own. */
 int subject_undefine(const struct subject *guest, const char *config, struct ferry_error *err);
 

@@ -235,7 +235,7 @@ static int resume(struct cross_end *end, struct ferry_error *err)
 {
 	if (!is_ours(end) || end->guest.info.state != VIRT_PAUSED_USER)
 		return 0;
-	if (virt_resume(end->guest.dom, err) < 0)
+	if (subject_resume(&end->guest, err) < 0)
 		return -EIO;
 	trace_event("cross-resumed", "%s", end->record.conv.domain);
 	return 0;

@@ -245,7 +245,7 @@ int cross_make_running(struct cross_end *end, enum virt_state paused, struct fer
 	if (r < 0)
 		return r;
 	if (end->guest.info.state == paused)
-		return virt_resume(end->guest.dom, err);
+		return subject_resume(&end->guest, err);
 	if (end->guest.info.state != VIRT_OFF || !end->may_boot)
 		return 0;
 	/* A later virsh start would restore that on the disks that this boot has changed. */

@@ -458,4 +458,11 @@ expect_output "in place, variables are copied from a path that libvirt has chose
 step abort "$(journal vm16 '.step = 3 | .replica.kept = 0 | .disks[0].switched = true')"
 expect_output "also after an interrupted copy" gate_firmware_save
 
+mark="<f:mark xmlns:f='urn:ferry:mark:1' state='reserved' epoch='0'/>"
+domain_xml vm17 | sed "s,</name>,&<metadata>$mark</metadata>," >"$tmp/vm17.xml"
+virsh -q "create $tmp/vm17.xml; suspend vm17" >/dev/null
+step abort "$(journal vm17 '. + { to_plain: true, has_replica: false, step: 2, disks: [] }')"
+is "a leftover journal does not resume a domain that the agent holds" "$(state vm17)" paused
+virsh -q destroy vm17 >/dev/null
+
 tap_end
