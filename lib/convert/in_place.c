@@ -166,12 +166,19 @@ static int add_digest(struct json_object *reply, const char *key, const char *pa
 	return 0;
 }
 
-static int save_stopped_firmware(const char *resource, const char *xml, struct ferry_error *err)
+/* Once the guest has run behind its gate, only its last node can have newer files than DRBD. */
+static int save_stopped_firmware(const struct drbd_conf *conf, const char *xml, const char *node,
+				 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
-	int r = parse_config(xml, &def, err);
+	struct owner_record owner;
+	enum owner_state state;
+	int r = owner_disk_read(conf->minors[0], deadline, &state, &owner, NULL, 0, err);
 
-	return r < 0 ? r : firmware_save(resource, def->uuid, &def->firmware, err);
+	if (r < 0 || (state == OWNER_VALID && owner.epoch > 0 && strcmp(owner.node, node) != 0))
+		return r;
+	r = parse_config(xml, &def, err);
+	return r < 0 ? r : firmware_save(conf->resource, def->uuid, &def->firmware, err);
 }
 
 /* Inspection */
@@ -578,7 +585,7 @@ static int switch_guest(const char *name, const char *xml, const char *node,
 	int r = relaunch_guest(&relaunch, &guest, err);
 
 	if (r == 0 && !is_active(&guest))
-		r = save_stopped_firmware(conf->resource, xml, err);
+		r = save_stopped_firmware(conf, xml, node, deadline, err);
 	if (virt_find_instance(name, NULL) == 0 &&
 	    gate_close(&(struct gate_opts){ .resource = conf->resource, .deadline = deadline },
 		       err) < 0)

@@ -465,4 +465,10 @@ step abort "$(journal vm17 '. + { to_plain: true, has_replica: false, step: 2, d
 is "a leftover journal does not resume a domain that the agent holds" "$(state vm17)" paused
 virsh -q destroy vm17 >/dev/null
 
+config=$tmp/vm16.xml
+virsh -q undefine vm16 >/dev/null 2>&1
+adopt vm16 EPOCH=1
+is "a repeated adoption keeps the replica of a guest that has run on another node" \
+	"$? $(grep -c gate_firmware_save "$tmp/output")" "0 0"
+
 tap_end
