@@ -31,9 +31,7 @@ struct field {
 };
 
 #define FIELD(type, member, valid) \
-	{ \
-#member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid \
-	}
+	{ #member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid }
 
 static const struct field conversion_fields[] = {
 	FIELD(conversion, to_plain, NULL),

@@ -444,7 +444,8 @@ for direction in run abort; do
 	cp "$tmp/vm15.xml" /etc/ferry/vm15.xml
 	virsh -q define "$tmp/vm15.xml" >/dev/null
 	step $direction "$pivoted" PRIMARY=1 EPOCH=5
-	expect_output "$direction: --to-plain does not finish if DRBD has run since" "has run on DRBD"
+	expect_output "$direction: --to-plain does not finish if DRBD has run since" \
+		"has run on DRBD"
 	check "and the guest keeps its XML" test -e /etc/ferry/vm15.xml
 done
 step run "$pivoted" PRIMARY=1 EPOCH=4
