@@ -32,7 +32,7 @@ int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline d
 int pacemaker_create(const char *section, const char *xml, struct ferry_deadline deadline,
 		     struct ferry_error *err);
 
-/* Merge XML, which is the element SECTION, into that section. All of it is applied, or none. */
+/* Merge XML, which is the element SECTION (NULL: <cib>), into it. All is applied, or nothing. */
 int pacemaker_merge(const char *section, const char *xml, struct ferry_deadline deadline,
 		    struct ferry_error *err);
 

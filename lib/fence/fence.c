@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <glib.h>
 #include <string.h>
+#include <time.h>
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
@@ -645,14 +646,28 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
 		       err);
 }
 
-static int drop_ban_in_child(void *arg, void *reply, struct ferry_error *err)
+/*
+ * If the lost node returns, its CIB must not replace this one, however often it was changed: its
+ * ban would move the guest back to the data that was given up. That node may have raised its own
+ * admin_epoch in the same way, so the time in minutes lets the later decision win.
+ */
+static int outrank_lost_cib(const struct view *view, struct ferry_error *err)
+{
+	const long long next = g_ascii_strtoll(cib_attr(view->cib, "admin_epoch"), NULL, 10) + 1;
+	const long long minutes = time(NULL) / 60;
+	g_autofree char *xml = g_strdup_printf("<cib admin_epoch=\"%lld\"/>", MAX(next, minutes));
+
+	return pacemaker_merge(NULL, xml, deadline_never(), err);
+}
+
+static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
 	struct fence_facts facts = { .flags = 0 };
+	const bool *check_only = reply;
 	const struct drbd_peer *peer;
 	int r = read_drbd(&view, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	peer = find_connection(&view.drbd, view.opts->peer_node_id);
@@ -672,14 +687,29 @@ static int drop_ban_in_child(void *arg, void *reply, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "%s is neither fenced nor shut down; see ferry-fence(8)",
 				 view.peer);
+	if (*check_only)
+		return 0;
+	r = outrank_lost_cib(&view, err);
+	if (r < 0)
+		return r;
 	return facts.ban == FENCE_BAN_SELF ? remove_from_ban(&view, view.peer, NULL, err) : 0;
 }
 
-/* Check that the peer is down, and remove a ban that it has left behind. */
-static int drop_ban(const struct fence_opts *opts, struct ferry_error *err)
+static int check_peer_down(const struct fence_opts *opts, struct ferry_error *err)
 {
-	return bounded("querying the cluster", drop_ban_in_child, (void *)opts, NULL, 0,
-		       opts->deadline, err);
+	bool check_only = true;
+
+	return bounded("querying the cluster", give_up_in_child, (void *)opts, &check_only,
+		       sizeof check_only, opts->deadline, err);
+}
+
+/* Overrule the CIB of a peer that is down, and remove a ban that it has left behind. */
+static int give_up_peer(const struct fence_opts *opts, struct ferry_error *err)
+{
+	bool check_only = false;
+
+	return bounded("updating the CIB", give_up_in_child, (void *)opts, &check_only,
+		       sizeof check_only, opts->deadline, err);
 }
 
 int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err)
@@ -699,7 +729,10 @@ int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err)
 				 "not a disconnected Secondary with Consistent or UpToDate disks; "
 				 "see drbdadm status %s",
 				 opts->resource);
-	r = for_each_lost_peer(opts, &state, drop_ban, err);
+	r = for_each_lost_peer(opts, &state, check_peer_down, err);
+	if (r < 0)
+		return r;
+	r = for_each_lost_peer(opts, &state, give_up_peer, err);
 	if (r < 0 || drbd_all_uptodate(&state))
 		return r;
 	/* Only a promotion makes DRBD call the handler, and record its answer. */

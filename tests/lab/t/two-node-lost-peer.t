@@ -13,6 +13,9 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 lose_power "$peer"
 ok "the Primary bans its fenced peer" wait_until "the ban" 60 ban_exempts "$at" r0 "$at"
 ok "the Primary continues to write alone" witness_ticks r0 5
+ok "the Primary's CIB gets far ahead" on "$at" "cibadmin --modify --xml-text '<cib epoch=\"900\"/>'"
+ok "that CIB is on disk" wait_until "the CIB" 30 \
+	on "$at" 'grep -q " epoch=.9[0-9][0-9]" /var/lib/pacemaker/cib/cib.xml && sync'
 lose_power "$at"
 
 admin_on "$peer"
@@ -28,4 +31,11 @@ ok "the administrator discards the newer data with outdate-peer" \
 	admin 'ferry-fence outdate-peer --drbd-resource r0 --yes'
 ok "the guest boots" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
 none "nothing has failed" failures
+
+boot_node "$at"
+on -t 300 "$at" "$FERRY_LAB/node/cluster start"
+ok "the lost node returns" wait_until "its disk" 120 is_on c-disk-vm1 "$at"
+wait_dc_idle 60
+ok "its CIB does not bring its ban back" ban_exempts "$peer" r0 "$peer"
+is "the guest stays on the data that was chosen" "$(locate_resource vm1)" "$peer"
 test_end
