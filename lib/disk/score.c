@@ -7,6 +7,7 @@
 #include "lib/disk/disk_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
+#include "lib/fence/file.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
@@ -82,6 +83,14 @@ int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state
 	int score = disk_score(state);
 	struct drbd_conf conf;
 
+	if (score == DISK_SCORE_CONSISTENT &&
+	    fence_file_is_marked(opts->resource, FENCE_FILE_DETACHED)) {
+		log_warning("%s: not promotable: the disk had failed, and the peer may have newer "
+			    "data; start the peer's disk, or if it is lost, see ferry-fence(8), "
+			    "A LOST PEER",
+			    opts->resource);
+		return DISK_SCORE_NONE;
+	}
 	if (opts->instance && score == DISK_SCORE_CONSISTENT &&
 	    drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) == 0 &&
 	    disk_count_members(opts, &conf) < conf.nhosts) {
@@ -115,6 +124,7 @@ void disk_update_score(const struct disk_opts *opts, const struct drbd_state *st
 	const bool peer_stopped = strcmp(notification, "post-stop") == 0;
 	int score = disk_base_score(opts, state);
 
+	fence_file_track_disk(state);
 	if (opts->during_migration)
 		disk_set_score(opts, dual_score(state, score, false, false, peer_stopped));
 	else if (score != DISK_SCORE_CONSISTENT || !peer_may_start(opts))

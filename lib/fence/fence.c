@@ -198,6 +198,9 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	if (facts->local == FENCE_CONSISTENT &&
 	    fence_file_is_locked(view->opts->resource, FENCE_FILE_OVERRIDE))
 		facts->local = FENCE_UPTODATE;
+	if (facts->local == FENCE_CONSISTENT &&
+	    fence_file_is_marked(view->opts->resource, FENCE_FILE_DETACHED))
+		facts->local = FENCE_NO_DATA;
 	fence_cib_facts(view->cib, &view->rsc, view->self, view->peer, facts);
 	if (!is_quorate(view))
 		facts->flags |= FENCE_NO_QUORUM;
