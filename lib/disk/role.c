@@ -22,6 +22,8 @@
 #define CONFIRM_TIMEOUT_MS 5000
 
 #define RESYNC_TIMEOUT_MS 30000
+#define BAN_TIMEOUT_MS 10000
+#define BAN_POLL_MS 10
 
 /* Time left for the promotion after waiting for a peer or the lock; see deadline_reserve(). */
 #define RESERVE_SHARE 2
@@ -254,6 +256,35 @@ static int check_gates_closed(const char *resource, struct ferry_error *err)
 	return 0;
 }
 
+/*
+ * A peer that has lost the link still calls its disk UpToDate. If the ban was deleted since the
+ * monitor last looked, this demotion may be the first step of a move to that stale disk. An error
+ * is only logged, because a failed demotion can get the node with the only good disk fenced.
+ */
+static void restore_ban(const struct disk_opts *opts, const struct drbd_state *state)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry-fence";
+	const char *const argv[] = { program, "reconcile", "--drbd-resource", opts->resource,
+				     NULL };
+	const struct ferry_deadline deadline =
+		deadline_min(deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS),
+			     BAN_TIMEOUT_MS);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (!fence_is_ahead(state) || !fence_file_is_marked(opts->resource, FENCE_FILE_BANNED))
+		return;
+	fence_file_expire(opts->resource, FENCE_FILE_BANNED);
+	if (run_checked(argv, deadline, NULL, &cause) < 0) {
+		log_warning("%s", cause.text);
+		return;
+	}
+	/* It works in the background, and renews or removes the marker once it has seen the CIB. */
+	while (fence_file_is_marked(opts->resource, FENCE_FILE_BANNED) &&
+	       !fence_file_is_recent(opts->resource, FENCE_FILE_BANNED, BAN_TIMEOUT_MS / 1000) &&
+	       !deadline_passed(deadline))
+		deadline_sleep(deadline, BAN_POLL_MS);
+}
+
 static int demote(const struct disk_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
@@ -266,6 +297,7 @@ static int demote(const struct disk_opts *opts, struct ferry_error *err)
 	if (state.role != DRBD_SECONDARY) {
 		ferry_autoclose int lock = -1;
 
+		restore_ban(opts, &state);
 		if (state.npeers > 1) {
 			lock = fence_file_lock_ban(opts->resource, opts->deadline, err);
 			if (lock < 0)

@@ -112,6 +112,11 @@ bool fence_file_is_marked(const char *resource, enum fence_file kind)
 	return statefile_exists(&files[kind], resource);
 }
 
+void fence_file_expire(const char *resource, enum fence_file kind)
+{
+	statefile_expire(&files[kind], resource);
+}
+
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds)
 {
 	return statefile_is_recent(&files[kind], resource, seconds);

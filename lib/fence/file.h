@@ -51,6 +51,9 @@ void fence_file_track_disk(const struct drbd_state *state);
 
 bool fence_file_is_marked(const char *resource, enum fence_file kind);
 
+/* Keep the marker, but make it count as old. */
+void fence_file_expire(const char *resource, enum fence_file kind);
+
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds);
 
 /* Whether "ferry-fence reconcile" should run for a resource in state STATE. */

@@ -13,6 +13,9 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 lose_power "$peer"
 ok "the Primary bans its fenced peer" wait_until "the ban" 60 ban_exempts "$at" r0 "$at"
 ok "the Primary continues to write alone" witness_ticks r0 5
+on "$at" "cibadmin --delete --xpath \"//rsc_location[starts-with(@id, 'drbd-fence-by')]\""
+ok "an open gate prevents a demotion" no on "$at" 'ferry-drbd demote --drbd-resource r0'
+ok "but that has first restored the deleted ban" ban_exempts "$at" r0 "$at"
 ok "the Primary's CIB gets far ahead" on "$at" "cibadmin --modify --xml-text '<cib epoch=\"900\"/>'"
 ok "that CIB is on disk" wait_until "the CIB" 30 \
 	on "$at" 'grep -q " epoch=.9[0-9][0-9]" /var/lib/pacemaker/cib/cib.xml && sync'
