@@ -10,6 +10,8 @@
 
 #define BLOCK 4096
 #define SECTORS_MAX (UINT64_C(1) << 41)
+/* DRBD 9 attaches a disk as UpToDate, whatever the fencing policy, unless a peer has this flag. */
+#define MDF_PEER_FENCING 0x4
 
 /* The text after the first KEY that follows SECTION, or NULL. */
 static const char *find_value(const char *dump, const char *section, const char *key)
@@ -144,7 +146,8 @@ char *drbd_metadata_complete(const char *dump, const char *old, int node_id, int
 	g_autofree char *sectors =
 		g_strdup_printf("%" PRIu64, get_number(old, "", "\nla-size-sect "));
 	g_autofree char *flags =
-		g_strdup_printf("0x%08" PRIX64, get_number(dump, "\npeer[0]", " flags "));
+		g_strdup_printf("0x%08" PRIX64,
+				get_number(dump, "\npeer[0]", " flags ") | MDF_PEER_FENCING);
 	GString *text = without_bitmaps(dump, 1);
 	const bool complete =
 		get_number(old, "", "\nuuid {") == get_number(dump, "", "\ncurrent-uuid ") &&

@@ -52,6 +52,7 @@ static void test_metadata(void **state)
 	assert_int_equal(drbd_metadata_bytes(&metadata, UINT64_C(1) << 40), (96 << 20) + 36864);
 
 	assert_matches(assigned, "peer.1. {\\s+bitmap-index 0;\\s+bitmap-uuid 0x0+ABC;");
+	assert_matches(assigned, "peer.1. {[^}]* flags 0x00000004;");
 	assert_matches(assigned, "bitmap.0. {\\s+}\\s+$");
 	assert_int_equal(drbd_metadata_parse(wider, &metadata), 0);
 	assert_int_equal(metadata.max_peers, DRBD_PEER_SLOTS);
