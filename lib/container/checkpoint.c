@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "lib/catalog/command.h"
 #include "lib/catalog/replicate.h"
@@ -522,25 +523,70 @@ static bool is_on_shared_storage(const char *path)
 	return io_is_on_file_system(access(inside, F_OK) == 0 ? inside : path, IO_SHARED_TYPES);
 }
 
+/* A running container keeps the directory that a later mount hides, but a restored one does not. */
+static int check_hidden_paths(const struct container *ct, struct ferry_error *err)
+{
+	g_autofree char *file = g_strdup_printf("/proc/%d/mountinfo", (int)ct->info.pid);
+	g_auto(GStrv) paths = g_strsplit(ct->info.writable_paths, "\n", 0);
+	g_autofree char *mounts = NULL;
+	g_autoptr(GError) error = NULL;
+
+	for (char **path = paths; *path; path++) {
+		g_autofree char *device = NULL;
+		struct stat st;
+
+		if (!g_path_is_absolute(*path) || !is_on_shared_storage(*path))
+			continue;
+		if (stat(*path, &st) < 0)
+			return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", *path,
+					 strerror(errno));
+		if (!mounts && !g_file_get_contents(file, &mounts, NULL, &error))
+			return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
+		device = g_strdup_printf("^\\d+ \\d+ %u:%u ", major(st.st_dev), minor(st.st_dev));
+		if (!g_regex_match_simple(device, mounts, G_REGEX_MULTILINE | G_REGEX_RAW, 0))
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "%s was mounted after the container's start, so its "
+					 "memory "
+					 "belongs to other files",
+					 *path);
+	}
+	return 0;
+}
+
 static void note_shared_paths(struct container *ct)
 {
 	g_auto(GStrv) paths = g_strsplit(ct->info.writable_paths, "\n", 0);
+	struct dump_format *format = &ct->state.format;
 
-	ct->state.format.shared_paths[0] = '\0';
-	for (char **path = paths; *path; path++)
-		if (g_path_is_absolute(*path) && is_on_shared_storage(*path))
-			path_list_add(ct->state.format.shared_paths, *path);
+	format->shared_paths[0] = '\0';
+	format->local_paths[0] = '\0';
+	for (char **path = paths; *path; path++) {
+		if (!g_path_is_absolute(*path))
+			continue;
+		if (is_on_shared_storage(*path))
+			path_list_add(format->shared_paths, *path);
+		else
+			path_list_add(format->local_paths, *path);
+	}
 }
 
 static int check_shared_paths(const struct container *ct, struct ferry_error *err)
 {
 	g_auto(GStrv) paths = g_strsplit(ct->state.format.shared_paths, "\n", 0);
+	g_auto(GStrv) local = g_strsplit(ct->state.format.local_paths, "\n", 0);
 
 	for (char **path = paths; *path; path++)
 		if (!is_on_shared_storage(*path))
 			return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
 					 "%s was on a shared file system when the container was "
 					 "saved; mount that on this node",
+					 *path);
+	for (char **path = local; *path; path++)
+		if (is_on_shared_storage(*path))
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "checkpoint is stale: %s is on a shared file system, "
+					 "which "
+					 "the container did not have",
 					 *path);
 	return 0;
 }
@@ -634,6 +680,8 @@ int container_save(struct container *ct, const char *target, struct ferry_error 
 	const bool running = container_is_active(ct);
 	int r = running ? container_check_current(ct, err) : 0;
 
+	if (r == 0 && running)
+		r = check_hidden_paths(ct, err);
 	if (r == 0)
 		r = container_check_writes(ct, err);
 	if (r < 0)

@@ -13,7 +13,7 @@
  * stop.
  *
  * Afterwards the container is held. After an error it may also be running, or lost. -ESTALE: see
- * container_check_current().
+ * container_check_current(); or a shared file system has been mounted over one of its volumes.
  */
 int container_save(struct container *ct, const char *target, struct ferry_error *err);
 

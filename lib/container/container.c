@@ -59,6 +59,7 @@ void dump_format_to_json(const struct dump_format *format, struct json_object *o
 	json_add(obj, "incremental", json_object_new_boolean(format->incremental));
 	json_add(obj, "tcp_established", json_object_new_boolean(format->tcp_established));
 	json_add_string(obj, "shared_paths", format->shared_paths);
+	json_add_string(obj, "local_paths", format->local_paths);
 	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
 }
 
@@ -71,6 +72,8 @@ struct dump_format dump_format_from_json(struct json_object *obj)
 		  sizeof format.apparmor_profile);
 	g_strlcpy(format.shared_paths, json_get_string(obj, "shared_paths"),
 		  sizeof format.shared_paths);
+	g_strlcpy(format.local_paths, json_get_string(obj, "local_paths"),
+		  sizeof format.local_paths);
 	return format;
 }
 

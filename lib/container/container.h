@@ -61,6 +61,7 @@ struct dump_format {
 	bool tcp_established; /* connections were dumped; otherwise a restore closes them */
 	char apparmor_profile[NAME_SIZE]; /* that podman has confined it with, or "" */
 	char shared_paths[PATH_MAX]; /* those writable_paths that were on shared file systems */
+	char local_paths[PATH_MAX]; /* the others */
 };
 
 /* What one action leaves for the next, in /run/ferry/container/NAME.json. */

@@ -431,6 +431,47 @@ agent stop stop_mode=destroy
 rm -f /run/runtime/fault
 "$builddir/ferry-container" discard --name redis --yes
 
+# An empty FUSE file system stands in for a share.
+mount_share() {
+	python3 -c 'if True:
+	import ctypes, os, struct
+	fd = os.open("/dev/fuse", os.O_RDWR)
+	options = b"fd=%d,rootmode=40000,user_id=0,group_id=0" % fd
+	assert ctypes.CDLL(None).mount(b"share", b"/run/share", b"fuse.share", 0, options) == 0
+	INIT, GETATTR, ENOSYS = 26, 3, 38
+	replies = {INIT: struct.pack("II56x", 7, 23),
+		GETATTR: struct.pack("16xQ52xI24x", 1, 0o40755)}
+	if os.fork() == 0:
+		while True:
+			opcode, unique = struct.unpack_from("4xIQ", os.read(fd, 1 << 20))
+			reply = replies.get(opcode, b"")
+			error = 0 if reply else -ENOSYS
+			os.write(fd, struct.pack("IiQ", 16 + len(reply), error, unique) + reply)
+	' >/dev/null 2>&1
+}
+start_on_share() {
+	agent start && edit '.Mounts = [{Type: "bind", RW: true, Source: "/run/share"}]'
+}
+mkdir /run/share
+if mount_share; then
+	start_on_share && agent stop && changes >/dev/null
+	returns "a container on a share is restored" 0 start on_stale=fail
+	check "from its checkpoint" grep '^container restore' /run/runtime/calls
+	agent stop stop_mode=destroy && umount /run/share
+
+	start_on_share && agent stop && mount_share
+	returns "one that ran without its share is not restored onto it" 1 start on_stale=fail
+	expect_output "it says why" "/run/share is on a shared file system, which"
+	agent stop stop_mode=destroy && umount /run/share
+
+	start_on_share && mount_share
+	returns "the share is mounted under a running container: stop" 0 stop on_full=fail
+	expect_output "it is not saved" "/run/share was mounted after the container's start"
+	umount /run/share
+else
+	skip "a share that is mounted late" "it needs FUSE and python3"
+fi
+
 overlay=run_opts=--volume=/srv:/data:O
 agent start $overlay
 returns "a container with a temporary overlay is not saved" 1 stop $overlay on_full=fail
