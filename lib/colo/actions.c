@@ -395,7 +395,7 @@ static int record(const char *domain, enum colo_disk disk, struct ferry_error *e
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has a QEMU on this node; stop or ban the resource here first",
 				 domain);
-	r = colo_disk_write(domain, disk, err);
+	r = colo_disk_write(domain, disk, NULL, err);
 	if (r == 0)
 		colo_supervisor_wake(domain);
 	return r;
@@ -417,6 +417,7 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 	if (disk == COLO_DISK_NEWEST)
 		return 0;
 	view.self.disk = disk;
+	view.self.other_peer = status.self.member.other_peer;
 	view.peer = status.peer.member;
 	view.peer_present = status.peer_present && colo_supervisor_pid(domain);
 	if (view.peer_present && view.peer.phase >= COLO_SECONDARY)

@@ -14,7 +14,8 @@
 
 /* Longer than any step of the supervisor. */
 #define STALE_MS 300000
-#define RECORD_SIZE 32
+#define RECORD_SIZE 512
+#define SHORT_RECORD_SIZE 32 /* of earlier releases, which named no peer */
 #define RESERVED_SIZE 8192
 
 #define RUN_DIR STATEFILE_RUN "/colo"
@@ -40,16 +41,48 @@ int colo_disk_read(const char *domain, enum colo_disk *ret_disk, struct ferry_er
 	return r;
 }
 
-/* A failover must work on a full disk, so the record is overwritten in place, in one sector. */
-int colo_disk_write(const char *domain, enum colo_disk disk, struct ferry_error *err)
+bool colo_disk_has_other_peer(const char *domain, const char *peer)
+{
+	json_auto struct json_object *obj = NULL;
+	const int r = statefile_read_json(&disk_file, domain, &obj, NULL);
+	const char *recorded;
+
+	if (r < 0)
+		return r != -ENOENT;
+	recorded = json_get_string(obj, "peer");
+	return recorded[0] && g_ascii_strcasecmp(recorded, peer) != 0;
+}
+
+static char *format_record(enum colo_disk disk, const char *peer, int size)
+{
+	json_auto struct json_object *obj = json_object_new_object();
+
+	json_add_string(obj, "disk", colo_disk_name(disk));
+	if (peer)
+		json_add_string(obj, "peer", peer);
+	return g_strdup_printf("%-*s\n", size - 1,
+			       json_object_to_json_string_ext(obj, JSON_C_TO_STRING_PLAIN));
+}
+
+static bool overwrite_record(const char *domain, const char *text)
 {
 	g_autofree char *path = statefile_path(&disk_file, domain, NULL);
-	g_autofree char *json = g_strdup_printf("{\"disk\":\"%s\"}", colo_disk_name(disk));
-	g_autofree char *text = g_strdup_printf("%-*s\n", RECORD_SIZE - 1, json);
 	ferry_autoclose int fd = path ? open(path, O_WRONLY | O_DSYNC | O_CLOEXEC) : -1;
 
-	if (fd >= 0 && lseek(fd, 0, SEEK_END) == RECORD_SIZE &&
-	    io_pwrite_all(fd, text, RECORD_SIZE, 0) == 0)
+	return fd >= 0 && lseek(fd, 0, SEEK_END) == (off_t)strlen(text) &&
+	       io_pwrite_all(fd, text, strlen(text), 0) == 0;
+}
+
+/* A failover must work on a full disk, so the record is overwritten in place, in one sector. */
+int colo_disk_write(const char *domain, enum colo_disk disk, const char *peer,
+		    struct ferry_error *err)
+{
+	g_autofree char *text = format_record(disk, peer, RECORD_SIZE);
+	g_autofree char *short_text = format_record(disk, NULL, SHORT_RECORD_SIZE);
+
+	if (overwrite_record(domain, text) ||
+	    statefile_write(&disk_file, domain, text, NULL) == 0 ||
+	    overwrite_record(domain, short_text))
 		return 0;
 	return statefile_write(&disk_file, domain, text, err);
 }

@@ -31,7 +31,13 @@ struct colo_opts {
 
 /* The record of the local disks, which survives a crash. Without one they are unknown. */
 int colo_disk_read(const char *domain, enum colo_disk *ret_disk, struct ferry_error *err);
-int colo_disk_write(const char *domain, enum colo_disk disk, struct ferry_error *err);
+
+/* PEER is the node that the disks are compared with; NULL if the record holds for any. */
+int colo_disk_write(const char *domain, enum colo_disk disk, const char *peer,
+		    struct ferry_error *err);
+
+/* Whether the record was written for another node than PEER, or cannot be read. */
+bool colo_disk_has_other_peer(const char *domain, const char *peer);
 
 /* -ENOENT, with ERR untouched, while the resource is stopped. Each write has a new serial. */
 int colo_goal_read(const char *domain, enum colo_goal *ret_goal, uint64_t *ret_serial,

@@ -136,18 +136,25 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 	return create(launch, completed ? completed : xml, def->uuid, reply, err);
 }
 
-static int create_image(const struct domxml_disk *disk, uint64_t size,
+static int create_image(const struct colo_opts *opts, const struct domxml_disk *disk, uint64_t size,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *bytes = g_strdup_printf("%" PRIu64, size);
 	g_autofree char *dir = g_path_get_dirname(disk->source);
 	const char *const argv[] = { "qemu-img",   "create",	 "-q",	"-f",
 				     disk->format, disk->source, bytes, NULL };
+	enum colo_disk state;
 	int r;
 
 	if (strcmp(disk->type, "file") != 0 || disk->source[0] != '/' ||
 	    access(disk->source, F_OK) == 0)
 		return 0;
+	/* The launch may still fail, and an empty image is no replica. */
+	if (colo_disk_read(opts->domain, &state, NULL) == 0 && state >= COLO_DISK_REPLICA) {
+		r = colo_disk_write(opts->domain, COLO_DISK_INCONSISTENT, opts->peer, err);
+		if (r < 0)
+			return r;
+	}
 	umask(0077);
 	r = run_checked(argv, deadline, NULL, err);
 	if (r == 0) {
@@ -168,7 +175,8 @@ static int create_images(const struct launch *launch, const struct domxml *def,
 		if (index == launch->offer->ndisks)
 			return error_set(err, OCF_ERR_GENERIC, EINVAL,
 					 "the primary has sent no size for disk %s", disk->target);
-		if (create_image(disk, launch->offer->sizes[index++], launch->deadline, err) < 0)
+		if (create_image(launch->opts, disk, launch->offer->sizes[index++],
+				 launch->deadline, err) < 0)
 			return -EIO;
 	}
 	return 0;

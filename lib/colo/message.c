@@ -159,6 +159,7 @@ struct json_object *colo_message_format(const struct colo_message *message,
 	json_add_string(obj, "disk", disk_names[member->disk]);
 	json_add_string(obj, "goal", goal_names[member->goal]);
 	json_add_string(obj, "session", member->session);
+	add_bool(obj, "other_peer", member->other_peer);
 	add_bool(obj, "handed_over", member->handed_over);
 	add_bool(obj, "handed_over_held", member->handed_over_held);
 	add_u64(obj, "challenge", message->challenge);
@@ -220,6 +221,7 @@ int colo_message_parse(struct json_object *obj, struct colo_message *ret_message
 	    json_read_u64(obj, "percent", 100, &percent, err) < 0)
 		return -EINVAL;
 	member->phase = (enum colo_phase)phase;
+	member->other_peer = json_get_bool(obj, "other_peer");
 	member->handed_over = json_get_bool(obj, "handed_over");
 	member->handed_over_held = json_get_bool(obj, "handed_over_held");
 	ret_message->percent = (unsigned int)percent;

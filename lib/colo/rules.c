@@ -38,6 +38,12 @@ static bool peer_is_outdated(const struct colo_view *view)
 	       (view->peer.disk == COLO_DISK_INCONSISTENT || view->peer.disk == COLO_DISK_REPLICA);
 }
 
+/* Otherwise the two records cannot be compared: a third node may have gone on with the guest. */
+static bool same_pair(const struct colo_view *view)
+{
+	return !view->self.other_peer && !view->peer.other_peer;
+}
+
 static bool peer_is_barred(const struct colo_view *view)
 {
 	return peer_is_outdated(view) || view->peer_stopped ||
@@ -56,6 +62,9 @@ const char *colo_boot_obstacle(const struct colo_view *view)
 		return NULL;
 	if (!view->peer_present)
 		return "the other node may have newer disks, and the resource is not started there";
+	if (!peer_newest && !same_pair(view))
+		return "a former node may have newer disks; put it back into nodes, or run "
+		       "ferry-colo claim";
 	if (peer_newest || (view->peer.disk == COLO_DISK_ORIGINAL && view->self.disk))
 		return "the other node has newer disks";
 	return "no node is known to have the newest disks; run ferry-colo claim on one";
@@ -70,6 +79,8 @@ const char *colo_claim_obstacle(const struct colo_view *view)
 		return "the disks here are an incomplete copy; use the other node";
 	if (!view->peer_present)
 		return "the other node may have newer disks; start the resource on both nodes";
+	if (peer != COLO_DISK_NEWEST && !same_pair(view))
+		return "a former node may have newer disks; put it back into nodes";
 	if (peer >= COLO_DISK_REPLICA && peer >= self)
 		return "the disks here are possibly not the newest; use the other node";
 	if (self == COLO_DISK_REPLICA)
@@ -84,7 +95,7 @@ static struct colo_decision decide_idle(const struct colo_view *view)
 
 	if (self->disk == COLO_DISK_ORIGINAL && view->peer.disk == COLO_DISK_NEWEST)
 		return STEP(MARK_REPLICA, "the other node has taken over");
-	if (self->disk == COLO_DISK_ORIGINAL && peer_is_outdated(view))
+	if (self->disk == COLO_DISK_ORIGINAL && peer_is_outdated(view) && same_pair(view))
 		return STEP(MARK_NEWEST, "the other node has not taken over");
 	if (self->goal == COLO_GOAL_EXIT)
 		return STEP(EXIT, NULL);

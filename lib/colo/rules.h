@@ -56,6 +56,7 @@ struct colo_member {
 	char session[NONCE_SIZE]; /* the latest attempt to synchronize; "" if there was none */
 	bool handed_over; /* has destroyed its primary, for the secondary to go on */
 	bool handed_over_held;
+	bool other_peer; /* "disk" was recorded when `nodes` named another peer */
 };
 
 struct colo_view {

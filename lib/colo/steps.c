@@ -27,12 +27,13 @@ static int set_disk(struct supervisor *sv, enum colo_disk disk, struct ferry_err
 {
 	int r;
 
-	if (sv->status.self.member.disk == disk)
+	if (sv->status.self.member.disk == disk && !sv->status.self.member.other_peer)
 		return 0;
-	r = colo_disk_write(sv->opts->domain, disk, err);
+	r = colo_disk_write(sv->opts->domain, disk, sv->opts->peer, err);
 	if (r < 0)
 		return r;
 	sv->status.self.member.disk = disk;
+	sv->status.self.member.other_peer = false;
 	trace_event("disk-recorded", "%s: %s", sv->opts->domain, colo_disk_name(disk));
 	return 0;
 }

@@ -342,6 +342,8 @@ static void observe_files(struct supervisor *sv)
 	/* ferry-colo claim and discard write it too. */
 	if (self->phase == COLO_IDLE && colo_disk_read(sv->opts->domain, &self->disk, &err) < 0)
 		supervisor_set_problem(sv, err.text);
+	if (self->phase == COLO_IDLE)
+		self->other_peer = colo_disk_has_other_peer(sv->opts->domain, sv->opts->peer);
 }
 
 static struct colo_view get_view(const struct supervisor *sv)
@@ -515,6 +517,7 @@ static int load_status(struct supervisor *sv, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	colo_disk_read(sv->opts->domain, &self->disk, NULL);
+	self->other_peer = colo_disk_has_other_peer(sv->opts->domain, sv->opts->peer);
 	g_strlcpy(status->self.node, sv->opts->node, sizeof status->self.node);
 	status->peer = (struct colo_message){ 0 };
 	status->peer_present = false;

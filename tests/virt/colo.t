@@ -353,6 +353,14 @@ virsh -q destroy vm1 >/dev/null
 returns "its own is stopped" 0 stop
 
 new_node
+accepted "a replica whose image will be lost"
+echo '{"disk":"replica"}' >/var/lib/ferry/colo/vm1.json && rm $image
+step receive "$xml"
+virsh -q destroy vm1 >/dev/null
+is "an image that was created anew is no replica" \
+	"$(jq -c . /var/lib/ferry/colo/vm1.json)" '{"disk":"inconsistent","peer":"node2"}'
+
+new_node
 accepted "a new replica"
 fill
 check_node

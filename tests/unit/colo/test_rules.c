@@ -85,7 +85,7 @@ static void invariants(void **state)
 }
 
 #define MEMBER(phase, disk, goal) \
-	{ COLO_##phase, COLO_DISK_##disk, COLO_GOAL_##goal, "1", false, false }
+	{ COLO_##phase, COLO_DISK_##disk, COLO_GOAL_##goal, "1", false, false, false }
 #define EXPECT(expected, ...) \
 	assert_int_equal(colo_decide(&(struct colo_view){ __VA_ARGS__ }).step, COLO_##expected)
 #define PRESENT .peer_present = true
@@ -144,6 +144,17 @@ static void both_nodes_start(void **state)
 
 	(void)state;
 	EXPECT(WAIT, .self = original);
+	/* After a change of nodes, the records say nothing about each other. */
+	for (int changed = 0; changed < 4; changed++) {
+		struct colo_view view = { .self = original,
+					  .peer = MEMBER(IDLE, REPLICA, STANDBY),
+					  PRESENT };
+
+		view.self.other_peer = changed & 1;
+		view.peer.other_peer = changed & 2;
+		assert_int_equal(colo_decide(&view).step, changed ? COLO_WAIT : COLO_MARK_NEWEST);
+		assert_int_equal(colo_claim_obstacle(&view) != NULL, changed != 0);
+	}
 	EXPECT(MARK_NEWEST, .self = original, .peer = MEMBER(IDLE, REPLICA, STANDBY), PRESENT);
 	EXPECT(MARK_REPLICA, .self = original, .peer = MEMBER(IDLE, NEWEST, STANDBY), PRESENT);
 	EXPECT(WAIT, .self = original, .peer = MEMBER(IDLE, UNKNOWN, STANDBY), PRESENT);
