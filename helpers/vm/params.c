@@ -70,7 +70,9 @@ const struct param vm_param_table[] = {
 			    "is safer: the domain is transient, so nothing outside the cluster can "
 			    "start it.\n"
 			    "A node that has lost the file can still monitor and stop the guest, "
-			    "and recreates the file when the guest starts or arrives there. An "
+			    "and recreates the file when the guest starts or arrives there. It "
+			    "boots the guest from its cached copy only behind a gate, and only if "
+			    "that copy uses all volumes. An "
 			    "existing file is never modified; if it is not the one that the guest "
 			    "was started from, that is logged.",
 	},

@@ -23,6 +23,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/util/store_name.h"
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
@@ -69,13 +70,38 @@ static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
 	return virt_set_run_meta(vm->dom, &reserved_meta, err);
 }
 
+/*
+ * The cached XML is as old as this node's last action for the guest, and its disks may have been
+ * moved since. That is ruled out only if it has a gate, and uses each volume that can be a disk.
+ */
+static bool cache_has_all_disks(const struct vm_ctx *vm)
+{
+	ferry_autofree struct domxml *def = NULL;
+	struct store_name store = { .is_volume = false };
+
+	if (!vm->xml || !vm->opts->gate || domxml_new(vm->xml, vm->xml_len, &def, NULL) < 0)
+		return false;
+	if (vm->opts->store && store_name_parse(vm->opts->store, &store, NULL) < 0)
+		return false;
+	for (unsigned int n = 0; n < vm->conf.nvolumes; n++) {
+		const int volume = vm->conf.volumes[n];
+		bool used = store.is_volume && store.volume == volume;
+
+		for (unsigned int i = 0; i < def->ndisks; i++)
+			used |= domxml_gate_volume(&def->disks[i], vm->opts->gate) == volume;
+		if (!used)
+			return false;
+	}
+	return true;
+}
+
 static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree char *with_origin = NULL, *xml = NULL;
 	ferry_autofree struct domxml *def = NULL;
 	int r;
 
-	if (!vm->xml)
+	if (vm->config_error.code && !cache_has_all_disks(vm))
 		return error_set(err, vm->config_error.code, vm->config_error.err, "%s",
 				 vm->config_error.text);
 	r = vm_xml_validate(vm->opts, vm->xml, vm->xml_len, err);
