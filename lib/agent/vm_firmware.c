@@ -35,21 +35,28 @@ static bool matches(const char *xml, const char *xpath)
 	       xml_xpath_node(xmlDocGetRootElement(doc), xpath);
 }
 
-/* The caller frees the result, which is NULL unless the domain has such files, and no gate. */
+/* The caller frees the result, which is NULL unless the domain has such files. */
 static struct domxml *parse(const char *xml)
 {
 	g_autofree struct domxml *def = NULL;
 	struct domxml_firmware *files;
-	char resource[NAME_SIZE];
 
 	if (!xml || !hypervisor_has(HYPERVISOR_FIRMWARE_STATE) ||
-	    domxml_new(xml, strlen(xml), &def, NULL) < 0 || domxml_find_gate(def, resource))
+	    domxml_new(xml, strlen(xml), &def, NULL) < 0)
 		return NULL;
 	files = &def->firmware;
 	if (!files->nvram[0] && matches(xml, HAS_NVRAM_FILE))
 		g_snprintf(files->nvram, sizeof files->nvram, DEFAULT_NVRAM, def->name,
 			   matches(xml, "os/*[@format='qcow2']") ? "qcow2" : "fd");
 	return files->nvram[0] || files->tpm[0] ? take_ptr(def) : NULL;
+}
+
+static struct domxml *parse_gateless(const char *xml)
+{
+	g_autofree struct domxml *def = parse(xml);
+	char resource[NAME_SIZE];
+
+	return def && !domxml_find_gate(def, resource) ? take_ptr(def) : NULL;
 }
 
 static bool is_on_device(const char *path, dev_t device)
@@ -80,7 +87,7 @@ static enum firmware_place get_place(const struct domxml *def, const char *path)
 struct firmware_location vm_firmware_locate(const char *xml, enum firmware_file file)
 {
 	struct firmware_location found = { .place = FIRMWARE_UNUSED };
-	g_autofree struct domxml *def = parse(xml);
+	g_autofree struct domxml *def = parse_gateless(xml);
 
 	if (!def)
 		return found;
@@ -92,7 +99,7 @@ struct firmware_location vm_firmware_locate(const char *xml, enum firmware_file 
 
 int vm_firmware_check(const char *xml, struct ferry_error *err)
 {
-	g_autofree struct domxml *def = parse(xml);
+	g_autofree struct domxml *def = parse_gateless(xml);
 
 	if (def && def->firmware.tpm[0] && !def->uuid[0])
 		return error_set(err, OCF_ERR_GENERIC, EXDEV,

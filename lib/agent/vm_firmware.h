@@ -31,7 +31,8 @@ int vm_firmware_check(const char *xml, struct ferry_error *err);
 
 /*
  * The guest is not on this node. If it boots on another one and migrates back, QEMU overwrites the
- * local files with an unrelated state. So keep a copy of them. Failures are logged.
+ * local files with an unrelated state. So keep a copy of them. A guest that was put behind a gate
+ * by hand needs that too, because it has no replica before its first boot. Failures are logged.
  */
 void vm_firmware_keep(const struct vm_ctx *vm);
 
