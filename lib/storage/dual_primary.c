@@ -13,6 +13,7 @@
 #include "lib/storage/storage_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/config.h"
 
 /* So that the migration is cancelled if replication fails. One resource stands for the link. */
 static int watch_replication(const struct vm_ctx *vm, struct drbd_watch **watch,
@@ -63,6 +64,9 @@ int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool rel
 	int r = storage_check_replicated(vm, NULL, err);
 
 	(void)relay;
+	if (r < 0)
+		return r;
+	r = vm_config_check_hot_plugged(vm, vm->dom, err);
 	if (r < 0)
 		return r;
 	r = virt_get_xml(vm->dom, &xml, err);

@@ -108,6 +108,53 @@ bool vm_config_hangs(const struct vm_opts *opts)
 	return true;
 }
 
+static bool is_same_on_all_nodes(const struct domxml_disk *disk)
+{
+	if (strcmp(disk->type, "file") == 0)
+		return io_is_on_file_system(disk->source, IO_SHARED_TYPES);
+	return disk->protocol[0] ||
+	       g_regex_match_simple("^/dev/(drbd|disk/by-(id|uuid|partuuid)/)", disk->source, 0, 0);
+}
+
+static bool is_configured(const struct domxml *def, const struct domxml_disk *disk)
+{
+	for (const struct domxml_disk *other = def->disks; other < def->disks + def->ndisks;
+	     other++)
+		if (strcmp(other->target, disk->target) == 0 ||
+		    strcmp(other->source, disk->source) == 0)
+			return true;
+	return false;
+}
+
+int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom,
+				struct ferry_error *err)
+{
+	ferry_autofree struct domxml *live = NULL, *def = NULL;
+	ferry_autofree char *live_xml = NULL, *defined = NULL;
+	const char *xml = vm->xml;
+
+	/* A guest behind a gate has no such disks. One that has lost its XML must still move. */
+	if (vm->opts->gate)
+		return 0;
+	if (!vm->opts->config && virt_get_definition(dom, &defined, NULL) == 0)
+		xml = defined;
+	if (!xml || domxml_new(xml, strlen(xml), &def, NULL) < 0)
+		return 0;
+	if (virt_get_live_xml(dom, &live_xml, err) < 0 ||
+	    domxml_new(live_xml, strlen(live_xml), &live, err) < 0)
+		return -EIO;
+	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
+	     disk++)
+		if (!disk->readonly && disk->source[0] && !is_configured(def, disk) &&
+		    !is_same_on_all_nodes(disk))
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "%s: hot-plugged %s (%s) may differ between the nodes; "
+					 "if it is shared, add it to the guest's XML, else detach "
+					 "it on its own node",
+					 vm->domain, disk->target, disk->source);
+	return 0;
+}
+
 int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;

@@ -23,6 +23,13 @@ int vm_config_delete_cache(const char *config, struct ferry_error *err);
 /* Whether reading the file blocks, as on a dead file server. Forks, and takes up to 5 s. */
 bool vm_config_hangs(const struct vm_opts *opts);
 
+/*
+ * -EXDEV if the active domain DOM writes to a hot-plugged disk whose path may be another disk on
+ * another node. Disks that the guest boots with pass: they are the administrator's to share.
+ */
+int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom,
+				struct ferry_error *err);
+
 /* VM->xml with origin metadata added, for creating the domain. The caller frees it. */
 int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_error *err);
 

@@ -12,6 +12,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
+#include "lib/vm/config.h"
 
 /* The best local checkpoint so far. */
 struct candidate {
@@ -222,6 +223,19 @@ static int restore_replica(struct vm_ctx *vm, struct candidate *best, const char
 	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
 }
 
+/* The restored domain is paused, and has not yet written to the disks that it has opened. */
+static int check_saved_elsewhere(const struct vm_ctx *vm, const struct manifest *manifest,
+				 struct ferry_error *err)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+	int r;
+
+	if (!vm->guest.shared || strcmp(manifest->node, vm->opts->node) == 0)
+		return 0;
+	r = virt_lookup(vm->conn, vm->domain, &dom, err);
+	return r < 0 || !dom ? r : vm_config_check_hot_plugged(vm, dom, err);
+}
+
 static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remote,
 			bool *ret_restored, struct resume_policy *policy, struct ferry_error *err)
 {
@@ -255,7 +269,7 @@ static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remot
 	}
 	if (r == 0) {
 		*ret_restored = true;
-		return 0;
+		return check_saved_elsewhere(vm, &best.manifest, err);
 	}
 
 	policy->from[0] = '\0';

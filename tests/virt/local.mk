@@ -25,7 +25,7 @@ dist_check_SCRIPTS += tests/virt/identity.t tests/virt/sameness.t tests/virt/sta
 
 dist_check_SCRIPTS += tests/virt/lvm-filter.t
 
-dist_check_SCRIPTS += tests/virt/untrusted.t
+dist_check_SCRIPTS += tests/virt/config.t tests/virt/untrusted.t
 check_PROGRAMS += tests/virt/forge
 
 dist_check_SCRIPTS += tests/virt/cluster.t

@@ -1,0 +1,63 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# What the domain XML does not vouch for is not used: a cached copy of it, a hot-plugged disk on
+# another node, and firmware files that have no replica yet.
+# shellcheck disable=SC2317,SC2086 # check() calls functions; $elsewhere is two words
+
+# shellcheck source=tests/virt/lib.sh
+. "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
+
+xml=$tmp/vm1.xml
+elsewhere="CRM_meta_on_node=node2 peers=node2"
+# disk FILE TARGET
+disk() {
+	truncate -s 1M "$tmp/$1"
+	echo "<disk type='file'><source file='$tmp/$1'/><target dev='$2'/></disk>"
+}
+# vm WHAT CODE ACTION [PARAMETER=VALUE]...
+vm() {
+	what=$1 code=$2 action=$3
+	shift 3
+	returns "$what" "$code" "$action" config="$xml" stop_mode=checkpoint on_full=fail "$@"
+}
+
+domain_xml vm1 "$(disk former vda)" >"$xml"
+vm "a probe caches the XML" 7 probe
+domain_xml vm1 "$(disk current vda)" >"$tmp/current.xml"
+rm "$xml"
+vm "without its file, the guest does not boot from the cached disk" 5 start
+expect_output "the reason names the file" "$xml" "put the domain's XML there"
+check "no QEMU was started" not qemu_pid vm1
+agent stop config="$xml" stop_mode=destroy
+
+cp "$tmp/current.xml" "$xml"
+vm "with the file, it boots" 0 start
+plugged=$(disk plugged vdb)
+check "a local disk is hot-plugged" virsh attach-disk vm1 "$tmp/plugged" vdb
+vm "the guest does not migrate" 1 migrate_to CRM_meta_migrate_target=node2
+expect_output "because of that disk" "hot-plugged vdb ($tmp/plugged)"
+vm "it is saved" 0 stop
+vm "another node does not resume it with that path" 1 start $elsewhere
+expect_output "it says why" "hot-plugged vdb ($tmp/plugged)"
+check "and leaves no QEMU" not qemu_pid vm1
+agent stop config="$xml" stop_mode=destroy
+vm "its own node does" 0 start on_stale=fail
+check "with the disk" virsh domblkinfo vm1 vdb
+vm "it is saved again" 0 stop
+domain_xml vm1 "$(disk current vda)$plugged" >"$xml"
+vm "once the XML has the disk, another node resumes it" 0 start $elsewhere \
+	on_stale=fail
+agent stop config="$xml" stop_mode=destroy $elsewhere
+
+instance=vm2
+state=/var/lib/libvirt/swtpm/$(domain_uuid vm2)/tpm2/tpm2-00.permall
+echo keys | install -D /dev/stdin "$state"
+domain_xml vm2 "<tpm><backend type='emulator' version='2.0'/></tpm>
+	<disk type='block'><source dev='/dev/mapper/ferry-r0-0'/><target dev='vda'/></disk>" \
+	>"$tmp/vm2.xml"
+returns "a guest that was put behind a gate by hand is probed" 7 probe config="$tmp/vm2.xml" gate=r0
+check "its TPM state has a copy before any other node can boot it" \
+	cmp "$state" /var/lib/ferry/firmware/vm2.*.tpm
+
+tap_end
