@@ -338,15 +338,17 @@ static struct json_object *ask_node(const struct check *check, const char *node,
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct json_object *reply = NULL;
+	size_t warnings;
 
 	if (view_call(check->view, node, op, args, check->deadline, &reply, &err) < 0) {
 		note(check, SEVERITY_WARNING, topic, "not checked: %s", err.text);
 		return NULL;
 	}
-	note_all(check, SEVERITY_WARNING, topic, json_object_object_get(reply, "warnings"));
+	warnings =
+		note_all(check, SEVERITY_WARNING, topic, json_object_object_get(reply, "warnings"));
 	if (note_all(check, SEVERITY_ERROR, topic, json_object_object_get(reply, "errors")) > 0)
 		worsen(check, OUTCOME_FAILS);
-	else if (all_well)
+	else if (all_well && warnings == 0)
 		note(check, SEVERITY_OK, topic, "%s", all_well);
 	return reply;
 }

@@ -10,6 +10,7 @@
 #include "lib/node/agent.h"
 #include "lib/resources/layout.h"
 #include "lib/util/io.h"
+#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/virt/host_info.h"
 #include "lib/vm/config_file.h"
@@ -150,6 +151,30 @@ static int check_source(struct json_object *args, struct json_object *reply,
 
 const struct node_op host_op_check_source = { "check-source", check_source };
 
+/* Neither prevents the migration, but the administrator should know before it. */
+static void warn_of_missing_images(struct host_check *check, const struct vm_opts *opts,
+				   const struct domxml *incoming)
+{
+	const char *config = layout_param(check->params, "config");
+	struct findings findings = FINDINGS_INIT;
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+
+	for (unsigned int i = 0; i < incoming->ndisks; i++) {
+		const struct domxml_disk *disk = &incoming->disks[i];
+
+		if (disk->droppable && (opts->gate || disk->optional) && disk->source[0] &&
+		    access(disk->source, R_OK) < 0)
+			error_set(findings_next(&findings), OCF_ERR_INSTALLED, ENOENT,
+				  "lacks %s, and would leave that drive empty", disk->source);
+	}
+	if (config && config[0] && config_file_read(config, &xml, NULL) == 0 && xml &&
+	    domxml_new(xml, strlen(xml), &def, NULL) == 0 && json_array_length(check->errors) == 0)
+		vm_xml_validate_files(opts, def, false, &findings);
+	for (size_t i = 0; findings_get(&findings, i); i++)
+		add_message(check, LOG_LEVEL_WARNING, findings_get(&findings, i)->text);
+}
+
 /* A live migration creates the domain from the source's XML, not from this node's file. */
 static void check_incoming(struct host_check *check, struct virt_conn *conn, const char *xml)
 {
@@ -169,6 +194,8 @@ static void check_incoming(struct host_check *check, struct virt_conn *conn, con
 		add_message(check, LOG_LEVEL_WARNING, findings_get(&warnings, i)->text);
 	for (size_t i = 0; findings_get(&findings, i); i++)
 		add_message(check, LOG_LEVEL_ERROR, findings_get(&findings, i)->text);
+	if (def)
+		warn_of_missing_images(check, &opts, def);
 }
 
 static int check_target(struct json_object *args, struct json_object *reply,

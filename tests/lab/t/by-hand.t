@@ -118,6 +118,8 @@ wait_until "a healthy cluster" 240 healthy
 on "$to" 'truncate -s 1M /srv/new.iso'
 virsh_on "$to" "change-media vm1 hdd /srv/new.iso --insert --live"
 expect_result "an image is inserted on $to alone" 0
+ok "... ferry check warns of that" \
+	prints "lacks /srv/new.iso, and would leave" on -t 120 "$to" 'ferry check vm1'
 since=$(now_ms)
 admin_on "$at"
 ok "... and that node shuts down" on -t 400 "$to" "$FERRY_LAB/node/cluster stop"
