@@ -206,6 +206,13 @@ domain_xml copy "$disk" >/etc/ferry/copy.xml
 refused "another guest's disk" 6 "resource vm1 has the disk /srv/vm1.img" configure copy --apply
 domain_xml vm1 | sed 's|<name>vm1|<name>copy|' >/etc/ferry/copy.xml
 refused "another guest's UUID" 6 "resource vm1 has the UUID" configure copy --apply
+with_nvram() { sed 's|</os>|<nvram>/srv/vm1_VARS.fd</nvram>&|'; }
+cp /etc/ferry/vm1.xml "$tmp/plain.xml"
+with_nvram <"$tmp/plain.xml" >/etc/ferry/vm1.xml
+domain_xml copy | with_nvram >/etc/ferry/copy.xml
+refused "another guest's UEFI variables" 6 "resource vm1 has the UEFI variables" \
+	configure copy --apply
+cp "$tmp/plain.xml" /etc/ferry/vm1.xml
 refused "another value" 6 "exists with stop_mode='destroy'" \
 	configure vm1 --apply --params stop_mode=shutdown
 
