@@ -160,8 +160,8 @@ int gate_recover_owner(const char *resource, const struct gate_device *gate,
 	return 0;
 }
 
-/* Extend GATE, which has OLD_SECTORS, without losing track of the owner record. */
-static int extend(const char *resource, const struct gate_device *gate, uint64_t old_sectors,
+/* Extend GATE, whose present state is OLD, without losing track of the owner record. */
+static int extend(const char *resource, const struct gate_device *gate, const struct gate_info *old,
 		  bool relocate, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	int r = 0;
@@ -169,9 +169,10 @@ static int extend(const char *resource, const struct gate_device *gate, uint64_t
 	gate_note_size(resource, gate, gate->sectors);
 	if (gate->volume == 0 && relocate) {
 		gate_replicator_stop(resource, deadline);
-		r = owner_disk_relocate((int)gate->minor, old_sectors * 512, deadline, err);
+		r = owner_disk_relocate((int)gate->minor, old->sectors * 512,
+					old->state == GATE_OPEN, deadline, err);
 	} else if (gate->volume == 0) {
-		r = note_size(resource, old_sectors, err);
+		r = note_size(resource, old->sectors, err);
 	}
 	return r < 0 ? r : gate_extend(gate, deadline, err);
 }
@@ -212,7 +213,7 @@ int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadli
 		if (!relocate && (info.state != GATE_CLOSED || info.open_count > 0))
 			continue;
 
-		r = extend(conf->resource, gate, info.sectors, relocate, deadline, err);
+		r = extend(conf->resource, gate, &info, relocate, deadline, err);
 		if (r < 0)
 			return r;
 		trace_event("gate-resized", "%s: from %" PRIu64 " to %" PRIu64 " sectors",

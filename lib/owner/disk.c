@@ -47,6 +47,7 @@ struct request {
 	/* owner_disk_relocate() and owner_disk_recover() */
 	uint64_t old_offset;
 	const char *resource; /* only for the latter */
+	bool hidden; /* only for the former */
 };
 
 struct result {
@@ -556,16 +557,16 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 	if (src.state != OWNER_VALID)
 		return 0;
 	/* Unless the gate was open, the administrator may have extended data over the old area. */
-	if (check_overlap(&old_area, req, false, NULL) < 0)
+	if (!req->hidden && check_overlap(&old_area, req, false, NULL) < 0)
 		return 0;
 	/* The guest is about to see this part of the disk, which has had the secrets of its TPM. */
 	return zero_range(&area, old_area.offset, get_erase_end(&old_area, &area), err);
 }
 
-int owner_disk_relocate(int minor, uint64_t old_offset, struct ferry_deadline deadline,
+int owner_disk_relocate(int minor, uint64_t old_offset, bool hidden, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
-	struct request req = { .minor = minor, .old_offset = old_offset };
+	struct request req = { .minor = minor, .old_offset = old_offset, .hidden = hidden };
 
 	return bounded("relocating the owner record", relocate_child, &req, NULL, 0, deadline, err);
 }

@@ -59,8 +59,11 @@ int owner_disk_check_space(int minor, bool reserve, struct ferry_deadline deadli
 int owner_disk_clear(int minor, uint64_t data_size, struct ferry_deadline deadline,
 		     struct ferry_error *err);
 
-/* After the device has grown, move any record from OLD_OFFSET (bytes) to its end. Idempotent. */
-int owner_disk_relocate(int minor, uint64_t old_offset, struct ferry_deadline deadline,
+/*
+ * After the device has grown, move any record from OLD_OFFSET (bytes) to its end. Idempotent. The
+ * old area is erased if an open gate has kept it HIDDEN, or if no data can reach into it.
+ */
+int owner_disk_relocate(int minor, uint64_t old_offset, bool hidden, struct ferry_deadline deadline,
 			struct ferry_error *err);
 
 /*

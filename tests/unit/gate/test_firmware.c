@@ -211,9 +211,11 @@ int __wrap_ioctl(int fd, unsigned long request, const uint64_t *range)
 	return __real_io_pwrite_all(fd, zeros, range[1], (off_t)range[0]);
 }
 
+static struct content content;
+
 WRAP(int, content_probe, const char *path, struct content *ret_content, struct ferry_error *err)
 {
-	*ret_content = (struct content){ 0 };
+	*ret_content = content;
 	return 0;
 }
 
@@ -249,7 +251,7 @@ static void assert_survives(unsigned int seq, off_t growth, int crash)
 	struct owner_record owner;
 
 	writes_to_crash = crash;
-	owner_disk_relocate(MINOR, OLD_OFFSET, deadline_never(), NULL);
+	owner_disk_relocate(MINOR, OLD_OFFSET, true, deadline_never(), NULL);
 	writes_to_crash = 0;
 	assert_int_equal(owner_disk_recover(MINOR, "r0", OLD_OFFSET, deadline_never(), NULL), 0);
 	assert_int_equal(io_pread_all(fd, area, OWNER_AREA, OLD_OFFSET + growth), 0);
@@ -267,6 +269,27 @@ static void test_interrupted_relocation(void **state)
 		for (unsigned int seq = 2; seq <= 3; seq++)
 			for (int crash = 0; crash <= 6; crash++)
 				assert_survives(seq, growth_kib[i] * 1024, crash);
+}
+
+static bool erases_old_area(struct content data, bool hidden)
+{
+	const int fd = given_grown_volume(2, OLD_OFFSET);
+	struct owner_record owner;
+	char slots[OWNER_SLOTS];
+
+	content = data;
+	assert_int_equal(owner_disk_relocate(MINOR, OLD_OFFSET, hidden, deadline_never(), NULL), 0);
+	content = (struct content){ 0 };
+	assert_int_equal(io_pread_all(fd, slots, sizeof slots, OLD_OFFSET), 0);
+	close(fd);
+	return owner_decode(slots, &owner, NULL, 0) != OWNER_VALID;
+}
+
+static void test_old_area_is_erased_unless_in_use(void **state)
+{
+	assert_true(erases_old_area((struct content){ .end = OLD_OFFSET }, false));
+	assert_false(erases_old_area((struct content){ .end = OLD_OFFSET + OWNER_AREA }, false));
+	assert_true(erases_old_area((struct content){ .unsized = "crypto_LUKS" }, true));
 }
 
 static void test_revocation_spares_guest_data(void **state)
@@ -354,6 +377,7 @@ int main(void)
 		cmocka_unit_test(test_each_unsaved_copy_is_kept),
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
 		cmocka_unit_test(test_interrupted_relocation),
+		cmocka_unit_test(test_old_area_is_erased_unless_in_use),
 		cmocka_unit_test(test_revocation_spares_guest_data),
 		cmocka_unit_test(test_record_is_found_before_relocation),
 		cmocka_unit_test(test_checkpoint_volume_grows),
