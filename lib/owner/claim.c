@@ -422,6 +422,12 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 		return r;
 	if (verdict == VERDICT_RUN_ORIGINAL)
 		return 0;
+	/* This guest was started with another record, and has been given another guest's. */
+	if (guest->meta.state != RUN_META_NONE && owner.uuid[0] &&
+	    strcmp(owner.uuid, guest->uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EEXIST,
+				 "it belongs to guest '%s'; correct checkpoint_store",
+				 owner.domain);
 	/* A paused instance may be left by a failed migration, so it never replaces an owner. */
 	if (!guest->running && (owner.epoch > 0 || guest->meta.epoch > 0))
 		return 0;

@@ -353,6 +353,18 @@ static void test_register_after_interruption(void **state)
 	}
 }
 
+static void test_register_spares_other_guest(void **state)
+{
+	struct owner_guest guest;
+
+	reset(&single, held);
+	assert_int_equal(resume(0), 0);
+	sim.record.uuid[0] = '9';
+	guest = begin_call(0);
+	assert_int_equal(owner_register(&sim.store, &guest, NULL), -EEXIST);
+	assert_string_equal(sim.events, "");
+}
+
 /* The guest has run, although its metadata still says "reserved": its memory must be kept. */
 static void test_hold_after_interruption(void **state)
 {
@@ -552,6 +564,7 @@ int main(void)
 		cmocka_unit_test(test_interrupted_with_sidecar),
 		cmocka_unit_test(test_interrupted_reclaim),
 		cmocka_unit_test(test_register_after_interruption),
+		cmocka_unit_test(test_register_spares_other_guest),
 		cmocka_unit_test(test_hold_after_interruption),
 		cmocka_unit_test(test_hold_completes_sidecar),
 		cmocka_unit_test(test_parted_replica),
