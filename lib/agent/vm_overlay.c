@@ -146,6 +146,7 @@ struct watcher {
 	struct stat file; /* the status file, as it was last read */
 	struct domstatus status; /* its content */
 	GSList *pivots; /* the sources from or to which a disk has changed */
+	GData *attached; /* for each target, the source with which its disk was first seen */
 	char **inherited; /* the files in the note of an earlier watcher; NULL until it is read */
 	char *note; /* "" without an overlay; NULL while that is unknown */
 	bool published; /* this watcher has put a note in the CIB, and has not deleted it */
@@ -158,6 +159,7 @@ static void watcher_clear(struct watcher *watcher)
 {
 	free(watcher->def);
 	g_slist_free_full(watcher->pivots, g_free);
+	g_datalist_clear(&watcher->attached);
 	g_strfreev(watcher->inherited);
 	g_free(watcher->note);
 }
@@ -217,6 +219,14 @@ static void find_pivot(struct watcher *watcher, const struct domstatus *status,
 		add_pivot(watcher, last->disks[i].source);
 		add_pivot(watcher, disk->source);
 	}
+}
+
+static void remember_attached(struct watcher *watcher, const struct domstatus_disk *disk)
+{
+	for (unsigned int i = 0; i < watcher->status.ndisks; i++)
+		if (strcmp(watcher->status.disks[i].target, disk->target) == 0)
+			return;
+	g_datalist_set_data_full(&watcher->attached, disk->target, g_strdup(disk->source), g_free);
 }
 
 /* The XML as it is now, or NULL. The caller frees it. */
@@ -286,8 +296,9 @@ static bool needs_note(struct watcher *watcher, const struct domstatus_disk *dis
 		return true;
 	/* The XML may have followed the disk to an image that it has left again. */
 	current = read_def(watcher->opts);
-	/* For a disk that was added since the start, nothing says what the other nodes have. */
-	if (!has_target(watcher->def, disk->target) && has_target(current, disk->target))
+	/* Of a disk that was added since the start, the other nodes have what was attached. */
+	if (!has_target(watcher->def, disk->target) && has_target(current, disk->target) &&
+	    g_strcmp0(g_datalist_get_data(&watcher->attached, disk->target), disk->source) != 0)
 		return true;
 	configured = find_substitute(current, disk);
 	for (const GSList *pivot = watcher->pivots; configured && pivot; pivot = pivot->next)
@@ -334,8 +345,10 @@ static bool observe(struct watcher *watcher)
 	if ((st.st_ino != watcher->file.st_ino ||
 	     st.st_mtim.tv_nsec != watcher->file.st_mtim.tv_nsec) &&
 	    virt_status_read(watcher->opts->domain, &status) == 0) {
-		for (unsigned int i = 0; i < status.ndisks; i++)
+		for (unsigned int i = 0; i < status.ndisks; i++) {
 			find_pivot(watcher, &status, &status.disks[i]);
+			remember_attached(watcher, &status.disks[i]);
+		}
 		watcher->file = st;
 		watcher->status = status;
 	}

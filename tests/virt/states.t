@@ -213,6 +213,14 @@ snapshot backup >/dev/null
 until_true 10 noted eq backup
 virsh blockcommit vm1 vda --active --pivot >/dev/null
 check "a defined guest: a backup leaves no note" until_true 10 not noted eq ""
+truncate -s 1M "$tmp/data"
+virsh attach-disk vm1 "$tmp/data" vdb --persistent >/dev/null
+virsh snapshot-create-as vm1 --disk-only --no-metadata --diskspec vda,snapshot=no \
+	--diskspec "vdb,file=$tmp/added" >/dev/null
+check "the overlay of a disk that was added since the start is noted" until_true 10 noted eq added
+virsh blockcommit vm1 vdb --active --pivot >/dev/null
+check "until it is merged" until_true 10 not noted eq ""
+virsh detach-disk vm1 vdb --config >/dev/null
 end_watcher >/dev/null
 snapshot rewritten >/dev/null
 agent monitor domain=vm1
