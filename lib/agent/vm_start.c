@@ -414,7 +414,10 @@ static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct fer
 	vm_identity_record(vm);
 	vm_overlay_watch(vm);
 	vm_write_resume_policy(vm);
-	return adopt_or_destroy(vm, inactive, err);
+	r = adopt_or_destroy(vm, inactive, err);
+	if (r == 0) /* that may have replaced the instance */
+		vm_identity_record(vm);
+	return r;
 }
 
 int vm_start(const struct vm_opts *opts, struct ferry_error *err)

@@ -98,7 +98,7 @@ static int check_current(struct vm_ctx *vm, struct ferry_error *err)
 		return r;
 	if (!writable)
 		return error_set(err, OCF_ERR_GENERIC, EROFS, "its gate is closed");
-	if (!handoff && !vm_identity_recorded(vm->opts))
+	if (!handoff && !vm_identity_proved(vm->opts))
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "the cluster has not seen this instance");
 	/* This comes first, because another instance updates the record as it stops. */

@@ -164,7 +164,7 @@ static bool is_paused_without_epoch(const struct vm_ctx *vm)
 {
 	return (virt_paused_by_user(&vm->info) || virt_paused_without_meta(&vm->info) ||
 		vm->info.state == VIRT_PAUSED_IOERROR) &&
-	       !vm->info.meta.nonce[0] && vm_identity_recorded(vm->opts);
+	       !vm->info.meta.nonce[0] && vm_identity_proved(vm->opts);
 }
 
 /* A domain that was booted by hand has no run metadata. One that is only arriving has not run. */
@@ -175,7 +175,7 @@ static bool may_have_run_unrecorded(const struct vm_ctx *vm)
 	if (info->state == VIRT_OFF || info->meta.state != RUN_META_NONE)
 		return false;
 	return domstate_from_api(info->raw_state, info->raw_reason) != VIRT_PAUSED_MIGRATING ||
-	       vm_identity_recorded(vm->opts);
+	       vm_identity_proved(vm->opts);
 }
 
 void shared_register_run(struct vm_ctx *vm)

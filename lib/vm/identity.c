@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <glib.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -18,7 +19,10 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/migration_file.h"
 
-/* One file per resource, containing "UUID NAME". Like the guest, it does not survive a reboot. */
+/*
+ * One file per resource, with the lines "UUID NAME" and "PID START_TIME", of which an earlier
+ * release wrote only the first. Like the guest, it does not survive a reboot.
+ */
 static const struct statefile record_file = { STATEFILE_RUN "/guest", "", name_valid };
 
 /* Match criteria. A greater bit mask is a better match. */
@@ -26,6 +30,9 @@ enum { BY_NAME = 1, BY_UUID = 2, BY_ORIGIN = 4 };
 
 struct identity {
 	char uuid[UUID_SIZE], name[NAME_SIZE];
+	bool bound; /* the following are known */
+	int pid; /* 0 if there was no instance */
+	uint64_t start;
 };
 
 static bool has_instance(const struct vm_opts *opts)
@@ -36,25 +43,42 @@ static bool has_instance(const struct vm_opts *opts)
 static bool record_read(const char *instance, struct identity *ret)
 {
 	ferry_autofree char *text = NULL;
+	int n;
 
-	return statefile_read(&record_file, instance, &text, NULL, NULL) == 0 &&
-	       sscanf(text, "%36s%*c%127[^\n]", ret->uuid, ret->name) == 2;
+	if (statefile_read(&record_file, instance, &text, NULL, NULL) < 0)
+		return false;
+	n = sscanf(text, "%36s%*c%127[^\n] %d %" SCNu64, ret->uuid, ret->name, &ret->pid,
+		   &ret->start);
+	ret->bound = n == 4;
+	return n >= 2;
+}
+
+static bool is_alive(const struct identity *identity)
+{
+	return identity->bound && identity->pid > 0 &&
+	       virt_instance_alive(identity->pid, identity->start);
 }
 
 void vm_identity_record(const struct vm_ctx *vm)
 {
 	const char *uuid = vm->info.state != VIRT_OFF ? vm->info.uuid : vm->uuid;
 	struct ferry_error err = FERRY_ERROR_INIT;
-	char line[UUID_SIZE + NAME_SIZE + 1];
+	g_autoptr(GString) text = g_string_new(NULL);
 	struct identity old;
+	uint64_t start = 0;
+	pid_t pid;
 
 	if (!uuid[0] || !has_instance(vm->opts))
 		return;
 	if (record_read(vm->opts->instance, &old) && strcmp(old.uuid, uuid) == 0 &&
-	    strcmp(old.name, vm->domain) == 0)
+	    strcmp(old.name, vm->domain) == 0 && is_alive(&old))
 		return;
-	snprintf(line, sizeof line, "%s %s\n", uuid, vm->domain);
-	if (statefile_write(&record_file, vm->opts->instance, line, &err) < 0)
+	g_string_printf(text, "%s %s\n", uuid, vm->domain);
+	/* After an error, the next monitor adds the instance. */
+	pid = virt_find_instance(vm->domain, uuid);
+	if (pid == 0 || (pid > 0 && virt_instance_start(pid, &start) == 0))
+		g_string_append_printf(text, "%d %" PRIu64 "\n", (int)pid, start);
+	if (statefile_write(&record_file, vm->opts->instance, text->str, &err) < 0)
 		log_warning("%s: cannot write %s", vm->domain, err.text);
 }
 
@@ -71,6 +95,14 @@ bool vm_identity_recorded(const struct vm_opts *opts)
 	struct identity identity;
 
 	return has_instance(opts) && record_read(opts->instance, &identity);
+}
+
+bool vm_identity_proved(const struct vm_opts *opts)
+{
+	struct identity identity;
+
+	return has_instance(opts) && record_read(opts->instance, &identity) &&
+	       (!identity.bound || is_alive(&identity));
 }
 
 char *vm_identity_name(const char *instance)
@@ -340,7 +372,7 @@ bool vm_is_unproved(const char *instance, const char *domain)
 {
 	struct domstatus status;
 
-	return !vm_identity_recorded(&(struct vm_opts){ .instance = instance }) &&
-	       virt_status_active(domain, &status) && status.incoming &&
-	       status.state != VIRT_RUNNING;
+	return virt_status_active(domain, &status) && status.incoming &&
+	       status.state != VIRT_RUNNING &&
+	       !vm_identity_proved(&(struct vm_opts){ .instance = instance });
 }

@@ -44,6 +44,12 @@ void vm_identity_record(const struct vm_ctx *vm);
 void vm_identity_delete(const struct vm_opts *opts);
 bool vm_identity_recorded(const struct vm_opts *opts);
 
+/*
+ * Whether the instance on this node is the one that was recorded. The record outlasts a guest that
+ * has left without a stop, and then says nothing about a domain that arrives later.
+ */
+bool vm_identity_proved(const struct vm_opts *opts);
+
 /* The domain's name in that record, or NULL. The caller frees it. */
 char *vm_identity_name(const char *instance);
 

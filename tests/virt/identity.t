@@ -193,6 +193,29 @@ returns "it is not saved if another instance has claimed an epoch" 1 stop "$@"
 expect_output "with the reason" "epoch is unknown"
 virsh -q destroy fresh >/dev/null
 
+# The guest ends without a stop, and a failed migration later leaves a domain here.
+domain_xml left >"$tmp/left.xml"
+left() { agent "$1" config="$tmp/left.xml" stop_mode=checkpoint; }
+flag() { virsh metadata left urn:ferry:incoming:1 --live --key ferry-incoming --set '<incoming/>'; }
+left start
+virsh -q "destroy left; create --paused $tmp/left.xml" >/dev/null
+flag >/dev/null
+left monitor
+expect_output "the record of an earlier instance does not vouch for a leftover" "do not resume"
+check "which is not started" not left start
+left stop
+is "nor saved" "$(find /var/lib/ferry/checkpoint -name 'left.*')" ""
+left start
+virsh -q suspend left >/dev/null
+flag >/dev/null
+left monitor
+expect_output "the recorded instance is the guest, even with the flag" "paused by its user"
+sed -i 2d "/run/ferry/guest/$instance"
+left monitor
+expect_output "also with the record of an earlier release" "paused by its user"
+check "to which a monitor adds the instance" grep "^$(qemu_pid left) " "/run/ferry/guest/$instance"
+agent stop config="$tmp/left.xml" stop_mode=destroy
+
 # A boot by hand makes the checkpoint stale, however that run is stopped.
 for mode in destroy checkpoint; do
 	agent start config="$xml"
