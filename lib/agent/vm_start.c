@@ -149,19 +149,34 @@ static int get_uuid(const struct vm_ctx *vm, char ret_uuid[UUID_SIZE], struct fe
 	return r;
 }
 
+/* A gate's start would resume what is refused here. The checkpoint still has its memory. */
+static int check_restored(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int r = vm_overlay_check_restored(vm, err);
+
+	if (r < 0 &&
+	    (vm_ctx_connect(vm, &cause) < 0 ||
+	     (vm->dom && guest_destroy(vm->dom, &vm->info, vm->opts->deadline, &cause) < 0)))
+		log_warning("%s: cannot destroy the restored domain: %s", vm->domain, cause.text);
+	return r;
+}
+
 /* Fetch a held guest from a peer, or else restore a checkpoint. Either leaves a paused domain. */
 static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_error *err)
 {
 	struct resume_policy policy = { .stale_fails = vm->opts->stale_fails };
 	struct remote_checkpoint remote = { .found = false };
+	bool fetched = false;
 	int r = get_uuid(vm, remote.uuid, err);
 
 	if (r < 0)
 		return r;
-	r = storage_driver(vm->opts)->locate(vm, ret_created, &remote, err);
+	r = storage_driver(vm->opts)->locate(vm, &fetched, &remote, err);
 	if (r < 0)
 		return r;
-	r = *ret_created ? 0 : vm_overlay_check_start(vm, err);
+	*ret_created = fetched;
+	r = fetched ? 0 : vm_overlay_check_start(vm, err);
 	if (r < 0)
 		return r;
 	/* Without an owner record, no checkpoint can be proven to match the disk. */
@@ -180,6 +195,9 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 	    storage_check_disks(vm, vm->xml, vm->xml_len, NULL) == 0)
 		*ret_created = guest_restore_current(vm->conn, vm->domain, remote.uuid, &vm->guest,
 						     &policy);
+	r = *ret_created && !fetched ? check_restored(vm, err) : 0;
+	if (r < 0)
+		return r;
 	/* For guest_activate(), which makes the final decision. */
 	policy.keep_clock = vm->opts->keep_clock;
 	policy.replicated = vm->opts->checkpoint_peers != NULL;
@@ -200,8 +218,6 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 				 "%s: %s %d is unknown to libvirt; restart libvirtd, or kill it",
 				 vm->domain, hypervisor_get()->instance_name, (int)pid);
 	r = fetch_or_restore(vm, &created, err);
-	if (r == 0 && created && !storage_has_handoff(vm->opts))
-		r = vm_overlay_check_restored(vm, err);
 	if (r < 0)
 		return r;
 	if (!created) {

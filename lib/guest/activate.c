@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <glib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/catalog/command.h"
 #include "lib/drbd/drbd.h"
@@ -88,6 +89,57 @@ static bool is_replaceable(const struct guest_ctx *ctx, const struct virt_info *
 		(verdict == VERDICT_STALE || verdict == VERDICT_UNDECIDED));
 }
 
+static bool has_disk(const struct domstatus *status, const char *source)
+{
+	struct stat ours, theirs;
+
+	for (unsigned int i = 0; i < status->ndisks; i++) {
+		const char *other = status->disks[i].source;
+
+		if (strcmp(other, source) == 0 ||
+		    (stat(source, &ours) == 0 && stat(other, &theirs) == 0 &&
+		     ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * A restore uses the saved XML. If a boot, which is what RESERVED was for, has another disk in the
+ * place of one, the next boot would lose all that is written until then.
+ */
+static int check_same_disks(const struct domstatus *reserved, struct ferry_error *err)
+{
+	struct domstatus restored;
+
+	if (!virt_status_active(reserved->name, &restored))
+		return 0;
+	for (unsigned int i = 0; i < restored.ndisks; i++) {
+		const struct domstatus_disk *disk = &restored.disks[i];
+
+		for (unsigned int n = 0; !disk->transient && n < reserved->ndisks; n++)
+			if (strcmp(reserved->disks[n].target, disk->target) == 0 &&
+			    !has_disk(reserved, disk->source))
+				return error_set(err, OCF_ERR_GENERIC, EXDEV,
+						 "saved with %s on %s; put that back in its XML, "
+						 "or discard it: see doc/howto/checkpoints.md",
+						 disk->target, disk->source);
+	}
+	return 0;
+}
+
+/* Put the reserved domain, which had INFO and XML, back in the place of *DOM. */
+static int undo_restore(struct virt_conn *conn, struct virt_dom **dom, const struct virt_info *info,
+			const char *xml, const struct guest_ctx *ctx, struct ferry_error *err)
+{
+	int r = guest_destroy(*dom, info, ctx->deadline, err);
+
+	if (r < 0)
+		return r;
+	virt_dom_free(take_ptr(*dom));
+	return guest_recreate_paused(conn, info, xml, dom, err);
+}
+
 /* Replace *DOM with the restored checkpoint or, if the restore fails, with a reserved domain. */
 static int replace_domain(struct virt_conn *conn, struct virt_dom **dom,
 			  const struct virt_info *info, const struct guest_ctx *ctx,
@@ -99,6 +151,9 @@ static int replace_domain(struct virt_conn *conn, struct virt_dom **dom,
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	ferry_autofree char *xml = NULL;
 	struct virt_dom *replacement = NULL;
+	struct domstatus before;
+	const bool reserved =
+		info->meta.state == RUN_META_RESERVED && virt_status_active(info->name, &before);
 	int r;
 
 	r = virt_get_xml(*dom, &xml, err);
@@ -119,6 +174,9 @@ static int replace_domain(struct virt_conn *conn, struct virt_dom **dom,
 		if (!replacement)
 			return error_set(err, OCF_ERR_GENERIC, ENOENT,
 					 "%s: domain disappeared after the restore", info->name);
+		r = reserved ? check_same_disks(&before, err) : 0;
+		if (r < 0 && undo_restore(conn, &replacement, info, xml, ctx, &cause) < 0)
+			log_error("%s", cause.text);
 	}
 
 	if (replacement) {

@@ -7,7 +7,8 @@
 /*
  * Resume *DOM with guest_resume(). If it is reserved or stale and the epoch's checkpoint is
  * available locally, restore that first, which replaces *DOM and updates CTX->policy. Afterwards
- * thaw the guest, set its clock (agent.h), and delete the checkpoint.
+ * thaw the guest, set its clock (agent.h), and delete the checkpoint. -EXDEV if that has other
+ * disks than the reserved domain.
  */
 int guest_activate(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx *ctx,
 		   struct ferry_error *err);

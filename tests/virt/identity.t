@@ -348,6 +348,16 @@ expect_output "with the reason" "saved with vda on $tmp/here/disk"
 check "nothing is left to resume" not qemu_pid moved
 sed -i s,/there/,/here/, "$xml"
 returns "it is restored with the former XML" 0 start "$@"
+agent stop "$@" checkpoint_store="$tmp/store"
+sed -i s,/here/,/there/, "$xml"
+returns "nor does it start if only the owner record names its store" 1 start config="$xml"
+expect_output "with the reason" "saved with vda on $tmp/here/disk"
+check "nothing is left to resume" not qemu_pid moved
+ln -s here "$tmp/link"
+sed -i s,/there/,/link/, "$xml"
+returns "it is restored with another name for the disk" 0 start "$@"
+check "and that instance is recorded" grep "^$(qemu_pid moved) " "/run/ferry/guest/$instance"
+sed -i s,/link/,/here/, "$xml"
 agent stop "$@"
 sed -i s,/here/,/there/, "$xml"
 check "or its checkpoint is discarded" ferry-vm discard --config "$xml" --node node1 --yes
