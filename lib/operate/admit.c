@@ -179,12 +179,11 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 	/* A record that needs no loading is in the CIB. */
 	if (!storage_driver(&opts)->load && !owner_cib_is_in(view->configuration, vm.uuid))
 		return 0;
-	if (storage_revoke_memory(&vm, def, booted, &cause) == 0 || !guest)
+	if (storage_revoke_memory(&vm, def, booted, &cause) == 0)
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM,
-			 "%s: cannot mark its checkpoints as stale: %s; see \"Start a saved guest "
-			 "by "
-			 "hand\" in doc/howto/checkpoints.md",
+			 "%s: cannot mark its checkpoints as stale: %s; "
+			 "see \"Start a saved guest by hand\" in doc/howto/checkpoints.md",
 			 def->name, cause.text);
 }
 

@@ -478,12 +478,28 @@ add_resource twin colo "<instance_attributes id='twin-params'>
 	<nvpair id='twin-config' name='config' value='$tmp/twin.xml'/></instance_attributes>"
 check "a COLO guest is refused, even if it is unmanaged" refused create "$tmp/twin.xml"
 
+# A guest without a resource. A stop without quorum could not have named its checkpoint.
+forget_checkpoint() {
+	cibadmin -Q -A "//template[@id='ferry-stamp-$(domain_uuid former)']" |
+		sed -E 's/&quot;checkpoint&quot;:\{[^}]*\},//' >"$tmp/template"
+	! grep checkpoint "$tmp/template" && cibadmin -R -o resources -x "$tmp/template"
+}
+domain_xml former >"$tmp/former.xml"
+former() { agent "$1" config="$tmp/former.xml" stop_mode=checkpoint on_stale=fail; }
+former start && former stop
+check "the record does not name a checkpoint" forget_checkpoint
+check "its guest is booted by hand" virsh "create $tmp/former.xml; destroy former"
+former start
+expect_output "which makes even that checkpoint stale" "older than the disk"
+
 save_hooked
 until_true 30 grep -q "stamp-$(domain_uuid hooked)" /var/lib/pacemaker/cib/cib.xml
 # shellcheck disable=SC2046 # several IDs
 kill -KILL $(pgrep ^pacemaker)
 boot_by_hand >"$tmp/output" 2>&1
 expect_output "without Pacemaker, a start is refused" "flock '/run/ferry/lock/hooked.manual'"
+virsh create "$tmp/former.xml" >"$tmp/output" 2>&1
+expect_output "and so is one without a resource that has a record" "cannot mark its checkpoints"
 vouch() { flock /run/ferry/lock/hooked.manual virsh start hooked; }
 mv "$tmp/disk.ferry-stamp" "$tmp/stamp"
 vouch >"$tmp/output" 2>&1
