@@ -11,8 +11,10 @@
 #include "lib/agent/vm.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/guest/checkpoint.h"
+#include "lib/operate/state.h"
 #include "lib/operate/view.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
 struct listing {
@@ -187,9 +189,11 @@ static void inherit(const struct managed_guest *guest, const char *name, const c
 		*value = cib_param(guest->primitive, name);
 }
 
-/* The domain's resource supplies what was not given. OPTS then points into VIEW. */
-static void complete_from_cib(struct vm_opts *opts, struct view *view)
+/* The domain's resource supplies what was not given. PARAMS then points into VIEW. */
+static void complete_from_cib(struct vm_params *params, struct view *view)
 {
+	state_auto struct guest_state state = { 0 };
+	struct vm_opts *opts = &params->vm;
 	const struct managed_guest *guest;
 	vm_autoctx struct vm_ctx vm = { 0 };
 
@@ -205,6 +209,16 @@ static void complete_from_cib(struct vm_opts *opts, struct view *view)
 	inherit(guest, "config", &opts->config);
 	inherit(guest, "gate", &opts->gate);
 	inherit(guest, "checkpoint_store", &opts->store);
+
+	if (params->local || !view->mon)
+		return;
+	state_get(view, guest, &state);
+	params->local = state.state != STATE_STOPPED && state.node[0] &&
+			strcmp(state.node, view->self) != 0;
+	if (params->local)
+		log_warning("%s: active on %s, so its memory stays valid; to discard that too, "
+			    "stop it and repeat this",
+			    vm.domain, state.node);
 }
 
 int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -218,8 +232,8 @@ int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		return r;
 	if (!params.yes)
 		return not_confirmed(err);
-	complete_from_cib(&params.vm, &view);
-	return vm_discard(&params.vm, err);
+	complete_from_cib(&params, &view);
+	return vm_discard(&params.vm, params.local, err);
 }
 
 /* Save and restore are the agent's stop and start without their fallbacks. */

@@ -529,6 +529,13 @@ const struct param vm_param_table[] = {
 	},
 	{ PARAM_LEVEL(level), .verbs = V_MONITOR | V_VALIDATE },
 	{
+		.name = "local",
+		PARAM_FLAG(local),
+		.flags = PARAM_OPTION,
+		.verbs = V_DISCARD,
+		.shortdesc = "Leave the owner record alone, so that memory elsewhere stays valid",
+	},
+	{
 		.name = "yes",
 		PARAM_FLAG(yes),
 		.flags = PARAM_OPTION,

@@ -32,7 +32,7 @@ struct vm_params {
 	const char *target, *source;
 	const char *checkpoint_id;
 	int level;
-	bool yes;
+	bool local, yes;
 };
 
 extern const struct param vm_param_table[];

@@ -51,7 +51,8 @@ int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry
 void vm_validate(const struct vm_opts *opts, int level, struct findings *findings);
 
 /*
- * For operators: destroy a held guest and delete its checkpoints. -EBUSY if it is running. If this
- * node has no instance, also make all of its saved memory stale, where the record can be written.
+ * For operators: destroy a held guest and delete its checkpoints. -EBUSY if it is running. Unless
+ * LOCAL is set or this node has an instance, also make all of its saved memory stale, where the
+ * record can be written.
  */
-int vm_discard(const struct vm_opts *opts, struct ferry_error *err);
+int vm_discard(const struct vm_opts *opts, bool local, struct ferry_error *err);

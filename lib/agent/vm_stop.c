@@ -20,6 +20,7 @@
 #include "lib/cluster/history.h"
 #include "lib/disk/takeover_lock.h"
 #include "lib/gate/firmware.h"
+#include "lib/gate/gate.h"
 #include "lib/guest/agent.h"
 #include "lib/guest/firmware.h"
 #include "lib/migration/recover.h"
@@ -679,6 +680,16 @@ static int delete_checkpoints(const struct vm_ctx *vm, struct ferry_error *err)
 	return 0;
 }
 
+/* The volume may have grown since the guest was saved. */
+static int recover_owner(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	unsigned int n = 0;
+	int r = gate_list_configured(&vm->conf, gates, &n, err);
+
+	return r < 0 ? r : gate_recover_owner(vm->opts->gate, &gates[0], vm->opts->deadline, err);
+}
+
 static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	static const struct run_meta none = { .state = RUN_META_NONE };
@@ -694,6 +705,8 @@ static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 			    vm->domain, vm->guest.resource);
 		return 0;
 	}
+	if (r == 0 && vm->opts->gate)
+		r = recover_owner(vm, err);
 	if (r < 0)
 		return r;
 	r = guest_read_owner(&vm->guest, &none, &found, &owner, err);
@@ -726,10 +739,11 @@ static int revoke_saved(struct vm_ctx *vm, struct ferry_error *err)
 	r = vm_ctx_load_shared_owner(vm, err);
 	if (r < 0 || !vm->guest.shared)
 		return r;
-	return guest_revoke(&vm->guest, vm->domain, vm->uuid, false, err);
+	/* A stop without quorum leaves a valid checkpoint that the record does not name. */
+	return guest_revoke(&vm->guest, vm->domain, vm->uuid, true, err);
 }
 
-int vm_discard(const struct vm_opts *opts, struct ferry_error *err)
+int vm_discard(const struct vm_opts *opts, bool local, struct ferry_error *err)
 {
 	vm_autoctx struct vm_ctx vm = { 0 };
 	int r = vm_identify(&vm, opts, err);
@@ -758,7 +772,7 @@ int vm_discard(const struct vm_opts *opts, struct ferry_error *err)
 	}
 	r = delete_checkpoints(&vm, err);
 	/* A domain may be a leftover, which is discarded so that the real guest can run. */
-	if (r < 0 || vm.info.state != VIRT_OFF)
+	if (r < 0 || local || vm.info.state != VIRT_OFF)
 		return r;
 	r = revoke_saved(&vm, err);
 	if (r < 0)

@@ -187,7 +187,7 @@ static const struct owner_guest_ops domain_ops = {
 	.suspend = domain_suspend,
 	.destroy = domain_destroy,
 	.recreate = domain_recreate,
-	.discard_command = "ferry-vm discard --domain",
+	.discard_command = "ferry-vm discard --local --domain",
 };
 
 static int instance_load(struct instance *inst, struct virt_dom *dom, struct ferry_error *err)

@@ -130,7 +130,7 @@ is "leaves only the other guest's checkpoint" "$(ls $store)" "$namesake"
 vm "the guest boots beside it" 0 start on_stale=boot
 is "and does not delete it as stale" "$(ls $store)" "$namesake"
 
-discard() { "$builddir/ferry-vm" discard --config "$xml" --node node1 --yes; }
+discard() { "$builddir/ferry-vm" discard --config "$xml" --node node1 --yes "$@"; }
 virsh -q suspend vm1 >/dev/null
 check "a guest that its user has paused is not discarded" not discard
 check "and can be resumed" virsh resume vm1
@@ -145,5 +145,22 @@ check "a discard while the checkpoint is out of reach" discard
 cp "$tmp"/away/* $store
 vm "which is not restored when it returns" 1 start
 expect_output "because it is stale" "older than the disk"
+
+# discard_away [OPTION]
+discard_away() { mv $store "$tmp/gone" && discard "$@" && rm -rf $store && mv "$tmp/gone" $store; }
+vm "it boots" 0 start on_stale=boot
+vm "and is saved" 0 stop
+check "a discard of this node's leftovers" discard_away --local
+vm "spares the memory that is elsewhere" 0 start
+
+# A stop without quorum cannot name its checkpoint in the record.
+vm "it is saved" 0 stop
+cibadmin -Q -A "//template[@id='ferry-stamp-$(domain_uuid vm1)']" |
+	sed -E 's/&quot;checkpoint&quot;:\{[^}]*\},//' >"$tmp/template"
+check "the record does not name the checkpoint" not grep checkpoint "$tmp/template"
+cibadmin -R -o resources -x "$tmp/template"
+check "a discard" discard_away
+vm "makes even that stale" 1 start
+expect_output "with the reason" "older than the disk"
 
 tap_end
