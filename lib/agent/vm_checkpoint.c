@@ -266,8 +266,7 @@ static int check_not_a_disk(const struct vm_ctx *vm, const struct store_name *na
 			    vm_disk_is_volume(def->disks[i].source, &vm->conf, n))
 				return error_set(err, OCF_ERR_GENERIC, EINVAL,
 						 "checkpoint_store='%s': that volume is the "
-						 "guest's "
-						 "disk %s; use a separate volume",
+						 "guest's disk %s; use a separate volume",
 						 vm->opts->store, def->disks[i].target);
 	return vm_checkpoint_check_domain(vm->opts, def, err);
 }

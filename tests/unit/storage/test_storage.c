@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which storage driver the parameters select, and what callers may assume of each. */
+#include <errno.h>
 #include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
+#include "lib/agent/vm_checkpoint.h"
+#include "lib/owner/cib.h"
 #include "lib/storage/storage.h"
 #include "tests/unit/wrap.h"
 
@@ -119,6 +123,76 @@ static void test_volume_set_while_running(void **state)
 	assert_false(registers_on(0)); /* its disk */
 }
 
+static bool saved, removed;
+
+WRAP(int, owner_cib_read, const char *uuid, struct ferry_deadline deadline, bool *ret_found,
+     struct owner_record *ret_owner, struct ferry_error *err)
+{
+	*ret_found = true;
+	*ret_owner = (struct owner_record){ .saved = saved };
+	return 0;
+}
+
+WRAP(int, owner_cib_remove, const struct owner_record *owner, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	removed = true;
+	return 0;
+}
+
+static void test_volume_set_while_saved(void **state)
+{
+	const struct vm_opts opts = { .store = "volume:r0/1" };
+	struct vm_ctx vm = { .opts = &opts };
+	bool fetched;
+
+	__wrap_virt_get_live_xml(NULL, &vm.xml, NULL);
+	vm.xml_len = strlen(vm.xml);
+	saved = true;
+	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), -EINVAL);
+	assert_false(removed);
+	saved = false;
+	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), 0);
+	assert_true(removed);
+	free(vm.xml);
+}
+
+WRAP(int, vm_ctx_connect, struct vm_ctx *vm, struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(int, guest_read_owner, const struct guest_ctx *ctx, const struct run_meta *meta,
+     bool *ret_found, struct owner_record *ret_owner, struct ferry_error *err)
+{
+	*ret_found = false;
+	return 0;
+}
+
+static void assert_not_saved(int volume, const char *reason)
+{
+	g_autofree char *store = g_strdup_printf("volume:r0/%d", volume);
+	const struct vm_opts opts = { .store = store, .stop_mode = VM_STOP_CHECKPOINT };
+	struct vm_ctx vm = {
+		.opts = &opts,
+		.conf = { .resource = "r0",
+			  .nvolumes = 2,
+			  .volumes = { 0, 1 },
+			  .minors = { 0, 1 } },
+		.guest = { .resource = "r0", .owner_minor = volume },
+	};
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	assert_true(vm_checkpoint_stop(&vm, &err) < 0);
+	assert_non_null(strstr(err.text, reason));
+}
+
+static void test_unsuitable_volume(void **state)
+{
+	assert_not_saved(0, "that volume is the guest's disk vda");
+	assert_not_saved(1, "does not name it");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -126,6 +200,8 @@ int main(void)
 		cmocka_unit_test(test_required_operations),
 		cmocka_unit_test(test_defaults),
 		cmocka_unit_test(test_volume_set_while_running),
+		cmocka_unit_test(test_volume_set_while_saved),
+		cmocka_unit_test(test_unsuitable_volume),
 	};
 
 	return cmocka_run_group_tests_name("storage", tests, NULL, NULL);
