@@ -349,6 +349,7 @@ check "nothing is left to resume" not qemu_pid moved
 sed -i s,/there/,/here/, "$xml"
 returns "it is restored with the former XML" 0 start "$@"
 agent stop "$@" checkpoint_store="$tmp/store"
+cp -a "$tmp"/here/* "$tmp/there"
 sed -i s,/here/,/there/, "$xml"
 returns "nor does it start if only the owner record names its store" 1 start config="$xml"
 expect_output "with the reason" "saved with vda on $tmp/here/disk"

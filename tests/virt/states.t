@@ -209,8 +209,8 @@ start_fresh
 agent stop config="$xml" stop_mode=destroy
 virsh define "$xml" >/dev/null
 agent start domain=vm1
-snapshot backup >/dev/null
-until_true 10 noted eq backup
+snapshot nightly >/dev/null
+check "a defined guest: an overlay is noted" until_true 10 noted eq nightly
 virsh blockcommit vm1 vda --active --pivot >/dev/null
 check "a defined guest: a backup leaves no note" until_true 10 not noted eq ""
 truncate -s 1M "$tmp/data"
