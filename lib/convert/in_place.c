@@ -108,14 +108,13 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 
 /* Firmware state */
 
-/* Parse the resource's XML, which may leave the path of the UEFI variables to libvirt. */
 int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
 		      struct ferry_error *err)
 {
 	static const char *const suffixes[] = { "fd", "qcow2" };
 
 	*files = def->firmware;
-	if (files->nvram[0])
+	if (files->nvram[0] || !files->has_variables)
 		return 0;
 	for (size_t i = 0; i < G_N_ELEMENTS(suffixes); i++) {
 		g_autofree char *nvram =
@@ -140,6 +139,7 @@ int save_inactive_firmware(const char *resource, const struct domxml *def, struc
 	return r < 0 ? r : firmware_save(resource, def->uuid, &files, err);
 }
 
+/* Parse the resource's XML, which may leave the path of the UEFI variables to libvirt. */
 static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_error *err)
 {
 	int r = domxml_new(xml, strlen(xml), ret_def, err);

@@ -252,10 +252,12 @@ int domxml_read_firmware(const xmlNode *domain, const char *uuid,
 {
 	const xmlNode *tpm = xml_child(xml_child(domain, "devices"), "tpm");
 	const xmlNode *backend = xml_child(tpm, "backend");
+	const xmlNode *os = xml_child(domain, "os"), *nvram = xml_child(os, "nvram");
 
 	ret_firmware->tpm[0] = '\0';
-	if (read_nvram_path(xml_child(xml_child(domain, "os"), "nvram"), ret_firmware->nvram,
-			    sizeof ret_firmware->nvram, err) < 0)
+	ret_firmware->has_variables = nvram || xml_prop_is(os, "firmware", "efi") ||
+				      xml_prop_is(xml_child(os, "loader"), "type", "pflash");
+	if (read_nvram_path(nvram, ret_firmware->nvram, sizeof ret_firmware->nvram, err) < 0)
 		return -EINVAL;
 	if (!xml_prop_is(backend, "type", "emulator"))
 		return 0;

@@ -30,6 +30,7 @@ int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct fer
 struct domxml_firmware {
 	char nvram[512]; /* UEFI variables; only an active domain's XML is sure to name the file */
 	char tpm[512]; /* the permanent state of an emulated TPM */
+	bool has_variables; /* it boots with UEFI, even if NVRAM is "" */
 };
 
 /* Returns 0 or -EINVAL. UUID is the domain's. */

@@ -29,6 +29,7 @@ adopt() {
 	step in-place-switch "$json" OUTPUT=" written:0" "$@"
 }
 state() { virsh -q domstate "$1" 2>&1 | grep .; }
+use_uefi() { sed -i "s,<os>,<os firmware='efi'>," "$tmp/$1.xml"; }
 tpm="<tpm><backend type='emulator' version='2.0'/></tpm>"
 
 # VirtualDomain's guests are transient, and libvirt deletes their TPM state when QEMU exits.
@@ -186,7 +187,12 @@ config=$tmp/vm4.xml
 mkdir -p /var/lib/libvirt/qemu/nvram
 echo variables >/var/lib/libvirt/qemu/nvram/vm4_VARS.fd
 adopt vm4
-expect_output "also from a path that libvirt has chosen" gate_firmware_save
+is "but not the variables that a BIOS guest's namesake has left" \
+	"$? $(grep -c gate_firmware_save "$tmp/output")" "0 0"
+use_uefi vm4
+adopt vm4
+expect_output "a UEFI guest's are, from a path that libvirt has chosen" gate_firmware_save
+domain_xml vm4 >"$config"
 
 virsh -q create "$config" >/dev/null
 adopt vm4 BEFORE_RESTORE="kill -KILL \$PPID"
@@ -233,6 +239,7 @@ step abort "$back" AFTER_UNDEFINE="kill -KILL \$PPID"
 step abort "$back"
 is "and an abort that is killed there" "$? $(ls $own*)" "0 $own"
 
+use_uefi vm6
 # survey VARIABLES TIME: of a node that has these for vm6
 survey() {
 	printf %s "$1" >/var/lib/libvirt/qemu/nvram/vm6_VARS.fd
@@ -452,6 +459,7 @@ step run "$pivoted" PRIMARY=1 EPOCH=4
 is "otherwise it does" "$? $(ls /etc/ferry/vm15.xml*)" "0 /etc/ferry/vm15.xml.unused"
 
 domain_xml vm16 >"$tmp/vm16.xml"
+use_uefi vm16
 echo variables >/var/lib/libvirt/qemu/nvram/vm16_VARS.fd
 step volumes "$(journal vm16)" OUTPUT="$volume"
 expect_output "in place, variables are copied from a path that libvirt has chosen" \
