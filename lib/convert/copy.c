@@ -288,7 +288,10 @@ static int pivot(const struct conversion *conv, const struct subject *guest,
 		deadline_sleep(deadline, DRAIN_POLL_MS);
 	if (r != 2)
 		return MIN(r, 0);
-	r = flush_copies(conv, err);
+	/* The backlog was copied after the pause had flushed. Only qcow2 has metadata. */
+	r = conv->to_plain ? virt_block_flush(guest->dom, err) : 0;
+	if (r == 0)
+		r = flush_copies(conv, err);
 	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++) {
 		if (conv->disks[i].switched)
 			continue;

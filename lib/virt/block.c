@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/util/ocf.h"
+#include "lib/virt/qemu_priv.h"
 #include "lib/virt/virt_priv.h"
 
 #define DEVICE_XML "<disk type='block'><driver type='raw'/><source dev='%s'/></disk>"
@@ -74,6 +75,12 @@ int virt_block_progress(struct virt_dom *dom, const char *target, uint64_t *ret_
 	*ret_done = r ? info.cur : 0;
 	*ret_total = r ? info.end : 0;
 	return r;
+}
+
+/* QEMU's stop flushes every node even if it has nothing to stop, but libvirt would not send it. */
+int virt_block_flush(struct virt_dom *dom, struct ferry_error *err)
+{
+	return qmp_execute(dom, "stop", NULL, NULL, err);
 }
 
 int virt_block_end(struct virt_dom *dom, const char *target, bool pivot, struct ferry_error *err)

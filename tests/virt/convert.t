@@ -480,4 +480,18 @@ adopt vm16 EPOCH=1
 is "a repeated adoption keeps the replica of a guest that has run on another node" \
 	"$? $(grep -c gate_firmware_save "$tmp/output")" "0 0"
 
+# The last write is copied after the pause, and needs a new cluster.
+truncate -s 8M "$tmp/sparse"
+domain_xml vm18 "<disk><driver type='raw' discard='unmap' detect_zeroes='unmap'/>
+	<source file='$tmp/sparse'/><target dev='vda'/></disk>" >"$tmp/vm18.xml"
+virsh -q create "$tmp/vm18.xml" >/dev/null
+write='qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend "write -P 7 4M 64k"'
+step run "$(journal vm18 ". + { to_plain: true, has_replica: false } | .disks[0] +=
+	{ source: \"$tmp/sparse\", dest: \"$tmp/sparse.qcow2\" }")" PRIMARY=1 \
+	AFTER_SUSPEND="virsh qemu-monitor-command vm18 --hmp '$write'; sleep 1" \
+	AFTER_BLOCK_JOB="kill -KILL $(qemu_pid vm18) \$PPID"
+check "a write is in the backlog of a switch" qemu-io -f raw -r -c 'read -P 7 4M 64k' "$tmp/sparse"
+check "the image has it if QEMU dies at the pivot" \
+	until_true 5 qemu-img compare "$tmp/sparse" "$tmp/sparse.qcow2"
+
 tap_end

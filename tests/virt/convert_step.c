@@ -181,6 +181,23 @@ WRAP(int, virt_undefine, struct virt_dom *dom, struct ferry_error *err)
 	return r;
 }
 
+WRAP(int, virt_suspend, struct virt_dom *dom, struct ferry_error *err)
+{
+	int r = __real_virt_suspend(dom, err);
+
+	run_hook("AFTER_SUSPEND");
+	return r;
+}
+
+WRAP(int, virt_block_end, struct virt_dom *dom, const char *target, bool pivot,
+     struct ferry_error *err)
+{
+	int r = __real_virt_block_end(dom, target, pivot, err);
+
+	run_hook("AFTER_BLOCK_JOB");
+	return r;
+}
+
 WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const char *xml,
      struct ferry_error *err)
 {
