@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "lib/resources/layout.h"
+#include "lib/util/log.h"
 #include "lib/util/run.h"
 
 #define STEM_MAX 40 /* LVM doubles each hyphen in a name of at most 127 characters */
@@ -48,13 +49,21 @@ int lvm_create(const char *lv, uint64_t bytes, const char *id, struct ferry_dead
 
 int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_auto(GStrv) lvs = NULL;
-	int r = lvm_list_tagged(id, deadline, &lvs, err);
+	g_autofree char *selection = g_strconcat("lv_tags=ferry-", id, NULL);
+	g_auto(GStrv) rows = NULL;
+	int r = lvm_report("lvs", "lv_full_name,lv_attr", selection, deadline, &rows, err);
 
-	for (size_t i = 0; r == 0 && lvs[i]; i++) {
-		const char *const argv[] = { "lvremove", "--yes", lvs[i], NULL };
+	for (size_t i = 0; r == 0 && rows[i]; i++) {
+		g_auto(GStrv) fields = g_strsplit(rows[i], " ", 2);
+		const char *const argv[] = { "lvremove", "--yes", fields[0], NULL };
 
-		r = run_checked(argv, deadline, NULL, err);
+		/* lvremove takes an origin's snapshots along, and Ferry makes none. */
+		if (fields[0] && fields[1] && g_ascii_tolower(fields[1][0]) == 'o')
+			log_warning("%s is kept on %s, because it has snapshots; to delete all of "
+				    "them, run there: lvremove %s",
+				    fields[0], g_get_host_name(), fields[0]);
+		else
+			r = run_checked(argv, deadline, NULL, err);
 	}
 	return r;
 }

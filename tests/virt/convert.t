@@ -494,4 +494,11 @@ check "a write is in the backlog of a switch" qemu-io -f raw -r -c 'read -P 7 4M
 check "the image has it if QEMU dies at the pivot" \
 	until_true 5 qemu-img compare "$tmp/sparse" "$tmp/sparse.qcow2"
 
+removals() {
+	step convert-remove "$(journal vm2 .replica)" OUTPUT="vg0/r0-drbd0 $1"
+	echo "$? $(grep -c '^lvremove' "$tmp/output")"
+}
+is "an abort deletes its volume" "$(removals -wi-a-----)" "0 1"
+is "but not with an administrator's snapshot" "$(removals owi-a-s---)" "0 0"
+
 tap_end
