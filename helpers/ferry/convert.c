@@ -120,7 +120,10 @@ static void show_abort(const struct command *cmd, const struct conversion *conv)
 
 	say(cmd->cli, "%s the conversion of %s:\n", cmd->options.dry_run ? "Would undo" : "Undoing",
 	    conv->domain);
-	if (conversion_in_place(conv))
+	if (cmd->options.discard)
+		say(cmd->cli,
+		    "  leave the guest on DRBD, without what it has written to its images\n");
+	else if (conversion_in_place(conv))
 		say(cmd->cli, "  give the guest its logical volumes back, under their old names\n");
 	else if (conv->step >= CONVERT_SWITCH || conversion_switched(conv) > 0)
 		say(cmd->cli, "  copy the disks that are on DRBD to images in %s\n",
@@ -186,6 +189,27 @@ static void show_plain_result(const struct command *cmd, const struct conversion
 			    cmd->conf.disks[i]);
 }
 
+static void show_sources(const struct command *cmd, const struct conversion *conv)
+{
+	g_autoptr(GString) outdated = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		g_autofree char *remainder = convert_describe_remainder(conv, &conv->disks[i]);
+
+		if (remainder)
+			say(cmd->cli, "%s\n", remainder);
+		else
+			g_string_append_printf(outdated, "  %s\n", conv->disks[i].source);
+	}
+	if (outdated->len == 0)
+		say(cmd->cli, "Update your backup jobs.\n");
+	else
+		say(cmd->cli,
+		    "These are outdated now. Delete them when you wish, and update your backup "
+		    "jobs:\n%s",
+		    outdated->str);
+}
+
 static void show_drbd_result(const struct command *cmd, const struct conversion *conv)
 {
 	say(cmd->cli, "%s is managed by Pacemaker as the resource %s, on the DRBD resource %s.\n",
@@ -196,19 +220,15 @@ static void show_drbd_result(const struct command *cmd, const struct conversion 
 		    conv->resource);
 	if (!conv->was_running)
 		say(cmd->cli, "To start it: crm resource start %s\n", conv->instance);
-	if (conversion_in_place(conv))
-		say(cmd->cli, "Update your backup jobs, and never write to these directly:\n");
-	else
-		say(cmd->cli,
-		    "These are outdated now. Delete them when you wish, and update your backup "
-		    "jobs:\n");
+	if (!conversion_in_place(conv)) {
+		show_sources(cmd, conv);
+		return;
+	}
+	say(cmd->cli, "Update your backup jobs, and never write to these directly:\n");
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		g_autofree char *lv = replica_lv(&conv->replica, i);
 
-		if (conversion_in_place(conv))
-			say(cmd->cli, "  /dev/%s, which was %s\n", lv, conv->disks[i].source);
-		else
-			say(cmd->cli, "  %s\n", conv->disks[i].source);
+		say(cmd->cli, "  /dev/%s, which was %s\n", lv, conv->disks[i].source);
 	}
 }
 
@@ -255,6 +275,10 @@ static int check_options(const struct command *cmd, struct ferry_error *err)
 	for (size_t i = 0; options->to_plain && i < G_N_ELEMENTS(only_to_drbd); i++)
 		if (cli_get(cmd->cli, only_to_drbd[i]))
 			return cli_refuse(cmd->cli, only_to_drbd[i], err, "not with --to-plain");
+	if (options->force && !options->to_plain)
+		return cli_refuse(cmd->cli, "force", err, "only with --to-plain");
+	if (options->discard && !options->abort)
+		return cli_refuse(cmd->cli, "discard", err, "only with --abort");
 	return 0;
 }
 
@@ -323,6 +347,8 @@ static int run(struct command *cmd, struct conversion *conv, const struct conver
 	if (conv->to_plain && conversion_in_place(conv))
 		say(cmd->cli, "%s is an ordinary guest on its logical volumes again.\n",
 		    conv->domain);
+	else if (cmd->options.discard)
+		say(cmd->cli, "%s stays in the cluster, on DRBD.\n", conv->domain);
 	else if (conv->step != CONVERT_FINISH)
 		say(cmd->cli, "%s is as it was before.\n", conv->domain);
 	else if (conv->to_plain)
@@ -347,6 +373,9 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	lock = journal_lock(options->guest, err);
 	if (lock < 0)
 		return lock;
+	r = convert_check_no_migration(options->guest, err);
+	if (r < 0)
+		return r;
 	opts = (struct convert_opts){ .peer = options->peer,
 				      .tiebreaker = options->tiebreaker,
 				      .vg = options->vg,
@@ -355,6 +384,8 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 				      .bandwidth_mib = options->bandwidth_mib,
 				      .in_place = options->in_place,
 				      .no_wait = options->no_wait,
+				      .force = options->force,
+				      .discard = options->discard,
 				      .deadline = cli_deadline(cli),
 				      .progress = show_progress,
 				      .configure = configure,

@@ -190,6 +190,7 @@ static void show_result(const struct cli *cli, struct json_object *report)
 {
 	struct json_object *outdated = json_object_object_get(report, "outdated");
 	struct json_object *others = json_object_object_get(report, "not_copied");
+	struct json_object *remainders = json_object_object_get(report, "remainders");
 	const char *resource = json_get_string(report, "outdated_drbd_resource");
 	g_autofree char *downtime = format_duration(json_get_number(report, "downtime_ms"));
 	const bool measured = json_object_object_get(report, "downtime_ms");
@@ -211,6 +212,9 @@ static void show_result(const struct cli *cli, struct json_object *report)
 	for (size_t i = 0; i < json_array_length(outdated); i++)
 		say_line(cli, "  %s",
 			 json_object_get_string(json_object_array_get_idx(outdated, i)));
+	for (size_t i = 0; i < json_array_length(remainders); i++)
+		say_line(cli, "%s",
+			 json_object_get_string(json_object_array_get_idx(remainders, i)));
 	for (size_t i = 0; i < json_array_length(others); i++)
 		say_line(cli, "%s was not copied, because it is no writable disk of the guest.",
 			 json_object_get_string(json_object_array_get_idx(others, i)));

@@ -90,17 +90,22 @@ static const struct param param_table[] = {
 	{
 		.name = "force",
 		PARAM_FLAG(force),
-		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT | V_RECOVER,
+		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT | V_RECOVER | V_CONVERT,
 		.shortdesc = "Accept a risk that has been named, such as a reboot",
-		.longdesc = "Accept a reboot or a likely failure; with adopt, lost settings. With "
-			    "recover, resume a guest that has arrived from a host that is lost for "
-			    "good.",
+		.longdesc =
+			"Accept a reboot or a likely failure; with adopt, lost settings. With "
+			"recover, resume a guest that has arrived from a host that is lost for "
+			"good. With convert --to-plain, go on with the images although DRBD may "
+			"be newer.",
 	},
 	{
 		.name = "discard",
 		PARAM_FLAG(discard),
-		.verbs = V_RECOVER,
-		.shortdesc = "Give up memory that cannot be proved to match the disk",
+		.verbs = V_RECOVER | V_CONVERT,
+		.shortdesc = "Give up memory or images that cannot be proved to be current",
+		.longdesc =
+			"With recover, give up memory that cannot be proved to match the disk. "
+			"With convert --abort, go on with DRBD although the images may be newer.",
 	},
 	{
 		.name = "incoming",

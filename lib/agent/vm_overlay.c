@@ -57,8 +57,7 @@ static struct domxml *parse(const char *xml)
 	return xml && domxml_new(xml, strlen(xml), &def, NULL) == 0 ? def : NULL;
 }
 
-/* The caller frees the result. */
-static char **get_files(const char *note)
+char **vm_overlay_get_files(const char *note)
 {
 	const char *colon = strchr(note, ':');
 
@@ -178,8 +177,11 @@ static void add_pivot(struct watcher *watcher, const char *source)
 		watcher->pivots = g_slist_prepend(watcher->pivots, g_strdup(source));
 }
 
-/* A conversion back to images knows which copy is the latest, and may return to the former. */
-static bool is_in_journal(const char *domain, const char *path)
+/*
+ * A conversion back to images knows which copy is the latest, and may return to the former. It lets
+ * the guest run on an image only once that is in its journal; else somebody has gone ahead by hand.
+ */
+static bool is_in_journal(const char *domain, const char *path, bool *ret_ahead)
 {
 	json_auto struct json_object *journal = NULL;
 	struct json_object *disks;
@@ -190,9 +192,10 @@ static bool is_in_journal(const char *domain, const char *path)
 	disks = json_object_object_get(journal, "disks");
 	for (size_t i = 0; i < json_array_length(disks); i++) {
 		struct json_object *disk = json_object_array_get_idx(disks, i);
+		const bool is_dest = strncmp(json_get_string(disk, "dest"), path, SOURCE_MAX) == 0;
 
-		if (strncmp(json_get_string(disk, "source"), path, SOURCE_MAX) == 0 ||
-		    strncmp(json_get_string(disk, "dest"), path, SOURCE_MAX) == 0)
+		*ret_ahead = is_dest && !json_get_bool(disk, "switched");
+		if (is_dest || strncmp(json_get_string(disk, "source"), path, SOURCE_MAX) == 0)
 			return true;
 	}
 	return false;
@@ -205,11 +208,15 @@ static void find_pivot(struct watcher *watcher, const struct domstatus *status,
 {
 	const struct domxml_disk *configured = find_substitute(watcher->def, disk);
 	const struct domstatus *last = &watcher->status;
+	bool ahead;
 
 	if (disk->overlay || (configured && domstatus_uses(status, configured->source)))
 		add_pivot(watcher, disk->source);
-	if (is_in_journal(watcher->opts->domain, disk->source))
+	if (is_in_journal(watcher->opts->domain, disk->source, &ahead)) {
+		if (ahead && status->state == VIRT_RUNNING)
+			add_pivot(watcher, disk->source);
 		return;
+	}
 	if (!last->pid && configured && was_started_with(status->pid, configured))
 		add_pivot(watcher, disk->source);
 	for (unsigned int i = 0; i < last->ndisks; i++) {
@@ -363,7 +370,7 @@ static bool inherit(struct watcher *watcher, struct ferry_deadline deadline)
 
 	if (cluster_get_overlay_note(watcher->opts->instance, deadline, &note, NULL) < 0)
 		return false;
-	watcher->inherited = get_files(note ? note : "");
+	watcher->inherited = vm_overlay_get_files(note ? note : "");
 	for (char **file = watcher->inherited; *file; file++)
 		add_pivot(watcher, *file);
 	update_note(watcher);
@@ -531,7 +538,7 @@ void vm_overlay_unwatch(const struct vm_ctx *vm)
 
 int vm_overlay_check_note(const struct domxml *def, const char *note, struct ferry_error *err)
 {
-	g_auto(GStrv) files = get_files(note);
+	g_auto(GStrv) files = vm_overlay_get_files(note);
 
 	for (char **file = files; *file; file++)
 		if (!has_disk(def, *file))

@@ -43,3 +43,6 @@ int vm_overlay_check_leftover(const struct vm_ctx *vm, struct ferry_error *err);
 
 /* After a restore, which uses the saved XML: -EXDEV if a boot would use another disk. */
 int vm_overlay_check_restored(const struct vm_ctx *vm, struct ferry_error *err);
+
+/* The files that NOTE names. The caller frees the result. */
+char **vm_overlay_get_files(const char *note);

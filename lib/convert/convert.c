@@ -4,7 +4,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/agent/vm_overlay.h"
 #include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/image.h"
 #include "lib/convert/ops.h"
@@ -64,7 +67,7 @@ static bool has_own_resource(const struct conversion *conv, const xmlNode *cib)
 	const xmlNode *vm = xml_xpath_node(cib, xpath);
 
 	return vm && (g_str_equal(cib_param(vm, "config"), conv->config) ||
-		      g_str_equal(cib_param(vm, "gate"), conv->resource));
+		      (conv->resource[0] && g_str_equal(cib_param(vm, "gate"), conv->resource)));
 }
 
 /* Returns 1, or 0 if the cluster has none. */
@@ -86,6 +89,25 @@ static int find_resources(const struct conversion *conv, const struct convert_op
 	if (r == -ENOENT)
 		return 0;
 	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 1;
+}
+
+int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	int r = resources_read_configuration(opts->deadline, &cib, err);
+
+	return r < 0 ? r : has_own_resource(conv, xmlDocGetRootElement(cib));
+}
+
+int convert_check_no_migration(const char *domain, struct ferry_error *err)
+{
+	if (!statefile_exists(&vm_cross_record, domain))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, EBUSY,
+			 "%s has an unfinished migration from or to another cluster; finish that "
+			 "with: ferry recover %s",
+			 domain, domain);
 }
 
 int convert_set_managed(const struct conversion *conv, bool managed,
@@ -416,10 +438,83 @@ int convert_remove_replica(const struct conversion *conv, const struct convert_o
 	return remove_replica(conv, false, opts, err);
 }
 
+/* Whether the guest has been switched to an image, while the cluster may still boot DRBD. */
+static bool is_in_doubt(const struct conversion *conv)
+{
+	return conv->bootable && conversion_switched(conv) > 0;
+}
+
+static bool is_switched_image(const struct conversion *conv, const char *file)
+{
+	const size_t noted_max = sizeof((struct domstatus_disk *)NULL)->source - 1;
+
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (conv->disks[i].switched && strncmp(conv->disks[i].dest, file, noted_max) == 0)
+			return true;
+	return false;
+}
+
+/* The vm agent notes a pivot by hand as it does an overlay. A note of any other file stays. */
+static int delete_pivot_note(const struct conversion *conv, const struct convert_opts *opts,
+			     struct ferry_error *err)
+{
+	g_autofree char *note = NULL, *xpath = NULL;
+	g_auto(GStrv) files = NULL;
+	int r;
+
+	if (!conv->instance[0] || conversion_switched(conv) == 0)
+		return 0;
+	r = cluster_get_overlay_note(conv->instance, opts->deadline, &note, err);
+	if (r < 0 || !note)
+		return r;
+	files = vm_overlay_get_files(note);
+	for (char **file = files; *file; file++)
+		if (!is_switched_image(conv, *file))
+			return 0;
+	xpath = g_strdup_printf("//constraints/*[@id='" OVERLAY_BAN_PREFIX "%s']", conv->instance);
+	return pacemaker_remove(xpath, opts->deadline, err);
+}
+
+/* The administrator gives up whatever DRBD has, but the guest must not be running on it. */
+static int prefer_images(struct conversion *conv, const struct convert_opts *opts,
+			 struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	int r;
+
+	if (conv->step != CONVERT_FINISH)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "--force: some disks of %s have no complete image", conv->domain);
+	r = convert_set_managed(conv, false, opts, err);
+	if (r < 0)
+		return r;
+	json_add_string(args, "domain", conv->domain);
+	for (unsigned int i = 0; i < conv->npeers; i++) {
+		r = node_call(conv->peers[i], &convert_op_absent, args, opts->deadline, NULL, err);
+		if (r < 0)
+			return r;
+	}
+	conv->bootable = false;
+	return 0;
+}
+
+static int retire_replica(struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err)
+{
+	int r;
+
+	if (opts->force && is_in_doubt(conv)) {
+		r = delete_pivot_note(conv, opts, err);
+		return r < 0 ? r : prefer_images(conv, opts, err);
+	}
+	r = copy_retire_replica(conv, opts, err);
+	return r < 0 ? r : delete_pivot_note(conv, opts, err);
+}
+
 static int copy_to_plain(struct conversion *conv, struct subject *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
-	int r = copy_retire_replica(conv, opts, err);
+	int r = retire_replica(conv, opts, err);
 
 	if (r < 0)
 		return r;
@@ -434,7 +529,7 @@ static int copy_to_plain(struct conversion *conv, struct subject *guest,
 	    check_replica_complete(conv, opts, err) < 0)
 		return -EINVAL;
 	if (copy_record_epoch(conv, err) < 0 || copy_disks(conv, guest, opts, err) < 0 ||
-	    copy_retire_replica(conv, opts, err) < 0)
+	    retire_replica(conv, opts, err) < 0)
 		return -EIO;
 	/* Even without a record. DRBD is taken apart next, so a later run could not look again. */
 	conv->bootable = false;
@@ -477,6 +572,24 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
 	else
 		r = to_drbd(conv, &guest, opts, err);
 	return r < 0 ? r : journal_delete(conv, err);
+}
+
+char *convert_describe_remainder(const struct conversion *conv, const struct convert_disk *disk)
+{
+	g_autofree char *slices =
+		g_strdup_printf("devices/disk[target/@dev='%s']/source/slices", disk->target);
+	xml_autodoc xmlDoc *doc = NULL;
+
+	if (domxml_read_doc(conv->xml, strlen(conv->xml), &doc, NULL) == 0 &&
+	    xml_xpath_node(xmlDocGetRootElement(doc), slices))
+		return g_strdup_printf("Only a slice of %s was copied; keep it if you need the "
+				       "rest.",
+				       disk->source);
+	if (image_has_snapshots(disk->source))
+		return g_strdup_printf("%s is outdated, but its internal snapshots were not "
+				       "copied; keep it if you need them.",
+				       disk->source);
+	return NULL;
 }
 
 static bool writes_to(const struct domxml *def, const char *path)
@@ -586,6 +699,44 @@ static int abort_to_plain(struct conversion *conv, const struct subject *guest,
 	return convert_set_managed(conv, true, opts, err);
 }
 
+/* The administrator gives up what was written to the images. They are kept nevertheless. */
+static int prefer_drbd(struct conversion *conv, struct subject *guest,
+		       const struct convert_opts *opts, struct ferry_error *err)
+{
+	char gate[NAME_SIZE];
+	int r;
+
+	if (!is_in_doubt(conv))
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "--discard: %s has no two copies to choose from; omit it",
+				 conv->domain);
+	r = subject_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; is_active(guest) && i < guest->def->ndisks; i++)
+		if (is_switched_image(conv, guest->def->disks[i].source) ||
+		    !domxml_find_gate(guest->def, gate))
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "%s is running on its images; shut it down first",
+					 conv->domain);
+	r = subject_undefine(guest, conv->config, err);
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		image_keep(conv->disks[i].dest, conv->image_id);
+		log_warning("%s: %s is kept, but no longer used", conv->domain,
+			    conv->disks[i].dest);
+	}
+	r = delete_pivot_note(conv, opts, err);
+	if (r < 0)
+		return r;
+	r = convert_set_managed(conv, true, opts, err);
+	if (r < 0)
+		return r;
+	conv->step = CONVERT_PREPARE;
+	return journal_delete(conv, err);
+}
+
 /* Returns -EALREADY once that is done. */
 static int finish_instead(const struct conversion *conv, const struct convert_opts *opts,
 			  struct ferry_error *err)
@@ -603,14 +754,11 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	int r;
 
+	if (opts->discard)
+		return prefer_drbd(conv, &guest, opts, err);
 	r = check_instance(conv, opts, err);
 	if (r != 0)
 		return r < 0 ? r : finish_instead(conv, opts, err);
-	if (!conv->to_plain && statefile_exists(&vm_cross_record, conv->domain))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "this conversion is part of a migration from another cluster; "
-				 "finish that with: ferry recover %s",
-				 conv->domain);
 	if (copy_recover(conv, &guest, opts, err) < 0)
 		return -EIO;
 	if (conversion_in_place(conv) && !conv->to_plain) {

@@ -22,6 +22,9 @@ struct convert_opts {
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 	bool in_place; /* put DRBD under the logical volumes; implied without a block copy */
 	bool no_wait; /* copy locally, and leave the synchronization to DRBD */
+	/* If either copy of an unfinished conversion to_plain may be the latest: */
+	bool force; /* go on with the images */
+	bool discard; /* in an abort, go on with DRBD */
 	struct ferry_deadline deadline;
 
 	/* Called often while PHASE lasts. Units are bytes; TOTAL may grow. */
@@ -30,6 +33,12 @@ struct convert_opts {
 	int (*configure)(void *arg, const struct conversion *conv, struct ferry_error *err);
 	void *arg;
 };
+
+/*
+ * -EBUSY if DOMAIN has the record of a cross-cluster migration. That runs its own conversion, and
+ * would repeat it later if anything else finished or undid it.
+ */
+int convert_check_no_migration(const char *domain, struct ferry_error *err);
 
 /* CONV has only its domain and params so far. */
 int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
@@ -48,6 +57,12 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
  */
 int convert_abort(struct conversion *conv, const struct convert_opts *opts,
 		  struct ferry_error *err);
+
+/*
+ * A copy has only what the guest sees. If the source of DISK has more, returns a sentence that says
+ * so, which the caller frees; else NULL.
+ */
+char *convert_describe_remainder(const struct conversion *conv, const struct convert_disk *disk);
 
 /* For libvirt's hook: -EPERM if an unfinished conversion has newer disks or the memory of DEF. */
 int convert_admit(const struct domxml *def, struct ferry_error *err);

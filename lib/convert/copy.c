@@ -62,7 +62,7 @@ int subject_resume(const struct subject *guest, struct ferry_error *err)
 {
 	const enum run_meta_state state = guest->info.meta.state;
 
-	if (state != RUN_META_HELD && state != RUN_META_RESERVED)
+	if (state != RUN_META_HELD && state != RUN_META_RESERVED && !guest->def->incoming)
 		return virt_resume(guest->dom, err);
 	log_warning("%s is held by the cluster, and stays paused; see: ferry status",
 		    guest->def->name);
@@ -488,11 +488,12 @@ int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts
 		return journal_write(conv, err);
 	if (state.role != DRBD_PRIMARY)
 		disk_demote(&disk, NULL);
-	error_context(err,
-		      "%s: DRBD may be newer than the images, so both are kept (to go on with "
-		      "DRBD, "
-		      "delete " STATEFILE_LIB "/convert/%s.json)",
-		      conv->domain, conv->domain);
+	log_warning("%s: both its images and DRBD are kept. If DRBD has only failed, repair it, "
+		    "and repeat this. Otherwise stop the guest on the copy that you give up, and "
+		    "run ferry convert %s with --abort --discard to go on with DRBD, or with "
+		    "--to-plain --force to go on with the images",
+		    conv->domain, conv->domain);
+	error_context(err, "%s: cannot prove that its images are the latest", conv->domain);
 	return r;
 }
 

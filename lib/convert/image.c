@@ -70,3 +70,13 @@ void image_keep(const char *path, const char *id)
 
 	io_remove_file(tag);
 }
+
+/* Source: "Header" in QEMU's docs/interop/qcow2.txt. */
+bool image_has_snapshots(const char *path)
+{
+	ferry_autoclose int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	uint32_t header[16]; /* from magic to nb_snapshots */
+
+	return fd >= 0 && read(fd, header, sizeof header) == sizeof header &&
+	       memcmp(header, "QFI\xfb", 4) == 0 && header[15] != 0;
+}

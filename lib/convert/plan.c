@@ -538,8 +538,7 @@ static int check_no_overlay(const struct conversion *conv, const xmlNode *cib,
 		if (g_str_has_prefix(removal.constraints->pdata[i], OVERLAY_BAN_PREFIX))
 			return refuse(conv, err,
 				      "has a constraint for an overlay that is not merged; first "
-				      "see "
-				      "\"External snapshots\" in doc/howto/backup.md");
+				      "see \"External snapshots\" in doc/howto/backup.md");
 	return 0;
 }
 

@@ -19,7 +19,8 @@ void subject_clear(struct subject *guest);
 
 /*
  * End a pause that a journal or a record claims as its own. That note may be left over, so a domain
- * that the vm agent holds stays paused: only the owner record can say whether its memory may run.
+ * that the vm agent holds, or has yet to accept from a migration, stays paused: only the agent can
+ * say whether its memory may run.
  */
 int subject_resume(const struct subject *guest, struct ferry_error *err);
 
@@ -59,6 +60,10 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
 /* Take it down on both nodes. Its volumes are deleted only if CONV->has_replica. */
 int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
 			   struct ferry_error *err);
+
+/* Returns 1 if the cluster has CONV->instance, and that is this guest's; else 0 or -errno. */
+int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err);
 
 /* Hold or release CONV->instance and its parts, if the cluster has them (resources/manage.h). */
 int convert_set_managed(const struct conversion *conv, bool managed,

@@ -77,7 +77,7 @@ bool cross_is_cancelled(const struct cross_record *record);
 void cross_acknowledge_cancel(const struct cross_record *record);
 
 /* The options for the steps of a conversion. */
-struct convert_opts cross_convert_opts(const struct cross_end *end);
+struct convert_opts cross_convert_opts(struct cross_end *end);
 
 /* Returns 1 and Pacemaker's <configuration>, which the caller frees; or 0 on a single host. */
 int cross_read_cluster(struct ferry_deadline deadline, xmlDoc **ret_cib, struct ferry_error *err);

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/inotify.h>
 
-#include "lib/cluster/cib_nodes.h"
 #include "lib/convert/definition.h"
 #include "lib/convert/image.h"
 #include "lib/convert/ops.h"
@@ -191,23 +190,19 @@ static int install_on_drbd(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
-	g_autofree char *id = layout_id(conv->domain);
 	ferry_autoclose int lock = journal_lock(conv->domain, err);
-	xml_autodoc xmlDoc *cib = NULL;
 
-	if (lock < 0 || resources_read_configuration(opts.deadline, &cib, err) < 0)
-		return -EIO;
+	if (lock < 0)
+		return lock;
 	conv->step = CONVERT_FINISH;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched = true;
-	if (!is_ours(end) &&
-	    !cib_child(xml_child(xmlDocGetRootElement(cib), "resources"), "primitive", "id", id) &&
-	    save_firmware(end, err) < 0)
+	if (!conv->configured && !is_ours(end) && save_firmware(end, err) < 0)
 		return -EIO;
 	return convert_run(conv, &opts, err);
 }
 
-static int install_on_shared(struct cross_end *end, struct ferry_error *err)
+static int configure_on_shared(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
@@ -225,10 +220,41 @@ static int install_on_shared(struct cross_end *end, struct ferry_error *err)
 			      args, opts.deadline, NULL, err) < 0)
 			return -EIO;
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
-	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
-	if (opts.configure(opts.arg, conv, err) < 0 || resources_await_idle(opts.deadline, err) < 0)
-		return -EIO;
-	return convert_set_managed(conv, true, &opts, err);
+	return opts.configure(opts.arg, conv, err);
+}
+
+static int install_on_shared(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	int r = end->record.conv.configured ? 0 : configure_on_shared(end, err);
+
+	if (r == 0)
+		r = resources_await_idle(opts.deadline, err);
+	return r < 0 ? r : convert_set_managed(&end->record.conv, true, &opts, err);
+}
+
+/* Returns 1 if the guest has had its resources, and has them no longer; else 0 or -errno. */
+static int has_left_cluster(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	struct conversion *conv = &end->record.conv;
+	g_autofree char *id = layout_id(conv->domain);
+	int r;
+
+	g_strlcpy(conv->instance, id, sizeof conv->instance);
+	if (!conv->has_replica)
+		snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
+	r = convert_has_resources(conv, &opts, err);
+	if (r < 0)
+		return r;
+	if (r == 0) {
+		conv->instance[0] = '\0';
+		return conv->configured;
+	}
+	if (conv->configured)
+		return 0;
+	conv->configured = true;
+	return cross_end_write(end, end->record.state, err);
 }
 
 static int resume(struct cross_end *end, struct ferry_error *err)
@@ -243,11 +269,24 @@ static int resume(struct cross_end *end, struct ferry_error *err)
 
 static int install(struct cross_end *end, struct ferry_error *err)
 {
-	if (subject_load(&end->guest, end->record.conv.domain, err) < 0 || resume(end, err) < 0)
+	const struct conversion *conv = &end->record.conv;
+	const int left = end->record.is_cluster ? has_left_cluster(end, err) : 0;
+
+	if (left < 0)
+		return left;
+	/* It was resumed before it got its resources, so any later pause is somebody else's. */
+	if (subject_load(&end->guest, conv->domain, err) < 0 ||
+	    (!conv->configured && resume(end, err) < 0))
 		return -EIO;
 	cross_keep_storage(end);
 	if (end->record.new_nvram[0])
 		image_keep(end->record.new_nvram, end->record.id);
+	if (left) {
+		log_warning("%s has arrived, and has been removed from the cluster since; see "
+			    "ferry configure",
+			    conv->domain);
+		return journal_delete(conv, err);
+	}
 	if (!end->record.is_cluster)
 		return install_on_host(end, err);
 	return end->record.conv.has_replica ? install_on_drbd(end, err)

@@ -261,19 +261,24 @@ static void ignore_progress(void *arg, const char *phase, uint64_t done, uint64_
 	(void)total;
 }
 
+/* The administrator may remove the resources again, and a recovery must not bring them back. */
 static int configure(void *arg, const struct conversion *conv, struct ferry_error *err)
 {
-	const struct cross_opts *opts = arg;
+	struct cross_end *end = arg;
+	int r = end->opts->configure(end->opts->arg, conv, false, err);
 
-	return opts->configure(opts->arg, conv, false, err);
+	if (r < 0)
+		return r;
+	end->record.conv.configured = true;
+	return cross_end_write(end, end->record.state, err);
 }
 
-struct convert_opts cross_convert_opts(const struct cross_end *end)
+struct convert_opts cross_convert_opts(struct cross_end *end)
 {
 	return (struct convert_opts){ .deadline = end->opts->deadline,
 				      .progress = ignore_progress,
 				      .configure = configure,
-				      .arg = (void *)end->opts };
+				      .arg = end };
 }
 
 /* Debian starts Pacemaker on a single host too, with one node and no resources. */

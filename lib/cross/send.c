@@ -404,10 +404,31 @@ static void list_backing_devices(const struct sender *sender)
 		json_add_string(sender->report, "outdated_drbd_resource", sender->drbd);
 }
 
+static void list_sources(const struct sender *sender)
+{
+	struct json_object *outdated = json_object_new_array(), *notes = json_object_new_array();
+	const struct conversion *conv = &sender->end.record.conv;
+
+	json_add(sender->report, "outdated", outdated);
+	json_add(sender->report, "remainders", notes);
+	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
+		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
+		struct convert_disk disk = { .bytes = 0 };
+		g_autofree char *remainder = NULL;
+
+		g_strlcpy(disk.target, json_get_string(offered, "target"), sizeof disk.target);
+		g_strlcpy(disk.source, json_get_string(offered, "path"), sizeof disk.source);
+		if (!find_copy(sender->plan, disk.target))
+			continue;
+		remainder = convert_describe_remainder(conv, &disk);
+		json_object_array_add(remainder ? notes : outdated,
+				      json_object_new_string(remainder ? remainder : disk.source));
+	}
+}
+
 static void report_plan(struct sender *sender, struct json_object *reply)
 {
 	struct json_object *report = sender->report, *disks = json_object_new_array();
-	json_auto struct json_object *outdated = json_object_new_array();
 
 	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
 		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
@@ -423,7 +444,6 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 			continue;
 		json_add_string(disk, "destination", copy->dest);
 		json_add(disk, "bytes", json_object_new_uint64(copy->bytes));
-		json_object_array_add(outdated, json_object_new_string(path));
 	}
 	json_add_string(report, "guest", sender->end.record.conv.domain);
 	json_add_string(report, "host", sender->request->host);
@@ -434,7 +454,7 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 	if (sender->drbd[0])
 		list_backing_devices(sender);
 	else
-		json_add(report, "outdated", json_object_get(outdated));
+		list_sources(sender);
 	sender->request->planned(sender->request->arg, report);
 }
 

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/convert/ops.h"
 #include "lib/cross/cross_priv.h"
 #include "lib/resources/manage.h"
@@ -357,13 +358,44 @@ static int retire(struct json_object *args, struct json_object *reply,
 
 const struct node_op cross_op_retire = { "cross-retire", retire };
 
+/*
+ * Returns 1 if a resource has the guest's ID or file, but is not the one that was barred; else 0 or
+ * -errno. Even the UUID would not tell: the guest may have returned by way of another node.
+ */
+static int has_successor(const struct cross_end *end, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	xml_autodoc xmlDoc *cib = NULL;
+	g_autofree xmlNode **primitives = NULL;
+	bool found = false;
+	int r = resources_read_configuration(end->opts->deadline, &cib, err);
+
+	if (r < 0)
+		return r;
+	primitives = xml_xpath_nodes(xmlDocGetRootElement(cib), "resources//primitive");
+	for (xmlNode **vm = primitives; *vm; vm++) {
+		if (g_str_equal(cib_attr(*vm, "id"), conv->instance))
+			return !resources_has_hold(*vm);
+		found |= conv->config[0] && g_str_equal(cib_param(*vm, "config"), conv->config);
+	}
+	return found;
+}
+
 static int give_up(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	const struct conversion *conv = &end->record.conv;
 	json_auto struct json_object *args = json_object_new_object();
 	g_auto(GStrv) others = NULL;
+	const int r = conv->instance[0] ? has_successor(end, err) : 0;
 
+	if (r > 0)
+		log_warning("%s has gone to %s, but the resource of that name or XML here is not "
+			    "held by this migration, and is kept; if it is the old one, delete it "
+			    "with ferry remove",
+			    conv->domain, end->record.host);
+	if (r != 0)
+		return MIN(r, 0);
 	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "uuid", end->record.uuid);
 	json_add_string(args, "config", conv->config);

@@ -99,6 +99,15 @@ int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata)
 	return 0;
 }
 
+bool drbd_metadata_has_generation(const char *dump, uint64_t uuid)
+{
+	/* The lowest bit only says whether the node was Primary. */
+	for (const char *hex = dump; (hex = strstr(hex, "0x")); hex++)
+		if ((g_ascii_strtoull(hex, NULL, 16) | 1) == (uuid | 1))
+			return true;
+	return false;
+}
+
 /* In one peer's bitmap, of 64 bits each. */
 static uint64_t count_words(const struct drbd_metadata *metadata, uint64_t bytes)
 {

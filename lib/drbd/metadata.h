@@ -27,6 +27,9 @@ struct drbd_metadata {
 /* Returns 0 or -EINVAL. */
 int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata);
 
+/* Whether DUMP, which has been stripped, is of the generation UUID or has it in its history. */
+bool drbd_metadata_has_generation(const char *dump, uint64_t uuid);
+
 /* The bytes that it takes with DRBD_PEER_SLOTS, if its bitmaps cover COVERED_BYTES. */
 uint64_t drbd_metadata_bytes(const struct drbd_metadata *metadata, uint64_t covered_bytes);
 

@@ -371,6 +371,24 @@ static int resume_format(const struct upgrade *upgrade, const struct volume *vol
 	return format == 8 ? 0 : complete_format(upgrade, volume, text, err);
 }
 
+/* The extents that lvextend has added may end with the metadata of a deleted volume. */
+static int check_own_metadata(const struct upgrade *upgrade, const struct volume *volume,
+			      char *dump, const char *superblock, struct ferry_error *err)
+{
+	struct drbd_metadata saved;
+
+	drbd_metadata_strip(dump);
+	if (drbd_metadata_parse(superblock, &saved) == 0 &&
+	    drbd_metadata_has_generation(dump, saved.current_uuid))
+		return 0;
+	error_set(err, OCF_ERR_GENERIC, ESTALE,
+		  "%s has other metadata; if you have created that, move this file away, else run: "
+		  "drbdmeta %s v09 %s %s wipe-md",
+		  volume->device, volume->minor, volume->device, volume->index);
+	statefile_error_context(&slots_journal, upgrade->opts->resource, err);
+	return -ESTALE;
+}
+
 /* Metadata that has a generation is the old or the new, and may be later than the journal's. */
 static int resume_slots(const struct upgrade *upgrade, const struct volume *volume,
 			const char *text, struct ferry_error *err)
@@ -384,8 +402,10 @@ static int resume_slots(const struct upgrade *upgrade, const struct volume *volu
 	if (format != 0) {
 		const int r = read_dump(upgrade, volume, &dump, &metadata, err);
 
-		if (r < 0 || metadata.max_peers == 1 || metadata.current_uuid != UUID_JUST_CREATED)
+		if (r < 0)
 			return r;
+		if (metadata.max_peers == 1 || metadata.current_uuid != UUID_JUST_CREATED)
+			return check_own_metadata(upgrade, volume, dump, text, err);
 	}
 	return rewrite_metadata(upgrade, volume, text, err);
 }

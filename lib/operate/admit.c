@@ -292,6 +292,10 @@ static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 	/* For an incoming domain, libvirt calls the hook again as it starts QEMU. */
 	if (r < 0 || incoming || !view.configuration)
 		return r;
+	/* It has left DRBD. A new owner record would look like a boot from there, and allow one. */
+	if (guest && guest->gate[0] && !writes_to_gate(def) &&
+	    statefile_exists(&vm_conversion_journal, def->name))
+		return 0;
 	return revoke_memory(&view, guest, def, err);
 }
 

@@ -170,6 +170,11 @@ static int delete_meta(const struct removal *resources, const char *child,
 #define IS_OUR_PAIR "@id=concat(../@id, '-', @name, '" PAIR_SUFFIX "')"
 #define OTHERS "*[not(" IS_OUR_PAIR ")]"
 
+bool resources_has_hold(const xmlNode *resource)
+{
+	return xml_xpath_node(resource, "ancestor-or-self::*/meta_attributes[" IS_HOLD "]") != NULL;
+}
+
 /* The whole set if it has nothing but our pairs, and otherwise those. */
 int resources_release(const struct removal *resources, struct ferry_deadline deadline,
 		      struct ferry_error *err)

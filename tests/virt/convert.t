@@ -481,18 +481,20 @@ is "a repeated adoption keeps the replica of a guest that has run on another nod
 	"$? $(grep -c gate_firmware_save "$tmp/output")" "0 0"
 
 # The last write is copied after the pause, and needs a new cluster.
-truncate -s 8M "$tmp/sparse"
+gate=/dev/mapper/ferry-r0-0
+mkdir -p /dev/mapper && truncate -s 8M $gate
 domain_xml vm18 "<disk><driver type='raw' discard='unmap' detect_zeroes='unmap'/>
-	<source file='$tmp/sparse'/><target dev='vda'/></disk>" >"$tmp/vm18.xml"
+	<source file='$gate'/><target dev='vda'/></disk>" >"$tmp/vm18.xml"
 virsh -q create "$tmp/vm18.xml" >/dev/null
 write='qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend "write -P 7 4M 64k"'
-step run "$(journal vm18 ". + { to_plain: true, has_replica: false } | .disks[0] +=
-	{ source: \"$tmp/sparse\", dest: \"$tmp/sparse.qcow2\" }")" PRIMARY=1 \
+step run "$(journal vm18 ". + { to_plain: true, image_id: (\"c\" * 32) } | .replica.kept = 0 |
+	.disks[0] += { source: \"$gate\", dest: \"$tmp/sparse.qcow2\" }")" PRIMARY=1 \
 	AFTER_SUSPEND="virsh qemu-monitor-command vm18 --hmp '$write'; sleep 1" \
-	AFTER_BLOCK_JOB="kill -KILL $(qemu_pid vm18) \$PPID"
-check "a write is in the backlog of a switch" qemu-io -f raw -r -c 'read -P 7 4M 64k' "$tmp/sparse"
-check "the image has it if QEMU dies at the pivot" \
-	until_true 5 qemu-img compare "$tmp/sparse" "$tmp/sparse.qcow2"
+	BEFORE_PIVOT="kill -KILL $(qemu_pid vm18) \$PPID"
+until_true 30 not qemu_pid vm18 >/dev/null
+check "a write is in the backlog of a switch" qemu-io -U -f raw -r -c 'read -P 7 4M 64k' $gate
+check "the image has it when the pivot begins" qemu-img compare -U $gate "$tmp/sparse.qcow2"
+rm $gate
 
 removals() {
 	step convert-remove "$(journal vm2 .replica)" OUTPUT="vg0/r0-drbd0 $1"
@@ -500,5 +502,127 @@ removals() {
 }
 is "an abort deletes its volume" "$(removals -wi-a-----)" "0 1"
 is "but not with an administrator's snapshot" "$(removals owi-a-s---)" "0 0"
+
+qemu-img create -q -f qcow2 "$tmp/history" 1M
+history=$(journal vm2 ".disks[0].source = \"$tmp/history\"")
+step remainder "$history"
+expect_output "a copy leaves nothing behind in an ordinary image" none
+qemu-img snapshot -c monday "$tmp/history"
+step remainder "$history"
+expect_output "but it does leave internal snapshots" "snapshots were not copied"
+step remainder "$(journal vm8)"
+expect_output "and what is outside a slice" "Only a slice"
+
+# add_vm ID [XML]: a resource with the file /etc/ferry/vm19.xml
+add_vm() {
+	cibadmin -C -o resources -X "<primitive id='$1' class='ocf' provider='ferry' type='vm'>
+		<instance_attributes id='$1-i'><nvpair id='$1-c' name='config'
+		value='/etc/ferry/vm19.xml'/></instance_attributes>${2:-}</primitive>"
+}
+hold="<meta_attributes id='vm19-ferry-hold'/>"
+# add_note FILE: the ban that the vm agent leaves after a pivot
+add_note() {
+	cibadmin -M -c -o constraints -X "<rsc_location id='ferry-overlay-vm19' rsc='vm19'>
+		<rule id='ban' score='-INFINITY'><expression id='ban-e' attribute='#uname'
+		operation='ne' value='node1:$1'/></rule></rsc_location>"
+}
+notes() { cibadmin -Q -o constraints | grep -c 'id="ferry-overlay-vm19"'; }
+domain_xml vm19 "<disk><source file='$tmp/image'/><target dev='vda'/></disk>" >"$tmp/vm19.xml"
+pivoted=$(journal vm19 ". + { to_plain: true, has_replica: false, instance: \"vm19\", step: 3,
+	bootable: true, epoch: 4 } | .disks[0] += { dest: \"$tmp/image\", switched: true }")
+add_vm vm19 "$hold"
+virsh -q define "$tmp/vm19.xml" >/dev/null
+add_note "$tmp/image"
+step run "$pivoted" PRIMARY=1 EPOCH=5
+is "the note of a pivot by hand stays while DRBD can be booted" "$(notes)" 1
+step run "$pivoted" PRIMARY=1 EPOCH=4 PEER_LOST=1
+is "then --to-plain deletes it" "$(notes)" 0
+add_note "$tmp/image, $tmp/overlay"
+step run "$pivoted" PRIMARY=1 EPOCH=4 PEER_LOST=1
+is "but not that of an overlay" "$(notes)" 1
+add_note "$tmp/image"
+
+# choose OPTION...: the real command, after DRBD has run since the pivot
+choose() {
+	echo "$pivoted" >/var/lib/ferry/convert/vm19.json
+	"$builddir/ferry" convert vm19 "$@" >"$tmp/output" 2>&1
+}
+cibadmin -M -X "<meta_attributes id='vm19-ferry-hold'>
+	<nvpair id='vm19-ferry-hold-maintenance-by-ferry' name='maintenance' value='true'/>
+	</meta_attributes>"
+virsh -q start vm19 >/dev/null
+choose --abort --discard
+expect_output "DRBD is not chosen while the guest runs on its images" "shut it down first"
+virsh -q destroy vm19 >/dev/null
+choose --abort --discard
+expect_output "then it is" "stays in the cluster"
+is "that leaves no journal, note, hold or definition" "$(
+	find /var/lib/ferry/convert /etc/libvirt/qemu -name 'vm19.*'
+	cibadmin -Q | grep 'vm19-ferry-hold\|overlay-vm19')" ""
+check "but the image" test -e "$tmp/image"
+virsh -q define "$tmp/vm19.xml" >/dev/null
+cp "$tmp/vm19.xml" /etc/ferry/vm19.xml
+step run "$pivoted" PRIMARY=1 EPOCH=5 FORCE=1 PEER_LOST=1
+check "the images are not chosen while a peer may run the guest" test -e /etc/ferry/vm19.xml
+step run "$pivoted" PRIMARY=1 EPOCH=5 FORCE=1
+check "otherwise they are" test ! -e /etc/ferry/vm19.xml
+cibadmin -D -o resources -X '<primitive id="vm19"/>'
+
+# record FILTER: write the committed record of a migration of vm19 to this cluster's shared storage
+record() {
+	mkdir -p /var/lib/ferry/cross
+	journal vm19 ". + { has_replica: false, resource: \"\", disks: [] } | { guest: .,
+		state: \"committed\", id: (\"b\" * 32), host: \"far\", new_nvram: \"\",
+		uuid: \"$(domain_uuid vm19)\", is_cluster: true, nodes: \"node1\" } | $1" \
+		>/var/lib/ferry/cross/vm19.json
+}
+recover() { step recover '{ "domain": "vm19" }' "$@"; }
+domain_xml vm19 "$tpm" >"$tmp/vm19.xml"
+virsh -q undefine vm19 >/dev/null 2>&1
+record .
+choose --to-plain
+expect_output "a guest with a cross-cluster record is not converted" "ferry recover vm19"
+rm /var/lib/ferry/convert/vm19.json
+flag="<f:incoming xmlns:f='urn:ferry:incoming:1'/>"
+domain_xml vm19 | sed "s,</name>,&<metadata>$flag</metadata>," >"$tmp/unproved.xml"
+virsh -q "create $tmp/unproved.xml; suspend vm19" >/dev/null
+recover
+is "the record does not resume a domain that another migration has left" "$(state vm19)" paused
+virsh -q "destroy vm19; create $tmp/vm19.xml; suspend vm19" >/dev/null
+record .
+recover BEFORE_IDLE="kill -KILL \$PPID"
+is "it resumes the guest that has arrived, and adds its resources" \
+	"$(state vm19) $(grep -c ^configure "$tmp/output")" "running 1"
+recover
+is "if those have been removed, it does not add them again" \
+	"$? $(grep -c ^configure "$tmp/output") $(ls /var/lib/ferry/cross)" "0 0 "
+add_vm vm19
+virsh -q suspend vm19 >/dev/null
+echo edited >/etc/ferry/vm19.xml
+record .
+recover
+is "if they exist, it changes neither the guest nor its XML" \
+	"$? $(state vm19) $(head -n 1 /etc/ferry/vm19.xml)" "0 paused edited"
+cibadmin -D -o resources -X '<primitive id="vm19"/>'
+virsh -q destroy vm19 >/dev/null
+record '.guest += { has_replica: true, resource: "r0", configured: true }'
+recover PRIMARY=1
+is "nor does it write the replica of a guest that has been removed" \
+	"$? $(grep -c 'gate_firmware_save\|^configure' "$tmp/output")" "0 0"
+
+source='.is_source = true | .guest.instance = "vm19"'
+for id in vm19 namesake; do
+	echo mine >/etc/ferry/vm19.xml
+	add_vm $id
+	record "$source"
+	recover
+	is "the source's record leaves a later guest alone, as resource $id" \
+		"$? $(cat /etc/ferry/vm19.xml) $(grep -c ^crm_ "$tmp/output")" "0 mine 0"
+	cibadmin -D -o resources -X "<primitive id='$id'/>"
+done
+add_vm vm19 "$hold"
+record "$source"
+recover
+check "but gives up the one that it has held" test ! -e /etc/ferry/vm19.xml
 
 tap_end

@@ -27,10 +27,12 @@
 #include "lib/node/drbd_secret.h"
 #include "lib/operate/definition.h"
 #include "lib/owner/disk.h"
+#include "lib/resources/manage.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/virt/block.h"
 #include "lib/virt/save.h"
 #include "tests/unit/wrap.h"
 
@@ -128,6 +130,14 @@ WRAP(int, blockdev_written, unsigned int major, unsigned int minor, uint64_t *re
 	return 0;
 }
 
+static void run_hook(const char *variable)
+{
+	const char *command = getenv(variable);
+
+	if (command && system(command) != 0)
+		abort();
+}
+
 WRAP(int, run_checked, const char *const *argv, struct ferry_deadline deadline, char **ret_out,
      struct ferry_error *err)
 {
@@ -147,15 +157,9 @@ WRAP(int, node_call, const char *node, const struct node_op *op, struct json_obj
 {
 	if (node && getenv("PEER_LOST"))
 		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH, "no route");
+	if (node && g_str_equal(op->name, CROSS_OPERATION))
+		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH, "no route");
 	return node ? 0 : __real_node_call(node, op, args, deadline, ret_reply, err);
-}
-
-static void run_hook(const char *variable)
-{
-	const char *command = getenv(variable);
-
-	if (command && system(command) != 0)
-		abort();
 }
 
 WRAP(int, attach_drbd, const struct conversion *conv, const struct convert_opts *opts,
@@ -181,6 +185,12 @@ WRAP(int, virt_undefine, struct virt_dom *dom, struct ferry_error *err)
 	return r;
 }
 
+WRAP(int, resources_await_idle, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	run_hook("BEFORE_IDLE");
+	return 0;
+}
+
 WRAP(int, virt_suspend, struct virt_dom *dom, struct ferry_error *err)
 {
 	int r = __real_virt_suspend(dom, err);
@@ -192,10 +202,9 @@ WRAP(int, virt_suspend, struct virt_dom *dom, struct ferry_error *err)
 WRAP(int, virt_block_end, struct virt_dom *dom, const char *target, bool pivot,
      struct ferry_error *err)
 {
-	int r = __real_virt_block_end(dom, target, pivot, err);
-
-	run_hook("AFTER_BLOCK_JOB");
-	return r;
+	if (pivot)
+		run_hook("BEFORE_PIVOT");
+	return __real_virt_block_end(dom, target, pivot, err);
 }
 
 WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const char *xml,
@@ -223,6 +232,13 @@ static void ignore_progress(void *arg, const char *what, uint64_t done, uint64_t
 {
 }
 
+static int configure(const void *arg, const struct conversion *conv, bool check,
+		     struct ferry_error *err)
+{
+	puts("configure");
+	return 0;
+}
+
 static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
 {
 	const struct node_op *const ops[] = { &convert_op_create,     &convert_op_remove,
@@ -233,6 +249,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never(),
 					   .directory = "/tmp",
+					   .force = getenv("FORCE") != NULL,
 					   .progress = ignore_progress };
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
@@ -244,6 +261,13 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 			puts(json_object_to_json_string(reply));
 			return r;
 		}
+	if (g_str_equal(step, "recover")) {
+		const struct cross_opts cross = { opts.deadline, .configure = configure };
+		struct cross_outcome outcome;
+
+		return cross_recover(json_get_string(args, "domain"), OVERRIDE_DISCARD, &cross,
+				     &outcome, err);
+	}
 	if (g_str_equal(step, "choose")) {
 		printf("%d\n", in_place_choose_node(args, -1));
 		return 0;
@@ -251,6 +275,12 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	r = conversion_from_json(args, &conv, err);
 	if (r < 0)
 		return r;
+	if (g_str_equal(step, "remainder")) {
+		g_autofree char *remainder = convert_describe_remainder(&conv, &conv.disks[0]);
+
+		puts(remainder ? remainder : "none");
+		return 0;
+	}
 	if (g_str_equal(step, "attach"))
 		return __real_attach_drbd(&conv, &opts, err);
 	if (g_str_equal(step, "volumes"))

@@ -156,6 +156,19 @@ snapshot named >/dev/null
 sed -i "s,$tmp/disk,$tmp/named," "$xml"
 virsh blockcommit vm1 vda --active --pivot >/dev/null
 check "also if the XML has changed since the boot" until_true 10 noted eq disk
+mkdir -p /var/lib/ferry/convert
+for switched in true false; do
+	start_fresh
+	echo "{ \"to_plain\": true, \"disks\": [{ \"source\": \"$tmp/disk\",
+		\"dest\": \"$tmp/$switched\", \"switched\": $switched }] }" \
+		>/var/lib/ferry/convert/vm1.json
+	copy $switched
+	end_watcher >/dev/null
+	$switched && check "the pivot of a conversion is not noted" not noted eq true
+done
+check "one by hand during a conversion is" noted eq false
+rm /var/lib/ferry/convert/vm1.json
+delete_note
 start_fresh
 end_watcher >/dev/null
 copy copied

@@ -109,6 +109,8 @@ ok "--to-plain, killed when the copy has begun" convert_killed node1 copy-begin 
 ok "meanwhile the hook refuses a start behind the gate" on node1 '
 	/etc/libvirt/hooks/qemu.d/ferry vm1 prepare </etc/ferry/vm1.xml 2>&1 | grep "only Ferry"'
 ok "it is pivoted to the image by hand, and stops" pivot_and_stop
+ok "a start from the image is admitted, and does not count as one from DRBD" on node1 '
+	virsh dumpxml vm1 | /etc/libvirt/hooks/qemu.d/ferry vm1 prepare'
 last=$(counter_of $IMAGE)
 on node1 'virsh dumpxml vm1 >/tmp/vm1.xml && virsh -q undefine vm1' >/dev/null
 ferry node1 convert vm1 --abort

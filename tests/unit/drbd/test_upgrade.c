@@ -36,6 +36,16 @@ static void test_files(void **state)
 	assert_string_equal(again, new);
 }
 
+static void test_generations(void **state)
+{
+	static const char dump[] = "current-uuid 0xA1;\nhistory-uuids {\n 0x00; 0xB0;\n}";
+
+	(void)state;
+	assert_true(drbd_metadata_has_generation(dump, 0xA0));
+	assert_true(drbd_metadata_has_generation(dump, 0xB1));
+	assert_false(drbd_metadata_has_generation(dump, 0xA2));
+}
+
 static void test_metadata(void **state)
 {
 	g_autofree char *dump = fixture_read("drbd/dump-md.txt", NULL);
@@ -162,6 +172,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files),
+		cmocka_unit_test(test_generations),
 		cmocka_unit_test(test_metadata),
 		cmocka_unit_test(test_padding_is_ignored),
 		cmocka_unit_test(test_only_the_primarys_link_counts),
