@@ -373,10 +373,10 @@ static const struct cli_verb verbs[] = {
 		.run = verb_promote,
 		.shortdesc = "Make the resource Primary",
 		.longdesc = "Make the resource Primary, never by force. Every local disk must be "
-			    "UpToDate, or Consistent with no peer connected, and no peer may be "
-			    "Primary unless two Primaries are allowed. Waits up to 30 seconds for "
-			    "a resync to this node. If a disk is not UpToDate afterwards, the "
-			    "resource is demoted again and the promotion fails.",
+			    "UpToDate, and no peer may be Primary unless --dual-primary allows it. "
+			    "Waits up to 30 seconds for a resync to this node. If a disk is not "
+			    "UpToDate afterwards, the resource is demoted again and the promotion "
+			    "fails.",
 	},
 	{
 		.name = "demote",

@@ -236,8 +236,7 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "DRBD handler: wait until the peer cannot be promoted",
 		.longdesc = "DRBD's fence-peer handler: wait until the peer cannot be promoted. "
 			    "Refuses a promotion if this node is banned, if the peer is promoted, "
-			    "or if the disk is only Consistent while the peer is absent or "
-			    "UpToDate. Not limited by --timeout.",
+			    "or if the disk is only Consistent. Not limited by --timeout.",
 	},
 	{
 		.name = "unfence-peer",

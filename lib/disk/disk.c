@@ -15,7 +15,6 @@
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/upgrade.h"
-#include "lib/fence/file.h"
 #include "lib/gate/gate.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -27,9 +26,6 @@
 
 /* Long enough for the short resync after a reboot. */
 #define RESYNC_TIMEOUT_MS 10000
-
-/* A stop goes on without knowing the disk's state. */
-#define STATE_TIMEOUT_MS 5000
 
 /* The gate's stop gets half of the disk's time, and no less than ferry-gate accepts. */
 #define GATE_STOP_MIN_MS 1000
@@ -274,7 +270,6 @@ int disk_stop(const struct disk_opts *opts, struct ferry_error *err)
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_device gates[DRBD_MAX_VOLUMES];
-	struct drbd_state state;
 	unsigned int count = 0;
 	int r;
 
@@ -288,9 +283,6 @@ int disk_stop(const struct disk_opts *opts, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	if (drbd_get_state(opts->resource, deadline_min(opts->deadline, STATE_TIMEOUT_MS), &state,
-			   NULL) == 0)
-		fence_file_track_disk(&state);
 	r = drbd_down(opts->resource, opts->deadline, err);
 	if (r < 0)
 		return r;

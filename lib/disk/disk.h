@@ -79,13 +79,13 @@ int disk_notify(const struct disk_opts *opts, const char *notification, struct f
  */
 #define DISK_SCORE_UPTODATE 10000
 
-/* A disk is only Consistent, and no peer is connected. */
-#define DISK_SCORE_CONSISTENT 10
-
 #define DISK_SCORE_NONE (-1)
 
 /* The promotion score by disk states alone. */
 int disk_score(const struct drbd_state *state);
+
+/* Whether a disk is only Consistent, and no connected peer can tell if it is current. */
+bool disk_awaits_peer(const struct drbd_state *state);
 
 /*
  * Whether DRBD is expected to make the disk UpToDate by itself: by a resync, or because the

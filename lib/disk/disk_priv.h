@@ -15,7 +15,7 @@ int disk_check_host(const struct disk_opts *opts, const struct drbd_conf *conf,
 /* How many hosts with a replica are cluster members; DRBD_MAX_HOSTS if that is unknown. */
 unsigned int disk_count_members(const struct disk_opts *opts, const struct drbd_conf *conf);
 
-/* disk_score(), or DISK_SCORE_NONE with a warning if DRBD's fencing would refuse the promotion. */
+/* disk_score(), with a warning if only a peer or the administrator can make the disk promotable. */
 int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state);
 
 /* Ignores DUAL_SCORE_KEEP. Errors are only logged, because the next monitor retries. */

@@ -224,7 +224,6 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 		return 0;
 	}
 
-	fence_file_track_disk(ret_state);
 	primary = report_as_primary(opts, ret_state, &before, &overdue);
 	if (opts->probe && opts->instance)
 		cluster_recheck_promotion(opts->instance);

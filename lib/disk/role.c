@@ -69,7 +69,7 @@ static void wait_for_resync(const struct disk_opts *opts, struct drbd_watch *wat
 	drbd_watch_until(watch, resync_done, NULL, deadline_min(opts->deadline, RESYNC_TIMEOUT_MS),
 			 state, NULL);
 	stalled = drbd_find_outdated_peer(state);
-	if (stalled && disk_score(state) == DISK_SCORE_CONSISTENT)
+	if (stalled && disk_awaits_peer(state))
 		drbd_restart_connection(opts->resource, stalled, opts->deadline, NULL);
 	/* Whichever side has ended that connection, the disk follows a moment later. */
 	if (state->npeers > 1)
@@ -118,7 +118,8 @@ static int promote(const struct disk_opts *opts, struct drbd_watch *watch, struc
 	/* In this order, because the loss of a Primary can leave this disk Consistent. */
 	wait_for_peer_demotion(opts, watch, &state);
 	wait_for_resync(opts, watch, &state);
-	if (disk_score(&state) < 0) {
+	/* DRBD 9 may be about to make a Consistent disk UpToDate. If not, the handler refuses. */
+	if (disk_score(&state) < 0 && !disk_awaits_peer(&state)) {
 		drbd_redundancy_text(&state, text, sizeof text);
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: cannot promote: disk is not up to date (%s); "

@@ -7,13 +7,11 @@
 #include "lib/disk/disk_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
-#include "lib/fence/file.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
 
-#define CONTROLLER_TIMEOUT_MS 8000
 #define UPDATE_TIMEOUT_MS 20000
 /* An earlier process may be about to exit, after a monitor has overwritten its score. */
 #define FOLLOWER_EXIT_MS 2000
@@ -22,12 +20,13 @@ static const struct statefile follower_lock = { STATEFILE_LOCK, ".resync", name_
 
 int disk_score(const struct drbd_state *state)
 {
-	bool consistent = state->nvolumes > 0;
+	return state->exists && drbd_all_uptodate(state) ? DISK_SCORE_UPTODATE : DISK_SCORE_NONE;
+}
 
-	if (!state->exists)
-		return DISK_SCORE_NONE;
-	if (drbd_all_uptodate(state))
-		return DISK_SCORE_UPTODATE;
+bool disk_awaits_peer(const struct drbd_state *state)
+{
+	bool consistent = state->exists && state->nvolumes > 0 && !drbd_all_uptodate(state);
+
 	for (unsigned int i = 0; i < state->nvolumes; i++)
 		if (state->volumes[i].disk < DRBD_CONSISTENT)
 			consistent = false;
@@ -35,7 +34,7 @@ int disk_score(const struct drbd_state *state)
 		if (state->peers[i].connected &&
 		    (state->npeers == 1 || state->peers[i].volumes[0].disk == DRBD_UPTODATE))
 			consistent = false;
-	return consistent ? DISK_SCORE_CONSISTENT : DISK_SCORE_NONE;
+	return consistent;
 }
 
 bool disk_is_catching_up(const struct drbd_state *state)
@@ -46,7 +45,7 @@ bool disk_is_catching_up(const struct drbd_state *state)
 		consistent |= state->volumes[i].disk == DRBD_CONSISTENT;
 	if (state->npeers > 1 && consistent && drbd_any_peer_connected(state))
 		return true;
-	return disk_score(state) < 0 && drbd_is_sync_target(state);
+	return disk_score(state) < 0 && !disk_awaits_peer(state) && drbd_is_sync_target(state);
 }
 
 void disk_set_score(const struct disk_opts *opts, int score)
@@ -66,56 +65,20 @@ unsigned int disk_count_members(const struct disk_opts *opts, const struct drbd_
 
 	if (!opts->instance || conf->nhosts == 0 ||
 	    cluster_get_membership(opts->deadline, &membership, NULL) < 0)
-		return DRBD_MAX_HOSTS; /* a start waits, and the kernel can refuse to promote */
+		return DRBD_MAX_HOSTS; /* so that a start waits */
 	for (unsigned int i = 0; i < conf->nhosts; i++)
 		members += cluster_has_host(&membership, conf->hosts[i], opts->deadline);
 	return members;
 }
 
-/*
- * After a stop of both nodes, a disk that is only Consistent may lack later writes of the other
- * node. DRBD promotes it only if its fencing handler can keep the peer from being promoted, which
- * requires the peer's node to be in the cluster. Otherwise the promotion would fail, and the
- * failure would ban this disk when the peer comes back.
- */
 int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state)
 {
-	int score = disk_score(state);
-	struct drbd_conf conf;
-
-	if (score == DISK_SCORE_CONSISTENT &&
-	    fence_file_is_marked(opts->resource, FENCE_FILE_DETACHED)) {
-		log_warning("%s: not promotable: the disk had failed, and the peer may have newer "
-			    "data; start the peer's disk, or if it is lost, see ferry-fence(8), "
-			    "A LOST PEER",
+	if (opts->instance && disk_awaits_peer(state))
+		log_warning("%s: not promotable: the disk is only Consistent, and a peer may have "
+			    "newer data; start the peer's disk, or see ferry-drbd(8), "
+			    "A NODE THAT COMES UP ALONE",
 			    opts->resource);
-		return DISK_SCORE_NONE;
-	}
-	if (opts->instance && score == DISK_SCORE_CONSISTENT &&
-	    drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) == 0 &&
-	    disk_count_members(opts, &conf) < conf.nhosts) {
-		log_warning("%s: not promotable: the disk is only Consistent, and the peer is "
-			    "offline and may have newer data; start the peer, or if it is lost, "
-			    "see ferry-drbd(8), A NODE THAT COMES UP ALONE",
-			    opts->resource);
-		score = DISK_SCORE_NONE;
-	}
-	return score;
-}
-
-/*
- * The peer's disk may be about to start. It would connect, get the full score before this node's
- * next monitor, and attract a guest that was just created here. Only in an idle cluster is no such
- * start pending.
- */
-static bool peer_may_start(const struct disk_opts *opts)
-{
-	bool idle = false;
-
-	return opts->instance &&
-	       (cluster_is_idle(deadline_min(opts->deadline, CONTROLLER_TIMEOUT_MS), &idle, NULL) <
-			0 ||
-		!idle);
+	return disk_score(state);
 }
 
 void disk_update_score(const struct disk_opts *opts, const struct drbd_state *state,
@@ -124,10 +87,9 @@ void disk_update_score(const struct disk_opts *opts, const struct drbd_state *st
 	const bool peer_stopped = strcmp(notification, "post-stop") == 0;
 	int score = disk_base_score(opts, state);
 
-	fence_file_track_disk(state);
 	if (opts->during_migration)
 		disk_set_score(opts, dual_score(state, score, false, false, peer_stopped));
-	else if (score != DISK_SCORE_CONSISTENT || !peer_may_start(opts))
+	else
 		disk_set_score(opts, score);
 }
 

@@ -3,9 +3,9 @@
  * State changes of a DRBD resource.
  *
  * Role changes add to the guest's downtime, so they use drbdsetup, which takes about half as long
- * as drbdadm. drbdadm would add nothing: the kernel calls the fence-peer handler itself, and
- * --force is never used. up and connect need the configuration, and the syntax of net-options
- * differs between 8.4 and 9, so these use drbdadm.
+ * as drbdadm. drbdadm would add nothing: the kernel calls the fence-peer handler itself. up and
+ * connect need the configuration, and the syntax of net-options differs between 8.4 and 9, so these
+ * use drbdadm.
  */
 #include <errno.h>
 #include <glib.h>
@@ -212,6 +212,12 @@ static int set_options(const char *resource, const char *command, const char *fi
 				     NULL };
 
 	return run_checked(argv, deadline, NULL, err);
+}
+
+int drbd_force_primary(const char *resource, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	return set_options(resource, "primary", "--force", NULL, deadline, err);
 }
 
 int drbd_set_secret(const struct drbd_conf *conf, struct ferry_deadline deadline,

@@ -130,6 +130,10 @@ int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_dea
 int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err);
 
+/* Promote an Outdated disk. DRBD calls no handler for that, so the peers must be banned already. */
+int drbd_force_primary(const char *resource, struct ferry_deadline deadline,
+		       struct ferry_error *err);
+
 /* Demote. Returns -EBUSY, naming the holder, if a device is open. */
 int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);

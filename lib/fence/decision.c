@@ -6,8 +6,6 @@
 #include <glib.h>
 #include <string.h>
 
-#define PROMOTION (FENCE_UPTODATE | FENCE_CONSISTENT)
-
 /* The first row that matches decides. A column that is left out matches anything. */
 static const struct row {
 	unsigned int local, node, role, ban; /* any of these */
@@ -22,16 +20,11 @@ static const struct row {
 	{ .local = FENCE_NO_DATA, .then = { FENCE_REFUSE, "the local disk is not up to date" } },
 	{ .ban = FENCE_BAN_SELF,
 	  .then = { FENCE_REFUSE, "this node is banned: another has newer data" } },
+	/* That there is no ban proves nothing: it may have been lost, or never been written. */
+	{ .local = FENCE_CONSISTENT,
+	  .then = { FENCE_REFUSE, "the peer has not connected, and may have newer data" } },
 	{ .with = FENCE_NO_QUORUM, .then = { FENCE_WAIT, "this partition has no quorum" } },
 	{ .node = FENCE_NODE_JOINING, .then = { FENCE_WAIT, "the peer is joining the cluster" } },
-
-	/* A node that was down has an old CIB: that it contains no ban proves nothing. */
-	{ .local = FENCE_CONSISTENT,
-	  .node = FENCE_NODE_DOWN | FENCE_NODE_LOST,
-	  .then = { FENCE_REFUSE, "the peer is absent and may have newer data" } },
-	{ .local = FENCE_CONSISTENT,
-	  .with = FENCE_PEER_UPTODATE,
-	  .then = { FENCE_REFUSE, "the peer's disk is UpToDate, this one only Consistent" } },
 
 	{ .node = FENCE_NODE_DOWN,
 	  .ban = FENCE_BAN_PEER,
@@ -48,7 +41,7 @@ static const struct row {
 
 	/* The peer is a member, unless corosync has not noticed a partition yet. */
 	{ .without = FENCE_PEER_ANSWERS, .then = { FENCE_WAIT, "the peer does not answer" } },
-	{ .local = PROMOTION,
+	{ .local = FENCE_UPTODATE,
 	  .role = FENCE_ROLE_PROMOTED,
 	  .then = { FENCE_REFUSE, "the peer is promoted" } },
 	{ .role = FENCE_ROLE_PROMOTED,
@@ -82,6 +75,30 @@ struct fence_decision fence_decide(const struct fence_facts *facts)
 			return row->then;
 	}
 	return (struct fence_decision){ FENCE_WAIT, "the peer has not confirmed the ban yet" };
+}
+
+bool fence_may_give_up(const struct fence_facts *facts)
+{
+	/* A cleanup erases the history of a disk that is running, but not its score. */
+	return facts->node == FENCE_NODE_DOWN ||
+	       (facts->node == FENCE_NODE_MEMBER && facts->role == FENCE_ROLE_STOPPED &&
+		!(facts->flags & FENCE_PEER_UPTODATE));
+}
+
+bool fence_is_outdated_alone(const struct drbd_state *state)
+{
+	bool outdated = false;
+
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->peers[i].connected && !drbd_peer_is_tiebreaker(&state->peers[i]))
+			return false;
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		if (state->volumes[i].disk < DRBD_OUTDATED ||
+		    state->volumes[i].disk == DRBD_DISK_UNKNOWN)
+			return false;
+		outdated |= state->volumes[i].disk == DRBD_OUTDATED;
+	}
+	return outdated;
 }
 
 bool fence_peer_in_sync(const struct drbd_peer *peer)

@@ -76,6 +76,12 @@ struct fence_decision {
 
 struct fence_decision fence_decide(const struct fence_facts *facts);
 
+/* Whether the administrator may discard the peer's data: its disk is known not to be running. */
+bool fence_may_give_up(const struct fence_facts *facts);
+
+/* Whether the data is complete but known to be old, and no other replica is connected. */
+bool fence_is_outdated_alone(const struct drbd_state *state);
+
 /* Whether PEER is a disconnected replica that DRBD knows as Outdated. */
 bool fence_peer_is_outdated(const struct drbd_peer *peer);
 

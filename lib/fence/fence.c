@@ -198,9 +198,6 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	if (facts->local == FENCE_CONSISTENT &&
 	    fence_file_is_locked(view->opts->resource, FENCE_FILE_OVERRIDE))
 		facts->local = FENCE_UPTODATE;
-	if (facts->local == FENCE_CONSISTENT &&
-	    fence_file_is_marked(view->opts->resource, FENCE_FILE_DETACHED))
-		facts->local = FENCE_NO_DATA;
 	fence_cib_facts(view->cib, &view->rsc, view->self, view->peer, facts);
 	if (!is_quorate(view))
 		facts->flags |= FENCE_NO_QUORUM;
@@ -686,13 +683,19 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "this partition has no quorum; see ferry-fence(8), A LOST PEER");
 	fence_cib_facts(view.cib, &view.rsc, view.self, view.peer, &facts);
-	if (facts.node != FENCE_NODE_DOWN)
+	if (facts.node == FENCE_NODE_MEMBER && !fence_may_give_up(&facts))
+		return error_set(err, OCF_ERR_GENERIC, EPERM,
+				 "the disk is running on %s; let it connect, or stop it with "
+				 "crm node standby %s",
+				 view.peer, view.peer);
+	if (!fence_may_give_up(&facts))
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "%s is neither fenced nor shut down; see ferry-fence(8)",
 				 view.peer);
 	if (*check_only)
 		return 0;
-	r = outrank_lost_cib(&view, err);
+	if (facts.node == FENCE_NODE_DOWN)
+		r = outrank_lost_cib(&view, err);
 	if (r < 0)
 		return r;
 	return facts.ban == FENCE_BAN_SELF ? remove_from_ban(&view, view.peer, NULL, err) : 0;
@@ -715,6 +718,35 @@ static int give_up_peer(const struct fence_opts *opts, struct ferry_error *err)
 		       sizeof check_only, opts->deadline, err);
 }
 
+static int ban_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	struct view view = { .opts = arg };
+	g_autofree char *xpath = NULL, *ban = NULL;
+	int r = read_drbd(&view, err);
+
+	(void)reply;
+	if (r < 0)
+		return r;
+	r = read_cib(&view, err);
+	if (r < 0)
+		return r;
+	fence_file_mark_banned(&view.drbd);
+	if (fence_cib_ban(view.constraints, &view.rsc, view.self, "") != FENCE_BAN_PEER)
+		return create_ban(&view, err);
+	xpath = g_strdup_printf(BAN_XPATH, view.rsc.ban_id, view.self);
+	ban = format_ban(&view);
+	return pacemaker_replace(xpath, ban, deadline_never(), err);
+}
+
+/* An Outdated disk is promoted only by force, and DRBD then calls no handler to write the ban. */
+static int promote_outdated(const struct fence_opts *opts, struct ferry_error *err)
+{
+	const int r = bounded("writing the ban", ban_in_child, (void *)opts, NULL, 0,
+			      opts->deadline, err);
+
+	return r < 0 ? r : drbd_force_primary(opts->resource, opts->deadline, err);
+}
+
 int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err)
 {
 	ferry_autoclose int override = fence_file_lock(opts->resource, FENCE_FILE_OVERRIDE);
@@ -727,9 +759,10 @@ int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!state.exists || state.role != DRBD_SECONDARY ||
-	    fence_local_state(&state) == FENCE_NO_DATA || drbd_fully_redundant(&state))
+	    (fence_local_state(&state) == FENCE_NO_DATA && !fence_is_outdated_alone(&state)) ||
+	    drbd_fully_redundant(&state))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "not a disconnected Secondary with Consistent or UpToDate disks; "
+				 "not a disconnected Secondary with complete data; "
 				 "see drbdadm status %s",
 				 opts->resource);
 	r = for_each_lost_peer(opts, &state, check_peer_down, err);
@@ -739,7 +772,10 @@ int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err)
 	if (r < 0 || drbd_all_uptodate(&state))
 		return r;
 	/* Only a promotion makes DRBD call the handler, and record its answer. */
-	r = drbd_primary(&state, opts->deadline, err);
+	if (fence_is_outdated_alone(&state))
+		r = promote_outdated(opts, err);
+	else
+		r = drbd_primary(&state, opts->deadline, err);
 	if (r < 0)
 		return r;
 	return drbd_secondary(&state, opts->deadline, err);

@@ -21,7 +21,6 @@ static const struct statefile files[] = {
 	[FENCE_FILE_CLEAR] = { STATEFILE_RUN "/fence", ".clear", name_valid },
 	[FENCE_FILE_BANNED] = { STATEFILE_RUN "/fence", ".banned", name_valid },
 	[FENCE_FILE_TIMEOUT] = { STATEFILE_RUN "/fence", ".timeout", name_valid },
-	[FENCE_FILE_DETACHED] = { STATEFILE_LIB "/drbd", ".detached", name_valid },
 };
 
 int fence_file_lock(const char *resource, enum fence_file kind)
@@ -86,25 +85,6 @@ bool fence_file_ban_is_current(const struct drbd_state *state)
 	statefile_read(&files[FENCE_FILE_BANNED], state->resource, &noted, NULL, NULL);
 	return g_strcmp0(ids, noted) == 0 &&
 	       fence_file_is_recent(state->resource, FENCE_FILE_BANNED, BANNED_VALID_S);
-}
-
-void fence_file_track_disk(const struct drbd_state *state)
-{
-	bool detached = false;
-
-	if (!state->exists || drbd_is_tiebreaker(state))
-		return;
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		const enum drbd_disk disk = state->volumes[i].disk;
-
-		detached |= disk == DRBD_DISKLESS || disk == DRBD_DETACHING || disk == DRBD_FAILED;
-	}
-	if (!fence_file_is_marked(state->resource, FENCE_FILE_DETACHED)) {
-		if (detached)
-			fence_file_mark(state->resource, FENCE_FILE_DETACHED);
-	} else if (drbd_all_uptodate(state)) {
-		statefile_remove(&files[FENCE_FILE_DETACHED], state->resource, NULL);
-	}
 }
 
 bool fence_file_is_marked(const char *resource, enum fence_file kind)

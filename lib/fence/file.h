@@ -19,7 +19,6 @@ enum fence_file {
 	FENCE_FILE_CLEAR, /* marker: when the CIB was seen to have no ban by this node */
 	FENCE_FILE_BANNED, /* marker: when it was seen to have one */
 	FENCE_FILE_TIMEOUT, /* marker: when a promotion timed out */
-	FENCE_FILE_DETACHED, /* durable marker: the disk has failed, and not been UpToDate since */
 };
 
 /* Wait for the lock. Returns a descriptor, which the caller closes to unlock, or -errno. */
@@ -42,12 +41,6 @@ void fence_file_mark_banned(const struct drbd_state *state);
 
 /* Whether that was done within the last minute, and for the same peers. */
 bool fence_file_ban_is_current(const struct drbd_state *state);
-
-/*
- * Set or remove DETACHED. Without its disk, a node acknowledges writes that only a peer has, and
- * neither its metadata nor a ban records that. If the disk comes back Consistent, it may be stale.
- */
-void fence_file_track_disk(const struct drbd_state *state);
 
 bool fence_file_is_marked(const char *resource, enum fence_file kind);
 

@@ -2,6 +2,7 @@
 #
 # The Secondary of two nodes is fenced and comes back alone, with old data and a CIB without the
 # ban. It is not promoted until the administrator follows ferry-fence(8), A LOST PEER.
+# The guest then stays there, although the lost node returns with a CIB that has a higher epoch.
 # lab: two-node
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -16,6 +17,10 @@ ok "the Primary continues to write alone" witness_ticks r0 5
 on "$at" "cibadmin --delete --xpath \"//rsc_location[starts-with(@id, 'drbd-fence-by')]\""
 ok "an open gate prevents a demotion" no on "$at" 'ferry-drbd demote --drbd-resource r0'
 ok "but that has first restored the deleted ban" ban_exempts "$at" r0 "$at"
+ok "the Primary's CIB gets far ahead" on "$at" 'for i in $(seq 20); do
+	crm_attribute --name lab-changes --update $i || exit; done'
+ok "that CIB is on disk" wait_until "the CIB" 15 \
+	on "$at" 'grep -q "lab-changes. value=.20" /var/lib/pacemaker/cib/cib.xml && sync'
 lose_power "$at"
 
 admin_on "$peer"
@@ -32,4 +37,14 @@ ok "the administrator discards the newer data with outdate-peer" \
 ok "the guest boots" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
 none "nothing has failed" failures
 ok "this CIB outranks the lost node's" admin 'cibadmin --query | grep -qE "admin_epoch=.[0-9]{8}"'
+
+since=$(now_ms)
+boot_node "$at"
+on -t 120 "$at" "$FERRY_LAB/node/cluster start"
+ok "the lost node returns" wait_until "its disk" 30 is_on c-disk-vm1 "node1 node2"
+ok "the cluster settles" wait_dc_idle 30
+ok "its CIB does not bring its ban back" ban_exempts "$at" r0 "$peer"
+is "the guest stays on the data that was chosen" "$(locate_resource vm1)" "$peer"
+ok "the guest continues to write" witness_ticks r0 5
+ok "it has kept running: $(witness_since r0 "$since")" witness_since r0 "$since"
 test_end

@@ -25,13 +25,6 @@ static struct drbd_state with_disks(enum drbd_disk a, enum drbd_disk b, bool con
 	return drbd;
 }
 
-static int expected(enum drbd_disk worse, bool connected)
-{
-	if (worse == DRBD_UPTODATE)
-		return DISK_SCORE_UPTODATE;
-	return worse == DRBD_CONSISTENT && !connected ? DISK_SCORE_CONSISTENT : -1;
-}
-
 static void test_every_pair_of_disks(void **state)
 {
 	(void)state;
@@ -40,10 +33,12 @@ static void test_every_pair_of_disks(void **state)
 			for (int connected = 0; connected < 2; connected++) {
 				struct drbd_state drbd =
 					with_disks((enum drbd_disk)a, (enum drbd_disk)b, connected);
+				const int worse = a < b ? a : b;
 
 				assert_int_equal(disk_score(&drbd),
-						 expected((enum drbd_disk)(a < b ? a : b),
-							  connected));
+						 worse == DRBD_UPTODATE ? DISK_SCORE_UPTODATE : -1);
+				assert_int_equal(disk_awaits_peer(&drbd),
+						 worse == DRBD_CONSISTENT && !connected);
 			}
 }
 

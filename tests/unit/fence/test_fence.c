@@ -27,9 +27,7 @@ static void check_safety(const struct fence_facts *facts)
 	}
 	assert_false(facts->flags & FENCE_NO_QUORUM);
 	assert_false(facts->ban == FENCE_BAN_SELF || facts->local == FENCE_NO_DATA);
-	if (facts->local == FENCE_CONSISTENT)
-		assert_true(facts->node == FENCE_NODE_MEMBER &&
-			    !(facts->flags & FENCE_PEER_UPTODATE));
+	assert_false(facts->local == FENCE_CONSISTENT);
 	if (action == FENCE_REQUEST) {
 		assert_true(facts->node == FENCE_NODE_LOST);
 		assert_int_equal(facts->flags & (FENCE_OVERDUE | FENCE_PENDING), FENCE_OVERDUE);
@@ -75,7 +73,9 @@ static void test_decisions(void **state)
 	EXPECT(UPTODATE, DOWN, STOPPED, PEER, FENCE_OVERDUE, RELEASE);
 	EXPECT(UPTODATE, LOST, UNPROMOTED, NONE, FENCE_OVERDUE, REQUEST);
 	EXPECT(UPTODATE, MEMBER, PROMOTED, NONE, FENCE_PEER_ANSWERS, REFUSE);
-	EXPECT(CONSISTENT, MEMBER, STOPPED, PEER, confirmed, RELEASE);
+	EXPECT(CONSISTENT, MEMBER, STOPPED, PEER, confirmed, REFUSE);
+	EXPECT(CONSISTENT, MEMBER, STOPPED, NONE, FENCE_PEER_ANSWERS, REFUSE);
+	EXPECT(UPTODATE, MEMBER, STOPPED, PEER, confirmed, RELEASE);
 	EXPECT(CONSISTENT, DOWN, STOPPED, PEER, 0, REFUSE);
 	EXPECT(PRIMARY, MEMBER, PROMOTING, PEER, confirmed, WAIT);
 	EXPECT(PRIMARY, MEMBER, PROMOTED, NONE, FENCE_PEER_ANSWERS | FENCE_PEER_FIRST, WAIT);
@@ -322,6 +322,31 @@ static void test_replica_that_is_behind_needs_a_ban(void **state)
 	assert_false(fence_is_ahead(&drbd));
 }
 
+static void test_what_outdate_peer_accepts(void **state)
+{
+	struct fence_facts facts = { .node = FENCE_NODE_MEMBER, .role = FENCE_ROLE_UNPROMOTED };
+	struct drbd_state drbd;
+
+	(void)state;
+	assert_false(fence_may_give_up(&facts));
+	facts.role = FENCE_ROLE_STOPPED;
+	assert_true(fence_may_give_up(&facts));
+	facts.flags = FENCE_PEER_UPTODATE;
+	assert_false(fence_may_give_up(&facts));
+	facts = (struct fence_facts){ .node = FENCE_NODE_LOST, .role = FENCE_ROLE_STOPPED };
+	assert_false(fence_may_give_up(&facts));
+
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "exists resource name:r0 role:Secondary suspended:no");
+	feed(&drbd, "exists device name:r0 volume:0 minor:0 disk:Outdated");
+	feed(&drbd, "exists device name:r0 volume:1 minor:1 disk:Inconsistent");
+	assert_false(fence_is_outdated_alone(&drbd));
+	feed(&drbd, "change device name:r0 volume:1 minor:1 disk:Outdated");
+	assert_true(fence_is_outdated_alone(&drbd));
+	feed(&drbd, "exists connection name:r0 peer-node-id:2 conn-name:c connection:Connected");
+	assert_false(fence_is_outdated_alone(&drbd));
+}
+
 static int require_fencing(const char *property, const char *value, const char *resources)
 {
 	static const char format[] = "<configuration><crm_config><cluster_property_set>"
@@ -371,6 +396,7 @@ int main(void)
 		cmocka_unit_test(test_no_detach_with_requests_in_flight),
 		cmocka_unit_test(test_standalone_primary_needs_a_ban),
 		cmocka_unit_test(test_replica_that_is_behind_needs_a_ban),
+		cmocka_unit_test(test_what_outdate_peer_accepts),
 		cmocka_unit_test(test_require_fencing),
 	};
 
