@@ -117,6 +117,12 @@ static int promote(const struct disk_opts *opts, struct drbd_watch *watch, struc
 
 	/* In this order, because the loss of a Primary can leave this disk Consistent. */
 	wait_for_peer_demotion(opts, watch, &state);
+	/* DRBD would not refuse if somebody has set allow-two-primaries. */
+	if (!opts->during_migration && state.role != DRBD_PRIMARY && drbd_any_peer_primary(&state))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: cannot promote: a peer is Primary; "
+				 "demote it on the other node first",
+				 opts->resource);
 	wait_for_resync(opts, watch, &state);
 	/* DRBD 9 may be about to make a Consistent disk UpToDate. If not, the handler refuses. */
 	if (disk_score(&state) < 0 && !disk_awaits_peer(&state)) {

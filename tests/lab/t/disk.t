@@ -87,7 +87,7 @@ drbd node1 monitor
 expect_result "Primary is 8" 8 Primary
 drbd node2 promote
 expect_result "promotion is refused while the peer is Primary" 1 \
-	'ocf-exit-reason:.*\(-1\).*demote it on the other node'
+	'ocf-exit-reason:.*a peer is Primary; demote it on the other node'
 drbd node2 monitor
 expect_result "the refused promotion leaves the node Secondary" 0
 

@@ -23,6 +23,7 @@
 static struct drbd_state drbd;
 static enum handoff unconfirmed;
 static unsigned int promotions, waits, gate_opens;
+static bool peer_stays_primary;
 
 WRAP(enum handoff, handoff_file_read, enum handoff_object object, const char *resource,
      bool *ret_fresh)
@@ -96,7 +97,8 @@ WRAP(int, drbd_watch_until, struct drbd_watch *watch,
 {
 	if (done && !done(&drbd, arg)) {
 		waits++;
-		drbd.peers[0].role = DRBD_SECONDARY;
+		if (!peer_stays_primary)
+			drbd.peers[0].role = DRBD_SECONDARY;
 	}
 	*ret_state = drbd;
 	return !done || done(&drbd, arg) ? 0 : -ETIMEDOUT;
@@ -138,6 +140,7 @@ WRAP(pid_t, virt_find_instance, const char *domain, const char *uuid)
 
 static void given_disk(enum drbd_role role, unsigned int volumes)
 {
+	peer_stays_primary = false;
 	drbd_state_init(&drbd, "r0");
 	drbd.exists = drbd.initial_done = true;
 	drbd.role = role;
@@ -213,6 +216,18 @@ static void test_promotion_needs_data(void **state)
 	assert_int_equal(drbd.role, DRBD_SECONDARY);
 }
 
+/* With allow-two-primaries left on, the kernel would agree. */
+static void test_no_promotion_beside_a_primary(void **state)
+{
+	const struct disk_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
+
+	given_disk(DRBD_SECONDARY, 1);
+	drbd.peers[0].role = DRBD_PRIMARY;
+	peer_stays_primary = true;
+	assert_int_equal(disk_promote(&opts, NULL), -EBUSY);
+	assert_int_equal(promotions, 0);
+}
+
 static void test_early_promotion_needs_release(void **state)
 {
 	const struct disk_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
@@ -261,6 +276,7 @@ int main(void)
 		cmocka_unit_test(test_a_promotion_of_some_volumes),
 		cmocka_unit_test(test_returning_guest),
 		cmocka_unit_test(test_promotion_needs_data),
+		cmocka_unit_test(test_no_promotion_beside_a_primary),
 		cmocka_unit_test(test_early_promotion_needs_release),
 		cmocka_unit_test(test_gate_needs_primary),
 	};
