@@ -159,7 +159,7 @@ static char *describe_user(const struct colo_opts *opts, const char *dir, const 
 			g_autofree char *path = NULL, *other = NULL;
 
 			if (get_path(opts, &def->disks[i], deadline, &path, NULL) == 0 &&
-			    blockdev_get_id(path, &other) == 0 && strcmp(id, other) == 0)
+			    blockdev_get_id(path, &other) == 0 && blockdev_ids_overlap(id, other))
 				return g_strconcat("is a disk of the domain ", def->name, NULL);
 		}
 	}

@@ -21,6 +21,7 @@
 #define ZVOL_NAME_SIZE 256
 #define BLKZNAME _IOR(0x12, 125, char[ZVOL_NAME_SIZE])
 
+#define PARTITION_AT ", partition at sector "
 #define ZFS_TIMEOUT_MS 60000
 
 /* Uses the kernel's name for the device: links in /dev/block exist only where udev runs. */
@@ -205,14 +206,12 @@ static int get_zvol_guid(const char *path, char **ret_guid)
 }
 
 /* Device numbers change with a boot. A device that has no ID is known by its place on the bus. */
-static int get_device_id(const char *path, const struct statx *st, char **ret_id)
+static int get_disk_id(const char *path, const char *dir, char **ret_id)
 {
 	static const char *const uuids[] = { "dm/uuid", "md/uuid",	  "wwid", "device/wwid",
 					     "../wwid", "../device/wwid", NULL };
 	static const char *const names[] = { "serial", "../serial", "../md/uuid", "dm/name", NULL };
 	static const char *const loops[] = { "loop/backing_file", "../loop/backing_file", NULL };
-	g_autofree char *dir =
-		g_strdup_printf("/sys/dev/block/%u:%u", st->stx_rdev_major, st->stx_rdev_minor);
 	g_autofree char *id = read_attribute(dir, uuids), *file = read_attribute(dir, loops);
 	g_autofree char *place = g_file_read_link(dir, NULL), *text = NULL;
 	int r = 0;
@@ -239,6 +238,30 @@ static int get_device_id(const char *path, const struct statx *st, char **ret_id
 	text = g_strescape(g_strchomp(id), NULL);
 	*ret_id = g_strconcat("device ", text, NULL);
 	return 0;
+}
+
+static int get_device_id(const char *path, const struct statx *st, char **ret_id)
+{
+	static const char *const starts[] = { "start", NULL };
+	g_autofree char *dir =
+		g_strdup_printf("/sys/dev/block/%u:%u", st->stx_rdev_major, st->stx_rdev_minor);
+	g_autofree char *start = read_attribute(dir, starts), *disk = NULL;
+	const int r = get_disk_id(path, dir, &disk);
+
+	if (r < 0)
+		return r;
+	*ret_id = start ? g_strconcat(disk, PARTITION_AT, start, NULL) : take_ptr(disk);
+	return 0;
+}
+
+static bool is_partition_of(const char *id, const char *disk)
+{
+	return g_str_has_prefix(id, disk) && g_str_has_prefix(id + strlen(disk), PARTITION_AT);
+}
+
+bool blockdev_ids_overlap(const char *a, const char *b)
+{
+	return strcmp(a, b) == 0 || is_partition_of(a, b) || is_partition_of(b, a);
 }
 
 int blockdev_get_id(const char *path, char **ret_id)

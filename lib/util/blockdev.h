@@ -36,3 +36,6 @@ bool blockdev_holder(unsigned int major, unsigned int minor, char *buf, size_t s
  * -errno. The caller frees *RET_ID.
  */
 int blockdev_get_id(const char *path, char **ret_id);
+
+/* Whether two such IDs are equal, or are those of a disk and one of its partitions. */
+bool blockdev_ids_overlap(const char *a, const char *b);

@@ -174,6 +174,28 @@ else
 	skip "a loop device with another file" "no loop device"
 fi
 
+# link_partition NUMBER: let /srv/partition be that partition of $loop
+link_partition() {
+	rm -f /srv/partition &&
+		mknod -m 666 /srv/partition b $(tr : ' ' <"/sys/class/block/${loop##*/}p$1/dev")
+}
+new_node
+truncate -s 8M /srv/partitioned.img
+if loop=$(losetup --find --show --partscan /srv/partitioned.img 2>/dev/null) &&
+	addpart "$loop" 1 2048 4096 && addpart "$loop" 2 8192 4096 && link_partition 1; then
+	echo data >/srv/partition
+	guest "$(disk block "dev='/srv/partition'")" >/etc/ferry/vm1.xml
+	step boot
+	check "a guest boots from a partition" virsh -q destroy vm1
+	link_partition 2 && echo other >/srv/partition
+	step boot
+	expect_output "but not from the next one" "is not the disk that the guest last had"
+	virsh -q destroy vm1 >/dev/null 2>&1
+else
+	skip "another partition under the same name" "no partitions on a loop device"
+fi
+[ -z "$loop" ] || losetup -d "$loop"
+
 new_node
 accepted "a missing image"
 fill
