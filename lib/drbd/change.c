@@ -22,6 +22,7 @@
 
 #define WEAK_FENCING "dont-care|resource-only"
 #define RETRY_MS 200
+#define RESUME_SYNC_MS 5000 /* even after the deadline, or later resyncs would not start */
 #define PEER_DEMOTE_MS 5000 /* how long to wait for a peer's demotion to become visible */
 
 /* Absolute values of enum drbd_state_rv and enum drbd_ret_code in linux/drbd.h */
@@ -136,16 +137,63 @@ int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err)
 	return r;
 }
 
+/* SETTINGS is from drbd_show(), and VALUES is a regular expression. */
+static bool has_setting(const char *settings, const char *name, const char *values)
+{
+	g_autofree char *pattern = g_strdup_printf("^\\s*%s\\s+(%s);", name, values);
+
+	return g_regex_match_simple(pattern, settings, G_REGEX_MULTILINE, 0);
+}
+
+/* Whether the kernel is known to wait for the fence-peer handler of every peer. */
+static bool has_fencing(const char *resource, struct ferry_deadline deadline)
+{
+	g_autofree char *settings = NULL;
+
+	return drbd_show(resource, deadline, &settings, NULL) == 0 &&
+	       !has_setting(settings, "fencing", WEAK_FENCING);
+}
+
+/*
+ * DRBD 9 attaches a disk as UpToDate unless its metadata notes a fencing policy, and it writes that
+ * note only at a state change. So cause one, unless a connection or a resync is still to do that.
+ */
+static int record_fencing(const char *resource, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	char peer[16], volume[16];
+	const char *argv[] = { drbd_setup_program(), "pause-sync", resource, peer, volume, NULL };
+	struct drbd_state state;
+	int r;
+
+	if (drbd_module_major() < 9)
+		return 0;
+	r = drbd_get_state(resource, deadline, &state, err);
+	if (r < 0 || !drbd_fully_redundant(&state))
+		return r;
+	snprintf(peer, sizeof peer, "%d", state.peers[0].node_id);
+	snprintf(volume, sizeof volume, "%d", state.volumes[0].volume);
+	/* If somebody has paused it already, resuming is the state change. */
+	run_checked(argv, deadline, NULL, NULL);
+	argv[1] = "resume-sync";
+	return run_checked(argv, deadline_in(RESUME_SYNC_MS), NULL, err);
+}
+
 static int up_or_adjust(const char *file, const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
 	struct drbd_state state;
+	bool had_fencing;
 	int r = drbd_get_state(resource, deadline, &state, err);
 
 	if (r < 0)
 		return r;
+	if (!state.exists)
+		return run_drbdadm(file, "up", resource, deadline, err);
+	had_fencing = has_fencing(resource, deadline);
 	/* An earlier start may have been killed halfway: adjust completes it. */
-	return run_drbdadm(file, state.exists ? "adjust" : "up", resource, deadline, err);
+	r = run_drbdadm(file, "adjust", resource, deadline, err);
+	return r < 0 || had_fencing ? r : record_fencing(resource, deadline, err);
 }
 
 int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
@@ -252,23 +300,6 @@ int drbd_restore_quorum(const char *resource, struct ferry_deadline deadline,
 	return r < 0 || !conf.quorum[0] ? r : set_quorum(resource, conf.quorum, deadline, err);
 }
 
-/* SETTINGS is from drbd_show(), and VALUES is a regular expression. */
-static bool has_setting(const char *settings, const char *name, const char *values)
-{
-	g_autofree char *pattern = g_strdup_printf("^\\s*%s\\s+(%s);", name, values);
-
-	return g_regex_match_simple(pattern, settings, G_REGEX_MULTILINE, 0);
-}
-
-/* Whether the kernel is known to wait for the fence-peer handler of every peer. */
-static bool has_fencing(const char *resource, struct ferry_deadline deadline)
-{
-	g_autofree char *settings = NULL;
-
-	return drbd_show(resource, deadline, &settings, NULL) == 0 &&
-	       !has_setting(settings, "fencing", WEAK_FENCING);
-}
-
 int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
@@ -285,8 +316,11 @@ int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
 	if (r == 0 && conf.protocol == 'C' && has_setting(settings, "protocol", "A|B"))
 		r = set_options(resource, "net-options", "--protocol=C", NULL, deadline, err);
 	if (r == 0 && strcmp(conf.fencing, "dont-care") != 0 &&
-	    has_setting(settings, "fencing", WEAK_FENCING))
+	    has_setting(settings, "fencing", WEAK_FENCING)) {
 		r = set_options(resource, fencing_command, policy, NULL, deadline, err);
+		if (r == 0)
+			r = record_fencing(resource, deadline, err);
+	}
 	if (r == 0 && !conf.auto_promote && has_setting(settings, "auto-promote", "yes"))
 		r = set_options(resource, "resource-options", "--auto-promote=no", NULL, deadline,
 				err);

@@ -23,6 +23,10 @@ ok "convert: the running guest is converted" convert_guest node1 vm1 --peer node
 ok "convert: Pacemaker has it, and it is redundant" is_protected vm1 node1
 is "convert: it has the same QEMU" "$(on node1 cat /run/libvirt/qemu/vm1.pid)" "$pid"
 ok "convert: it writes to DRBD" witness_ticks vg0 5
+# Without MDF_PEER_FENCING (4), the disk would come up UpToDate after a crash.
+! has_drbd9 node1 || ok "convert: DRBD 9's metadata notes the fencing policy" \
+	prints '^[[:space:]]+flags 0x.*[4-7C-Fc-f];' \
+	on node1 'drbdmeta --force 99 v09 /dev/vg0/vm1-drbd0 internal dump-md'
 stop_if_failed
 start=$(now_ms)
 
