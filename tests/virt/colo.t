@@ -176,8 +176,8 @@ fi
 
 # link_partition NUMBER: let /srv/partition be that partition of $loop
 link_partition() {
-	rm -f /srv/partition &&
-		mknod -m 666 /srv/partition b $(tr : ' ' <"/sys/class/block/${loop##*/}p$1/dev")
+	IFS=: read -r major minor <"/sys/class/block/${loop##*/}p$1/dev" &&
+		rm -f /srv/partition && mknod -m 666 /srv/partition b "$major" "$minor"
 }
 new_node
 truncate -s 8M /srv/partitioned.img

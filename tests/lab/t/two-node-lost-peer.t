@@ -17,6 +17,7 @@ ok "the Primary continues to write alone" witness_ticks r0 5
 on "$at" "cibadmin --delete --xpath \"//rsc_location[starts-with(@id, 'drbd-fence-by')]\""
 ok "an open gate prevents a demotion" no on "$at" 'ferry-drbd demote --drbd-resource r0'
 ok "but that has first restored the deleted ban" ban_exempts "$at" r0 "$at"
+# shellcheck disable=SC2016 # expanded on the node
 ok "the Primary's CIB gets far ahead" on "$at" 'for i in $(seq 20); do
 	crm_attribute --name lab-changes --update $i || exit; done'
 ok "that CIB is on disk" wait_until "the CIB" 15 \
