@@ -274,6 +274,8 @@ libferry_a_SOURCES += \
 	lib/container/oci.c \
 	lib/container/podman.c \
 	lib/container/podman_inspect.c \
+	lib/container/shares.c \
+	lib/container/shares.h \
 	lib/container/validate.c
 
 libferry_a_SOURCES += \

@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #include "lib/catalog/command.h"
 #include "lib/catalog/replicate.h"
@@ -16,6 +15,7 @@
 #include "lib/checkpoint/store_dir.h"
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
+#include "lib/container/shares.h"
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
 #include "lib/util/bounded.h"
@@ -516,81 +516,6 @@ static int flush_mounts(const struct container *ct, struct ferry_error *err)
 	return 0;
 }
 
-static bool is_on_shared_storage(const char *path)
-{
-	g_autofree char *inside = g_strconcat(path, "/.", NULL); /* triggers an automount */
-
-	return io_is_on_file_system(access(inside, F_OK) == 0 ? inside : path, IO_SHARED_TYPES);
-}
-
-/* A running container keeps the directory that a later mount hides, but a restored one does not. */
-static int check_hidden_paths(const struct container *ct, struct ferry_error *err)
-{
-	g_autofree char *file = g_strdup_printf("/proc/%d/mountinfo", (int)ct->info.pid);
-	g_auto(GStrv) paths = g_strsplit(ct->info.writable_paths, "\n", 0);
-	g_autofree char *mounts = NULL;
-	g_autoptr(GError) error = NULL;
-
-	for (char **path = paths; *path; path++) {
-		g_autofree char *device = NULL;
-		struct stat st;
-
-		if (!g_path_is_absolute(*path) || !is_on_shared_storage(*path))
-			continue;
-		if (stat(*path, &st) < 0)
-			return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", *path,
-					 strerror(errno));
-		if (!mounts && !g_file_get_contents(file, &mounts, NULL, &error))
-			return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
-		device = g_strdup_printf("^\\d+ \\d+ %u:%u ", major(st.st_dev), minor(st.st_dev));
-		if (!g_regex_match_simple(device, mounts, G_REGEX_MULTILINE | G_REGEX_RAW, 0))
-			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "%s was mounted after the container's start, so its "
-					 "memory "
-					 "belongs to other files",
-					 *path);
-	}
-	return 0;
-}
-
-static void note_shared_paths(struct container *ct)
-{
-	g_auto(GStrv) paths = g_strsplit(ct->info.writable_paths, "\n", 0);
-	struct dump_format *format = &ct->state.format;
-
-	format->shared_paths[0] = '\0';
-	format->local_paths[0] = '\0';
-	for (char **path = paths; *path; path++) {
-		if (!g_path_is_absolute(*path))
-			continue;
-		if (is_on_shared_storage(*path))
-			path_list_add(format->shared_paths, *path);
-		else
-			path_list_add(format->local_paths, *path);
-	}
-}
-
-static int check_shared_paths(const struct container *ct, struct ferry_error *err)
-{
-	g_auto(GStrv) paths = g_strsplit(ct->state.format.shared_paths, "\n", 0);
-	g_auto(GStrv) local = g_strsplit(ct->state.format.local_paths, "\n", 0);
-
-	for (char **path = paths; *path; path++)
-		if (!is_on_shared_storage(*path))
-			return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
-					 "%s was on a shared file system when the container was "
-					 "saved; mount that on this node",
-					 *path);
-	for (char **path = local; *path; path++)
-		if (is_on_shared_storage(*path))
-			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "checkpoint is stale: %s is on a shared file system, "
-					 "which "
-					 "the container did not have",
-					 *path);
-	return 0;
-}
-
 static int dump_running(const struct save *save, struct ferry_error *err)
 {
 	struct container *ct = save->ct;
@@ -603,8 +528,9 @@ static int dump_running(const struct save *save, struct ferry_error *err)
 				 "%s: not enough space for the dump: need %llu bytes, have %llu",
 				 CONTAINER_STAGING, (unsigned long long)needed,
 				 (unsigned long long)available);
-	note_shared_paths(ct);
-	r = podman_check_volumes(ct, err);
+	r = shares_note(ct, &ct->state.format, err);
+	if (r == 0)
+		r = podman_check_volumes(ct, err);
 	if (r == 0)
 		r = note_mounts(ct, err);
 	if (r == 0)
@@ -675,13 +601,22 @@ static int write_checkpoint(struct container *ct, const char *target, struct fer
 	return r;
 }
 
+/* A running container keeps the directory that a later mount hides, but a restored one does not. */
+static int check_hidden_volumes(const struct container *ct, struct ferry_error *err)
+{
+	struct dump_format format;
+	const int r = shares_note(ct, &format, err);
+
+	return r < 0 ? r : shares_check_added(&format, err);
+}
+
 int container_save(struct container *ct, const char *target, struct ferry_error *err)
 {
 	const bool running = container_is_active(ct);
 	int r = running ? container_check_current(ct, err) : 0;
 
 	if (r == 0 && running)
-		r = check_hidden_paths(ct, err);
+		r = check_hidden_volumes(ct, err);
 	if (r == 0)
 		r = container_check_writes(ct, err);
 	if (r < 0)
@@ -829,6 +764,32 @@ static int extract_pre_dump(const struct container *ct, const char *signature,
 	return r < 0 ? r : extract(ct, PART_PRE_DUMP, &manifest, err);
 }
 
+/* Then a difference between the nodes is this node's fault, and no reason to give up the memory. */
+static bool can_return(const struct container *ct, const struct manifest *manifest)
+{
+	struct cluster_membership members;
+
+	return strcmp(manifest->node, ct->opts->node) != 0 &&
+	       (cluster_get_membership(ct->deadline, &members, NULL) < 0 ||
+		cluster_has_node(&members, manifest->node));
+}
+
+static int check_shares(const struct container *ct, const struct manifest *manifest,
+			struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = shares_check_kept(&ct->state.format, err);
+
+	if (r < 0)
+		return r;
+	r = shares_check_added(&ct->state.format, &cause);
+	if (r == -ESTALE && can_return(ct, manifest))
+		return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
+				 "%s on %s; start it there, or discard its checkpoint", cause.text,
+				 manifest->node);
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+}
+
 static int extract_all(struct container *ct, const struct manifest *manifest,
 		       enum part *ret_damaged, struct ferry_error *err)
 {
@@ -843,7 +804,7 @@ static int extract_all(struct container *ct, const struct manifest *manifest,
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
 	ct->state.format = dump_format_from_json(format);
-	r = check_shared_paths(ct, err);
+	r = check_shares(ct, manifest, err);
 	if (r < 0)
 		return r;
 	if (ct->state.format.incremental) {

@@ -11,6 +11,7 @@
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
 #include "lib/container/network.h"
+#include "lib/container/shares.h"
 #include "lib/owner/cib.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -773,12 +774,19 @@ static int discard(const struct owner_guest *guest, struct ferry_error *err)
 	return container_discard_dump(guest->opaque, err);
 }
 
+static int create(const struct container *ct, struct ferry_error *err)
+{
+	const int r = ct->driver->create(ct, err);
+
+	return r < 0 ? r : shares_check_mounted(ct, err);
+}
+
 static int reserve(struct owner_guest *guest, struct ferry_error *err)
 {
 	const struct container *ct = guest->opaque;
 
 	guest->meta = ct->state.meta;
-	return ct->driver->create(ct, err);
+	return create(ct, err);
 }
 
 static struct owner_guest get_guest(struct container *ct)
@@ -938,7 +946,7 @@ int container_resume(struct container *ct, bool no_boot, struct ferry_error *err
 		ct->state.meta = (struct run_meta){ .state = RUN_META_RESERVED };
 		r = container_write_state(ct, err);
 		if (r == 0)
-			r = ct->driver->create(ct, err);
+			r = create(ct, err);
 		if (r < 0)
 			return r;
 	}

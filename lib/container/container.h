@@ -60,8 +60,8 @@ struct dump_format {
 	bool incremental; /* it refers to pages of the pre-dump */
 	bool tcp_established; /* connections were dumped; otherwise a restore closes them */
 	char apparmor_profile[NAME_SIZE]; /* that podman has confined it with, or "" */
-	char shared_paths[PATH_MAX]; /* those writable_paths that were on shared file systems */
-	char local_paths[PATH_MAX]; /* the others */
+	char shared_paths[PATH_MAX]; /* shared file systems at or below writable_paths */
+	char local_paths[PATH_MAX]; /* those writable_paths that provably were on none */
 };
 
 /* What one action leaves for the next, in /run/ferry/container/NAME.json. */
@@ -101,6 +101,7 @@ struct container_info {
 	char criu_dir[PATH_MAX]; /* CRIU's working directory, with its logs; "" if there is none */
 	bool address_moves; /* it has its own network namespace, with the same address everywhere */
 	char writable_paths[PATH_MAX]; /* of this node, that it has mounted; one on each line */
+	char writable_targets[PATH_MAX]; /* where it has mounted each of them */
 
 	/* podman only */
 	char image[NAME_SIZE]; /* the ID */

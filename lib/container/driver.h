@@ -81,6 +81,18 @@ static inline void path_list_add(char list[PATH_MAX], const char *path)
 	g_strlcat(list, path, PATH_MAX);
 }
 
+/* Add to both of INFO's lists, or to neither. */
+static inline void info_add_writable(struct container_info *info, const char *source,
+				     const char *target)
+{
+	if (source[0] != '/' || !target[0] || strchr(source, '\n') || strchr(target, '\n') ||
+	    strlen(info->writable_paths) + strlen(source) + 1 >= PATH_MAX ||
+	    strlen(info->writable_targets) + strlen(target) + 1 >= PATH_MAX)
+		return;
+	path_list_add(info->writable_paths, source);
+	path_list_add(info->writable_targets, target);
+}
+
 /* An argument vector that ends with NULL and owns its strings. */
 GPtrArray *command_new(const char *program);
 

@@ -122,12 +122,13 @@ static void read_writable_paths(struct json_object *config, struct container_inf
 	struct json_object *mounts = json_object_object_get(config, "mounts");
 
 	if (!json_get_bool(json_object_object_get(config, "root"), "readonly"))
-		path_list_add(info->writable_paths, bundle_root(config));
+		info_add_writable(info, bundle_root(config), "/");
 	for (size_t i = 0; i < json_array_length(mounts); i++) {
 		struct json_object *mount = json_object_array_get_idx(mounts, i);
 
 		if (bundle_is_writable_bind(mount))
-			path_list_add(info->writable_paths, json_get_string(mount, "source"));
+			info_add_writable(info, json_get_string(mount, "source"),
+					  json_get_string(mount, "destination"));
 	}
 }
 

@@ -141,8 +141,8 @@ static void read_volumes(struct json_object *root, struct container_info *info)
 		const char *source = json_get_string(mount, "Source");
 		g_autofree char *suffix = g_strdup_printf("/%s/_data", name);
 
-		if (!name[0] && is_absolute(source) && json_get_bool(mount, "RW"))
-			path_list_add(info->writable_paths, source);
+		if (!name[0] && json_get_bool(mount, "RW"))
+			info_add_writable(info, source, json_get_string(mount, "Destination"));
 		if (strcmp(json_get_string(mount, "Type"), "volume") != 0)
 			continue;
 		if (is_id(name) && g_str_has_suffix(source, suffix))

@@ -437,7 +437,7 @@ mount_share() {
 	import ctypes, os, struct
 	fd = os.open("/dev/fuse", os.O_RDWR)
 	options = b"fd=%d,rootmode=40000,user_id=0,group_id=0" % fd
-	assert ctypes.CDLL(None).mount(b"share", b"/run/share", b"fuse.share", 0, options) == 0
+	assert ctypes.CDLL(None).mount(b"share", b"/run/vol/share", b"fuse.share", 0, options) == 0
 	INIT, GETATTR, ENOSYS = 26, 3, 38
 	replies = {INIT: struct.pack("II56x", 7, 23),
 		GETATTR: struct.pack("16xQ52xI24x", 1, 0o40755)}
@@ -449,28 +449,69 @@ mount_share() {
 			os.write(fd, struct.pack("IiQ", 16 + len(reply), error, unique) + reply)
 	' >/dev/null 2>&1
 }
-start_on_share() {
-	agent start && edit '.Mounts = [{Type: "bind", RW: true, Source: "/run/share"}]'
+# start_on [DIRECTORY]: the container has the mounts that the node has now
+start_on() {
+	agent start && edit "{Type: \"bind\", RW: true, Source: \"${1:-/run/vol/share}\"} as \$m |
+		.Mounts = [\$m + {Destination: \$m.Source}]"
 }
-mkdir /run/share
-if mount_share; then
-	start_on_share && agent stop && changes >/dev/null
-	returns "a container on a share is restored" 0 start on_stale=fail
+# restores WHAT
+restores() {
+	changes >/dev/null
+	returns "$1" 0 start on_stale=fail
 	check "from its checkpoint" grep '^container restore' /run/runtime/calls
-	agent stop stop_mode=destroy && umount /run/share
+	agent stop stop_mode=destroy
+}
+share=/run/vol/share
+node2=CRM_meta_on_node=node2
+mkdir /run/vol && mount -t tmpfs volume /run/vol && mkdir $share && mount -t tmpfs below $share
+if mount_share; then
+	umount $share
+	for volume in $share /run/vol; do
+		mount_share && start_on $volume && agent stop
+		restores "$volume: a container with a share is restored"
 
-	start_on_share && agent stop && mount_share
-	returns "one that ran without its share is not restored onto it" 1 start on_stale=fail
-	expect_output "it says why" "/run/share is on a shared file system, which"
-	agent stop stop_mode=destroy && umount /run/share
+		start_on $volume && umount $share && agent stop && mount_share
+		restores "$volume: also if the node had unmounted that before the dump"
 
-	start_on_share && mount_share
-	returns "the share is mounted under a running container: stop" 0 stop on_full=fail
-	expect_output "it is not saved" "/run/share was mounted after the container's start"
-	umount /run/share
+		start_on $volume && agent stop && umount $share
+		returns "$volume: not without the share" 1 start
+		agent stop && mount_share
+		restores "$volume: that keeps the checkpoint"
+		umount $share
+
+		start_on $volume && agent stop && mount_share
+		returns "$volume: another node does not restore it onto a new share" 1 start $node2
+		expect_output "it says why" "did not have on node1" "checkpoint is kept"
+		agent stop $node2
+		returns "$volume: nor does its own" 1 start on_stale=fail
+		expect_output "it says why" "$share is on a shared file system, which"
+		agent stop stop_mode=destroy && umount $share
+
+		start_on $volume && mount_share
+		returns "$volume: the share is mounted while it runs: stop" 0 stop on_full=fail
+		expect_output "it is not saved" "shut down: $share is on a shared file system"
+		umount $share
+	done
 else
 	skip "a share that is mounted late" "it needs FUSE and python3"
 fi
+umount $share
+
+echo "server:/export $share nfs defaults 0 0" >/etc/fstab
+for volume in $share $share/redis /run/vol; do
+	returns "$volume: no fresh start without a share of fstab" 1 start \
+		"run_opts=-v $volume:/data" mount_points=$volume
+	expect_output "it says why" "$share is not mounted"
+	check "nothing has run" not runs
+	agent stop stop_mode=destroy
+done
+returns "other volumes do not need it" 0 start "run_opts=-v ${share}d:/data"
+agent stop stop_mode=destroy
+mount -t tmpfs share $share
+returns "it starts once that is mounted" 0 start "run_opts=-v $share:/data"
+agent stop stop_mode=destroy
+umount $share
+: >/etc/fstab
 
 overlay=run_opts=--volume=/srv:/data:O
 agent start $overlay

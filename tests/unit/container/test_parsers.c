@@ -70,7 +70,8 @@ static void other_states(void **state)
 	assert_false(inspect("redis", "\"CMD\"", "\"NONE\"").has_healthcheck);
 	assert_string_equal(inspect("redis", "\"volume\"", "\"bind\"").named_volume, "");
 	assert_non_null(strstr(inspect("redis", "\"Mounts\":[",
-				       "\"Mounts\":[{\"Source\":\"/a\",\"RW\":true},")
+				       "\"Mounts\":[{\"Source\":\"/a\",\"Destination\":\"/b\","
+				       "\"RW\":true},")
 				       .writable_paths,
 			       "/a"));
 }

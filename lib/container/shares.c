@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which of a container's volumes are on shared file systems. */
+#include "lib/container/shares.h"
+
+#include <errno.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/container/driver.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+
+#define FSTAB "/etc/fstab"
+#define NODE_MOUNTS "/proc/self/mounts"
+
+/* In fstab, some have other names. */
+#define SHARE_PATTERN "^(" IO_SHARED_TYPES "|glusterfs)$"
+
+struct mount {
+	char *dir;
+	bool shared, writable;
+	bool optional; /* the node may be up without it */
+};
+
+static void mount_free(void *arg)
+{
+	struct mount *mount = arg;
+
+	g_free(mount->dir);
+	g_free(mount);
+}
+
+/* FILE has the format of fstab(5). The caller frees *RET_MOUNTS, even after an error. */
+static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_error *err)
+{
+	FILE *stream = setmntent(file, "re");
+	const struct mntent *entry;
+	bool failed;
+
+	*ret_mounts = g_ptr_array_new_with_free_func(mount_free);
+	if (!stream)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", file, strerror(errno));
+	while ((entry = getmntent(stream))) {
+		struct mount *mount = g_new(struct mount, 1);
+
+		mount->dir = g_canonicalize_filename(entry->mnt_dir, "/");
+		mount->shared =
+			g_regex_match_simple(SHARE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
+		mount->writable = !hasmntopt(entry, "ro");
+		mount->optional = hasmntopt(entry, "noauto") || hasmntopt(entry, "nofail");
+		g_ptr_array_add(*ret_mounts, mount);
+	}
+	failed = ferror(stream);
+	endmntent(stream);
+	return failed ? error_set(err, OCF_ERR_GENERIC, EIO, "%s: cannot read it", file) : 0;
+}
+
+/* The last mount on DIR, which hides the others, or NULL. */
+static const struct mount *find_mount(const GPtrArray *mounts, const char *dir)
+{
+	for (unsigned int i = mounts->len; i-- > 0;) {
+		const struct mount *mount = mounts->pdata[i];
+
+		if (strcmp(mount->dir, dir) == 0)
+			return mount;
+	}
+	return NULL;
+}
+
+/* The rest of PATH if that is strictly below DIR, else NULL. Both are canonical. */
+static const char *path_below(const char *path, const char *dir)
+{
+	const size_t len = strcmp(dir, "/") == 0 ? 0 : strlen(dir);
+
+	return strncmp(path, dir, len) == 0 && path[len] == '/' && path[len + 1] ? path + len
+										 : NULL;
+}
+
+/* Without symbolic links, if PATH exists. The caller frees the result. */
+static char *resolve(const char *path)
+{
+	char real[PATH_MAX];
+
+	return g_canonicalize_filename(realpath(path, real) ? real : path, "/");
+}
+
+static bool is_on_share(const char *path)
+{
+	g_autofree char *inside = g_strconcat(path, "/.", NULL); /* triggers an automount */
+
+	return io_is_on_file_system(access(inside, F_OK) == 0 ? inside : path, IO_SHARED_TYPES);
+}
+
+static int check_unused(const struct container *ct, const struct mount *share, const char *dir,
+			struct ferry_error *err)
+{
+	struct container_info info;
+	g_auto(GStrv) paths = NULL;
+	int r = ct->driver->query(ct, &info, err);
+
+	if (r < 0)
+		return r;
+	paths = g_strsplit(info.writable_paths, "\n", 0);
+	for (char **path = paths; *path; path++) {
+		g_autofree char *real = resolve(*path);
+
+		if (strcmp(real, dir) == 0 || path_below(real, dir) ||
+		    (path_below(dir, real) && share->writable && !share->optional))
+			return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
+					 "%s is not mounted, so the volume %s lacks its data; "
+					 "mount it, or remove it from " FSTAB,
+					 share->dir, *path);
+	}
+	return 0;
+}
+
+int shares_check_mounted(const struct container *ct, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) wanted = NULL, mounts = NULL;
+	int r;
+
+	if (access(FSTAB, F_OK) < 0 && errno == ENOENT)
+		return 0;
+	r = read_mounts(FSTAB, &wanted, err);
+	if (r == 0)
+		r = read_mounts(NODE_MOUNTS, &mounts, err);
+	for (unsigned int i = 0; r == 0 && i < wanted->len; i++) {
+		const struct mount *share = wanted->pdata[i];
+		g_autofree char *dir = NULL;
+
+		/* By its name first: a share that is mounted may hang, and be none of ours. */
+		if (!share->shared || find_mount(mounts, share->dir))
+			continue;
+		dir = resolve(share->dir);
+		if (!find_mount(mounts, dir))
+			r = check_unused(ct, share, dir, err);
+	}
+	return r;
+}
+
+/*
+ * The node may have mounted or unmounted a share since the start, so the container's MOUNTS decide.
+ * A volume of which they prove nothing is in neither list.
+ */
+static void note_volume(const GPtrArray *mounts, const char *source, const char *target,
+			const char *const targets[], struct dump_format *format)
+{
+	g_autofree char *dir = g_canonicalize_filename(target, "/");
+	const struct mount *top = find_mount(mounts, dir); /* NULL behind a symbolic link */
+	bool local = !top || !top->shared;
+
+	for (unsigned int i = 0; i < mounts->len; i++) {
+		const struct mount *mount = mounts->pdata[i];
+		const char *rest = top ? path_below(mount->dir, dir) : "";
+		g_autofree char *path = NULL;
+
+		if (!mount->shared || !mount->writable || !rest)
+			continue;
+		path = g_build_filename(source, rest, NULL);
+		if (local && is_on_share(path) && !is_on_share(source)) {
+			path_list_add(format->shared_paths, path);
+			continue;
+		}
+		if (!g_strv_contains(targets, mount->dir))
+			local = false;
+	}
+	if (local)
+		path_list_add(format->local_paths, source);
+	else if (top ? top->shared : is_on_share(source))
+		path_list_add(format->shared_paths, source);
+}
+
+int shares_note(const struct container *ct, struct dump_format *format, struct ferry_error *err)
+{
+	g_autofree char *file = g_strdup_printf("/proc/%d/mounts", (int)ct->info.pid);
+	g_auto(GStrv) sources = g_strsplit(ct->info.writable_paths, "\n", 0);
+	g_auto(GStrv) targets = g_strsplit(ct->info.writable_targets, "\n", 0);
+	g_autoptr(GPtrArray) mounts = NULL;
+	int r = sources[0] ? read_mounts(file, &mounts, err) : 0;
+
+	format->shared_paths[0] = '\0';
+	format->local_paths[0] = '\0';
+	for (size_t i = 0; r == 0 && sources[i] && targets[i]; i++)
+		note_volume(mounts, sources[i], targets[i], (const char *const *)targets, format);
+	return r;
+}
+
+int shares_check_kept(const struct dump_format *format, struct ferry_error *err)
+{
+	g_auto(GStrv) paths = g_strsplit(format->shared_paths, "\n", 0);
+
+	for (char **path = paths; *path; path++)
+		if (!is_on_share(*path))
+			return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
+					 "%s was on a shared file system when the container was "
+					 "saved; mount that on this node",
+					 *path);
+	return 0;
+}
+
+/* A share that is at or below VOLUME, and not among KNOWN; or NULL. The caller frees it. */
+static char *find_added(const GPtrArray *mounts, const char *volume, const char *const known[])
+{
+	g_autofree char *real = resolve(volume);
+
+	if (is_on_share(volume))
+		return g_strdup(volume);
+	for (unsigned int i = 0; i < mounts->len; i++) {
+		const struct mount *mount = mounts->pdata[i];
+		const char *rest = path_below(mount->dir, real);
+		g_autofree char *path = rest ? g_build_filename(volume, rest, NULL) : NULL;
+
+		if (path && mount->shared && mount->writable && !g_strv_contains(known, path))
+			return take_ptr(path);
+	}
+	return NULL;
+}
+
+int shares_check_added(const struct dump_format *format, struct ferry_error *err)
+{
+	g_auto(GStrv) shared = g_strsplit(format->shared_paths, "\n", 0);
+	g_auto(GStrv) local = g_strsplit(format->local_paths, "\n", 0);
+	g_autoptr(GPtrArray) mounts = NULL;
+	int r = local[0] ? read_mounts(NODE_MOUNTS, &mounts, err) : 0;
+
+	for (char **volume = local; r == 0 && *volume; volume++) {
+		g_autofree char *path = find_added(mounts, *volume, (const char *const *)shared);
+
+		if (path)
+			r = error_set(err, OCF_ERR_GENERIC, ESTALE,
+				      "%s is on a shared file system, which the container did not "
+				      "have",
+				      path);
+	}
+	return r;
+}

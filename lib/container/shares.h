@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Keeps a container from running on the directory that a shared file system should hide, and its
+ * memory from passing between the two. Functions return 0 or -errno. They hang if a share does.
+ */
+#pragma once
+
+#include "lib/container/container.h"
+
+/* -ENOMEDIUM if the container, which is created, needs a share of fstab(5) that is not mounted. */
+int shares_check_mounted(const struct container *ct, struct ferry_error *err);
+
+/* Fill FORMAT's lists of paths from the mounts that the running container has. */
+int shares_note(const struct container *ct, struct dump_format *format, struct ferry_error *err);
+
+/* -ENOMEDIUM if a restore on this node would lack a share that the container has had. */
+int shares_check_kept(const struct dump_format *format, struct ferry_error *err);
+
+/* -ESTALE if it would get one that it has not had. */
+int shares_check_added(const struct dump_format *format, struct ferry_error *err);
