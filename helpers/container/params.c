@@ -311,7 +311,8 @@ const struct param container_param_table[] = {
 			    "if CRIU cannot restore it. boot logs the loss and starts the "
 			    "container afresh. fail fails the start, and keeps the checkpoint for "
 			    "another node or for the administrator. So does any fault of the node, "
-			    "such as a missing network or a full disk.",
+			    "such as a missing network, a full disk, or another image than the "
+			    "node that has saved the container, while that is in the cluster.",
 	},
 	{
 		.name = "on_full",

@@ -528,6 +528,7 @@ static int dump_running(const struct save *save, struct ferry_error *err)
 				 "%s: not enough space for the dump: need %llu bytes, have %llu",
 				 CONTAINER_STAGING, (unsigned long long)needed,
 				 (unsigned long long)available);
+	container_digest_parameters(ct, ct->state.format.parameters);
 	r = shares_note(ct, &ct->state.format, err);
 	if (r == 0)
 		r = podman_check_volumes(ct, err);
@@ -790,7 +791,30 @@ static int check_shares(const struct container *ct, const struct manifest *manif
 	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
 }
 
-static int extract_all(struct container *ct, const struct manifest *manifest,
+static int made_otherwise(const struct manifest *manifest, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, EINVAL,
+			 "checkpoint was made on %s from another image, config.json or parameters",
+			 manifest->node);
+}
+
+/* Why the extracted dump has another fingerprint. No node can restore it with other parameters. */
+static int explain_difference(const struct container *ct, const struct manifest *manifest,
+			      struct ferry_error *err)
+{
+	const char *saved = ct->state.format.parameters;
+	char parameters[FINGERPRINT_SIZE];
+
+	container_digest_parameters(ct, parameters);
+	if (saved[0] && strcmp(saved, parameters) != 0)
+		return made_otherwise(manifest, err);
+	return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
+			 "checkpoint was made on %s from another %s than this node has; start it "
+			 "there, or discard the checkpoint",
+			 manifest->node, ct->opts->bundle ? "config.json" : "image");
+}
+
+static int extract_all(struct container *ct, const struct manifest *manifest, bool differs,
 		       enum part *ret_damaged, struct ferry_error *err)
 {
 	g_autofree char *path = g_build_filename(ct->dump_dir, FORMAT_FILE, NULL);
@@ -804,7 +828,7 @@ static int extract_all(struct container *ct, const struct manifest *manifest,
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
 	ct->state.format = dump_format_from_json(format);
-	r = check_shares(ct, manifest, err);
+	r = differs ? explain_difference(ct, manifest, err) : check_shares(ct, manifest, err);
 	if (r < 0)
 		return r;
 	if (ct->state.format.incremental) {
@@ -821,6 +845,7 @@ static int load_local(struct container *ct, const char *fingerprint, enum part *
 		      struct ferry_error *err)
 {
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+	bool differs;
 	int r = find_dump(ct, &manifest, err);
 
 	*ret_damaged = PART_DUMP;
@@ -832,17 +857,15 @@ static int load_local(struct container *ct, const char *fingerprint, enum part *
 	r = check_epoch(ct, &manifest, err);
 	if (r < 0)
 		return r;
-	if (strcmp(manifest.machine, fingerprint) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "checkpoint was made on %s from another image, config.json or "
-				 "parameters",
-				 manifest.node);
+	differs = strcmp(manifest.machine, fingerprint) != 0;
+	if (differs && !can_return(ct, &manifest))
+		return made_otherwise(&manifest, err);
 	if (!run_is_installed("criu"))
 		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
 				 "cannot restore the checkpoint: criu is not installed");
 
 	trace_event("verify-begin", "%s %s", ct->opts->name, manifest.id);
-	r = extract_all(ct, &manifest, ret_damaged, err);
+	r = extract_all(ct, &manifest, differs, ret_damaged, err);
 	if (r < 0) {
 		io_remove_tree(ct->staging);
 		return r == -ENOENT ? -EIO : r; /* it is not the checkpoint that is missing */

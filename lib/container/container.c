@@ -59,6 +59,7 @@ void dump_format_to_json(const struct dump_format *format, struct json_object *o
 {
 	json_add(obj, "incremental", json_object_new_boolean(format->incremental));
 	json_add(obj, "tcp_established", json_object_new_boolean(format->tcp_established));
+	json_add_string(obj, "parameters", format->parameters);
 	json_add_string(obj, "shared_paths", format->shared_paths);
 	json_add_string(obj, "local_paths", format->local_paths);
 	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
@@ -71,6 +72,7 @@ struct dump_format dump_format_from_json(struct json_object *obj)
 
 	g_strlcpy(format.apparmor_profile, json_get_string(obj, "apparmor_profile"),
 		  sizeof format.apparmor_profile);
+	g_strlcpy(format.parameters, json_get_string(obj, "parameters"), sizeof format.parameters);
 	g_strlcpy(format.shared_paths, json_get_string(obj, "shared_paths"),
 		  sizeof format.shared_paths);
 	g_strlcpy(format.local_paths, json_get_string(obj, "local_paths"),
@@ -208,24 +210,40 @@ bool container_has_failed(const struct container *ct)
 	return statefile_exists(&failed_file, ct->opts->name);
 }
 
-int container_prepare(const struct container *ct, char ret_fingerprint[FINGERPRINT_SIZE],
-		      struct ferry_error *err)
+static void finish_digest(const struct container *ct, GChecksum *sum,
+			  char ret_digest[FINGERPRINT_SIZE])
 {
 	const struct container_opts *opts = ct->opts;
 	const char *const values[] = { ct->state.runtime, opts->run_opts, opts->run_cmd, opts->ip,
 				       opts->gateway };
-	g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
-	int r = ct->driver->prepare(ct, sum, err);
 
-	if (r < 0)
-		return r;
 	for (size_t i = 0; i < G_N_ELEMENTS(values); i++) {
 		const char *value = values[i] ? values[i] : "";
 
 		g_checksum_update(sum, (const guchar *)value, (gssize)strlen(value) + 1);
 	}
-	g_strlcpy(ret_fingerprint, g_checksum_get_string(sum), FINGERPRINT_SIZE);
+	g_strlcpy(ret_digest, g_checksum_get_string(sum), FINGERPRINT_SIZE);
+}
+
+int container_prepare(const struct container *ct, char ret_fingerprint[FINGERPRINT_SIZE],
+		      struct ferry_error *err)
+{
+	g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+	const int r = ct->driver->prepare(ct, sum, err);
+
+	if (r < 0)
+		return r;
+	finish_digest(ct, sum, ret_fingerprint);
 	return 0;
+}
+
+void container_digest_parameters(const struct container *ct, char ret_digest[FINGERPRINT_SIZE])
+{
+	g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+	const char *source = ct->opts->bundle ? ct->opts->bundle : ct->opts->image;
+
+	g_checksum_update(sum, (const guchar *)(source ? source : ""), -1);
+	finish_digest(ct, sum, ret_digest);
 }
 
 /* Pacemaker gives a stop the parameters of the start. Rules and templates are not evaluated. */

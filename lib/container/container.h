@@ -60,6 +60,7 @@ struct dump_format {
 	bool incremental; /* it refers to pages of the pre-dump */
 	bool tcp_established; /* connections were dumped; otherwise a restore closes them */
 	char apparmor_profile[NAME_SIZE]; /* that podman has confined it with, or "" */
+	char parameters[FINGERPRINT_SIZE]; /* container_digest_parameters(); "" if unknown */
 	char shared_paths[PATH_MAX]; /* shared file systems at or below writable_paths */
 	char local_paths[PATH_MAX]; /* those writable_paths that provably were on none */
 };
@@ -208,6 +209,9 @@ void container_forget(struct container *ct);
  */
 int container_prepare(const struct container *ct, char ret_fingerprint[FINGERPRINT_SIZE],
 		      struct ferry_error *err);
+
+/* Like that digest, but only of what is the same on all nodes. */
+void container_digest_parameters(const struct container *ct, char ret_digest[FINGERPRINT_SIZE]);
 
 /*
  * -ESTALE if the running container's image, config.json or parameters have changed since it was

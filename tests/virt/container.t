@@ -513,6 +513,25 @@ agent stop stop_mode=destroy
 umount $share
 : >/etc/fstab
 
+agent start && agent stop
+echo 2 >/run/runtime/image
+returns "a node with another image fails the start" 5 start $node2
+expect_output "it says why" "made on node1 from another image" "checkpoint is kept"
+agent stop $node2
+rm /run/runtime/image
+restores "the node that has saved it restores it"
+agent start && agent stop
+returns "new parameters start it afresh on any node" 0 start $node2 run_cmd=other
+agent stop $node2 stop_mode=destroy
+agent start && agent stop
+echo 2 >/run/runtime/image
+returns "so does a new image on the node that has saved it" 0 start
+agent stop stop_mode=destroy
+agent start $node2 && agent stop $node2
+rm /run/runtime/image
+returns "or if that node has left" 0 start
+agent stop stop_mode=destroy
+
 overlay=run_opts=--volume=/srv:/data:O
 agent start $overlay
 returns "a container with a temporary overlay is not saved" 1 stop $overlay on_full=fail
