@@ -731,6 +731,7 @@ static int extract(const struct container *ct, enum part part, const struct mani
 struct pre_dump_search {
 	const char *signature;
 	char id[NONCE_SIZE];
+	struct ferry_error fault; /* the first that says nothing about a manifest's content */
 };
 
 static int match_pre_dump(void *arg, const char *id, const struct manifest *manifest,
@@ -738,7 +739,9 @@ static int match_pre_dump(void *arg, const char *id, const struct manifest *mani
 {
 	struct pre_dump_search *search = arg;
 
-	(void)cause;
+	if (!manifest && !search->fault.code &&
+	    (cause->err == ESTALE || !container_is_unusable(-cause->err)))
+		search->fault = *cause;
 	if (!manifest || strcmp(manifest->signature, search->signature) != 0)
 		return 0;
 	g_strlcpy(search->id, id, sizeof search->id);
@@ -755,8 +758,10 @@ static int extract_pre_dump(const struct container *ct, const char *signature,
 	int r = store_each(&store, part_domain(ct, PART_PRE_DUMP, domain), match_pre_dump, &search,
 			   err);
 
+	if (r == 0 && !search.id[0] && search.fault.code)
+		r = error_set(err, search.fault.code, search.fault.err, "%s", search.fault.text);
 	if (r < 0)
-		return r;
+		return r == -ESTALE ? -EIO : r; /* from NFS */
 	if (!search.id[0])
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "the checkpoint's pre-dump is missing from %s, or damaged",
@@ -1031,6 +1036,10 @@ static int check_store(struct container *ct, struct ferry_error *err)
 
 	if (access(ct->shared.file, F_OK) == 0)
 		return 0;
+	/* With root squashing there is no sidecar file, and the record says so. */
+	if (errno != ENOENT && errno != EACCES)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", ct->shared.file,
+				 strerror(errno));
 	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 	if (r < 0 || !found || !owner.has_sidecar)
 		return r;

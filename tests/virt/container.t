@@ -532,6 +532,30 @@ rm /run/runtime/image
 returns "or if that node has left" 0 start
 agent stop stop_mode=destroy
 
+# start_with_fault FILE CALLS ERRNO: those system calls fail for FILE
+start_with_fault() {
+	cp /run/agent-vm "$tmp/agent"
+	sed -i "s|^exec |&strace -DfI1 -o /dev/null -P $1 -e inject=$2:error=$3 |" /run/agent-vm
+	agent start $shared
+	cp "$tmp/agent" /run/agent-vm
+	expect_output "$3 from ${1##*.} fails the start" "checkpoint is kept"
+	agent stop $shared
+	returns "and the memory is kept" 0 start $shared on_stale=fail
+	check "it is restored" grep '^container restore .*--import-previous' /run/runtime/calls
+	agent stop $shared
+	changes >/dev/null
+}
+if needs strace "passing faults of the store"; then
+	touch /run/runtime/pre-dumps
+	agent start $shared && agent stop $shared && changes >/dev/null
+	for errno in EIO ESTALE; do
+		start_with_fault $store/redis@pre-dump.*.json pread64 $errno
+	done
+	start_with_fault $store/redis.ferry-stamp '?access,faccessat' EIO
+	rm /run/runtime/pre-dumps
+	agent start $shared && agent stop $shared stop_mode=destroy
+fi
+
 overlay=run_opts=--volume=/srv:/data:O
 agent start $overlay
 returns "a container with a temporary overlay is not saved" 1 stop $overlay on_full=fail
