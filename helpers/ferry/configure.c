@@ -11,6 +11,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/colo/actions.h"
+#include "lib/container/container.h"
 #include "lib/convert/definition.h"
 #include "lib/domain/domstatus.h"
 #include "lib/domain/domxml.h"
@@ -520,6 +521,27 @@ static int check_sharing(const struct cli *cli, const struct guest *guest, const
 	return r;
 }
 
+/* Nothing shows who has used a container's files while it had no resource. */
+static int check_old_checkpoint(const struct cli *cli, const struct guest *guest,
+				const xmlNode *wanted, struct ferry_error *err)
+{
+	const char *name = guest->options.guest;
+	struct owner_checkpoint saved;
+	int r;
+
+	if (guest->options.force ||
+	    !xml_xpath_node(wanted, "resources//primitive[@type='container']"))
+		return 0;
+	r = container_find_saved(name, cli_deadline(cli), &saved, err);
+	if (r < 0 || !saved.id[0])
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EEXIST,
+			 "%s has a checkpoint from an earlier resource; add --force if its files "
+			 "are unchanged since, or else run: " DISCARD_COMMAND
+			 " %s --checkpoint-store %s --yes",
+			 name, name, saved.store);
+}
+
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
 		 struct ferry_error *err)
 {
@@ -533,6 +555,9 @@ static int check(const struct cli *cli, const struct guest *guest, xmlNode *want
 				      (char **)guest->params->pdata, err);
 	if (fence_cib_require_fencing(xmlDocGetRootElement(guest->cib), &unfenced) < 0)
 		log_warning("%s", unfenced.text);
+	r = check_old_checkpoint(cli, guest, wanted, err);
+	if (r < 0)
+		return r;
 	r = validate_resources(cli, wanted, err);
 	return r < 0 ? r : check_sharing(cli, guest, wanted, err);
 }
@@ -645,6 +670,8 @@ static int check_options(const struct ferry_options *options, struct ferry_error
 		problem = "--colo cannot be combined with --container or --dual-primary";
 	else if (options->assume_shared && (options->container || options->colo))
 		problem = "--assume-shared does not apply to a container, or with --colo";
+	else if (options->force && !options->container)
+		problem = "--force needs --container";
 	else if (options->peer && !options->colo)
 		problem = "--peer needs --colo; other guests run on the nodes of their storage";
 	else if (!options->container && (options->drbd || options->mount || options->fstype))

@@ -90,13 +90,14 @@ static const struct param param_table[] = {
 	{
 		.name = "force",
 		PARAM_FLAG(force),
-		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT | V_RECOVER | V_CONVERT,
+		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT | V_RECOVER | V_CONVERT | V_CONFIGURE,
 		.shortdesc = "Accept a risk that has been named, such as a reboot",
-		.longdesc =
-			"Accept a reboot or a likely failure; with adopt, lost settings. With "
-			"recover, resume a guest that has arrived from a host that is lost for "
-			"good. With convert --to-plain, go on with the images although DRBD may "
-			"be newer.",
+		.longdesc = "Accept a reboot or a likely failure; with adopt, lost settings. With "
+			    "recover, resume a guest that has arrived from a host that is lost for "
+			    "good. With convert --to-plain, go on with the images although DRBD "
+			    "may be newer. With configure, restore the checkpoint of a container "
+			    "that was removed, although nothing proves that its files are "
+			    "unchanged.",
 	},
 	{
 		.name = "discard",
@@ -340,7 +341,8 @@ static const char remove_text[] = "Stop the guest as its stop_mode says, then it
 				  "Nothing is changed if another resource would have to stop too, "
 				  "or if one of these is in a group, resource set, tag or ACL.\n"
 				  "The disks, their owner record, the domain XML and any "
-				  "checkpoint are kept, so configure can add the guest again.";
+				  "checkpoint are kept, so configure can add the guest again. A "
+				  "running container is shut down instead of saved.";
 
 static const char status_text[] =
 	"Print a line for each guest, or for GUEST: its node and state, "

@@ -167,6 +167,22 @@ static void derive_uuid(const char *name, char ret_uuid[UUID_SIZE])
 		 h + 18);
 }
 
+int container_find_saved(const char *name, struct ferry_deadline deadline,
+			 struct owner_checkpoint *ret_checkpoint, struct ferry_error *err)
+{
+	struct owner_record owner;
+	char uuid[UUID_SIZE];
+	bool found = false;
+	int r;
+
+	*ret_checkpoint = (struct owner_checkpoint){ 0 };
+	derive_uuid(name, uuid);
+	r = owner_cib_read(uuid, deadline, &found, &owner, err);
+	if (r == 0 && found && owner.saved)
+		*ret_checkpoint = owner.checkpoint;
+	return r;
+}
+
 bool container_store_is_local(const struct container_opts *opts)
 {
 	return opts->checkpoint_peers || strcmp(opts->store, STORE_DEFAULT) == 0;

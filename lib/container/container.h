@@ -219,6 +219,10 @@ void container_digest_parameters(const struct container *ct, char ret_digest[FIN
  */
 int container_check_current(struct container *ct, struct ferry_error *err);
 
+/* The checkpoint that the CIB's owner record of the container NAME has; its ID is "" if none. */
+int container_find_saved(const char *name, struct ferry_deadline deadline,
+			 struct owner_checkpoint *ret_checkpoint, struct ferry_error *err);
+
 /* Whether checkpoint_store is a separate directory on each node. */
 bool container_store_is_local(const struct container_opts *opts);
 

@@ -204,6 +204,15 @@ int resources_disable(const char *id, struct ferry_deadline deadline, struct fer
 	return run_checked(argv, deadline, NULL, err);
 }
 
+int resources_set_param(const char *id, const char *name, const char *value,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = { "crm_resource", "--resource",	  id,	 "--set-parameter",
+				     name,	     "--parameter-value", value, NULL };
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
 int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes,
 			       struct ferry_error *err)
 {

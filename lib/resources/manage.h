@@ -64,6 +64,10 @@ int resources_manage(const struct removal *resources, struct ferry_deadline dead
 /* Set target-role=Stopped. Does not wait. */
 int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Set a parameter of the resource ID. Does not wait. */
+int resources_set_param(const char *id, const char *name, const char *value,
+			struct ferry_deadline deadline, struct ferry_error *err);
+
 /* The other full nodes of the cluster, including those that are offline. The caller frees them. */
 int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes,
 			       struct ferry_error *err);

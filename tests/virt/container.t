@@ -556,6 +556,42 @@ if needs strace "passing faults of the store"; then
 	agent start $shared && agent stop $shared stop_mode=destroy
 fi
 
+# Here Pacemaker runs the agent.
+mkdir -p /usr/lib/ocf/resource.d/ferry
+install -m 755 /run/agent-vm /usr/lib/ocf/resource.d/ferry/container
+ferry() { "$builddir/ferry" "$@" >"$tmp/output" 2>&1; }
+add_redis() {
+	cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="ferry"
+		type="container"><instance_attributes id="i">
+		<nvpair id="i1" name="image" value="redis"/>
+		<nvpair id="i2" name="stop_mode" value="checkpoint"/>
+		</instance_attributes></primitive>'
+	until_true 60 runs && crm_resource --wait
+}
+# objects [OPTION]: whether ferry configure does, because of a checkpoint
+objects() {
+	ferry configure redis --container --params image=redis --apply --dry-run "$@"
+	grep -q "has a checkpoint from an earlier resource" "$tmp/output"
+}
+add_redis && changes >/dev/null
+check "ferry remove" ferry remove redis --yes
+is "it shuts a container down" "$(changes | grep -oE '^(stop|container checkpoint)')" stop
+check "which can be added again" not objects
+add_redis && crm_resource -r redis --meta -p target-role -v Stopped >/dev/null
+crm_resource --wait
+ferry remove redis
+expect_output "ferry remove mentions a checkpoint" "was saved, not shut down"
+check "ferry configure takes that with --force" not objects --force
+check "but not without" objects
+# shellcheck disable=SC2046 # a command line
+check "its advice can be run" "$builddir"/$(sed -n 's/.*or else run: //p' "$tmp/output")
+check "and helps" not objects
+agent start checkpoint_store=/run/vol/checkpoint && agent stop checkpoint_store=/run/vol/checkpoint
+umount /run/vol && objects
+# shellcheck disable=SC2046 # a command line
+"$builddir"/$(sed -n 's/.*or else run: //p' "$tmp/output") 2>/dev/null
+check "also where the store is not mounted" not objects
+
 overlay=run_opts=--volume=/srv:/data:O
 agent start $overlay
 returns "a container with a temporary overlay is not saved" 1 stop $overlay on_full=fail
