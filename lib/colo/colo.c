@@ -15,7 +15,6 @@
 /* Longer than any step of the supervisor. */
 #define STALE_MS 300000
 #define RECORD_SIZE 512
-#define SHORT_RECORD_SIZE 32 /* of earlier releases, which named no peer */
 #define RESERVED_SIZE 8192
 
 #define RUN_DIR STATEFILE_RUN "/colo"
@@ -53,38 +52,32 @@ bool colo_disk_has_other_peer(const char *domain, const char *peer)
 	return recorded[0] && g_ascii_strcasecmp(recorded, peer) != 0;
 }
 
-static char *format_record(enum colo_disk disk, const char *peer, int size)
-{
-	json_auto struct json_object *obj = json_object_new_object();
-
-	json_add_string(obj, "disk", colo_disk_name(disk));
-	if (peer)
-		json_add_string(obj, "peer", peer);
-	return g_strdup_printf("%-*s\n", size - 1,
-			       json_object_to_json_string_ext(obj, JSON_C_TO_STRING_PLAIN));
-}
-
+/* The shorter record of an earlier release is padded first, so that it is valid at all times. */
 static bool overwrite_record(const char *domain, const char *text)
 {
 	g_autofree char *path = statefile_path(&disk_file, domain, NULL);
+	g_autofree char *blanks = g_strnfill(RECORD_SIZE, ' ');
 	ferry_autoclose int fd = path ? open(path, O_WRONLY | O_DSYNC | O_CLOEXEC) : -1;
+	const off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
 
-	return fd >= 0 && lseek(fd, 0, SEEK_END) == (off_t)strlen(text) &&
-	       io_pwrite_all(fd, text, strlen(text), 0) == 0;
+	return size > 0 && size <= RECORD_SIZE && strlen(text) == RECORD_SIZE &&
+	       io_pwrite_all(fd, blanks, (size_t)(RECORD_SIZE - size), size) == 0 &&
+	       io_pwrite_all(fd, text, RECORD_SIZE, 0) == 0;
 }
 
 /* A failover must work on a full disk, so the record is overwritten in place, in one sector. */
 int colo_disk_write(const char *domain, enum colo_disk disk, const char *peer,
 		    struct ferry_error *err)
 {
-	g_autofree char *text = format_record(disk, peer, RECORD_SIZE);
-	g_autofree char *short_text = format_record(disk, NULL, SHORT_RECORD_SIZE);
+	json_auto struct json_object *obj = json_object_new_object();
+	g_autofree char *text = NULL;
 
-	if (overwrite_record(domain, text) ||
-	    statefile_write(&disk_file, domain, text, NULL) == 0 ||
-	    overwrite_record(domain, short_text))
-		return 0;
-	return statefile_write(&disk_file, domain, text, err);
+	json_add_string(obj, "disk", colo_disk_name(disk));
+	if (peer)
+		json_add_string(obj, "peer", peer);
+	text = g_strdup_printf("%-*s\n", RECORD_SIZE - 1,
+			       json_object_to_json_string_ext(obj, JSON_C_TO_STRING_PLAIN));
+	return overwrite_record(domain, text) ? 0 : statefile_write(&disk_file, domain, text, err);
 }
 
 /* Likewise if /run is full. The padding reserves the space, and the lock keeps readers out. */

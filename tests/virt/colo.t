@@ -383,6 +383,19 @@ is "an image that was created anew is no replica" \
 	"$(jq -c . /var/lib/ferry/colo/vm1.json)" '{"disk":"inconsistent","peer":"node2"}'
 
 new_node
+accepted "a replica on a node whose disk will be full"
+cp -a /var/lib/ferry/colo "$tmp/colo"
+mount -t tmpfs -o size=64K,mode=700 full /var/lib/ferry/colo
+cp "$tmp"/colo/* /var/lib/ferry/colo
+printf '%-31s\n' '{"disk":"replica"}' >/var/lib/ferry/colo/vm1.json && rm $image
+cat /dev/zero >/var/lib/ferry/colo/filler 2>/dev/null
+step receive "$xml"
+virsh -q destroy vm1 >/dev/null 2>&1
+is "an earlier release's record is replaced there, with the peer" \
+	"$(jq -c . /var/lib/ferry/colo/vm1.json)" '{"disk":"inconsistent","peer":"node2"}'
+umount /var/lib/ferry/colo
+
+new_node
 accepted "a new replica"
 fill
 check_node
