@@ -432,6 +432,7 @@ rm -f /run/runtime/fault
 "$builddir/ferry-container" discard --name redis --yes
 
 # An empty FUSE file system stands in for a share.
+mknod /dev/fuse c 10 229
 mount_share() {
 	python3 -c 'if True:
 	import ctypes, os, struct
