@@ -166,15 +166,23 @@ static int checkpoint_paths(const char *path, char **ret_data, char **ret_manife
 /* The manifest goes last, because it marks the checkpoint as complete. */
 static int send_checkpoint(struct job *job, const char *path, struct ferry_error *err)
 {
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	ferry_autofree char *data = NULL, *manifest = NULL;
 	int r = checkpoint_paths(path, &data, &manifest, err);
 
 	if (r < 0)
 		return r;
-	r = send_file(job, data, base_name(data), job->follow, err);
-	if (r < 0)
-		return r;
-	return send_file(job, manifest, base_name(manifest), false, err);
+	r = send_file(job, data, base_name(data), job->follow, &cause);
+	if (r == -EEXIST)
+		log_warning("%s; it was neither compared nor replaced; if it is damaged, delete "
+			    "it there and send it again",
+			    cause.text);
+	if (r == 0)
+		r = send_file(job, manifest, base_name(manifest), false, &cause);
+	/* For the manifest, that is also the answer to a retry after a lost acknowledgement. */
+	if (r == 0 || r == -EEXIST)
+		return 0;
+	return error_set(err, cause.code, -r, "%s", cause.text);
 }
 
 int job_send(struct job *job, const char *path, const char *target, struct ferry_error *err)

@@ -48,8 +48,8 @@ struct xfer *xfer_new(const struct xfer_opts *opts);
 void xfer_close(struct xfer *xfer);
 
 /*
- * Send SOURCE to the area, name and store in REQUEST. Succeeds if the peer already has the
- * checkpoint, because its id identifies its content.
+ * Send SOURCE to the area, name and store in REQUEST. -EEXIST if the peer already has a
+ * checkpoint of that ID, which is neither compared nor replaced.
  */
 int xfer_put(struct xfer *xfer, struct source *source, const struct frame_request *request,
 	     struct xfer_progress *progress, struct ferry_error *err);

@@ -113,7 +113,6 @@ int xfer_put(struct xfer *xfer, struct source *source, const struct frame_reques
 		.progress = progress,
 		.ratelimit = { .rate = xfer->opts.rate },
 	};
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
 	upload.request.resume = true;
@@ -124,9 +123,7 @@ int xfer_put(struct xfer *xfer, struct source *source, const struct frame_reques
 	r = table_create(NULL, &upload.request, source_size(source), &upload.table, NULL, err);
 	if (r < 0)
 		return r;
-	r = xfer_retry(xfer, attempt_put, &upload, progress, &cause);
+	r = xfer_retry(xfer, attempt_put, &upload, progress, err);
 	table_close(&upload.table);
-	if (r == -EEXIST && request->area == AREA_CHECKPOINT)
-		return 0;
-	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+	return r;
 }

@@ -103,6 +103,11 @@ check "a checkpoint" "$rc/$(field files)" = 0/2
 check_checkpoint "the replica is intact" "$tmp/store"
 xfer send "$tmp/local/vm1.$id.ram" --area checkpoint; rc=$?
 check "an existing checkpoint is not sent again" "$rc/$(field DATA)" = 0/0
+check "nor counted as sent" "$(field files)" = 0
+check_contains "a warning says so" "$tmp/stderr" "neither compared nor replaced"
+rm "$tmp/store/vm1.$id.json" && truncate -s 1M "$tmp/store/vm1.$id.ram"
+xfer send "$tmp/local/vm1.$id.ram" --area checkpoint
+check_checkpoint "its advice replaces a damaged copy" "$tmp/store"
 mkdir -m 700 "$tmp/local/store"
 xfer fetch "vm1.$id" --area checkpoint --as "$tmp/local/store"
 check_checkpoint "a checkpoint, fetched" "$tmp/local/store"
