@@ -117,7 +117,7 @@ static int send_directory(struct job *job, const char *path, const char *name,
 	if (!dir)
 		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", path,
 				 strerror(errno));
-	while ((entry = readdir(dir))) {
+	while (errno = 0, (entry = readdir(dir))) {
 		ferry_autofree char *child = g_strdup_printf("%s/%s", path, entry->d_name);
 		ferry_autofree char *target = g_strdup_printf("%s/%s", name, entry->d_name);
 		struct stat st;
@@ -141,6 +141,9 @@ static int send_directory(struct job *job, const char *path, const char *name,
 		if (r < 0)
 			return r;
 	}
+	if (errno)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", path,
+				 strerror(errno));
 	return 0;
 }
 

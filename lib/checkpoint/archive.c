@@ -44,7 +44,11 @@ static int open_next(struct archive *archive, struct ferry_error *err)
 
 	close_file(archive);
 	do {
+		errno = 0;
 		name = g_dir_read_name(archive->listing);
+		if (!name && errno)
+			return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot list: %s",
+					 archive->path, strerror(errno));
 		if (!name)
 			return 0;
 		archive->file =

@@ -494,7 +494,8 @@ static int remove_volume(const struct container *ct, const char *volume, bool in
 	int r;
 
 	command_add(command, "volume", "rm", volume, NULL);
-	if (listing && !g_dir_read_name(listing))
+	errno = 0;
+	if (listing && !g_dir_read_name(listing) && errno == 0)
 		return command_run(command, plain_env, ct->deadline, err);
 	if (rename(files, kept) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", files, strerror(errno));

@@ -334,7 +334,7 @@ static int list_tree(struct session *session, int fd, const char *name, int dept
 		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", name,
 				 strerror(errno));
 	}
-	while ((entry = readdir(dir))) {
+	while (errno = 0, (entry = readdir(dir))) {
 		char path[FRAME_NAME_SIZE];
 		int len = snprintf(path, sizeof path, "%s%s%s", name, *name ? "/" : "",
 				   entry->d_name);
@@ -355,6 +355,9 @@ static int list_tree(struct session *session, int fd, const char *name, int dept
 		if (r < 0)
 			return r;
 	}
+	if (errno)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", name,
+				 strerror(errno));
 	return 0;
 }
 

@@ -72,6 +72,15 @@ check_contains "a symbolic link is skipped with a warning" \
 xfer fetch tree --as "$tmp/local/tree"
 silent "a directory, fetched" "$(diff -r "$tmp/tree" "$tmp/local/tree" 2>&1)"
 
+if needs strace "a directory that cannot be listed"; then
+	plain=$isolated
+	isolated="set -- strace -DfI1 -o /dev/null -P $tmp/tree/a -e inject=getdents64:error=EIO \
+		\"\$@\"; $plain"
+	xfer send "$tmp/tree"
+	isolated=$plain
+	check_contains "a directory that cannot be listed" "$tmp/stderr" "cannot list $tmp/tree/a"
+fi
+
 # The writer reports its progress; the sender must not read beyond that.
 head -c 3M "$tmp/mixed" >"$tmp/grows"
 {

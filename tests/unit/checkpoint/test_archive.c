@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A directory as an image: round trips, and images that must not be extracted. */
 #include <errno.h>
+#include <fcntl.h>
 #include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -81,6 +82,20 @@ static void a_subdirectory_is_not_skipped(void **state)
 	assert_int_equal(archive_read(&from, buf, sizeof buf, NULL), -EINVAL);
 }
 
+static void a_failed_listing_is_not_the_end(void **state)
+{
+	ferry_cleanup(archive_close) struct archive from = ARCHIVE_INIT;
+	ferry_autoclose int null = open("/dev/null", O_RDONLY);
+	char buf[64];
+
+	(void)state;
+	assert_int_equal(archive_open(&from, "from", NULL), 0);
+	for (int fd = null + 1; fd < null + 8; fd++)
+		if (fcntl(fd, F_GETFD) >= 0)
+			assert_int_equal(dup2(null, fd), fd);
+	assert_int_equal(archive_read(&from, buf, sizeof buf, NULL), -ENOTDIR);
+}
+
 static void malformed_images_are_refused(void **state)
 {
 	g_autofree char *endless = g_strnfill(2 * ARCHIVE_HEADER_SIZE, '1');
@@ -124,9 +139,8 @@ static void a_truncated_image_is_incomplete(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(round_trip_in_pieces_of_any_size),
-		TEST(a_subdirectory_is_not_skipped),
-		TEST(malformed_images_are_refused),
+		TEST(round_trip_in_pieces_of_any_size), TEST(a_subdirectory_is_not_skipped),
+		TEST(a_failed_listing_is_not_the_end),	TEST(malformed_images_are_refused),
 		TEST(a_truncated_image_is_incomplete),
 	};
 
