@@ -374,6 +374,15 @@ expect_output "a primary needs the peer's supervisor" "not protected: the other 
 virsh -q destroy vm1 >/dev/null
 returns "its own is stopped" 0 stop
 
+# other_peer PEER: prints what a supervisor would tell node2 of a record that names PEER
+other_peer() {
+	echo "{\"disk\":\"original\",\"peer\":\"$1\"}" >/var/lib/ferry/colo/vm1.json
+	agent start && jq .self.other_peer /run/ferry/colo/vm1.status
+	agent stop
+}
+is "a record for the present peer is comparable" "$(other_peer node2)" false
+is "one for a former peer is not" "$(other_peer node3)" true
+
 new_node
 accepted "a replica whose image will be lost"
 echo '{"disk":"replica"}' >/var/lib/ferry/colo/vm1.json && rm $image
