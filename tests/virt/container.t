@@ -450,9 +450,9 @@ mount_share() {
 			os.write(fd, struct.pack("IiQ", 16 + len(reply), error, unique) + reply)
 	' >/dev/null 2>&1
 }
-# start_on [DIRECTORY]: the container has the mounts that the node has now
+# start_on DIRECTORY: the container has the mounts that the node has now
 start_on() {
-	agent start && edit "{Type: \"bind\", RW: true, Source: \"${1:-/run/vol/share}\"} as \$m |
+	agent start && edit "{Type: \"bind\", RW: true, Source: \"$1\"} as \$m |
 		.Mounts = [\$m + {Destination: \$m.Source}]"
 }
 # restores WHAT
@@ -468,19 +468,19 @@ mkdir /run/vol && mount -t tmpfs volume /run/vol && mkdir $share && mount -t tmp
 if mount_share; then
 	umount $share
 	for volume in $share /run/vol; do
-		mount_share && start_on $volume && agent stop
+		mount_share && start_on "$volume" && agent stop
 		restores "$volume: a container with a share is restored"
 
-		start_on $volume && umount $share && agent stop && mount_share
+		start_on "$volume" && umount $share && agent stop && mount_share
 		restores "$volume: also if the node had unmounted that before the dump"
 
-		start_on $volume && agent stop && umount $share
+		start_on "$volume" && agent stop && umount $share
 		returns "$volume: not without the share" 1 start
 		agent stop && mount_share
 		restores "$volume: that keeps the checkpoint"
 		umount $share
 
-		start_on $volume && agent stop && mount_share
+		start_on "$volume" && agent stop && mount_share
 		returns "$volume: another node does not restore it onto a new share" 1 start $node2
 		expect_output "it says why" "did not have on node1" "checkpoint is kept"
 		agent stop $node2
@@ -488,7 +488,7 @@ if mount_share; then
 		expect_output "it says why" "$share is on a shared file system, which"
 		agent stop stop_mode=destroy && umount $share
 
-		start_on $volume && mount_share
+		start_on "$volume" && mount_share
 		returns "$volume: the share is mounted while it runs: stop" 0 stop on_full=fail
 		expect_output "it is not saved" "shut down: $share is on a shared file system"
 		umount $share
@@ -501,7 +501,7 @@ umount $share
 echo "server:/export $share nfs defaults 0 0" >/etc/fstab
 for volume in $share $share/redis /run/vol; do
 	returns "$volume: no fresh start without a share of fstab" 1 start \
-		"run_opts=-v $volume:/data" mount_points=$volume
+		"run_opts=-v $volume:/data" "mount_points=$volume"
 	expect_output "it says why" "$share is not mounted"
 	check "nothing has run" not runs
 	agent stop stop_mode=destroy
@@ -570,6 +570,7 @@ add_redis() {
 	until_true 60 runs && crm_resource --wait
 }
 # objects [OPTION]: whether ferry configure does, because of a checkpoint
+# shellcheck disable=SC2120 # check passes the option
 objects() {
 	ferry configure redis --container --params image=redis --apply --dry-run "$@"
 	grep -q "has a checkpoint from an earlier resource" "$tmp/output"
