@@ -12,6 +12,7 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/colo/actions.h"
 #include "lib/container/container.h"
+#include "lib/container/shares.h"
 #include "lib/convert/definition.h"
 #include "lib/domain/domstatus.h"
 #include "lib/domain/domxml.h"
@@ -335,6 +336,7 @@ static int describe_filesystem(const struct cli *cli, struct guest *guest, struc
 static int describe_container(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
 	const struct ferry_options *options = &guest->options;
+	g_autofree char *local = NULL;
 	int r;
 
 	guest->id = layout_id(options->guest);
@@ -347,6 +349,11 @@ static int describe_container(const struct cli *cli, struct guest *guest, struct
 	guest->storage = options->drbd ? LAYOUT_CONTAINER_DRBD : LAYOUT_CONTAINER_SHARED;
 	if (options->drbd)
 		return describe_filesystem(cli, guest, err);
+	local = shares_find_local_volume(get_param(guest, "run_opts"));
+	if (local)
+		log_warning("%s is not on a shared file system, so the container will have other "
+			    "files on each node; mount one there, or use --drbd",
+			    local);
 	if (!get_param(guest, "checkpoint_store"))
 		default_param(guest, "checkpoint_peers", "all");
 	return 0;

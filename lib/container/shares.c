@@ -93,6 +93,31 @@ static bool is_on_share(const char *path)
 	return io_is_on_file_system(access(inside, F_OK) == 0 ? inside : path, IO_SHARED_TYPES);
 }
 
+/* mount_points may create PATH later. */
+static bool is_local_directory(const char *path)
+{
+	g_autofree char *parent = g_path_get_dirname(path);
+
+	if (access(path, F_OK) < 0 && errno == ENOENT)
+		return is_local_directory(parent);
+	return g_file_test(path, G_FILE_TEST_IS_DIR) && !is_on_share(path);
+}
+
+char *shares_find_local_volume(const char *run_opts)
+{
+	g_auto(GStrv) volumes = command_option_values(run_opts, "--volume", "-v");
+
+	for (char **volume = volumes; *volume; volume++) {
+		g_auto(GStrv) parts = g_strsplit(*volume, ":", 3);
+
+		if (**volume == '/' && parts[1] &&
+		    !(parts[2] && g_regex_match_simple("(^|,)ro(,|$)", parts[2], G_REGEX_RAW, 0)) &&
+		    is_local_directory(parts[0]))
+			return g_strdup(parts[0]);
+	}
+	return NULL;
+}
+
 static int check_unused(const struct container *ct, const struct mount *share, const char *dir,
 			struct ferry_error *err)
 {

@@ -10,6 +10,9 @@
 /* -ENOMEDIUM if the container, which is created, needs a share of fstab(5) that is not mounted. */
 int shares_check_mounted(const struct container *ct, struct ferry_error *err);
 
+/* A writable directory in a -v of RUN_OPTS that is on no share, or NULL. The caller frees it. */
+char *shares_find_local_volume(const char *run_opts);
+
 /* Fill FORMAT's lists of paths from the mounts that the running container has. */
 int shares_note(const struct container *ct, struct dump_format *format, struct ferry_error *err);
 

@@ -575,6 +575,8 @@ objects() {
 	ferry configure redis --container --params image=redis --apply --dry-run "$@"
 	grep -q "has a checkpoint from an earlier resource" "$tmp/output"
 }
+ferry configure redis --container --params "image=redis run_opts='-v /etc:/a:ro -v /run/vol/b:/b'"
+expect_output "ferry configure warns of a local volume" "/run/vol/b is not on a shared file system"
 add_redis && changes >/dev/null
 check "ferry remove" ferry remove redis --yes
 is "it shuts a container down" "$(changes | grep -oE '^(stop|container checkpoint)')" stop
