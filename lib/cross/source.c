@@ -387,7 +387,8 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 	const struct conversion *conv = &end->record.conv;
 	json_auto struct json_object *args = json_object_new_object();
 	g_auto(GStrv) others = NULL;
-	const int r = conv->instance[0] ? has_successor(end, err) : 0;
+	/* Only a recovery can be late enough for that. Otherwise the hold has just been deleted. */
+	const int r = conv->instance[0] && end->may_boot ? has_successor(end, err) : 0;
 
 	if (r > 0)
 		log_warning("%s has gone to %s, but the resource of that name or XML here is not "
