@@ -501,13 +501,10 @@ static int prefer_images(struct conversion *conv, const struct convert_opts *opt
 static int retire_replica(struct conversion *conv, const struct convert_opts *opts,
 			  struct ferry_error *err)
 {
-	int r;
+	const int r = opts->force && is_in_doubt(conv) ? prefer_images(conv, opts, err)
+						       : copy_retire_replica(conv, opts, err);
 
-	if (opts->force && is_in_doubt(conv)) {
-		r = delete_pivot_note(conv, opts, err);
-		return r < 0 ? r : prefer_images(conv, opts, err);
-	}
-	r = copy_retire_replica(conv, opts, err);
+	/* Until now the note may have been all that kept the cluster from booting DRBD. */
 	return r < 0 ? r : delete_pivot_note(conv, opts, err);
 }
 

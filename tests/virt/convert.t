@@ -562,7 +562,9 @@ is "that leaves no journal, note, hold or definition" "$(
 check "but the image" test -e "$tmp/image"
 virsh -q define "$tmp/vm19.xml" >/dev/null
 cp "$tmp/vm19.xml" /etc/ferry/vm19.xml
+add_note "$tmp/image"
 step run "$pivoted" PRIMARY=1 EPOCH=5 FORCE=1 PEER_LOST=1
+is "a choice that is refused leaves the note" "$(notes)" 1
 check "the images are not chosen while a peer may run the guest" test -e /etc/ferry/vm19.xml
 step run "$pivoted" PRIMARY=1 EPOCH=5 FORCE=1
 check "otherwise they are" test ! -e /etc/ferry/vm19.xml
