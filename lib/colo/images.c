@@ -73,7 +73,8 @@ static int get_path(const struct colo_opts *opts, const struct domxml_disk *disk
 	return r < 0 ? r : virt_get_volume_path(conn, disk->pool, disk->source, ret_path, err);
 }
 
-/* Earlier releases have recorded "device" or "" for a device without a UUID or WWID. */
+/* Earlier releases have recorded "device" or "" for a device without a UUID or WWID, and for a
+ * partition the ID of its disk. */
 static bool is_recorded(struct json_object *images, const char *path, const char *id)
 {
 	const char *known = json_get_string(images, path);
@@ -82,7 +83,7 @@ static bool is_recorded(struct json_object *images, const char *path, const char
 		return false;
 	if (!known[0] || strcmp(known, "device") == 0)
 		return g_str_has_prefix(id, "device ");
-	return strcmp(known, id) == 0;
+	return g_str_has_prefix(id, known) && blockdev_ids_overlap(known, id);
 }
 
 /* What this node knows about the guest's disks. */
