@@ -683,6 +683,10 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "this partition has no quorum; see ferry-fence(8), A LOST PEER");
 	fence_cib_facts(view.cib, &view.rsc, view.self, view.peer, &facts);
+	if (facts.node == FENCE_NODE_MEMBER && facts.role == FENCE_ROLE_PROMOTED)
+		return error_set(err, OCF_ERR_GENERIC, EPERM,
+				 "%s is promoted, and has the current data; let this disk connect",
+				 view.peer);
 	if (facts.node == FENCE_NODE_MEMBER && !fence_may_give_up(&facts))
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "the disk is running on %s; let it connect, or stop it with "
