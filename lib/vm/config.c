@@ -116,11 +116,13 @@ static bool is_same_on_all_nodes(const struct domxml_disk *disk)
 	       g_regex_match_simple("^/dev/(drbd|disk/by-(id|uuid|partuuid)/)", disk->source, 0, 0);
 }
 
+/* A file in the place of a configured disk is an overlay or a copy, and has a note of its own. */
 static bool is_configured(const struct domxml *def, const struct domxml_disk *disk)
 {
 	for (const struct domxml_disk *other = def->disks; other < def->disks + def->ndisks;
 	     other++)
-		if (strcmp(other->target, disk->target) == 0 ||
+		if ((strcmp(other->target, disk->target) == 0 &&
+		     strcmp(disk->type, "block") != 0) ||
 		    strcmp(other->source, disk->source) == 0)
 			return true;
 	return false;
