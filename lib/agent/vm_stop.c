@@ -656,9 +656,10 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 }
 
 /* Delete the checkpoints in local directories, and their replicas, which a start would fetch. */
-static int delete_checkpoints(const struct vm_ctx *vm, struct ferry_error *err)
+/* A leftover has the epoch of the real guest, so with LOCAL nothing is deleted by its epoch. */
+static int delete_checkpoints(const struct vm_ctx *vm, bool local, struct ferry_error *err)
 {
-	struct store_discard guest = { .epoch = vm->info.meta.epoch };
+	struct store_discard guest = { .epoch = vm->info.meta.epoch, .only_one = local };
 	struct store stores[CHECKPOINT_DIRS];
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct store_name dirs[CHECKPOINT_DIRS];
@@ -671,7 +672,7 @@ static int delete_checkpoints(const struct vm_ctx *vm, struct ferry_error *err)
 		stores[i] = (struct store){ STORE_DIRECTORY, dirs[i].dir };
 	memcpy(guest.uuid, vm->uuid[0] ? vm->uuid : vm->info.uuid, sizeof guest.uuid);
 	r = store_discard(stores, n, vm->domain, &guest, err);
-	if (r < 0)
+	if (r < 0 || local)
 		return r;
 	deadline = deadline_min(vm->opts->deadline, QUERY_TIMEOUT_MS);
 	if (guest.epoch > 0 &&
@@ -770,7 +771,7 @@ int vm_discard(const struct vm_opts *opts, bool local, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	r = delete_checkpoints(&vm, err);
+	r = delete_checkpoints(&vm, local, err);
 	/* A domain may be a leftover, which is discarded so that the real guest can run. */
 	if (r < 0 || local || vm.info.state != VIRT_OFF)
 		return r;

@@ -482,10 +482,12 @@ static int survey_one(void *arg, const char *id G_GNUC_UNUSED, const struct mani
 		return 0;
 	if (!guest->uuid[0])
 		g_strlcpy(guest->uuid, manifest->uuid, sizeof guest->uuid);
-	if (strcmp(guest->uuid, manifest->uuid) == 0)
-		guest->epoch = MAX(guest->epoch, manifest->epoch);
-	else
+	if (strcmp(guest->uuid, manifest->uuid) != 0) {
 		guest->has_namesake = true;
+		return 0;
+	}
+	guest->epoch = MAX(guest->epoch, manifest->epoch);
+	guest->count++;
 	return 0;
 }
 
@@ -504,10 +506,14 @@ int store_discard(const struct store *stores, int n, const char *domain,
 				 "%s: several guests of this name have checkpoints; use ferry-vm "
 				 "discard --config, or ferry-vm checkpoint-discard --id",
 				 domain);
+	if (guest->only_one && guest->count > 1)
+		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
+				 "%s has several checkpoints, of which one may be current; choose "
+				 "with ferry-vm checkpoint-list and checkpoint-discard --id",
+				 domain);
 	if (guest->has_namesake)
 		log_warning("%s: keeping checkpoints with another UUID; to delete one, see "
-			    "ferry-vm "
-			    "checkpoint-discard --id",
+			    "ferry-vm checkpoint-discard --id",
 			    domain);
 
 	for (int i = 0; r == 0 && i < n; i++)

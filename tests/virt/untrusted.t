@@ -152,6 +152,11 @@ vm "it boots" 0 start on_stale=boot
 vm "and is saved" 0 stop
 check "a discard of this node's leftovers" discard_away --local
 vm "spares the memory that is elsewhere" 0 start
+vm "it is saved" 0 stop
+cp -a $store "$tmp/one" && rm -rf "$tmp/genuine" && cp -a $store "$tmp/genuine" && forge
+check "of two checkpoints, such a discard deletes none" not discard --local
+rm -rf $store && mv "$tmp/one" $store
+vm "so the guest can go on" 0 start
 
 # A stop without quorum cannot name its checkpoint in the record.
 vm "it is saved" 0 stop
