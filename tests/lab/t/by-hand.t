@@ -113,7 +113,7 @@ lose_power "$at"
 ok "... and it fails over" wait_until "a reboot" 180 witness_rebooted r0 "$nonce"
 
 # An image that is inserted while the guest runs.
-rejoin "$at"
+rejoin "$at" && ssh_up
 wait_until "a healthy cluster" 240 healthy
 on "$to" 'truncate -s 1M /srv/new.iso'
 virsh_on "$to" "change-media vm1 hdd /srv/new.iso --insert --live"
