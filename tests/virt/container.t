@@ -378,7 +378,7 @@ agent stop stop_mode=destroy
 rm -f $dumps/redis@*
 
 # As without quorum
-save_unrecorded() { agent start "$@" && keep_record && agent stop "$@" && reset_record; }
+save_unrecorded() { agent start && keep_record && agent stop && reset_record; }
 for place in $dumps/ "$tmp"; do
 	save_unrecorded
 	mv $dumps/redis@* "$place" 2>/dev/null

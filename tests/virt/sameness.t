@@ -318,9 +318,9 @@ with_tpm() {
 	#!/bin/bash
 	exec "$builddir/ferry" "\$@" < <(sed -u 's|"live_xml"|"tpm":$tpm,&|')
 	EOF
-	for dir in /usr/sbin /usr/local/sbin; do ln -sf /srv/shared/filter $dir/ferry; done
+	for dir in /usr/sbin /usr/local/sbin; do ln -sf /srv/shared/filter "$dir/ferry"; done
 	ferry migrate vm1 --to-cluster node2 --dry-run
-	for dir in /usr/sbin /usr/local/sbin; do ln -sf "$builddir/ferry" $dir/ferry; done
+	for dir in /usr/sbin /usr/local/sbin; do ln -sf "$builddir/ferry" "$dir/ferry"; done
 	rm "$1/tpm.ferry-$id"
 }
 start "$(image /srv/shared/vm1.img)"

@@ -147,7 +147,9 @@ vm "which is not restored when it returns" 1 start
 expect_output "because it is stale" "older than the disk"
 
 # discard_away [OPTION]
-discard_away() { mv $store "$tmp/gone" && discard "$@" && rm -rf $store && mv "$tmp/gone" $store; }
+discard_away() {
+	mv "$store" "$tmp/gone" && discard "$@" && rm -rf "$store" && mv "$tmp/gone" "$store"
+}
 vm "it boots" 0 start on_stale=boot
 vm "and is saved" 0 stop
 check "a discard of this node's leftovers" discard_away --local
