@@ -533,7 +533,7 @@ const struct param vm_param_table[] = {
 		PARAM_FLAG(local),
 		.flags = PARAM_OPTION,
 		.verbs = V_DISCARD,
-		.shortdesc = "Leave the owner record alone, so that memory elsewhere stays valid",
+		.shortdesc = "Leave the memory that is on other nodes valid",
 	},
 	{
 		.name = "yes",

@@ -508,8 +508,8 @@ int store_discard(const struct store *stores, int n, const char *domain,
 				 domain);
 	if (guest->only_one && guest->count > 1)
 		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
-				 "%s has several checkpoints, of which one may be current; choose "
-				 "with ferry-vm checkpoint-list and checkpoint-discard --id",
+				 "%s has several checkpoints, of which one may be current; delete "
+				 "the other with ferry-vm checkpoint-discard --id",
 				 domain);
 	if (guest->has_namesake)
 		log_warning("%s: keeping checkpoints with another UUID; to delete one, see "
