@@ -287,9 +287,15 @@ static void restore_ban(const struct disk_opts *opts, const struct drbd_state *s
 	}
 	/* It works in the background, and renews or removes the marker once it has seen the CIB. */
 	while (fence_file_is_marked(opts->resource, FENCE_FILE_BANNED) &&
-	       !fence_file_is_recent(opts->resource, FENCE_FILE_BANNED, BAN_TIMEOUT_MS / 1000) &&
-	       !deadline_passed(deadline))
+	       !fence_file_is_recent(opts->resource, FENCE_FILE_BANNED, BAN_TIMEOUT_MS / 1000)) {
+		if (deadline_passed(deadline)) {
+			log_warning("%s: demoting, although the ban of the replicas that are "
+				    "behind was not confirmed; see ferry status",
+				    opts->resource);
+			return;
+		}
 		deadline_sleep(deadline, BAN_POLL_MS);
+	}
 }
 
 static int demote(const struct disk_opts *opts, struct ferry_error *err)

@@ -722,6 +722,7 @@ static int give_up_peer(const struct fence_opts *opts, struct ferry_error *err)
 		       sizeof check_only, opts->deadline, err);
 }
 
+/* This only makes the ban stricter, so it does not need FENCE_FILE_RELAX. */
 static int ban_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
