@@ -26,7 +26,10 @@ admin 'crm_attribute -n maintenance-mode -D -q'
 ok "the failed disk starts" wait_until "the disk" 120 is_on c-disk-vm1 "$at"
 wait_dc_idle 120
 ok "the stale disk cannot be promoted manually" no admin 'drbdadm primary r0'
-is "it is only Consistent" "$(admin 'drbdadm dstate r0')" Consistent/DUnknown
+# DRBD 9 notes the later writes in the metadata of a disk that it detaches; DRBD 8.4 does not.
+stale=Consistent
+[ "${FERRY_LAB_DRBD:-}" = 8 ] || ! lab_has_drbd9 || stale=Outdated
+is "it is only $stale" "$(admin 'drbdadm dstate r0')" "$stale/DUnknown"
 none "the guest does not start on it" locate_resource vm1
 admin "crm_standby -N $peer -v off"
 ok "the guest boots once the peer's disk is there" \
@@ -68,5 +71,15 @@ ok "the Primary's disk stops" stop_disk
 admin "crm_standby -N $peer -v on; crm_standby -N $at -v off"
 start_disk
 give_up_peer Outdated
+
+admin "crm_standby -N $peer -v off"
+ok "the peer catches up again" wait_until "a healthy cluster" 60 healthy
+enter_maintenance
+on "$peer" 'drbdadm disconnect r0'
+ok "outdate-peer refuses to give up a promoted peer" on "$peer" \
+	'ferry-fence outdate-peer --drbd-resource r0 --yes 2>&1 | grep -q "is promoted"'
+on "$peer" 'drbdadm connect r0'
+admin 'crm_attribute -n maintenance-mode -D -q'
+ok "the replicas connect" wait_until "a healthy cluster" 60 healthy
 none "nothing has failed" failures
 test_end
