@@ -390,8 +390,8 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "Destroy a held domain and delete its checkpoints",
 		.longdesc = "Destroy the domain if it is held on this node, and delete its "
 			    "checkpoints in the default directories and in --checkpoint-store. The "
-			    "local ferryd(8) has the other nodes delete their replicas, except "
-			    "with --local. The "
+			    "local ferryd(8) has the other nodes delete their replicas. With "
+			    "--local, replicas and what other nodes have saved are kept. The "
 			    "guest's memory is lost, so --yes is required. A running domain is "
 			    "refused.\n"
 			    "All of the guest's saved memory also becomes stale, wherever it is; "

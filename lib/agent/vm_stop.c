@@ -23,6 +23,7 @@
 #include "lib/gate/gate.h"
 #include "lib/guest/agent.h"
 #include "lib/guest/firmware.h"
+#include "lib/guest/resume_policy_file.h"
 #include "lib/migration/recover.h"
 #include "lib/migration/supervisor.h"
 #include "lib/owner/disk.h"
@@ -655,11 +656,15 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	return 0;
 }
 
-/* Delete the checkpoints in local directories, and their replicas, which a start would fetch. */
-/* A leftover has the epoch of the real guest, so with LOCAL nothing is deleted by its epoch. */
+/*
+ * Delete the checkpoints in local directories, and their replicas, which a start would fetch. A
+ * leftover has the epoch of the real guest, so LOCAL deletes only what this node has saved, or what
+ * its domain was restored from.
+ */
 static int delete_checkpoints(const struct vm_ctx *vm, bool local, struct ferry_error *err)
 {
-	struct store_discard guest = { .epoch = vm->info.meta.epoch, .only_one = local };
+	struct store_discard guest = { .epoch = vm->info.meta.epoch };
+	struct resume_policy policy;
 	struct store stores[CHECKPOINT_DIRS];
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct store_name dirs[CHECKPOINT_DIRS];
@@ -671,6 +676,9 @@ static int delete_checkpoints(const struct vm_ctx *vm, bool local, struct ferry_
 	for (int i = 0; i < n; i++)
 		stores[i] = (struct store){ STORE_DIRECTORY, dirs[i].dir };
 	memcpy(guest.uuid, vm->uuid[0] ? vm->uuid : vm->info.uuid, sizeof guest.uuid);
+	resume_policy_read(vm->domain, &policy);
+	guest.node = local ? vm->opts->node : NULL;
+	guest.origin = vm->info.state != VIRT_OFF ? policy.id : NULL;
 	r = store_discard(stores, n, vm->domain, &guest, err);
 	if (r < 0 || local)
 		return r;

@@ -473,7 +473,7 @@ int store_supersede(const struct store *store, const struct manifest *saved, con
 	return store_each(store, saved->domain, remove_duplicate, &ctx, err);
 }
 
-static int survey_one(void *arg, const char *id G_GNUC_UNUSED, const struct manifest *manifest,
+static int survey_one(void *arg, const char *id, const struct manifest *manifest,
 		      const struct ferry_error *cause G_GNUC_UNUSED)
 {
 	struct store_discard *guest = arg;
@@ -487,6 +487,15 @@ static int survey_one(void *arg, const char *id G_GNUC_UNUSED, const struct mani
 		return 0;
 	}
 	guest->epoch = MAX(guest->epoch, manifest->epoch);
+	if (!guest->node)
+		return 0;
+	if (strcmp(manifest->node, guest->node) != 0 && g_strcmp0(id, guest->origin) != 0) {
+		log_warning("%s: keeping checkpoint %s, which %s has saved; to delete it, see "
+			    "ferry-vm checkpoint-discard --id",
+			    manifest->domain, id, manifest->node);
+		return 0;
+	}
+	g_strlcpy(guest->id, id, sizeof guest->id);
 	guest->count++;
 	return 0;
 }
@@ -506,7 +515,7 @@ int store_discard(const struct store *stores, int n, const char *domain,
 				 "%s: several guests of this name have checkpoints; use ferry-vm "
 				 "discard --config, or ferry-vm checkpoint-discard --id",
 				 domain);
-	if (guest->only_one && guest->count > 1)
+	if (guest->count > 1)
 		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
 				 "%s has several checkpoints, of which one may be current; delete "
 				 "the other with ferry-vm checkpoint-discard --id",
@@ -517,7 +526,9 @@ int store_discard(const struct store *stores, int n, const char *domain,
 			    domain);
 
 	for (int i = 0; r == 0 && i < n; i++)
-		if (guest->has_namesake)
+		if (guest->node)
+			r = guest->id[0] ? store_remove(&stores[i], domain, guest->id, err) : 0;
+		else if (guest->has_namesake)
 			r = store_expire(&stores[i], domain, guest->uuid, UINT64_MAX, NULL, NULL,
 					 err);
 		else

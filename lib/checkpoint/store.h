@@ -160,8 +160,14 @@ struct store_discard {
 	char uuid[UUID_SIZE]; /* of the guest; if "", it is taken from the checkpoints */
 	uint64_t epoch; /* is raised to that of its newest checkpoint */
 	bool has_namesake; /* is set if another guest of its name has a checkpoint */
-	bool only_one; /* fail with -ENOTUNIQ if the guest has several, instead of removing all */
-	unsigned int count; /* is raised by the number of its readable checkpoints */
+
+	/*
+	 * If NODE is set, remove only what that node has saved, or the checkpoint ORIGIN (may be
+	 * NULL), and fail with -ENOTUNIQ if those are several. The store may be shared.
+	 */
+	const char *node, *origin;
+	char id[NONCE_SIZE]; /* is set to that checkpoint */
+	unsigned int count; /* is raised by their number */
 };
 
 /*

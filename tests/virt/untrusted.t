@@ -158,7 +158,13 @@ vm "it is saved" 0 stop
 cp -a $store "$tmp/one" && rm -rf "$tmp/genuine" && cp -a $store "$tmp/genuine" && forge
 check "of two checkpoints, such a discard deletes none" not discard --local
 rm -rf $store && mv "$tmp/one" $store
+check "nor does another node's, in a shared directory" \
+	"$builddir/ferry-vm" discard --config "$xml" --node node2 --local --yes
 vm "so the guest can go on" 0 start
+vm "it is saved" 0 stop
+check "the node that has saved it discards it" discard --local
+is "and then it is gone" "$(ls $store)" ""
+vm "it boots" 0 start on_stale=boot
 
 # A stop without quorum cannot name its checkpoint in the record.
 vm "it is saved" 0 stop
