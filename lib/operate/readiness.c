@@ -14,6 +14,7 @@
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/virt/validate.h"
 
 #define REPLY_MAX (1024 * 1024)
@@ -84,6 +85,32 @@ static void note_edit(struct virt_dom *dom, const char *id, const char *file,
 	json_add_string(result, "notice", text);
 }
 
+/* A failover would leave such a disk behind, and a migration may be refused. */
+static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
+			     struct json_object *result)
+{
+	g_autofree struct domxml *live = NULL;
+	g_autofree char *xml = NULL;
+
+	if (!dom || virt_find_instance(def->name, NULL) <= 0 ||
+	    virt_get_live_xml(dom, &xml, NULL) < 0 || domxml_new(xml, strlen(xml), &live, NULL) < 0)
+		return;
+	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
+	     disk++) {
+		g_autofree char *text = NULL;
+		bool known = !disk->source[0];
+
+		for (unsigned int i = 0; i < def->ndisks; i++)
+			known |= strcmp(def->disks[i].target, disk->target) == 0;
+		if (known)
+			continue;
+		text = g_strdup_printf("runs it with %s (%s), which its XML lacks; if all nodes "
+				       "share that, add it to the XML on each, else detach it",
+				       disk->target, disk->source);
+		json_add_string(result, "hot_plugged", text);
+	}
+}
+
 /* Get the XML from which this node would start the guest. The caller frees it. */
 static int read_xml(const struct vm_opts *opts, const char *id, struct virt_dom *dom,
 		    char **ret_xml, struct ferry_error *err)
@@ -143,6 +170,7 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 	json_add(result, "defined", json_object_new_boolean(!opts.config));
 	if (opts.config && virt_lookup(conn, def->name, &dom, NULL) == 0)
 		note_edit(dom, id, xml, result);
+	note_hot_plugged(dom, def, result);
 }
 
 static int examine_all(void *arg, int fd, struct ferry_error *err)

@@ -13,6 +13,7 @@
  *
  *   obstacle  why a start would fail, or ""
  *   notice    what else needs attention, with a hint; or ""
+ *   hot_plugged  likewise, about a disk that the running guest has and its XML lacks
  *   digest    of the domain XML file, or of the UUID and writable disks of a definition, or ""
  *   defined   true if the digest is that of a definition in libvirt
  */

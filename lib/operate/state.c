@@ -545,6 +545,8 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 
 	if (json_get_string(result, "notice")[0])
 		attend(state, "%s %s", node->name, json_get_string(result, "notice"));
+	if (json_get_string(result, "hot_plugged")[0])
+		attend(state, "%s %s", node->name, json_get_string(result, "hot_plugged"));
 	if (json_get_string(result, "obstacle")[0]) {
 		attend(state, "it could not start on %s: %s", node->name,
 		       json_get_string(result, "obstacle"));

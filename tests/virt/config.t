@@ -37,6 +37,13 @@ plugged=$(disk plugged vdb)
 check "a local disk is hot-plugged" virsh attach-disk vm1 "$tmp/plugged" vdb
 vm "the guest does not migrate" 1 migrate_to CRM_meta_migrate_target=node2
 expect_output "because of that disk" "hot-plugged vdb ($tmp/plugged)"
+crm_attribute -n maintenance-mode -v true
+cibadmin -C -o resources -X "<primitive id='vm1' class='ocf' provider='ferry' type='vm'>
+	<instance_attributes id='params'><nvpair id='config' name='config' value='$xml'/>
+	</instance_attributes></primitive>"
+"$builddir/ferry" status vm1 >"$tmp/output" 2>&1
+expect_output "ferry status names the disk" "runs it with vdb"
+cibadmin -D -X "<primitive id='vm1'/>"
 vm "it is saved" 0 stop
 vm "another node does not resume it with that path" 1 start $elsewhere
 expect_output "it says why" "hot-plugged vdb ($tmp/plugged)"
