@@ -66,7 +66,7 @@ int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool rel
 	(void)relay;
 	if (r < 0)
 		return r;
-	r = vm_config_check_hot_plugged(vm, vm->dom, err);
+	r = vm_config_check_hot_plugged(vm, vm->dom, target, err);
 	if (r < 0)
 		return r;
 	r = virt_get_xml(vm->dom, &xml, err);

@@ -13,8 +13,10 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/peer.h"
 
 #define READ_TIMEOUT_MS 5000
+#define PEER_TIMEOUT_MS 30000
 
 static const struct statefile cache_file = { STATEFILE_LIB "/config", "", NULL };
 
@@ -119,42 +121,112 @@ static bool is_same_on_all_nodes(const struct domxml_disk *disk)
 /* A file in the place of a configured disk is an overlay or a copy, and has a note of its own. */
 static bool is_configured(const struct domxml *def, const struct domxml_disk *disk)
 {
-	for (const struct domxml_disk *other = def->disks; other < def->disks + def->ndisks;
-	     other++)
-		if ((strcmp(other->target, disk->target) == 0 &&
-		     strcmp(disk->type, "block") != 0) ||
-		    strcmp(other->source, disk->source) == 0)
+	for (unsigned int i = 0; def && i < def->ndisks; i++) {
+		const struct domxml_disk *other = &def->disks[i];
+
+		if (other->readonly)
+			continue;
+		if (strcmp(other->target, disk->target) == 0 && strcmp(disk->type, "file") == 0)
 			return true;
+		if (strcmp(other->source, disk->source) == 0 &&
+		    strcmp(other->pool, disk->pool) == 0)
+			return true;
+	}
 	return false;
 }
 
-int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom,
-				struct ferry_error *err)
+/* A disk of LIVE that may be another one on a node with the XML DEF (NULL: none), or NULL. */
+static const struct domxml_disk *find_unshared(const struct domxml *live, const struct domxml *def)
 {
-	ferry_autofree struct domxml *live = NULL, *def = NULL;
-	ferry_autofree char *live_xml = NULL, *defined = NULL;
-	const char *xml = vm->xml;
-
-	/* A guest behind a gate has no such disks. One that has lost its XML must still move. */
-	if (vm->opts->gate)
-		return 0;
-	if (!vm->opts->config && virt_get_definition(dom, &defined, NULL) == 0)
-		xml = defined;
-	if (!xml || domxml_new(xml, strlen(xml), &def, NULL) < 0)
-		return 0;
-	if (virt_get_live_xml(dom, &live_xml, err) < 0 ||
-	    domxml_new(live_xml, strlen(live_xml), &live, err) < 0)
-		return -EIO;
 	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
 	     disk++)
 		if (!disk->readonly && disk->source[0] && !is_configured(def, disk) &&
 		    !is_same_on_all_nodes(disk))
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "%s: hot-plugged %s (%s) may differ between the nodes; "
-					 "if it is shared, add it to the guest's XML, else detach "
-					 "it on its own node",
-					 vm->domain, disk->target, disk->source);
-	return 0;
+			return disk;
+	return NULL;
+}
+
+/* *RET_XML stays NULL for a transient domain, whose inactive XML is that of the live one. */
+static int get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	struct virt_info info;
+	int r = dom ? virt_get_info(dom, &info, err) : 0;
+
+	return r < 0 || !dom || !info.persistent ? r : virt_get_definition(dom, ret_xml, err);
+}
+
+struct definition_query {
+	const struct vm_ctx *vm;
+	const char *node;
+};
+
+/* For bounded_output_begin(). Writes nothing if the node has no definition. */
+static int query_definition(void *arg, int fd, struct ferry_error *err)
+{
+	const struct definition_query *query = arg;
+	ferry_cleanup(peer_close) struct peer peer;
+	ferry_autofree char *xml = NULL;
+	int r = peer_open(query->vm->opts, query->node, query->vm->domain, &peer, err);
+
+	if (r < 0)
+		return r;
+	r = get_definition(peer.dom, &xml, err);
+	return r < 0 || !xml ? r : io_write_all(fd, xml, strlen(xml));
+}
+
+/*
+ * The XML that vouches for disks on TARGET; NULL or "" if there is none. The caller frees it.
+ * "virsh attach-disk --persistent" changes the definition, but only on its own node.
+ */
+static int get_vouching_xml(const struct vm_ctx *vm, struct virt_dom *dom, const char *target,
+			    char **ret_xml, struct ferry_error *err)
+{
+	struct definition_query query = { vm, target };
+	struct bounded_output output = { .fn = query_definition, .arg = &query };
+
+	if (vm->opts->config) {
+		*ret_xml = g_strdup(vm->xml);
+		return 0;
+	}
+	if (!target)
+		return get_definition(dom, ret_xml, err);
+	bounded_output_begin("reading the target's definition", &output);
+	return bounded_output_end(&output, DOMXML_MAX,
+				  deadline_min(vm->opts->deadline, PEER_TIMEOUT_MS), ret_xml, err);
+}
+
+int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom, const char *target,
+				struct ferry_error *err)
+{
+	ferry_autofree struct domxml *live = NULL, *def = NULL;
+	ferry_autofree char *live_xml = NULL, *xml = NULL;
+	const struct domxml_disk *disk;
+	int r;
+
+	if (vm->opts->gate) /* it has no such disks */
+		return 0;
+	if (virt_get_live_xml(dom, &live_xml, err) < 0 ||
+	    domxml_new(live_xml, strlen(live_xml), &live, err) < 0)
+		return -EIO;
+	if (!find_unshared(live, NULL))
+		return 0;
+	r = get_vouching_xml(vm, dom, target, &xml, err);
+	if (r < 0)
+		return r;
+	if (xml && xml[0])
+		domxml_new(xml, strlen(xml), &def, NULL);
+	disk = find_unshared(live, def);
+	if (!disk)
+		return 0;
+	if (!def)
+		return error_set(err, OCF_ERR_GENERIC, EXDEV,
+				 "%s: %s (%s) may differ between the nodes, and no XML vouches for "
+				 "it; put the guest's XML on every node",
+				 vm->domain, disk->target, disk->source);
+	return error_set(err, OCF_ERR_GENERIC, EXDEV,
+			 "%s: hot-plugged %s (%s) may differ between the nodes; if it is shared, "
+			 "add it to the guest's XML on every node, else detach it on its own node",
+			 vm->domain, disk->target, disk->source);
 }
 
 int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_error *err)

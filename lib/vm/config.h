@@ -25,9 +25,10 @@ bool vm_config_hangs(const struct vm_opts *opts);
 
 /*
  * -EXDEV if the active domain DOM writes to a hot-plugged disk whose path may be another disk on
- * another node. Disks that the guest boots with pass: they are the administrator's to share.
+ * another node. TARGET is that node, or NULL if DOM has come from there. A disk passes if it is in
+ * the config file or, without one, in the definition on the node to which DOM moves.
  */
-int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom,
+int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom, const char *target,
 				struct ferry_error *err);
 
 /* VM->xml with origin metadata added, for creating the domain. The caller frees it. */

@@ -233,7 +233,7 @@ static int check_saved_elsewhere(const struct vm_ctx *vm, const struct manifest 
 	if (!vm->guest.shared || strcmp(manifest->node, vm->opts->node) == 0)
 		return 0;
 	r = virt_lookup(vm->conn, vm->domain, &dom, err);
-	return r < 0 || !dom ? r : vm_config_check_hot_plugged(vm, dom, err);
+	return r < 0 || !dom ? r : vm_config_check_hot_plugged(vm, dom, NULL, err);
 }
 
 static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remote,

@@ -57,6 +57,19 @@ vm "once the XML has the disk, another node resumes it" 0 start $elsewhere \
 	on_stale=fail
 agent stop config="$xml" stop_mode=destroy $elsewhere
 
+# block DEVICE TARGET
+block() { echo "<disk type='block'><source dev='$tmp/$1'/><target dev='$2'/></disk>"; }
+mknod "$tmp/local" c 1 3 # QEMU takes a character device too
+domain_xml vm1 "$(block local vda)" >"$xml"
+vm "a guest boots from a block device" 0 start
+domain_xml vm1 "$(block lun vda)" >"$xml"
+vm "it does not migrate if its XML has another one" 1 migrate_to CRM_meta_migrate_target=node2
+expect_output "although that has the same target" "hot-plugged vda ($tmp/local)"
+rm -r "$xml" /var/lib/ferry/config
+vm "nor without any XML" 1 migrate_to CRM_meta_migrate_target=node2 domain=vm1
+expect_output "which vouches for nothing" "no XML vouches for it"
+agent stop domain=vm1 stop_mode=destroy
+
 instance=vm2
 state=/var/lib/libvirt/swtpm/$(domain_uuid vm2)/tpm2/tpm2-00.permall
 echo keys | install -D /dev/stdin "$state"

@@ -477,6 +477,22 @@ for state in running paused; do
 	on2 virsh -q destroy late >/dev/null
 done
 
+instance=defined
+set -- domain=defined migration_transport=ssh CRM_meta_migrate_source=node1 \
+	CRM_meta_migrate_target=node2
+domain_xml defined >/srv/shared/defined.xml
+virsh -q define /srv/shared/defined.xml && on2 virsh -q define /srv/shared/defined.xml
+agent start domain=defined
+mknod /srv/shared/lun c 1 3 # QEMU takes that for a block device
+attach="attach-disk defined /srv/shared/lun vdb --sourcetype block --persistent"
+check "a disk is hot-plugged, and added to this node's definition" virsh "$attach"
+agent migrate_to "$@"
+expect_output "that does not vouch for it on the target" "hot-plugged vdb (/srv/shared/lun)"
+on2 virsh -q "$attach" >/dev/null
+check "the target's definition does" ferry-vm migrate-check --domain defined --node node1 \
+	--target node2 --migration-transport ssh
+agent stop domain=defined stop_mode=destroy
+
 instance=left
 set -- config="$tmp/late.xml" migration_transport=ssh stop_mode=checkpoint
 rm /etc/libvirt/hooks/qemu
