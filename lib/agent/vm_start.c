@@ -16,6 +16,7 @@
 #include "lib/guest/activate.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/migration/recover.h"
+#include "lib/owner/cib.h"
 #include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
@@ -395,6 +396,33 @@ static int identify_for_start(struct vm_ctx *vm, const struct vm_opts *opts,
 	return vm_identify(vm, opts, err);
 }
 
+/* An owner record in the CIB is found by UUID, so unlike one on DRBD it misses a change of that. */
+static int revoke_other_uuids(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	ferry_autofree struct domxml *def = NULL;
+	ferry_autofree char *xml = NULL;
+	xml_autodoc xmlDoc *records = NULL;
+	int r;
+
+	if (vm->opts->gate || !vm->dom || vm->info.state == VIRT_RUNNING)
+		return 0;
+	r = owner_cib_read_all(vm->opts->deadline, &records, err);
+	/* A guest with its record on DRBD can be started without Pacemaker. */
+	if (r < 0 && vm->guest.owner_in_store) {
+		error_clear(err);
+		return 0;
+	}
+	if (r < 0 || !records)
+		return r;
+	r = virt_get_live_xml(vm->dom, &xml, err);
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	return storage_revoke_other_uuids(vm->opts, def, xmlDocGetRootElement(records), err);
+}
+
 /* Create the domain unless it is active, and resume it if its disks are writable. */
 static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct ferry_error *err)
 {
@@ -426,6 +454,12 @@ static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct fer
 		r = create_domain(vm, err);
 		if (r < 0)
 			return r;
+	}
+	/* Not any earlier, or a start that cannot succeed would cost that memory. */
+	r = revoke_other_uuids(vm, err);
+	if (r < 0) {
+		guard_arm(guard, inactive);
+		return r;
 	}
 	vm_identity_record(vm);
 	vm_overlay_watch(vm);

@@ -162,24 +162,29 @@ static const char *get_param(const struct managed_guest *guest, const char *name
 static int revoke_memory(const struct view *view, const struct managed_guest *guest,
 			 const struct domxml *def, struct ferry_error *err)
 {
+	const char *self = view->self[0] ? view->self : g_get_host_name();
 	const struct vm_opts opts = {
 		.domain = def->name,
 		.config = get_param(guest, "config"),
 		.gate = get_param(guest, "gate"),
 		.store = get_param(guest, "checkpoint_store"),
-		.node = view->self[0] ? view->self : g_get_host_name(),
+		.node = self,
+		.peers = guest ? get_param(guest, "peers") : self,
 		.deadline = deadline_in(REVOKE_TIMEOUT_MS),
 	};
 	const bool booted = def->meta.state == RUN_META_NONE;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	vm_autoctx struct vm_ctx vm = { 0 };
+	int r;
 
 	if (vm_ctx_init(&vm, &opts, NULL) < 0 || !vm.uuid[0])
 		memcpy(vm.uuid, def->uuid, sizeof vm.uuid);
+	r = storage_revoke_other_uuids(&opts, def, view->configuration, &cause);
 	/* A record that needs no loading is in the CIB. */
-	if (!storage_driver(&opts)->load && !owner_cib_is_in(view->configuration, vm.uuid))
-		return 0;
-	if (storage_revoke_memory(&vm, def, booted, &cause) == 0)
+	if (r == 0 &&
+	    (storage_driver(&opts)->load || owner_cib_is_in(view->configuration, vm.uuid)))
+		r = storage_revoke_memory(&vm, def, booted, &cause);
+	if (r == 0)
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM,
 			 "%s: cannot mark its checkpoints as stale: %s; "

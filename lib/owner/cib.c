@@ -11,8 +11,11 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
+#define ID_PREFIX "ferry-stamp-"
+#define ANY_TEMPLATE "template[starts-with(@id,'" ID_PREFIX "')]"
+
 /* Formats that take the guest's UUID. */
-#define TEMPLATE_ID "ferry-stamp-%s"
+#define TEMPLATE_ID ID_PREFIX "%s"
 #define TEMPLATE_XPATH "/cib/configuration/resources/template[@id='" TEMPLATE_ID "']"
 
 /*
@@ -146,4 +149,31 @@ bool owner_cib_is_in(const xmlNode *configuration, const char *uuid)
 	g_autofree char *xpath = g_strdup_printf(TEMPLATE_XPATH, uuid);
 
 	return xml_xpath_node(configuration, xpath) != NULL;
+}
+
+int owner_cib_read_all(struct ferry_deadline deadline, xmlDoc **ret_doc, struct ferry_error *err)
+{
+	return pacemaker_query(NULL, "/cib/configuration/resources/" ANY_TEMPLATE, deadline,
+			       ret_doc, err);
+}
+
+GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks)
+{
+	GArray *found = g_array_new(FALSE, FALSE, sizeof(struct owner_record));
+	g_autofree xmlNode **templates = xml_xpath_nodes(node, "//" ANY_TEMPLATE);
+	g_auto(GStrv) hashes = g_strsplit(disks, " ", 0);
+
+	for (xmlNode **template = templates; *template; template ++) {
+		g_autofree char *id = xml_xpath_string(*template, "@id");
+		struct owner_record owner;
+		bool has_disk = false;
+
+		if (parse_template(*template, id + strlen(ID_PREFIX), &owner, NULL) < 0)
+			continue;
+		for (char **hash = hashes; *hash; hash++)
+			has_disk |= **hash && strstr(owner.disks, *hash);
+		if (has_disk)
+			g_array_append_val(found, owner);
+	}
+	return found;
 }

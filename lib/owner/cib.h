@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include <glib.h>
 #include <libxml/tree.h>
 #include <stdbool.h>
 
@@ -36,3 +37,12 @@ bool owner_cib_node_has(const char *node, const struct owner_record *owner,
 
 /* Whether CONFIGURATION, of any copy of the CIB, has a record for UUID. */
 bool owner_cib_is_in(const xmlNode *configuration, const char *uuid);
+
+/* Get all records. The caller frees *RET_DOC, which is NULL if there is none. */
+int owner_cib_read_all(struct ferry_deadline deadline, xmlDoc **ret_doc, struct ferry_error *err);
+
+/*
+ * The valid records that have any of DISKS, in the document of NODE (may be NULL): that of
+ * owner_cib_read_all(), or a CIB. The caller releases the array of struct owner_record.
+ */
+GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks);

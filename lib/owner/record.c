@@ -109,6 +109,11 @@ static int parse_checkpoint(struct json_object *obj, struct owner_checkpoint *ch
 				sizeof checkpoint->store, err);
 }
 
+static bool disks_valid(const char *disks)
+{
+	return disks[strspn(disks, "0123456789abcdef ")] == '\0';
+}
+
 static int parse_payload(struct json_object *obj, struct owner_record *owner,
 			 struct ferry_error *err)
 {
@@ -132,6 +137,9 @@ static int parse_payload(struct json_object *obj, struct owner_record *owner,
 	/* An invalid optional member invalidates the record: it must not pass for absent. */
 	owner->has_token = json_object_object_get_ex(obj, "certificate", &member);
 	if (owner->has_token && parse_token(member, &owner->token, err) < 0)
+		return -EINVAL;
+	if (json_object_object_get_ex(obj, "disks", NULL) &&
+	    json_read_string(obj, "disks", disks_valid, owner->disks, sizeof owner->disks, err) < 0)
 		return -EINVAL;
 	owner->held = json_get_bool(obj, "held");
 	owner->saved = json_object_object_get_ex(obj, "checkpoint", &member);
@@ -270,6 +278,7 @@ static struct json_object *build_payload(const struct owner_record *owner)
 	    (!owner->has_token || add_token(obj, &owner->token)) &&
 	    (!owner->held || json_add(obj, "held", json_object_new_boolean(true))) &&
 	    (!owner->saved || add_checkpoint(obj, &owner->checkpoint)) &&
+	    (!owner->disks[0] || json_add_string(obj, "disks", owner->disks)) &&
 	    (!owner->has_sidecar || json_add(obj, "beside", json_object_new_boolean(true))))
 		return obj;
 	json_object_put(obj);

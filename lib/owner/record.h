@@ -33,6 +33,7 @@
 
 #define OWNER_REASON_SIZE 160
 #define OWNER_MAX_VOLUMES 32
+#define OWNER_DISKS_SIZE (16 * 17 + 1)
 
 /*
  * Names the successor: the migrated instance that may run next. Being complete does not make an
@@ -70,6 +71,8 @@ struct owner_record {
 	bool saved; /* CHECKPOINT is valid */
 	struct owner_checkpoint checkpoint;
 	bool has_sidecar; /* see reconcile.h; JSON: "beside" */
+	/* Only in the CIB, and optional. Hashes of the guest's disks, each followed by a blank. */
+	char disks[OWNER_DISKS_SIZE];
 };
 
 enum owner_state {

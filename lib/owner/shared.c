@@ -374,6 +374,7 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	owner->seq = old ? old->seq + 1 : 1;
 	/* If root is squashed there can be no sidecar file, and the CIB's record says so. */
 	owner->has_sidecar = cache->writable;
+	memcpy(owner->disks, shared->disks, sizeof owner->disks);
 
 	/* A checkpoint goes to the file first, so only a rollback leaves the file without it. */
 	r = owner->saved ? sidecar_write(shared, owner, deadline, err) : 0;
@@ -397,4 +398,20 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	cache->cib = cache->file = *owner;
 	shared->cache_valid = shared->caching;
 	return 0;
+}
+
+int owner_shared_revoke(const struct owner_record *owner, const char *node,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct owner_shared shared = { .caching = false };
+	struct owner_record next = *owner;
+	int r = nonce_generate(next.nonce, err);
+
+	if (r < 0)
+		return r;
+	memcpy(shared.uuid, owner->uuid, sizeof shared.uuid);
+	g_strlcpy(next.node, node, sizeof next.node);
+	next.epoch++;
+	next.held = next.saved = false;
+	return owner_shared_write(&shared, &next, deadline, err);
 }

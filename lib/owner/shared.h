@@ -27,6 +27,7 @@ struct owner_shared_records {
 struct owner_shared {
 	char uuid[UUID_SIZE];
 	char file[512 + sizeof OWNER_FILE_SUFFIX]; /* the sidecar; "" if the disk is not a file */
+	char disks[OWNER_DISKS_SIZE]; /* for the record */
 	struct cluster_membership members; /* as last seen; empty if not queried yet */
 
 	/* Private */
@@ -75,3 +76,7 @@ bool owner_shared_advance_file(const struct owner_shared *shared, struct ferry_d
  */
 int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 		       struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Make all memory of the guest with the CIB's record OWNER stale. NODE is the local node. */
+int owner_shared_revoke(const struct owner_record *owner, const char *node,
+			struct ferry_deadline deadline, struct ferry_error *err);

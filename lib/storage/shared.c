@@ -9,6 +9,7 @@
 #include <sys/sysmacros.h>
 
 #include "lib/checkpoint/store.h"
+#include "lib/owner/cib.h"
 #include "lib/storage/storage_priv.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -95,6 +96,46 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 	*ret_fetched = false;
 	/* Without an owner record no checkpoint can be used. */
 	return peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? remote : NULL, err);
+}
+
+static int revoke_other_uuid(const struct vm_opts *opts, const struct domxml *def,
+			     const struct owner_record *owner, struct ferry_error *err)
+{
+	int r;
+
+	if (owner->saved && opts->stale_fails)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "on_stale='fail': %s was saved with this disk under the UUID %s; "
+				 "put that back in its XML, or set on_stale=boot",
+				 owner->domain, owner->uuid);
+	r = owner_shared_revoke(owner, opts->node, opts->deadline, err);
+	if (r < 0)
+		error_context(err, "%s: cannot mark the checkpoints of UUID %s as stale", def->name,
+			      owner->uuid);
+	else if (owner->saved)
+		log_warning("%s: the memory that was saved with its disk under the UUID %s is now "
+			    "stale",
+			    def->name, owner->uuid);
+	return r;
+}
+
+int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *def,
+			       const xmlNode *records, struct ferry_error *err)
+{
+	g_autoptr(GArray) found = NULL;
+	char disks[OWNER_DISKS_SIZE];
+	int r = 0;
+
+	vm_hash_disks(def, disks);
+	found = owner_cib_find_by_disks(records, disks);
+	for (unsigned int i = 0; r == 0 && i < found->len; i++) {
+		const struct owner_record *owner = &g_array_index(found, struct owner_record, i);
+
+		if (strcmp(owner->uuid, def->uuid) != 0 &&
+		    (strcmp(owner->domain, def->name) == 0 || peers_allow_node(opts, owner->node)))
+			r = revoke_other_uuid(opts, def, owner, err);
+	}
+	return r;
 }
 
 static int check_live_disks(const struct vm_ctx *vm, struct ferry_error *err)

@@ -167,6 +167,14 @@ void storage_register_run(struct vm_ctx *vm);
 int storage_revoke_memory(struct vm_ctx *vm, const struct domxml *def, bool booted,
 			  struct ferry_error *err);
 
+/*
+ * The domain DEF is about to run. Make the memory stale that was saved with one of its disks under
+ * another UUID, or with on_stale=fail, refuse. RECORDS is as for owner_cib_find_by_disks(). A path
+ * counts only in a record with the same domain name, or from a node that OPTS allows.
+ */
+int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *def,
+			       const xmlNode *records, struct ferry_error *err);
+
 /* Whether this node took the disks over ahead of Pacemaker, which has not confirmed that yet. */
 bool storage_handoff_unconfirmed(const struct vm_opts *opts);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Whether a guest on shared storage has an owner record, and where. */
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,11 +13,29 @@
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/vm.h"
 
+void vm_hash_disks(const struct domxml *def, char ret_disks[OWNER_DISKS_SIZE])
+{
+	size_t len = 0;
+
+	ret_disks[0] = '\0';
+	for (unsigned int i = 0; i < def->ndisks && len + 1 < OWNER_DISKS_SIZE; i++) {
+		const struct domxml_disk *disk = &def->disks[i];
+		g_autofree char *name = NULL, *hash = NULL;
+
+		if (disk->readonly || disk->shareable || disk->transient || !disk->source[0])
+			continue;
+		name = g_strjoin("\n", disk->pool, disk->server, disk->source, NULL);
+		hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, name, -1);
+		len += (size_t)snprintf(ret_disks + len, OWNER_DISKS_SIZE - len, "%.16s ", hash);
+	}
+}
+
 /* The record's file is next to the first writable disk, if that is a file. */
-static void set_record_path(const struct domxml *def, struct owner_shared *shared)
+static void set_disks(const struct domxml *def, struct owner_shared *shared)
 {
 	unsigned int i = 0;
 
+	vm_hash_disks(def, shared->disks);
 	shared->file[0] = '\0';
 	while (i < def->ndisks && (def->disks[i].readonly || def->disks[i].source[0] == '\0'))
 		i++;
@@ -44,7 +63,7 @@ static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_share
 		if (r < 0)
 			return r;
 		memcpy(ret_shared->uuid, config->uuid, sizeof ret_shared->uuid);
-		set_record_path(config, ret_shared);
+		set_disks(config, ret_shared);
 		if (vm->info.state == VIRT_OFF)
 			return 0;
 	}
@@ -57,7 +76,7 @@ static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_share
 		return r;
 	if (use_live_uuid)
 		memcpy(ret_shared->uuid, live->uuid, sizeof ret_shared->uuid);
-	set_record_path(live, ret_shared);
+	set_disks(live, ret_shared);
 	return 0;
 }
 
@@ -110,7 +129,7 @@ void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def)
 	memset(&vm->shared, 0, sizeof vm->shared);
 	memcpy(vm->shared.uuid, vm->uuid, sizeof vm->shared.uuid);
 	if (def)
-		set_record_path(def, &vm->shared);
+		set_disks(def, &vm->shared);
 	vm->guest.resource = vm->domain; /* for messages */
 	vm->guest.shared = &vm->shared;
 }

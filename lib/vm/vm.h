@@ -116,6 +116,9 @@ int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
 /* Set VM->guest.shared in any case, and without libvirt. DEF is the guest's XML, or NULL. */
 void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def);
 
+/* The disks that only the guest of DEF writes to, as an owner record has them: the first 16. */
+void vm_hash_disks(const struct domxml *def, char ret_disks[OWNER_DISKS_SIZE]);
+
 /* Fail if the guest's owner record in the CIB names a checkpoint, which only it can vouch for. */
 int vm_check_shared_unsaved(const struct vm_ctx *vm, struct ferry_error *err);
 

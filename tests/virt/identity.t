@@ -365,6 +365,28 @@ check "or its checkpoint is discarded" ferry-vm discard --config "$xml" --node n
 returns "and it boots" 0 start config="$xml"
 agent stop config="$xml" stop_mode=destroy
 
+# A disk that is not a file has no sidecar file. QEMU takes a character device for a block device.
+mknod "$tmp/lun" c 1 3
+lun="<disk type='block'><source dev='$tmp/lun'/><target dev='vda'/></disk>"
+domain_xml lun "$lun" >"$xml"
+agent start "$@"
+agent stop "$@"
+domain_xml lun "$lun" | sed 's,<name>lun,<name>renamed,; s,<uuid>0,<uuid>1,' >"$xml"
+returns "on_stale=fail refuses a new name and UUID" 1 start config="$xml" on_stale=fail
+expect_output "with the reason" "under the UUID $(domain_uuid lun)"
+check "nothing is left to resume" not qemu_pid renamed
+agent stop config="$xml" stop_mode=destroy
+domain_xml lun "$lun" >"$xml"
+returns "it is restored with the former UUID" 0 start "$@"
+agent stop "$@"
+new_uuid
+returns "otherwise it boots with the new UUID" 0 start config="$xml"
+agent stop config="$xml" stop_mode=destroy
+domain_xml lun "$lun" >"$xml"
+agent start "$@"
+expect_output "which makes the memory of the former one stale" "older than the disk"
+agent stop config="$xml" stop_mode=destroy
+
 truncate -s 1M "$tmp/web"
 domain_xml web "<disk><source file='$tmp/web'/><target dev='vda'/></disk>" >"$xml"
 agent start "$@"
@@ -492,6 +514,14 @@ check "the record does not name a checkpoint" forget_checkpoint
 check "its guest is booted by hand" virsh "create $tmp/former.xml; destroy former"
 former start
 expect_output "which makes even that checkpoint stale" "older than the disk"
+
+domain_xml lun "$lun" >"$tmp/lun.xml"
+lun() { agent "$1" config="$tmp/lun.xml" stop_mode=checkpoint on_stale="$2"; }
+lun start boot && lun stop boot
+sed 's,<uuid>0,<uuid>1,' "$tmp/lun.xml" >"$tmp/edited.xml"
+check "a saved guest is booted by hand with a new UUID" virsh "create $tmp/edited.xml; destroy lun"
+lun start fail
+expect_output "which makes its checkpoint stale" "older than the disk"
 
 save_hooked
 until_true 30 grep -q "stamp-$(domain_uuid hooked)" /var/lib/pacemaker/cib/cib.xml
