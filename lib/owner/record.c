@@ -141,6 +141,10 @@ static int parse_payload(struct json_object *obj, struct owner_record *owner,
 	if (json_object_object_get_ex(obj, "disks", NULL) &&
 	    json_read_string(obj, "disks", disks_valid, owner->disks, sizeof owner->disks, err) < 0)
 		return -EINVAL;
+	if (json_object_object_get_ex(obj, "store", NULL) &&
+	    json_read_string(obj, "store", store_name_valid, owner->store, sizeof owner->store,
+			     err) < 0)
+		return -EINVAL;
 	owner->held = json_get_bool(obj, "held");
 	owner->saved = json_object_object_get_ex(obj, "checkpoint", &member);
 	if (owner->saved && parse_checkpoint(member, &owner->checkpoint, err) < 0)
@@ -279,6 +283,7 @@ static struct json_object *build_payload(const struct owner_record *owner)
 	    (!owner->held || json_add(obj, "held", json_object_new_boolean(true))) &&
 	    (!owner->saved || add_checkpoint(obj, &owner->checkpoint)) &&
 	    (!owner->disks[0] || json_add_string(obj, "disks", owner->disks)) &&
+	    (!owner->store[0] || json_add_string(obj, "store", owner->store)) &&
 	    (!owner->has_sidecar || json_add(obj, "beside", json_object_new_boolean(true))))
 		return obj;
 	json_object_put(obj);

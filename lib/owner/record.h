@@ -73,6 +73,8 @@ struct owner_record {
 	bool has_sidecar; /* see reconcile.h; JSON: "beside" */
 	/* Only in the CIB, and optional. Hashes of the guest's disks, each followed by a blank. */
 	char disks[OWNER_DISKS_SIZE];
+	/* Likewise: checkpoint_store, or "" for the default. A stop without quorum saves there. */
+	char store[STORE_NAME_SIZE];
 };
 
 enum owner_state {

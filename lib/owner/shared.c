@@ -375,6 +375,7 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	/* If root is squashed there can be no sidecar file, and the CIB's record says so. */
 	owner->has_sidecar = cache->writable;
 	memcpy(owner->disks, shared->disks, sizeof owner->disks);
+	memcpy(owner->store, shared->store, sizeof owner->store);
 
 	/* A checkpoint goes to the file first, so only a rollback leaves the file without it. */
 	r = owner->saved ? sidecar_write(shared, owner, deadline, err) : 0;

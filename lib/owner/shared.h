@@ -27,7 +27,7 @@ struct owner_shared_records {
 struct owner_shared {
 	char uuid[UUID_SIZE];
 	char file[512 + sizeof OWNER_FILE_SUFFIX]; /* the sidecar; "" if the disk is not a file */
-	char disks[OWNER_DISKS_SIZE]; /* for the record */
+	char disks[OWNER_DISKS_SIZE], store[STORE_NAME_SIZE]; /* for the record */
 	struct cluster_membership members; /* as last seen; empty if not queried yet */
 
 	/* Private */

@@ -68,6 +68,45 @@ static int check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline dea
 	return peers_check_inactive(vm, deadline, NULL, err);
 }
 
+static bool has_run_with_volume(const struct vm_ctx *vm)
+{
+	static const struct run_meta none = { .state = RUN_META_NONE };
+	struct owner_record owner;
+	bool found = false;
+
+	return guest_read_owner(&vm->guest, &none, &found, &owner, NULL) == 0 && found &&
+	       owner.epoch > 0 && strcmp(owner.uuid, vm->uuid) == 0;
+}
+
+/* Only the record in the CIB can vouch for what was saved before the store became a volume. */
+static int check_former_record(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct owner_record owner;
+	bool found = false;
+	const int r = vm_read_shared_owner(vm, &found, &owner, &cause);
+
+	if (r == 0 && !found)
+		return 0;
+	if (r == 0 && owner.saved)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s: saved in %s, from where a volume cannot take it over; start "
+				 "it once with that checkpoint_store, or run: ferry-vm discard "
+				 "--domain '%s' --yes",
+				 vm->domain, owner.checkpoint.store, vm->domain);
+	if (!has_run_with_volume(vm)) {
+		if (r < 0)
+			return error_set(err, cause.code, -r,
+					 "%s: cannot tell whether it was saved with another "
+					 "checkpoint_store: %s",
+					 vm->domain, cause.text);
+		if (shared_check_former_store(vm, &owner, &cause) < 0)
+			return error_set(err, cause.code, cause.err, "%s", cause.text);
+	}
+	vm_delete_shared_owner(vm);
+	return 0;
+}
+
 static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *remote,
 		  struct ferry_error *err)
 {
@@ -75,13 +114,7 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 
 	(void)remote;
 	*ret_fetched = false;
-	if (r < 0)
-		return r;
-	r = vm_check_shared_unsaved(vm, err);
-	if (r < 0)
-		return r;
-	vm_delete_shared_owner(vm);
-	return 0;
+	return r < 0 ? r : check_former_record(vm, err);
 }
 
 const struct storage_driver storage_active_passive = {

@@ -90,12 +90,65 @@ static int check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline dea
 	return peers_check_inactive(vm, deadline, NULL, err);
 }
 
+int shared_check_former_store(const struct vm_ctx *vm, const struct owner_record *owner,
+			      struct ferry_error *err)
+{
+	struct remote_checkpoint remote = { .found = false };
+	struct vm_opts opts = *vm->opts;
+	struct vm_ctx former = *vm;
+	int local, r;
+
+	opts.store = owner->store[0] ? owner->store : STORE_DEFAULT;
+	former.opts = &opts;
+	memcpy(remote.uuid, owner->uuid, sizeof remote.uuid);
+	local = vm_checkpoint_find_current(&former, owner);
+	r = local > 0 ? 0 : peers_check_inactive(&former, opts.deadline, &remote, err);
+	if (r < 0)
+		return r;
+	if (local > 0 || (remote.found && vm_checkpoint_may_be_current(&remote.manifest, owner)))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s: saved with checkpoint_store='%s'; start it once with that, "
+				 "or run: ferry-vm discard --domain '%s' --yes",
+				 vm->domain, opts.store, vm->domain);
+	/* As with the present store, the mere chance of a checkpoint does not keep it down. */
+	if ((local < 0 || remote.unsearched) && opts.stale_fails)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "on_stale='fail': cannot search %s for a checkpoint of %s; repair "
+				 "that directory, or set on_stale=boot",
+				 opts.store, vm->domain);
+	return 0;
+}
+
+/* Every start searches the default directory, and the record leads to a checkpoint that it names.
+ */
+static int check_store_changed(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			       struct ferry_error *err)
+{
+	static const struct run_meta none = { .state = RUN_META_NONE };
+	char conflict[OWNER_REASON_SIZE];
+	struct owner_record owner;
+	bool found = false;
+	int r = owner_shared_read(vm->guest.shared, &none, vm->opts->deadline, &found, &owner,
+				  conflict, sizeof conflict, err);
+
+	if (r < 0 || !found || conflict[0] || owner.saved || !owner.store[0] ||
+	    strcmp(owner.store, vm->guest.shared->store) == 0)
+		return r;
+	/* The present store may have it, or a copy. */
+	if ((remote->found && vm_checkpoint_may_be_current(&remote->manifest, &owner)) ||
+	    vm_checkpoint_find_current(vm, &owner) > 0)
+		return 0;
+	return shared_check_former_store(vm, &owner, err);
+}
+
 static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *remote,
 		  struct ferry_error *err)
 {
-	*ret_fetched = false;
 	/* Without an owner record no checkpoint can be used. */
-	return peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? remote : NULL, err);
+	int r = peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? remote : NULL, err);
+
+	*ret_fetched = false;
+	return r < 0 || !vm->guest.shared ? r : check_store_changed(vm, remote, err);
 }
 
 static int revoke_other_uuid(const struct vm_opts *opts, const struct domxml *def,

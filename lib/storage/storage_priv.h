@@ -33,6 +33,13 @@ int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool rel
 void shared_check_host(const struct vm_ctx *vm, const struct domxml *def,
 		       struct findings *findings);
 
+/*
+ * After a change of checkpoint_store: fail if the store in OWNER, the CIB's record, has a
+ * checkpoint that a boot would make stale. A stop without quorum cannot name it in the record.
+ */
+int shared_check_former_store(const struct vm_ctx *vm, const struct owner_record *owner,
+			      struct ferry_error *err);
+
 void shared_register_run(struct vm_ctx *vm);
 
 /* Whether the peers parameter names any node. */

@@ -42,3 +42,10 @@ int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *remot
 
 /* Whether a local directory has a checkpoint of the guest. True also if the search fails. */
 bool vm_checkpoint_exists(const struct vm_ctx *vm);
+
+/* Whether MANIFEST is of OWNER's guest, and not of an earlier epoch. */
+bool vm_checkpoint_may_be_current(const struct manifest *manifest,
+				  const struct owner_record *owner);
+
+/* Returns 1 if a local directory has such a checkpoint, else 0, or -EIO if that is unknown. */
+int vm_checkpoint_find_current(const struct vm_ctx *vm, const struct owner_record *owner);

@@ -95,6 +95,33 @@ bool vm_checkpoint_exists(const struct vm_ctx *vm)
 	return scan_directories(vm, NULL, &best, NULL) < 0 || best.found;
 }
 
+bool vm_checkpoint_may_be_current(const struct manifest *manifest, const struct owner_record *owner)
+{
+	/* The record has the claim of a guest whose start was interrupted. */
+	return strcmp(manifest->uuid, owner->uuid) == 0 &&
+	       (manifest->epoch >= owner->epoch || strcmp(manifest->claim, owner->nonce) == 0);
+}
+
+int vm_checkpoint_find_current(const struct vm_ctx *vm, const struct owner_record *owner)
+{
+	struct store_name dirs[CHECKPOINT_DIRS];
+	const int n = vm_checkpoint_dirs(vm->opts, dirs, NULL);
+	bool unknown = n < 0;
+
+	for (int i = 0; i < n; i++) {
+		ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+		const struct store store = { STORE_DIRECTORY, dirs[i].dir };
+		int r = -EIO;
+
+		if (!store_is_dead(&store, vm->domain, vm->opts->deadline))
+			r = store_find_for(&store, vm->domain, owner->uuid, NULL, &manifest, NULL);
+		if (r == 0 && vm_checkpoint_may_be_current(&manifest, owner))
+			return 1;
+		unknown |= r < 0 && r != -ENOENT;
+	}
+	return unknown ? -EIO : 0;
+}
+
 /*
  * On shared storage: -ESTALE if the owner record rules the checkpoint out. This is only an early
  * check; the claim, when the guest is resumed, ensures that a single node uses it.

@@ -80,16 +80,27 @@ static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_share
 	return 0;
 }
 
-static int delete_record(const struct vm_ctx *vm, struct ferry_error *err)
+int vm_read_shared_owner(const struct vm_ctx *vm, bool *ret_found, struct owner_record *ret_owner,
+			 struct ferry_error *err)
 {
 	struct owner_shared shared;
-	struct owner_record owner;
-	bool found = false;
-	int r = locate_record(vm, &shared, err);
+	int r;
 
+	*ret_found = false;
+	if (!vm->dom && !vm->xml)
+		return 0;
+	r = locate_record(vm, &shared, err);
 	if (r < 0 || !shared.uuid[0])
 		return r;
-	r = owner_cib_read(shared.uuid, vm->opts->deadline, &found, &owner, err);
+	return owner_cib_read(shared.uuid, vm->opts->deadline, ret_found, ret_owner, err);
+}
+
+static int delete_record(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct owner_record owner;
+	bool found = false;
+	int r = vm_read_shared_owner(vm, &found, &owner, err);
+
 	if (r < 0 || !found)
 		return r;
 	r = owner_cib_remove(&owner, vm->opts->deadline, err);
@@ -99,27 +110,11 @@ static int delete_record(const struct vm_ctx *vm, struct ferry_error *err)
 	return 0;
 }
 
-int vm_check_shared_unsaved(const struct vm_ctx *vm, struct ferry_error *err)
-{
-	struct owner_shared shared;
-	struct owner_record owner;
-	bool found = false;
-
-	if (!(vm->dom || vm->xml) || locate_record(vm, &shared, NULL) < 0 || !shared.uuid[0] ||
-	    owner_cib_read(shared.uuid, vm->opts->deadline, &found, &owner, NULL) < 0 || !found ||
-	    !owner.saved)
-		return 0;
-	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-			 "%s: saved in %s, from where a volume cannot take it over; start it once "
-			 "with that checkpoint_store, or run: ferry-vm discard --domain '%s' --yes",
-			 vm->domain, owner.checkpoint.store, vm->domain);
-}
-
 void vm_delete_shared_owner(const struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if ((vm->dom || vm->xml) && delete_record(vm, &err) < 0)
+	if (delete_record(vm, &err) < 0)
 		log_warning("%s: an obsolete owner record may remain in the CIB: %s", vm->domain,
 			    err.text);
 }
@@ -137,6 +132,7 @@ void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def)
 int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 {
 	const bool checkpointing = vm->opts->stop_mode == VM_STOP_CHECKPOINT;
+	const char *store = vm->opts->store;
 	/* A guest that has claimed an epoch has a record, whatever the CIB says. */
 	bool exists = vm->info.meta.nonce[0] != '\0';
 	int r;
@@ -148,6 +144,9 @@ int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 	r = locate_record(vm, &vm->shared, err);
 	if (r < 0)
 		return r;
+
+	if (store && store_name_valid(store) && strcmp(store, STORE_DEFAULT) != 0)
+		g_strlcpy(vm->shared.store, store, sizeof vm->shared.store);
 
 	/* Without a fixed UUID each start creates a new guest, which cannot have a record. */
 	if (!vm->shared.uuid[0] && checkpointing)

@@ -119,8 +119,9 @@ void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def);
 /* The disks that only the guest of DEF writes to, as an owner record has them: the first 16. */
 void vm_hash_disks(const struct domxml *def, char ret_disks[OWNER_DISKS_SIZE]);
 
-/* Fail if the guest's owner record in the CIB names a checkpoint, which only it can vouch for. */
-int vm_check_shared_unsaved(const struct vm_ctx *vm, struct ferry_error *err);
+/* The guest's owner record in the CIB, whichever record it uses now. */
+int vm_read_shared_owner(const struct vm_ctx *vm, bool *ret_found, struct owner_record *ret_owner,
+			 struct ferry_error *err);
 
 /*
  * Delete the owner record from the CIB once there is one on DRBD; it could later validate a stale

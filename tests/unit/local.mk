@@ -174,7 +174,7 @@ UNIT_TESTS += \
 	tests/unit/storage/test_takeover
 tests_unit_storage_test_storage_LDFLAGS = $(call wrap, \
 	virt_get_live_xml guest_register virt_get_info owner_cib_read owner_cib_remove \
-	vm_ctx_connect guest_read_owner)
+	vm_ctx_connect guest_read_owner peers_check_inactive)
 tests_unit_storage_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
 	drbd_secondary gate_list gate_get_info gate_set_state run_checked \

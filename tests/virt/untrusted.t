@@ -176,4 +176,16 @@ check "a discard" discard_away
 vm "makes even that stale" 1 start
 expect_output "with the reason" "older than the disk"
 
+own=checkpoint_store=$tmp/own
+vm "it boots with a store of its own" 0 start on_stale=boot "$own"
+vm "it is saved" 0 stop "$own"
+cibadmin -Q -A "//template[@id='ferry-stamp-$(domain_uuid vm1)']" |
+	sed -E 's/&quot;checkpoint&quot;:\{[^}]*\},//' >"$tmp/template"
+cibadmin -R -o resources -x "$tmp/template"
+vm "with another store, it does not boot over an unnamed checkpoint" 5 start on_stale=boot
+expect_output "the reason names the former store" "checkpoint_store='$tmp/own'"
+vm "with that one it is restored" 0 start "$own"
+vm "it is stopped without a save" 0 stop stop_mode=destroy
+vm "then it boots with another store" 0 start
+
 tap_end

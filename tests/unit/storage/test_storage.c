@@ -13,7 +13,8 @@
 
 #include "lib/agent/vm_checkpoint.h"
 #include "lib/owner/cib.h"
-#include "lib/storage/storage.h"
+#include "lib/storage/storage_priv.h"
+#include "lib/util/ocf.h"
 #include "tests/unit/wrap.h"
 
 static const struct {
@@ -123,14 +124,18 @@ static void test_volume_set_while_running(void **state)
 	assert_false(registers_on(0)); /* its disk */
 }
 
-static bool saved, removed;
+static bool saved, removed, saved_on_peer, has_volume_record;
+static int cib_result;
 
 WRAP(int, owner_cib_read, const char *uuid, struct ferry_deadline deadline, bool *ret_found,
      struct owner_record *ret_owner, struct ferry_error *err)
 {
 	*ret_found = true;
-	*ret_owner = (struct owner_record){ .saved = saved };
-	return 0;
+	*ret_owner = (struct owner_record){ .saved = saved,
+					    .epoch = 7,
+					    .nonce = "a",
+					    .store = "/former" };
+	return cib_result < 0 ? error_set(err, OCF_ERR_GENERIC, -cib_result, "mock") : 0;
 }
 
 WRAP(int, owner_cib_remove, const struct owner_record *owner, struct ferry_deadline deadline,
@@ -140,10 +145,19 @@ WRAP(int, owner_cib_remove, const struct owner_record *owner, struct ferry_deadl
 	return 0;
 }
 
+WRAP(int, peers_check_inactive, struct vm_ctx *vm, struct ferry_deadline deadline,
+     struct remote_checkpoint *remote, struct ferry_error *err)
+{
+	assert_string_equal(vm->opts->store, "/former");
+	remote->found = true;
+	remote->manifest.epoch = saved_on_peer ? 7 : 6;
+	return 0;
+}
+
 static void test_volume_set_while_saved(void **state)
 {
-	const struct vm_opts opts = { .store = "volume:r0/1" };
-	struct vm_ctx vm = { .opts = &opts };
+	const struct vm_opts opts = { .store = "volume:r0/1", .deadline = deadline_in(60000) };
+	struct vm_ctx vm = { .opts = &opts, .domain = "vm1" };
 	bool fetched;
 
 	__wrap_virt_get_live_xml(NULL, &vm.xml, NULL);
@@ -152,6 +166,18 @@ static void test_volume_set_while_saved(void **state)
 	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), -EINVAL);
 	assert_false(removed);
 	saved = false;
+
+	saved_on_peer = true; /* without quorum */
+	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), -EINVAL);
+	saved_on_peer = false;
+	cib_result = -EIO;
+	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), -EIO);
+	has_volume_record = true;
+	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), 0);
+	has_volume_record = false;
+	assert_false(removed);
+
+	cib_result = 0;
 	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), 0);
 	assert_true(removed);
 	free(vm.xml);
@@ -165,7 +191,8 @@ WRAP(int, vm_ctx_connect, struct vm_ctx *vm, struct ferry_error *err)
 WRAP(int, guest_read_owner, const struct guest_ctx *ctx, const struct run_meta *meta,
      bool *ret_found, struct owner_record *ret_owner, struct ferry_error *err)
 {
-	*ret_found = false;
+	*ret_found = has_volume_record;
+	*ret_owner = (struct owner_record){ .epoch = 1 };
 	return 0;
 }
 
