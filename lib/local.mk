@@ -361,6 +361,8 @@ libferry_a_SOURCES += \
 	lib/vm/config_file.h \
 	lib/vm/endpoint.c \
 	lib/vm/endpoint.h \
+	lib/vm/first_boot.c \
+	lib/vm/first_boot.h \
 	lib/vm/identity.c \
 	lib/vm/identity.h \
 	lib/vm/jobs.c \

@@ -17,6 +17,7 @@
 #include "lib/util/ocf.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/config_file.h"
+#include "lib/vm/first_boot.h"
 
 /* See qemuDomainNVRAMPathFormat() in libvirt. */
 #define DEFAULT_NVRAM "/var/lib/libvirt/qemu/nvram/%s_VARS.%s"
@@ -142,10 +143,13 @@ void vm_firmware_keep(const struct vm_ctx *vm)
 		log_warning("%s: %s", vm->domain, err.text);
 }
 
-void vm_firmware_before_boot(const struct vm_ctx *vm)
+int vm_firmware_before_boot(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	g_autofree char *xml = vm_xml_for_boot(vm);
+	g_autofree struct domxml *gated = vm->opts->gate ? parse(xml) : NULL;
 
+	if (gated)
+		return vm_fetch_first_firmware(vm, gated, err);
 	for (int i = 0; i < FIRMWARE_FILES; i++) {
 		const struct firmware_location found = vm_firmware_locate(xml, i);
 
@@ -159,6 +163,7 @@ void vm_firmware_before_boot(const struct vm_ctx *vm)
 			    vm->domain, found.path);
 		firmware_drop_copy(vm->domain, i, found.path);
 	}
+	return 0;
 }
 
 /* Define the guest with XML, or undefine DOM. The resource's file may be at libvirt's own path. */

@@ -36,8 +36,11 @@ int vm_firmware_check(const char *xml, struct ferry_error *err);
  */
 void vm_firmware_keep(const struct vm_ctx *vm);
 
-/* Before a boot: warn of state that is new or may be old, and drop the copy of what continues. */
-void vm_firmware_before_boot(const struct vm_ctx *vm);
+/*
+ * Before a boot: warn of state that is new or may be old, and drop the copy of what continues.
+ * Behind a gate, this is vm_fetch_first_firmware().
+ */
+int vm_firmware_before_boot(const struct vm_ctx *vm, struct ferry_error *err);
 
 /*
  * libvirt deletes the TPM state of a transient domain that Ferry has not started, when that ends.

@@ -222,7 +222,9 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!created) {
-		vm_firmware_before_boot(vm);
+		r = vm_firmware_before_boot(vm, err);
+		if (r < 0)
+			return r;
 		r = vm->opts->config ? reserve_from_config(vm, err) : reserve_persistent(vm, err);
 		if (r < 0)
 			return r;

@@ -76,17 +76,29 @@ int firmware_has_replica(const char *resource, const char *uuid,
 	return r < 0 ? r : replica.files[FIRMWARE_NVRAM] || replica.files[FIRMWARE_TPM];
 }
 
-/* NULL if the file is missing, empty or unreadable. */
-static GBytes *read_local(const char *path)
+int firmware_read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
 {
 	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
 	g_autofree char *data = NULL;
 	size_t len = 0;
 	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
 
+	*ret_bytes = r < 0 || len == 0 ? NULL : g_bytes_new_take(take_ptr(data), len);
 	if (r < 0 && r != -ENOENT)
-		log_warning("cannot read %s: %s", path, strerror(-r));
-	return r < 0 || len == 0 ? NULL : g_bytes_new_take(take_ptr(data), len);
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
+				 strerror(-r));
+	return 0;
+}
+
+/* NULL if the file is missing, empty or unreadable. */
+static GBytes *read_local(const char *path)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	GBytes *bytes;
+
+	if (firmware_read_file(path, &bytes, &err) < 0)
+		log_warning("%s", err.text);
+	return bytes;
 }
 
 /* A copy is named after its content, so none replaces another. */
@@ -95,6 +107,13 @@ static char *get_copy_key(const char *guest, GBytes *bytes)
 	g_autofree char *digest = g_compute_checksum_for_bytes(G_CHECKSUM_SHA256, bytes);
 
 	return g_strdup_printf("%s.%.16s", guest, digest);
+}
+
+char *firmware_copy_path(const char *guest, enum firmware_file file, GBytes *bytes)
+{
+	g_autofree char *key = get_copy_key(guest, bytes);
+
+	return g_strconcat(copies[file].dir, "/", key, copies[file].suffix, NULL);
 }
 
 int firmware_keep_copy(const char *guest, enum firmware_file file, const char *path, GBytes *unless)
@@ -128,7 +147,7 @@ void firmware_drop_copy(const char *guest, enum firmware_file file, const char *
 }
 
 /* In place, to keep the owner and the label. An interrupted write is repeated before any boot. */
-static int write_file(const char *path, GBytes *bytes, struct ferry_error *err)
+int firmware_write_file(const char *path, GBytes *bytes, struct ferry_error *err)
 {
 	g_autofree char *dir = g_path_get_dirname(path);
 	const size_t len = g_bytes_get_size(bytes);
@@ -164,7 +183,7 @@ int firmware_install(const char *resource, const char *uuid, const struct domxml
 		if (r < 0)
 			return error_set(err, OCF_ERR_GENERIC, -r, "cannot rename %s: %s", path,
 					 strerror(-r));
-		r = write_file(path, replica.files[i], err);
+		r = firmware_write_file(path, replica.files[i], err);
 	}
 	return r;
 }
@@ -290,7 +309,7 @@ static int rescue_nvram(const struct replicator *rep, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read the deleted %s: %s", path,
 				 strerror(-r));
 	bytes = g_bytes_new_take(data, len);
-	return write_file(path, bytes, err);
+	return firmware_write_file(path, bytes, err);
 }
 
 static int replicator_main(void *arg, struct detached *self, struct ferry_error *err)

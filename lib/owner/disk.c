@@ -327,6 +327,38 @@ int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline dead
 	return 0;
 }
 
+static int unused_child(void *arg, void *reply, struct ferry_error *err)
+{
+	ferry_cleanup(area_close) struct area area = { .fd = -1 };
+	ferry_autofree void *slots = NULL;
+	bool *unused = reply;
+	struct result res;
+	int r = area_open(&area, arg, err);
+
+	if (r < 0)
+		return r;
+	r = read_slots(&area, &res, err);
+	if (r < 0 || res.state == OWNER_NEWER || (res.state == OWNER_VALID && res.owner.epoch > 0))
+		return r;
+	if (posix_memalign(&slots, OWNER_SLOT, FIRMWARE_SLOTS) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	r = io_pread_all(area.fd, slots, FIRMWARE_SLOTS, area.offset + FIRMWARE_OFFSET);
+	if (r < 0)
+		return record_io_error("read", r, err);
+	*unused = firmware_current_slot(slots) < 0;
+	return 0;
+}
+
+int owner_disk_peek_unused(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
+			   bool *ret_unused, struct ferry_error *err)
+{
+	struct request req = { .backing_disk = disk, .drbd_bytes = bytes };
+
+	*ret_unused = false;
+	return bounded("reading the owner record", unused_child, &req, ret_unused,
+		       sizeof *ret_unused, deadline, err);
+}
+
 int owner_disk_update(int minor, owner_update_fn update, void *arg, struct ferry_deadline deadline,
 		      struct owner_record *ret_owner, struct ferry_error *err)
 {

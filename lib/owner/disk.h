@@ -28,6 +28,10 @@ int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline dead
 		    enum owner_state *ret_state, struct owner_record *ret_owner,
 		    struct ferry_error *err);
 
+/* Likewise: whether no guest has claimed an epoch, and there is no replica of firmware state. */
+int owner_disk_peek_unused(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
+			   bool *ret_unused, struct ferry_error *err);
+
 /* Write OWNER with the next seq, which is stored in it. -EBADMSG for foreign or newer data. */
 int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadline deadline,
 		     struct ferry_error *err);

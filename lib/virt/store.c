@@ -347,3 +347,51 @@ int virt_store_remove(struct virt_store *store, const char *domain, const char *
 
 	return r < 0 ? r : delete_volume(store, domain, id, STORE_SUFFIX_DATA, err);
 }
+
+struct file_buffer {
+	GByteArray *bytes;
+	size_t max;
+};
+
+static int file_sink(void *arg, const void *buf, size_t len, struct ferry_error *err)
+{
+	const struct file_buffer *file = arg;
+
+	if (len > file->max - file->bytes->len)
+		return error_set(err, OCF_ERR_GENERIC, EFBIG, "a file is larger than %zu bytes",
+				 file->max);
+	g_byte_array_append(file->bytes, buf, (unsigned int)len);
+	return 0;
+}
+
+static int read_file(struct virt_store *store, const char *name, size_t max, GBytes **ret_bytes,
+		     struct ferry_error *err)
+{
+	virStorageVolPtr vol = store->api->virStorageVolLookupByName(store->pool, name);
+	g_autoptr(GByteArray) bytes = g_byte_array_new();
+	int r;
+
+	if (!vol && virt_api_errno(store->api) == VIR_ERR_NO_STORAGE_VOL)
+		return 0;
+	if (vol)
+		store->api->virStorageVolFree(vol);
+	r = download(store, name, file_sink, &(struct file_buffer){ bytes, max }, err);
+	if (r == 0)
+		*ret_bytes = g_byte_array_free_to_bytes(take_ptr(bytes));
+	return r;
+}
+
+int virt_read_file(struct virt_conn *conn, const char *path, size_t max, GBytes **ret_bytes,
+		   struct ferry_error *err)
+{
+	g_autofree char *dir = g_path_get_dirname(path), *name = g_path_get_basename(path);
+	struct virt_store *store = NULL;
+	int r = virt_store_open(conn, dir, &store, err);
+
+	*ret_bytes = NULL;
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	r = read_file(store, name, max, ret_bytes, err);
+	virt_store_close(store);
+	return r;
+}

@@ -7,6 +7,8 @@
  */
 #pragma once
 
+#include <glib.h>
+
 #include "lib/checkpoint/store.h"
 #include "lib/virt/virt.h"
 
@@ -42,3 +44,10 @@ int virt_store_fetch(struct virt_store *store, const struct manifest *manifest,
 /* As store_remove(), but only for a checkpoint that nobody is writing. */
 int virt_store_remove(struct virt_store *store, const char *domain, const char *id,
 		      struct ferry_error *err);
+
+/*
+ * Read the file PATH, of at most MAX bytes, in the same way. This follows symbolic links. The
+ * caller releases *RET_BYTES, which is NULL if there is no such file.
+ */
+int virt_read_file(struct virt_conn *conn, const char *path, size_t max, GBytes **ret_bytes,
+		   struct ferry_error *err);

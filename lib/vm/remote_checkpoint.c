@@ -147,23 +147,30 @@ void remote_checkpoint_locate(const struct vm_ctx *vm, struct remote_checkpoint 
 			merge_location(remote, &locations[i]);
 }
 
-/* Read the owner record from DRBD's backing device, which works on a Secondary too. */
-static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
-		      struct owner_record *ret_owner, struct ferry_error *err)
+/* DRBD's backing device can be read on a Secondary too. *RET_BYTES is the DRBD device's size. */
+static int find_backing_disk(const struct vm_ctx *vm, char ret_disk[STORE_NAME_SIZE],
+			     uint64_t *ret_bytes, struct ferry_error *err)
 {
-	char disk[STORE_NAME_SIZE];
 	unsigned int block_size;
-	uint64_t bytes;
 	int volume = 0;
-	int r = drbd_device_limits(vm->guest.owner_minor, &bytes, &block_size, err);
+	int r = drbd_device_limits(vm->guest.owner_minor, ret_bytes, &block_size, err);
 
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < vm->conf.nvolumes; i++)
 		if (vm->conf.minors[i] == vm->guest.owner_minor)
 			volume = vm->conf.volumes[i];
-	r = drbd_backing_disk(vm->conf.resource, volume, vm->opts->deadline, disk, sizeof disk,
-			      err);
+	return drbd_backing_disk(vm->conf.resource, volume, vm->opts->deadline, ret_disk,
+				 STORE_NAME_SIZE, err);
+}
+
+static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
+		      struct owner_record *ret_owner, struct ferry_error *err)
+{
+	char disk[STORE_NAME_SIZE];
+	uint64_t bytes;
+	int r = find_backing_disk(vm, disk, &bytes, err);
+
 	if (r < 0)
 		return r;
 	return owner_disk_peek(disk, bytes, vm->opts->deadline, ret_state, ret_owner, err);
@@ -177,6 +184,20 @@ static bool has_grown(const struct vm_ctx *vm)
 	return vm->opts->gate &&
 	       (gate_list_configured(&vm->conf, gates.devices, &gates.count, NULL) < 0 ||
 		gate_was_smaller(vm->conf.resource, &gates.devices[0]));
+}
+
+int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_error *err)
+{
+	char disk[STORE_NAME_SIZE];
+	uint64_t bytes;
+	int r = find_backing_disk(vm, disk, &bytes, err);
+
+	if (r < 0)
+		return r;
+	r = owner_disk_peek_unused(disk, bytes, vm->opts->deadline, ret_unused, err);
+	if (r == 0 && *ret_unused)
+		*ret_unused = !has_grown(vm);
+	return r;
 }
 
 bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir)

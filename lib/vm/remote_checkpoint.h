@@ -51,6 +51,9 @@ int remote_checkpoint_check(const struct vm_ctx *vm, const struct remote_checkpo
 int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *manifest,
 			      struct ferry_error *err);
 
+/* Behind a gate: owner_disk_peek_unused() for the local disk. */
+int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_error *err);
+
 /* Whether the owner record expects memory that may be in DIR. True if it cannot be read. */
 bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir);
 

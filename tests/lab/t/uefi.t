@@ -159,4 +159,19 @@ done
 ok "run again, it finishes" convert_guest "$at" vm1
 is "with the memory, and with both" "$(uefi_key "$at" w)" "state: keys 02 variable 07 tpm 07"
 none "and without a definition" on "$at" 'virsh -q list --all --persistent --name | sed /^$/d'
+
+# As if it had been put behind its gate by hand: there is no replica, and one node has the files.
+to=$(peer_of "$at")
+admin 'crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null && wait_cluster_idle
+admin 'crm resource stop vm1' >/dev/null 2>&1 && wait_cluster_idle
+enter_maintenance
+ok "its replica is erased" on "$at" 'ferry-gate close --drbd-resource vm1 &&
+	ferry-drbd owner-init --drbd-resource vm1 --yes'
+on "$to" 'rm -rf /var/lib/libvirt/qemu/nvram/vm1_* /var/lib/libvirt/swtpm/*'
+admin 'crm resource refresh' >/dev/null 2>&1 && wait_cluster_idle
+lines=$(uefi_lines "$to" | wc -l)
+admin 'crm resource move vm1 '"$to"'; crm resource start vm1
+	crm configure property maintenance-mode=false' >/dev/null 2>&1
+is "its first boot on the other node has both" "$(uefi_wait "$to" "$lines")" \
+	"state: keys 00 variable 07 tpm 07"
 test_end
