@@ -573,16 +573,27 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
 
 char *convert_describe_remainder(const struct conversion *conv, const struct convert_disk *disk)
 {
-	g_autofree char *slices =
-		g_strdup_printf("devices/disk[target/@dev='%s']/source/slices", disk->target);
+	g_autofree char *xpath = g_strdup_printf("devices/disk[target/@dev='%s']", disk->target);
 	xml_autodoc xmlDoc *doc = NULL;
+	const xmlNode *node = NULL;
+	int r;
 
-	if (domxml_read_doc(conv->xml, strlen(conv->xml), &doc, NULL) == 0 &&
-	    xml_xpath_node(xmlDocGetRootElement(doc), slices))
+	if (domxml_read_doc(conv->xml, strlen(conv->xml), &doc, NULL) == 0)
+		node = xml_xpath_node(xmlDocGetRootElement(doc), xpath);
+	if (xml_child(xml_child(node, "source"), "slices"))
 		return g_strdup_printf("Only a slice of %s was copied; keep it if you need the "
 				       "rest.",
 				       disk->source);
-	if (image_has_snapshots(disk->source))
+	if (xml_prop_is(xml_child(node, "driver"), "type", "raw"))
+		return NULL;
+	/* A volume of a pool and a network disk have only a name. */
+	r = disk->source[0] == '/' ? image_has_snapshots(disk->source) : -ENOTSUP;
+	if (r < 0)
+		return g_strdup_printf("%s is outdated, but Ferry cannot read it. It may have "
+				       "internal snapshots, which were not copied; see qemu-img "
+				       "snapshot -l before you delete it.",
+				       disk->source);
+	if (r > 0)
 		return g_strdup_printf("%s is outdated, but its internal snapshots were not "
 				       "copied; keep it if you need them.",
 				       disk->source);

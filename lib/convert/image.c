@@ -72,11 +72,11 @@ void image_keep(const char *path, const char *id)
 }
 
 /* Source: "Header" in QEMU's docs/interop/qcow2.txt. */
-bool image_has_snapshots(const char *path)
+int image_has_snapshots(const char *path)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	uint32_t header[16]; /* from magic to nb_snapshots */
+	const int r = fd < 0 ? -errno : io_pread_all(fd, header, sizeof header, 0);
 
-	return fd >= 0 && read(fd, header, sizeof header) == sizeof header &&
-	       memcmp(header, "QFI\xfb", 4) == 0 && header[15] != 0;
+	return r < 0 ? r : memcmp(header, "QFI\xfb", 4) == 0 && header[15] != 0;
 }

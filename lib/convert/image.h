@@ -10,8 +10,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "lib/util/error.h"
 
 /* Create PATH as an empty file that only root can read. Returns -EEXIST if there is one already. */
@@ -20,8 +18,8 @@ int image_create(const char *path, const char *id, struct ferry_error *err);
 /* Delete PATH if the operation ID has created it. Any other file is kept, with a warning. */
 int image_delete(const char *path, const char *id, struct ferry_error *err);
 
-/* Whether PATH is in qcow2 format, and has internal snapshots. */
-bool image_has_snapshots(const char *path);
+/* Returns 1 if PATH is in qcow2 format, and has internal snapshots; else 0 or -errno. */
+int image_has_snapshots(const char *path);
 
 /* Delete the second name, so that the operation ID can no longer delete PATH. */
 void image_keep(const char *path, const char *id);

@@ -512,6 +512,12 @@ step remainder "$history"
 expect_output "but it does leave internal snapshots" "snapshots were not copied"
 step remainder "$(journal vm8)"
 expect_output "and what is outside a slice" "Only a slice"
+for source in "$tmp/unreadable" "$tmp" in-a-pool.qcow2; do
+	step remainder "$(journal vm2 ".disks[0].source = \"$source\"")"
+	expect_output "an unreadable image may have snapshots" "may have internal snapshots"
+done
+step remainder "$(journal vm18 '.disks[0].source = "in-a-pool.img"')"
+expect_output "unless it is raw" none
 
 # add_vm ID [XML]: a resource with the file /etc/ferry/vm19.xml
 add_vm() {
