@@ -440,19 +440,21 @@ static bool is_exclusive(const struct domxml_disk *disk)
 	return disk->source[0] && !disk->readonly && !disk->shareable;
 }
 
-/* A copied XML file often keeps the original's UUID, disk or UEFI variables. */
+/* A copied XML file often keeps the original's UUID, disk or firmware state. */
 static bool clashes(const struct domxml *other, void *arg)
 {
 	struct clash *clash = arg;
 	const struct domxml *def = clash->def;
+	const char *file =
+		domxml_common_firmware(def->name, &def->firmware, other->name, &other->firmware);
 
 	if (strcmp(other->name, def->name) == 0)
 		snprintf(clash->text, sizeof clash->text, "the domain '%s'", def->name);
 	else if (def->uuid[0] && strcmp(other->uuid, def->uuid) == 0)
 		snprintf(clash->text, sizeof clash->text, "the UUID %s", def->uuid);
-	else if (def->firmware.nvram[0] && strcmp(other->firmware.nvram, def->firmware.nvram) == 0)
-		snprintf(clash->text, sizeof clash->text, "the UEFI variables %s",
-			 def->firmware.nvram);
+	else if (file)
+		snprintf(clash->text, sizeof clash->text, "the %s %s",
+			 file == def->firmware.tpm ? "TPM state" : "UEFI variables", file);
 	for (unsigned int i = 0; !clash->text[0] && i < def->ndisks; i++)
 		for (unsigned int j = 0; j < other->ndisks; j++)
 			if (is_exclusive(&def->disks[i]) &&

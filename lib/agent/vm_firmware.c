@@ -19,8 +19,6 @@
 #include "lib/vm/config_file.h"
 #include "lib/vm/first_boot.h"
 
-/* See qemuDomainNVRAMPathFormat() in libvirt. */
-#define DEFAULT_NVRAM "/var/lib/libvirt/qemu/nvram/%s_VARS.%s"
 #define HAS_NVRAM_FILE \
 	"os[@firmware='efi' or loader/@type='pflash'][not(loader/@stateless='yes')]" \
 	"[not(nvram/source)]"
@@ -47,7 +45,7 @@ static struct domxml *parse(const char *xml)
 		return NULL;
 	files = &def->firmware;
 	if (!files->nvram[0] && matches(xml, HAS_NVRAM_FILE))
-		g_snprintf(files->nvram, sizeof files->nvram, DEFAULT_NVRAM, def->name,
+		g_snprintf(files->nvram, sizeof files->nvram, DOMXML_DEFAULT_NVRAM, def->name,
 			   matches(xml, "os/*[@format='qcow2']") ? "qcow2" : "fd");
 	return files->nvram[0] || files->tpm[0] ? take_ptr(def) : NULL;
 }
@@ -131,16 +129,21 @@ static int keep_in_child(void *arg, void *reply G_GNUC_UNUSED,
 	return 0;
 }
 
-void vm_firmware_keep(const struct vm_ctx *vm)
+void vm_firmware_keep_files(const char *xml, struct ferry_deadline deadline)
 {
-	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
-	g_autofree char *xml = vm_xml_for_boot(vm);
 	g_autofree struct domxml *def = parse(xml);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (def && bounded("copying the firmware state", keep_in_child, def, NULL, 0,
-			   deadline_min(half, KEEP_TIMEOUT_MS), &err) < 0)
-		log_warning("%s: %s", vm->domain, err.text);
+			   deadline_min(deadline, KEEP_TIMEOUT_MS), &err) < 0)
+		log_warning("%s: %s", def->name, err.text);
+}
+
+void vm_firmware_keep(const struct vm_ctx *vm)
+{
+	g_autofree char *xml = vm_xml_for_boot(vm);
+
+	vm_firmware_keep_files(xml, deadline_reserve(vm->opts->deadline, 2, INT32_MAX));
 }
 
 int vm_firmware_before_boot(const struct vm_ctx *vm, struct ferry_error *err)

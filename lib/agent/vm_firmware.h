@@ -35,6 +35,7 @@ int vm_firmware_check(const char *xml, struct ferry_error *err);
  * by hand needs that too, because it has no replica before its first boot. Failures are logged.
  */
 void vm_firmware_keep(const struct vm_ctx *vm);
+void vm_firmware_keep_files(const char *xml, struct ferry_deadline deadline);
 
 /*
  * Before a boot: warn of state that is new or may be old, and drop the copy of what continues.

@@ -31,7 +31,6 @@
 #define RESYNC_TIMEOUT_MS 120000
 #define QUERY_TIMEOUT_MS 30000
 #define CONFIG_MAX (8 * 1024 * 1024)
-#define NVRAM_DIR "/var/lib/libvirt/qemu/nvram"
 #define FENCE FERRY_SBINDIR "/ferry-fence"
 
 static int load_conf(struct json_object *args, struct ferry_deadline deadline,
@@ -118,7 +117,7 @@ int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
 		return 0;
 	for (size_t i = 0; i < G_N_ELEMENTS(suffixes); i++) {
 		g_autofree char *nvram =
-			g_strdup_printf(NVRAM_DIR "/%s_VARS.%s", def->name, suffixes[i]);
+			g_strdup_printf(DOMXML_DEFAULT_NVRAM, def->name, suffixes[i]);
 
 		if (access(nvram, F_OK) < 0)
 			continue;

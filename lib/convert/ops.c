@@ -13,6 +13,7 @@
 #include <sys/ioctl.h>
 #include <sys/utsname.h>
 
+#include "lib/agent/vm_firmware.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/convert/lvm.h"
 #include "lib/convert/replica.h"
@@ -252,6 +253,45 @@ static void check_absent(struct virt_conn *conn, const char *domain, struct find
 			  domain);
 }
 
+/* The other domain need not be one that Ferry could run, so only this much of it is parsed. */
+static int check_other_domain(const struct domxml *def, const char *xml, struct ferry_error *err)
+{
+	g_autofree char *name = NULL, *uuid = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	struct domxml_firmware files;
+	const char *path;
+
+	if (domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
+		return -EINVAL;
+	name = xml_xpath_string(xmlDocGetRootElement(doc), "name");
+	uuid = xml_xpath_string(xmlDocGetRootElement(doc), "uuid");
+	if (!name || !uuid)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt lists an invalid domain");
+	if (domxml_read_firmware(xmlDocGetRootElement(doc), uuid, &files, err) < 0)
+		return -EINVAL;
+	path = domxml_common_firmware(def->name, &def->firmware, name, &files);
+	if (!path)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "the domain '%s' here uses %s, which %s would overwrite; give one of them "
+			 "another path, or undefine it",
+			 name, path, def->name);
+}
+
+static int check_firmware_free(struct virt_conn *conn, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	g_auto(GStrv) others = NULL;
+	int r = domxml_new(xml, strlen(xml), &def, err);
+
+	if (r < 0 || (!def->firmware.has_variables && !def->firmware.tpm[0]))
+		return r;
+	r = virt_list_xml(conn, &others, err);
+	for (size_t i = 0; r == 0 && others[i]; i++)
+		r = check_other_domain(def, others[i], err);
+	return r;
+}
+
 static int absent(struct json_object *args, struct json_object *reply,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -265,6 +305,8 @@ static int absent(struct json_object *args, struct json_object *reply,
 	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0)
 		return -EINVAL;
 	check_absent(conn, domain, &findings);
+	if (findings_count(&findings) == 0 && json_get_string(args, "xml")[0])
+		return check_firmware_free(conn, json_get_string(args, "xml"), err);
 	return findings_report(&findings, err);
 }
 
@@ -501,9 +543,11 @@ static int write_xml(struct json_object *args, struct json_object *reply,
 	int r;
 
 	(void)reply;
-	(void)deadline;
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
 		return -EINVAL;
+	/* The first migration to this node overwrites what an earlier domain has left. */
+	if (virt_find_instance(domain, NULL) == 0)
+		vm_firmware_keep_files(xml, deadline);
 	path = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
 	/* There was none when the conversion was planned, but that may be days ago. */
 	io_read_file(path, DOMXML_MAX, &old, NULL);

@@ -22,13 +22,16 @@ extern const struct node_op convert_op_inspect;
  */
 extern const struct node_op convert_op_validate;
 
-/* Fails if libvirt has the "domain". */
+/* Fails if libvirt has the "domain"; or, given its "xml", one with the same firmware files. */
 extern const struct node_op convert_op_absent;
 
 /* Create the logical volumes and the DRBD resource of a struct replica, and bring it up. */
 extern const struct node_op convert_op_create;
 
-/* Write "xml" to CONFIG_DIR/"domain".xml. A different file there is set aside. */
+/*
+ * Write "xml" to CONFIG_DIR/"domain".xml. A different file there is set aside. Unless the domain
+ * runs here, copies are kept of the files at the paths of its firmware state.
+ */
 extern const struct node_op convert_op_write_xml;
 
 /*

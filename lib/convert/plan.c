@@ -476,6 +476,24 @@ int convert_plan_replica(struct conversion *conv, const char *live_xml,
 	return validate_nodes(conv, live_xml, opts, err);
 }
 
+/* Unlike a migration from another cluster, a conversion cannot choose new paths. */
+static int check_firmware_paths(const struct conversion *conv, const struct domxml *def,
+				const struct convert_opts *opts, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	int r = 0;
+
+	if (!def->firmware.has_variables && !def->firmware.tpm[0])
+		return 0;
+	json_add_string(args, "domain", conv->domain);
+	json_add_string(args, "xml", conv->xml);
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i))
+			r = node_call(conv->peers[i], &convert_op_absent, args, opts->deadline,
+				      NULL, err);
+	return r;
+}
+
 int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 		      struct ferry_error *err)
 {
@@ -489,6 +507,9 @@ int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 	if (r < 0)
 		return r;
 	r = convert_plan_replica(conv, xml, opts, err);
+	if (r < 0)
+		return r;
+	r = check_firmware_paths(conv, guest.def, opts, err);
 	return r < 0 ? r : convert_check_devices(guest.def, err);
 }
 

@@ -263,3 +263,25 @@ int domxml_read_firmware(const xmlNode *domain, const char *uuid,
 		return 0;
 	return read_tpm_path(backend, uuid, ret_firmware->tpm, sizeof ret_firmware->tpm, err);
 }
+
+static bool uses_nvram(const char *name, const struct domxml_firmware *files, const char *path)
+{
+	g_autofree char *stem = g_strdup_printf(DOMXML_DEFAULT_NVRAM, name, "");
+
+	if (files->nvram[0])
+		return strcmp(files->nvram, path) == 0;
+	return files->has_variables && g_str_has_prefix(path, stem);
+}
+
+const char *domxml_common_firmware(const char *name_a, const struct domxml_firmware *a,
+				   const char *name_b, const struct domxml_firmware *b)
+{
+	if (uses_nvram(name_a, a, b->nvram))
+		return b->nvram;
+	if (uses_nvram(name_b, b, a->nvram))
+		return a->nvram;
+	/* A domain without a UUID gets a new one, and so a directory of its own. */
+	if (a->tpm[0] && !g_str_has_prefix(a->tpm, TPM_DIR "//") && strcmp(a->tpm, b->tpm) == 0)
+		return a->tpm;
+	return NULL;
+}

@@ -26,6 +26,9 @@ struct domxml_host {
 /* Fill *HOST, which the caller has zeroed, from a <domain>. Returns 0 or -EINVAL. */
 int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct ferry_error *err);
 
+/* With a domain's name, and "fd" or "qcow2". See qemuDomainNVRAMPathFormat() in libvirt. */
+#define DOMXML_DEFAULT_NVRAM "/var/lib/libvirt/qemu/nvram/%s_VARS.%s"
+
 /* The local files in which libvirt keeps state of the guest. "" if there is none. */
 struct domxml_firmware {
 	char nvram[512]; /* UEFI variables; only an active domain's XML is sure to name the file */
@@ -36,3 +39,7 @@ struct domxml_firmware {
 /* Returns 0 or -EINVAL. UUID is the domain's. */
 int domxml_read_firmware(const xmlNode *domain, const char *uuid,
 			 struct domxml_firmware *ret_firmware, struct ferry_error *err);
+
+/* A file that two domains with different names would both use, or NULL. It points into A or B. */
+const char *domxml_common_firmware(const char *name_a, const struct domxml_firmware *a,
+				   const char *name_b, const struct domxml_firmware *b);

@@ -135,6 +135,39 @@ int virt_lookup_active(struct virt_conn *conn, const char *uuid, const char *con
 	return 0;
 }
 
+static int add_xml(const struct virt_api *api, virDomainPtr dom, unsigned int flags,
+		   GStrvBuilder *xmls, struct ferry_error *err)
+{
+	ferry_autofree char *xml = api->virDomainGetXMLDesc(dom, flags);
+
+	if (xml)
+		g_strv_builder_add(xmls, xml);
+	else if (virt_api_errno(api) != VIR_ERR_NO_DOMAIN)
+		return virt_api_error(api, err, "cannot get the domain XML");
+	return 0;
+}
+
+int virt_list_xml(struct virt_conn *conn, char ***ret_xmls, struct ferry_error *err)
+{
+	g_autoptr(GStrvBuilder) xmls = g_strv_builder_new();
+	ferry_autofree virDomainPtr *domains = NULL;
+	const int n = conn->api->virConnectListAllDomains(conn->conn, &domains, 0);
+	int r = 0;
+
+	if (n < 0)
+		return virt_api_error(conn->api, err, "cannot list the domains");
+	for (int i = 0; i < n; i++) {
+		if (r == 0)
+			r = add_xml(conn->api, domains[i], 0, xmls, err);
+		if (r == 0)
+			r = add_xml(conn->api, domains[i], VIR_DOMAIN_XML_INACTIVE, xmls, err);
+		conn->api->virDomainFree(domains[i]);
+	}
+	if (r == 0)
+		*ret_xmls = g_strv_builder_end(xmls);
+	return r;
+}
+
 void virt_dom_free(struct virt_dom *dom)
 {
 	if (!dom)

@@ -49,6 +49,9 @@ int virt_lookup_active(struct virt_conn *conn, const char *uuid, const char *con
 		       struct virt_dom **ret_dom, struct ferry_error *err);
 void virt_dom_free(struct virt_dom *dom); /* accepts NULL */
 
+/* The XML of every domain, as it runs and as it is defined. Free it with g_strfreev(). */
+int virt_list_xml(struct virt_conn *conn, char ***ret_xmls, struct ferry_error *err);
+
 static inline void virt_cleanup_conn(struct virt_conn **conn)
 {
 	virt_close(*conn);

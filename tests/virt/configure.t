@@ -212,6 +212,11 @@ with_nvram <"$tmp/plain.xml" >/etc/ferry/vm1.xml
 domain_xml copy | with_nvram >/etc/ferry/copy.xml
 refused "another guest's UEFI variables" 6 "resource vm1 has the UEFI variables" \
 	configure copy --apply
+with_tpm() { sed "s|</devices>|<tpm><backend type='emulator' version='2.0'>$1</backend></tpm>&|"; }
+with_tpm "<source type='dir' path='/srv/tpm'/>" <"$tmp/plain.xml" >/etc/ferry/vm1.xml
+domain_xml copy | with_tpm "<source type='dir' path='/srv/tpm'/>" >/etc/ferry/copy.xml
+refused "another guest's TPM state" 6 "resource vm1 has the TPM state /srv/tpm/" \
+	configure copy --apply
 cp "$tmp/plain.xml" /etc/ferry/vm1.xml
 refused "another value" 6 "exists with stop_mode='destroy'" \
 	configure vm1 --apply --params stop_mode=shutdown

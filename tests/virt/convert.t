@@ -270,6 +270,22 @@ echo mine >/etc/ferry/vm7.xml
 step convert-write-xml '{ "domain": "vm7", "xml": "<domain/>" }'
 is "a file that has taken the path of the XML is kept" "$(cat /etc/ferry/vm7.xml.unused)" mine
 
+nvram=/var/lib/libvirt/qemu/nvram
+# with_variables DOMAIN FILE: print its XML
+with_variables() { domain_xml "$1" | sed "s,</os>,<nvram>$2</nvram>&,"; }
+# on_peer STEP XML: for the domain "new"
+on_peer() { step "$1" "$(jq -nc --arg xml "$2" '{ domain: "new", $xml }')"; }
+domain_xml other "$tpm" | sed "s,<os>,<os firmware='efi'>," | virsh -q define /dev/stdin >/dev/null
+on_peer convert-absent "$(with_variables new $nvram/other_VARS.fd)"
+expect_output "a peer's domain may own the path of the UEFI variables" "'other' here uses $nvram"
+on_peer convert-absent "$(domain_xml other "$tpm" | sed 's,<name>other,<name>new,')"
+expect_output "or that of the TPM state" "'other' here uses /var/lib/libvirt/swtpm"
+echo left >$nvram/new_VARS.fd
+check "a file that no domain has is no obstacle" \
+	on_peer convert-absent "$(with_variables new $nvram/new_VARS.fd)"
+on_peer convert-write-xml "$(with_variables new $nvram/new_VARS.fd)"
+is "but a copy of it is kept" "$(cat /var/lib/ferry/firmware/new.*.nvram)" left
+
 config=$tmp/vm8.xml
 truncate -s 1M "$tmp/sliced"
 domain_xml vm8 "<disk><source file='$tmp/sliced'><slices>

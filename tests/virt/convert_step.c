@@ -241,11 +241,11 @@ static int configure(const void *arg, const struct conversion *conv, bool check,
 
 static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
 {
-	const struct node_op *const ops[] = { &convert_op_create,     &convert_op_remove,
-					      &convert_op_write_xml,  &cross_op_retire,
-					      &definition_op_read,    &drbd_secret_op_write,
-					      &in_place_op_configure, &in_place_op_survey,
-					      &in_place_op_switch };
+	const struct node_op *const ops[] = { &convert_op_create,    &convert_op_remove,
+					      &convert_op_write_xml, &convert_op_absent,
+					      &cross_op_retire,	     &definition_op_read,
+					      &drbd_secret_op_write, &in_place_op_configure,
+					      &in_place_op_survey,   &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never(),
 					   .directory = "/tmp",

@@ -9,6 +9,12 @@ test_lab uefi
 [ "$FERRY_LAB_KIND" != stock ] || ok "ferry setup" on -t 600 node1 'ferry setup'
 is "an ordinary UEFI guest boots" "$(uefi_start node1)" "state: keys 00 variable 00 tpm 00"
 is "it writes a variable and a TPM index" "$(uefi_key node1 w)" "state: keys 01 variable 01 tpm 01"
+sed 's,<name>vm1<,<name>other<,
+	s,<kernel>.*,<nvram>/var/lib/libvirt/qemu/nvram/vm1_VARS.fd</nvram>,' \
+	"$FERRY_LAB/guest/uefi.xml.in" | on -i node2 'virsh -q define /dev/stdin' >/dev/null
+ferry node1 convert vm1 --dry-run "$CONVERT_PARAMS"
+expect_result "a domain of the peer must not have the same UEFI variables" 5 "'other' here uses"
+on node2 'virsh -q undefine --keep-nvram other' >/dev/null
 ok "it is converted" convert_guest node1 vm1
 
 replicator() { on "$1" 'pgrep -f "[f]erry-gate replicate"'; }
