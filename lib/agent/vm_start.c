@@ -29,6 +29,7 @@
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/managed_save.h"
+#include "lib/vm/migration_file.h"
 
 #define POLL_MS 200
 #define GUARD_TIMEOUT_S 30
@@ -218,6 +219,9 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s: %s %d is unknown to libvirt; restart libvirtd, or kill it",
 				 vm->domain, hypervisor_get()->instance_name, (int)pid);
+	r = vm_cross_check_start(vm->domain, err);
+	if (r < 0)
+		return r;
 	r = fetch_or_restore(vm, &created, err);
 	if (r < 0)
 		return r;

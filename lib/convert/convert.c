@@ -61,13 +61,14 @@ static void resources_clear(struct resources *resources)
 }
 
 /* Another guest may have the same ID. The gate identifies one whose file has been moved. */
-static bool has_own_resource(const struct conversion *conv, const xmlNode *cib)
+static const xmlNode *find_own_resource(const struct conversion *conv, const xmlNode *cib)
 {
 	g_autofree char *xpath = g_strdup_printf("resources//primitive[@id='%s']", conv->instance);
 	const xmlNode *vm = xml_xpath_node(cib, xpath);
 
-	return vm && (g_str_equal(cib_param(vm, "config"), conv->config) ||
-		      (conv->resource[0] && g_str_equal(cib_param(vm, "gate"), conv->resource)));
+	if (!vm || g_str_equal(cib_param(vm, "config"), conv->config))
+		return vm;
+	return conv->resource[0] && g_str_equal(cib_param(vm, "gate"), conv->resource) ? vm : NULL;
 }
 
 /* Returns 1, or 0 if the cluster has none. */
@@ -82,7 +83,7 @@ static int find_resources(const struct conversion *conv, const struct convert_op
 	r = resources_read_configuration(opts->deadline, &resources->cib, err);
 	if (r < 0)
 		return r;
-	if (!has_own_resource(conv, xmlDocGetRootElement(resources->cib)))
+	if (!find_own_resource(conv, xmlDocGetRootElement(resources->cib)))
 		return 0;
 	r = resources_plan_remove(xmlDocGetRootElement(resources->cib), conv->instance,
 				  &resources->removal, &cause);
@@ -97,7 +98,23 @@ int convert_has_resources(const struct conversion *conv, const struct convert_op
 	xml_autodoc xmlDoc *cib = NULL;
 	int r = resources_read_configuration(opts->deadline, &cib, err);
 
-	return r < 0 ? r : has_own_resource(conv, xmlDocGetRootElement(cib));
+	return r < 0 ? r : find_own_resource(conv, xmlDocGetRootElement(cib)) != NULL;
+}
+
+int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	const xmlNode *vm;
+	int r;
+
+	if (!conv->instance[0])
+		return 0;
+	r = resources_read_configuration(deadline, &cib, err);
+	if (r < 0)
+		return r;
+	vm = find_own_resource(conv, xmlDocGetRootElement(cib));
+	return vm && !resources_is_held(vm);
 }
 
 int convert_check_no_migration(const char *domain, struct ferry_error *err)

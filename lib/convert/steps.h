@@ -69,6 +69,10 @@ int convert_has_resources(const struct conversion *conv, const struct convert_op
 int convert_set_managed(const struct conversion *conv, bool managed,
 			const struct convert_opts *opts, struct ferry_error *err);
 
+/* Returns 1 if the cluster has CONV->instance, and no hold is in force for it; else 0 or -errno. */
+int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
+		       struct ferry_error *err);
+
 /* Stop and delete them, after convert_op_release on every node. */
 int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
 			     struct ferry_error *err);

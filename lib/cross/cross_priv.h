@@ -46,6 +46,7 @@ struct cross_end {
 	enum cross_state decision; /* RECORD.state, unless that has become CROSS_NONE */
 	bool began; /* this process has created the record */
 	bool met_stranger; /* the host that has answered has not proved to be the other end */
+	bool lost_hold; /* the source's cluster was free to start the guest for a while */
 	bool may_discard; /* the administrator gives up what was written at the destination */
 	bool may_boot; /* after an abort; not if the guest's user may have shut it down */
 };
@@ -115,6 +116,12 @@ int cross_refresh_definition(struct cross_end *end, struct ferry_error *err);
 
 /* Keep libvirt and Pacemaker from starting the guest, even after a reboot. */
 int cross_bar_source(struct cross_end *end, struct ferry_error *err);
+
+/* Returns 1 if somebody has ended the maintenance of its resource since; else 0 or -errno. */
+int cross_check_hold(struct cross_end *end, struct ferry_error *err);
+
+/* If so, hold it again, and wait for whatever Pacemaker has begun. */
+int cross_renew_hold(struct cross_end *end, struct ferry_error *err);
 
 /*
  * Define the domain with a kernel that does not exist. It must not be transient instead, because

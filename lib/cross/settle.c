@@ -34,6 +34,17 @@ int cross_step(struct cross_end *end, enum cross_memory memory, enum cross_state
 	return next == end->record.state ? 0 : cross_end_write(end, next, err);
 }
 
+/* Before the commit. Returns 1 if the source's cluster has started the guest; else 0 or -errno. */
+static int was_restarted(struct cross_end *end, struct ferry_error *err)
+{
+	const int r = cross_renew_hold(end, err);
+
+	if (r < 0)
+		return r;
+	/* In a recovery, the guest may have been down for long. */
+	return end->may_boot || end->lost_hold ? cross_started_elsewhere(end, err) : 0;
+}
+
 static int decide(struct cross_end *end, enum cross_state peer, struct ferry_error *err)
 {
 	enum cross_state before;
@@ -45,10 +56,8 @@ static int decide(struct cross_end *end, enum cross_state peer, struct ferry_err
 		if ((before == CROSS_SENDING || before == CROSS_RECEIVING) &&
 		    get_role(end)->observe(end, &memory, err) < 0)
 			return -EIO;
-		/* A recovery is about to commit, and the guest may have been down for long. */
-		if (before == CROSS_SENDING && memory == MEMORY_MOVED && peer == CROSS_ARRIVED &&
-		    end->may_boot) {
-			const int r = cross_started_elsewhere(end, err);
+		if (before == CROSS_SENDING && memory == MEMORY_MOVED && peer == CROSS_ARRIVED) {
+			const int r = was_restarted(end, err);
 
 			if (r < 0)
 				return r;

@@ -13,6 +13,7 @@
 #include "lib/vm/config_file.h"
 
 #define JOB_TIMEOUT_MS 120000
+#define CIB_TIMEOUT_MS 60000
 #define POLL_MS 200
 
 /* Its name is in the error of virsh start. */
@@ -116,6 +117,38 @@ int cross_bar_source(struct cross_end *end, struct ferry_error *err)
 		return r;
 	r = config_file_keep(end->record.conv.config, err);
 	return r < 0 ? r : cross_bar_definition(end, err);
+}
+
+int cross_check_hold(struct cross_end *end, struct ferry_error *err)
+{
+	const int r = convert_is_managed(&end->record.conv,
+					 deadline_min(end->opts->deadline, CIB_TIMEOUT_MS), err);
+
+	end->lost_hold |= r > 0;
+	return r;
+}
+
+int cross_renew_hold(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	const struct conversion *conv = &end->record.conv;
+	int r = cross_check_hold(end, err);
+
+	if (r <= 0)
+		return r;
+	log_warning("%s was taken out of maintenance during its migration, and is put back",
+		    conv->instance);
+	r = convert_set_managed(conv, false, &opts, err);
+	if (r == 0)
+		r = cross_check_hold(end, err);
+	if (r <= 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
+			 "%s stays paused on %s while the source's cluster may start it; run on "
+			 "%s: "
+			 "crm_resource -r %s --meta -d maintenance; ferry recover %s",
+			 conv->domain, end->record.host, g_get_host_name(), conv->instance,
+			 conv->domain);
 }
 
 /* A job that has outlived its session cannot go on, but may be about to succeed. */

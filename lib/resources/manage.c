@@ -175,6 +175,12 @@ bool resources_has_hold(const xmlNode *resource)
 	return xml_xpath_node(resource, "ancestor-or-self::*/meta_attributes[" IS_HOLD "]") != NULL;
 }
 
+bool resources_is_held(const xmlNode *resource)
+{
+	return xml_xpath_node(resource, "ancestor-or-self::*/meta_attributes[" IS_HOLD "]/"
+					"nvpair[@name='maintenance'][1][@value='true']") != NULL;
+}
+
 /* The whole set if it has nothing but our pairs, and otherwise those. */
 int resources_release(const struct removal *resources, struct ferry_deadline deadline,
 		      struct ferry_error *err)

@@ -43,6 +43,9 @@ void resources_add_hold(xmlNode *resource, const char *name, const char *value);
 /* Whether RESOURCE has that set. It outlasts a change or the deletion of its meta-attribute. */
 bool resources_has_hold(const xmlNode *resource);
 
+/* Whether that set still keeps RESOURCE in maintenance. */
+bool resources_is_held(const xmlNode *resource);
+
 /*
  * Put the guest's RESOURCES, which were found in CIB, into maintenance by holds, in one
  * transaction. Waits until no action or monitor runs.

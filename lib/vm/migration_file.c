@@ -21,6 +21,21 @@ const struct statefile vm_cross_record = { STATEFILE_LIB "/cross", ".json", doma
 const struct statefile vm_conversion_journal = { STATEFILE_LIB "/convert", ".json",
 						 domain_name_valid };
 
+int vm_cross_check_start(const char *domain, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+	const int r = statefile_read_json(&vm_cross_record, domain, &record, err);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	if (!json_get_bool(record, "is_source") || json_get_bool(record, "applied") ||
+	    strcmp(json_get_string(record, "state"), "aborted") == 0)
+		return 0;
+	return error_set(err, OCF_ERR_CONFIGURED, EREMOTE,
+			 "%s may be running in another cluster; run: ferry recover %s", domain,
+			 domain);
+}
+
 int migration_file_read(const char *domain, struct migration_record *ret_record,
 			struct ferry_error *err)
 {

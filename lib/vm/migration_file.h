@@ -56,3 +56,9 @@ extern const struct statefile vm_conversion_journal;
 
 /* Likewise during a migration to or from another cluster, for lib/cross. */
 extern const struct statefile vm_cross_record;
+
+/*
+ * Fails if that record says that DOMAIN is leaving this cluster, or has left it while its resource
+ * remains. The code is OCF_ERR_CONFIGURED, so that Pacemaker tries no other node either.
+ */
+int vm_cross_check_start(const char *domain, struct ferry_error *err);

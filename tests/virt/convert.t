@@ -649,4 +649,49 @@ record "$source"
 recover
 check "but gives up the one that it has held" test ! -e /etc/ferry/vm19.xml
 
+settle() { step settle '{ "domain": "vm19" }' "$@"; }
+cibadmin -D -o resources -X '<primitive id="vm19"/>'
+add_vm vm19
+echo mine >/etc/ferry/vm19.xml
+record "$source"
+settle
+check "the sender gives its resource up even without the hold" test ! -e /etc/ferry/vm19.xml
+
+sending="$source | .state = \"sending\" | .sent = true"
+# commit [VARIABLE=VALUE]...: print the state of a source whose guest has just arrived
+commit() {
+	record "$sending"
+	settle ARRIVED=1 "$@"
+	jq -r .state /var/lib/ferry/cross/vm19.json
+}
+cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
+is "without the hold, it commits only if no other node has started the guest" \
+	"$(commit NO_ANSWER=1)" sending
+expect_output "and says so" "until node2 confirms"
+is "it has renewed the hold" "$(crm_resource -r vm19 --meta -g maintenance)" true
+is "with the hold, it need not ask" "$(commit NO_ANSWER=1)" committed
+cibadmin -D -o resources -X '<primitive id="vm19"/>'
+add_vm vm19 "<meta_attributes id='vm19-ferry-hold'>
+	<nvpair id='vm19-ferry-hold-maintenance-by-ferry' name='maintenance' value='false'/>
+	</meta_attributes>"
+is "a hold that is switched off does not count" "$(commit NO_ANSWER=1)" sending
+crm_resource -r vm19 --meta -d maintenance >/dev/null
+is "if no node has started it, the migration goes on" "$(commit)" committed
+cibadmin -D -o nodes -X '<node id="2"/>'
+
+instance=vm19
+domain_xml vm19 >"$tmp/vm19.xml"
+for filter in "$sending" "$source"; do
+	record "$filter"
+	returns "the agent does not boot a guest that may have left" 6 start config="$tmp/vm19.xml"
+	expect_output "and says why" "ferry recover vm19"
+	returns "the stop after that succeeds" 0 stop config="$tmp/vm19.xml" stop_mode=destroy
+done
+for filter in "$source | .state = \"aborted\"" "$source | .applied = true" .; do
+	record "$filter"
+	returns "but one that belongs here" 0 start config="$tmp/vm19.xml"
+	agent stop config="$tmp/vm19.xml" stop_mode=destroy
+done
+rm /var/lib/ferry/cross/vm19.json
+
 tap_end

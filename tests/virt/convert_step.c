@@ -10,6 +10,8 @@
  * to have that role, and an UpToDate volume; with $STANDALONE too, it is in that state. With
  * $SECONDARY too, it has that role instead. With $PEER_LOST, no peer can be reached.
  * With $EPOCH, there is an owner record of that epoch, which node2 has written.
+ * With $ARRIVED, the other end of a cross-cluster migration answers once, and has the guest paused.
+ * With $NO_ANSWER, no other node says whether it has started that guest.
  */
 #include <errno.h>
 #include <signal.h>
@@ -19,7 +21,7 @@
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/in_place.h"
 #include "lib/convert/ops.h"
-#include "lib/cross/cross.h"
+#include "lib/cross/cross_priv.h"
 #include "lib/disk/disk.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
@@ -157,7 +159,14 @@ WRAP(int, node_call, const char *node, const struct node_op *op, struct json_obj
 {
 	if (node && getenv("PEER_LOST"))
 		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH, "no route");
+	if (node && g_str_equal(op->name, CROSS_OPERATION) && getenv("ARRIVED")) {
+		unsetenv("ARRIVED");
+		*ret_reply = json_tokener_parse("{ 'knows_id': true, 'state': 'arrived' }");
+		return 0;
+	}
 	if (node && g_str_equal(op->name, CROSS_OPERATION))
+		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH, "no route");
+	if (op == &cross_op_started && getenv("NO_ANSWER"))
 		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH, "no route");
 	return node ? 0 : __real_node_call(node, op, args, deadline, ret_reply, err);
 }
@@ -267,6 +276,14 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 
 		return cross_recover(json_get_string(args, "domain"), OVERRIDE_DISCARD, &cross,
 				     &outcome, err);
+	}
+	/* What the process that has sent the guest does when its session has ended. */
+	if (g_str_equal(step, "settle")) {
+		const struct cross_opts cross = { opts.deadline, .configure = configure };
+		cross_end_auto struct cross_end end = CROSS_END_INIT(&cross);
+
+		r = cross_end_open(&end, json_get_string(args, "domain"), 0, err);
+		return r < 0 ? r : cross_settle(&end, CROSS_UNKNOWN, err);
 	}
 	if (g_str_equal(step, "choose")) {
 		printf("%d\n", in_place_choose_node(args, -1));

@@ -195,6 +195,25 @@ run_from_cluster() {
 	for kind in kill source-crash target-crash link; do
 		run_case source copying source $kind
 	done
+	run_without_hold
+}
+
+# The maintenance is ended when the source's QEMU has exited, so Pacemaker wants to boot the guest.
+run_without_hold() {
+	from=$at stopped=$at
+	inject "$from" ferry cross-sent stop
+	{ cross_migrate "$from" node4; diag "$output"; } &
+	wait_until "the switchover" 240 on "$from" 'ps -o stat= -C ferry | grep -q ^T' ||
+		bail_out "without the hold: not reached"
+	on "$from" 'crm_resource -r vm1 --meta -d maintenance' >/dev/null
+	ok "without the hold, the agent refuses the start" wait_until "that" 60 \
+		on "$from" 'crm_mon -1 | grep -q "in another cluster"'
+	go_on
+	wait $!
+	ok "... and the guest goes on at the target, with its memory" guest_goes_on node4
+	none "... and nothing is left" left_by_move "$from" node4
+	delete_storage "$from"
+	at=node4
 }
 
 for fault in ${CROSS_FAULTS:-kill source-crash target-crash link overrides from-cluster}; do
