@@ -44,25 +44,41 @@ static bool same_pair(const struct colo_view *view)
 	return !view->self.other_peer && !view->peer.other_peer;
 }
 
+/* Usable disks from a pair with a third node. No record here shows that they are outdated. */
+static bool has_other_copy(const struct colo_member *member)
+{
+	return member->other_peer && member->disk >= COLO_DISK_REPLICA;
+}
+
 static bool peer_is_barred(const struct colo_view *view)
 {
 	return peer_is_outdated(view) || view->peer_stopped ||
 	       (peer_is(view, COLO_IDLE) && view->peer.disk == COLO_DISK_UNKNOWN);
 }
 
+const char *colo_peer_conflict(const struct colo_view *view)
+{
+	if (view->peer_present && view->peer.disk == COLO_DISK_NEWEST)
+		return "both nodes claim the newest disks; run ferry-colo discard on one";
+	if (view->peer_present && has_other_copy(&view->peer))
+		return "the other node has had the guest with a third; run ferry-colo discard on "
+		       "the outdated one";
+	return NULL;
+}
+
 const char *colo_boot_obstacle(const struct colo_view *view)
 {
 	const bool peer_newest = view->peer.disk == COLO_DISK_NEWEST;
 
-	if (view->self.disk == COLO_DISK_NEWEST && view->peer_present && peer_newest)
-		return "both nodes claim the newest disks; run ferry-colo discard on one";
+	if (view->self.disk == COLO_DISK_NEWEST && colo_peer_conflict(view))
+		return colo_peer_conflict(view);
 	if (view->peer_present && view->peer.phase >= COLO_SECONDARY)
 		return "the other node has the guest";
 	if (view->self.disk == COLO_DISK_NEWEST)
 		return NULL;
 	if (!view->peer_present)
 		return "the other node may have newer disks, and the resource is not started there";
-	if (!peer_newest && !same_pair(view))
+	if (has_other_copy(&view->self) || (!peer_newest && !same_pair(view)))
 		return "a former node may have newer disks; put it back into nodes, or run "
 		       "ferry-colo claim";
 	if (peer_newest || (view->peer.disk == COLO_DISK_ORIGINAL && view->self.disk))
@@ -79,7 +95,7 @@ const char *colo_claim_obstacle(const struct colo_view *view)
 		return "the disks here are an incomplete copy; use the other node";
 	if (!view->peer_present)
 		return "the other node may have newer disks; start the resource on both nodes";
-	if (peer != COLO_DISK_NEWEST && !same_pair(view))
+	if (has_other_copy(&view->self) || (peer != COLO_DISK_NEWEST && !same_pair(view)))
 		return "a former node may have newer disks; put it back into nodes";
 	if (peer >= COLO_DISK_REPLICA && peer >= self)
 		return "the disks here are possibly not the newest; use the other node";
@@ -93,7 +109,8 @@ static struct colo_decision decide_idle(const struct colo_view *view)
 {
 	const struct colo_member *self = &view->self;
 
-	if (self->disk == COLO_DISK_ORIGINAL && view->peer.disk == COLO_DISK_NEWEST)
+	if (self->disk == COLO_DISK_ORIGINAL && view->peer.disk == COLO_DISK_NEWEST &&
+	    !self->other_peer)
 		return STEP(MARK_REPLICA, "the other node has taken over");
 	if (self->disk == COLO_DISK_ORIGINAL && peer_is_outdated(view) && same_pair(view))
 		return STEP(MARK_NEWEST, "the other node has not taken over");
@@ -103,7 +120,7 @@ static struct colo_decision decide_idle(const struct colo_view *view)
 		return colo_boot_obstacle(view) ? STEP(REFUSE, colo_boot_obstacle(view))
 						: STEP(BOOT, NULL);
 	if (self->goal == COLO_GOAL_STANDBY && self->disk != COLO_DISK_NEWEST &&
-	    peer_is(view, COLO_OFFERING) && !same_session(view))
+	    !has_other_copy(self) && peer_is(view, COLO_OFFERING) && !same_session(view))
 		return STEP(RECEIVE, NULL);
 	return STEP(WAIT, NULL);
 }
@@ -141,7 +158,7 @@ static struct colo_decision decide_secondary(const struct colo_view *view)
 static struct colo_decision decide_unprotected(const struct colo_view *view)
 {
 	const bool available = peer_is(view, COLO_IDLE) && view->peer.goal == COLO_GOAL_STANDBY &&
-			       view->peer.disk != COLO_DISK_NEWEST;
+			       !colo_peer_conflict(view);
 
 	if (view->broken)
 		return STEP(CLEAN_UP, NULL);
@@ -154,8 +171,8 @@ static struct colo_decision decide_unprotected(const struct colo_view *view)
 		return STEP(WAIT, NULL);
 	if (view->peer_missing)
 		return STEP(REFUSE, "the other node is not available");
-	if (view->peer_present && view->peer.disk == COLO_DISK_NEWEST)
-		return STEP(REFUSE, colo_boot_obstacle(view));
+	if (colo_peer_conflict(view))
+		return STEP(REFUSE, colo_peer_conflict(view));
 	return STEP(WAIT, NULL);
 }
 

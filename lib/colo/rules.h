@@ -107,6 +107,9 @@ struct colo_decision colo_decide(const struct colo_view *view);
 
 int colo_score(const struct colo_view *view);
 
+/* Why the peer's disks must not be overwritten, with a hint; NULL if they may be. Static. */
+const char *colo_peer_conflict(const struct colo_view *view);
+
 /* Why a node without a guest cannot boot it, with a hint; NULL if it can. Static. */
 const char *colo_boot_obstacle(const struct colo_view *view);
 

@@ -369,8 +369,6 @@ static struct colo_view get_view(const struct supervisor *sv)
 
 static const char *summarize(const struct colo_view *view)
 {
-	const bool peer_newest = view->peer.disk == COLO_DISK_NEWEST;
-
 	switch (view->self.phase) {
 	case COLO_IDLE:
 		return colo_boot_obstacle(view) ? colo_boot_obstacle(view) : "may be promoted";
@@ -383,7 +381,8 @@ static const char *summarize(const struct colo_view *view)
 	case COLO_UNPROTECTED:
 		if (!view->peer_present)
 			return "the other node is not available";
-		return peer_newest ? colo_boot_obstacle(view) : "waiting to synchronize";
+		return colo_peer_conflict(view) ? colo_peer_conflict(view)
+						: "waiting to synchronize";
 	case COLO_PRIMARY:
 		if (!view->peer_present)
 			return "not protected: the other node's supervisor is absent";

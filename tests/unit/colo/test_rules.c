@@ -163,6 +163,32 @@ static void both_nodes_start(void **state)
 	       PRESENT);
 }
 
+/* One node has died as the newest. The other was claimed, and has gone on with a third. */
+static void a_former_node_returns(void **state)
+{
+	const struct colo_member newest = MEMBER(IDLE, NEWEST, RUN);
+	const struct colo_member alone = MEMBER(UNPROTECTED, NEWEST, RUN);
+	struct colo_member other = MEMBER(IDLE, REPLICA, STANDBY);
+
+	(void)state;
+	other.other_peer = true;
+	for (other.disk = COLO_DISK_INCONSISTENT; other.disk <= COLO_DISK_ORIGINAL; other.disk++) {
+		const bool kept = other.disk != COLO_DISK_INCONSISTENT;
+		struct colo_view view = { newest, other, PRESENT, .may_retry = true };
+
+		assert_int_equal(colo_decide(&view).step, kept ? COLO_REFUSE : COLO_BOOT);
+		view.self = alone; /* it has booted while the other was absent */
+		assert_int_equal(colo_decide(&view).step, kept ? COLO_WAIT : COLO_OFFER);
+		view.self.goal = COLO_GOAL_HAND_OVER;
+		assert_int_equal(colo_decide(&view).step, kept ? COLO_REFUSE : COLO_OFFER);
+
+		view = (struct colo_view){ other, alone, PRESENT };
+		view.peer.phase = COLO_OFFERING;
+		view.peer.session[0]++;
+		assert_int_equal(colo_decide(&view).step, kept ? COLO_WAIT : COLO_RECEIVE);
+	}
+}
+
 static bool may_claim(enum colo_disk self, enum colo_disk peer)
 {
 	const struct colo_view view = { .self.disk = self, .peer.disk = peer, PRESENT };
@@ -234,6 +260,7 @@ int main(void)
 		cmocka_unit_test(the_primary_cannot_read),
 		cmocka_unit_test(both_nodes_start),
 		cmocka_unit_test(a_failover_follows_a_snapshot),
+		cmocka_unit_test(a_former_node_returns),
 		cmocka_unit_test(a_node_is_reinstalled),
 		cmocka_unit_test(a_handover_waits_for_a_synchronization),
 	};
