@@ -276,7 +276,9 @@ libferry_a_SOURCES += \
 	lib/container/podman_inspect.c \
 	lib/container/shares.c \
 	lib/container/shares.h \
-	lib/container/validate.c
+	lib/container/validate.c \
+	lib/container/volumes.c \
+	lib/container/volumes.h
 
 libferry_a_SOURCES += \
 	lib/domain/domlog.c \

@@ -12,6 +12,7 @@
 #include "lib/container/checkpoint.h"
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
+#include "lib/container/volumes.h"
 #include "lib/util/bounded.h"
 #include "lib/util/detach.h"
 #include "lib/util/io.h"
@@ -194,6 +195,8 @@ int container_monitor(const struct container_opts *opts, int *ret_code, struct f
 	container_auto struct container ct;
 	int r = container_init(&ct, opts, err);
 
+	if (opts->probe)
+		volumes_note_probe(&ct);
 	if (r == 0)
 		r = container_check_resource(&ct, false, err);
 	if (r == -EEXIST) {

@@ -16,6 +16,7 @@
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
 #include "lib/container/shares.h"
+#include "lib/container/volumes.h"
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
 #include "lib/util/bounded.h"
@@ -529,6 +530,8 @@ static int dump_running(const struct save *save, struct ferry_error *err)
 				 CONTAINER_STAGING, (unsigned long long)needed,
 				 (unsigned long long)available);
 	container_digest_parameters(ct, ct->state.format.parameters);
+	memcpy(ct->state.format.writable_paths, ct->info.writable_paths, PATH_MAX);
+	ct->state.format.written_ms = 0;
 	r = shares_note(ct, &ct->state.format, err);
 	if (r == 0)
 		r = podman_check_volumes(ct, err);
@@ -590,6 +593,8 @@ static int write_checkpoint(struct container *ct, const char *target, struct fer
 	r = flush_mounts(ct, err);
 	if (r < 0)
 		return r;
+	if (!ct->state.format.written_ms)
+		volumes_note_time(&ct->state.format);
 	r = write_format(&save, err);
 	if (r < 0)
 		return r;
@@ -834,6 +839,9 @@ static int extract_all(struct container *ct, const struct manifest *manifest, bo
 				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
 	ct->state.format = dump_format_from_json(format);
 	r = differs ? explain_difference(ct, manifest, err) : check_shares(ct, manifest, err);
+	if (r < 0)
+		return r;
+	r = volumes_check_unchanged(ct, manifest->made_ms, err);
 	if (r < 0)
 		return r;
 	if (ct->state.format.incremental) {

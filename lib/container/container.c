@@ -60,6 +60,8 @@ void dump_format_to_json(const struct dump_format *format, struct json_object *o
 	json_add(obj, "incremental", json_object_new_boolean(format->incremental));
 	json_add(obj, "tcp_established", json_object_new_boolean(format->tcp_established));
 	json_add_string(obj, "parameters", format->parameters);
+	json_add(obj, "written", json_object_new_int64(format->written_ms));
+	json_add_string(obj, "writable_paths", format->writable_paths);
 	json_add_string(obj, "shared_paths", format->shared_paths);
 	json_add_string(obj, "local_paths", format->local_paths);
 	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
@@ -73,6 +75,9 @@ struct dump_format dump_format_from_json(struct json_object *obj)
 	g_strlcpy(format.apparmor_profile, json_get_string(obj, "apparmor_profile"),
 		  sizeof format.apparmor_profile);
 	g_strlcpy(format.parameters, json_get_string(obj, "parameters"), sizeof format.parameters);
+	format.written_ms = json_object_get_int64(json_object_object_get(obj, "written"));
+	g_strlcpy(format.writable_paths, json_get_string(obj, "writable_paths"),
+		  sizeof format.writable_paths);
 	g_strlcpy(format.shared_paths, json_get_string(obj, "shared_paths"),
 		  sizeof format.shared_paths);
 	g_strlcpy(format.local_paths, json_get_string(obj, "local_paths"),

@@ -61,6 +61,8 @@ struct dump_format {
 	bool tcp_established; /* connections were dumped; otherwise a restore closes them */
 	char apparmor_profile[NAME_SIZE]; /* that podman has confined it with, or "" */
 	char parameters[FINGERPRINT_SIZE]; /* container_digest_parameters(); "" if unknown */
+	int64_t written_ms; /* no write of its has a later time stamp; 0 if unknown */
+	char writable_paths[PATH_MAX]; /* as in struct container_info */
 	char shared_paths[PATH_MAX]; /* shared file systems at or below writable_paths */
 	char local_paths[PATH_MAX]; /* those writable_paths that provably were on none */
 };

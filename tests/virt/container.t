@@ -565,6 +565,7 @@ add_redis() {
 	cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="ferry"
 		type="container"><instance_attributes id="i">
 		<nvpair id="i1" name="image" value="redis"/>
+		<nvpair id="i3" name="run_opts" value="-v /srv/data:/data"/>
 		<nvpair id="i2" name="stop_mode" value="checkpoint"/>
 		</instance_attributes></primitive>'
 	until_true 60 runs && crm_resource --wait
@@ -577,7 +578,23 @@ objects() {
 }
 ferry configure redis --container --params "image=redis run_opts='-v /etc:/a:ro -v /run/vol/b:/b'"
 expect_output "ferry configure warns of a local volume" "/run/vol/b is not on a shared file system"
-add_redis && changes >/dev/null
+
+# delete_redis: as crm configure delete does
+delete_redis() {
+	crm_resource -r redis --meta -p target-role -v Stopped >/dev/null && crm_resource --wait
+	cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait
+}
+# added_after COMMAND: prints how often it is restored, if that has run while it had no resource
+added_after() {
+	{ delete_redis && sleep 2 && sh -c "$1" && changes && add_redis; } >/dev/null &&
+		grep -c '^container restore' /run/runtime/calls
+}
+mkdir -p /srv/data/db && touch /srv/data/db/file /srv/data/db/job && add_redis
+is "deleted and added again, it is restored" "$(added_after 'cat /srv/data/db/file')" 1
+is "but not if a file has changed" "$(added_after 'echo new >>/srv/data/db/file')" 0
+is "or is gone" "$(added_after 'rm /srv/data/db/job')" 0
+
+changes >/dev/null
 check "ferry remove" ferry remove redis --yes
 is "it shuts a container down" "$(changes | grep -oE '^(stop|container checkpoint)')" stop
 check "which can be added again" not objects

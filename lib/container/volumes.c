@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Changes to the files of a container that has a checkpoint. */
+#include "lib/container/volumes.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fts.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+
+/* These are new after every boot. */
+#define VOLATILE_TYPES "(dev)?tmpfs|ramfs|proc|sysfs|cgroup2?|devpts|mqueue|hugetlbfs"
+
+/* For a file server that rounds, or whose clock could not be read */
+#define MARGIN_MS 1000
+
+static const struct statefile probe_file = { STATEFILE_RUN "/probed", ".container", name_valid };
+
+void volumes_note_probe(const struct container *ct)
+{
+	g_autofree char *text = g_strdup_printf("%lld", (long long)wall_ms());
+
+	statefile_write(&probe_file, ct->opts->name, text, NULL);
+}
+
+static bool probed_since(const struct container *ct, int64_t ms)
+{
+	g_autofree char *text = NULL;
+	const int r = statefile_read(&probe_file, ct->opts->name, &text, NULL, NULL);
+
+	return r < 0 ? r != -ENOENT : g_ascii_strtoll(text, NULL, 10) >= ms;
+}
+
+static int64_t to_ms(struct timespec time)
+{
+	return time.tv_sec * INT64_C(1000) + time.tv_nsec / 1000000;
+}
+
+void volumes_note_time(struct dump_format *format)
+{
+	static const struct timespec access_only[] = { { .tv_nsec = UTIME_NOW },
+						       { .tv_nsec = UTIME_OMIT } };
+	g_auto(GStrv) shares = g_strsplit(format->shared_paths, "\n", 0);
+	struct stat st;
+
+	format->written_ms = wall_ms();
+	/* A file server's clock may be ahead. It shows in the ctime, after any change. */
+	for (char **share = shares; *share; share++) {
+		g_autofree char *dir = g_strconcat(*share, "/.", NULL);
+
+		utimensat(AT_FDCWD, dir, access_only, 0);
+		if (stat(dir, &st) == 0)
+			format->written_ms = MAX(format->written_ms, to_ms(st.st_ctim));
+	}
+}
+
+static bool is_skipped(const FTSENT *entry, const struct stat *store)
+{
+	const struct stat *st = entry->fts_statp;
+
+	if (st->st_dev == store->st_dev && st->st_ino == store->st_ino)
+		return true;
+	return (entry->fts_level == FTS_ROOTLEVEL ||
+		(entry->fts_info == FTS_D && st->st_dev != entry->fts_parent->fts_statp->st_dev)) &&
+	       io_is_on_file_system(entry->fts_path, VOLATILE_TYPES);
+}
+
+/*
+ * No program can set a ctime. A directory counts only if it has entries, because mount_points may
+ * have just created it.
+ */
+static const char *find_change(const FTSENT *entry, int64_t limit_ms, char buf[PATH_MAX])
+{
+	const FTSENT *parent = entry->fts_parent;
+
+	if (entry->fts_info == FTS_F && to_ms(entry->fts_statp->st_ctim) > limit_ms)
+		return entry->fts_path;
+	if (entry->fts_level == FTS_ROOTLEVEL || to_ms(parent->fts_statp->st_mtim) <= limit_ms)
+		return NULL;
+	snprintf(buf, PATH_MAX, "%.*s", (int)parent->fts_pathlen, entry->fts_path);
+	return buf;
+}
+
+static int search_tree(const struct container *ct, FTS *tree, struct ferry_error *err)
+{
+	const int64_t limit_ms = ct->state.format.written_ms + MARGIN_MS;
+	struct stat store = { 0 };
+	char buf[PATH_MAX];
+	FTSENT *entry;
+
+	stat(ct->opts->store, &store);
+	while ((entry = fts_read(tree))) {
+		const int info = entry->fts_info;
+		const char *changed;
+
+		if (info == FTS_DNR || info == FTS_NS || info == FTS_ERR) {
+			/* NFS may keep root out for good. */
+			if (entry->fts_errno != ENOENT && entry->fts_errno != EACCES)
+				return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s",
+						 entry->fts_path, strerror(entry->fts_errno));
+		} else if (info != FTS_DP && is_skipped(entry, &store)) {
+			fts_set(tree, entry, FTS_SKIP);
+		} else if (info != FTS_DP && (changed = find_change(entry, limit_ms, buf))) {
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "checkpoint is stale: %s has changed since", changed);
+		}
+	}
+	return errno ? error_set(err, OCF_ERR_GENERIC, EIO, "%s", strerror(errno)) : 0;
+}
+
+static int search(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct container *ct = arg;
+	g_auto(GStrv) paths = g_strsplit(ct->state.format.writable_paths, "\n", 0);
+	FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+	int r;
+
+	(void)reply;
+	if (!tree)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", strerror(errno));
+	r = search_tree(ct, tree, err);
+	fts_close(tree);
+	return r;
+}
+
+int volumes_check_unchanged(struct container *ct, int64_t made_ms, struct ferry_error *err)
+{
+	const struct dump_format *format = &ct->state.format;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	if (!format->writable_paths[0] || !format->written_ms || !probed_since(ct, made_ms))
+		return 0;
+	r = bounded("searching its volumes", search, ct, NULL, 0,
+		    deadline_reserve(ct->deadline, 3, INT32_MAX), &cause);
+	if (r == 0)
+		return 0;
+	if (r == -ESTALE)
+		return error_set(err, cause.code, ESTALE, "%s", cause.text);
+	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+			 "cannot tell whether its files have changed: %s%s", cause.text,
+			 r == -ETIMEDOUT ? "; raise the timeout of the start" : "");
+}

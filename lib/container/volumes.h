@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Whether a saved container's files have changed while the cluster was not watching: the resource
+ * was deleted and added again, or Pacemaker was stopped. A probe follows either, so an ordinary
+ * move need not look at any file.
+ */
+#pragma once
+
+#include "lib/container/container.h"
+
+void volumes_note_probe(const struct container *ct);
+
+/* Set FORMAT->written_ms, once the dumped container's writes are flushed. Hangs if a share does. */
+void volumes_note_time(struct dump_format *format);
+
+/*
+ * -ESTALE if this node was probed after MADE_MS, by the wall clock, and a file in the volumes of
+ * CT->state.format has changed since the dump. -EAGAIN if they cannot be searched.
+ */
+int volumes_check_unchanged(struct container *ct, int64_t made_ms, struct ferry_error *err);
