@@ -12,6 +12,7 @@
 #include "lib/container/checkpoint.h"
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
+#include "lib/container/shares.h"
 #include "lib/container/volumes.h"
 #include "lib/util/bounded.h"
 #include "lib/util/detach.h"
@@ -124,6 +125,8 @@ static void handle_missing_state(struct container *ct)
 		io_remove_tree(ct->staging);
 	else if (!ct->opts->probe)
 		adopt_or_warn(ct);
+	if (container_is_active(ct) && !ct->opts->probe)
+		shares_remember(ct);
 	/* A stop without quorum could not do this. */
 	if (ct->opts->probe && !container_is_active(ct))
 		container_record_checkpoint(ct);
@@ -304,6 +307,7 @@ static int activate(struct container *ct, bool migrating, struct ferry_error *er
 	if (r < 0)
 		return r;
 	history_set(ct->opts->instance, HISTORY_DUE);
+	shares_remember(ct);
 
 	if (container_expire(ct, &cause) < 0)
 		log_warning("%s: cannot delete used checkpoints: %s", ct->opts->name, cause.text);

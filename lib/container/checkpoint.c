@@ -1051,6 +1051,9 @@ static int check_store(struct container *ct, struct ferry_error *err)
 	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 	if (r < 0 || !found || !owner.has_sidecar)
 		return r;
+	r = owner.saved ? shares_check_store(ct, err) : 0;
+	if (r < 0)
+		return r;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "%s is missing, so the store is new or not mounted", ct->shared.file);
 }

@@ -8,9 +8,20 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/container/driver.h"
+#include "lib/util/bounded.h"
 #include "lib/util/io.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+
+/* A template, for the reasons in lib/owner/cib.h. The formats take the container's name. */
+#define TEMPLATE_ID "ferry-shares-%s"
+#define TEMPLATE_XPATH "//template[@id='" TEMPLATE_ID "']"
+
+#define REMEMBER_TIMEOUT_MS 10000
 
 #define FSTAB "/etc/fstab"
 #define NODE_MOUNTS "/proc/self/mounts"
@@ -118,6 +129,121 @@ char *shares_find_local_volume(const char *run_opts)
 	return NULL;
 }
 
+/* The paths that have been on a share, on any node. The caller frees *RET_PATHS. */
+static int read_remembered(const struct container *ct, char ***ret_paths, struct ferry_error *err)
+{
+	g_autofree char *xpath = g_strdup_printf(TEMPLATE_XPATH, ct->opts->name), *list = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = pacemaker_query(NULL, xpath, ct->deadline, &doc, err);
+
+	if (r < 0)
+		return r;
+	if (doc)
+		list = g_uri_unescape_string(cib_nvpair(xmlDocGetRootElement(doc),
+							"meta_attributes", "paths"),
+					     NULL);
+	*ret_paths = g_strsplit(list ? list : "", "\n", 0);
+	return 0;
+}
+
+static int write_remembered(const struct container *ct, const char *list, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf(TEMPLATE_ID, ct->opts->name);
+	g_autofree char *value = g_uri_escape_string(list, "/", FALSE);
+	g_autofree char *xml = g_strdup_printf("<resources><template id='%s' class='ocf' "
+					       "provider='ferry' type='vm'>"
+					       "<meta_attributes id='%s-meta'><nvpair "
+					       "id='%s-meta-paths' name='paths' value='%s'/>"
+					       "</meta_attributes></template></resources>",
+					       id, id, id, value);
+
+	return pacemaker_merge("resources", xml, ct->deadline, err);
+}
+
+static int remember(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct container *ct = arg;
+	g_autoptr(GString) list = g_string_new(NULL);
+	g_auto(GStrv) paths = NULL, known = NULL;
+	struct dump_format format;
+	int r = shares_note(ct, &format, err);
+
+	(void)reply;
+	if (!container_store_is_local(ct->opts) && is_on_share(ct->opts->store))
+		path_list_add(format.shared_paths, ct->opts->store);
+	if (r < 0 || !format.shared_paths[0])
+		return r;
+	r = read_remembered(ct, &known, err);
+	if (r < 0)
+		return r;
+	paths = g_strsplit(format.shared_paths, "\n", 0);
+	for (char **path = paths; *path; path++)
+		if (!g_strv_contains((const char *const *)known, *path))
+			g_string_append_printf(list, "\n%s", *path);
+	if (list->len == 0)
+		return 0;
+	for (char **path = known; *path; path++)
+		g_string_append_printf(list, "\n%s", *path);
+	return write_remembered(ct, list->str + 1, err);
+}
+
+void shares_remember(struct container *ct)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (bounded("looking for its shares", remember, ct, NULL, 0,
+		    deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX), REMEMBER_TIMEOUT_MS),
+		    &err) < 0)
+		log_warning("%s: cannot record its shares: %s", ct->opts->name, err.text);
+}
+
+static int require_share(const struct container *ct, const char *path, struct ferry_error *err)
+{
+	if (is_on_share(path))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
+			 "%s was on a shared file system; mount that, or if it is gone for good, "
+			 "run: cibadmin --delete --xpath \"" TEMPLATE_XPATH "\"",
+			 path, ct->opts->name);
+}
+
+int shares_check_store(const struct container *ct, struct ferry_error *err)
+{
+	g_auto(GStrv) known = NULL;
+	int r = read_remembered(ct, &known, err);
+
+	if (r < 0 || !g_strv_contains((const char *const *)known, ct->opts->store))
+		return r;
+	return require_share(ct, ct->opts->store, err);
+}
+
+static bool overlap(const char *a, const char *b)
+{
+	g_autofree char *real_a = resolve(a), *real_b = resolve(b);
+
+	return strcmp(real_a, real_b) == 0 || path_below(real_a, real_b) ||
+	       path_below(real_b, real_a);
+}
+
+static int check_remembered(const struct container *ct, struct ferry_error *err)
+{
+	g_auto(GStrv) known = NULL, volumes = NULL;
+	struct container_info info;
+	int r = read_remembered(ct, &known, err);
+
+	if (r < 0 || !known[0])
+		return r;
+	r = ct->driver->query(ct, &info, err);
+	if (r < 0)
+		return r;
+	volumes = g_strsplit(info.writable_paths, "\n", 0);
+	for (char **path = known; *path; path++)
+		for (char **volume = volumes; r == 0 && *volume; volume++)
+			if (overlap(*path, *volume))
+				r = require_share(ct, *path, err);
+	return r;
+}
+
 static int check_unused(const struct container *ct, const struct mount *share, const char *dir,
 			struct ferry_error *err)
 {
@@ -141,7 +267,7 @@ static int check_unused(const struct container *ct, const struct mount *share, c
 	return 0;
 }
 
-int shares_check_mounted(const struct container *ct, struct ferry_error *err)
+static int check_fstab(const struct container *ct, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) wanted = NULL, mounts = NULL;
 	int r;
@@ -165,6 +291,13 @@ int shares_check_mounted(const struct container *ct, struct ferry_error *err)
 	return r;
 }
 
+int shares_check_mounted(const struct container *ct, struct ferry_error *err)
+{
+	const int r = check_fstab(ct, err);
+
+	return r < 0 ? r : check_remembered(ct, err);
+}
+
 /*
  * The node may have mounted or unmounted a share since the start, so the container's MOUNTS decide.
  * A volume of which they prove nothing is in neither list.
@@ -174,7 +307,8 @@ static void note_volume(const GPtrArray *mounts, const char *source, const char 
 {
 	g_autofree char *dir = g_canonicalize_filename(target, "/");
 	const struct mount *top = find_mount(mounts, dir); /* NULL behind a symbolic link */
-	bool local = !top || !top->shared;
+	/* After a chroot() they lack the root, and whatever else is outside. */
+	bool local = top ? !top->shared : find_mount(mounts, "/") != NULL;
 
 	for (unsigned int i = 0; i < mounts->len; i++) {
 		const struct mount *mount = mounts->pdata[i];

@@ -7,8 +7,15 @@
 
 #include "lib/container/container.h"
 
-/* -ENOMEDIUM if the container, which is created, needs a share of fstab(5) that is not mounted. */
+/* Add the running container's shares to those that the CIB lists for it. A failure is logged. */
+void shares_remember(struct container *ct);
+
+/* -ENOMEDIUM if the container, which is created, needs one of those or of fstab(5), and lacks it.
+ */
 int shares_check_mounted(const struct container *ct, struct ferry_error *err);
+
+/* -ENOMEDIUM if checkpoint_store has been on a share, and is on none now. */
+int shares_check_store(const struct container *ct, struct ferry_error *err);
 
 /* A writable directory in a -v of RUN_OPTS that is on no share, or NULL. The caller frees it. */
 char *shares_find_local_volume(const char *run_opts);

@@ -492,11 +492,47 @@ if mount_share; then
 		returns "$volume: the share is mounted while it runs: stop" 0 stop on_full=fail
 		expect_output "it is not saved" "shut down: $share is on a shared file system"
 		umount $share
+
+		rooted="run_opts=-v $volume:$volume"
+		mount_share && agent start "$rooted" && agent stop stop_mode=destroy
+		umount $share
+		returns "$volume: no node starts afresh without a share that it has had" 1 start \
+			"$rooted" $node2
+		expect_output "it says why" "$share was on a shared file system"
+		advice=$(sed -n 's/.*for good, run: //p' "$tmp/output")
+		check "nothing has run" not runs
+		check "the advice can be run" sh -c "$advice"
+		agent stop stop_mode=destroy
+		returns "and helps" 0 start "$rooted"
+		agent stop stop_mode=destroy
 	done
+
+	# The chroot hides the container's mounts.
+	start_on /run/vol && kill "$(cat /run/runtime/pid)"
+	python3 -c 'import os, time; os.chroot("/run/runtime"); time.sleep(600)' >/dev/null 2>&1 &
+	echo $! >/run/runtime/pid
+	until_true 60 not grep -q . /proc/$!/mounts
+	edit ".Mounts[0] += {Source: \"$share\"}" && mount_share
+	agent stop on_full=fail
+	restores "a container with a share is saved although it has called chroot()"
+	umount $share
+	cibadmin -D --xpath "//template[@id='ferry-shares-redis']"
 else
 	skip "a share that is mounted late" "it needs FUSE and python3"
 fi
 umount $share
+
+# A local directory stands in for the share that has had the store.
+agent start $shared && agent stop $shared && mv $store $store.unmounted
+cibadmin -C -o resources -X "<template id='ferry-shares-redis' class='ocf' provider='ferry'
+	type='vm'><meta_attributes id='s'><nvpair id='s1' name='paths' value='$store'/>
+	</meta_attributes></template>"
+returns "no fresh start without the share that has the checkpoint" 1 start $shared
+agent stop $shared
+rm -r $store && mv $store.unmounted $store
+returns "which is kept" 0 start $shared on_stale=fail
+agent stop $shared stop_mode=destroy
+cibadmin -D --xpath "//template[@id='ferry-shares-redis']"
 
 echo "server:/export $share nfs defaults 0 0" >/etc/fstab
 for volume in $share $share/redis /run/vol; do
