@@ -187,6 +187,11 @@ if loop=$(losetup --find --show --partscan /srv/partitioned.img 2>/dev/null) &&
 	guest "$(disk block "dev='/srv/partition'")" >/etc/ferry/vm1.xml
 	step boot
 	check "a guest boots from a partition" virsh -q destroy vm1
+	images=/var/lib/ferry/colo/vm1.images
+	check "whose place is recorded" grep ', partition at sector 2048' $images
+	sed -i 's/, partition at sector 2048//' $images
+	step boot
+	check "also if an earlier release has recorded only its disk" virsh -q destroy vm1
 	link_partition 2 && echo other >/srv/partition
 	step boot
 	expect_output "but not from the next one" "is not the disk that the guest last had"
