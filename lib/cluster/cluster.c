@@ -289,20 +289,6 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 	return r < 0 ? r : changed;
 }
 
-bool cluster_attribute_is_cached(const char *name)
-{
-	return statefile_exists(&attribute_cache, name);
-}
-
-int cluster_delete_attribute(const char *node, const char *name, struct ferry_deadline deadline,
-			     struct ferry_error *err)
-{
-	const char *const argv[] = { "attrd_updater", "--node", node, "--name", name,
-				     "--delete",      NULL };
-
-	return run_checked(argv, deadline, NULL, err);
-}
-
 int cluster_set_overlay_note(const char *rsc, const char *note, bool ban,
 			     struct ferry_deadline deadline, struct ferry_error *err)
 {

@@ -105,9 +105,11 @@ void cluster_recheck_promotion(const char *rsc);
 int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Whether cluster_set_attribute() has set NAME, and not deleted it. Reads only the cache. */
-bool cluster_attribute_is_cached(const char *name);
-
-/* Delete a transient attribute of any node. Its cache there stays, so set it only with FORCE. */
-int cluster_delete_attribute(const char *node, const char *name, struct ferry_deadline deadline,
-			     struct ferry_error *err);
+/*
+ * Followed by a resource's ID, the node attribute that has the reason of a failed migration from
+ * that node. It is permanent, because the node is often rebooted next. The format takes the ID.
+ */
+#define FAILED_MIGRATION_PREFIX "ferry-failed-migration-"
+#define FAILED_MIGRATION_XPATH \
+	"/cib/configuration/nodes/node/instance_attributes/nvpair[@name='" FAILED_MIGRATION_PREFIX \
+	"%s']"

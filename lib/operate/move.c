@@ -361,11 +361,12 @@ static int report_remaining(const struct managed_guest *guest, const struct gues
 static int acknowledge(const struct move *move, struct ferry_error *err)
 {
 	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, move->guest->id, NULL);
+	g_autofree char *xpath = g_strdup_printf(FAILED_MIGRATION_XPATH, move->guest->id);
 	const char *node = move->state.noted_node;
 
-	if (!node[0] || !announce(move, "attrd_updater --node %s --name %s --delete", node, name))
+	if (!node[0] || !announce(move, "crm node attribute %s delete %s", node, name))
 		return 0;
-	return cluster_delete_attribute(node, name, move->opts->deadline, err);
+	return pacemaker_remove(xpath, move->opts->deadline, err);
 }
 
 static bool runs_here(const struct move *move)
@@ -656,23 +657,31 @@ static void note_failure(const struct move *move)
 	/* The note is still there when the guest has left. */
 	g_string_replace(reason, "; the guest continues on the source", "", 0);
 	if (!strstr(reason->str, MIGRATION_CANCELLED) &&
-	    cluster_set_attribute(name, reason->str, true, deadline_in(SUPERVISOR_QUERY_MS),
-				  &cause) < 0)
+	    pacemaker_set_node_attribute(move->view.self, name, reason->str,
+					 deadline_in(SUPERVISOR_QUERY_MS), &cause) < 0)
 		log_warning("%s", cause.text);
 }
 
 /* A change of an attribute aborts the transition, so it waits for the end of the handoff. */
 static int forget_failure(const char *id, struct ferry_error *err)
 {
-	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, id, NULL);
-	int r;
+	const struct ferry_deadline deadline = deadline_in(SUPERVISOR_QUERY_MS);
+	g_autofree char *xpath = g_strdup_printf(FAILED_MIGRATION_XPATH, id);
+	g_autofree char *local_xpath = NULL;
+	xml_autodoc xmlDoc *notes = NULL;
+	char node[NAME_SIZE];
+	int r = pacemaker_query(NULL, xpath, deadline, &notes, err);
 
-	if (!cluster_attribute_is_cached(name))
-		return 0;
+	if (r < 0 || !notes)
+		return r;
+	r = pacemaker_local_node(deadline, node, err);
+	if (r < 0)
+		return r;
 	r = await_idle_while_member(err);
-	if (r == 0)
-		r = cluster_set_attribute(name, NULL, false, deadline_in(SUPERVISOR_QUERY_MS), err);
-	return MIN(r, 0);
+	if (r < 0)
+		return r;
+	local_xpath = g_strdup_printf("%s[../../@uname='%s']", xpath, node);
+	return pacemaker_remove(local_xpath, deadline_in(SUPERVISOR_QUERY_MS), err);
 }
 
 /* If the agent was killed too, nobody has yet looked at what a dead worker has left. */

@@ -60,8 +60,8 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
  *                                       runs on here until another node can start it
  *   the migration is in doubt           it stays blocked, and this returns -EPERM
  *
- * The reason is kept in a node attribute (state.h) until move_recover(), or until a migration from
- * this node succeeds.
+ * The reason is kept in a node attribute (cluster.h) until move_recover(), or until a migration
+ * from this node succeeds.
  */
 int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err);
 

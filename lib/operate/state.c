@@ -205,16 +205,15 @@ static void read_fail_counts(const xmlNode *node_state, const struct managed_gue
 }
 
 /* After the cleanup, only this attribute is left of a failed migration. */
-static void read_note(const xmlNode *node_state, const struct managed_guest *guest,
+static void read_note(const xmlNode *node, const struct managed_guest *guest,
 		      struct guest_state *state)
 {
 	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, guest->id, NULL);
-	const char *reason = cib_nvpair(xml_child(node_state, "transient_attributes"),
-					"instance_attributes", name);
+	const char *reason = cib_nvpair(node, "instance_attributes", name);
 
 	if (!reason[0])
 		return;
-	state->noted_node = cib_attr(node_state, "uname");
+	state->noted_node = cib_attr(node, "uname");
 	if (!state->failure[0])
 		attend(state, "a migration from %s has failed: %s", state->noted_node, reason);
 }
@@ -223,6 +222,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 			  struct guest_state *state)
 {
 	const xmlNode *failures = xml_child(xmlDocGetRootElement(view->mon), "failures");
+	const xmlNode *nodes = xml_child(view->configuration, "nodes");
 	const xmlNode *status = xml_child(xmlDocGetRootElement(view->cib), "status");
 
 	for (const xmlNode *xml = xml_child(failures, "failure"); xml;
@@ -256,8 +256,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 	for (const xmlNode *xml = xml_child(status, "node_state"); xml;
 	     xml = xml_next(xml, "node_state"))
 		read_fail_counts(xml, guest, state);
-	for (const xmlNode *xml = xml_child(status, "node_state"); xml;
-	     xml = xml_next(xml, "node_state"))
+	for (const xmlNode *xml = xml_child(nodes, "node"); xml; xml = xml_next(xml, "node"))
 		read_note(xml, guest, state);
 }
 
@@ -461,8 +460,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby"))
 		attend(state,
-		       "it stays on %s until another node can start it, or until: "
-		       "crm node online %s",
+		       "it stays on %s until the cause is mended, or until: crm node online %s",
 		       state->node, state->node);
 	else if (state->refused && state->state != STATE_RUNNING)
 		attend(state, "it cannot run with its memory; " OWNER_REFUSED_HINT);

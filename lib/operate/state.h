@@ -6,9 +6,6 @@
 #include "lib/operate/timeline.h"
 #include "lib/operate/view.h"
 
-/* With the resource's ID, the transient node attribute that has the reason of a failure. */
-#define FAILED_MIGRATION_PREFIX "ferry-failed-migration-"
-
 enum run_state {
 	STATE_UNKNOWN,
 	STATE_STOPPED,

@@ -136,5 +136,6 @@ int removal_run(const struct removal *removal, struct ferry_deadline deadline,
 	}
 	append_ids(xpath, "constraints", removal->constraints);
 	append_ids(xpath, "resources", removal->resources);
+	g_string_append_printf(xpath, "|" FAILED_MIGRATION_XPATH, removal->vm);
 	return pacemaker_remove(xpath->str, deadline, err);
 }
