@@ -110,6 +110,8 @@ libferry_a_SOURCES += \
 	lib/fence/file.h
 
 libferry_a_SOURCES += \
+	lib/owner/by_disk.c \
+	lib/owner/by_disk.h \
 	lib/owner/cib.c \
 	lib/owner/cib.h \
 	lib/owner/claim.c \

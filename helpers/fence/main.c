@@ -7,8 +7,10 @@
 #include "helpers/common/background.h"
 #include "helpers/common/cli.h"
 #include "helpers/common/watchdog.h"
+#include "lib/drbd/drbd.h"
 #include "lib/fence/fence.h"
 #include "lib/fence/file.h"
+#include "lib/owner/by_disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/ids.h"
@@ -210,6 +212,15 @@ static int verb_exclude(const struct cli *cli, int *ret_code, struct ferry_error
 	return r < 0 ? r : fence_exclude(&params.fence, err);
 }
 
+/* An owner record on DRBD goes back with the data, but one in the CIB does not. */
+static int revoke_memory(const struct fence_opts *opts, struct ferry_error *err)
+{
+	struct drbd_conf conf;
+	int r = drbd_conf_load(opts->resource, opts->deadline, &conf, err);
+
+	return r < 0 ? r : owner_revoke_by_drbd(&conf, opts->deadline, err);
+}
+
 static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct fence_params params;
@@ -223,7 +234,7 @@ static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_
 				 "%s: writes that only the peer has will be lost; confirm with "
 				 "--yes",
 				 params.fence.resource);
-	r = fence_outdate_peer(&params.fence, err);
+	r = fence_outdate_peer(&params.fence, revoke_memory, err);
 	error_context(err, "%s", params.fence.resource);
 	return r;
 }

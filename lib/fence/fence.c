@@ -752,7 +752,9 @@ static int promote_outdated(const struct fence_opts *opts, struct ferry_error *e
 	return r < 0 ? r : drbd_force_primary(opts->resource, opts->deadline, err);
 }
 
-int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err)
+int fence_outdate_peer(const struct fence_opts *opts,
+		       int (*prepare)(const struct fence_opts *opts, struct ferry_error *err),
+		       struct ferry_error *err)
 {
 	ferry_autoclose int override = fence_file_lock(opts->resource, FENCE_FILE_OVERRIDE);
 	struct drbd_state state;
@@ -771,6 +773,9 @@ int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err)
 				 "see drbdadm status %s",
 				 opts->resource);
 	r = for_each_lost_peer(opts, &state, check_peer_down, err);
+	if (r < 0)
+		return r;
+	r = prepare(opts, err);
 	if (r < 0)
 		return r;
 	r = for_each_lost_peer(opts, &state, give_up_peer, err);

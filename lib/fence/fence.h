@@ -29,8 +29,13 @@ int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err);
 /* Do the work of a handler that has died or was never called. */
 int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err);
 
-/* Make this node's disk UpToDate, after the administrator has declared the absent peer lost. */
-int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err);
+/*
+ * Make this node's disk UpToDate, after the administrator has declared the absent peer lost.
+ * PREPARE is called after the checks, and before anything is changed.
+ */
+int fence_outdate_peer(const struct fence_opts *opts,
+		       int (*prepare)(const struct fence_opts *opts, struct ferry_error *err),
+		       struct ferry_error *err);
 
 /* On a Primary with fence_peer_may_catch_up(): wait until no lost peer can be promoted. */
 int fence_exclude(const struct fence_opts *opts, struct ferry_error *err);

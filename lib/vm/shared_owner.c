@@ -4,8 +4,12 @@
 #include <glib.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "lib/domain/domxml.h"
+#include "lib/drbd/drbd.h"
+#include "lib/owner/by_disk.h"
 #include "lib/owner/cib.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -13,21 +17,24 @@
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/vm.h"
 
+static void add_disk(char disks[OWNER_DISKS_SIZE], const struct domxml_disk *disk)
+{
+	g_autofree char *drbd = NULL;
+	struct stat st;
+
+	if (strcmp(disk->type, "block") == 0 &&
+	    !g_str_has_prefix(disk->source, OWNER_DRBD_BY_RES) && stat(disk->source, &st) == 0 &&
+	    major(st.st_rdev) == DRBD_BLOCK_MAJOR)
+		drbd = g_strdup_printf("/dev/drbd%u", minor(st.st_rdev));
+	owner_add_disk(disks, disk->pool, disk->server, drbd ? drbd : disk->source);
+}
+
 void vm_hash_disks(const struct domxml *def, char ret_disks[OWNER_DISKS_SIZE])
 {
-	size_t len = 0;
-
 	ret_disks[0] = '\0';
-	for (unsigned int i = 0; i < def->ndisks && len + 1 < OWNER_DISKS_SIZE; i++) {
-		const struct domxml_disk *disk = &def->disks[i];
-		g_autofree char *name = NULL, *hash = NULL;
-
-		if (disk->readonly || disk->shareable || disk->transient || !disk->source[0])
-			continue;
-		name = g_strjoin("\n", disk->pool, disk->server, disk->source, NULL);
-		hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, name, -1);
-		len += (size_t)snprintf(ret_disks + len, OWNER_DISKS_SIZE - len, "%.16s ", hash);
-	}
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (disk->source[0] && !disk->readonly && !disk->shareable && !disk->transient)
+			add_disk(ret_disks, disk);
 }
 
 /* The record's file is next to the first writable disk, if that is a file. */

@@ -51,6 +51,7 @@ UNIT_TESTS += \
 	tests/unit/fence/test_fence
 
 UNIT_TESTS += \
+	tests/unit/owner/test_by_disk \
 	tests/unit/owner/test_claim \
 	tests/unit/owner/test_content \
 	tests/unit/owner/test_firmware_slot \
@@ -58,6 +59,8 @@ UNIT_TESTS += \
 	tests/unit/owner/test_record \
 	tests/unit/owner/test_run_metadata \
 	tests/unit/owner/test_verdict
+tests_unit_owner_test_by_disk_LDFLAGS = $(call wrap, \
+	pacemaker_query pacemaker_local_node cluster_host_is owner_shared_revoke)
 tests_unit_owner_test_claim_LDFLAGS = $(call wrap, \
 	cluster_get_membership)
 
@@ -160,7 +163,7 @@ tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
 tests_unit_vm_test_restore_LDFLAGS = $(call wrap, \
 	secret_read drbd_device_limits drbd_backing_disk owner_disk_peek virt_get_host_info \
 	virt_restore_begin virt_restore_write virt_restore_end store_io_read mincore \
-	ferryd_run_locate ferryd_run_fetch)
+	ferryd_run_locate ferryd_run_fetch guest_read_owner)
 
 UNIT_TESTS += tests/unit/container/test_parsers
 

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Owner records in the CIB, by their guests' disks. Nothing on such a disk leads to its record. */
+#pragma once
+
+#include "lib/drbd/conf.h"
+#include "lib/owner/record.h"
+#include "lib/util/deadline.h"
+
+/* Any other name of a DRBD device is recorded as /dev/drbdMINOR. */
+#define OWNER_DRBD_BY_RES "/dev/drbd/by-res/"
+
+/* Append a disk to DISKS of struct owner_record, if it fits. POOL and SERVER may be "". */
+void owner_add_disk(char disks[OWNER_DISKS_SIZE], const char *pool, const char *server,
+		    const char *source);
+
+/* The DRBD resource returns to older data: make the memory stale that was saved with the newer. */
+int owner_revoke_by_drbd(const struct drbd_conf *conf, struct ferry_deadline deadline,
+			 struct ferry_error *err);
