@@ -156,6 +156,43 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 			 owner.node);
 }
 
+/*
+ * Without a gate the node is Primary already, so the record can decide first. It must: a restore
+ * overwrites the TPM state, of which there is no replica.
+ */
+static int check_volume_owner(const struct vm_ctx *vm, const struct manifest *manifest,
+			      struct ferry_error *err)
+{
+	const struct run_meta meta = manifest_run_meta(manifest);
+	struct owner_record owner;
+	enum verdict verdict;
+	bool found = false;
+	int r = guest_read_owner(&vm->guest, &meta, &found, &owner, err);
+
+	if (r < 0)
+		return r;
+	if (!found || owner.epoch == 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "checkpoint_store='%s' has no owner record that vouches for it",
+				 vm->opts->store);
+	verdict = verdict_of(&meta, manifest->uuid, &owner);
+	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+		return 0;
+	if (verdict == VERDICT_FOREIGN && strcmp(owner.uuid, manifest->uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "checkpoint_store='%s' belongs to guest '%s', with UUID %s",
+				 vm->opts->store, owner.domain, owner.uuid);
+	if (verdict == VERDICT_OLD_DISK)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "the disk (epoch %llu) is older, or has diverged; connect the "
+				 "newer "
+				 "replica, or run: ferry-vm discard --domain '%s' --yes",
+				 (unsigned long long)owner.epoch, vm->domain);
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "it is older than its disk (epoch %llu, not %llu)",
+			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch);
+}
+
 /* Fetch REMOTE if it is newer than BEST and not known to be stale, and update BEST. */
 static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *remote,
 			  struct candidate *best, struct resume_policy *policy,
@@ -210,6 +247,8 @@ static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best,
 				 best->manifest.uuid);
 	if (vm->guest.shared)
 		r = check_shared_owner(vm, &best->manifest, uuid, false, err);
+	else if (vm->guest.owner_in_store)
+		r = check_volume_owner(vm, &best->manifest, err);
 	else
 		r = vm_checkpoint_check_epoch(vm, &best->manifest, err);
 	if (r == -ESTALE)

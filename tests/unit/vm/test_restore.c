@@ -205,6 +205,39 @@ static void test_replayed(void **state)
 	assert_start(UUID_1, -ESTALE);
 }
 
+WRAP(int, guest_read_owner, const struct guest_ctx *ctx, const struct run_meta *meta,
+     bool *ret_found, struct owner_record *ret_owner, struct ferry_error *err)
+{
+	*ret_found = on_disk.epoch > 0;
+	*ret_owner = on_disk;
+	return 0;
+}
+
+/* Returns the number of bytes that libvirt has seen. */
+static size_t start_without_gate(int expected)
+{
+	const struct vm_opts opts = { .store = ck_dir, .deadline = deadline_never() };
+	struct vm_ctx vm = { .opts = &opts, .domain = DOMAIN, .guest.owner_in_store = true };
+	const struct remote_checkpoint remote = { .uuid = UUID_1 };
+	struct resume_policy policy;
+	bool restored;
+
+	received = 0;
+	assert_int_equal(vm_checkpoint_start(&vm, &remote, &restored, &policy, NULL), expected);
+	return received;
+}
+
+/* Even a paused restore would overwrite the TPM state. */
+static void test_no_restore_without_proof(void **state)
+{
+	given_checkpoint(AUTHKEY, NULL);
+	assert_int_equal(start_without_gate(0), IMAGE_BYTES);
+	strcpy(on_disk.nonce, ID_C);
+	assert_int_equal(start_without_gate(-EKEYREJECTED), 0);
+	on_disk.epoch = 0;
+	assert_int_equal(start_without_gate(0), 0);
+}
+
 static void test_passing_io_error(void **state)
 {
 	given_checkpoint(AUTHKEY, NULL);
@@ -321,6 +354,7 @@ int main(void)
 		cmocka_unit_test(test_forged),
 		cmocka_unit_test(test_foreign),
 		cmocka_unit_test(test_replayed),
+		cmocka_unit_test(test_no_restore_without_proof),
 		cmocka_unit_test(test_passing_io_error),
 		cmocka_unit_test(test_kept_until_replica_arrives),
 		cmocka_unit_test(test_unsearched_peer),
