@@ -98,13 +98,10 @@ static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
 /* For bounded(). With cache='unsafe', a paused QEMU leaves its writes in the page cache. */
 static int flush_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
 {
-	const struct vm_ctx *vm = arg;
-	struct domstatus status;
+	const struct domstatus *status = arg;
 
-	if (!virt_status_active(vm->domain, &status))
-		return 0;
-	for (unsigned int i = 0; i < status.ndisks; i++) {
-		const char *path = status.disks[i].source;
+	for (unsigned int i = 0; i < status->ndisks; i++) {
+		const char *path = status->disks[i].source;
 
 		/* A network disk has no path, and root may be squashed. */
 		if (path[0] == '/' && io_sync(path) == -EIO)
@@ -117,7 +114,19 @@ struct save_job {
 	const struct vm_ctx *vm;
 	const char *store_name; /* as in checkpoint_store */
 	struct replication *replication;
+	struct domstatus status; /* from before the save, if the disks need a flush; else zeroed */
 };
+
+/* A guest that cannot be held has gone on writing until the save suspended it. */
+static int on_written(void *arg, struct ferry_error *err)
+{
+	struct save_job *job = arg;
+
+	if (hypervisor_has(HYPERVISOR_HOLD) || job->status.ndisks == 0)
+		return 0;
+	return bounded("flushing the disks", flush_in_child, &job->status, NULL, 0,
+		       job->vm->opts->deadline, err);
+}
 
 /* Name the checkpoint in the owner record, for the next start from this disk. */
 static int record_checkpoint(const struct save_job *job, const struct manifest *manifest,
@@ -168,9 +177,13 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 		      struct ferry_error *err)
 {
 	const struct vm_opts *opts = vm->opts;
-	struct save_job job = { vm, name->is_volume ? opts->store : name->dir, NULL };
-	const struct checkpoint_opts save_opts = { opts->compress, opts->checkpoint_bandwidth_mib,
-						   held ? "held" : "stop", on_committed, &job };
+	struct save_job job = { .vm = vm, .store_name = name->is_volume ? opts->store : name->dir };
+	const struct checkpoint_opts save_opts = { opts->compress,
+						   opts->checkpoint_bandwidth_mib,
+						   held ? "held" : "stop",
+						   on_committed,
+						   on_written,
+						   &job };
 	/* A held guest cannot be shut down instead, so try even if it may not fit. */
 	const bool must_fit = !held && !opts->rescue;
 	char path[STORE_NAME_SIZE], id[NONCE_SIZE];
@@ -201,8 +214,9 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 		guest_agent_freeze(vm->dom, vm->domain, opts->deadline);
 	r = hold_guest(vm, err);
 	if (r == 0 && !held && vm->info.state != VIRT_PAUSED_IOERROR &&
-	    storage_get_access(opts) != STORAGE_CLOSED)
-		r = bounded("flushing the disks", flush_in_child, vm, NULL, 0,
+	    storage_get_access(opts) != STORAGE_CLOSED &&
+	    virt_status_active(vm->domain, &job.status))
+		r = bounded("flushing the disks", flush_in_child, &job.status, NULL, 0,
 			    reserve_time(opts, FALLBACK_SHARE, SHUTDOWN_MAX_MS), err);
 	if (r < 0) {
 		replicate_end(job.replication, false, deadline_in(0));

@@ -75,6 +75,8 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 	disk->verbatim =
 		!xml_xpath_node(node, "encryption | driver[@type != 'raw'] | "
 				      "source/*[not(self::seclabel or self::privateData)]");
+	disk->blkback = strcmp(disk->type, "block") == 0 &&
+			!xml_xpath_node(node, "driver[@name != 'phy' or @type != 'raw']");
 	/* An empty <backingStore/> terminates the chain. */
 	disk->backing = xml_xpath_node(node, "backingStore[source or format]");
 	disk->geometry = geometry && xmlHasProp(geometry, (const xmlChar *)"cyls") &&

@@ -40,6 +40,7 @@ struct domxml_disk {
 	char mirror_dest[512];
 	bool encrypted;
 	bool verbatim; /* the guest sees the bytes of SOURCE as they are, and all of them */
+	bool blkback; /* with Xen, its I/O passes through no cache in dom0 */
 	bool geometry; /* cyls, heads and secs are given */
 	bool optional; /* libvirt may start the guest without its image (startupPolicy) */
 	bool droppable; /* a CD drive for files, to which domxml_complete() gives that policy */

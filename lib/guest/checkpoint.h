@@ -23,6 +23,8 @@ struct checkpoint_opts {
 
 	/* Optional. Called after the commit, while libvirt is still destroying the domain. */
 	void (*committed)(void *arg, const struct manifest *manifest);
+	/* Optional. Called once the image is complete. After an error it is not committed. */
+	int (*written)(void *arg, struct ferry_error *err);
 	void *arg;
 };
 

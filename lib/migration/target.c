@@ -105,11 +105,37 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 	}
 }
 
+/* libvirt makes such a check only for QEMU. See doc/design/xen.md. */
+static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	ferry_autofree struct domxml *def = NULL;
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_live_xml(vm->dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (!def->disks[i].readonly && !def->disks[i].blkback)
+			return error_set(err, OCF_ERR_GENERIC, EINVAL,
+					 "%s: dom0 caches its disk %s, so a live migration would "
+					 "lose "
+					 "writes; use a raw block device with the driver phy, or "
+					 "set "
+					 "allow-migrate=false",
+					 vm->domain, def->disks[i].target);
+	return 0;
+}
+
 int migration_check(struct migration_worker *worker, struct ferry_error *err)
 {
 	const struct storage_driver *storage = storage_driver(worker->vm.opts);
 	int r = check_guest(worker, err);
 
+	if (r == 0 && !hypervisor_has(HYPERVISOR_HOLD))
+		r = check_uncached(&worker->vm, err);
 	if (r < 0)
 		return r;
 	if (!storage_node_allowed(worker->vm.opts, worker->target))

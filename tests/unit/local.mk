@@ -207,7 +207,8 @@ UNIT_TESTS += \
 	tests/unit/migration/test_target \
 	tests/unit/migration/test_worker
 tests_unit_migration_test_target_LDFLAGS = $(call wrap, \
-	peer_query peer_open virt_destroy cluster_get_membership virt_find_instance)
+	peer_query peer_open virt_destroy cluster_get_membership virt_find_instance \
+	virt_get_live_xml)
 tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \

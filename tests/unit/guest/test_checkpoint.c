@@ -103,6 +103,23 @@ static int save_with(int result)
 	return checkpoint_save(NULL, &ctx, &opts, &writer, NULL);
 }
 
+static int fail_to_flush(void *arg, struct ferry_error *err)
+{
+	return -EIO;
+}
+
+static void test_failed_flush_commits_nothing(void **state)
+{
+	const struct checkpoint_opts opts = { .reason = "stop", .written = fail_to_flush };
+	const struct guest_ctx ctx = { .resource = "r0" };
+	struct checkpoint_writer writer = { 0 };
+
+	libvirt_result = 0;
+	stored = false;
+	assert_int_equal(checkpoint_save(NULL, &ctx, &opts, &writer, NULL), -EIO);
+	assert_false(stored);
+}
+
 static void test_slow_exit_keeps_checkpoint(void **state)
 {
 	assert_int_equal(save_with(0), 0);
@@ -130,6 +147,7 @@ static void test_late_commit_keeps_checkpoint(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_failed_flush_commits_nothing),
 		cmocka_unit_test(test_slow_exit_keeps_checkpoint),
 		cmocka_unit_test(test_failed_save_deletes_checkpoint),
 		cmocka_unit_test(test_lost_libvirtd_keeps_checkpoint),

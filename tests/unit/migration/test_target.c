@@ -6,6 +6,8 @@
 #include <stdint.h>
 
 #include <errno.h>
+#include <glib.h>
+#include <string.h>
 #include <cmocka.h>
 
 #include "lib/cluster/cluster.h"
@@ -103,12 +105,49 @@ static void test_only_leftovers_are_destroyed(void **state)
 	assert_false(destroys('b', 2));
 }
 
+static const char *live_disk;
+
+WRAP(int, virt_get_live_xml, struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	*ret_xml = g_strdup_printf("<domain type='xen'><name>vm1</name><devices><disk %s"
+				   "<target dev='xvda'/></disk></devices></domain>",
+				   live_disk);
+	return 0;
+}
+
+/* The next check fails anyway, because peers does not name the target. */
+static bool xen_refuses(const char *disk)
+{
+	const struct vm_opts opts = { .peers = "node3" };
+	struct migration_worker worker = {
+		.vm = { .opts = &opts, .domain = "vm1", .info.state = VIRT_RUNNING },
+		.target = "node2"
+	};
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	live_disk = disk;
+	hypervisor_select("xen:///system");
+	assert_int_equal(migration_check(&worker, &err), -EINVAL);
+	hypervisor_select(QEMU_SYSTEM_URI);
+	return strstr(err.text, "dom0 caches");
+}
+
+static void test_xen_needs_block_devices(void **state)
+{
+	(void)state;
+	assert_false(xen_refuses("type='block'><driver name='phy' type='raw'/><source dev='/a'/>"));
+	assert_false(xen_refuses("type='file'><source file='/a'/><readonly/>"));
+	assert_true(xen_refuses("type='file'><driver name='phy' type='raw'/><source file='/a'/>"));
+	assert_true(xen_refuses("type='block'><driver name='qemu' type='raw'/><source dev='/a'/>"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_target_has_left),
 		cmocka_unit_test(test_target_has_rebooted),
 		cmocka_unit_test(test_target_holds_the_guest),
+		cmocka_unit_test(test_xen_needs_block_devices),
 		cmocka_unit_test(test_only_leftovers_are_destroyed),
 	};
 
