@@ -381,6 +381,8 @@ libferry_a_SOURCES += \
 	lib/vm/migration_record.h \
 	lib/vm/peer.c \
 	lib/vm/peer.h \
+	lib/vm/reboot.c \
+	lib/vm/reboot.h \
 	lib/vm/remote_checkpoint.c \
 	lib/vm/remote_checkpoint.h \
 	lib/vm/replicate.c \

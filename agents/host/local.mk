@@ -19,6 +19,14 @@ CLEANFILES += $(libvirthook_SCRIPTS)
 agents/host/ferry: agents/host/libvirt-hook.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) 's|@sbindir[@]|$(sbindir)|' $< >$@
 
+libxlhookdir = $(sysconfdir)/libvirt/hooks/libxl.d
+libxlhook_SCRIPTS = agents/host/libxl.d/ferry
+EXTRA_DIST += agents/host/libxl-hook.in
+CLEANFILES += $(libxlhook_SCRIPTS)
+
+agents/host/libxl.d/ferry: agents/host/libxl-hook.in Makefile
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) 's|@sbindir[@]|$(sbindir)|' $< >$@
+
 # For containers
 tcpclosedir = $(pkglibexecdir)/tcp-close
 dist_tcpclose_SCRIPTS = agents/host/tcp-close/criu

@@ -18,6 +18,7 @@
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/migration_file.h"
+#include "lib/vm/reboot.h"
 
 #define POLL_MS 50
 
@@ -151,6 +152,10 @@ static void finish_incoming(struct vm_ctx *vm)
 
 static void record_arrival(struct vm_ctx *vm)
 {
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (vm_reboot_prepare(vm, &err) < 0)
+		log_warning("%s must not reboot on this node: %s", vm->domain, err.text);
 	vm_identity_record(vm);
 	vm_overlay_watch(vm);
 	/* For a guest that is still held, the action that resumes it does this. */

@@ -30,6 +30,7 @@
 #include "lib/vm/identity.h"
 #include "lib/vm/managed_save.h"
 #include "lib/vm/migration_file.h"
+#include "lib/vm/reboot.h"
 
 #define POLL_MS 200
 #define GUARD_TIMEOUT_S 30
@@ -461,6 +462,9 @@ static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct fer
 		if (r < 0)
 			return r;
 	}
+	r = vm_reboot_prepare(vm, err);
+	if (r < 0)
+		return r;
 	/* Not any earlier, or a start that cannot succeed would cost that memory. */
 	r = revoke_other_uuids(vm, err);
 	if (r < 0) {

@@ -38,6 +38,7 @@
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
+#include "lib/vm/reboot.h"
 
 #define QUERY_TIMEOUT_MS 5000 /* for the cluster and other nodes */
 
@@ -557,6 +558,7 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 			return r;
 	}
 
+	vm_reboot_forbid(vm);
 	vm_overlay_unwatch(vm);
 	/* A guest that was gone already may have migrated with its overlay. */
 	if (pid != 0)

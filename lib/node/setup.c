@@ -27,6 +27,7 @@
 #define APPARMOR_LOCAL "/etc/apparmor.d/local/abstractions/libvirt-qemu"
 #define APPARMOR_INCLUDE "<abstractions/libvirt-qemu.d/ferry>"
 #define HOOK "/etc/libvirt/hooks/qemu.d/ferry"
+#define XEN_HOOK "/etc/libvirt/hooks/libxl.d/ferry"
 #define QEMU_CONF "/etc/libvirt/qemu.conf"
 #define MIGRATE_CERT_DIR "migrate_tls_x509_cert_dir"
 #define MIGRATE_VERIFY "migrate_tls_x509_verify"
@@ -731,17 +732,18 @@ static int apply_driver(struct host *host, struct ferry_error *err)
 static int check_hook(struct host *host, struct ferry_error *err)
 {
 	static const char missing[] = HOOK " is missing, so migrations have more downtime";
+	static const char xen_missing[] = XEN_HOOK " is missing, so nothing refuses virsh start";
+	const bool has_gates = hypervisor_has(HYPERVISOR_HOLD);
+	const char *hook = has_gates ? HOOK : XEN_HOOK;
 	g_autofree char *stamp = NULL;
 
-	if (!hypervisor_has(HYPERVISOR_HOLD)) /* it serves gates */
-		return 0;
-	if (!g_file_test(HOOK, G_FILE_TEST_IS_EXECUTABLE))
-		return add_warning(host, missing);
+	if (!g_file_test(hook, G_FILE_TEST_IS_EXECUTABLE))
+		return add_warning(host, has_gates ? missing : xen_missing);
 	if (!host->driver || host->restarted == host->driver ||
-	    !runs_since_before(host->driver, HOOK))
+	    !runs_since_before(host->driver, hook))
 		return 0;
 	stamp = statefile_path(&reloaded, host->driver->service, err);
-	if (changed_at(stamp) >= changed_at(HOOK))
+	if (changed_at(stamp) >= changed_at(hook))
 		return 0;
 	return needs(host, "reload %s, so that it finds Ferry's hook", host->driver->service);
 }

@@ -150,12 +150,15 @@ UNIT_TESTS += \
 	tests/unit/vm/test_migration_record \
 	tests/unit/vm/test_peer \
 	tests/unit/vm/test_first_boot \
+	tests/unit/vm/test_reboot \
 	tests/unit/vm/test_remote_checkpoint \
 	tests/unit/vm/test_replicate \
 	tests/unit/vm/test_restore
 tests_unit_vm_test_first_boot_LDFLAGS = $(call wrap, \
 	drbd_device_limits drbd_backing_disk cluster_get_membership cluster_node_of_host \
 	vm_endpoint_open virt_read_file)
+tests_unit_vm_test_reboot_LDFLAGS = $(call wrap, \
+	vm_managed_save_rename virt_get_definition virt_get_xml io_replace_file virt_define)
 tests_unit_vm_test_remote_checkpoint_LDFLAGS = $(call wrap, \
 	owner_disk_peek drbd_backing_disk drbd_device_limits ferryd_run_locate)
 tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \

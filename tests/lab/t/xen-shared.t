@@ -24,6 +24,10 @@ scale_configured_timeouts vm2
 wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.san" || bail_out "no guest"
 wait_cluster_idle 180
 boot=$(now_ms)
+# A leftover definition, with a former disk
+for node in $NODES; do
+	xen_xml vm2 /dev/former | on -i "$node" 'virsh -q define /dev/stdin' >/dev/null
+done
 
 # --- a cancelled migration
 at=$(xen_nodes vm2)
@@ -59,7 +63,12 @@ is "it has arrived paused, and was resumed" \
 ok "the guest has its memory and disk" xen_goes_on san "$boot"
 none "nothing has failed" failures
 
-# --- a reboot replaces the domain
+run_on "$at" 'virsh start vm2'
+expect_result "virsh start is refused on the other node" 1 "is a guest of the cluster"
+
+# --- a reboot replaces the domain, by its definition
+is "that has the present disk" \
+	"$(on "$to" 'virsh -q domblklist --inactive vm2' | awk '{ print $2 }')" /dev/loop7
 nonce=$(witness_now san | cut -d' ' -f1)
 since=$(now_ms)
 on "$to" 'virsh -q reboot vm2' >/dev/null

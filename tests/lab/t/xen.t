@@ -43,7 +43,8 @@ since=$(now_ms)
 # Without ssh, whose encryption would take most of the time under TCG.
 move_by_hand() {
 	on -t 600 "$2" "socat -u -b 1048576 TCP-LISTEN:7200,reuseaddr CREATE:/var/tmp/vm1 &&
-		drbdadm primary vm1 && virsh -q restore /var/tmp/vm1" &
+		drbdadm primary vm1 && mkdir -p /run/ferry/lock &&
+		flock /run/ferry/lock/vm1.start virsh -q restore /var/tmp/vm1" &
 	on -t 600 "$1" "virsh -q save vm1 /var/tmp/vm1 && drbdadm secondary vm1 &&
 		socat -u -b 1048576 /var/tmp/vm1 TCP:$2:7200" && wait $!
 }
