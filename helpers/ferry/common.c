@@ -57,8 +57,7 @@ void report_ids(const struct cli *cli, const char *label, const char *member, co
 	putchar('\n');
 }
 
-/* The resource's domain XML, or else only the name in its parameters. The caller frees it. */
-static struct domxml *read_definition(const xmlNode *primitive)
+struct domxml *read_guest_definition(const xmlNode *primitive)
 {
 	const char *config = cib_nvpair(primitive, "instance_attributes", "config");
 	g_autofree char *xml = NULL;
@@ -81,7 +80,7 @@ const char *find_guest(xmlDoc *cib, const char *except,
 	g_autofree xmlNode **guests = xml_xpath_nodes(xmlDocGetRootElement(cib), GUESTS_XPATH);
 
 	for (size_t i = 0; guests[i]; i++) {
-		g_autofree struct domxml *def = read_definition(guests[i]);
+		g_autofree struct domxml *def = read_guest_definition(guests[i]);
 
 		if (g_strcmp0(cib_attr(guests[i], "id"), except) != 0 && matches(def, arg))
 			return cib_attr(guests[i], "id");

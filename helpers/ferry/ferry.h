@@ -115,6 +115,9 @@ int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 /* Print "LABEL: ID..." unless IDS is empty; with --json, make them the array MEMBER instead. */
 void report_ids(const struct cli *cli, const char *label, const char *member, const GPtrArray *ids);
 
+/* The resource's domain XML, or else only the name in its parameters. The caller frees it. */
+struct domxml *read_guest_definition(const xmlNode *primitive);
+
 /*
  * The ID, owned by CIB, of the first ocf:ferry:vm, colo or VirtualDomain resource whose domain
  * MATCHES, or NULL. The resource EXCEPT (may be NULL) is skipped.

@@ -9,17 +9,18 @@
 #include "helpers/ferry/ferry.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/container/container.h"
+#include "lib/owner/cib.h"
 #include "lib/resources/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-/* NULL if the resource ID is no container. */
-static const xmlNode *find_container(const xmlNode *cib, const char *id)
+/* NULL if the resource ID is of another TYPE. */
+static const xmlNode *find_primitive(const xmlNode *cib, const char *id, const char *type)
 {
 	g_autofree char *xpath =
-		g_strdup_printf("resources//primitive[@id='%s'][@type='container']", id);
+		g_strdup_printf("resources//primitive[@id='%s'][@type='%s']", id, type);
 
 	return xml_xpath_node(cib, xpath);
 }
@@ -28,12 +29,9 @@ static const xmlNode *find_container(const xmlNode *cib, const char *id)
 static int prevent_checkpoint(const struct cli *cli, const xmlNode *container,
 			      struct ferry_error *err)
 {
-	int r;
+	const int r = resources_set_param(cib_attr(container, "id"), "stop_mode", "shutdown",
+					  cli_deadline(cli), err);
 
-	if (strcmp(cib_param(container, "stop_mode"), "checkpoint") != 0)
-		return 0;
-	r = resources_set_param(cib_attr(container, "id"), "stop_mode", "shutdown",
-				cli_deadline(cli), err);
 	/* The stop gets the new value only after Pacemaker's reload. */
 	return r < 0 ? r : resources_await_idle(cli_deadline(cli), err);
 }
@@ -51,12 +49,61 @@ static void report_checkpoint(const struct cli *cli, const xmlNode *container)
 			    name, saved.store);
 }
 
+/* It is not deleted here, because it decides whether a checkpoint is valid if the guest returns. */
+static void report_owner_record(const struct cli *cli, const xmlNode *vm)
+{
+	g_autofree struct domxml *def = read_guest_definition(vm);
+	xml_autodoc xmlDoc *cib = NULL;
+	g_autofree char *record = NULL;
+
+	/* The stop may have created it. */
+	if (resources_read_configuration(cli_deadline(cli), &cib, NULL) == 0)
+		record = owner_cib_find(xmlDocGetRootElement(cib), def->name, def->uuid);
+	if (record)
+		log_warning("the owner record of %s is kept for its return, and may keep libvirt "
+			    "from starting it while the cluster is down; if it has left for good, "
+			    "run: crm configure delete %s",
+			    cib_attr(vm, "id"), record);
+}
+
+static void report_vm(const struct cli *cli, const xmlNode *vm)
+{
+	if (strcmp(cib_param(vm, "stop_mode"), "checkpoint") == 0)
+		log_warning("%s has stop_mode=checkpoint, so its disks may lack what it had only "
+			    "in "
+			    "memory; before you use them otherwise, configure it as before, set "
+			    "stop_mode=shutdown once it runs, and remove it again",
+			    cib_attr(vm, "id"));
+	report_owner_record(cli, vm);
+}
+
+/* CONTAINER is NULL unless the guest is a running one. */
+static int stop_and_remove(const struct cli *cli, const struct removal *removal,
+			   const xmlNode *container, struct ferry_error *err)
+{
+	const bool would_save =
+		container && strcmp(cib_param(container, "stop_mode"), "checkpoint") == 0;
+	int r = would_save ? prevent_checkpoint(cli, container, err) : 0;
+
+	if (r == 0)
+		r = removal_run(removal, cli_deadline(cli), err);
+	if (r < 0)
+		log_warning("%s may be left stopped; run ferry remove again to finish",
+			    removal->vm);
+	/* This is not undone here, because the stop may be yet to come. */
+	if (r < 0 && would_save)
+		log_warning("%s may be left with stop_mode=shutdown; to keep it instead, run: "
+			    "crm_resource -r %s -p stop_mode -v checkpoint",
+			    removal->vm, removal->vm);
+	return r;
+}
+
 int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *cib = NULL;
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	struct ferry_options options = { 0 };
-	const xmlNode *container;
+	const xmlNode *container, *vm;
 	const char *id;
 	bool active = false;
 	int r = cli_read_params(cli, &options, err);
@@ -76,27 +123,26 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
-	container = find_container(xmlDocGetRootElement(cib), removal.vm);
+	container = find_primitive(xmlDocGetRootElement(cib), removal.vm, "container");
+	vm = find_primitive(xmlDocGetRootElement(cib), removal.vm, "vm");
 	if (!options.dry_run) {
 		if (active && !options.yes)
 			return error_set(err, OCF_ERR_ARGS, EBUSY,
 					 "%s is running; add --yes to stop it", removal.vm);
-		r = active && container ? prevent_checkpoint(cli, container, err) : 0;
-		if (r == 0)
-			r = removal_run(&removal, cli_deadline(cli), err);
-		if (r < 0) {
-			log_warning("%s may be left stopped; run ferry remove again to finish",
-				    removal.vm);
+		r = stop_and_remove(cli, &removal, active ? container : NULL, err);
+		if (r < 0)
 			return r;
-		}
 	}
 	report_ids(cli, options.dry_run ? "Would stop and remove" : "Removed resources",
 		   "resources", removal.resources);
 	report_ids(cli, options.dry_run ? "Would remove constraints" : "Removed constraints",
 		   "constraints", removal.constraints);
-	if (!options.dry_run && container)
+	if (options.dry_run)
+		return 0;
+	if (container)
 		report_checkpoint(cli, container);
-	if (!options.dry_run)
-		colo_release(cli, xmlDocGetRootElement(cib), removal.vm);
+	if (vm)
+		report_vm(cli, vm);
+	colo_release(cli, xmlDocGetRootElement(cib), removal.vm);
 	return 0;
 }

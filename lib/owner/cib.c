@@ -163,12 +163,12 @@ GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks)
 	g_autofree xmlNode **templates = xml_xpath_nodes(node, "//" ANY_TEMPLATE);
 	g_auto(GStrv) hashes = g_strsplit(disks, " ", 0);
 
-	for (xmlNode **template = templates; *template; template ++) {
-		g_autofree char *id = xml_xpath_string(*template, "@id");
+	for (xmlNode **element = templates; *element; element++) {
+		g_autofree char *id = xml_xpath_string(*element, "@id");
 		struct owner_record owner;
 		bool has_disk = false;
 
-		if (parse_template(*template, id + strlen(ID_PREFIX), &owner, NULL) < 0)
+		if (parse_template(*element, id + strlen(ID_PREFIX), &owner, NULL) < 0)
 			continue;
 		for (char **hash = hashes; *hash; hash++)
 			has_disk |= **hash && strstr(owner.disks, *hash);
@@ -176,4 +176,23 @@ GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks)
 			g_array_append_val(found, owner);
 	}
 	return found;
+}
+
+char *owner_cib_find(const xmlNode *configuration, const char *domain, const char *uuid)
+{
+	g_autofree xmlNode **templates = xml_xpath_nodes(configuration, "resources/template");
+
+	for (xmlNode **element = templates; *element; element++) {
+		char id[NAME_SIZE], found[UUID_SIZE];
+		struct owner_record owner;
+
+		if (xml_prop(*element, "id", id, sizeof id, NULL) < 0 ||
+		    !g_str_has_prefix(id, ID_PREFIX))
+			continue;
+		g_strlcpy(found, id + strlen(ID_PREFIX), sizeof found);
+		if (parse_template(*element, found, &owner, NULL) == 0 &&
+		    (uuid[0] ? g_str_equal(found, uuid) : g_str_equal(owner.domain, domain)))
+			return g_strdup(id);
+	}
+	return NULL;
 }

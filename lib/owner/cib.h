@@ -46,3 +46,6 @@ int owner_cib_read_all(struct ferry_deadline deadline, xmlDoc **ret_doc, struct 
  * owner_cib_read_all(), or a CIB. The caller releases the array of struct owner_record.
  */
 GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks);
+
+/* The ID of the template for UUID or, if that is "", for DOMAIN; or NULL. The caller frees it. */
+char *owner_cib_find(const xmlNode *configuration, const char *domain, const char *uuid);

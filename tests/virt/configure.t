@@ -252,6 +252,15 @@ check "the guest has stopped" not qemu_pid vm1
 silent "nothing is left in the configuration" \
 	"$(cibadmin -Q >/dev/null || echo "the CIB cannot be read"; meaning | grep .)"
 
+ferry configure vm1 --apply --params "peers=node1 stop_mode=checkpoint"
+until_true 120 qemu_pid vm1 >/dev/null && crm_resource --wait --timeout=120s
+ferry remove vm1 --yes
+expect_output "remove says that a guest was not shut down" "may lack what it had only in memory"
+expect_output "remove mentions an owner record in the CIB" "delete ferry-stamp-$(domain_uuid vm1)"
+# shellcheck disable=SC2046 # a command line
+check "its advice can be run" $(sed -n 's/.*for good, run: //p' "$tmp/output")
+is "and deletes the record" "$(cibadmin -Q -o resources | grep -c ferry-stamp)" 0
+
 # shellcheck disable=SC2016 # for bash
 words() {
 	bash -c '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))

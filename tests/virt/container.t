@@ -630,6 +630,18 @@ is "deleted and added again, it is restored" "$(added_after 'cat /srv/data/db/fi
 is "but not if a file has changed" "$(added_after 'echo new >>/srv/data/db/file')" 0
 is "or is gone" "$(added_after 'rm /srv/data/db/job')" 0
 
+# shellcheck disable=SC2016 # for the wrapper
+printf '%s\n' '#!/bin/sh' 'case $* in *target-role*) exit 1 ;; esac' \
+	"exec $tmp/crm_resource \"\$@\"" >"$tmp/failing"
+real=$(command -v crm_resource)
+mv "$real" "$tmp" && install "$tmp/failing" "$real"
+ferry remove redis --yes
+mv "$tmp/crm_resource" "$real"
+expect_output "a ferry remove that fails says what it has changed" "left with stop_mode=shutdown"
+# shellcheck disable=SC2046 # a command line
+check "and how to undo that" $(sed -n 's/.*instead, run: //p' "$tmp/output")
+is "which works" "$(crm_resource -r redis -g stop_mode)" checkpoint
+crm_resource --wait
 changes >/dev/null
 check "ferry remove" ferry remove redis --yes
 is "it shuts a container down" "$(changes | grep -oE '^(stop|container checkpoint)')" stop
