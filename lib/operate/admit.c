@@ -21,6 +21,7 @@
 #include "lib/vm/migration_file.h"
 
 #define REVOKE_TIMEOUT_MS 60000
+#define ASK_TIMEOUT_MS 30000
 #define ARRIVAL_S 120 /* between libvirt's two calls of the hook for an incoming domain */
 
 /* The second of those calls looks like any other start, so the first leaves this for it. */
@@ -117,6 +118,56 @@ static int check_gate(const struct managed_guest *guest, const struct domxml *de
 			 def->name);
 }
 
+static int report_absence(struct json_object *args, struct json_object *reply,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	char domain[NAME_SIZE];
+	pid_t pid;
+
+	(void)deadline;
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
+		return -EINVAL;
+	pid = virt_find_instance(domain, NULL);
+	if (pid < 0)
+		return virt_find_error(pid, err);
+	json_add(reply, "absent", json_object_new_boolean(pid == 0));
+	return 0;
+}
+
+const struct node_op admit_op_absent = { "admit-absent", report_absence };
+
+/*
+ * Pacemaker does not see what is done with an unmanaged guest, so ask the nodes. One on which it
+ * has been shut down may still run the guest.
+ */
+static int check_absent_elsewhere(const struct view *view, const struct managed_guest *guest,
+				  const char *domain, struct ferry_error *err)
+{
+	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len + 1);
+	json_auto struct json_object *args = json_object_new_object();
+	g_autofree char *advice = NULL;
+	size_t count = 0;
+
+	if (statefile_is_locked(&manual_lock, domain, LOCK_SH))
+		return 0;
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const char *node = VIEW_NODE(view, i)->name;
+
+		if (strcmp(node, view->self) != 0 && inventory_may_have(guest, node))
+			results[count++].node = node;
+	}
+	json_add_string(args, "domain", domain);
+	node_call_all(results, count, &admit_op_absent, args, deadline_in(ASK_TIMEOUT_MS));
+	for (size_t i = 0; i < count; i++) {
+		if (!advice && !json_get_bool(results[i].reply, "absent"))
+			advice = g_strdup_printf(results[i].reply ? "stop it on %s"
+								  : "make %s answer by ssh",
+						 results[i].node);
+		json_object_put(results[i].reply);
+	}
+	return advice ? check_manual_lock(domain, advice, err) : 0;
+}
+
 static int check_guest(const struct view *view, const struct managed_guest *guest,
 		       const struct domxml *def, bool incoming, struct ferry_error *err)
 {
@@ -132,6 +183,8 @@ static int check_guest(const struct view *view, const struct managed_guest *gues
 	if (state.unmanaged && !incoming && !guest->gate[0] && state.node[0] &&
 	    strcmp(state.node, view->self) != 0)
 		return check_manual_lock(def->name, "see ferry status", err);
+	if (state.unmanaged && !incoming && !guest->gate[0] && !is_revert(view, &state, def->name))
+		return check_absent_elsewhere(view, guest, def->name, err);
 	if (state.unmanaged)
 		return 0;
 	/* During an upgrade, the source may be too old to set the incoming flag. */

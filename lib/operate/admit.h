@@ -5,15 +5,20 @@
 #include <stdbool.h>
 
 #include "lib/domain/domxml.h"
+#include "lib/node/call.h"
 #include "lib/util/deadline.h"
 
 /*
  * Returns 0, or -EPERM with a message that names the command to use instead. DEF is the domain that
  * libvirt is about to start or, if INCOMING, to receive by a migration. What Ferry itself does is
- * admitted without a query. Others may start a guest only if it has no gate, and is unmanaged or
- * they hold the lock in ferry-host(7). Its checkpoints are then made stale.
+ * admitted without a query. Others may start a guest only if it has no gate, and is unmanaged and
+ * runs on no other node, or they hold the lock in ferry-host(7). Its checkpoints are then made
+ * stale.
  *
  * This never calls libvirt, which is waiting for its hook.
  */
 int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline deadline,
 		 struct ferry_error *err);
+
+/* Replies "absent": whether it is proved that "domain" does not run on this node. */
+extern const struct node_op admit_op_absent;

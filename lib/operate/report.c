@@ -20,6 +20,7 @@
 #include "lib/util/store_name.h"
 #include "lib/util/trace.h"
 #include "lib/virt/virt.h"
+#include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/migration_file.h"
 
@@ -50,7 +51,7 @@ static void add_problem(struct report *report, const struct ferry_error *err)
 	json_object_array_add(report->problems, json_object_new_string(err->text));
 }
 
-char *report_read_name(const char *config)
+static char *read_name(const char *config)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	g_autofree char *xml = NULL;
@@ -61,6 +62,17 @@ char *report_read_name(const char *config)
 	    domxml_read_doc(xml, len, &doc, NULL) < 0)
 		return NULL;
 	return xml_xpath_string(xmlDocGetRootElement(doc), "name");
+}
+
+/* The file may be missing on this node, or on a file system that is not mounted yet. */
+char *report_read_name(const char *id, const char *config)
+{
+	g_autofree char *cache = config[0] ? vm_config_cache_path(config) : NULL;
+	char *name = read_name(config);
+
+	if (!name && cache)
+		name = read_name(cache);
+	return name || !name_valid(id) ? name : vm_identity_name(id);
 }
 
 /* Domains */
@@ -391,9 +403,7 @@ static void add_entry(struct report *report, struct json_object *request,
 	entry->reply = json_object_new_object();
 	entry->kind = (enum guest_kind)json_get_number(request, "kind");
 	entry->name =
-		name[0] ? g_strdup(name) : report_read_name(json_get_string(request, "config"));
-	if (!entry->name)
-		entry->name = vm_identity_name(id);
+		name[0] ? g_strdup(name) : report_read_name(id, json_get_string(request, "config"));
 	if (!entry->name || !domain_name_valid(entry->name)) {
 		g_free(entry->name);
 		entry->name = g_strdup(id); /* as ferry configure names it */

@@ -32,5 +32,8 @@ extern const struct node_op report_op;
 /* Cancel the outgoing migration of the domain "name". */
 extern const struct node_op report_op_cancel;
 
-/* The name in the domain XML file CONFIG, or NULL. The caller frees it. */
-char *report_read_name(const char *config);
+/*
+ * The name of the domain of the resource ID: from its XML file CONFIG, or else as the agent has
+ * last seen it on this node; or NULL. The caller frees it.
+ */
+char *report_read_name(const char *id, const char *config);

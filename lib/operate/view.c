@@ -8,6 +8,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/operate/report.h"
+#include "lib/resources/layout.h"
 #include "lib/util/bounded.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/io.h"
@@ -137,12 +138,18 @@ static void load_nodes(struct view *view, bool live, struct ferry_deadline deadl
 
 static bool has_name(const struct managed_guest *guest, const char *wanted)
 {
-	g_autofree char *name = NULL;
+	const char *config = cib_param(guest->primitive, "config");
+	g_autofree char *name = NULL, *id = NULL, *file = NULL;
 
 	if (inventory_name(guest)[0])
 		return strcmp(inventory_name(guest), wanted) == 0;
-	name = report_read_name(cib_param(guest->primitive, "config"));
-	return g_strcmp0(name, wanted) == 0;
+	name = report_read_name(guest->id, config);
+	if (name)
+		return strcmp(name, wanted) == 0;
+	/* An unknown name is not another name, and these are all the evidence that is left. */
+	id = layout_id(wanted);
+	file = g_strconcat("/", wanted, ".xml", NULL);
+	return strcmp(guest->id, id) == 0 || g_str_has_suffix(config, file);
 }
 
 static const struct managed_guest *find_guest(const GPtrArray *guests, const char *wanted,

@@ -44,6 +44,13 @@ int vm_config_delete_cache(const char *config, struct ferry_error *err)
 	return statefile_remove(&cache_file, key, err);
 }
 
+char *vm_config_cache_path(const char *config)
+{
+	ferry_autofree char *key = cache_key(config);
+
+	return statefile_path(&cache_file, key, NULL);
+}
+
 static int load_file(struct vm_ctx *vm, const char *path, struct domxml **ret_def,
 		     struct ferry_error *err)
 {
@@ -70,8 +77,7 @@ int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_erro
 {
 	const char *config = vm->opts->config;
 	struct ferry_error *cause = &vm->config_error;
-	ferry_autofree char *key = cache_key(config);
-	ferry_autofree char *cache_path = statefile_path(&cache_file, key, NULL);
+	ferry_autofree char *cache_path = vm_config_cache_path(config);
 
 	if (vm->opts->use_cached_config) {
 		error_set(cause, OCF_ERR_INSTALLED, EAGAIN, "config='%s': not read", config);

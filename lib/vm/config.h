@@ -17,6 +17,9 @@
  */
 int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_error *err);
 
+/* The path of the cached copy of the file CONFIG, or NULL. The caller frees it. */
+char *vm_config_cache_path(const char *config);
+
 /* Delete the cached copy of the file CONFIG. Returns 0 or -errno. */
 int vm_config_delete_cache(const char *config, struct ferry_error *err);
 

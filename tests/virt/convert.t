@@ -679,6 +679,33 @@ crm_resource -r vm19 --meta -d maintenance >/dev/null
 is "if no node has started it, the migration goes on" "$(commit)" committed
 cibadmin -D -o nodes -X '<node id="2"/>'
 
+# stray DOMAIN: what the hook says to its start by hand. For ssh, node2 is this host.
+stray() { domain_xml "$1" | "$builddir/ferry" admit >"$tmp/output" 2>&1; }
+printf '#!/bin/sh\n[ ! -e %s ] && exec %s node\n' "$tmp/lost" "$builddir/ferry" |
+	install /dev/stdin /usr/bin/ssh
+cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
+domain_xml vm19 >/etc/ferry/vm19.xml
+check "the hook admits an unmanaged guest that runs nowhere" stray vm19
+flock /run/ferry/lock/vm19.start virsh -q create /etc/ferry/vm19.xml >/dev/null
+stray vm19
+expect_output "but not one that was started by hand on another node" "stop it on node2"
+virsh -q destroy vm19 >/dev/null
+touch "$tmp/lost"
+stray vm19
+expect_output "or may have been" "make node2 answer"
+check "unless the administrator vouches for it" \
+	flock /run/ferry/lock/vm19.manual "$builddir/ferry" admit </etc/ferry/vm19.xml
+rm /etc/ferry/vm19.xml
+stray vm19
+expect_output "it knows a guest whose XML file is missing" "is a guest of the cluster"
+mkdir -p /var/lib/ferry/config
+domain_xml cached >/var/lib/ferry/config/%etc%ferry%vm19.xml
+stray cached
+expect_output "also by the agent's copy of that" "is a guest of the cluster"
+check "and then admits a domain that is named like the resource" stray vm19
+rm /var/lib/ferry/config/%etc%ferry%vm19.xml
+cibadmin -D -o nodes -X '<node id="2"/>'
+
 instance=vm19
 domain_xml vm19 >"$tmp/vm19.xml"
 for filter in "$sending" "$source"; do
