@@ -129,6 +129,12 @@ int cross_renew_hold(struct cross_end *end, struct ferry_error *err);
  */
 int cross_bar_definition(struct cross_end *end, struct ferry_error *err);
 
+/* Returns 1 if the guest, as it was last loaded, has such a definition; else 0 or -errno. */
+int cross_is_barred(const struct cross_end *end, struct ferry_error *err);
+
+/* Delete it, for a guest that is to have none. Its TPM state stays. */
+int cross_drop_definition(const struct cross_end *end, struct ferry_error *err);
+
 /* Whether libvirt has provably sent the guest, and has not started it on this host since. */
 bool cross_is_proved_sent(const struct cross_end *end);
 

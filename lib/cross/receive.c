@@ -133,19 +133,24 @@ static int check_disks(const struct cross_end *end, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
 	g_autofree struct domxml *def = NULL;
+	g_autofree char *undefine = NULL;
 	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
 
-	if (r < 0 || !is_ours(end))
+	/* Once the guest has stopped, only its definition knows of its snapshots. */
+	if (r < 0 || !end->guest.dom || strcmp(end->guest.info.uuid, end->record.uuid) != 0)
 		return r;
+	if (!is_ours(end))
+		undefine = g_strdup_printf("virsh undefine '%s' --keep-nvram --keep-tpm; ",
+					   conv->domain);
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
 		const struct domxml_disk *live = definition_find_disk(end->guest.def, disk->target);
 
 		if (live && definition_is_copied(disk) && strcmp(live->source, disk->source) != 0)
 			return error_set(err, OCF_ERR_GENERIC, ESTALE,
 					 "%s, disk %s: its latest data is in %s; merge or copy "
-					 "that back to %s, and run: ferry recover %s",
+					 "that back to %s, and run: %sferry recover %s",
 					 conv->domain, disk->target, live->source, disk->source,
-					 conv->domain);
+					 undefine ? undefine : "", conv->domain);
 	}
 	return 0;
 }
@@ -223,6 +228,21 @@ static int configure_on_shared(struct cross_end *end, struct ferry_error *err)
 	return opts.configure(opts.arg, conv, err);
 }
 
+/* From here on, the agent watches the disks of the guest if that runs. */
+static int drop_definition(struct cross_end *end, struct ferry_error *err)
+{
+	int r = subject_load(&end->guest, end->record.conv.domain, err);
+
+	if (r == 0)
+		r = cross_is_barred(end, err);
+	if (r <= 0)
+		return r;
+	if (!is_ours(end) && (check_disks(end, err) < 0 ||
+			      vm_managed_save_rename(end->guest.dom, &end->guest.info, err) < 0))
+		return -EIO;
+	return cross_drop_definition(end, err);
+}
+
 static int install_on_shared(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
@@ -230,6 +250,8 @@ static int install_on_shared(struct cross_end *end, struct ferry_error *err)
 
 	if (r == 0)
 		r = resources_await_idle(opts.deadline, err);
+	if (r == 0)
+		r = drop_definition(end, err);
 	return r < 0 ? r : convert_set_managed(&end->record.conv, true, &opts, err);
 }
 
@@ -285,7 +307,7 @@ static int install(struct cross_end *end, struct ferry_error *err)
 		log_warning("%s has arrived, and has been removed from the cluster since; see "
 			    "ferry configure",
 			    conv->domain);
-		return journal_delete(conv, err);
+		return conv->has_replica ? journal_delete(conv, err) : drop_definition(end, err);
 	}
 	if (!end->record.is_cluster)
 		return install_on_host(end, err);
@@ -398,7 +420,7 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	record->absent_ms = wall_ms();
 	if (cross_end_write(end, CROSS_RECEIVING, err) < 0 || cross_create_storage(end, err) < 0 ||
 	    unpack_nvram(end, message, err) < 0 ||
-	    (!record->is_cluster && cross_bar_definition(end, err) < 0))
+	    (!record->conv.has_replica && cross_bar_definition(end, err) < 0))
 		return -EIO;
 	sockets = cross_sockets_create(record, err);
 	if (!sockets || cross_sockets_link(record, err) < 0 ||

@@ -86,18 +86,24 @@ static int needs_definition(const struct cross_end *end, struct ferry_error *err
 	return r < 0 ? r : xml_xpath_node(xmlDocGetRootElement(doc), DOMXML_TRANSIENT_TPM) != NULL;
 }
 
-/* Undo cross_bar_source() for a guest that had no definition. Its TPM state stays. */
-static int drop_definition(const struct cross_end *end, struct ferry_error *err)
+int cross_is_barred(const struct cross_end *end, struct ferry_error *err)
 {
 	g_autofree char *xml = NULL;
-	int r = end->guest.info.persistent ? virt_get_definition(end->guest.dom, &xml, err) : 0;
+	const int r =
+		end->guest.info.persistent ? virt_get_definition(end->guest.dom, &xml, err) : 0;
+
+	return r < 0 ? r : xml && strstr(xml, MISSING_KERNEL);
+}
+
+int cross_drop_definition(const struct cross_end *end, struct ferry_error *err)
+{
+	const int r = cross_is_barred(end, err);
 
 	if (r < 0)
 		return r;
 	/* libvirt goes on showing the last definition for as long as the guest runs. */
-	if (xml && strstr(xml, MISSING_KERNEL) &&
-	    (virt_define(end->guest.conn, end->record.conv.xml, err) < 0 ||
-	     virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
+	if (r > 0 && (virt_define(end->guest.conn, end->record.conv.xml, err) < 0 ||
+		      virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
 	return config_file_put_back(end->record.conv.config, err);
 }
@@ -362,7 +368,7 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 	}
 	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)
 		return -EIO;
-	if (!conv->was_persistent && drop_definition(end, err) < 0)
+	if (!conv->was_persistent && cross_drop_definition(end, err) < 0)
 		return -EIO;
 	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
 	if (conv->instance[0] && end->guest.info.state == VIRT_OFF &&

@@ -634,6 +634,27 @@ recover PRIMARY=1
 is "nor does it write the replica of a guest that has been removed" \
 	"$? $(grep -c 'gate_firmware_save\|^configure' "$tmp/output")" "0 0"
 
+# As the destination defines it. The guest has got a snapshot, and has stopped.
+domain_xml vm19 "<disk><source file='$tmp/image'/><target dev='vda'/></disk>" >"$tmp/vm19.xml"
+bar="<kernel>/nonexistent/migration-unfinished--see-ferry-recover</kernel>"
+barred() { sed "s,</os>,$bar&,; s,/image',/$1'," "$tmp/vm19.xml" | virsh -q define /dev/stdin; }
+barred overlay >/dev/null
+record .
+recover
+expect_output "a recovery does not boot the base of a snapshot" "latest data is in $tmp/overlay"
+sh -c "$(sed -n 's/.*and run: \(virsh .*\); ferry recover.*/\1/p' "$tmp/output")" >/dev/null
+check "the advised commands work" recover
+for state in stopped running; do
+	[ $state = stopped ] || virsh -q create "$tmp/vm19.xml" >/dev/null
+	barred image >/dev/null
+	record .
+	recover
+	is "a $state guest gets its resources in place of that definition" \
+		"$? $(grep -c ^configure "$tmp/output") $(find /etc/libvirt/qemu -name 'vm19.*')" \
+		"0 1 "
+done
+virsh -q destroy vm19 >/dev/null
+
 source='.is_source = true | .guest.instance = "vm19"'
 for id in vm19 namesake; do
 	echo mine >/etc/ferry/vm19.xml

@@ -106,6 +106,8 @@ moves "from DRBD to a host's logical volume" node5 node4 /dev/vg0/vm1-vda --vg v
 for node in node1 node2 node5 node6; do shared_mount $node; done
 on node1 'virsh -q pool-create-as nas dir --target /srv/shared' >/dev/null
 moves "to a cluster's shared pool" node4 node1 /srv/shared/vm1-vda.qcow2 --pool nas
+none "... and leaves no definition in libvirt" \
+	matching vm1 on node1 'virsh -q list --all --persistent --name'
 moves "between clusters that share the image" node1 node6 /srv/shared/vm1-vda.qcow2
 expect_result "... which is not copied" 0 "vda: /srv/shared/vm1-vda.qcow2 is shared"
 is "... and both nodes may run it" "$(on node6 'crm_resource -r vm1 -g peers')" "node6 node5"
