@@ -172,7 +172,9 @@ static void show_plain_result(const struct command *cmd, const struct conversion
 	if (conv->has_replica)
 		say(cmd->cli, "The images that these replace are outdated.\n");
 	else
-		say(cmd->cli, "These are outdated now. Delete them on each node when you wish:\n");
+		say(cmd->cli,
+		    "These are outdated now. Delete them when you wish. The other nodes' may have "
+		    "other names; see the resource's .unused file in /etc/drbd.d:\n");
 	for (unsigned int i = 0; i < cmd->conf.nvolumes; i++) {
 		g_autofree char *vg = g_path_get_dirname(cmd->conf.disks[i]);
 		g_autofree char *meta = g_strdup_printf("%s/%s-meta%u", vg, conv->resource, i);
@@ -205,8 +207,9 @@ static void show_sources(const struct command *cmd, const struct conversion *con
 		say(cmd->cli, "Update your backup jobs.\n");
 	else
 		say(cmd->cli,
-		    "These are outdated now. Delete them when you wish, and update your backup "
-		    "jobs:\n%s",
+		    "These are outdated now. Update your backup jobs, and delete them when you "
+		    "wish, "
+		    "unless other images have them as backing files:\n%s",
 		    outdated->str);
 }
 

@@ -204,8 +204,8 @@ static void show_result(const struct cli *cli, struct json_object *report)
 		say_line(cli, "It was not seen running; run there: virsh list --all");
 	if (resource[0])
 		say_line(cli,
-			 "These are outdated now. When you wish, delete them and the DRBD resource "
-			 "%s on both nodes:",
+			 "These are outdated now. When you wish, delete them, their replicas as "
+			 "drbdadm sh-ll-dev %s names them on each other node, and that resource:",
 			 resource);
 	else if (json_array_length(outdated) > 0)
 		say_line(cli, "These are outdated now. Delete them when you wish:");
