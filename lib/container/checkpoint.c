@@ -616,6 +616,38 @@ static int check_hidden_volumes(const struct container *ct, struct ferry_error *
 	return r < 0 ? r : shares_check_added(&format, err);
 }
 
+/* Only the store that has the sidecar file can show that a migration has left no checkpoint. */
+static int check_store(struct container *ct, struct ferry_error *err)
+{
+	struct owner_record owner;
+	bool found = false;
+	int r;
+
+	if (access(ct->shared.file, F_OK) == 0)
+		return 0;
+	/* With root squashing there is no sidecar file, and the record says so. */
+	if (errno != ENOENT && errno != EACCES)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", ct->shared.file,
+				 strerror(errno));
+	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
+	if (r < 0 || !found || !owner.has_sidecar)
+		return r;
+	r = owner.saved ? shares_check_store(ct, err) : 0;
+	if (r < 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s is missing, so the store is new or not mounted", ct->shared.file);
+}
+
+/* The container's own mount does not keep the node's busy, and the next one would hide the dump. */
+static int check_store_kept(struct container *ct, struct ferry_error *err)
+{
+	const bool same = ct->shared.file[0] && strcmp(ct->state.store, ct->opts->store) == 0;
+	const int r = same ? check_store(ct, err) : 0;
+
+	return r == -ESTALE ? -ENOMEDIUM : r;
+}
+
 int container_save(struct container *ct, const char *target, struct ferry_error *err)
 {
 	const bool running = container_is_active(ct);
@@ -623,6 +655,8 @@ int container_save(struct container *ct, const char *target, struct ferry_error 
 
 	if (r == 0 && running)
 		r = check_hidden_volumes(ct, err);
+	if (r == 0 && running)
+		r = check_store_kept(ct, err);
 	if (r == 0)
 		r = container_check_writes(ct, err);
 	if (r < 0)
@@ -1033,29 +1067,6 @@ static bool is_unreadable(int r)
 static bool needs_other_copy(int r)
 {
 	return r == -ENOENT || r == -ESTALE || is_unreadable(r);
-}
-
-/* Only the store that has the sidecar file can show that a migration has left no checkpoint. */
-static int check_store(struct container *ct, struct ferry_error *err)
-{
-	struct owner_record owner;
-	bool found = false;
-	int r;
-
-	if (access(ct->shared.file, F_OK) == 0)
-		return 0;
-	/* With root squashing there is no sidecar file, and the record says so. */
-	if (errno != ENOENT && errno != EACCES)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", ct->shared.file,
-				 strerror(errno));
-	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
-	if (r < 0 || !found || !owner.has_sidecar)
-		return r;
-	r = owner.saved ? shares_check_store(ct, err) : 0;
-	if (r < 0)
-		return r;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s is missing, so the store is new or not mounted", ct->shared.file);
 }
 
 int container_load(struct container *ct, const char *fingerprint, struct ferry_error *err)

@@ -102,6 +102,7 @@ static int parse_state(struct json_object *obj, struct container_state *state,
 	g_strlcpy(state->fingerprint, json_get_string(obj, "fingerprint"),
 		  sizeof state->fingerprint);
 	g_strlcpy(state->instance, json_get_string(obj, "instance"), sizeof state->instance);
+	g_strlcpy(state->store, json_get_string(obj, "store"), sizeof state->store);
 	g_strlcpy(state->id, json_get_string(obj, "id"), sizeof state->id);
 	state->dumped = json_get_bool(obj, "dumped");
 	state->dumping = json_get_bool(obj, "dumping");
@@ -149,6 +150,7 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 	json_add_string(obj, "runtime", state->runtime);
 	json_add_string(obj, "instance", ct->opts->instance ? ct->opts->instance : state->instance);
 	json_add_string(obj, "meta", meta ? meta : "");
+	json_add_string(obj, "store", state->store);
 	json_add_string(obj, "fingerprint", state->fingerprint);
 	json_add(obj, "dumped", json_object_new_boolean(state->dumped));
 	json_add(obj, "dumping", json_object_new_boolean(state->dumping));
@@ -310,6 +312,10 @@ int container_check_current(struct container *ct, struct ferry_error *err)
 	if (changed)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE, "the parameter %s has changed",
 				 changed);
+	/* A dump would carry the policy to the next node. */
+	r = podman_disable_restart(ct, err);
+	if (r < 0)
+		return r;
 	r = container_prepare(ct, fingerprint, err);
 	if (r < 0)
 		return r;
@@ -568,6 +574,9 @@ static int set_meta(const struct owner_guest *guest, const struct run_meta *meta
 	struct container *ct = guest->opaque;
 
 	ct->state.meta = *meta;
+	if (meta->state == RUN_META_RUNNING)
+		g_strlcpy(ct->state.store, ct->shared.file[0] ? ct->opts->store : "",
+			  sizeof ct->state.store);
 	return container_write_state(ct, err);
 }
 
@@ -626,8 +635,12 @@ static int dump(const struct owner_guest *guest, struct ferry_error *err)
 static void note_process(struct container *ct)
 {
 	struct container_state *state = &ct->state;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	char start[NAME_SIZE];
 
+	if (podman_disable_restart(ct, &err) < 0)
+		log_warning("%s: %s; podman may start it after a crash, so restart the resource",
+			    ct->opts->name, err.text);
 	/* After a reboot, only this tells Ferry's run from a later one by hand. */
 	if (ct->info.started_ms &&
 	    statefile_write(&own_run_file, ct->opts->name, format_start(ct, start), NULL) < 0)

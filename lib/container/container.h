@@ -72,6 +72,7 @@ struct container_state {
 	char runtime[8]; /* "podman", "runc" or "crun" */
 	struct run_meta meta;
 	char instance[NAME_SIZE]; /* the resource that it belongs to; "" if unknown */
+	char store[STORE_NAME_SIZE]; /* checkpoint_store when its epoch began; "" if unknown */
 	char fingerprint[FINGERPRINT_SIZE]; /* of what it was created from; "" if unknown */
 
 	/* The staging directory has a complete dump, from which nothing has run. */
@@ -112,6 +113,7 @@ struct container_info {
 	bool labelled; /* it was created by Ferry */
 	bool same_command; /* it was created with exactly this image, run_opts and run_cmd */
 	bool has_healthcheck, unhealthy;
+	bool restarts; /* its restart policy lets podman start it after a boot */
 	char named_volume[NAME_SIZE]; /* one that it uses, or a temporary overlay, or "" */
 	char anonymous_volumes[ANONYMOUS_VOLUMES_MAX][NAME_SIZE]; /* unused ones are "" */
 	char volume_dir[PATH_MAX]; /* has their files, in NAME/_data; "" if unknown */

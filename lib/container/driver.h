@@ -71,6 +71,9 @@ struct container_driver {
 
 extern const struct container_driver podman_driver, oci_driver;
 
+/* Keep podman from starting an adopted container by itself. That needs podman 5.1. */
+int podman_disable_restart(struct container *ct, struct ferry_error *err);
+
 /* Append PATH as a line to LIST, if it fits. */
 static inline void path_list_add(char list[PATH_MAX], const char *path)
 {

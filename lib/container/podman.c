@@ -238,6 +238,19 @@ static int podman_create(const struct container *ct, struct ferry_error *err)
 	return r < 0 ? r : run_verb(ct, "init", err);
 }
 
+int podman_disable_restart(struct container *ct, struct ferry_error *err)
+{
+	const char *const argv[] = { "podman", "update", "--restart=no", ct->info.id, NULL };
+	const int r = ct->info.restarts ? run_checked(argv, ct->deadline, NULL, err) : 0;
+
+	if (r < 0) {
+		error_context(err, "cannot remove its restart policy");
+		return r;
+	}
+	ct->info.restarts = false;
+	return 0;
+}
+
 static int podman_start(const struct container *ct, struct ferry_error *err)
 {
 	return run_verb(ct, "start", err);

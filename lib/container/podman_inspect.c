@@ -174,6 +174,14 @@ static bool may_have_written(struct json_object *root, const struct container_op
 	return false;
 }
 
+static bool has_restart_policy(struct json_object *root)
+{
+	struct json_object *host = json_object_object_get(root, "HostConfig");
+	const char *name = json_get_string(json_object_object_get(host, "RestartPolicy"), "Name");
+
+	return strcmp(name, "always") == 0 || strcmp(name, "unless-stopped") == 0;
+}
+
 static int64_t read_time(struct json_object *state, const char *key)
 {
 	g_autoptr(GDateTime) time = g_date_time_new_from_iso8601(json_get_string(state, key), NULL);
@@ -237,6 +245,7 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 	info.has_healthcheck = has_healthcheck(config);
 	info.unhealthy = strcmp(json_get_string(health, "Status"), "unhealthy") == 0;
 	info.address_moves = address_moves(root);
+	info.restarts = has_restart_policy(root);
 	read_volumes(root, &info);
 	*ret_info = info;
 	return 0;

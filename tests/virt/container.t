@@ -661,6 +661,27 @@ umount /run/vol && objects
 "$builddir"/$(sed -n 's/.*or else run: //p' "$tmp/output") 2>/dev/null
 check "also where the store is not mounted" not objects
 
+# adopt_restarting: as if it had been run with --restart=always
+adopt_restarting() {
+	podman run -d --name=redis --network none redis
+	edit '.HostConfig.RestartPolicy.Name = "always"' && agent probe && agent monitor
+}
+adopt_restarting
+is "podman does not restart an adopted container" \
+	"$(jq -r .HostConfig.RestartPolicy.Name /run/runtime/container)" no
+agent stop stop_mode=destroy
+touch /run/runtime/old-podman && adopt_restarting
+agent stop
+expect_output "or else it is not saved" "shut down: cannot remove its restart policy"
+
+agent start $shared && mv $store $store.hidden
+returns "nothing is saved into the mount point of the store" 1 stop $shared on_full=fail
+expect_output "it says why" "not mounted"
+rm -rf $store && mv $store.hidden $store
+returns "it is saved once that is mounted" 0 stop $shared on_full=fail
+agent start $shared
+returns "or in a store that is set anew" 0 stop checkpoint_store=$store.new on_full=fail
+
 overlay=run_opts=--volume=/srv:/data:O
 agent start $overlay
 returns "a container with a temporary overlay is not saved" 1 stop $overlay on_full=fail
