@@ -80,10 +80,12 @@ for action in monitor stop; do
 	is "started by hand: its volume is kept" "$(on node1 'podman volume prune -f' | wc -l)" 1
 done
 
-use_podman "$net"
-by_hand
+use_podman "$net --restart=always"
+by_hand --restart=always
 client_start
-does "adopted: monitor" node1 monitor
+does "adopted: monitor" node1 monitor CRM_meta_interval=10000
+is "adopted: podman will not restart it" \
+	"$(on node1 'podman inspect --format "{{.HostConfig.RestartPolicy.Name}}" redis')" no
 does "adopted: stop" node1 stop on_full=fail
 does "adopted: start" node1 start
 ok "adopted: the connection and all keys survive" client_continues
