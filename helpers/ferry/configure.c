@@ -347,13 +347,14 @@ static int describe_container(const struct cli *cli, struct guest *guest, struct
 	default_param(guest, "stop_mode", "checkpoint");
 
 	guest->storage = options->drbd ? LAYOUT_CONTAINER_DRBD : LAYOUT_CONTAINER_SHARED;
-	if (options->drbd)
-		return describe_filesystem(cli, guest, err);
-	local = shares_find_local_volume(get_param(guest, "run_opts"));
+	local = shares_find_local_volume(get_param(guest, "run_opts"), options->mount);
 	if (local)
 		log_warning("%s is not on a shared file system, so the container will have other "
-			    "files on each node; mount one there, or use --drbd",
+			    "files on each node; mount one there, or put it on DRBD with --drbd "
+			    "and --mount",
 			    local);
+	if (options->drbd)
+		return describe_filesystem(cli, guest, err);
 	if (!get_param(guest, "checkpoint_store"))
 		default_param(guest, "checkpoint_peers", "all");
 	return 0;

@@ -97,6 +97,14 @@ static char *resolve(const char *path)
 	return g_canonicalize_filename(realpath(path, real) ? real : path, "/");
 }
 
+static bool overlap(const char *a, const char *b)
+{
+	g_autofree char *real_a = resolve(a), *real_b = resolve(b);
+
+	return strcmp(real_a, real_b) == 0 || path_below(real_a, real_b) ||
+	       path_below(real_b, real_a);
+}
+
 static bool is_on_share(const char *path)
 {
 	g_autofree char *inside = g_strconcat(path, "/.", NULL); /* triggers an automount */
@@ -114,7 +122,7 @@ static bool is_local_directory(const char *path)
 	return g_file_test(path, G_FILE_TEST_IS_DIR) && !is_on_share(path);
 }
 
-char *shares_find_local_volume(const char *run_opts)
+char *shares_find_local_volume(const char *run_opts, const char *moved)
 {
 	g_auto(GStrv) volumes = command_option_values(run_opts, "--volume", "-v");
 
@@ -123,7 +131,7 @@ char *shares_find_local_volume(const char *run_opts)
 
 		if (**volume == '/' && parts[1] &&
 		    !(parts[2] && g_regex_match_simple("(^|,)ro(,|$)", parts[2], G_REGEX_RAW, 0)) &&
-		    is_local_directory(parts[0]))
+		    !(moved && overlap(parts[0], moved)) && is_local_directory(parts[0]))
 			return g_strdup(parts[0]);
 	}
 	return NULL;
@@ -215,14 +223,6 @@ int shares_check_store(const struct container *ct, struct ferry_error *err)
 	if (r < 0 || !g_strv_contains((const char *const *)known, ct->opts->store))
 		return r;
 	return require_share(ct, ct->opts->store, err);
-}
-
-static bool overlap(const char *a, const char *b)
-{
-	g_autofree char *real_a = resolve(a), *real_b = resolve(b);
-
-	return strcmp(real_a, real_b) == 0 || path_below(real_a, real_b) ||
-	       path_below(real_b, real_a);
 }
 
 static int check_remembered(const struct container *ct, struct ferry_error *err)

@@ -17,8 +17,11 @@ int shares_check_mounted(const struct container *ct, struct ferry_error *err);
 /* -ENOMEDIUM if checkpoint_store has been on a share, and is on none now. */
 int shares_check_store(const struct container *ct, struct ferry_error *err);
 
-/* A writable directory in a -v of RUN_OPTS that is on no share, or NULL. The caller frees it. */
-char *shares_find_local_volume(const char *run_opts);
+/*
+ * A writable directory in a -v of RUN_OPTS that is on no share, nor on the mount point MOVED, which
+ * may be NULL. NULL if there is none. The caller frees it.
+ */
+char *shares_find_local_volume(const char *run_opts, const char *moved);
 
 /* Fill FORMAT's lists of paths from the mounts that the running container has. */
 int shares_note(const struct container *ct, struct dump_format *format, struct ferry_error *err);
