@@ -112,6 +112,7 @@ struct timeline_summary timeline_summarize(const GArray *timeline)
 			handoff_ms = 0;
 		} else if (is_boot(event->step, event->detail)) {
 			summary.booted = event->wall;
+			summary.downtime_ms = -1; /* it would pass for that of the restart */
 			restored = false;
 		}
 	}

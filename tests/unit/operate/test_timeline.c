@@ -58,6 +58,15 @@ static void test_checkpoint_downtime(void **state)
 	assert_int_equal(timeline_summarize(timeline).downtime_ms, 2500);
 }
 
+static void test_boot_ends_the_downtime_of_a_move(void **state)
+{
+	g_autoptr(GArray) timeline = TIMELINE({ 30, "b", "migrate-from", "downtime", "x: 200 ms" },
+					      { 9000, "b", "start", "reserved", "x" });
+
+	(void)state;
+	assert_int_equal(timeline_summarize(timeline).downtime_ms, -1);
+}
+
 static void test_stale_checkpoint_is_a_boot(void **state)
 {
 	g_autoptr(GArray) timeline = TIMELINE({ 1000, "a", "stop", "checkpoint-begin", "" },
@@ -100,6 +109,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_live_downtime_includes_the_handoff),
 		cmocka_unit_test(test_checkpoint_downtime),
+		cmocka_unit_test(test_boot_ends_the_downtime_of_a_move),
 		cmocka_unit_test(test_stale_checkpoint_is_a_boot),
 		cmocka_unit_test(test_last_move),
 	};
