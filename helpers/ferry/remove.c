@@ -68,11 +68,14 @@ static void report_owner_record(const struct cli *cli, const xmlNode *vm)
 
 static void report_vm(const struct cli *cli, const xmlNode *vm)
 {
+	if (cib_param(vm, "gate")[0])
+		log_info("its XML and the DRBD resource '%s' are kept; to run it again, or before "
+			 "ferry convert --to-plain, run: ferry configure %s --apply",
+			 cib_param(vm, "gate"), cib_attr(vm, "id"));
 	if (strcmp(cib_param(vm, "stop_mode"), "checkpoint") == 0)
 		log_warning("%s has stop_mode=checkpoint, so its disks may lack what it had only "
-			    "in "
-			    "memory; before you use them otherwise, configure it as before, set "
-			    "stop_mode=shutdown once it runs, and remove it again",
+			    "in memory; before you use them otherwise, configure it as before, "
+			    "set stop_mode=shutdown once it runs, and remove it again",
 			    cib_attr(vm, "id"));
 	report_owner_record(cli, vm);
 }

@@ -112,6 +112,12 @@ static int check_gate(const struct managed_guest *guest, const struct domxml *de
 	/* An abort of --to-plain would return it to Pacemaker as it is. */
 	if (statefile_exists(&vm_conversion_journal, def->name) && !(guest && writes_to_gate(def)))
 		return 0;
+	if (!guest)
+		return error_set(err, OCF_ERR_PERM, EPERM,
+				 "%s has its disks behind a gate, so only Ferry can start it; if "
+				 "the "
+				 "cluster has no resource for it, run: ferry configure %s --apply",
+				 def->name, def->name);
 	return error_set(err, OCF_ERR_PERM, EPERM,
 			 "%s has its disks behind a gate, so only Ferry can start it; "
 			 "see \"Start a guest by hand\" in doc/howto/recover.md",

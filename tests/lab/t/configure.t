@@ -34,7 +34,11 @@ is "a disk that another resource needs is not removed" \
 admin 'crm configure delete other' >/dev/null 2>&1
 
 since=$(now_ms)
-ok "ferry remove" on node1 'ferry remove vm1 --yes'
+ferry node1 remove vm1 --yes
+expect_result "ferry remove names the way back" 0 "run: ferry configure vm1 --apply"
+output=$(on node1 'virsh -q create /etc/ferry/vm1.xml' 2>&1)
+rc=$?
+expect_result "so does libvirt's hook" 1 "run: ferry configure vm1 --apply"
 is "it has stopped the guest, then the gate, then the disk" "$(stop_order "$since" "$at")" \
 	"stopped gate-closed demoted disk-stopped"
 none "the configuration has nothing of the guest, nor the constraint of its move" \
