@@ -201,8 +201,7 @@ static bool is_in_journal(const char *domain, const char *path, bool *ret_ahead)
 	return false;
 }
 
-/* A disk that only differs from the XML is no pivot: that may have been edited for the next boot.
- */
+/* A disk that only differs from the XML is no pivot: that may be edited for the next boot. */
 static void find_pivot(struct watcher *watcher, const struct domstatus *status,
 		       const struct domstatus_disk *disk)
 {
@@ -521,14 +520,13 @@ static struct ferry_deadline get_cib_deadline(const struct vm_opts *opts)
 	return deadline_min(deadline_reserve(opts->deadline, 2, INT32_MAX), CIB_TIMEOUT_MS);
 }
 
-void vm_overlay_unwatch(const struct vm_ctx *vm)
+void vm_overlay_unwatch(const struct vm_opts *opts, const char *domain)
 {
-	const struct vm_opts *opts = vm->opts;
 	const pid_t pid = statefile_find_holder(&lock_file, opts->instance);
 	uint64_t start;
 
-	statefile_remove(&args_file, vm->domain, NULL);
-	statefile_remove(&first_def_file, vm->domain, NULL);
+	statefile_remove(&args_file, domain, NULL);
+	statefile_remove(&first_def_file, domain, NULL);
 	if (pid <= 0 || proc_start_time(pid, &start, NULL) < 0)
 		return;
 	kill(pid, SIGTERM);
@@ -595,7 +593,7 @@ int vm_overlay_check_start(const struct vm_ctx *vm, struct ferry_error *err)
 	if (!applies(vm->opts))
 		return 0;
 	/* After a cleanup, no stop has followed the end of the guest's last QEMU. */
-	vm_overlay_unwatch(vm);
+	vm_overlay_unwatch(vm->opts, vm->domain);
 	r = cluster_get_overlay_note(vm->opts->instance, vm->opts->deadline, &note, err);
 	if (r == 0 && note)
 		r = ban_unless_used(vm, note, err);

@@ -23,8 +23,8 @@ void vm_overlay_watch(const struct vm_ctx *vm);
 int vm_overlay_fork_watcher(const struct vm_opts *opts, const char *xml,
 			    int (*redirect)(struct ferry_error *err), struct ferry_error *err);
 
-/* Let the watcher bring the note up to date, and end it. */
-void vm_overlay_unwatch(const struct vm_ctx *vm);
+/* Let the watcher of OPTS->instance bring the note up to date, and end it. */
+void vm_overlay_unwatch(const struct vm_opts *opts, const char *domain);
 
 /* After a stop has ended the guest and its watcher: set the ban now, so that no start fails. */
 void vm_overlay_after_stop(const struct vm_ctx *vm);

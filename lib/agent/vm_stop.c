@@ -559,7 +559,7 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	}
 
 	vm_reboot_forbid(vm);
-	vm_overlay_unwatch(vm);
+	vm_overlay_unwatch(vm->opts, vm->domain);
 	/* A guest that was gone already may have migrated with its overlay. */
 	if (pid != 0)
 		vm_overlay_after_stop(vm);

@@ -409,6 +409,7 @@ static int release_guest(struct conversion *conv, const struct subject *guest,
 	if (guest->info.state != VIRT_OFF && virt_clear_metadata(guest->dom, err) < 0)
 		return -EIO;
 	args = json_object_new_object();
+	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "config", conv->config);
 	json_add_string(args, "instance", conv->instance);
 	/* In an abort, a file that does not name the new disk is somebody else's. */

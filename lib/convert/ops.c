@@ -14,6 +14,7 @@
 #include <sys/utsname.h>
 
 #include "lib/agent/vm_firmware.h"
+#include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/convert/lvm.h"
 #include "lib/convert/replica.h"
@@ -567,12 +568,12 @@ static int release(struct json_object *args, struct json_object *reply,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const struct vm_opts opts = { .config = json_get_string(args, "config"),
-				      .instance = json_get_string(args, "instance") };
+				      .instance = json_get_string(args, "instance"),
+				      .deadline = deadline };
 	const char *disk = json_get_string(args, "disk");
 	int r;
 
 	(void)reply;
-	(void)deadline;
 	if (opts.config[0] != '/')
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid path of the domain XML");
 	if (disk[0] && !file_is_ours(opts.config, disk))
@@ -585,6 +586,8 @@ static int release(struct json_object *args, struct json_object *reply,
 		return r;
 	r = vm_config_delete_cache(opts.config, err);
 	vm_identity_delete(&opts);
+	/* The guest runs on, and its watcher would take the next conversion for a pivot. */
+	vm_overlay_unwatch(&opts, json_get_string(args, "domain"));
 	return r;
 }
 

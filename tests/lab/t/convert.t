@@ -104,6 +104,8 @@ is "they have the data" "$(for image in ${images#* }; do
 	on node2 "qemu-img convert -U -O raw $image /tmp/raw && md5sum /tmp/raw"
 done | cut -d' ' -f1)" "$sums"
 none "only the logical volumes are left" matching -v 'vm1-*drbd' convert_leftovers vm1
+none "no watcher is left to take another conversion for a pivot" \
+	matching 'overlay-watcher|^vm1$' on node2 'ps -eo comm; ls /run/ferry/watcher'
 none "no node was fenced" fencing_requests
 ok "never two Primaries" never_two_primaries vm1
 test_end
