@@ -450,6 +450,13 @@ static void read_overlay_ban(const struct view *view, const struct managed_guest
 		       guest->id, cib_attr(note, "value"));
 }
 
+/* A reader takes "the peer" in DRBD's problem for the peer of the guest's node. */
+static bool is_remote_view(const struct guest_state *state)
+{
+	return state->problem_node[0] && state->node[0] &&
+	       strcmp(state->problem_node, state->node) != 0;
+}
+
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -468,6 +475,10 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, "run: ferry recover %s", guest->id);
 	if (state->redundancy == REDUNDANCY_LOST && state->has_spare)
 		attend(state, "less redundant: on %s, %s%s%s", state->problem_node,
+		       state->redundancy_problem, state->repair_hint[0] ? "; " : "",
+		       state->repair_hint);
+	else if (state->redundancy == REDUNDANCY_LOST && is_remote_view(state))
+		attend(state, "not redundant: as %s sees it, %s%s%s", state->problem_node,
 		       state->redundancy_problem, state->repair_hint[0] ? "; " : "",
 		       state->repair_hint);
 	else if (state->redundancy == REDUNDANCY_LOST)

@@ -40,6 +40,7 @@ static struct cluster {
 	const char *long_reason; /* which node2 has kept of the disk's start, or NULL */
 	bool stopped, node2_silent;
 	const char *problem; /* of DRBD */
+	size_t primary; /* the index of the node that has that role */
 	enum drbd_repair repair[2];
 	unsigned int refreshes;
 	const char *attributes, *flags,
@@ -103,7 +104,7 @@ WRAP(void, node_call_all, struct node_result *results, size_t count, const struc
 					"{\"primary\":%s,\"problem\":\"%s\",\"repair\":%d}}},"
 					"\"readiness\":{\"vm1\":{\"obstacle\":\"%s\"}}}",
 					i == 0 && !cluster.stopped ? "running" : "",
-					i == 0 ? "true" : "false", cluster.problem,
+					i == cluster.primary ? "true" : "false", cluster.problem,
 					(int)cluster.repair[i], i == 0 ? "" : cluster.obstacle);
 
 		results[i].reply = json_read_object(text, strlen(text), NULL);
@@ -232,6 +233,13 @@ static void test_silent_node(void **state)
 	assert_int_equal(expect_attention(""), -EHOSTUNREACH);
 }
 
+static void test_problem_of_another_node(void **state)
+{
+	cluster.problem = "the peer is Diskless";
+	cluster.primary = 1;
+	expect_attention("not redundant: as node2 sees it, the peer is Diskless");
+}
+
 static void test_repairs(void **state)
 {
 	cluster.problem = "lost";
@@ -322,6 +330,7 @@ int main(void)
 		cmocka_unit_test_setup(test_reason_is_complete, reset),
 		cmocka_unit_test_setup(test_guest_stays_stopped, reset),
 		cmocka_unit_test_setup(test_silent_node, reset),
+		cmocka_unit_test_setup(test_problem_of_another_node, reset),
 		cmocka_unit_test_setup(test_repairs, reset),
 		cmocka_unit_test_setup(test_peer_in_maintenance, reset),
 		cmocka_unit_test_setup(test_failed_start_on_peer, reset),
