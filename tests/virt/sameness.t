@@ -477,6 +477,24 @@ for state in running paused; do
 	on2 virsh -q destroy late >/dev/null
 done
 
+# The second swtpm cannot lock the shared state, or else libvirt deletes it from the source.
+if needs swtpm_setup "shared TPM state"; then
+	instance=sealed
+	tpm=/var/lib/libvirt/swtpm/$(domain_uuid sealed)
+	mkdir -p /srv/shared/tpm "$tpm" && mount --bind /srv/shared/tpm "$tpm"
+	on2 sh -c "mkdir -p $tpm && mount --bind /srv/shared/tpm $tpm"
+	on2 cat /etc/libvirt/hooks/qemu >"$tmp/hook" && cat "$tmp/hook" >/etc/libvirt/hooks/qemu
+	domain_xml sealed "<tpm><backend type='emulator' version='2.0'/></tpm>" >"$tmp/sealed.xml"
+	returns "a guest with shared TPM state starts" 0 start config="$tmp/sealed.xml"
+	agent migrate_to config="$tmp/sealed.xml" migration_transport=ssh \
+		CRM_meta_migrate_source=node1 CRM_meta_migrate_target=node2
+	sed 's/^/# /' "$tmp/output"
+	check "the state outlasts a migration, whether that succeeds or not" \
+		until_true 20 test -s "$tpm/tpm2/tpm2-00.permall"
+	agent stop config="$tmp/sealed.xml" stop_mode=destroy
+	on2 virsh -q destroy sealed >/dev/null 2>&1
+fi
+
 instance=defined
 set -- domain=defined migration_transport=ssh CRM_meta_migrate_source=node1 \
 	CRM_meta_migrate_target=node2
