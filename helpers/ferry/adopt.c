@@ -197,11 +197,11 @@ static int reserve_space(struct adoption *adoption, struct ferry_error *err)
 
 /* The plan */
 
-static int check_state(const struct adoption *adoption, struct ferry_error *err)
+static int check_state(const struct managed_guest *guest, const struct guest_state *state,
+		       struct ferry_error *err)
 {
-	const struct guest_state *state = &adoption->state;
-	const xmlNode *primitive = adoption->guest->primitive;
-	const char *id = adoption->guest->id;
+	const xmlNode *primitive = guest->primitive;
+	const char *id = guest->id;
 
 	if (state->pending || state->failed || state->copies > 1 ||
 	    (state->state != STATE_RUNNING && state->state != STATE_STOPPED))
@@ -515,13 +515,30 @@ static int replace_configuration(const struct adoption *adoption, const char *xm
 	}
 }
 
+/* VirtualDomain may have saved the guest since, without any change of the configuration. */
+static int check_not_saved(const struct adoption *adoption, struct ferry_error *err)
+{
+	state_auto struct guest_state state = { 0 };
+	view_auto struct view view = { 0 };
+	int r;
+
+	if (!cib_param(adoption->guest->primitive, "snapshot")[0])
+		return 0;
+	r = view_load(&view, adoption->guest->id, VIEW_LIVE | VIEW_VIRTUALDOMAIN,
+		      adoption->deadline, err);
+	if (r < 0)
+		return r;
+	state_get(&view, view.guests->pdata[0], &state);
+	return check_state(view.guests->pdata[0], &state, err);
+}
+
 /* Returns 1 if the CIB has been changed, 0 after a dry run, or -errno. */
 static int begin(struct adoption *adoption, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) changes = g_ptr_array_new_with_free_func(g_free);
 	g_autofree char *xml = NULL;
 
-	if (check_state(adoption, err) < 0 || inspect(adoption, err) < 0 ||
+	if (check_state(adoption->guest, &adoption->state, err) < 0 || inspect(adoption, err) < 0 ||
 	    find_home(adoption, err) < 0 ||
 	    (!adoption->gated && check_sharing(adoption, err) < 0) ||
 	    choose_params(adoption, err) < 0 || check_params(adoption, err) < 0 ||
@@ -540,7 +557,7 @@ static int begin(struct adoption *adoption, struct ferry_error *err)
 	if (adoption->gated && reserve_space(adoption, err) < 0)
 		return -EIO;
 	if (resources_await_idle(adoption->deadline, err) < 0 ||
-	    replace_configuration(adoption, xml, err) < 0)
+	    check_not_saved(adoption, err) < 0 || replace_configuration(adoption, xml, err) < 0)
 		return -EIO;
 	trace_event("configured", "%s", adoption->guest->id);
 	return 1;

@@ -261,6 +261,31 @@ expect_output "remove mentions an owner record in the CIB" "delete ferry-stamp-$
 check "its advice can be run" $(sed -n 's/.*for good, run: //p' "$tmp/output")
 is "and deletes the record" "$(cibadmin -Q -o resources | grep -c ferry-stamp)" 0
 
+if [ -e /usr/lib/ocf/resource.d/heartbeat/VirtualDomain ] && needs script "ferry adopt"; then
+	domain_xml old >/etc/ferry/old.xml
+	crm -F configure primitive old ocf:heartbeat:VirtualDomain params snapshot="$tmp" \
+		config=/etc/ferry/old.xml hypervisor=qemu:///system migration_transport=ssh \
+		op start timeout=120s op stop timeout=120s op monitor interval=0 timeout=120s \
+		</dev/null >/dev/null 2>&1
+	printf '#!/bin/sh\nexec virt-ssh-helper qemu:///system\n' | install /dev/stdin /usr/bin/ssh
+	for node in node2 node3; do
+		cibadmin -C -o constraints \
+			-X "<rsc_location id='old-$node' rsc='old' node='$node' score='-INFINITY'/>"
+	done
+	until_true 120 sh -c "crm_mon -1 | grep -q 'old.*Started'"
+	crm_resource --wait --timeout=120s
+	: >"$tmp/output"
+	# shellcheck disable=SC2094 # the answer waits for the prompt
+	{
+		until_true 120 grep -qF '[y/N]' "$tmp/output"
+		# This changes only the status, as the shutdown of a node does.
+		crm_attribute -N node1 -l reboot -n standby -v on
+		until_true 120 test -e "$tmp/old.state"
+		echo y
+	} | script -qec "$builddir/ferry adopt old --force" /dev/null >"$tmp/output"
+	expect_output "a guest that is saved at the prompt is not adopted" "in a snapshot"
+fi
+
 # shellcheck disable=SC2016 # for bash
 words() {
 	bash -c '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
