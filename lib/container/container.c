@@ -313,9 +313,8 @@ int container_check_current(struct container *ct, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE, "the parameter %s has changed",
 				 changed);
 	/* A dump would carry the policy to the next node. */
-	r = podman_disable_restart(ct, err);
-	if (r < 0)
-		return r;
+	if (podman_disable_restart(ct, err) < 0)
+		return -ESTALE;
 	r = container_prepare(ct, fingerprint, err);
 	if (r < 0)
 		return r;
@@ -698,6 +697,7 @@ int container_restore(struct container *ct, struct ferry_error *err)
 	remove_log(ct, CRIU_RESTORE_LOG);
 	ct->state.dumped = false;
 	ct->state.restored = true;
+	ct->state.format.written_ms = 0; /* CRIU creates files, even if it fails */
 	r = container_write_state(ct, err);
 	if (r < 0)
 		return r;

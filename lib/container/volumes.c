@@ -19,6 +19,7 @@
 #define MARGIN_MS 1000
 
 static const struct statefile probe_file = { STATEFILE_RUN "/probed", ".container", name_valid };
+static const struct statefile override_file = { STATEFILE_RUN "/probed", ".restore", name_valid };
 
 void volumes_note_probe(const struct container *ct)
 {
@@ -69,33 +70,32 @@ static bool is_skipped(const FTSENT *entry, const struct stat *store)
 	       io_is_on_file_system(entry->fts_path, VOLATILE_TYPES);
 }
 
-/*
- * No program can set a ctime. A directory counts only if it has entries, because mount_points may
- * have just created it.
- */
-static const char *find_change(const FTSENT *entry, int64_t limit_ms, char buf[PATH_MAX])
+static bool is_created_after(const char *path, int64_t ms)
 {
-	const FTSENT *parent = entry->fts_parent;
+	struct statx st;
 
-	if (entry->fts_info == FTS_F && to_ms(entry->fts_statp->st_ctim) > limit_ms)
-		return entry->fts_path;
-	if (entry->fts_level == FTS_ROOTLEVEL || to_ms(parent->fts_statp->st_mtim) <= limit_ms)
-		return NULL;
-	snprintf(buf, PATH_MAX, "%.*s", (int)parent->fts_pathlen, entry->fts_path);
-	return buf;
+	return statx(AT_FDCWD, path, 0, STATX_BTIME, &st) == 0 && (st.stx_mask & STATX_BTIME) &&
+	       st.stx_btime.tv_sec >= ms / 1000;
+}
+
+/* No program can set a ctime. mount_points may have just created the volume's directory. */
+static bool has_changed(const FTSENT *entry, int64_t limit_ms)
+{
+	if (entry->fts_info == FTS_F)
+		return to_ms(entry->fts_statp->st_ctim) > limit_ms;
+	return entry->fts_info == FTS_D && to_ms(entry->fts_statp->st_mtim) > limit_ms &&
+	       !(entry->fts_level == FTS_ROOTLEVEL && is_created_after(entry->fts_path, limit_ms));
 }
 
 static int search_tree(const struct container *ct, FTS *tree, struct ferry_error *err)
 {
 	const int64_t limit_ms = ct->state.format.written_ms + MARGIN_MS;
 	struct stat store = { 0 };
-	char buf[PATH_MAX];
 	FTSENT *entry;
 
 	stat(ct->opts->store, &store);
 	while ((entry = fts_read(tree))) {
 		const int info = entry->fts_info;
-		const char *changed;
 
 		if (info == FTS_DNR || info == FTS_NS || info == FTS_ERR) {
 			/* NFS may keep root out for good. */
@@ -104,9 +104,10 @@ static int search_tree(const struct container *ct, FTS *tree, struct ferry_error
 						 entry->fts_path, strerror(entry->fts_errno));
 		} else if (info != FTS_DP && is_skipped(entry, &store)) {
 			fts_set(tree, entry, FTS_SKIP);
-		} else if (info != FTS_DP && (changed = find_change(entry, limit_ms, buf))) {
+		} else if (has_changed(entry, limit_ms)) {
 			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "checkpoint is stale: %s has changed since", changed);
+					 "%s has changed since the container was saved",
+					 entry->fts_path);
 		}
 	}
 	return errno ? error_set(err, OCF_ERR_GENERIC, EIO, "%s", strerror(errno)) : 0;
@@ -127,21 +128,25 @@ static int search(void *arg, void *reply, struct ferry_error *err)
 	return r;
 }
 
+static bool is_touched_since(const char *path, int64_t ms)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && to_ms(st.st_mtim) >= ms;
+}
+
 int volumes_check_unchanged(struct container *ct, int64_t made_ms, struct ferry_error *err)
 {
 	const struct dump_format *format = &ct->state.format;
+	g_autofree char *override = statefile_path(&override_file, ct->opts->name, NULL);
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r;
 
-	if (!format->writable_paths[0] || !format->written_ms || !probed_since(ct, made_ms))
+	if (!format->writable_paths[0] || !format->written_ms || !probed_since(ct, made_ms) ||
+	    is_touched_since(override, made_ms) ||
+	    bounded("searching its volumes for changes", search, ct, NULL, 0,
+		    deadline_reserve(ct->deadline, 3, INT32_MAX), &cause) == 0)
 		return 0;
-	r = bounded("searching its volumes", search, ct, NULL, 0,
-		    deadline_reserve(ct->deadline, 3, INT32_MAX), &cause);
-	if (r == 0)
-		return 0;
-	if (r == -ESTALE)
-		return error_set(err, cause.code, ESTALE, "%s", cause.text);
 	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-			 "cannot tell whether its files have changed: %s%s", cause.text,
-			 r == -ETIMEDOUT ? "; raise the timeout of the start" : "");
+			 "%s; discard its checkpoint, or to restore it anyway, run on %s: touch %s",
+			 cause.text, ct->opts->node, override);
 }

@@ -14,7 +14,8 @@ void volumes_note_probe(const struct container *ct);
 void volumes_note_time(struct dump_format *format);
 
 /*
- * -ESTALE if this node was probed after MADE_MS, by the wall clock, and a file in the volumes of
- * CT->state.format has changed since the dump. -EAGAIN if they cannot be searched.
+ * -EAGAIN if this node was probed after MADE_MS, by the wall clock, and the volumes in
+ * CT->state.format have changed since the dump, or cannot be searched. The change may be harmless,
+ * so the administrator decides.
  */
 int volumes_check_unchanged(struct container *ct, int64_t made_ms, struct ferry_error *err);

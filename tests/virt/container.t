@@ -623,15 +623,22 @@ delete_redis() {
 	crm_resource -r redis --meta -p target-role -v Stopped >/dev/null && crm_resource --wait
 	cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait
 }
-# added_after COMMAND: prints how often it is restored, if that has run while it had no resource
-added_after() {
-	{ delete_redis && sleep 2 && sh -c "$1" && changes && add_redis; } >/dev/null &&
-		grep -c '^container restore' /run/runtime/calls
-}
-mkdir -p /srv/data/db && touch /srv/data/db/file /srv/data/db/job && add_redis
-is "deleted and added again, it is restored" "$(added_after 'cat /srv/data/db/file')" 1
-is "but not if a file has changed" "$(added_after 'echo new >>/srv/data/db/file')" 0
-is "or is gone" "$(added_after 'rm /srv/data/db/job')" 0
+mkdir -p /srv/data/spool && touch /srv/data/file /srv/data/spool/job && add_redis
+delete_redis && sleep 2 && cat /srv/data/file && changes >/dev/null && add_redis
+check "deleted and added again, it is restored" grep '^container restore' /run/runtime/calls
+delete_redis && sleep 2 && echo new >>/srv/data/file
+data="run_opts=-v /srv/data:/data"
+agent probe "$data"
+returns "but not if a file has changed" 1 start "$data"
+expect_output "it says why" "/srv/data/file has changed since" "checkpoint is kept"
+advice=$(sed -n 's/.*run on node1: //p' "$tmp/output")
+agent stop "$data" && sh -c "$advice"
+returns "unless the administrator says so" 0 start "$data" on_stale=fail
+agent stop "$data" && sleep 2 && rm /srv/data/spool/job
+agent probe "$data"
+returns "nor if one is gone" 1 start "$data"
+agent stop "$data" && "$builddir/ferry-container" discard --name redis --yes
+add_redis
 
 # shellcheck disable=SC2016 # for the wrapper
 printf '%s\n' '#!/bin/sh' 'case $* in *target-role*) exit 1 ;; esac' \
@@ -674,7 +681,7 @@ is "podman does not restart an adopted container" \
 	"$(jq -r .HostConfig.RestartPolicy.Name /run/runtime/container)" no
 agent stop stop_mode=destroy
 touch /run/runtime/old-podman && adopt_restarting
-agent stop
+agent stop on_full=fail
 expect_output "or else it is not saved" "shut down: cannot remove its restart policy"
 
 agent start $shared && mv $store $store.hidden
