@@ -401,6 +401,9 @@ int guest_register(struct virt_dom *dom, const struct guest_ctx *ctx, struct fer
 		return r;
 	inst.guest.user_paused |=
 		virt_paused_without_meta(&inst.info) || inst.info.state == VIRT_PAUSED_IOERROR;
+	/* A stop registers a paused domain only if an action has seen it as the guest. */
+	inst.guest.rebooted = ctx->stopping && !hypervisor_has(HYPERVISOR_RESET) &&
+			      inst.info.meta.state == RUN_META_NONE;
 	return owner_register(&store, &inst.guest, err);
 }
 

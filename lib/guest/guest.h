@@ -22,7 +22,7 @@ struct guest_ctx {
 
 	const char *node; /* the local node */
 	struct ferry_deadline deadline;
-	bool stopping; /* resumed only to be stopped: leave the guest agent to the stop */
+	bool stopping; /* in a stop, which resumes it only to end it, and sees to the guest agent */
 	unsigned int downtime_ms; /* migration_downtime after a live migration, else 0 */
 	struct resume_policy policy;
 };

@@ -429,7 +429,7 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 				 "it belongs to guest '%s'; correct checkpoint_store",
 				 owner.domain);
 	/* A paused instance may be left by a failed migration, so it never replaces an owner. */
-	if (!guest->running && (owner.epoch > 0 || guest->meta.epoch > 0))
+	if (!guest->running && !guest->rebooted && (owner.epoch > 0 || guest->meta.epoch > 0))
 		return 0;
 	if (verdict == VERDICT_RUN_CLAIMED)
 		return claim_again(store, guest, &owner, err);

@@ -275,8 +275,10 @@ static bool may_have_run_unrecorded(const struct vm_ctx *vm)
 void shared_register_run(struct vm_ctx *vm)
 {
 	const bool running = vm->info.state == VIRT_RUNNING;
-	const bool needs_epoch =
-		vm->opts->stop_mode == VM_STOP_CHECKPOINT || vm->info.meta.nonce[0];
+	/* If it has lost its epoch in a reboot, it needs one even to be resumed for a shutdown. */
+	const bool needs_epoch = vm->opts->stop_mode == VM_STOP_CHECKPOINT ||
+				 vm->info.meta.nonce[0] ||
+				 (!running && !hypervisor_has(HYPERVISOR_RESET));
 	struct ferry_error err = FERRY_ERROR_INIT;
 	int r = 0;
 

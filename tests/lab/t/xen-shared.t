@@ -73,6 +73,7 @@ nonce=$(witness_now san | cut -d' ' -f1)
 since=$(now_ms)
 on "$to" 'virsh -q reboot vm2' >/dev/null
 ok "the guest reboots" wait_until "a reboot" 300 witness_rebooted san "$nonce"
+ok "a monitor sees the new domain" on -t 300 "$to" 'crm_resource --force-check -r vm2'
 ok "Pacemaker has left it alone" no traced "$since" "ferry-vm (stop|start) "
 
 # --- a guest that its user has paused

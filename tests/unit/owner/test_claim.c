@@ -353,6 +353,27 @@ static void test_register_after_interruption(void **state)
 	}
 }
 
+static void test_register_paused_after_reboot(void **state)
+{
+	for (unsigned int rebooted = 0; rebooted < 2; rebooted++) {
+		struct owner_guest guest;
+		uint64_t epoch;
+
+		reset(&single, held);
+		assert_int_equal(resume(0), 0);
+		epoch = sim.record.epoch;
+		sim.meta = (struct run_meta){ .state = RUN_META_NONE };
+		sim.running = false;
+		guest = begin_call(0);
+		guest.user_paused = true;
+		guest.rebooted = rebooted;
+		assert_int_equal(owner_register(&sim.store, &guest, NULL), 0);
+		assert_int_equal(sim.record.epoch, epoch + rebooted);
+		assert_int_equal(sim.meta.user_paused, rebooted);
+		assert_false(sim.running);
+	}
+}
+
 static void test_register_spares_other_guest(void **state)
 {
 	struct owner_guest guest;
@@ -564,6 +585,7 @@ int main(void)
 		cmocka_unit_test(test_interrupted_with_sidecar),
 		cmocka_unit_test(test_interrupted_reclaim),
 		cmocka_unit_test(test_register_after_interruption),
+		cmocka_unit_test(test_register_paused_after_reboot),
 		cmocka_unit_test(test_register_spares_other_guest),
 		cmocka_unit_test(test_hold_after_interruption),
 		cmocka_unit_test(test_hold_completes_sidecar),
