@@ -208,8 +208,7 @@ static void show_sources(const struct command *cmd, const struct conversion *con
 	else
 		say(cmd->cli,
 		    "These are outdated now. Update your backup jobs, and delete them when you "
-		    "wish, "
-		    "unless other images have them as backing files:\n%s",
+		    "wish, unless other images have them as backing files:\n%s",
 		    outdated->str);
 }
 

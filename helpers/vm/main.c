@@ -336,10 +336,9 @@ static const struct cli_verb verbs[] = {
 		.longdesc = "For Ferry's libvirt hook; see ferry-host(7). Read the XML of an "
 			    "incoming domain from standard input. If the source has requested an "
 			    "early handoff, start a background process that waits for it to "
-			    "demote, "
-			    "then promotes, verifies the handoff token, opens the gate and resumes "
-			    "the domain. That process logs to syslog, and exits when the migration "
-			    "fails or times out.",
+			    "demote, then promotes, verifies the handoff token, opens the gate and "
+			    "resumes the domain. That process logs to syslog, and exits when the "
+			    "migration fails or times out.",
 	},
 	{
 		.name = "watch",

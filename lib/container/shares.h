@@ -10,8 +10,7 @@
 /* Add the running container's shares to those that the CIB lists for it. A failure is logged. */
 void shares_remember(struct container *ct);
 
-/* -ENOMEDIUM if the container, which is created, needs one of those or of fstab(5), and lacks it.
- */
+/* -ENOMEDIUM if the container, which is created, lacks one of those or of fstab(5). */
 int shares_check_mounted(const struct container *ct, struct ferry_error *err);
 
 /* -ENOMEDIUM if checkpoint_store has been on a share, and is on none now. */

@@ -608,8 +608,7 @@ static void commit(struct sender *sender, struct ferry_error *err)
 	if (sender->session && sender->peer != CROSS_ARRIVED)
 		send_state(sender);
 	await_state(sender, CROSS_ARRIVED, ANSWER_TIMEOUT_MS);
-	/* Without its hold, the cluster may be starting the guest. cross_settle() finds that out.
-	 */
+	/* Without its hold, the cluster may be starting the guest; cross_settle() checks. */
 	if (sender->peer == CROSS_ARRIVED && cross_check_hold(&sender->end, NULL) != 0)
 		return;
 	if (cross_step(&sender->end, MEMORY_MOVED, sender->peer, err) < 0 ||

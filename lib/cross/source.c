@@ -151,8 +151,7 @@ int cross_renew_hold(struct cross_end *end, struct ferry_error *err)
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
 			 "%s stays paused on %s while the source's cluster may start it; run on "
-			 "%s: "
-			 "crm_resource -r %s --meta -d maintenance; ferry recover %s",
+			 "%s: crm_resource -r %s --meta -d maintenance; ferry recover %s",
 			 conv->domain, end->record.host, g_get_host_name(), conv->instance,
 			 conv->domain);
 }

@@ -121,10 +121,8 @@ static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
 		if (!def->disks[i].readonly && !def->disks[i].blkback)
 			return error_set(err, OCF_ERR_GENERIC, EINVAL,
 					 "%s: dom0 caches its disk %s, so a live migration would "
-					 "lose "
-					 "writes; use a raw block device with the driver phy, or "
-					 "set "
-					 "allow-migrate=false",
+					 "lose writes; use a raw block device with the driver phy, "
+					 "or set allow-migrate=false",
 					 vm->domain, def->disks[i].target);
 	return 0;
 }

@@ -115,8 +115,8 @@ static int check_gate(const struct managed_guest *guest, const struct domxml *de
 	if (!guest)
 		return error_set(err, OCF_ERR_PERM, EPERM,
 				 "%s has its disks behind a gate, so only Ferry can start it; if "
-				 "the "
-				 "cluster has no resource for it, run: ferry configure %s --apply",
+				 "the cluster has no resource for it, run: ferry configure %s "
+				 "--apply",
 				 def->name, def->name);
 	return error_set(err, OCF_ERR_PERM, EPERM,
 			 "%s has its disks behind a gate, so only Ferry can start it; "

@@ -509,8 +509,7 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 	if (move.state.missing)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH,
 				 "the failures are cleaned up, but Pacemaker does not start %s; "
-				 "see "
-				 "crm_mon",
+				 "see crm_mon",
 				 move.guest->id);
 	return 0;
 }

@@ -78,9 +78,9 @@ int owner_reclaim(const struct owner_store *store, const struct owner_guest *gue
 /*
  * Start a new epoch for a running guest unless the record already names it: it may have been
  * started without one, or the CIB was reset. For shared storage, where only the cluster knows which
- * instance should run. A guest that its user has paused can only begin the first epoch,
- * unless it has rebooted, and the caller must know that no other node has an instance. Does nothing
- * for any other paused guest.
+ * instance should run. A guest that its user has paused can only begin the first epoch, unless it
+ * has rebooted, and the caller must know that no other node has an instance. Does nothing for any
+ * other paused guest.
  */
 int owner_register(const struct owner_store *store, const struct owner_guest *guest,
 		   struct ferry_error *err);

@@ -94,8 +94,7 @@ int removal_check(const struct removal *removal, struct ferry_deadline deadline,
 		if (g_str_has_prefix(id, OVERLAY_BAN_PREFIX))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "%s has a constraint for an overlay that is not merged; "
-					 "first see "
-					 "\"External snapshots\" in doc/howto/backup.md",
+					 "first see \"External snapshots\" in doc/howto/backup.md",
 					 removal->vm);
 	}
 	/* The guest is the first, and so is queried last. */

@@ -119,8 +119,7 @@ int shared_check_former_store(const struct vm_ctx *vm, const struct owner_record
 	return 0;
 }
 
-/* Every start searches the default directory, and the record leads to a checkpoint that it names.
- */
+/* Every start searches the default directory, and any checkpoint that the record names. */
 static int check_store_changed(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
 			       struct ferry_error *err)
 {

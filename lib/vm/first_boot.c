@@ -135,7 +135,6 @@ int vm_fetch_first_firmware(const struct vm_ctx *vm, const struct domxml *def,
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 			 "%s: first boot: %s may have its UEFI or TPM state; bring that node "
-			 "online, "
-			 "with libvirt's storage driver installed",
+			 "online, with libvirt's storage driver installed",
 			 vm->domain, skipped);
 }

@@ -185,8 +185,7 @@ static int check_volume_owner(const struct vm_ctx *vm, const struct manifest *ma
 	if (verdict == VERDICT_OLD_DISK)
 		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 				 "the disk (epoch %llu) is older, or has diverged; connect the "
-				 "newer "
-				 "replica, or run: ferry-vm discard --domain '%s' --yes",
+				 "newer replica, or run: ferry-vm discard --domain '%s' --yes",
 				 (unsigned long long)owner.epoch, vm->domain);
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "it is older than its disk (epoch %llu, not %llu)",
