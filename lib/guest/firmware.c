@@ -146,7 +146,7 @@ void firmware_drop_copy(const char *guest, enum firmware_file file, const char *
 		statefile_remove(&copies[file], key, NULL);
 }
 
-/* In place, to keep the owner and the label. An interrupted write is repeated before any boot. */
+/* In place, to keep the owner and the label. The next start notices an interrupted write. */
 int firmware_write_file(const char *path, GBytes *bytes, struct ferry_error *err)
 {
 	g_autofree char *dir = g_path_get_dirname(path);

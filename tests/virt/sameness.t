@@ -477,7 +477,7 @@ for state in running paused; do
 	on2 virsh -q destroy late >/dev/null
 done
 
-# The second swtpm cannot lock the shared state, or else libvirt deletes it from the source.
+# With swtpm 0.7 this migration fails, because the second one cannot lock the shared state.
 if needs swtpm_setup "shared TPM state"; then
 	instance=sealed
 	tpm=/var/lib/libvirt/swtpm/$(domain_uuid sealed)
