@@ -221,14 +221,13 @@ static const char *get_param(const struct managed_guest *guest, const char *name
 static int revoke_memory(const struct view *view, const struct managed_guest *guest,
 			 const struct domxml *def, struct ferry_error *err)
 {
-	const char *self = view->self[0] ? view->self : g_get_host_name();
 	const struct vm_opts opts = {
 		.domain = def->name,
 		.config = get_param(guest, "config"),
 		.gate = get_param(guest, "gate"),
 		.store = get_param(guest, "checkpoint_store"),
-		.node = self,
-		.peers = guest ? get_param(guest, "peers") : self,
+		.node = view->self[0] ? view->self : g_get_host_name(),
+		.peers = get_param(guest, "peers"),
 		.deadline = deadline_in(REVOKE_TIMEOUT_MS),
 	};
 	const bool booted = def->meta.state == RUN_META_NONE;

@@ -171,6 +171,17 @@ static int revoke_other_uuid(const struct vm_opts *opts, const struct domxml *de
 	return r;
 }
 
+/* On nodes that cannot run the guest, the same path may be another disk. */
+static bool has_same_paths(const struct vm_opts *opts, const struct domxml *def,
+			   const struct owner_record *owner)
+{
+	if (strcmp(owner->node, opts->node) == 0)
+		return true;
+	if (peers_configured(opts))
+		return peers_allow_node(opts, owner->node);
+	return strcmp(owner->domain, def->name) == 0;
+}
+
 int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *def,
 			       const xmlNode *records, struct ferry_error *err)
 {
@@ -183,8 +194,7 @@ int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *
 	for (unsigned int i = 0; r == 0 && i < found->len; i++) {
 		const struct owner_record *owner = &g_array_index(found, struct owner_record, i);
 
-		if (strcmp(owner->uuid, def->uuid) != 0 &&
-		    (strcmp(owner->domain, def->name) == 0 || peers_allow_node(opts, owner->node)))
+		if (strcmp(owner->uuid, def->uuid) != 0 && has_same_paths(opts, def, owner))
 			r = revoke_other_uuid(opts, def, owner, err);
 	}
 	return r;

@@ -170,7 +170,7 @@ int storage_revoke_memory(struct vm_ctx *vm, const struct domxml *def, bool boot
 /*
  * The domain DEF is about to run. Make the memory stale that was saved with one of its disks under
  * another UUID, or with on_stale=fail, refuse. RECORDS is as for owner_cib_find_by_disks(). A path
- * counts only in a record with the same domain name, or from a node that OPTS allows.
+ * counts only in a record from this node or one in peers, or without those, of the same name.
  */
 int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *def,
 			       const xmlNode *records, struct ferry_error *err);

@@ -70,6 +70,24 @@ vm "nor without any XML" 1 migrate_to CRM_meta_migrate_target=node2 domain=vm1
 expect_output "which vouches for nothing" "no XML vouches for it"
 agent stop domain=vm1 stop_mode=destroy
 
+# Which records a boot on the same path makes stale, if they are from another node.
+domain_xml saved "$(block local vda)" >"$tmp/saved.xml"
+saved() { vm "$1" "$2" "$3" config="$tmp/saved.xml" on_stale=fail $elsewhere; }
+saved "a guest runs on another node" 0 start
+saved "and is saved" 0 stop
+domain_xml other "$(block local vda)" >"$xml"
+vm "another guest with the same path starts here" 0 start on_stale=fail
+agent stop config="$xml" stop_mode=destroy
+vm "but not on that node" 1 start on_stale=fail $elsewhere
+agent stop config="$xml" stop_mode=destroy
+saved "the first one is restored" 0 start
+saved "and saved again" 0 stop
+sed 's,<uuid>0,<uuid>1,' "$tmp/saved.xml" >"$xml"
+vm "it boots here with another UUID" 0 start
+agent stop config="$xml" stop_mode=destroy
+saved "which makes its memory stale" 1 start
+expect_output "with the reason" "older than the disk"
+
 instance=vm2
 state=/var/lib/libvirt/swtpm/$(domain_uuid vm2)/tpm2/tpm2-00.permall
 echo keys | install -D /dev/stdin "$state"
