@@ -314,7 +314,7 @@ int container_check_current(struct container *ct, struct ferry_error *err)
 				 changed);
 	/* A dump would carry the policy to the next node. */
 	if (podman_disable_restart(ct, err) < 0)
-		return -ESTALE;
+		return -EIO;
 	r = container_prepare(ct, fingerprint, err);
 	if (r < 0)
 		return r;
@@ -638,7 +638,8 @@ static void note_process(struct container *ct)
 	char start[NAME_SIZE];
 
 	if (podman_disable_restart(ct, &err) < 0)
-		log_warning("%s: %s; podman may start it after a crash, so restart the resource",
+		log_warning("%s: %s; podman may start it after a crash, so restart the "
+			    "resource with stop_mode=shutdown",
 			    ct->opts->name, err.text);
 	/* After a reboot, only this tells Ferry's run from a later one by hand. */
 	if (ct->info.started_ms &&

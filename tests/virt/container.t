@@ -681,8 +681,9 @@ is "podman does not restart an adopted container" \
 	"$(jq -r .HostConfig.RestartPolicy.Name /run/runtime/container)" no
 agent stop stop_mode=destroy
 touch /run/runtime/old-podman && adopt_restarting
-agent stop on_full=fail
-expect_output "or else it is not saved" "shut down: cannot remove its restart policy"
+returns "if it cannot be kept from that, on_full applies" 1 stop on_full=fail
+agent stop
+expect_output "and it is not saved" "shut down: cannot remove its restart policy"
 
 agent start $shared && mv $store $store.hidden
 returns "nothing is saved into the mount point of the store" 1 stop $shared on_full=fail
