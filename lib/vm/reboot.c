@@ -10,6 +10,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/config_file.h"
 #include "lib/vm/managed_save.h"
 
 /* agents/host/libxl-hook.in writes it. */
@@ -46,6 +47,7 @@ static bool same_disks(const char *a, const char *b)
 static int replace_definition(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	g_autofree char *old = NULL, *live = NULL, *plain = NULL, *backup = NULL;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = virt_get_definition(vm->dom, &old, err);
 
 	if (r < 0)
@@ -64,7 +66,14 @@ static int replace_definition(const struct vm_ctx *vm, struct ferry_error *err)
 	log_warning("%s: a reboot would use libvirt's definition, which has other disks; replacing "
 		    "it, with a copy in %s",
 		    vm->domain, backup);
-	return virt_define(vm->conn, plain, err);
+	/* The resource's file may be at libvirt's own path. */
+	r = config_file_keep(vm->opts->config, err);
+	if (r < 0)
+		return r;
+	r = virt_define(vm->conn, plain, err);
+	if (config_file_put_back(vm->opts->config, &cause) < 0)
+		log_warning("%s", cause.text);
+	return r;
 }
 
 int vm_reboot_prepare(const struct vm_ctx *vm, struct ferry_error *err)

@@ -158,7 +158,8 @@ tests_unit_vm_test_first_boot_LDFLAGS = $(call wrap, \
 	drbd_device_limits drbd_backing_disk cluster_get_membership cluster_node_of_host \
 	vm_endpoint_open virt_read_file)
 tests_unit_vm_test_reboot_LDFLAGS = $(call wrap, \
-	vm_managed_save_rename virt_get_definition virt_get_xml io_replace_file virt_define)
+	vm_managed_save_rename virt_get_definition virt_get_xml io_replace_file virt_define \
+	config_file_keep config_file_put_back)
 tests_unit_vm_test_remote_checkpoint_LDFLAGS = $(call wrap, \
 	owner_disk_peek drbd_backing_disk drbd_device_limits ferryd_run_locate)
 tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \

@@ -11,6 +11,7 @@
 
 #include "lib/util/io.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/config_file.h"
 #include "lib/vm/managed_save.h"
 #include "lib/vm/reboot.h"
 #include "tests/unit/wrap.h"
@@ -22,7 +23,7 @@
 static struct host {
 	const char *definition;
 	int backup_result;
-	bool renamed, copied, redefined;
+	bool renamed, copied, redefined, file_kept;
 } host;
 
 WRAP(int, vm_managed_save_rename, struct virt_dom *dom, const struct virt_info *info,
@@ -53,9 +54,21 @@ WRAP(int, io_replace_file, const char *path, const void *buf, size_t len, mode_t
 
 WRAP(int, virt_define, struct virt_conn *conn, const char *xml, struct ferry_error *err)
 {
-	assert_true(host.copied);
+	assert_true(host.copied && host.file_kept);
 	assert_non_null(strstr(xml, "/dev/new"));
 	host.redefined = true;
+	return 0;
+}
+
+WRAP(int, config_file_keep, const char *config, struct ferry_error *err)
+{
+	host.file_kept = true;
+	return 0;
+}
+
+WRAP(int, config_file_put_back, const char *config, struct ferry_error *err)
+{
+	host.file_kept = false;
 	return 0;
 }
 
@@ -80,6 +93,7 @@ static void test_managed_save(void **state)
 static bool redefines(const char *definition)
 {
 	assert_int_equal(prepare(XEN, "vm1.xml", (struct host){ .definition = definition }), 0);
+	assert_false(host.file_kept);
 	return host.redefined;
 }
 
