@@ -11,6 +11,7 @@
 #include "lib/agent/vm_xml.h"
 #include "lib/drbd/drbd.h"
 #include "lib/guest/firmware.h"
+#include "lib/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -18,6 +19,7 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/config_file.h"
 #include "lib/vm/first_boot.h"
+#include "lib/vm/remote_checkpoint.h"
 
 #define HAS_NVRAM_FILE \
 	"os[@firmware='efi' or loader/@type='pflash'][not(loader/@stateless='yes')]" \
@@ -144,6 +146,17 @@ void vm_firmware_keep(const struct vm_ctx *vm)
 	g_autofree char *xml = vm_xml_for_boot(vm);
 
 	vm_firmware_keep_files(xml, deadline_reserve(vm->opts->deadline, 2, INT32_MAX));
+}
+
+void vm_firmware_keep_unreplicated(struct vm_ctx *vm)
+{
+	g_autofree char *xml = vm_xml_for_boot(vm);
+	g_autofree struct domxml *def = parse(xml);
+	bool unused = false;
+
+	if (def && storage_load(vm, NULL) == 0 && vm_disk_is_unused(vm, &unused, NULL) == 0 &&
+	    unused)
+		vm_firmware_keep(vm);
 }
 
 int vm_firmware_before_boot(const struct vm_ctx *vm, struct ferry_error *err)

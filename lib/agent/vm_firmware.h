@@ -37,6 +37,9 @@ int vm_firmware_check(const char *xml, struct ferry_error *err);
 void vm_firmware_keep(const struct vm_ctx *vm);
 void vm_firmware_keep_files(const char *xml, struct ferry_deadline deadline);
 
+/* Behind a gate: do that if the first boot has failed, so that the next node can take the files. */
+void vm_firmware_keep_unreplicated(struct vm_ctx *vm);
+
 /*
  * Before a boot: warn of state that is new or may be old, and drop the copy of what continues.
  * Behind a gate, this is vm_fetch_first_firmware().

@@ -564,10 +564,12 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	if (pid != 0)
 		vm_overlay_after_stop(vm);
 	/* The guest may be booted again without a stop of its gate. */
-	if (opts->gate)
+	if (opts->gate) {
 		gate_replicator_stop(opts->gate, opts->deadline);
-	else
+		vm_firmware_keep_unreplicated(vm);
+	} else {
 		vm_firmware_keep(vm);
+	}
 	if (needs_recovery) {
 		r = migration_recover(vm->domain, opts, err);
 		if (r < 0)
