@@ -233,6 +233,9 @@ int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (!params.yes)
 		return not_confirmed(err);
 	complete_from_cib(&params, &view);
+	/* A checkpoint has the node's name in the cluster, which need not be its host name. */
+	if (!cli_get(cli, "node") && view.self[0])
+		params.vm.node = view.self;
 	return vm_discard(&params.vm, params.local, err);
 }
 
