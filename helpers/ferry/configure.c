@@ -173,7 +173,7 @@ static int choose_storage(const struct cli *cli, struct guest *guest, struct fer
 		g_strlcpy(guest->drbd_resource, dual_primary, sizeof guest->drbd_resource);
 	if (guest->storage == LAYOUT_SINGLE_PRIMARY)
 		default_param(guest, "gate", guest->drbd_resource);
-	if (guest->storage == LAYOUT_ACTIVE_PASSIVE)
+	if (guest->storage == LAYOUT_ACTIVE_PASSIVE || domxml_find_cached_disk(guest->def))
 		default_param(guest, "stop_mode", "checkpoint");
 	return 0;
 }
@@ -642,6 +642,7 @@ static xmlDoc *build(const struct guest *guest)
 		.banned_nodes = (char **)guest->banned->pdata,
 		.tiebreakers = guest->tiebreakers,
 		.drbd_nodes = guest->drbd_nodes,
+		.cold = guest->def && domxml_find_cached_disk(guest->def),
 		.unmanaged = guest->conv != NULL,
 		.stopped = guest->conv && !guest->conv->was_running,
 		.receiver = receiver ? cib_attr(receiver, "id") : NULL,

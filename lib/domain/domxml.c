@@ -430,3 +430,13 @@ int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error
 	remove_metadata(xmlDocGetRootElement(doc), INCOMING_URI);
 	return xml_print(doc, ret_xml, err);
 }
+
+const struct domxml_disk *domxml_find_cached_disk(const struct domxml *def)
+{
+	if (strcmp(def->domain_type, "xen") != 0)
+		return NULL;
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (!def->disks[i].readonly && !def->disks[i].blkback)
+			return &def->disks[i];
+	return NULL;
+}

@@ -135,3 +135,6 @@ bool domxml_gate_resource(const char *path, char ret_resource[NAME_SIZE]);
 
 /* The volume of RESOURCE (may be NULL) whose gate is the disk's source; -1 if there is none. */
 int domxml_gate_volume(const struct domxml_disk *disk, const char *resource);
+
+/* A disk of a Xen domain whose writes dom0 caches, so that it cannot migrate live; or NULL. */
+const struct domxml_disk *domxml_find_cached_disk(const struct domxml *def);

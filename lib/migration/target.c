@@ -110,6 +110,7 @@ static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
 	ferry_autofree char *xml = NULL;
+	const struct domxml_disk *disk;
 	int r = virt_get_live_xml(vm->dom, &xml, err);
 
 	if (r < 0)
@@ -117,14 +118,14 @@ static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
 	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (!def->disks[i].readonly && !def->disks[i].blkback)
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "%s: dom0 caches its disk %s, so a live migration would "
-					 "lose writes; use a raw block device with the driver phy, "
-					 "or set allow-migrate=false",
-					 vm->domain, def->disks[i].target);
-	return 0;
+	disk = domxml_find_cached_disk(def);
+	if (!disk)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, EINVAL,
+			 "%s: dom0 caches its disk %s, so a live migration would "
+			 "lose writes; use a raw block device with the driver phy, "
+			 "or set allow-migrate=false",
+			 vm->domain, disk->target);
 }
 
 int migration_check(struct migration_worker *worker, struct ferry_error *err)

@@ -224,7 +224,7 @@ static void add_disk(struct builder *b, const char *user)
 
 static void add_vm(struct builder *b, int stickiness)
 {
-	const bool live = b->layout->storage != LAYOUT_ACTIVE_PASSIVE;
+	const bool live = b->layout->storage != LAYOUT_ACTIVE_PASSIVE && !b->layout->cold;
 	xmlNode *vm = add_primitive(b, b->resources, b->vm, "ferry", "vm", b->layout->params);
 
 	add_meta(b, vm,

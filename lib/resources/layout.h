@@ -37,6 +37,7 @@ struct layout {
 	unsigned int drbd_nodes; /* including those; 0 means two */
 	bool has_remote_nodes; /* the cluster has remote or guest nodes, which have no disks */
 	bool unmanaged; /* with is-managed=false, until resources_release() */
+	bool cold; /* the guest cannot migrate live, although its storage would allow that */
 	bool stopped; /* the guest has target-role=Stopped */
 	const char *receiver; /* the ID of the cluster's ocf:ferry:receiver clone; NULL: none yet */
 };
