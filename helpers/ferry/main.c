@@ -558,7 +558,8 @@ static const struct cli_verb verbs[] = {
 	{
 		.name = "admit",
 		.id = V_ADMIT,
-		.flags = VERB_QUIET | VERB_INTERNAL,
+		/* Its own deadlines end in a refusal, but the hook would admit after a timeout. */
+		.flags = VERB_SLOW | VERB_QUIET | VERB_INTERNAL,
 		.run = cmd_admit,
 		.shortdesc = "Internal: refuse virsh start and migrate for the cluster's guests",
 		.longdesc = "Used by libvirt's hook; see ferry-host(7). Read a domain's XML from "

@@ -18,6 +18,7 @@
 #include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/virt/virt.h"
+#include "lib/vm/config.h"
 #include "lib/vm/migration_file.h"
 
 #define REVOKE_TIMEOUT_MS 60000
@@ -221,7 +222,7 @@ static const char *get_param(const struct managed_guest *guest, const char *name
 static int revoke_memory(const struct view *view, const struct managed_guest *guest,
 			 const struct domxml *def, struct ferry_error *err)
 {
-	const struct vm_opts opts = {
+	struct vm_opts opts = {
 		.domain = def->name,
 		.config = get_param(guest, "config"),
 		.gate = get_param(guest, "gate"),
@@ -235,6 +236,7 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 	vm_autoctx struct vm_ctx vm = { 0 };
 	int r;
 
+	opts.use_cached_config = vm_config_hangs(&opts);
 	if (vm_ctx_init(&vm, &opts, NULL) < 0 || !vm.uuid[0])
 		memcpy(vm.uuid, def->uuid, sizeof vm.uuid);
 	r = storage_revoke_other_uuids(&opts, def, view->configuration, &cause);

@@ -65,10 +65,10 @@ static char *read_name(const char *config)
 }
 
 /* The file may be missing on this node, or on a file system that is not mounted yet. */
-char *report_read_name(const char *id, const char *config)
+char *report_read_name(const char *id, const char *config, bool hangs)
 {
 	g_autofree char *cache = config[0] ? vm_config_cache_path(config) : NULL;
-	char *name = read_name(config);
+	char *name = hangs ? NULL : read_name(config);
 
 	if (!name && cache)
 		name = read_name(cache);
@@ -402,8 +402,8 @@ static void add_entry(struct report *report, struct json_object *request,
 	entry->request = request;
 	entry->reply = json_object_new_object();
 	entry->kind = (enum guest_kind)json_get_number(request, "kind");
-	entry->name =
-		name[0] ? g_strdup(name) : report_read_name(id, json_get_string(request, "config"));
+	entry->name = name[0] ? g_strdup(name)
+			      : report_read_name(id, json_get_string(request, "config"), false);
 	if (!entry->name || !domain_name_valid(entry->name)) {
 		g_free(entry->name);
 		entry->name = g_strdup(id); /* as ferry configure names it */

@@ -33,7 +33,7 @@ extern const struct node_op report_op;
 extern const struct node_op report_op_cancel;
 
 /*
- * The name of the domain of the resource ID: from its XML file CONFIG, or else as the agent has
- * last seen it on this node; or NULL. The caller frees it.
+ * The name of the domain of the resource ID: from its XML file CONFIG unless that HANGS, or else
+ * as the agent has last seen it on this node; or NULL. The caller frees it.
  */
-char *report_read_name(const char *id, const char *config);
+char *report_read_name(const char *id, const char *config, bool hangs);

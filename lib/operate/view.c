@@ -15,11 +15,13 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
+#include "lib/vm/config.h"
 
 #define PACEMAKER_TIMEOUT_MS 30000
 /* A login to an overloaded node is slow. Only a display can do without that node's answer. */
 #define REPORT_TIMEOUT_MS 20000
 #define LIVE_REPORT_TIMEOUT_MS 90000
+#define FILES_TIMEOUT_MS 10000 /* for all XML files together */
 #define CLOCK_TOLERANCE_MS 3000
 #define XML_MAX (64 * 1024 * 1024)
 #define CIB_FILE "/var/lib/pacemaker/cib/cib.xml"
@@ -136,14 +138,16 @@ static void load_nodes(struct view *view, bool live, struct ferry_deadline deadl
 		pacemaker_local_node(deadline, view->self, NULL);
 }
 
-static bool has_name(const struct managed_guest *guest, const char *wanted)
+static bool has_name(const struct managed_guest *guest, const char *wanted,
+		     struct ferry_deadline deadline)
 {
 	const char *config = cib_param(guest->primitive, "config");
+	const struct vm_opts opts = { .config = config, .deadline = deadline };
 	g_autofree char *name = NULL, *id = NULL, *file = NULL;
 
-	if (inventory_name(guest)[0])
+	if (inventory_name(guest)[0] || !config[0])
 		return strcmp(inventory_name(guest), wanted) == 0;
-	name = report_read_name(guest->id, config);
+	name = report_read_name(guest->id, config, vm_config_hangs(&opts));
 	if (name)
 		return strcmp(name, wanted) == 0;
 	/* An unknown name is not another name, and these are all the evidence that is left. */
@@ -155,11 +159,13 @@ static bool has_name(const struct managed_guest *guest, const char *wanted)
 static const struct managed_guest *find_guest(const GPtrArray *guests, const char *wanted,
 					      unsigned int flags)
 {
+	const struct ferry_deadline deadline = deadline_in(FILES_TIMEOUT_MS);
+
 	for (unsigned int i = 0; i < guests->len && !(flags & VIEW_BY_NAME); i++)
 		if (strcmp(((const struct managed_guest *)guests->pdata[i])->id, wanted) == 0)
 			return guests->pdata[i];
 	for (unsigned int i = 0; i < guests->len; i++)
-		if (has_name(guests->pdata[i], wanted))
+		if (has_name(guests->pdata[i], wanted, deadline))
 			return guests->pdata[i];
 	return NULL;
 }

@@ -716,6 +716,24 @@ stray vm19
 expect_output "or may have been" "make node2 answer"
 check "unless the administrator vouches for it" \
 	flock /run/ferry/lock/vm19.manual "$builddir/ferry" admit </etc/ferry/vm19.xml
+printf '#!/bin/sh\nexec sleep 600\n' | install /dev/stdin /usr/bin/ssh
+stray vm19
+is "a node that hangs is a refusal too" $? 4
+install /bin/false /usr/bin/ssh
+if needs python3 "an XML file that hangs"; then
+	# An open waits for a lease, as it would for a dead file server.
+	cp /etc/ferry/vm19.xml /run/vm19.xml && ln -sf /run/vm19.xml /etc/ferry/vm19.xml
+	python3 -c 'import fcntl, signal, time
+signal.signal(signal.SIGIO, signal.SIG_IGN)
+file = open("/run/vm19.xml")
+fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+open("/run/leased", "w")
+time.sleep(600)' &
+	until_true 30 test -e /run/leased
+	stray vm19
+	expect_output "it does not wait for an XML file" "timed out" "is a guest of the cluster"
+	kill $!
+fi
 rm /etc/ferry/vm19.xml
 stray vm19
 expect_output "it knows a guest whose XML file is missing" "is a guest of the cluster"
