@@ -115,8 +115,9 @@ refused "COLO on one of two other nodes" 2 "with --peer" configure vm2 --colo
 refused "COLO on an unknown node" 6 "another node" configure vm2 --colo --peer node9
 rm /etc/ferry/vm2.xml
 wipe
-echo "<domain type='xen'><name>vm2</name><uuid>$(domain_uuid vm2)</uuid><devices><disk type='file'>
-	<source file='/srv/vm2.img'/><target dev='xvda'/></disk></devices></domain>" >/etc/ferry/vm2.xml
+echo "<domain type='xen'><name>vm2</name><uuid>$(domain_uuid vm2)</uuid><devices>
+	<disk type='file'><source file='/srv/vm2.img'/><target dev='xvda'/></disk></devices>
+	</domain>" >/etc/ferry/vm2.xml
 text vm2 --assume-shared xvda --params "$tcp hypervisor=xen:///system"
 is "a Xen guest on an image moves by checkpoint" \
 	"$(grep -oE 'stop_mode=checkpoint|allow-migrate' "$tmp/text")" stop_mode=checkpoint

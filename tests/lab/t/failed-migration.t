@@ -141,7 +141,7 @@ ok "shutdown: it has stopped the guest" traced "$since" "$at ferry-vm stop stopp
 ok "shutdown: the guest boots on $to" wait_until "that" 120 witness_rebooted r0 "$nonce"
 ok "shutdown: the supervisor exits" wait_until "that" 180 no on "$at" 'pgrep -f "[f]erry settle"'
 ferry "$to" status
-expect_result "shutdown: the reason outlasts it" 0 "a migration from $at has failed: .*no memory was"
+expect_result "shutdown: the reason outlasts it" 0 "from $at has failed: .*no memory was sent"
 is "nobody has been fenced" "$(power_count 0 'asks: (reboot|off)')" 0
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end
