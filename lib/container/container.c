@@ -64,6 +64,7 @@ void dump_format_to_json(const struct dump_format *format, struct json_object *o
 	json_add_string(obj, "writable_paths", format->writable_paths);
 	json_add_string(obj, "shared_paths", format->shared_paths);
 	json_add_string(obj, "local_paths", format->local_paths);
+	json_add_string(obj, "disks", format->disks);
 	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
 }
 
@@ -80,6 +81,7 @@ struct dump_format dump_format_from_json(struct json_object *obj)
 		  sizeof format.writable_paths);
 	g_strlcpy(format.shared_paths, json_get_string(obj, "shared_paths"),
 		  sizeof format.shared_paths);
+	g_strlcpy(format.disks, json_get_string(obj, "disks"), sizeof format.disks);
 	g_strlcpy(format.local_paths, json_get_string(obj, "local_paths"),
 		  sizeof format.local_paths);
 	return format;
@@ -433,6 +435,8 @@ void container_forget(struct container *ct)
 
 struct owner_store container_owner_store(struct container *ct)
 {
+	/* By these, "ferry-fence outdate-peer" finds memory that is newer than its replica. */
+	memcpy(ct->shared.disks, ct->state.format.disks, sizeof ct->shared.disks);
 	return (struct owner_store){
 		.backend = &owner_backend_shared,
 		.resource = ct->opts->instance ? ct->opts->instance : ct->opts->name,

@@ -11,6 +11,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/container/driver.h"
+#include "lib/owner/by_disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -31,6 +32,7 @@
 
 struct mount {
 	char *dir;
+	char *drbd; /* its device if that is DRBD's, else NULL */
 	bool shared, writable;
 	bool optional; /* the node may be up without it */
 };
@@ -40,6 +42,7 @@ static void mount_free(void *arg)
 	struct mount *mount = arg;
 
 	g_free(mount->dir);
+	g_free(mount->drbd);
 	g_free(mount);
 }
 
@@ -57,6 +60,9 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 		struct mount *mount = g_new(struct mount, 1);
 
 		mount->dir = g_canonicalize_filename(entry->mnt_dir, "/");
+		mount->drbd = g_str_has_prefix(entry->mnt_fsname, "/dev/drbd")
+				      ? g_strdup(entry->mnt_fsname)
+				      : NULL;
 		mount->shared =
 			g_regex_match_simple(SHARE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
 		mount->writable = !hasmntopt(entry, "ro");
@@ -341,6 +347,13 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 
 	format->shared_paths[0] = '\0';
 	format->local_paths[0] = '\0';
+	format->disks[0] = '\0';
+	for (unsigned int i = 0; r == 0 && mounts && i < mounts->len; i++) {
+		const struct mount *mount = mounts->pdata[i];
+
+		if (mount->drbd && mount->writable)
+			owner_add_disk(format->disks, "", "", mount->drbd);
+	}
 	for (size_t i = 0; r == 0 && sources[i] && targets[i]; i++)
 		note_volume(mounts, sources[i], targets[i], (const char *const *)targets, format);
 	return r;

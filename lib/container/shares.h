@@ -22,7 +22,7 @@ int shares_check_store(const struct container *ct, struct ferry_error *err);
  */
 char *shares_find_local_volume(const char *run_opts, const char *moved);
 
-/* Fill FORMAT's lists of paths from the mounts that the running container has. */
+/* Fill FORMAT's lists of paths and disks from the mounts that the running container has. */
 int shares_note(const struct container *ct, struct dump_format *format, struct ferry_error *err);
 
 /* -ENOMEDIUM if a restore on this node would lack a share that the container has had. */

@@ -462,6 +462,13 @@ restores() {
 	check "from its checkpoint" grep '^container restore' /run/runtime/calls
 	agent stop stop_mode=destroy
 }
+mkdir /run/replica && mount -t tmpfs /dev/drbd7 /run/replica && start_on /run/replica && agent stop
+check "the owner record has the DRBD device, so that outdate-peer finds it" \
+	cibadmin -Q --xpath "$record//nvpair[contains(@value,
+		'$(printf '\n\n/dev/drbd7' | sha256sum | cut -c1-16)')]"
+restores "a container on DRBD is restored"
+umount /run/replica
+
 share=/run/vol/share
 node2=CRM_meta_on_node=node2
 mkdir /run/vol && mount -t tmpfs volume /run/vol && mkdir $share && mount -t tmpfs below $share
