@@ -64,7 +64,6 @@ void dump_format_to_json(const struct dump_format *format, struct json_object *o
 	json_add_string(obj, "writable_paths", format->writable_paths);
 	json_add_string(obj, "shared_paths", format->shared_paths);
 	json_add_string(obj, "local_paths", format->local_paths);
-	json_add_string(obj, "disks", format->disks);
 	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
 }
 
@@ -81,7 +80,6 @@ struct dump_format dump_format_from_json(struct json_object *obj)
 		  sizeof format.writable_paths);
 	g_strlcpy(format.shared_paths, json_get_string(obj, "shared_paths"),
 		  sizeof format.shared_paths);
-	g_strlcpy(format.disks, json_get_string(obj, "disks"), sizeof format.disks);
 	g_strlcpy(format.local_paths, json_get_string(obj, "local_paths"),
 		  sizeof format.local_paths);
 	return format;
@@ -435,8 +433,6 @@ void container_forget(struct container *ct)
 
 struct owner_store container_owner_store(struct container *ct)
 {
-	/* By these, "ferry-fence outdate-peer" finds memory that is newer than its replica. */
-	memcpy(ct->shared.disks, ct->state.format.disks, sizeof ct->shared.disks);
 	return (struct owner_store){
 		.backend = &owner_backend_shared,
 		.resource = ct->opts->instance ? ct->opts->instance : ct->opts->name,
@@ -889,6 +885,7 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 		r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;
+	shares_note_drbd(ct);
 	guest = get_guest(ct);
 	r = owner_register(&store, &guest, err);
 	if (r == 0)
@@ -1007,6 +1004,7 @@ int container_resume(struct container *ct, bool no_boot, struct ferry_error *err
 		if (r < 0)
 			return r;
 	}
+	shares_note_drbd(ct);
 	guest = get_guest(ct);
 	r = owner_resume(&store, &guest, &policy, NULL, err);
 	if (r == 0)

@@ -32,7 +32,7 @@
 
 struct mount {
 	char *dir;
-	char *drbd; /* its device if that is DRBD's, else NULL */
+	char *device;
 	bool shared, writable;
 	bool optional; /* the node may be up without it */
 };
@@ -42,7 +42,7 @@ static void mount_free(void *arg)
 	struct mount *mount = arg;
 
 	g_free(mount->dir);
-	g_free(mount->drbd);
+	g_free(mount->device);
 	g_free(mount);
 }
 
@@ -60,9 +60,7 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 		struct mount *mount = g_new(struct mount, 1);
 
 		mount->dir = g_canonicalize_filename(entry->mnt_dir, "/");
-		mount->drbd = g_str_has_prefix(entry->mnt_fsname, "/dev/drbd")
-				      ? g_strdup(entry->mnt_fsname)
-				      : NULL;
+		mount->device = g_strdup(entry->mnt_fsname);
 		mount->shared =
 			g_regex_match_simple(SHARE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
 		mount->writable = !hasmntopt(entry, "ro");
@@ -347,16 +345,44 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 
 	format->shared_paths[0] = '\0';
 	format->local_paths[0] = '\0';
-	format->disks[0] = '\0';
-	for (unsigned int i = 0; r == 0 && mounts && i < mounts->len; i++) {
-		const struct mount *mount = mounts->pdata[i];
-
-		if (mount->drbd && mount->writable)
-			owner_add_disk(format->disks, "", "", mount->drbd);
-	}
 	for (size_t i = 0; r == 0 && sources[i] && targets[i]; i++)
 		note_volume(mounts, sources[i], targets[i], (const char *const *)targets, format);
 	return r;
+}
+
+static bool has_volume_on(const struct container *ct, const char *dir)
+{
+	g_autofree char *list =
+		g_strconcat(ct->info.writable_paths, "\n", ct->state.format.writable_paths, NULL);
+	g_auto(GStrv) volumes = g_strsplit(list, "\n", 0);
+
+	for (char **volume = volumes; *volume; volume++)
+		if (**volume && overlap(*volume, dir))
+			return true;
+	return false;
+}
+
+/* An older replica of that file system lacks the checkpoint too. */
+static bool has_only_store(const struct container *ct, const char *dir)
+{
+	const char *peers = ct->opts->checkpoint_peers;
+
+	return !(peers && peers[0]) && overlap(ct->opts->store, dir);
+}
+
+void shares_note_drbd(struct container *ct)
+{
+	g_autoptr(GPtrArray) mounts = NULL;
+
+	read_mounts(NODE_MOUNTS, &mounts, NULL);
+	ct->shared.disks[0] = '\0';
+	for (unsigned int i = 0; i < mounts->len; i++) {
+		const struct mount *mount = mounts->pdata[i];
+
+		if (g_str_has_prefix(mount->device, "/dev/drbd") && has_volume_on(ct, mount->dir) &&
+		    !has_only_store(ct, mount->dir))
+			owner_add_disk(ct->shared.disks, "", "", mount->device);
+	}
 }
 
 int shares_check_kept(const struct dump_format *format, struct ferry_error *err)

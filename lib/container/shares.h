@@ -22,7 +22,7 @@ int shares_check_store(const struct container *ct, struct ferry_error *err);
  */
 char *shares_find_local_volume(const char *run_opts, const char *moved);
 
-/* Fill FORMAT's lists of paths and disks from the mounts that the running container has. */
+/* Fill FORMAT's lists of paths from the mounts that the running container has. */
 int shares_note(const struct container *ct, struct dump_format *format, struct ferry_error *err);
 
 /* -ENOMEDIUM if a restore on this node would lack a share that the container has had. */
@@ -30,3 +30,9 @@ int shares_check_kept(const struct dump_format *format, struct ferry_error *err)
 
 /* -ESTALE if it would get one that it has not had. */
 int shares_check_added(const struct dump_format *format, struct ferry_error *err);
+
+/*
+ * Before a claim: have the owner record name the DRBD devices of its volumes. By those,
+ * "ferry-fence outdate-peer" finds a checkpoint that may be newer than the remaining replica.
+ */
+void shares_note_drbd(struct container *ct);

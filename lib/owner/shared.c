@@ -374,7 +374,11 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	owner->seq = old ? old->seq + 1 : 1;
 	/* If root is squashed there can be no sidecar file, and the CIB's record says so. */
 	owner->has_sidecar = cache->writable;
-	memcpy(owner->disks, shared->disks, sizeof owner->disks);
+	/* A writer that does not know the disks leaves those of the claim. */
+	if (!shared->disks[0] && old && old->epoch == owner->epoch)
+		memcpy(owner->disks, old->disks, sizeof owner->disks);
+	else
+		memcpy(owner->disks, shared->disks, sizeof owner->disks);
 	memcpy(owner->store, shared->store, sizeof owner->store);
 
 	/* A checkpoint goes to the file first, so only a rollback leaves the file without it. */

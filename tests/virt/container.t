@@ -462,11 +462,17 @@ restores() {
 	check "from its checkpoint" grep '^container restore' /run/runtime/calls
 	agent stop stop_mode=destroy
 }
-mkdir /run/replica && mount -t tmpfs /dev/drbd7 /run/replica && start_on /run/replica && agent stop
-check "the owner record has the DRBD device, so that outdate-peer finds it" \
-	cibadmin -Q --xpath "$record//nvpair[contains(@value,
-		'$(printf '\n\n/dev/drbd7' | sha256sum | cut -c1-16)')]"
-restores "a container on DRBD is restored"
+# records_drbd [PARAMETER]...: after a stop, whether outdate-peer would find the owner record
+records_drbd() {
+	agent start "$@" && edit '.Mounts = [{Type: "bind", RW: true, Source: "/run/replica/data",
+		Destination: "/data"}]' && agent stop "$@" || return
+	hash=$(printf '\n\n/dev/drbd7' | sha256sum | cut -c1-16)
+	cibadmin -Q --xpath "$record" | grep -c "$hash"
+	agent start "$@" && agent stop stop_mode=destroy "$@"
+}
+mkdir /run/replica && mount -t tmpfs /dev/drbd7 /run/replica && mkdir /run/replica/data
+is "the owner record has the DRBD device of a volume" "$(records_drbd)" 1
+is "but not if the checkpoint is on it too" "$(records_drbd checkpoint_store=/run/replica/store)" 0
 umount /run/replica
 
 share=/run/vol/share
