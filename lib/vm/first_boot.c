@@ -72,9 +72,9 @@ static int fetch_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_err
 
 	if (r < 0)
 		return r;
-	/* A node whose libvirt is down is no worse than one that is offline. */
-	if (vm_endpoint_open(&endpoint, &conn, err) < 0)
-		return -EOPNOTSUPP;
+	r = vm_endpoint_open(&endpoint, &conn, err);
+	if (r < 0)
+		return r;
 	r = fetch_file(fetch, conn, FIRMWARE_NVRAM, files->nvram, err);
 	return r < 0 ? r : fetch_file(fetch, conn, FIRMWARE_TPM, files->tpm, err);
 }
@@ -98,8 +98,6 @@ static int fetch_from_peers(const struct vm_ctx *vm, const struct domxml *def,
 			r = bounded("fetching the firmware state", fetch_in_child,
 				    &(struct fetch){ vm, def, node }, NULL, 0, deadline, err);
 		if (r == -EOPNOTSUPP) {
-			if (err && err->text[0])
-				log_warning("%s: %s", vm->domain, err->text);
 			g_strlcpy(ret_skipped, node, NAME_SIZE);
 			error_clear(err);
 			r = 0;
@@ -137,6 +135,6 @@ int vm_fetch_first_firmware(const struct vm_ctx *vm, const struct domxml *def,
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 			 "%s: first boot: %s may have its UEFI or TPM state; bring that node "
-			 "online, with libvirtd and its storage driver",
+			 "online, with libvirt's storage driver installed",
 			 vm->domain, skipped);
 }

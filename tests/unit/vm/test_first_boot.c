@@ -24,7 +24,7 @@ static char dir[] = "/var/tmp/test_first_boot.XXXXXX";
 static char disk[sizeof dir + 8];
 static struct domxml def = { .name = "vm1", .uuid = UUID };
 static const char *theirs, *their_copy; /* node2's TPM state; NULL if it has none */
-static bool online, has_libvirtd;
+static bool online;
 
 WRAP(int, drbd_device_limits, int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
      struct ferry_error *err)
@@ -56,7 +56,7 @@ WRAP(const char *, cluster_node_of_host, const struct cluster_membership *member
 WRAP(int, vm_endpoint_open, const struct endpoint *endpoint, struct virt_conn **ret_conn,
      struct ferry_error *err)
 {
-	return has_libvirtd ? 0 : -ECONNREFUSED;
+	return 0;
 }
 
 WRAP(int, virt_read_file, struct virt_conn *conn, const char *path, size_t max, GBytes **ret_bytes,
@@ -79,7 +79,7 @@ static void write_area(const void *buf, size_t len, off_t offset)
 static int set_up(void **state)
 {
 	theirs = their_copy = "keys";
-	online = has_libvirtd = true;
+	online = true;
 	unlink(def.firmware.tpm);
 	write_area("", 0, 0);
 	return 0;
@@ -112,8 +112,6 @@ static void test_state_is_fetched(void **state)
 	expect_fetch(0, "keys");
 	theirs = their_copy = "other";
 	expect_fetch(-ENOTUNIQ, "keys");
-	has_libvirtd = false;
-	expect_fetch(0, "keys");
 	online = false;
 	expect_fetch(0, "keys");
 }
