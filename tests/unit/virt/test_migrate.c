@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Completion of a migration on the source, where queries block while libvirt kills QEMU. */
+#include <glib.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -80,9 +81,12 @@ static int abort_job(virDomainPtr dom)
 	return 0;
 }
 
-static virErrorPtr no_error(void)
+static virError last_error;
+static struct ferry_error err;
+
+static virErrorPtr get_error(void)
 {
-	return NULL;
+	return last_error.message ? &last_error : NULL;
 }
 
 static virConnectPtr get_connect(virDomainPtr dom)
@@ -135,7 +139,7 @@ static void free_params(virTypedParameterPtr params, int n)
 }
 
 static const struct virt_api api = {
-	.virGetLastError = no_error,
+	.virGetLastError = get_error,
 	.virDomainGetConnect = get_connect,
 	.virConnectGetURI = get_uri,
 	.virConnectOpen = open_uri,
@@ -164,7 +168,6 @@ static int run_migration(int behavior, int64_t ms)
 						  .gone = on_gone,
 						  .pid = qemu = fork() };
 	struct virt_dom d = { &api, (virDomainPtr)&qemu };
-	struct ferry_error err = FERRY_ERROR_INIT;
 	struct virt_migrated result;
 	int r;
 
@@ -175,6 +178,7 @@ static int run_migration(int behavior, int64_t ms)
 	}
 	assert_true(qemu > 0);
 	libvirt = behavior;
+	error_clear(&err);
 	confirmed = locked = gone = cancelled = false;
 	r = virt_migrate(&d, &migration, deadline_in(ms), &result, &err);
 	assert_int_equal(waitpid(qemu, NULL, 0), qemu);
@@ -203,12 +207,30 @@ static void test_hang_after_confirm(void **state)
 	assert_true(cancelled);
 }
 
+static bool hints_at_ports(const char *cause)
+{
+	g_autofree char *message = g_strdup(cause);
+
+	last_error = (virError){ .code = VIR_ERR_OPERATION_FAILED, .message = message };
+	assert_true(run_migration(FAILS, TIMEOUT_MS) < 0);
+	last_error.message = NULL;
+	return strstr(err.text, "are ports");
+}
+
+static void test_known_cause_gets_no_guess(void **state)
+{
+	(void)state;
+	assert_true(hints_at_ports("unable to connect to server at 'node2:49152'"));
+	assert_false(hints_at_ports("Cannot access storage file '/srv/tools.iso'"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_qemu_exit_detected_early),
 		cmocka_unit_test(test_qemu_exit_after_failure),
 		cmocka_unit_test(test_hang_after_confirm),
+		cmocka_unit_test(test_known_cause_gets_no_guess),
 	};
 
 	return cmocka_run_group_tests_name("virt_migrate", tests, NULL, NULL);
