@@ -120,4 +120,16 @@ ok "--abort, after a pivot to an image" convert_guest node1 vm1 --abort
 is "the guest keeps that image" "$(guest_disks node1 vm1)" $IMAGE
 is "with the writes since the pivot" "$(counter_of $IMAGE)" "$last"
 none "the image has no second name" on node1 "find $IMAGES -name '*.new-*'"
+
+# --- the same with a guest that goes on running
+on -t 120 node1 'virsh -q start vm1' >/dev/null
+ok "it is converted again" convert_guest node1 vm1
+ok "running: --to-plain is killed" convert_killed node1 copy-begin vm1 --to-plain
+ok "running: it is pivoted by hand" \
+	wait_until "the pivot" 60 on node1 'virsh -q blockjob vm1 vda --pivot'
+image=$(guest_disks node1 vm1)
+ok "running: --abort" convert_guest node1 vm1 --abort
+is "running: the guest stays on the image" "$(guest_disks node1 vm1)" "$image"
+ok "running: which exists" on node1 "test -f '$image'"
+ok "running: and it goes on writing" wait_until "a write" 30 has_written "$(written)"
 test_end
