@@ -60,6 +60,15 @@ give_up_peer Consistent
 admin "crm_standby -N $peer -v off"
 ok "the peer catches up" wait_until "a healthy cluster" 60 healthy
 
+enter_maintenance
+on "$peer" 'drbdadm disconnect r0'
+ok "outdate-peer refuses to give up a promoted peer" on "$peer" \
+	'ferry-fence outdate-peer --drbd-resource r0 --yes 2>&1 | grep -q "is promoted"'
+on "$peer" 'drbdadm connect r0'
+admin 'crm_attribute -n maintenance-mode -D -q'
+ok "the replicas connect" wait_until "a healthy cluster" 60 healthy
+ok "the ban goes" wait_until "no ban" 60 ban_exempts "$at" r0 ""
+
 admin "crm_standby -N $at -v on"
 ok "the guest moves to the peer" wait_until "the move" 60 is_on gate-vm1 "$peer"
 admin "crm_standby -N $at -v off"
@@ -71,15 +80,5 @@ ok "the Primary's disk stops" stop_disk
 admin "crm_standby -N $peer -v on; crm_standby -N $at -v off"
 start_disk
 give_up_peer Outdated
-
-admin "crm_standby -N $peer -v off"
-ok "the peer catches up again" wait_until "a healthy cluster" 60 healthy
-enter_maintenance
-on "$peer" 'drbdadm disconnect r0'
-ok "outdate-peer refuses to give up a promoted peer" on "$peer" \
-	'ferry-fence outdate-peer --drbd-resource r0 --yes 2>&1 | grep -q "is promoted"'
-on "$peer" 'drbdadm connect r0'
-admin 'crm_attribute -n maintenance-mode -D -q'
-ok "the replicas connect" wait_until "a healthy cluster" 60 healthy
 none "nothing has failed" failures
 test_end
