@@ -106,17 +106,18 @@ witness_follow() {
 	shift
 	# A previous watcher of this disk must not write to the new log.
 	[ ! -e "$FERRY_LAB_DIR/watch.$follow.pid" ] ||
-		kill "$(cat "$FERRY_LAB_DIR/watch.$follow.pid")" 2>/dev/null
+		kill -KILL "$(cat "$FERRY_LAB_DIR/watch.$follow.pid")" 2>/dev/null
 	rm -f "$FERRY_LAB_DIR/witness.$follow"
 	setsid "$FERRY_LAB_DIR/bin/watch" "$@" \
 		</dev/null >"$FERRY_LAB_DIR/witness.$follow" 2>/dev/null &
 	echo $! >"$FERRY_LAB_DIR/watch.$follow.pid"
 }
 
+# A watcher that has only just been forked still has the shell's trap, which would swallow SIGTERM.
 witness_unwatch() {
 	for pid in "$FERRY_LAB_DIR"/watch.*.pid; do
 		[ -e "$pid" ] || continue
-		kill "$(cat "$pid")" 2>/dev/null
+		kill -KILL "$(cat "$pid")" 2>/dev/null
 		rm -f "$pid"
 	done
 }
