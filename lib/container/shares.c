@@ -350,39 +350,65 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 	return r;
 }
 
-static bool has_volume_on(const struct container *ct, const char *dir)
+/* PATHS has one in each line. */
+static bool has_path_on(const char *paths, const char *dir)
 {
-	g_autofree char *list =
-		g_strconcat(ct->info.writable_paths, "\n", ct->state.format.writable_paths, NULL);
-	g_auto(GStrv) volumes = g_strsplit(list, "\n", 0);
+	g_auto(GStrv) list = g_strsplit(paths, "\n", 0);
 
-	for (char **volume = volumes; *volume; volume++)
-		if (**volume && overlap(*volume, dir))
+	for (char **path = list; *path; path++)
+		if (**path && overlap(*path, dir))
 			return true;
 	return false;
 }
 
-/* An older replica of that file system lacks the checkpoint too. */
-static bool has_only_store(const struct container *ct, const char *dir)
+/* The device of the file system that PATH is on, or would be created on; "" if that is unknown. */
+static const char *find_device(const GPtrArray *mounts, const char *path)
+{
+	g_autofree char *parent = g_path_get_dirname(path), *real = resolve(path);
+	const struct mount *mount = find_mount(mounts, real);
+
+	if (mount)
+		return mount->device;
+	if (strcmp(real, path) != 0)
+		return find_device(mounts, real);
+	return strcmp(parent, path) == 0 ? "" : find_device(mounts, parent);
+}
+
+/* An older replica of that device lacks the checkpoint too. */
+static bool has_only_store(const struct container *ct, const GPtrArray *mounts, const char *device)
 {
 	const char *peers = ct->opts->checkpoint_peers;
 
-	return !(peers && peers[0]) && overlap(ct->opts->store, dir);
+	return !(peers && peers[0]) && strcmp(find_device(mounts, ct->opts->store), device) == 0;
 }
 
-void shares_note_drbd(struct container *ct)
+static gboolean is_drbd(gconstpointer mount, gconstpointer unused G_GNUC_UNUSED)
 {
-	g_autoptr(GPtrArray) mounts = NULL;
+	return g_str_has_prefix(((const struct mount *)mount)->device, "/dev/drbd");
+}
 
-	read_mounts(NODE_MOUNTS, &mounts, NULL);
+int shares_note_drbd(struct container *ct, struct ferry_error *err)
+{
+	const bool held = ct->state.dumped || ct->state.dumping;
+	struct container_info info = ct->info;
+	g_autoptr(GPtrArray) mounts = NULL;
+	int r = read_mounts(NODE_MOUNTS, &mounts, err);
+
 	ct->shared.disks[0] = '\0';
-	for (unsigned int i = 0; i < mounts->len; i++) {
+	if (r < 0 || !g_ptr_array_find_with_equal_func(mounts, NULL, is_drbd, NULL))
+		return r;
+	/* CT->info is from before its creation. */
+	r = held || container_is_active(ct) ? 0 : ct->driver->query(ct, &info, err);
+	for (unsigned int i = 0; r == 0 && i < mounts->len; i++) {
 		const struct mount *mount = mounts->pdata[i];
 
-		if (g_str_has_prefix(mount->device, "/dev/drbd") && has_volume_on(ct, mount->dir) &&
-		    !has_only_store(ct, mount->dir))
+		if (!is_drbd(mount, NULL) || has_only_store(ct, mounts, mount->device))
+			continue;
+		if (has_path_on(info.writable_paths, mount->dir) ||
+		    has_path_on(ct->state.format.writable_paths, mount->dir))
 			owner_add_disk(ct->shared.disks, "", "", mount->device);
 	}
+	return r;
 }
 
 int shares_check_kept(const struct dump_format *format, struct ferry_error *err)

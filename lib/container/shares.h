@@ -35,4 +35,4 @@ int shares_check_added(const struct dump_format *format, struct ferry_error *err
  * Before a claim: have the owner record name the DRBD devices of its volumes. By those,
  * "ferry-fence outdate-peer" finds a checkpoint that may be newer than the remaining replica.
  */
-void shares_note_drbd(struct container *ct);
+int shares_note_drbd(struct container *ct, struct ferry_error *err);

@@ -462,17 +462,19 @@ restores() {
 	check "from its checkpoint" grep '^container restore' /run/runtime/calls
 	agent stop stop_mode=destroy
 }
-# records_drbd [PARAMETER]...: after a stop, whether outdate-peer would find the owner record
+# records_drbd [PARAMETER]...: after a fresh start, whether outdate-peer would find its record
 records_drbd() {
-	agent start "$@" && edit '.Mounts = [{Type: "bind", RW: true, Source: "/run/replica/data",
-		Destination: "/data"}]' && agent stop "$@" || return
+	agent start "run_opts=-v /run/replica/data:/data" "$@" || return
 	hash=$(printf '\n\n/dev/drbd7' | sha256sum | cut -c1-16)
 	cibadmin -Q --xpath "$record" | grep -c "$hash"
-	agent start "$@" && agent stop stop_mode=destroy "$@"
+	agent stop stop_mode=destroy "$@"
 }
 mkdir /run/replica && mount -t tmpfs /dev/drbd7 /run/replica && mkdir /run/replica/data
 is "the owner record has the DRBD device of a volume" "$(records_drbd)" 1
 is "but not if the checkpoint is on it too" "$(records_drbd checkpoint_store=/run/replica/store)" 0
+mkdir /run/replica/other && mount -t tmpfs other /run/replica/other
+is "which a path does not prove" "$(records_drbd checkpoint_store=/run/replica/other/store)" 1
+umount /run/replica/other
 umount /run/replica
 
 share=/run/vol/share
