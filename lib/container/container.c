@@ -64,6 +64,7 @@ void dump_format_to_json(const struct dump_format *format, struct json_object *o
 	json_add_string(obj, "writable_paths", format->writable_paths);
 	json_add_string(obj, "shared_paths", format->shared_paths);
 	json_add_string(obj, "local_paths", format->local_paths);
+	json_add_string(obj, "disks", format->disks);
 	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
 }
 
@@ -80,6 +81,7 @@ struct dump_format dump_format_from_json(struct json_object *obj)
 		  sizeof format.writable_paths);
 	g_strlcpy(format.shared_paths, json_get_string(obj, "shared_paths"),
 		  sizeof format.shared_paths);
+	g_strlcpy(format.disks, json_get_string(obj, "disks"), sizeof format.disks);
 	g_strlcpy(format.local_paths, json_get_string(obj, "local_paths"),
 		  sizeof format.local_paths);
 	return format;

@@ -65,6 +65,7 @@ struct dump_format {
 	char writable_paths[PATH_MAX]; /* as in struct container_info */
 	char shared_paths[PATH_MAX]; /* shared file systems at or below writable_paths */
 	char local_paths[PATH_MAX]; /* those writable_paths that provably were on none */
+	char disks[OWNER_DISKS_SIZE]; /* for the owner record; see shares_note_drbd() */
 };
 
 /* What one action leaves for the next, in /run/ferry/container/NAME.json. */

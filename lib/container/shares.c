@@ -6,11 +6,14 @@
 #include <mntent.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/container/driver.h"
+#include "lib/drbd/drbd.h"
 #include "lib/owner/by_disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -374,39 +377,86 @@ static const char *find_device(const GPtrArray *mounts, const char *path)
 	return strcmp(parent, path) == 0 ? "" : find_device(mounts, parent);
 }
 
-/* An older replica of that device lacks the checkpoint too. */
-static bool has_only_store(const struct container *ct, const GPtrArray *mounts, const char *device)
+/* Add the DRBD devices that the block device DEV is or stands on, as with LVM or LUKS. */
+static void add_drbd(dev_t dev, struct ferry_deadline deadline, char disks[OWNER_DISKS_SIZE])
 {
-	const char *peers = ct->opts->checkpoint_peers;
+	g_autofree char *path =
+		g_strdup_printf("/sys/dev/block/%u:%u/slaves", major(dev), minor(dev));
+	g_autoptr(GDir) slaves = NULL;
+	char resource[NAME_SIZE];
+	const char *name;
 
-	return !(peers && peers[0]) && strcmp(find_device(mounts, ct->opts->store), device) == 0;
+	if (major(dev) == DRBD_BLOCK_MAJOR) {
+		/* Another host may have another minor number. */
+		g_autofree char *source = drbd_resource_of((int)minor(dev), deadline, resource,
+							   sizeof resource, NULL) == 0
+						  ? g_strconcat(OWNER_DRBD_BY_RES, resource, NULL)
+						  : g_strdup_printf("/dev/drbd%u", minor(dev));
+
+		owner_add_disk(disks, "", "", source);
+		return;
+	}
+	slaves = g_dir_open(path, 0, NULL);
+	while (slaves && (name = g_dir_read_name(slaves))) {
+		g_autofree char *file = g_build_filename(path, name, "dev", NULL), *text = NULL;
+		unsigned int high, low;
+
+		if (g_file_get_contents(file, &text, NULL, NULL) &&
+		    sscanf(text, "%u:%u", &high, &low) == 2)
+			add_drbd(makedev(high, low), deadline, disks);
+	}
 }
 
-static gboolean is_drbd(gconstpointer mount, gconstpointer unused G_GNUC_UNUSED)
+/* DEVICE is the source of a mount. */
+static void list_drbd(const char *device, struct ferry_deadline deadline,
+		      char ret_disks[OWNER_DISKS_SIZE])
 {
-	return g_str_has_prefix(((const struct mount *)mount)->device, "/dev/drbd");
+	struct stat st;
+
+	ret_disks[0] = '\0';
+	if (device[0] == '/' && stat(device, &st) == 0 && S_ISBLK(st.st_mode))
+		add_drbd(st.st_rdev, deadline, ret_disks);
+}
+
+/* An older replica of DISKS lacks the checkpoint too. */
+static bool has_only_store(const struct container *ct, const GPtrArray *mounts, const char *disks)
+{
+	const char *peers = ct->opts->checkpoint_peers;
+	char of_store[OWNER_DISKS_SIZE];
+
+	if (peers && peers[0])
+		return false;
+	list_drbd(find_device(mounts, ct->opts->store), ct->deadline, of_store);
+	return strcmp(of_store, disks) == 0;
 }
 
 int shares_note_drbd(struct container *ct, struct ferry_error *err)
 {
-	const bool held = ct->state.dumped || ct->state.dumping;
+	bool is_known = container_is_active(ct);
 	struct container_info info = ct->info;
 	g_autoptr(GPtrArray) mounts = NULL;
-	int r = read_mounts(NODE_MOUNTS, &mounts, err);
+	char disks[OWNER_DISKS_SIZE];
+	int r;
 
+	if (ct->state.dumped || ct->state.dumping) {
+		memcpy(ct->shared.disks, ct->state.format.disks, sizeof ct->shared.disks);
+		return 0;
+	}
 	ct->shared.disks[0] = '\0';
-	if (r < 0 || !g_ptr_array_find_with_equal_func(mounts, NULL, is_drbd, NULL))
-		return r;
-	/* CT->info is from before its creation. */
-	r = held || container_is_active(ct) ? 0 : ct->driver->query(ct, &info, err);
+	r = read_mounts(NODE_MOUNTS, &mounts, err);
 	for (unsigned int i = 0; r == 0 && i < mounts->len; i++) {
 		const struct mount *mount = mounts->pdata[i];
 
-		if (!is_drbd(mount, NULL) || has_only_store(ct, mounts, mount->device))
+		list_drbd(mount->device, ct->deadline, disks);
+		if (!disks[0])
 			continue;
-		if (has_path_on(info.writable_paths, mount->dir) ||
-		    has_path_on(ct->state.format.writable_paths, mount->dir))
-			owner_add_disk(ct->shared.disks, "", "", mount->device);
+		/* CT->info is from before its creation. */
+		if (!is_known)
+			r = ct->driver->query(ct, &info, err);
+		is_known = true;
+		if (r == 0 && has_path_on(info.writable_paths, mount->dir) &&
+		    !has_only_store(ct, mounts, disks) && !strstr(ct->shared.disks, disks))
+			g_strlcat(ct->shared.disks, disks, sizeof ct->shared.disks);
 	}
 	return r;
 }

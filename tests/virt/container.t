@@ -462,16 +462,20 @@ restores() {
 	check "from its checkpoint" grep '^container restore' /run/runtime/calls
 	agent stop stop_mode=destroy
 }
-# records_drbd [PARAMETER]...: after a fresh start, whether outdate-peer would find its record
+# records_drbd [PARAMETER]...: after a start, whether outdate-peer would find its record
 records_drbd() {
 	agent start "run_opts=-v /run/replica/data:/data" "$@" || return
 	hash=$(printf '\n\n/dev/drbd7' | sha256sum | cut -c1-16)
 	cibadmin -Q --xpath "$record" | grep -c "$hash"
 	agent stop stop_mode=destroy "$@"
 }
-mkdir /run/replica && mount -t tmpfs /dev/drbd7 /run/replica && mkdir /run/replica/data
+mkdir /run/replica && mknod /run/drbd7 b 147 7 && mount -t tmpfs /run/drbd7 /run/replica
+mkdir /run/replica/data
 is "the owner record has the DRBD device of a volume" "$(records_drbd)" 1
 is "but not if the checkpoint is on it too" "$(records_drbd checkpoint_store=/run/replica/store)" 0
+data="run_opts=-v /run/replica/data:/data"
+agent start "$data" && agent stop "$data"
+is "a restore records it too" "$(records_drbd on_stale=fail)" 1
 mkdir /run/replica/other && mount -t tmpfs other /run/replica/other
 is "which a path does not prove" "$(records_drbd checkpoint_store=/run/replica/other/store)" 1
 umount /run/replica/other
