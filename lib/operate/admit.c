@@ -178,6 +178,8 @@ static int check_absent_elsewhere(const struct view *view, const struct managed_
 static int check_guest(const struct view *view, const struct managed_guest *guest,
 		       const struct domxml *def, bool incoming, struct ferry_error *err)
 {
+	/* With Xen, the note of an arrival outlasts a migration that fails early. */
+	const bool may_boot = !incoming || strcmp(def->domain_type, "xen") == 0;
 	state_auto struct guest_state state = { 0 };
 
 	/* A gate is open on one node at most. Nothing else keeps a second QEMU off the disks. */
@@ -187,10 +189,10 @@ static int check_guest(const struct view *view, const struct managed_guest *gues
 		return check_manual_lock(def->name, "start Pacemaker, which does not answer here",
 					 err);
 	state_get(view, guest, &state);
-	if (state.unmanaged && !incoming && !guest->gate[0] && state.node[0] &&
+	if (state.unmanaged && may_boot && !guest->gate[0] && state.node[0] &&
 	    strcmp(state.node, view->self) != 0)
 		return check_manual_lock(def->name, "see ferry status", err);
-	if (state.unmanaged && !incoming && !guest->gate[0] && !is_revert(view, &state, def->name))
+	if (state.unmanaged && may_boot && !guest->gate[0] && !is_revert(view, &state, def->name))
 		return check_absent_elsewhere(view, guest, def->name, err);
 	if (state.unmanaged)
 		return 0;

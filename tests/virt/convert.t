@@ -710,6 +710,10 @@ check "the hook admits an unmanaged guest that runs nowhere" stray vm19
 flock /run/ferry/lock/vm19.start virsh -q create /etc/ferry/vm19.xml >/dev/null
 stray vm19
 expect_output "but not one that was started by hand on another node" "stop it on node2"
+mkdir -p /run/ferry/arrival && touch /run/ferry/arrival/vm19
+domain_xml vm19 | sed "s/<domain type='[a-z]*'/<domain type='xen'/" |
+	"$builddir/ferry" admit >"$tmp/output" 2>&1
+expect_output "not even after a failed migration with Xen" "stop it on node2"
 virsh -q destroy vm19 >/dev/null
 touch "$tmp/lost"
 stray vm19
