@@ -3,6 +3,7 @@
 #include "lib/container/shares.h"
 
 #include <errno.h>
+#include <linux/major.h>
 #include <mntent.h>
 #include <stdio.h>
 #include <string.h>
@@ -36,7 +37,7 @@
 struct mount {
 	char *dir;
 	char *device;
-	bool shared, writable;
+	bool shared, writable, is_zfs;
 	bool optional; /* the node may be up without it */
 };
 
@@ -66,6 +67,7 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 		mount->device = g_strdup(entry->mnt_fsname);
 		mount->shared =
 			g_regex_match_simple(SHARE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
+		mount->is_zfs = strcmp(entry->mnt_type, "zfs") == 0;
 		mount->writable = !hasmntopt(entry, "ro");
 		mount->optional = hasmntopt(entry, "noauto") || hasmntopt(entry, "nofail");
 		g_ptr_array_add(*ret_mounts, mount);
@@ -364,17 +366,17 @@ static bool has_path_on(const char *paths, const char *dir)
 	return false;
 }
 
-/* The device of the file system that PATH is on, or would be created on; "" if that is unknown. */
-static const char *find_device(const GPtrArray *mounts, const char *path)
+/* The file system that PATH is on, or would be created on; NULL if that is unknown. */
+static const struct mount *find_mount_of(const GPtrArray *mounts, const char *path)
 {
 	g_autofree char *parent = g_path_get_dirname(path), *real = resolve(path);
 	const struct mount *mount = find_mount(mounts, real);
 
 	if (mount)
-		return mount->device;
+		return mount;
 	if (strcmp(real, path) != 0)
-		return find_device(mounts, real);
-	return strcmp(parent, path) == 0 ? "" : find_device(mounts, parent);
+		return find_mount_of(mounts, real);
+	return strcmp(parent, path) == 0 ? NULL : find_mount_of(mounts, parent);
 }
 
 /* Add the DRBD devices that the block device DEV is or stands on, as with LVM or LUKS. */
@@ -396,6 +398,8 @@ static void add_drbd(dev_t dev, struct ferry_deadline deadline, char disks[OWNER
 		owner_add_disk(disks, "", "", source);
 		return;
 	}
+	if (major(dev) == LOOP_MAJOR)
+		owner_add_disk(disks, "", "", OWNER_UNKNOWN_DISK);
 	slaves = g_dir_open(path, 0, NULL);
 	while (slaves && (name = g_dir_read_name(slaves))) {
 		g_autofree char *file = g_build_filename(path, name, "dev", NULL), *text = NULL;
@@ -407,27 +411,29 @@ static void add_drbd(dev_t dev, struct ferry_deadline deadline, char disks[OWNER
 	}
 }
 
-/* DEVICE is the source of a mount. */
-static void list_drbd(const char *device, struct ferry_deadline deadline,
+static void list_drbd(const struct mount *mount, struct ferry_deadline deadline,
 		      char ret_disks[OWNER_DISKS_SIZE])
 {
 	struct stat st;
 
 	ret_disks[0] = '\0';
-	if (device[0] == '/' && stat(device, &st) == 0 && S_ISBLK(st.st_mode))
+	if (mount->is_zfs)
+		owner_add_disk(ret_disks, "", "", OWNER_UNKNOWN_DISK);
+	else if (mount->device[0] == '/' && stat(mount->device, &st) == 0 && S_ISBLK(st.st_mode))
 		add_drbd(st.st_rdev, deadline, ret_disks);
 }
 
-/* An older replica of DISKS lacks the checkpoint too. */
-static bool has_only_store(const struct container *ct, const GPtrArray *mounts, const char *disks)
+/* An older replica of the file system MOUNT lacks the checkpoint too. */
+static bool has_only_store(const struct container *ct, const GPtrArray *mounts,
+			   const struct mount *mount)
 {
 	const char *peers = ct->opts->checkpoint_peers;
-	char of_store[OWNER_DISKS_SIZE];
+	const struct mount *of_store;
 
 	if (peers && peers[0])
 		return false;
-	list_drbd(find_device(mounts, ct->opts->store), ct->deadline, of_store);
-	return strcmp(of_store, disks) == 0;
+	of_store = find_mount_of(mounts, ct->opts->store);
+	return of_store && strcmp(of_store->device, mount->device) == 0;
 }
 
 int shares_note_drbd(struct container *ct, struct ferry_error *err)
@@ -447,7 +453,7 @@ int shares_note_drbd(struct container *ct, struct ferry_error *err)
 	for (unsigned int i = 0; r == 0 && i < mounts->len; i++) {
 		const struct mount *mount = mounts->pdata[i];
 
-		list_drbd(mount->device, ct->deadline, disks);
+		list_drbd(mount, ct->deadline, disks);
 		if (!disks[0])
 			continue;
 		/* CT->info is from before its creation. */
@@ -455,7 +461,7 @@ int shares_note_drbd(struct container *ct, struct ferry_error *err)
 			r = ct->driver->query(ct, &info, err);
 		is_known = true;
 		if (r == 0 && has_path_on(info.writable_paths, mount->dir) &&
-		    !has_only_store(ct, mounts, disks) && !strstr(ct->shared.disks, disks))
+		    !has_only_store(ct, mounts, mount) && !strstr(ct->shared.disks, disks))
 			g_strlcat(ct->shared.disks, disks, sizeof ct->shared.disks);
 	}
 	return r;

@@ -43,6 +43,7 @@ static GArray *find_on_volume(const xmlNode *records, const struct drbd_conf *co
 	owner_add_disk(disks, "", "", by_minor);
 	owner_add_disk(disks, "", "", by_res);
 	owner_add_disk(disks, "", "", by_volume);
+	owner_add_disk(disks, "", "", OWNER_UNKNOWN_DISK);
 	return owner_cib_find_by_disks(records, disks);
 }
 

@@ -9,6 +9,9 @@
 /* Any other name of a DRBD device is recorded as /dev/drbdMINOR. */
 #define OWNER_DRBD_BY_RES "/dev/drbd/by-res/"
 
+/* Stands for storage, such as ZFS, that may be on any DRBD resource of its node. */
+#define OWNER_UNKNOWN_DISK "unknown"
+
 /* Append a disk to DISKS of struct owner_record, if it fits. POOL and SERVER may be "". */
 void owner_add_disk(char disks[OWNER_DISKS_SIZE], const char *pool, const char *server,
 		    const char *source);

@@ -465,7 +465,7 @@ restores() {
 # records_drbd [PARAMETER]...: after a start, whether outdate-peer would find its record
 records_drbd() {
 	agent start "run_opts=-v /run/replica/data:/data" "$@" || return
-	hash=$(printf '\n\n/dev/drbd7' | sha256sum | cut -c1-16)
+	hash=$(printf '\n\n%s' "${recorded:-/dev/drbd7}" | sha256sum | cut -c1-16)
 	cibadmin -Q --xpath "$record" | grep -c "$hash"
 	agent stop stop_mode=destroy "$@"
 }
@@ -478,7 +478,10 @@ agent start "$data" && agent stop "$data"
 is "a restore records it too" "$(records_drbd on_stale=fail)" 1
 mkdir /run/replica/other && mount -t tmpfs other /run/replica/other
 is "which a path does not prove" "$(records_drbd checkpoint_store=/run/replica/other/store)" 1
-umount /run/replica/other
+umount /run/replica/other /run/replica
+mknod /run/loop b 7 0 && mount -t tmpfs /run/loop /run/replica && mkdir /run/replica/data
+recorded=unknown
+is "storage that Ferry cannot see through may be on DRBD" "$(records_drbd)" 1
 umount /run/replica
 
 share=/run/vol/share

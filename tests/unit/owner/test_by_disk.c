@@ -79,6 +79,7 @@ static void test_revoke_by_drbd(void **state)
 	assert_int_equal(count_revoked("node1", "/dev/drbd11"), 1);
 	assert_int_equal(count_revoked("node1", "/dev/drbd/by-res/r0/1"), 1);
 	assert_int_equal(count_revoked("node2", "/dev/drbd/by-res/r0"), 1);
+	assert_int_equal(count_revoked("node1", OWNER_UNKNOWN_DISK), 1);
 	assert_int_equal(count_revoked("node1", "/dev/drbd1"), 0);
 	assert_int_equal(count_revoked("node3", "/dev/drbd11"), 0);
 }
