@@ -33,11 +33,13 @@
 
 /* In fstab, some have other names. */
 #define SHARE_PATTERN "^(" IO_SHARED_TYPES "|glusterfs)$"
+#define OPAQUE_PATTERN "^(zfs|overlay|fuse(\\..*)?)$"
 
 struct mount {
 	char *dir;
 	char *device;
-	bool shared, writable, is_zfs;
+	bool shared, writable;
+	bool opaque; /* its source does not say on which devices its data is */
 	bool optional; /* the node may be up without it */
 };
 
@@ -67,7 +69,9 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 		mount->device = g_strdup(entry->mnt_fsname);
 		mount->shared =
 			g_regex_match_simple(SHARE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
-		mount->is_zfs = strcmp(entry->mnt_type, "zfs") == 0;
+		mount->opaque =
+			!mount->shared &&
+			g_regex_match_simple(OPAQUE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
 		mount->writable = !hasmntopt(entry, "ro");
 		mount->optional = hasmntopt(entry, "noauto") || hasmntopt(entry, "nofail");
 		g_ptr_array_add(*ret_mounts, mount);
@@ -355,17 +359,6 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 	return r;
 }
 
-/* PATHS has one in each line. */
-static bool has_path_on(const char *paths, const char *dir)
-{
-	g_auto(GStrv) list = g_strsplit(paths, "\n", 0);
-
-	for (char **path = list; *path; path++)
-		if (**path && overlap(*path, dir))
-			return true;
-	return false;
-}
-
 /* The file system that PATH is on, or would be created on; NULL if that is unknown. */
 static const struct mount *find_mount_of(const GPtrArray *mounts, const char *path)
 {
@@ -379,35 +372,64 @@ static const struct mount *find_mount_of(const GPtrArray *mounts, const char *pa
 	return strcmp(parent, path) == 0 ? NULL : find_mount_of(mounts, parent);
 }
 
+/* Whether one of PATHS, which are lines, has files on MOUNT. */
+static bool has_files_on(const char *paths, const GPtrArray *mounts, const struct mount *mount)
+{
+	g_auto(GStrv) list = g_strsplit(paths, "\n", 0);
+
+	for (char **path = list; *path; path++) {
+		g_autofree char *real = **path ? resolve(*path) : NULL;
+
+		if (real && (find_mount_of(mounts, real) == mount || path_below(mount->dir, real)))
+			return true;
+	}
+	return false;
+}
+
+/* 0 if the block device DIR in sysfs has no number. */
+static dev_t read_device_number(const char *dir)
+{
+	g_autofree char *file = g_build_filename(dir, "dev", NULL), *text = NULL;
+	unsigned int high, low;
+
+	if (!g_file_get_contents(file, &text, NULL, NULL) ||
+	    sscanf(text, "%u:%u", &high, &low) != 2)
+		return 0;
+	return makedev(high, low);
+}
+
 /* Add the DRBD devices that the block device DEV is or stands on, as with LVM or LUKS. */
 static void add_drbd(dev_t dev, struct ferry_deadline deadline, char disks[OWNER_DISKS_SIZE])
 {
-	g_autofree char *path =
-		g_strdup_printf("/sys/dev/block/%u:%u/slaves", major(dev), minor(dev));
+	g_autofree char *link = g_strdup_printf("/sys/dev/block/%u:%u", major(dev), minor(dev));
+	g_autofree char *dir = resolve(link), *name = g_path_get_basename(dir);
+	g_autofree char *partition = g_build_filename(dir, "partition", NULL);
+	g_autofree char *below = g_build_filename(dir, "slaves", NULL), *source = NULL;
 	g_autoptr(GDir) slaves = NULL;
 	char resource[NAME_SIZE];
-	const char *name;
+	const char *slave;
 
 	if (major(dev) == DRBD_BLOCK_MAJOR) {
 		/* Another host may have another minor number. */
-		g_autofree char *source = drbd_resource_of((int)minor(dev), deadline, resource,
-							   sizeof resource, NULL) == 0
-						  ? g_strconcat(OWNER_DRBD_BY_RES, resource, NULL)
-						  : g_strdup_printf("/dev/drbd%u", minor(dev));
-
+		if (drbd_resource_of((int)minor(dev), deadline, resource, sizeof resource, NULL) ==
+		    0)
+			source = g_strconcat(OWNER_DRBD_BY_RES, resource, NULL);
+		else
+			source = g_strdup_printf("/dev/drbd%u", minor(dev));
 		owner_add_disk(disks, "", "", source);
-		return;
-	}
-	if (major(dev) == LOOP_MAJOR)
+	} else if (major(dev) == LOOP_MAJOR || g_str_has_prefix(name, "zd")) {
 		owner_add_disk(disks, "", "", OWNER_UNKNOWN_DISK);
-	slaves = g_dir_open(path, 0, NULL);
-	while (slaves && (name = g_dir_read_name(slaves))) {
-		g_autofree char *file = g_build_filename(path, name, "dev", NULL), *text = NULL;
-		unsigned int high, low;
+	} else if (access(partition, F_OK) == 0) {
+		g_autofree char *whole = g_path_get_dirname(dir);
 
-		if (g_file_get_contents(file, &text, NULL, NULL) &&
-		    sscanf(text, "%u:%u", &high, &low) == 2)
-			add_drbd(makedev(high, low), deadline, disks);
+		add_drbd(read_device_number(whole), deadline, disks);
+	} else {
+		slaves = g_dir_open(below, 0, NULL);
+	}
+	while (slaves && (slave = g_dir_read_name(slaves))) {
+		g_autofree char *path = g_build_filename(below, slave, NULL);
+
+		add_drbd(read_device_number(path), deadline, disks);
 	}
 }
 
@@ -417,7 +439,7 @@ static void list_drbd(const struct mount *mount, struct ferry_deadline deadline,
 	struct stat st;
 
 	ret_disks[0] = '\0';
-	if (mount->is_zfs)
+	if (mount->opaque)
 		owner_add_disk(ret_disks, "", "", OWNER_UNKNOWN_DISK);
 	else if (mount->device[0] == '/' && stat(mount->device, &st) == 0 && S_ISBLK(st.st_mode))
 		add_drbd(st.st_rdev, deadline, ret_disks);
@@ -433,7 +455,8 @@ static bool has_only_store(const struct container *ct, const GPtrArray *mounts,
 	if (peers && peers[0])
 		return false;
 	of_store = find_mount_of(mounts, ct->opts->store);
-	return of_store && strcmp(of_store->device, mount->device) == 0;
+	return of_store == mount ||
+	       (of_store && !mount->opaque && strcmp(of_store->device, mount->device) == 0);
 }
 
 int shares_note_drbd(struct container *ct, struct ferry_error *err)
@@ -460,7 +483,7 @@ int shares_note_drbd(struct container *ct, struct ferry_error *err)
 		if (!is_known)
 			r = ct->driver->query(ct, &info, err);
 		is_known = true;
-		if (r == 0 && has_path_on(info.writable_paths, mount->dir) &&
+		if (r == 0 && has_files_on(info.writable_paths, mounts, mount) &&
 		    !has_only_store(ct, mounts, mount) && !strstr(ct->shared.disks, disks))
 			g_strlcat(ct->shared.disks, disks, sizeof ct->shared.disks);
 	}
