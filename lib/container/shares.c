@@ -33,7 +33,9 @@
 
 /* In fstab, some have other names. */
 #define SHARE_PATTERN "^(" IO_SHARED_TYPES "|glusterfs)$"
-#define OPAQUE_PATTERN "^(zfs|overlay|fuse(\\..*)?)$"
+
+/* Any FUSE file system may keep its data in local files, except these. */
+#define OPAQUE_PATTERN "^(zfs|overlay|fuse|fuse\\.(?!(glusterfs|ceph-fuse|sshfs|lxcfs)$).*)$"
 
 struct mount {
 	char *dir;
@@ -70,7 +72,6 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 		mount->shared =
 			g_regex_match_simple(SHARE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
 		mount->opaque =
-			!mount->shared &&
 			g_regex_match_simple(OPAQUE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
 		mount->writable = !hasmntopt(entry, "ro");
 		mount->optional = hasmntopt(entry, "noauto") || hasmntopt(entry, "nofail");
@@ -359,13 +360,25 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 	return r;
 }
 
+/* Whether a later mount covers it. The root may be listed after what the initramfs has mounted. */
+static bool is_covered(const GPtrArray *mounts, const struct mount *mount)
+{
+	for (unsigned int i = mounts->len; i-- > 0 && mounts->pdata[i] != mount;) {
+		const struct mount *later = mounts->pdata[i];
+
+		if (strcmp(later->dir, "/") != 0 && path_below(mount->dir, later->dir))
+			return true;
+	}
+	return false;
+}
+
 /* The file system that PATH is on, or would be created on; NULL if that is unknown. */
 static const struct mount *find_mount_of(const GPtrArray *mounts, const char *path)
 {
 	g_autofree char *parent = g_path_get_dirname(path), *real = resolve(path);
 	const struct mount *mount = find_mount(mounts, real);
 
-	if (mount)
+	if (mount && !is_covered(mounts, mount))
 		return mount;
 	if (strcmp(real, path) != 0)
 		return find_mount_of(mounts, real);

@@ -484,7 +484,9 @@ recorded=unknown
 is "storage that Ferry cannot see through may be on DRBD" "$(records_drbd)" 1
 mount -t tmpfs nearer /run/replica/data
 is "but not if another mount hides it" "$(records_drbd)" 0
-umount /run/replica/data /run/replica
+mount -t tmpfs /run/loop /run/replica && mkdir /run/replica/data
+is "unless that is covered in turn" "$(records_drbd)" 1
+umount /run/replica && umount /run/replica/data /run/replica
 
 share=/run/vol/share
 node2=CRM_meta_on_node=node2
