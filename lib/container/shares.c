@@ -40,7 +40,7 @@
 struct mount {
 	char *dir;
 	char *device;
-	bool shared, writable;
+	bool shared, writable, is_fuse;
 	bool opaque; /* its source does not say on which devices its data is */
 	bool optional; /* the node may be up without it */
 };
@@ -73,6 +73,7 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 			g_regex_match_simple(SHARE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
 		mount->opaque =
 			g_regex_match_simple(OPAQUE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
+		mount->is_fuse = g_str_has_prefix(entry->mnt_type, "fuse");
 		mount->writable = !hasmntopt(entry, "ro");
 		mount->optional = hasmntopt(entry, "noauto") || hasmntopt(entry, "nofail");
 		g_ptr_array_add(*ret_mounts, mount);
@@ -372,17 +373,21 @@ static bool is_covered(const GPtrArray *mounts, const struct mount *mount)
 	return false;
 }
 
-/* The file system that PATH is on, or would be created on; NULL if that is unknown. */
-static const struct mount *find_mount_of(const GPtrArray *mounts, const char *path)
+/*
+ * The file system that PATH is on, or would be created on; NULL if that is unknown. A mount that
+ * has been moved only seems to be covered, so callers ask both with and without SKIP_COVERED.
+ */
+static const struct mount *find_mount_of(const GPtrArray *mounts, const char *path,
+					 bool skip_covered)
 {
 	g_autofree char *parent = g_path_get_dirname(path), *real = resolve(path);
 	const struct mount *mount = find_mount(mounts, real);
 
-	if (mount && !is_covered(mounts, mount))
+	if (mount && !(skip_covered && is_covered(mounts, mount)))
 		return mount;
 	if (strcmp(real, path) != 0)
-		return find_mount_of(mounts, real);
-	return strcmp(parent, path) == 0 ? NULL : find_mount_of(mounts, parent);
+		return find_mount_of(mounts, real, skip_covered);
+	return strcmp(parent, path) == 0 ? NULL : find_mount_of(mounts, parent, skip_covered);
 }
 
 /* Whether one of PATHS, which are lines, has files on MOUNT. */
@@ -393,7 +398,10 @@ static bool has_files_on(const char *paths, const GPtrArray *mounts, const struc
 	for (char **path = list; *path; path++) {
 		g_autofree char *real = **path ? resolve(*path) : NULL;
 
-		if (real && (find_mount_of(mounts, real) == mount || path_below(mount->dir, real)))
+		if (!real)
+			continue;
+		if (find_mount_of(mounts, real, false) == mount ||
+		    find_mount_of(mounts, real, true) == mount || path_below(mount->dir, real))
 			return true;
 	}
 	return false;
@@ -465,11 +473,14 @@ static bool has_only_store(const struct container *ct, const GPtrArray *mounts,
 	const char *peers = ct->opts->checkpoint_peers;
 	const struct mount *of_store;
 
-	if (peers && peers[0])
+	/* A FUSE file system may spread its files over several others. */
+	if ((peers && peers[0]) || mount->is_fuse)
 		return false;
-	of_store = find_mount_of(mounts, ct->opts->store);
+	of_store = find_mount_of(mounts, ct->opts->store, true);
+	if (!of_store || of_store != find_mount_of(mounts, ct->opts->store, false))
+		return false;
 	return of_store == mount ||
-	       (of_store && !mount->opaque && strcmp(of_store->device, mount->device) == 0);
+	       (!mount->opaque && strcmp(of_store->device, mount->device) == 0);
 }
 
 int shares_note_drbd(struct container *ct, struct ferry_error *err)
