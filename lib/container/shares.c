@@ -3,6 +3,7 @@
 #include "lib/container/shares.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/major.h>
 #include <mntent.h>
 #include <stdio.h>
@@ -30,6 +31,7 @@
 
 #define FSTAB "/etc/fstab"
 #define NODE_MOUNTS "/proc/self/mounts"
+#define NODE_MOUNT_INFO "/proc/self/mountinfo"
 
 /* In fstab, some have other names. */
 #define SHARE_PATTERN "^(" IO_SHARED_TYPES "|glusterfs)$"
@@ -39,9 +41,7 @@
 
 struct mount {
 	char *dir;
-	char *device;
-	bool shared, writable, is_fuse;
-	bool opaque; /* its source does not say on which devices its data is */
+	bool shared, writable;
 	bool optional; /* the node may be up without it */
 };
 
@@ -50,7 +50,6 @@ static void mount_free(void *arg)
 	struct mount *mount = arg;
 
 	g_free(mount->dir);
-	g_free(mount->device);
 	g_free(mount);
 }
 
@@ -68,12 +67,8 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 		struct mount *mount = g_new(struct mount, 1);
 
 		mount->dir = g_canonicalize_filename(entry->mnt_dir, "/");
-		mount->device = g_strdup(entry->mnt_fsname);
 		mount->shared =
 			g_regex_match_simple(SHARE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
-		mount->opaque =
-			g_regex_match_simple(OPAQUE_PATTERN, entry->mnt_type, G_REGEX_RAW, 0);
-		mount->is_fuse = g_str_has_prefix(entry->mnt_type, "fuse");
 		mount->writable = !hasmntopt(entry, "ro");
 		mount->optional = hasmntopt(entry, "noauto") || hasmntopt(entry, "nofail");
 		g_ptr_array_add(*ret_mounts, mount);
@@ -361,47 +356,55 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 	return r;
 }
 
-/* Whether a later mount covers it. The root may be listed after what the initramfs has mounted. */
-static bool is_covered(const GPtrArray *mounts, const struct mount *mount)
-{
-	for (unsigned int i = mounts->len; i-- > 0 && mounts->pdata[i] != mount;) {
-		const struct mount *later = mounts->pdata[i];
+/* A line of mountinfo in proc(5). The strings point into that line. */
+struct mount_info {
+	uint64_t id;
+	const char *dir, *type, *source; /* DIR and SOURCE have octal escapes */
+};
 
-		if (strcmp(later->dir, "/") != 0 && path_below(mount->dir, later->dir))
-			return true;
-	}
-	return false;
+static bool parse_mount_info(char *line, struct mount_info *ret_mount)
+{
+	char *rest = strstr(line, " - ");
+
+	if (!rest)
+		return false;
+	rest += strlen(" - ");
+	ret_mount->id = g_ascii_strtoull(line, NULL, 10);
+	for (int i = 0; i < 5; i++)
+		ret_mount->dir = strsep(&line, " ");
+	ret_mount->type = strsep(&rest, " ");
+	ret_mount->source = strsep(&rest, " ");
+	return ret_mount->dir && ret_mount->source;
 }
 
-/*
- * The file system that PATH is on, or would be created on; NULL if that is unknown. A mount that
- * has been moved only seems to be covered, so callers ask both with and without SKIP_COVERED.
- */
-static const struct mount *find_mount_of(const GPtrArray *mounts, const char *path,
-					 bool skip_covered)
+/* The ID of the mount that PATH is on, or would be created on; 0 if that is unknown. */
+static uint64_t get_mount_id(const char *path)
 {
-	g_autofree char *parent = g_path_get_dirname(path), *real = resolve(path);
-	const struct mount *mount = find_mount(mounts, real);
+	g_autofree char *parent = g_path_get_dirname(path);
+	struct statx st;
 
-	if (mount && !(skip_covered && is_covered(mounts, mount)))
-		return mount;
-	if (strcmp(real, path) != 0)
-		return find_mount_of(mounts, real, skip_covered);
-	return strcmp(parent, path) == 0 ? NULL : find_mount_of(mounts, parent, skip_covered);
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_MNT_ID, &st) == 0)
+		return st.stx_mask & STATX_MNT_ID ? st.stx_mnt_id : 0;
+	return (errno == ENOENT || errno == EACCES) && strcmp(parent, path) != 0
+		       ? get_mount_id(parent)
+		       : 0;
 }
 
-/* Whether one of PATHS, which are lines, has files on MOUNT. */
-static bool has_files_on(const char *paths, const GPtrArray *mounts, const struct mount *mount)
+/* Whether one of PATHS, which are lines, may have files on MOUNT. */
+static bool has_files_on(const char *paths, const struct mount_info *mount)
 {
 	g_auto(GStrv) list = g_strsplit(paths, "\n", 0);
+	g_autofree char *dir = g_strcompress(mount->dir);
 
 	for (char **path = list; *path; path++) {
-		g_autofree char *real = **path ? resolve(*path) : NULL;
+		g_autofree char *real = NULL;
+		uint64_t id;
 
-		if (!real)
+		if (!**path)
 			continue;
-		if (find_mount_of(mounts, real, false) == mount ||
-		    find_mount_of(mounts, real, true) == mount || path_below(mount->dir, real))
+		real = resolve(*path);
+		id = get_mount_id(real);
+		if (id == mount->id || path_below(dir, real) || (id == 0 && overlap(real, dir)))
 			return true;
 	}
 	return false;
@@ -454,61 +457,66 @@ static void add_drbd(dev_t dev, struct ferry_deadline deadline, char disks[OWNER
 	}
 }
 
-static void list_drbd(const struct mount *mount, struct ferry_deadline deadline,
+static void list_drbd(const struct mount_info *mount, struct ferry_deadline deadline,
 		      char ret_disks[OWNER_DISKS_SIZE])
 {
+	g_autofree char *source = g_strcompress(mount->source);
 	struct stat st;
 
 	ret_disks[0] = '\0';
-	if (mount->opaque)
+	if (g_regex_match_simple(OPAQUE_PATTERN, mount->type, G_REGEX_RAW, 0))
 		owner_add_disk(ret_disks, "", "", OWNER_UNKNOWN_DISK);
-	else if (mount->device[0] == '/' && stat(mount->device, &st) == 0 && S_ISBLK(st.st_mode))
+	else if (source[0] == '/' && stat(source, &st) == 0 && S_ISBLK(st.st_mode))
 		add_drbd(st.st_rdev, deadline, ret_disks);
 }
 
 /* An older replica of the file system MOUNT lacks the checkpoint too. */
-static bool has_only_store(const struct container *ct, const GPtrArray *mounts,
-			   const struct mount *mount)
+static bool has_only_store(const struct container *ct, const struct mount_info *mount)
 {
 	const char *peers = ct->opts->checkpoint_peers;
-	const struct mount *of_store;
+	g_autofree char *dir = g_strcompress(mount->dir);
+	struct stat mounted, store;
 
 	/* A FUSE file system may spread its files over several others. */
-	if ((peers && peers[0]) || mount->is_fuse)
+	if ((peers && peers[0]) || g_str_has_prefix(mount->type, "fuse"))
 		return false;
-	of_store = find_mount_of(mounts, ct->opts->store, true);
-	if (!of_store || of_store != find_mount_of(mounts, ct->opts->store, false))
-		return false;
-	return of_store == mount ||
-	       (!mount->opaque && strcmp(of_store->device, mount->device) == 0);
+	if (get_mount_id(ct->opts->store) == mount->id)
+		return true;
+	/* MOUNT may be a bind mount of the same file system. */
+	return get_mount_id(dir) == mount->id && stat(dir, &mounted) == 0 &&
+	       stat(ct->opts->store, &store) == 0 && store.st_dev == mounted.st_dev;
 }
 
 int shares_note_drbd(struct container *ct, struct ferry_error *err)
 {
 	bool is_known = container_is_active(ct);
 	struct container_info info = ct->info;
-	g_autoptr(GPtrArray) mounts = NULL;
 	char disks[OWNER_DISKS_SIZE];
-	int r;
+	g_autofree char *text = NULL;
+	g_auto(GStrv) lines = NULL;
+	struct mount_info mount;
+	int r = 0;
 
 	if (ct->state.dumped || ct->state.dumping) {
 		memcpy(ct->shared.disks, ct->state.format.disks, sizeof ct->shared.disks);
 		return 0;
 	}
 	ct->shared.disks[0] = '\0';
-	r = read_mounts(NODE_MOUNTS, &mounts, err);
-	for (unsigned int i = 0; r == 0 && i < mounts->len; i++) {
-		const struct mount *mount = mounts->pdata[i];
-
-		list_drbd(mount, ct->deadline, disks);
+	if (!g_file_get_contents(NODE_MOUNT_INFO, &text, NULL, NULL))
+		return error_set(err, OCF_ERR_GENERIC, EIO, NODE_MOUNT_INFO ": cannot read it");
+	lines = g_strsplit(text, "\n", 0);
+	for (char **line = lines; r == 0 && *line; line++) {
+		if (!parse_mount_info(*line, &mount))
+			continue;
+		list_drbd(&mount, ct->deadline, disks);
 		if (!disks[0])
 			continue;
 		/* CT->info is from before its creation. */
 		if (!is_known)
 			r = ct->driver->query(ct, &info, err);
 		is_known = true;
-		if (r == 0 && has_files_on(info.writable_paths, mounts, mount) &&
-		    !has_only_store(ct, mounts, mount) && !strstr(ct->shared.disks, disks))
+		if (r == 0 && has_files_on(info.writable_paths, &mount) &&
+		    !has_only_store(ct, &mount) && !strstr(ct->shared.disks, disks))
 			g_strlcat(ct->shared.disks, disks, sizeof ct->shared.disks);
 	}
 	return r;

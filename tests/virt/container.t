@@ -486,7 +486,11 @@ mount -t tmpfs nearer /run/replica/data
 is "but not if another mount hides it" "$(records_drbd)" 0
 mount -t tmpfs /run/loop /run/replica && mkdir /run/replica/data
 is "unless that is covered in turn" "$(records_drbd)" 1
-umount /run/replica && umount /run/replica/data /run/replica
+umount /run/replica && umount /run/replica/data
+mkdir /run/moved && mount --move /run/replica /run/moved && mount -t tmpfs newer /run/replica
+mount --move /run/moved /run/replica
+is "the order of the mount table does not count" "$(records_drbd)" 1
+umount /run/replica && umount /run/replica
 
 share=/run/vol/share
 node2=CRM_meta_on_node=node2
