@@ -37,7 +37,8 @@
 #define SHARE_PATTERN "^(" IO_SHARED_TYPES "|glusterfs)$"
 
 /* Any FUSE file system may keep its data in local files, except these. */
-#define OPAQUE_PATTERN "^(zfs|overlay|fuse|fuse\\.(?!(glusterfs|ceph-fuse|sshfs|lxcfs)$).*)$"
+#define OPAQUE_PATTERN \
+	"^(zfs|btrfs|bcachefs|overlay|fuse|fuse\\.(?!(glusterfs|ceph-fuse|sshfs|lxcfs)$).*)$"
 
 struct mount {
 	char *dir;
@@ -359,15 +360,18 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 /* A line of mountinfo in proc(5). The strings point into that line. */
 struct mount_info {
 	uint64_t id;
+	dev_t dev; /* with the major number 0 unless it is on exactly one block device */
 	const char *dir, *type, *source; /* DIR and SOURCE have octal escapes */
 };
 
 static bool parse_mount_info(char *line, struct mount_info *ret_mount)
 {
 	char *rest = strstr(line, " - ");
+	unsigned int high, low;
 
-	if (!rest)
+	if (!rest || sscanf(line, "%*u %*u %u:%u", &high, &low) != 2)
 		return false;
+	ret_mount->dev = makedev(high, low);
 	rest += strlen(" - ");
 	ret_mount->id = g_ascii_strtoull(line, NULL, 10);
 	for (int i = 0; i < 5; i++)
@@ -466,6 +470,8 @@ static void list_drbd(const struct mount_info *mount, struct ferry_deadline dead
 	ret_disks[0] = '\0';
 	if (g_regex_match_simple(OPAQUE_PATTERN, mount->type, G_REGEX_RAW, 0))
 		owner_add_disk(ret_disks, "", "", OWNER_UNKNOWN_DISK);
+	else if (major(mount->dev) != 0) /* its source may have been renamed since */
+		add_drbd(mount->dev, deadline, ret_disks);
 	else if (source[0] == '/' && stat(source, &st) == 0 && S_ISBLK(st.st_mode))
 		add_drbd(st.st_rdev, deadline, ret_disks);
 }
