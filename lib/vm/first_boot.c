@@ -5,15 +5,17 @@
 #include <errno.h>
 #include <glib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/guest/firmware.h"
 #include "lib/util/bounded.h"
-#include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
 #include "lib/virt/store.h"
 #include "lib/vm/endpoint.h"
 #include "lib/vm/remote_checkpoint.h"
+
+/* The administrator creates this file to allow one first boot without a node that is lost. */
+static const struct statefile consent = { STATEFILE_RUN, ".first-boot", domain_name_valid };
 
 struct fetch {
 	const struct vm_ctx *vm;
@@ -106,35 +108,30 @@ static int fetch_from_peers(const struct vm_ctx *vm, const struct domxml *def,
 	return r;
 }
 
-static bool has_all_files(const struct domxml_firmware *files)
-{
-	return (!files->nvram[0] || access(files->nvram, F_OK) == 0) &&
-	       (!files->tpm[0] || access(files->tpm, F_OK) == 0);
-}
-
 int vm_fetch_first_firmware(const struct vm_ctx *vm, const struct domxml *def,
 			    struct ferry_error *err)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	char skipped[NAME_SIZE] = "";
 	bool unused = false;
-	int r = vm_disk_is_unused(vm, &unused, &cause);
+	int r = vm_disk_is_unused(vm, &unused, err);
 
-	/* Nearly every boot has a replica, and must not depend on this. */
-	if (r < 0)
-		log_warning("%s: cannot tell whether this is its first boot: %s", vm->domain,
-			    cause.text);
-	if (r < 0 || !unused)
+	if (r < 0) {
+		error_context(err, "%s: cannot look for its UEFI or TPM state", vm->domain);
+		return r;
+	}
+	if (!unused)
 		return 0;
 	r = fetch_from_peers(vm, def, skipped, err);
 	if (r < 0) {
 		error_context(err, "%s: first boot", vm->domain);
 		return r;
 	}
-	if (!skipped[0] || has_all_files(&def->firmware))
-		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-			 "%s: first boot: %s may have its UEFI or TPM state; bring that node "
-			 "online, with libvirt's storage driver installed",
-			 vm->domain, skipped);
+	/* Files on this node prove nothing: the guest may have run on the other one since. */
+	if (skipped[0] && !statefile_exists(&consent, vm->domain))
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "%s: cannot ask %s for its UEFI or TPM state; "
+				 "see \"The first boot\" in doc/howto/guests.md",
+				 vm->domain, skipped);
+	statefile_remove(&consent, vm->domain, NULL);
+	return 0;
 }

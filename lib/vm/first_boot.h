@@ -7,7 +7,8 @@
 
 /*
  * If the guest of DEF has neither run behind its gate nor a replica, copy the firmware files that
- * only another node has. -ENOTUNIQ if the nodes have different ones. Call after storage_load().
+ * only another node has. -ENOTUNIQ if the nodes have different ones, and -EAGAIN if one cannot be
+ * asked. Call after storage_load().
  */
 int vm_fetch_first_firmware(const struct vm_ctx *vm, const struct domxml *def,
 			    struct ferry_error *err);

@@ -156,7 +156,7 @@ UNIT_TESTS += \
 	tests/unit/vm/test_restore
 tests_unit_vm_test_first_boot_LDFLAGS = $(call wrap, \
 	drbd_device_limits drbd_backing_disk cluster_get_membership cluster_node_of_host \
-	vm_endpoint_open virt_read_file)
+	vm_endpoint_open virt_read_file statefile_exists statefile_remove)
 tests_unit_vm_test_reboot_LDFLAGS = $(call wrap, \
 	vm_managed_save_rename virt_get_definition virt_get_xml io_replace_file virt_define \
 	config_file_keep config_file_put_back)

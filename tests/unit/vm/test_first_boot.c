@@ -13,6 +13,7 @@
 
 #include "lib/drbd/drbd.h"
 #include "lib/owner/firmware_slot.h"
+#include "lib/util/statefile.h"
 #include "lib/virt/store.h"
 #include "lib/vm/endpoint.h"
 #include "lib/vm/first_boot.h"
@@ -24,7 +25,18 @@ static char dir[] = "/var/tmp/test_first_boot.XXXXXX";
 static char disk[sizeof dir + 8];
 static struct domxml def = { .name = "vm1", .uuid = UUID };
 static const char *theirs, *their_copy; /* node2's TPM state; NULL if it has none */
-static bool online;
+static bool online, has_consent;
+
+WRAP(bool, statefile_exists, const struct statefile *file, const char *key)
+{
+	return has_consent;
+}
+
+WRAP(int, statefile_remove, const struct statefile *file, const char *key, struct ferry_error *err)
+{
+	has_consent = false;
+	return 0;
+}
 
 WRAP(int, drbd_device_limits, int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
      struct ferry_error *err)
@@ -112,8 +124,22 @@ static void test_state_is_fetched(void **state)
 	expect_fetch(0, "keys");
 	theirs = their_copy = "other";
 	expect_fetch(-ENOTUNIQ, "keys");
-	online = false;
+}
+
+static void test_absent_node_needs_consent(void **state)
+{
 	expect_fetch(0, "keys");
+	online = false;
+	expect_fetch(-EAGAIN, "keys");
+	has_consent = true;
+	expect_fetch(0, "keys");
+	expect_fetch(-EAGAIN, "keys");
+}
+
+static void test_unreadable_disk(void **state)
+{
+	assert_int_equal(unlink(disk), 0);
+	expect_fetch(-ENOENT, NULL);
 }
 
 static void test_new_guest(void **state)
@@ -171,6 +197,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_state_is_fetched, set_up),
+		cmocka_unit_test_setup(test_absent_node_needs_consent, set_up),
+		cmocka_unit_test_setup(test_unreadable_disk, set_up),
 		cmocka_unit_test_setup(test_new_guest, set_up),
 		cmocka_unit_test_setup(test_guest_that_has_run, set_up),
 		cmocka_unit_test_setup(test_converted_guest, set_up),
