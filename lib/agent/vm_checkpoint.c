@@ -261,8 +261,8 @@ static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 			 vm->domain, vm->opts->store);
 }
 
-/* The volume NAME may have been hot-plugged, or have become the store, since the start. */
-static int check_not_a_disk(const struct vm_ctx *vm, const struct store_name *name,
+/* Since the start, a disk may have been hot-plugged, or have become the store NAME. */
+static int check_live_disks(const struct vm_ctx *vm, const struct store_name *name,
 			    struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
@@ -273,6 +273,9 @@ static int check_not_a_disk(const struct vm_ctx *vm, const struct store_name *na
 		return r;
 	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0)
+		return r;
+	r = vm_checkpoint_check_exclusive(def, err);
+	if (r < 0 || !name->is_volume)
 		return r;
 	for (unsigned int n = 0; n < vm->conf.nvolumes; n++)
 		for (unsigned int i = 0; i < def->ndisks; i++)
@@ -302,7 +305,7 @@ static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: epoch is unknown: it was started without an owner record",
 				 vm->domain);
-	r = name.is_volume ? check_not_a_disk(vm, &name, err) : 0;
+	r = check_live_disks(vm, &name, err);
 	if (r < 0)
 		return r;
 	r = check_restorable(vm, err);
@@ -355,6 +358,9 @@ int vm_checkpoint_held(struct vm_ctx *vm, struct ferry_error *err)
 	select_rescue_store(vm, &name);
 	if (storage_load(vm, &cause) < 0 || vm_ctx_load_shared_owner(vm, &cause) < 0)
 		log_warning("%s: %s", vm->domain, cause.text);
+	r = check_live_disks(vm, &name, err);
+	if (r < 0)
+		return r;
 	r = save_guest(vm, &name, true, err);
 	if (r < 0)
 		return r;

@@ -21,7 +21,10 @@ static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 {
 	if (vm_checkpoint_check_domain(opts, def, findings_next(findings)) < 0)
 		return;
-	if (opts->stop_mode == VM_STOP_CHECKPOINT && !def->uuid[0])
+	if (opts->stop_mode != VM_STOP_CHECKPOINT)
+		return;
+	vm_checkpoint_check_exclusive(def, findings_next(findings));
+	if (!def->uuid[0])
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "stop_mode='checkpoint' requires a fixed <uuid> in the XML of domain %s",
 			  def->name);

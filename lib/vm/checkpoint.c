@@ -68,6 +68,17 @@ int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *
 	return 0;
 }
 
+int vm_checkpoint_check_exclusive(const struct domxml *def, struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (def->disks[i].shareable && !def->disks[i].readonly)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "%s: disk %s is <shareable/>, and could change under a "
+					 "checkpoint; use stop_mode=shutdown",
+					 def->name, def->disks[i].target);
+	return 0;
+}
+
 int vm_checkpoint_check_host(const struct vm_opts *opts, struct ferry_error *err)
 {
 	char path[STORE_NAME_SIZE];

@@ -25,6 +25,12 @@ void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings);
 int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *def,
 			       struct ferry_error *err);
 
+/*
+ * -EINVAL if the guest writes to a disk that other guests use too. They would take a saved guest
+ * for fenced, and it would later resume with its old locks and caches.
+ */
+int vm_checkpoint_check_exclusive(const struct domxml *def, struct ferry_error *err);
+
 /* Check that this node has the volume of checkpoint_store, or can write to the directory. */
 int vm_checkpoint_check_host(const struct vm_opts *opts, struct ferry_error *err);
 

@@ -113,6 +113,16 @@ start_fresh
 virsh -q suspend vm1 >/dev/null
 expect_shutdown "paused by its user"
 
+start_fresh
+truncate -s 1M "$tmp/common"
+check "a disk is shared with other guests" virsh attach-disk vm1 "$tmp/common" vdb --mode shareable
+virsh dumpxml vm1 >"$tmp/common.xml"
+returns "shareable disk: validate" 5 validate-all config="$tmp/common.xml" stop_mode=checkpoint \
+	OCF_CHECK_LEVEL=10
+expect_output "it names the disk" "vdb is <shareable/>"
+expect_shutdown "shareable disk" stop_mode=checkpoint
+expect_output "the stop says why" "vdb is <shareable/>"
+
 start_fresh 2
 check "an external snapshot" virsh snapshot-create-as vm1 --disk-only --no-metadata \
 	--diskspec "vda,file=$tmp/overlay"
