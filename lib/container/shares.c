@@ -427,7 +427,7 @@ static dev_t read_device_number(const char *dir)
 }
 
 /* Add the DRBD devices that the block device DEV is or stands on, as with LVM or LUKS. */
-static void add_drbd(dev_t dev, struct ferry_deadline deadline, char disks[OWNER_DISKS_SIZE])
+static void add_drbd(dev_t dev, struct ferry_deadline deadline, GString *disks)
 {
 	g_autofree char *link = g_strdup_printf("/sys/dev/block/%u:%u", major(dev), minor(dev));
 	g_autofree char *dir = resolve(link), *name = g_path_get_basename(dir);
@@ -462,18 +462,17 @@ static void add_drbd(dev_t dev, struct ferry_deadline deadline, char disks[OWNER
 }
 
 static void list_drbd(const struct mount_info *mount, struct ferry_deadline deadline,
-		      char ret_disks[OWNER_DISKS_SIZE])
+		      GString *disks)
 {
 	g_autofree char *source = g_strcompress(mount->source);
 	struct stat st;
 
-	ret_disks[0] = '\0';
 	if (g_regex_match_simple(OPAQUE_PATTERN, mount->type, G_REGEX_RAW, 0))
-		owner_add_disk(ret_disks, "", "", OWNER_UNKNOWN_DISK);
+		owner_add_disk(disks, "", "", OWNER_UNKNOWN_DISK);
 	else if (major(mount->dev) != 0) /* its source may have been renamed since */
-		add_drbd(mount->dev, deadline, ret_disks);
+		add_drbd(mount->dev, deadline, disks);
 	else if (source[0] == '/' && stat(source, &st) == 0 && S_ISBLK(st.st_mode))
-		add_drbd(st.st_rdev, deadline, ret_disks);
+		add_drbd(st.st_rdev, deadline, disks);
 }
 
 /* An older replica of the file system MOUNT lacks the checkpoint too. */
@@ -497,7 +496,7 @@ int shares_note_drbd(struct container *ct, struct ferry_error *err)
 {
 	bool is_known = container_is_active(ct);
 	struct container_info info = ct->info;
-	char disks[OWNER_DISKS_SIZE];
+	g_autoptr(GString) disks = g_string_new(NULL);
 	g_autofree char *text = NULL;
 	g_auto(GStrv) lines = NULL;
 	struct mount_info mount;
@@ -512,19 +511,22 @@ int shares_note_drbd(struct container *ct, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EIO, NODE_MOUNT_INFO ": cannot read it");
 	lines = g_strsplit(text, "\n", 0);
 	for (char **line = lines; r == 0 && *line; line++) {
+		g_autoptr(GString) below = g_string_new(NULL);
+
 		if (!parse_mount_info(*line, &mount))
 			continue;
-		list_drbd(&mount, ct->deadline, disks);
-		if (!disks[0])
+		list_drbd(&mount, ct->deadline, below);
+		if (below->len == 0)
 			continue;
 		/* CT->info is from before its creation. */
 		if (!is_known)
 			r = ct->driver->query(ct, &info, err);
 		is_known = true;
 		if (r == 0 && has_files_on(info.writable_paths, &mount) &&
-		    !has_only_store(ct, &mount) && !strstr(ct->shared.disks, disks))
-			g_strlcat(ct->shared.disks, disks, sizeof ct->shared.disks);
+		    !has_only_store(ct, &mount) && !strstr(disks->str, below->str))
+			g_string_append(disks, below->str);
 	}
+	owner_fit_disks(disks->str, ct->shared.disks);
 	return r;
 }
 

@@ -3,7 +3,6 @@
 #include "lib/owner/by_disk.h"
 
 #include <glib.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/cluster/pacemaker.h"
@@ -12,14 +11,28 @@
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
 
-void owner_add_disk(char disks[OWNER_DISKS_SIZE], const char *pool, const char *server,
-		    const char *source)
+#define HASH_DIGITS 16
+
+void owner_add_disk(GString *disks, const char *pool, const char *server, const char *source)
 {
 	g_autofree char *name = g_strjoin("\n", pool, server, source, NULL);
 	g_autofree char *hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, name, -1);
-	const size_t len = strlen(disks);
 
-	snprintf(disks + len, OWNER_DISKS_SIZE - len, "%.16s ", hash);
+	hash[HASH_DIGITS] = '\0';
+	if (!strstr(disks->str, hash))
+		g_string_append_printf(disks, "%s ", hash);
+}
+
+void owner_fit_disks(const char *disks, char ret_disks[OWNER_DISKS_SIZE])
+{
+	const size_t entry = HASH_DIGITS + 1, room = (OWNER_DISKS_SIZE - 1) / entry * entry;
+	g_autoptr(GString) kept = g_string_new(disks);
+
+	if (kept->len > room) {
+		g_string_truncate(kept, room - entry);
+		owner_add_disk(kept, "", "", OWNER_UNKNOWN_DISK);
+	}
+	g_strlcpy(ret_disks, kept->str, OWNER_DISKS_SIZE);
 }
 
 /* Other nodes may have another resource with the same minor number. */
@@ -38,13 +51,13 @@ static GArray *find_on_volume(const xmlNode *records, const struct drbd_conf *co
 	g_autofree char *by_minor = g_strdup_printf("/dev/drbd%d", conf->minors[n]);
 	g_autofree char *by_res = g_strconcat(OWNER_DRBD_BY_RES, conf->resource, NULL);
 	g_autofree char *by_volume = g_strdup_printf("%s/%d", by_res, conf->volumes[n]);
-	char disks[OWNER_DISKS_SIZE] = "";
+	g_autoptr(GString) disks = g_string_new(NULL);
 
 	owner_add_disk(disks, "", "", by_minor);
 	owner_add_disk(disks, "", "", by_res);
 	owner_add_disk(disks, "", "", by_volume);
 	owner_add_disk(disks, "", "", OWNER_UNKNOWN_DISK);
-	return owner_cib_find_by_disks(records, disks);
+	return owner_cib_find_by_disks(records, disks->str);
 }
 
 static int revoke_on_volume(const struct drbd_conf *conf, unsigned int n,

@@ -2,6 +2,8 @@
 /* Owner records in the CIB, by their guests' disks. Nothing on such a disk leads to its record. */
 #pragma once
 
+#include <glib.h>
+
 #include "lib/drbd/conf.h"
 #include "lib/owner/record.h"
 #include "lib/util/deadline.h"
@@ -12,9 +14,11 @@
 /* Stands for storage, such as ZFS, that may be on any DRBD resource of its node. */
 #define OWNER_UNKNOWN_DISK "unknown"
 
-/* Append a disk to DISKS of struct owner_record, if it fits. POOL and SERVER may be "". */
-void owner_add_disk(char disks[OWNER_DISKS_SIZE], const char *pool, const char *server,
-		    const char *source);
+/* Append a disk's hash to DISKS, unless it is there already. POOL and SERVER may be "". */
+void owner_add_disk(GString *disks, const char *pool, const char *server, const char *source);
+
+/* Copy DISKS for a struct owner_record. OWNER_UNKNOWN_DISK stands for those that do not fit. */
+void owner_fit_disks(const char *disks, char ret_disks[OWNER_DISKS_SIZE]);
 
 /* The DRBD resource returns to older data: make the memory stale that was saved with the newer. */
 int owner_revoke_by_drbd(const struct drbd_conf *conf, struct ferry_deadline deadline,

@@ -189,10 +189,9 @@ int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *
 			       const xmlNode *records, struct ferry_error *err)
 {
 	g_autoptr(GArray) found = NULL;
-	char disks[OWNER_DISKS_SIZE];
+	g_autofree char *disks = vm_hash_disks(def);
 	int r = 0;
 
-	vm_hash_disks(def, disks);
 	found = owner_cib_find_by_disks(records, disks);
 	for (unsigned int i = 0; r == 0 && i < found->len; i++) {
 		const struct owner_record *owner = &g_array_index(found, struct owner_record, i);

@@ -17,7 +17,7 @@
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/vm.h"
 
-static void add_disk(char disks[OWNER_DISKS_SIZE], const struct domxml_disk *disk)
+static void add_disk(GString *disks, const struct domxml_disk *disk)
 {
 	g_autofree char *drbd = NULL;
 	struct stat st;
@@ -29,20 +29,23 @@ static void add_disk(char disks[OWNER_DISKS_SIZE], const struct domxml_disk *dis
 	owner_add_disk(disks, disk->pool, disk->server, drbd ? drbd : disk->source);
 }
 
-void vm_hash_disks(const struct domxml *def, char ret_disks[OWNER_DISKS_SIZE])
+char *vm_hash_disks(const struct domxml *def)
 {
-	ret_disks[0] = '\0';
+	GString *disks = g_string_new(NULL);
+
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
 		if (disk->source[0] && !disk->readonly && !disk->shareable && !disk->transient)
-			add_disk(ret_disks, disk);
+			add_disk(disks, disk);
+	return g_string_free(disks, FALSE);
 }
 
 /* The record's file is next to the first writable disk, if that is a file. */
 static void set_disks(const struct domxml *def, struct owner_shared *shared)
 {
+	g_autofree char *disks = vm_hash_disks(def);
 	unsigned int i = 0;
 
-	vm_hash_disks(def, shared->disks);
+	owner_fit_disks(disks, shared->disks);
 	shared->file[0] = '\0';
 	while (i < def->ndisks && (def->disks[i].readonly || def->disks[i].source[0] == '\0'))
 		i++;

@@ -116,8 +116,8 @@ int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
 /* Set VM->guest.shared in any case, and without libvirt. DEF is the guest's XML, or NULL. */
 void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def);
 
-/* The disks that only the guest of DEF writes to, as an owner record has them: the first 16. */
-void vm_hash_disks(const struct domxml *def, char ret_disks[OWNER_DISKS_SIZE]);
+/* The hashes of all disks that only the guest of DEF writes to. The caller frees the result. */
+char *vm_hash_disks(const struct domxml *def);
 
 /* The guest's owner record in the CIB, whichever record it uses now. */
 int vm_read_shared_owner(const struct vm_ctx *vm, bool *ret_found, struct owner_record *ret_owner,

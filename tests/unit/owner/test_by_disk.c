@@ -56,7 +56,8 @@ WRAP(int, owner_shared_revoke, const struct owner_record *owner, const char *nod
 	return 0;
 }
 
-static int count_revoked(const char *node, const char *disk)
+/* The guest has OTHERS disks before DISK. */
+static int count_revoked(const char *node, int others, const char *disk)
 {
 	static const struct drbd_conf conf = { .resource = "r0",
 					       .nhosts = 2,
@@ -64,11 +65,16 @@ static int count_revoked(const char *node, const char *disk)
 					       .nvolumes = 2,
 					       .volumes = { 0, 1 },
 					       .minors = { 10, 11 } };
+	g_autoptr(GString) disks = g_string_new(NULL);
 
 	strcpy(record.node, node);
-	record.disks[0] = '\0';
-	owner_add_disk(record.disks, "", "", "/dev/sda");
-	owner_add_disk(record.disks, "", "", disk);
+	for (int i = 0; i < others; i++) {
+		g_autofree char *other = g_strdup_printf("/dev/sda%d", i);
+
+		owner_add_disk(disks, "", "", other);
+	}
+	owner_add_disk(disks, "", "", disk);
+	owner_fit_disks(disks->str, record.disks);
 	revoked = 0;
 	assert_int_equal(owner_revoke_by_drbd(&conf, deadline_never(), NULL), 0);
 	return revoked;
@@ -76,18 +82,28 @@ static int count_revoked(const char *node, const char *disk)
 
 static void test_revoke_by_drbd(void **state)
 {
-	assert_int_equal(count_revoked("node1", "/dev/drbd11"), 1);
-	assert_int_equal(count_revoked("node1", "/dev/drbd/by-res/r0/1"), 1);
-	assert_int_equal(count_revoked("node2", "/dev/drbd/by-res/r0"), 1);
-	assert_int_equal(count_revoked("node1", OWNER_UNKNOWN_DISK), 1);
-	assert_int_equal(count_revoked("node1", "/dev/drbd1"), 0);
-	assert_int_equal(count_revoked("node3", "/dev/drbd11"), 0);
+	assert_int_equal(count_revoked("node1", 1, "/dev/drbd11"), 1);
+	assert_int_equal(count_revoked("node1", 1, "/dev/drbd/by-res/r0/1"), 1);
+	assert_int_equal(count_revoked("node2", 1, "/dev/drbd/by-res/r0"), 1);
+	assert_int_equal(count_revoked("node1", 1, OWNER_UNKNOWN_DISK), 1);
+	assert_int_equal(count_revoked("node1", 1, "/dev/drbd1"), 0);
+	assert_int_equal(count_revoked("node3", 1, "/dev/drbd11"), 0);
+}
+
+static void test_too_many_disks(void **state)
+{
+	assert_int_equal(count_revoked("node1", 15, "/dev/drbd11"), 1);
+	assert_int_equal(count_revoked("node1", 16, "/dev/drbd11"), 1);
+	assert_int_equal(count_revoked("node1", 15, "/dev/drbd1"), 0);
+	/* A disk that is named twice takes no more room. */
+	assert_int_equal(count_revoked("node1", 16, "/dev/sda0"), 0);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_revoke_by_drbd),
+		cmocka_unit_test(test_too_many_disks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
