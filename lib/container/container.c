@@ -887,9 +887,7 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 		r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;
-	r = shares_note_drbd(ct, err);
-	if (r < 0)
-		return r;
+	shares_note_drbd(ct);
 	guest = get_guest(ct);
 	r = owner_register(&store, &guest, err);
 	if (r == 0)
@@ -1008,9 +1006,7 @@ int container_resume(struct container *ct, bool no_boot, struct ferry_error *err
 		if (r < 0)
 			return r;
 	}
-	r = shares_note_drbd(ct, err);
-	if (r < 0)
-		return r;
+	shares_note_drbd(ct);
 	guest = get_guest(ct);
 	r = owner_resume(&store, &guest, &policy, NULL, err);
 	if (r == 0)

@@ -28,6 +28,7 @@
 #define TEMPLATE_XPATH "//template[@id='" TEMPLATE_ID "']"
 
 #define REMEMBER_TIMEOUT_MS 10000
+#define FIND_DRBD_TIMEOUT_MS 10000
 
 #define FSTAB "/etc/fstab"
 #define NODE_MOUNTS "/proc/self/mounts"
@@ -394,21 +395,15 @@ static uint64_t get_mount_id(const char *path)
 		       : 0;
 }
 
-/* Whether one of PATHS, which are lines, may have files on MOUNT. */
-static bool has_files_on(const char *paths, const struct mount_info *mount)
+/* Whether one of the resolved PATHS, which are on the mounts IDS, may have files on MOUNT. */
+static bool has_files_on(char *const paths[], const uint64_t ids[], const struct mount_info *mount)
 {
-	g_auto(GStrv) list = g_strsplit(paths, "\n", 0);
 	g_autofree char *dir = g_strcompress(mount->dir);
 
-	for (char **path = list; *path; path++) {
-		g_autofree char *real = NULL;
-		uint64_t id;
-
-		if (!**path)
-			continue;
-		real = resolve(*path);
-		id = get_mount_id(real);
-		if (id == mount->id || path_below(dir, real) || (id == 0 && overlap(real, dir)))
+	for (size_t i = 0; paths[i]; i++) {
+		if (ids[i] == mount->id || path_below(dir, paths[i]))
+			return true;
+		if (ids[i] == 0 && (strcmp(paths[i], dir) == 0 || path_below(paths[i], dir)))
 			return true;
 	}
 	return false;
@@ -492,42 +487,66 @@ static bool has_only_store(const struct container *ct, const struct mount_info *
 	       stat(ct->opts->store, &store) == 0 && store.st_dev == mounted.st_dev;
 }
 
-int shares_note_drbd(struct container *ct, struct ferry_error *err)
+/* Add the DRBD devices below VOLUMES, which are lines. This hangs if one is on a dead share. */
+static int add_volumes(const struct container *ct, const char *volumes, GString *disks,
+		       struct ferry_error *err)
 {
-	bool is_known = container_is_active(ct);
-	struct container_info info = ct->info;
-	g_autoptr(GString) disks = g_string_new(NULL);
+	g_auto(GStrv) paths = g_strsplit(volumes, "\n", 0), lines = NULL;
+	g_autofree uint64_t *ids = g_new(uint64_t, g_strv_length(paths));
 	g_autofree char *text = NULL;
-	g_auto(GStrv) lines = NULL;
 	struct mount_info mount;
-	int r = 0;
 
-	if (ct->state.dumped || ct->state.dumping) {
-		memcpy(ct->shared.disks, ct->state.format.disks, sizeof ct->shared.disks);
-		return 0;
+	for (size_t i = 0; paths[i]; i++) {
+		g_autofree char *given = paths[i];
+
+		paths[i] = resolve(given);
+		ids[i] = get_mount_id(paths[i]);
 	}
-	ct->shared.disks[0] = '\0';
 	if (!g_file_get_contents(NODE_MOUNT_INFO, &text, NULL, NULL))
 		return error_set(err, OCF_ERR_GENERIC, EIO, NODE_MOUNT_INFO ": cannot read it");
 	lines = g_strsplit(text, "\n", 0);
-	for (char **line = lines; r == 0 && *line; line++) {
-		g_autoptr(GString) below = g_string_new(NULL);
+	for (char **line = lines; *line; line++)
+		if (parse_mount_info(*line, &mount) && has_files_on(paths, ids, &mount) &&
+		    !has_only_store(ct, &mount))
+			list_drbd(&mount, ct->deadline, disks);
+	return 0;
+}
 
-		if (!parse_mount_info(*line, &mount))
-			continue;
-		list_drbd(&mount, ct->deadline, below);
-		if (below->len == 0)
-			continue;
-		/* CT->info is from before its creation. */
-		if (!is_known)
-			r = ct->driver->query(ct, &info, err);
-		is_known = true;
-		if (r == 0 && has_files_on(info.writable_paths, &mount) &&
-		    !has_only_store(ct, &mount) && !strstr(disks->str, below->str))
-			g_string_append(disks, below->str);
+static int find_drbd(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct container *ct = arg;
+	struct container_info info = ct->info;
+	g_autoptr(GString) disks = g_string_new(NULL);
+	/* Unless it runs, CT->info is from before its creation. */
+	int r = container_is_active(ct) ? 0 : ct->driver->query(ct, &info, err);
+
+	if (r < 0)
+		return r;
+	r = add_volumes(ct, info.writable_paths, disks, err);
+	if (r < 0)
+		return r;
+	owner_fit_disks(disks->str, reply);
+	return 0;
+}
+
+void shares_note_drbd(struct container *ct)
+{
+	const struct ferry_deadline deadline =
+		deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX), FIND_DRBD_TIMEOUT_MS);
+	struct ferry_error err = FERRY_ERROR_INIT;
+	g_autoptr(GString) unknown = g_string_new(NULL);
+
+	if (ct->state.dumped || ct->state.dumping) {
+		memcpy(ct->shared.disks, ct->state.format.disks, sizeof ct->shared.disks);
+		return;
 	}
-	owner_fit_disks(disks->str, ct->shared.disks);
-	return r;
+	if (bounded("looking for its disks", find_drbd, ct, ct->shared.disks,
+		    sizeof ct->shared.disks, deadline, &err) == 0)
+		return;
+	log_warning("%s: its volumes count as being on any DRBD resource: %s", ct->opts->name,
+		    err.text);
+	owner_add_disk(unknown, "", "", OWNER_UNKNOWN_DISK);
+	owner_fit_disks(unknown->str, ct->shared.disks);
 }
 
 int shares_check_kept(const struct dump_format *format, struct ferry_error *err)

@@ -34,5 +34,6 @@ int shares_check_added(const struct dump_format *format, struct ferry_error *err
 /*
  * Before a claim: have the owner record name the DRBD devices of its volumes. By those,
  * "ferry-fence outdate-peer" finds a checkpoint that may be newer than the remaining replica.
+ * If they cannot be found in time, the record gets OWNER_UNKNOWN_DISK.
  */
-int shares_note_drbd(struct container *ct, struct ferry_error *err);
+void shares_note_drbd(struct container *ct);

@@ -169,7 +169,11 @@ tests_unit_vm_test_restore_LDFLAGS = $(call wrap, \
 	virt_restore_begin virt_restore_write virt_restore_end store_io_read mincore \
 	ferryd_run_locate ferryd_run_fetch guest_read_owner)
 
-UNIT_TESTS += tests/unit/container/test_parsers
+UNIT_TESTS += \
+	tests/unit/container/test_parsers \
+	tests/unit/container/test_shares
+tests_unit_container_test_shares_LDFLAGS = $(call wrap, \
+	g_file_get_contents statx)
 
 UNIT_TESTS += \
 	tests/unit/colo/test_domain \

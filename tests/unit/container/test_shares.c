@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which disks a container's owner record gets if its volumes cannot be examined. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/container/shares.h"
+#include "lib/owner/by_disk.h"
+#include "tests/unit/wrap.h"
+
+#define OVERLAY "2 9 0:2 / /other rw - overlay overlay rw\n"
+#define SHARE "1 9 0:1 / /volume rw - nfs server:/ rw\n"
+
+static const char *mount_info; /* NULL if it cannot be read */
+
+WRAP(gboolean, g_file_get_contents, const char *file, char **ret_text, gsize *len, GError **error)
+{
+	*ret_text = g_str_has_suffix(file, "/mountinfo") ? g_strdup(mount_info) : NULL;
+	return *ret_text != NULL;
+}
+
+WRAP(int, statx, int dir, const char *path, int flags, unsigned int mask, struct statx *st)
+{
+	if (strcmp(path, "/volume/dead") == 0)
+		sleep(20);
+	*st = (struct statx){ .stx_mask = STATX_MNT_ID, .stx_mnt_id = 1 };
+	return 0;
+}
+
+/* DISK is NULL for none. */
+static void assert_disk(const char *mounts, const char *volume, const char *disk)
+{
+	const struct container_opts opts = { .name = "redis", .checkpoint_peers = "node2" };
+	struct container ct = { .opts = &opts, .deadline = deadline_in(6000) };
+	g_autoptr(GString) expected = g_string_new(NULL);
+
+	mount_info = mounts;
+	ct.info.status = CONTAINER_RUNNING;
+	g_strlcpy(ct.info.writable_paths, volume, sizeof ct.info.writable_paths);
+	shares_note_drbd(&ct);
+	if (disk)
+		owner_add_disk(expected, "", "", disk);
+	assert_string_equal(ct.shared.disks, expected->str);
+}
+
+static void test_dead_share(void **state)
+{
+	assert_disk(SHARE OVERLAY, "/volume/alive", NULL);
+	assert_disk(SHARE OVERLAY, "/volume/dead", OWNER_UNKNOWN_DISK);
+}
+
+static void test_no_mount_table(void **state)
+{
+	assert_disk(NULL, "/volume", OWNER_UNKNOWN_DISK);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_dead_share),
+		cmocka_unit_test(test_no_mount_table),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
