@@ -409,7 +409,7 @@ static bool has_files_on(char *const paths[], const uint64_t ids[], const struct
 	return false;
 }
 
-/* 0 if the block device DIR in sysfs has no number. */
+/* The number of the block device DIR in sysfs. After an error it is 0, which sysfs lacks. */
 static dev_t read_device_number(const char *dir)
 {
 	g_autofree char *file = g_build_filename(dir, "dev", NULL), *text = NULL;
@@ -421,16 +421,32 @@ static dev_t read_device_number(const char *dir)
 	return makedev(high, low);
 }
 
+/* The devices below the whole disk DIR in sysfs, or NULL if unknown. The caller frees them. */
+static char **list_slaves(const char *dir)
+{
+	g_autofree char *below = g_build_filename(dir, "slaves", NULL);
+	g_autoptr(GDir) listing = g_dir_open(below, 0, NULL);
+	g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
+	const char *name;
+
+	if (!listing)
+		return NULL;
+	for (errno = 0; (name = g_dir_read_name(listing)); errno = 0)
+		g_ptr_array_add(paths, g_build_filename(below, name, NULL));
+	if (errno != 0)
+		return NULL;
+	g_ptr_array_add(paths, NULL);
+	return g_strdupv((char **)paths->pdata);
+}
+
 /* Add the DRBD devices that the block device DEV is or stands on, as with LVM or LUKS. */
 static void add_drbd(dev_t dev, struct ferry_deadline deadline, GString *disks)
 {
 	g_autofree char *link = g_strdup_printf("/sys/dev/block/%u:%u", major(dev), minor(dev));
 	g_autofree char *dir = resolve(link), *name = g_path_get_basename(dir);
 	g_autofree char *partition = g_build_filename(dir, "partition", NULL);
-	g_autofree char *below = g_build_filename(dir, "slaves", NULL), *source = NULL;
-	g_autoptr(GDir) slaves = NULL;
+	g_autofree char *source = NULL;
 	char resource[NAME_SIZE];
-	const char *slave;
 
 	if (major(dev) == DRBD_BLOCK_MAJOR) {
 		/* Another host may have another minor number. */
@@ -447,12 +463,12 @@ static void add_drbd(dev_t dev, struct ferry_deadline deadline, GString *disks)
 
 		add_drbd(read_device_number(whole), deadline, disks);
 	} else {
-		slaves = g_dir_open(below, 0, NULL);
-	}
-	while (slaves && (slave = g_dir_read_name(slaves))) {
-		g_autofree char *path = g_build_filename(below, slave, NULL);
+		g_auto(GStrv) slaves = list_slaves(dir);
 
-		add_drbd(read_device_number(path), deadline, disks);
+		if (!slaves)
+			owner_add_disk(disks, "", "", OWNER_UNKNOWN_DISK);
+		for (size_t i = 0; slaves && slaves[i]; i++)
+			add_drbd(read_device_number(slaves[i]), deadline, disks);
 	}
 }
 

@@ -60,11 +60,17 @@ static void test_no_mount_table(void **state)
 	assert_disk(NULL, "/volume", OWNER_UNKNOWN_DISK);
 }
 
+static void test_not_in_sysfs(void **state)
+{
+	assert_disk("1 9 4095:1 / /volume rw - ext4 /dev/gone rw\n", "/volume", OWNER_UNKNOWN_DISK);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_dead_share),
 		cmocka_unit_test(test_no_mount_table),
+		cmocka_unit_test(test_not_in_sysfs),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
