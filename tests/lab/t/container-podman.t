@@ -80,8 +80,8 @@ for action in monitor stop; do
 	is "started by hand: its volume is kept" "$(on node1 'podman volume prune -f' | wc -l)" 1
 done
 
-use_podman "$net --restart=always"
-by_hand --restart=always
+use_podman "$net --restart=always --pids-limit=777"
+by_hand --restart=always --pids-limit=777
 client_start
 does "adopted: monitor" node1 monitor CRM_meta_interval=10000
 is "adopted: podman will not restart it" \
@@ -89,6 +89,8 @@ is "adopted: podman will not restart it" \
 does "adopted: stop" node1 stop on_full=fail
 does "adopted: start" node1 start
 ok "adopted: the connection and all keys survive" client_continues
+is "adopted: podman still knows its resource limits" \
+	"$(on node1 'podman inspect --format "{{.HostConfig.PidsLimit}}" redis')" 777
 
 # podman writes its export after the dump has ended the container.
 on node1 'podman exec redis busybox dd if=/dev/zero of=/big bs=1M count=40 &&
