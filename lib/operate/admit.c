@@ -28,6 +28,12 @@
 /* The second of those calls looks like any other start, so the first leaves this for it. */
 static const struct statefile arrival = { STATEFILE_RUN "/arrival", "", domain_name_valid };
 
+/*
+ * The hook keeps this from before it runs ferry admit until the domain runs or has failed to. It is
+ * a link to libvirtd in /proc, and so does not count after a crash.
+ */
+static const struct statefile starting = { STATEFILE_RUN "/starting", "", domain_name_valid };
+
 /* The administrator holds this lock to vouch for a start that the cluster cannot judge. */
 static const struct statefile manual_lock = { STATEFILE_LOCK, ".manual", domain_name_valid };
 
@@ -129,15 +135,18 @@ static int report_absence(struct json_object *args, struct json_object *reply,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char domain[NAME_SIZE];
+	bool announced;
 	pid_t pid;
 
 	(void)deadline;
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
 		return -EINVAL;
+	/* In this order, because the instance appears before its announcement ends. */
+	announced = statefile_exists(&starting, domain);
 	pid = virt_find_instance(domain, NULL);
 	if (pid < 0)
 		return virt_find_error(pid, err);
-	json_add(reply, "absent", json_object_new_boolean(pid == 0));
+	json_add(reply, "absent", json_object_new_boolean(!announced && pid == 0));
 	return 0;
 }
 
@@ -145,7 +154,8 @@ const struct node_op admit_op_absent = { "admit-absent", report_absence };
 
 /*
  * Pacemaker does not see what is done with an unmanaged guest, so ask the nodes. One on which it
- * has been shut down may still run the guest.
+ * has been shut down may still run the guest. Each node announces its start before it asks, so of
+ * two that start the guest at once, at least one sees the other.
  */
 static int check_absent_elsewhere(const struct view *view, const struct managed_guest *guest,
 				  const char *domain, struct ferry_error *err)
@@ -172,6 +182,8 @@ static int check_absent_elsewhere(const struct view *view, const struct managed_
 						 results[i].node);
 		json_object_put(results[i].reply);
 	}
+	if (!advice && !statefile_exists(&starting, domain))
+		advice = g_strdup("update Ferry's hook, or let it write to " STATEFILE_RUN);
 	return advice ? check_manual_lock(domain, advice, err) : 0;
 }
 

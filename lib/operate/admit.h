@@ -20,5 +20,5 @@
 int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline deadline,
 		 struct ferry_error *err);
 
-/* Replies "absent": whether it is proved that "domain" does not run on this node. */
+/* Replies "absent": whether it is proved that "domain" neither runs nor starts on this node. */
 extern const struct node_op admit_op_absent;

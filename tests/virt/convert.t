@@ -700,12 +700,24 @@ crm_resource -r vm19 --meta -d maintenance >/dev/null
 is "if no node has started it, the migration goes on" "$(commit)" committed
 cibadmin -D -o nodes -X '<node id="2"/>'
 
-# stray DOMAIN: what the hook says to its start by hand. For ssh, node2 is this host.
+# stray DOMAIN: what the hook says to its start by hand. For ssh, node2 is this host, but
+# with /run/node2 as its /run/ferry.
 stray() { domain_xml "$1" | "$builddir/ferry" admit >"$tmp/output" 2>&1; }
-printf '#!/bin/sh\n[ ! -e %s ] && exec %s node\n' "$tmp/lost" "$builddir/ferry" |
-	install /dev/stdin /usr/bin/ssh
+install /dev/stdin /usr/bin/ssh <<EOF
+#!/bin/sh
+[ ! -e $tmp/lost ] &&
+	exec unshare -m sh -c 'mount --bind /run/node2 /run/ferry && exec $builddir/ferry node'
+EOF
+mkdir -p /run/ferry/starting /run/node2/starting
 cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
 domain_xml vm19 >/etc/ferry/vm19.xml
+stray vm19
+expect_output "a start that other nodes cannot see is refused" "let it write to /run/ferry"
+ln -s /proc/$$ /run/ferry/starting/vm19
+ln -s /proc/$$ /run/node2/starting/vm19
+stray vm19
+expect_output "and so is one that another node has announced too" "stop it on node2"
+ln -sfT /proc/0 /run/node2/starting/vm19
 check "the hook admits an unmanaged guest that runs nowhere" stray vm19
 flock /run/ferry/lock/vm19.start virsh -q create /etc/ferry/vm19.xml >/dev/null
 stray vm19

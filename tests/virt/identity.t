@@ -451,6 +451,7 @@ expect_output "a migration by hand is refused" "use: ferry migrate hooked"
 virsh -q save hooked "$tmp/saved" >/dev/null
 check "a restore is refused on the guest's own node" refused restore "$tmp/saved"
 check "and so is a start" refused start hooked
+is "which is then no longer announced" "$(ls /run/ferry/starting 2>&1)" ""
 mark="<f:mark xmlns:f='urn:ferry:mark:1' state='reserved' epoch='0'/>"
 sed "s,<devices>,<metadata>$mark</metadata>&," "$xml" >"$tmp/dump.xml"
 hook() { /etc/libvirt/hooks/qemu hooked "$1" begin - <"$tmp/dump.xml"; }
