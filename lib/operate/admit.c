@@ -20,6 +20,7 @@
 #include "lib/virt/virt.h"
 #include "lib/vm/config.h"
 #include "lib/vm/migration_file.h"
+#include "lib/vm/reboot.h"
 
 #define REVOKE_TIMEOUT_MS 60000
 #define ASK_TIMEOUT_MS 30000
@@ -142,7 +143,7 @@ static int report_absence(struct json_object *args, struct json_object *reply,
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
 		return -EINVAL;
 	/* In this order, because the instance appears before its announcement ends. */
-	announced = statefile_exists(&starting, domain);
+	announced = statefile_exists(&starting, domain) || vm_reboot_is_possible(domain);
 	pid = virt_find_instance(domain, NULL);
 	if (pid < 0)
 		return virt_find_error(pid, err);

@@ -13,7 +13,7 @@
 #include "lib/vm/config_file.h"
 #include "lib/vm/managed_save.h"
 
-/* agents/host/libxl-hook.in writes it. */
+/* agents/host/libxl-hook.in links it to the thread of libvirtd that may reboot the domain. */
 static const struct statefile ended = { STATEFILE_RUN "/ended", "", domain_name_valid };
 
 static bool has_disk(const struct domxml *def, const struct domxml_disk *disk)
@@ -84,6 +84,15 @@ int vm_reboot_prepare(const struct vm_ctx *vm, struct ferry_error *err)
 		return 0;
 	r = vm_managed_save_rename(vm->dom, &vm->info, err);
 	return r < 0 || !vm->opts->config ? r : replace_definition(vm, err);
+}
+
+bool vm_reboot_is_possible(const char *domain)
+{
+	const struct statefile status = { hypervisor_get()->status_dir, ".xml", domain_name_valid };
+
+	/* In this order: libvirt ends the instance, calls the hook, and then removes its file. */
+	return !hypervisor_has(HYPERVISOR_RESET) &&
+	       (statefile_exists(&status, domain) || statefile_exists(&ended, domain));
 }
 
 void vm_reboot_forbid(const struct vm_ctx *vm)

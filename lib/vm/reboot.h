@@ -13,5 +13,8 @@
  */
 int vm_reboot_prepare(const struct vm_ctx *vm, struct ferry_error *err);
 
+/* Whether libvirt may yet reboot DOMAIN on this node, even if it has no instance at the moment. */
+bool vm_reboot_is_possible(const char *domain);
+
 /* For a guest that has been stopped: libvirt's hook must not take its next start for a reboot. */
 void vm_reboot_forbid(const struct vm_ctx *vm);

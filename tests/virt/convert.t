@@ -727,9 +727,22 @@ domain_xml vm19 | sed "s/<domain type='[a-z]*'/<domain type='xen'/" |
 	"$builddir/ferry" admit >"$tmp/output" 2>&1
 expect_output "not even after a failed migration with Xen" "stop it on node2"
 virsh -q destroy vm19 >/dev/null
+# For a moment this is a dom0 without guests.
+mount -t tmpfs none /sys
+mkdir -p /sys/hypervisor/properties /run/libvirt/libxl /run/node2/ended
+echo 800 >/sys/hypervisor/properties/features
+printf '#!/bin/sh\nhead -n 2 %s\n' "$srcdir/tests/fixtures/xen/list-4.17.txt" |
+	install /dev/stdin /usr/sbin/xl
+for file in /run/libvirt/libxl/vm19.xml /run/node2/ended/vm19; do
+	touch $file && stray vm19
+	expect_output "nor while Xen reboots it there, with $file" "stop it on node2"
+	rm $file
+done
+check "but after its poweroff" stray vm19
+umount /sys
 touch "$tmp/lost"
 stray vm19
-expect_output "or may have been" "make node2 answer"
+expect_output "it refuses if a node does not answer" "make node2 answer"
 check "unless the administrator vouches for it" \
 	flock /run/ferry/lock/vm19.manual "$builddir/ferry" admit </etc/ferry/vm19.xml
 printf '#!/bin/sh\nexec sleep 600\n' | install /dev/stdin /usr/bin/ssh

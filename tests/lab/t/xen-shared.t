@@ -94,4 +94,16 @@ ok "the guest stops" stop_vm vm2
 ok "by powering off" no traced "$since" "ferry-vm stop destroyed"
 none "no node has the domain" xen_nodes vm2
 none "nothing has failed" failures
+
+# --- in maintenance, a reboot asks no other node, but a start right after the end does
+admin 'crm_attribute -n maintenance-mode -v true' && wait_cluster_idle 180
+boots_by() {
+	nonce=$(witness_now san | cut -d' ' -f1)
+	on -t 300 "$to" "virsh $1 vm2" && wait_until "a boot" 300 witness_rebooted san "$nonce"
+}
+ok "an unmanaged guest is started by hand" boots_by start
+on "$at" 'mkdir -p /run/ferry/starting && ln -sfT /proc/1 /run/ferry/starting/vm2'
+ok "it reboots while $at tries to start it" boots_by reboot
+ok "virsh destroy and start are no reboot" on -t 300 "$to" \
+	"virsh -q destroy vm2 && virsh start vm2 2>&1 | grep 'stop it on $at'"
 test_end
