@@ -6,12 +6,22 @@
 
 #include <crm/stonith-ng.h>
 #include <errno.h>
+#include <glib.h>
 
+#include "lib/util/dynlib.h"
 #include "lib/util/ocf.h"
 
 #define CALL_TIMEOUT_S 30
 /* As in stonith_admin. A device's pcmk_*_timeout overrides it. */
 #define FENCE_TIMEOUT_S 120
+
+#define FUNCTIONS(X) X(pcmk_legacy2rc) X(pcmk_rc_str) X(stonith_api_new) X(stonith_history_free)
+
+static struct {
+	FUNCTIONS(DYNLIB_MEMBER)
+} api;
+
+static const struct dynlib_symbol symbols[] = { FUNCTIONS(DYNLIB_SYMBOL) };
 
 static stonith_t *fencer;
 
@@ -20,15 +30,19 @@ static int check_legacy_rc(int rc, const char *action, struct ferry_error *err)
 	if (rc >= 0)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EIO, "cannot %s: %s", action,
-			 pcmk_rc_str(pcmk_legacy2rc(rc)));
+			 api.pcmk_rc_str(api.pcmk_legacy2rc(rc)));
 }
 
 static int connect_fencer(struct ferry_error *err)
 {
+	const int r = dynlib_load(SONAME_STONITHD, "the Pacemaker version that Ferry was built for",
+				  symbols, G_N_ELEMENTS(symbols), err);
 	int rc = pcmk_ok;
 
+	if (r < 0)
+		return r;
 	if (!fencer)
-		fencer = stonith_api_new();
+		fencer = api.stonith_api_new();
 	if (!fencer)
 		rc = -ENOMEM;
 	else if (fencer->state == stonith_disconnected)
@@ -52,7 +66,7 @@ int fencer_get_history(const char *node, struct fencer_history *ret_history,
 		if (op->state == st_done && g_strcmp0(op->action, "on") != 0)
 			ret_history->has_succeeded = true;
 	}
-	stonith_history_free(history);
+	api.stonith_history_free(history);
 	return check_legacy_rc(rc, "read the fencing history", err);
 }
 

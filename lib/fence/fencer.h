@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Pacemaker's fencer, through libstonithd, which only ferry-fence links.
+ * Pacemaker's fencer, through libstonithd, which is loaded on first use.
  *
  * Call these functions in a short-lived child (lib/util/bounded.h): the library can block or abort,
- * and the connection lasts until the process exits. Both return 0 or -EIO.
+ * and the connection lasts until the process exits. Both return 0 or -errno.
  * Source: <crm/stonith-ng.h>.
  */
 #pragma once
