@@ -107,7 +107,9 @@ libferry_a_SOURCES += \
 	lib/fence/fencer.c \
 	lib/fence/fencer.h \
 	lib/fence/file.c \
-	lib/fence/file.h
+	lib/fence/file.h \
+	lib/fence/peer.c \
+	lib/fence/peer.h
 
 libferry_a_SOURCES += \
 	lib/owner/by_disk.c \

@@ -11,10 +11,9 @@
 
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/cpg.h"
-#include "lib/cluster/pacemaker.h"
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor_priv.h"
-#include "lib/fence/cib.h"
+#include "lib/fence/peer.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
@@ -279,17 +278,8 @@ static void on_message(void *arg, uint32_t nodeid, uint32_t pid, const char *tex
 /* A node that Pacemaker lets start the resource again is probed first: see colo_probe_write(). */
 static bool peer_is_stopped(const struct colo_opts *opts)
 {
-	struct fence_resource resource = { 0 };
-	struct fence_facts facts = { 0 };
-	xml_autodoc xmlDoc *cib = NULL;
-
-	if (!opts->instance ||
-	    pacemaker_query(NULL, NULL, deadline_in(CLUSTER_TIMEOUT_MS), &cib, NULL) < 0 || !cib)
-		return false;
-	g_strlcpy(resource.primitive, opts->instance, sizeof resource.primitive);
-	fence_cib_facts(xmlDocGetRootElement(cib), &resource, opts->node, opts->peer, &facts);
-	return facts.node == FENCE_NODE_DOWN ||
-	       (facts.node == FENCE_NODE_MEMBER && facts.role == FENCE_ROLE_STOPPED);
+	return opts->instance &&
+	       fence_peer_is_stopped(opts->instance, opts->peer, deadline_in(CLUSTER_TIMEOUT_MS));
 }
 
 static bool waits_for_fencing(const struct supervisor *sv)

@@ -9,12 +9,12 @@
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/cluster/quorum.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/ban.h"
 #include "lib/fence/cib.h"
 #include "lib/fence/fencer.h"
 #include "lib/fence/file.h"
+#include "lib/fence/peer.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
@@ -138,9 +138,7 @@ static const struct drbd_peer *find_connection(const struct drbd_state *state, i
 
 static bool is_quorate(const struct view *view)
 {
-	bool quorate = false;
-
-	return quorum_query(&quorate, NULL) == 0 && fence_cib_quorate(view->cib, quorate);
+	return fence_is_quorate(view->cib);
 }
 
 static bool is_in_use(const struct drbd_state *state)
@@ -190,9 +188,7 @@ static int64_t grace_ms(const struct view *view)
 static int gather_facts(const struct view *view, struct progress *progress,
 			struct fence_facts *facts, struct ferry_error *err)
 {
-	const bool is_known = fence_cib_has_history(view->cib, view->peer);
-	struct fencer_history history = { .is_pending = false };
-	int r = 0;
+	int r;
 
 	*facts = (struct fence_facts){ .local = fence_local_state(&view->drbd) };
 	if (facts->local == FENCE_CONSISTENT &&
@@ -203,13 +199,7 @@ static int gather_facts(const struct view *view, struct progress *progress,
 		facts->flags |= FENCE_NO_QUORUM;
 	if (facts->node == FENCE_NODE_MEMBER)
 		query_peer(view, progress, facts);
-	if (facts->node == FENCE_NODE_LOST || (facts->node == FENCE_NODE_DOWN && !is_known))
-		r = fencer_get_history(view->peer, &history, err);
-	/* In the CIB, a node that this cluster has never probed looks as if it were fenced. */
-	if (facts->node == FENCE_NODE_DOWN && !is_known && !history.has_succeeded)
-		facts->node = FENCE_NODE_LOST;
-	if (facts->node == FENCE_NODE_LOST && history.is_pending)
-		facts->flags |= FENCE_PENDING;
+	r = fence_apply_history(view->cib, view->peer, facts, err);
 
 	if (facts->node != FENCE_NODE_LOST || (facts->flags & (FENCE_PENDING | FENCE_NO_QUORUM)))
 		progress->grace = deadline_never();

@@ -48,7 +48,10 @@ UNIT_TESTS += \
 	tests/unit/drbd/test_upgrade
 
 UNIT_TESTS += \
-	tests/unit/fence/test_fence
+	tests/unit/fence/test_fence \
+	tests/unit/fence/test_peer
+tests_unit_fence_test_peer_LDFLAGS = $(call wrap, \
+	pacemaker_query quorum_query fencer_get_history)
 
 UNIT_TESTS += \
 	tests/unit/owner/test_by_disk \

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* When a COLO primary may believe a CIB that shows its peer as down. */
+#include <errno.h>
+#include <glib.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/cluster/pacemaker.h"
+#include "lib/cluster/quorum.h"
+#include "lib/fence/fencer.h"
+#include "lib/fence/peer.h"
+#include "lib/util/xml.h"
+#include "tests/unit/wrap.h"
+
+enum { QUORATE = 1, FENCED = 2, PROBED = 4, NO_FENCER = 8 };
+
+static unsigned int cluster;
+
+WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
+     xmlDoc **ret_doc, struct ferry_error *err)
+{
+	g_autofree char *xml =
+		g_strdup_printf("<cib have-quorum='1'><status><node_state uname='node2' "
+				"in_ccm='false' expected='down'><lrm><lrm_resources>%s"
+				"</lrm_resources></lrm></node_state></status></cib>",
+				cluster & PROBED ? "<lrm_resource id='fence'/>" : "");
+
+	return xml_read_doc(xml, strlen(xml), INT_MAX, "CIB", ret_doc, err);
+}
+
+WRAP(int, quorum_query, bool *ret_quorate, struct ferry_error *err)
+{
+	*ret_quorate = cluster & QUORATE;
+	return 0;
+}
+
+WRAP(int, fencer_get_history, const char *node, struct fencer_history *ret_history,
+     struct ferry_error *err)
+{
+	ret_history->has_succeeded = cluster & FENCED;
+	return cluster & NO_FENCER ? -EIO : 0;
+}
+
+static bool is_stopped(unsigned int flags)
+{
+	cluster = flags;
+	return fence_peer_is_stopped("vm1", "node2", deadline_never());
+}
+
+static void test_quorum(void **state)
+{
+	assert_true(is_stopped(QUORATE | PROBED));
+	assert_false(is_stopped(PROBED));
+	assert_false(is_stopped(FENCED));
+}
+
+static void test_history(void **state)
+{
+	assert_true(is_stopped(QUORATE | FENCED));
+	assert_false(is_stopped(QUORATE));
+	assert_false(is_stopped(QUORATE | NO_FENCER));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_quorum),
+		cmocka_unit_test(test_history),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
