@@ -98,6 +98,32 @@ char *sharing_identify_device(const char *dir)
 	return g_string_free(text, FALSE);
 }
 
+/* One disk can have a WWID of each kind, as when it is exported by both iSCSI and NVMe. */
+static bool wwids_differ(const char *a, const char *b)
+{
+	return strncmp(a, b, strcspn(a, ".")) == 0 && strcmp(a, b) != 0;
+}
+
+enum sharing sharing_compare_devices(const char *ours, const char *theirs)
+{
+	g_auto(GStrv) our_ids = g_strsplit(ours, ";", 0), their_ids = g_strsplit(theirs, ";", 0);
+	enum sharing found = SHARING_UNKNOWN;
+
+	if (ours[0] && strcmp(ours, theirs) == 0)
+		return SHARING_PROVED;
+	/* Only WWIDs tell disks apart: one host may reach the same blocks through multipath. */
+	for (char **a = our_ids; *a; a++) {
+		for (char **b = their_ids; *b; b++) {
+			if (!is_unique(*a) || !is_unique(*b))
+				continue;
+			if (!wwids_differ(*a, *b))
+				return SHARING_UNKNOWN;
+			found = SHARING_DISPROVED;
+		}
+	}
+	return found;
+}
+
 /* NULL unless PATH is a block device. */
 static char *identify_path(const char *path)
 {
@@ -196,8 +222,8 @@ static enum sharing check_path(struct json_object *offer)
 		return SHARING_PROVED;
 	if (json_get_bool(offer, "is_absent") || is_absent(path))
 		return SHARING_ABSENT;
-	if (device && device[0] && offered[0])
-		return strcmp(device, offered) == 0 ? SHARING_PROVED : SHARING_DISPROVED;
+	if (device)
+		return sharing_compare_devices(device, offered);
 	return marker && is_absent(marker) ? SHARING_DISPROVED : SHARING_UNKNOWN;
 }
 

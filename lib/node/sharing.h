@@ -46,6 +46,9 @@ void sharing_end(struct json_object *offer);
 /* The evidence for the block device whose directory in sysfs is DIR, or "". The caller frees it. */
 char *sharing_identify_device(const char *dir);
 
+/* What that evidence from two hosts proves. */
+enum sharing sharing_compare_devices(const char *ours, const char *theirs);
+
 /* A guest that is to run on several nodes of this cluster. All members are borrowed. */
 struct sharing_request {
 	const char *xml;

@@ -52,6 +52,19 @@ static void test_devices(void **state)
 	io_remove_tree(lv);
 }
 
+static void test_compare(void **state)
+{
+	(void)state;
+	assert_int_equal(sharing_compare_devices("naa.1;", "naa.1;"), SHARING_PROVED);
+	assert_int_equal(sharing_compare_devices("LVM-a;naa.1;", "LVM-a;naa.12;"),
+			 SHARING_DISPROVED);
+	assert_int_equal(sharing_compare_devices("mpath-31;naa.1;", "naa.1;"), SHARING_UNKNOWN);
+	assert_int_equal(sharing_compare_devices("naa.1;naa.2;", "naa.2;"), SHARING_UNKNOWN);
+	assert_int_equal(sharing_compare_devices("naa.1;", "eui.1;"), SHARING_UNKNOWN);
+	assert_int_equal(sharing_compare_devices("naa.1;", ""), SHARING_UNKNOWN);
+	assert_int_equal(sharing_compare_devices("", ""), SHARING_UNKNOWN);
+}
+
 /* What a host that has the disk at THERE makes of the offer. */
 static enum sharing check_at(struct json_object *offer, const char *there)
 {
@@ -142,9 +155,8 @@ static void test_servers(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_devices),
-		cmocka_unit_test(test_files),
-		cmocka_unit_test(test_squashed),
+		cmocka_unit_test(test_devices), cmocka_unit_test(test_compare),
+		cmocka_unit_test(test_files),	cmocka_unit_test(test_squashed),
 		cmocka_unit_test(test_servers),
 	};
 
