@@ -107,6 +107,7 @@ struct container_info {
 	bool address_moves; /* it has its own network namespace, with the same address everywhere */
 	char writable_paths[PATH_MAX]; /* of this node, that it has mounted; one on each line */
 	char writable_targets[PATH_MAX]; /* where it has mounted each of them */
+	bool has_unlisted_volumes; /* those two lists are incomplete */
 
 	/* podman only */
 	char image[NAME_SIZE]; /* the ID */

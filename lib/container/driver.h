@@ -74,24 +74,30 @@ extern const struct container_driver podman_driver, oci_driver;
 /* Keep podman from starting an adopted container by itself. That needs podman 5.1. */
 int podman_disable_restart(struct container *ct, struct ferry_error *err);
 
-/* Append PATH as a line to LIST, if it fits. */
+static inline bool path_list_fits(const char list[PATH_MAX], const char *path)
+{
+	return !strchr(path, '\n') && strlen(list) + strlen(path) + 1 < PATH_MAX;
+}
+
+/* Append PATH as a line to LIST. The caller has checked path_list_fits(). */
 static inline void path_list_add(char list[PATH_MAX], const char *path)
 {
-	if (strlen(list) + strlen(path) + 1 >= PATH_MAX)
-		return;
 	if (list[0])
 		g_strlcat(list, "\n", PATH_MAX);
 	g_strlcat(list, path, PATH_MAX);
 }
 
-/* Add to both of INFO's lists, or to neither. */
+/* Add to both of INFO's lists, or mark them as incomplete. A SOURCE like "devpts" is no path. */
 static inline void info_add_writable(struct container_info *info, const char *source,
 				     const char *target)
 {
-	if (source[0] != '/' || !target[0] || strchr(source, '\n') || strchr(target, '\n') ||
-	    strlen(info->writable_paths) + strlen(source) + 1 >= PATH_MAX ||
-	    strlen(info->writable_targets) + strlen(target) + 1 >= PATH_MAX)
+	if (source[0] != '/' || !target[0])
 		return;
+	if (!path_list_fits(info->writable_paths, source) ||
+	    !path_list_fits(info->writable_targets, target)) {
+		info->has_unlisted_volumes = true;
+		return;
+	}
 	path_list_add(info->writable_paths, source);
 	path_list_add(info->writable_targets, target);
 }

@@ -117,18 +117,28 @@ static bool is_own_bundle(const struct container *ct, const char *bundle)
 	       (ct->opts->bundle && is_same_directory(bundle, ct->opts->bundle));
 }
 
-static void read_writable_paths(struct json_object *config, struct container_info *info)
+/* A container that was taken over may have paths that are relative to its BUNDLE. */
+static void add_writable(struct container_info *info, const char *bundle, const char *source,
+			 const char *target)
+{
+	g_autofree char *inside = g_build_filename(bundle, source, NULL);
+
+	info_add_writable(info, source[0] == '/' ? source : inside, target);
+}
+
+static void read_writable_paths(struct json_object *config, const char *bundle,
+				struct container_info *info)
 {
 	struct json_object *mounts = json_object_object_get(config, "mounts");
 
 	if (!json_get_bool(json_object_object_get(config, "root"), "readonly"))
-		info_add_writable(info, bundle_root(config), "/");
+		add_writable(info, bundle, bundle_root(config), "/");
 	for (size_t i = 0; i < json_array_length(mounts); i++) {
 		struct json_object *mount = json_object_array_get_idx(mounts, i);
 
 		if (bundle_is_writable_bind(mount))
-			info_add_writable(info, json_get_string(mount, "source"),
-					  json_get_string(mount, "destination"));
+			add_writable(info, bundle, json_get_string(mount, "source"),
+				     json_get_string(mount, "destination"));
 	}
 }
 
@@ -159,7 +169,9 @@ static int parse_state(const struct container *ct, const struct run_result *resu
 		info->ran_outside = !is_same_directory(bundle, copy);
 	if (read_config(bundle, &config, NULL) == 0) {
 		info->address_moves = has_own_network(ct, config);
-		read_writable_paths(config, info);
+		read_writable_paths(config, bundle, info);
+	} else {
+		info->has_unlisted_volumes = true;
 	}
 	return 0;
 }

@@ -149,6 +149,84 @@ char *shares_find_local_volume(const char *run_opts, const char *moved)
 	return NULL;
 }
 
+static int require_all_volumes(const struct container_info *info, struct ferry_error *err)
+{
+	if (!info->has_unlisted_volumes)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, E2BIG,
+			 "cannot list its writable volumes; their paths must total less than %d "
+			 "bytes and have no newline, and a bundle needs its config.json",
+			 PATH_MAX);
+}
+
+/*
+ * The node may have mounted or unmounted a share since the start, so the container's MOUNTS decide.
+ * A volume of which they prove nothing is in neither list.
+ */
+static void note_volume(const GPtrArray *mounts, const char *source, const char *target,
+			const char *const targets[], GPtrArray *shares, char local_paths[PATH_MAX])
+{
+	g_autofree char *dir = g_canonicalize_filename(target, "/");
+	const struct mount *top = find_mount(mounts, dir); /* NULL behind a symbolic link */
+	/* After a chroot() they lack the root, and whatever else is outside. */
+	bool local = top ? !top->shared : find_mount(mounts, "/") != NULL;
+
+	for (unsigned int i = 0; i < mounts->len; i++) {
+		const struct mount *mount = mounts->pdata[i];
+		const char *rest = top ? path_below(mount->dir, dir) : "";
+		g_autofree char *path = NULL;
+
+		if (!mount->shared || !mount->writable || !rest)
+			continue;
+		path = g_build_filename(source, rest, NULL);
+		if (local && is_on_share(path) && !is_on_share(source)) {
+			g_ptr_array_add(shares, g_strdup(path));
+			continue;
+		}
+		if (!g_strv_contains(targets, mount->dir))
+			local = false;
+	}
+	if (local)
+		path_list_add(local_paths, source); /* it has fitted into writable_paths */
+	else if (top ? top->shared : is_on_share(source))
+		g_ptr_array_add(shares, g_strdup(source));
+}
+
+static int note_volumes(const struct container *ct, GPtrArray *shares, char local_paths[PATH_MAX],
+			struct ferry_error *err)
+{
+	g_autofree char *file = g_strdup_printf("/proc/%d/mounts", (int)ct->info.pid);
+	g_auto(GStrv) sources = g_strsplit(ct->info.writable_paths, "\n", 0);
+	g_auto(GStrv) targets = g_strsplit(ct->info.writable_targets, "\n", 0);
+	g_autoptr(GPtrArray) mounts = NULL;
+	int r = sources[0] ? read_mounts(file, &mounts, err) : 0;
+
+	local_paths[0] = '\0';
+	for (size_t i = 0; r == 0 && sources[i] && targets[i]; i++)
+		note_volume(mounts, sources[i], targets[i], (const char *const *)targets, shares,
+			    local_paths);
+	return r;
+}
+
+int shares_note(const struct container *ct, struct dump_format *format, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) shares = g_ptr_array_new_with_free_func(g_free);
+	const int r = note_volumes(ct, shares, format->local_paths, err);
+
+	if (r < 0)
+		return r;
+	format->shared_paths[0] = '\0';
+	for (unsigned int i = 0; i < shares->len; i++) {
+		if (!path_list_fits(format->shared_paths, shares->pdata[i]))
+			return error_set(err, OCF_ERR_GENERIC, E2BIG,
+					 "cannot list the shares in its volumes; their paths must "
+					 "total less than %d bytes and have no newline",
+					 PATH_MAX);
+		path_list_add(format->shared_paths, shares->pdata[i]);
+	}
+	return require_all_volumes(&ct->info, err);
+}
+
 /* The paths that have been on a share, on any node. The caller frees *RET_PATHS. */
 static int read_remembered(const struct container *ct, char ***ret_paths, struct ferry_error *err)
 {
@@ -184,22 +262,22 @@ static int remember(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct container *ct = arg;
 	g_autoptr(GString) list = g_string_new(NULL);
-	g_auto(GStrv) paths = NULL, known = NULL;
-	struct dump_format format;
-	int r = shares_note(ct, &format, err);
+	g_autoptr(GPtrArray) shares = g_ptr_array_new_with_free_func(g_free);
+	g_auto(GStrv) known = NULL;
+	char local_paths[PATH_MAX];
+	int r = note_volumes(ct, shares, local_paths, err);
 
 	(void)reply;
 	if (!container_store_is_local(ct->opts) && is_on_share(ct->opts->store))
-		path_list_add(format.shared_paths, ct->opts->store);
-	if (r < 0 || !format.shared_paths[0])
+		g_ptr_array_add(shares, g_strdup(ct->opts->store));
+	if (r < 0 || shares->len == 0)
 		return r;
 	r = read_remembered(ct, &known, err);
 	if (r < 0)
 		return r;
-	paths = g_strsplit(format.shared_paths, "\n", 0);
-	for (char **path = paths; *path; path++)
-		if (!g_strv_contains((const char *const *)known, *path))
-			g_string_append_printf(list, "\n%s", *path);
+	for (unsigned int i = 0; i < shares->len; i++)
+		if (!g_strv_contains((const char *const *)known, shares->pdata[i]))
+			g_string_append_printf(list, "\n%s", (const char *)shares->pdata[i]);
 	if (list->len == 0)
 		return 0;
 	for (char **path = known; *path; path++)
@@ -237,36 +315,25 @@ int shares_check_store(const struct container *ct, struct ferry_error *err)
 	return require_share(ct, ct->opts->store, err);
 }
 
-static int check_remembered(const struct container *ct, struct ferry_error *err)
+static int check_remembered(const struct container *ct, char *const volumes[],
+			    struct ferry_error *err)
 {
-	g_auto(GStrv) known = NULL, volumes = NULL;
-	struct container_info info;
+	g_auto(GStrv) known = NULL;
 	int r = read_remembered(ct, &known, err);
 
-	if (r < 0 || !known[0])
-		return r;
-	r = ct->driver->query(ct, &info, err);
 	if (r < 0)
 		return r;
-	volumes = g_strsplit(info.writable_paths, "\n", 0);
 	for (char **path = known; *path; path++)
-		for (char **volume = volumes; r == 0 && *volume; volume++)
+		for (char *const *volume = volumes; r == 0 && *volume; volume++)
 			if (overlap(*path, *volume))
 				r = require_share(ct, *path, err);
 	return r;
 }
 
-static int check_unused(const struct container *ct, const struct mount *share, const char *dir,
+static int check_unused(char *const volumes[], const struct mount *share, const char *dir,
 			struct ferry_error *err)
 {
-	struct container_info info;
-	g_auto(GStrv) paths = NULL;
-	int r = ct->driver->query(ct, &info, err);
-
-	if (r < 0)
-		return r;
-	paths = g_strsplit(info.writable_paths, "\n", 0);
-	for (char **path = paths; *path; path++) {
+	for (char *const *path = volumes; *path; path++) {
 		g_autofree char *real = resolve(*path);
 
 		if (strcmp(real, dir) == 0 || path_below(real, dir) ||
@@ -279,7 +346,7 @@ static int check_unused(const struct container *ct, const struct mount *share, c
 	return 0;
 }
 
-static int check_fstab(const struct container *ct, struct ferry_error *err)
+static int check_fstab(char *const volumes[], struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) wanted = NULL, mounts = NULL;
 	int r;
@@ -298,64 +365,25 @@ static int check_fstab(const struct container *ct, struct ferry_error *err)
 			continue;
 		dir = resolve(share->dir);
 		if (!find_mount(mounts, dir))
-			r = check_unused(ct, share, dir, err);
+			r = check_unused(volumes, share, dir, err);
 	}
 	return r;
 }
 
 int shares_check_mounted(const struct container *ct, struct ferry_error *err)
 {
-	const int r = check_fstab(ct, err);
+	g_auto(GStrv) volumes = NULL;
+	struct container_info info;
+	int r = ct->driver->query(ct, &info, err);
 
-	return r < 0 ? r : check_remembered(ct, err);
-}
-
-/*
- * The node may have mounted or unmounted a share since the start, so the container's MOUNTS decide.
- * A volume of which they prove nothing is in neither list.
- */
-static void note_volume(const GPtrArray *mounts, const char *source, const char *target,
-			const char *const targets[], struct dump_format *format)
-{
-	g_autofree char *dir = g_canonicalize_filename(target, "/");
-	const struct mount *top = find_mount(mounts, dir); /* NULL behind a symbolic link */
-	/* After a chroot() they lack the root, and whatever else is outside. */
-	bool local = top ? !top->shared : find_mount(mounts, "/") != NULL;
-
-	for (unsigned int i = 0; i < mounts->len; i++) {
-		const struct mount *mount = mounts->pdata[i];
-		const char *rest = top ? path_below(mount->dir, dir) : "";
-		g_autofree char *path = NULL;
-
-		if (!mount->shared || !mount->writable || !rest)
-			continue;
-		path = g_build_filename(source, rest, NULL);
-		if (local && is_on_share(path) && !is_on_share(source)) {
-			path_list_add(format->shared_paths, path);
-			continue;
-		}
-		if (!g_strv_contains(targets, mount->dir))
-			local = false;
-	}
-	if (local)
-		path_list_add(format->local_paths, source);
-	else if (top ? top->shared : is_on_share(source))
-		path_list_add(format->shared_paths, source);
-}
-
-int shares_note(const struct container *ct, struct dump_format *format, struct ferry_error *err)
-{
-	g_autofree char *file = g_strdup_printf("/proc/%d/mounts", (int)ct->info.pid);
-	g_auto(GStrv) sources = g_strsplit(ct->info.writable_paths, "\n", 0);
-	g_auto(GStrv) targets = g_strsplit(ct->info.writable_targets, "\n", 0);
-	g_autoptr(GPtrArray) mounts = NULL;
-	int r = sources[0] ? read_mounts(file, &mounts, err) : 0;
-
-	format->shared_paths[0] = '\0';
-	format->local_paths[0] = '\0';
-	for (size_t i = 0; r == 0 && sources[i] && targets[i]; i++)
-		note_volume(mounts, sources[i], targets[i], (const char *const *)targets, format);
-	return r;
+	if (r < 0)
+		return r;
+	r = require_all_volumes(&info, err);
+	if (r < 0)
+		return r;
+	volumes = g_strsplit(info.writable_paths, "\n", 0);
+	r = check_fstab(volumes, err);
+	return r < 0 ? r : check_remembered(ct, volumes, err);
 }
 
 /* A line of mountinfo in proc(5). The strings point into that line. */
@@ -536,6 +564,9 @@ static int find_drbd(void *arg, void *reply, struct ferry_error *err)
 	/* Unless it runs, CT->info is from before its creation. */
 	int r = container_is_active(ct) ? 0 : ct->driver->query(ct, &info, err);
 
+	if (r < 0)
+		return r;
+	r = require_all_volumes(&info, err);
 	if (r < 0)
 		return r;
 	r = add_volumes(ct, info.writable_paths, disks, err);

@@ -2,6 +2,7 @@
 /*
  * Keeps a container from running on the directory that a shared file system should hide, and its
  * memory from passing between the two. Functions return 0 or -errno. They hang if a share does.
+ * -E2BIG means that not all volumes or shares can be listed, so that nothing is proved.
  */
 #pragma once
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which disks a container's owner record gets if its volumes cannot be examined. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "lib/container/driver.h"
 #include "lib/container/shares.h"
 #include "lib/owner/by_disk.h"
 #include "tests/unit/wrap.h"
@@ -42,7 +44,7 @@ static void assert_disk(const char *mounts, const char *volume, const char *disk
 
 	mount_info = mounts;
 	ct.info.status = CONTAINER_RUNNING;
-	g_strlcpy(ct.info.writable_paths, volume, sizeof ct.info.writable_paths);
+	info_add_writable(&ct.info, volume, "/data");
 	shares_note_drbd(&ct);
 	if (disk)
 		owner_add_disk(expected, "", "", disk);
@@ -65,12 +67,36 @@ static void test_not_in_sysfs(void **state)
 	assert_disk("1 9 4095:1 / /volume rw - ext4 /dev/gone rw\n", "/volume", OWNER_UNKNOWN_DISK);
 }
 
+static void test_newline(void **state)
+{
+	assert_disk(SHARE, "/volume/a\nb", OWNER_UNKNOWN_DISK);
+}
+
+static int query_many(const struct container *ct, struct container_info *ret_info,
+		      struct ferry_error *err)
+{
+	*ret_info = (struct container_info){ .pid = getpid() };
+	for (int i = 0; i < PATH_MAX; i++)
+		info_add_writable(ret_info, "/volume", "/data");
+	return 0;
+}
+
+static void test_too_many_volumes(void **state)
+{
+	const struct container_driver driver = { .query = query_many };
+	struct container ct = { .driver = &driver };
+
+	query_many(&ct, &ct.info, NULL);
+	assert_int_equal(shares_note(&ct, &ct.state.format, NULL), -E2BIG);
+	assert_int_equal(shares_check_mounted(&ct, NULL), -E2BIG);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_dead_share),
-		cmocka_unit_test(test_no_mount_table),
-		cmocka_unit_test(test_not_in_sysfs),
+		cmocka_unit_test(test_dead_share),	 cmocka_unit_test(test_no_mount_table),
+		cmocka_unit_test(test_not_in_sysfs),	 cmocka_unit_test(test_newline),
+		cmocka_unit_test(test_too_many_volumes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
