@@ -105,6 +105,35 @@ bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
 	return strncasecmp(result.out, "stopped", strlen("stopped")) == 0;
 }
 
+/*
+ * An absent node may have raised its own admin_epoch, so the time lets the later decision win. It
+ * is in seconds since 2020, because Pacemaker reads an int.
+ */
+int cluster_outrank_absent(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const long long now = time(NULL) - 1577836800;
+	xml_autodoc xmlDoc *cib = NULL;
+	g_autofree char *xml = NULL;
+	long long last;
+	int r = pacemaker_query(NULL, NULL, deadline, &cib, err);
+
+	if (r < 0)
+		return r;
+	last = g_ascii_strtoll(cib_attr(xmlDocGetRootElement(cib), "admin_epoch"), NULL, 10);
+	xml = g_strdup_printf("<cib admin_epoch=\"%lld\"/>", MAX(last + 1, now));
+	r = pacemaker_merge(NULL, xml, deadline, err);
+	if (r < 0) {
+		/* Pacemaker refuses to lower the value that a concurrent caller has written. */
+		g_autofree char *xpath = g_strdup_printf("/cib[@admin_epoch>%lld]", last);
+		xml_autodoc xmlDoc *raised = NULL;
+
+		if (pacemaker_query(NULL, xpath, deadline, &raised, NULL) < 0 || !raised)
+			return r;
+		error_clear(err);
+	}
+	return 0;
+}
+
 int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err)
 {
 	return pacemaker_dc_is_idle(deadline_min(deadline, DC_TIMEOUT_MS), ret_idle, err);

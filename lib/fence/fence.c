@@ -636,20 +636,6 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
 		       err);
 }
 
-/*
- * If the lost node returns, its CIB must not replace this one, however often it was changed: its
- * ban would move the guest back to the data that was given up. That node may have raised its own
- * admin_epoch in the same way, so the time in minutes lets the later decision win.
- */
-static int outrank_lost_cib(const struct view *view, struct ferry_error *err)
-{
-	const long long next = g_ascii_strtoll(cib_attr(view->cib, "admin_epoch"), NULL, 10) + 1;
-	const long long minutes = time(NULL) / 60;
-	g_autofree char *xml = g_strdup_printf("<cib admin_epoch=\"%lld\"/>", MAX(next, minutes));
-
-	return pacemaker_merge(NULL, xml, deadline_never(), err);
-}
-
 static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
@@ -688,8 +674,9 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 				 view.peer);
 	if (*check_only)
 		return 0;
+	/* The lost node's ban would move the guest back to the data that was given up. */
 	if (facts.node == FENCE_NODE_DOWN)
-		r = outrank_lost_cib(&view, err);
+		r = cluster_outrank_absent(deadline_never(), err);
 	if (r < 0)
 		return r;
 	return facts.ban == FENCE_BAN_SELF ? remove_from_ban(&view, view.peer, NULL, err) : 0;
