@@ -126,6 +126,8 @@ libferry_a_SOURCES += \
 	lib/owner/disk.h \
 	lib/owner/firmware_slot.c \
 	lib/owner/firmware_slot.h \
+	lib/owner/lineage.c \
+	lib/owner/lineage.h \
 	lib/owner/reconcile.c \
 	lib/owner/reconcile.h \
 	lib/owner/record.c \

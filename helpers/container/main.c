@@ -5,6 +5,7 @@
 #include "helpers/common/stop_params.h"
 #include "helpers/container/params.h"
 #include "lib/container/actions.h"
+#include "lib/owner/lineage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
@@ -89,6 +90,8 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 	if (r < 0)
 		return r;
 	r = container_monitor(&params.container, ret_code, err);
+	if (params.container.probe)
+		lineage_note_join(params.container.deadline);
 	if (r < 0 || !invalid.code)
 		return r;
 	if (*ret_code == OCF_NOT_RUNNING)

@@ -11,6 +11,8 @@
 #include "lib/fence/fence.h"
 #include "lib/fence/file.h"
 #include "lib/owner/by_disk.h"
+#include "lib/owner/lineage.h"
+#include "lib/owner/shared.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/ids.h"
@@ -31,6 +33,7 @@ enum {
 	V_EXCLUDE = 1 << 4,
 	V_AFTER_RESYNC = 1 << 5,
 	V_BEFORE_RESYNC = 1 << 6,
+	V_OUTDATE_CIB = 1 << 7,
 };
 
 struct fence_params {
@@ -61,8 +64,8 @@ static const struct param param_table[] = {
 	{
 		.name = "yes",
 		PARAM_FLAG(yes),
-		.verbs = V_OUTDATE_PEER,
-		.shortdesc = "Accept the loss of writes that only the peer has",
+		.verbs = V_OUTDATE_PEER | V_OUTDATE_CIB,
+		.shortdesc = "Accept the loss of what only the peer has",
 	},
 	{ 0 },
 };
@@ -218,6 +221,10 @@ static int revoke_memory(const struct fence_opts *opts, struct ferry_error *err)
 	struct drbd_conf conf;
 	int r = drbd_conf_load(opts->resource, opts->deadline, &conf, err);
 
+	if (r < 0)
+		return r;
+	/* This CIB is about to outrank the peer's, with the records of all other guests. */
+	r = lineage_make_current(opts->deadline, err);
 	return r < 0 ? r : owner_revoke_by_drbd(&conf, opts->deadline, err);
 }
 
@@ -237,6 +244,26 @@ static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_
 	r = fence_outdate_peer(&params.fence, revoke_memory, err);
 	error_context(err, "%s", params.fence.resource);
 	return r;
+}
+
+static int verb_outdate_cib(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct fence_params params = { 0 };
+	int r = cli_read_params(cli, &params, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	if (!params.yes)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "changes to the CIB that only an absent node has will be lost, "
+				 "and "
+				 "so may saved memory; confirm with --yes");
+	r = owner_shared_check_quorum(err);
+	if (r < 0)
+		return r;
+	r = lineage_make_current(cli_deadline(cli), err);
+	return r < 0 ? r : cluster_outrank_absent(cli_deadline(cli), err);
 }
 
 static const struct cli_verb verbs[] = {
@@ -306,6 +333,15 @@ static const struct cli_verb verbs[] = {
 		.run = verb_outdate_peer,
 		.shortdesc = "Continue with the local data after losing the peer for good; "
 			     "requires --yes",
+	},
+	{
+		.name = "outdate-cib",
+		.id = V_OUTDATE_CIB,
+		.flags = VERB_SLOW,
+		.run = verb_outdate_cib,
+		.shortdesc = "Continue with this node's CIB after starting alone; requires --yes",
+		.longdesc = "Let guests start whose owner record is only in the CIB, although an "
+			    "absent node may have a newer one. See A LOST PEER.",
 	},
 	{ 0 },
 };

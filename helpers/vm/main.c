@@ -14,6 +14,7 @@
 #include "lib/agent/vm_overlay.h"
 #include "lib/migration/supervisor.h"
 #include "lib/migration/worker.h"
+#include "lib/owner/lineage.h"
 #include "lib/storage/takeover.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -98,6 +99,8 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 	r = vm_monitor(&params.vm, params.level >= 10, ret_code, &state, err);
 	if (r < 0)
 		return r;
+	if (params.vm.probe && !params.vm.gate)
+		lineage_note_join(params.vm.deadline);
 	if (invalid.code && *ret_code == OCF_SUCCESS) {
 		*ret_code = OCF_DEGRADED;
 		error_set(err, OCF_DEGRADED, 0, "%s", invalid.text);

@@ -136,11 +136,6 @@ static const struct drbd_peer *find_connection(const struct drbd_state *state, i
 	return NULL;
 }
 
-static bool is_quorate(const struct view *view)
-{
-	return fence_is_quorate(view->cib);
-}
-
 static bool is_in_use(const struct drbd_state *state)
 {
 	char holder[200];
@@ -195,7 +190,7 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	    fence_file_is_locked(view->opts->resource, FENCE_FILE_OVERRIDE))
 		facts->local = FENCE_UPTODATE;
 	fence_cib_facts(view->cib, &view->rsc, view->self, view->peer, facts);
-	if (!is_quorate(view))
+	if (!fence_is_quorate(view->cib))
 		facts->flags |= FENCE_NO_QUORUM;
 	if (facts->node == FENCE_NODE_MEMBER)
 		query_peer(view, progress, facts);
@@ -253,7 +248,7 @@ static int update_exemptions(const struct view *view, struct ferry_error *err)
 		if (is_banned && fence_peer_in_sync(peer))
 			trace_event("readmitting", "%s: %s", view->rsc.ban_id, node);
 		else if (!is_banned && fence_peer_is_behind(peer) && fence_is_ahead(&view->drbd) &&
-			 is_quorate(view))
+			 fence_is_quorate(view->cib))
 			trace_event("banning", "%s: it is behind", node);
 		else
 			continue;
@@ -469,7 +464,7 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	ban = fence_cib_ban(view.constraints, &view.rsc, view.self, "");
 	if (ban == FENCE_BAN_NONE && needs_ban(&view.drbd)) {
 		log_info("%s: banning the replicas that are behind", resource);
-		if (!is_quorate(&view))
+		if (!fence_is_quorate(view.cib))
 			return 0;
 		r = create_ban(&view, err);
 		if (r == 0) /* so that the monitor removes it after the resync */
@@ -655,7 +650,7 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 	r = find_peer_node(&view, peer, err);
 	if (r < 0)
 		return r;
-	if (!is_quorate(&view))
+	if (!fence_is_quorate(view.cib))
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "this partition has no quorum; see ferry-fence(8), A LOST PEER");
 	fence_cib_facts(view.cib, &view.rsc, view.self, view.peer, &facts);

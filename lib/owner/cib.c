@@ -161,12 +161,12 @@ GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks)
 {
 	GArray *found = g_array_new(FALSE, FALSE, sizeof(struct owner_record));
 	g_autofree xmlNode **templates = xml_xpath_nodes(node, "//" ANY_TEMPLATE);
-	g_auto(GStrv) hashes = g_strsplit(disks, " ", 0);
+	g_auto(GStrv) hashes = g_strsplit(disks ? disks : "", " ", 0);
 
 	for (xmlNode **element = templates; *element; element++) {
 		g_autofree char *id = xml_xpath_string(*element, "@id");
 		struct owner_record owner;
-		bool has_disk = false;
+		bool has_disk = !disks;
 
 		if (parse_template(*element, id + strlen(ID_PREFIX), &owner, NULL) < 0)
 			continue;

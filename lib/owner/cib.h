@@ -44,6 +44,7 @@ int owner_cib_read_all(struct ferry_deadline deadline, xmlDoc **ret_doc, struct 
 /*
  * The valid records that have any of DISKS, in the document of NODE (may be NULL): that of
  * owner_cib_read_all(), or a CIB. The caller releases the array of struct owner_record.
+ * If DISKS is NULL, all valid records are returned.
  */
 GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks);
 

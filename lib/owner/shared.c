@@ -12,6 +12,7 @@
 #include "lib/cluster/quorum.h"
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
+#include "lib/owner/lineage.h"
 #include "lib/owner/reconcile.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
@@ -352,6 +353,12 @@ static int prepare_write(struct owner_shared *shared, struct ferry_deadline dead
 	return fill_cache(shared, deadline, err);
 }
 
+/* Whether the present record or the next one has no sidecar file. */
+static bool relies_on_cib(const struct owner_shared_records *records)
+{
+	return !records->writable || (records->in_cib && !records->cib.has_sidecar);
+}
+
 int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -367,6 +374,12 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	shared->cache_valid = false;
 	if (r < 0)
 		return r;
+
+	if (!owner->saved && relies_on_cib(cache)) {
+		r = lineage_prepare_claim(deadline, err);
+		if (r < 0)
+			return r;
+	}
 
 	old = cache->in_cib ? &cache->cib : NULL;
 	if (!owner_may_replace(old, owner))

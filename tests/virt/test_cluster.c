@@ -21,6 +21,8 @@
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/cib.h"
+#include "lib/owner/lineage.h"
+#include "lib/owner/shared.h"
 #include "lib/resources/manage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
@@ -449,11 +451,67 @@ static void test_replacement_undoes_no_change(void **state)
 	assert_true(CIB_HAS("/cib[.//@id='replaced'][.//@name='forever'][.//@name='reboot']"));
 }
 
+static bool may_restore(const struct owner_record *saved)
+{
+	const struct run_meta meta = run_meta_held(saved->epoch, saved->nonce);
+	struct owner_shared shared = { .caching = false };
+	char conflict[OWNER_REASON_SIZE];
+	struct owner_record owner;
+	bool found;
+
+	strcpy(shared.uuid, saved->uuid);
+	assert_int_equal(owner_shared_read(&shared, &meta, DEADLINE, &found, &owner, conflict,
+					   sizeof conflict, NULL),
+			 0);
+	return found && strcmp(owner.nonce, saved->nonce) == 0;
+}
+
+static void test_old_cib_vouches_for_no_memory(void **state)
+{
+	const char *mark = "//nvpair[@name='ferry-cib-current']", *peer = "//node[@id='9']";
+	struct owner_shared shared = { .uuid = UUID };
+	struct owner_record saved = first, booted = first;
+
+	(void)state;
+	saved.uuid[0] = '2';
+	booted.uuid[0] = shared.uuid[0] = '3';
+	booted.saved = false;
+	assert_int_equal(owner_cib_replace(NULL, &saved, DEADLINE, NULL), 0);
+	assert_int_equal(owner_cib_replace(NULL, &booted, DEADLINE, NULL), 0);
+	WAIT_UNTIL(CIB_HAS("//node_state[@join='member']"));
+
+	/* The majority is lost after a probe, as in a failover. */
+	lineage_note_join(DEADLINE);
+	WAIT_UNTIL(CIB_HAS(mark));
+	add_to_cib("nodes", "<node id='9' uname='absent'/>");
+	assert_int_equal(lineage_make_current(DEADLINE, NULL), 0);
+	assert_true(may_restore(&saved));
+
+	/* This node has started alone. */
+	assert_int_equal(TOOL("attrd_updater", "--name=ferry-cib-current", "--delete"), 0);
+	WAIT_UNTIL(!CIB_HAS(mark));
+	lineage_note_join(DEADLINE);
+	booted.epoch++;
+	assert_int_equal(owner_shared_write(&shared, &booted, DEADLINE, NULL), -EAGAIN);
+	assert_false(CIB_HAS("/cib[@admin_epoch>1000000]"));
+	assert_true(may_restore(&saved));
+
+	/* The administrator gives up the absent node, so this CIB wins without the old memory. */
+	assert_int_equal(lineage_make_current(DEADLINE, NULL), 0);
+	assert_int_equal(owner_shared_write(&shared, &booted, DEADLINE, NULL), 0);
+	assert_true(may_restore(&booted));
+	assert_true(CIB_HAS("/cib[@admin_epoch>1000000]"));
+	assert_int_equal(pacemaker_remove(peer, DEADLINE, NULL), 0);
+	assert_false(may_restore(&saved));
+	assert_int_equal(pacemaker_remove("//template", DEADLINE, NULL), 0);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_membership),
 		cmocka_unit_test(test_owner_record),
+		cmocka_unit_test(test_old_cib_vouches_for_no_memory),
 		cmocka_unit_test(test_node_attributes),
 		cmocka_unit_test(test_lost_score_is_restored),
 		cmocka_unit_test(test_history_is_pruned_when_idle),

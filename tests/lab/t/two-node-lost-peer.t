@@ -33,8 +33,12 @@ wait_dc_idle 60
 ok "the peer's CIB has no ban" ban_exempts "$peer" r0 ""
 none "the guest does not start on the stale peer" locate_resource vm1
 ok "the stale disk cannot be promoted manually" no admin 'drbdadm primary r0'
+current="cibadmin --query --scope status | grep -q ferry-cib-current"
+ok "its CIB does not pass for current" no admin "$current"
 ok "the administrator discards the newer data with outdate-peer" \
 	admin 'ferry-fence outdate-peer --drbd-resource r0 --yes'
+ok "that has settled the owner records in the CIB" admin "$current"
+ok "outdate-cib can be added to it" admin 'ferry-fence outdate-cib --yes'
 ok "the guest boots" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
 none "nothing has failed" failures
 ok "this CIB outranks the lost node's" admin 'cibadmin --query | grep -qE "admin_epoch=.[0-9]{8}"'

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether this CIB has every claim. */
+#include "lib/owner/lineage.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/owner/cib.h"
+#include "lib/owner/reconcile.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
+
+#define REPLY_TIMEOUT_MS 5000
+#define STARTUP_TIMEOUT_MS 60000
+#define POLL_INTERVAL_MS 100
+
+/* It is transient, so a node loses it when it leaves. */
+#define ATTRIBUTE "ferry-cib-current"
+
+#define SECTION "/cib/configuration/nodes"
+#define NODES SECTION "/node[not(@type='remote')]"
+#define JOINED "/cib/status/node_state[@join='member'][@crmd='online' or @crmd>0]"
+#define MARKED JOINED "[transient_attributes/*/nvpair[@name='" ATTRIBUTE "']]"
+#define IS_CURRENT "[" MARKED " or 2 * count(" JOINED ") > count(" NODES ")]"
+#define IS_JOINED "[@uname=" JOINED "/@uname]"
+#define IS_ABSENT "[not(@uname=" JOINED "/@uname)]"
+#define IS_UNMARKED "[not(@uname=" MARKED "/@uname)]"
+
+/* Returns 1, 0 or -errno. */
+static int cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
+
+	return r < 0 ? r : doc != NULL;
+}
+
+static int mark_nodes(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	/* The attribute manager would not write an unchanged value that the CIB has lost. */
+	g_autofree char *now = g_strdup_printf("%lld", (long long)time(NULL));
+	g_autofree xmlNode **nodes = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
+
+	if (r < 0 || !doc)
+		return r;
+	nodes = xml_xpath_nodes(xmlDocGetRootElement(doc), "//node");
+	for (xmlNode **node = nodes; *node; node++) {
+		const char *name = cib_attr(*node, "uname");
+		const char *const argv[] = { "attrd_updater", "-N", name, "-n",
+					     ATTRIBUTE,	      "-U", now,  NULL };
+
+		r = run_checked(argv, deadline, NULL, err);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+void lineage_note_join(struct ferry_deadline deadline)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (mark_nodes(NODES IS_JOINED IS_UNMARKED IS_CURRENT,
+		       deadline_reserve(deadline, 2, INT32_MAX), &err) < 0)
+		log_debug("cannot set the node attribute " ATTRIBUTE ": %s", err.text);
+}
+
+/* Returns 1, 0 or -errno. */
+static int is_majority(unsigned int nnodes, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *xpath = g_strdup_printf(SECTION "[%u > count(" NODES ")]", 2 * nnodes);
+
+	return cib_has(xpath, deadline, err);
+}
+
+/* Whether NODE's configuration is no newer than ours. */
+static bool has_changes_of(const char *node, struct ferry_deadline deadline)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	g_autofree char *xpath = NULL;
+	long long admin_epoch, epoch;
+
+	if (pacemaker_query(node, NULL, deadline_min(deadline, REPLY_TIMEOUT_MS), &cib, NULL) < 0)
+		return false;
+	admin_epoch = atoll(cib_attr(xmlDocGetRootElement(cib), "admin_epoch"));
+	epoch = atoll(cib_attr(xmlDocGetRootElement(cib), "epoch"));
+	xpath = g_strdup_printf(SECTION "[/cib[@admin_epoch > %lld or "
+					"@admin_epoch = %lld and @epoch >= %lld]]",
+				admin_epoch, admin_epoch, epoch);
+	return cib_has(xpath, deadline, NULL) > 0;
+}
+
+/*
+ * For a CIB that is not known to be current. Pacemaker starts resources as soon as corosync has
+ * quorum, and a join waits for those starts, so compare with the members' own copies.
+ */
+static int ask_members(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const struct ferry_deadline end =
+		deadline_min(deadline_reserve(deadline, 2, INT32_MAX), STARTUP_TIMEOUT_MS);
+
+	for (;; deadline_sleep(end, POLL_INTERVAL_MS)) {
+		struct cluster_membership members;
+		const char *unconfirmed = "";
+		unsigned int confirmed = 0;
+		int r = pacemaker_list_members(deadline, &members, err);
+
+		if (r < 0)
+			return r;
+		r = is_majority(members.nnodes, deadline, err);
+		if (r < 0)
+			return r;
+		if (r == 0)
+			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+					 "an absent node may have a newer CIB; start it, or see "
+					 "outdate-cib in ferry-fence(8)");
+		for (unsigned int i = 0; i < members.nnodes; i++) {
+			if (has_changes_of(members.nodes[i], deadline))
+				confirmed++;
+			else
+				unconfirmed = members.nodes[i];
+		}
+		r = is_majority(confirmed, deadline, err);
+		if (r < 0)
+			return r;
+		if (r > 0)
+			return 0;
+		if (deadline_passed(end))
+			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+					 "node %s may have a newer owner record; let its Pacemaker "
+					 "join",
+					 unconfirmed);
+	}
+}
+
+static int revoke_record(const struct owner_record *owner, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	struct owner_record next = *owner;
+
+	if (owner->has_sidecar || strcmp(owner->nonce, OWNER_NONCE_REVOKED) == 0)
+		return 0;
+	if (owner->saved)
+		log_warning("%s: it may have run on an absent node, so its saved memory is stale",
+			    owner->domain);
+	strcpy(next.nonce, OWNER_NONCE_REVOKED);
+	next.seq++;
+	return owner_cib_replace(owner, &next, deadline, err);
+}
+
+int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autoptr(GArray) records = NULL;
+	/* Claims fail until the CIB is current, so this one query cannot return a new claim. */
+	int r = pacemaker_query(NULL, "/cib/configuration/resources[not(" SECTION IS_CURRENT ")]",
+				deadline, &doc, err);
+
+	if (r < 0 || !doc)
+		return r;
+	records = owner_cib_find_by_disks(xmlDocGetRootElement(doc), NULL);
+	for (unsigned int i = 0; i < records->len; i++) {
+		r = revoke_record(&g_array_index(records, struct owner_record, i), deadline, err);
+		if (r < 0)
+			return r;
+	}
+	for (;;) {
+		r = mark_nodes(NODES IS_JOINED IS_UNMARKED, deadline, err);
+		if (r < 0)
+			return r;
+		deadline_sleep(deadline, POLL_INTERVAL_MS);
+		r = cib_has(SECTION IS_CURRENT, deadline, err);
+		if (r != 0)
+			return MIN(r, 0);
+	}
+}
+
+int lineage_prepare_claim(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	/* This adds to a container's downtime, so the usual case takes a single query. */
+	int r = cib_has(NODES IS_UNMARKED, deadline, err);
+
+	if (r <= 0)
+		return r;
+	r = cib_has(SECTION IS_CURRENT, deadline, err);
+	if (r == 0)
+		r = ask_members(deadline, err);
+	if (r < 0)
+		return r;
+	r = mark_nodes(NODES IS_JOINED IS_UNMARKED, deadline, err);
+	if (r < 0)
+		return r;
+	r = cib_has(NODES IS_ABSENT, deadline, err);
+	return r <= 0 ? r : cluster_outrank_absent(deadline, err);
+}
