@@ -118,7 +118,9 @@ truncate -s 1M "$tmp/common"
 check "a disk is shared with other guests" virsh attach-disk vm1 "$tmp/common" vdb --mode shareable
 virsh dumpxml vm1 >"$tmp/common.xml"
 returns "shareable disk: validate" 5 validate-all config="$tmp/common.xml" stop_mode=checkpoint \
-	OCF_CHECK_LEVEL=10
+	OCF_CHECK_LEVEL=10 on_full=fail
+returns "without on_full=fail that is a warning" 0 validate-all config="$tmp/common.xml" \
+	stop_mode=checkpoint OCF_CHECK_LEVEL=10
 expect_output "it names the disk" "vdb is <shareable/>"
 expect_shutdown "shareable disk" stop_mode=checkpoint
 expect_output "the stop says why" "vdb is <shareable/>"
