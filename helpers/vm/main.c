@@ -154,7 +154,11 @@ static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	return vm_migrate_from(&params.vm, params.source, err);
+	r = vm_migrate_from(&params.vm, params.source, err);
+	/* A rolling upgrade has no probes. */
+	if (r == 0 && !params.vm.gate)
+		lineage_note_join(params.vm.deadline);
+	return r;
 }
 
 /* The caller frees *RET_XML. */

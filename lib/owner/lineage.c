@@ -5,12 +5,12 @@
 #include <errno.h>
 #include <glib.h>
 #include <stdlib.h>
-#include <string.h>
+#include <time.h>
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/cib.h"
-#include "lib/owner/reconcile.h"
+#include "lib/owner/disk.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -19,9 +19,12 @@
 #define REPLY_TIMEOUT_MS 5000
 #define STARTUP_TIMEOUT_MS 60000
 #define POLL_INTERVAL_MS 100
+#define EPOCH_GAP 1000
 
-/* It is transient, so a node loses it when it leaves. */
+/* It is transient, so a node loses it when it leaves. Its value begins with one of the reasons. */
 #define ATTRIBUTE "ferry-cib-current"
+#define BY_MAJORITY "majority"
+#define BY_ADMINISTRATOR "administrator"
 
 #define SECTION "/cib/configuration/nodes"
 #define NODES SECTION "/node[not(@type='remote')]"
@@ -31,6 +34,14 @@
 #define IS_JOINED "[@uname=" JOINED "/@uname]"
 #define IS_ABSENT "[not(@uname=" JOINED "/@uname)]"
 #define IS_UNMARKED "[not(@uname=" MARKED "/@uname)]"
+#define IS_ACCEPTED \
+	"[" JOINED "/*/*/nvpair[@name='" ATTRIBUTE "'][starts-with(@value,'" BY_ADMINISTRATOR "')" \
+											      "]]"
+/* Such a member only lends its vote, and never starts a cluster without the others. */
+#define WITHOUT_PACEMAKER "/cib/status/node_state[@in_ccm='true' or @in_ccm>0][not(lrm/*/*)]"
+#define IS_OUTNUMBERED \
+	"[2 * count(" NODES IS_ABSENT "[not(@uname=" WITHOUT_PACEMAKER "/@uname)]) > count(" NODES \
+	")]"
 
 /* Returns 1, 0 or -errno. */
 static int cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
@@ -41,10 +52,11 @@ static int cib_has(const char *xpath, struct ferry_deadline deadline, struct fer
 	return r < 0 ? r : doc != NULL;
 }
 
-static int mark_nodes(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
+static int mark_nodes(const char *xpath, const char *reason, struct ferry_deadline deadline,
+		      struct ferry_error *err)
 {
 	/* The attribute manager would not write an unchanged value that the CIB has lost. */
-	g_autofree char *now = g_strdup_printf("%lld", (long long)time(NULL));
+	g_autofree char *value = g_strdup_printf("%s-%lld", reason, (long long)time(NULL));
 	g_autofree xmlNode **nodes = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
@@ -54,8 +66,8 @@ static int mark_nodes(const char *xpath, struct ferry_deadline deadline, struct 
 	nodes = xml_xpath_nodes(xmlDocGetRootElement(doc), "//node");
 	for (xmlNode **node = nodes; *node; node++) {
 		const char *name = cib_attr(*node, "uname");
-		const char *const argv[] = { "attrd_updater", "-N", name, "-n",
-					     ATTRIBUTE,	      "-U", now,  NULL };
+		const char *const argv[] = { "attrd_updater", "-N", name,  "-n",
+					     ATTRIBUTE,	      "-U", value, NULL };
 
 		r = run_checked(argv, deadline, NULL, err);
 		if (r < 0)
@@ -68,7 +80,7 @@ void lineage_note_join(struct ferry_deadline deadline)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (mark_nodes(NODES IS_JOINED IS_UNMARKED IS_CURRENT,
+	if (mark_nodes(NODES IS_JOINED IS_UNMARKED IS_CURRENT, BY_MAJORITY,
 		       deadline_reserve(deadline, 2, INT32_MAX), &err) < 0)
 		log_debug("cannot set the node attribute " ATTRIBUTE ": %s", err.text);
 }
@@ -145,15 +157,19 @@ static int revoke_record(const struct owner_record *owner, struct ferry_deadline
 			 struct ferry_error *err)
 {
 	struct owner_record next = *owner;
+	int r;
 
-	if (owner->has_sidecar || strcmp(owner->nonce, OWNER_NONCE_REVOKED) == 0)
+	if (owner->has_sidecar)
 		return 0;
 	if (owner->saved)
 		log_warning("%s: it may have run on an absent node, so its saved memory is stale",
 			    owner->domain);
-	strcpy(next.nonce, OWNER_NONCE_REVOKED);
+	/* The absent node may have checkpoints of the next few epochs, which must look older. */
+	next.epoch = MAX(owner->epoch + EPOCH_GAP, (uint64_t)time(NULL));
+	next.held = next.saved = false;
 	next.seq++;
-	return owner_cib_replace(owner, &next, deadline, err);
+	r = nonce_generate(next.nonce, err);
+	return r < 0 ? r : owner_cib_replace(owner, &next, deadline, err);
 }
 
 int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err)
@@ -164,7 +180,7 @@ int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err
 	int r = pacemaker_query(NULL, "/cib/configuration/resources[not(" SECTION IS_CURRENT ")]",
 				deadline, &doc, err);
 
-	if (r < 0 || !doc)
+	if (r < 0)
 		return r;
 	records = owner_cib_find_by_disks(xmlDocGetRootElement(doc), NULL);
 	for (unsigned int i = 0; i < records->len; i++) {
@@ -172,15 +188,35 @@ int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err
 		if (r < 0)
 			return r;
 	}
-	for (;;) {
-		r = mark_nodes(NODES IS_JOINED IS_UNMARKED, deadline, err);
-		if (r < 0)
-			return r;
+	r = mark_nodes(NODES IS_JOINED, BY_ADMINISTRATOR, deadline, err);
+	while (r == 0) {
 		deadline_sleep(deadline, POLL_INTERVAL_MS);
-		r = cib_has(SECTION IS_CURRENT, deadline, err);
-		if (r != 0)
-			return MIN(r, 0);
+		r = cib_has(SECTION IS_ACCEPTED, deadline, err);
 	}
+	return MIN(r, 0);
+}
+
+int lineage_check_current(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const int r = cib_has(SECTION IS_CURRENT, deadline, err);
+
+	return r == 0 ? ask_members(deadline, err) : MIN(r, 0);
+}
+
+/* Keep the CIB of an absent node, which will lack the claim, from passing for current. */
+static int outrank_absent(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r = cib_has(NODES IS_ABSENT, deadline, err);
+
+	if (r <= 0)
+		return r;
+	r = cib_has(SECTION IS_OUTNUMBERED "[not(" SECTION IS_ACCEPTED ")]", deadline, err);
+	if (r > 0)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "most nodes would miss its new owner record; start their "
+				 "Pacemaker, "
+				 "or see outdate-cib in ferry-fence(8)");
+	return r < 0 ? r : cluster_outrank_absent(deadline, err);
 }
 
 int lineage_prepare_claim(struct ferry_deadline deadline, struct ferry_error *err)
@@ -190,14 +226,9 @@ int lineage_prepare_claim(struct ferry_deadline deadline, struct ferry_error *er
 
 	if (r <= 0)
 		return r;
-	r = cib_has(SECTION IS_CURRENT, deadline, err);
-	if (r == 0)
-		r = ask_members(deadline, err);
+	r = lineage_check_current(deadline, err);
 	if (r < 0)
 		return r;
-	r = mark_nodes(NODES IS_JOINED IS_UNMARKED, deadline, err);
-	if (r < 0)
-		return r;
-	r = cib_has(NODES IS_ABSENT, deadline, err);
-	return r <= 0 ? r : cluster_outrank_absent(deadline, err);
+	r = mark_nodes(NODES IS_JOINED IS_UNMARKED, BY_MAJORITY, deadline, err);
+	return r < 0 ? r : outrank_absent(deadline, err);
 }

@@ -12,9 +12,12 @@
 /* For probes, which follow every join: let the nodes remember that their CIB is current. */
 void lineage_note_join(struct ferry_deadline deadline);
 
+/* -EAGAIN unless the CIB is current. This may wait for a member whose Pacemaker is starting. */
+int lineage_check_current(struct ferry_deadline deadline, struct ferry_error *err);
+
 /*
- * -EAGAIN unless the CIB is current. If a node is absent, this also keeps its CIB, which will lack
- * the claim, from winning.
+ * The same, and keep the CIB of an absent node, which will lack the claim, from winning. So it also
+ * fails if the absent nodes are a majority.
  */
 int lineage_prepare_claim(struct ferry_deadline deadline, struct ferry_error *err);
 

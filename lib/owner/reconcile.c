@@ -28,8 +28,6 @@ static const char *find_conflict(const struct owner_record *cib, const struct ow
 		return meta->epoch > 0 ? "the CIB has no owner record" : NULL;
 	if (!cib)
 		return "the disk has a sidecar file, but no owner record is in the CIB";
-	if (meta->epoch > 0 && strcmp(cib->nonce, OWNER_NONCE_REVOKED) == 0)
-		return "the cluster started without a node on which the guest may have run";
 	if (meta->epoch > cib->epoch)
 		return "the memory has a later epoch: the CIB was rolled back";
 	if (meta->epoch > 0 && meta->epoch == cib->epoch && strcmp(meta->nonce, cib->nonce) != 0)

@@ -15,9 +15,6 @@
 #include "lib/owner/record.h"
 #include "lib/owner/run_metadata.h"
 
-/* The nonce of a record from a CIB that may have missed a claim (lineage.h). */
-#define OWNER_NONCE_REVOKED "00000000000000000000000000000001"
-
 /*
  * Combine CIB and FILE (NULL if missing) into the record to pass to verdict_of() with META and
  * UUID. Returns false if there is none.

@@ -359,6 +359,19 @@ static bool relies_on_cib(const struct owner_shared_records *records)
 	return !records->writable || (records->in_cib && !records->cib.has_sidecar);
 }
 
+int owner_shared_check_current(struct owner_shared *shared, struct ferry_deadline deadline,
+			       struct ferry_error *err)
+{
+	int r = owner_shared_check_quorum(err);
+
+	if (r < 0)
+		return r;
+	r = fill_cache(shared, deadline, err);
+	if (r < 0 || !relies_on_cib(&shared->cache))
+		return r;
+	return lineage_check_current(deadline, err);
+}
+
 int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {

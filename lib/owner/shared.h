@@ -38,6 +38,10 @@ struct owner_shared {
 /* -ENOLINK if the local partition has no quorum, and so may have missed a claim. */
 int owner_shared_check_quorum(struct ferry_error *err);
 
+/* The same, and -EAGAIN if only the CIB has the record, and an absent node may have a newer one. */
+int owner_shared_check_current(struct owner_shared *shared, struct ferry_deadline deadline,
+			       struct ferry_error *err);
+
 /*
  * Enable or disable the cache, and empty it. Cluster queries add to the downtime, so with caching
  * one read serves later reads and writes; a write fails if the record has changed since.

@@ -134,7 +134,7 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 	enum verdict verdict;
 	bool found = false;
 	char reason[160];
-	int r = owner_shared_check_quorum(err);
+	int r = owner_shared_check_current(vm->guest.shared, vm->opts->deadline, err);
 
 	if (r < 0)
 		return r;

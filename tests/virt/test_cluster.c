@@ -468,9 +468,10 @@ static bool may_restore(const struct owner_record *saved)
 
 static void test_old_cib_vouches_for_no_memory(void **state)
 {
-	const char *mark = "//nvpair[@name='ferry-cib-current']", *peer = "//node[@id='9']";
+	const char *mark = "//nvpair[@name='ferry-cib-current']", *peer = "//node[@id>8]";
 	struct owner_shared shared = { .uuid = UUID };
 	struct owner_record saved = first, booted = first;
+	bool found;
 
 	(void)state;
 	saved.uuid[0] = '2';
@@ -484,6 +485,11 @@ static void test_old_cib_vouches_for_no_memory(void **state)
 	lineage_note_join(DEADLINE);
 	WAIT_UNTIL(CIB_HAS(mark));
 	add_to_cib("nodes", "<node id='9' uname='absent'/>");
+	assert_int_equal(owner_shared_check_current(&shared, DEADLINE, NULL), 0);
+
+	/* Two absent nodes could later take their own CIB for current. */
+	add_to_cib("nodes", "<node id='10' uname='stopped'/>");
+	assert_int_equal(lineage_prepare_claim(DEADLINE, NULL), -EAGAIN);
 	assert_int_equal(lineage_make_current(DEADLINE, NULL), 0);
 	assert_true(may_restore(&saved));
 
@@ -491,6 +497,7 @@ static void test_old_cib_vouches_for_no_memory(void **state)
 	assert_int_equal(TOOL("attrd_updater", "--name=ferry-cib-current", "--delete"), 0);
 	WAIT_UNTIL(!CIB_HAS(mark));
 	lineage_note_join(DEADLINE);
+	assert_int_equal(owner_shared_check_current(&shared, DEADLINE, NULL), -EAGAIN);
 	booted.epoch++;
 	assert_int_equal(owner_shared_write(&shared, &booted, DEADLINE, NULL), -EAGAIN);
 	assert_false(CIB_HAS("/cib[@admin_epoch>1000000]"));
@@ -498,6 +505,9 @@ static void test_old_cib_vouches_for_no_memory(void **state)
 
 	/* The administrator gives up the absent node, so this CIB wins without the old memory. */
 	assert_int_equal(lineage_make_current(DEADLINE, NULL), 0);
+	assert_int_equal(owner_cib_read(shared.uuid, DEADLINE, &found, &booted, NULL), 0);
+	assert_true(found && booted.epoch > first.epoch + 100);
+	booted.epoch++;
 	assert_int_equal(owner_shared_write(&shared, &booted, DEADLINE, NULL), 0);
 	assert_true(may_restore(&booted));
 	assert_true(CIB_HAS("/cib[@admin_epoch>1000000]"));
