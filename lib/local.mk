@@ -84,6 +84,8 @@ libferry_a_SOURCES += \
 	lib/drbd/files.h \
 	lib/drbd/find.c \
 	lib/drbd/find.h \
+	lib/drbd/generation.c \
+	lib/drbd/generation.h \
 	lib/drbd/metadata.c \
 	lib/drbd/metadata.h \
 	lib/drbd/reconnect.c \

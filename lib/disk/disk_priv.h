@@ -58,6 +58,13 @@ int disk_check_attached(const struct drbd_state *state, struct ferry_error *err)
 
 /*
  * Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log changes.
- * STATE is NULL if the resource is down.
+ * Also publish the data generation while a rival needs it. STATE is NULL if the resource is down.
  */
 void disk_report_redundancy(const struct disk_opts *opts, const struct drbd_state *state);
+
+/*
+ * For a Primary that is about to lose its role. A peer that has lost the link still calls its disk
+ * UpToDate, so without its ban this could be the first step of a move to that stale disk. An error
+ * is only logged, because a failed demotion can get the node with the only good disk fenced.
+ */
+void disk_confirm_ban(const struct disk_opts *opts, const struct drbd_state *state);

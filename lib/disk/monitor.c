@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The monitor and notify actions of ocf:ferry:drbd. */
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 
 #include "lib/cluster/cluster.h"
@@ -9,6 +10,8 @@
 #include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
+#include "lib/drbd/generation.h"
+#include "lib/fence/cib.h"
 #include "lib/fence/file.h"
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
@@ -35,6 +38,22 @@ int disk_check_attached(const struct drbd_state *state, struct ferry_error *err)
 	return 0;
 }
 
+/* For the fence-peer handler of another replica: see "A failed disk" in doc/design/fencing.md. */
+static void report_generation(const struct disk_opts *opts, const struct drbd_state *state)
+{
+	const struct ferry_deadline deadline = deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS);
+	const struct drbd_peer *rival = state ? fence_find_rival(state) : NULL;
+	g_autofree char *name = g_strconcat(FENCE_GENERATION_PREFIX, opts->resource, NULL);
+	g_autofree char *history = NULL, *generation = NULL;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (rival && drbd_get_history(state, rival, deadline, &history, &cause) == 0)
+		generation = drbd_generation_of(history);
+	cluster_set_attribute(name, generation, opts->probe, deadline, &cause);
+	if (cause.code)
+		log_warning("%s", cause.text);
+}
+
 /*
  * A degraded exit code is no alternative, because Pacemaker records it as a failed action. If the
  * lost peer was the DC, the new DC does not find that monitor in the history, and waits for its
@@ -49,6 +68,7 @@ void disk_report_redundancy(const struct disk_opts *opts, const struct drbd_stat
 
 	if (!opts->instance)
 		return;
+	report_generation(opts, state);
 	snprintf(name, sizeof name, "ferry-degraded-%s", opts->resource);
 	r = cluster_set_attribute(name, value, opts->probe,
 				  deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS), &cause);
@@ -234,6 +254,9 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	reconcile_fencing(opts, ret_state);
 	r = check_health(opts, ret_state, err);
 	if (r < 0) {
+		/* Pacemaker chooses the next Primary as soon as it hears of this failure. */
+		if (opts->instance)
+			disk_confirm_ban(opts, ret_state);
 		disk_set_score(opts, DISK_SCORE_NONE);
 		if (primary && err)
 			err->code = OCF_FAILED_PROMOTED;

@@ -263,12 +263,7 @@ static int check_gates_closed(const char *resource, struct ferry_error *err)
 	return 0;
 }
 
-/*
- * A peer that has lost the link still calls its disk UpToDate. If the ban was deleted since the
- * monitor last looked, this demotion may be the first step of a move to that stale disk. An error
- * is only logged, because a failed demotion can get the node with the only good disk fenced.
- */
-static void restore_ban(const struct disk_opts *opts, const struct drbd_state *state)
+void disk_confirm_ban(const struct disk_opts *opts, const struct drbd_state *state)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry-fence";
 	const char *const argv[] = { program, "reconcile", "--drbd-resource", opts->resource,
@@ -278,7 +273,12 @@ static void restore_ban(const struct disk_opts *opts, const struct drbd_state *s
 			     BAN_TIMEOUT_MS);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (!fence_is_ahead(state) || !fence_file_is_marked(opts->resource, FENCE_FILE_BANNED))
+	if (!fence_is_ahead(state))
+		return;
+	/* Without a disk of its own, DRBD has called no handler, so there may be no ban yet. */
+	if (!drbd_all_uptodate(state))
+		fence_file_mark(opts->resource, FENCE_FILE_BANNED);
+	if (!fence_file_is_marked(opts->resource, FENCE_FILE_BANNED))
 		return;
 	fence_file_expire(opts->resource, FENCE_FILE_BANNED);
 	if (run_checked(argv, deadline, NULL, &cause) < 0) {
@@ -289,8 +289,8 @@ static void restore_ban(const struct disk_opts *opts, const struct drbd_state *s
 	while (fence_file_is_marked(opts->resource, FENCE_FILE_BANNED) &&
 	       !fence_file_is_recent(opts->resource, FENCE_FILE_BANNED, BAN_TIMEOUT_MS / 1000)) {
 		if (deadline_passed(deadline)) {
-			log_warning("%s: demoting, although the ban of the replicas that are "
-				    "behind was not confirmed; see ferry status",
+			log_warning("%s: the ban of the replicas that are behind was not "
+				    "confirmed; see ferry status",
 				    opts->resource);
 			return;
 		}
@@ -310,7 +310,7 @@ static int demote(const struct disk_opts *opts, struct ferry_error *err)
 	if (state.role != DRBD_SECONDARY) {
 		ferry_autoclose int lock = -1;
 
-		restore_ban(opts, &state);
+		disk_confirm_ban(opts, &state);
 		if (state.npeers > 1) {
 			lock = fence_file_lock_ban(opts->resource, opts->deadline, err);
 			if (lock < 0)

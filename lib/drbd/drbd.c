@@ -156,6 +156,27 @@ int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_t
 	return run_checked(argv, deadline, ret_text, err);
 }
 
+int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *peer,
+		     struct ferry_deadline deadline, char **ret_history, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	g_autoptr(GString) history = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		g_autofree char *volume = g_strdup_printf("%d", state->volumes[i].volume);
+		const char *const argv[] = { "drbdsetup", "get-gi", state->resource,
+					     id,	  volume,   NULL };
+		g_autofree char *line = NULL;
+		const int r = run_checked(argv, deadline, &line, err);
+
+		if (r < 0)
+			return r;
+		g_string_append_printf(history, "%s\n", g_strchomp(line));
+	}
+	*ret_history = g_strdup(history->str);
+	return 0;
+}
+
 int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline, bool *ret_allowed,
 			   struct ferry_error *err)
 {

@@ -201,6 +201,14 @@ void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const
 		facts->flags |= FENCE_PEER_UPTODATE;
 }
 
+const char *fence_cib_generation(const xmlNode *cib, const char *drbd_resource, const char *node)
+{
+	g_autofree char *name = g_strconcat(FENCE_GENERATION_PREFIX, drbd_resource, NULL);
+
+	return cib_nvpair(xml_child(node_state(cib, node), "transient_attributes"),
+			  "instance_attributes", name);
+}
+
 bool fence_cib_migrating(const xmlNode *cib, const char *node)
 {
 	static const char pending[] = "lrm/*/*/"

@@ -11,6 +11,8 @@
 #include "lib/util/error.h"
 
 #define FENCE_BAN_PREFIX "drbd-fence-by-handler-"
+/* Followed by a DRBD resource, the node attribute with its generation (lib/drbd/generation.h) */
+#define FENCE_GENERATION_PREFIX "ferry-generation-"
 #define FENCE_ID_SIZE (2 * NAME_SIZE + 32)
 
 /* The cluster resource that manages a DRBD resource. All IDs are safe to put into an XPath. */
@@ -42,6 +44,9 @@ int fence_cib_require_fencing(const xmlNode *configuration, struct ferry_error *
 /* Set node, role, ban and FENCE_PEER_UPTODATE in FACTS. SELF and PEER are cluster node names. */
 void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const char *self,
 		     const char *peer, struct fence_facts *facts);
+
+/* The data generation that NODE has reported, or "". CIB owns it. */
+const char *fence_cib_generation(const xmlNode *cib, const char *drbd_resource, const char *node);
 
 /* Whether a migrate_to is pending on NODE. */
 bool fence_cib_migrating(const xmlNode *cib, const char *node);

@@ -23,8 +23,12 @@ static const struct row {
 	/* That there is no ban proves nothing: it may have been lost, or never been written. */
 	{ .local = FENCE_CONSISTENT,
 	  .then = { FENCE_REFUSE, "the peer has not connected, and may have newer data" } },
+	{ .with = FENCE_RIVAL_NEWER,
+	  .then = { FENCE_REFUSE, "a disconnected replica has newer data" } },
 	{ .with = FENCE_NO_QUORUM, .then = { FENCE_WAIT, "this partition has no quorum" } },
 	{ .node = FENCE_NODE_JOINING, .then = { FENCE_WAIT, "the peer is joining the cluster" } },
+	{ .with = FENCE_RIVAL_SILENT,
+	  .then = { FENCE_WAIT, "a disconnected replica has not reported its data generation" } },
 
 	{ .node = FENCE_NODE_DOWN,
 	  .ban = FENCE_BAN_PEER,
@@ -109,8 +113,36 @@ bool fence_peer_in_sync(const struct drbd_peer *peer)
 	return peer->connected && peer->nvolumes > 0;
 }
 
+bool fence_has_current_data(const struct drbd_state *state)
+{
+	for (unsigned int i = 0; state->role == DRBD_PRIMARY && i < state->npeers; i++)
+		if (fence_peer_in_sync(&state->peers[i]))
+			return true;
+	return drbd_all_uptodate(state);
+}
+
+const struct drbd_peer *fence_find_rival(const struct drbd_state *state)
+{
+	const struct drbd_peer *rival = NULL;
+	unsigned int replicas = 1;
+
+	if (state->role != DRBD_SECONDARY || drbd_any_peer_primary(state) ||
+	    fence_local_state(state) == FENCE_NO_DATA)
+		return NULL;
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		if (drbd_peer_is_tiebreaker(&state->peers[i]))
+			continue;
+		replicas++;
+		if (!state->peers[i].connected)
+			rival = &state->peers[i];
+	}
+	return replicas > 2 ? rival : NULL;
+}
+
 enum fence_local fence_local_state(const struct drbd_state *state)
 {
+	if (state->role == DRBD_PRIMARY && fence_has_current_data(state))
+		return FENCE_PRIMARY;
 	for (unsigned int i = 0; i < state->nvolumes; i++)
 		if (state->volumes[i].disk < DRBD_CONSISTENT)
 			return FENCE_NO_DATA;
@@ -134,7 +166,7 @@ bool fence_peer_is_behind(const struct drbd_peer *peer)
 
 bool fence_is_ahead(const struct drbd_state *state)
 {
-	if (state->role != DRBD_PRIMARY || state->suspended || !drbd_all_uptodate(state))
+	if (state->role != DRBD_PRIMARY || state->suspended || !fence_has_current_data(state))
 		return false;
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (fence_peer_is_behind(&state->peers[i]))

@@ -50,6 +50,8 @@ enum fence_flag {
 	FENCE_PENDING = 1 << 5, /* the fencer is working on the peer */
 	FENCE_OVERDUE = 1 << 6, /* fencing is enabled, and the DC is late to request it */
 	FENCE_BLOCKS_USER = 1 << 7, /* fence_may_detach(), and a device is open */
+	FENCE_RIVAL_NEWER = 1 << 8, /* some disconnected replica reports data that this one lacks */
+	FENCE_RIVAL_SILENT = 1 << 9, /* one that could have such data has not reported yet */
 };
 
 struct fence_facts {
@@ -84,6 +86,15 @@ bool fence_is_outdated_alone(const struct drbd_state *state);
 
 /* Whether PEER is a disconnected replica that DRBD knows as Outdated. */
 bool fence_peer_is_outdated(const struct drbd_peer *peer);
+
+/* Whether the disk is UpToDate, or this is a Primary that uses a peer's disk instead. */
+bool fence_has_current_data(const struct drbd_state *state);
+
+/*
+ * Of three or more replicas without a Primary in sight: one that could be promoted without hearing
+ * of this node's data. Returns a pointer into STATE, or NULL.
+ */
+const struct drbd_peer *fence_find_rival(const struct drbd_state *state);
 
 /* The role and the worst disk state of the local node. */
 enum fence_local fence_local_state(const struct drbd_state *state);

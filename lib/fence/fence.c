@@ -10,6 +10,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
+#include "lib/drbd/generation.h"
 #include "lib/fence/ban.h"
 #include "lib/fence/cib.h"
 #include "lib/fence/fencer.h"
@@ -205,6 +206,62 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	return r;
 }
 
+static int compare_generation(const struct view *view, const struct drbd_peer *peer,
+			      const char *generation, struct fence_facts *facts,
+			      struct ferry_error *err)
+{
+	g_autofree char *history = NULL;
+	const int r = drbd_get_history(&view->drbd, peer, deadline_never(), &history, err);
+
+	if (r == 0 && !drbd_history_includes(history, generation))
+		facts->flags |= FENCE_RIVAL_NEWER;
+	return r;
+}
+
+/*
+ * A Primary whose disk has failed can leave a replica behind, and die before it has banned that. So
+ * a promotion compares its data with that of each replica that it is about to ban. It waits for
+ * their reports only if a node is missing, because a demotion would have written the ban.
+ */
+static int compare_with_rivals(const struct view *view, struct fence_facts *facts,
+			       struct ferry_error *err)
+{
+	bool any_missing = false, any_silent = false;
+
+	if (!fence_find_rival(&view->drbd))
+		return 0;
+	for (unsigned int i = 0; i < view->drbd.npeers; i++) {
+		const struct drbd_peer *peer = &view->drbd.peers[i];
+		struct fence_facts other = { .flags = 0 };
+		const char *generation;
+		char node[NAME_SIZE];
+		bool is_promotable;
+		int r;
+
+		if (drbd_peer_is_tiebreaker(peer) || !cib_node_name(view->nodes, peer->name, node))
+			continue;
+		fence_cib_facts(view->cib, &view->rsc, view->self, node, &other);
+		if (other.ban == FENCE_BAN_PEER)
+			continue;
+		is_promotable =
+			other.node == FENCE_NODE_MEMBER && (other.flags & FENCE_PEER_UPTODATE);
+		any_missing |= !is_promotable;
+		if (peer->connected || other.node != FENCE_NODE_MEMBER)
+			continue;
+		generation = fence_cib_generation(view->cib, view->opts->resource, node);
+		if (!generation[0]) {
+			any_silent |= is_promotable;
+			continue;
+		}
+		r = compare_generation(view, peer, generation, facts, err);
+		if (r < 0)
+			return r;
+	}
+	if (any_missing && any_silent)
+		facts->flags |= FENCE_RIVAL_SILENT;
+	return 0;
+}
+
 /* A ban that exempts this node and the peers that are in sync. The caller frees it. */
 static char *format_ban(const struct view *view)
 {
@@ -233,7 +290,7 @@ static int update_exemptions(const struct view *view, struct ferry_error *err)
 	g_autofree char *ban = format_ban(view);
 	char node[NAME_SIZE];
 
-	if (!drbd_all_uptodate(&view->drbd) ||
+	if (!fence_has_current_data(&view->drbd) ||
 	    (view->drbd.role != DRBD_PRIMARY &&
 	     fence_cib_nexempt(view->constraints, &view->rsc) > 1))
 		return 0;
@@ -281,6 +338,9 @@ static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 	if (r < 0)
 		return r;
 	r = gather_facts(view, progress, &facts, err);
+	if (r < 0)
+		return r;
+	r = compare_with_rivals(view, &facts, err);
 	if (r < 0)
 		return r;
 	progress->decision = fence_decide(&facts);

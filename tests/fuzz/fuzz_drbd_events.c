@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Fuzz the events2 parser. A rejected line must leave the state unchanged. */
+#include <glib.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/drbd/events.h"
+#include "lib/drbd/generation.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_invariants(const struct drbd_state *state)
@@ -22,11 +24,21 @@ static void check_invariants(const struct drbd_state *state)
 	must(!drbd_fully_redundant(state) || drbd_peers_current(state, reason, sizeof reason));
 }
 
+/* The same input serves as the output of drbdsetup get-gi. */
+static void check_history(const char *data, size_t size)
+{
+	g_autofree char *history = g_strndup(size > 0 ? data : "", size);
+	g_autofree char *generation = drbd_generation_of(history);
+
+	must(!generation || drbd_history_includes(history, generation));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct drbd_state state, before; /* large */
 	const char *p = (const char *)data, *end = p + size;
 
+	check_history(p, size);
 	drbd_state_init(&state, "r0");
 	while (p < end) {
 		const char *nl = memchr(p, '\n', (size_t)(end - p));

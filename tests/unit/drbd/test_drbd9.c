@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Transcripts of a real cluster with DRBD 9.3.3: tests/fixtures/drbd/9.3.3/README. */
 #include <errno.h>
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,6 +14,7 @@
 #include "lib/drbd/conf.h"
 #include "lib/drbd/dual.h"
 #include "lib/drbd/find.h"
+#include "lib/drbd/generation.h"
 #include "lib/util/cleanup.h"
 #include "tests/unit/fixture.h"
 
@@ -101,6 +103,26 @@ static void test_states(void **state)
 	assert_string_equal(drbd_degradation(&drbd), "split-brain");
 }
 
+static void test_generations(void **state)
+{
+	static const char history[] =
+		"A5D1C0FFEE000011:7B00000000000022:0000000000000000:0000000000000000:1:1:0:0\n"
+		"0C00000000000044:0000000000000000:D000000000000066:0000000000000000:1:1:0:0\n";
+	g_autofree char *generation = drbd_generation_of(history);
+
+	(void)state;
+	assert_string_equal(generation, "A5D1C0FFEE000010,0C00000000000044");
+	assert_true(drbd_history_includes(history, generation));
+	assert_true(drbd_history_includes(history, "7B00000000000022,D000000000000066"));
+	/* A newer generation of either volume, and reports that say nothing about one */
+	assert_false(drbd_history_includes(history, "A5D1C0FFEE000010,EE00000000000088"));
+	assert_false(drbd_history_includes(history, "0C00000000000044,0C00000000000044"));
+	assert_false(drbd_history_includes(history, "A5D1C0FFEE000010,0000000000000000"));
+	assert_false(drbd_history_includes(history, "A5D1C0FFEE000010"));
+	assert_false(drbd_history_includes("", ""));
+	assert_null(drbd_generation_of("Device has no disk\n"));
+}
+
 static void test_configuration(void **state)
 {
 	ferry_autofree char *dump = fixture_read("drbd/9.3.3/dump-xml.xml", NULL);
@@ -140,6 +162,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_states),
+		cmocka_unit_test(test_generations),
 		cmocka_unit_test(test_configuration),
 		cmocka_unit_test(test_lookups),
 	};

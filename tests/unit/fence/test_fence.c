@@ -25,7 +25,7 @@ static void check_safety(const struct fence_facts *facts)
 		assert_true(facts->ban == FENCE_BAN_SELF && (facts->flags & FENCE_BLOCKS_USER));
 		return;
 	}
-	assert_false(facts->flags & FENCE_NO_QUORUM);
+	assert_false(facts->flags & (FENCE_NO_QUORUM | FENCE_RIVAL_NEWER | FENCE_RIVAL_SILENT));
 	assert_false(facts->ban == FENCE_BAN_SELF || facts->local == FENCE_NO_DATA);
 	assert_false(facts->local == FENCE_CONSISTENT);
 	if (action == FENCE_REQUEST) {
@@ -53,7 +53,7 @@ static void test_every_combination(void **state)
 			.node = 1 << i / 64,
 		};
 
-		for (; facts.flags < 2 * FENCE_BLOCKS_USER; facts.flags++)
+		for (; facts.flags < 2 * FENCE_RIVAL_SILENT; facts.flags++)
 			check_safety(&facts);
 	}
 }
@@ -322,6 +322,46 @@ static void test_replica_that_is_behind_needs_a_ban(void **state)
 	assert_false(fence_is_ahead(&drbd));
 }
 
+static void test_primary_with_a_failed_disk(void **state)
+{
+	struct drbd_state drbd;
+
+	(void)state;
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "exists resource name:r0 role:Primary suspended:no");
+	feed(&drbd, "exists device name:r0 volume:0 minor:0 disk:Diskless");
+	feed(&drbd, "exists connection name:r0 peer-node-id:2 conn-name:c connection:Connecting");
+	assert_int_equal(fence_local_state(&drbd), FENCE_NO_DATA);
+	assert_false(fence_is_ahead(&drbd));
+	feed(&drbd, "exists connection name:r0 peer-node-id:1 conn-name:b connection:Connected");
+	feed(&drbd, "exists peer-device name:r0 peer-node-id:1 conn-name:b volume:0 "
+		    "replication:Established peer-disk:UpToDate");
+	assert_int_equal(fence_local_state(&drbd), FENCE_PRIMARY);
+	assert_true(fence_is_ahead(&drbd));
+	feed(&drbd, "change resource name:r0 role:Secondary");
+	assert_int_equal(fence_local_state(&drbd), FENCE_NO_DATA);
+}
+
+static void test_only_a_third_replica_is_a_rival(void **state)
+{
+	struct drbd_state drbd;
+
+	(void)state;
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "exists resource name:r0 role:Secondary suspended:no");
+	feed(&drbd, "exists device name:r0 volume:0 minor:0 disk:UpToDate");
+	feed(&drbd, "exists connection name:r0 peer-node-id:2 conn-name:c connection:Connecting");
+	assert_null(fence_find_rival(&drbd));
+	feed(&drbd, "exists connection name:r0 peer-node-id:1 conn-name:b connection:Connected "
+		    "role:Primary");
+	assert_null(fence_find_rival(&drbd));
+	feed(&drbd, "change connection name:r0 peer-node-id:1 role:Secondary");
+	assert_string_equal(fence_find_rival(&drbd)->name, "c");
+	feed(&drbd, "exists peer-device name:r0 peer-node-id:1 conn-name:b volume:0 "
+		    "replication:Established peer-disk:Diskless peer-client:yes");
+	assert_null(fence_find_rival(&drbd));
+}
+
 static void test_what_outdate_peer_accepts(void **state)
 {
 	struct fence_facts facts = { .node = FENCE_NODE_MEMBER, .role = FENCE_ROLE_UNPROMOTED };
@@ -396,6 +436,8 @@ int main(void)
 		cmocka_unit_test(test_no_detach_with_requests_in_flight),
 		cmocka_unit_test(test_standalone_primary_needs_a_ban),
 		cmocka_unit_test(test_replica_that_is_behind_needs_a_ban),
+		cmocka_unit_test(test_primary_with_a_failed_disk),
+		cmocka_unit_test(test_only_a_third_replica_is_a_rival),
 		cmocka_unit_test(test_what_outdate_peer_accepts),
 		cmocka_unit_test(test_require_fencing),
 	};

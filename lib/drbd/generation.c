@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The comparison of DRBD 9's data generations. */
+/* Pure: no I/O, no clock. */
+#include "lib/drbd/generation.h"
+
+#include <glib.h>
+#include <inttypes.h>
+
+#define UUIDS_PER_VOLUME 4
+
+/* Returns 0, which DRBD uses for "none", if TEXT is no UUID. The lowest bit is only the role. */
+static uint64_t parse_uuid(const char *text)
+{
+	guint64 uuid = 0;
+
+	if (!text || !g_ascii_string_to_unsigned(text, 16, 0, G_MAXUINT64, &uuid, NULL))
+		return 0;
+	return uuid & ~UINT64_C(1);
+}
+
+/* The caller frees the result. */
+static char **split_volumes(const char *history)
+{
+	g_autofree char *copy = g_strdup(history);
+
+	return g_strsplit(g_strchomp(copy), "\n", 0);
+}
+
+char *drbd_generation_of(const char *history)
+{
+	g_auto(GStrv) volumes = split_volumes(history);
+	g_autoptr(GString) generation = g_string_new(NULL);
+
+	for (size_t i = 0; volumes[i]; i++) {
+		g_auto(GStrv) fields = g_strsplit(volumes[i], ":", 0);
+		const uint64_t current = parse_uuid(fields[0]);
+
+		if (current == 0)
+			return NULL;
+		g_string_append_printf(generation, "%s%016" PRIX64, i > 0 ? "," : "", current);
+	}
+	return generation->len > 0 ? g_strdup(generation->str) : NULL;
+}
+
+static bool volume_includes(const char *line, uint64_t uuid)
+{
+	g_auto(GStrv) fields = g_strsplit(line, ":", 0);
+
+	for (size_t i = 0; uuid != 0 && i < UUIDS_PER_VOLUME && fields[i]; i++)
+		if (parse_uuid(fields[i]) == uuid)
+			return true;
+	return false;
+}
+
+bool drbd_history_includes(const char *history, const char *generation)
+{
+	g_auto(GStrv) volumes = split_volumes(history);
+	g_auto(GStrv) uuids = g_strsplit(generation, ",", 0);
+
+	if (!uuids[0] || g_strv_length(uuids) != g_strv_length(volumes))
+		return false;
+	for (size_t i = 0; volumes[i]; i++)
+		if (!volume_includes(volumes[i], parse_uuid(uuids[i])))
+			return false;
+	return true;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * DRBD 9's data generations, for replicas that cannot connect to compare them. Source: "Generation
+ * identifiers" in the User's Guide, and get-gi in drbdsetup(8).
+ *
+ * A history has one line of "drbdsetup get-gi" for each volume: CURRENT:BITMAP:OLDER:OLDEST:FLAGS,
+ * with UUIDs of 16 hexadecimal digits. A generation has the CURRENT of each, separated by commas.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+/* The generation at which HISTORY ends, or NULL if that is malformed. The caller frees it. */
+char *drbd_generation_of(const char *history);
+
+/* Whether a replica with HISTORY has all writes of GENERATION. False if either is malformed. */
+bool drbd_history_includes(const char *history, const char *generation);

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Of three replicas, DRBD lets a Primary whose disk has failed write on without one, and calls no
+# handler. That replica still calls itself UpToDate, and must not be promoted.
+# lab: three-hosts
+# drbd: 9
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab diskless-primary
+{ ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
+vg_watch
+ok "convert" convert_guest node1 vm1 --peer node2 --peer node3 --network 10.78.0.0/24
+ok "it has three replicas" replicas_whole
+[ "$tap_failed" = 0 ] || test_end
+
+# leave_behind WHAT PRIMARY NODE: the guest writes only to the third replica, and Pacemaker prefers
+# NODE. Maintenance mode stands for the time until the next monitor.
+leave_behind() {
+	admin "crm configure location prefer c-disk-vm1 role=Promoted 100: $3" >/dev/null
+	enter_maintenance
+	on "$2" 'drbdadm detach --force vm1'
+	cut_link "$3" data
+	ok "$1: the Primary loses $3" wait_until "that" 60 \
+		prints_exactly Connecting on "$2" "drbdadm cstate vm1:$3"
+	ok "$1: the guest writes on" witness_ticks vg0 20
+	ok "$1: $3 calls itself UpToDate" wait_until "that" 60 \
+		prints '^UpToDate/DUnknown' on "$3" 'drbdadm dstate vm1'
+	ok "$1: nobody is banned" replicas_exempt all
+}
+leave_maintenance() { admin 'crm_attribute -n maintenance-mode -D -q'; }
+lose_primary() { kill_node "$1" && wait_until "the change" 60 leave_maintenance; }
+repair() {
+	admin 'crm configure delete prefer && crm resource cleanup' >/dev/null
+	ok "$1: all replicas are back" replicas_whole
+	[ "$tap_failed" = 0 ] || test_end
+}
+
+start=$(now_ms)
+leave_behind "monitor" node1 node3
+leave_maintenance
+ok "monitor: the guest moves to the current replica" replicas_arrives node2
+ok "monitor: with its memory" witness_since vg0 "$start"
+none "monitor: nobody has been fenced" fencing_requests
+heal_all
+repair "monitor"
+
+leave_behind "crash" node2 node3
+start=$(now_ms)
+replicas_fail_over "crash" node2 lose_primary node2
+ok "crash: node3 has refused its promotion" traced "$start" 'fence-peer waiting.*newer data' node3
+ok "crash: node2 rejoins" replicas_rejoin node2
+repair "crash"
+
+# With a healthy disk the survivors are equal, and either may take over without the other.
+at=$(locate_resource vm1)
+cut_between "$(peer_of "$at")" node3
+ok "equal: the Secondaries are apart" replicas_report 'peer node3 is not conn'
+replicas_fail_over "equal" "$at" kill_node "$at"
+none "equal: no promotion has failed" failures
+heal_between "$(peer_of "$at")" node3
+ok "equal: $at rejoins" replicas_rejoin "$at"
+ok "equal: all replicas are back" replicas_whole
+
+ok "DRBD has seen no split brain" no_split_brain
+ok "all replicas are identical" vg_replicas_identical node2 node3
+test_end
