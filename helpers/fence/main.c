@@ -34,6 +34,7 @@ enum {
 	V_AFTER_RESYNC = 1 << 5,
 	V_BEFORE_RESYNC = 1 << 6,
 	V_OUTDATE_CIB = 1 << 7,
+	V_QUORUM_LOST = 1 << 8,
 };
 
 struct fence_params {
@@ -200,6 +201,16 @@ static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_
 	return run_in_background(fence_check_resync, cli, err);
 }
 
+/* DRBD 9 calls this from the thread that would resume I/O after a reconnection. */
+static int verb_quorum_lost(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct fence_params params;
+	int r = read_params(cli, &params, err);
+
+	(void)ret_code;
+	return r < 0 ? r : run_handler(fence_exclude, &params.fence, err);
+}
+
 static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
@@ -304,6 +315,17 @@ static const struct cli_verb verbs[] = {
 		.longdesc = "DRBD's after-resync-target handler, which three replicas need: if the "
 			    "disk is still Outdated beside an UpToDate Primary, start a full "
 			    "resync. Runs in the background.",
+	},
+	{
+		.name = "quorum-lost",
+		.id = V_QUORUM_LOST,
+		.flags = VERB_QUIET,
+		.run = verb_quorum_lost,
+		.shortdesc = "DRBD handler: ban an outdated replica before I/O can resume",
+		.longdesc =
+			"DRBD 9's quorum-lost handler, which three replicas need: if the Primary "
+			"has lost a replica that has outdated itself, wait until that is "
+			"banned. Not limited by --timeout.",
 	},
 	{
 		.name = "reconcile",

@@ -488,6 +488,10 @@ static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 	if (!conf->before_resync[0])
 		set_option(&text, conf, "handlers", "before-resync-source",
 			   "\"" FENCE " before-resync-source || true\"");
+	if (conf->nhosts > 2 && !drbd_conf_has_quorum(conf))
+		set_option(&text, conf, "options", "quorum", "majority");
+	if (conf->nhosts > 2 && !conf->quorum_lost[0])
+		set_option(&text, conf, "handlers", "quorum-lost", "\"" FENCE " quorum-lost\"");
 	set_option(&text, conf, "handlers", "unfence-peer", "\"" FENCE " unfence-peer\"");
 	set_option(&text, conf, "handlers", "fence-peer", "\"" FENCE " fence-peer\"");
 	if (write_and_read(path, text, conf, deadline, err) < 0)
@@ -511,7 +515,7 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 
 	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence && !conf->resolves_split_brain &&
 	    conf->before_resync[0] && !drbd_conf_lacks_resync_handler(conf) &&
-	    drbd_conf_check_local(conf, NULL) == 0)
+	    !drbd_conf_lacks_quorum_handler(conf) && drbd_conf_check_local(conf, NULL) == 0)
 		return 0;
 	lock = drbd_files_lock(deadline, err);
 	if (lock < 0)

@@ -158,7 +158,7 @@ static const char header[] =
 	"\t\tunfence-peer \"" HANDLER " unfence-peer\";\n"
 	"\t\tbefore-resync-source \"" HANDLER " before-resync-source || true\";\n"
 	"\t\tafter-resync-target \"" HANDLER " after-resync-target\";\n"
-	"\t}\n"
+	"%s\t}\n"
 	"\tnet {\n"
 	"\t\tprotocol C;\n"
 	"\t\tallow-two-primaries no;\n"
@@ -166,6 +166,8 @@ static const char header[] =
 	"\t\tafter-sb-1pri disconnect;\n"
 	"\t\tafter-sb-2pri disconnect;\n"
 	"\t\tverify-alg crc32c;\n";
+
+static const char quorum_handler[] = "\t\tquorum-lost \"" HANDLER " quorum-lost\";\n";
 
 static const char authentication[] = "\t\tcram-hmac-alg " DRBD_SECRET_ALGORITHM ";\n"
 				     "\t\tshared-secret \"%s\";\n";
@@ -204,9 +206,11 @@ static void format_host(GString *text, const struct replica *replica, unsigned i
 char *replica_format_config(const struct replica *replica, int drbd_major)
 {
 	const bool drbd9 = drbd_major >= 9;
+	const bool has_third_replica = replica->nhosts > 2 && replica_host_has_disk(replica, 2);
 	GString *text = g_string_new(NULL);
 
-	g_string_printf(text, header, replica->id, replica->resource);
+	g_string_printf(text, header, replica->id, replica->resource,
+			has_third_replica ? quorum_handler : "");
 	if (replica->secret[0])
 		g_string_append_printf(text, authentication, replica->secret);
 	g_string_append_printf(text, "%s\t}\n", drbd9 ? fencing : "");

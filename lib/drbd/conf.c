@@ -142,6 +142,10 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 			sizeof conf->after_resync, &found, err);
 	if (r < 0)
 		return r;
+	r = read_option(scope, "handlers", "quorum-lost", conf->quorum_lost,
+			sizeof conf->quorum_lost, &found, err);
+	if (r < 0)
+		return r;
 	return read_option(scope, "handlers", "fence-peer", conf->fence_peer,
 			   sizeof conf->fence_peer, &found, err);
 }
@@ -470,6 +474,17 @@ int drbd_conf_check(const struct drbd_conf *conf, bool drbd9, struct ferry_error
 	return findings_report(&findings, err);
 }
 
+bool drbd_conf_has_quorum(const struct drbd_conf *conf)
+{
+	return conf->quorum[0] && strcmp(conf->quorum, "off") != 0;
+}
+
+bool drbd_conf_lacks_quorum_handler(const struct drbd_conf *conf)
+{
+	return conf->nhosts > 2 &&
+	       (!drbd_conf_has_quorum(conf) || !strstr(conf->quorum_lost, "ferry-fence"));
+}
+
 bool drbd_conf_lacks_resync_handler(const struct drbd_conf *conf)
 {
 	return conf->nhosts > 2 && !strstr(conf->after_resync, "ferry-fence");
@@ -496,5 +511,10 @@ void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *f
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "DRBD resource %s: a third replica can miss writes after a resync; add "
 			  "\"ferry-fence after-resync-target\" to the handler of that name",
+			  conf->resource);
+	if (drbd_conf_lacks_quorum_handler(conf))
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s: three replicas need \"quorum majority\", and the "
+			  "quorum-lost handler of ferry-fence(8); add them",
 			  conf->resource);
 }

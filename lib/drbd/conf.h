@@ -43,6 +43,7 @@ struct drbd_conf {
 	bool auto_promote_set; /* configured explicitly */
 	char cram_hmac_alg[64], shared_secret[256]; /* "" if not set */
 	char fence_peer[256], before_resync[1024], after_resync[1024]; /* handlers, "" if none */
+	char quorum_lost[1024]; /* likewise */
 	bool crm_unfence; /* some handler is DRBD's crm-unfence-peer script */
 };
 
@@ -69,6 +70,12 @@ int drbd_conf_check(const struct drbd_conf *conf, bool drbd9, struct ferry_error
 
 /* Report unsafe handlers. These do not prevent a guest from starting. */
 void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *findings);
+
+/* Whether it has more than two replicas, and the loss of quorum does not call ferry-fence. */
+bool drbd_conf_lacks_quorum_handler(const struct drbd_conf *conf);
+
+/* Whether DRBD 9's quorum is turned on. */
+bool drbd_conf_has_quorum(const struct drbd_conf *conf);
 
 /* Whether it has more than two replicas, and after-resync-target does not call ferry-fence. */
 bool drbd_conf_lacks_resync_handler(const struct drbd_conf *conf);

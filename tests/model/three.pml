@@ -82,7 +82,7 @@ mtype memory = unsent;	/* the copy that node 0 sends to node 1 */
 #define HANDLER_BANS (PEER | excluded[n])
 #endif
 
-/* An assumption, see fencing.md: the handler of node i ends before its peer j is back. */
+/* The quorum-lost handler of node i ends before DRBD acts on the return of its peer j. */
 #ifdef NO_DELAY
 #define DELAYED(i, j) false
 #else

@@ -4,7 +4,6 @@
 # and a partition of one against two. tiebreaker.t does the same with a diskless third node.
 # lab: three-hosts
 # drbd: 9
-# wants: faults
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab three-replicas
@@ -45,23 +44,24 @@ is "standby: the ban was checked before the gate opened" \
 	peer-excluded
 diag "$(matching 'takeover (promoted|peer-excluded|handoff-downtime)' timeline)"
 
-# As just after node2 has left. The marker keeps the monitor from writing the ban again.
-delete_ban() {
-	on node1 'touch /run/ferry/fence/vm1.banned &&
-		cibadmin -D -X "<rsc_location id=\"drbd-fence-by-handler-vm1-c-disk-vm1\"/>"'
-}
-ok "standby: the ban is missing" delete_ban
-inject node1 ferry-fence begin stop
-cut_between node1 node3
-ok "standby: the last link fails" wait_until "the handler" 60 injected node1 ferry-fence begin
-heal_between node1 node3
-ok "standby: it returns before the handler has begun its work" \
-	wait_until "the link" 60 prints_exactly Connected on node1 'drbdadm cstate vm1:node3'
-delete_ban # which a resync would have written again
+# As just after node2 has left. The markers decide whether a monitor writes the ban again.
+on node3 'rm -f /run/ferry/fence/vm1.banned'
+ok "standby: the ban is missing" on node1 'touch /run/ferry/fence/vm1.banned &&
+	cibadmin -D -X "<rsc_location id=\"drbd-fence-by-handler-vm1-c-disk-vm1\"/>"'
+# While this holds their lock, the handlers cannot write a ban.
+on node1 'touch /run/slow; setsid flock /run/ferry/lock/vm1.fence-update \
+	sh -c "while [ -e /run/slow ]; do sleep 1; done" >/dev/null 2>&1 &'
 start=$(now_ms)
-continue_helper node1 ferry-fence
+cut_between node1 node3
+ok "standby: the last link fails" wait_until "that" 60 io_suspended node1 vm1
+heal_between node1 node3
+ok "standby: it returns before any handler has done its work" \
+	wait_until "the link" 60 prints_exactly Connected on node1 'drbdadm cstate vm1:node3'
+ok "standby: there is still no ban" replicas_exempt all
+ok "standby: the guest does not write without it" no witness_ticks vg0 5 3
+on node1 'rm /run/slow'
 ok "standby: that bans node2 even so" \
-	wait_until "the ban" 60 traced "$start" 'fence-peer peer-excluded' node1
+	wait_until "the ban" 60 traced "$start" 'quorum-lost peer-excluded' node1
 ok "standby: the guest writes on" witness_ticks vg0 10
 admin 'crm_standby -N node2 -D' >/dev/null
 ok "standby: all replicas are back" replicas_whole
