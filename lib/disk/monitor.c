@@ -2,6 +2,7 @@
 /* The monitor and notify actions of ocf:ferry:drbd. */
 #include <errno.h>
 #include <glib.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "lib/cluster/cluster.h"
@@ -38,6 +39,22 @@ int disk_check_attached(const struct drbd_state *state, struct ferry_error *err)
 	return 0;
 }
 
+/* The value of the attribute FENCE_GENERATION_PREFIX, or NULL. The caller frees it. */
+static char *format_generation(const struct drbd_state *state, const char *history)
+{
+	g_autofree char *generation = drbd_generation_of(history);
+	GString *text;
+
+	if (!generation)
+		return NULL;
+	text = g_string_new(generation);
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected)
+			g_string_append_printf(text, " %s=%" PRIu64, state->peers[i].name,
+					       drbd_peer_out_of_sync_kib(&state->peers[i]));
+	return g_string_free(text, FALSE);
+}
+
 /* For the fence-peer handler of another replica: see "A failed disk" in doc/design/fencing.md. */
 static void report_generation(const struct disk_opts *opts, const struct drbd_state *state)
 {
@@ -48,7 +65,7 @@ static void report_generation(const struct disk_opts *opts, const struct drbd_st
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (rival && drbd_get_history(state, rival, deadline, &history, &cause) == 0)
-		generation = drbd_generation_of(history);
+		generation = format_generation(state, history);
 	cluster_set_attribute(name, generation, opts->probe, deadline, &cause);
 	if (cause.code)
 		log_warning("%s", cause.text);

@@ -109,6 +109,9 @@ bool drbd_peer_is_tiebreaker(const struct drbd_peer *peer);
  */
 bool drbd_follows_primary(const struct drbd_state *state);
 
+/* What this node's bitmaps mark for PEER, over all volumes. */
+uint64_t drbd_peer_out_of_sync_kib(const struct drbd_peer *peer);
+
 /* Every volume's local disk is UpToDate (false when there is none). */
 bool drbd_all_uptodate(const struct drbd_state *state);
 

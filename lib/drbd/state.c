@@ -287,6 +287,15 @@ bool drbd_peers_current(const struct drbd_state *state, char *ret_reason, size_t
 	return faults.count == 0;
 }
 
+uint64_t drbd_peer_out_of_sync_kib(const struct drbd_peer *peer)
+{
+	uint64_t kib = 0;
+
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		kib += peer->volumes[i].out_of_sync_kib;
+	return kib;
+}
+
 /*
  * Blocks that a verification has marked, and that DRBD does not resynchronize by itself. In any
  * other state, the marks are those of a pending resync. DRBD also marks a write that has failed,
@@ -307,8 +316,7 @@ static uint64_t mismatch_kib(const struct drbd_state *state)
 		if (faults.count > 0 ||
 		    (peer->role != DRBD_PRIMARY && drbd_any_peer_primary(state)))
 			continue;
-		for (unsigned int i = 0; i < peer->nvolumes; i++)
-			kib += peer->volumes[i].out_of_sync_kib;
+		kib += drbd_peer_out_of_sync_kib(peer);
 	}
 	return kib;
 }

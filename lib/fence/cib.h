@@ -11,7 +11,10 @@
 #include "lib/util/error.h"
 
 #define FENCE_BAN_PREFIX "drbd-fence-by-handler-"
-/* Followed by a DRBD resource, the node attribute with its generation (lib/drbd/generation.h) */
+/*
+ * Followed by a DRBD resource, the node attribute "GENERATION PEER=KIB ...": its data generation
+ * (lib/drbd/generation.h), and how much each peer is known to lack.
+ */
 #define FENCE_GENERATION_PREFIX "ferry-generation-"
 #define FENCE_ID_SIZE (2 * NAME_SIZE + 32)
 

@@ -28,7 +28,8 @@ static const struct row {
 	{ .with = FENCE_NO_QUORUM, .then = { FENCE_WAIT, "this partition has no quorum" } },
 	{ .node = FENCE_NODE_JOINING, .then = { FENCE_WAIT, "the peer is joining the cluster" } },
 	{ .with = FENCE_RIVAL_SILENT,
-	  .then = { FENCE_WAIT, "a disconnected replica has not reported its data generation" } },
+	  .then = { FENCE_WAIT, "a disconnected replica has not reported its data generation; "
+				"connect it, or end any maintenance of its node" } },
 
 	{ .node = FENCE_NODE_DOWN,
 	  .ban = FENCE_BAN_PEER,

@@ -206,16 +206,40 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	return r;
 }
 
+/* The KiB that WORDS of a report have for this node. */
+static uint64_t find_missed_kib(const struct view *view, char *const words[])
+{
+	for (size_t i = 0; words[i]; i++) {
+		g_auto(GStrv) pair = g_strsplit(words[i], "=", 2);
+		char node[NAME_SIZE];
+
+		if (g_strv_length(pair) == 2 && cib_node_name(view->nodes, pair[0], node) &&
+		    strcmp(node, view->self) == 0)
+			return g_ascii_strtoull(pair[1], NULL, 10);
+	}
+	return 0;
+}
+
+/* REPORT is PEER's attribute FENCE_GENERATION_PREFIX, and not empty. */
 static int compare_generation(const struct view *view, const struct drbd_peer *peer,
-			      const char *generation, struct fence_facts *facts,
+			      const char *report, struct fence_facts *facts,
 			      struct ferry_error *err)
 {
-	g_autofree char *history = NULL;
+	g_auto(GStrv) words = g_strsplit(report, " ", 0);
+	g_autofree char *history = NULL, *ours = NULL;
 	const int r = drbd_get_history(&view->drbd, peer, deadline_never(), &history, err);
 
-	if (r == 0 && !drbd_history_includes(history, generation))
+	if (r < 0)
+		return r;
+	if (!drbd_history_includes(history, words[0]))
 		facts->flags |= FENCE_RIVAL_NEWER;
-	return r;
+	/* DRBD begins no generation if the last has had no write yet. Then only its bitmap tells.
+	 */
+	ours = drbd_generation_of(history);
+	if (g_strcmp0(ours, words[0]) == 0 &&
+	    find_missed_kib(view, words) > drbd_peer_out_of_sync_kib(peer))
+		facts->flags |= FENCE_RIVAL_NEWER;
+	return 0;
 }
 
 /*
@@ -239,6 +263,9 @@ static int compare_with_rivals(const struct view *view, struct fence_facts *fact
 		int r;
 
 		if (drbd_peer_is_tiebreaker(peer) || !cib_node_name(view->nodes, peer->name, node))
+			continue;
+		/* This former Primary has no score, but it has lived to be demoted. */
+		if (peer->connected && peer->volumes[0].disk == DRBD_DISKLESS)
 			continue;
 		fence_cib_facts(view->cib, &view->rsc, view->self, node, &other);
 		if (other.ban == FENCE_BAN_PEER)

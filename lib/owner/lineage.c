@@ -36,7 +36,7 @@
 #define IS_UNMARKED "[not(@uname=" MARKED "/@uname)]"
 #define IS_ACCEPTED \
 	"[" JOINED "/*/*/nvpair[@name='" ATTRIBUTE "'][starts-with(@value,'" BY_ADMINISTRATOR "')" \
-											      "]]"
+	"]]"
 /* Such a member only lends its vote, and never starts a cluster without the others. */
 #define WITHOUT_PACEMAKER "/cib/status/node_state[@in_ccm='true' or @in_ccm>0][not(lrm/*/*)]"
 #define IS_OUTNUMBERED \

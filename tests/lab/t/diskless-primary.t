@@ -9,7 +9,25 @@
 test_lab diskless-primary
 { ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
 vg_watch
-ok "convert" convert_guest node1 vm1 --peer node2 --peer node3 --network 10.78.0.0/24
+ok "convert" convert_guest node1 vm1 --peer node2 --network 10.78.0.0/24
+ok "a third replica is added, as in doc/howto/drbd9.md" on -i -t 300 node1 'sh -e' <<'END'
+file=/etc/drbd.d/vm1.res
+size=$(lvs --units b --noheadings -o lv_size vg0/vm1-drbd0)
+port=$(sed -n 's/.*address 10.78.0.1:\([0-9]*\);/\1/p' $file)
+ssh -n node3 lvcreate -q -y -L $size -n vm1-drbd0 vg0
+sed -i "s/connection-mesh/on node3 { node-id 2; address 10.78.0.3:$port; } &/
+	s/hosts node1 node2/& node3/; s/quorum off/quorum majority/
+	s,handlers {,& quorum-lost \"/usr/sbin/ferry-fence quorum-lost\";," $file
+for node in node2 node3; do scp -p $file $node:$file; done
+ssh -n node3 mkdir -p /etc/ferry
+scp -p /etc/ferry/vm1.xml node3:/etc/ferry
+ssh -n node3 'drbdadm create-md --force --max-peers=3 vm1 && drbdadm up vm1'
+drbdadm adjust vm1
+ssh -n node2 drbdadm adjust vm1
+crm resource meta c-disk-vm1 set clone-max 3
+crm configure delete disk-vm1-not-node3
+crm configure delete gate-vm1-not-node3 vm1-not-node3
+END
 ok "it has three replicas" replicas_whole
 [ "$tap_failed" = 0 ] || test_end
 
@@ -18,10 +36,13 @@ ok "it has three replicas" replicas_whole
 leave_behind() {
 	admin "crm configure location prefer c-disk-vm1 role=Promoted 100: $3" >/dev/null
 	enter_maintenance
+	# Without a write between the two faults, DRBD begins no new generation for the second.
+	[ "$1" != idle ] || on "$2" 'virsh -q suspend vm1' >/dev/null
 	on "$2" 'drbdadm detach --force vm1'
 	cut_link "$3" data
 	ok "$1: the Primary loses $3" wait_until "that" 60 \
 		prints_exactly Connecting on "$2" "drbdadm cstate vm1:$3"
+	[ "$1" != idle ] || on "$2" 'virsh -q resume vm1' >/dev/null
 	ok "$1: the guest writes on" witness_ticks vg0 20
 	ok "$1: $3 calls itself UpToDate" wait_until "that" 60 \
 		prints '^UpToDate/DUnknown' on "$3" 'drbdadm dstate vm1'
@@ -44,12 +65,17 @@ none "monitor: nobody has been fenced" fencing_requests
 heal_all
 repair "monitor"
 
-leave_behind "crash" node2 node3
-start=$(now_ms)
-replicas_fail_over "crash" node2 lose_primary node2
-ok "crash: node3 has refused its promotion" traced "$start" 'fence-peer waiting.*newer data' node3
-ok "crash: node2 rejoins" replicas_rejoin node2
-repair "crash"
+for guest in idle busy; do
+	at=$(locate_resource vm1)
+	leave_behind $guest "$at" node3
+	start=$(now_ms)
+	diag "$(on_each "$(peer_of "$at") node3" 'drbdadm get-gi vm1')"
+	replicas_fail_over "$guest" "$at" lose_primary "$at"
+	ok "$guest: node3 has refused its promotion" \
+		traced "$start" 'fence-peer waiting.*newer data' node3
+	ok "$guest: $at rejoins" replicas_rejoin "$at"
+	repair $guest
+done
 
 # With a healthy disk the survivors are equal, and either may take over without the other.
 at=$(locate_resource vm1)
