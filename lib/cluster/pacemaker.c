@@ -11,6 +11,7 @@
 #include <libxml/xmlsave.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/mman.h>
 
 #include "lib/util/bounded.h"
@@ -52,11 +53,6 @@ static int load_libraries(struct ferry_error *err)
 {
 	return dynlib_load(SONAME_CIB, "the Pacemaker version that Ferry was built for", symbols,
 			   G_N_ELEMENTS(symbols), err);
-}
-
-void pacemaker_preload(void)
-{
-	load_libraries(NULL);
 }
 
 /* Like bounded(), but never inline. */
@@ -163,32 +159,84 @@ static int perform_query(cib_t *cib, const struct cib_request *request, struct f
 	return 1;
 }
 
-int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline deadline,
-		    xmlDoc **ret_doc, struct ferry_error *err)
-{
-	/* A CIB has no size limit, so it does not fit the fixed reply of bounded(). */
-	ferry_autoclose int fd = memfd_create("cib", MFD_CLOEXEC);
-	struct cib_request request = {
-		.perform = perform_query,
-		.node = node,
-		.path = xpath,
-		.output_fd = fd,
-	};
-	g_autoptr(GMappedFile) output = NULL;
-	int r;
+/* The child of pacemaker_prepare_query(), which belongs to the process PARENT. */
+static struct {
+	struct bounded *child;
+	pid_t parent;
+	const char *xpath;
+	int cue_fd, output_fd;
+} prepared;
 
-	*ret_doc = NULL;
-	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot read the CIB: %s",
-				 strerror(errno));
-	r = call_cib(&request, deadline, err);
-	if (r <= 0)
-		return r;
-	output = g_mapped_file_new_from_fd(fd, FALSE, NULL);
+static int perform_query_on_cue(cib_t *cib, const struct cib_request *request,
+				struct ferry_error *err)
+{
+	eventfd_t count;
+
+	if (eventfd_read(prepared.cue_fd, &count) < 0)
+		return check_rc(errno, "read the CIB", err);
+	return perform_query(cib, request, err);
+}
+
+void pacemaker_prepare_query(const char *xpath)
+{
+	ferry_autoclose int cue_fd = eventfd(0, EFD_CLOEXEC);
+	ferry_autoclose int output_fd = memfd_create("cib", MFD_CLOEXEC);
+	struct cib_request request = { .perform = perform_query_on_cue,
+				       .path = xpath,
+				       .output_fd = output_fd };
+
+	if (prepared.child || cue_fd < 0 || output_fd < 0)
+		return;
+	prepared.cue_fd = cue_fd;
+	if (bounded_begin("CIB request", cib_child_main, &request, NULL, 0, &prepared.child, NULL) <
+	    0)
+		return;
+	prepared.parent = getpid();
+	prepared.xpath = xpath;
+	prepared.cue_fd = take_fd(&cue_fd);
+	prepared.output_fd = take_fd(&output_fd);
+}
+
+static int parse_output(int fd, xmlDoc **ret_doc, struct ferry_error *err)
+{
+	g_autoptr(GMappedFile) output = g_mapped_file_new_from_fd(fd, FALSE, NULL);
+
 	if (!output)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot map the CIB into memory");
 	return xml_read_doc(g_mapped_file_get_contents(output), g_mapped_file_get_length(output),
 			    INT_MAX, "CIB", ret_doc, err);
+}
+
+static int run_prepared_query(struct ferry_deadline deadline, xmlDoc **ret_doc,
+			      struct ferry_error *err)
+{
+	ferry_autoclose int cue_fd = prepared.cue_fd;
+	ferry_autoclose int output_fd = prepared.output_fd;
+	int r;
+
+	eventfd_write(cue_fd, 1);
+	r = bounded_end(take_ptr(prepared.child), NULL, deadline, err);
+	return r <= 0 ? r : parse_output(output_fd, ret_doc, err);
+}
+
+int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline deadline,
+		    xmlDoc **ret_doc, struct ferry_error *err)
+{
+	struct cib_request request = { .perform = perform_query, .node = node, .path = xpath };
+	ferry_autoclose int fd = -1;
+	int r;
+
+	*ret_doc = NULL;
+	if (prepared.child && prepared.parent == getpid() && !node &&
+	    g_strcmp0(xpath, prepared.xpath) == 0)
+		return run_prepared_query(deadline, ret_doc, err);
+	/* A CIB has no size limit, so it does not fit the fixed reply of bounded(). */
+	fd = request.output_fd = memfd_create("cib", MFD_CLOEXEC);
+	if (fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot read the CIB: %s",
+				 strerror(errno));
+	r = call_cib(&request, deadline, err);
+	return r <= 0 ? r : parse_output(fd, ret_doc, err);
 }
 
 static int report_conflict(struct ferry_error *err)

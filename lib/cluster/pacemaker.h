@@ -17,8 +17,12 @@
 
 #include "lib/cluster/cluster.h"
 
-/* Load the libraries without calling them, so that the children of later calls need not. */
-void pacemaker_preload(void);
+/*
+ * Connect now for the next local pacemaker_query() of XPATH, a static string, so that it takes only
+ * one round trip. The CIB is not read before that call. Until then, a child process keeps copies of
+ * the caller's descriptors, and so of its locks.
+ */
+void pacemaker_prepare_query(const char *xpath);
 
 /*
  * Get the element that XPATH selects (NULL: the whole CIB) from NODE's copy of the CIB (NULL: the

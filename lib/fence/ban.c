@@ -15,6 +15,13 @@
 /* A demotion may have the lock while it waits for the fence-peer handler. */
 #define LOCK_TIMEOUT_MS 2000
 
+#define CONFIGURATION "/cib/configuration"
+
+void fence_ban_prepare(void)
+{
+	pacemaker_prepare_query(CONFIGURATION);
+}
+
 static bool covers_outdated(const xmlNode *cib, const struct drbd_state *state)
 {
 	const xmlNode *nodes = fence_cib_section(cib, "nodes");
@@ -41,7 +48,7 @@ bool fence_ban_covers_outdated(const struct drbd_state *state, struct ferry_dead
 		fence_file_lock_ban(state->resource, deadline_min(deadline, LOCK_TIMEOUT_MS), NULL);
 	xml_autodoc xmlDoc *doc = NULL;
 
-	if (lock < 0 || pacemaker_query(NULL, "/cib/configuration", deadline, &doc, NULL) < 0)
+	if (lock < 0 || pacemaker_query(NULL, CONFIGURATION, deadline, &doc, NULL) < 0)
 		return false;
 	/* The document is the parent of <configuration>, as <cib> would be. */
 	if (!covers_outdated((const xmlNode *)doc, state))

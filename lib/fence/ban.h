@@ -11,3 +11,6 @@
  * nodes to answer or to be fenced. False if the CIB does not answer by DEADLINE.
  */
 bool fence_ban_covers_outdated(const struct drbd_state *state, struct ferry_deadline deadline);
+
+/* Make the next call of that function faster, for a caller that holds no lock yet. */
+void fence_ban_prepare(void);

@@ -11,6 +11,7 @@
 #include "lib/disk/handoff_file.h"
 #include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
+#include "lib/fence/ban.h"
 #include "lib/fence/decision.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
@@ -250,7 +251,7 @@ int takeover_run(const struct vm_opts *opts, const char *migration, const char *
 	if (r < 0)
 		return r;
 	if (fence_peer_may_catch_up(&state)) /* the promotion will read the ban */
-		pacemaker_preload();
+		fence_ban_prepare();
 	storage_select_peer(takeover.watch, &state, source, deadline_in(CLUSTER_TIMEOUT_MS));
 	trace_event("takeover-waiting", "%s, migration %.8s", opts->domain, migration);
 
