@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Turns the names of tests into jobs. Each build is made once, and only if a test needs it."""
 from jobs import CORES, LABS, Job
-from suites import DRBD9, TESTS, is_lab_test, lab_of, runs_on_host_system, source_of
+from suites import DRBD9, TESTS, TOP, is_lab_test, lab_of, runs_on_host_system, source_of
 
 # These tests read only the sources, or make a build of their own.
 WITHOUT_BUILD = ("configure", "distcheck", "doc/links", "doc/tested", "format", "lab/oracles",
@@ -51,6 +51,7 @@ class Plan:
             name += "@all"
         engine, release = lab_of(test)
         env = {"FERRY_LAB_BUILDS": self.work, "FERRY_LAB_RELEASE": release,
+               "FERRY_LAB_REPOSITORY": TOP,     # The copy of the tree has no history.
                "FERRY_LAB_DRBD": "9" if test.endswith(DRBD9) else "8",
                "FERRY_LAB_KEEP": self.logs / test.replace("/", "-")}
         run = self.tests / "lab/run"

@@ -15,7 +15,8 @@ stop_if_failed() { [ "$tap_failed" = 0 ] || test_end; }
 install_earlier() {
 	built=${FERRY_CACHE:-/var/cache/ferry-lab}/ferry-$EARLIER-${FERRY_LAB_RELEASE:-host}
 	if [ ! -e "$built/complete" ]; then
-		mkdir -p "$built.src" && git -C "$FERRY_LAB/../.." archive $EARLIER >"$built.tar" &&
+		repository=${FERRY_LAB_REPOSITORY:-$FERRY_LAB/../..}
+		mkdir -p "$built.src" && git -C "$repository" archive $EARLIER >"$built.tar" &&
 			tar -C "$built.src" -xf "$built.tar" &&
 			"$built.src/tests/stage" "$built" CFLAGS=-O0 || return 1
 		rm -rf "$built.src" "$built.tar" && : >"$built/complete"
