@@ -21,10 +21,10 @@
 #define POLL_INTERVAL_MS 100
 #define EPOCH_GAP 1000
 
-/* It is transient, so a node loses it when it leaves. Its value begins with one of the reasons. */
+/* It is transient, so a node loses it when it leaves. Its value begins with one of these words. */
 #define ATTRIBUTE "ferry-cib-current"
-#define BY_MAJORITY "majority"
-#define BY_ADMINISTRATOR "administrator"
+#define PLAIN "since"
+#define WITH_CONSENT "minority-since"
 
 #define SECTION "/cib/configuration/nodes"
 #define NODES SECTION "/node[not(@type='remote')]"
@@ -35,13 +35,17 @@
 #define IS_ABSENT "[not(@uname=" JOINED "/@uname)]"
 #define IS_UNMARKED "[not(@uname=" MARKED "/@uname)]"
 #define IS_ACCEPTED \
-	"[" JOINED "/*/*/nvpair[@name='" ATTRIBUTE "'][starts-with(@value,'" BY_ADMINISTRATOR "')" \
+	"[" JOINED "/*/*/nvpair[@name='" ATTRIBUTE "'][starts-with(@value,'" WITH_CONSENT "')" \
 	"]]"
 /* Such a member only lends its vote, and never starts a cluster without the others. */
 #define WITHOUT_PACEMAKER "/cib/status/node_state[@in_ccm='true' or @in_ccm>0][not(lrm/*/*)]"
 #define IS_OUTNUMBERED \
 	"[2 * count(" NODES IS_ABSENT "[not(@uname=" WITHOUT_PACEMAKER "/@uname)]) > count(" NODES \
 	")]"
+
+#define NEEDS_CONSENT IS_OUTNUMBERED "[not(" SECTION IS_ACCEPTED ")]"
+/* The administrator's consent is for one absence of the other nodes, and ends when they return. */
+#define HAS_OLD_CONSENT IS_ACCEPTED "[not(" SECTION IS_OUTNUMBERED ")]"
 
 /* Returns 1, 0 or -errno. */
 static int cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
@@ -52,11 +56,11 @@ static int cib_has(const char *xpath, struct ferry_deadline deadline, struct fer
 	return r < 0 ? r : doc != NULL;
 }
 
-static int mark_nodes(const char *xpath, const char *reason, struct ferry_deadline deadline,
+static int mark_nodes(const char *xpath, const char *prefix, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
 	/* The attribute manager would not write an unchanged value that the CIB has lost. */
-	g_autofree char *value = g_strdup_printf("%s-%lld", reason, (long long)time(NULL));
+	g_autofree char *value = g_strdup_printf("%s-%lld", prefix, (long long)time(NULL));
 	g_autofree xmlNode **nodes = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
@@ -78,10 +82,11 @@ static int mark_nodes(const char *xpath, const char *reason, struct ferry_deadli
 
 void lineage_note_join(struct ferry_deadline deadline)
 {
+	const char *xpath =
+		NODES IS_JOINED IS_UNMARKED IS_CURRENT "|" NODES IS_JOINED HAS_OLD_CONSENT;
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (mark_nodes(NODES IS_JOINED IS_UNMARKED IS_CURRENT, BY_MAJORITY,
-		       deadline_reserve(deadline, 2, INT32_MAX), &err) < 0)
+	if (mark_nodes(xpath, PLAIN, deadline_reserve(deadline, 2, INT32_MAX), &err) < 0)
 		log_debug("cannot set the node attribute " ATTRIBUTE ": %s", err.text);
 }
 
@@ -188,10 +193,13 @@ int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err
 		if (r < 0)
 			return r;
 	}
-	r = mark_nodes(NODES IS_JOINED, BY_ADMINISTRATOR, deadline, err);
+	r = cib_has(SECTION IS_OUTNUMBERED, deadline, err);
+	if (r < 0)
+		return r;
+	r = mark_nodes(NODES IS_JOINED, r > 0 ? WITH_CONSENT : PLAIN, deadline, err);
 	while (r == 0) {
 		deadline_sleep(deadline, POLL_INTERVAL_MS);
-		r = cib_has(SECTION IS_ACCEPTED, deadline, err);
+		r = cib_has(SECTION IS_CURRENT "[not(" SECTION NEEDS_CONSENT ")]", deadline, err);
 	}
 	return MIN(r, 0);
 }
@@ -210,7 +218,7 @@ static int outrank_absent(struct ferry_deadline deadline, struct ferry_error *er
 
 	if (r <= 0)
 		return r;
-	r = cib_has(SECTION IS_OUTNUMBERED "[not(" SECTION IS_ACCEPTED ")]", deadline, err);
+	r = cib_has(SECTION NEEDS_CONSENT, deadline, err);
 	if (r > 0)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "most nodes would miss its new owner record; start their "
@@ -229,6 +237,6 @@ int lineage_prepare_claim(struct ferry_deadline deadline, struct ferry_error *er
 	r = lineage_check_current(deadline, err);
 	if (r < 0)
 		return r;
-	r = mark_nodes(NODES IS_JOINED IS_UNMARKED, BY_MAJORITY, deadline, err);
+	r = mark_nodes(NODES IS_JOINED IS_UNMARKED, PLAIN, deadline, err);
 	return r < 0 ? r : outrank_absent(deadline, err);
 }

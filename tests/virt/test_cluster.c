@@ -511,7 +511,12 @@ static void test_old_cib_vouches_for_no_memory(void **state)
 	assert_int_equal(owner_shared_write(&shared, &booted, DEADLINE, NULL), 0);
 	assert_true(may_restore(&booted));
 	assert_true(CIB_HAS("/cib[@admin_epoch>1000000]"));
+	assert_true(CIB_HAS("//nvpair[starts-with(@value,'minority')]"));
+
+	/* That consent does not outlast their absence. */
 	assert_int_equal(pacemaker_remove(peer, DEADLINE, NULL), 0);
+	lineage_note_join(DEADLINE);
+	WAIT_UNTIL(!CIB_HAS("//nvpair[starts-with(@value,'minority')]"));
 	assert_false(may_restore(&saved));
 	assert_int_equal(pacemaker_remove("//template", DEADLINE, NULL), 0);
 }
