@@ -457,6 +457,18 @@ static bool is_remote_view(const struct guest_state *state)
 	       strcmp(state->problem_node, state->node) != 0;
 }
 
+static bool lacks_node(const struct view *view, const struct managed_guest *guest)
+{
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+
+		if (inventory_may_have(guest, node->name) &&
+		    (!node->online || state_describe_unavailable(node)))
+			return true;
+	}
+	return false;
+}
+
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -495,7 +507,9 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, "it has a domain on %u nodes", state->copies);
 	state->missing =
 		state->state == STATE_STOPPED && !state->disabled && !state->unmanaged && view->mon;
-	if (state->missing)
+	if (state->missing && lacks_node(view, guest))
+		attend(state, "it should be running; see crm_mon, and " VIEW_ALONE_GUIDE);
+	else if (state->missing)
 		attend(state, "it should be running; see crm_mon");
 	if (constraint && !state->failure[0])
 		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,

@@ -377,7 +377,8 @@ static void index_status(struct view *view)
 	}
 	if (!xml_xpath_node(root, "summary/current_dc[@with_quorum='true']"))
 		g_ptr_array_add(view->problems,
-				g_strdup("the cluster has no quorum, or no DC yet"));
+				g_strdup("the cluster has no quorum, or no DC yet; if a node stays "
+					 "away, see " VIEW_ALONE_GUIDE));
 }
 
 /* Returns as load_cib() does. */

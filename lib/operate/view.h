@@ -10,6 +10,8 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ids.h"
 
+#define VIEW_ALONE_GUIDE "\"One node starts without its peer\" in doc/howto/recover.md"
+
 struct view_node {
 	const char *name; /* name_valid() */
 	bool online; /* in Pacemaker; true if that is unknown */
