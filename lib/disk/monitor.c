@@ -48,7 +48,9 @@ static char *format_generation(const struct drbd_state *state, const char *histo
 	if (!generation)
 		return NULL;
 	text = g_string_new(generation);
-	for (unsigned int i = 0; i < state->npeers; i++)
+	/* A Primary that is back from a crash has marked its activity log, but has no newer data.
+	 */
+	for (unsigned int i = 0; drbd_all_uptodate(state) && i < state->npeers; i++)
 		if (!state->peers[i].connected)
 			g_string_append_printf(text, " %s=%" PRIu64, state->peers[i].name,
 					       drbd_peer_out_of_sync_kib(&state->peers[i]));

@@ -36,9 +36,14 @@ ok "it has three replicas" replicas_whole
 leave_behind() {
 	admin "crm configure location prefer c-disk-vm1 role=Promoted 100: $3" >/dev/null
 	enter_maintenance
-	# Without a write between the two faults, DRBD begins no new generation for the second.
-	[ "$1" != idle ] || on "$2" 'virsh -q suspend vm1' >/dev/null
-	on "$2" 'drbdadm detach --force vm1'
+	if [ "$1" = idle ]; then
+		# An I/O error begins a generation. Until it has had a write, DRBD begins no other.
+		on "$2" 'virsh -q suspend vm1; dmsetup wipe_table --force vg0-vm1--drbd0
+			dd if=/dev/mapper/ferry-vm1-0 count=1 iflag=direct' >/dev/null 2>&1
+	else
+		on "$2" 'drbdadm detach --force vm1'
+	fi
+	ok "$1: the disk fails" wait_until "that" 30 prints ^Diskless on "$2" 'drbdadm dstate vm1'
 	cut_link "$3" data
 	ok "$1: the Primary loses $3" wait_until "that" 60 \
 		prints_exactly Connecting on "$2" "drbdadm cstate vm1:$3"
