@@ -13,6 +13,7 @@
 #include "lib/guest/guest.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/owner/disk.h"
+#include "lib/owner/lineage.h"
 #include "lib/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -308,6 +309,12 @@ static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 	r = check_live_disks(vm, &name, err);
 	if (r < 0)
 		return r;
+	if (vm->guest.shared) {
+		r = lineage_check_seen(vm->guest.shared->uuid, reserve_time(vm->opts, 2, INT32_MAX),
+				       err);
+		if (r < 0)
+			return r;
+	}
 	r = check_restorable(vm, err);
 	if (r < 0)
 		return r;

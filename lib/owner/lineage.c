@@ -27,25 +27,28 @@
 #define WITH_CONSENT "minority-since"
 
 #define SECTION "/cib/configuration/nodes"
-#define NODES SECTION "/node[not(@type='remote')]"
+/* The administrator declares a node that never runs Pacemaker, and so has no CIB. */
+#define ONLY_VOTES "*/nvpair[@name='ferry-without-pacemaker'][@value='true']"
+#define NODES SECTION "/node[not(@type='remote' or " ONLY_VOTES ")]"
 #define JOINED "/cib/status/node_state[@join='member'][@crmd='online' or @crmd>0]"
 #define MARKED JOINED "[transient_attributes/*/nvpair[@name='" ATTRIBUTE "']]"
-#define IS_CURRENT "[" MARKED " or 2 * count(" JOINED ") > count(" NODES ")]"
+#define MAJORITY "2 * count(" JOINED ") > count(" NODES ")"
+#define IS_CURRENT "[" MARKED " or " MAJORITY "]"
 #define IS_JOINED "[@uname=" JOINED "/@uname]"
 #define IS_ABSENT "[not(@uname=" JOINED "/@uname)]"
 #define IS_UNMARKED "[not(@uname=" MARKED "/@uname)]"
 #define IS_ACCEPTED \
 	"[" JOINED "/*/*/nvpair[@name='" ATTRIBUTE "'][starts-with(@value,'" WITH_CONSENT "')" \
 	"]]"
-/* Such a member only lends its vote, and never starts a cluster without the others. */
-#define WITHOUT_PACEMAKER "/cib/status/node_state[@in_ccm='true' or @in_ccm>0][not(lrm/*/*)]"
-#define IS_OUTNUMBERED \
-	"[2 * count(" NODES IS_ABSENT "[not(@uname=" WITHOUT_PACEMAKER "/@uname)]) > count(" NODES \
-	")]"
-
+#define IS_OUTNUMBERED "[2 * count(" NODES IS_ABSENT ") > count(" NODES ")]"
 #define NEEDS_CONSENT IS_OUTNUMBERED "[not(" SECTION IS_ACCEPTED ")]"
 /* The administrator's consent is for one absence of the other nodes, and ends when they return. */
 #define HAS_OLD_CONSENT IS_ACCEPTED "[not(" SECTION IS_OUTNUMBERED ")]"
+
+/* Followed by a UUID, a template that exists until every node has seen that guest's record. */
+#define UNSEEN_PREFIX "ferry-unseen-"
+#define TEMPLATES "/cib/configuration/resources/template"
+#define SEEN_BY_NOW TEMPLATES "[starts-with(@id,'" UNSEEN_PREFIX "')][not(" NODES IS_ABSENT ")]"
 
 /* Returns 1, 0 or -errno. */
 static int cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
@@ -84,10 +87,16 @@ void lineage_note_join(struct ferry_deadline deadline)
 {
 	const char *xpath =
 		NODES IS_JOINED IS_UNMARKED IS_CURRENT "|" NODES IS_JOINED HAS_OLD_CONSENT;
+	const struct ferry_deadline half = deadline_reserve(deadline, 2, INT32_MAX);
 	struct ferry_error err = FERRY_ERROR_INIT;
+	int r = mark_nodes(xpath, PLAIN, half, &err);
 
-	if (mark_nodes(xpath, PLAIN, deadline_reserve(deadline, 2, INT32_MAX), &err) < 0)
-		log_debug("cannot set the node attribute " ATTRIBUTE ": %s", err.text);
+	if (r == 0)
+		r = cib_has(SEEN_BY_NOW, half, &err);
+	if (r > 0)
+		r = pacemaker_remove(SEEN_BY_NOW, half, &err);
+	if (r < 0)
+		log_debug("cannot note that the CIB is current: %s", err.text);
 }
 
 /* Returns 1, 0 or -errno. */
@@ -211,23 +220,18 @@ int lineage_check_current(struct ferry_deadline deadline, struct ferry_error *er
 	return r == 0 ? ask_members(deadline, err) : MIN(r, 0);
 }
 
-/* Keep the CIB of an absent node, which will lack the claim, from passing for current. */
-static int outrank_absent(struct ferry_deadline deadline, struct ferry_error *err)
+static int mark_unseen(const char *uuid, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = cib_has(NODES IS_ABSENT, deadline, err);
+	g_autofree char *xml =
+		g_strdup_printf("<resources><template id='" UNSEEN_PREFIX "%s' "
+				"class='ocf' provider='ferry' type='vm'/></resources>",
+				uuid);
 
-	if (r <= 0)
-		return r;
-	r = cib_has(SECTION NEEDS_CONSENT, deadline, err);
-	if (r > 0)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "most nodes would miss its new owner record; start their "
-				 "Pacemaker, "
-				 "or see outdate-cib in ferry-fence(8)");
-	return r < 0 ? r : cluster_outrank_absent(deadline, err);
+	return pacemaker_merge("resources", xml, deadline, err);
 }
 
-int lineage_prepare_claim(struct ferry_deadline deadline, struct ferry_error *err)
+int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
+			  struct ferry_error *err)
 {
 	/* This adds to a container's downtime, so the usual case takes a single query. */
 	int r = cib_has(NODES IS_UNMARKED, deadline, err);
@@ -238,5 +242,47 @@ int lineage_prepare_claim(struct ferry_deadline deadline, struct ferry_error *er
 	if (r < 0)
 		return r;
 	r = mark_nodes(NODES IS_JOINED IS_UNMARKED, PLAIN, deadline, err);
-	return r < 0 ? r : outrank_absent(deadline, err);
+	if (r < 0)
+		return r;
+	r = cib_has(SECTION NEEDS_CONSENT, deadline, err);
+	if (r > 0)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "most nodes would miss its new owner record; start their "
+				 "Pacemaker, "
+				 "or see outdate-cib in ferry-fence(8)");
+	if (r < 0 || !new_uuid)
+		return r;
+	/* This comes before the record, which the retry of a killed claim would not take for new.
+	 */
+	r = cib_has(NODES IS_ABSENT, deadline, err);
+	return r <= 0 ? r : mark_unseen(new_uuid, deadline, err);
+}
+
+int lineage_finish_claim(const char *new_uuid, const struct cluster_membership *members,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autoptr(GString) xpath = g_string_new(NODES IS_ABSENT "|" NODES);
+	int r;
+
+	/* The CIB may still show a node as joined that has died during the claim. */
+	for (unsigned int i = 0; i < members->nnodes; i++)
+		g_string_append_printf(xpath, "[@uname!='%s']", members->nodes[i]);
+	r = cib_has(xpath->str, deadline, err);
+	if (r <= 0)
+		return r;
+	r = cluster_outrank_absent(deadline, err);
+	return r < 0 || !new_uuid ? r : mark_unseen(new_uuid, deadline, err);
+}
+
+int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *xpath =
+		g_strdup_printf(TEMPLATES "[@id='" UNSEEN_PREFIX "%s'][" NODES IS_ABSENT "]", uuid);
+	const int r = cib_has(xpath, deadline, err);
+
+	if (r <= 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+			 "an absent node may not know its owner record, and could boot it "
+			 "unnoticed; let all nodes join once");
 }

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "lib/cluster/cluster.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
@@ -16,10 +17,21 @@ void lineage_note_join(struct ferry_deadline deadline);
 int lineage_check_current(struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * The same, and keep the CIB of an absent node, which will lack the claim, from winning. So it also
- * fails if the absent nodes are a majority.
+ * The same before a claim, which also fails if the absent nodes are a majority. NEW_UUID is the
+ * guest's if it has no record yet, and otherwise NULL.
  */
-int lineage_prepare_claim(struct ferry_deadline deadline, struct ferry_error *err);
+int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
+			  struct ferry_error *err);
+
+/* MEMBERS have confirmed the claim. Keep the CIB of any other node from winning. */
+int lineage_finish_claim(const char *new_uuid, const struct cluster_membership *members,
+			 struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * -EAGAIN if an absent node may not have seen the guest's record. A node whose CIB has none may
+ * boot a domain without a claim, so that must not be saved.
+ */
+int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
  * Unless the CIB is current, make it so by revoking the memory that only it vouches for. Only the

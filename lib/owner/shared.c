@@ -378,7 +378,8 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	struct owner_shared_records *cache = &shared->cache;
 	const struct owner_record *old;
 	struct owner_record winner;
-	bool found = false;
+	const char *new_uuid;
+	bool found = false, claims_in_cib;
 	int r;
 
 	if (owner->saved) /* another node may have claimed an epoch during the save */
@@ -388,8 +389,10 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	if (r < 0)
 		return r;
 
-	if (!owner->saved && relies_on_cib(cache)) {
-		r = lineage_prepare_claim(deadline, err);
+	new_uuid = cache->in_cib ? NULL : shared->uuid;
+	claims_in_cib = !owner->saved && relies_on_cib(cache);
+	if (claims_in_cib) {
+		r = lineage_prepare_claim(new_uuid, deadline, err);
 		if (r < 0)
 			return r;
 	}
@@ -420,6 +423,11 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	r = wait_confirmed(owner, &shared->members, deadline, err);
 	if (r < 0)
 		return r;
+	if (claims_in_cib) {
+		r = lineage_finish_claim(new_uuid, &shared->members, deadline, err);
+		if (r < 0)
+			return r;
+	}
 	r = owner->saved ? 0 : sidecar_write(shared, owner, deadline, err);
 	if (r < 0)
 		return r;

@@ -487,9 +487,17 @@ static void test_old_cib_vouches_for_no_memory(void **state)
 	add_to_cib("nodes", "<node id='9' uname='absent'/>");
 	assert_int_equal(owner_shared_check_current(&shared, DEADLINE, NULL), 0);
 
+	/* A node without Pacemaker has no CIB. The absent one has not seen a new record. */
+	add_to_cib("nodes",
+		   "<node id='11' uname='voter'><instance_attributes id='v'><nvpair id='w' "
+		   "name='ferry-without-pacemaker' value='true'/></instance_attributes></node>");
+	assert_int_equal(lineage_prepare_claim(UUID, DEADLINE, NULL), 0);
+	assert_int_equal(lineage_check_seen(UUID, DEADLINE, NULL), -EAGAIN);
+	assert_int_equal(lineage_check_seen(saved.uuid, DEADLINE, NULL), 0);
+
 	/* Two absent nodes could later take their own CIB for current. */
 	add_to_cib("nodes", "<node id='10' uname='stopped'/>");
-	assert_int_equal(lineage_prepare_claim(DEADLINE, NULL), -EAGAIN);
+	assert_int_equal(lineage_prepare_claim(NULL, DEADLINE, NULL), -EAGAIN);
 	assert_int_equal(lineage_make_current(DEADLINE, NULL), 0);
 	assert_true(may_restore(&saved));
 
@@ -518,6 +526,16 @@ static void test_old_cib_vouches_for_no_memory(void **state)
 	lineage_note_join(DEADLINE);
 	WAIT_UNTIL(!CIB_HAS("//nvpair[starts-with(@value,'minority')]"));
 	assert_false(may_restore(&saved));
+	assert_false(CIB_HAS("//template[@id='ferry-unseen-" UUID "']"));
+
+	/* A node that the CIB shows as joined has not confirmed the claim. */
+	assert_int_equal(pacemaker_merge(NULL, "<cib admin_epoch='2000000000'/>", DEADLINE, NULL),
+			 0);
+	assert_int_equal(lineage_finish_claim(UUID, &shared.members, DEADLINE, NULL), 0);
+	assert_true(CIB_HAS("/cib[@admin_epoch=2000000000]"));
+	shared.members.nnodes = 0;
+	assert_int_equal(lineage_finish_claim(UUID, &shared.members, DEADLINE, NULL), 0);
+	assert_true(CIB_HAS("/cib[@admin_epoch=2000000001]"));
 	assert_int_equal(pacemaker_remove("//template", DEADLINE, NULL), 0);
 }
 
