@@ -159,3 +159,14 @@ const struct drbd_peer *drbd_find_outdated_peer(const struct drbd_state *state)
 {
 	return find_secondary(state, stays_outdated);
 }
+
+static bool keeps_marks(const struct drbd_peer_volume *volume)
+{
+	return volume->disk == DRBD_UPTODATE && volume->out_of_sync_kib > 0 &&
+	       strcmp(volume->replication, "Established") == 0;
+}
+
+const struct drbd_peer *drbd_find_marked_peer(const struct drbd_state *state)
+{
+	return drbd_follows_primary(state) ? find_secondary(state, keeps_marks) : NULL;
+}

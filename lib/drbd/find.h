@@ -31,3 +31,6 @@ const struct drbd_peer *drbd_find_stalled_peer(const struct drbd_state *state);
 
 /* Another Secondary that is Outdated and gets no resync: the other end of such a stall. */
 const struct drbd_peer *drbd_find_outdated_peer(const struct drbd_state *state);
+
+/* Another Secondary for which blocks are marked, although both are in sync with the Primary. */
+const struct drbd_peer *drbd_find_marked_peer(const struct drbd_state *state);

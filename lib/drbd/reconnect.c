@@ -72,7 +72,7 @@ int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 
 	if (r < 0)
 		return r;
-	log_warning("%s: the resync with %s does not begin; reconnecting", resource, peer->name);
+	log_warning("%s: the resync with %s is stuck; reconnecting", resource, peer->name);
 	trace_event("resync-restarted", "%s: %s", resource, peer->name);
 	return drbd_disconnect_peer(resource, peer, true, deadline, err);
 }

@@ -10,6 +10,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
+#include "lib/drbd/find.h"
 #include "lib/drbd/generation.h"
 #include "lib/fence/ban.h"
 #include "lib/fence/cib.h"
@@ -610,10 +611,17 @@ int fence_before_resync(const struct fence_opts *opts, struct ferry_error *err)
 int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_in(ROUND_TIMEOUT_MS);
+	const struct drbd_peer *marked;
 	struct drbd_state state;
 	const int r = drbd_get_state(opts->resource, deadline, &state, err);
 
-	return r < 0 ? r : drbd_resync_left_behind(&state, deadline, err);
+	if (r < 0)
+		return r;
+	/* After a migration, those marks would look like damage. A reconnection clears them. */
+	marked = drbd_find_marked_peer(&state);
+	if (marked)
+		return drbd_restart_connection(opts->resource, marked, deadline, err);
+	return drbd_resync_left_behind(&state, deadline, err);
 }
 
 /* Call FN for each disconnected peer of STATE, until it fails. -ECANCELED if there is none. */

@@ -103,6 +103,36 @@ static void test_states(void **state)
 	assert_string_equal(drbd_degradation(&drbd), "split-brain");
 }
 
+static void test_marks_between_secondaries(void **state)
+{
+	static const char *const lines[] = {
+		"exists resource name:r0 role:Secondary suspended:no",
+		"exists device name:r0 volume:0 minor:0 disk:UpToDate",
+		"exists connection name:r0 peer-node-id:1 conn-name:b connection:Connected "
+		"role:Primary",
+		"exists connection name:r0 peer-node-id:2 conn-name:c connection:Connected "
+		"role:Secondary",
+		"exists peer-device name:r0 peer-node-id:1 conn-name:b volume:0 "
+		"replication:Established peer-disk:UpToDate out-of-sync:0",
+		"exists peer-device name:r0 peer-node-id:2 conn-name:c volume:0 "
+		"replication:Established peer-disk:UpToDate out-of-sync:4096",
+		"exists -",
+	};
+	struct drbd_state drbd;
+
+	(void)state;
+	drbd_state_init(&drbd, "r0");
+	for (size_t i = 0; i < G_N_ELEMENTS(lines); i++)
+		assert_int_equal(drbd_state_feed(&drbd, lines[i], strlen(lines[i]), NULL), 0);
+	assert_string_equal(drbd_find_marked_peer(&drbd)->name, "c");
+	/* The marks are right if that peer is behind, or if this node differs from the Primary. */
+	drbd.peers[1].volumes[0].disk = DRBD_OUTDATED;
+	assert_null(drbd_find_marked_peer(&drbd));
+	drbd.peers[1].volumes[0].disk = DRBD_UPTODATE;
+	drbd.peers[0].volumes[0].out_of_sync_kib = 4;
+	assert_null(drbd_find_marked_peer(&drbd));
+}
+
 static void test_generations(void **state)
 {
 	static const char history[] =
@@ -162,6 +192,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_states),
+		cmocka_unit_test(test_marks_between_secondaries),
 		cmocka_unit_test(test_generations),
 		cmocka_unit_test(test_configuration),
 		cmocka_unit_test(test_lookups),
