@@ -310,8 +310,8 @@ static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (vm->guest.shared) {
-		r = lineage_check_seen(vm->guest.shared->uuid, reserve_time(vm->opts, 2, INT32_MAX),
-				       err);
+		r = lineage_check_seen(vm->guest.shared->uuid,
+				       deadline_min(vm->opts->deadline, RECORD_TIMEOUT_MS), err);
 		if (r < 0)
 			return r;
 	}

@@ -17,6 +17,9 @@
 
 #include "lib/cluster/cluster.h"
 
+/* The configuration as last written, for when the CIB manager does not answer. */
+#define CIB_FILE "/var/lib/pacemaker/cib/cib.xml"
+
 /*
  * Connect now for the next local pacemaker_query() of XPATH, a static string, so that it takes only
  * one round trip. The CIB is not read before that call. Until then, a child process keeps copies of

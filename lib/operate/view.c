@@ -24,7 +24,6 @@
 #define FILES_TIMEOUT_MS 10000 /* for all XML files together */
 #define CLOCK_TOLERANCE_MS 3000
 #define XML_MAX (64 * 1024 * 1024)
-#define CIB_FILE "/var/lib/pacemaker/cib/cib.xml"
 
 void view_clear(struct view *view)
 {

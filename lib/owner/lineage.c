@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <glib.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "lib/cluster/cib_nodes.h"
@@ -276,13 +277,20 @@ int lineage_finish_claim(const char *new_uuid, const struct cluster_membership *
 
 int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *xpath =
-		g_strdup_printf(TEMPLATES "[@id='" UNSEEN_PREFIX "%s'][" NODES IS_ABSENT "]", uuid);
-	const int r = cib_has(xpath, deadline, err);
+	g_autofree char *id = g_strconcat(UNSEEN_PREFIX, uuid, NULL), *text = NULL;
+	g_autofree char *xpath = g_strdup_printf(TEMPLATES "[@id='%s']", id);
+	int r = cib_has(xpath, deadline, NULL);
 
-	if (r <= 0)
-		return r;
+	/* The last node to join may have had no probe, as one that only provides quorum. */
+	if (r > 0 && pacemaker_remove(SEEN_BY_NOW, deadline, NULL) == 0)
+		r = cib_has(xpath, deadline, NULL);
+	/* A CIB manager that does not answer must not cost every guest its memory. */
+	if (r < 0 && g_file_get_contents(CIB_FILE, &text, NULL, NULL))
+		r = strstr(text, id) != NULL;
+	if (r == 0)
+		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-			 "an absent node may not know its owner record, and could boot it "
-			 "unnoticed; let all nodes join once");
+			 "an absent node may not know its owner record; while all nodes are "
+			 "online, "
+			 "run: crm resource refresh");
 }

@@ -416,6 +416,7 @@ static void test_hung_and_dead_daemons(void **state)
 	for (size_t i = 0; i < G_N_ELEMENTS(pids); i++)
 		kill(pids[i], SIGKILL);
 	assert_queries_fail(60000, -EIO);
+	assert_int_equal(lineage_check_seen("other", DEADLINE, NULL), 0);
 }
 
 /* Add an element, while somebody else sets an attribute with LIFETIME, unless that is NULL. */
