@@ -481,8 +481,9 @@ done
 if needs swtpm_setup "shared TPM state"; then
 	instance=sealed
 	tpm=/var/lib/libvirt/swtpm/$(domain_uuid sealed)
-	mkdir -p /srv/shared/tpm "$tpm" && mount --bind /srv/shared/tpm "$tpm"
-	on2 sh -c "mkdir -p $tpm && mount --bind /srv/shared/tpm $tpm"
+	mkdir -p /srv/shared/sealed "$tpm"
+	check "the nodes share TPM state" mount --bind /srv/shared/sealed "$tpm"
+	check "also the second" on2 sh -c "mkdir -p $tpm && mount --bind /srv/shared/sealed $tpm"
 	on2 cat /etc/libvirt/hooks/qemu >"$tmp/hook" && cat "$tmp/hook" >/etc/libvirt/hooks/qemu
 	domain_xml sealed "<tpm><backend type='emulator' version='2.0'/></tpm>" >"$tmp/sealed.xml"
 	returns "a guest with shared TPM state starts" 0 start config="$tmp/sealed.xml"
