@@ -58,7 +58,8 @@ heal_between node1 node3
 ok "standby: it returns before any handler has done its work" \
 	wait_until "the link" 60 prints_exactly Connected on node1 'drbdadm cstate vm1:node3'
 ok "standby: there is still no ban" replicas_exempt all
-ok "standby: the guest does not write without it" no witness_ticks vg0 5 3
+witness_ticks vg0 5 3 2>/dev/null # This times out, unless DRBD resumes.
+ok "standby: the guest does not write without it" io_suspended node1 vm1
 on node1 'rm /run/slow'
 ok "standby: that bans node2 even so" \
 	wait_until "the ban" 60 traced "$start" 'quorum-lost peer-excluded' node1
