@@ -614,6 +614,29 @@ static int upgrade_resource(struct upgrade *upgrade, struct ferry_error *err)
 	return r;
 }
 
+static bool is_unfinished(const char *resource)
+{
+	return statefile_exists(&format_journal, resource) ||
+	       statefile_exists(&slots_journal, resource);
+}
+
+/* A resource that is up cannot be changed, which is an error only if its files need a change. */
+static int check_running_resource(const struct upgrade *upgrade, struct ferry_error *err)
+{
+	const char *resource = upgrade->opts->resource;
+	g_autofree char *text = NULL, *upgraded = NULL;
+	const int r = drbd_files_extract(NULL, resource, &text, err);
+
+	if (r < 0)
+		return r;
+	upgraded = drbd_section_upgrade(text, resource, 0);
+	if (!g_str_equal(text, upgraded) || is_unfinished(resource))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "it is up; first run: crm node standby && crm_resource --wait");
+	announce(upgrade, "it runs on DRBD 9 already; room for more peers is made only in standby");
+	return 0;
+}
+
 static int lock_resource(const char *resource, int mode, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
@@ -641,8 +664,7 @@ int drbd_upgrade(const struct drbd_upgrade_opts *opts, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (state.exists)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "it is up; first run: crm node standby && crm_resource --wait");
+		return check_running_resource(&upgrade, err);
 	return upgrade_resource(&upgrade, err);
 }
 
@@ -651,8 +673,7 @@ int drbd_upgrade_exclude(const char *resource, struct ferry_deadline deadline,
 {
 	ferry_autoclose int lock = lock_resource(resource, LOCK_SH, deadline, err);
 
-	if (lock >= 0 && (statefile_exists(&format_journal, resource) ||
-			  statefile_exists(&slots_journal, resource)))
+	if (lock >= 0 && is_unfinished(resource))
 		return error_set(err, OCF_ERR_INSTALLED, EBUSY,
 				 "the upgrade of DRBD resource %s is unfinished; " HINT, resource);
 	return take_fd(&lock);

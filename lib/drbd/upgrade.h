@@ -20,8 +20,8 @@ struct drbd_upgrade_opts {
 };
 
 /*
- * DRBD 9 must be loaded, and the resource down. After an interruption, call it again. Returns
- * -ENXIO if this host is none of the resource's.
+ * DRBD 9 must be loaded. After an interruption, call it again. Returns -ENXIO if this host is none
+ * of the resource's, and -EBUSY if the resource needs the upgrade but is up.
  */
 int drbd_upgrade(const struct drbd_upgrade_opts *opts, struct ferry_error *err);
 

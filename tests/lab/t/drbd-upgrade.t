@@ -116,6 +116,8 @@ on node1 "$FERRY_LAB/node/install $FERRY_LAB_DIR && rm /etc/modprobe.d/drbd8.con
 ok "node1: ferry upgrade-drbd" on -t 300 node1 'ferry upgrade-drbd'
 admin 'crm_standby -N node1 -D' >/dev/null
 ok "node1: it is redundant again" replicas_whole
+ferry node1 upgrade-drbd --dry-run vm1
+expect_result "a resource that runs on DRBD 9 is no error" 0 "^vm1: it runs on DRBD 9 already"
 ok "both nodes have DRBD 9" eval 'has_drbd9 node1 && has_drbd9 node2'
 is "and the same file" \
 	"$(on node1 'cat /etc/drbd.d/vm1.res')" "$(on node2 'cat /etc/drbd.d/vm1.res')"
