@@ -475,6 +475,11 @@ int move_check_recovered(const struct managed_guest *guest, const struct guest_s
 	if (state->obstacle[0])
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s is not redundant: %s",
 				 guest->id, state->obstacle);
+	if (state->missing)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH,
+				 "no failure is left, but Pacemaker does not start %s; see ferry "
+				 "status, and crm_mon",
+				 guest->id);
 	return 0;
 }
 
@@ -503,15 +508,7 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 	r = load(&move, err);
 	if (r < 0)
 		return r;
-	r = move_check_recovered(move.guest, &move.state, err);
-	if (r < 0)
-		return r;
-	if (move.state.missing)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH,
-				 "the failures are cleaned up, but Pacemaker does not start %s; "
-				 "see crm_mon",
-				 move.guest->id);
-	return 0;
+	return move_check_recovered(move.guest, &move.state, err);
 }
 
 /* Cancellation */

@@ -46,7 +46,7 @@ int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
 
 /*
  * Make Pacemaker manage the guest again, wherever it is. -EPERM if that needs OPTS->discard. It
- * succeeds only if the guest is then active or meant to be stopped, and move_check_recovered().
+ * succeeds only if move_check_recovered() then does.
  */
 int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 		 struct ferry_error *err);
@@ -65,7 +65,10 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
  */
 int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err);
 
-/* Fails, with the reason, if STATE has a failure, is incomplete, or needs a repair of DRBD. */
+/*
+ * Fails, with the reason, if STATE has a failure, is incomplete or needs a repair of DRBD, or if
+ * the guest should be running and is not.
+ */
 int move_check_recovered(const struct managed_guest *guest, const struct guest_state *state,
 			 struct ferry_error *err);
 

@@ -184,6 +184,12 @@ static void test_cleanup_is_enough(void **state)
 	assert_int_equal(expect_attention(""), 0);
 }
 
+static void test_stopped_without_a_failure(void **state)
+{
+	cluster.stopped = true;
+	assert_int_equal(expect_attention("it should be running; see crm_mon"), -ESRCH);
+}
+
 static void test_refresh_is_needed(void **state)
 {
 	cluster.failure = cluster.after_cleanup = "old";
@@ -324,6 +330,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_cleanup_is_enough, reset),
+		cmocka_unit_test_setup(test_stopped_without_a_failure, reset),
 		cmocka_unit_test_setup(test_refresh_is_needed, reset),
 		cmocka_unit_test_setup(test_failure_returns, reset),
 		cmocka_unit_test_setup(test_reason_is_unescaped, reset),
