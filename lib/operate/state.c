@@ -397,6 +397,8 @@ static void describe_repair(const struct managed_guest *guest, struct guest_stat
 		snprintf(hint, size,
 			 "DRBD has detected a split brain: see \"A split brain\" "
 			 "in " DRBD_REPAIR_GUIDE);
+	else if (state->repair == DRBD_REPAIR_STALLED)
+		snprintf(hint, size, "see \"A resync that does not begin\" in " DRBD_REPAIR_GUIDE);
 }
 
 /* With more than two nodes, one loss leaves a spare, and the Primary does not see every link. */

@@ -143,3 +143,23 @@ replicas_compare() {
 		echo "$bytes bytes of ${image%:*} compared"
 	done
 }
+
+# documented NODE COMMAND: run a command of recover.md
+documented() {
+	grep -qF "    $2" "$FERRY_LAB/../../doc/howto/recover.md" && on "$1" "$2"
+}
+
+cstate_is() { prints_exactly "$2" on "$1" 'drbdadm cstate r0'; }
+
+# The first node to see it may hang up before the other has.
+split_is_published() {
+	degradation_is node1 r0 split-brain || degradation_is node2 r0 split-brain
+}
+
+# repair_split_brain VICTIM SURVIVOR
+repair_split_brain() {
+	documented "$1" 'drbdadm disconnect r0' >/dev/null 2>&1
+	documented "$1" 'drbdadm outdate r0' || return
+	documented "$1" 'drbdadm connect --discard-my-data r0' || return
+	if cstate_is "$2" StandAlone; then documented "$2" 'drbdadm connect r0'; fi
+}

@@ -6,15 +6,6 @@
 test_begin replica-health
 ssh_up || bail_out "no ssh"
 
-# documented NODE COMMAND: run a command of recover.md
-documented() {
-	grep -qF "    $2" "$FERRY_LAB/../../doc/howto/recover.md" && on "$1" "$2"
-}
-cstate_is() { prints_exactly "$2" on "$1" 'drbdadm cstate r0'; }
-# The first node to see it may hang up before the other has.
-split_is_published() {
-	degradation_is node1 r0 split-brain || degradation_is node2 r0 split-brain
-}
 # checksum NODE: of the blocks that get damaged, which the guest does not use
 checksum() {
 	on "$1" 'dd if=/dev/ubdb of=/tmp/blocks bs=4k skip=8000 count=16 iflag=direct status=none &&
@@ -77,9 +68,7 @@ ferry "$at" status
 expect_result "status names it" 0 "^vm1 .* degraded .*split brain.*recover.md"
 ferry "$at" recover vm1
 expect_result "so does recover" 1 "^error: .*split brain.*recover.md"
-documented "$peer" 'drbdadm disconnect r0' >/dev/null 2>&1
-ok "the victim discards its data" documented "$peer" 'drbdadm connect --discard-my-data r0'
-if cstate_is "$at" StandAlone; then documented "$at" 'drbdadm connect r0'; fi
+ok "the victim discards its data" repair_split_brain "$peer" "$at"
 ok "the split brain is repaired" is_repaired
 
 # --- the Secondary loses its disk

@@ -32,6 +32,8 @@ ok "the peer starts its disk" wait_until "the disk" 120 is_on c-disk-vm1 "$peer"
 wait_dc_idle 60
 ok "the peer's CIB has no ban" ban_exempts "$peer" r0 ""
 none "the guest does not start on the stale peer" locate_resource vm1
+ferry "$peer" recover vm1
+expect_result "ferry recover claims no success" 1 "^error: "
 ok "the stale disk cannot be promoted manually" no admin 'drbdadm primary r0'
 current="cibadmin --query --scope status | grep -q ferry-cib-current"
 ok "its CIB does not pass for current" no admin "$current"
@@ -50,6 +52,9 @@ ok "the lost node returns" wait_until "its disk" 30 is_on c-disk-vm1 "node1 node
 ok "the cluster settles" wait_dc_idle 30
 ok "its CIB does not bring its ban back" ban_exempts "$at" r0 "$peer"
 is "the guest stays on the data that was chosen" "$(locate_resource vm1)" "$peer"
+ok "the split brain is reported" wait_until "the attribute" 60 split_is_published
+ok "the node that had crashed discards its data" repair_split_brain "$at" "$peer"
+ok "that repairs it at the first attempt" wait_until "the resync" 60 redundant r0
 ok "the guest continues to write" witness_ticks r0 5
 ok "it has kept running: $(witness_since r0 "$since")" witness_since r0 "$since"
 test_end

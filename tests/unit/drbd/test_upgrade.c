@@ -168,6 +168,22 @@ static void test_stalled_resync(void **state)
 	assert_ptr_equal(drbd_find_outdated_peer(&drbd), &drbd.peers[1]);
 }
 
+static void test_resync_that_does_not_begin(void **state)
+{
+	struct drbd_state drbd;
+
+	(void)state;
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "resource role:Primary");
+	feed(&drbd, "device volume:0 minor:0 disk:UpToDate");
+	feed(&drbd, "connection peer-node-id:0 conn-name:n1 connection:Connected role:Secondary");
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:WFBitMapS peer-disk:Outdated");
+	feed(&drbd, "-");
+	assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_NONE);
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Established out-of-sync:5120");
+	assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_STALLED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -178,6 +194,7 @@ int main(void)
 		cmocka_unit_test(test_only_the_primarys_link_counts),
 		cmocka_unit_test(test_failed_handshake),
 		cmocka_unit_test(test_stalled_resync),
+		cmocka_unit_test(test_resync_that_does_not_begin),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
