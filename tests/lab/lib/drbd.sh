@@ -159,7 +159,6 @@ split_is_published() {
 # repair_split_brain VICTIM SURVIVOR
 repair_split_brain() {
 	documented "$1" 'drbdadm disconnect r0' >/dev/null 2>&1
-	documented "$1" 'drbdadm outdate r0' || return
 	documented "$1" 'drbdadm connect --discard-my-data r0' || return
 	if cstate_is "$2" StandAlone; then documented "$2" 'drbdadm connect r0'; fi
 }
