@@ -91,10 +91,10 @@ libferry_a_SOURCES += \
 	lib/drbd/reconnect.c \
 	lib/drbd/sections.c \
 	lib/drbd/sections.h \
-	lib/drbd/upgrade.c \
-	lib/drbd/upgrade.h \
 	lib/drbd/state.c \
 	lib/drbd/state_priv.h \
+	lib/drbd/upgrade.c \
+	lib/drbd/upgrade.h \
 	lib/drbd/watch.c
 
 libferry_a_SOURCES += \
@@ -289,170 +289,174 @@ libferry_a_SOURCES += \
 	lib/container/volumes.h
 
 libferry_a_SOURCES += \
-	lib/domain/domlog.c \
-	lib/domain/domlog.h \
-	lib/domain/domstate.c \
-	lib/domain/domstate.h \
-	lib/domain/domstatus.c \
-	lib/domain/domstatus.h \
-	lib/domain/domxml.c \
-	lib/domain/domxml.h \
-	lib/domain/domxml_check.c \
-	lib/domain/domxml_complete.c \
-	lib/domain/domxml_host.c \
-	lib/domain/domxml_host.h \
-	lib/domain/xl_list.c \
-	lib/domain/xl_list.h \
-	lib/domain/metadata.c \
-	lib/domain/metadata.h
+	lib/vm/domain/domlog.c \
+	lib/vm/domain/domlog.h \
+	lib/vm/domain/domstate.c \
+	lib/vm/domain/domstate.h \
+	lib/vm/domain/domstatus.c \
+	lib/vm/domain/domstatus.h \
+	lib/vm/domain/domxml.c \
+	lib/vm/domain/domxml.h \
+	lib/vm/domain/domxml_check.c \
+	lib/vm/domain/domxml_complete.c \
+	lib/vm/domain/domxml_host.c \
+	lib/vm/domain/domxml_host.h \
+	lib/vm/domain/metadata.c \
+	lib/vm/domain/metadata.h \
+	lib/vm/domain/xl_list.c \
+	lib/vm/domain/xl_list.h
 
 libferry_a_SOURCES += \
-	lib/virt/api.c \
-	lib/virt/api.h \
-	lib/virt/block.c \
-	lib/virt/block.h \
-	lib/virt/endpoint.c \
-	lib/virt/endpoint.h \
-	lib/virt/fifo.c \
-	lib/virt/fifo.h \
-	lib/virt/guest_agent.c \
-	lib/virt/guest_agent.h \
-	lib/virt/host_info.c \
-	lib/virt/host_info.h \
-	lib/virt/hypervisor.c \
-	lib/virt/hypervisor.h \
-	lib/virt/lifecycle.c \
-	lib/virt/migrate.c \
-	lib/virt/monitor.c \
-	lib/virt/monitor.h \
-	lib/virt/precopy.c \
-	lib/virt/precopy.h \
-	lib/virt/qemu.c \
-	lib/virt/qemu_priv.h \
-	lib/virt/qemu_tls.h \
-	lib/virt/xen.c \
-	lib/virt/xen_priv.h \
-	lib/virt/qmp.c \
-	lib/virt/restore.c \
-	lib/virt/save.c \
-	lib/virt/save.h \
-	lib/virt/store.c \
-	lib/virt/store.h \
-	lib/virt/validate.c \
-	lib/virt/validate.h \
-	lib/virt/virt.c \
-	lib/virt/virt.h \
-	lib/virt/virt_priv.h
+	lib/vm/virt/api.c \
+	lib/vm/virt/api.h \
+	lib/vm/virt/block.c \
+	lib/vm/virt/block.h \
+	lib/vm/virt/endpoint.c \
+	lib/vm/virt/endpoint.h \
+	lib/vm/virt/fifo.c \
+	lib/vm/virt/fifo.h \
+	lib/vm/virt/guest_agent.c \
+	lib/vm/virt/guest_agent.h \
+	lib/vm/virt/host_info.c \
+	lib/vm/virt/host_info.h \
+	lib/vm/virt/hypervisor.c \
+	lib/vm/virt/hypervisor.h \
+	lib/vm/virt/lifecycle.c \
+	lib/vm/virt/migrate.c \
+	lib/vm/virt/monitor.c \
+	lib/vm/virt/monitor.h \
+	lib/vm/virt/precopy.c \
+	lib/vm/virt/precopy.h \
+	lib/vm/virt/qemu.c \
+	lib/vm/virt/qemu_priv.h \
+	lib/vm/virt/qemu_tls.h \
+	lib/vm/virt/qmp.c \
+	lib/vm/virt/restore.c \
+	lib/vm/virt/save.c \
+	lib/vm/virt/save.h \
+	lib/vm/virt/store.c \
+	lib/vm/virt/store.h \
+	lib/vm/virt/tls_file.c \
+	lib/vm/virt/tls_file.h \
+	lib/vm/virt/validate.c \
+	lib/vm/virt/validate.h \
+	lib/vm/virt/virt.c \
+	lib/vm/virt/virt.h \
+	lib/vm/virt/virt_priv.h \
+	lib/vm/virt/xen.c \
+	lib/vm/virt/xen_priv.h
 
 libferry_a_SOURCES += \
-	lib/guest/activate.c \
-	lib/guest/activate.h \
-	lib/guest/agent.c \
-	lib/guest/agent.h \
-	lib/guest/checkpoint.c \
-	lib/guest/checkpoint.h \
-	lib/guest/compat.c \
-	lib/guest/compat.h \
-	lib/guest/firmware.c \
-	lib/guest/firmware.h \
-	lib/guest/guest.c \
-	lib/guest/guest.h \
-	lib/guest/resume_policy.c \
-	lib/guest/resume_policy.h \
-	lib/guest/resume_policy_file.c \
-	lib/guest/resume_policy_file.h
+	lib/vm/guest/activate.c \
+	lib/vm/guest/activate.h \
+	lib/vm/guest/checkpoint.c \
+	lib/vm/guest/checkpoint.h \
+	lib/vm/guest/compat.c \
+	lib/vm/guest/compat.h \
+	lib/vm/guest/firmware.c \
+	lib/vm/guest/firmware.h \
+	lib/vm/guest/guest.c \
+	lib/vm/guest/guest.h \
+	lib/vm/guest/qemu_ga.c \
+	lib/vm/guest/qemu_ga.h \
+	lib/vm/guest/resume_policy.c \
+	lib/vm/guest/resume_policy.h \
+	lib/vm/guest/resume_policy_file.c \
+	lib/vm/guest/resume_policy_file.h
 
 libferry_a_SOURCES += \
-	lib/vm/checkpoint.h \
-	lib/vm/checkpoint.c \
-	lib/vm/config.c \
-	lib/vm/config.h \
-	lib/vm/config_file.c \
-	lib/vm/config_file.h \
-	lib/vm/endpoint.c \
-	lib/vm/endpoint.h \
-	lib/vm/first_boot.c \
-	lib/vm/first_boot.h \
-	lib/vm/identity.c \
-	lib/vm/identity.h \
-	lib/vm/jobs.c \
-	lib/vm/jobs.h \
-	lib/vm/locate.c \
-	lib/vm/locate.h \
-	lib/vm/managed_save.c \
-	lib/vm/managed_save.h \
-	lib/vm/migration_file.c \
-	lib/vm/migration_file.h \
-	lib/vm/migration_record.c \
-	lib/vm/migration_record.h \
-	lib/vm/peer.c \
-	lib/vm/peer.h \
-	lib/vm/reboot.c \
-	lib/vm/reboot.h \
-	lib/vm/remote_checkpoint.c \
-	lib/vm/remote_checkpoint.h \
-	lib/vm/replicate.c \
-	lib/vm/replicate.h \
-	lib/vm/restore.c \
-	lib/vm/shared_owner.c \
-	lib/vm/vm.c \
-	lib/vm/vm.h
+	lib/vm/resource/checkpoint.c \
+	lib/vm/resource/checkpoint.h \
+	lib/vm/resource/config.c \
+	lib/vm/resource/config.h \
+	lib/vm/resource/config_file.c \
+	lib/vm/resource/config_file.h \
+	lib/vm/resource/endpoint.c \
+	lib/vm/resource/endpoint.h \
+	lib/vm/resource/first_boot.c \
+	lib/vm/resource/first_boot.h \
+	lib/vm/resource/identity.c \
+	lib/vm/resource/identity.h \
+	lib/vm/resource/libvirt_jobs.c \
+	lib/vm/resource/libvirt_jobs.h \
+	lib/vm/resource/locate.c \
+	lib/vm/resource/locate.h \
+	lib/vm/resource/managed_save.c \
+	lib/vm/resource/managed_save.h \
+	lib/vm/resource/migration_file.c \
+	lib/vm/resource/migration_file.h \
+	lib/vm/resource/migration_record.c \
+	lib/vm/resource/migration_record.h \
+	lib/vm/resource/peer.c \
+	lib/vm/resource/peer.h \
+	lib/vm/resource/reboot.c \
+	lib/vm/resource/reboot.h \
+	lib/vm/resource/remote_checkpoint.c \
+	lib/vm/resource/remote_checkpoint.h \
+	lib/vm/resource/replicate.c \
+	lib/vm/resource/replicate.h \
+	lib/vm/resource/restore.c \
+	lib/vm/resource/shared_owner.c \
+	lib/vm/resource/virtualdomain.c \
+	lib/vm/resource/virtualdomain.h \
+	lib/vm/resource/vm.c \
+	lib/vm/resource/vm.h
 
 libferry_a_SOURCES += \
-	lib/storage/active_passive.c \
-	lib/storage/dual_primary.c \
-	lib/storage/gate.c \
-	lib/storage/gate_handoff.c \
-	lib/storage/gate_handoff.h \
-	lib/storage/gate_start.c \
-	lib/storage/gate_start.h \
-	lib/storage/lvm_filter.c \
-	lib/storage/lvm_filter.h \
-	lib/storage/lvm_scan.c \
-	lib/storage/lvm_scan.h \
-	lib/storage/peers.c \
-	lib/storage/shared.c \
-	lib/storage/storage.c \
-	lib/storage/storage.h \
-	lib/storage/storage_priv.h \
-	lib/storage/takeover.c \
-	lib/storage/takeover.h
+	lib/vm/storage/active_passive.c \
+	lib/vm/storage/dual_primary.c \
+	lib/vm/storage/gate.c \
+	lib/vm/storage/gate_handoff.c \
+	lib/vm/storage/gate_handoff.h \
+	lib/vm/storage/gate_start.c \
+	lib/vm/storage/gate_start.h \
+	lib/vm/storage/lvm_filter.c \
+	lib/vm/storage/lvm_filter.h \
+	lib/vm/storage/lvm_scan.c \
+	lib/vm/storage/lvm_scan.h \
+	lib/vm/storage/peers.c \
+	lib/vm/storage/shared.c \
+	lib/vm/storage/storage.c \
+	lib/vm/storage/storage.h \
+	lib/vm/storage/storage_priv.h \
+	lib/vm/storage/takeover.c \
+	lib/vm/storage/takeover.h
 
 libferry_a_SOURCES += \
-	lib/migration/converge.c \
-	lib/migration/converge.h \
-	lib/migration/recover.c \
-	lib/migration/recover.h \
-	lib/migration/send.c \
-	lib/migration/supervisor.c \
-	lib/migration/supervisor.h \
-	lib/migration/target.c \
-	lib/migration/worker.c \
-	lib/migration/worker.h
+	lib/vm/migration/converge.c \
+	lib/vm/migration/converge.h \
+	lib/vm/migration/recover.c \
+	lib/vm/migration/recover.h \
+	lib/vm/migration/send.c \
+	lib/vm/migration/supervisor.c \
+	lib/vm/migration/supervisor.h \
+	lib/vm/migration/target.c \
+	lib/vm/migration/worker.c \
+	lib/vm/migration/worker.h
 
 libferry_a_SOURCES += \
-	lib/agent/gate.c \
-	lib/agent/gate.h \
-	lib/agent/gate_monitor.c \
-	lib/agent/vm.h \
-	lib/agent/vm_checkpoint.c \
-	lib/agent/vm_checkpoint.h \
-	lib/agent/vm_firmware.c \
-	lib/agent/vm_firmware.h \
-	lib/agent/vm_migrate_from.c \
-	lib/agent/vm_migrate_to.c \
-	lib/agent/vm_monitor.c \
-	lib/agent/vm_overlay.c \
-	lib/agent/vm_overlay.h \
-	lib/agent/vm_scripts.c \
-	lib/agent/vm_scripts.h \
-	lib/agent/vm_start.c \
-	lib/agent/vm_stop.c \
-	lib/agent/vm_utilization.c \
-	lib/agent/vm_utilization.h \
-	lib/agent/vm_validate.c \
-	lib/agent/vm_xml.c \
-	lib/agent/vm_xml.h
+	lib/vm/agent/gate.c \
+	lib/vm/agent/gate.h \
+	lib/vm/agent/gate_monitor.c \
+	lib/vm/agent/vm.h \
+	lib/vm/agent/vm_checkpoint.c \
+	lib/vm/agent/vm_checkpoint.h \
+	lib/vm/agent/vm_firmware.c \
+	lib/vm/agent/vm_firmware.h \
+	lib/vm/agent/vm_migrate_from.c \
+	lib/vm/agent/vm_migrate_to.c \
+	lib/vm/agent/vm_monitor.c \
+	lib/vm/agent/vm_overlay.c \
+	lib/vm/agent/vm_overlay.h \
+	lib/vm/agent/vm_scripts.c \
+	lib/vm/agent/vm_scripts.h \
+	lib/vm/agent/vm_start.c \
+	lib/vm/agent/vm_stop.c \
+	lib/vm/agent/vm_utilization.c \
+	lib/vm/agent/vm_utilization.h \
+	lib/vm/agent/vm_validate.c \
+	lib/vm/agent/vm_xml.c \
+	lib/vm/agent/vm_xml.h
 
 libferry_a_SOURCES += \
 	lib/node/agent.c \
@@ -473,9 +477,7 @@ libferry_a_SOURCES += \
 	lib/node/sharing.c \
 	lib/node/sharing.h \
 	lib/node/tls.c \
-	lib/node/tls.h \
-	lib/node/tls_file.c \
-	lib/node/tls_file.h
+	lib/node/tls.h
 
 libferry_a_SOURCES += \
 	lib/colo/actions.c \
@@ -511,9 +513,7 @@ libferry_a_SOURCES += \
 	lib/resources/plan.c \
 	lib/resources/plan.h \
 	lib/resources/remove.c \
-	lib/resources/remove.h \
-	lib/resources/virtualdomain.c \
-	lib/resources/virtualdomain.h
+	lib/resources/remove.h
 
 libferry_a_SOURCES += \
 	lib/operate/admit.c \
@@ -555,7 +555,6 @@ libferry_a_SOURCES += \
 	lib/convert/image.h \
 	lib/convert/in_place.c \
 	lib/convert/in_place.h \
-	lib/convert/volumes.c \
 	lib/convert/journal.c \
 	lib/convert/journal.h \
 	lib/convert/lvm.c \
@@ -567,7 +566,8 @@ libferry_a_SOURCES += \
 	lib/convert/relaunch.h \
 	lib/convert/replica.c \
 	lib/convert/replica.h \
-	lib/convert/steps.h
+	lib/convert/steps.h \
+	lib/convert/volumes.c
 
 libferry_a_SOURCES += \
 	lib/cross/cross.h \

@@ -23,7 +23,7 @@
 #include <stdint.h>
 
 #include "lib/util/error.h"
-#include "lib/virt/hypervisor.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define PARAM_NAME_SIZE 64
 

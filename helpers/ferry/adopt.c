@@ -20,7 +20,7 @@
 #include "lib/operate/definition.h"
 #include "lib/operate/host.h"
 #include "lib/resources/manage.h"
-#include "lib/resources/virtualdomain.h"
+#include "lib/vm/resource/virtualdomain.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 

@@ -5,7 +5,7 @@
 #include <libxml/tree.h>
 
 #include "helpers/common/cli.h"
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/node/call.h"
 
 /* Check this node for the domain in "xml". Replies with "qemu", its version. */

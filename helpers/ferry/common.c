@@ -7,7 +7,7 @@
 
 #include "helpers/ferry/ferry.h"
 #include "lib/cluster/cib_nodes.h"
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

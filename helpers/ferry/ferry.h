@@ -8,7 +8,7 @@
 #include "lib/convert/journal.h"
 #include "lib/convert/ops.h"
 #include "lib/cross/cross.h"
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/operate/check.h"
 #include "lib/operate/move.h"
 #include "lib/resources/layout.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
-#include "lib/vm/migration_file.h"
+#include "lib/vm/resource/migration_file.h"
 
 #define BAR_WIDTH 40
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry settle: the supervisor of a migration (lib/migration/supervisor.h). */
+/* ferry settle: the supervisor of a migration (lib/vm/migration/supervisor.h). */
 #include <errno.h>
 #include <unistd.h>
 

@@ -7,12 +7,12 @@
 
 #include "helpers/common/background.h"
 #include "helpers/common/cli.h"
-#include "lib/agent/gate.h"
+#include "lib/vm/agent/gate.h"
 #include "lib/gate/status.h"
-#include "lib/guest/firmware.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/hypervisor.h"
+#include "lib/vm/virt/hypervisor.h"
 
 /* cli_verb.id */
 enum {

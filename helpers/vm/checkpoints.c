@@ -8,9 +8,9 @@
 #include <time.h>
 
 #include "helpers/vm/params.h"
-#include "lib/agent/vm.h"
+#include "lib/vm/agent/vm.h"
 #include "lib/cluster/cib_nodes.h"
-#include "lib/guest/checkpoint.h"
+#include "lib/vm/guest/checkpoint.h"
 #include "lib/operate/state.h"
 #include "lib/operate/view.h"
 #include "lib/util/cleanup.h"

@@ -6,7 +6,7 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/resources/virtualdomain.h"
+#include "lib/vm/resource/virtualdomain.h"
 #include "lib/util/ocf.h"
 
 #define DEFAULT_DOWNTIME_MS 300

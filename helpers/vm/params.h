@@ -3,7 +3,7 @@
 #pragma once
 
 #include "helpers/common/cli.h"
-#include "lib/vm/vm.h"
+#include "lib/vm/resource/vm.h"
 
 /* cli_verb.id */
 enum {

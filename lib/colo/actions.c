@@ -12,7 +12,7 @@
 #include "lib/colo/images.h"
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor.h"
-#include "lib/guest/guest.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

@@ -7,7 +7,7 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/domain/domstatus.h"
+#include "lib/vm/domain/domstatus.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 

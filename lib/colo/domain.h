@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 
 #define COLO_MAX_DISKS 16
 #define COLO_MAX_INTERFACES 8

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 
 #include "lib/colo/host.h"
-#include "lib/guest/firmware.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/node/sharing.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/io.h"
@@ -17,8 +17,8 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/virt/block.h"
-#include "lib/virt/hypervisor.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define IMAGES_FORMAT 1
 #define SAMPLE_SIZE (16 << 20)

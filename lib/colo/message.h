@@ -10,7 +10,7 @@
 #include "lib/colo/domain.h"
 #include "lib/colo/rules.h"
 #include "lib/util/json.h"
-#include "lib/virt/monitor.h"
+#include "lib/vm/virt/monitor.h"
 
 #define COLO_FORMAT 1
 #define COLO_PROBLEM_SIZE 768

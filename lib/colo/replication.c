@@ -15,7 +15,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/qemu_tls.h"
+#include "lib/vm/virt/qemu_tls.h"
 
 /* All that replication adds to QEMU has this prefix, and is found by it to be removed. */
 #define ID "ferry-"

@@ -17,7 +17,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/hypervisor.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define TICK_MS 1000
 #define CIB_POLL_MS 250

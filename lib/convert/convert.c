@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_overlay.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
@@ -22,7 +22,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/migration_file.h"
+#include "lib/vm/resource/migration_file.h"
 
 static int call_peers(const struct conversion *conv, const struct node_op *op,
 		      struct json_object *args, const struct convert_opts *opts,

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "lib/convert/journal.h"
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/util/deadline.h"
 
 struct convert_opts {

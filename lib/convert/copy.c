@@ -13,15 +13,15 @@
 #include "lib/convert/image.h"
 #include "lib/disk/disk.h"
 #include "lib/drbd/drbd.h"
-#include "lib/guest/firmware.h"
-#include "lib/guest/guest.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/owner/disk.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/virt/block.h"
-#include "lib/vm/config_file.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/resource/config_file.h"
 
 #define POLL_MS 100
 #define DRAIN_POLL_MS 2

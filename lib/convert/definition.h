@@ -3,7 +3,7 @@
 #pragma once
 
 #include "lib/convert/journal.h"
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 
 /* Whether a conversion copies this disk. Validation decides about the others. */
 bool definition_is_copied(const struct domxml_disk *disk);

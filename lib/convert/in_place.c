@@ -16,15 +16,15 @@
 #include "lib/drbd/sections.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
-#include "lib/guest/firmware.h"
-#include "lib/guest/guest.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/config_file.h"
+#include "lib/vm/resource/config_file.h"
 
 #define MIB (1024 * 1024)
 #define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */

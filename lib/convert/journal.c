@@ -8,7 +8,7 @@
 #include "lib/convert/lvm.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/migration_file.h"
+#include "lib/vm/resource/migration_file.h"
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".convert", domain_name_valid };
 

@@ -13,9 +13,9 @@
 #include <sys/ioctl.h>
 #include <sys/utsname.h>
 
-#include "lib/agent/vm_firmware.h"
-#include "lib/agent/vm_overlay.h"
-#include "lib/agent/vm_xml.h"
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_xml.h"
 #include "lib/convert/lvm.h"
 #include "lib/convert/replica.h"
 #include "lib/disk/disk.h"
@@ -26,10 +26,10 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/config.h"
-#include "lib/vm/config_file.h"
-#include "lib/vm/endpoint.h"
-#include "lib/vm/identity.h"
+#include "lib/vm/resource/config.h"
+#include "lib/vm/resource/config_file.h"
+#include "lib/vm/resource/endpoint.h"
+#include "lib/vm/resource/identity.h"
 
 #define DRBD_DIR "/etc/drbd.d"
 #define DOWN_TIMEOUT_MS 60000

@@ -19,7 +19,7 @@
 #include "lib/resources/plan.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/block.h"
+#include "lib/vm/virt/block.h"
 
 #define MIB (1024 * 1024)
 

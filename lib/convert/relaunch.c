@@ -7,12 +7,12 @@
 
 #include "lib/convert/convert_priv.h"
 #include "lib/gate/firmware.h"
-#include "lib/guest/firmware.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/virt/save.h"
+#include "lib/vm/virt/save.h"
 
 #define REPLICATOR_TIMEOUT_MS 10000
 

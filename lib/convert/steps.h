@@ -3,7 +3,7 @@
 #pragma once
 
 #include "lib/convert/convert.h"
-#include "lib/virt/virt.h"
+#include "lib/vm/virt/virt.h"
 
 /* The guest, as libvirt has it. */
 struct subject {

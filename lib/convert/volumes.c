@@ -16,7 +16,7 @@
 #include "lib/convert/lvm.h"
 #include "lib/convert/relaunch.h"
 #include "lib/drbd/drbd.h"
-#include "lib/guest/firmware.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

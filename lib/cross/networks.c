@@ -7,7 +7,7 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/util/ocf.h"
 
 #define SOURCES_XPATH \

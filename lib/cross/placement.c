@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/agent/vm_xml.h"
+#include "lib/vm/agent/vm_xml.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/convert/definition.h"
 #include "lib/convert/image.h"
@@ -20,9 +20,9 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
-#include "lib/virt/block.h"
-#include "lib/virt/host_info.h"
-#include "lib/virt/validate.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/virt/host_info.h"
+#include "lib/vm/virt/validate.h"
 
 #define MIB (1024 * 1024)
 #define NVRAM_NAMES 10

@@ -9,8 +9,8 @@
 #include "lib/convert/image.h"
 #include "lib/convert/ops.h"
 #include "lib/cross/cross_priv.h"
-#include "lib/guest/firmware.h"
-#include "lib/guest/guest.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/node/session.h"
 #include "lib/resources/layout.h"
 #include "lib/resources/manage.h"
@@ -19,7 +19,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/xxh3.h"
-#include "lib/vm/managed_save.h"
+#include "lib/vm/resource/managed_save.h"
 
 static bool is_ours(const struct cross_end *end)
 {

@@ -13,7 +13,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/migration_file.h"
+#include "lib/vm/resource/migration_file.h"
 
 #define HOST_ID "host-id"
 

@@ -20,8 +20,8 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/block.h"
-#include "lib/virt/host_info.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/virt/host_info.h"
 
 #define POLL_MS 200
 #define PROGRESS_MS 1000

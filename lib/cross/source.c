@@ -10,7 +10,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/config_file.h"
+#include "lib/vm/resource/config_file.h"
 
 #define JOB_TIMEOUT_MS 120000
 #define CIB_TIMEOUT_MS 60000

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Mutual exclusion between the takeover (lib/storage/takeover.h), which Pacemaker does not know
+ * Mutual exclusion between the takeover (lib/vm/storage/takeover.h), which Pacemaker does not know
  * about, and Pacemaker's actions on the same DRBD resource, gate and guest.
  *
  * The actions share a lock, which the takeover holds alone from the promotion to the resume. It may

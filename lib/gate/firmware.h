@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The replica of the firmware state (lib/owner/firmware_slot.h) behind the open gate of a DRBD
- * resource, and the lock of the one process that updates it (lib/guest/firmware.h).
+ * resource, and the lock of the one process that updates it (lib/vm/guest/firmware.h).
  *
  * Functions return 0 or -errno unless noted; -EROFS if the gate is not open. I/O blocks while DRBD
  * is suspended.

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/domain/domstatus.h"
+#include "lib/vm/domain/domstatus.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ids.h"
@@ -21,8 +21,8 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
-#include "lib/virt/block.h"
-#include "lib/virt/hypervisor.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define ATTRIBUTE_MAX 4096
 

@@ -11,14 +11,14 @@
 #include <sys/stat.h>
 
 #include "lib/node/certificate.h"
-#include "lib/node/tls_file.h"
+#include "lib/vm/virt/tls_file.h"
 #include "lib/util/address.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/virt/qemu_tls.h"
+#include "lib/vm/virt/qemu_tls.h"
 
 #define CLIENT_CERTIFICATE "/etc/pki/libvirt/clientcert.pem"
 #define IDENTITY_FILES 5

@@ -12,15 +12,15 @@
 #include "lib/operate/state.h"
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
-#include "lib/storage/storage.h"
+#include "lib/vm/storage/storage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/virt/hypervisor.h"
-#include "lib/virt/virt.h"
-#include "lib/vm/config.h"
-#include "lib/vm/migration_file.h"
-#include "lib/vm/reboot.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/virt/virt.h"
+#include "lib/vm/resource/config.h"
+#include "lib/vm/resource/migration_file.h"
+#include "lib/vm/resource/reboot.h"
 
 #define REVOKE_TIMEOUT_MS 60000
 #define ASK_TIMEOUT_MS 30000

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/node/call.h"
 #include "lib/util/deadline.h"
 

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/fence/cib.h"
-#include "lib/guest/compat.h"
+#include "lib/vm/guest/compat.h"
 #include "lib/operate/definition.h"
 #include "lib/operate/host.h"
 #include "lib/operate/readiness.h"

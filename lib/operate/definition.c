@@ -8,7 +8,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/virt.h"
+#include "lib/vm/virt/virt.h"
 
 int definition_check_disks(const char *name, struct ferry_error *err)
 {

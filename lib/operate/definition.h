@@ -3,7 +3,7 @@
 #pragma once
 
 #include "lib/operate/state.h"
-#include "lib/virt/virt.h"
+#include "lib/vm/virt/virt.h"
 
 /* The definition of DOM as it would be saved. The caller frees *RET_TEXT. Returns 0 or -errno. */
 int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *err);

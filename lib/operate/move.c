@@ -8,17 +8,17 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/guest/guest.h"
-#include "lib/migration/recover.h"
-#include "lib/migration/supervisor.h"
+#include "lib/vm/guest/guest.h"
+#include "lib/vm/migration/recover.h"
+#include "lib/vm/migration/supervisor.h"
 #include "lib/operate/check.h"
 #include "lib/operate/report.h"
 #include "lib/operate/scheduler.h"
 #include "lib/resources/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/identity.h"
-#include "lib/vm/migration_file.h"
+#include "lib/vm/resource/identity.h"
+#include "lib/vm/resource/migration_file.h"
 
 #define POLL_MS 400
 #define IDLE_QUERY_MS 5000

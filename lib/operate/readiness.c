@@ -6,16 +6,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/agent/vm_firmware.h"
-#include "lib/agent/vm_overlay.h"
-#include "lib/agent/vm_xml.h"
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_xml.h"
 #include "lib/operate/definition.h"
 #include "lib/operate/inventory.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/hypervisor.h"
-#include "lib/virt/validate.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/virt/validate.h"
 
 #define REPLY_MAX (1024 * 1024)
 /* No further guest is examined in the last quarter of the time, so that the others are reported. */

@@ -8,7 +8,7 @@
 #include "lib/checkpoint/store.h"
 #include "lib/colo/colo.h"
 #include "lib/drbd/drbd.h"
-#include "lib/migration/supervisor.h"
+#include "lib/vm/migration/supervisor.h"
 #include "lib/operate/definition.h"
 #include "lib/operate/inventory.h"
 #include "lib/operate/readiness.h"
@@ -19,10 +19,10 @@
 #include "lib/util/run.h"
 #include "lib/util/store_name.h"
 #include "lib/util/trace.h"
-#include "lib/virt/virt.h"
-#include "lib/vm/config.h"
-#include "lib/vm/identity.h"
-#include "lib/vm/migration_file.h"
+#include "lib/vm/virt/virt.h"
+#include "lib/vm/resource/config.h"
+#include "lib/vm/resource/identity.h"
+#include "lib/vm/resource/migration_file.h"
 
 #define QUERY_TIMEOUT_MS 10000
 #define MILESTONES_MAX 4 /* for each guest and program: what one end of a move has */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_firmware.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/colo/rules.h"

@@ -15,7 +15,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
-#include "lib/vm/config.h"
+#include "lib/vm/resource/config.h"
 
 #define PACEMAKER_TIMEOUT_MS 30000
 /* A login to an overloaded node is slow. Only a display can do without that node's answer. */

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <time.h>
 
-/* Replication during a stop has an idle timeout of 5 s (lib/vm/replicate.c). */
+/* Replication during a stop has an idle timeout of 5 s (lib/vm/resource/replicate.c). */
 #define INTERVAL_S 2
 /* The stack counts against the session's memory limit. */
 #define STACK_SIZE (256 * 1024)

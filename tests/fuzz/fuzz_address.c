@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/virt/endpoint.h"
+#include "lib/vm/virt/endpoint.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -3,7 +3,7 @@
  * Domain log; the first two bytes give its size at the start of the migration. It proves success
  * only if both lines follow that offset and the preceding text is unchanged.
  */
-#include "lib/domain/domlog.h"
+#include "lib/vm/domain/domlog.h"
 #include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 

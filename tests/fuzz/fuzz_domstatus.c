@@ -2,7 +2,7 @@
 /* libvirt's status file: any accepted input yields valid fields. */
 #include <stdlib.h>
 
-#include "lib/domain/domstatus.h"
+#include "lib/vm/domain/domstatus.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

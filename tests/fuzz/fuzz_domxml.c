@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/domain/domxml.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 

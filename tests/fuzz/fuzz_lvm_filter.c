@@ -2,7 +2,7 @@
 /* Fuzz the editor of lvm.conf. An edit only adds text, and leaves a filter that is found again. */
 #include <glib.h>
 
-#include "lib/storage/lvm_filter.h"
+#include "lib/vm/storage/lvm_filter.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -10,7 +10,7 @@
 #include <xxhash.h>
 
 #include "lib/checkpoint/manifest.h"
-#include "lib/guest/compat.h"
+#include "lib/vm/guest/compat.h"
 #include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 

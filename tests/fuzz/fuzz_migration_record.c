@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/vm/migration_record.h"
+#include "lib/vm/resource/migration_record.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Xen's list of domains. A match is never dom0, and is found by its ID too. */
-#include "lib/domain/xl_list.h"
+#include "lib/vm/domain/xl_list.h"
 #include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -247,7 +247,7 @@ inline undo_handoff(n) {
 	}
 }
 
-/* --- The source: lib/migration/worker.c and recover.c */
+/* --- The source: lib/vm/migration/worker.c and recover.c */
 
 #if defined(NO_EXIT_WAIT)
 #define migrated (job == SWITCHOVER || succeeded)
@@ -324,7 +324,7 @@ end:	do
 	od
 }
 
-/* --- The target: lib/storage/takeover.c */
+/* --- The target: lib/vm/storage/takeover.c */
 
 #define has_arrived (G.state == PAUSED && G.meta == HELD && G.migration == takeover[n])
 #define source_released (primary[n] || (connected && !primary[peer]))

@@ -9,7 +9,7 @@ EXTRA_DIST += \
 	tests/unit/checkpoint/checkpoints.h \
 	tests/unit/checkpoint/manifest_kit.h \
 	tests/unit/checkpoint/store_kit.h \
-	tests/unit/domain/domxml_kit.h \
+	tests/unit/vm/domain/domxml_kit.h \
 	tests/unit/fixture.h \
 	tests/unit/run_kit.h \
 	tests/unit/wrap.h
@@ -114,60 +114,60 @@ tests_unit_transfer_test_send_LDFLAGS = $(call wrap, \
 	source_wait)
 
 UNIT_TESTS += \
-	tests/unit/domain/test_domlog \
-	tests/unit/domain/test_xl_list \
-	tests/unit/domain/test_domstate \
-	tests/unit/domain/test_domxml \
-	tests/unit/domain/test_domxml_complete \
-	tests/unit/domain/test_domxml_host \
-	tests/unit/domain/test_examples
+	tests/unit/vm/domain/test_domlog \
+	tests/unit/vm/domain/test_xl_list \
+	tests/unit/vm/domain/test_domstate \
+	tests/unit/vm/domain/test_domxml \
+	tests/unit/vm/domain/test_domxml_complete \
+	tests/unit/vm/domain/test_domxml_host \
+	tests/unit/vm/domain/test_examples
 
 UNIT_TESTS += \
-	tests/unit/virt/test_endpoint \
-	tests/unit/virt/test_guest_agent \
-	tests/unit/virt/test_migrate \
-	tests/unit/virt/test_precopy \
-	tests/unit/virt/test_qemu \
-	tests/unit/virt/test_save \
-	tests/unit/virt/test_store
-tests_unit_virt_test_migrate_LDFLAGS = $(call wrap, \
+	tests/unit/vm/virt/test_endpoint \
+	tests/unit/vm/virt/test_guest_agent \
+	tests/unit/vm/virt/test_migrate \
+	tests/unit/vm/virt/test_precopy \
+	tests/unit/vm/virt/test_qemu \
+	tests/unit/vm/virt/test_save \
+	tests/unit/vm/virt/test_store
+tests_unit_vm_virt_test_migrate_LDFLAGS = $(call wrap, \
 	virt_status_read)
 
 UNIT_TESTS += \
-	tests/unit/guest/test_activate \
-	tests/unit/guest/test_checkpoint \
-	tests/unit/guest/test_compat \
-	tests/unit/guest/test_owner \
-	tests/unit/guest/test_resume_policy
-tests_unit_guest_test_activate_LDFLAGS = $(call wrap, \
+	tests/unit/vm/guest/test_activate \
+	tests/unit/vm/guest/test_checkpoint \
+	tests/unit/vm/guest/test_compat \
+	tests/unit/vm/guest/test_owner \
+	tests/unit/vm/guest/test_resume_policy
+tests_unit_vm_guest_test_activate_LDFLAGS = $(call wrap, \
 	virt_get_info guest_read_owner drbd_get_state store_has_owner owner_disk_read \
 	owner_disk_revoke guest_resume)
-tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \
+tests_unit_vm_guest_test_owner_LDFLAGS = $(call wrap, \
 	owner_disk_read owner_reclaim virt_get_info)
-tests_unit_guest_test_checkpoint_LDFLAGS = $(call wrap, \
+tests_unit_vm_guest_test_checkpoint_LDFLAGS = $(call wrap, \
 	virt_get_info virt_find_instance virt_instance_start virt_instance_alive \
 	virt_instance_wait_gone virt_save_begin virt_save_end image_pack signature_sign \
 	store_prepare store_commit store_remove virt_save_guard)
 
 UNIT_TESTS += \
-	tests/unit/vm/test_migration_record \
-	tests/unit/vm/test_peer \
-	tests/unit/vm/test_first_boot \
-	tests/unit/vm/test_reboot \
-	tests/unit/vm/test_remote_checkpoint \
-	tests/unit/vm/test_replicate \
-	tests/unit/vm/test_restore
-tests_unit_vm_test_first_boot_LDFLAGS = $(call wrap, \
+	tests/unit/vm/resource/test_migration_record \
+	tests/unit/vm/resource/test_peer \
+	tests/unit/vm/resource/test_first_boot \
+	tests/unit/vm/resource/test_reboot \
+	tests/unit/vm/resource/test_remote_checkpoint \
+	tests/unit/vm/resource/test_replicate \
+	tests/unit/vm/resource/test_restore
+tests_unit_vm_resource_test_first_boot_LDFLAGS = $(call wrap, \
 	drbd_device_limits drbd_backing_disk cluster_get_membership cluster_node_of_host \
 	vm_endpoint_open virt_read_file statefile_exists statefile_remove)
-tests_unit_vm_test_reboot_LDFLAGS = $(call wrap, \
+tests_unit_vm_resource_test_reboot_LDFLAGS = $(call wrap, \
 	vm_managed_save_rename virt_get_definition virt_get_xml io_replace_file virt_define \
 	config_file_keep config_file_put_back)
-tests_unit_vm_test_remote_checkpoint_LDFLAGS = $(call wrap, \
+tests_unit_vm_resource_test_remote_checkpoint_LDFLAGS = $(call wrap, \
 	owner_disk_peek drbd_backing_disk drbd_device_limits ferryd_run_locate)
-tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
+tests_unit_vm_resource_test_replicate_LDFLAGS = $(call wrap, \
 	cluster_get_membership run_feed_open run_feed_send run_feed_last run_feed_end)
-tests_unit_vm_test_restore_LDFLAGS = $(call wrap, \
+tests_unit_vm_resource_test_restore_LDFLAGS = $(call wrap, \
 	secret_read drbd_device_limits drbd_backing_disk owner_disk_peek virt_get_host_info \
 	virt_restore_begin virt_restore_write virt_restore_end store_io_read mincore \
 	ferryd_run_locate ferryd_run_fetch guest_read_owner)
@@ -184,29 +184,29 @@ UNIT_TESTS += \
 tests_unit_colo_test_rules_LDFLAGS = $(call wrap, monitor_call)
 
 UNIT_TESTS += \
-	tests/unit/storage/test_handoff \
-	tests/unit/storage/test_handoff_interrupted \
-	tests/unit/storage/test_lvm_filter \
-	tests/unit/storage/test_peers \
-	tests/unit/storage/test_storage \
-	tests/unit/storage/test_takeover
-tests_unit_storage_test_storage_LDFLAGS = $(call wrap, \
+	tests/unit/vm/storage/test_handoff \
+	tests/unit/vm/storage/test_handoff_interrupted \
+	tests/unit/vm/storage/test_lvm_filter \
+	tests/unit/vm/storage/test_peers \
+	tests/unit/vm/storage/test_storage \
+	tests/unit/vm/storage/test_takeover
+tests_unit_vm_storage_test_storage_LDFLAGS = $(call wrap, \
 	virt_get_live_xml guest_register virt_get_info owner_cib_read owner_cib_remove \
 	vm_ctx_connect guest_read_owner peers_check_inactive)
-tests_unit_storage_test_handoff_LDFLAGS = $(call wrap, \
+tests_unit_vm_storage_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
 	drbd_secondary gate_list gate_get_info gate_set_state run_checked \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
 	drbd_watch_poll drbd_watch_all_peers virt_find_instance takeover_exclude)
-tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
+tests_unit_vm_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major drbd_get_state \
 	gate_check_space gate_open virt_find_instance takeover_exclude takeover_cancel \
 	handoff_file_begin handoff_file_done drbd_watch_poll drbd_watch_all_peers drbd_secondary)
-tests_unit_storage_test_peers_LDFLAGS = $(call wrap, drbd_conf_load \
+tests_unit_vm_storage_test_peers_LDFLAGS = $(call wrap, drbd_conf_load \
 	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy virt_was_sent \
 	vm_ctx_load_shared_owner guest_reclaim virt_state_name cluster_get_membership)
-tests_unit_storage_test_takeover_LDFLAGS = $(call wrap, \
+tests_unit_vm_storage_test_takeover_LDFLAGS = $(call wrap, \
 	statefile_read_json statefile_write_json statefile_remove statefile_lock \
 	clock_gettime deadline_sleep drbd_watch_open drbd_watch_until drbd_watch_poll \
 	drbd_get_state drbd_primary drbd_secondary quorum_query owner_disk_read gate_list \
@@ -215,12 +215,12 @@ tests_unit_storage_test_takeover_LDFLAGS = $(call wrap, \
 	detach_exit_after proc_set_urgent drbd_watch_all_peers)
 
 UNIT_TESTS += \
-	tests/unit/migration/test_target \
-	tests/unit/migration/test_worker
-tests_unit_migration_test_target_LDFLAGS = $(call wrap, \
+	tests/unit/vm/migration/test_target \
+	tests/unit/vm/migration/test_worker
+tests_unit_vm_migration_test_target_LDFLAGS = $(call wrap, \
 	peer_query peer_open virt_destroy cluster_get_membership virt_find_instance \
 	virt_get_live_xml)
-tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
+tests_unit_vm_migration_test_worker_LDFLAGS = $(call wrap, \
 	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \
 	handoff_file_read storage_load migration_file_read migration_file_write \
@@ -231,17 +231,17 @@ tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 	migration_check_cancel migration_check migration_send)
 
 UNIT_TESTS += \
-	tests/unit/agent/test_vm_migrate_from \
-	tests/unit/agent/test_vm_monitor \
-	tests/unit/agent/test_vm_stop
-tests_unit_agent_test_vm_migrate_from_LDFLAGS = $(call wrap, \
+	tests/unit/vm/agent/test_vm_migrate_from \
+	tests/unit/vm/agent/test_vm_monitor \
+	tests/unit/vm/agent/test_vm_stop
+tests_unit_vm_agent_test_vm_migrate_from_LDFLAGS = $(call wrap, \
 	takeover_wait takeover_exclude vm_identify vm_ctx_connect migration_recover \
 	migration_file_read handoff_file_read drbd_get_state gate_resource_state gate_start \
 	storage_load storage_resume_guest vm_identity_record vm_write_resume_policy \
 	vm_config_recreate guest_log_downtime)
-tests_unit_agent_test_vm_monitor_LDFLAGS = $(call wrap, \
+tests_unit_vm_agent_test_vm_monitor_LDFLAGS = $(call wrap, \
 	virt_find_instance vm_ctx_connect)
-tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
+tests_unit_vm_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	virt_find_instance migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
 	cluster_resource_disabled proc_terminate takeover_exclude vm_checkpoint_held)

@@ -25,7 +25,7 @@
 #include "lib/disk/disk.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
-#include "lib/guest/guest.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/node/drbd_secret.h"
 #include "lib/operate/definition.h"
 #include "lib/owner/disk.h"
@@ -34,8 +34,8 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
-#include "lib/virt/block.h"
-#include "lib/virt/save.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/virt/save.h"
 #include "tests/unit/wrap.h"
 
 #define SUCCEEDS(name, ...) \

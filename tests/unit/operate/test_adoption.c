@@ -10,7 +10,7 @@
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/operate/adoption.h"
-#include "lib/resources/virtualdomain.h"
+#include "lib/vm/resource/virtualdomain.h"
 #include "lib/util/xml.h"
 
 static const char cib[] =

@@ -1,0 +1,376 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Saving a guest to a checkpoint when it is stopped. */
+#include "lib/vm/agent/vm_checkpoint.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/vm/guest/qemu_ga.h"
+#include "lib/vm/guest/checkpoint.h"
+#include "lib/vm/guest/guest.h"
+#include "lib/vm/guest/resume_policy_file.h"
+#include "lib/owner/disk.h"
+#include "lib/owner/lineage.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/host_info.h"
+#include "lib/vm/resource/checkpoint.h"
+#include "lib/vm/resource/replicate.h"
+
+/*
+ * A quarter of the action's time, up to a limit, is reserved in case the save fails: to resume and
+ * shut down the guest, or just to destroy it if it was held.
+ */
+#define FALLBACK_SHARE 4
+#define SHUTDOWN_MAX_MS 60000
+#define DESTROY_MAX_MS 10000
+
+/* Replication may use the remaining time, except this reserve for finishing the action. */
+#define FINISH_SHARE 10
+#define FINISH_MAX_MS 10000
+
+#define RECORD_TIMEOUT_MS 5000
+
+/* Bytes to leave free in STORE_FALLBACK, whose file system libvirt and Pacemaker use too. */
+#define FALLBACK_MIN_FREE (128 * 1024 * 1024)
+
+/*
+ * Select the directory for memory that a failed migration would otherwise lose. This happens in
+ * advance, because QEMU cannot save a guest twice. If none has space for all of the RAM, the first
+ * is tried anyway: zero pages take none.
+ */
+static void select_rescue_store(const struct vm_ctx *vm, struct store_name *ret_name)
+{
+	struct store_name dirs[CHECKPOINT_DIRS];
+	int n = vm_checkpoint_dirs(vm->opts, dirs, NULL);
+	uint64_t ram_kib;
+
+	store_name_parse(n > 0 ? dirs[0].dir : STORE_DEFAULT, ret_name, NULL);
+	if (virt_ram_kib(vm->dom, &ram_kib, NULL) < 0)
+		return;
+	for (int i = 0; i < n; i++) {
+		uint64_t min_free =
+			strcmp(dirs[i].dir, STORE_FALLBACK) == 0 ? FALLBACK_MIN_FREE : 0;
+
+		if (store_dir_free_space(dirs[i].dir) <
+		    ram_kib * 1024 + CHECKPOINT_OVERHEAD + min_free)
+			continue;
+		if (i > 0)
+			log_warning("%s: not enough free space in %s; saving to %s instead",
+				    vm->domain, dirs[0].dir, dirs[i].dir);
+		*ret_name = dirs[i];
+		return;
+	}
+}
+
+/*
+ * A pause by the user is recorded in the run metadata, so that it is restored with the guest. So is
+ * one by a failing disk, or else the guest might be restored into the same error for ever.
+ */
+static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct run_meta meta = vm->info.meta;
+	int r;
+
+	if (vm->info.state == VIRT_PAUSED_IOERROR && meta.state == RUN_META_RUNNING &&
+	    storage_get_access(vm->opts) != STORAGE_CLOSED)
+		log_warning("%s: paused by an I/O error, and will be restored paused; repair its "
+			    "storage, then run: virsh resume '%s'",
+			    vm->domain, vm->domain);
+	else if (!virt_paused_by_user(&vm->info))
+		return guest_hold(vm->dom, &vm->guest, err);
+	meta.state = RUN_META_HELD;
+	meta.user_paused = true;
+	r = virt_set_run_meta(vm->dom, &meta, err);
+	if (r < 0)
+		return r;
+	guest_seal(vm->dom, &vm->guest);
+	if (hypervisor_has(HYPERVISOR_HOLD))
+		return 0;
+	return virt_resume(vm->dom, err); /* its kernel takes part in the save */
+}
+
+/* For bounded(). With cache='unsafe', a paused QEMU leaves its writes in the page cache. */
+static int flush_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+{
+	const struct domstatus *status = arg;
+
+	for (unsigned int i = 0; i < status->ndisks; i++) {
+		const char *path = status->disks[i].source;
+
+		/* A network disk has no path, and root may be squashed. */
+		if (path[0] == '/' && io_sync(path) == -EIO)
+			return error_set(err, OCF_ERR_GENERIC, EIO, "cannot flush %s", path);
+	}
+	return 0;
+}
+
+struct save_job {
+	const struct vm_ctx *vm;
+	const char *store_name; /* as in checkpoint_store */
+	struct replication *replication;
+	struct domstatus status; /* from before the save, if the disks need a flush; else zeroed */
+};
+
+/* A guest that cannot be held has gone on writing until the save suspended it. */
+static int on_written(void *arg, struct ferry_error *err)
+{
+	struct save_job *job = arg;
+
+	if (hypervisor_has(HYPERVISOR_HOLD) || job->status.ndisks == 0)
+		return 0;
+	return bounded("flushing the disks", flush_in_child, &job->status, NULL, 0,
+		       job->vm->opts->deadline, err);
+}
+
+/* Name the checkpoint in the owner record, for the next start from this disk. */
+static int record_checkpoint(const struct save_job *job, const struct manifest *manifest,
+			     struct ferry_error *err)
+{
+	const struct vm_ctx *vm = job->vm;
+	const struct run_meta meta = manifest_run_meta(manifest);
+
+	if (!vm->guest.shared && vm->guest.owner_minor < 0)
+		return 0;
+	return guest_add_checkpoint(&vm->guest, &meta, manifest->id, job->store_name, err);
+}
+
+static void on_committed(void *arg, const struct manifest *manifest)
+{
+	const struct save_job *job = arg;
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	replicate_complete(job->replication, manifest->stored_bytes);
+	/* Failure is normal for a held guest: the node is often no longer Primary. */
+	if (record_checkpoint(job, manifest, &err) < 0)
+		log_msg(strcmp(manifest->how, "held") == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
+			"%s: cannot add checkpoint %s to the owner record: %s", job->vm->domain,
+			manifest->id, err.text);
+}
+
+/* Older checkpoints can never be restored and only waste space. A newer replica is kept. */
+static void expire_older(const struct vm_ctx *vm, const struct store *store,
+			 const struct manifest *saved)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct resume_policy policy;
+
+	resume_policy_read(vm->domain, &policy);
+	if (store_supersede(store, saved, policy.id, &err) < 0)
+		log_warning("%s: cannot delete older checkpoints: %s", vm->domain, err.text);
+}
+
+/* The action's deadline, if it has one, less a reserve. */
+static struct ferry_deadline reserve_time(const struct vm_opts *opts, int share, int max_ms)
+{
+	if (opts->deadline.at == INT64_MAX)
+		return opts->deadline;
+	return deadline_reserve(opts->deadline, share, max_ms);
+}
+
+static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool held,
+		      struct ferry_error *err)
+{
+	const struct vm_opts *opts = vm->opts;
+	struct save_job job = { .vm = vm, .store_name = name->is_volume ? opts->store : name->dir };
+	const struct checkpoint_opts save_opts = { opts->compress,
+						   opts->checkpoint_bandwidth_mib,
+						   held ? "held" : "stop",
+						   on_committed,
+						   on_written,
+						   &job };
+	/* A held guest cannot be shut down instead, so try even if it may not fit. */
+	const bool must_fit = !held && !opts->rescue;
+	char path[STORE_NAME_SIZE], id[NONCE_SIZE];
+	struct guest_ctx ctx = vm->guest;
+	struct checkpoint_writer writer;
+	struct store store;
+	int r = checkpoint_store(name, opts->deadline, path, &store, err);
+
+	if (r < 0)
+		return r;
+	/* QEMU cannot save a guest whose block nodes are still inactive after a migration. */
+	if (vm->info.state == VIRT_PAUSED_USER) {
+		r = virt_activate_blocks(vm->dom, err);
+		if (r < 0)
+			return r;
+	}
+	r = checkpoint_begin(vm->conn, vm->dom, &store, opts->node, must_fit, opts->deadline,
+			     &writer, err);
+	if (r < 0)
+		return r;
+	g_strlcpy(id, writer.manifest.id, sizeof id);
+
+	/* This queries the cluster, so do it before the guest is paused. */
+	job.replication = vm_replicate_begin(vm, &store, id, writer.manifest.ram_kib * 1024);
+	if (job.replication)
+		store_watch(writer.data, replicate_append, job.replication);
+	if (opts->freeze && vm->info.state == VIRT_RUNNING)
+		qemu_ga_freeze(vm->dom, vm->domain, opts->deadline);
+	r = hold_guest(vm, err);
+	if (r == 0 && !held && vm->info.state != VIRT_PAUSED_IOERROR &&
+	    storage_get_access(opts) != STORAGE_CLOSED &&
+	    virt_status_active(vm->domain, &job.status))
+		r = bounded("flushing the disks", flush_in_child, &job.status, NULL, 0,
+			    reserve_time(opts, FALLBACK_SHARE, SHUTDOWN_MAX_MS), err);
+	if (r < 0) {
+		replicate_end(job.replication, false, deadline_in(0));
+		checkpoint_abort(&writer);
+		return r;
+	}
+
+	if (opts->deadline.at != INT64_MAX)
+		ctx.deadline =
+			reserve_time(opts, FALLBACK_SHARE, held ? DESTROY_MAX_MS : SHUTDOWN_MAX_MS);
+	r = checkpoint_save(vm->dom, &ctx, &save_opts, &writer, err);
+	replicate_end(job.replication, r == 0, reserve_time(opts, FINISH_SHARE, FINISH_MAX_MS));
+	if (r < 0)
+		return r;
+	expire_older(vm, &store, &writer.manifest);
+	manifest_clear(&writer.manifest);
+	return 0;
+}
+
+/* After a change of checkpoint_store, the next start may be unable to use a checkpoint. */
+static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct guest_ctx ctx = vm->guest;
+	struct owner_record owner;
+	enum verdict verdict;
+	bool found = false;
+
+	ctx.deadline = deadline_min(ctx.deadline, RECORD_TIMEOUT_MS);
+	/* Whatever does not answer is no reason to give up the memory. */
+	if (ctx.shared && vm->xml &&
+	    storage_check_disks(vm, vm->xml, vm->xml_len, &cause) == -EINVAL)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s", cause.text);
+	if (!ctx.owner_in_store || guest_read_owner(&ctx, &vm->info.meta, &found, &owner, NULL) < 0)
+		return 0;
+	verdict = verdict_of(&vm->info.meta, vm->info.uuid, found ? &owner : NULL);
+	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s: the owner record on checkpoint_store='%s' does not name it; set the "
+			 "store with which it was started",
+			 vm->domain, vm->opts->store);
+}
+
+/* Since the start, a disk may have been hot-plugged, or have become the store NAME. */
+static int check_live_disks(const struct vm_ctx *vm, const struct store_name *name,
+			    struct ferry_error *err)
+{
+	ferry_autofree struct domxml *def = NULL;
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_live_xml(vm->dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	r = vm_checkpoint_check_exclusive(def, err);
+	if (r < 0 || !name->is_volume)
+		return r;
+	for (unsigned int n = 0; n < vm->conf.nvolumes; n++)
+		for (unsigned int i = 0; i < def->ndisks; i++)
+			if (vm->conf.volumes[n] == name->volume &&
+			    vm_disk_is_volume(def->disks[i].source, &vm->conf, n))
+				return error_set(err, OCF_ERR_GENERIC, EINVAL,
+						 "checkpoint_store='%s': that volume is the "
+						 "guest's disk %s; use a separate volume",
+						 vm->opts->store, def->disks[i].target);
+	return vm_checkpoint_check_domain(vm->opts, def, err);
+}
+
+static int save_running(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct store_name name;
+	int r = vm_checkpoint_name(vm->opts, &name, err);
+
+	if (r < 0)
+		return r;
+	r = storage_load(vm, err);
+	if (r < 0)
+		return r;
+	r = vm_ctx_load_shared_owner(vm, err);
+	if (r < 0)
+		return r;
+	if (vm->guest.shared && !vm->info.meta.nonce[0])
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s: epoch is unknown: it was started without an owner record",
+				 vm->domain);
+	r = check_live_disks(vm, &name, err);
+	if (r < 0)
+		return r;
+	if (vm->guest.shared) {
+		r = lineage_check_seen(vm->guest.shared->uuid,
+				       deadline_min(vm->opts->deadline, RECORD_TIMEOUT_MS), err);
+		if (r < 0)
+			return r;
+	}
+	r = check_restorable(vm, err);
+	if (r < 0)
+		return r;
+	if (vm->opts->rescue && !name.is_volume)
+		select_rescue_store(vm, &name);
+	return save_guest(vm, &name, false, err);
+}
+
+static void resume_after_failure(struct vm_ctx *vm)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	bool held = false;
+
+	/* The save may have taken long: read the owner record again. */
+	if (vm->guest.shared)
+		owner_shared_set_caching(vm->guest.shared, false);
+	if (vm_ctx_connect(vm, &err) == 0)
+		held = vm->info.meta.state == RUN_META_HELD &&
+		       (vm->info.state == VIRT_PAUSED_USER || vm->info.state == VIRT_RUNNING);
+	if (held && vm->info.state == VIRT_RUNNING && vm->info.meta.user_paused)
+		virt_suspend(vm->dom, &err); /* it was resumed only to be saved */
+	if (err.code || (held && storage_resume_guest(vm, &err) < 0))
+		log_error("%s: %s", vm->domain, err.text);
+	else
+		vm_ctx_connect(vm, NULL);
+
+	/* Only if the guest keeps running: a shutdown needs the time, and thaws it anyway. */
+	if (vm->dom && vm->opts->full_fails && !vm->opts->rescue)
+		qemu_ga_post_resume(vm->dom, held && !vm->guest.policy.keep_clock,
+					vm->opts->deadline);
+}
+
+int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r = save_running(vm, err);
+
+	if (r < 0)
+		resume_after_failure(vm);
+	return r;
+}
+
+int vm_checkpoint_held(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct store_name name;
+	int r;
+
+	select_rescue_store(vm, &name);
+	if (storage_load(vm, &cause) < 0 || vm_ctx_load_shared_owner(vm, &cause) < 0)
+		log_warning("%s: %s", vm->domain, cause.text);
+	r = check_live_disks(vm, &name, err);
+	if (r < 0)
+		return r;
+	r = save_guest(vm, &name, true, err);
+	if (r < 0)
+		return r;
+	log_warning("%s: saved the held guest in %s", vm->domain, name.dir);
+	return 0;
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The migrate_to action of ocf:ferry:vm. */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/vm/agent/vm.h"
+#include "lib/cluster/history.h"
+#include "lib/vm/migration/supervisor.h"
+#include "lib/vm/migration/worker.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+/* In a standby of many guests the CIB may take long to answer. The guest runs meanwhile. */
+#define CIB_SHARE 4
+
+int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct vm_opts effective = *opts;
+
+	if (strcmp(target, opts->node) == 0)
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "migration target '%s' is this node",
+				 target);
+	/* A cleanup during an eviction makes Pacemaker try again. */
+	if (supervisor_get_eviction(opts->instance) != EVICTION_NONE)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is being stopped, because its last migration has failed",
+				 opts->instance);
+	if (storage_has_handoff(opts) && opts->early_handoff &&
+	    history_prepare_target(opts->instance, target,
+				   deadline_min(opts->deadline,
+						deadline_poll_ms(opts->deadline) / CIB_SHARE),
+				   &cause) < 0) {
+		/* A guest that stays held on the target is found there by the next start. */
+		log_warning("%s: migrating with handoff=ordered: %s", opts->instance, cause.text);
+		effective.early_handoff = false;
+	}
+	history_set(opts->instance, HISTORY_LEAVING);
+	return migration_run(&effective, target, err);
+}

@@ -1,0 +1,795 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The stop action of ocf:ferry:vm, and discard.
+ *
+ * A failed stop gets the node fenced, and any libvirt call can hang. So a child process stops the
+ * guest through libvirt, and if it fails or times out, the parent kills it by itself.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/vm/agent/vm.h"
+#include "lib/vm/agent/vm_checkpoint.h"
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_scripts.h"
+#include "lib/vm/agent/vm_utilization.h"
+#include "lib/catalog/command.h"
+#include "lib/checkpoint/store.h"
+#include "lib/cluster/history.h"
+#include "lib/disk/takeover_lock.h"
+#include "lib/gate/firmware.h"
+#include "lib/gate/gate.h"
+#include "lib/vm/guest/qemu_ga.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/resume_policy_file.h"
+#include "lib/vm/migration/recover.h"
+#include "lib/vm/migration/supervisor.h"
+#include "lib/owner/disk.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/util/bounded.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/resource/checkpoint.h"
+#include "lib/vm/resource/config.h"
+#include "lib/vm/resource/identity.h"
+#include "lib/vm/resource/libvirt_jobs.h"
+#include "lib/vm/resource/reboot.h"
+
+#define QUERY_TIMEOUT_MS 5000 /* for the cluster and other nodes */
+
+#define REBOOT_TIMEOUT_MS 60000 /* until libvirt has created the new instance */
+
+#define SAVE_CONFIG_SHARE 4 /* of the action's time, at most */
+#define REPLICATOR_SHARE 8 /* likewise */
+
+/* A fifth of the action's time, up to a limit, is reserved for destroying the guest. */
+#define DESTROY_SHARE 5
+#define DESTROY_MAX_MS 30000
+
+/* An eighth, within these limits but never more than half, is reserved for killing QEMU. */
+#define KILL_SHARE 8
+#define KILL_MIN_MS 3000
+#define KILL_MAX_MS 15000
+
+static struct ferry_deadline get_replicator_deadline(const struct vm_opts *opts)
+{
+	return deadline_min(opts->deadline, deadline_poll_ms(opts->deadline) / REPLICATOR_SHARE);
+}
+
+static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (virt_find_instance(vm->domain, vm->info.uuid) <= 0)
+		return 0;
+	if (vm->opts->force_stop)
+		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+	/* A guest that was paused when the stop began has no replicator yet. */
+	if (vm->opts->gate &&
+	    firmware_start_replicator(vm->opts->gate, vm->domain, get_replicator_deadline(vm->opts),
+				      &cause) < 0)
+		log_warning("%s", cause.text);
+	error_clear(&cause);
+	/* An interrupted save may have left the file systems frozen, which blocks a shutdown. */
+	if (qemu_ga_thaw(vm->dom, vm->domain, vm->opts->deadline, &cause) < 0)
+		log_warning("%s: cannot thaw file systems: %s", vm->domain, cause.text);
+	error_clear(&cause);
+	if (guest_shut_down(vm->dom, &vm->info, vm->opts->shutdown_mode, vm->shutdown_deadline,
+			    &cause) == 0)
+		return 0;
+	log_warning("%s: shutdown timed out, destroying the domain: %s", vm->domain, cause.text);
+	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+}
+
+/* An instance that a failed migration has left behind would ruin the disk if it were resumed. */
+static int check_current(struct vm_ctx *vm, struct ferry_error *err)
+{
+	const bool handoff = storage_has_handoff(vm->opts);
+	bool writable = false, found = false;
+	struct owner_record owner;
+	int r = storage_load(vm, err);
+
+	if (r < 0)
+		return r;
+	r = storage_is_writable(vm, &writable, err);
+	if (r < 0)
+		return r;
+	if (!writable)
+		return error_set(err, OCF_ERR_GENERIC, EROFS, "its gate is closed");
+	if (!handoff && !vm_identity_proved(vm->opts))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "the cluster has not seen this instance");
+	/* This comes first, because another instance updates the record as it stops. */
+	r = storage_check_inactive_elsewhere(vm, vm->guest.deadline, err);
+	if (r < 0)
+		return r;
+	r = vm_ctx_load_shared_owner(vm, err);
+	if (r < 0 || !vm->guest.resource)
+		return r;
+	r = guest_read_owner(&vm->guest, &vm->info.meta, &found, &owner, err);
+	if (r < 0)
+		return r;
+	if (!found || owner.saved || (handoff && strcmp(owner.node, vm->opts->node) != 0) ||
+	    verdict_of(&vm->info.meta, vm->info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "the owner record does not name this instance");
+	return 0;
+}
+
+/* Stop a guest that is neither running nor held. If its user has paused it, it can shut down. */
+static int stop_paused(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (vm->opts->stop_mode != VM_STOP_DESTROY && !vm->opts->force_stop &&
+	    (virt_paused_by_user(&vm->info) || virt_paused_without_meta(&vm->info))) {
+		vm->guest.deadline = deadline_reserve(vm->shutdown_deadline, 2, INT32_MAX);
+		if (check_current(vm, &cause) == 0 && virt_resume(vm->dom, &cause) == 0)
+			return shut_down(vm, err);
+		log_warning("%s: cannot be resumed for a shutdown, destroying the domain: %s",
+			    vm->domain, cause.text);
+	}
+	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+}
+
+/* If the save fails, destroy the guest: fencing would take down every guest on the node. */
+static int save_held(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	/* There, only a restore leaves a guest held, and the checkpoint is kept until it runs. */
+	if (!hypervisor_has(HYPERVISOR_HOLD))
+		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+	/* Nothing could prove at the restore that a disk outside DRBD is unchanged. */
+	if (storage_check_replicated(vm, NULL, &cause) == 0 && vm_checkpoint_held(vm, &cause) == 0)
+		return 0;
+	if (vm->opts->full_fails || vm->opts->must_save)
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+	log_error("%s: cannot save the held guest, discarding its memory: %s", vm->domain,
+		  cause.text);
+	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+}
+
+static int check_and_save(struct vm_ctx *vm, struct ferry_error *err)
+{
+	/* If writes bypass DRBD, the checkpoint would not match the disk. */
+	int r = storage_check_replicated(vm, NULL, err);
+
+	if (r < 0)
+		return r;
+	r = vm_identity_check_unchanged(vm, err);
+	if (r < 0)
+		return r;
+	return vm_checkpoint_stop(vm, err);
+}
+
+/* Save the guest; if that fails, apply on_full. */
+static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (check_and_save(vm, &cause) == 0)
+		return 0;
+	if (vm->opts->full_fails && !vm->opts->rescue)
+		return error_set(err, cause.code, cause.err,
+				 "no checkpoint saved (on_full='fail'): %s", cause.text);
+
+	log_warning("%s: no checkpoint saved, shutting down instead: %s", vm->domain, cause.text);
+	if (!vm->dom || vm->info.state == VIRT_OFF)
+		return 0;
+	if (vm->info.state == VIRT_RUNNING)
+		return shut_down(vm, err);
+	/* The guest could not even be resumed after the failed save. */
+	if (vm->info.meta.state == RUN_META_HELD)
+		return save_held(vm, err);
+	return stop_paused(vm, err);
+}
+
+/* False on error, or with ERR empty if the disks are not writable or have no owner record. */
+static bool try_resume(struct vm_ctx *vm, struct ferry_error *err)
+{
+	bool writable = false;
+
+	if (storage_load(vm, err) < 0 || vm_ctx_load_shared_owner(vm, err) < 0 ||
+	    !vm->guest.resource)
+		return false;
+	if (vm->guest.shared && vm->info.state != VIRT_RUNNING) {
+		struct ferry_deadline deadline = deadline_min(vm->opts->deadline, QUERY_TIMEOUT_MS);
+
+		if (storage_check_inactive_elsewhere(vm, deadline, err) < 0)
+			return false;
+	}
+	if (storage_is_writable(vm, &writable, err) < 0 || !writable)
+		return false;
+	return storage_resume_guest(vm, err) == 0 && vm_ctx_connect(vm, err) == 0;
+}
+
+/*
+ * A process may have died while resuming, holding or saving the guest. If possible, resume it
+ * first, in a new epoch: QEMU cannot save a guest twice without running it in between.
+ */
+static void finish_claim(struct vm_ctx *vm)
+{
+	const struct run_meta *meta = &vm->info.meta;
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (vm->opts->stop_mode == VM_STOP_DESTROY)
+		return;
+	if (meta->state != RUN_META_HELD && meta->state != RUN_META_RESERVED)
+		return;
+	if (vm->info.state != VIRT_RUNNING &&
+	    !(vm->info.state == VIRT_PAUSED_USER && meta->nonce[0]))
+		return;
+	if (!try_resume(vm, &err))
+		log_info("%s: %s", vm->domain, err.code ? err.text : "its gate is closed");
+}
+
+/* on_full=fail prefers a failed stop to losing memory that should be saved. */
+static bool insists_on_checkpoint(const struct vm_opts *opts)
+{
+	return opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails && !opts->rescue;
+}
+
+static bool must_keep_memory(const struct vm_ctx *vm)
+{
+	const bool saving = insists_on_checkpoint(vm->opts);
+	struct domstatus status;
+
+	if (!vm->opts->full_fails || !virt_status_active(vm->domain, &status))
+		return false;
+	if (status.state == VIRT_SHUTTING_DOWN ||
+	    (status.state != VIRT_RUNNING && status.state != VIRT_PAUSED_IOERROR &&
+	     !domstate_leave_alone(status.state)))
+		return false;
+	return status.meta.state == RUN_META_HELD ||
+	       (saving && status.meta.state != RUN_META_RESERVED);
+}
+
+/* A guest cannot shut down or be saved while it is paused for a job or suspended to RAM. */
+static void await_idle(struct vm_ctx *vm)
+{
+	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (vm->opts->stop_mode != VM_STOP_DESTROY &&
+	    vm_await_idle(vm, !vm->opts->must_save, half, &err) < 0)
+		log_warning("%s", err.text);
+}
+
+/* Whether the guest runs, or would but for an I/O error, and has memory of its own. */
+static bool is_live(const struct vm_ctx *vm)
+{
+	if (vm->info.state != VIRT_RUNNING && vm->info.state != VIRT_PAUSED_IOERROR)
+		return false;
+	if (vm->info.meta.state == RUN_META_NONE)
+		return !storage_has_handoff(vm->opts);
+	return vm->info.meta.state != RUN_META_RESERVED;
+}
+
+/* For a live guest that has an I/O error, or whose epoch could not be claimed. */
+static int save_or_fail(struct vm_ctx *vm, struct ferry_error *err)
+{
+	if (vm->info.meta.state == RUN_META_NONE || !hypervisor_has(HYPERVISOR_HOLD))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s: cannot save a guest whose epoch is unknown "
+				 "(on_full='fail'); shut it down or destroy it",
+				 vm->domain);
+	if (vm->info.meta.state == RUN_META_HELD || storage_get_access(vm->opts) == STORAGE_CLOSED)
+		return save_held(vm, err);
+	return save_or_shut_down(vm, err);
+}
+
+static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
+{
+	const int owner_timeout_ms = storage_driver(vm->opts)->stop_owner_timeout_ms;
+
+	if (vm_is_unproved(vm->opts->instance, vm->domain)) {
+		if (vm->opts->must_save || must_keep_memory(vm))
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "%s: cannot save what a migration in doubt has left; see "
+					 "ferry recover",
+					 vm->domain);
+		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+	}
+	await_idle(vm);
+	if (owner_timeout_ms)
+		vm->guest.deadline = deadline_min(vm->opts->deadline, owner_timeout_ms);
+	finish_claim(vm);
+	storage_register_run(vm);
+	vm->guest.deadline = vm->opts->deadline;
+	if (vm->opts->stop_mode == VM_STOP_CHECKPOINT && vm->info.meta.state == RUN_META_RUNNING &&
+	    (vm->info.state == VIRT_RUNNING || virt_paused_by_user(&vm->info)))
+		return save_or_shut_down(vm, err);
+	if (vm->opts->must_save && vm->info.meta.state != RUN_META_HELD)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s: cannot save while %s with run metadata '%s'; it must have "
+				 "been started by Ferry",
+				 vm->domain, virt_state_name(vm->info.state),
+				 run_meta_state_name(vm->info.meta.state));
+	if (insists_on_checkpoint(vm->opts) && is_live(vm))
+		return save_or_fail(vm, err);
+	switch (vm->info.state) {
+	case VIRT_OFF:
+		return 0;
+	case VIRT_PAUSED_USER:
+	case VIRT_PAUSED_IOERROR: /* caused by a closed gate, whose stop then held the guest */
+		if (vm->info.meta.state == RUN_META_HELD)
+			return save_held(vm, err);
+		/* Behind a gate, a domain without run metadata is not the guest. */
+		if (virt_paused_without_meta(&vm->info) && !storage_has_handoff(vm->opts) &&
+		    must_keep_memory(vm))
+			return error_set(err, OCF_ERR_GENERIC, EINVAL,
+					 "%s: cannot save a paused guest whose epoch is unknown "
+					 "(on_full='fail'); resume or destroy it",
+					 vm->domain);
+		return stop_paused(vm, err);
+	case VIRT_RUNNING:
+		if (vm->opts->stop_mode != VM_STOP_DESTROY)
+			return shut_down(vm, err);
+		break;
+	default:
+		if (domstate_leave_alone(vm->info.state) && must_keep_memory(vm))
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "%s: cannot save while %s (on_full='fail')", vm->domain,
+					 virt_state_name(vm->info.state));
+		break;
+	}
+	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+}
+
+/*
+ * If QEMU exits by itself during the stop (a crash, or a cancelled incoming migration), some step
+ * fails with R. But the guest is gone as requested, so do not get the node fenced.
+ */
+static int ignore_error_if_gone(const struct vm_ctx *vm, int r, struct ferry_error *err)
+{
+	if (r == 0 || vm->opts->must_save || vm_find_instance(vm) != 0)
+		return r;
+	log_warning("%s: exited during the stop: %s", vm->domain, err ? err->text : strerror(-r));
+	error_clear(err);
+	return 0;
+}
+
+/* No instance of the guest may remain, whatever libvirt reports. */
+static int kill_instances(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	pid_t pid;
+
+	while ((pid = vm_find_instance(vm)) > 0) {
+		int r;
+
+		log_warning("%s: terminating %s %d without libvirt", vm->domain,
+			    hypervisor_get()->instance_name, (int)pid);
+		r = virt_instance_kill(pid, vm->opts->deadline, err);
+		if (r < 0) {
+			error_context(err, "%s: %s", vm->domain, hypervisor_get()->name);
+			return r;
+		}
+	}
+	if (pid < 0)
+		return virt_find_error(pid, err);
+	return 0;
+}
+
+/*
+ * A dead worker's migration cannot be recovered yet, for example because the target does not
+ * answer; stop_guest() retries once QEMU is gone. Without a handoff, a guest that is paused locally
+ * may have run on the target, so it must not be saved.
+ */
+static void defer_recovery(const struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err)
+{
+	log_warning("%s: stopping anyway: %s", vm->domain,
+		    err ? err->text : "migration recovery failed");
+	error_clear(err);
+	if (!storage_has_handoff(opts) && vm->info.state != VIRT_RUNNING)
+		opts->stop_mode = VM_STOP_DESTROY;
+}
+
+struct stop_job {
+	struct vm_ctx *vm;
+	struct vm_opts *opts; /* VM->opts, but writable */
+};
+
+/* All supported URIs lead to the same daemon, so a mistyped one need not prevent a shutdown. */
+static void connect_with_fallback(struct vm_ctx *vm, struct vm_opts *opts)
+{
+	const char *system_uri = hypervisor_get()->system_uri;
+
+	if (!opts->hypervisor || strcmp(opts->hypervisor, system_uri) == 0)
+		return;
+	if (virt_open(opts->hypervisor, &vm->conn, NULL) < 0 &&
+	    virt_open(system_uri, &vm->conn, NULL) == 0) {
+		log_warning("hypervisor='%s': cannot connect; using %s", opts->hypervisor,
+			    system_uri);
+		opts->hypervisor = system_uri;
+	}
+}
+
+/* For bounded(). REPLY is a bool: whether a migration must be recovered once QEMU is gone. */
+static int stop_via_libvirt(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct stop_job *job = arg;
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = job->vm;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	bool *ret_needs_recovery = reply;
+	bool defined;
+	int r;
+
+	connect_with_fallback(vm, job->opts);
+	r = migration_recover(vm->domain, job->opts, err);
+	*ret_needs_recovery = r < 0;
+	if (vm_ctx_connect(vm, &cause) < 0) {
+		error_clear(err);
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+	}
+	if (r == -EBUSY || (r < 0 && job->opts->must_save))
+		return r;
+	if (r < 0)
+		defer_recovery(vm, job->opts, err);
+	if (!vm->dom)
+		return 0;
+	defined = vm_firmware_define(vm);
+	r = stop_domain(vm, err);
+	if (defined)
+		vm_firmware_undefine(vm);
+	return ignore_error_if_gone(vm, r, err);
+}
+
+/* Stop a guest that has a QEMU. Also returns 0 if that is left to kill_instances(). OPTS is
+ * VM->opts. */
+static int stop_active(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_needs_recovery,
+		       struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = opts->deadline;
+	const struct ferry_deadline by_share = deadline_reserve(deadline, KILL_SHARE, KILL_MAX_MS);
+	const struct ferry_deadline by_minimum = deadline_reserve(deadline, 2, KILL_MIN_MS);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct stop_job job = { vm, opts };
+	int r;
+
+	vm->shutdown_deadline = deadline_reserve(deadline, DESTROY_SHARE, DESTROY_MAX_MS);
+	if (opts->must_save)
+		return stop_via_libvirt(&job, ret_needs_recovery, err);
+	storage_log_diverted(vm);
+	vm_overlay_watch(vm);
+	*ret_needs_recovery = true; /* unless the child reports otherwise */
+	opts->deadline = vm->guest.deadline = by_share.at < by_minimum.at ? by_share : by_minimum;
+	r = bounded("stopping through libvirt", stop_via_libvirt, &job, ret_needs_recovery,
+		    sizeof *ret_needs_recovery, opts->deadline, &cause);
+	opts->deadline = deadline;
+	if (r == 0)
+		return 0;
+	if (must_keep_memory(vm))
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	log_warning("%s: %s", vm->domain, cause.text);
+	return 0;
+}
+
+static int stop_inactive(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	if (vm->opts->must_save)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT,
+				 "%s: not on this node, nothing to save", vm->domain);
+	/* If the guest has migrated, the handoff token must be on disk before the gate closes. */
+	return migration_recover(vm->domain, vm->opts, err);
+}
+
+/* Where a reboot replaces the instance, there is a moment without one that proves nothing. */
+static void await_reboot(struct vm_ctx *vm)
+{
+	if (!hypervisor_has(HYPERVISOR_RESET) && vm_find_instance(vm) == 0)
+		vm_await_start(vm, deadline_min(deadline_reserve(vm->opts->deadline, 2, INT32_MAX),
+						REBOOT_TIMEOUT_MS));
+}
+
+/*
+ * libvirt deletes the TPM state of a converted guest with its first QEMU, so a replicator that has
+ * died or hangs must be replaced before that exits.
+ */
+static void renew_replicator(const struct vm_ctx *vm)
+{
+	const struct ferry_deadline deadline = get_replicator_deadline(vm->opts);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (!vm->opts->gate)
+		return;
+	gate_replicator_stop(vm->opts->gate, deadline);
+	if (firmware_start_replicator(vm->opts->gate, vm->domain, deadline, &err) < 0)
+		log_warning("%s", err.text);
+}
+
+static bool was_booted_by_hand(const struct vm_ctx *vm)
+{
+	struct domstatus status;
+
+	return virt_status_active(vm->domain, &status) && status.meta.state == RUN_META_NONE &&
+	       status.job != VIRT_JOB_MIGRATION_IN;
+}
+
+/* Without libvirt, storage_register_run() has not run. */
+static void revoke_memory(struct vm_ctx *vm)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	ferry_autofree struct domxml *def = NULL;
+
+	if (vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &def, NULL);
+	if (storage_revoke_memory(vm, def, true, &err) < 0)
+		log_warning("%s: cannot update the owner record: %s", vm->domain, err.text);
+}
+
+/* Stop the guest, verify that its QEMU is gone, and close its migration record. */
+static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err)
+{
+	bool needs_recovery = false, unrecorded;
+	uint64_t start_time = 0;
+	pid_t pid;
+	int r;
+
+	vm_start_await_guard(vm);
+	vm->guest.stopping = true;
+	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
+	vm->connect_deadline = vm_connect_deadline(opts);
+	await_reboot(vm);
+	pid = vm_find_instance(vm);
+	if (pid > 0) {
+		virt_instance_start(pid, &start_time);
+		renew_replicator(vm);
+	}
+
+	r = pid != 0 ? stop_active(vm, opts, &needs_recovery, err) : stop_inactive(vm, err);
+	if (r < 0)
+		return r;
+	if (pid != 0)
+		await_reboot(vm);
+	unrecorded = pid != 0 && !opts->gate && was_booted_by_hand(vm);
+	r = kill_instances(vm, err);
+	if (r < 0)
+		return r;
+	/* An exiting process has no arguments, and libvirt may have removed its pid file. */
+	if (start_time) {
+		r = virt_instance_wait_gone(pid, start_time, opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+
+	vm_reboot_forbid(vm);
+	vm_overlay_unwatch(vm->opts, vm->domain);
+	/* A guest that was gone already may have migrated with its overlay. */
+	if (pid != 0)
+		vm_overlay_after_stop(vm);
+	/* The guest may be booted again without a stop of its gate. */
+	if (opts->gate) {
+		gate_replicator_stop(opts->gate, opts->deadline);
+		vm_firmware_keep_unreplicated(vm);
+	} else {
+		vm_firmware_keep(vm);
+	}
+	if (needs_recovery) {
+		r = migration_recover(vm->domain, opts, err);
+		if (r < 0)
+			return r;
+	}
+	if (unrecorded)
+		revoke_memory(vm);
+	return migration_delete_record(vm->domain, err);
+}
+
+/* Whether the stop is only a side effect of a cleanup after a migration (lib/cluster/history.h). */
+static bool follows_cleanup(const struct vm_opts *opts)
+{
+	return storage_has_handoff(opts) && history_get(opts->instance) == HISTORY_PROBED &&
+	       !cluster_resource_disabled(opts->instance,
+					  deadline_min(opts->deadline, QUERY_TIMEOUT_MS));
+}
+
+/* By the administrator's command, which can reach the other nodes. */
+static void save_config(const struct vm_ctx *vm)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry";
+	const char *const argv[] = { program, "save", vm->opts->instance, NULL };
+	const struct ferry_deadline deadline =
+		deadline_min(vm->opts->deadline,
+			     deadline_poll_ms(vm->opts->deadline) / SAVE_CONFIG_SHARE);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (vm->opts->save_config && vm->opts->instance && vm_find_instance(vm) > 0 &&
+	    run_checked(argv, deadline, NULL, &err) < 0)
+		log_warning("%s: save_config_on_stop: %s", vm->domain, err.text);
+}
+
+int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
+{
+	TAKEOVER_EXCLUDE(opts->gate, opts->deadline);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct vm_opts effective = *opts;
+	vm_autoctx struct vm_ctx vm = { 0 };
+	bool identified, unconfirmed;
+	int r;
+
+	effective.use_cached_config = vm_config_hangs(opts);
+	identified = vm_identify_effective(&vm, &effective, &cause) == 0;
+	opts = &effective;
+
+	/*
+	 * A stop before Pacemaker has confirmed the handoff is the recovery of a failed migration:
+	 * rescue the guest's memory. A rescue never fails the stop, so it must not override
+	 * stop_mode=checkpoint with on_full=fail.
+	 */
+	unconfirmed = storage_handoff_unconfirmed(opts);
+	if (!(opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails) &&
+	    (unconfirmed || supervisor_get_eviction(opts->instance) == EVICTION_CHECKPOINT ||
+	     follows_cleanup(opts))) {
+		effective.stop_mode = VM_STOP_CHECKPOINT;
+		effective.rescue = true;
+	}
+
+	if (effective.stop_mode == VM_STOP_CHECKPOINT && !opts->must_save && !unconfirmed &&
+	    vm_scripts_have_failed(opts)) {
+		log_warning("%s: not saved, because a monitor script has failed", vm.domain);
+		effective.stop_mode = VM_STOP_SHUTDOWN;
+	}
+
+	if (identified) {
+		save_config(&vm);
+		r = stop_guest(&vm, &effective, err);
+		if (r < 0)
+			return r;
+	} else if ((opts->config || cause.err == EEXIST) && !opts->must_save) {
+		/* A namesake, or a missing or invalid file, must not get the node fenced. */
+		log_warning("%s; its guest is not on this node, nothing to stop", cause.text);
+	} else {
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+	}
+
+	if (unconfirmed) {
+		r = storage_driver(opts)->handoff->undo(opts, err);
+		if (r < 0)
+			return r;
+	}
+	if (identified)
+		trace_event("stopped", "%s", vm.domain);
+	vm_identity_delete(opts);
+	vm_scripts_end(opts);
+	vm_utilization_forget(opts);
+	return 0;
+}
+
+/*
+ * Delete the checkpoints in local directories, and their replicas, which a start would fetch. A
+ * leftover has the epoch of the real guest, so LOCAL deletes only what this node has saved, or what
+ * its domain was restored from.
+ */
+static int delete_checkpoints(const struct vm_ctx *vm, bool local, struct ferry_error *err)
+{
+	struct store_discard guest = { .epoch = vm->info.meta.epoch };
+	struct resume_policy policy;
+	struct store stores[CHECKPOINT_DIRS];
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct store_name dirs[CHECKPOINT_DIRS];
+	struct ferry_deadline deadline;
+	int r, n = vm_checkpoint_dirs(vm->opts, dirs, err);
+
+	if (n < 0)
+		return n;
+	for (int i = 0; i < n; i++)
+		stores[i] = (struct store){ STORE_DIRECTORY, dirs[i].dir };
+	memcpy(guest.uuid, vm->uuid[0] ? vm->uuid : vm->info.uuid, sizeof guest.uuid);
+	resume_policy_read(vm->domain, &policy);
+	guest.node = local ? vm->opts->node : NULL;
+	guest.origin = vm->info.state != VIRT_OFF ? policy.id : NULL;
+	r = store_discard(stores, n, vm->domain, &guest, err);
+	if (r < 0 || local)
+		return r;
+	deadline = deadline_min(vm->opts->deadline, QUERY_TIMEOUT_MS);
+	if (guest.epoch > 0 &&
+	    ferryd_run_expire(vm->domain, guest.uuid, guest.epoch, deadline, &cause) < 0)
+		log_info("%s: replicas may remain on other nodes: %s", vm->domain, cause.text);
+	return 0;
+}
+
+/* The volume may have grown since the guest was saved. */
+static int recover_owner(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	unsigned int n = 0;
+	int r = gate_list_configured(&vm->conf, gates, &n, err);
+
+	return r < 0 ? r : gate_recover_owner(vm->opts->gate, &gates[0], vm->opts->deadline, err);
+}
+
+static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	static const struct run_meta none = { .state = RUN_META_NONE };
+	struct owner_record owner;
+	struct drbd_state drbd;
+	bool found = false;
+	int r = drbd_get_state(vm->guest.resource, vm->opts->deadline, &drbd, err);
+
+	if (r == -ENOENT || (r == 0 && drbd.role != DRBD_PRIMARY)) {
+		error_clear(err);
+		log_warning("%s: memory that is saved elsewhere stays valid until this is run on "
+			    "the Primary of '%s'",
+			    vm->domain, vm->guest.resource);
+		return 0;
+	}
+	if (r == 0 && vm->opts->gate)
+		r = recover_owner(vm, err);
+	if (r < 0)
+		return r;
+	r = guest_read_owner(&vm->guest, &none, &found, &owner, err);
+	if (r < 0 || !found || !(owner.saved || owner.held || owner.has_token))
+		return r;
+	if (vm->uuid[0] ? strcmp(owner.uuid, vm->uuid) != 0 : strcmp(owner.domain, vm->domain) != 0)
+		return 0;
+	return owner_disk_revoke(vm->guest.owner_minor, vm->opts->deadline, err);
+}
+
+/* Files may be out of reach, on a node that is down, so only the owner record ends them all. */
+static int revoke_saved(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r = storage_load(vm, err);
+
+	if (r < 0)
+		return r;
+	if (vm->dom && !vm->uuid[0])
+		memcpy(vm->uuid, vm->info.uuid, sizeof vm->uuid);
+	if (vm->guest.owner_in_store) /* it may have been saved before that was its store */
+		vm_delete_shared_owner(vm);
+	if (vm->guest.resource)
+		return revoke_on_drbd(vm, err);
+	if (!vm->uuid[0]) {
+		log_warning("%s: its owner record is unknown, so memory that is saved elsewhere "
+			    "stays valid; add --config, and --gate if it has one",
+			    vm->domain);
+		return 0;
+	}
+	r = vm_ctx_load_shared_owner(vm, err);
+	if (r < 0 || !vm->guest.shared)
+		return r;
+	/* A stop without quorum leaves a valid checkpoint that the record does not name. */
+	return guest_revoke(&vm->guest, vm->domain, vm->uuid, true, err);
+}
+
+int vm_discard(const struct vm_opts *opts, bool local, struct ferry_error *err)
+{
+	vm_autoctx struct vm_ctx vm = { 0 };
+	int r = vm_identify(&vm, opts, err);
+
+	if (r < 0)
+		return r;
+	r = vm_ctx_connect(&vm, err);
+	if (r < 0)
+		return r;
+	/* A pause by the user, an I/O error or a switchover leaves the run metadata "running". */
+	if (vm.info.state == VIRT_RUNNING ||
+	    (vm.info.state != VIRT_OFF && vm.info.meta.state == RUN_META_RUNNING) ||
+	    (vm.info.state != VIRT_PAUSED_USER && vm.info.meta.state != RUN_META_HELD &&
+	     domstate_leave_alone(vm.info.state)))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: running, and only a held guest can be discarded; use crm "
+				 "resource stop",
+				 vm.domain);
+
+	if (vm.info.state != VIRT_OFF) {
+		log_warning("%s: discarding the held guest (epoch %llu) on request", vm.domain,
+			    (unsigned long long)vm.info.meta.epoch);
+		r = guest_destroy(vm.dom, &vm.info, opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	r = delete_checkpoints(&vm, local, err);
+	/* A domain may be a leftover, which is discarded so that the real guest can run. */
+	if (r < 0 || local || vm.info.state != VIRT_OFF)
+		return r;
+	r = revoke_saved(&vm, err);
+	if (r < 0)
+		error_context(err, "%s: deleted on this node, but still valid elsewhere",
+			      vm.domain);
+	return r;
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The parameters autoset_utilization_*. Source: Pacemaker Explained, "Utilization". */
+#pragma once
+
+#include "lib/vm/resource/vm.h"
+
+/*
+ * For a monitor of an active guest: set the resource's utilization attributes from the live domain.
+ * The values that were set last are in /run/ferry/utilization/INSTANCE. Failures are logged.
+ */
+void vm_utilization_update(const struct vm_ctx *vm);
+
+/* After a stop: another node may change the attributes before the guest is back. */
+void vm_utilization_forget(const struct vm_opts *opts);

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Applies migration_convergence during the pre-copy. */
+#include "lib/vm/migration/converge.h"
+
+#include <errno.h>
+
+#include "lib/vm/migration/recover.h"
+#include "lib/vm/migration/worker.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/resource/migration_file.h"
+
+#define RECOVER_TIMEOUT_MS 5000 /* of a monitor's time */
+
+static void pause_guest(struct migration_worker *worker, const struct virt_progress *progress)
+{
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	int r;
+
+	worker->record.paused = true;
+	r = migration_file_write(&worker->record, &problem);
+	if (r < 0) /* never pause without the record */
+		worker->record.paused = false;
+	else
+		r = virt_suspend(worker->vm.dom, &problem);
+	if (r < 0) {
+		log_warning("%s: migration is not converging, and pausing the guest failed: %s",
+			    worker->vm.domain, problem.text);
+		worker->span_ms = 0; /* do not try again */
+		return;
+	}
+	trace_event("precopy-paused", "%s, %llu MiB left", worker->vm.domain,
+		    (unsigned long long)(progress->remaining >> 20));
+	log_info("%s: migration is not converging; paused to send the remaining %llu MiB",
+		 worker->vm.domain, (unsigned long long)(progress->remaining >> 20));
+}
+
+int migration_converge(struct migration_worker *worker, const struct virt_progress *progress,
+		       struct ferry_error *err)
+{
+	const enum virt_convergence convergence = worker->vm.opts->convergence;
+
+	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) && progress->left_ms <= 0)
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "migration timed out; raise migrate_to's timeout");
+	if (progress->throttle > worker->throttle) {
+		worker->throttle = progress->throttle;
+		log_info("%s: migration is not converging; throttling vCPUs by %u%%",
+			 worker->vm.domain, progress->throttle);
+	}
+	precopy_update(&worker->round, progress);
+	if (progress->left_ms <= 0)
+		return precopy_timeout_error(&worker->round, progress, convergence,
+					     worker->record.paused, err);
+	/* A guest that is already paused dirties no memory. */
+	if (convergence == VIRT_CONVERGE_PAUSE && !worker->record.paused &&
+	    worker->vm.info.state == VIRT_RUNNING &&
+	    precopy_pause_now(&worker->round, progress, worker->span_ms))
+		pause_guest(worker, progress);
+	return 0;
+}
+
+int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct vm_opts opts = *vm->opts;
+	struct migration_record record;
+	int r;
+
+	if (vm->info.state != VIRT_PAUSED_USER || vm->info.meta.state == RUN_META_HELD ||
+	    vm->info.meta.state == RUN_META_RESERVED ||
+	    migration_file_read(vm->domain, &record, NULL) < 0 ||
+	    record.phase != MIGRATION_SENDING || !record.paused)
+		return 0;
+	opts.deadline = deadline_min(opts.deadline, RECOVER_TIMEOUT_MS);
+	r = migration_recover(vm->domain, &opts, err);
+	return r < 0 ? r : vm_ctx_connect(vm, err);
+}

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Advances the migration record, and recovers a migration whose worker has died. */
+#include "lib/vm/migration/recover.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/vm/storage/storage.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/resource/migration_file.h"
+
+#define CANCEL_RETRY_MS 100
+#define EXIT_POLL_MS 100
+
+int migration_advance(struct migration_record *record, enum migration_event event,
+		      struct ferry_error *err)
+{
+	enum migration_phase next = migration_next(record->phase, event);
+
+	if (next == MIGRATION_STATES)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s: migration phase '%s' does not allow event %d", record->domain,
+				 migration_phase_name(record->phase), (int)event);
+	record->phase = next;
+	trace_event("migration-phase", "%s %s", record->domain, migration_phase_name(next));
+	return next == MIGRATION_NONE ? migration_file_remove(record->domain, err)
+				      : migration_file_write(record, err);
+}
+
+int migration_delete_record(const char *domain, struct ferry_error *err)
+{
+	struct migration_record record;
+	int r = migration_file_read(domain, &record, err);
+
+	if (r < 0 || record.phase == MIGRATION_NONE || record.phase == MIGRATION_SENDING ||
+	    record.phase == MIGRATION_SENT)
+		return r;
+	return migration_advance(&record, MIGRATION_EV_CLOSED, err);
+}
+
+static bool libvirt_recorded_success(const struct migration_record *record)
+{
+	struct domstatus status;
+
+	/* In this order: libvirt writes into the log before it removes the file. */
+	return (virt_status_read(record->domain, &status) == 0 &&
+		status.pid == record->source_pid && status.migrated) ||
+	       virt_log_migrated(record->domain, &record->log);
+}
+
+bool migration_has_completed(const struct migration_record *record, struct ferry_deadline deadline)
+{
+	const struct ferry_deadline grace = deadline_min(deadline, QEMU_EXIT_TIMEOUT_MS);
+
+	if (!libvirt_recorded_success(record))
+		return false;
+	while (virt_instance_wait_gone(record->source_pid, record->source_start_time,
+				       deadline_min(deadline, EXIT_POLL_MS), NULL) < 0) {
+		/*
+		 * What libvirt recorded while QEMU was alive counts: a restarted libvirtd also
+		 * destroys QEMU, but logs another reason.
+		 */
+		if (!libvirt_recorded_success(record) &&
+		    virt_instance_alive(record->source_pid, record->source_start_time))
+			return false;
+		if (!deadline_passed(grace))
+			continue;
+		/* libvirtd died while it was destroying QEMU, and is not back. */
+		trace_event("source-qemu-killed", "%s process %d", record->domain,
+			    (int)record->source_pid);
+		kill(record->source_pid, SIGKILL); /* only QEMU's driver records a success */
+		return virt_instance_wait_gone(record->source_pid, record->source_start_time,
+					       deadline, NULL) == 0;
+	}
+	return true;
+}
+
+/*
+ * Write the handoff token for a dead worker. Only the Primary can, and only while the disk is still
+ * in the migrated epoch. If this node has crashed since, the others may have decided without it,
+ * and the record is obsolete.
+ */
+static int commit_late(struct vm_ctx *vm, struct migration_record *record, struct ferry_error *err)
+{
+	const struct storage_handoff *handoff = storage_driver(vm->opts)->handoff;
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	int r = handoff && record->nonce[0] ? handoff->commit_late(vm, record, &problem) : 0;
+
+	if (r == -ESTALE) {
+		log_info("%s: too late for the handoff token of migration %.8s to %s: %s",
+			 vm->domain, record->id, record->target, problem.text);
+		return migration_advance(record, MIGRATION_EV_CLOSED, err);
+	}
+	return r < 0 ? error_set(err, problem.code, -r, "%s", problem.text)
+		     : migration_advance(record, MIGRATION_EV_COMMITTED, err);
+}
+
+/*
+ * The worker has not recorded a success, but libvirt's files may prove one: then finish its work
+ * and set *RET_COMPLETED. Once its gate has been closed, this node has no say over the disk.
+ */
+static int commit_if_completed(struct vm_ctx *vm, struct migration_record *record,
+			       bool *ret_completed, struct ferry_error *err)
+{
+	int r;
+
+	/* Query only device-mapper: the record may predate a crash, and DRBD may be down. */
+	*ret_completed = (!storage_has_handoff(vm->opts) || !record->nonce[0] ||
+			  storage_get_access(vm->opts) == STORAGE_OPEN) &&
+			 migration_has_completed(record, vm->opts->deadline);
+	if (!*ret_completed)
+		return 0;
+	trace_event("migration-completed", "%s", vm->domain);
+	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
+	return r < 0 ? r : commit_late(vm, record, err);
+}
+
+static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r = vm_ctx_connect(vm, err);
+
+	if (r < 0)
+		return r;
+	while (vm->dom && (r = virt_job_active(vm->dom, err)) == 1) {
+		trace_event("recovery-cancel", "%s", vm->domain);
+		virt_abort_job(vm->dom, NULL);
+		if (deadline_passed(vm->opts->deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "%s: cannot cancel the migration job", vm->domain);
+		deadline_sleep(vm->opts->deadline, CANCEL_RETRY_MS);
+	}
+	return r < 0 ? r : vm_ctx_connect(vm, err);
+}
+
+/* The source instance exists and has no job: make any instance on the target provably stale. */
+static int recover_on_source(struct vm_ctx *vm, struct migration_record *record,
+			     struct ferry_error *err)
+{
+	/* Now that the job is cancelled, only the user or the worker can have paused the guest. */
+	const bool user_paused = vm->info.state == VIRT_PAUSED_USER && !record->paused;
+	bool migrated = false;
+	int r = storage_driver(vm->opts)->recover_migration(vm, record, user_paused, &migrated,
+							    err);
+
+	if (r < 0)
+		return r;
+	if (!migrated)
+		return migration_advance(record, MIGRATION_EV_FAILED, err);
+	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
+	return r < 0 ? r : migration_advance(record, MIGRATION_EV_COMMITTED, err);
+}
+
+static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
+			   struct ferry_error *err)
+{
+	bool completed = false;
+	int r = commit_if_completed(vm, record, &completed, err);
+
+	if (r < 0 || completed)
+		return r;
+	if (virt_instance_alive(record->source_pid, record->source_start_time)) {
+		r = cancel_job(vm, err);
+		if (r < 0)
+			return r;
+		/* The migration may have succeeded before it was cancelled. */
+		r = commit_if_completed(vm, record, &completed, err);
+		if (r < 0 || completed)
+			return r;
+	}
+	if (virt_instance_alive(record->source_pid, record->source_start_time))
+		return recover_on_source(vm, record, err);
+	/* QEMU may have exited since the last check: libvirt's files are complete only now. */
+	r = commit_if_completed(vm, record, &completed, err);
+	return r < 0 || completed ? r : migration_advance(record, MIGRATION_EV_WORKER_DIED, err);
+}
+
+static int recover_locked(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct migration_record record;
+	int r = migration_file_read(vm->domain, &record, err);
+
+	if (r < 0)
+		return r;
+	switch (record.phase) {
+	case MIGRATION_SENDING:
+		log_warning("%s: the worker of migration %.8s to %s died", vm->domain, record.id,
+			    record.target);
+		return recover_sending(vm, &record, err);
+	case MIGRATION_SENT:
+		return commit_late(vm, &record, err);
+	default:
+		return 0;
+	}
+}
+
+int migration_recover(const char *domain, const struct vm_opts *opts, struct ferry_error *err)
+{
+	ferry_autoclose int lock = -1;
+	struct vm_ctx vm = { .opts = opts, .connect_deadline = vm_connect_deadline(opts) };
+	struct migration_record record;
+	int r = migration_file_read(domain, &record, err);
+
+	if (r < 0 || record.phase == MIGRATION_NONE)
+		return r;
+	r = migration_lock(domain, opts->deadline, &lock, err);
+	if (r < 0)
+		return r;
+	snprintf(vm.domain, sizeof vm.domain, "%s", domain);
+	vm.guest = vm_guest_ctx(opts);
+	r = recover_locked(&vm, err);
+	vm_ctx_clear(&vm);
+	return r;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Recovery of a migration on its source. Functions that take ERR return 0 or -errno. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/vm/resource/migration_record.h"
+#include "lib/vm/resource/vm.h"
+
+/* How long QEMU may take to exit after libvirt has reported success. */
+#define QEMU_EXIT_TIMEOUT_MS 10000
+
+/*
+ * Bring an unfinished migration of DOMAIN from this node to a known end. Does nothing without a
+ * record, and waits for a running worker. If the worker has died:
+ *
+ *   QEMU still exists                     cancel the job and claim a new epoch
+ *   the record or libvirt proves success  write the handoff token, if still Primary
+ *   neither                               record it as in doubt; no token is ever written
+ *
+ * Call before the gate closes, before a stop or start, when the guest returns, and when a monitor
+ * finds it gone. OPTS needs only gate, hypervisor, node, transport and deadline.
+ */
+int migration_recover(const char *domain, const struct vm_opts *opts, struct ferry_error *err);
+
+/*
+ * Whether libvirt's files prove that this migration succeeded and that the source has not run
+ * since. Needs no libvirtd. Waits for QEMU to exit, and kills it if libvirtd does not. False proves
+ * nothing.
+ */
+bool migration_has_completed(const struct migration_record *record, struct ferry_deadline deadline);
+
+/* Apply EVENT and write the record durably. Reaching MIGRATION_NONE deletes it. */
+int migration_advance(struct migration_record *record, enum migration_event event,
+		      struct ferry_error *err);
+
+/* After migration_recover(), once the guest is stopped or starts again: delete the record. */
+int migration_delete_record(const char *domain, struct ferry_error *err);

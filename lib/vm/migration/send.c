@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Sends the memory. A failed attempt is rolled back, and retried if that may help. */
+#include <errno.h>
+#include <glib.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/vm/migration/converge.h"
+#include "lib/vm/migration/recover.h"
+#include "lib/vm/migration/worker.h"
+#include "lib/owner/disk.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/resource/migration_file.h"
+
+/* A quarter of the action's time, up to a minute, is reserved for a rollback. */
+#define ROLLBACK_SHARE 4
+#define ROLLBACK_MAX_MS 60000
+/* How long to wait until the target is ready for a retry. */
+#define RETRY_WAIT_MS 60000
+#define RETRY_POLL_MS 500
+
+static struct ferry_deadline precopy_deadline(struct ferry_deadline deadline)
+{
+	int64_t left = deadline.at == INT64_MAX ? INT64_MAX : deadline.at - now_ms();
+	int64_t keep = left / ROLLBACK_SHARE;
+
+	if (left == INT64_MAX)
+		return deadline;
+	if (keep > ROLLBACK_MAX_MS)
+		keep = ROLLBACK_MAX_MS;
+	return (struct ferry_deadline){ deadline.at - keep };
+}
+
+static void trace_precopy_done(const struct virt_progress *last)
+{
+	trace_event("precopy-done", "%llu MiB in %lld ms",
+		    (unsigned long long)(last->processed >> 20), (long long)last->elapsed_ms);
+}
+
+static int on_progress(void *arg, const struct virt_progress *progress, struct ferry_error *err)
+{
+	struct migration_worker *worker = arg;
+	const struct drbd_state *state;
+	char text[160];
+	int r;
+
+	/* Pacemaker considers the migration failed, and expects the guest on the source. */
+	if (detach_is_orphaned(worker->self))
+		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
+				 "migration cancelled: migrate_to was killed");
+	r = migration_check_cancel(worker->vm.domain, err);
+	if (r < 0)
+		return r;
+	migration_progress_write(worker->vm.domain, worker->target, progress);
+	r = migration_converge(worker, progress, err);
+	if (r < 0 || !worker->watch)
+		return r;
+	r = drbd_watch_poll(worker->watch, &state, err);
+	if (r < 0)
+		return r;
+	if (drbd_peers_current(state, text, sizeof text))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+			 "replication of '%s' was lost during the migration (%s)", state->resource,
+			 text);
+}
+
+static bool on_gone(void *arg, const struct virt_progress *last)
+{
+	struct migration_worker *worker = arg;
+
+	trace_precopy_done(last);
+	migration_finish_early(worker);
+	return worker->finished;
+}
+
+/*
+ * Reply now: Pacemaker fences a dead target only after migrate_to returns, and DRBD freezes this
+ * Primary until then.
+ */
+static void on_stuck(void *arg, const struct ferry_error *cause)
+{
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	struct migration_worker *worker = arg;
+
+	trace_event("early-reply", "%s", worker->vm.domain);
+	error_set(&problem, OCF_ERR_GENERIC, EIO,
+		  "%.700s; libvirt is still waiting for the target, and the rollback follows when "
+		  "it gives up",
+		  cause->text);
+	detach_fail(worker->self, &problem);
+}
+
+/* The target's domain XML: held for this migration, with or without a takeover request. */
+static int make_dest_xml(const struct migration_worker *worker, char **ret_xml,
+			 struct ferry_error *err)
+{
+	const struct vm_opts *opts = worker->vm.opts;
+	struct run_meta held = { .state = RUN_META_HELD,
+				 .epoch = worker->record.epoch,
+				 .user_paused = virt_paused_by_user(&worker->vm.info) };
+	struct takeover_request request = {
+		.timeout_s = (unsigned int)CLAMP((opts->deadline.at - now_ms()) / 1000, 0,
+						 TAKEOVER_TIMEOUT_MAX),
+	};
+	ferry_autofree char *xml = NULL;
+	ferry_autofree char *held_xml = NULL;
+	const struct drbd_state *state;
+	int r = virt_get_xml(worker->vm.dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	memcpy(held.migration, worker->record.id, sizeof held.migration);
+	memcpy(held.source, worker->record.source, sizeof held.source);
+	r = domxml_with_run_meta(xml, strlen(xml), &held, &held_xml, err);
+	if (r < 0)
+		return r;
+	r = drbd_watch_poll(worker->watch, &state, err);
+	if (r < 0)
+		return r;
+	/* With a failed disk the source does not release it, and migrate_from would wait in vain.
+	 */
+	if (opts->early_handoff && drbd_fully_redundant(state)) {
+		g_strlcpy(request.node, worker->target, sizeof request.node);
+		g_strlcpy(request.gate, opts->gate, sizeof request.gate);
+	}
+	return domxml_with_takeover(held_xml, strlen(held_xml), &request, ret_xml, err);
+}
+
+/* Without a handoff the guest is not held, so this flag tells the target's hook who sends it. */
+static int make_flagged_xml(const struct migration_worker *worker, char **ret_xml,
+			    struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_xml(worker->vm.dom, &xml, err);
+
+	return r < 0 ? r
+		     : domxml_with_incoming(xml, strlen(xml), worker->vm.info.state == VIRT_RUNNING,
+					    ret_xml, err);
+}
+
+static int send_memory(struct migration_worker *worker, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	ferry_autofree char *dest_xml = NULL;
+	struct virt_migrated done;
+	struct virt_migration mig = {
+		.endpoint = &worker->endpoint,
+		/* libvirt resumes the source if the target's last reply is lost. */
+		.paused = true,
+		.downtime_ms = worker->vm.opts->downtime_ms,
+		.bandwidth_mib = worker->vm.opts->bandwidth_mib,
+		.parallel = worker->vm.opts->parallel,
+		.convergence = worker->vm.opts->convergence,
+		.watch = on_progress,
+		.gone = worker->watch && migration_hands_off_early(worker->vm.opts) ? on_gone
+										    : NULL,
+		.pid = worker->record.source_pid,
+		.arg = worker,
+		.stuck = on_stuck,
+	};
+	int r = 0;
+
+	/* A relayed guest keeps its run metadata, which names the migration in its token. */
+	if (storage_has_handoff(worker->vm.opts) && !worker->relay)
+		r = make_dest_xml(worker, &dest_xml, err);
+	else if (!worker->relay)
+		r = make_flagged_xml(worker, &dest_xml, err);
+	/* A snapshot may have been made while the target was being checked. */
+	if (r == 0 && dest_xml)
+		r = storage_check_replicated(&worker->vm, NULL, err);
+	if (r < 0)
+		return r;
+	mig.dest_xml = mig.source_xml = dest_xml;
+	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
+	/* Other migrations, and Pacemaker's reaction to our reply, compete with the handoff. */
+	proc_set_urgent(mig.gone != NULL);
+	r = virt_migrate(worker->vm.dom, &mig, deadline, &done, err);
+	proc_set_urgent(false);
+	if (r == 0 && !worker->finished)
+		trace_precopy_done(&done.last);
+	return r;
+}
+
+static int begin_record(struct migration_worker *worker, struct ferry_error *err)
+{
+	struct migration_record *record = &worker->record;
+	int r;
+
+	memset(record, 0, sizeof *record);
+	r = nonce_generate(record->id, err);
+	if (r < 0)
+		return r;
+	memcpy(record->domain, worker->vm.domain, sizeof record->domain);
+	memcpy(record->uuid, worker->vm.info.uuid, sizeof record->uuid);
+	snprintf(record->source, sizeof record->source, "%s", worker->vm.opts->node);
+	snprintf(record->target, sizeof record->target, "%s", worker->target);
+	/* A relayed guest has not run, so it needs no new token. */
+	if (!worker->relay)
+		memcpy(record->nonce, worker->vm.info.meta.nonce, sizeof record->nonce);
+	record->epoch = worker->vm.info.meta.epoch;
+	record->begun_ms = wall_ms();
+	record->log = virt_log_position(worker->vm.domain);
+	record->source_pid = virt_find_instance(worker->vm.domain, worker->vm.info.uuid);
+	if (record->source_pid <= 0 ||
+	    virt_instance_start(record->source_pid, &record->source_start_time) < 0)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s: cannot find its %s",
+				 worker->vm.domain, hypervisor_get()->instance_name);
+	return migration_advance(record, MIGRATION_EV_BEGIN, err);
+}
+
+/* The migrate call has failed and the source instance is gone. Returns as roll_back() does. */
+static int handle_source_gone(struct migration_worker *worker, const struct ferry_error *cause,
+			      struct ferry_error *err)
+{
+	const struct vm_opts *opts = worker->vm.opts;
+	const struct storage_driver *storage = storage_driver(opts);
+	int r;
+
+	/* libvirt's files are complete only now that QEMU is gone. */
+	if (migration_has_completed(&worker->record, opts->deadline))
+		return 1;
+	if (!storage_has_handoff(opts))
+		r = storage->confirm_migration(opts, worker->vm.domain, worker->target, cause->text,
+					       err);
+	else
+		r = error_set(err, OCF_ERR_GENERIC, EIO,
+			      "%s; the source instance is gone and the migration is in doubt: an "
+			      "instance on %s will not be resumed",
+			      cause->text, worker->target);
+	if (r == 0)
+		return 1;
+
+	migration_advance(&worker->record, MIGRATION_EV_WORKER_DIED, NULL);
+	if (!migration_is_lost(opts, worker->vm.domain, worker->target))
+		return r;
+	error_clear(err);
+	return 1;
+}
+
+/*
+ * The migrate call has failed: find out where the guest is. Returns 0 if it continues on the
+ * source; 1 if it is on the target after all, or on neither node, as the record then says; or
+ * -errno.
+ */
+static int roll_back(struct migration_worker *worker, const struct ferry_error *cause,
+		     struct ferry_error *err)
+{
+	const struct storage_driver *storage = storage_driver(worker->vm.opts);
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	bool was_paused, migrated = false;
+	int r;
+
+	trace_event("precopy-failed", "%s", cause->text);
+	/* libvirtd may fail between recording the success and reporting it. */
+	if (storage_has_handoff(worker->vm.opts) &&
+	    migration_has_completed(&worker->record, worker->vm.opts->deadline))
+		return 1;
+	if (!virt_instance_alive(worker->record.source_pid, worker->record.source_start_time))
+		return handle_source_gone(worker, cause, err);
+
+	was_paused = virt_paused_by_user(&worker->vm.info);
+	r = vm_ctx_connect(&worker->vm, &problem);
+	if (r == 0)
+		r = storage->recover_migration(&worker->vm, &worker->record, was_paused, &migrated,
+					       &problem);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r,
+				 "%s; the guest is still on the source, but cannot be resumed: %s",
+				 cause->text, problem.text);
+	if (migrated)
+		return 1;
+
+	trace_event("rolled-back", "%s", worker->vm.domain);
+	if (storage_has_handoff(worker->vm.opts) &&
+	    migration_destroy_target(worker, worker->record.id, &problem) < 0)
+		log_warning("%s", problem.text);
+	error_clear(&problem);
+	r = migration_advance(&worker->record, MIGRATION_EV_FAILED, &problem);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r,
+				 "%s; the guest continues on the source; %s", cause->text,
+				 problem.text);
+	return 0;
+}
+
+/*
+ * Before another try: what broke (a link, a restarted daemon, replication) may need a moment, so
+ * repeat all checks until they pass. Do not wait for a target that has left the cluster: Pacemaker
+ * recovers what ran there only when this action has ended.
+ */
+static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	struct cluster_membership members;
+	int r;
+
+	do {
+		error_clear(&problem);
+		deadline_sleep(deadline, RETRY_POLL_MS);
+		if (cluster_get_membership(deadline, &members, NULL) == 0 &&
+		    !cluster_has_node(&members, worker->target))
+			return error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "%s has left the cluster",
+					 worker->target);
+		drbd_watch_close(worker->watch);
+		worker->watch = NULL;
+		r = vm_ctx_connect(&worker->vm, &problem);
+		if (r == 0)
+			r = migration_check(worker, &problem);
+	} while (r < 0 && worker->vm.info.state == VIRT_RUNNING && !deadline_passed(deadline));
+	if ((r == 0 && deadline_passed(deadline)) ||
+	    (r == -ETIMEDOUT && deadline_passed(worker->vm.opts->deadline)))
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out");
+	return r < 0 ? error_set(err, problem.code, -r, "%s", problem.text) : 0;
+}
+
+/*
+ * One attempt. Returns 1 if the memory was sent; 0 after a rollback, with CAUSE and whether a retry
+ * may help; or -errno, which is final.
+ */
+static int try_once(struct migration_worker *worker, struct ferry_deadline deadline,
+		    bool *ret_retry, struct ferry_error *cause, struct ferry_error *err)
+{
+	int r = begin_record(worker, err);
+
+	if (r < 0)
+		return r;
+	if (worker->relay)
+		r = virt_activate_blocks(worker->vm.dom, cause);
+	if (r == 0)
+		r = send_memory(worker, deadline, cause);
+	/*
+	 * The call may fail after libvirt has recorded its success, and after
+	 * migration_finish_early() has seen that.
+	 */
+	if (r == 0 || worker->finished || worker->record.phase == MIGRATION_SENT)
+		return 1;
+	*ret_retry = r == -ECONNRESET && !worker->relay;
+	return roll_back(worker, cause, err);
+}
+
+int migration_send(struct migration_worker *worker, struct ferry_error *err)
+{
+	struct ferry_deadline deadline = precopy_deadline(worker->vm.opts->deadline);
+
+	worker->span_ms = deadline.at - now_ms();
+	for (unsigned int left = worker->vm.opts->retries;; left--) {
+		struct ferry_error cause = FERRY_ERROR_INIT, problem = FERRY_ERROR_INIT;
+		bool retry = false;
+		int r = try_once(worker, deadline, &retry, &cause, err);
+
+		if (r != 0)
+			return r < 0 ? r : 0;
+		if (!retry || left == 0)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "%.700s; the guest continues on the source", cause.text);
+		log_warning("%s: %s; retrying", worker->vm.domain, cause.text);
+		r = wait_for_retry(worker, deadline_min(deadline, RETRY_WAIT_MS), &problem);
+		if (r == -ESRCH) /* the guest has crashed meanwhile: see migrate_locked() */
+			return error_set(err, problem.code, ESRCH, "%s", problem.text);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "%.450s; the guest continues on the source; not retried: "
+					 "%s",
+					 cause.text, problem.text);
+		trace_event("precopy-retry", "%s to %s, %u more", worker->vm.domain, worker->target,
+			    left - 1);
+	}
+}

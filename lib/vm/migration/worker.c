@@ -1,0 +1,381 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The migration worker: a detached process on the source that sees a migration through. */
+#include "lib/vm/migration/worker.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/disk/takeover_lock.h"
+#include "lib/drbd/drbd.h"
+#include "lib/vm/migration/recover.h"
+#include "lib/owner/disk.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/detach.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/resource/identity.h"
+#include "lib/vm/resource/libvirt_jobs.h"
+#include "lib/vm/resource/migration_file.h"
+
+#define CLOSE_S 5 /* for closing the connections to libvirt */
+#define COMMIT_MIN_MS 10000 /* for writing the handoff token */
+
+/* The source instance is gone: record that and write the token. *RET_STATE is DRBD's state then. */
+static int commit(struct migration_worker *worker, const struct drbd_state **ret_state,
+		  struct ferry_error *err)
+{
+	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
+	struct ferry_deadline deadline = worker->vm.opts->deadline;
+	int r = 0;
+
+	/* The worker outlives its action: without the token, a crash would cost the memory. */
+	if (deadline.at < deadline_in(COMMIT_MIN_MS).at)
+		deadline = deadline_in(COMMIT_MIN_MS);
+	if (worker->record.phase == MIGRATION_SENDING) {
+		trace_event("source-gone", "%s", worker->vm.domain);
+		r = migration_advance(&worker->record, MIGRATION_EV_SUCCEEDED, err);
+	}
+	if (r < 0 || !handoff || worker->relay)
+		return r;
+	r = handoff->commit(&worker->vm, &worker->record, deadline, err);
+	if (r < 0) {
+		error_context(err, "%s: migrated to %s, but cannot write the handoff token",
+			      worker->vm.domain, worker->target);
+		return r;
+	}
+	return drbd_watch_poll(worker->watch, ret_state, err);
+}
+
+/*
+ * The migration is decided, and only libvirt's connections are left to close. Nobody must wait for
+ * that, and a libvirtd that hangs must not keep this process.
+ */
+static void finish(struct migration_worker *worker)
+{
+	worker->finished = true;
+	drbd_watch_close(take_ptr(worker->watch));
+	if (worker->lock >= 0) {
+		migration_progress_clear(worker->vm.domain);
+		close(take_fd(&worker->lock));
+	}
+	if (worker->takeover_lock >= 0)
+		close(take_fd(&worker->takeover_lock));
+	detach_exit_after(CLOSE_S);
+}
+
+bool migration_hands_off_early(const struct vm_opts *opts)
+{
+	return storage_has_handoff(opts) && opts->early_handoff &&
+	       !storage_handoff_unconfirmed(opts);
+}
+
+/*
+ * The early handoff: report success now, and release the disk while Pacemaker schedules its next
+ * action. Not if the agent was killed: Pacemaker then considers the migration failed, and nothing
+ * would acquire the disk.
+ */
+static void release_early(struct migration_worker *worker, const struct drbd_state *state)
+{
+	struct ferry_error problem = FERRY_ERROR_INIT;
+
+	if (!migration_hands_off_early(worker->vm.opts) || !detach_succeed(worker->self))
+		return;
+	/*
+	 * After the reply this adds no downtime. A record left at "sent" is recovered from the
+	 * token on the disk.
+	 */
+	if (migration_advance(&worker->record, MIGRATION_EV_COMMITTED, &problem) < 0)
+		log_warning("%s", problem.text);
+	storage_driver(worker->vm.opts)->handoff->release(&worker->vm, state);
+	finish(worker);
+}
+
+void migration_finish_early(struct migration_worker *worker)
+{
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	const struct drbd_state *state;
+
+	if (commit(worker, &state, &problem) == 0 && drbd_fully_redundant(state))
+		release_early(worker, state);
+	if (worker->finished)
+		return;
+	log_info("%s: no early handoff: %s", worker->vm.domain,
+		 problem.code ? problem.text : "a replica is out of date");
+}
+
+/* The memory has been sent: make the target's instance the successor, or roll back. */
+static int complete_migration(struct migration_worker *worker, struct ferry_error *err)
+{
+	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
+	const struct drbd_state *state;
+	char text[160];
+	int r;
+
+	if (worker->finished || worker->record.phase == MIGRATION_IN_DOUBT)
+		return 0;
+	r = virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
+				    deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS),
+				    err);
+	if (r < 0) {
+		error_context(err,
+			      "%s: libvirt reports success, but the source instance still exists",
+			      worker->vm.domain);
+		return r;
+	}
+	if (!handoff && !worker->relay)
+		migration_resume_target(worker);
+	r = commit(worker, &state, err);
+	if (r < 0)
+		return r;
+	/* If the local disk has failed, the token was written to the peer's, or not at all. */
+	if (!handoff || worker->relay || drbd_peers_current(state, text, sizeof text) ||
+	    !drbd_all_uptodate(state)) {
+		if (handoff && worker->watch && drbd_fully_redundant(state))
+			release_early(worker, state);
+		return worker->finished
+			       ? 0
+			       : migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
+	}
+	trace_event("replica-behind", "%s", text);
+	r = migration_advance(&worker->record, MIGRATION_EV_NO_REPLICA, err);
+	if (r < 0 || migration_target_died(worker))
+		return r;
+	r = migration_roll_back(worker, err);
+	if (r < 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+			 "replication of '%s' was lost at the switchover (%s); the guest was "
+			 "migrated back to the source",
+			 worker->vm.conf.resource, text);
+}
+
+/* An earlier worker has completed exactly this migration. */
+static bool is_repeated(struct migration_worker *worker)
+{
+	return worker->vm.info.state == VIRT_OFF && worker->record.phase == MIGRATION_COMMITTED &&
+	       strcmp(worker->record.target, worker->target) == 0;
+}
+
+static int check_and_send(struct migration_worker *worker, struct ferry_error *err)
+{
+	struct vm_ctx *vm = &worker->vm;
+	int r;
+
+	/* Complete the claim of a gate start that was killed after resuming the guest. */
+	if (storage_has_handoff(vm->opts) && vm->info.state == VIRT_RUNNING &&
+	    vm->info.meta.state != RUN_META_RUNNING) {
+		r = storage_resume_guest(vm, err);
+		if (r < 0)
+			return r;
+		r = vm_ctx_connect(vm, err);
+		if (r < 0)
+			return r;
+	}
+	r = migration_check(worker, err);
+	if (r < 0)
+		return r;
+	vm_identity_label(vm);
+
+	/* If a check hung, the action may have timed out, and nothing waits for the result. */
+	if (deadline_passed(vm->opts->deadline))
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "%s: migration not started: the checks took all of the action's "
+				 "time",
+				 vm->domain);
+	r = migration_check_cancel(vm->domain, err);
+	return r < 0 ? r : migration_send(worker, err);
+}
+
+static int migrate_locked(struct migration_worker *worker, struct ferry_error *err)
+{
+	int r = migration_file_read(worker->vm.domain, &worker->record, err);
+
+	if (r < 0)
+		return r;
+	r = vm_ctx_connect(&worker->vm, err);
+	if (r < 0)
+		return r;
+	if (is_repeated(worker))
+		return 0;
+	/* libvirt runs one job at a time. Half of the time is kept for the migration. */
+	r = vm_await_idle(&worker->vm, false,
+			  deadline_reserve(worker->vm.opts->deadline, 2, INT32_MAX), err);
+	if (r < 0)
+		return r;
+
+	r = check_and_send(worker, err);
+	/* The guest has crashed, and no monitor has noticed yet. */
+	if (r == -ESRCH && worker->record.phase == MIGRATION_NONE &&
+	    migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target)) {
+		error_clear(err);
+		return 0;
+	}
+	return r < 0 ? r : complete_migration(worker, err);
+}
+
+/*
+ * The guest has migrated back, or was relayed. If this node acquired the disk ahead of Pacemaker,
+ * Pacemaker would never demote it, and the guest's new node is waiting for that.
+ */
+static void undo_handoff(const struct vm_opts *opts)
+{
+	struct ferry_error problem = FERRY_ERROR_INIT;
+
+	if (storage_handoff_unconfirmed(opts) &&
+	    storage_driver(opts)->handoff->undo(opts, &problem) < 0)
+		log_warning("%s", problem.text);
+}
+
+struct job {
+	const struct vm_opts *opts;
+	const char *target;
+};
+
+static int run_worker(struct migration_worker *worker, const struct vm_opts *opts,
+		      struct ferry_error *err)
+{
+	int r = vm_identify(&worker->vm, opts, err);
+
+	if (r < 0)
+		return r;
+	if (vm_is_unproved(opts->instance, worker->vm.domain))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s: left by a migration in doubt; see ferry recover",
+				 worker->vm.domain);
+	worker->vm.connect_deadline = opts->deadline;
+	r = storage_load(&worker->vm, err);
+	if (r < 0)
+		return r;
+	/* Clean up after a dead worker, or wait for a running one. */
+	r = migration_recover(worker->vm.domain, opts, err);
+	if (r < 0)
+		return r;
+	r = migration_lock(worker->vm.domain, opts->deadline, &worker->lock, err);
+	if (r < 0)
+		return r;
+	migration_progress_clear(worker->vm.domain);
+	migration_progress_write(worker->vm.domain, worker->target, NULL);
+	r = migrate_locked(worker, err);
+	if (r < 0)
+		return r;
+	if (!worker->finished)
+		undo_handoff(opts);
+	return 0;
+}
+
+static int worker_main(void *arg, struct detached *self, struct ferry_error *err)
+{
+	const struct job *job = arg;
+	struct migration_worker worker = {
+		.target = job->target,
+		.self = self,
+		.lock = -1,
+		.takeover_lock = takeover_exclude(job->opts->gate, job->opts->deadline),
+	};
+	int r = run_worker(&worker, job->opts, err);
+
+	finish(&worker);
+	if (r < 0)
+		detach_fail(self, err);
+	else
+		detach_succeed(self);
+	vm_ctx_clear(&worker.vm); /* libvirtd logs an error for a connection that just ends */
+	return r;
+}
+
+/*
+ * libvirt's job does not notice that the worker was killed, and would go on to create an instance
+ * that never gets a token. So recover now, not in whichever action comes next.
+ */
+static int recover_from_dead_worker(const struct vm_opts *opts, const char *target,
+				    struct ferry_error *err)
+{
+	const struct storage_driver *storage = storage_driver(opts);
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	struct migration_record record;
+	vm_autoctx struct vm_ctx vm = { 0 };
+	int r = vm_identify(&vm, opts, &problem);
+
+	trace_event("worker-died", "%s", vm.domain);
+	if (r == 0)
+		r = migration_recover(vm.domain, opts, &problem);
+	if (r == 0)
+		r = migration_file_read(vm.domain, &record, &problem);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s: the migration worker died, and recovery failed: %s",
+				 vm.domain, problem.text);
+
+	switch (record.phase) {
+	case MIGRATION_COMMITTED:
+		return 0;
+	case MIGRATION_NONE:
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s: the migration worker died; the guest continues on the source",
+				 vm.domain);
+	case MIGRATION_ROLLING_BACK:
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s: the migration worker died while rolling back from %s, after "
+				 "replication was lost; the guest is held on either node, and the "
+				 "next start on this one resumes it",
+				 vm.domain, target);
+	case MIGRATION_IN_DOUBT:
+		if (migration_is_lost(opts, vm.domain, target))
+			return 0;
+		if (!storage_has_handoff(opts))
+			return storage->confirm_migration(opts, vm.domain, target,
+							  "the migration worker died", err);
+		break;
+	default:
+		break;
+	}
+	return error_set(err, OCF_ERR_GENERIC, EIO,
+			 "%s: the migration worker died; the source instance is gone and the "
+			 "migration "
+			 "is in doubt: an instance on %s will not be resumed",
+			 vm.domain, target);
+}
+
+int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err)
+{
+	struct job job = { opts, target };
+	int r = detach_run(worker_main, &job, err);
+
+	if (r != -ECHILD)
+		return r;
+	error_clear(err);
+
+	TAKEOVER_EXCLUDE(opts->gate, opts->deadline);
+	r = recover_from_dead_worker(opts, target, err);
+	if (r < 0)
+		return r;
+	undo_handoff(opts);
+	return 0;
+}
+
+int migration_dry_run(const struct vm_opts *opts, const char *target, struct ferry_error *err)
+{
+	struct vm_opts dry = *opts;
+	struct migration_worker worker = { .target = target };
+	struct domstatus status;
+	int r;
+
+	dry.dry_run = true;
+	r = vm_identify(&worker.vm, &dry, err);
+	if (r == 0 && virt_status_active(worker.vm.domain, &status) && status.job != VIRT_JOB_NONE)
+		r = vm_busy_error(&worker.vm, status.job, err);
+	if (r == 0)
+		r = storage_load(&worker.vm, err);
+	if (r == 0)
+		r = vm_ctx_connect(&worker.vm, err);
+	if (worker.vm.info.state == VIRT_PMSUSPENDED) /* a migration wakes it */
+		worker.vm.info.state = VIRT_RUNNING;
+	if (r == 0)
+		r = migration_check(&worker, err);
+	drbd_watch_close(worker.watch);
+	vm_ctx_clear(&worker.vm);
+	return r;
+}

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A live migration on its source. Other directories need only the first two functions. Those that
+ * take ERR return 0 or -errno.
+ */
+#pragma once
+
+#include "lib/drbd/drbd.h"
+#include "lib/util/detach.h"
+#include "lib/vm/resource/endpoint.h"
+#include "lib/vm/resource/migration_record.h"
+
+struct migration_worker {
+	struct vm_ctx vm;
+	const char *target;
+	struct endpoint endpoint; /* to TARGET */
+	struct drbd_watch *watch; /* NULL without DRBD, or unless this node is Primary */
+	struct migration_record record;
+	struct detached *self;
+	int lock; /* migration_lock(); -1: not held */
+	int takeover_lock; /* takeover_exclude(); negative: not held */
+	bool finished; /* the locks are released: nothing may be changed */
+	bool relay; /* passing on a held or reserved guest that has not run on this node */
+	int64_t span_ms; /* for the pre-copy, including retries */
+	struct precopy_round round;
+	unsigned int throttle; /* the highest that was logged so far */
+};
+
+/* Migrate the guest to TARGET in a detached worker, and recover at once if that is killed. */
+int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
+
+/* Fail where migration_run() would refuse to begin, or would have to wait. Changes nothing. */
+int migration_dry_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
+
+/*
+ * Check the guest, its storage and the target before anything is sent. An instance that an earlier
+ * migration has left on the target is destroyed, if it is provably not the successor.
+ */
+int migration_check(struct migration_worker *worker, struct ferry_error *err);
+
+/*
+ * After migration_check(): write the record and send the memory, retrying as migration_retries
+ * allows. On success the memory is on the target, or on neither node (MIGRATION_IN_DOUBT). On an
+ * error, ERR says where the guest is.
+ */
+int migration_send(struct migration_worker *worker, struct ferry_error *err);
+
+/*
+ * Whether the guest has no QEMU on either node, so that its memory is lost. Then migrate_to must
+ * succeed: migrate_from fails, and Pacemaker boots the guest. If migrate_to failed, the guest would
+ * stay down until an administrator steps in.
+ */
+bool migration_is_lost(const struct vm_opts *opts, const char *domain, const char *target);
+
+/* Whether the target has left the cluster, or has lost the guest. Waits up to 30 s to find out. */
+bool migration_target_died(const struct migration_worker *worker);
+
+/* Without a handoff, once the source instance is gone. If this fails, migrate_from does it. */
+void migration_resume_target(struct migration_worker *worker);
+
+/* Destroy the instance that migration ID has left on the target, if there is one. */
+int migration_destroy_target(struct migration_worker *worker, const char *id,
+			     struct ferry_error *err);
+
+/*
+ * Whether the worker releases the disks ahead of Pacemaker. Not if this node acquired them that
+ * way: that is undone before migrate_to returns, because nobody else would do it.
+ */
+bool migration_hands_off_early(const struct vm_opts *opts);
+
+/*
+ * The source QEMU has exited, but libvirt's call has not returned yet. For an early handoff, write
+ * the token, report success, release the disk and set WORKER->finished. If that is not wanted or
+ * fails, the migration continues normally.
+ */
+void migration_finish_early(struct migration_worker *worker);
+
+/* The guest has arrived, but its disk cannot follow: migrate it back and resume it. */
+int migration_roll_back(struct migration_worker *worker, struct ferry_error *err);

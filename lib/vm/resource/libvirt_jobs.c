@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Waiting for a guest's libvirt jobs. */
+#include "lib/vm/resource/libvirt_jobs.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/util/bounded.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/resource/migration_file.h"
+
+#define POLL_MS 200
+#define START_POLL_MS 50
+
+/* Reads the status file: libvirt's API would wait for QEMU, which may be busy with the job. */
+static enum virt_job current_job(const struct vm_ctx *vm)
+{
+	struct domstatus status;
+
+	if (!hypervisor_has(HYPERVISOR_JOB_STATUS))
+		return vm->info.state == VIRT_RUNNING && virt_job_active(vm->dom, NULL) == 1
+			       ? VIRT_JOB_UNKNOWN
+			       : VIRT_JOB_NONE;
+	if (!virt_status_active(vm->domain, &status) || status.job == VIRT_JOB_START ||
+	    status.job == VIRT_JOB_MIGRATION_IN)
+		return VIRT_JOB_NONE;
+	return status.job;
+}
+
+int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, EBUSY,
+			 "%s: busy with a %s job; wait, or run: virsh domjobabort '%s'", vm->domain,
+			 virt_job_name(job), vm->domain);
+}
+
+int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r;
+
+	if (vm->info.state != VIRT_STRANDED)
+		return 0;
+	r = virt_undo_suspend(vm->dom, err);
+	return r < 0 ? r : vm_ctx_connect(vm, err);
+}
+
+int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
+		  struct ferry_error *err)
+{
+	enum virt_job job = current_job(vm);
+	bool suspended = vm->info.state == VIRT_PMSUSPENDED;
+
+	if (job != VIRT_JOB_NONE) {
+		trace_event("job-awaited", "%s: %s", vm->domain, virt_job_name(job));
+		log_info("%s: %s its %s job", vm->domain, cancel ? "aborting" : "waiting for",
+			 virt_job_name(job));
+		if (cancel && vm->dom)
+			virt_abort_job(vm->dom, NULL);
+	} else if (!suspended) {
+		/* A job may have finished since VM->info was read. */
+		return vm->info.state == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err)
+							 : vm_undo_suspend(vm, err);
+	}
+	while (!deadline_passed(deadline)) {
+		int r = cancel ? 0 : migration_check_cancel(vm->domain, err);
+
+		if (r < 0)
+			return r;
+		if (suspended && job == VIRT_JOB_NONE)
+			virt_wake_up(vm->dom, NULL);
+		deadline_sleep(deadline, POLL_MS);
+		job = current_job(vm);
+		r = vm_ctx_connect(vm, err);
+		suspended = vm->info.state == VIRT_PMSUSPENDED;
+		if (r < 0 || (job == VIRT_JOB_NONE && !suspended))
+			return r < 0 ? r : vm_undo_suspend(vm, err);
+	}
+	if (job == VIRT_JOB_NONE)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: timed out waking it from suspend to RAM", vm->domain);
+	return vm_busy_error(vm, job, err);
+}
+
+static int await_start_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
+	int r;
+
+	(void)reply;
+	vm->connect_deadline = deadline_in(0); /* without libvirtd nothing starts */
+	while ((r = vm_ctx_connect(vm, err)) == 0 && vm->info.state == VIRT_PAUSED_MIGRATING)
+		deadline_sleep(vm->opts->deadline, START_POLL_MS);
+	return r;
+}
+
+void vm_await_start(struct vm_ctx *vm, struct ferry_deadline deadline)
+{
+	bounded("libvirt", await_start_in_child, vm, NULL, 0, deadline, NULL);
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Waiting for what administrators and backup tools do to a guest: libvirt jobs, suspend to RAM. */
+#pragma once
+
+#include "lib/vm/domain/domstatus.h"
+#include "lib/vm/resource/vm.h"
+
+/*
+ * Wait until the guest has no job, and wake it if it is suspended to RAM; -EBUSY at DEADLINE.
+ * CANCEL tries to abort the job. Start and incoming migration jobs are ignored.
+ * VM must be connected; VM->info is refreshed.
+ */
+int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
+		  struct ferry_error *err);
+
+/* Fill ERR for a guest that has JOB. Returns -EBUSY. */
+int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err);
+
+/* virt_undo_suspend(), if VM->info calls for it; that is then refreshed. */
+int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err);
+
+/* Wait while libvirt is creating the domain, in a child process. VM must not be connected. */
+void vm_await_start(struct vm_ctx *vm, struct ferry_deadline deadline);

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The record and lock files of an outgoing migration. */
+#include "lib/vm/resource/migration_file.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+
+#define CANCEL_VALID_S 30
+#define RUN_DIR STATEFILE_RUN "/migration"
+
+static const struct statefile progress_file = { RUN_DIR, ".json", domain_name_valid };
+static const struct statefile cancel_file = { RUN_DIR, ".cancel", domain_name_valid };
+static const struct statefile record_file = { STATEFILE_LIB "/move", "", domain_name_valid };
+static const struct statefile lock_file = { STATEFILE_LOCK, ".migration", domain_name_valid };
+
+const struct statefile vm_cross_record = { STATEFILE_LIB "/cross", ".json", domain_name_valid };
+const struct statefile vm_conversion_journal = { STATEFILE_LIB "/convert", ".json",
+						 domain_name_valid };
+
+int vm_cross_check_start(const char *domain, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+	const int r = statefile_read_json(&vm_cross_record, domain, &record, err);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	if (!json_get_bool(record, "is_source") || json_get_bool(record, "applied") ||
+	    strcmp(json_get_string(record, "state"), "aborted") == 0)
+		return 0;
+	return error_set(err, OCF_ERR_CONFIGURED, EREMOTE,
+			 "%s may be running in another cluster; run: ferry recover %s", domain,
+			 domain);
+}
+
+int migration_file_read(const char *domain, struct migration_record *ret_record,
+			struct ferry_error *err)
+{
+	ferry_autofree char *text = NULL;
+	size_t len;
+	int r = statefile_read(&record_file, domain, &text, &len, err);
+
+	if (r == -ENOENT) {
+		memset(ret_record, 0, sizeof *ret_record);
+		return 0;
+	}
+	if (r < 0)
+		return r;
+	r = migration_from_json(text, len, ret_record, err);
+	if (r < 0)
+		statefile_error_context(&record_file, domain, err);
+	return r;
+}
+
+int migration_file_write(const struct migration_record *record, struct ferry_error *err)
+{
+	ferry_autofree char *text = migration_to_json(record);
+
+	return statefile_write(&record_file, record->domain, text, err);
+}
+
+int migration_file_remove(const char *domain, struct ferry_error *err)
+{
+	return statefile_remove(&record_file, domain, err);
+}
+
+int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
+		   struct ferry_error *err)
+{
+	int fd = statefile_lock(&lock_file, domain, LOCK_EX, deadline, err);
+
+	if (fd == -EWOULDBLOCK)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: timed out waiting for a migration in progress on this node",
+				 domain);
+	if (fd < 0)
+		return fd;
+	*ret_fd = fd;
+	return 0;
+}
+
+void migration_progress_write(const char *domain, const char *target,
+			      const struct virt_progress *progress)
+{
+	json_auto struct json_object *obj = json_object_new_object();
+
+	json_add_string(obj, "target", target);
+	if (progress) {
+		json_add(obj, "total", json_object_new_uint64(progress->total));
+		json_add(obj, "remaining", json_object_new_uint64(progress->remaining));
+		json_add(obj, "rate", json_object_new_uint64(progress->transfer_rate));
+		json_add(obj, "iteration", json_object_new_uint64(progress->iteration));
+	}
+	statefile_write_json(&progress_file, domain, obj, NULL);
+}
+
+void migration_progress_clear(const char *domain)
+{
+	statefile_remove(&progress_file, domain, NULL);
+	statefile_remove(&cancel_file, domain, NULL);
+}
+
+struct json_object *migration_progress_read(const char *domain)
+{
+	json_auto struct json_object *obj = NULL;
+
+	if (statefile_read_json(&progress_file, domain, &obj, NULL) < 0 ||
+	    !statefile_is_locked(&lock_file, domain, LOCK_SH))
+		return NULL;
+	return take_ptr(obj);
+}
+
+int migration_request_cancel(const char *domain, struct ferry_error *err)
+{
+	return statefile_write(&cancel_file, domain, "", err);
+}
+
+int migration_check_cancel(const char *domain, struct ferry_error *err)
+{
+	if (!statefile_is_recent(&cancel_file, domain, CANCEL_VALID_S))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: " MIGRATION_CANCELLED, domain);
+}

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The files of an outgoing migration:
+ *
+ *   /var/lib/ferry/move/DOMAIN         the migration record
+ *   /run/ferry/lock/DOMAIN.migration   flock(2) lock, held by the migration worker
+ *   /run/ferry/migration/DOMAIN.json   the worker's progress
+ *   /run/ferry/migration/DOMAIN.cancel a request to the worker
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+#include "lib/util/json.h"
+#include "lib/vm/virt/precopy.h"
+#include "lib/vm/resource/migration_record.h"
+
+/* A missing record reads as MIGRATION_NONE. */
+int migration_file_read(const char *domain, struct migration_record *ret_record,
+			struct ferry_error *err);
+
+/* Replace the record atomically and durably. */
+int migration_file_write(const struct migration_record *record, struct ferry_error *err);
+
+int migration_file_remove(const char *domain, struct ferry_error *err);
+
+/* Take the lock; closing *RET_FD releases it. -EBUSY if a worker still holds it at DEADLINE. */
+int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
+		   struct ferry_error *err);
+
+/* For the worker. PROGRESS is NULL until memory is sent. Errors are ignored. */
+void migration_progress_write(const char *domain, const char *target,
+			      const struct virt_progress *progress);
+
+/* For the worker, when it has got the lock and before it releases it. */
+void migration_progress_clear(const char *domain);
+
+/*
+ * NULL if no worker is running. Otherwise the caller releases an object with "target" and, once
+ * memory is sent, "total", "remaining", "rate" and "iteration" as in struct virt_progress.
+ */
+struct json_object *migration_progress_read(const char *domain);
+
+/* Ask the worker to cancel before the switchover. The request expires after some seconds. */
+int migration_request_cancel(const char *domain, struct ferry_error *err);
+
+/* -ECANCELED if that has been requested. */
+int migration_check_cancel(const char *domain, struct ferry_error *err);
+
+#define MIGRATION_CANCELLED "cancelled by the administrator"
+
+/* Exists while ferry convert moves a domain's disks. Only lib/convert knows its content. */
+extern const struct statefile vm_conversion_journal;
+
+/* Likewise during a migration to or from another cluster, for lib/cross. */
+extern const struct statefile vm_cross_record;
+
+/*
+ * Fails if that record says that DOMAIN is leaving this cluster, or has left it while its resource
+ * remains. The code is OCF_ERR_CONFIGURED, so that Pacemaker tries no other node either.
+ */
+int vm_cross_check_start(const char *domain, struct ferry_error *err);

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The migration record's state table and JSON format. No I/O. */
+#include "lib/vm/resource/migration_record.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+
+#include "lib/util/json.h"
+#include "lib/util/ocf.h"
+
+/*
+ * Rows are phases, columns are events; NO marks an invalid transition.
+ *
+ * A handoff token is written only in SENT, which requires proof both that the migration succeeded
+ * and that QEMU is gone. IN_DOUBT can only be closed, never committed: libvirt may have resumed
+ * the guest on the source in the meantime.
+ */
+#define NO MIGRATION_STATES
+static const enum migration_phase next_phase[MIGRATION_STATES][MIGRATION_EVENTS] = {
+	/* BEGIN, FAILED, SUCCEEDED, COMMITTED, NO_REPLICA, ROLLED_BACK, WORKER_DIED, CLOSED */
+	[MIGRATION_NONE] = { MIGRATION_SENDING, NO, NO, NO, NO, NO, NO, MIGRATION_NONE },
+	[MIGRATION_SENDING] = { NO, MIGRATION_NONE, MIGRATION_SENT, NO, NO, NO, MIGRATION_IN_DOUBT,
+				NO },
+	[MIGRATION_SENT] = { NO, NO, NO, MIGRATION_COMMITTED, MIGRATION_ROLLING_BACK, NO,
+			     MIGRATION_SENT, MIGRATION_NONE },
+	[MIGRATION_COMMITTED] = { NO, NO, NO, MIGRATION_COMMITTED, NO, NO, MIGRATION_COMMITTED,
+				  MIGRATION_NONE },
+	[MIGRATION_ROLLING_BACK] = { NO, NO, NO, NO, MIGRATION_ROLLING_BACK, MIGRATION_NONE,
+				     MIGRATION_ROLLING_BACK, MIGRATION_NONE },
+	[MIGRATION_IN_DOUBT] = { NO, NO, NO, NO, NO, NO, MIGRATION_IN_DOUBT, MIGRATION_NONE },
+};
+#undef NO
+
+enum migration_phase migration_next(enum migration_phase phase, enum migration_event event)
+{
+	if ((unsigned int)phase >= MIGRATION_STATES || (unsigned int)event >= MIGRATION_EVENTS)
+		return MIGRATION_STATES;
+	return next_phase[phase][event];
+}
+
+/* These names are stored on disk. */
+static const char *const phase_names[MIGRATION_STATES] = {
+	[MIGRATION_NONE] = "none",
+	[MIGRATION_SENDING] = "sending",
+	[MIGRATION_SENT] = "sent",
+	[MIGRATION_COMMITTED] = "certified",
+	[MIGRATION_ROLLING_BACK] = "returning",
+	[MIGRATION_IN_DOUBT] = "lost-sight",
+};
+
+const char *migration_phase_name(enum migration_phase phase)
+{
+	return (unsigned int)phase < MIGRATION_STATES ? phase_names[phase] : "unknown";
+}
+
+char *migration_to_json(const struct migration_record *record)
+{
+	struct json_object *obj = json_object_new_object();
+
+	if (obj && json_add(obj, "version", json_object_new_int(1)) &&
+	    json_add(obj, "phase", json_object_new_string(migration_phase_name(record->phase))) &&
+	    json_add(obj, "id", json_object_new_string(record->id)) &&
+	    json_add(obj, "domain", json_object_new_string(record->domain)) &&
+	    json_add(obj, "uuid", json_object_new_string(record->uuid)) &&
+	    json_add(obj, "source", json_object_new_string(record->source)) &&
+	    json_add(obj, "target", json_object_new_string(record->target)) &&
+	    json_add(obj, "epoch", json_object_new_uint64(record->epoch)) &&
+	    json_add(obj, "nonce", json_object_new_string(record->nonce)) &&
+	    json_add(obj, "qemu_pid", json_object_new_int64(record->source_pid)) &&
+	    json_add(obj, "qemu_start", json_object_new_uint64(record->source_start_time)) &&
+	    json_add(obj, "begun_ms", json_object_new_int64(record->begun_ms)) &&
+	    (!record->paused || json_add(obj, "paused", json_object_new_int(1))) &&
+	    json_add(obj, "log_size", json_object_new_uint64(record->log.size)) &&
+	    json_add(obj, "log_sum", json_object_new_uint64(record->log.sum)))
+		return json_write_line(obj);
+	json_object_put(obj);
+	return NULL;
+}
+
+static bool phase_valid(const char *text)
+{
+	for (unsigned int i = 0; i < MIGRATION_STATES; i++)
+		if (strcmp(text, phase_names[i]) == 0)
+			return true;
+	return false;
+}
+
+/* The nonce is empty if no token is needed. */
+static bool nonce_valid_or_empty(const char *text)
+{
+	return text[0] == '\0' || nonce_valid(text);
+}
+
+/* A record of Ferry 0.x may lack the log position; the log then proves nothing. */
+static int parse_log_position(struct json_object *obj, struct domlog_position *ret,
+			      struct ferry_error *err)
+{
+	int r;
+
+	if (!json_object_object_get_ex(obj, "log_size", NULL))
+		return 0;
+	r = json_read_u64(obj, "log_size", INT64_MAX, &ret->size, err);
+	return r < 0 ? r : json_read_u64(obj, "log_sum", INT64_MAX, &ret->sum, err);
+}
+
+static int parse_record(struct json_object *obj, struct migration_record *record,
+			struct ferry_error *err)
+{
+	char phase[16];
+	uint64_t version, pid, paused = 0;
+	int r = json_read_u64(obj, "version", UINT64_MAX, &version, err);
+
+	if (r < 0)
+		return r;
+	if (version != 1)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "unsupported record version %llu (expected 1)",
+				 (unsigned long long)version);
+	r = json_read_string(obj, "phase", phase_valid, phase, sizeof phase, err);
+	if (r < 0)
+		return r;
+	r = json_read_string(obj, "id", nonce_valid, record->id, sizeof record->id, err);
+	if (r < 0)
+		return r;
+	r = json_read_string(obj, "domain", domain_name_valid, record->domain,
+			     sizeof record->domain, err);
+	if (r < 0)
+		return r;
+	r = json_read_string(obj, "uuid", uuid_valid, record->uuid, sizeof record->uuid, err);
+	if (r < 0)
+		return r;
+	r = json_read_string(obj, "source", name_valid, record->source, sizeof record->source, err);
+	if (r < 0)
+		return r;
+	r = json_read_string(obj, "target", name_valid, record->target, sizeof record->target, err);
+	if (r < 0)
+		return r;
+	r = json_read_u64(obj, "epoch", UINT64_MAX - 2, &record->epoch, err);
+	if (r < 0)
+		return r;
+	r = json_read_string(obj, "nonce", nonce_valid_or_empty, record->nonce,
+			     sizeof record->nonce, err);
+	if (r < 0)
+		return r;
+	r = json_read_u64(obj, "qemu_pid", INT_MAX, &pid, err);
+	if (r < 0)
+		return r;
+	r = json_read_u64(obj, "qemu_start", UINT64_MAX, &record->source_start_time, err);
+	if (r < 0)
+		return r;
+	r = json_read_i64(obj, "begun_ms", &record->begun_ms, err);
+	if (r < 0)
+		return r;
+	if (json_object_object_get_ex(obj, "paused", NULL)) {
+		r = json_read_u64(obj, "paused", 1, &paused, err);
+		if (r < 0)
+			return r;
+	}
+	r = parse_log_position(obj, &record->log, err);
+	if (r < 0)
+		return r;
+	record->source_pid = (pid_t)pid;
+	record->paused = paused != 0;
+	while (strcmp(phase, phase_names[record->phase]) != 0)
+		record->phase++;
+	return 0;
+}
+
+int migration_from_json(const char *text, size_t len, struct migration_record *ret_record,
+			struct ferry_error *err)
+{
+	json_auto struct json_object *obj = json_read_object(text, len, err);
+	struct migration_record record;
+	int r;
+
+	if (!obj)
+		return -EINVAL;
+	memset(&record, 0, sizeof record);
+	r = parse_record(obj, &record, err);
+	if (r < 0)
+		return r;
+	*ret_record = record;
+	return 0;
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reboots that replace the instance. Source: libvirt's libxlDomainShutdownHandleRestart(). */
+#include "lib/vm/resource/reboot.h"
+
+#include <glib.h>
+#include <string.h>
+
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/resource/config_file.h"
+#include "lib/vm/resource/managed_save.h"
+
+/* agents/host/libxl-hook.in links it to the thread of libvirtd that may reboot the domain. */
+static const struct statefile ended = { STATEFILE_RUN "/ended", "", domain_name_valid };
+
+static bool has_disk(const struct domxml *def, const struct domxml_disk *disk)
+{
+	for (const struct domxml_disk *own = def->disks; own < def->disks + def->ndisks; own++)
+		if (strcmp(own->target, disk->target) == 0 &&
+		    strcmp(own->source, disk->source) == 0 && strcmp(own->pool, disk->pool) == 0 &&
+		    strcmp(own->format, disk->format) == 0)
+			return true;
+	return false;
+}
+
+static bool has_writable_disks(const struct domxml *def, const struct domxml *other)
+{
+	for (unsigned int i = 0; i < other->ndisks; i++)
+		if (!other->disks[i].readonly && !has_disk(def, &other->disks[i]))
+			return false;
+	return true;
+}
+
+static bool same_disks(const char *a, const char *b)
+{
+	g_autofree struct domxml *def_a = NULL, *def_b = NULL;
+
+	return domxml_new(a, strlen(a), &def_a, NULL) == 0 &&
+	       domxml_new(b, strlen(b), &def_b, NULL) == 0 && has_writable_disks(def_a, def_b) &&
+	       has_writable_disks(def_b, def_a);
+}
+
+/* To undefine it would not do: libvirt still returns to it while the domain is active. */
+static int replace_definition(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	g_autofree char *old = NULL, *live = NULL, *plain = NULL, *backup = NULL;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = virt_get_definition(vm->dom, &old, err);
+
+	if (r < 0)
+		return r;
+	r = virt_get_xml(vm->dom, &live, err);
+	if (r < 0 || same_disks(old, live))
+		return r;
+	r = domxml_plain(live, strlen(live), &plain, err);
+	if (r < 0)
+		return r;
+	backup = g_strdup_printf("%s/%s.xml.set-aside-%lld", hypervisor_get()->config_dir,
+				 vm->domain, (long long)wall_ms());
+	r = io_replace_file(backup, old, strlen(old), 0600);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", backup, strerror(-r));
+	log_warning("%s: a reboot would use libvirt's definition, which has other disks; replacing "
+		    "it, with a copy in %s",
+		    vm->domain, backup);
+	/* The resource's file may be at libvirt's own path. */
+	r = config_file_keep(vm->opts->config, err);
+	if (r < 0)
+		return r;
+	r = virt_define(vm->conn, plain, err);
+	if (config_file_put_back(vm->opts->config, &cause) < 0)
+		log_warning("%s", cause.text);
+	return r;
+}
+
+int vm_reboot_prepare(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r;
+
+	if (hypervisor_has(HYPERVISOR_RESET) || !vm->info.persistent)
+		return 0;
+	r = vm_managed_save_rename(vm->dom, &vm->info, err);
+	return r < 0 || !vm->opts->config ? r : replace_definition(vm, err);
+}
+
+bool vm_reboot_is_possible(const char *domain)
+{
+	const struct statefile status = { hypervisor_get()->status_dir, ".xml", domain_name_valid };
+
+	/* In this order: libvirt ends the instance, calls the hook, and then removes its file. */
+	return !hypervisor_has(HYPERVISOR_RESET) &&
+	       (statefile_exists(&status, domain) || statefile_exists(&ended, domain));
+}
+
+void vm_reboot_forbid(const struct vm_ctx *vm)
+{
+	if (!hypervisor_has(HYPERVISOR_RESET))
+		statefile_remove(&ended, vm->domain, NULL);
+}

@@ -1,0 +1,384 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Selecting and restoring a checkpoint when a guest is started. */
+#include <errno.h>
+#include <glib.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/catalog/command.h"
+#include "lib/vm/guest/checkpoint.h"
+#include "lib/vm/guest/guest.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/resource/checkpoint.h"
+#include "lib/vm/resource/config.h"
+
+/* The best local checkpoint so far. */
+struct candidate {
+	bool found;
+	struct manifest manifest;
+	struct store store; /* points to PATH */
+	char path[STORE_NAME_SIZE];
+	char store_name[STORE_NAME_SIZE]; /* as in checkpoint_store */
+};
+
+static void candidate_clear(struct candidate *candidate)
+{
+	manifest_clear(&candidate->manifest);
+}
+
+static int scan_directory(const struct vm_ctx *vm, const struct store_name *name, const char *uuid,
+			  struct candidate *best, struct ferry_error *err)
+{
+	const struct store_filter authentic = { keyring_accepts, &vm->opts->deadline };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct manifest manifest = { 0 };
+	char path[STORE_NAME_SIZE];
+	struct store store;
+	int r = checkpoint_store(name, vm->opts->deadline, path, &store, err);
+
+	if (r < 0)
+		return r;
+	if (!vm->opts->stale_fails && store_is_dead(&store, vm->domain, vm->opts->deadline)) {
+		/* vm_checkpoint_exists() asks before the guest has a record. */
+		if (!vm->guest.resource)
+			return -EIO;
+		if (!vm_checkpoint_is_expected(vm, name->dir))
+			return 0;
+	}
+	r = store_find_for(&store, vm->domain, uuid, &authentic, &manifest, &cause);
+	if (r == -ENOENT)
+		return 0;
+	if (checkpoint_is_unusable(r) && !vm->opts->stale_fails) {
+		log_warning("%s: %s", vm->domain, cause.text);
+		return 0;
+	}
+	if (r < 0)
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+	if (best->found && !manifest_preferred(&manifest, &best->manifest, uuid)) {
+		manifest_clear(&manifest);
+		return 0;
+	}
+
+	candidate_clear(best);
+	best->found = true;
+	best->manifest = manifest;
+	memcpy(best->path, path, sizeof best->path);
+	best->store = (struct store){ store.kind, best->path };
+	g_strlcpy(best->store_name, name->dir, sizeof best->store_name);
+	return 0;
+}
+
+/* Update BEST from the local checkpoint directories. */
+static int scan_directories(const struct vm_ctx *vm, const char *uuid, struct candidate *best,
+			    struct ferry_error *err)
+{
+	struct store_name dirs[CHECKPOINT_DIRS];
+	int n = vm_checkpoint_dirs(vm->opts, dirs, err);
+
+	if (n < 0)
+		return n;
+	for (int i = 0; i < n; i++) {
+		int r = scan_directory(vm, &dirs[i], uuid, best, err);
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+bool vm_checkpoint_exists(const struct vm_ctx *vm)
+{
+	ferry_cleanup(candidate_clear) struct candidate best = { 0 };
+
+	return scan_directories(vm, NULL, &best, NULL) < 0 || best.found;
+}
+
+bool vm_checkpoint_may_be_current(const struct manifest *manifest, const struct owner_record *owner)
+{
+	/* The record has the claim of a guest whose start was interrupted. */
+	return strcmp(manifest->uuid, owner->uuid) == 0 &&
+	       (manifest->epoch >= owner->epoch || strcmp(manifest->claim, owner->nonce) == 0);
+}
+
+int vm_checkpoint_find_current(const struct vm_ctx *vm, const struct owner_record *owner)
+{
+	struct store_name dirs[CHECKPOINT_DIRS];
+	const int n = vm_checkpoint_dirs(vm->opts, dirs, NULL);
+	bool unknown = n < 0;
+
+	for (int i = 0; i < n; i++) {
+		ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+		const struct store store = { STORE_DIRECTORY, dirs[i].dir };
+		int r = -EIO;
+
+		if (!store_is_dead(&store, vm->domain, vm->opts->deadline))
+			r = store_find_for(&store, vm->domain, owner->uuid, NULL, &manifest, NULL);
+		if (r == 0 && vm_checkpoint_may_be_current(&manifest, owner))
+			return 1;
+		unknown |= r < 0 && r != -ENOENT;
+	}
+	return unknown ? -EIO : 0;
+}
+
+/*
+ * On shared storage: -ESTALE if the owner record rules the checkpoint out. This is only an early
+ * check; the claim, when the guest is resumed, ensures that a single node uses it.
+ */
+static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *manifest,
+			      const char *uuid, bool epoch_only, struct ferry_error *err)
+{
+	const struct run_meta meta = manifest_run_meta(manifest);
+	struct owner_record owner;
+	enum verdict verdict;
+	bool found = false;
+	char reason[160];
+	int r = owner_shared_check_current(vm->guest.shared, vm->opts->deadline, err);
+
+	if (r < 0)
+		return r;
+	r = owner_shared_read(vm->guest.shared, &meta, vm->opts->deadline, &found, &owner, reason,
+			      sizeof reason, err);
+	if (r < 0)
+		return r;
+	if (epoch_only && (!found || owner.epoch <= manifest->epoch))
+		return 0;
+
+	verdict = found ? verdict_of(&meta, uuid, &owner) : VERDICT_STALE;
+	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+		return 0;
+	if (reason[0])
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "%s", reason);
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "older than the disk: it has epoch %llu, and epoch %llu began on %s",
+			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch,
+			 owner.node);
+}
+
+/*
+ * Without a gate the node is Primary already, so the record can decide first. It must: a restore
+ * overwrites the TPM state, of which there is no replica.
+ */
+static int check_volume_owner(const struct vm_ctx *vm, const struct manifest *manifest,
+			      struct ferry_error *err)
+{
+	const struct run_meta meta = manifest_run_meta(manifest);
+	struct owner_record owner;
+	enum verdict verdict;
+	bool found = false;
+	int r = guest_read_owner(&vm->guest, &meta, &found, &owner, err);
+
+	if (r < 0)
+		return r;
+	if (!found || owner.epoch == 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "checkpoint_store='%s' has no owner record that vouches for it",
+				 vm->opts->store);
+	verdict = verdict_of(&meta, manifest->uuid, &owner);
+	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+		return 0;
+	if (verdict == VERDICT_FOREIGN && strcmp(owner.uuid, manifest->uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "checkpoint_store='%s' belongs to guest '%s', with UUID %s",
+				 vm->opts->store, owner.domain, owner.uuid);
+	if (verdict == VERDICT_OLD_DISK)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "the disk (epoch %llu) is older, or has diverged; connect the "
+				 "newer replica, or run: ferry-vm discard --domain '%s' --yes",
+				 (unsigned long long)owner.epoch, vm->domain);
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "it is older than its disk (epoch %llu, not %llu)",
+			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch);
+}
+
+/* Fetch REMOTE if it is newer than BEST and not known to be stale, and update BEST. */
+static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			  struct candidate *best, struct resume_policy *policy,
+			  struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	bool fetched = false;
+	int r;
+
+	if (!remote->found)
+		return 0;
+	if (best->found && !manifest_preferred(&remote->manifest, &best->manifest, remote->uuid))
+		return 0;
+
+	if (vm->guest.shared)
+		r = check_shared_owner(vm, &remote->manifest, remote->uuid, remote->catalog_only,
+				       &cause);
+	else
+		r = remote_checkpoint_check(vm, remote, &cause);
+	if (r == -ESTALE) {
+		log_info("%s: not fetching the checkpoint on %s: %s", vm->domain, remote->node,
+			 cause.text);
+		return 0;
+	}
+	if (r < 0 && vm->guest.shared)
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+
+	error_clear(&cause);
+	r = remote_checkpoint_fetch(vm, remote, &fetched, policy, &cause);
+	if (r == 0)
+		return fetched ? scan_directories(vm, remote->uuid, best, err) : 0;
+	if (!remote_checkpoint_is_unusable(r) || vm->opts->stale_fails)
+		return error_set(err, cause.code, cause.err,
+				 "%s: cannot fetch checkpoint from %s:%s: %s; %s", vm->domain,
+				 remote->node, remote->dir, cause.text,
+				 remote->catalog_only ? REPLICA_HINT : "start the guest there");
+	log_warning("%s: checkpoint in %s:%s cannot be used on this node: %s", vm->domain,
+		    remote->node, remote->dir, cause.text);
+	return 0;
+}
+
+/* A stale checkpoint must not even be restored paused: it would bring back an old domain XML. */
+static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best, const char *uuid,
+				struct ferry_error *err)
+{
+	int r;
+
+	/* This guest's record says nothing about it, and what is stale gets deleted. */
+	if (uuid[0] && strcmp(best->manifest.uuid, uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "it belongs to another guest of that name, with UUID %s",
+				 best->manifest.uuid);
+	if (vm->guest.shared)
+		r = check_shared_owner(vm, &best->manifest, uuid, false, err);
+	else if (vm->guest.owner_in_store)
+		r = check_volume_owner(vm, &best->manifest, err);
+	else
+		r = vm_checkpoint_check_epoch(vm, &best->manifest, err);
+	if (r == -ESTALE)
+		trace_event("checkpoint-refused", "%s %s", vm->domain, best->manifest.id);
+	if (r < 0)
+		return r;
+	return checkpoint_restore(vm->conn, &best->store, &best->manifest, vm->domain, uuid,
+				  vm->opts->deadline, err);
+}
+
+/*
+ * BEST is damaged, as ERR says: try a replica, which fetch_if_newer() had no reason to fetch.
+ * If there is none, returns -EBADMSG and leaves ERR unchanged.
+ */
+static int restore_replica(struct vm_ctx *vm, struct candidate *best, const char *uuid,
+			   struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT, fetch_err = FERRY_ERROR_INIT;
+	int r;
+
+	log_warning("%s: %s; trying a replica", vm->domain, err->text);
+	r = remote_checkpoint_fetch_id(vm, best->manifest.id, &fetch_err);
+	if (r == -ENOENT)
+		return -EBADMSG;
+	if (r < 0) {
+		error_clear(err);
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "it is damaged, and no replica was fetched: %s; " REPLICA_HINT,
+				 fetch_err.text);
+	}
+	best->found = false;
+	r = scan_directories(vm, uuid, best, &cause);
+	if (r == 0 && !best->found)
+		return -EBADMSG;
+	if (r == 0)
+		r = restore_unless_stale(vm, best, uuid, &cause);
+	error_clear(err);
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+}
+
+/* The restored domain is paused, and has not yet written to the disks that it has opened. */
+static int check_saved_elsewhere(const struct vm_ctx *vm, const struct manifest *manifest,
+				 struct ferry_error *err)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+	int r;
+
+	if (!vm->guest.shared || strcmp(manifest->node, vm->opts->node) == 0)
+		return 0;
+	r = virt_lookup(vm->conn, vm->domain, &dom, err);
+	return r < 0 || !dom ? r : vm_config_check_hot_plugged(vm, dom, NULL, err);
+}
+
+static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			bool *ret_restored, struct resume_policy *policy, struct ferry_error *err)
+{
+	ferry_cleanup(candidate_clear) struct candidate best = { 0 };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct store_name configured;
+	int r;
+
+	*ret_restored = false;
+	*policy = (struct resume_policy){ .stale_fails = vm->opts->stale_fails };
+	r = vm_checkpoint_name(vm->opts, &configured, err);
+	if (r < 0)
+		return r;
+	if (configured.is_volume)
+		g_strlcpy(policy->store, vm->opts->store, sizeof policy->store);
+
+	r = scan_directories(vm, remote->uuid, &best, err);
+	if (r < 0)
+		return r;
+	r = fetch_if_newer(vm, remote, &best, policy, err);
+	if (r < 0 || !best.found)
+		return r;
+
+	r = restore_unless_stale(vm, &best, remote->uuid, &cause);
+	if (r == -EBADMSG && vm->opts->checkpoint_peers)
+		r = restore_replica(vm, &best, remote->uuid, &cause);
+	if (r == 0 || (r == -ESTALE && !configured.is_volume)) {
+		/* Have it deleted once the guest runs, unless POLICY must name the volume. */
+		g_strlcpy(policy->store, best.store_name, sizeof policy->store);
+		memcpy(policy->id, best.manifest.id, sizeof policy->id);
+	}
+	if (r == 0) {
+		*ret_restored = true;
+		return check_saved_elsewhere(vm, &best.manifest, err);
+	}
+
+	policy->from[0] = '\0';
+	/* If a directory has a stale checkpoint, the volume may still have the current one. */
+	if ((checkpoint_is_unusable(r) && !vm->opts->stale_fails) ||
+	    (r == -ESTALE && configured.is_volume)) {
+		log_warning("%s: checkpoint %s in %s cannot be used: %s", vm->domain,
+			    best.manifest.id, best.store_name, cause.text);
+		return 0;
+	}
+	error_set(err, cause.code, cause.err, "%s: checkpoint %s in %s cannot be used: %s",
+		  vm->domain, best.manifest.id, best.store_name, cause.text);
+	return r;
+}
+
+/* A boot would make a checkpoint stale that a peer has, but could not list. */
+static int check_peers_searched(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
+				struct ferry_error *err)
+{
+	struct store_name dirs[CHECKPOINT_DIRS];
+	const int n = vm_checkpoint_dirs(vm->opts, dirs, NULL);
+
+	for (int i = 0; i < n; i++) {
+		if (remote->silent_node[0] && vm_checkpoint_is_expected(vm, dirs[i].dir))
+			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+					 "%s: cannot locate its checkpoint: no answer from "
+					 "ferryd on %s; " REPLICA_HINT,
+					 vm->domain, remote->silent_node);
+		if ((remote->unsearched & 1U << i) && vm_checkpoint_is_expected(vm, dirs[i].dir))
+			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+					 "%s: cannot search %s:%s for its checkpoint; start it "
+					 "there, repair the directory, or stop the cluster on that "
+					 "node",
+					 vm->domain, remote->unsearched_node, dirs[i].dir);
+	}
+	return 0;
+}
+
+int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			bool *ret_restored, struct resume_policy *policy, struct ferry_error *err)
+{
+	int r = restore_best(vm, remote, ret_restored, policy, err);
+
+	if (r < 0 || *ret_restored)
+		return r;
+	return check_peers_searched(vm, remote, err);
+}

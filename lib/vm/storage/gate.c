@@ -1,0 +1,412 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Storage driver for single-primary DRBD behind a gate. Only the Primary can open the gate, and
+ * the owner record on volume 0 decides which instance of the guest may run.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/gate/gate.h"
+#include "lib/owner/disk.h"
+#include "lib/owner/verdict.h"
+#include "lib/vm/storage/gate_handoff.h"
+#include "lib/vm/storage/storage_priv.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/vm/resource/checkpoint.h"
+#include "lib/vm/resource/locate.h"
+
+#define GATE_RETRY_MS 100
+#define PROMOTION_WAIT_MS 20000
+
+static void check_params(const struct vm_opts *opts, struct findings *findings)
+{
+	struct store_name name;
+
+	if (opts->peers)
+		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
+			  "peers='%s': not allowed with a gate, where DRBD resource '%s' names the "
+			  "nodes; remove it",
+			  opts->peers, opts->gate);
+	vm_checkpoint_check(opts, findings);
+	if (vm_checkpoint_name(opts, &name, NULL) == 0 && name.is_volume &&
+	    strcmp(name.resource, opts->gate) != 0)
+		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
+			  "checkpoint_store='%s': checkpoint and disk must be promoted together; "
+			  "name a volume of '%s', the resource of the gate",
+			  opts->store, opts->gate);
+}
+
+static void check_domain(const struct vm_opts *opts, const struct domxml *def,
+			 struct findings *findings)
+{
+	domxml_check_gated(def, opts->gate, findings);
+	vm_checkpoint_check_domain(opts, def, findings_next(findings));
+}
+
+static bool has_volume(const struct drbd_conf *conf, int volume)
+{
+	for (unsigned int i = 0; i < conf->nvolumes; i++)
+		if (conf->volumes[i] == volume)
+			return true;
+	return false;
+}
+
+static void check_host(const struct vm_ctx *vm, const struct domxml *def, struct findings *findings)
+{
+	drbd_conf_check_local(&vm->conf, findings_next(findings));
+	vm_checkpoint_check_host(vm->opts, findings_next(findings));
+	if (!def)
+		return;
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		int volume = domxml_gate_volume(&def->disks[i], vm->opts->gate);
+
+		if (volume >= 0 && !has_volume(&vm->conf, volume))
+			error_set(findings_next(findings), OCF_ERR_INSTALLED, ENODEV,
+				  "domain %s, disk %s: DRBD resource '%s' has no volume %d; add "
+				  "it, or correct <source>",
+				  def->name, def->disks[i].target, vm->opts->gate, volume);
+	}
+}
+
+static int load(struct vm_ctx *vm, struct ferry_error *err)
+{
+	return storage_load_volume(vm, vm->opts->gate, 0, "gate", vm->opts->gate, err);
+}
+
+static bool all_gates_exist(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_info info;
+	unsigned int n = 0;
+
+	if (gate_list_configured(&vm->conf, gates, &n, err) < 0)
+		return false;
+	for (unsigned int i = 0; i < n; i++) {
+		if (gate_get_info(&gates[i], &info, err) < 0)
+			return false;
+		if (info.state == GATE_ABSENT) {
+			error_set(err, OCF_ERR_GENERIC, ENODEV, "/dev/mapper/%s does not exist",
+				  gates[i].name);
+			return false;
+		}
+	}
+	return true;
+}
+
+static bool is_primary(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	return state->role == DRBD_PRIMARY;
+}
+
+/*
+ * Pacemaker connects to a guest node right after this start, and begins no other transition until
+ * that succeeds. So let the promotion finish first: the gate's start then comes at the same time.
+ * An order constraint would keep the guest from migrating.
+ */
+static void await_promotion(const struct vm_opts *opts)
+{
+	const struct ferry_deadline half = deadline_reserve(opts->deadline, 2, INT32_MAX);
+	struct drbd_state state;
+
+	drbd_wait(opts->gate, is_primary, NULL, deadline_min(half, PROMOTION_WAIT_MS), &state,
+		  NULL);
+}
+
+/* No constraint orders the disk's start before this one, so wait for its gates. */
+static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	while (!all_gates_exist(vm, &cause)) {
+		if (deadline_passed(vm->opts->deadline)) {
+			error_set(err, OCF_ERR_GENERIC, ENODEV, "%s", cause.text);
+			error_context(err,
+				      "the gate of '%s' is missing; is the ocf:ferry:drbd resource "
+				      "started on this node?",
+				      vm->opts->gate);
+			return -ENODEV;
+		}
+		error_clear(&cause);
+		deadline_sleep(vm->opts->deadline, GATE_RETRY_MS);
+	}
+	if (vm->opts->remote_node)
+		await_promotion(vm->opts);
+	/*
+	 * A volume may have grown. A closed gate cannot follow once QEMU has opened it, and behind
+	 * an open one the guest must not claim an epoch before the owner record has moved.
+	 */
+	return gate_resize(&vm->conf, gate_resource_state(vm->opts->gate) == GATE_OPEN,
+			   vm->opts->deadline, err);
+}
+
+static enum storage_access get_access(const struct vm_opts *opts)
+{
+	switch (gate_resource_state(opts->gate)) {
+	case GATE_OPEN:
+		return STORAGE_OPEN;
+	case GATE_CLOSED:
+		return STORAGE_CLOSED;
+	default:
+		return STORAGE_UNKNOWN;
+	}
+}
+
+static int is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err)
+{
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_info info;
+	unsigned int n = 0;
+	int r;
+
+	*ret_writable = true;
+	r = gate_list_configured(&vm->conf, gates, &n, err);
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < n; i++) {
+		r = gate_get_info(&gates[i], &info, err);
+		if (r < 0)
+			return r;
+		if (info.state != GATE_OPEN)
+			*ret_writable = false;
+	}
+	return 0;
+}
+
+/* Devices may have been hot-plugged since the start. */
+static int check_live_domain(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+	ferry_autofree struct domxml *def = NULL;
+	ferry_autofree char *xml = NULL;
+	int r;
+
+	if (virt_get_live_xml(vm->dom, &xml, findings_next(&findings)) == 0 &&
+	    domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0)
+		domxml_check_gated(def, vm->opts->gate, &findings);
+	r = findings_report(&findings, err);
+	if (r < 0)
+		error_context(err, "the live domain cannot be migrated");
+	return r;
+}
+
+/* The owner record must name this instance, and TARGET's replica must be up to date. */
+static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch **watch,
+		      struct ferry_error *err)
+{
+	struct drbd_state drbd;
+	enum owner_state state;
+	struct owner_record owner;
+	char text[200];
+	bool open = false;
+	int r;
+
+	/* The worker polls these events at the switchover, and must not outrun their source. */
+	proc_set_urgent(true);
+	r = drbd_watch_open(vm->opts->gate, watch, err);
+	proc_set_urgent(false);
+	if (r < 0)
+		return r;
+	r = drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &drbd, err);
+	if (r < 0)
+		return r;
+	if (drbd.role != DRBD_PRIMARY)
+		return error_set(err, OCF_ERR_GENERIC, EROFS,
+				 "cannot migrate: DRBD resource '%s' is %s on the source",
+				 vm->opts->gate, drbd_role_name(drbd.role));
+	storage_select_peer(*watch, &drbd, target, vm->opts->deadline);
+	r = drbd_check_migration(&drbd, err);
+	if (r < 0)
+		return r;
+
+	r = is_writable(vm, &open, err);
+	if (r < 0)
+		return r;
+	if (!open)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "the gate of '%s' is closed under a running guest",
+				 vm->opts->gate);
+
+	r = owner_disk_read(vm->guest.owner_minor, vm->opts->deadline, &state, &owner, text,
+			    sizeof text, err);
+	if (r < 0)
+		return r;
+	if (state != OWNER_VALID || strcmp(owner.node, vm->opts->node) != 0 ||
+	    verdict_of(&vm->info.meta, vm->info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s: running, but the owner record of '%s' does not name it; was "
+				 "it started outside Ferry?",
+				 vm->domain, vm->opts->gate);
+	return 0;
+}
+
+static int check_migration(struct vm_ctx *vm, const char *target, bool relay,
+			   struct drbd_watch **watch, struct ferry_error *err)
+{
+	int r;
+
+	if (relay)
+		return storage_check_replicated(vm, NULL, err);
+	r = check_live_domain(vm, err);
+	if (r < 0)
+		return r;
+	r = storage_check_replicated(vm, NULL, err);
+	if (r < 0)
+		return r;
+	return check_disk(vm, target, watch, err);
+}
+
+/* A guest that the worker paused becomes held, so that the next claim resumes it. */
+static int adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
+		       struct ferry_error *err)
+{
+	struct run_meta held = run_meta_held(vm->info.meta.epoch, vm->info.meta.nonce);
+	int r;
+
+	if (!record->paused || vm->info.state != VIRT_PAUSED_USER ||
+	    vm->info.meta.state != RUN_META_RUNNING)
+		return 0;
+	trace_event("pause-adopted", "%s", vm->domain);
+	/* If a claim was interrupted, the record may have that instead of the nonce. */
+	memcpy(held.claim, vm->info.meta.claim, sizeof held.claim);
+	r = virt_set_run_meta(vm->dom, &held, err);
+	return r < 0 ? r : virt_get_info(vm->dom, &vm->info, err);
+}
+
+/*
+ * Claim a new epoch, so that any instance on the target is provably stale. A guest that was only
+ * being relayed stays held. Behind a closed gate it is held until the gate opens, even if the
+ * worker paused it.
+ */
+static int recover_migration(struct vm_ctx *vm, const struct migration_record *record,
+			     bool user_paused, bool *ret_migrated, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int gate = gate_resource_state(vm->opts->gate);
+	int r;
+
+	(void)user_paused;
+	*ret_migrated = false;
+	if (gate < 0)
+		return error_set(err, OCF_ERR_GENERIC, -gate, "cannot query the gate of '%s': %s",
+				 vm->opts->gate, strerror(-gate));
+	if (gate == GATE_OPEN) {
+		r = storage_load(vm, err);
+		if (r < 0)
+			return r;
+	}
+	/* Not any earlier: once the guest is marked as held, no monitor retries this. */
+	r = adopt_pause(vm, record, err);
+	if (r < 0 || gate != GATE_OPEN)
+		return r;
+	r = guest_reclaim(vm->dom, &vm->guest, &cause);
+	if (r == -EKEYREJECTED && !record->nonce[0]) {
+		log_info("%s: still held on this node, as before the migration: %s", vm->domain,
+			 cause.text);
+		return 0;
+	}
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+}
+
+struct token_request {
+	const struct migration_record *record;
+	const struct drbd_conf *conf;
+	const struct vm_opts *opts;
+};
+
+/* For owner_disk_update(). */
+static int add_token(void *arg, struct owner_record *owner, struct ferry_error *err)
+{
+	const struct token_request *request = arg;
+	const struct migration_record *record = request->record;
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	unsigned int n = 0;
+	int r;
+
+	if (owner->seq == 0)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "the owner record of '%s' is missing", request->opts->gate);
+	if (owner->has_token && strcmp(owner->token.migration, record->id) == 0)
+		return 0;
+	if (strcmp(owner->nonce, record->nonce) != 0 || owner->epoch != record->epoch ||
+	    strcmp(owner->uuid, record->uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "the owner record of '%s' (epoch %llu) does not name the migrated "
+				 "guest (epoch %llu)",
+				 request->opts->gate, (unsigned long long)owner->epoch,
+				 (unsigned long long)record->epoch);
+	r = gate_list_configured(request->conf, gates, &n, err);
+	if (r < 0)
+		return r;
+	owner->has_token = true;
+	memset(&owner->token, 0, sizeof owner->token);
+	memcpy(owner->token.migration, record->id, sizeof owner->token.migration);
+	memcpy(owner->token.from, record->source, sizeof owner->token.from);
+	memcpy(owner->token.to, record->target, sizeof owner->token.to);
+	owner->token.epoch = record->epoch;
+	owner->token.volumes = n;
+	for (unsigned int i = 0; i < n; i++)
+		owner->token.volume_bytes[i] = gates[i].sectors * 512;
+	snprintf(owner->node, sizeof owner->node, "%s", request->opts->node);
+	return 1;
+}
+
+/* Refuses unless the owner record still has the epoch that was migrated. */
+static int commit(struct vm_ctx *vm, const struct migration_record *record,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct token_request request = { record, &vm->conf, vm->opts };
+	int r = owner_disk_update(vm->conf.minors[0], add_token, &request, deadline, NULL, err);
+
+	if (r <= 0)
+		return r;
+	trace_event("token-written", "migration %.8s epoch %llu to %s", record->id,
+		    (unsigned long long)record->epoch, record->target);
+	return 0;
+}
+
+static int commit_late(struct vm_ctx *vm, const struct migration_record *record,
+		       struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(vm->opts->gate, vm->opts->deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (state.role != DRBD_PRIMARY)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "'%s' is no longer Primary",
+				 vm->opts->gate);
+	r = storage_load(vm, err);
+	if (r < 0)
+		return r;
+	return commit(vm, record, vm->opts->deadline, err);
+}
+
+static const struct storage_handoff handoff = {
+	.commit = commit,
+	.commit_late = commit_late,
+	.release = handoff_release,
+	.was_acquired = handoff_was_acquired,
+	.undo = handoff_undo,
+	.reacquire = handoff_reacquire,
+};
+
+const struct storage_driver storage_gate = {
+	.name = "gate",
+	.handoff = &handoff,
+	.drbd_only = true,
+	.check_params = check_params,
+	.check_domain = check_domain,
+	.check_host = check_host,
+	.locate = vm_locate,
+	.check_migration = check_migration,
+	.recover_migration = recover_migration,
+	.load = load,
+	.wait_ready = wait_ready,
+	.get_access = get_access,
+	.is_writable = is_writable,
+};

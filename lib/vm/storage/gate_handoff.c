@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The early handoff: releasing the disk ahead of Pacemaker, and reversing a handoff. */
+#include "lib/vm/storage/gate_handoff.h"
+
+#include <errno.h>
+#include <glib.h>
+
+#include "lib/disk/disk.h"
+#include "lib/disk/handoff_file.h"
+#include "lib/drbd/drbd.h"
+#include "lib/fence/file.h"
+#include "lib/gate/gate.h"
+#include "lib/vm/storage/gate_start.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+/* This is downtime: whatever takes longer is left to Pacemaker's own actions. */
+#define RELEASE_TIMEOUT_MS 10000
+#define BUSY_RETRY_MS 100
+
+static struct gate_opts make_gate_opts(const struct vm_opts *opts, const char *domain,
+				       struct ferry_deadline deadline)
+{
+	return (struct gate_opts){ .resource = opts->gate,
+				   .domain = domain,
+				   .hypervisor = opts->hypervisor,
+				   .node = opts->node,
+				   .deadline = deadline };
+}
+
+static int release_disk(const struct gate_opts *gate, const struct drbd_state *state,
+			bool shares_ban, struct ferry_error *err)
+{
+	ferry_autoclose int lock = -1;
+	/* Write the records first: a monitor may run at any moment. */
+	int r = handoff_file_begin(HANDOFF_GATE, gate->resource, HANDOFF_RELEASED, err);
+
+	if (r < 0)
+		return r;
+	r = handoff_file_begin(HANDOFF_DISK, gate->resource, HANDOFF_RELEASED, err);
+	if (r < 0)
+		return r;
+
+	r = gate_close(gate, err);
+	if (r < 0)
+		return r;
+	handoff_file_done(HANDOFF_GATE, gate->resource, HANDOFF_RELEASED);
+
+	/* Not earlier: the gate's flush may wait for a fence-peer handler that needs this lock. */
+	if (shares_ban) {
+		lock = fence_file_lock_ban(gate->resource, gate->deadline, err);
+		if (lock < 0)
+			return lock;
+	}
+	r = drbd_secondary(state, gate->deadline, err);
+	if (r < 0) {
+		/* DRBD 8.4 demotes volume by volume, and a guest that returns needs them all. */
+		if (state->nvolumes > 1)
+			drbd_primary(state, gate->deadline, NULL);
+		return r;
+	}
+	handoff_file_done(HANDOFF_DISK, gate->resource, HANDOFF_RELEASED);
+	return 0;
+}
+
+void handoff_release(struct vm_ctx *vm, const struct drbd_state *state)
+{
+	const struct gate_opts gate =
+		make_gate_opts(vm->opts, vm->domain,
+			       deadline_min(vm->opts->deadline, RELEASE_TIMEOUT_MS));
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (release_disk(&gate, state, vm->conf.nhosts > 2, &err) < 0)
+		trace_event("handoff-deferred", "%s: %s", gate.resource, err.text);
+	else
+		trace_event("handoff-released", "%s", gate.resource);
+}
+
+bool handoff_was_acquired(const struct vm_opts *opts)
+{
+	return handoff_file_read(HANDOFF_GATE, opts->gate, NULL) == HANDOFF_ACQUIRED ||
+	       handoff_file_read(HANDOFF_DISK, opts->gate, NULL) == HANDOFF_ACQUIRED;
+}
+
+int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(opts->deadline, RELEASE_TIMEOUT_MS);
+	const struct disk_opts disk = { .resource = opts->gate, .deadline = opts->deadline };
+	const struct gate_opts gate = make_gate_opts(opts, opts->domain, opts->deadline);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = 0;
+
+	if (handoff_file_read(HANDOFF_GATE, opts->gate, NULL) == HANDOFF_ACQUIRED) {
+		r = gate_close(&gate, err);
+		if (r < 0)
+			return r;
+		handoff_file_end(HANDOFF_GATE, opts->gate);
+	}
+	/* If DRBD is busy although the gate is closed, some program is briefly probing it. */
+	while ((r = disk_demote_unconfirmed(&disk, &cause)) == -EBUSY &&
+	       gate_resource_state(opts->gate) != GATE_OPEN) {
+		if (deadline_passed(deadline)) {
+			log_warning("%s", cause.text);
+			break;
+		}
+		error_clear(&cause);
+		deadline_sleep(deadline, BUSY_RETRY_MS);
+	}
+	/*
+	 * Two errors are harmless. -EBUSY: Pacemaker knows of the open gate, and the gate's own
+	 * stop demotes the disk as well. -ENOENT: the disk has been stopped.
+	 */
+	if (r < 0 && r != -EBUSY && r != -ENOENT)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	if (r == 0)
+		trace_event("handoff-returned", "%s", opts->gate);
+	return 0;
+}
+
+int handoff_reacquire(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	const struct gate_opts gate = make_gate_opts(vm->opts, vm->domain, vm->opts->deadline);
+	struct drbd_state state;
+	int r;
+
+	if (handoff_file_read(HANDOFF_GATE, vm->opts->gate, NULL) != HANDOFF_RELEASED)
+		return 0;
+	/*
+	 * If Pacemaker has demoted the disk, or never promoted it, it will promote it and then open
+	 * the gate.
+	 */
+	r = drbd_get_state(vm->opts->gate, vm->opts->deadline, &state, err);
+	if (r < 0 || (state.role != DRBD_PRIMARY &&
+		      handoff_file_read(HANDOFF_DISK, vm->opts->gate, NULL) != HANDOFF_RELEASED))
+		return r;
+	trace_event("handoff-reversed", "%s", vm->opts->gate);
+	return gate_start(&gate, err);
+}

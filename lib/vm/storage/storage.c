@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Selects the storage driver, and has what is common to all drivers. */
+#include "lib/vm/storage/storage.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/vm/guest/activate.h"
+#include "lib/vm/guest/resume_policy_file.h"
+#include "lib/vm/storage/storage_priv.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/store_name.h"
+#include "lib/vm/virt/hypervisor.h"
+
+const struct storage_driver *storage_driver(const struct vm_opts *opts)
+{
+	struct store_name store;
+
+	if (opts->gate)
+		return &storage_gate;
+	if (opts->store && store_name_parse(opts->store, &store, NULL) == 0 && store.is_volume)
+		return &storage_active_passive;
+	return &storage_shared;
+}
+
+bool storage_has_handoff(const struct vm_opts *opts)
+{
+	return storage_driver(opts)->handoff != NULL;
+}
+
+int storage_load_volume(struct vm_ctx *vm, const char *resource, int volume, const char *param,
+			const char *value, struct ferry_error *err)
+{
+	int r;
+
+	if (vm->guest.owner_minor >= 0)
+		return 0;
+	r = drbd_conf_load(resource, vm->opts->deadline, &vm->conf, err);
+	if (r < 0 && err && err->code == OCF_ERR_INSTALLED)
+		error_context(err, "%s='%s'", param, value);
+	if (r < 0)
+		return r;
+	vm->guest.resource = vm->conf.resource;
+	for (unsigned int i = 0; i < vm->conf.nvolumes; i++)
+		if (vm->conf.volumes[i] == volume)
+			vm->guest.owner_minor = vm->conf.minors[i];
+	if (vm->guest.owner_minor < 0)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "DRBD resource '%s' has no volume %d for the owner record",
+				 resource, volume);
+	return 0;
+}
+
+int storage_load(struct vm_ctx *vm, struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	return driver->load ? driver->load(vm, err) : 0;
+}
+
+int storage_wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	return driver->wait_ready ? driver->wait_ready(vm, err) : 0;
+}
+
+enum storage_access storage_get_access(const struct vm_opts *opts)
+{
+	const struct storage_driver *driver = storage_driver(opts);
+
+	return driver->get_access ? driver->get_access(opts) : STORAGE_DIRECT;
+}
+
+int storage_is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	*ret_writable = true;
+	return driver->is_writable ? driver->is_writable(vm, ret_writable, err) : 0;
+}
+
+int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
+{
+	bool open = false;
+	int r = storage_is_writable(vm, &open, err);
+
+	if (r < 0)
+		return r;
+	if (!open) {
+		log_info("%s: paused until its gate opens", vm->domain);
+		return 0;
+	}
+	/* Without a handoff the guest may have arrived running: there is nothing to decide. */
+	if (!storage_has_handoff(vm->opts) && vm->info.state == VIRT_RUNNING &&
+	    vm->info.meta.state == RUN_META_RUNNING)
+		return 0;
+	resume_policy_read(vm->domain, &vm->guest.policy);
+	return guest_activate(vm->conn, &vm->dom, &vm->guest, err);
+}
+
+int storage_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
+			struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+	ferry_autofree struct domxml *def = NULL;
+	int r;
+
+	if (!driver->check_disks)
+		return 0;
+	r = domxml_new(xml, len, &def, err);
+	return r < 0 ? r : driver->check_disks(vm, def, err);
+}
+
+bool storage_node_allowed(const struct vm_opts *opts, const char *node)
+{
+	const struct storage_driver *driver = storage_driver(opts);
+
+	return driver->node_allowed ? driver->node_allowed(opts, node) : true;
+}
+
+int storage_check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline deadline,
+				     struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	return driver->check_inactive_elsewhere
+		       ? driver->check_inactive_elsewhere(vm, deadline, err)
+		       : 0;
+}
+
+void storage_register_run(struct vm_ctx *vm)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	if (driver->register_run)
+		driver->register_run(vm);
+}
+
+int storage_revoke_memory(struct vm_ctx *vm, const struct domxml *def, bool booted,
+			  struct ferry_error *err)
+{
+	const enum storage_access access = storage_get_access(vm->opts);
+	int r;
+
+	/* Nothing is written through a closed gate. */
+	if (access != STORAGE_DIRECT && access != STORAGE_OPEN)
+		return 0;
+	r = storage_load(vm, err);
+	if (r < 0)
+		return r;
+	if (!vm->guest.resource)
+		vm_ctx_set_shared_owner(vm, def);
+
+	vm->guest.deadline = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	r = guest_revoke(&vm->guest, vm->domain, vm->uuid, booted, err);
+	if (r == 0 || !vm->guest.shared ||
+	    !owner_shared_advance_file(vm->guest.shared, vm->opts->deadline))
+		return r;
+	error_clear(err);
+	return 0;
+}
+
+bool storage_handoff_unconfirmed(const struct vm_opts *opts)
+{
+	const struct storage_handoff *handoff = storage_driver(opts)->handoff;
+
+	return handoff && handoff->was_acquired(opts);
+}
+
+/* The source that the next start gives the disk TARGET; "" if the XML has no such disk. */
+static const char *configured_source(const struct domxml *def, const char *target)
+{
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (strcmp(def->disks[i].target, target) == 0)
+			return def->disks[i].source;
+	return "";
+}
+
+static int off_drbd_error(const char *domain, const struct domstatus_disk *disk,
+			  struct ferry_error *err)
+{
+	if (disk->overlay)
+		return error_set(err, OCF_ERR_GENERIC, EXDEV,
+				 "'%s' writes %s to %s, not to DRBD; merge it: virsh blockcommit "
+				 "'%s' %s --active --pivot",
+				 domain, disk->target, disk->source, domain, disk->target);
+	return error_set(err, OCF_ERR_GENERIC, EXDEV,
+			 "'%s' writes %s to %s, not to DRBD; detach it, or copy it to a volume of "
+			 "its own: see virsh help blockcopy",
+			 domain, disk->target, disk->source);
+}
+
+/* The owner record proves nothing about a disk outside its own DRBD resource. */
+static int check_same_resource(const struct vm_ctx *vm, const struct domstatus *status,
+			       struct ferry_error *err)
+{
+	const char *resource = vm->opts->gate;
+	struct store_name store;
+
+	if (storage_driver(vm->opts) == &storage_active_passive &&
+	    store_name_parse(vm->opts->store, &store, NULL) == 0)
+		resource = store.resource;
+	for (unsigned int i = 0; resource && i < status->ndisks; i++) {
+		const struct domstatus_disk *disk = &status->disks[i];
+		const int r = vm_disk_is_on(vm, disk->source, resource, err);
+
+		if (r < 0)
+			return r;
+		if (r == 0)
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "'%s' writes %s to %s, not to DRBD resource '%s'; detach "
+					 "it, or copy it to a volume of that resource",
+					 vm->domain, disk->target, disk->source, resource);
+	}
+	return 0;
+}
+
+int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *status,
+			     struct ferry_error *err)
+{
+	ferry_autofree struct domxml *def = NULL;
+	struct domstatus current;
+
+	if (!status) {
+		if (!virt_status_active(vm->domain, &current))
+			return 0;
+		status = &current;
+	}
+	if (status->noff_drbd > 0 && vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &def, NULL);
+	for (unsigned int i = 0; i < status->noff_drbd; i++) {
+		const struct domstatus_disk *disk = &status->off_drbd[i];
+
+		if (storage_driver(vm->opts)->drbd_only ||
+		    (def ? domstatus_is_drbd(configured_source(def, disk->target)) : disk->overlay))
+			return off_drbd_error(vm->domain, disk, err);
+	}
+	/* This may run drbdadm, which is too slow for a monitor. */
+	return status == &current ? check_same_resource(vm, status, err) : 0;
+}
+
+void storage_log_diverted(const struct vm_ctx *vm)
+{
+	ferry_autofree struct domxml *def = NULL;
+	struct domstatus status;
+
+	if (!virt_status_active(vm->domain, &status) || status.noff_drbd == 0)
+		return;
+	if (vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &def, NULL);
+	for (unsigned int i = 0; i < status.noff_drbd; i++) {
+		const struct domstatus_disk *disk = &status.off_drbd[i];
+		bool diverted = storage_driver(vm->opts)->drbd_only || disk->overlay;
+
+		if (def)
+			diverted = strncmp(configured_source(def, disk->target), disk->source,
+					   sizeof disk->source - 1) != 0;
+		if (diverted)
+			log_warning("%s: the latest writes to %s are only in %s on this node, and "
+				    "the next start may not use them; keep that file",
+				    vm->domain, disk->target, disk->source);
+	}
+}
+
+const struct drbd_peer *storage_find_peer(const struct drbd_state *state, const char *node,
+					  struct ferry_deadline deadline)
+{
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->npeers == 1 || strcmp(state->peers[i].name, node) == 0)
+			return &state->peers[i];
+	/* This queries the CIB. */
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (cluster_host_is(state->peers[i].name, node, deadline))
+			return &state->peers[i];
+	return NULL;
+}
+
+void storage_select_peer(struct drbd_watch *watch, struct drbd_state *state, const char *node,
+			 struct ferry_deadline deadline)
+{
+	const struct drbd_peer *peer = storage_find_peer(state, node, deadline);
+
+	if (!peer || state->npeers == 1)
+		return;
+	drbd_watch_select_peer(watch, peer->node_id);
+	drbd_state_select_peer(state, peer->node_id);
+}

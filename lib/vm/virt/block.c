@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Block copy jobs. */
+#include "lib/vm/virt/block.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <string.h>
+
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/qemu_priv.h"
+#include "lib/vm/virt/virt_priv.h"
+
+#define DEVICE_XML "<disk type='block'><driver type='raw'/><source dev='%s'/></disk>"
+#define FILE_XML "<disk type='file'><driver type='qcow2'/><source file='%s'/></disk>"
+
+/* libvirt resolves a pool's volume only when it starts the domain. */
+static int volume_capacity(struct virt_dom *dom, const struct domxml_disk *disk,
+			   uint64_t *ret_bytes, struct ferry_error *err)
+{
+	const struct virt_api *api = dom->api;
+	virStoragePoolPtr pool =
+		api->virStoragePoolLookupByName(api->virDomainGetConnect(dom->dom), disk->pool);
+	virStorageVolPtr volume = pool ? api->virStorageVolLookupByName(pool, disk->source) : NULL;
+	virStorageVolInfo info;
+	int r = 0;
+
+	if (!volume || api->virStorageVolGetInfo(volume, &info) < 0)
+		r = virt_api_error(api, err, "cannot get the size");
+	else
+		*ret_bytes = info.capacity;
+	if (volume)
+		api->virStorageVolFree(volume);
+	if (pool)
+		api->virStoragePoolFree(pool);
+	return r;
+}
+
+int virt_block_capacity(struct virt_dom *dom, const struct domxml_disk *disk, uint64_t *ret_bytes,
+			struct ferry_error *err)
+{
+	virDomainBlockInfo info;
+
+	if (disk->pool[0] && dom->api->virDomainGetID(dom->dom) == (unsigned int)-1)
+		return volume_capacity(dom, disk, ret_bytes, err);
+	if (dom->api->virDomainGetBlockInfo(dom->dom, disk->target, &info, 0) < 0)
+		return virt_api_error(dom->api, err, "cannot get the size");
+	*ret_bytes = info.capacity;
+	return 0;
+}
+
+int virt_block_copy(struct virt_dom *dom, const char *target, const struct virt_block_copy *copy,
+		    struct ferry_error *err)
+{
+	g_autofree char *xml =
+		g_markup_printf_escaped(copy->is_device ? DEVICE_XML : FILE_XML, copy->path);
+	const unsigned int flags = VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB |
+				   (copy->is_device ? VIR_DOMAIN_BLOCK_COPY_REUSE_EXT : 0);
+	virTypedParameter bandwidth = { .field = VIR_DOMAIN_BLOCK_COPY_BANDWIDTH,
+					.type = VIR_TYPED_PARAM_ULLONG,
+					.value.ul = (unsigned long long)copy->bandwidth_mib << 20 };
+
+	if (dom->api->virDomainBlockCopy(dom->dom, target, xml, &bandwidth, 1, flags) < 0)
+		return virt_api_error(dom->api, err, "cannot begin the copy");
+	return 0;
+}
+
+int virt_block_progress(struct virt_dom *dom, const char *target, uint64_t *ret_done,
+			uint64_t *ret_total, struct ferry_error *err)
+{
+	virDomainBlockJobInfo info;
+	int r = dom->api->virDomainGetBlockJobInfo(dom->dom, target, &info, 0);
+
+	if (r < 0)
+		return virt_api_error(dom->api, err, "cannot query the copy");
+	*ret_done = r ? info.cur : 0;
+	*ret_total = r ? info.end : 0;
+	return r;
+}
+
+/* QEMU's stop flushes every node even if it has nothing to stop, but libvirt would not send it. */
+int virt_block_flush(struct virt_dom *dom, struct ferry_error *err)
+{
+	return qmp_execute(dom, "stop", NULL, NULL, err);
+}
+
+int virt_block_end(struct virt_dom *dom, const char *target, bool pivot, struct ferry_error *err)
+{
+	if (dom->api->virDomainBlockJobAbort(dom->dom, target,
+					     pivot ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0) < 0)
+		return virt_api_error(dom->api, err, pivot ? "cannot pivot" : "cannot cancel");
+	return 0;
+}
+
+int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *ret_pool,
+		  struct ferry_error *err)
+{
+	static const char location[] =
+		"self::*[@type='logical']/source/name | "
+		"self::*[@type='dir' or @type='fs' or @type='netfs']/target/path";
+	virStoragePoolPtr pool = conn->api->virStoragePoolLookupByName(conn->conn, name);
+	ferry_autofree char *xml = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	const xmlNode *node;
+
+	if (pool && conn->api->virStoragePoolIsActive(pool) == 1)
+		xml = conn->api->virStoragePoolGetXMLDesc(pool, 0);
+	if (pool)
+		conn->api->virStoragePoolFree(pool);
+	if (!xml)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "no such storage pool is active; see virsh pool-list");
+	if (xml_read_doc(xml, strlen(xml), DOMXML_MAX, "the pool's XML", &doc, err) < 0)
+		return -EINVAL;
+	node = xml_xpath_node(xmlDocGetRootElement(doc), location);
+	if (!node)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "name a pool of type dir, fs, netfs or logical");
+	ret_pool->is_vg = xml_is(node, "name");
+	return xml_text(node, ret_pool->location, sizeof ret_pool->location, err);
+}
+
+int virt_get_volume_path(struct virt_conn *conn, const char *pool, const char *name,
+			 char **ret_path, struct ferry_error *err)
+{
+	const struct virt_api *api = conn->api;
+	virStoragePoolPtr handle = api->virStoragePoolLookupByName(conn->conn, pool);
+	virStorageVolPtr volume = handle ? api->virStorageVolLookupByName(handle, name) : NULL;
+	int r;
+
+	*ret_path = volume ? api->virStorageVolGetPath(volume) : NULL;
+	r = *ret_path ? 0 : virt_api_error(api, err, name);
+	if (volume)
+		api->virStorageVolFree(volume);
+	if (handle)
+		api->virStoragePoolFree(handle);
+	return r;
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Host and domain properties for checkpoint manifests. */
+#include "lib/vm/virt/host_info.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+#include "lib/vm/virt/virt_priv.h"
+
+#define CAPABILITIES_MAX (4 * 1024 * 1024)
+
+static int parse_cpu_model(const char *xml, char *ret_model, size_t size, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "host capabilities", &doc, err);
+
+	if (r < 0)
+		return r;
+	return xml_text(xml_xpath_node(xmlDocGetRootElement(doc), "host/cpu/model"), ret_model,
+			size, err);
+}
+
+int virt_get_host_info(struct virt_conn *conn, struct virt_host_info *ret_host,
+		       struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	unsigned long qemu, libvirt;
+
+	memset(ret_host, 0, sizeof *ret_host);
+	if (conn->api->virConnectGetVersion(conn->conn, &qemu) < 0 ||
+	    conn->api->virConnectGetLibVersion(conn->conn, &libvirt) < 0)
+		return virt_api_error(conn->api, err,
+				      "cannot get the hypervisor's and libvirt's versions");
+	xml = conn->api->virConnectGetCapabilities(conn->conn);
+	if (!xml)
+		return virt_api_error(conn->api, err, "cannot get the host capabilities");
+	ret_host->qemu = qemu;
+	ret_host->libvirt = libvirt;
+	return parse_cpu_model(xml, ret_host->host_cpu, sizeof ret_host->host_cpu, err);
+}
+
+int virt_ram_kib(struct virt_dom *dom, uint64_t *ret_kib, struct ferry_error *err)
+{
+	virDomainInfo info;
+
+	if (dom->api->virDomainGetInfo(dom->dom, &info) < 0)
+		return virt_api_error(dom->api, err, "cannot get the domain's memory size");
+	*ret_kib = info.maxMem;
+	return 0;
+}

@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Domain lifecycle and metadata operations. */
+#include <errno.h>
+#include <glib.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "lib/util/blockdev.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+#include "lib/vm/virt/virt_priv.h"
+
+#define START_LOCK_TIMEOUT_MS 1000
+
+static const struct statefile start_lock = { STATEFILE_LOCK, ".start", domain_name_valid };
+
+int virt_set_run_meta(struct virt_dom *dom, const struct run_meta *meta, struct ferry_error *err)
+{
+	ferry_autofree char *xml = run_meta_to_xml(meta);
+
+	if (!xml)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot format the run metadata");
+	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, RUN_META_KEY,
+					   RUN_META_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
+		return virt_api_error(dom->api, err, "cannot set the run metadata");
+	return 0;
+}
+
+int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct ferry_error *err)
+{
+	ferry_autofree char *xml = origin_to_xml(origin);
+
+	if (!xml)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, ORIGIN_KEY,
+					   ORIGIN_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
+		return virt_api_error(dom->api, err, "cannot set the origin metadata");
+	return 0;
+}
+
+int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err)
+{
+	ferry_autofree char *flag =
+		dom->api->virDomainGetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, INCOMING_URI,
+					       VIR_DOMAIN_AFFECT_LIVE);
+	int r;
+
+	if (!flag && virt_api_errno(dom->api) == VIR_ERR_NO_DOMAIN_METADATA)
+		return 0;
+	if (!flag)
+		return virt_api_error(dom->api, err, "cannot read the incoming flag");
+	r = strstr(flag, INCOMING_RESUME) ? virt_resume(dom, err) : 0;
+	if (r < 0)
+		return r;
+	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL, NULL,
+					   INCOMING_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
+		return virt_api_error(dom->api, err, "cannot remove the incoming flag");
+	return 0;
+}
+
+int virt_wake_up(struct virt_dom *dom, struct ferry_error *err)
+{
+	if (dom->api->virDomainPMWakeup(dom->dom, 0) < 0)
+		return virt_api_error(dom->api, err, "cannot wake up the domain");
+	return 0;
+}
+
+int virt_suspend(struct virt_dom *dom, struct ferry_error *err)
+{
+	if (dom->api->virDomainSuspend(dom->dom) < 0)
+		return virt_api_error(dom->api, err, "cannot pause the domain");
+	return 0;
+}
+
+int virt_resume(struct virt_dom *dom, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_info info;
+	int r;
+
+	if (dom->api->virDomainResume(dom->dom) == 0)
+		return 0;
+	r = virt_api_error(dom->api, &cause, "cannot resume the domain");
+	/* libvirt refuses if it has just resumed the domain itself, as after a failed migration. */
+	if (virt_get_info(dom, &info, NULL) == 0 && info.state == VIRT_RUNNING)
+		return 0;
+	return error_set(err, cause.code, -r, "%s", cause.text);
+}
+
+static int get_xml(struct virt_dom *dom, unsigned int flags, char **ret_xml,
+		   struct ferry_error *err)
+{
+	char *xml = dom->api->virDomainGetXMLDesc(dom->dom, flags);
+
+	if (!xml)
+		return virt_api_error(dom->api, err, "cannot get the domain XML");
+	*ret_xml = xml;
+	return 0;
+}
+
+int virt_get_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	return get_xml(dom, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE, ret_xml, err);
+}
+
+int virt_get_live_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	return get_xml(dom, 0, ret_xml, err);
+}
+
+static uint64_t get_sectors(const char *path)
+{
+	uint64_t sectors = 0;
+	struct stat st;
+
+	if (stat(path, &st) == 0 && S_ISBLK(st.st_mode))
+		blockdev_sectors(major(st.st_rdev), minor(st.st_rdev), &sectors);
+	return sectors;
+}
+
+int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err)
+{
+	return domxml_complete(xml, get_sectors, ret_xml, err);
+}
+
+int virt_get_completed_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_xml(dom, &xml, err);
+
+	return r < 0 ? r : virt_complete_xml(xml, ret_xml, err);
+}
+
+/* virt_start_is_ours() holds the lock for a moment. */
+int virt_lock_start_by_name(const char *domain)
+{
+	return statefile_lock(&start_lock, domain, LOCK_SH, deadline_in(START_LOCK_TIMEOUT_MS),
+			      NULL);
+}
+
+int virt_lock_start(const char *xml)
+{
+	ferry_autofree struct domxml *def = NULL;
+	int r = domxml_new(xml, strlen(xml), &def, NULL);
+
+	return r < 0 ? r : virt_lock_start_by_name(def->name);
+}
+
+bool virt_start_is_ours(const char *domain)
+{
+	return statefile_is_locked(&start_lock, domain, LOCK_EX);
+}
+
+static bool is_missing(const char *path)
+{
+	return access(path, R_OK) < 0;
+}
+
+/* Like virt_complete_xml(), for a boot on this node. */
+static int complete_for_boot(const char *xml, char **ret_xml, struct ferry_error *err)
+{
+	ferry_autofree char *completed = NULL;
+	int r = virt_complete_xml(xml, &completed, err);
+
+	*ret_xml = NULL;
+	if (r == 0 && !hypervisor_has(HYPERVISOR_STARTUP_POLICY))
+		r = domxml_drop_cds(completed ? completed : xml, is_missing, ret_xml, err);
+	if (r == 0 && !*ret_xml)
+		*ret_xml = take_ptr(completed);
+	return r;
+}
+
+int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom **ret_dom,
+		       struct ferry_error *err)
+{
+	G_GNUC_UNUSED ferry_autoclose int lock = virt_lock_start(xml);
+	ferry_autofree char *completed = NULL;
+	virDomainPtr dom;
+	int r = complete_for_boot(xml, &completed, err);
+
+	if (r < 0)
+		return r;
+	dom = conn->api->virDomainCreateXML(conn->conn, completed ? completed : xml,
+					    VIR_DOMAIN_START_PAUSED);
+	if (!dom)
+		return virt_api_error(conn->api, err, "cannot create the domain");
+	*ret_dom = virt_dom_wrap(conn->api, dom);
+	return 0;
+}
+
+int virt_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err)
+{
+	const unsigned int flags = VIR_DOMAIN_START_PAUSED | VIR_DOMAIN_START_AUTODESTROY;
+	virDomainPtr created = conn->api->virDomainCreateXML(conn->conn, xml, flags);
+	virt_autodom struct virt_dom *dom = NULL;
+
+	if (!created)
+		return virt_api_error(conn->api, err, "cannot create the domain");
+	dom = virt_dom_wrap(conn->api, created);
+	return virt_destroy(dom, err);
+}
+
+int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
+{
+	const unsigned int flags =
+		VIR_DOMAIN_START_PAUSED |
+		(hypervisor_has(HYPERVISOR_FORCE_BOOT) ? VIR_DOMAIN_START_FORCE_BOOT : 0);
+	G_GNUC_UNUSED ferry_autoclose int lock =
+		virt_lock_start_by_name(dom->api->virDomainGetName(dom->dom));
+	struct virt_conn conn = { dom->api, dom->api->virDomainGetConnect(dom->dom) };
+	virt_autodom struct virt_dom *active = NULL;
+	ferry_autofree char *xml = NULL, *completed = NULL;
+	int r = virt_get_xml(dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = complete_for_boot(xml, &completed, err);
+	if (r < 0)
+		return r;
+	/* This overrides the definition only while the domain is active. */
+	if (completed)
+		return virt_create_paused(&conn, completed, &active, err);
+	if (dom->api->virDomainCreateWithFlags(dom->dom, flags) < 0)
+		return virt_api_error(dom->api, err, "cannot start the persistent domain");
+	return 0;
+}
+
+int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err)
+{
+	if (dom->api->virDomainManagedSaveRemove(dom->dom, 0) < 0)
+		return virt_api_error(dom->api, err, "cannot remove the managed save image");
+	return 0;
+}
+
+int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err)
+{
+	virDomainPtr dom = conn->api->virDomainDefineXML(conn->conn, xml);
+
+	if (!dom)
+		return virt_api_error(conn->api, err, "cannot define the domain");
+	conn->api->virDomainFree(dom);
+	return 0;
+}
+
+int virt_get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	return get_xml(dom, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_INACTIVE, ret_xml, err);
+}
+
+int virt_undefine(struct virt_dom *dom, struct ferry_error *err)
+{
+	const unsigned int keep = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM;
+	const unsigned int flags = hypervisor_has(HYPERVISOR_FIRMWARE_STATE) ? keep : 0;
+
+	if (dom->api->virDomainUndefineFlags(dom->dom, flags) < 0)
+		return virt_api_error(dom->api, err, "cannot undefine the domain");
+	return 0;
+}
+
+int virt_sync_definitions(struct ferry_error *err)
+{
+	const char *dir = hypervisor_get()->config_dir;
+	int r = io_sync(dir);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", dir,
+				 strerror(-r));
+	return 0;
+}
+
+int virt_set_autostart(struct virt_dom *dom, struct ferry_error *err)
+{
+	if (dom->api->virDomainSetAutostart(dom->dom, 1) < 0)
+		return virt_api_error(dom->api, err, "cannot enable autostart");
+	return 0;
+}
+
+int virt_check_no_snapshots(struct virt_dom *dom, struct ferry_error *err)
+{
+	const bool snapshots = dom->api->virDomainSnapshotNum(dom->dom, 0) > 0;
+	const char *kind = snapshots ? "snapshot" : "checkpoint";
+
+	if (!snapshots && dom->api->virDomainListAllCheckpoints(dom->dom, NULL, 0) <= 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EBUSY,
+			 "%s has %ss, which libvirt cannot take to other disks or nodes; run virsh "
+			 "%s-delete --metadata DOMAIN NAME for each, which leaves their data in "
+			 "the image",
+			 dom->api->virDomainGetName(dom->dom), kind, kind);
+}
+
+int virt_clear_metadata(struct virt_dom *dom, struct ferry_error *err)
+{
+	static const char *const uris[] = { RUN_META_URI, ORIGIN_URI, TAKEOVER_URI, INCOMING_URI };
+
+	for (size_t i = 0; i < sizeof uris / sizeof *uris; i++)
+		if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL,
+						   NULL, uris[i], VIR_DOMAIN_AFFECT_LIVE) < 0)
+			return virt_api_error(dom->api, err, "cannot delete Ferry's metadata");
+	return 0;
+}
+
+/* Stopping a domain that is already inactive or undefined succeeds. */
+static int check_stop_result(struct virt_dom *dom, int r, const char *context,
+			     struct ferry_error *err)
+{
+	if (r == 0)
+		return 0;
+	switch (virt_api_errno(dom->api)) {
+	case VIR_ERR_NO_DOMAIN:
+	case VIR_ERR_OPERATION_INVALID:
+		return 0;
+	}
+	return virt_api_error(dom->api, err, context);
+}
+
+int virt_shutdown(struct virt_dom *dom, enum virt_shutdown_mode mode, struct ferry_error *err)
+{
+	static const unsigned int flags[] = {
+		[VIRT_SHUTDOWN_DEFAULT] = VIR_DOMAIN_SHUTDOWN_DEFAULT,
+		[VIRT_SHUTDOWN_ACPI] = VIR_DOMAIN_SHUTDOWN_ACPI_POWER_BTN,
+		[VIRT_SHUTDOWN_AGENT] = VIR_DOMAIN_SHUTDOWN_GUEST_AGENT,
+	};
+
+	return check_stop_result(dom, dom->api->virDomainShutdownFlags(dom->dom, flags[mode]),
+				 "cannot shut down the domain", err);
+}
+
+int virt_destroy(struct virt_dom *dom, struct ferry_error *err)
+{
+	/* Flags 0: SIGTERM, then SIGKILL after libvirt's own wait. */
+	return check_stop_result(dom, dom->api->virDomainDestroyFlags(dom->dom, 0),
+				 "cannot destroy the domain", err);
+}

@@ -1,0 +1,509 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Live migration. libvirt's call blocks until the job finishes, so it runs in a separate thread
+ * while the caller's thread monitors progress and may abort it.
+ */
+#include <errno.h>
+#include <glib.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/virt/virt_priv.h"
+
+#define LIBVIRT_MESSAGE_MAX 320 /* bytes of libvirt's message, if a hint follows */
+#define ABORT_TIMEOUT_MS 5000
+#define POLL_INTERVAL_MS 200
+#define BEGIN_POLL_MS 10
+
+/*
+ * A query blocks while QEMU flushes its disks for the switchover, and is answered just before QEMU
+ * enters "pre-switchover". If the migration is cancelled in between, QEMU 7.2 remains "cancelling"
+ * and paused for ever. DRBD suspends that flush whenever replication fails, so let QEMU go first.
+ */
+#define ABORT_DELAY_MS 20
+
+struct migration_job {
+	struct virt_dom *dom;
+	virConnectPtr thread_conn; /* see job_connect() */
+	virDomainPtr thread_dom;
+	const struct virt_migration *migration;
+	virTypedParameterPtr params;
+	int nparams;
+	unsigned int flags;
+	int done_fd;
+	int result, error_code; /* of libvirt's call */
+	bool disks_checked; /* since the job has begun */
+	bool sent; /* some memory has been transferred */
+	struct ferry_error error;
+	bool watchdog_started; /* after an abort, to report a job that does not stop */
+	pthread_t watchdog;
+	const struct ferry_error *cause;
+};
+
+static void *migrate_thread(void *arg)
+{
+	struct migration_job *job = arg;
+	const uint64_t one = 1;
+
+	job->result = job->dom->api->virDomainMigrateToURI3(job->thread_dom,
+							    job->migration->endpoint->libvirt_uri,
+							    job->params, (unsigned int)job->nparams,
+							    job->flags);
+	if (job->result < 0) { /* libvirt keeps its last error per thread */
+		job->error_code = virt_api_errno(job->dom->api);
+		virt_api_error(job->dom->api, &job->error, "migration");
+	}
+	if (write(job->done_fd, &one, sizeof one) < 0)
+		abort(); /* cannot happen with an eventfd */
+	return NULL;
+}
+
+/*
+ * The blocking call gets its own connection. On a shared one, libvirt 9.0 was seen to block the
+ * monitoring thread forever, which then could not enforce the deadline.
+ */
+static int job_connect(struct migration_job *job, struct ferry_error *err)
+{
+	const struct virt_api *api = job->dom->api;
+	char *uri = api->virConnectGetURI(api->virDomainGetConnect(job->dom->dom));
+
+	job->thread_conn = uri ? api->virConnectOpen(uri) : NULL;
+	free(uri);
+	job->thread_dom = job->thread_conn
+				  ? api->virDomainLookupByName(job->thread_conn,
+							       api->virDomainGetName(job->dom->dom))
+				  : NULL;
+	return job->thread_dom ? 0 : virt_api_error(api, err, "cannot connect for the migration");
+}
+
+static unsigned int get_flags(const struct virt_migration *migration)
+{
+	const enum endpoint_transport transport = migration->endpoint->transport;
+	const bool controlled = hypervisor_has(HYPERVISOR_MIGRATION_CONTROL);
+	unsigned int flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER;
+
+	if (migration->paused)
+		flags |= VIR_MIGRATE_PAUSED;
+	if (transport == ENDPOINT_SSH || (transport == ENDPOINT_TLS && !controlled))
+		flags |= VIR_MIGRATE_TUNNELLED;
+	if (!controlled)
+		return flags;
+	if (transport == ENDPOINT_TLS)
+		flags |= VIR_MIGRATE_TLS;
+	if (migration->others_shared)
+		flags |= VIR_MIGRATE_UNSAFE;
+	if (migration->parallel)
+		flags |= VIR_MIGRATE_PARALLEL;
+	if (migration->convergence == VIRT_CONVERGE_AUTO)
+		flags |= VIR_MIGRATE_AUTO_CONVERGE;
+	return flags | VIR_MIGRATE_ABORT_ON_ERROR;
+}
+
+static int job_build_params(struct migration_job *job, struct ferry_error *err)
+{
+	const struct virt_api *api = job->dom->api;
+	const struct virt_migration *migration = job->migration;
+	int max = 0, r = 0;
+
+	job->flags = get_flags(migration);
+	if (!(job->flags & VIR_MIGRATE_TUNNELLED) && migration->endpoint->migrate_uri[0])
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_URI,
+						  migration->endpoint->migrate_uri);
+	if (migration->endpoint->listen[0] && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
+						  migration->endpoint->listen);
+	if (job->flags & VIR_MIGRATE_PARALLEL)
+		r |= api->virTypedParamsAddInt(&job->params, &job->nparams, &max,
+					       VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
+					       (int)migration->parallel);
+	for (const char *const *disk = migration->disks; disk && *disk; disk++) {
+		job->flags |= VIR_MIGRATE_NON_SHARED_DISK;
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_MIGRATE_DISKS, *disk);
+	}
+	if (job->flags & VIR_MIGRATE_NON_SHARED_DISK)
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_DISKS_URI,
+						  migration->disks_uri);
+	if (migration->dest_xml) {
+		ferry_autofree char *completed = NULL;
+
+		if (virt_complete_xml(migration->dest_xml, &completed, err) < 0)
+			return -EINVAL;
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_DEST_XML,
+						  completed ? completed : migration->dest_xml);
+	}
+	if (migration->bandwidth_mib && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		r |= api->virTypedParamsAddULLong(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_BANDWIDTH,
+						  migration->bandwidth_mib);
+	if (r < 0)
+		return virt_api_error(api, err, "migration parameters");
+	return 0;
+}
+
+static uint64_t get_stat(struct virt_dom *dom, virTypedParameterPtr params, int nparams,
+			 const char *name)
+{
+	unsigned long long value = 0;
+
+	dom->api->virTypedParamsGetULLong(params, nparams, name, &value);
+	return value;
+}
+
+/* Returns 1 and fills *RET if a job is active, 0 if not, or -errno. */
+static int get_progress(struct virt_dom *dom, struct virt_progress *ret)
+{
+	virTypedParameterPtr params = NULL;
+	int nparams = 0, type = VIR_DOMAIN_JOB_NONE, throttle = 0;
+
+	if (dom->api->virDomainGetJobStats(dom->dom, &type, &params, &nparams, 0) < 0)
+		return -EIO;
+	if (type != VIR_DOMAIN_JOB_NONE) {
+		memset(ret, 0, sizeof *ret);
+		ret->elapsed_ms =
+			(int64_t)get_stat(dom, params, nparams, VIR_DOMAIN_JOB_TIME_ELAPSED);
+		ret->total = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_TOTAL);
+		ret->processed = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
+		ret->remaining = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_REMAINING);
+		ret->dirty_rate = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
+				  get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
+		ret->transfer_rate = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_BPS);
+		ret->iteration = (unsigned int)get_stat(dom, params, nparams,
+							VIR_DOMAIN_JOB_MEMORY_ITERATION);
+		dom->api->virTypedParamsGetInt(params, nparams,
+					       VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE, &throttle);
+		ret->throttle = throttle > 0 ? (unsigned int)throttle : 0;
+	}
+	dom->api->virTypedParamsFree(params, nparams);
+	return type != VIR_DOMAIN_JOB_NONE;
+}
+
+/*
+ * Whether libvirt has recorded success, and so will kill the source QEMU rather than resume it. The
+ * status file remains until libvirt has noticed the process exit.
+ */
+static bool migration_confirmed(const struct migration_job *job)
+{
+	const char *name = job->dom->api->virDomainGetName(job->dom->dom);
+	struct domstatus status;
+
+	return name && virt_status_read(name, &status) == 0 && status.pid == job->migration->pid &&
+	       status.migrated;
+}
+
+static int list_sources(const char *xml, GString *list, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree xmlNode **nodes = NULL;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	nodes = xml_xpath_nodes(xmlDocGetRootElement(doc),
+				"devices/disk[not(readonly)]//source[not(ancestor::mirror)]");
+	for (xmlNode **node = nodes; *node; node++) {
+		g_autofree char *name = xml_xpath_string(*node, "@file | @dev | @name | @volume");
+		g_autofree char *place =
+			xml_xpath_string(*node, "@pool | host/@name | host/@socket");
+
+		g_string_append_printf(list, "%s\n%s\n", place ? place : "", name ? name : "");
+	}
+	return 0;
+}
+
+int virt_check_same_disks(struct virt_dom *dom, const char *xml, struct ferry_error *err)
+{
+	g_autoptr(GString) before = g_string_new(NULL), now = g_string_new(NULL);
+	ferry_autofree char *live = NULL;
+
+	if (virt_get_xml(dom, &live, err) < 0 || list_sources(xml, before, err) < 0 ||
+	    list_sources(live, now, err) < 0)
+		return -EIO;
+	if (g_string_equal(before, now))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "the guest's disks have changed meanwhile; try again");
+}
+
+/*
+ * libvirt lets the target's XML name any disks, and allows snapshots and pivots until its job has
+ * begun. Returns false if this is to be repeated.
+ */
+static bool check_disks(struct migration_job *job, struct ferry_error *cause)
+{
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	struct domstatus status;
+	int r;
+
+	if (job->disks_checked || !job->migration->source_xml ||
+	    !hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return true;
+	if (virt_status_read(job->dom->api->virDomainGetName(job->dom->dom), &status) < 0 ||
+	    status.job != VIRT_JOB_MIGRATION_OUT)
+		return false;
+	r = virt_check_same_disks(job->dom, job->migration->source_xml, &problem);
+	if (r == -ESTALE)
+		error_set(cause, problem.code, ESTALE, "%s", problem.text);
+	job->disks_checked = r == 0 || r == -ESTALE;
+	return job->disks_checked;
+}
+
+/* Wait for one interval. A small guest could have left by its end, so look for the job's begin. */
+static int poll_job(struct migration_job *job, struct pollfd fds[2], struct ferry_error *cause)
+{
+	const struct ferry_deadline end = deadline_in(POLL_INTERVAL_MS);
+
+	if (cause->code)
+		return poll(fds, 2, POLL_INTERVAL_MS);
+	while (!check_disks(job, cause)) {
+		int r = poll(fds, 2, BEGIN_POLL_MS);
+
+		if (r != 0 || deadline_passed(end))
+			return r;
+	}
+	return poll(fds, 2, cause->code ? 0 : POLL_INTERVAL_MS);
+}
+
+/* A separate thread, because libvirt may also block the one that aborts the job. */
+static void *watchdog_thread(void *arg)
+{
+	struct migration_job *job = arg;
+	struct pollfd done = { .fd = job->done_fd, .events = POLLIN };
+
+	if (poll(&done, 1, ABORT_TIMEOUT_MS) == 0)
+		job->migration->stuck(job->migration->arg, job->cause);
+	return NULL;
+}
+
+/* Monitor the job until the call returns. Abort it at the deadline or on the callback's error. */
+static void monitor_job(struct migration_job *job, struct ferry_deadline deadline,
+			struct virt_progress *last, struct ferry_error *cause)
+{
+	ferry_autoclose int pidfd = job->migration->gone ? proc_open(job->migration->pid) : -1;
+	struct pollfd fds[] = { { .fd = job->done_fd, .events = POLLIN },
+				{ .fd = pidfd, .events = POLLIN } };
+	bool cancelled = false, downtime_set = false;
+
+	while (poll_job(job, fds, cause) <= 0 || !fds[0].revents) {
+		struct virt_progress progress;
+		int active;
+
+		if (fds[1].revents) {
+			if (migration_confirmed(job) &&
+			    job->migration->gone(job->migration->arg, last))
+				return;
+			fds[1] = (struct pollfd){ .fd = -1 };
+			continue;
+		}
+		/*
+		 * Queries block while libvirt kills QEMU, which would delay noticing the exit. It
+		 * is also too late to abort.
+		 */
+		if (fds[1].fd >= 0 && !deadline_passed(deadline) && migration_confirmed(job))
+			continue;
+		active = hypervisor_has(HYPERVISOR_MIGRATION_CONTROL)
+				 ? get_progress(job->dom, &progress)
+				 : 0;
+
+		if (active == 1)
+			*last = progress;
+		if (active == 1 && !downtime_set && job->migration->downtime_ms) {
+			/* The limit can be changed while the job is running. */
+			if (job->dom->api
+				    ->virDomainMigrateSetMaxDowntime(job->dom->dom,
+								     job->migration->downtime_ms,
+								     0) < 0)
+				log_warning(
+					"cannot set the maximum downtime; using QEMU's default");
+			downtime_set = true;
+		}
+		if (active == 1 && !job->sent && progress.processed > 0) {
+			job->sent = true;
+			trace_event("precopy-running", "%llu MiB to send",
+				    (unsigned long long)(progress.total >> 20));
+		}
+		last->left_ms = deadline.at - now_ms();
+		if (!cancelled && job->migration->watch)
+			job->migration->watch(job->migration->arg, last, cause);
+		/* An error set by the callback takes precedence. */
+		if (!cancelled && last->left_ms <= 0)
+			precopy_timeout_error(&(struct precopy_round){ 0, 0 }, last,
+					      job->migration->convergence, false, cause);
+		if (!cancelled && cause->code) {
+			trace_event("precopy-cancel", "%s", cause->text);
+			cancelled = true;
+			job->cause = cause;
+			job->watchdog_started =
+				job->migration->stuck &&
+				pthread_create(&job->watchdog, NULL, watchdog_thread, job) == 0;
+			deadline_sleep(deadline_never(), ABORT_DELAY_MS);
+		}
+		if (cancelled) /* repeatedly: the job may not have started yet */
+			hypervisor_get()->abort_job(job->dom);
+	}
+}
+
+/*
+ * libvirt has no specific code for a lost connection or process, so accept the generic ones.
+ * Rejections (configuration, CPU, arguments, certificates) and aborts by others have their own.
+ */
+static bool is_connection_error(int error_code)
+{
+	switch (error_code) {
+	case VIR_ERR_OPERATION_FAILED:
+	case VIR_ERR_OPERATION_TIMEOUT:
+	case VIR_ERR_INTERNAL_ERROR:
+	case VIR_ERR_SYSTEM_ERROR:
+	case VIR_ERR_NO_CONNECT:
+	case VIR_ERR_RPC:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/*
+ * libvirt also reports what the target lacks, such as an image or a bridge, with the code of a
+ * failed connection. So the message must speak of the transport, or name no cause at all.
+ */
+static bool may_be_transport(const char *message)
+{
+	return g_regex_match_simple("connect to|connection|socket|address|tls|certificate|/pki/|"
+				    "unexpectedly failed",
+				    message, G_REGEX_CASELESS, 0);
+}
+
+static int report_failure(const struct migration_job *job, const struct ferry_error *cause,
+			  struct ferry_error *err)
+{
+	char hint[600] = "";
+
+	if (cause->code) /* more specific than libvirt's "operation aborted" */
+		return error_set(err, cause->code, cause->err, "%s", cause->text);
+	if (!job->sent && is_connection_error(job->error_code) &&
+	    may_be_transport(job->error.text) && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		endpoint_migration_hint(job->migration->endpoint, hint, sizeof hint);
+	/* The message may include all of QEMU's output; truncate it so that the hint fits. */
+	return error_set(err, job->error.code,
+			 is_connection_error(job->error_code) ? ECONNRESET : job->error.err,
+			 "%.*s%s%s", hint[0] ? LIBVIRT_MESSAGE_MAX : (int)sizeof job->error.text,
+			 job->error.text, hint[0] ? "; " : "", hint);
+}
+
+static void job_clear(struct migration_job *job)
+{
+	const struct virt_api *api = job->dom->api;
+
+	if (job->done_fd >= 0)
+		close(job->done_fd);
+	api->virTypedParamsFree(job->params, job->nparams);
+	if (job->thread_dom)
+		api->virDomainFree(job->thread_dom);
+	if (job->thread_conn)
+		api->virConnectClose(job->thread_conn);
+}
+
+int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
+		 struct ferry_deadline deadline, struct virt_migrated *ret_result,
+		 struct ferry_error *err)
+{
+	ferry_cleanup(job_clear) struct migration_job job = {
+		.dom = dom,
+		.migration = migration,
+		.done_fd = -1,
+	};
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_progress last = { 0 };
+	pthread_t thread;
+	int r;
+
+	r = job_connect(&job, err);
+	if (r < 0)
+		return r;
+	r = job_build_params(&job, err);
+	if (r < 0)
+		return r;
+	r = migration->source_xml ? virt_check_same_disks(dom, migration->source_xml, err) : 0;
+	if (r < 0)
+		return r;
+	job.done_fd = eventfd(0, EFD_CLOEXEC);
+	if (job.done_fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
+	if (migration->downtime_ms && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		dom->api->virDomainMigrateSetMaxDowntime(dom->dom, migration->downtime_ms, 0);
+
+	r = pthread_create(&thread, NULL, migrate_thread, &job);
+	if (r != 0)
+		return error_set(err, OCF_ERR_GENERIC, r, "cannot start a thread: %s", strerror(r));
+	monitor_job(&job, deadline, &last, &cause);
+	pthread_join(thread, NULL);
+	if (job.watchdog_started)
+		pthread_join(job.watchdog, NULL);
+	if (job.result < 0)
+		return report_failure(&job, &cause, err);
+
+	ret_result->last = last;
+	return 0;
+}
+
+int virt_job_active(struct virt_dom *dom, struct ferry_error *err)
+{
+	virDomainJobInfo info;
+
+	if (dom->api->virDomainGetJobInfo(dom->dom, &info) < 0) {
+		if (virt_api_errno(dom->api) == VIR_ERR_NO_DOMAIN ||
+		    virt_api_errno(dom->api) == VIR_ERR_OPERATION_INVALID)
+			return 0;
+		return virt_api_error(dom->api, err, "cannot query the domain's job");
+	}
+	return virt_job_type_active(info.type);
+}
+
+int virt_abort_job(struct virt_dom *dom, struct ferry_error *err)
+{
+	int active = virt_job_active(dom, err);
+
+	if (active <= 0)
+		return active;
+	if (hypervisor_get()->abort_job(dom) < 0 &&
+	    virt_api_errno(dom->api) != VIR_ERR_OPERATION_INVALID)
+		return virt_api_error(dom->api, err, "cannot abort the domain's job");
+	return 0;
+}
+
+int64_t virt_get_downtime(struct virt_dom *dom)
+{
+	const struct virt_api *api = dom->api;
+	virTypedParameterPtr params = NULL;
+	unsigned long long ms = 0;
+	int nparams = 0, type = VIR_DOMAIN_JOB_NONE;
+	bool found;
+
+	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return -1;
+	/* The source has sent these statistics. Keep them for virsh domjobinfo --completed. */
+	if (api->virDomainGetJobStats(dom->dom, &type, &params, &nparams,
+				      VIR_DOMAIN_JOB_STATS_COMPLETED |
+					      VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0)
+		return -1;
+	/* Prefer the net downtime, which does not depend on the nodes' clocks agreeing. */
+	found = type == VIR_DOMAIN_JOB_COMPLETED &&
+		(api->virTypedParamsGetULLong(params, nparams, VIR_DOMAIN_JOB_DOWNTIME_NET, &ms) ==
+			 1 ||
+		 api->virTypedParamsGetULLong(params, nparams, VIR_DOMAIN_JOB_DOWNTIME, &ms) == 1);
+	api->virTypedParamsFree(params, nparams);
+	return found ? (int64_t)ms : -1;
+}

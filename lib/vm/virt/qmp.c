@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * QMP commands, sent through libvirt.
+ *
+ * QEMU before 10 aborts (bdrv_inactivate_recurse: Assertion `!(bs->open_flags & BDRV_O_INACTIVE)')
+ * when a guest that arrived by migration and never ran is saved or migrated again: its block nodes
+ * are still inactive. An NBD export activates the node that it is put on, so one is added to each
+ * disk and deleted again. On a guest whose nodes are active this changes nothing.
+ * Source: QEMU's QMP reference, "block-export-add".
+ */
+#include <errno.h>
+#include <glib.h>
+#include <json-c/json.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/json.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/qemu_priv.h"
+#include "lib/vm/virt/virt_priv.h"
+
+int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
+		json_object **ret_return, struct ferry_error *err)
+{
+	json_auto json_object *cmd = json_object_new_object();
+	json_auto json_object *reply = NULL;
+	json_object *member = NULL;
+	ferry_autofree char *text = NULL;
+
+	json_object_object_add(cmd, "execute", json_object_new_string(command));
+	if (args)
+		json_object_object_add(cmd, "arguments", args);
+	if (dom->api->virDomainQemuMonitorCommand(dom->dom, json_object_to_json_string(cmd), &text,
+						  0) < 0)
+		return virt_api_error(dom->api, err, command);
+	reply = json_tokener_parse(text);
+	if (!reply)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "%s: QMP reply is not JSON",
+				 command);
+	if (json_object_object_get_ex(reply, "error", &member)) {
+		json_object *desc = NULL;
+
+		json_object_object_get_ex(member, "desc", &desc);
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: QMP error: %s", command,
+				 desc ? json_object_get_string(desc) : "no reason given");
+	}
+	if (ret_return && json_object_object_get_ex(reply, "return", &member))
+		*ret_return = json_object_get(member);
+	return 0;
+}
+
+static int activate_node(struct virt_dom *dom, const char *node, struct ferry_error *err)
+{
+	json_object *args = json_object_new_object();
+	int r;
+
+	json_object_object_add(args, "type", json_object_new_string("nbd"));
+	json_object_object_add(args, "id", json_object_new_string("ferry-activate"));
+	json_object_object_add(args, "node-name", json_object_new_string(node));
+	json_object_object_add(args, "writable", json_object_new_boolean(0));
+	r = qmp_execute(dom, "block-export-add", args, NULL, err);
+	if (r < 0)
+		return r;
+	args = json_object_new_object();
+	json_object_object_add(args, "id", json_object_new_string("ferry-activate"));
+	json_object_object_add(args, "mode", json_object_new_string("hard"));
+	return qmp_execute(dom, "block-export-del", args, NULL, err);
+}
+
+static int activate_nodes(struct virt_dom *dom, json_object *blocks, struct ferry_error *err)
+{
+	for (size_t i = 0; i < json_object_array_length(blocks); i++) {
+		json_object *block = json_object_array_get_idx(blocks, i);
+		json_object *inserted = NULL, *node = NULL;
+		int r;
+
+		if (!json_object_object_get_ex(block, "inserted", &inserted) ||
+		    !json_object_object_get_ex(inserted, "node-name", &node))
+			continue;
+		r = activate_node(dom, json_object_get_string(node), err);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+/* The socket goes in libvirt's per-domain directory, which QEMU can write to. */
+static int nbd_server_start(struct virt_dom *dom, struct ferry_error *err)
+{
+	json_object *addr = json_object_new_object(), *data = json_object_new_object();
+	json_object *args = json_object_new_object();
+	char path[108];
+
+	snprintf(path, sizeof path, QEMU_LIB_DIR "/domain-%u-%.20s/ferry-nbd.sock",
+		 dom->api->virDomainGetID(dom->dom), dom->api->virDomainGetName(dom->dom));
+	json_object_object_add(data, "path", json_object_new_string(path));
+	json_object_object_add(addr, "type", json_object_new_string("unix"));
+	json_object_object_add(addr, "data", data);
+	json_object_object_add(args, "addr", addr);
+	return qmp_execute(dom, "nbd-server-start", args, NULL, err);
+}
+
+int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
+{
+	json_auto json_object *blocks = NULL;
+	int r, stop_result;
+
+	trace_event("blocks-activate", "%s", dom->api->virDomainGetName(dom->dom));
+	r = qmp_execute(dom, "query-block", NULL, &blocks, err);
+	if (r == 0 && !json_object_is_type(blocks, json_type_array))
+		r = error_set(err, OCF_ERR_GENERIC, EPROTO,
+			      "query-block: QMP reply is not an array");
+	/* A killed helper may have left the server running. */
+	qmp_execute(dom, "nbd-server-stop", NULL, NULL, NULL);
+	if (r < 0)
+		return r;
+	r = nbd_server_start(dom, err);
+	if (r < 0)
+		return r;
+	r = activate_nodes(dom, blocks, err);
+	stop_result = qmp_execute(dom, "nbd-server-stop", NULL, NULL, r < 0 ? NULL : err);
+	return r < 0 ? r : stop_result;
+}
+
+enum virt_state qmp_query_state(struct virt_dom *dom)
+{
+	json_auto json_object *reply = NULL;
+	json_object *status = NULL;
+
+	if (qmp_execute(dom, "query-status", NULL, &reply, NULL) < 0 ||
+	    !json_object_object_get_ex(reply, "status", &status) || !status)
+		return VIRT_UNKNOWN;
+	return domstate_from_qemu(json_object_get_string(status));
+}
+
+bool qmp_is_prelaunch(struct virt_dom *dom)
+{
+	json_auto json_object *reply = NULL;
+
+	return qmp_execute(dom, "query-status", NULL, &reply, NULL) == 0 &&
+	       strcmp(json_get_string(reply, "status"), "prelaunch") == 0;
+}
+
+int qmp_was_sent(struct virt_dom *dom, struct ferry_error *err)
+{
+	json_auto json_object *run = NULL;
+	json_auto json_object *migration = NULL;
+	const char *status;
+	int r = qmp_execute(dom, "query-status", NULL, &run, err);
+
+	if (r < 0)
+		return r;
+	status = json_get_string(run, "status");
+	if (strcmp(status, "postmigrate") != 0 && strcmp(status, "finish-migrate") != 0)
+		return 0;
+	/* A failure in the last iteration leaves that state too. libvirt then runs no target. */
+	r = qmp_execute(dom, "query-migrate", NULL, &migration, err);
+	if (r < 0)
+		return r;
+	status = json_get_string(migration, "status");
+	return strcmp(status, "failed") != 0 && !g_str_has_prefix(status, "cancel");
+}
+
+/* These are the devices' counters, so what a migration has copied is not among them. */
+bool qmp_may_have_written(struct virt_dom *dom)
+{
+	json_auto struct json_object *devices = NULL;
+
+	if (qmp_execute(dom, "query-blockstats", NULL, &devices, NULL) < 0)
+		return true;
+	for (size_t i = 0; i < json_array_length(devices); i++) {
+		struct json_object *device = json_object_array_get_idx(devices, i);
+
+		if (json_get_number(json_object_object_get(device, "stats"), "wr_operations") > 0)
+			return true;
+	}
+	return false;
+}

@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Validation of a domain definition against the local host and libvirt. */
+#include "lib/vm/virt/validate.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <net/if.h>
+#include <netdb.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/virt_priv.h"
+
+#define VALUE_SIZE 256
+
+static void add_libvirt_error(const struct virt_conn *conn, struct findings *findings)
+{
+	struct ferry_error *err = findings_next(findings);
+
+	virt_api_error(conn->api, err, "libvirt");
+	err->code = OCF_ERR_INSTALLED;
+}
+
+/* The attribute's value in BUF; NULL if there is none. */
+static const char *get_attr(const xmlNode *node, const char *name, char buf[VALUE_SIZE])
+{
+	return xml_prop(node, name, buf, VALUE_SIZE, NULL) == 0 && buf[0] ? buf : NULL;
+}
+
+static void check_identity(const struct virt_conn *conn, const struct domxml *def,
+			   struct findings *findings)
+{
+	const struct virt_api *api = conn->api;
+	virDomainPtr dom = api->virDomainLookupByName(conn->conn, def->name);
+	char uuid[VIR_UUID_STRING_BUFLEN];
+	bool same_uuid;
+
+	if (!dom && def->uuid[0])
+		dom = api->virDomainLookupByUUIDString(conn->conn, def->uuid);
+	if (!dom)
+		return;
+	api->virDomainGetUUIDString(dom, uuid);
+	/* XML without a UUID gets a new one at each start, which no definition has. */
+	same_uuid =
+		def->uuid[0] ? strcmp(uuid, def->uuid) == 0 : api->virDomainIsPersistent(dom) == 0;
+	if (!same_uuid || strcmp(api->virDomainGetName(dom), def->name) != 0)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
+			  "libvirt already has '%s' with UUID %s; use both or neither",
+			  api->virDomainGetName(dom), uuid);
+	api->virDomainFree(dom);
+}
+
+static void check_network(const struct virt_conn *conn, const char *name, struct findings *findings)
+{
+	virNetworkPtr network = conn->api->virNetworkLookupByName(conn->conn, name);
+
+	if (!network) {
+		add_libvirt_error(conn, findings);
+		return;
+	}
+	if (conn->api->virNetworkIsActive(network) != 1)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENETDOWN,
+			  "network '%s' is not active; run: virsh net-start '%s' && virsh "
+			  "net-autostart '%s'",
+			  name, name, name);
+	conn->api->virNetworkFree(network);
+}
+
+bool virt_has_network(struct virt_conn *conn, const char *name)
+{
+	virNetworkPtr network = conn->api->virNetworkLookupByName(conn->conn, name);
+
+	if (network)
+		conn->api->virNetworkFree(network);
+	return network != NULL;
+}
+
+static void check_filter(const struct virt_conn *conn, const char *name, struct findings *findings)
+{
+	virNWFilterPtr filter = conn->api->virNWFilterLookupByName(conn->conn, name);
+
+	if (filter)
+		conn->api->virNWFilterFree(filter);
+	else
+		add_libvirt_error(conn, findings);
+}
+
+static void check_interface(const struct virt_conn *conn, const xmlNode *node,
+			    struct findings *findings)
+{
+	const xmlNode *source = xml_child(node, "source");
+	char type[VALUE_SIZE], name[VALUE_SIZE];
+	const char *link = NULL;
+
+	if (get_attr(xml_child(node, "filterref"), "filter", name))
+		check_filter(conn, name, findings);
+	if (!get_attr(node, "type", type))
+		return;
+	if (strcmp(type, "network") == 0 && get_attr(source, "network", name))
+		check_network(conn, name, findings);
+	else if (strcmp(type, "bridge") == 0)
+		link = get_attr(source, "bridge", name);
+	else if (strcmp(type, "direct") == 0)
+		link = get_attr(source, "dev", name);
+	if (link && if_nametoindex(link) == 0)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENODEV,
+			  "<interface type='%s'>: this node has no '%s'; create it on every node",
+			  type, link);
+}
+
+/* libvirt creates the output file in attribute NAME, but not its directory. */
+static void check_parent_directory(const xmlNode *node, const char *name, struct findings *findings)
+{
+	char path[VALUE_SIZE];
+	const char *dir = get_attr(node, name, path) ? dirname(path) : NULL;
+
+	if (dir && access(dir, F_OK) < 0)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENOENT,
+			  "<%s>: this node has no directory %s; create it on every node",
+			  (const char *)node->parent->name, dir);
+}
+
+/* XML that was copied from another node may still name that node's address. */
+static void check_listen(const xmlNode *node, const char *name, struct findings *findings)
+{
+	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
+	ferry_autoclose int fd = -1;
+	char address[VALUE_SIZE];
+	struct addrinfo *ai;
+
+	if (!get_attr(node, name, address) || getaddrinfo(address, NULL, &hints, &ai) != 0)
+		return;
+	fd = socket(ai->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd >= 0 && bind(fd, ai->ai_addr, ai->ai_addrlen) < 0)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EADDRNOTAVAIL,
+			  "<graphics>: this node cannot listen on %s; set the address in qemu.conf",
+			  address);
+	freeaddrinfo(ai);
+}
+
+/* QEMU has one driver for files and one for devices. libvirt corrects the choice for CD-ROMs. */
+static void check_disk_type(const struct domxml_disk *disk, struct findings *findings)
+{
+	struct stat st;
+
+	if (strcmp(disk->device, "cdrom") == 0 || stat(disk->source, &st) < 0)
+		return;
+	if ((strcmp(disk->type, "block") == 0 && S_ISREG(st.st_mode)) ||
+	    (strcmp(disk->type, "file") == 0 && !S_ISREG(st.st_mode)))
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
+			  "disk %s: type='%s' does not match %s; use file for an image, block for "
+			  "a device",
+			  disk->target, disk->type, disk->source);
+}
+
+static void check_device(const struct virt_conn *conn, const xmlNode *node,
+			 struct findings *findings)
+{
+	char type[VALUE_SIZE];
+
+	if (xml_is(node, "interface"))
+		check_interface(conn, node, findings);
+	if (xml_is(node, "graphics")) {
+		check_listen(node, "listen", findings);
+		check_listen(xml_child(node, "listen"), "address", findings);
+	}
+	check_parent_directory(xml_child(node, "log"), "file", findings);
+	if (get_attr(node, "type", type) && strcmp(type, "file") == 0)
+		check_parent_directory(xml_child(node, "source"), "path", findings);
+}
+
+static void check_tpm(const char *capabilities, struct findings *findings)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+
+	if (xml_read_doc(capabilities, strlen(capabilities), DOMXML_MAX, "capabilities", &doc,
+			 NULL) == 0 &&
+	    !xml_xpath_node(xmlDocGetRootElement(doc), "devices/tpm/enum/value[.='emulator']"))
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENOENT,
+			  "<tpm>: this node has no TPM emulator; install swtpm-tools");
+}
+
+static bool check_machine(const struct virt_conn *conn, const xmlNode *domain,
+			  struct findings *findings)
+{
+	char emulator[PATH_MAX], arch[VALUE_SIZE], machine[VALUE_SIZE], type[VALUE_SIZE];
+	const xmlNode *os_type = xml_xpath_node(domain, "os/type");
+	ferry_autofree char *capabilities = NULL;
+
+	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
+	capabilities =
+		conn->api->virConnectGetDomainCapabilities(conn->conn,
+							   emulator[0] ? emulator : NULL,
+							   get_attr(os_type, "arch", arch),
+							   get_attr(os_type, "machine", machine),
+							   get_attr(domain, "type", type), 0);
+	if (!capabilities)
+		add_libvirt_error(conn, findings);
+	else if (xml_xpath_node(domain, "devices/tpm/backend[@type='emulator']"))
+		check_tpm(capabilities, findings);
+	return capabilities != NULL;
+}
+
+static bool is_one_of(const xmlNode *node, const char *const *names)
+{
+	while (*names && !xml_is(node, *names))
+		names++;
+	return *names != NULL;
+}
+
+/* Removes the child elements that are among NAMES if LISTED, else the others. */
+static void remove_children(xmlNode *parent, const char *const *names, bool listed)
+{
+	for (xmlNode *node = xmlFirstElementChild(parent), *next; node; node = next) {
+		next = xmlNextElementSibling(node);
+		if (is_one_of(node, names) != listed)
+			continue;
+		xmlUnlinkNode(node);
+		xmlFreeNode(node);
+	}
+}
+
+/*
+ * virConnectDomainXMLToNative() creates tap devices, whose names a running domain may be using. So
+ * keep only the frontend of each interface, and drop devices that need host preparation.
+ */
+static void detach_from_host(xmlNode *devices)
+{
+	static const char *const host_backed[] = { "hostdev", "filesystem", "tpm", "vsock", NULL };
+	static const char *const frontend[] = { "mac", "model", "address", "boot", "rom", NULL };
+	xmlNode *node;
+
+	remove_children(devices, host_backed, true);
+	for (node = xml_child(devices, "interface"); node; node = xml_next(node, "interface")) {
+		xmlSetProp(node, (const xmlChar *)"type",
+			   (const xmlChar *)hypervisor_get()->inert_interface);
+		remove_children(node, frontend, false);
+	}
+}
+
+static void check_command_line(const struct virt_conn *conn, xmlDoc *doc, struct findings *findings)
+{
+	ferry_autofree char *xml = NULL, *argv = NULL;
+
+	if (xml_print(doc, &xml, findings_next(findings)) < 0)
+		return;
+	argv = conn->api->virConnectDomainXMLToNative(conn->conn, hypervisor_get()->native_format,
+						      xml, 0);
+	if (!argv)
+		add_libvirt_error(conn, findings);
+}
+
+void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
+		   struct findings *findings)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	char context[NAME_SIZE + 8];
+	xmlNode *domain, *devices;
+
+	if (domxml_read_doc(xml, len, &doc, findings_next(findings)) < 0)
+		return;
+	domain = xmlDocGetRootElement(doc);
+	devices = xml_child(domain, "devices");
+
+	snprintf(context, sizeof context, "domain %s", def->name);
+	findings_context(findings, context);
+	check_identity(conn, def, findings);
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		check_disk_type(&def->disks[i], findings);
+	for (xmlNode *node = xmlFirstElementChild(devices); node;
+	     node = xmlNextElementSibling(node))
+		check_device(conn, node, findings);
+	if (check_machine(conn, domain, findings)) {
+		detach_from_host(devices);
+		check_command_line(conn, doc, findings);
+	}
+	findings_context(findings, NULL);
+}
+
+int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_error *err)
+{
+	char emulator[PATH_MAX], arch[VALUE_SIZE], machine[VALUE_SIZE], type[VALUE_SIZE];
+	xml_autodoc xmlDoc *doc = NULL;
+	xml_autodoc xmlDoc *cpu_doc = xmlNewDoc(BAD_CAST "1.0");
+	const xmlNode *domain, *os_type, *cpu;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	ferry_autofree char *cpu_xml = NULL;
+	bool incompatible;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	domain = xmlDocGetRootElement(doc);
+	os_type = xml_xpath_node(domain, "os/type");
+	cpu = xml_xpath_node(domain, "cpu[@mode='custom'][not(@check='none')][model]");
+	if (!cpu)
+		return 0;
+	/* Unlike virsh, the API takes only the <cpu> element. */
+	xmlDocSetRootElement(cpu_doc, xmlDocCopyNode((xmlNode *)cpu, cpu_doc, 1));
+	r = xml_print(cpu_doc, &cpu_xml, err);
+	if (r < 0)
+		return r;
+	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
+	r = conn->api->virConnectCompareHypervisorCPU(conn->conn, emulator[0] ? emulator : NULL,
+						      get_attr(os_type, "arch", arch),
+						      get_attr(os_type, "machine", machine),
+						      get_attr(domain, "type", type), cpu_xml,
+						      VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
+	if (r != VIR_CPU_COMPARE_ERROR)
+		return 0;
+	incompatible = virt_api_errno(conn->api) == VIR_ERR_CPU_INCOMPATIBLE;
+	virt_api_error(conn->api, &cause, "<cpu>");
+	if (incompatible)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s; give the guest a CPU model that both nodes have", cause.text);
+	return error_set(err, OCF_ERR_GENERIC, ENODATA,
+			 "%s; it is unknown whether this node has the guest's CPU model",
+			 cause.text);
+}

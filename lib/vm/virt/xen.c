@@ -1,0 +1,372 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The hypervisor driver for xen:///system. See doc/design/xen.md. Source: libvirt's src/libxl. */
+#include <errno.h>
+#include <glib.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <xxhash.h>
+
+#include "lib/vm/domain/domxml.h"
+#include "lib/vm/domain/xl_list.h"
+#include "lib/util/bounded.h"
+#include "lib/util/dynlib.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/util/run.h"
+#include "lib/vm/virt/virt_priv.h"
+#include "lib/vm/virt/xen_priv.h"
+
+#define SYSFS "/sys/hypervisor"
+#define FEATURE_DOM0 (1U << 11) /* XENFEAT_dom0, in xen/features.h */
+#define SMALL_FILE_MAX 4096
+
+#define XL_TIMEOUT_MS 20000
+#define RESUME_TIMEOUT_MS 60000
+#define POLL_MS 200
+#define SHUTDOWN_EVENT_MS 2000 /* for libvirtd to react when a guest powers off or reboots */
+
+/* struct _libxlSavefileHeader, in libvirt's libxl_conf.h. The XML and Xen's stream follow. */
+#define SAVE_MAGIC "libvirt-xml\n \0 \r"
+struct save_header {
+	char magic[sizeof SAVE_MAGIC - 1];
+	uint32_t version, xml_size, unused[10];
+};
+
+/* Returns 0 or -errno. */
+static int read_number(const char *path, int base, unsigned long long *ret_value)
+{
+	ferry_autofree char *text = NULL;
+	int r = io_read_file(path, SMALL_FILE_MAX, &text, NULL);
+
+	*ret_value = r < 0 ? 0 : strtoull(text, NULL, base);
+	return r;
+}
+
+int xen_is_dom0(void)
+{
+	unsigned long long features;
+	int r = read_number(SYSFS "/properties/features", 16, &features);
+
+	return r < 0 && r != -ENOENT ? r : (features & FEATURE_DOM0) != 0;
+}
+
+/* Instances */
+
+/* Returns as xl_list_find() does. A node that has booted without Xen has no domains. */
+static int find_domain(const struct xl_query *query, struct xl_domain *ret_domain)
+{
+	static const char *const argv[] = { "xl", "list", "-v", NULL };
+	ferry_autofree char *out = NULL;
+	int r = xen_is_dom0();
+
+	if (r <= 0)
+		return r;
+	r = run_checked(argv, deadline_in(XL_TIMEOUT_MS), &out, NULL);
+	return r < 0 ? r : xl_list_find(out, query, ret_domain);
+}
+
+static int find_by_id(pid_t id, struct xl_domain *ret_domain)
+{
+	return find_domain(&(struct xl_query){ .id = id }, ret_domain);
+}
+
+static pid_t xen_find_instance(const char *name, const char *uuid)
+{
+	struct xl_domain domain = { 0 };
+	int r = find_domain(&(struct xl_query){ .name = name, .uuid = uuid }, &domain);
+
+	return r <= 0 ? r : domain.id;
+}
+
+/* IDs begin anew at each boot, and wrap around after 32751 domains. */
+static int xen_instance_start(pid_t id, uint64_t *ret_start)
+{
+	char boot_id[UUID_SIZE];
+	struct xl_domain domain = { 0 };
+	int r = find_by_id(id, &domain);
+
+	if (r <= 0)
+		return r < 0 ? r : -ESRCH;
+	r = proc_boot_id(boot_id);
+	if (r < 0)
+		return r;
+	*ret_start = XXH32(domain.uuid, UUID_SIZE, XXH32(boot_id, UUID_SIZE, 0)) + UINT64_C(1);
+	return 0;
+}
+
+static bool xen_instance_alive(pid_t id, uint64_t start)
+{
+	uint64_t current = 0;
+	int r = xen_instance_start(id, &current);
+
+	return r < 0 ? r != -ESRCH : current == start;
+}
+
+static int xen_instance_wait_gone(pid_t id, uint64_t start, struct ferry_deadline deadline,
+				  struct ferry_error *err)
+{
+	while (xen_instance_alive(id, start)) {
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "Xen domain %d still exists; see xl list", (int)id);
+		deadline_sleep(deadline, POLL_MS);
+	}
+	return 0;
+}
+
+/* xl also fails if libvirtd was faster, so only the list decides. */
+static int xen_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_autofree char *number = g_strdup_printf("%d", (int)id);
+	const char *const argv[] = { "xl", "destroy", number, NULL };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	uint64_t start = 0;
+	int r = xen_instance_start(id, &start);
+
+	if (r < 0)
+		return r == -ESRCH ? 0 : virt_find_error(r, err);
+	if (run_checked(argv, deadline, NULL, &cause) < 0)
+		log_warning("%s", cause.text);
+	return xen_instance_wait_gone(id, start, deadline, err);
+}
+
+static uint64_t xen_instance_memory(pid_t id)
+{
+	struct xl_domain domain = { 0 };
+
+	return find_by_id(id, &domain) > 0 ? domain.memory_mib << 20 : 0;
+}
+
+static uint64_t xen_unassigned_memory(void)
+{
+	static const char *const argv[] = { "xl", "info", "free_memory", NULL };
+	ferry_autofree char *out = NULL;
+
+	if (run_checked(argv, deadline_in(XL_TIMEOUT_MS), &out, NULL) < 0)
+		return 0;
+	return strtoull(out, NULL, 10) << 20;
+}
+
+/* States */
+
+static bool xen_is_alive(struct domstatus *status)
+{
+	struct xl_domain domain = { 0 };
+
+	if (status->id == 0 || find_by_id(status->id, &domain) <= 0 ||
+	    g_ascii_strcasecmp(domain.uuid, status->uuid) != 0)
+		return false;
+	if (status->state == VIRT_RUNNING && domain.state >= XL_SUSPENDED)
+		status->state = VIRT_UNKNOWN; /* only libvirtd knows whether a job explains it */
+	/* libvirtd has died during a save. */
+	if (status->state == VIRT_PMSUSPENDED && status->meta.state == RUN_META_HELD)
+		status->state = VIRT_STRANDED;
+	return true;
+}
+
+static pid_t get_id(struct virt_dom *dom)
+{
+	return (pid_t)dom->api->virDomainGetID(dom->dom);
+}
+
+static bool is_local(struct virt_dom *dom)
+{
+	ferry_autofree char *uri =
+		dom->api->virConnectGetURI(dom->api->virDomainGetConnect(dom->dom));
+
+	return uri && strstr(uri, ":///");
+}
+
+/* Whether Xen has the domain in a state that libvirtd is not dealing with, then in *RET_STATE. */
+static bool is_abandoned(struct virt_dom *dom, enum xl_state *ret_state)
+{
+	struct xl_domain domain = { 0 };
+	int raw_state, raw_reason;
+
+	/* In this order: a job that succeeds ends with another state. */
+	if (find_by_id(get_id(dom), &domain) <= 0 || domain.state < XL_SUSPENDED ||
+	    virt_job_active(dom, NULL) != 0 ||
+	    dom->api->virDomainGetState(dom->dom, &raw_state, &raw_reason, 0) < 0 ||
+	    raw_state != VIR_DOMAIN_RUNNING)
+		return false;
+	*ret_state = domain.state;
+	return true;
+}
+
+/* libvirtd misses a shutdown of a domain that has ever been suspended and resumed. */
+static enum virt_state examine_running(struct virt_dom *dom)
+{
+	enum xl_state state;
+
+	if (!is_abandoned(dom, &state))
+		return VIRT_RUNNING;
+	if (state == XL_SHUT_DOWN)
+		deadline_sleep(deadline_never(), SHUTDOWN_EVENT_MS);
+	if (!is_abandoned(dom, &state))
+		return VIRT_RUNNING;
+	return state == XL_SUSPENDED ? VIRT_STRANDED : VIRT_CRASHED;
+}
+
+static void xen_amend_info(struct virt_dom *dom, struct virt_info *info)
+{
+	if (info->state == VIRT_OFF && virt_job_active(dom, NULL) == 1) {
+		info->state = VIRT_PAUSED_MIGRATING; /* arriving, being restored, or rebooting */
+	} else if (info->state == VIRT_UNKNOWN && info->raw_state == VIR_DOMAIN_PAUSED) {
+		info->state = VIRT_PAUSED_USER; /* a restarted libvirtd has lost the reason */
+		info->raw_reason = VIR_DOMAIN_PAUSED_USER;
+	} else if (info->state == VIRT_RUNNING && is_local(dom)) {
+		info->state = examine_running(dom);
+	}
+}
+
+static enum virt_state xen_query_state(struct virt_dom *dom)
+{
+	struct virt_info info;
+
+	return virt_get_info(dom, &info, NULL) < 0 ? VIRT_UNKNOWN : info.state;
+}
+
+/* Jobs */
+
+/* Its arguments are "--save-domain STREAM_FD CONTROL_FD ID ...". */
+static bool is_save_helper(const char *pid, pid_t id)
+{
+	ferry_autofree char *link = g_strdup_printf("/proc/%s/exe", pid);
+	ferry_autofree char *path = g_strdup_printf("/proc/%s/cmdline", pid);
+	ferry_autofree char *exe = g_file_read_link(link, NULL), *text = NULL;
+	const char *args[5];
+	size_t len, count = 0;
+	struct stat st;
+
+	if (!exe || !g_str_has_suffix(exe, "/libxl-save-helper") || stat(path, &st) < 0 ||
+	    st.st_uid != 0 || io_read_file(path, SMALL_FILE_MAX, &text, &len) < 0)
+		return false;
+	for (size_t at = 0; at < len && count < G_N_ELEMENTS(args); at += strlen(text + at) + 1)
+		args[count++] = text + at;
+	return count == G_N_ELEMENTS(args) && strcmp(args[1], "--save-domain") == 0 &&
+	       atoi(args[4]) == id;
+}
+
+/* libvirt has no call for this. libxl cancels an operation by the same signal. */
+static int xen_abort_job(struct virt_dom *dom)
+{
+	g_autoptr(GDir) dir = g_dir_open("/proc", 0, NULL);
+	const char *name;
+
+	while (dir && (name = g_dir_read_name(dir)))
+		if (atoi(name) > 0 && is_save_helper(name, get_id(dom)) && is_local(dom))
+			kill(atoi(name), SIGTERM);
+	return 0;
+}
+
+/*
+ * Neither libvirt nor xl has a command for this. The library's name changes with each release of
+ * Xen, but these functions do not, so Ferry needs no headers and runs with any.
+ */
+static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	struct {
+		void *(*xtl_createlogger_stdiostream)(FILE *file, int level, unsigned int flags);
+		int (*libxl_ctx_alloc)(void **ctx, int version, unsigned int flags, void *logger);
+		int (*libxl_domain_resume)(void *ctx, uint32_t id, int cancel, const void *how);
+	} api;
+	const struct dynlib_symbol symbols[] = { DYNLIB_SYMBOL(
+		xtl_createlogger_stdiostream) DYNLIB_SYMBOL(libxl_ctx_alloc)
+							 DYNLIB_SYMBOL(libxl_domain_resume) };
+	const int level_error = 8; /* XTL_ERROR, in xentoollog.h */
+	const pid_t id = *(const pid_t *)arg;
+	ferry_autofree char *soname = NULL;
+	unsigned long long major, minor;
+	char messages[256] = "";
+	void *ctx = NULL;
+	bool failed;
+	FILE *log;
+
+	(void)reply;
+	read_number(SYSFS "/version/major", 10, &major);
+	read_number(SYSFS "/version/minor", 10, &minor);
+	soname = g_strdup_printf("libxenlight.so.%llu.%llu", major, minor);
+	if (dynlib_load(soname, "Xen's tools", symbols, G_N_ELEMENTS(symbols), err) < 0)
+		return -ELIBACC;
+	log = fmemopen(messages, sizeof messages - 1, "w");
+	if (!log)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	failed = api.libxl_ctx_alloc(&ctx, 0, 0,
+				     api.xtl_createlogger_stdiostream(log, level_error, 0)) != 0 ||
+		 api.libxl_domain_resume(ctx, (uint32_t)id, 1, NULL) != 0;
+	fclose(log);
+	return failed ? error_set(err, OCF_ERR_GENERIC, EIO, "cannot resume Xen domain %d: %s",
+				  (int)id, g_strchomp(messages))
+		      : 0;
+}
+
+static int xen_undo_suspend(struct virt_dom *dom, struct ferry_error *err)
+{
+	pid_t id = get_id(dom);
+	int r;
+
+	if (examine_running(dom) != VIRT_STRANDED)
+		return 0;
+	r = bounded("libxl", resume_in_child, &id, NULL, 0, deadline_in(RESUME_TIMEOUT_MS), err);
+	if (r == 0)
+		trace_event("suspend-undone", "%s", dom->api->virDomainGetName(dom->dom));
+	return r;
+}
+
+static void *xen_replace_save_xml(int (*read)(void *, void *, size_t, struct ferry_error *),
+				  void *arg, const char *xml, size_t *ret_len,
+				  struct ferry_error *err)
+{
+	g_autofree char *old = NULL;
+	struct save_header header;
+	char *start;
+
+	if (read(arg, &header, sizeof header, err) < 0)
+		return NULL;
+	if (memcmp(header.magic, SAVE_MAGIC, sizeof header.magic) != 0 ||
+	    header.xml_size > DOMXML_MAX) {
+		error_set(err, OCF_ERR_GENERIC, EPROTO, "save image: unsupported format");
+		return NULL;
+	}
+	old = g_malloc(header.xml_size);
+	if (read(arg, old, header.xml_size, err) < 0)
+		return NULL;
+	header.xml_size = (uint32_t)strlen(xml) + 1;
+	*ret_len = sizeof header + header.xml_size;
+	start = g_malloc(*ret_len);
+	memcpy(start, &header, sizeof header);
+	memcpy(start + sizeof header, xml, header.xml_size);
+	return start;
+}
+
+const struct hypervisor_driver xen_driver = {
+	.name = "Xen",
+	.instance_name = "Xen domain",
+	.search_error = "cannot run xl list",
+	.scheme = "xen",
+	.system_uri = "xen:///system",
+	.domain_types = (const char *const[]){ "xen", NULL },
+	.features = 0,
+	.status_dir = "/run/libvirt/libxl",
+	.config_dir = "/etc/libvirt/libxl",
+	.managed_save_dir = "/var/lib/libvirt/libxl/save",
+	.native_format = "xen-xl",
+	.inert_interface = "ethernet",
+	.replace_save_xml = xen_replace_save_xml,
+	.is_alive = xen_is_alive,
+	.amend_info = xen_amend_info,
+	.abort_job = xen_abort_job,
+	.find_instance = xen_find_instance,
+	.instance_start = xen_instance_start,
+	.instance_alive = xen_instance_alive,
+	.instance_wait_gone = xen_instance_wait_gone,
+	.instance_kill = xen_instance_kill,
+	.instance_memory = xen_instance_memory,
+	.query_state = xen_query_state,
+	.unassigned_memory = xen_unassigned_memory,
+	.undo_suspend = xen_undo_suspend,
+};

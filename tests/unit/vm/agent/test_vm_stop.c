@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * vm_stop(). A failed stop gets the node fenced, so a dead worker's migration may fail it only if
+ * the guest or a handoff token is at stake. A stop caused by a cleanup must save the guest.
+ */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/vm/agent/vm.h"
+#include "lib/vm/agent/vm_checkpoint.h"
+#include "lib/cluster/history.h"
+#include "lib/disk/takeover_lock.h"
+#include "lib/vm/migration/recover.h"
+#include "lib/util/bounded.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/vm/resource/checkpoint.h"
+#include "tests/unit/wrap.h"
+
+static enum virt_state run;
+static bool qemu_exists, held;
+static int find_error; /* the result of a search that finds no QEMU */
+/* The result of migration_recover() before and after QEMU has exited. */
+static int recover_before, recover_after;
+static char calls[100];
+static enum history history;
+static bool disabled;
+
+pid_t __wrap_virt_find_instance(const char *name, const char *uuid);
+int __wrap_proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
+int __wrap_migration_recover(const char *domain, const struct vm_opts *opts,
+			     struct ferry_error *err);
+int __wrap_vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err);
+void __wrap_virt_dom_free(struct virt_dom *dom);
+int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
+int __wrap_vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err);
+int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
+			 struct ferry_deadline deadline, struct ferry_error *err);
+int __wrap_migration_delete_record(const char *domain, struct ferry_error *err);
+enum history __wrap_history_get(const char *instance);
+bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
+
+static void record_call(const char *name)
+{
+	size_t len = strlen(calls);
+
+	snprintf(calls + len, sizeof calls - len, "%s%s", len ? " " : "", name);
+}
+
+pid_t __wrap_virt_find_instance(const char *name, const char *uuid)
+{
+	(void)name;
+	(void)uuid;
+	return qemu_exists ? INT32_MAX : find_error; /* no real process */
+}
+
+int __wrap_migration_recover(const char *domain, const struct vm_opts *opts,
+			     struct ferry_error *err)
+{
+	int r = qemu_exists ? recover_before : recover_after;
+
+	(void)domain;
+	(void)opts;
+	record_call("recover");
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "mock") : 0;
+}
+
+int __wrap_vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err)
+{
+	static char dom;
+
+	(void)err;
+	vm->dom = (struct virt_dom *)&dom;
+	vm->info = (struct virt_info){ .state = run,
+				       .meta = { .state = held ? RUN_META_HELD : RUN_META_RUNNING,
+						 .user_paused = run == VIRT_PAUSED_USER } };
+	return 0;
+}
+
+int __wrap_proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	(void)pid;
+	(void)deadline;
+	(void)err;
+	record_call("signalled");
+	qemu_exists = false;
+	return 0;
+}
+
+void __wrap_virt_dom_free(struct virt_dom *dom)
+{
+	(void)dom;
+}
+
+int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
+{
+	(void)vm;
+	(void)err;
+	return 0;
+}
+
+int __wrap_vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)
+{
+	(void)vm;
+	(void)err;
+	record_call("saved");
+	qemu_exists = false;
+	return 0;
+}
+
+int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	(void)dom;
+	(void)info;
+	(void)deadline;
+	(void)err;
+	record_call("destroyed");
+	qemu_exists = false;
+	return 0;
+}
+
+int __wrap_migration_delete_record(const char *domain, struct ferry_error *err)
+{
+	(void)domain;
+	(void)err;
+	return 0;
+}
+
+enum history __wrap_history_get(const char *instance)
+{
+	(void)instance;
+	return history;
+}
+
+bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
+{
+	(void)rsc;
+	(void)deadline;
+	return disabled;
+}
+
+WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline)
+{
+	return -ENOENT;
+}
+
+WRAP(int, vm_checkpoint_held, struct vm_ctx *vm, struct ferry_error *err)
+{
+	record_call("saved-held");
+	qemu_exists = false;
+	return 0;
+}
+
+static int stop(int before, int after, enum virt_state domain_state, bool must_save)
+{
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .stop_mode = VM_STOP_CHECKPOINT,
+				      .must_save = must_save,
+				      .deadline = { INT64_MAX } };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int r;
+
+	qemu_exists = true;
+	recover_before = before;
+	recover_after = after;
+	run = domain_state;
+	calls[0] = '\0';
+	r = vm_stop(&opts, &err);
+	assert_int_equal(err.err, -r);
+	return r;
+}
+
+static void test_recovered(void **state)
+{
+	(void)state;
+	assert_int_equal(stop(0, 0, VIRT_RUNNING, false), 0);
+	assert_string_equal(calls, "recover saved");
+	assert_int_equal(stop(0, 0, VIRT_PAUSED_USER, false), 0);
+	assert_string_equal(calls, "recover saved");
+}
+
+static void test_recovery_deferred(void **state)
+{
+	(void)state;
+	assert_int_equal(stop(-EAGAIN, 0, VIRT_RUNNING, false), 0);
+	assert_string_equal(calls, "recover saved recover");
+	/* It may have run on the target. */
+	assert_int_equal(stop(-EAGAIN, 0, VIRT_PAUSED_USER, false), 0);
+	assert_string_equal(calls, "recover destroyed recover");
+}
+
+static void test_recovery_fails(void **state)
+{
+	(void)state;
+	/* A hung worker may exit with its QEMU; if not, a token may be missing. */
+	assert_int_equal(stop(-EBUSY, 0, VIRT_RUNNING, false), 0);
+	assert_string_equal(calls, "recover signalled recover");
+	assert_int_equal(stop(-EBUSY, -EBUSY, VIRT_RUNNING, false), -EBUSY);
+	/* An explicit save. */
+	assert_int_equal(stop(-EAGAIN, 0, VIRT_RUNNING, true), -EAGAIN);
+	assert_string_equal(calls, "recover");
+	/* The token cannot be written. */
+	assert_int_equal(stop(-EIO, -EIO, VIRT_RUNNING, false), -EIO);
+	assert_string_equal(calls, "recover saved recover");
+}
+
+static void test_after_cleanup(void **state)
+{
+	static const struct {
+		enum history history;
+		bool disabled;
+		const char *calls;
+	} cases[] = {
+		{ HISTORY_CLEAN, false, "recover destroyed" },
+		{ HISTORY_LEAVING, false, "recover destroyed" },
+		{ HISTORY_DUE, false, "recover destroyed" },
+		{ HISTORY_PROBED, false, "recover saved" },
+		{ HISTORY_PROBED, true, "recover destroyed" }, /* crm resource stop */
+	};
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .instance = "test-vm-stop",
+				      .gate = "test-vm-stop",
+				      .stop_mode = VM_STOP_DESTROY,
+				      .deadline = { INT64_MAX } };
+
+	(void)state;
+	recover_before = recover_after = 0;
+	run = VIRT_RUNNING;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		history = cases[i].history;
+		disabled = cases[i].disabled;
+		qemu_exists = true;
+		calls[0] = '\0';
+		assert_int_equal(vm_stop(&opts, NULL), 0);
+		assert_string_equal(calls, cases[i].calls);
+	}
+}
+
+/* A held guest may be the only copy of the memory, on its way to another node. */
+static void test_held_guest_is_saved(void **state)
+{
+	static const enum vm_stop_mode modes[] = { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT,
+						   VM_STOP_DESTROY };
+	struct vm_opts opts = { .domain = "vm1", .node = "node1", .deadline = { INT64_MAX } };
+
+	recover_before = recover_after = 0;
+	run = VIRT_PAUSED_USER;
+	held = true;
+	for (size_t i = 0; i < G_N_ELEMENTS(modes); i++) {
+		opts.stop_mode = modes[i];
+		qemu_exists = true;
+		calls[0] = '\0';
+		assert_int_equal(vm_stop(&opts, NULL), 0);
+		assert_string_equal(calls, "recover saved-held");
+	}
+}
+
+/* After a successful stop, Pacemaker starts the guest on another node. */
+static void test_unknown_is_not_stopped(void **state)
+{
+	find_error = -EMFILE;
+	assert_int_equal(stop(0, 0, VIRT_RUNNING, false), -EMFILE);
+}
+
+static int reset(void **state)
+{
+	held = false;
+	find_error = 0;
+	return 0;
+}
+
+static void test_on_full_fail(void **state)
+{
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .stop_mode = VM_STOP_CHECKPOINT,
+				      .full_fails = true,
+				      .deadline = { INT64_MAX } };
+
+	recover_before = recover_after = 0;
+	calls[0] = '\0';
+	run = VIRT_PAUSED_IOERROR;
+	qemu_exists = true;
+	assert_int_equal(vm_stop(&opts, NULL), 0);
+	assert_string_equal(calls, "recover saved");
+
+	calls[0] = '\0';
+	run = VIRT_RUNNING;
+	qemu_exists = held = true;
+	assert_int_equal(vm_stop(&opts, NULL), 0);
+	assert_string_equal(calls, "recover saved-held");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_recovered),
+		cmocka_unit_test(test_recovery_deferred),
+		cmocka_unit_test(test_recovery_fails),
+		cmocka_unit_test(test_after_cleanup),
+		cmocka_unit_test_teardown(test_held_guest_is_saved, reset),
+		cmocka_unit_test_teardown(test_on_full_fail, reset),
+		cmocka_unit_test_teardown(test_unknown_is_not_stopped, reset),
+	};
+
+	bounded_inline_nested(); /* do not fork, so that calls are recorded */
+	return cmocka_run_group_tests_name("vm_stop", tests, NULL, NULL);
+}
