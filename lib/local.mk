@@ -163,18 +163,18 @@ libferry_a_SOURCES += \
 	lib/gate/status.h
 
 libferry_a_SOURCES += \
-	lib/disk/disk.c \
-	lib/disk/disk.h \
-	lib/disk/disk_priv.h \
-	lib/disk/dual_primary.c \
-	lib/disk/handoff_file.c \
-	lib/disk/handoff_file.h \
-	lib/disk/monitor.c \
-	lib/disk/role.c \
-	lib/disk/score.c \
-	lib/disk/takeover_lock.c \
-	lib/disk/takeover_lock.h \
-	lib/disk/validate.c
+	lib/drbd_agent/actions.c \
+	lib/drbd_agent/actions.h \
+	lib/drbd_agent/actions_priv.h \
+	lib/drbd_agent/dual_primary.c \
+	lib/drbd_agent/handoff_file.c \
+	lib/drbd_agent/handoff_file.h \
+	lib/drbd_agent/monitor.c \
+	lib/drbd_agent/role.c \
+	lib/drbd_agent/score.c \
+	lib/drbd_agent/takeover_lock.c \
+	lib/drbd_agent/takeover_lock.h \
+	lib/drbd_agent/validate.c
 
 libferry_a_SOURCES += \
 	lib/checkpoint/archive.c \

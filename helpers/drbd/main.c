@@ -7,7 +7,7 @@
 
 #include "helpers/common/background.h"
 #include "helpers/common/cli.h"
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
@@ -29,7 +29,7 @@ enum {
 #define AGENT_VERBS (~(V_OWNER_SHOW | V_OWNER_INIT))
 
 struct drbd_params {
-	struct disk_opts disk;
+	struct drbd_agent_opts disk;
 	const char *event;
 	int level;
 	bool yes;
@@ -132,7 +132,7 @@ static int read_params(const struct cli *cli, struct drbd_params *params, struct
 }
 
 static int run_action(const struct cli *cli,
-		      int (*action)(const struct disk_opts *opts, struct ferry_error *err),
+		      int (*action)(const struct drbd_agent_opts *opts, struct ferry_error *err),
 		      struct ferry_error *err)
 {
 	struct drbd_params params;
@@ -146,25 +146,25 @@ static int run_action(const struct cli *cli,
 static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
-	return run_action(cli, disk_start, err);
+	return run_action(cli, drbd_agent_start, err);
 }
 
 static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
-	return run_action(cli, disk_stop, err);
+	return run_action(cli, drbd_agent_stop, err);
 }
 
 static int verb_promote(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
-	return run_action(cli, disk_promote, err);
+	return run_action(cli, drbd_agent_promote, err);
 }
 
 static int verb_demote(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
-	return run_action(cli, disk_demote, err);
+	return run_action(cli, drbd_agent_demote, err);
 }
 
 static json_object *volumes_json(const struct drbd_state *state)
@@ -215,7 +215,7 @@ static void print_state(const struct cli *cli, const struct drbd_state *state)
 		cli_answer(cli, "suspended", json_object_new_boolean(state->suspended));
 		cli_answer(cli, "uptodate", json_object_new_boolean(drbd_all_uptodate(state)));
 		cli_answer(cli, "redundant", json_object_new_boolean(!drbd_degradation(state)));
-		cli_answer(cli, "score", json_object_new_int(disk_score(state)));
+		cli_answer(cli, "score", json_object_new_int(drbd_agent_score(state)));
 		cli_answer(cli, "volumes", volumes_json(state));
 		cli_answer(cli, "peers", peers_json(state));
 	}
@@ -227,7 +227,7 @@ static void print_state(const struct cli *cli, const struct drbd_state *state)
 	}
 	drbd_redundancy_text(state, text, sizeof text);
 	printf("%s: %s, score %d, %s\n", state->resource, drbd_role_name(state->role),
-	       disk_score(state), text[0] ? text : "redundant");
+	       drbd_agent_score(state), text[0] ? text : "redundant");
 }
 
 static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -238,7 +238,7 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 
 	if (r < 0)
 		return r;
-	r = disk_monitor(&params.disk, ret_code, &state, err);
+	r = drbd_agent_monitor(&params.disk, ret_code, &state, err);
 	if (r < 0)
 		return r;
 	print_state(cli, &state);
@@ -253,7 +253,7 @@ static int verb_notify(const struct cli *cli, int *ret_code, struct ferry_error 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	return disk_notify(&params.disk, params.event, err);
+	return drbd_agent_notify(&params.disk, params.event, err);
 }
 
 static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -264,11 +264,11 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	return disk_validate(&params.disk, params.level, err);
+	return drbd_agent_validate(&params.disk, params.level, err);
 }
 
 /* Returns the minor of the volume with the owner record, or -errno. */
-static int get_owner_minor(const struct disk_opts *opts, struct ferry_error *err)
+static int get_owner_minor(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	struct drbd_conf conf;
 	int r = drbd_conf_load(opts->resource, opts->deadline, &conf, err);

@@ -12,7 +12,7 @@
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/convert/in_place.h"
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/fence/cib.h"
 #include "lib/node/agent.h"
 #include "lib/node/sharing.h"
@@ -622,7 +622,7 @@ static bool has_score(const struct adoption *adoption)
 
 	cluster_node_attribute(adoption->nodes->pdata[0], name, adoption->deadline, value,
 			       sizeof value, NULL);
-	return atoi(value) == DISK_SCORE_UPTODATE;
+	return atoi(value) == DRBD_AGENT_SCORE_UPTODATE;
 }
 
 /* The history is that of the old agents, which Pacemaker would stop. */

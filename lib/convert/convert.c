@@ -12,7 +12,7 @@
 #include "lib/convert/image.h"
 #include "lib/convert/ops.h"
 #include "lib/convert/relaunch.h"
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
@@ -272,7 +272,7 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 			     struct ferry_error *err)
 {
 	struct drbd_state state;
-	const struct disk_opts disk = { .resource = conv->resource,
+	const struct drbd_agent_opts disk = { .resource = conv->resource,
 					.no_peer_wait = true,
 					.deadline = opts->deadline };
 	int r = drbd_load_module(opts->deadline, err);
@@ -285,7 +285,7 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 		r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : 0;
 		return r < 0 ? r : convert_set_managed(conv, true, opts, err);
 	}
-	r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : disk_start(&disk, err);
+	r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : drbd_agent_start(&disk, err);
 	if (r < 0)
 		return r;
 	if (state.exists && state.role == DRBD_PRIMARY &&

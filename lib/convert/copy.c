@@ -11,7 +11,7 @@
 
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/image.h"
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/drbd/drbd.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/guest/guest.h"
@@ -467,7 +467,7 @@ static int disown_replica(struct conversion *conv, struct ferry_deadline deadlin
 int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts,
 			struct ferry_error *err)
 {
-	const struct disk_opts disk = { .resource = conv->resource,
+	const struct drbd_agent_opts disk = { .resource = conv->resource,
 					.deadline =
 						deadline_min(opts->deadline, ADOPT_TIMEOUT_MS) };
 	struct drbd_state state;
@@ -479,15 +479,15 @@ int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts
 	if (drbd_load_module(disk.deadline, err) < 0 ||
 	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0)
 		return -EIO;
-	r = state.role == DRBD_PRIMARY ? 0 : disk_start(&disk, err);
+	r = state.role == DRBD_PRIMARY ? 0 : drbd_agent_start(&disk, err);
 	if (r == 0 && state.role != DRBD_PRIMARY)
-		r = disk_promote(&disk, err);
+		r = drbd_agent_promote(&disk, err);
 	if (r == 0)
 		r = disown_replica(conv, disk.deadline, err);
 	if (r == 0)
 		return journal_write(conv, err);
 	if (state.role != DRBD_PRIMARY)
-		disk_demote(&disk, NULL);
+		drbd_agent_demote(&disk, NULL);
 	log_warning("%s: both its images and DRBD are kept. If DRBD has only failed, repair it, "
 		    "and repeat this. Otherwise stop the guest on the copy that you give up, and "
 		    "run ferry convert %s with --abort --discard to go on with DRBD, or with "

@@ -8,7 +8,7 @@
 
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/ops.h"
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
@@ -189,7 +189,7 @@ static int promote_new(const struct conversion *conv, bool is_primary,
 int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 		struct ferry_error *err)
 {
-	const struct disk_opts disk = { .resource = conv->resource,
+	const struct drbd_agent_opts disk = { .resource = conv->resource,
 					.deadline =
 						deadline_min(opts->deadline, ACTION_TIMEOUT_MS) };
 	struct drbd_state state;
@@ -197,10 +197,10 @@ int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 
 	if (drbd_load_module(disk.deadline, err) < 0 ||
 	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0 ||
-	    (state.role != DRBD_PRIMARY && disk_start(&disk, err) < 0))
+	    (state.role != DRBD_PRIMARY && drbd_agent_start(&disk, err) < 0))
 		return -EIO;
 	if (conv->instance[0]
-		    ? disk_promote(&disk, err) < 0
+		    ? drbd_agent_promote(&disk, err) < 0
 		    : promote_new(conv, state.role == DRBD_PRIMARY, opts, disk.deadline, err) < 0)
 		return -EIO;
 	if (!replica_is_gated(&conv->replica))

@@ -11,7 +11,7 @@
 
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/relaunch.h"
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/sections.h"
 #include "lib/gate/firmware.h"
@@ -536,7 +536,7 @@ static int run_configure(struct json_object *args, struct json_object *reply,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char resource[NAME_SIZE];
-	const struct disk_opts disk = { .resource = resource,
+	const struct drbd_agent_opts disk = { .resource = resource,
 					.no_peer_wait = true,
 					.deadline = deadline };
 	struct drbd_conf conf;
@@ -545,9 +545,9 @@ static int run_configure(struct json_object *args, struct json_object *reply,
 	if (json_read_string(args, "drbd", name_valid, resource, sizeof resource, err) < 0 ||
 	    drbd_files_read(resource, deadline, &conf, err) < 0 ||
 	    adapt_file(&conf, deadline, err) < 0 ||
-	    (!json_get_bool(args, "primary") && disk_demote(&disk, err) < 0))
+	    (!json_get_bool(args, "primary") && drbd_agent_demote(&disk, err) < 0))
 		return -EIO;
-	return disk_start(&disk, err);
+	return drbd_agent_start(&disk, err);
 }
 
 const struct node_op in_place_op_configure = { "in-place-configure", run_configure };
@@ -664,7 +664,7 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	if (await_redundancy(conf.resource, deadline, err) < 0 ||
-	    disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
+	    drbd_agent_promote(&(struct drbd_agent_opts){ .resource = conf.resource, .deadline = deadline },
 			 err) < 0 ||
 	    gate_open(&conf, deadline, err) < 0)
 		return -EIO;

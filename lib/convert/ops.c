@@ -18,7 +18,7 @@
 #include "lib/vm/agent/vm_xml.h"
 #include "lib/convert/lvm.h"
 #include "lib/convert/replica.h"
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/drbd/sections.h"
 #include "lib/gate/gate.h"
 #include "lib/util/io.h"
@@ -511,7 +511,7 @@ static int create(struct json_object *args, struct json_object *reply,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct replica replica;
-	const struct disk_opts disk = { .resource = replica.resource,
+	const struct drbd_agent_opts disk = { .resource = replica.resource,
 					.no_peer_wait = true,
 					.deadline = deadline };
 	g_autofree char *path = NULL;
@@ -522,7 +522,7 @@ static int create(struct json_object *args, struct json_object *reply,
 		return -EINVAL;
 	path = drbd_file(replica.resource);
 	r = create_replica(&replica, path, deadline, err);
-	return r < 0 ? r : disk_start(&disk, err);
+	return r < 0 ? r : drbd_agent_start(&disk, err);
 }
 
 const struct node_op convert_op_create = { "convert-create", create };
@@ -614,9 +614,9 @@ static bool defines_only(const char *path, const char *resource)
 	return found;
 }
 
-static int take_down(const struct disk_opts *disk, struct ferry_error *err)
+static int take_down(const struct drbd_agent_opts *disk, struct ferry_error *err)
 {
-	int r = disk_stop(disk, err);
+	int r = drbd_agent_stop(disk, err);
 
 	return r < 0 ? r : gate_forget_sizes(disk->resource, err);
 }
@@ -626,7 +626,7 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 {
 	const char *id = json_get_string(args, "id");
 	char resource[NAME_SIZE];
-	const struct disk_opts disk = { .resource = resource,
+	const struct drbd_agent_opts disk = { .resource = resource,
 					.deadline = deadline_min(deadline, DOWN_TIMEOUT_MS) };
 	g_autofree char *path = NULL;
 	int r = read_name(args, "resource", resource, err);

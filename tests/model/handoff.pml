@@ -27,7 +27,7 @@
 mtype = {
 	OFF, INCOMING, PAUSED, RUNNING, /* a domain */
 	RESERVED, HELD, RESUMED, /* its run metadata: lib/owner/run_metadata.h */
-	NONE, RELEASED, ACQUIRED, /* done ahead of Pacemaker: lib/disk/handoff_file.h */
+	NONE, RELEASED, ACQUIRED, /* done ahead of Pacemaker: lib/drbd_agent/handoff_file.h */
 	IDLE, PRECOPY, SWITCHOVER, /* libvirt's job */
 	RUN, SUCCESSOR, BOOT, REPLACE, REFUSE /* lib/owner/verdict.h */
 };
@@ -329,7 +329,7 @@ end:	do
 #define has_arrived (G.state == PAUSED && G.meta == HELD && G.migration == takeover[n])
 #define source_released (primary[n] || (connected && !primary[peer]))
 
-/* lib/disk/takeover_lock.h. An action that kills the takeover for its lock is one of the faults. */
+/* lib/drbd_agent/takeover_lock.h. An action that kills the takeover for its lock is one of the faults. */
 #ifdef NO_LOCK
 #define may_lock true
 #define locked_out false

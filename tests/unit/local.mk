@@ -78,13 +78,13 @@ tests_unit_gate_test_firmware_LDFLAGS = $(call wrap, \
 	statefile_write_len statefile_read_json statefile_write_json statefile_remove)
 
 UNIT_TESTS += \
-	tests/unit/disk/test_handoff_file \
-	tests/unit/disk/test_score \
-	tests/unit/disk/test_takeover_lock
-tests_unit_disk_test_handoff_file_LDFLAGS = $(call wrap, \
+	tests/unit/drbd_agent/test_handoff_file \
+	tests/unit/drbd_agent/test_score \
+	tests/unit/drbd_agent/test_takeover_lock
+tests_unit_drbd_agent_test_handoff_file_LDFLAGS = $(call wrap, \
 	io_read_file io_replace_file io_remove_file io_make_dirs now_ms \
 	cluster_is_idle)
-tests_unit_disk_test_takeover_lock_LDFLAGS = $(call wrap, \
+tests_unit_drbd_agent_test_takeover_lock_LDFLAGS = $(call wrap, \
 	statefile_read_json statefile_write_json statefile_remove statefile_lock \
 	clock_gettime deadline_sleep)
 

@@ -22,7 +22,7 @@
 #include "lib/convert/in_place.h"
 #include "lib/convert/ops.h"
 #include "lib/cross/cross_priv.h"
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/vm/guest/guest.h"
@@ -46,9 +46,9 @@
 	}
 
 SUCCEEDS(forget_replica, const struct conversion *conv, const struct convert_opts *opts)
-SUCCEEDS(disk_promote, const struct disk_opts *opts)
-SUCCEEDS(disk_start, const struct disk_opts *opts)
-SUCCEEDS(disk_stop, const struct disk_opts *opts)
+SUCCEEDS(drbd_agent_promote, const struct drbd_agent_opts *opts)
+SUCCEEDS(drbd_agent_start, const struct drbd_agent_opts *opts)
+SUCCEEDS(drbd_agent_stop, const struct drbd_agent_opts *opts)
 SUCCEEDS(drbd_load_module, struct ferry_deadline deadline)
 SUCCEEDS(drbd_wait, const char *resource, bool (*done)(const struct drbd_state *, void *),
 	 void *arg, struct ferry_deadline deadline, struct drbd_state *ret_state)

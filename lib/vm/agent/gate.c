@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/disk/disk.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
 #include "lib/vm/migration/recover.h"
@@ -122,7 +122,7 @@ static int recover_migration(const struct gate_opts *opts, struct ferry_error *e
 int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
-	const struct disk_opts disk = { .resource = opts->resource, .deadline = opts->deadline };
+	const struct drbd_agent_opts disk = { .resource = opts->resource, .deadline = opts->deadline };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_set gates = { .count = 0 };
 	bool open = false, leftover = false;
@@ -160,7 +160,7 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 	 * Pacemaker may have found the gate open after an early handoff, without knowing that the
 	 * disk was promoted for it. Then nothing else would demote the disk.
 	 */
-	if (disk_demote_unconfirmed(&disk, &cause) < 0)
+	if (drbd_agent_demote_unconfirmed(&disk, &cause) < 0)
 		log_warning("%s", cause.text);
 	return 0;
 }

@@ -7,8 +7,8 @@
 
 #include "lib/vm/agent/gate.h"
 #include "lib/cluster/cluster.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
 #include "lib/vm/guest/firmware.h"

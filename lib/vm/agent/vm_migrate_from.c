@@ -8,7 +8,7 @@
 #include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/agent/vm_scripts.h"
 #include "lib/cluster/history.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/vm/guest/activate.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/storage/storage.h"

@@ -11,7 +11,7 @@
 #include "lib/vm/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/gate/firmware.h"
 #include "lib/vm/guest/activate.h"
 #include "lib/vm/guest/resume_policy_file.h"

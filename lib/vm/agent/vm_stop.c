@@ -18,7 +18,7 @@
 #include "lib/catalog/command.h"
 #include "lib/checkpoint/store.h"
 #include "lib/cluster/history.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/vm/guest/qemu_ga.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/owner/disk.h"

@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <glib.h>
 
-#include "lib/disk/disk.h"
-#include "lib/disk/handoff_file.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/file.h"
 #include "lib/gate/gate.h"
@@ -86,7 +86,7 @@ bool handoff_was_acquired(const struct vm_opts *opts)
 int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, RELEASE_TIMEOUT_MS);
-	const struct disk_opts disk = { .resource = opts->gate, .deadline = opts->deadline };
+	const struct drbd_agent_opts disk = { .resource = opts->gate, .deadline = opts->deadline };
 	const struct gate_opts gate = make_gate_opts(opts, opts->domain, opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = 0;
@@ -98,7 +98,7 @@ int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
 		handoff_file_end(HANDOFF_GATE, opts->gate);
 	}
 	/* If DRBD is busy although the gate is closed, some program is briefly probing it. */
-	while ((r = disk_demote_unconfirmed(&disk, &cause)) == -EBUSY &&
+	while ((r = drbd_agent_demote_unconfirmed(&disk, &cause)) == -EBUSY &&
 	       gate_resource_state(opts->gate) != GATE_OPEN) {
 		if (deadline_passed(deadline)) {
 			log_warning("%s", cause.text);

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/disk/disk.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/vm/guest/activate.h"
 #include "lib/vm/guest/resume_policy_file.h"
@@ -59,7 +59,7 @@ static int resume_guest(const struct gate_opts *opts, int owner_minor, struct fe
 static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 			 struct ferry_error *err)
 {
-	const struct disk_opts disk = { .resource = opts->resource,
+	const struct drbd_agent_opts disk = { .resource = opts->resource,
 					.has_clone = true,
 					.deadline = opts->deadline };
 	int r;
@@ -68,7 +68,7 @@ static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 	if ((state->role != DRBD_SECONDARY && state->nvolumes == 1) ||
 	    handoff_file_read(HANDOFF_DISK, opts->resource, NULL) != HANDOFF_RELEASED)
 		return 0;
-	r = disk_promote(&disk, err);
+	r = drbd_agent_promote(&disk, err);
 	return r < 0 ? r : drbd_get_state(opts->resource, opts->deadline, state, err);
 }
 

@@ -7,9 +7,9 @@
 
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/quorum.h"
-#include "lib/disk/disk.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/ban.h"
 #include "lib/fence/decision.h"
@@ -61,7 +61,7 @@ static enum instance get_instance(struct takeover *takeover)
 static bool source_has_released(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
-	return disk_peer_released(state);
+	return drbd_agent_peer_released(state);
 }
 
 /*
@@ -112,7 +112,7 @@ static int await_release(struct takeover *takeover, struct ferry_error *err)
 
 static int promote(struct takeover *takeover, struct ferry_error *err)
 {
-	const struct disk_opts disk = { .resource = takeover->opts.gate,
+	const struct drbd_agent_opts disk = { .resource = takeover->opts.gate,
 					.deadline = takeover->opts.deadline };
 	struct drbd_state state;
 	bool quorate = false;
@@ -122,7 +122,7 @@ static int promote(struct takeover *takeover, struct ferry_error *err)
 		return r;
 	if (!quorate)
 		return error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "this partition has no quorum");
-	r = disk_promote_early(&disk, takeover->watch, &state, err);
+	r = drbd_agent_promote_early(&disk, takeover->watch, &state, err);
 	if (r < 0)
 		return r;
 	vm_ctx_set_drbd(&takeover->vm, &state);

@@ -8,8 +8,8 @@
 #include <cmocka.h>
 
 #include "lib/vm/agent/vm.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/vm/guest/activate.h"
 #include "lib/vm/migration/recover.h"

@@ -16,7 +16,7 @@
 #include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_checkpoint.h"
 #include "lib/cluster/history.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"

@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/gate/device.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/worker.h"

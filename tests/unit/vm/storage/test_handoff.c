@@ -10,9 +10,9 @@
 #include <cmocka.h>
 
 #include "lib/vm/agent/gate.h"
-#include "lib/disk/disk.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
 #include "lib/util/ocf.h"
@@ -254,14 +254,14 @@ static void become_secondary(void)
 
 static int disk_monitor_code(bool probe)
 {
-	const struct disk_opts o = { .resource = "r0",
+	const struct drbd_agent_opts o = { .resource = "r0",
 				     .probe = probe,
 				     .deadline = deadline_in(1000) };
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct drbd_state s;
 	int code = -1;
 
-	assert_int_equal(disk_monitor(&o, &code, &s, &err), 0);
+	assert_int_equal(drbd_agent_monitor(&o, &code, &s, &err), 0);
 	return code;
 }
 
@@ -347,16 +347,16 @@ static void test_probe_deletes_record(void **state)
 
 static void test_a_stop_closes_an_unconfirmed_gate(void **state)
 {
-	const struct disk_opts o = { .resource = "r0", .deadline = deadline_in(60000) };
+	const struct drbd_agent_opts o = { .resource = "r0", .deadline = deadline_in(60000) };
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	(void)state;
 	acquire_disk();
-	assert_int_equal(disk_stop(&o, &err), 0);
+	assert_int_equal(drbd_agent_stop(&o, &err), 0);
 	assert_true(node.down);
 	/* A disk that Pacemaker promoted cannot be stopped under an open gate. */
 	become_primary();
-	assert_int_equal(disk_stop(&o, &err), -EBUSY);
+	assert_int_equal(drbd_agent_stop(&o, &err), -EBUSY);
 	assert_false(node.down);
 }
 
@@ -382,18 +382,18 @@ static void test_gate_probed_open(void **state)
 /* A reversed migration: Pacemaker promotes just before the takeover does, or a stop demotes. */
 static void test_pacemaker_comes_first(void **state)
 {
-	const struct disk_opts o = { .resource = "r0", .deadline = deadline_in(1000) };
+	const struct drbd_agent_opts o = { .resource = "r0", .deadline = deadline_in(1000) };
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct drbd_state s;
 
 	(void)state;
 	become_secondary();
 	interleaved = become_primary;
-	assert_int_equal(disk_promote_early(&o, NULL, &s, &err), 0);
+	assert_int_equal(drbd_agent_promote_early(&o, NULL, &s, &err), 0);
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
 	acquire_disk();
 	interleaved = become_primary;
-	assert_int_equal(disk_demote_unconfirmed(&o, &err), 0);
+	assert_int_equal(drbd_agent_demote_unconfirmed(&o, &err), 0);
 	assert_int_equal(node.role, DRBD_PRIMARY);
 }
 

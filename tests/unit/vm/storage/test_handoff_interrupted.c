@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-#include "lib/disk/disk.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/gate.h"
 #include "lib/vm/storage/gate_handoff.h"
@@ -156,13 +156,13 @@ static void given_disk(enum drbd_role role, unsigned int volumes)
 /* DRBD 8.4 reports Primary if any volume is. */
 static void test_a_promotion_of_some_volumes(void **state)
 {
-	const struct disk_opts opts = { .resource = "r0", .deadline = deadline_in(1000) };
+	const struct drbd_agent_opts opts = { .resource = "r0", .deadline = deadline_in(1000) };
 
 	given_disk(DRBD_PRIMARY, 2);
-	assert_int_equal(disk_promote(&opts, NULL), 0);
+	assert_int_equal(drbd_agent_promote(&opts, NULL), 0);
 	assert_int_equal(promotions, 1);
 	given_disk(DRBD_PRIMARY, 1);
-	assert_int_equal(disk_promote(&opts, NULL), 0);
+	assert_int_equal(drbd_agent_promote(&opts, NULL), 0);
 	assert_int_equal(promotions, 0);
 }
 
@@ -199,12 +199,12 @@ static void test_returning_guest(void **state)
 static void test_promotion_needs_data(void **state)
 {
 	static const int disks[] = { DRBD_DISKLESS, DRBD_INCONSISTENT, DRBD_OUTDATED };
-	const struct disk_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
+	const struct drbd_agent_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
 
 	for (size_t i = 0; i < G_N_ELEMENTS(disks); i++) {
 		given_disk(DRBD_SECONDARY, 2);
 		drbd.volumes[1].disk = disks[i];
-		assert_true(disk_promote(&opts, NULL) < 0);
+		assert_true(drbd_agent_promote(&opts, NULL) < 0);
 		assert_int_equal(promotions, 0);
 	}
 
@@ -212,25 +212,25 @@ static void test_promotion_needs_data(void **state)
 	given_disk(DRBD_SECONDARY, 1);
 	drbd.volumes[0].disk = DRBD_CONSISTENT;
 	drbd.peers[0].connected = false;
-	assert_int_equal(disk_promote(&opts, NULL), -EIO);
+	assert_int_equal(drbd_agent_promote(&opts, NULL), -EIO);
 	assert_int_equal(drbd.role, DRBD_SECONDARY);
 }
 
 /* With allow-two-primaries left on, the kernel would agree. */
 static void test_no_promotion_beside_a_primary(void **state)
 {
-	const struct disk_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
+	const struct drbd_agent_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
 
 	given_disk(DRBD_SECONDARY, 1);
 	drbd.peers[0].role = DRBD_PRIMARY;
 	peer_stays_primary = true;
-	assert_int_equal(disk_promote(&opts, NULL), -EBUSY);
+	assert_int_equal(drbd_agent_promote(&opts, NULL), -EBUSY);
 	assert_int_equal(promotions, 0);
 }
 
 static void test_early_promotion_needs_release(void **state)
 {
-	const struct disk_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
+	const struct drbd_agent_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
 	struct drbd_state before;
 
 	given_disk(DRBD_SECONDARY, 1);
@@ -238,13 +238,13 @@ static void test_early_promotion_needs_release(void **state)
 	drbd.peers[0].volumes[0] =
 		(struct drbd_peer_volume){ .disk = DRBD_UPTODATE, .replication = "Established" };
 	drbd.peers[0].role = DRBD_PRIMARY;
-	assert_int_equal(disk_promote_early(&opts, NULL, &before, NULL), -EBUSY);
+	assert_int_equal(drbd_agent_promote_early(&opts, NULL, &before, NULL), -EBUSY);
 	drbd.peers[0].role = DRBD_SECONDARY;
 	drbd.peers[0].connected = false;
-	assert_int_equal(disk_promote_early(&opts, NULL, &before, NULL), -EBUSY);
+	assert_int_equal(drbd_agent_promote_early(&opts, NULL, &before, NULL), -EBUSY);
 	assert_int_equal(promotions, 0);
 	drbd.peers[0].connected = true;
-	assert_int_equal(disk_promote_early(&opts, NULL, &before, NULL), 0);
+	assert_int_equal(drbd_agent_promote_early(&opts, NULL, &before, NULL), 0);
 	assert_int_equal(promotions, 1);
 }
 

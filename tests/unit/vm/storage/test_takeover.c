@@ -9,8 +9,8 @@
 
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/quorum.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 
 static struct drbd_state with_disks(enum drbd_disk a, enum drbd_disk b, bool connected)
 {
@@ -35,9 +35,9 @@ static void test_every_pair_of_disks(void **state)
 					with_disks((enum drbd_disk)a, (enum drbd_disk)b, connected);
 				const int worse = a < b ? a : b;
 
-				assert_int_equal(disk_score(&drbd),
-						 worse == DRBD_UPTODATE ? DISK_SCORE_UPTODATE : -1);
-				assert_int_equal(disk_awaits_peer(&drbd),
+				assert_int_equal(drbd_agent_score(&drbd),
+						 worse == DRBD_UPTODATE ? DRBD_AGENT_SCORE_UPTODATE : -1);
+				assert_int_equal(drbd_agent_awaits_peer(&drbd),
 						 worse == DRBD_CONSISTENT && !connected);
 			}
 }
@@ -49,9 +49,9 @@ static void test_role_is_ignored(void **state)
 
 	(void)state;
 	drbd.role = DRBD_PRIMARY;
-	assert_int_equal(disk_score(&drbd), DISK_SCORE_UPTODATE);
+	assert_int_equal(drbd_agent_score(&drbd), DRBD_AGENT_SCORE_UPTODATE);
 	drbd.peers[0].connected = false;
-	assert_int_equal(disk_score(&drbd), DISK_SCORE_UPTODATE);
+	assert_int_equal(drbd_agent_score(&drbd), DRBD_AGENT_SCORE_UPTODATE);
 }
 
 static void test_down_or_empty(void **state)
@@ -60,12 +60,12 @@ static void test_down_or_empty(void **state)
 
 	(void)state;
 	drbd.exists = false;
-	assert_int_equal(disk_score(&drbd), -1);
+	assert_int_equal(drbd_agent_score(&drbd), -1);
 	drbd.exists = true;
 	drbd.nvolumes = 0;
-	assert_int_equal(disk_score(&drbd), -1);
+	assert_int_equal(drbd_agent_score(&drbd), -1);
 	drbd.npeers = 0;
-	assert_int_equal(disk_score(&drbd), -1);
+	assert_int_equal(drbd_agent_score(&drbd), -1);
 }
 
 static void test_survivors_wait_for_each_other(void **state)
@@ -73,14 +73,14 @@ static void test_survivors_wait_for_each_other(void **state)
 	struct drbd_state drbd = with_disks(DRBD_CONSISTENT, DRBD_CONSISTENT, true);
 
 	(void)state;
-	assert_false(disk_is_catching_up(&drbd));
+	assert_false(drbd_agent_is_catching_up(&drbd));
 	drbd.npeers = 2;
-	assert_true(disk_is_catching_up(&drbd));
+	assert_true(drbd_agent_is_catching_up(&drbd));
 	drbd.peers[0].connected = false;
-	assert_false(disk_is_catching_up(&drbd));
+	assert_false(drbd_agent_is_catching_up(&drbd));
 	drbd = with_disks(DRBD_UPTODATE, DRBD_UPTODATE, true);
 	drbd.npeers = 2;
-	assert_false(disk_is_catching_up(&drbd));
+	assert_false(drbd_agent_is_catching_up(&drbd));
 }
 
 int main(void)
@@ -92,5 +92,5 @@ int main(void)
 		cmocka_unit_test(test_survivors_wait_for_each_other),
 	};
 
-	return cmocka_run_group_tests_name("disk_score", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("drbd_agent_score", tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/disk/disk_priv.h"
+#include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
 #include "lib/util/cleanup.h"
@@ -18,12 +18,12 @@
 
 static const struct statefile follower_lock = { STATEFILE_LOCK, ".resync", name_valid };
 
-int disk_score(const struct drbd_state *state)
+int drbd_agent_score(const struct drbd_state *state)
 {
-	return state->exists && drbd_all_uptodate(state) ? DISK_SCORE_UPTODATE : DISK_SCORE_NONE;
+	return state->exists && drbd_all_uptodate(state) ? DRBD_AGENT_SCORE_UPTODATE : DRBD_AGENT_SCORE_NONE;
 }
 
-bool disk_awaits_peer(const struct drbd_state *state)
+bool drbd_agent_awaits_peer(const struct drbd_state *state)
 {
 	bool consistent = state->exists && state->nvolumes > 0 && !drbd_all_uptodate(state);
 
@@ -37,7 +37,7 @@ bool disk_awaits_peer(const struct drbd_state *state)
 	return consistent;
 }
 
-bool disk_is_catching_up(const struct drbd_state *state)
+bool drbd_agent_is_catching_up(const struct drbd_state *state)
 {
 	bool consistent = false;
 
@@ -45,10 +45,10 @@ bool disk_is_catching_up(const struct drbd_state *state)
 		consistent |= state->volumes[i].disk == DRBD_CONSISTENT;
 	if (state->npeers > 1 && consistent && drbd_any_peer_connected(state))
 		return true;
-	return disk_score(state) < 0 && !disk_awaits_peer(state) && drbd_is_sync_target(state);
+	return drbd_agent_score(state) < 0 && !drbd_agent_awaits_peer(state) && drbd_is_sync_target(state);
 }
 
-void disk_set_score(const struct disk_opts *opts, int score)
+void drbd_agent_set_score(const struct drbd_agent_opts *opts, int score)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
@@ -58,7 +58,7 @@ void disk_set_score(const struct disk_opts *opts, int score)
 		log_warning("%s", cause.text);
 }
 
-unsigned int disk_count_members(const struct disk_opts *opts, const struct drbd_conf *conf)
+unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts, const struct drbd_conf *conf)
 {
 	struct cluster_membership membership;
 	unsigned int members = 0;
@@ -71,26 +71,26 @@ unsigned int disk_count_members(const struct disk_opts *opts, const struct drbd_
 	return members;
 }
 
-int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state)
+int drbd_agent_base_score(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
-	if (opts->instance && disk_awaits_peer(state))
+	if (opts->instance && drbd_agent_awaits_peer(state))
 		log_warning("%s: not promotable: the disk is only Consistent, and a peer may have "
 			    "newer data; start the peer's disk, or see ferry-drbd(8), "
 			    "A NODE THAT COMES UP ALONE",
 			    opts->resource);
-	return disk_score(state);
+	return drbd_agent_score(state);
 }
 
-void disk_update_score(const struct disk_opts *opts, const struct drbd_state *state,
+void drbd_agent_update_score(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 		       const char *notification)
 {
 	const bool peer_stopped = strcmp(notification, "post-stop") == 0;
-	int score = disk_base_score(opts, state);
+	int score = drbd_agent_base_score(opts, state);
 
 	if (opts->during_migration)
-		disk_set_score(opts, dual_score(state, score, false, false, peer_stopped));
+		drbd_agent_set_score(opts, dual_score(state, score, false, false, peer_stopped));
 	else
-		disk_set_score(opts, score);
+		drbd_agent_set_score(opts, score);
 }
 
 static bool is_uptodate_or_down(const struct drbd_state *state, void *arg)
@@ -101,7 +101,7 @@ static bool is_uptodate_or_down(const struct drbd_state *state, void *arg)
 
 static int follower_main(void *arg, struct detached *self, struct ferry_error *err)
 {
-	struct disk_opts *opts = arg;
+	struct drbd_agent_opts *opts = arg;
 	ferry_autoclose int lock = -1;
 	struct drbd_state state;
 	int r = opts->daemonize(err);
@@ -119,20 +119,20 @@ static int follower_main(void *arg, struct detached *self, struct ferry_error *e
 		return r;
 
 	opts->deadline = deadline_in(UPDATE_TIMEOUT_MS);
-	disk_update_score(opts, &state, "");
-	disk_report_redundancy(opts, &state);
+	drbd_agent_update_score(opts, &state, "");
+	drbd_agent_report_redundancy(opts, &state);
 	/* A stop may have deleted the score just before it was set. */
 	if (drbd_get_state(opts->resource, opts->deadline, &state, NULL) == 0 && !state.exists) {
 		cluster_invalidate_promotion(opts->instance);
-		disk_set_score(opts, DISK_SCORE_NONE);
+		drbd_agent_set_score(opts, DRBD_AGENT_SCORE_NONE);
 	}
 	return 0;
 }
 
-void disk_follow_resync(const struct disk_opts *opts, const struct drbd_state *state)
+void drbd_agent_follow_resync(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct disk_opts copy = *opts;
+	struct drbd_agent_opts copy = *opts;
 
 	if (opts->instance && opts->daemonize && !is_uptodate_or_down(state, NULL) &&
 	    detach_run(follower_main, &copy, &cause) < 0)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The lock between the takeover and Pacemaker's actions. */
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/takeover_lock.h"
 
 #include <errno.h>
 #include <signal.h>

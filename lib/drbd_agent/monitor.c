@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/disk/disk_priv.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/actions_priv.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/generation.h"
@@ -22,7 +22,7 @@
 #define ATTRIBUTE_TIMEOUT_MS 5000
 #define REFRESH_TIMEOUT_MS 8000
 
-int disk_check_attached(const struct drbd_state *state, struct ferry_error *err)
+int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error *err)
 {
 	if (drbd_is_tiebreaker(state))
 		return 0;
@@ -58,7 +58,7 @@ static char *format_generation(const struct drbd_state *state, const char *histo
 }
 
 /* For the fence-peer handler of another replica: see "A failed disk" in doc/design/fencing.md. */
-static void report_generation(const struct disk_opts *opts, const struct drbd_state *state)
+static void report_generation(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS);
 	const struct drbd_peer *rival = state ? fence_find_rival(state) : NULL;
@@ -78,7 +78,7 @@ static void report_generation(const struct disk_opts *opts, const struct drbd_st
  * lost peer was the DC, the new DC does not find that monitor in the history, and waits for its
  * cancellation to time out before it fences.
  */
-void disk_report_redundancy(const struct disk_opts *opts, const struct drbd_state *state)
+void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
 	const char *value = state ? drbd_degradation(state) : NULL;
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -103,7 +103,7 @@ void disk_report_redundancy(const struct disk_opts *opts, const struct drbd_stat
 }
 
 /* Unused device-mapper devices get removed, by blkdeactivate(8) or "dmsetup remove_all". */
-static int create_missing_gates(const struct disk_opts *opts, const struct drbd_state *state,
+static int create_missing_gates(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 				struct ferry_error *err)
 {
 	struct gate_device gates[DRBD_MAX_VOLUMES];
@@ -114,8 +114,8 @@ static int create_missing_gates(const struct disk_opts *opts, const struct drbd_
 	/* A resource that was brought up by hand has not passed the checks of a start. */
 	if (opts->probe)
 		r = drbd_snapshot_read(opts->resource, &conf) == 0
-			    ? disk_check_host(opts, &conf, err)
-			    : disk_validate(opts, 10, err);
+			    ? drbd_agent_check_host(opts, &conf, err)
+			    : drbd_agent_validate(opts, 10, err);
 	if (r < 0)
 		return r;
 	drbd_conf_from_state(state, &conf);
@@ -131,7 +131,7 @@ static int create_missing_gates(const struct disk_opts *opts, const struct drbd_
 	return 0;
 }
 
-static int check_health(const struct disk_opts *opts, const struct drbd_state *state,
+static int check_health(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 			struct ferry_error *err)
 {
 	struct gate_device gates[DRBD_MAX_VOLUMES];
@@ -139,7 +139,7 @@ static int check_health(const struct disk_opts *opts, const struct drbd_state *s
 	unsigned int count = 0;
 	int r;
 
-	r = disk_check_attached(state, err);
+	r = drbd_agent_check_attached(state, err);
 	if (r < 0 || drbd_is_tiebreaker(state))
 		return r;
 	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, err);
@@ -163,7 +163,7 @@ static int check_health(const struct disk_opts *opts, const struct drbd_state *s
 }
 
 /* Errors are only logged: they must not fail a running resource. */
-static void refresh_config_and_connection(const struct disk_opts *opts,
+static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 					  const struct drbd_state *state)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, REFRESH_TIMEOUT_MS);
@@ -184,7 +184,7 @@ static void refresh_config_and_connection(const struct disk_opts *opts,
 }
 
 /* Pacemaker may have found it running, or somebody may have adjusted it to an unsafe file. */
-static void restore_safety(const struct disk_opts *opts)
+static void restore_safety(const struct drbd_agent_opts *opts)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, REFRESH_TIMEOUT_MS);
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -198,7 +198,7 @@ struct handoff_record {
 	bool fresh;
 };
 
-static struct handoff_record read_handoff(const struct disk_opts *opts)
+static struct handoff_record read_handoff(const struct drbd_agent_opts *opts)
 {
 	struct handoff_record record;
 
@@ -211,7 +211,7 @@ static struct handoff_record read_handoff(const struct disk_opts *opts)
  * expects (handoff_file.h). BEFORE is the record as read before STATE. It applies if the record has
  * been deleted since, because STATE may predate the deletion.
  */
-static bool report_as_primary(const struct disk_opts *opts, const struct drbd_state *state,
+static bool report_as_primary(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 			      const struct handoff_record *before, bool *ret_overdue)
 {
 	struct handoff_record record = read_handoff(opts);
@@ -231,7 +231,7 @@ static bool report_as_primary(const struct disk_opts *opts, const struct drbd_st
 }
 
 /* DRBD never retries a fencing handler, so make up for a failed or missed call. */
-static void reconcile_fencing(const struct disk_opts *opts, const struct drbd_state *state)
+static void reconcile_fencing(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry-fence";
 	const char *const argv[] = { program, "reconcile", "--drbd-resource", opts->resource,
@@ -243,7 +243,7 @@ static void reconcile_fencing(const struct disk_opts *opts, const struct drbd_st
 		log_warning("%s", cause.text);
 }
 
-int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state *ret_state,
+int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code, struct drbd_state *ret_state,
 		 struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
@@ -258,7 +258,7 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	if (!ret_state->exists) {
 		/* It will start as Secondary, which is what Pacemaker expects. */
 		handoff_file_end(HANDOFF_DISK, opts->resource);
-		disk_report_redundancy(opts, NULL);
+		drbd_agent_report_redundancy(opts, NULL);
 		*ret_code = OCF_NOT_RUNNING;
 		return 0;
 	}
@@ -275,8 +275,8 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	if (r < 0) {
 		/* Pacemaker chooses the next Primary as soon as it hears of this failure. */
 		if (opts->instance)
-			disk_confirm_ban(opts, ret_state);
-		disk_set_score(opts, DISK_SCORE_NONE);
+			drbd_agent_confirm_ban(opts, ret_state);
+		drbd_agent_set_score(opts, DRBD_AGENT_SCORE_NONE);
 		if (primary && err)
 			err->code = OCF_FAILED_PROMOTED;
 		return r;
@@ -284,12 +284,12 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 
 	if (opts->during_migration)
 		lingering =
-			disk_dual_monitor(opts, ret_state, disk_base_score(opts, ret_state), err);
+			drbd_agent_dual_monitor(opts, ret_state, drbd_agent_base_score(opts, ret_state), err);
 	else
-		disk_update_score(opts, ret_state, "");
-	disk_report_redundancy(opts, ret_state);
+		drbd_agent_update_score(opts, ret_state, "");
+	drbd_agent_report_redundancy(opts, ret_state);
 	if (!opts->probe) /* which holds a lock, and is followed by a monitor */
-		disk_follow_resync(opts, ret_state);
+		drbd_agent_follow_resync(opts, ret_state);
 	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY &&
 	    !drbd_is_tiebreaker(ret_state)) {
 		drbd_conf_from_state(ret_state, &conf);
@@ -310,7 +310,7 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	return 0;
 }
 
-int disk_notify(const struct disk_opts *opts, const char *notification, struct ferry_error *err)
+int drbd_agent_notify(const struct drbd_agent_opts *opts, const char *notification, struct ferry_error *err)
 {
 	struct drbd_state state;
 	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
@@ -319,7 +319,7 @@ int disk_notify(const struct disk_opts *opts, const char *notification, struct f
 		return r;
 	log_debug("%s: %s", opts->resource, notification);
 	if (opts->during_migration)
-		r = disk_dual_notify(opts, notification, &state, err);
-	disk_update_score(opts, &state, notification);
+		r = drbd_agent_dual_notify(opts, notification, &state, err);
+	drbd_agent_update_score(opts, &state, notification);
 	return r;
 }

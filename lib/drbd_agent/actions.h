@@ -8,7 +8,7 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
-struct disk_opts {
+struct drbd_agent_opts {
 	const char *resource;
 	const char *instance; /* Pacemaker's resource ID; NULL outside the cluster */
 	bool has_clone; /* promote: Pacemaker manages it, although INSTANCE is NULL */
@@ -24,36 +24,36 @@ struct disk_opts {
  * Bring the resource up, create closed gates, wait briefly for the peers and for a resync, and set
  * the promotion score.
  */
-int disk_start(const struct disk_opts *opts, struct ferry_error *err);
+int drbd_agent_start(const struct drbd_agent_opts *opts, struct ferry_error *err);
 
 /*
  * Remove the gates, take the resource down, and delete the score. Fails if an open gate is in use.
  * One that a takeover has opened ahead of Pacemaker is closed first, and its guest held. A closed
  * gate that is in use by a held guest remains.
  */
-int disk_stop(const struct disk_opts *opts, struct ferry_error *err);
+int drbd_agent_stop(const struct drbd_agent_opts *opts, struct ferry_error *err);
 
 /*
  * Promote, never by force. Waits up to 30 s for an incoming resync, and refuses an Inconsistent or
  * Outdated disk. Demotes again and fails unless every local disk ends up UpToDate.
  */
-int disk_promote(const struct disk_opts *opts, struct ferry_error *err);
+int drbd_agent_promote(const struct drbd_agent_opts *opts, struct ferry_error *err);
 
 /* Whether the peer is connected, Secondary and UpToDate; or this node is Primary already. */
-bool disk_peer_released(const struct drbd_state *state);
+bool drbd_agent_peer_released(const struct drbd_state *state);
 
 /*
  * Promote for the takeover, which holds its lock, and record that (handoff_file.h). -EBUSY unless
- * disk_peer_released(). WATCH follows the resource; *RET_STATE is the state before the promotion.
+ * drbd_agent_peer_released(). WATCH follows the resource; *RET_STATE is the state before the promotion.
  */
-int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
+int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 		       struct drbd_state *ret_state, struct ferry_error *err);
 
 /* Fails with -EBUSY if a gate is open. */
-int disk_demote(const struct disk_opts *opts, struct ferry_error *err);
+int drbd_agent_demote(const struct drbd_agent_opts *opts, struct ferry_error *err);
 
 /* Undo an early promotion that Pacemaker has not confirmed, and so would never undo itself. */
-int disk_demote_unconfirmed(const struct disk_opts *opts, struct ferry_error *err);
+int drbd_agent_demote_unconfirmed(const struct drbd_agent_opts *opts, struct ferry_error *err);
 
 /*
  * Set *RET_CODE to OCF_SUCCESS, OCF_RUNNING_PROMOTED or OCF_NOT_RUNNING, regardless of the peer.
@@ -63,32 +63,32 @@ int disk_demote_unconfirmed(const struct disk_opts *opts, struct ferry_error *er
  *
  * Also creates missing gates, and updates the promotion score and the redundancy attribute.
  */
-int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state *ret_state,
+int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code, struct drbd_state *ret_state,
 		 struct ferry_error *err);
 
 /* LEVEL is OCF_CHECK_LEVEL. DRBD's configuration and the host are checked from 10 on. */
-int disk_validate(const struct disk_opts *opts, int level, struct ferry_error *err);
+int drbd_agent_validate(const struct drbd_agent_opts *opts, int level, struct ferry_error *err);
 
 /* Handle a NOTIFICATION such as "post-promote": update the score and allow-two-primaries. */
-int disk_notify(const struct disk_opts *opts, const char *notification, struct ferry_error *err);
+int drbd_agent_notify(const struct drbd_agent_opts *opts, const char *notification, struct ferry_error *err);
 
 /*
  * Every local disk is UpToDate. The role must not matter, or clearing the constraint of "crm
  * resource move" would pull the guest back. The guest's stickiness in
  * doc/examples/single-primary.crm must exceed this value.
  */
-#define DISK_SCORE_UPTODATE 10000
+#define DRBD_AGENT_SCORE_UPTODATE 10000
 
-#define DISK_SCORE_NONE (-1)
+#define DRBD_AGENT_SCORE_NONE (-1)
 
 /* The promotion score by disk states alone. */
-int disk_score(const struct drbd_state *state);
+int drbd_agent_score(const struct drbd_state *state);
 
 /* Whether a disk is only Consistent, and no connected peer can tell if it is current. */
-bool disk_awaits_peer(const struct drbd_state *state);
+bool drbd_agent_awaits_peer(const struct drbd_state *state);
 
 /*
  * Whether DRBD is expected to make the disk UpToDate by itself: by a resync, or because the
  * survivors of a lost Primary are Consistent only until all of them have noticed the loss.
  */
-bool disk_is_catching_up(const struct drbd_state *state);
+bool drbd_agent_is_catching_up(const struct drbd_state *state);

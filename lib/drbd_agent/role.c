@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <glib.h>
 
-#include "lib/disk/disk_priv.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/actions_priv.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
 #include "lib/drbd/find.h"
@@ -29,7 +29,7 @@
 #define RESERVE_SHARE 2
 #define RESERVE_MAX_MS 15000
 
-static int not_up_error(const struct disk_opts *opts, struct ferry_error *err)
+static int not_up_error(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	return error_set(err, OCF_NOT_RUNNING, ENOENT, "DRBD resource '%s' is not up on this node",
 			 opts->resource);
@@ -44,7 +44,7 @@ static bool is_promoted(const struct drbd_state *state, void *arg)
 static bool resync_done(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
-	return !state->exists || !disk_is_catching_up(state);
+	return !state->exists || !drbd_agent_is_catching_up(state);
 }
 
 static bool is_uptodate(const struct drbd_state *state, void *arg)
@@ -58,7 +58,7 @@ static bool is_uptodate(const struct drbd_state *state, void *arg)
  * resyncs its last writes to this disk. Refusing the promotion meanwhile would count as a failure,
  * and ban this disk until an administrator cleans up.
  */
-static void wait_for_resync(const struct disk_opts *opts, struct drbd_watch *watch,
+static void wait_for_resync(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 			    struct drbd_state *state)
 {
 	const struct drbd_peer *stalled;
@@ -69,7 +69,7 @@ static void wait_for_resync(const struct disk_opts *opts, struct drbd_watch *wat
 	drbd_watch_until(watch, resync_done, NULL, deadline_min(opts->deadline, RESYNC_TIMEOUT_MS),
 			 state, NULL);
 	stalled = drbd_find_outdated_peer(state);
-	if (stalled && disk_awaits_peer(state))
+	if (stalled && drbd_agent_awaits_peer(state))
 		drbd_restart_connection(opts->resource, stalled, opts->deadline, NULL);
 	/* Whichever side has ended that connection, the disk follows a moment later. */
 	if (state->npeers > 1)
@@ -87,7 +87,7 @@ static bool no_peer_is_primary(const struct drbd_state *state, void *arg)
  * A reversed migration may have left the peer Primary after an early handoff. The peer demotes
  * itself once the guest has left it.
  */
-static void wait_for_peer_demotion(const struct disk_opts *opts, struct drbd_watch *watch,
+static void wait_for_peer_demotion(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 				   struct drbd_state *state)
 {
 	if (opts->during_migration || no_peer_is_primary(state, NULL))
@@ -98,7 +98,7 @@ static void wait_for_peer_demotion(const struct disk_opts *opts, struct drbd_wat
 			 NULL);
 }
 
-static int promote(const struct disk_opts *opts, struct drbd_watch *watch, struct ferry_error *err)
+static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch, struct ferry_error *err)
 {
 	struct drbd_state state;
 	char text[200];
@@ -125,7 +125,7 @@ static int promote(const struct disk_opts *opts, struct drbd_watch *watch, struc
 				 opts->resource);
 	wait_for_resync(opts, watch, &state);
 	/* DRBD 9 may be about to make a Consistent disk UpToDate. If not, the handler refuses. */
-	if (disk_score(&state) < 0 && !disk_awaits_peer(&state)) {
+	if (drbd_agent_score(&state) < 0 && !drbd_agent_awaits_peer(&state)) {
 		drbd_redundancy_text(&state, text, sizeof text);
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: cannot promote: disk is not up to date (%s); "
@@ -151,14 +151,14 @@ static int promote(const struct disk_opts *opts, struct drbd_watch *watch, struc
 	return r;
 }
 
-bool disk_peer_released(const struct drbd_state *state)
+bool drbd_agent_peer_released(const struct drbd_state *state)
 {
 	return state->exists && (state->role == DRBD_PRIMARY ||
 				 (drbd_fully_redundant(state) && !drbd_any_peer_primary(state)));
 }
 
 /* Callers continue without the lock if this fails. */
-static int lock_role(const struct disk_opts *opts)
+static int lock_role(const struct drbd_agent_opts *opts)
 {
 	return handoff_file_lock(opts->resource,
 				 deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS));
@@ -168,7 +168,7 @@ static int lock_role(const struct disk_opts *opts)
  * DRBD calls no handler for a peer that it knows as Outdated, although a third node may have
  * synchronized and readmitted that since. So a new Primary does its work before the gate opens.
  */
-static int exclude_outdated_peers(const struct disk_opts *opts, const struct drbd_watch *watch,
+static int exclude_outdated_peers(const struct drbd_agent_opts *opts, const struct drbd_watch *watch,
 				  struct ferry_error *err)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry-fence";
@@ -183,7 +183,7 @@ static int exclude_outdated_peers(const struct disk_opts *opts, const struct drb
 	return run_checked(argv, deadline, NULL, err);
 }
 
-int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
+int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 		       struct drbd_state *ret_state, struct ferry_error *err)
 {
 	const struct drbd_state *state;
@@ -191,7 +191,7 @@ int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
 
 	if (r < 0)
 		return r;
-	if (!disk_peer_released(state))
+	if (!drbd_agent_peer_released(state))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s: the peer is Primary, disconnected or out of date",
 				 opts->resource);
@@ -213,7 +213,7 @@ int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
 	return exclude_outdated_peers(opts, watch, err);
 }
 
-int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
+int drbd_agent_promote(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	ferry_autoclose int lock_fd = lock_role(opts);
@@ -237,7 +237,7 @@ int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 	handoff_file_end(HANDOFF_DISK, opts->resource);
 	/* The node must keep its role although the incoming guest has not opened the device yet. */
 	if (opts->during_migration)
-		disk_set_score(opts, DUAL_SCORE_PRIMARY);
+		drbd_agent_set_score(opts, DUAL_SCORE_PRIMARY);
 	return 0;
 }
 
@@ -263,7 +263,7 @@ static int check_gates_closed(const char *resource, struct ferry_error *err)
 	return 0;
 }
 
-void disk_confirm_ban(const struct disk_opts *opts, const struct drbd_state *state)
+void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry-fence";
 	const char *const argv[] = { program, "reconcile", "--drbd-resource", opts->resource,
@@ -298,7 +298,7 @@ void disk_confirm_ban(const struct disk_opts *opts, const struct drbd_state *sta
 	}
 }
 
-static int demote(const struct disk_opts *opts, struct ferry_error *err)
+static int demote(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
 	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
@@ -310,7 +310,7 @@ static int demote(const struct disk_opts *opts, struct ferry_error *err)
 	if (state.role != DRBD_SECONDARY) {
 		ferry_autoclose int lock = -1;
 
-		disk_confirm_ban(opts, &state);
+		drbd_agent_confirm_ban(opts, &state);
 		if (state.npeers > 1) {
 			lock = fence_file_lock_ban(opts->resource, opts->deadline, err);
 			if (lock < 0)
@@ -327,14 +327,14 @@ static int demote(const struct disk_opts *opts, struct ferry_error *err)
 	return 0;
 }
 
-int disk_demote(const struct disk_opts *opts, struct ferry_error *err)
+int drbd_agent_demote(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 
 	return demote(opts, err);
 }
 
-int disk_demote_unconfirmed(const struct disk_opts *opts, struct ferry_error *err)
+int drbd_agent_demote_unconfirmed(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	ferry_autoclose int lock_fd = lock_role(opts);
 

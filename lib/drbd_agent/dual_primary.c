@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/disk/disk_priv.h"
+#include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
 #include "lib/drbd/dual_file.h"
@@ -32,7 +32,7 @@ static bool all_connected(const struct drbd_state *state)
  * Whether a disconnected peer is a cluster member. DRBD 8.4 does not name its peers, so there any
  * other node of the resource counts.
  */
-static bool lost_peer_is_member(const struct disk_opts *opts, const struct drbd_state *state)
+static bool lost_peer_is_member(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
 	struct cluster_membership membership;
 	struct drbd_conf conf;
@@ -41,7 +41,7 @@ static bool lost_peer_is_member(const struct disk_opts *opts, const struct drbd_
 		return true;
 	if (drbd_module_major() == 8 ||
 	    cluster_get_membership(opts->deadline, &membership, NULL) < 0)
-		return disk_count_members(opts, &conf) > 1;
+		return drbd_agent_count_members(opts, &conf) > 1;
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (!state->peers[i].connected &&
 		    cluster_has_host(&membership, state->peers[i].name, opts->deadline))
@@ -49,7 +49,7 @@ static bool lost_peer_is_member(const struct disk_opts *opts, const struct drbd_
 	return false;
 }
 
-static enum dual_event monitor_event(const struct disk_opts *opts, const struct drbd_state *state,
+static enum dual_event monitor_event(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 				     bool idle)
 {
 	if (has_two_primaries(state))
@@ -60,7 +60,7 @@ static enum dual_event monitor_event(const struct disk_opts *opts, const struct 
 }
 
 /* An unreadable record counts as none. */
-static void window_load(const struct disk_opts *opts, struct dual_window *window)
+static void window_load(const struct drbd_agent_opts *opts, struct dual_window *window)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
@@ -70,7 +70,7 @@ static void window_load(const struct disk_opts *opts, struct dual_window *window
 	*window = (struct dual_window){ .state = DUAL_CLOSED };
 }
 
-static void window_save(const struct disk_opts *opts, const struct dual_window *window)
+static void window_save(const struct drbd_agent_opts *opts, const struct dual_window *window)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
@@ -78,7 +78,7 @@ static void window_save(const struct disk_opts *opts, const struct dual_window *
 		log_warning("%s", cause.text);
 }
 
-static void log_window_closed(const struct disk_opts *opts, const struct dual_window *window,
+static void log_window_closed(const struct drbd_agent_opts *opts, const struct dual_window *window,
 			      const char *reason)
 {
 	long long ms = (long long)(now_ms() - window->since);
@@ -87,7 +87,7 @@ static void log_window_closed(const struct disk_opts *opts, const struct dual_wi
 	log_info("%s: two Primaries were allowed for %lld ms (%s)", opts->resource, ms, reason);
 }
 
-static int apply_event(const struct disk_opts *opts, struct dual_window *window,
+static int apply_event(const struct drbd_agent_opts *opts, struct dual_window *window,
 		       enum dual_event event, enum dual_action *ret_action, struct ferry_error *err)
 {
 	struct dual_transition transition = dual_next(window->state, event);
@@ -120,7 +120,7 @@ static int apply_event(const struct disk_opts *opts, struct dual_window *window,
 }
 
 /* Handle EVENT while the kernel allows two Primaries. */
-static int handle_event(const struct disk_opts *opts, enum dual_event event,
+static int handle_event(const struct drbd_agent_opts *opts, enum dual_event event,
 			enum dual_action *ret_action, struct ferry_error *err)
 {
 	struct dual_window window;
@@ -134,7 +134,7 @@ static int handle_event(const struct disk_opts *opts, enum dual_event event,
 	return apply_event(opts, &window, event, ret_action, err);
 }
 
-void disk_dual_reset(const struct disk_opts *opts)
+void drbd_agent_dual_reset(const struct drbd_agent_opts *opts)
 {
 	struct dual_window window;
 
@@ -147,16 +147,16 @@ void disk_dual_reset(const struct disk_opts *opts)
 }
 
 /* Query allow-two-primaries, and close the recorded window if it is not set. */
-static int query_allowed(const struct disk_opts *opts, bool *ret_allowed, struct ferry_error *err)
+static int query_allowed(const struct drbd_agent_opts *opts, bool *ret_allowed, struct ferry_error *err)
 {
 	int r = drbd_two_primaries_get(opts->resource, opts->deadline, ret_allowed, err);
 
 	if (r == 0 && !*ret_allowed)
-		disk_dual_reset(opts);
+		drbd_agent_dual_reset(opts);
 	return r;
 }
 
-static int handle_pre_promote(const struct disk_opts *opts, const struct drbd_state *state,
+static int handle_pre_promote(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 			      struct ferry_error *err)
 {
 	enum dual_action action;
@@ -176,7 +176,7 @@ static int handle_pre_promote(const struct disk_opts *opts, const struct drbd_st
 	return apply_event(opts, &window, DUAL_EV_PRE_PROMOTE, &action, err);
 }
 
-int disk_dual_notify(const struct disk_opts *opts, const char *notification,
+int drbd_agent_dual_notify(const struct drbd_agent_opts *opts, const char *notification,
 		     const struct drbd_state *state, struct ferry_error *err)
 {
 	enum dual_event event = DUAL_EV_ENDED;
@@ -208,7 +208,7 @@ static bool find_holder(const struct drbd_state *state, char *buf, size_t size)
 }
 
 /* This contacts the DC, so call it only while two Primaries are allowed. */
-static bool query_idle(const struct disk_opts *opts)
+static bool query_idle(const struct drbd_agent_opts *opts)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	bool idle = false;
@@ -219,7 +219,7 @@ static bool query_idle(const struct disk_opts *opts)
 	return idle;
 }
 
-bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *state, int base_score,
+bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct drbd_state *state, int base_score,
 		       struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -236,7 +236,7 @@ bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *st
 		log_warning("%s: %s; the next monitor tries again", opts->resource, cause.text);
 	if (has_two_primaries(state))
 		in_use = find_holder(state, holder, sizeof holder);
-	disk_set_score(opts, dual_score(state, base_score, in_use, idle, false));
+	drbd_agent_set_score(opts, dual_score(state, base_score, in_use, idle, false));
 	if (action != DUAL_REPORT)
 		return false;
 	error_clear(err);

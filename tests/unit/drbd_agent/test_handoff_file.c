@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/disk/handoff_file.h"
+#include "lib/drbd_agent/handoff_file.h"
 #include "lib/util/deadline.h"
 #include "lib/util/io.h"
 

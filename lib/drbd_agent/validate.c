@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "lib/disk/disk_priv.h"
+#include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/upgrade.h"
@@ -35,7 +35,7 @@ static int check_gate_name(const char *resource, int volume, struct ferry_error 
 			 info.reason);
 }
 
-static int check_minor(const struct disk_opts *opts, int minor, struct ferry_error *err)
+static int check_minor(const struct drbd_agent_opts *opts, int minor, struct ferry_error *err)
 {
 	char owner[NAME_SIZE];
 	uint64_t sectors;
@@ -49,7 +49,7 @@ static int check_minor(const struct disk_opts *opts, int minor, struct ferry_err
 			 owner, opts->resource);
 }
 
-static void check_backing_device(const struct disk_opts *opts, const char *disk, int volume,
+static void check_backing_device(const struct drbd_agent_opts *opts, const char *disk, int volume,
 				 bool check_metadata, struct findings *findings)
 {
 	ferry_autoclose int fd = open(disk, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -98,7 +98,7 @@ static void check_handlers(const struct drbd_conf *conf, bool validating, struct
 		log_warning("%s", cause.text);
 }
 
-static int check_host(const struct disk_opts *opts, const struct drbd_conf *conf, bool validating,
+static int check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf, bool validating,
 		      struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
@@ -121,13 +121,13 @@ static int check_host(const struct disk_opts *opts, const struct drbd_conf *conf
 	return findings_report(&findings, err);
 }
 
-int disk_check_host(const struct disk_opts *opts, const struct drbd_conf *conf,
+int drbd_agent_check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
 		    struct ferry_error *err)
 {
 	return check_host(opts, conf, false, err); /* attaching a disk checks its metadata */
 }
 
-int disk_validate(const struct disk_opts *opts, int level, struct ferry_error *err)
+int drbd_agent_validate(const struct drbd_agent_opts *opts, int level, struct ferry_error *err)
 {
 	struct drbd_conf conf;
 	int r;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Records of an early handoff that Pacemaker has not confirmed yet. */
-#include "lib/disk/handoff_file.h"
+#include "lib/drbd_agent/handoff_file.h"
 
 #include <errno.h>
 

@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Internals of lib/disk. NOTIFICATION is as in disk_notify(), or "" in other actions. */
+/* Internals of lib/drbd_agent. NOTIFICATION is as in drbd_agent_notify(), or "" in other actions. */
 #pragma once
 
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 
 /* validate.c */
 
 /* Report everything that would keep the resource from starting here. Loads the DRBD module. */
-int disk_check_host(const struct disk_opts *opts, const struct drbd_conf *conf,
+int drbd_agent_check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
 		    struct ferry_error *err);
 
 /* score.c */
 
 /* How many hosts with a replica are cluster members; DRBD_MAX_HOSTS if that is unknown. */
-unsigned int disk_count_members(const struct disk_opts *opts, const struct drbd_conf *conf);
+unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts, const struct drbd_conf *conf);
 
-/* disk_score(), with a warning if only a peer or the administrator can make the disk promotable. */
-int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state);
+/* drbd_agent_score(), with a warning if only a peer or the administrator can make the disk promotable. */
+int drbd_agent_base_score(const struct drbd_agent_opts *opts, const struct drbd_state *state);
 
 /* Ignores DUAL_SCORE_KEEP. Errors are only logged, because the next monitor retries. */
-void disk_set_score(const struct disk_opts *opts, int score);
+void drbd_agent_set_score(const struct drbd_agent_opts *opts, int score);
 
-/* Set the score for STATE. With two Primaries, only disk_dual_monitor() removes a score. */
-void disk_update_score(const struct disk_opts *opts, const struct drbd_state *state,
+/* Set the score for STATE. With two Primaries, only drbd_agent_dual_monitor() removes a score. */
+void drbd_agent_update_score(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 		       const char *notification);
 
 /*
@@ -30,7 +30,7 @@ void disk_update_score(const struct disk_opts *opts, const struct drbd_state *st
  * resource. Until the next monitor, Pacemaker would otherwise stop a guest that it could migrate
  * here. The caller must hold no lock.
  */
-void disk_follow_resync(const struct disk_opts *opts, const struct drbd_state *state);
+void drbd_agent_follow_resync(const struct drbd_agent_opts *opts, const struct drbd_state *state);
 
 /* dual_primary.c */
 
@@ -38,33 +38,33 @@ void disk_follow_resync(const struct disk_opts *opts, const struct drbd_state *s
  * Allow two Primaries before a second node is promoted. Disallow them after a demotion or a stop,
  * and before a peer starts.
  */
-int disk_dual_notify(const struct disk_opts *opts, const char *notification,
+int drbd_agent_dual_notify(const struct drbd_agent_opts *opts, const char *notification,
 		     const struct drbd_state *state, struct ferry_error *err);
 
 /*
  * Clear a leftover allow-two-primaries, and set the score. Returns true, with the reason in ERR, if
  * two consecutive monitors have found two Primaries in an idle cluster.
  */
-bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *state, int base_score,
+bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct drbd_state *state, int base_score,
 		       struct ferry_error *err);
 
 /* Record that allow-two-primaries is no longer set, as after a start or a stop. */
-void disk_dual_reset(const struct disk_opts *opts);
+void drbd_agent_dual_reset(const struct drbd_agent_opts *opts);
 
 /* monitor.c */
 
 /* Returns -EIO if a backing device has failed or was detached. */
-int disk_check_attached(const struct drbd_state *state, struct ferry_error *err);
+int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error *err);
 
 /*
  * Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log changes.
  * Also publish the data generation while a rival needs it. STATE is NULL if the resource is down.
  */
-void disk_report_redundancy(const struct disk_opts *opts, const struct drbd_state *state);
+void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts, const struct drbd_state *state);
 
 /*
  * For a Primary that is about to lose its role. A peer that has lost the link still calls its disk
  * UpToDate, so without its ban this could be the first step of a move to that stale disk. An error
  * is only logged, because a failed demotion can get the node with the only good disk fenced.
  */
-void disk_confirm_ban(const struct disk_opts *opts, const struct drbd_state *state);
+void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drbd_state *state);

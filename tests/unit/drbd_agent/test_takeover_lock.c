@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/util/log.h"
 #include "tests/unit/run_kit.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The start and stop actions of ocf:ferry:drbd. */
-#include "lib/disk/disk.h"
+#include "lib/drbd_agent/actions.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -9,9 +9,9 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/disk/disk_priv.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/disk/takeover_lock.h"
+#include "lib/drbd_agent/actions_priv.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/upgrade.h"
@@ -73,7 +73,7 @@ static bool has_linear_table(enum gate_state state)
 	return state == GATE_OPEN || state == GATE_OPEN_SUSPENDED || state == GATE_OPEN_LOADED;
 }
 
-static int create_gates(const struct disk_opts *opts, const struct drbd_conf *conf,
+static int create_gates(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
 			struct ferry_error *err)
 {
 	struct gate_device gates[DRBD_MAX_VOLUMES];
@@ -100,7 +100,7 @@ static int create_gates(const struct disk_opts *opts, const struct drbd_conf *co
 }
 
 /* The peers must fence the node that really has a floating address. */
-static int check_floating(const struct disk_opts *opts, const struct drbd_conf *conf,
+static int check_floating(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
 			  struct ferry_error *err)
 {
 	char node[NAME_SIZE];
@@ -118,7 +118,7 @@ static int check_floating(const struct disk_opts *opts, const struct drbd_conf *
 }
 
 /* A running resource is left unchanged if its configuration files have become invalid. */
-static int configure(const struct disk_opts *opts, struct drbd_conf *conf, struct ferry_error *err)
+static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_state state;
@@ -134,15 +134,15 @@ static int configure(const struct disk_opts *opts, struct drbd_conf *conf, struc
 	if (r < 0) {
 		log_warning("%s keeps its last valid configuration: %s", opts->resource,
 			    cause.text);
-		return disk_check_host(opts, conf, err);
+		return drbd_agent_check_host(opts, conf, err);
 	}
-	r = disk_check_host(opts, conf, err);
+	r = drbd_agent_check_host(opts, conf, err);
 	if (r == 0)
 		r = check_floating(opts, conf, err);
 	return r < 0 ? r : drbd_up(opts->resource, opts->deadline, err);
 }
 
-static int bring_up(const struct disk_opts *opts, struct drbd_conf *conf, struct ferry_error *err)
+static int bring_up(const struct drbd_agent_opts *opts, struct drbd_conf *conf, struct ferry_error *err)
 {
 	ferry_autoclose int lock = -1;
 	struct drbd_state state;
@@ -163,13 +163,13 @@ static int bring_up(const struct disk_opts *opts, struct drbd_conf *conf, struct
 		error_context(err, "attaching the disks of '%s'", opts->resource);
 		return r;
 	}
-	r = disk_check_attached(&state, err);
+	r = drbd_agent_check_attached(&state, err);
 	if (r < 0)
 		return r;
 	return drbd_snapshot_register(&state, err);
 }
 
-int disk_start(const struct disk_opts *opts, struct ferry_error *err)
+int drbd_agent_start(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
 	struct drbd_conf conf;
@@ -179,7 +179,7 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err)
 		return r;
 	/* With dual-primary migration the guest uses the DRBD devices directly. */
 	if (opts->during_migration) {
-		disk_dual_reset(opts);
+		drbd_agent_dual_reset(opts);
 	} else if (!conf.is_tiebreaker) {
 		r = create_gates(opts, &conf, err);
 		if (r < 0)
@@ -188,7 +188,7 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err)
 
 	if (opts->no_peer_wait)
 		return 0;
-	connect_ms = disk_count_members(opts, &conf) > 1 ? CONNECT_TIMEOUT_MS : 0;
+	connect_ms = drbd_agent_count_members(opts, &conf) > 1 ? CONNECT_TIMEOUT_MS : 0;
 	if (drbd_wait(opts->resource, handshake_done, NULL,
 		      deadline_min(opts->deadline, connect_ms), &state, NULL) < 0) {
 		log_info("%s: the peer is not connected", opts->resource);
@@ -203,8 +203,8 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err)
 	trace_event("disk-started", "%s", opts->resource);
 	if (opts->instance)
 		cluster_invalidate_promotion(opts->instance);
-	disk_update_score(opts, &state, "");
-	disk_follow_resync(opts, &state);
+	drbd_agent_update_score(opts, &state, "");
+	drbd_agent_follow_resync(opts, &state);
 	return 0;
 }
 
@@ -213,7 +213,7 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err)
  * guest loses nothing, whereas a failed stop would get the node fenced. The next start reuses the
  * gate, and a later stop removes it.
  */
-static int remove_gate(const struct disk_opts *opts, const struct gate_device *gate,
+static int remove_gate(const struct drbd_agent_opts *opts, const struct gate_device *gate,
 		       struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -247,7 +247,7 @@ static int remove_gate(const struct disk_opts *opts, const struct gate_device *g
  * closes the gate again, but not if the guest is unmanaged or blocked. Then close it here,
  * which holds the guest with its memory: a failure of this stop would get the node fenced.
  */
-static void stop_unconfirmed_gate(const struct disk_opts *opts)
+static void stop_unconfirmed_gate(const struct drbd_agent_opts *opts)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry-gate";
 	const int64_t timeout_ms =
@@ -265,7 +265,7 @@ static void stop_unconfirmed_gate(const struct disk_opts *opts)
 		log_warning("%s", cause.text);
 }
 
-int disk_stop(const struct disk_opts *opts, struct ferry_error *err)
+int drbd_agent_stop(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -289,11 +289,11 @@ int disk_stop(const struct disk_opts *opts, struct ferry_error *err)
 	drbd_snapshot_remove(opts->resource);
 	handoff_file_end(HANDOFF_DISK, opts->resource);
 	if (opts->during_migration)
-		disk_dual_reset(opts);
+		drbd_agent_dual_reset(opts);
 	if (opts->instance)
 		cluster_invalidate_promotion(opts->instance);
-	disk_set_score(opts, DISK_SCORE_NONE);
-	disk_report_redundancy(opts, NULL);
+	drbd_agent_set_score(opts, DRBD_AGENT_SCORE_NONE);
+	drbd_agent_report_redundancy(opts, NULL);
 	trace_event("disk-stopped", "%s", opts->resource);
 	return 0;
 }
