@@ -362,7 +362,9 @@ libferry_a_SOURCES += \
 	lib/vm/guest/resume_policy.c \
 	lib/vm/guest/resume_policy.h \
 	lib/vm/guest/resume_policy_file.c \
-	lib/vm/guest/resume_policy_file.h
+	lib/vm/guest/resume_policy_file.h \
+	lib/vm/guest/sharing.c \
+	lib/vm/guest/sharing.h
 
 libferry_a_SOURCES += \
 	lib/vm/resource/checkpoint.c \
@@ -459,27 +461,6 @@ libferry_a_SOURCES += \
 	lib/vm/agent/vm_xml.h
 
 libferry_a_SOURCES += \
-	lib/node/agent.c \
-	lib/node/agent.h \
-	lib/node/call.c \
-	lib/node/call.h \
-	lib/node/call_priv.h \
-	lib/node/certificate.c \
-	lib/node/certificate.h \
-	lib/node/drbd_secret.c \
-	lib/node/drbd_secret.h \
-	lib/node/libvirt_conf.c \
-	lib/node/libvirt_conf.h \
-	lib/node/session.c \
-	lib/node/session.h \
-	lib/node/setup.c \
-	lib/node/setup.h \
-	lib/node/sharing.c \
-	lib/node/sharing.h \
-	lib/node/tls.c \
-	lib/node/tls.h
-
-libferry_a_SOURCES += \
 	lib/colo/actions.c \
 	lib/colo/actions.h \
 	lib/colo/colo.c \
@@ -504,82 +485,115 @@ libferry_a_SOURCES += \
 	lib/colo/supervisor_priv.h
 
 libferry_a_SOURCES += \
-	lib/resources/format.c \
-	lib/resources/format.h \
-	lib/resources/layout.c \
-	lib/resources/layout.h \
-	lib/resources/manage.c \
-	lib/resources/manage.h \
-	lib/resources/plan.c \
-	lib/resources/plan.h \
-	lib/resources/remove.c \
-	lib/resources/remove.h
+	lib/admin/remote/call.c \
+	lib/admin/remote/call.h \
+	lib/admin/remote/call_priv.h \
+	lib/admin/remote/session.c \
+	lib/admin/remote/session.h
 
 libferry_a_SOURCES += \
-	lib/operate/admit.c \
-	lib/operate/admit.h \
-	lib/operate/adoption.c \
-	lib/operate/adoption.h \
-	lib/operate/check.c \
-	lib/operate/check.h \
-	lib/operate/definition.c \
-	lib/operate/definition.h \
-	lib/operate/host.c \
-	lib/operate/host.h \
-	lib/operate/inventory.c \
-	lib/operate/inventory.h \
-	lib/operate/move.c \
-	lib/operate/move.h \
-	lib/operate/readiness.c \
-	lib/operate/readiness.h \
-	lib/operate/report.c \
-	lib/operate/report.h \
-	lib/operate/scheduler.c \
-	lib/operate/scheduler.h \
-	lib/operate/state.c \
-	lib/operate/state.h \
-	lib/operate/timeline.c \
-	lib/operate/timeline.h \
-	lib/operate/view.c \
-	lib/operate/view.h
+	lib/admin/setup/certificate.c \
+	lib/admin/setup/certificate.h \
+	lib/admin/setup/drbd_secret.c \
+	lib/admin/setup/drbd_secret.h \
+	lib/admin/setup/libvirt_conf.c \
+	lib/admin/setup/libvirt_conf.h \
+	lib/admin/setup/setup.c \
+	lib/admin/setup/setup.h \
+	lib/admin/setup/tls.c \
+	lib/admin/setup/tls.h
 
 libferry_a_SOURCES += \
-	lib/convert/convert.c \
-	lib/convert/convert.h \
-	lib/convert/convert_priv.h \
-	lib/convert/copy.c \
-	lib/convert/definition.c \
-	lib/convert/definition.h \
-	lib/convert/drbd.c \
-	lib/convert/image.c \
-	lib/convert/image.h \
-	lib/convert/in_place.c \
-	lib/convert/in_place.h \
-	lib/convert/journal.c \
-	lib/convert/journal.h \
-	lib/convert/lvm.c \
-	lib/convert/lvm.h \
-	lib/convert/ops.c \
-	lib/convert/ops.h \
-	lib/convert/plan.c \
-	lib/convert/relaunch.c \
-	lib/convert/relaunch.h \
-	lib/convert/replica.c \
-	lib/convert/replica.h \
-	lib/convert/steps.h \
-	lib/convert/volumes.c
+	lib/admin/cib/format.c \
+	lib/admin/cib/format.h \
+	lib/admin/cib/inventory.c \
+	lib/admin/cib/inventory.h \
+	lib/admin/cib/layout.c \
+	lib/admin/cib/layout.h \
+	lib/admin/cib/manage.c \
+	lib/admin/cib/manage.h \
+	lib/admin/cib/plan.c \
+	lib/admin/cib/plan.h \
+	lib/admin/cib/remove.c \
+	lib/admin/cib/remove.h
 
 libferry_a_SOURCES += \
-	lib/cross/cross.h \
-	lib/cross/cross_priv.h \
-	lib/cross/networks.c \
-	lib/cross/networks.h \
-	lib/cross/placement.c \
-	lib/cross/protocol.c \
-	lib/cross/protocol.h \
-	lib/cross/receive.c \
-	lib/cross/record.c \
-	lib/cross/send.c \
-	lib/cross/settle.c \
-	lib/cross/sockets.c \
-	lib/cross/source.c
+	lib/admin/status/readiness.c \
+	lib/admin/status/readiness.h \
+	lib/admin/status/report.c \
+	lib/admin/status/report.h \
+	lib/admin/status/state.c \
+	lib/admin/status/state.h \
+	lib/admin/status/timeline.c \
+	lib/admin/status/timeline.h \
+	lib/admin/status/view.c \
+	lib/admin/status/view.h
+
+libferry_a_SOURCES += \
+	lib/admin/hook/admit.c \
+	lib/admin/hook/admit.h
+
+libferry_a_SOURCES += \
+	lib/admin/definition/definition.c \
+	lib/admin/definition/definition.h
+
+libferry_a_SOURCES += \
+	lib/admin/preflight/agent.c \
+	lib/admin/preflight/agent.h \
+	lib/admin/preflight/facts.c \
+	lib/admin/preflight/facts.h
+
+libferry_a_SOURCES += \
+	lib/admin/replica/lvm.c \
+	lib/admin/replica/lvm.h \
+	lib/admin/replica/ops.c \
+	lib/admin/replica/ops.h \
+	lib/admin/replica/replica.c \
+	lib/admin/replica/replica.h
+
+libferry_a_SOURCES += \
+	lib/admin/move/move.c \
+	lib/admin/move/move.h \
+	lib/admin/move/predict.c \
+	lib/admin/move/predict.h \
+	lib/admin/move/scheduler.c \
+	lib/admin/move/scheduler.h
+
+libferry_a_SOURCES += \
+	lib/admin/convert/convert.c \
+	lib/admin/convert/convert.h \
+	lib/admin/convert/convert_priv.h \
+	lib/admin/convert/copy.c \
+	lib/admin/convert/disk_xml.c \
+	lib/admin/convert/disk_xml.h \
+	lib/admin/convert/drbd.c \
+	lib/admin/convert/image.c \
+	lib/admin/convert/image.h \
+	lib/admin/convert/in_place.c \
+	lib/admin/convert/journal.c \
+	lib/admin/convert/journal.h \
+	lib/admin/convert/plan.c \
+	lib/admin/convert/relaunch.c \
+	lib/admin/convert/relaunch.h \
+	lib/admin/convert/steps.h
+
+libferry_a_SOURCES += \
+	lib/admin/adopt/cib_edit.c \
+	lib/admin/adopt/cib_edit.h \
+	lib/admin/adopt/ops.c \
+	lib/admin/adopt/ops.h
+
+libferry_a_SOURCES += \
+	lib/admin/cross/commit.c \
+	lib/admin/cross/cross.h \
+	lib/admin/cross/cross_priv.h \
+	lib/admin/cross/networks.c \
+	lib/admin/cross/networks.h \
+	lib/admin/cross/placement.c \
+	lib/admin/cross/protocol.c \
+	lib/admin/cross/protocol.h \
+	lib/admin/cross/receive.c \
+	lib/admin/cross/record.c \
+	lib/admin/cross/send.c \
+	lib/admin/cross/sockets.c \
+	lib/admin/cross/source.c

@@ -11,9 +11,9 @@
 #include "lib/colo/actions.h"
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
-#include "lib/node/sharing.h"
+#include "lib/vm/guest/sharing.h"
 #include "lib/owner/disk.h"
-#include "lib/resources/manage.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry admit: the part of libvirt's hook that protects the cluster's guests. */
-#include "lib/operate/admit.h"
+#include "lib/admin/hook/admit.h"
 
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "helpers/ferry/ferry.h"
-#include "lib/convert/convert.h"
+#include "lib/admin/convert/convert.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 

@@ -11,15 +11,15 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/convert/in_place.h"
+#include "lib/admin/adopt/ops.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/fence/cib.h"
-#include "lib/node/agent.h"
-#include "lib/node/sharing.h"
-#include "lib/operate/adoption.h"
-#include "lib/operate/definition.h"
-#include "lib/operate/host.h"
-#include "lib/resources/manage.h"
+#include "lib/admin/preflight/agent.h"
+#include "lib/vm/guest/sharing.h"
+#include "lib/admin/adopt/cib_edit.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/preflight/facts.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/vm/resource/virtualdomain.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -37,8 +37,8 @@ struct adoption {
 	GPtrArray *nodes; /* that may run the guest: first its own, or else DRBD's Primary */
 	GStrv disk_nodes; /* DRBD's other nodes, such as a tiebreaker, which run only the disk */
 	GPtrArray *params; /* NAME=VALUE; ends with NULL once it is complete */
-	struct json_object *home; /* the reply of in_place_op_inspect from the first node */
-	struct json_object *reservation; /* that of in_place_op_reserve, if this run has one */
+	struct json_object *home; /* the reply of adopt_op_inspect from the first node */
+	struct json_object *reservation; /* that of adopt_op_reserve, if this run has one */
 	bool gated;
 	bool loses_settings;
 };
@@ -149,7 +149,7 @@ static unsigned int count_hosts(const struct adoption *adoption)
 static int inspect_home(struct adoption *adoption, struct ferry_error *err)
 {
 	g_clear_pointer(&adoption->home, json_object_put);
-	return call(adoption, 0, &in_place_op_inspect, &adoption->home, err);
+	return call(adoption, 0, &adopt_op_inspect, &adoption->home, err);
 }
 
 /* Sets ADOPTION->disk_nodes from ->home, and takes the tiebreakers out of ->nodes. */
@@ -189,10 +189,10 @@ static int find_disk_nodes(struct adoption *adoption, struct ferry_error *err)
 
 static int reserve_space(struct adoption *adoption, struct ferry_error *err)
 {
-	int r = call_all(adoption, &in_place_op_extend, err);
+	int r = call_all(adoption, &adopt_op_extend, err);
 
 	g_clear_pointer(&adoption->reservation, json_object_put);
-	return r < 0 ? r : call(adoption, 0, &in_place_op_reserve, &adoption->reservation, err);
+	return r < 0 ? r : call(adoption, 0, &adopt_op_reserve, &adoption->reservation, err);
 }
 
 /* The plan */
@@ -248,7 +248,7 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 	for (unsigned int i = 0; i < adoption->nodes->len; i++) {
 		json_auto struct json_object *reply = NULL;
 
-		if (call(adoption, i, &in_place_op_inspect, &reply, err) < 0)
+		if (call(adoption, i, &adopt_op_inspect, &reply, err) < 0)
 			return -EIO;
 		if (!obstacle && json_get_string(reply, "obstacle")[0])
 			obstacle =
@@ -295,7 +295,7 @@ static int find_home(const struct adoption *adoption, struct ferry_error *err)
 	for (unsigned int i = 0; i < adoption->nodes->len; i++) {
 		json_auto struct json_object *survey = NULL;
 
-		r = call(adoption, i, &in_place_op_survey, &survey, err);
+		r = call(adoption, i, &adopt_op_survey, &survey, err);
 		if (r < 0)
 			return r;
 		json_object_array_add(surveys, take_ptr(survey));
@@ -303,7 +303,7 @@ static int find_home(const struct adoption *adoption, struct ferry_error *err)
 		if (g_strcmp0(adoption->options.firmware_from, nodes[i]) == 0)
 			named = (int)i;
 	}
-	r = in_place_choose_node(surveys, named);
+	r = adopt_choose_node(surveys, named);
 	if (r >= 0)
 		return r;
 	return error_set(err, OCF_ERR_CONFIGURED, ENOTUNIQ,
@@ -570,7 +570,7 @@ static int switch_to_gate(struct adoption *adoption, struct ferry_error *err)
 {
 	for (int attempt = 1;; attempt++) {
 		json_auto struct json_object *reply = NULL;
-		int r = call(adoption, 0, &in_place_op_switch, &reply, err);
+		int r = call(adoption, 0, &adopt_op_switch, &reply, err);
 
 		if (r < 0 || !json_get_bool(reply, "needs_space"))
 			return r;
@@ -582,7 +582,7 @@ static int switch_to_gate(struct adoption *adoption, struct ferry_error *err)
 		r = reserve_space(adoption, err);
 		if (r < 0)
 			return r;
-		r = call_all(adoption, &in_place_op_configure, err);
+		r = call_all(adoption, &adopt_op_configure, err);
 		if (r < 0)
 			return r;
 	}
@@ -600,7 +600,7 @@ static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
 	if (inspect_home(adoption, err) < 0 || find_disk_nodes(adoption, err) < 0)
 		return -EIO;
 	/* Inspect it again, because the devices may not have existed. */
-	if (count_hosts(adoption) > 0 && (call_all(adoption, &in_place_op_configure, err) < 0 ||
+	if (count_hosts(adoption) > 0 && (call_all(adoption, &adopt_op_configure, err) < 0 ||
 					  inspect_home(adoption, err) < 0))
 		return -EIO;
 	if (!json_get_string(adoption->home, "gated_xml")[0])

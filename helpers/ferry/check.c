@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry check: the output of lib/operate/check.h. */
+/* ferry check: the output of lib/admin/move/predict.h. */
 #include <errno.h>
 
 #include "helpers/ferry/ferry.h"
@@ -55,7 +55,7 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		return -EINVAL;
 	warn_about_view(&view);
 	guest = view.guests->pdata[0];
-	if (check_move(&view, guest, options.target, cli_deadline(cli), &result, err) < 0)
+	if (predict_move(&view, guest, options.target, cli_deadline(cli), &result, err) < 0)
 		return -EINVAL;
 	cli_answer(cli, "findings", show_findings(cli, &result, SEVERITY_OK));
 	cli_answer(cli, "source", json_object_new_string(result.source));

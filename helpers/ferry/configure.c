@@ -13,15 +13,15 @@
 #include "lib/colo/actions.h"
 #include "lib/container/container.h"
 #include "lib/container/shares.h"
-#include "lib/convert/definition.h"
+#include "lib/admin/convert/disk_xml.h"
 #include "lib/vm/domain/domstatus.h"
 #include "lib/vm/domain/domxml.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/cib.h"
-#include "lib/node/agent.h"
-#include "lib/node/sharing.h"
-#include "lib/resources/format.h"
-#include "lib/resources/manage.h"
+#include "lib/admin/preflight/agent.h"
+#include "lib/vm/guest/sharing.h"
+#include "lib/admin/cib/format.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -94,7 +94,7 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 
 	guest->config = options->config ? g_strdup(options->config)
 					: g_strdup_printf(CONFIG_DIR "/%s.xml", options->guest);
-	r = guest->conv ? definition_format(guest->conv, true, &xml, err)
+	r = guest->conv ? disk_xml_format(guest->conv, true, &xml, err)
 			: io_read_file(guest->config, DOMXML_MAX, &xml, &len);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r,

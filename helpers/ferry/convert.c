@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry convert: the command line and the output of a conversion (lib/convert/convert.h). */
-#include "lib/convert/convert.h"
+/* ferry convert: the command line and the output of a conversion (lib/admin/convert/convert.h). */
+#include "lib/admin/convert/convert.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -10,7 +10,7 @@
 
 #include "helpers/ferry/ferry.h"
 #include "lib/drbd/drbd.h"
-#include "lib/resources/manage.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"

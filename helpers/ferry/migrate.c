@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry migrate, evacuate and cancel: the output of lib/operate/move.h. */
+/* ferry migrate, evacuate and cancel: the output of lib/admin/move/move.h. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -136,7 +136,7 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
 	meter.guest = opts.guest;
 	json_add_string(answer, "guest", opts.guest);
-	r = check_move(&view, view.guests->pdata[0], options->target, opts.deadline, &check, err);
+	r = predict_move(&view, view.guests->pdata[0], options->target, opts.deadline, &check, err);
 	if (r < 0)
 		return r;
 	json_add(answer, "findings", show_findings(cli, &check, SEVERITY_WARNING));

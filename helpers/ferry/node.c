@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry node: the end of an ssh connection from another node's ferry (lib/node/call.h). */
+/* ferry node: the end of an ssh connection from another node's ferry (lib/admin/remote/call.h). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,16 +8,16 @@
 
 #include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
-#include "lib/convert/in_place.h"
-#include "lib/node/call.h"
-#include "lib/node/drbd_secret.h"
-#include "lib/node/setup.h"
-#include "lib/node/sharing.h"
-#include "lib/operate/admit.h"
-#include "lib/operate/definition.h"
-#include "lib/operate/host.h"
-#include "lib/operate/readiness.h"
-#include "lib/operate/report.h"
+#include "lib/admin/adopt/ops.h"
+#include "lib/admin/remote/call.h"
+#include "lib/admin/setup/drbd_secret.h"
+#include "lib/admin/setup/setup.h"
+#include "lib/vm/guest/sharing.h"
+#include "lib/admin/hook/admit.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/preflight/facts.h"
+#include "lib/admin/status/readiness.h"
+#include "lib/admin/status/report.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
@@ -36,17 +36,17 @@ static const struct node_op settle_op = { CROSS_OPERATION, settle };
 
 static const struct node_op *const operations[] = {
 	&admit_op_absent,	 &colo_op_check,
-	&colo_op_release,	 &convert_op_create,
-	&convert_op_inspect,	 &convert_op_release,
-	&convert_op_remove,	 &convert_op_validate,
-	&convert_op_absent,	 &convert_op_write_xml,
+	&colo_op_release,	 &replica_op_create,
+	&replica_op_inspect,	 &definition_op_release,
+	&replica_op_remove,	 &convert_op_validate,
+	&convert_op_absent,	 &definition_op_create,
 	&cross_op_check_node,	 &cross_op_retire,
 	&cross_op_started,	 &definition_op_read,
 	&definition_op_write,	 &host_op_check_source,
 	&host_op_check_target,	 &host_op_connect,
-	&in_place_op_configure,	 &in_place_op_extend,
-	&in_place_op_inspect,	 &in_place_op_reserve,
-	&in_place_op_survey,	 &in_place_op_switch,
+	&adopt_op_configure,	 &adopt_op_extend,
+	&adopt_op_inspect,	 &adopt_op_reserve,
+	&adopt_op_survey,	 &adopt_op_switch,
 	&move_op_discard,	 &move_op_start_replica,
 	&readiness_op_try_start, &report_op,
 	&report_op_cancel,	 &settle_op,

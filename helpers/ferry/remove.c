@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry remove: take a guest out of the cluster's configuration. */
-#include "lib/resources/remove.h"
+#include "lib/admin/cib/remove.h"
 
 #include <errno.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/container/container.h"
 #include "lib/owner/cib.h"
-#include "lib/resources/manage.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

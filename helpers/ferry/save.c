@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "helpers/ferry/ferry.h"
-#include "lib/operate/definition.h"
+#include "lib/admin/definition/definition.h"
 
 int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry setup: check every node, show what it lacks, and then prepare it. */
-#include "lib/node/setup.h"
+#include "lib/admin/setup/setup.h"
 
 #include <errno.h>
 #include <string.h>
@@ -9,11 +9,11 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
-#include "lib/node/certificate.h"
-#include "lib/node/drbd_secret.h"
-#include "lib/node/tls.h"
+#include "lib/admin/setup/certificate.h"
+#include "lib/admin/setup/drbd_secret.h"
+#include "lib/admin/setup/tls.h"
 #include "lib/owner/disk.h"
-#include "lib/resources/manage.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

@@ -10,7 +10,7 @@
 
 #include "lib/colo/host.h"
 #include "lib/vm/guest/firmware.h"
-#include "lib/node/sharing.h"
+#include "lib/vm/guest/sharing.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"

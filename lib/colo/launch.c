@@ -11,7 +11,7 @@
 
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
-#include "lib/node/sharing.h"
+#include "lib/vm/guest/sharing.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A cross-cluster migration: the table in lib/cross/protocol.c, libvirt's migration, lost and late
+ * A cross-cluster migration: the table in lib/admin/cross/protocol.c, libvirt's migration, lost and late
  * messages, and crashes of both ends. The guest writes only a few times, and its disk is the number
  * of the last write. Records are durable. The administrator's --force and --discard are left out.
  *

@@ -247,25 +247,25 @@ tests_unit_vm_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	cluster_resource_disabled proc_terminate takeover_exclude vm_checkpoint_held)
 
 UNIT_TESTS += \
-	tests/unit/node/test_certificate \
-	tests/unit/node/test_libvirt_conf \
-	tests/unit/node/test_sharing
+	tests/unit/admin/setup/test_certificate \
+	tests/unit/admin/setup/test_libvirt_conf \
+	tests/unit/vm/guest/test_sharing
 
 UNIT_TESTS += \
-	tests/unit/operate/test_adoption \
-	tests/unit/operate/test_recover \
-	tests/unit/operate/test_timeline
-tests_unit_operate_test_recover_LDFLAGS = $(call wrap, \
+	tests/unit/admin/adopt/test_cib_edit \
+	tests/unit/admin/move/test_recover \
+	tests/unit/admin/status/test_timeline
+tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all cluster_is_idle \
 	resources_refresh resources_await_idle history_prune)
 
 UNIT_TESTS += \
-	tests/unit/convert/test_image \
-	tests/unit/convert/test_replica
+	tests/unit/admin/convert/test_image \
+	tests/unit/admin/replica/test_replica
 
 UNIT_TESTS += \
-	tests/unit/cross/test_networks \
-	tests/unit/cross/test_protocol
+	tests/unit/admin/cross/test_networks \
+	tests/unit/admin/cross/test_protocol
 
 UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \

@@ -13,7 +13,7 @@
 #include "lib/colo/images.h"
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor_priv.h"
-#include "lib/node/sharing.h"
+#include "lib/vm/guest/sharing.h"
 
 /* A marker that has been deleted looks like one on another node's disk. */
 static void pretend_unshared(struct colo_offer *offer)

@@ -18,18 +18,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/convert/convert_priv.h"
-#include "lib/convert/in_place.h"
-#include "lib/convert/ops.h"
-#include "lib/cross/cross_priv.h"
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/adopt/ops.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/admin/cross/cross_priv.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/vm/guest/guest.h"
-#include "lib/node/drbd_secret.h"
-#include "lib/operate/definition.h"
+#include "lib/admin/setup/drbd_secret.h"
+#include "lib/admin/definition/definition.h"
 #include "lib/owner/disk.h"
-#include "lib/resources/manage.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -250,11 +250,11 @@ static int configure(const void *arg, const struct conversion *conv, bool check,
 
 static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
 {
-	const struct node_op *const ops[] = { &convert_op_create,    &convert_op_remove,
-					      &convert_op_write_xml, &convert_op_absent,
+	const struct node_op *const ops[] = { &replica_op_create,    &replica_op_remove,
+					      &definition_op_create, &convert_op_absent,
 					      &cross_op_retire,	     &definition_op_read,
-					      &drbd_secret_op_write, &in_place_op_configure,
-					      &in_place_op_survey,   &in_place_op_switch };
+					      &drbd_secret_op_write, &adopt_op_configure,
+					      &adopt_op_survey,   &adopt_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never(),
 					   .directory = "/tmp",
@@ -286,7 +286,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 		return r < 0 ? r : cross_settle(&end, CROSS_UNKNOWN, err);
 	}
 	if (g_str_equal(step, "choose")) {
-		printf("%d\n", in_place_choose_node(args, -1));
+		printf("%d\n", adopt_choose_node(args, -1));
 		return 0;
 	}
 	r = conversion_from_json(args, &conv, err);
@@ -301,7 +301,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	if (g_str_equal(step, "attach"))
 		return __real_attach_drbd(&conv, &opts, err);
 	if (g_str_equal(step, "volumes"))
-		return volumes_convert(&conv, &guest, &opts, err);
+		return in_place_convert(&conv, &guest, &opts, err);
 	if (g_str_equal(step, "plan-plain")) {
 		g_clear_pointer(&conv.xml, g_free);
 		r = convert_plan_plain(&conv, &opts, err);

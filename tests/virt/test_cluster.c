@@ -23,7 +23,7 @@
 #include "lib/owner/cib.h"
 #include "lib/owner/lineage.h"
 #include "lib/owner/shared.h"
-#include "lib/resources/manage.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"

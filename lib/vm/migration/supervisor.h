@@ -4,7 +4,7 @@
  *
  * Pacemaker blocks a guest whose migrate_to has failed, and then neither monitors it nor shuts its
  * node down. The supervisor outlives the action, and returns the guest to Pacemaker's care
- * (move_settle() in lib/operate/move.h). This file has what it shares with the agent:
+ * (move_settle() in lib/admin/move/move.h). This file has what it shares with the agent:
  *
  *   /run/ferry/lock/INSTANCE.settle   flock(2) lock, held while the supervisor is at work
  *   /run/ferry/eviction/INSTANCE      its request to the agent; void unless the lock is held

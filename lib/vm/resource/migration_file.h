@@ -51,10 +51,10 @@ int migration_check_cancel(const char *domain, struct ferry_error *err);
 
 #define MIGRATION_CANCELLED "cancelled by the administrator"
 
-/* Exists while ferry convert moves a domain's disks. Only lib/convert knows its content. */
+/* Exists while ferry convert moves a domain's disks. Only lib/admin/convert knows its content. */
 extern const struct statefile vm_conversion_journal;
 
-/* Likewise during a migration to or from another cluster, for lib/cross. */
+/* Likewise during a migration to or from another cluster, for lib/admin/cross. */
 extern const struct statefile vm_cross_record;
 
 /*

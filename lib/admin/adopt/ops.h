@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Putting a gate between a guest and the DRBD devices that it uses already, without copying them.
+ * These are operations on a node (lib/admin/remote/call.h), in the order of their use. All take "drbd", the
+ * resource, and can be repeated. See doc/design/conversion.md.
+ */
+#pragma once
+
+#include "lib/admin/remote/call.h"
+
+/*
+ * Takes "config". Replies with that file as "xml", or an error. With "drbd", also with
+ * "gated_xml" if a gate fits, and any "obstacle" to one. If the domain is active, its UUID and its
+ * disks count. DRBD's "hosts" begin with those that have a disk, whose number is "replicas".
+ */
+extern const struct node_op adopt_op_inspect;
+
+/*
+ * On all nodes, for the stopped guest of "config". Replies with "has_image" if its memory is here,
+ * "is_saved" if that matches the disks, and the digests "nvram" and "tpm" of any such files.
+ */
+extern const struct node_op adopt_op_survey;
+
+/*
+ * The index of the guest's node in an array of such replies. If their firmware files contradict
+ * each other, the result is NAMED, the administrator's choice or -1. Neither DRBD's roles nor the
+ * times of files on two nodes show where a guest has last run.
+ */
+int adopt_choose_node(struct json_object *surveys, int named);
+
+/* On all nodes: remove any gates, and enlarge the logical volume of volume 0. */
+extern const struct node_op adopt_op_extend;
+
+/*
+ * On the guest's node: resize DRBD, and write an owner record for "gated_xml" into the new space.
+ * Replies with a "stamp" for the switch.
+ */
+extern const struct node_op adopt_op_reserve;
+
+/* On all nodes, the guest's last: adapt DRBD's configuration. Demotes unless "primary". */
+extern const struct node_op adopt_op_configure;
+
+/*
+ * On the guest's "node": open the gate. Save the domain "name", and restore it behind the gate.
+ * That undefines it, but its file "config" is kept.
+ *
+ * Replies with "needs_space" instead if the guest may have booted on the enlarged device, and so
+ * may use the space of the owner record. Then the three operations above are due again. The "stamp"
+ * of the last reservation, which is "" after an interruption, can prove that it has not.
+ */
+extern const struct node_op adopt_op_switch;

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Finds the guests in the CIB. */
+/* Pure: no I/O, no clock. */
+#include "lib/admin/cib/inventory.h"
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/admin/cib/layout.h"
+#include "lib/util/xml.h"
+
+struct index {
+	GHashTable *resources; /* by ID */
+	xmlNode **colocations, **bans;
+};
+
+static const char *id_of(const xmlNode *node)
+{
+	return cib_attr(node, "id");
+}
+
+static bool has_agent(const xmlNode *resource, const char *provider, const char *type)
+{
+	const xmlNode *primitive =
+		xml_is(resource, "primitive") ? resource : xml_child(resource, "primitive");
+
+	return g_str_equal(cib_attr(primitive, "type"), type) &&
+	       g_str_equal(cib_attr(primitive, "provider"), provider);
+}
+
+static bool has_string(GPtrArray *strings, const char *string)
+{
+	return g_ptr_array_find_with_equal_func(strings, string, g_str_equal, NULL);
+}
+
+bool inventory_is_part(const struct managed_guest *guest, const char *id)
+{
+	return has_string(guest->parts, id);
+}
+
+bool inventory_may_run(const struct managed_guest *guest, const char *node)
+{
+	return !has_string(guest->banned, node);
+}
+
+bool inventory_may_have(const struct managed_guest *guest, const char *node)
+{
+	const xmlNode *status = xml_child(xmlDocGetRootElement(guest->primitive->doc), "status");
+	const xmlNode *lrm, *history;
+
+	if (inventory_may_run(guest, node))
+		return true;
+	lrm = xml_child(cib_child(status, "node_state", "uname", node), "lrm");
+	history = cib_child(xml_child(lrm, "lrm_resources"), "lrm_resource", "id", guest->id);
+	return xml_xpath_node(history, "lrm_rsc_op[@operation!='monitor' or @rc-code='0']") != NULL;
+}
+
+/* With its group or clone. */
+static void add_part(struct managed_guest *guest, const xmlNode *resource)
+{
+	for (; !xml_is(resource, "resources"); resource = resource->parent)
+		if (!inventory_is_part(guest, id_of(resource)))
+			g_ptr_array_add(guest->parts, (char *)id_of(resource));
+}
+
+static void add_leader(struct managed_guest *guest, const xmlNode *leader)
+{
+	g_autofree char *placeholder = layout_placeholder_id(guest->id);
+
+	if (has_agent(leader, "ferry", "drbd") || has_agent(leader, "linbit", "drbd")) {
+		const xmlNode *primitive = xml_child(leader, "primitive");
+
+		if (!primitive)
+			return;
+		if (!guest->disk) {
+			guest->disk = leader;
+			guest->drbd = cib_param(primitive, "drbd_resource");
+		}
+		add_part(guest, primitive);
+	} else if (g_str_equal(id_of(leader), placeholder)) {
+		guest->placed = id_of(leader);
+		guest->has_placeholder = true;
+		add_part(guest, leader);
+	} else if (has_agent(leader, "heartbeat", "Filesystem")) {
+		add_part(guest, leader);
+	}
+}
+
+static void add_colocated(struct managed_guest *guest, const struct index *index)
+{
+	for (xmlNode **node = index->colocations; *node; node++) {
+		const char *rsc = cib_attr(*node, "rsc"), *with = cib_attr(*node, "with-rsc");
+		const xmlNode *other;
+
+		if (g_str_equal(with, guest->id)) {
+			other = g_hash_table_lookup(index->resources, rsc);
+			if (other && has_agent(other, "ferry", "gate")) {
+				guest->gate = id_of(other);
+				add_part(guest, other);
+			}
+		} else if (inventory_is_part(guest, rsc) &&
+			   (other = g_hash_table_lookup(index->resources, with))) {
+			add_leader(guest, other);
+		}
+	}
+}
+
+static void guest_free(void *arg)
+{
+	struct managed_guest *guest = arg;
+
+	g_ptr_array_unref(guest->parts);
+	g_ptr_array_unref(guest->banned);
+	g_free(guest);
+}
+
+static struct managed_guest *guest_new(const xmlNode *primitive, enum guest_kind kind,
+				       const struct index *index)
+{
+	struct managed_guest *guest = g_new(struct managed_guest, 1);
+	const bool is_top = xml_is(primitive->parent, "resources");
+	unsigned int known;
+
+	*guest = (struct managed_guest){
+		.id = id_of(primitive),
+		.kind = kind,
+		.primitive = primitive,
+		.placed = id_of(is_top ? primitive : primitive->parent),
+		.gate = "",
+		.drbd = "",
+		.parts = g_ptr_array_new(),
+		.banned = g_ptr_array_new(),
+	};
+	add_part(guest, primitive);
+	do {
+		known = guest->parts->len;
+		add_colocated(guest, index);
+	} while (guest->parts->len > known);
+	for (xmlNode **ban = index->bans; *ban; ban++)
+		if (inventory_is_part(guest, cib_attr(*ban, "rsc")))
+			g_ptr_array_add(guest->banned, (char *)cib_attr(*ban, "node"));
+	return guest;
+}
+
+GPtrArray *inventory_list(const xmlNode *configuration)
+{
+	static const char *const agents[][2] = {
+		[GUEST_VM] = { "ferry", "vm" },
+		[GUEST_CONTAINER] = { "ferry", "container" },
+		[GUEST_COLO] = { "ferry", "colo" },
+		[GUEST_VIRTUALDOMAIN] = { "heartbeat", "VirtualDomain" },
+	};
+	g_autofree xmlNode **resources =
+		xml_xpath_nodes(configuration,
+				"resources//*[self::primitive or self::group or self::clone or "
+				"self::master]");
+	g_autofree xmlNode **colocations =
+		xml_xpath_nodes(configuration,
+				"constraints/rsc_colocation[not(starts-with(@score, '-'))]");
+	g_autofree xmlNode **bans =
+		xml_xpath_nodes(configuration, "constraints/rsc_location[@score='-INFINITY'"
+					       "][not(starts-with(@id, 'cli-'))]");
+	g_autoptr(GHashTable) by_id = g_hash_table_new(g_str_hash, g_str_equal);
+	const struct index index = { by_id, colocations, bans };
+	GPtrArray *guests = g_ptr_array_new_with_free_func(guest_free);
+
+	for (xmlNode **node = resources; *node; node++)
+		if (name_valid(id_of(*node)))
+			g_hash_table_insert(by_id, (char *)id_of(*node), *node);
+	for (xmlNode **node = resources; *node; node++) {
+		if (!xml_is(*node, "primitive") || !name_valid(id_of(*node)) ||
+		    !(xml_is((*node)->parent, "resources") || name_valid(id_of((*node)->parent))))
+			continue;
+		for (size_t kind = 0; kind < G_N_ELEMENTS(agents); kind++)
+			if (has_agent(*node, agents[kind][0], agents[kind][1]))
+				g_ptr_array_add(guests,
+						guest_new(*node, (enum guest_kind)kind, &index));
+	}
+	return guests;
+}
+
+const char *inventory_name(const struct managed_guest *guest)
+{
+	return cib_param(guest->primitive, guest->kind == GUEST_CONTAINER ? "name" : "domain");
+}
+
+bool inventory_migrates(const struct managed_guest *guest)
+{
+	return guest->kind != GUEST_COLO &&
+	       cib_is_true(cib_meta(guest->primitive, "allow-migrate"));
+}
+
+const char *inventory_op(const struct managed_guest *guest, const char *name, const char *attribute)
+{
+	const xmlNode *op =
+		cib_child(xml_child(guest->primitive, "operations"), "op", "name", name);
+	const xmlNode *defaults =
+		xml_xpath_node(guest->primitive, "ancestor::configuration/op_defaults");
+
+	if (cib_attr(op, attribute)[0])
+		return cib_attr(op, attribute);
+	if (cib_nvpair(op, "meta_attributes", attribute)[0])
+		return cib_nvpair(op, "meta_attributes", attribute);
+	return cib_nvpair(defaults, "meta_attributes", attribute);
+}
+
+uint64_t inventory_timeout(const struct managed_guest *guest, const char *name)
+{
+	const uint64_t configured = cib_seconds(inventory_op(guest, name, "timeout"));
+	const uint64_t pacemaker_default = 20;
+
+	return configured ? configured : pacemaker_default;
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The meta-attributes that decide whether Pacemaker acts on a guest's resources. */
+#include "lib/admin/cib/manage.h"
+
+#include <errno.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
+
+#define POLL_MS 250
+#define SETTLE_TIMEOUT_MS 600000
+#define HOLD_SUFFIX "-ferry-hold"
+/* The administrator's tools add pairs to the same set, and give them the ID SET-NAME. */
+#define PAIR_SUFFIX "-by-ferry"
+
+int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
+				 struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = pacemaker_query(NULL, "/cib/configuration", deadline, ret_doc, &cause);
+
+	if (r < 0 || !*ret_doc)
+		return error_set(err, OCF_ERR_GENERIC, r < 0 ? -r : ENODATA,
+				 "%s; is Pacemaker running on this node?", cause.text);
+	return 0;
+}
+
+static bool has_attribute(const char *name, struct ferry_deadline deadline)
+{
+	char node[NAME_SIZE], value[32];
+
+	return pacemaker_local_node(deadline, node, NULL) == 0 &&
+	       cluster_node_attribute(node, name, deadline, value, sizeof value, NULL) == 0 &&
+	       value[0];
+}
+
+/* Wait for an idle cluster, in which this node has ATTRIBUTE unless that is NULL. */
+static int await_idle(const char *attribute, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	/* The DC may not have seen a change at the first query. */
+	int idle_polls = 0;
+
+	deadline = deadline_min(deadline, SETTLE_TIMEOUT_MS);
+	while (idle_polls < 2) {
+		bool idle = false;
+
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "the cluster has not finished its actions; see crm_mon");
+		deadline_sleep(deadline, POLL_MS);
+		if (!attribute || has_attribute(attribute, deadline))
+			cluster_is_idle(deadline, &idle, NULL);
+		idle_polls = idle ? idle_polls + 1 : 0;
+	}
+	return 0;
+}
+
+int resources_await_idle(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return await_idle(NULL, deadline, err);
+}
+
+int resources_refresh(const char *id, bool only_failures, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	/* With --force, the other members of a group are left alone. */
+	const char *const argv[] = { "crm_resource",
+				     only_failures ? "--cleanup" : "--refresh",
+				     "--force",
+				     "--resource",
+				     id,
+				     NULL };
+
+	return run_checked(argv, deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err);
+}
+
+int resources_refresh_on(const char *id, const char *node, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	const char *const argv[] = { "crm_resource", "--refresh", "--force", "--resource", id,
+				     "--node",	     node,	  NULL };
+
+	return run_checked(argv, deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err);
+}
+
+int resources_force(const char *action, const char *id, const char *node, uint64_t timeout_s,
+		    struct ferry_error *err)
+{
+	g_autofree char *option = g_strconcat("--force-", action, NULL);
+	/* crm_resource takes neither of these from the CIB. It enforces the timeout. */
+	g_autofree char *timeout = g_strdup_printf("%" G_GUINT64_FORMAT "s", timeout_s);
+	g_autofree char *on_node = g_strconcat("CRM_meta_on_node=", node, NULL);
+	/* Without --force, it refuses to start a clone that is active on another node. */
+	const char *const argv[] = { "crm_resource", option,  "--resource", id,	 "--timeout",
+				     timeout,	     on_node, "--force",    NULL };
+
+	return run_checked(argv, deadline_never(), NULL, err);
+}
+
+int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *score = g_strconcat(CIB_PROMOTION_PREFIX "disk-", id, NULL);
+
+	return await_idle(score, deadline, err);
+}
+
+void resources_add_hold(xmlNode *resource, const char *name, const char *value)
+{
+	g_autofree char *set_id = g_strconcat(cib_attr(resource, "id"), HOLD_SUFFIX, NULL);
+	g_autofree char *pair_id = g_strconcat(set_id, "-", name, PAIR_SUFFIX, NULL);
+	xmlNode *set = xmlNewChild(resource, NULL, BAD_CAST "meta_attributes", NULL);
+	xmlNode *pair = xmlNewChild(set, NULL, BAD_CAST "nvpair", NULL);
+
+	xmlSetProp(set, BAD_CAST "id", BAD_CAST set_id);
+	xmlSetProp(set, BAD_CAST "score", BAD_CAST "INFINITY");
+	xmlSetProp(pair, BAD_CAST "id", BAD_CAST pair_id);
+	xmlSetProp(pair, BAD_CAST "name", BAD_CAST name);
+	xmlSetProp(pair, BAD_CAST "value", BAD_CAST value);
+}
+
+int resources_hold(const xmlNode *cib, const struct removal *resources,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
+	xmlNode *section = xmlNewDocNode(doc, NULL, BAD_CAST "resources", NULL);
+	g_autofree char *xml = NULL;
+	int r;
+
+	xmlDocSetRootElement(doc, section);
+	for (unsigned int i = 0; i < resources->resources->len; i++) {
+		const char *id = resources->resources->pdata[i];
+		g_autofree char *xpath = g_strdup_printf("resources/*[@id='%s']", id);
+		const xmlNode *present = xml_xpath_node(cib, xpath);
+		xmlNode *resource = xmlNewChild(section, NULL, present->name, NULL);
+
+		xmlSetProp(resource, BAD_CAST "id", BAD_CAST id);
+		resources_add_hold(resource, "maintenance", "true");
+	}
+	r = xml_print(doc, &xml, err);
+	if (r < 0)
+		return r;
+	r = pacemaker_merge("resources", xml, deadline, err);
+	return r < 0 ? r : await_idle(NULL, deadline, err);
+}
+
+/* Delete what the XPath step CHILD selects in each of the resources, in one transaction. */
+static int delete_meta(const struct removal *resources, const char *child,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autoptr(GString) xpath = g_string_new(NULL);
+	int r;
+
+	for (unsigned int i = 0; i < resources->resources->len; i++)
+		g_string_append_printf(xpath, "%s/cib/configuration/resources/*[@id='%s']/%s",
+				       i ? "|" : "", (const char *)resources->resources->pdata[i],
+				       child);
+	r = pacemaker_remove(xpath->str, deadline, err);
+	if (r < 0)
+		return r;
+	trace_event("managed", "%s", resources->vm);
+	return await_idle(NULL, deadline, err);
+}
+
+#define IS_HOLD "@id=concat(../@id, '" HOLD_SUFFIX "')"
+#define IS_OUR_PAIR "@id=concat(../@id, '-', @name, '" PAIR_SUFFIX "')"
+#define OTHERS "*[not(" IS_OUR_PAIR ")]"
+
+bool resources_has_hold(const xmlNode *resource)
+{
+	return xml_xpath_node(resource, "ancestor-or-self::*/meta_attributes[" IS_HOLD "]") != NULL;
+}
+
+bool resources_is_held(const xmlNode *resource)
+{
+	return xml_xpath_node(resource, "ancestor-or-self::*/meta_attributes[" IS_HOLD "]/"
+					"nvpair[@name='maintenance'][1][@value='true']") != NULL;
+}
+
+/* The whole set if it has nothing but our pairs, and otherwise those. */
+int resources_release(const struct removal *resources, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	return delete_meta(resources,
+			   "meta_attributes[" IS_HOLD "]/descendant-or-self::*["
+			   "(self::meta_attributes and not(" OTHERS ")) or "
+			   "(" IS_OUR_PAIR " and ../" OTHERS ")]",
+			   deadline, err);
+}
+
+int resources_manage(const struct removal *resources, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	return delete_meta(resources,
+			   "meta_attributes/nvpair[@name='maintenance' or @name='is-managed']",
+			   deadline, err);
+}
+
+int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = {
+		"crm_resource", "--resource",	     id,	"--meta", "--set-parameter",
+		"target-role",	"--parameter-value", "Stopped", NULL
+	};
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
+int resources_set_param(const char *id, const char *name, const char *value,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = { "crm_resource", "--resource",	  id,	 "--set-parameter",
+				     name,	     "--parameter-value", value, NULL };
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
+int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes,
+			       struct ferry_error *err)
+{
+	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+	g_autofree xmlNode **nodes = NULL;
+	xml_autodoc xmlDoc *cib = NULL;
+	char self[NAME_SIZE];
+	int r = pacemaker_local_node(deadline, self, err);
+
+	if (r < 0)
+		return r;
+	r = resources_read_configuration(deadline, &cib, err);
+	if (r < 0)
+		return r;
+	nodes = xml_xpath_nodes(xmlDocGetRootElement(cib), "nodes/node[not(@type='remote')]");
+	for (size_t i = 0; nodes[i]; i++)
+		if (strcmp(cib_attr(nodes[i], "uname"), self) != 0)
+			g_strv_builder_add(builder, cib_attr(nodes[i], "uname"));
+	*ret_nodes = g_strv_builder_end(builder);
+	return 0;
+}

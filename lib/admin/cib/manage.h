@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Passing a running guest to and from Pacemaker. Functions return 0 or -errno. */
+#pragma once
+
+#include "lib/admin/cib/plan.h"
+#include "lib/util/deadline.h"
+
+/* The live CIB's <configuration>. The caller frees *RET_DOC. */
+int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
+				 struct ferry_error *err);
+
+/* Wait, for at most ten minutes, until Pacemaker has acted on all changes so far. */
+int resources_await_idle(struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Make Pacemaker forget the resource's history, or ONLY_FAILURES, and probe it again. */
+int resources_refresh(const char *id, bool only_failures, struct ferry_deadline deadline,
+		      struct ferry_error *err);
+
+/* Make Pacemaker forget the resource's history on NODE alone, and probe it there again. */
+int resources_refresh_on(const char *id, const char *node, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+
+/*
+ * Run an ACTION, "start" or "stop", that is blocked in Pacemaker, on this node, whose name is NODE.
+ * Pacemaker does not learn of it until a refresh.
+ */
+int resources_force(const char *action, const char *id, const char *node, uint64_t timeout_s,
+		    struct ferry_error *err);
+
+/*
+ * Wait until Pacemaker has probed the new single-primary resources of the guest ID, and has this
+ * node's promotion score. If they were managed any earlier, it could demote the disk.
+ */
+int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * A hold keeps Pacemaker from acting on a resource while a command works on it. It is a set of
+ * meta-attributes with an ID of its own, which overrides the administrator's and leaves them as
+ * they are. This adds one to the element RESOURCE, with the meta-attribute NAME=VALUE.
+ */
+void resources_add_hold(xmlNode *resource, const char *name, const char *value);
+
+/* Whether RESOURCE has that set. It outlasts a change or the deletion of its meta-attribute. */
+bool resources_has_hold(const xmlNode *resource);
+
+/* Whether that set still keeps RESOURCE in maintenance. */
+bool resources_is_held(const xmlNode *resource);
+
+/*
+ * Put the guest's RESOURCES, which were found in CIB, into maintenance by holds, in one
+ * transaction. Waits until no action or monitor runs.
+ */
+int resources_hold(const xmlNode *cib, const struct removal *resources,
+		   struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Delete their holds, but nothing that was added to those sets since, and wait as above. */
+int resources_release(const struct removal *resources, struct ferry_deadline deadline,
+		      struct ferry_error *err);
+
+/*
+ * Delete all their meta-attributes maintenance and is-managed, also the administrator's, and wait
+ * as above. This is for resources that are about to be stopped and deleted.
+ */
+int resources_manage(const struct removal *resources, struct ferry_deadline deadline,
+		     struct ferry_error *err);
+
+/* Set target-role=Stopped. Does not wait. */
+int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Set a parameter of the resource ID. Does not wait. */
+int resources_set_param(const char *id, const char *name, const char *value,
+			struct ferry_deadline deadline, struct ferry_error *err);
+
+/* The other full nodes of the cluster, including those that are offline. The caller frees them. */
+int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes,
+			       struct ferry_error *err);

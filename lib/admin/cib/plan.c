@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Compares a guest's resources and constraints with the CIB. */
+/* Pure: no I/O, no clock. */
+#include "lib/admin/cib/plan.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/admin/cib/layout.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+
+/* In these elements, id refers to another element. */
+#define REFERENCES "self::resource_ref or self::obj_ref or self::role"
+
+static const char *id_of(const xmlNode *node)
+{
+	return cib_attr(node, "id");
+}
+
+/* The first match of XPATH whose attribute NAME is VALUE. VALUE need not be safe in an XPath. */
+static const xmlNode *find(const xmlNode *root, const char *xpath, const char *name,
+			   const char *value)
+{
+	g_autofree xmlNode **nodes = xml_xpath_nodes(root, xpath);
+
+	for (size_t i = 0; nodes[i]; i++)
+		if (strcmp(cib_attr(nodes[i], name), value) == 0)
+			return nodes[i];
+	return NULL;
+}
+
+static const xmlNode *primitive_of(const xmlNode *resource)
+{
+	return xml_is(resource, "clone") ? xml_child(resource, "primitive") : resource;
+}
+
+static bool has_agent(const xmlNode *resource, const char *provider, const char *type)
+{
+	const xmlNode *primitive = resource ? primitive_of(resource) : NULL;
+
+	return strcmp(cib_attr(primitive, "provider"), provider) == 0 &&
+	       strcmp(cib_attr(primitive, "type"), type) == 0;
+}
+
+/* linbit:drbd has a parameter of the same name. */
+static int check_unmanaged(const xmlNode *cib, const xmlNode *primitive, struct ferry_error *err)
+{
+	const char *resource = cib_param(primitive, "drbd_resource");
+	g_autofree xmlNode **others = xml_xpath_nodes(cib, "resources//primitive");
+
+	for (size_t i = 0; *resource && others[i]; i++)
+		if (strcmp(cib_param(others[i], "drbd_resource"), resource) == 0 &&
+		    strcmp(cib_attr(others[i], "type"), cib_attr(primitive, "type")) == 0)
+			return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+					 "resource %s has drbd_resource=%s already; remove it "
+					 "first",
+					 id_of(others[i]), resource);
+	return 0;
+}
+
+static int check_same_resource(const xmlNode *present, const xmlNode *wanted,
+			       struct ferry_error *err)
+{
+	g_autofree xmlNode **pairs = xml_xpath_nodes(wanted, ".//instance_attributes/nvpair");
+	const xmlNode *primitive = primitive_of(wanted);
+
+	if (!has_agent(present, cib_attr(primitive, "provider"), cib_attr(primitive, "type")))
+		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+				 "resource %s exists, and is no ocf:%s:%s; remove or rename it",
+				 id_of(present), cib_attr(primitive, "provider"),
+				 cib_attr(primitive, "type"));
+	for (size_t i = 0; pairs[i]; i++) {
+		const char *name = cib_attr(pairs[i], "name"), *value = cib_attr(pairs[i], "value");
+		const char *old = cib_param(primitive_of(present), name);
+
+		if (strcmp(old, value) != 0)
+			return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+					 "resource %s exists with %s='%s', not '%s'; change that "
+					 "with crm or pcs",
+					 id_of(primitive_of(present)), name, old, value);
+	}
+	return 0;
+}
+
+/* The administrator may have changed a score, but another guest's constraint is a conflict. */
+static bool is_same_constraint(const xmlNode *present, const xmlNode *wanted)
+{
+	static const char *const names[] = { "rsc", "with-rsc", "first", "then" };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+		if (strcmp(cib_attr(present, names[i]), cib_attr(wanted, names[i])) != 0)
+			return false;
+	return true;
+}
+
+static int report_taken(const xmlNode *present, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+			 "the ID %s is used by a <%s> in the CIB; remove or rename that",
+			 id_of(present), (const char *)present->name);
+}
+
+static const xmlNode *find_id(const xmlNode *cib, const char *id)
+{
+	return find(cib, "*[not(self::nodes)]//*[@id][not(" REFERENCES ")]", "id", id);
+}
+
+/* Returns 1 if CIB has WANTED, a resource or a constraint; 0 if it can be added; or -EEXIST. */
+static int is_present(const xmlNode *cib, const xmlNode *wanted, struct ferry_error *err)
+{
+	const bool is_resource = xml_is(wanted->parent, "resources");
+	const xmlNode *present = find_id(cib, id_of(wanted));
+
+	if (!present) {
+		if (xml_is(wanted, "clone") &&
+		    (present = find_id(cib, id_of(primitive_of(wanted)))))
+			return report_taken(present, err);
+		return is_resource ? check_unmanaged(cib, primitive_of(wanted), err) : 0;
+	}
+	if (!xmlStrEqual(present->name, wanted->name))
+		return report_taken(present, err);
+	if (is_resource)
+		return check_same_resource(present, wanted, err) < 0 ? -EEXIST : 1;
+	return is_same_constraint(present, wanted) ? 1 : report_taken(present, err);
+}
+
+int resources_plan_add(const xmlNode *cib, xmlNode *wanted, struct ferry_error *err)
+{
+	g_autofree xmlNode **nodes = xml_xpath_nodes(wanted, "*/*");
+
+	for (size_t i = 0; nodes[i]; i++) {
+		int r = is_present(cib, nodes[i], err);
+
+		if (r < 0)
+			return r;
+		if (r == 0)
+			continue;
+		xmlUnlinkNode(nodes[i]);
+		xmlFreeNode(nodes[i]);
+	}
+	return 0;
+}
+
+void removal_clear(struct removal *removal)
+{
+	g_clear_pointer(&removal->resources, g_ptr_array_unref);
+	g_clear_pointer(&removal->constraints, g_ptr_array_unref);
+}
+
+static const xmlNode *find_resource(const xmlNode *cib, const char *id)
+{
+	return find(cib, "resources//*[self::primitive or self::clone]", "id", id);
+}
+
+static bool contains(GPtrArray *ids, const char *id)
+{
+	return g_ptr_array_find_with_equal_func(ids, id, g_str_equal, NULL);
+}
+
+static void add_once(GPtrArray *ids, const xmlNode *node)
+{
+	if (!contains(ids, id_of(node)))
+		g_ptr_array_add(ids, (char *)id_of(node));
+}
+
+/* Add the resources that ID is colocated with, if they are the guest's own. */
+static void find_parts(const xmlNode *cib, const char *id, struct removal *removal)
+{
+	g_autofree xmlNode **colocations = xml_xpath_nodes(cib, "constraints/rsc_colocation");
+	g_autofree char *placeholder = layout_placeholder_id(removal->vm);
+	g_autofree char *filesystem = layout_filesystem_id(removal->vm);
+
+	for (size_t i = 0; colocations[i]; i++) {
+		const xmlNode *follower = find_resource(cib, cib_attr(colocations[i], "rsc"));
+		const xmlNode *leader = find_resource(cib, cib_attr(colocations[i], "with-rsc"));
+
+		if (strcmp(id_of(leader), id) == 0 && has_agent(follower, "ferry", "gate"))
+			g_ptr_array_insert(removal->resources, 1, (char *)id_of(follower));
+		if (strcmp(id_of(follower), id) == 0 && (has_agent(leader, "ferry", "drbd") ||
+							 strcmp(id_of(leader), placeholder) == 0 ||
+							 strcmp(id_of(leader), filesystem) == 0))
+			add_once(removal->resources, leader);
+	}
+}
+
+/* A resource set, tag or ACL that names RESOURCE, or NULL. */
+static const xmlNode *find_reference(const xmlNode *cib, const xmlNode *resource)
+{
+	const xmlNode *user = find(cib, ".//*[" REFERENCES "]", "id", id_of(resource));
+
+	return user ? user : find(cib, "acls//*", "reference", id_of(resource));
+}
+
+static int check_removable(const xmlNode *cib, const char *id, struct ferry_error *err)
+{
+	const xmlNode *resource = find_resource(cib, id);
+	const xmlNode *user = find_reference(cib, resource);
+
+	if (strchr(id, '\''))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid resource ID in the CIB");
+	if (!user && primitive_of(resource))
+		user = find_reference(cib, primitive_of(resource));
+	if (!user && !xml_is(resource->parent, "resources"))
+		user = resource;
+	if (!user)
+		return 0;
+	/* Name the constraint, tag, role or group. */
+	while (user->parent->parent != cib)
+		user = user->parent;
+	return error_set(err, OCF_ERR_CONFIGURED, EBUSY, "%s is part of <%s> %s; take it out first",
+			 id, (const char *)user->name, id_of(user));
+}
+
+/* Whether ID is one of the resources, or is in one of the clones. */
+static bool is_part(const xmlNode *cib, const struct removal *removal, const char *id)
+{
+	const xmlNode *resource = find_resource(cib, id);
+
+	return resource && (contains(removal->resources, id) ||
+			    contains(removal->resources, id_of(resource->parent)));
+}
+
+/* Whether the dependent resource cannot run without the other. */
+static bool is_mandatory(const xmlNode *node)
+{
+	const char *kind = cib_attr(node, "kind"), *score = cib_attr(node, "score");
+
+	if (xml_is(node, "rsc_order"))
+		return *kind ? strcmp(kind, "Mandatory") == 0 : strcmp(score, "0") != 0;
+	return *score != '-' && g_str_has_suffix(score, "INFINITY");
+}
+
+static int add_constraint(const xmlNode *cib, const xmlNode *node, struct removal *removal,
+			  struct ferry_error *err)
+{
+	const bool is_order = xml_is(node, "rsc_order");
+	const char *needed = cib_attr(node, is_order ? "first" : "with-rsc");
+	const char *dependent = cib_attr(node, is_order ? "then" : "rsc");
+
+	if (!is_part(cib, removal, dependent)) {
+		if (!is_part(cib, removal, needed))
+			return 0;
+		if (is_mandatory(node))
+			return error_set(err, OCF_ERR_CONFIGURED, EBUSY,
+					 "%s would stop with %s; first delete the constraint %s",
+					 dependent, needed, id_of(node));
+	}
+	if (strchr(id_of(node), '\''))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid constraint ID in the CIB");
+	add_once(removal->constraints, node);
+	return 0;
+}
+
+int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *ret_removal,
+			  struct ferry_error *err)
+{
+	g_autofree xmlNode **constraints = xml_xpath_nodes(cib, "constraints/*");
+	g_autofree char *filesystem = layout_filesystem_id(id);
+	const xmlNode *vm = find_resource(cib, id);
+	int r = 0;
+
+	if (vm && has_agent(vm, "ferry", "colo") && xml_is(vm->parent, "clone"))
+		vm = vm->parent;
+	*ret_removal = (struct removal){ id_of(vm), g_ptr_array_new(), g_ptr_array_new() };
+	if (vm && !has_agent(vm, "ferry", "vm") && !has_agent(vm, "ferry", "container") &&
+	    !has_agent(vm, "ferry", "colo"))
+		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+				 "resource %s is not an ocf:ferry:vm, container or colo; remove it "
+				 "with crm or pcs",
+				 id);
+	if (!vm)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+				 "the cluster has no guest or resource '%s'; see crm_resource "
+				 "--list",
+				 id);
+	add_once(ret_removal->resources, vm);
+	find_parts(cib, id, ret_removal);
+	if (contains(ret_removal->resources, filesystem))
+		find_parts(cib, filesystem, ret_removal);
+	for (unsigned int i = 0; r == 0 && i < ret_removal->resources->len; i++)
+		r = check_removable(cib, ret_removal->resources->pdata[i], err);
+	for (size_t i = 0; r == 0 && constraints[i]; i++)
+		r = add_constraint(cib, constraints[i], ret_removal, err);
+	return r;
+}

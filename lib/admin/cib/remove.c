@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Stops a guest's resources and deletes them. Their state needs the scheduler, hence crm_mon. */
+#include "lib/admin/cib/remove.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/fence/cib.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
+
+#define POLL_MS 500
+#define QUIET_POLLS 5
+
+#define ACTIVE "//resource[@active='true']"
+#define UNSTOPPABLE ACTIVE "[@managed='false' or @blocked='true']"
+
+enum state { STATE_ACTIVE, STATE_STOPPED, STATE_UNKNOWN };
+
+/* Until it has been probed, as after a refresh, a running resource is shown as stopped. */
+static int get_state(const char *id, struct ferry_deadline deadline, enum state *ret_state,
+		     struct ferry_error *err)
+{
+	const char *const argv[] = {
+		"crm_mon", "--output-as=xml", "--include=none,resources", "--resource", id, NULL
+	};
+	g_autofree char *xml = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	bool idle = false;
+	int r;
+
+	cluster_is_idle(deadline, &idle, NULL);
+	r = run_checked(argv, deadline, &xml, err);
+	if (r < 0)
+		return r;
+	r = xml_read_doc(xml, strlen(xml), RUN_OUTPUT_MAX, "crm_mon's output", &doc, err);
+	if (r < 0)
+		return r;
+	if (xml_xpath_node(xmlDocGetRootElement(doc), UNSTOPPABLE))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is active, and is unmanaged or blocked; end maintenance mode, "
+				 "or clean up its failure",
+				 id);
+	if (xml_xpath_node(xmlDocGetRootElement(doc), ACTIVE))
+		*ret_state = STATE_ACTIVE;
+	else
+		*ret_state = idle ? STATE_STOPPED : STATE_UNKNOWN;
+	return 0;
+}
+
+/* Wait until the state is known or, without RET_ACTIVE, until the resource has stopped. */
+static int await_state(const char *id, struct ferry_deadline deadline, bool *ret_active,
+		       struct ferry_error *err)
+{
+	for (unsigned int polls = 1;; polls++) {
+		enum state state = STATE_UNKNOWN;
+		int r = get_state(id, deadline, &state, err);
+
+		if (ret_active)
+			*ret_active = state == STATE_ACTIVE;
+		if (r == -ETIMEDOUT && polls > 1 && deadline_passed(deadline))
+			error_clear(err); /* it was the wait that took too long, not this query */
+		else if (r < 0 || state == STATE_STOPPED || (ret_active && *ret_active))
+			return r;
+		if (polls == QUIET_POLLS)
+			log_info("%s: waiting for the cluster to finish its actions", id);
+		deadline_sleep(deadline, POLL_MS);
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "%s: the cluster has not finished its actions in time; "
+					 "see crm_mon",
+					 id);
+	}
+}
+
+int removal_check(const struct removal *removal, struct ferry_deadline deadline, bool *ret_active,
+		  struct ferry_error *err)
+{
+	/* These bans may be all that says which node has the newest data. */
+	for (unsigned int i = 0; i < removal->constraints->len; i++) {
+		const char *id = removal->constraints->pdata[i];
+
+		if (g_str_has_prefix(id, FENCE_BAN_PREFIX))
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "%s has an outdated replica, which %s keeps from being "
+					 "promoted; let DRBD resynchronize it, or see "
+					 "\"Remove a guest\" in doc/howto/guests.md",
+					 removal->vm, id);
+		if (g_str_has_prefix(id, OVERLAY_BAN_PREFIX))
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "%s has a constraint for an overlay that is not merged; "
+					 "first see \"External snapshots\" in doc/howto/backup.md",
+					 removal->vm);
+	}
+	/* The guest is the first, and so is queried last. */
+	for (unsigned int i = removal->resources->len; i-- > 0;) {
+		int r = await_state(removal->resources->pdata[i], deadline, ret_active, err);
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+static int stop_resource(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r = resources_disable(id, deadline, err);
+
+	return r < 0 ? r : await_state(id, deadline, NULL, err);
+}
+
+static void append_ids(GString *xpath, const char *section, const GPtrArray *ids)
+{
+	for (unsigned int i = 0; i < ids->len; i++)
+		g_string_append_printf(xpath, "%s/cib/configuration/%s/*[@id='%s']",
+				       xpath->len ? "|" : "", section, (const char *)ids->pdata[i]);
+}
+
+int removal_run(const struct removal *removal, struct ferry_deadline deadline,
+		struct ferry_error *err)
+{
+	g_autoptr(GString) xpath = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < removal->resources->len; i++) {
+		int r = stop_resource(removal->resources->pdata[i], deadline, err);
+
+		if (r < 0)
+			return r;
+		trace_event("resource-stopped", "%s", (const char *)removal->resources->pdata[i]);
+	}
+	append_ids(xpath, "constraints", removal->constraints);
+	append_ids(xpath, "resources", removal->resources);
+	g_string_append_printf(xpath, "|" FAILED_MIGRATION_XPATH, removal->vm);
+	return pacemaker_remove(xpath->str, deadline, err);
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Conversion of a guest between ordinary storage and DRBD, while it runs. It is planned, which
+ * changes nothing, and then run. A run that was interrupted anywhere can be repeated with the
+ * conversion from its journal. See doc/design/conversion.md.
+ *
+ * Functions return 0 or -errno.
+ */
+#pragma once
+
+#include "lib/admin/convert/journal.h"
+#include "lib/vm/domain/domxml.h"
+#include "lib/util/deadline.h"
+
+struct convert_opts {
+	const char *peer; /* one or more, separated by spaces; NULL: the only other node */
+	const char *tiebreaker; /* may be NULL */
+	const char *vg; /* NULL: this node's only volume group */
+	const char *network; /* for replication, ADDRESS/PREFIX; NULL: that of the ssh connection */
+	const char *transport, *address_attribute; /* as in struct vm_opts */
+	const char *directory; /* for plain images */
+	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
+	bool in_place; /* put DRBD under the logical volumes; implied without a block copy */
+	bool no_wait; /* copy locally, and leave the synchronization to DRBD */
+	/* If either copy of an unfinished conversion to_plain may be the latest: */
+	bool force; /* go on with the images */
+	bool discard; /* in an abort, go on with DRBD */
+	struct ferry_deadline deadline;
+
+	/* Called often while PHASE lasts. Units are bytes; TOTAL may grow. */
+	void (*progress)(void *arg, const char *phase, uint64_t done, uint64_t total);
+	/* Add the resources for CONV's guest, whose XML is on both nodes, with is-managed=false. */
+	int (*configure)(void *arg, const struct conversion *conv, struct ferry_error *err);
+	void *arg;
+};
+
+/*
+ * -EBUSY if DOMAIN has the record of a cross-cluster migration. That runs its own conversion, and
+ * would repeat it later if anything else finished or undid it.
+ */
+int convert_check_no_migration(const char *domain, struct ferry_error *err);
+
+/* CONV has only its domain and params so far. */
+int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
+		      struct ferry_error *err);
+
+/* CONV has only its domain and instance so far. */
+int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
+		       struct ferry_error *err);
+
+int convert_run(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err);
+
+/*
+ * Undo an unfinished conversion. Disks that are on DRBD already are copied to new images, so CONV
+ * then becomes a conversion to_plain, which has been run. Returns -EALREADY if the conversion turns
+ * out to be complete; ERR is then untouched, unless the guest has left the cluster again.
+ */
+int convert_abort(struct conversion *conv, const struct convert_opts *opts,
+		  struct ferry_error *err);
+
+/*
+ * A copy has only what the guest sees. If the source of DISK has more, returns a sentence that says
+ * so, which the caller frees; else NULL.
+ */
+char *convert_describe_remainder(const struct conversion *conv, const struct convert_disk *disk);
+
+/* For libvirt's hook: -EPERM if an unfinished conversion has newer disks or the memory of DEF. */
+int convert_admit(const struct domxml *def, struct ferry_error *err);

@@ -1,0 +1,957 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Copies a guest's disks, and switches it to the copies. Both directions use this. The order of the
+ * steps in a switch is what makes it safe: see doc/design/conversion.md.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/convert/image.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/drbd/drbd.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/guest.h"
+#include "lib/owner/disk.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/resource/config_file.h"
+
+#define POLL_MS 100
+#define DRAIN_POLL_MS 2
+/* The guest is paused meanwhile. After this it is resumed, and the switch is tried again. */
+#define DRAIN_TIMEOUT_MS 2000
+#define RETRY_MS 10000
+#define ADOPT_TIMEOUT_MS 60000
+/* A switch begins when this much is left to copy, or a quarter of a second at the limit. */
+#define BACKLOG_MIB 16
+
+void subject_clear(struct subject *guest)
+{
+	free(guest->def);
+	virt_dom_free(guest->dom);
+	virt_close(guest->conn);
+}
+
+int subject_load(struct subject *guest, const char *domain, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = guest->conn ? 0 : virt_open(hypervisor_get()->system_uri, &guest->conn, err);
+
+	free(take_ptr(guest->def));
+	virt_dom_free(take_ptr(guest->dom));
+	guest->info = (struct virt_info){ .state = VIRT_OFF };
+	if (r < 0)
+		return r;
+	r = virt_lookup(guest->conn, domain, &guest->dom, err);
+	if (r < 0 || !guest->dom)
+		return r;
+	if (virt_get_info(guest->dom, &guest->info, err) < 0 ||
+	    virt_get_live_xml(guest->dom, &xml, err) < 0)
+		return -EIO;
+	return domxml_new(xml, strlen(xml), &guest->def, err);
+}
+
+int subject_resume(const struct subject *guest, struct ferry_error *err)
+{
+	const enum run_meta_state state = guest->info.meta.state;
+
+	if (state != RUN_META_HELD && state != RUN_META_RESERVED && !guest->def->incoming)
+		return virt_resume(guest->dom, err);
+	log_warning("%s is held by the cluster, and stays paused; see: ferry status",
+		    guest->def->name);
+	return 0;
+}
+
+/* Unless the administrator has resumed or restarted it. */
+static bool is_only_for_copy(const struct conversion *conv, const struct subject *guest)
+{
+	return conv->created_paused && guest->info.state == VIRT_PAUSED_USER &&
+	       virt_has_never_run(guest->dom);
+}
+
+static const struct domxml_disk *live_disk(const struct subject *guest,
+					   const struct convert_disk *disk)
+{
+	return guest->def ? disk_xml_find_disk(guest->def, disk->target) : NULL;
+}
+
+static bool is_mirrored(const struct subject *guest, const struct convert_disk *disk)
+{
+	const struct domxml_disk *live = live_disk(guest, disk);
+
+	return live && live->mirror && strcmp(live->mirror_dest, disk->dest) == 0;
+}
+
+int copy_check_disks(const struct conversion *conv, const struct domxml *def,
+		     struct ferry_error *err)
+{
+	const bool to_images = conv->to_plain && !conversion_in_place(conv);
+	unsigned int on_gate = 0, copied = 0, matches = 0;
+
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		copied += disk_xml_is_copied(&def->disks[i]);
+		on_gate += domxml_gate_volume(&def->disks[i], conv->resource) >= 0;
+	}
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		const struct domxml_disk *found = disk_xml_find_disk(def, disk->target);
+		const char *current = disk->switched ? disk->dest : disk->source;
+
+		matches += found && strcmp(found->source, current) == 0;
+	}
+	if (matches == conv->ndisks &&
+	    matches == (to_images ? on_gate + conversion_switched(conv) : copied))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "the disks of %s have changed since the conversion began; undo that",
+			 conv->domain);
+}
+
+static int create_paused(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+	g_autofree char *xml = NULL;
+
+	if (disk_xml_format(conv, false, &xml, err) < 0 ||
+	    virt_create_paused(guest->conn, xml, &dom, err) < 0)
+		return -EIO;
+	return subject_load(guest, conv->domain, err);
+}
+
+static int destroy(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = guest_destroy(guest->dom, &guest->info, deadline_never(), err);
+
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	struct stat st;
+	int r = domxml_new(xml, strlen(xml), &def, err);
+
+	if (r < 0 || (stat(def->firmware.tpm, &st) == 0 && st.st_size > 0))
+		return r;
+	def->firmware.nvram[0] = '\0';
+	return firmware_install(resource, def->uuid, &def->firmware, err);
+}
+
+/*
+ * Only QEMU reads every kind of image, so a stopped guest is created, and never resumed. Its
+ * firmware state is on DRBD whenever a disk is. But until it has a resource it can only have run
+ * here, perhaps without a replicator, so that the local files are at least as new.
+ */
+static int activate(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	const bool on_drbd = conv->to_plain == (conversion_switched(conv) == 0);
+	const bool may_have_moved = on_drbd && conv->instance[0];
+	struct domxml_firmware files;
+	char uuid[UUID_SIZE];
+	int r;
+
+	/* An earlier run may have been killed before it installed that. */
+	if (may_have_moved && is_only_for_copy(conv, guest) && destroy(conv, guest, err) < 0)
+		return -EIO;
+	if (is_active(guest))
+		return 0;
+	r = on_drbd ? rescue_tpm_state(conv->resource, conv->xml, err) : 0;
+	if (r < 0)
+		return r;
+	conv->created_paused = true;
+	if (journal_write(conv, err) < 0 || create_paused(conv, guest, err) < 0)
+		return -EIO;
+	trace_event("created-paused", "%s", conv->domain);
+	files = guest->def->firmware;
+	strcpy(uuid, guest->def->uuid);
+	r = may_have_moved ? firmware_has_replica(conv->resource, uuid, &files, err) : 0;
+	if (r <= 0)
+		return r;
+	if (destroy(conv, guest, err) < 0 ||
+	    firmware_install(conv->resource, uuid, &files, err) < 0)
+		return -EIO;
+	return create_paused(conv, guest, err);
+}
+
+/* In place of that of an earlier attempt, which libvirt would refuse. */
+static int create_image(const struct conversion *conv, const struct convert_disk *disk,
+			struct ferry_error *err)
+{
+	int r = image_delete(disk->dest, conv->image_id, err);
+
+	return r < 0 ? r : image_create(disk->dest, conv->image_id, err);
+}
+
+static int begin_copy(const struct conversion *conv, const struct subject *guest, unsigned int i,
+		      const struct convert_opts *opts, struct ferry_error *err)
+{
+	const struct convert_disk *disk = &conv->disks[i];
+	const unsigned int share = MAX(opts->bandwidth_mib / conv->ndisks, 1);
+	const struct virt_block_copy copy = { .path = disk->dest,
+					      .is_device = !conv->to_plain,
+					      .bandwidth_mib = opts->bandwidth_mib ? share : 0 };
+	int r = conv->to_plain ? create_image(conv, disk, err) : 0;
+
+	if (r == 0)
+		r = virt_block_copy(guest->dom, disk->target, &copy, err);
+	if (r < 0)
+		error_context(err, "%s, disk %s", conv->domain, disk->target);
+	return r;
+}
+
+/* Returns 1 if all copies are ready for a pivot, and 2 if nothing is left to copy either. */
+static int poll_copies(const struct conversion *conv, const struct subject *guest,
+		       uint64_t *ret_done, uint64_t *ret_total, struct ferry_error *err)
+{
+	bool ready = true;
+
+	*ret_done = *ret_total = 0;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		uint64_t done = 0, total = 0;
+		int r = 0;
+
+		if (disk->switched)
+			continue;
+		if (is_mirrored(guest, disk))
+			r = virt_block_progress(guest->dom, disk->target, &done, &total, err);
+		if (r <= 0)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "the copy of disk %s to %s has ended: the guest has "
+					 "stopped, or the destination is full, faulty or of "
+					 "another size",
+					 disk->target, disk->dest);
+		*ret_done += done;
+		*ret_total += total;
+		ready = ready && live_disk(guest, disk)->mirror_ready;
+	}
+	return ready ? 1 + (*ret_done == *ret_total) : 0;
+}
+
+static int await_ready(const struct conversion *conv, struct subject *guest,
+		       const struct convert_opts *opts, struct ferry_error *err)
+{
+	const uint64_t limit = (uint64_t)opts->bandwidth_mib << 20;
+	const uint64_t backlog = MIN(limit ? limit / 4 : UINT64_MAX, BACKLOG_MIB << 20);
+
+	while (!deadline_passed(opts->deadline)) {
+		uint64_t done, total;
+		int r = subject_load(guest, conv->domain, err);
+
+		if (r < 0)
+			return r;
+		r = poll_copies(conv, guest, &done, &total, err);
+		if (r < 0)
+			return r;
+		r = r > 0 && total - done <= backlog;
+		opts->progress(opts->arg, "Copying", r ? total : done, total);
+		if (r > 0)
+			return 0;
+		deadline_sleep(opts->deadline, POLL_MS);
+	}
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the copy has not finished in time");
+}
+
+static int flush_copies(const struct conversion *conv, struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const char *path = conv->disks[i].dest;
+		g_autofree char *dir = g_path_get_dirname(path);
+		int r = io_sync(path);
+
+		if (r == 0 && conv->to_plain)
+			r = io_sync(dir);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", path,
+					 strerror(-r));
+	}
+	return 0;
+}
+
+/* The guest is paused. Returns 0 without a pivot if the copies do not catch up in time. */
+static int pivot(const struct conversion *conv, const struct subject *guest,
+		 struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
+	uint64_t done, total;
+	int r;
+
+	while ((r = poll_copies(conv, guest, &done, &total, err)) == 1 &&
+	       !deadline_passed(deadline))
+		deadline_sleep(deadline, DRAIN_POLL_MS);
+	if (r != 2)
+		return MIN(r, 0);
+	/* The backlog was copied after the pause had flushed. Only qcow2 has metadata. */
+	r = conv->to_plain ? virt_block_flush(guest->dom, err) : 0;
+	if (r == 0)
+		r = flush_copies(conv, err);
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++) {
+		if (conv->disks[i].switched)
+			continue;
+		r = virt_block_end(guest->dom, conv->disks[i].target, true, err);
+		if (r == 0)
+			trace_event("pivoted", "%s", conv->disks[i].target);
+	}
+	return r;
+}
+
+static int define(const struct conversion *conv, const struct subject *guest,
+		  struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+
+	if (disk_xml_format(conv, false, &xml, err) < 0 || virt_define(guest->conn, xml, err) < 0)
+		return -EIO;
+	return virt_sync_definitions(err);
+}
+
+int copy_record_definition(struct conversion *conv, const struct subject *guest,
+			   struct ferry_error *err)
+{
+	char *xml;
+	int r;
+
+	if (!guest->info.persistent)
+		return 0;
+	r = virt_get_definition(guest->dom, &xml, err);
+	if (r < 0)
+		return r;
+	g_free(conv->xml);
+	conv->xml = xml;
+	return journal_write(conv, err);
+}
+
+/* Whether CONFIG has been set aside, and was the file PATH until then. */
+static bool was_same_file(const char *config, const char *path)
+{
+	g_autofree char *old_config = g_strconcat(config, IO_ASIDE_SUFFIX, NULL);
+	g_autofree char *old_path = g_strconcat(path, IO_ASIDE_SUFFIX, NULL);
+	struct stat a, b;
+
+	return stat(old_config, &a) == 0 && stat(old_path, &b) == 0 && a.st_dev == b.st_dev &&
+	       a.st_ino == b.st_ino;
+}
+
+int copy_keep_definition(const struct conversion *conv, const struct subject *guest,
+			 struct ferry_error *err)
+{
+	g_autofree char *path =
+		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, conv->domain);
+	g_autofree struct domxml *def = NULL;
+	char gate[NAME_SIZE];
+	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
+
+	if (r < 0 || access(path, F_OK) == 0 || !was_same_file(conv->config, path))
+		return r;
+	/* Only XML from before the switch needs the images. Any later one may have overlays. */
+	if (domxml_find_gate(def, gate))
+		return define(conv, guest, err);
+	r = virt_define(guest->conn, conv->xml, err);
+	return r < 0 ? r : virt_sync_definitions(err);
+}
+
+/*
+ * Anybody can pivot a copy that is ready. libvirt records that in the definition, which outlasts
+ * the domain and a crash, so a transient guest gets one before its disks are copied.
+ */
+static int track_pivots(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = guest->info.persistent ? 0 : define(conv, guest, err);
+
+	if (r < 0)
+		return r;
+	conv->tracked = true;
+	r = journal_write(conv, err);
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+static bool is_pivoted(const struct subject *guest, const struct convert_disk *disk)
+{
+	const struct domxml_disk *live = live_disk(guest, disk);
+
+	return live && strcmp(live->source, disk->dest) == 0;
+}
+
+int undefine_guest(const struct subject *guest, struct ferry_error *err)
+{
+	if (guest->info.persistent && virt_undefine(guest->dom, err) < 0)
+		return -EIO;
+	return virt_sync_definitions(err);
+}
+
+int subject_undefine(const struct subject *guest, const char *config, struct ferry_error *err)
+{
+	int config_result, r = config_file_keep(config, err);
+
+	if (r < 0)
+		return r;
+	r = undefine_guest(guest, err);
+	config_result = config_file_put_back(config, err);
+	return r < 0 ? r : config_result;
+}
+
+static int find_owner_minor(const struct conversion *conv, struct ferry_deadline deadline,
+			    struct ferry_error *err)
+{
+	const unsigned int volume = conv->replica.owner_volume;
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (state.nvolumes <= volume)
+		return error_set(err, OCF_ERR_GENERIC, ENODEV, "%s is down", conv->resource);
+	return state.volumes[volume].minor;
+}
+
+int copy_record_epoch(struct conversion *conv, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(ADOPT_TIMEOUT_MS);
+	struct owner_record owner;
+	enum owner_state state;
+	int r, minor;
+
+	if (!conv->instance[0] || conversion_switched(conv) > 0)
+		return 0;
+	minor = find_owner_minor(conv, deadline, err);
+	if (minor < 0)
+		return minor;
+	r = owner_disk_read(minor, deadline, &state, &owner, NULL, 0, err);
+	if (r < 0)
+		return r;
+	conv->bootable = true;
+	conv->epoch = state == OWNER_VALID ? owner.epoch : 0;
+	return journal_write(conv, err);
+}
+
+/* For owner_disk_update(). No domain has this UUID, so every one is refused as foreign. */
+static int disown(void *arg, struct owner_record *owner, struct ferry_error *err)
+{
+	static const char nobody[] = "00000000-0000-0000-0000-000000000000";
+	const struct conversion *conv = arg;
+
+	/* Another write would make the guest's saved memory look outdated. */
+	if (owner->seq == 0 || strcmp(owner->uuid, nobody) == 0)
+		return 0;
+	if (conv->bootable && owner->epoch != conv->epoch)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "it has run on DRBD since it was switched to images");
+	strcpy(owner->uuid, nobody);
+	return 1;
+}
+
+/* In case the administrator ends the maintenance. A disk without a record stays bootable. */
+static int disown_replica(struct conversion *conv, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	struct owner_record owner;
+	int r, minor = find_owner_minor(conv, deadline, err);
+
+	if (minor < 0)
+		return minor;
+	r = owner_disk_update(minor, disown, conv, deadline, &owner, err);
+	if (r < 0)
+		return r;
+	if (owner.seq > 0)
+		conv->bootable = false;
+	return 0;
+}
+
+int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts,
+			struct ferry_error *err)
+{
+	const struct drbd_agent_opts disk = { .resource = conv->resource,
+					.deadline =
+						deadline_min(opts->deadline, ADOPT_TIMEOUT_MS) };
+	struct drbd_state state;
+	int r;
+
+	if (!conv->bootable || conversion_switched(conv) == 0)
+		return 0;
+	/* DRBD is down after a crash. The gate stays closed, or it would prevent a demotion. */
+	if (drbd_load_module(disk.deadline, err) < 0 ||
+	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0)
+		return -EIO;
+	r = state.role == DRBD_PRIMARY ? 0 : drbd_agent_start(&disk, err);
+	if (r == 0 && state.role != DRBD_PRIMARY)
+		r = drbd_agent_promote(&disk, err);
+	if (r == 0)
+		r = disown_replica(conv, disk.deadline, err);
+	if (r == 0)
+		return journal_write(conv, err);
+	if (state.role != DRBD_PRIMARY)
+		drbd_agent_demote(&disk, NULL);
+	log_warning("%s: both its images and DRBD are kept. If DRBD has only failed, repair it, "
+		    "and repeat this. Otherwise stop the guest on the copy that you give up, and "
+		    "run ferry convert %s with --abort --discard to go on with DRBD, or with "
+		    "--to-plain --force to go on with the images",
+		    conv->domain, conv->domain);
+	error_context(err, "%s: cannot prove that its images are the latest", conv->domain);
+	return r;
+}
+
+/* After a snapshot, for example. Only libvirt's definition has that. */
+static const char *find_newer_disk(const struct conversion *conv, const struct subject *guest)
+{
+	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
+	     disk++) {
+		const struct domxml_disk *live = live_disk(guest, disk);
+
+		if (live && strcmp(live->source, disk->source) != 0 && !is_pivoted(guest, disk))
+			return live->source;
+	}
+	return NULL;
+}
+
+/* Keep what virsh edit has changed, before the definition is replaced or removed. */
+static int read_definition(struct conversion *conv, const struct subject *guest,
+			   struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+	int r = virt_get_definition(guest->dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	r = copy_check_disks(conv, def, err);
+	if (r < 0)
+		return r;
+	g_free(conv->xml);
+	conv->xml = take_ptr(xml);
+	return 0;
+}
+
+/* From now on nothing must boot the guest from the sources. */
+static int retire_sources(struct conversion *conv, const struct subject *guest,
+			  struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	/* The guest must not stay paused for this, which copy_retire_replica() makes up for. */
+	if (conv->to_plain && disown_replica(conv, deadline_in(DRAIN_TIMEOUT_MS), &cause) < 0)
+		log_warning("%s: its old disk %s can still be booted: %s", conv->domain,
+			    conv->resource, cause.text);
+	if (guest->info.persistent && find_newer_disk(conv, guest))
+		return virt_sync_definitions(err);
+	return define(conv, guest, err);
+}
+
+int copy_adopt(const struct conversion *conv, const struct subject *guest, struct ferry_error *err)
+{
+	const struct guest_ctx ctx = {
+		.resource = conv->resource,
+		.owner_minor = (int)conv->replica.minors[conv->replica.owner_volume],
+		.node = conv->node,
+		.deadline = deadline_in(ADOPT_TIMEOUT_MS)
+	};
+
+	if (conv->to_plain || conversion_switched(conv) == 0 || guest->info.state != VIRT_RUNNING)
+		return 0;
+	if (guest_register(guest->dom, &ctx, err) < 0)
+		return -EIO;
+	return firmware_start_replicator(conv->resource, conv->domain, ctx.deadline, err);
+}
+
+/* Record which disks are switched, and only then let the guest write to them. */
+static int end_switch(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		conv->disks[i].switched |= is_pivoted(guest, &conv->disks[i]);
+	if (conversion_switched(conv) > 0) {
+		/* A definition with other disks could boot from a source, and is replaced. */
+		if (guest->info.persistent)
+			read_definition(conv, guest, NULL);
+		conv->tracked = false;
+		if (journal_write(conv, err) < 0 || retire_sources(conv, guest, err) < 0)
+			return -EIO;
+		trace_event("switched", "%s", conv->domain);
+	}
+	if (conv->step == CONVERT_SWITCH && guest->info.state == VIRT_PAUSED_USER &&
+	    !conv->created_paused) {
+		r = subject_resume(guest, err);
+		if (r < 0)
+			return r;
+		trace_event("resumed", "%s", conv->domain);
+	}
+	conv->step = conversion_switched(conv) == conv->ndisks ? CONVERT_FINISH : CONVERT_COPY;
+	if (journal_write(conv, err) < 0 || subject_load(guest, conv->domain, err) < 0)
+		return -EIO;
+	return copy_adopt(conv, guest, err);
+}
+
+static int save_firmware(const struct conversion *conv, const struct subject *guest,
+			 struct ferry_error *err)
+{
+	if (conv->to_plain)
+		return 0;
+	if (!is_active(guest))
+		return save_inactive_firmware(conv->resource, guest->def, err);
+	return firmware_save(conv->resource, guest->def->uuid, &guest->def->firmware, err);
+}
+
+static int switch_disks(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r, end_result;
+
+	/* The guest's state decides, in case it has been resumed or restarted meanwhile. */
+	conv->created_paused = is_only_for_copy(conv, guest);
+	if (guest->info.state != VIRT_RUNNING && !conv->created_paused)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
+				 virt_state_name(guest->info.state));
+	conv->step = CONVERT_SWITCH;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	r = virt_suspend(guest->dom, err);
+	trace_event("suspended", "%s", conv->domain);
+	if (r == 0)
+		r = save_firmware(conv, guest, err);
+	if (r == 0)
+		r = pivot(conv, guest, err);
+	end_result = end_switch(conv, guest, err);
+	if (conv->step == CONVERT_SWITCH)
+		log_warning("%s may be left paused", conv->domain);
+	return r < 0 ? r : end_result;
+}
+
+/* Ctrl-C, the end of an ssh session or the timeout must not leave the guest paused. */
+static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
+				struct ferry_error *err)
+{
+	sigset_t old;
+	int r;
+
+	block_interruptions(&old);
+	r = switch_disks(conv, guest, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
+}
+
+int copy_stopped_firmware(const struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
+	g_autofree struct domxml *undefined = NULL;
+	const struct domxml *def = guest->def;
+	struct domxml_firmware files;
+	int r;
+
+	if (conv->to_plain || conv->instance[0] || is_active(guest))
+		return 0;
+	if (!def) {
+		r = domxml_new(conv->xml, strlen(conv->xml), &undefined, err);
+		if (r < 0)
+			return r;
+		def = undefined;
+	}
+	r = complete_firmware(def, &files, err);
+	if (r < 0 || (!files.nvram[0] && !files.tpm[0]))
+		return r;
+	r = attach_drbd(conv, opts, err);
+	return r < 0 ? r : firmware_save(conv->resource, def->uuid, &files, err);
+}
+
+static bool has_left_a_source(const struct conversion *conv, const struct subject *guest)
+{
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (conv->disks[i].switched || is_pivoted(guest, &conv->disks[i]))
+			return true;
+	return false;
+}
+
+int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0 || !is_active(guest) || guest->info.persistent ||
+	    !replica_is_gated(&conv->replica))
+		return r;
+	r = copy_check_disks(conv, guest->def, err);
+	if (r < 0)
+		return r;
+	r = define(conv, guest, err);
+	if (r == 0)
+		trace_event("disks-tracked", "%s", conv->domain);
+	return r;
+}
+
+static int record_edits(struct conversion *conv, const struct subject *guest,
+			struct ferry_error *err)
+{
+	int r = copy_check_disks(conv, guest->def, err);
+
+	if (r < 0 || !guest->info.persistent)
+		return r;
+	r = read_definition(conv, guest, err);
+	return r < 0 ? r : journal_write(conv, err);
+}
+
+int copy_end_tracking(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0 || !guest->dom)
+		return r;
+	r = record_edits(conv, guest, err);
+	if (r < 0)
+		return r;
+	r = undefine_guest(guest, err);
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+/* libvirt-guests may have saved it at a reboot, after which its gate must be opened again. */
+static int ask_for_restore(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err)
+{
+	g_autofree char *past_hook =
+		g_strdup_printf("flock '" STATEFILE_LOCK "/%s.start' ", conv->domain);
+	int r = attach_drbd(conv, opts, err);
+
+	if (r < 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EBUSY,
+			 "%s has a managed save; first run: %svirsh start '%s'; or, if it has run "
+			 "since, virsh managedsave-remove",
+			 conv->domain, conv->instance[0] ? past_hook : "", conv->domain);
+}
+
+int copy_read_tracked(struct conversion *conv, const struct subject *guest,
+		      const struct convert_opts *opts, struct ferry_error *err)
+{
+	if (guest->info.managed_save && has_left_a_source(conv, guest))
+		return ask_for_restore(conv, opts, err);
+	if (conv->step != CONVERT_FINISH || !guest->info.persistent)
+		return 0;
+	return record_edits(conv, guest, err);
+}
+
+/* A killed run may have left no definition, without which that disk is forgotten at a shutdown. */
+static int check_no_newer_disk(const struct conversion *conv, const struct subject *guest,
+			       struct ferry_error *err)
+{
+	const char *newer = find_newer_disk(conv, guest);
+	g_autofree char *xml = NULL;
+
+	if (!newer)
+		return 0;
+	if (!guest->info.persistent &&
+	    (virt_get_definition(guest->dom, &xml, err) < 0 ||
+	     virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "the disks of %s have changed, and its latest data is in %s; merge or "
+			 "copy that back, and run this again",
+			 conv->domain, newer);
+}
+
+int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		 struct ferry_error *err)
+{
+	const bool awaits_resources =
+		conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0];
+	bool pivoted = false;
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	if (conv->tracked && !guest->dom)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT,
+				 "%s has been undefined, so nothing shows which disks have its "
+				 "latest data; define it again with those (its journal "
+				 "in " STATEFILE_LIB "/convert has the original XML)",
+				 conv->domain);
+	if (conv->step >= CONVERT_SWITCH && !conversion_in_place(conv) &&
+	    has_left_a_source(conv, guest)) {
+		r = copy_stopped_firmware(conv, guest, opts, err);
+		if (r < 0)
+			return r;
+	}
+	if (conv->step == CONVERT_SWITCH)
+		return end_switch(conv, guest, err);
+	if (awaits_resources ||
+	    (conversion_in_place(conv) && conv->step != CONVERT_PREPARE && !conv->instance[0])) {
+		r = check_no_newer_disk(conv, guest, err);
+		if (r < 0)
+			return r;
+	}
+	if (awaits_resources)
+		return copy_read_tracked(conv, guest, opts, err);
+	if (conv->step == CONVERT_COPY && conv->to_plain && conv->tracked &&
+	    guest->info.managed_save)
+		return ask_for_restore(conv, opts, err);
+	if (conv->step != CONVERT_COPY || conversion_in_place(conv))
+		return 0;
+	/* The administrator may have pivoted a disk. Recording that can be interrupted too. */
+	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
+	     disk++) {
+		if (disk->switched || !is_pivoted(guest, disk))
+			continue;
+		log_warning("%s, disk %s: it has been pivoted to %s, so %s is outdated",
+			    conv->domain, disk->target, disk->dest, disk->source);
+		pivoted = true;
+	}
+	r = pivoted ? copy_stopped_firmware(conv, guest, opts, err) : 0;
+	if (r < 0)
+		return r;
+	return pivoted || conversion_switched(conv) > 0 ? end_switch(conv, guest, err) : 0;
+}
+
+/* The administrator may have changed the guest during the copy, or during an interruption. */
+int refresh_definition(struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err)
+{
+	if (guest->info.managed_save)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s has a managed save; start it",
+				 conv->domain);
+	if (guest->dom && (virt_check_no_snapshots(guest->dom, err) < 0 ||
+			   copy_check_disks(conv, guest->def, err) < 0))
+		return -EINVAL;
+	if (conv->to_plain || conversion_switched(conv) > 0 || !conv->was_persistent)
+		return 0;
+	if (!guest->info.persistent)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has been undefined meanwhile",
+				 conv->domain);
+	return read_definition(conv, guest, err);
+}
+
+static int copy_remaining(struct conversion *conv, struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (refresh_definition(conv, guest, err) < 0 || activate(conv, guest, err) < 0 ||
+	    track_pivots(conv, guest, err) < 0)
+		return -EIO;
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		if (!conv->disks[i].switched && !is_mirrored(guest, &conv->disks[i]))
+			r = begin_copy(conv, guest, i, opts, err);
+	if (r < 0)
+		return r;
+	trace_event("copy-begin", "%s", conv->domain);
+
+	for (;;) {
+		/* The switch flushes and saves again, and then has little left to do. */
+		if (await_ready(conv, guest, opts, err) < 0 || flush_copies(conv, err) < 0 ||
+		    save_firmware(conv, guest, err) < 0 || refresh_definition(conv, guest, err) < 0)
+			return -EIO;
+		trace_event("copy-ready", "%s", conv->domain);
+		r = switch_uninterrupted(conv, guest, err);
+		if (r < 0)
+			return r;
+		if (conv->step == CONVERT_FINISH)
+			return 0;
+		r = track_pivots(conv, guest, err);
+		if (r < 0)
+			return r;
+		deadline_sleep(opts->deadline, RETRY_MS);
+	}
+}
+
+/*
+ * libvirt deletes the TPM state when the QEMU of a guest without a definition exits. So the
+ * definition stays until the guest has stopped, or until copy_end_tracking().
+ */
+static int drop_definition(const struct conversion *conv, struct subject *guest,
+			   struct ferry_error *err)
+{
+	int r;
+
+	if (conv->to_plain || !guest->info.persistent)
+		return 0;
+	if (subject_load(guest, conv->domain, err) < 0 || copy_adopt(conv, guest, err) < 0 ||
+	    subject_load(guest, conv->domain, err) < 0)
+		return -EIO;
+	if (is_active(guest) && guest->info.state != VIRT_RUNNING)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
+				 virt_state_name(guest->info.state));
+	if (!guest->dom || is_active(guest))
+		return 0;
+	/* It may have stopped just before it got the replicator. */
+	r = save_firmware(conv, guest, err);
+	return r < 0 ? r : undefine_guest(guest, err);
+}
+
+int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+	       struct ferry_error *err)
+{
+	int r = conv->step == CONVERT_FINISH ? 0 : copy_remaining(conv, guest, opts, err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
+		image_keep(conv->disks[i].dest, conv->image_id);
+	if (is_only_for_copy(conv, guest))
+		r = destroy(conv, guest, err);
+	else if (guest->dom && (is_active(guest) || !conv->to_plain))
+		r = copy_check_disks(conv, guest->def, err);
+	return r < 0 ? r : drop_definition(conv, guest, err);
+}
+
+static int end_jobs(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (is_only_for_copy(conv, guest))
+		return destroy(conv, guest, err);
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		if (is_mirrored(guest, &conv->disks[i]))
+			r = virt_block_end(guest->dom, conv->disks[i].target, false, err);
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+/* Any other disk may be an overlay of the destination, or a later copy of it. */
+static int check_on_sources(const struct conversion *conv, const struct subject *guest,
+			    struct ferry_error *err)
+{
+	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
+	     disk++) {
+		const struct domxml_disk *live = live_disk(guest, disk);
+
+		if (!disk->switched && (!live || strcmp(live->source, disk->source) != 0))
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "%s, disk %s: it is no longer %s, so the guest may need "
+					 "the copy %s; undo that change, and run this again",
+					 conv->domain, disk->target, disk->source, disk->dest);
+	}
+	return 0;
+}
+
+int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = end_jobs(conv, guest, err);
+
+	if (r == 0 && conv->step == CONVERT_COPY && guest->dom)
+		r = check_on_sources(conv, guest, err);
+	if (r < 0 || conversion_switched(conv) > 0)
+		return r;
+	conv->step = CONVERT_PREPARE;
+	conv->tracked = false;
+	r = journal_write(conv, err);
+	if (r < 0 || conv->was_persistent)
+		return r;
+	return subject_undefine(guest, conv->config, err);
+}
+
+void block_interruptions(sigset_t *ret_old)
+{
+	static const int signals[] = { SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP };
+	sigset_t blocked;
+
+	sigemptyset(&blocked);
+	for (size_t i = 0; i < G_N_ELEMENTS(signals); i++)
+		sigaddset(&blocked, signals[i]);
+	sigprocmask(SIG_BLOCK, &blocked, ret_old);
+}

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Replaces the disks in domain XML. */
+/* Pure: no I/O, no clock. */
+#include "lib/admin/convert/disk_xml.h"
+
+#include <glib.h>
+#include <inttypes.h>
+#include <string.h>
+
+/* What describes the old storage, as opposed to the device that the guest sees. */
+#define STORAGE_XPATH "source | backingStore | mirror | auth | driver/metadata_cache"
+
+bool disk_xml_is_copied(const struct domxml_disk *disk)
+{
+	return strcmp(disk->device, "disk") == 0 && !disk->readonly;
+}
+
+const struct domxml_disk *disk_xml_find_disk(const struct domxml *def, const char *target)
+{
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (strcmp(def->disks[i].target, target) == 0)
+			return &def->disks[i];
+	return NULL;
+}
+
+/* With its indentation: the administrator will read this file. */
+static void remove_element(xmlNode *node)
+{
+	xmlNode *indent = node->prev;
+
+	if (indent && xmlIsBlankNode(indent)) {
+		xmlUnlinkNode(indent);
+		xmlFreeNode(indent);
+	}
+	xmlUnlinkNode(node);
+	xmlFreeNode(node);
+}
+
+static void add_slice(xmlNode *source, uint64_t bytes)
+{
+	xmlNode *slice = xml_need_child(xml_need_child(source, "slices"), "slice");
+	g_autofree char *size = g_strdup_printf("%" PRIu64, bytes);
+
+	xmlSetProp(slice, BAD_CAST "type", BAD_CAST "storage");
+	xmlSetProp(slice, BAD_CAST "offset", BAD_CAST "0");
+	xmlSetProp(slice, BAD_CAST "size", BAD_CAST size);
+}
+
+static void replace_storage(xmlNode *disk, const struct convert_disk *copy, bool is_device)
+{
+	g_autofree xmlNode **old = xml_xpath_nodes(disk, STORAGE_XPATH);
+	xmlNode *source = xmlNewChild(disk, NULL, BAD_CAST "source", NULL);
+	xmlNode *old_source = xml_child(disk, "source"), *driver = xml_child(disk, "driver");
+
+	if (old_source != source)
+		xmlAddPrevSibling(old_source, source);
+	for (size_t i = 0; old[i]; i++)
+		remove_element(old[i]);
+	if (!driver)
+		driver = xmlNewChild(disk, NULL, BAD_CAST "driver", NULL);
+	xmlSetProp(disk, BAD_CAST "type", BAD_CAST(is_device ? "block" : "file"));
+	xmlSetProp(driver, BAD_CAST "type", BAD_CAST(is_device ? "raw" : "qcow2"));
+	xmlSetProp(source, BAD_CAST(is_device ? "dev" : "file"), BAD_CAST copy->dest);
+	if (copy->no_direct_io &&
+	    (xml_prop_is(driver, "cache", "none") || xml_prop_is(driver, "cache", "directsync"))) {
+		xmlSetProp(driver, BAD_CAST "cache", BAD_CAST "writethrough");
+		xmlUnsetProp(driver, BAD_CAST "io");
+	}
+	if (copy->sliced)
+		add_slice(source, copy->bytes);
+}
+
+/* Behind a gate the UUID may be implicit, but libvirt would generate another. */
+static int add_uuid(const char *xml, xmlNode *domain, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r = domxml_new(xml, strlen(xml), &def, err);
+
+	if (r == 0 && !xml_child(domain, "uuid"))
+		xmlNewTextChild(domain, NULL, BAD_CAST "uuid", BAD_CAST def->uuid);
+	return r;
+}
+
+int disk_xml_format(const struct conversion *conv, bool all, char **ret_xml,
+		      struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree char *plain = NULL;
+	xmlNode *tpm;
+	int r = domxml_plain(conv->xml, strlen(conv->xml), &plain, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_read_doc(plain, strlen(plain), &doc, err);
+	if (r < 0)
+		return r;
+	r = add_uuid(plain, xmlDocGetRootElement(doc), err);
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		g_autofree char *xpath =
+			g_strdup_printf("devices/disk[target/@dev='%s']", disk->target);
+		xmlNode *node = xml_xpath_node(xmlDocGetRootElement(doc), xpath);
+
+		if (node && (all || disk->switched))
+			replace_storage(node, disk, !conv->to_plain || conversion_in_place(conv));
+	}
+	/* If the guest is booted from this, its TPM state must outlast the definition. */
+	tpm = xml_xpath_node(xmlDocGetRootElement(doc), "devices/tpm/backend[@type='emulator']");
+	if (tpm && !conv->to_plain && conv->disks[0].switched)
+		xmlSetProp(tpm, BAD_CAST "persistent_state", BAD_CAST "yes");
+	return xml_print(doc, ret_xml, err);
+}

@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The DRBD resource of a conversion, while Pacemaker does not manage it. */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/gate/gate.h"
+#include "lib/owner/disk.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+
+#define ACTION_TIMEOUT_MS 120000
+#define CONNECT_TIMEOUT_MS 60000
+#define POLL_MS 1000
+
+/* OPTION may be NULL. */
+static int drbdadm(const char *command, const char *option, const char *object,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = { "drbdadm", command, option ? option : object,
+				     option ? object : NULL, NULL };
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
+/* The handshake is over, so each side knows which has the data. */
+static bool peer_is_connected(const struct drbd_state *state, const struct drbd_peer *peer)
+{
+	if (!peer->connected || peer->nvolumes != state->nvolumes)
+		return false;
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (peer->volumes[i].disk == DRBD_DISK_UNKNOWN ||
+		    strcmp(peer->volumes[i].replication, "Off") == 0 ||
+		    g_str_has_prefix(peer->volumes[i].replication, "WF"))
+			return false;
+	return true;
+}
+
+static bool is_connected(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!peer_is_connected(state, &state->peers[i]))
+			return false;
+	return state->npeers > 0;
+}
+
+/* In the peers of a conversion. DRBD 8.4 gives its only peer the ID 0. */
+static unsigned int peer_index(const struct drbd_peer *peer)
+{
+	return (unsigned int)CLAMP(peer->node_id, 1, DRBD_PEER_SLOTS) - 1;
+}
+
+int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
+		     struct drbd_state *ret_state, struct ferry_error *err)
+{
+	unsigned int lost = 0;
+
+	drbd_state_init(ret_state, conv->resource);
+	if (drbd_wait(conv->resource, is_connected, NULL,
+		      deadline_min(deadline, CONNECT_TIMEOUT_MS), ret_state, NULL) == 0)
+		return 0;
+	if (drbd_standalone(ret_state))
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+				 "DRBD is StandAlone; see the kernel's log for the cause, then "
+				 "run: drbdadm adjust %s",
+				 conv->resource);
+	for (unsigned int i = 0; i < ret_state->npeers; i++)
+		if (!peer_is_connected(ret_state, &ret_state->peers[i]))
+			lost = peer_index(&ret_state->peers[i]);
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+			 "DRBD does not connect to %s; is port %u open between %s and %s?",
+			 conv->peers[lost], conv->replica.port, conv->replica.hosts[0].address,
+			 conv->replica.hosts[lost + 1].address);
+}
+
+/*
+ * The copy writes every block through DRBD. So if the peer is connected, the initial resync can be
+ * skipped, and the guest is redundant when the copy ends.
+ */
+static int choose_first_sync(const struct conversion *conv, const struct convert_opts *opts,
+			     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = await_connection(conv, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	/* In place, the guest still writes past DRBD, so nothing must be sent yet. */
+	if (opts->no_wait || conversion_in_place(conv))
+		return drbdadm("disconnect", NULL, conv->resource, deadline, err);
+	for (unsigned int i = 0; r == 0 && i < state.nvolumes; i++) {
+		g_autofree char *volume = g_strdup_printf("%s/%u", conv->resource, i);
+
+		if (state.volumes[i].disk == DRBD_INCONSISTENT)
+			r = drbdadm("new-current-uuid", "--clear-bitmap", volume, deadline, err);
+	}
+	return r;
+}
+
+int zero_range(int fd, uint64_t offset, struct ferry_error *err)
+{
+	uint64_t range[] = { offset, OWNER_AREA };
+
+	if (fd < 0 || ioctl(fd, BLKZEROOUT, range) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot clear the new volume: %s",
+				 strerror(errno));
+	return 0;
+}
+
+static int clear_old_data(const struct replica *replica, struct ferry_error *err)
+{
+	const unsigned int volume = replica->owner_volume;
+	g_autofree char *device = g_strdup_printf("/dev/drbd%u", replica->minors[volume]);
+	ferry_autoclose int fd = open(device, O_WRONLY | O_CLOEXEC);
+
+	if (volume >= replica->nkept &&
+	    (zero_range(fd, 0, err) < 0 ||
+	     zero_range(fd, replica->bytes[volume] - OWNER_AREA, err) < 0))
+		return -EIO;
+	return zero_range(fd, replica->bytes[volume], err);
+}
+
+/* Before the copy, because the content of a disk that has a record is never probed. */
+int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
+	       struct ferry_error *err)
+{
+	struct owner_record owner = { .epoch = 0 };
+	g_autofree struct domxml *def = NULL;
+
+	if (domxml_new(conv->xml, strlen(conv->xml), &def, err) < 0 ||
+	    clear_old_data(&conv->replica, err) < 0)
+		return -EIO;
+	strcpy(owner.resource, conv->resource);
+	strcpy(owner.domain, conv->domain);
+	strcpy(owner.uuid, def->uuid);
+	strcpy(owner.node, conv->node);
+	memset(owner.nonce, '0', NONCE_LEN);
+	return owner_disk_write((int)conv->replica.minors[conv->replica.owner_volume], &owner,
+				deadline, err);
+}
+
+/* If the local disk has dropped out before a restart, only a peer knows that it is outdated. */
+static int consult_peers(const struct conversion *conv, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	json_auto struct json_object *replica = replica_to_json(&conv->replica);
+	struct drbd_state state;
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		r = node_call(conv->peers[i], &replica_op_create, replica, deadline, NULL, err);
+	if (r == 0)
+		r = await_connection(conv, deadline, &state, err);
+	if (r < 0)
+		error_context(err,
+			      "a peer may have newer data (if it is lost for good: drbdadm primary "
+			      "--force %s, then --abort)",
+			      conv->resource);
+	return r;
+}
+
+/*
+ * No other node has ever been Primary, or can be before Pacemaker has the resource. So the fencing
+ * policy and quorum are off until then: they would suspend the guest's I/O if a peer were lost.
+ */
+static int promote_new(const struct conversion *conv, bool is_primary,
+		       const struct convert_opts *opts, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	const char *section = drbd_module_major() >= 9 ? "net-options" : "disk-options";
+	const bool is_empty = conv->step == CONVERT_PREPARE;
+
+	if (drbdadm(section, "--fencing=dont-care", conv->resource, deadline, err) < 0 ||
+	    drbd_lift_quorum(conv->resource, deadline, err) < 0 ||
+	    (is_empty && !is_primary && choose_first_sync(conv, opts, deadline, err) < 0) ||
+	    (!is_empty && !is_primary && consult_peers(conv, deadline, err) < 0) ||
+	    drbdadm("primary", is_empty ? "--force" : NULL, conv->resource, deadline, err) < 0)
+		return -EIO;
+	return is_empty && !conversion_in_place(conv) ? init_owner(conv, deadline, err) : 0;
+}
+
+int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
+		struct ferry_error *err)
+{
+	const struct drbd_agent_opts disk = { .resource = conv->resource,
+					.deadline =
+						deadline_min(opts->deadline, ACTION_TIMEOUT_MS) };
+	struct drbd_state state;
+	struct drbd_conf conf;
+
+	if (drbd_load_module(disk.deadline, err) < 0 ||
+	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0 ||
+	    (state.role != DRBD_PRIMARY && drbd_agent_start(&disk, err) < 0))
+		return -EIO;
+	if (conv->instance[0]
+		    ? drbd_agent_promote(&disk, err) < 0
+		    : promote_new(conv, state.role == DRBD_PRIMARY, opts, disk.deadline, err) < 0)
+		return -EIO;
+	if (!replica_is_gated(&conv->replica))
+		return 0;
+	if (drbd_conf_load(conv->resource, disk.deadline, &conf, err) < 0)
+		return -EIO;
+	return gate_open(&conf, disk.deadline, err);
+}
+
+int forget_replica(const struct conversion *conv, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+
+	if (r == 0 && (state.npeers > 1 || !drbd_standalone(&state)))
+		r = drbdadm("disconnect", NULL, conv->resource, opts->deadline, err);
+	return r < 0 ? r : drbdadm("invalidate-remote", NULL, conv->resource, opts->deadline, err);
+}
+
+int sum_statistic(const char *resource, const char *name, struct ferry_deadline deadline,
+		  uint64_t *ret_sum, struct ferry_error *err)
+{
+	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
+				     "--statistics",	   resource,  NULL };
+	g_autofree char *key = g_strconcat(" ", name, ":", NULL), *out = NULL;
+	int r = run_checked(argv, deadline, &out, err);
+
+	*ret_sum = 0;
+	if (r < 0)
+		return r;
+	if (!strstr(out, key))
+		return error_set(err, OCF_ERR_GENERIC, ENODATA,
+				 "DRBD resource %s has no statistic '%s'", resource, name);
+	for (const char *p = out; (p = strstr(p, key)); p += strlen(key))
+		*ret_sum += g_ascii_strtoull(p + strlen(key), NULL, 10);
+	return 0;
+}
+
+/* In bytes; 0 if unknown. */
+static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline deadline)
+{
+	uint64_t kib;
+
+	sum_statistic(resource, "out-of-sync", deadline, &kib, NULL);
+	return kib * 1024;
+}
+
+/* The node whose disk DRBD has detached, or NULL. */
+static const char *find_failed_disk(const struct conversion *conv, const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (state->volumes[i].disk == DRBD_DISKLESS)
+			return conv->node;
+	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
+	     peer++) {
+		const unsigned int index = peer_index(peer);
+
+		for (unsigned int i = 0; i < peer->nvolumes; i++)
+			if (peer->volumes[i].disk == DRBD_DISKLESS &&
+			    conversion_peer_has_disk(conv, index))
+				return conv->peers[index];
+	}
+	return NULL;
+}
+
+static bool sync_has_ended(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected)
+			return true;
+	return drbd_fully_redundant(state) || state->npeers == 0;
+}
+
+int await_replica(const struct conversion *conv, const struct convert_opts *opts,
+		  struct ferry_error *err)
+{
+	struct drbd_state state;
+	g_autofree char *peers = conversion_join_peers(conv, " and ");
+	uint64_t total = 0;
+
+	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0 ||
+	    ((state.npeers == 0 || drbd_standalone(&state)) &&
+	     drbd_connect(&state, opts->deadline, err) < 0) ||
+	    await_connection(conv, opts->deadline, &state, err) < 0)
+		return -EIO;
+	trace_event("sync-begin", "%s", conv->resource);
+	while (!opts->no_wait && !drbd_fully_redundant(&state)) {
+		const uint64_t left = get_out_of_sync(conv->resource, opts->deadline);
+		const char *failed = find_failed_disk(conv, &state);
+
+		if (failed)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "the disk of %s has failed on %s; repair it, and run "
+					 "there: drbdadm attach %s",
+					 conv->resource, failed, conv->resource);
+		if (sync_has_ended(&state, NULL) || deadline_passed(opts->deadline))
+			return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+					 "DRBD has not finished synchronizing with %s", peers);
+		total = MAX(total, left);
+		opts->progress(opts->arg, "Synchronizing", total - left, total);
+		drbd_wait(conv->resource, sync_has_ended, NULL,
+			  deadline_min(opts->deadline, POLL_MS), &state, NULL);
+		if (!state.initial_done)
+			drbd_get_state(conv->resource, opts->deadline, &state, NULL);
+	}
+	if (total > 0)
+		opts->progress(opts->arg, "Synchronizing", total, total);
+	return 0;
+}

@@ -1,0 +1,645 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Conversion in place: DRBD goes under the guest's own logical volumes, and the guest is saved and
+ * restored on top of it. See doc/design/conversion.md.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/replica/lvm.h"
+#include "lib/admin/convert/relaunch.h"
+#include "lib/drbd/drbd.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/util/blockdev.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+
+#define MIB (1024 * 1024)
+#define QUERY_TIMEOUT_MS 30000
+
+/* A checkpoint has the guest's memory, a little for each page, and its devices and manifest. */
+#define CHECKPOINT_PAGE_SHARE 128
+#define CHECKPOINT_EXTRA_MIB 48
+
+/* Names the instance that ran when a volume grew. It does not survive a reboot. */
+static const struct statefile grown_file = { STATEFILE_RUN "/convert", ".grown",
+					     domain_name_valid };
+
+/* The definition of a guest that an abort has not found. */
+static const struct statefile xml_file = { STATEFILE_LIB "/convert", ".xml", domain_name_valid };
+
+struct volume {
+	char vg[NAME_SIZE], lv[NAME_SIZE], attributes[16];
+	uint64_t bytes, extent;
+};
+
+/* Returns 1, or 0 if no logical volume matches SELECTION. */
+static int find_volume(const char *selection, struct ferry_deadline deadline,
+		       struct volume *ret_volume, struct ferry_error *err)
+{
+	g_auto(GStrv) rows = NULL;
+	int r = lvm_report("lvs", "vg_name,lv_name,lv_attr,lv_size,vg_extent_size", selection,
+			   deadline, &rows, err);
+
+	if (r < 0)
+		return r;
+	return rows[0] && sscanf(rows[0], "%127s %127s %15s %" SCNu64 " %" SCNu64, ret_volume->vg,
+				 ret_volume->lv, ret_volume->attributes, &ret_volume->bytes,
+				 &ret_volume->extent) == 5;
+}
+
+static int find_by_name(const char *lv, struct ferry_deadline deadline, struct volume *ret_volume,
+			struct ferry_error *err)
+{
+	g_autofree char *selection = g_strdup_printf("lv_full_name=\"%s\"", lv);
+
+	return find_volume(selection, deadline, ret_volume, err);
+}
+
+static int find_by_path(const char *path, struct ferry_deadline deadline, struct volume *ret_volume,
+			struct ferry_error *err)
+{
+	g_autofree char *selection = NULL;
+	struct stat st;
+
+	if (stat(path, &st) < 0 || !S_ISBLK(st.st_mode))
+		return 0;
+	selection = g_strdup_printf("lv_kernel_major=%u && lv_kernel_minor=%u", major(st.st_rdev),
+				    minor(st.st_rdev));
+	return find_volume(selection, deadline, ret_volume, err);
+}
+
+/* Planning */
+
+static int refuse(const struct conversion *conv, const struct convert_disk *disk,
+		  const char *problem, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s, disk %s: %s %s", conv->domain,
+			 disk->target, disk->source, problem);
+}
+
+static int plan_disk(struct conversion *conv, struct convert_disk *disk,
+		     const struct domxml_disk *def, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	struct replica *replica = &conv->replica;
+	struct volume volume = { .bytes = 0 };
+	int r = find_by_path(disk->source, deadline, &volume, err);
+
+	if (r < 0)
+		return r;
+	if (r == 0 && disk->source[0] == '/' && access(disk->source, F_OK) < 0)
+		return refuse(conv, disk, "does not exist; activate it, or correct the definition",
+			      err);
+	if (r == 0 || (def->format[0] && strcmp(def->format, "raw") != 0))
+		return refuse(conv, disk,
+			      hypervisor_has(HYPERVISOR_BLOCK_COPY)
+				      ? "is no raw logical volume; leave out --in-place"
+				      : "is no raw logical volume; stop the guest, and copy it to "
+					"one",
+			      err);
+	if (!def->verbatim)
+		return refuse(conv, disk, NOT_VERBATIM "; leave out --in-place", err);
+	if (!conv->was_running && volume.attributes[5] == 'o')
+		return refuse(conv, disk, "is in use outside libvirt; stop whatever has it open",
+			      err);
+	if (def->shareable)
+		return refuse(conv, disk, "is shareable; others would write past DRBD", err);
+	if (strchr("oOsS", volume.attributes[0]))
+		return refuse(conv, disk, "has or is a snapshot; remove or merge that first", err);
+	if (replica->vg[0] && strcmp(replica->vg, volume.vg) != 0)
+		return refuse(conv, disk, "is in another volume group; all disks must be in one",
+			      err);
+	if (!name_valid(volume.vg))
+		return refuse(conv, disk,
+			      "is in a volume group with an unusual name; see vgrename(8)", err);
+	strcpy(replica->vg, volume.vg);
+	strcpy(disk->lv, volume.lv);
+	disk->bytes = volume.bytes;
+	return 0;
+}
+
+int in_place_plan(struct conversion *conv, const struct subject *guest,
+		 const struct convert_opts *opts, struct ferry_error *err)
+{
+	const uint64_t memory_mib = guest->def->memory_mib;
+	struct replica *replica = &conv->replica;
+
+	for (struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks; disk++)
+		if (plan_disk(conv, disk, disk_xml_find_disk(guest->def, disk->target),
+			      opts->deadline, err) < 0)
+			return -EINVAL;
+	if (opts->vg && strcmp(opts->vg, replica->vg) != 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "--vg \"%s\": in place, the disks stay in %s; leave it out",
+				 opts->vg, replica->vg);
+	if (conv->was_running && relaunch_free_space() / MIB < memory_mib + CHECKPOINT_EXTRA_MIB)
+		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+				 STATEFILE_LIB " needs %" PRIu64 " MiB free, for the memory of %s",
+				 memory_mib + CHECKPOINT_EXTRA_MIB, conv->domain);
+	replica->nkept = conv->ndisks;
+	if (hypervisor_has(HYPERVISOR_HOLD))
+		return 0;
+
+	if (conv->ndisks == DRBD_MAX_VOLUMES)
+		return error_set(err, OCF_ERR_INSTALLED, E2BIG, "%s has too many disks",
+				 conv->domain);
+	replica->owner_volume = conv->ndisks;
+	replica->bytes[conv->ndisks] =
+		(memory_mib + memory_mib / CHECKPOINT_PAGE_SHARE + CHECKPOINT_EXTRA_MIB) * MIB;
+	return 0;
+}
+
+/* The logical volumes */
+
+struct names {
+	char *old, *new; /* VG/NAME */
+	char *link; /* DRBD's backing device, which is a link of ours until the volume is renamed */
+};
+
+static struct names get_names(const struct conversion *conv, unsigned int i)
+{
+	char *new = replica_lv(&conv->replica, i);
+
+	return (struct names){ g_strconcat(conv->replica.vg, "/", conv->disks[i].lv, NULL), new,
+			       g_strconcat("/dev/", new, NULL) };
+}
+
+static void names_clear(struct names *names)
+{
+	g_free(names->old);
+	g_free(names->new);
+	g_free(names->link);
+}
+
+/* Two guests whose names are alike may have been planned with the same link. */
+static bool is_own_link(const char *link, const struct convert_disk *disk)
+{
+	g_autofree char *target = g_file_read_link(link, NULL);
+
+	return g_strcmp0(target, disk->lv) == 0;
+}
+
+/* DRBD writes past a volume's page cache, and keeps that alive by holding the volume open. */
+static int drop_cache(const struct conversion *conv, unsigned int i, struct ferry_error *err)
+{
+	g_autofree char *path = g_strdup_printf("/dev/%s/%s", conv->replica.vg, conv->disks[i].lv);
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 ? errno == ENOENT : ioctl(fd, BLKFLSBUF, 0) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, errno, "cannot drop the cache of %s: %s", path,
+			 strerror(errno));
+}
+
+static bool is_on_destinations(const void *arg, const struct domxml *def)
+{
+	const struct conversion *conv = arg;
+	const struct domxml_disk *live = disk_xml_find_disk(def, conv->disks[0].target);
+
+	return live && strcmp(live->source, conv->disks[0].dest) == 0;
+}
+
+/* A snapshot or a block copy may have given the guest a disk that is newer than its volume. */
+static int check_on_volumes(const struct conversion *conv, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r = domxml_new(xml, strlen(xml), &def, err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		const struct domxml_disk *live = disk_xml_find_disk(def, disk->target);
+
+		if (live && !live->verbatim && strcmp(live->source, disk->source) == 0)
+			return refuse(conv, disk, NOT_VERBATIM "; undo that change", err);
+		if (live && strcmp(live->source, disk->source) != 0 &&
+		    strcmp(live->source, disk->dest) != 0)
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "%s, disk %s: its latest data is in %s, not in its "
+					 "logical volume; merge or copy that back, and run this "
+					 "again",
+					 conv->domain, disk->target, live->source);
+	}
+	/* A disk that has been hot-plugged would be neither replicated nor in the XML. */
+	return conv->to_plain ? 0 : copy_check_disks(conv, def, err);
+}
+
+/* DRBD detaches a disk that fails, and then only the peer has the guest's data. */
+static int check_up_to_date(const struct conversion *conv, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, deadline_in(QUERY_TIMEOUT_MS), &state, err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (i >= state.nvolumes || state.volumes[i].disk != DRBD_UPTODATE)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "volume %u of %s is not UpToDate on this node; repair "
+					 "that first",
+					 i, conv->resource);
+	return 0;
+}
+
+static int format_destinations(const void *arg, const char *xml, char **ret_xml,
+			       struct ferry_error *err)
+{
+	g_autofree struct conversion *live = g_memdup2(arg, sizeof *live);
+	int r = check_on_volumes(arg, xml, err);
+
+	/* The guest has been writing until it was saved. */
+	if (r == 0 && live->to_plain && live->step == CONVERT_FINISH)
+		r = check_up_to_date(live, err);
+	if (r < 0)
+		return r;
+	live->xml = (char *)xml;
+	return disk_xml_format(live, true, ret_xml, err);
+}
+
+/* On the logical volumes, which all writes reach, whether they pass through DRBD or not. */
+static int count_writes(const void *arg, uint64_t *ret_sectors, struct ferry_error *err)
+{
+	const struct conversion *conv = arg;
+
+	*ret_sectors = 0;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+		g_autofree char *old = g_strconcat("/dev/", names.old, NULL);
+		struct stat st = { 0 };
+		uint64_t sectors;
+		int r;
+
+		if (stat(names.link, &st) < 0)
+			stat(old, &st);
+		r = blockdev_written(major(st.st_rdev), minor(st.st_rdev), &sectors);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read its statistics",
+					 names.old);
+		*ret_sectors += sectors;
+	}
+	return 0;
+}
+
+/* The switch of the guest to the destinations in CONV, in either direction. */
+static struct relaunch get_relaunch(const struct conversion *conv)
+{
+	return (struct relaunch){
+		.domain = conv->domain,
+		.resource = conv->resource,
+		.to_gate = !conv->to_plain && replica_is_gated(&conv->replica),
+		.is_done = is_on_destinations,
+		.format = format_destinations,
+		.count_writes = count_writes,
+		.arg = conv,
+	};
+}
+
+bool in_place_guest_is_gone(const struct conversion *conv, const struct subject *guest)
+{
+	return !guest->dom && !conv->undefined && conv->step != CONVERT_FINISH &&
+	       !relaunch_has_image(conv->domain);
+}
+
+static int record_undefined(struct conversion *conv, bool undefined, struct ferry_error *err)
+{
+	conv->undefined = undefined;
+	return journal_write(conv, err);
+}
+
+/*
+ * A guest that boots sees the new space, and may grow its file system into the owner record. So
+ * while it is defined or runs on the volume itself, it must keep the instance that it had, or have
+ * written nothing since that was saved.
+ */
+static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	const pid_t id = virt_find_instance(conv->domain, NULL);
+	g_autofree char *instance = NULL, *recorded = NULL;
+	const struct relaunch relaunch = get_relaunch(conv);
+	uint64_t start = 0;
+	int r = relaunch_is_current(&relaunch, err);
+
+	if (r != 0)
+		return MIN(r, 0);
+	if (subject_load(&guest, conv->domain, err) < 0)
+		return -EIO;
+	if (!guest.dom || is_on_destinations(conv, guest.def))
+		return virt_sync_definitions(err);
+	if (!has_grown && id == 0)
+		return record_undefined(conv, true, err) < 0 ? -EIO : undefine_guest(&guest, err);
+	if (id > 0)
+		virt_instance_start(id, &start);
+	instance = g_strdup_printf("%d %" PRIu64, (int)id, start);
+	if (!has_grown)
+		return statefile_write(&grown_file, conv->domain, instance, err);
+	if (statefile_read(&grown_file, conv->domain, &recorded, NULL, NULL) == 0 &&
+	    strcmp(recorded, instance) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s may have booted with a larger disk meanwhile; abort, and convert "
+			 "again",
+			 conv->domain);
+}
+
+/*
+ * Make the volume fit to be a backing device, but leave it its name: the guest can still be booted,
+ * and QEMU opens it again to save the guest.
+ */
+static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+	const uint64_t needed = replica_device_bytes(&conv->replica, i);
+	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", needed);
+	const char *const extend[] = { "lvextend", size, names.old, NULL };
+	struct volume volume = { .bytes = 0 };
+	int r = find_by_name(names.new, deadline, &volume, err);
+
+	if (r != 0)
+		return MIN(r, 0);
+	r = find_by_name(names.old, deadline, &volume, err);
+	if (r < 0)
+		return r;
+	/* DRBD would hide the end of the guest's data, and the owner record overwrite it. */
+	if (r == 0 || volume.bytes < conv->disks[i].bytes || volume.bytes >= needed + volume.extent)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s has been changed meanwhile; abort, and convert again",
+				 names.old);
+	if (conv->step != CONVERT_FINISH && needed > conv->disks[i].bytes &&
+	    guard_growth(conv, volume.bytes >= needed, err) < 0)
+		return -ESTALE;
+	if (volume.bytes < needed && run_checked(extend, deadline, NULL, err) < 0)
+		return -EIO;
+	if (!is_own_link(names.link, &conv->disks[i]) && symlink(conv->disks[i].lv, names.link) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s; abort, and convert again",
+				 names.link, strerror(errno));
+	trace_event("volume-prepared", "%s", names.old);
+	return 0;
+}
+
+/* Once the old name is gone, no old configuration can boot the guest and write past DRBD. */
+static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+	const char *const argv[] = { "lvrename", names.old, names.new, NULL };
+	struct volume volume;
+	int r = find_by_name(names.new, deadline, &volume, err);
+
+	if (r != 0)
+		return MIN(r, 0);
+	if (is_own_link(names.link, &conv->disks[i]))
+		unlink(names.link);
+	r = run_checked(argv, deadline, NULL, err);
+	if (r == 0)
+		trace_event("volume-renamed", "%s", names.new);
+	return r;
+}
+
+static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+	const char *const argv[] = { "lvrename", names.new, names.old, NULL };
+	struct volume volume = { .bytes = 0 };
+	/* Before that step, a volume with the new name is somebody else's. */
+	int r = conv->step == CONVERT_FINISH ? find_by_name(names.new, deadline, &volume, err) : 0;
+
+	if (r < 0 || (r > 0 && run_checked(argv, deadline, NULL, err) < 0))
+		return -EIO;
+	if (is_own_link(names.link, &conv->disks[i]))
+		unlink(names.link);
+	if (find_by_name(names.old, deadline, &volume, NULL) > 0 &&
+	    volume.bytes > conv->disks[i].bytes)
+		log_warning("%s stays %" PRIu64 " MiB larger than it was", names.old,
+			    (volume.bytes - conv->disks[i].bytes) / MIB);
+	return drop_cache(conv, i, err);
+}
+
+static int for_each_volume(struct conversion *conv,
+			   int (*step)(struct conversion *, unsigned int, struct ferry_deadline,
+				       struct ferry_error *),
+			   const struct convert_opts *opts, struct ferry_error *err)
+{
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		r = step(conv, i, opts->deadline, err);
+	return r;
+}
+
+/* The switch */
+
+/* Leave the guest, if it is active, running on the destinations in CONV. */
+static int switch_guest(const struct conversion *conv, struct subject *guest,
+			struct ferry_error *err)
+{
+	g_autofree struct conversion *after = g_memdup2(conv, sizeof *conv);
+	struct relaunch relaunch = get_relaunch(conv);
+	g_autofree char *xml = NULL, *definition = NULL;
+	int r;
+
+	/* Only a definition records a snapshot beyond the end of QEMU. */
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		after->disks[i].switched |= !conv->to_plain;
+	if (replica_is_gated(&conv->replica) &&
+	    disk_xml_format(after, false, &definition, err) < 0)
+		return -EINVAL;
+	relaunch.definition = definition;
+
+	/* It may have run since it was saved, and is about to lose its definition. */
+	if (guest->info.persistent && relaunch_has_image(conv->domain) &&
+	    !is_on_destinations(conv, guest->def) &&
+	    (virt_get_definition(guest->dom, &xml, err) < 0 ||
+	     check_on_volumes(conv, xml, err) < 0))
+		return -EIO;
+	r = relaunch_guest(&relaunch, guest, err);
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		r = drop_cache(conv, i, err);
+	return r < 0 ? r : statefile_remove(&grown_file, conv->domain, err);
+}
+
+/* Not of a guest that has been saved: a write to its volume would outdate the image. */
+static int save_firmware(const struct conversion *conv, const struct subject *guest,
+			 struct ferry_error *err)
+{
+	g_autofree struct domxml *stopped = NULL;
+	const struct domxml *def = guest->def;
+
+	if (relaunch_has_image(conv->domain))
+		return 0;
+	if (!def && domxml_new(conv->xml, strlen(conv->xml), &stopped, err) < 0)
+		return -EINVAL;
+	def = def ? def : stopped;
+	if (!is_active(guest))
+		return save_inactive_firmware(conv->resource, def, err);
+	return firmware_save(conv->resource, def->uuid, &def->firmware, err);
+}
+
+static int move_onto_drbd(struct conversion *conv, struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
+	/* DRBD has taken a while to connect, and the guest may have been restarted meanwhile. */
+	int r = for_each_volume(conv, prepare_volume, opts, err);
+
+	if (r == 0 && conv->step == CONVERT_PREPARE)
+		r = init_owner(conv, opts->deadline, err);
+	if (r < 0)
+		return r;
+	/* Without a definition, or with an image, it may have been switched already. */
+	if (subject_load(guest, conv->domain, err) < 0 ||
+	    (guest->info.persistent && !relaunch_has_image(conv->domain) &&
+	     !is_on_destinations(conv, guest->def) && refresh_definition(conv, guest, err) < 0))
+		return -EIO;
+	if (conv->step == CONVERT_PREPARE &&
+	    (in_place_guest_is_gone(conv, guest) || virt_migrated_away(&guest->info)))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s has left this node meanwhile; --abort this", conv->domain);
+	conv->step = CONVERT_COPY;
+	conv->undefined = !is_active(guest);
+	if (journal_write(conv, err) < 0 || forget_replica(conv, opts, err) < 0)
+		return -EIO;
+	if (replica_is_gated(&conv->replica) && save_firmware(conv, guest, err) < 0)
+		return -EIO;
+	r = switch_guest(conv, guest, err);
+	if (r < 0 && relaunch_has_image(conv->domain)) /* which the administrator may delete */
+		record_undefined(conv, true, NULL);
+	if (r < 0 ||
+	    (guest->def && !is_on_destinations(conv, guest->def) && undefine_guest(guest, err) < 0))
+		return -EIO;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		conv->disks[i].switched = true;
+	conv->step = CONVERT_FINISH;
+	if (journal_write(conv, err) < 0)
+		return -EIO;
+	trace_event("switched", "%s", conv->domain);
+	r = subject_load(guest, conv->domain, err);
+	return r < 0 ? r : copy_adopt(conv, guest, err);
+}
+
+int in_place_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		    struct ferry_error *err)
+{
+	sigset_t old;
+	int r;
+
+	/* It may have changed since an earlier run, and a stopped guest is about to lose it. */
+	if (conv->step == CONVERT_PREPARE && guest->info.persistent &&
+	    (refresh_definition(conv, guest, err) < 0 || journal_write(conv, err) < 0))
+		return -EIO;
+	if ((conv->step == CONVERT_PREPARE && copy_track_disks(conv, guest, err) < 0) ||
+	    for_each_volume(conv, prepare_volume, opts, err) < 0 ||
+	    convert_prepare_replica(conv, opts, err) < 0)
+		return -EIO;
+
+	/* The guest must not be left running without a definition. */
+	block_interruptions(&old);
+	r = conv->step == CONVERT_FINISH ? 0 : move_onto_drbd(conv, guest, opts, err);
+	if (r == 0)
+		r = for_each_volume(conv, rename_volume, opts, err);
+	if (r == 0)
+		r = copy_read_tracked(conv, guest, opts, err);
+	if (r == 0)
+		r = copy_track_disks(conv, guest, err);
+	if (r == 0)
+		trace_event("disks-tracked", "%s", conv->domain);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
+}
+
+/* Reverting */
+
+/* Whether an abort has taken the guest off DRBD. */
+static bool is_back(const struct conversion *conv, const struct subject *guest)
+{
+	const struct domxml_disk *live =
+		guest->def ? disk_xml_find_disk(guest->def, conv->disks[0].target) : NULL;
+
+	return conv->to_plain && live && strcmp(live->source, conv->disks[0].source) == 0;
+}
+
+int in_place_check_current(struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
+	struct drbd_state state;
+
+	if (is_back(conv, guest))
+		return 0;
+	if (conv->step != CONVERT_FINISH && !(guest->def && is_on_destinations(conv, guest->def)))
+		return 0;
+	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0)
+		return -EIO;
+	if (state.role != DRBD_PRIMARY && (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
+					   attach_drbd(conv, opts, err) < 0))
+		return -EIO;
+	return check_up_to_date(conv, err);
+}
+
+static int move_off_drbd(struct conversion *conv, struct subject *guest,
+			 const struct convert_opts *opts, struct ferry_error *err)
+{
+	g_autofree struct conversion *back = g_memdup2(conv, sizeof *conv);
+	g_autofree char *xml = NULL;
+	int r;
+
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		strcpy(back->disks[i].source, conv->disks[i].dest);
+		strcpy(back->disks[i].dest, conv->disks[i].source);
+	}
+	r = for_each_volume(conv, revert_volume, opts, err);
+	if (r < 0)
+		return r;
+	if (in_place_guest_is_gone(conv, guest)) {
+		log_warning("%s may run elsewhere, and is not defined again; its XML is kept in %s",
+			    conv->domain, xml_file.dir);
+		return statefile_write(&xml_file, conv->domain, conv->xml, err);
+	}
+	if (record_undefined(conv, !is_active(guest) || !is_back(conv, guest), err) < 0 ||
+	    switch_guest(back, guest, err) < 0)
+		return -EIO;
+	/* Such a definition has only served to track its disks. */
+	if (guest->def &&
+	    (is_active(guest) ? !conv->was_persistent : is_on_destinations(conv, guest->def)) &&
+	    (undefine_guest(guest, err) < 0 || subject_load(guest, conv->domain, err) < 0))
+		return -EIO;
+	conv->step = CONVERT_PREPARE;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	r = disk_xml_format(back, false, &xml, err);
+	if (r < 0)
+		return r;
+	if (conv->was_persistent && !guest->info.persistent &&
+	    (virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	r = record_undefined(conv, false, err);
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+int in_place_revert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	sigset_t old;
+	int r = in_place_check_current(conv, guest, opts, err);
+
+	if (r == 0 && !is_back(conv, guest))
+		r = copy_read_tracked(conv, guest, opts, err);
+	if (r < 0)
+		return r;
+	block_interruptions(&old);
+	r = move_off_drbd(conv, guest, opts, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
+}

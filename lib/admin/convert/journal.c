@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The journal of a conversion. */
+#include "lib/admin/convert/journal.h"
+
+#include <errno.h>
+#include <glib.h>
+
+#include "lib/admin/replica/lvm.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+#include "lib/vm/resource/migration_file.h"
+
+static const struct statefile lock_file = { STATEFILE_LOCK, ".convert", domain_name_valid };
+
+static bool is_any(const char *text)
+{
+	(void)text;
+	return true;
+}
+
+static bool is_name_or_empty(const char *text)
+{
+	return !text[0] || name_valid(text);
+}
+
+/* A string if it has VALID, else a bool. The tables end with a NULL name. */
+struct field {
+	const char *name;
+	size_t offset, size;
+	bool (*valid)(const char *text);
+};
+
+#define FIELD(type, member, valid) \
+	{ #member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid }
+
+static const struct field conversion_fields[] = {
+	FIELD(conversion, to_plain, NULL),
+	FIELD(conversion, domain, domain_name_valid),
+	FIELD(conversion, node, is_name_or_empty),
+	FIELD(conversion, resource, is_name_or_empty),
+	FIELD(conversion, instance, is_name_or_empty),
+	FIELD(conversion, config, is_any),
+	FIELD(conversion, was_running, NULL),
+	FIELD(conversion, was_persistent, NULL),
+	FIELD(conversion, autostart, NULL),
+	FIELD(conversion, created_paused, NULL),
+	FIELD(conversion, has_replica, NULL),
+	{ 0 },
+};
+
+static const struct field disk_fields[] = {
+	FIELD(convert_disk, target, name_valid),
+	FIELD(convert_disk, source, is_any),
+	FIELD(convert_disk, dest, is_any),
+	FIELD(convert_disk, switched, NULL),
+	{ 0 },
+};
+
+static struct json_object *format_fields(const struct field *field, const void *base)
+{
+	struct json_object *obj = json_object_new_object();
+
+	for (; field->name; field++) {
+		const void *value = (const char *)base + field->offset;
+
+		json_add(obj, field->name,
+			 field->valid ? json_object_new_string(value)
+				      : json_object_new_boolean(*(const bool *)value));
+	}
+	return obj;
+}
+
+static int parse_fields(const struct field *field, struct json_object *obj, void *base,
+			struct ferry_error *err)
+{
+	for (; field->name; field++) {
+		struct json_object *member = json_object_object_get(obj, field->name);
+		void *value = (char *)base + field->offset;
+
+		if (field->valid) {
+			if (json_read_string(obj, field->name, field->valid, value, field->size,
+					     err) < 0)
+				return -EINVAL;
+		} else if (json_object_is_type(member, json_type_boolean)) {
+			*(bool *)value = json_object_get_boolean(member);
+		} else {
+			return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid %s", field->name);
+		}
+	}
+	return 0;
+}
+
+static int parse_peers(const char *text, struct conversion *conv, struct ferry_error *err)
+{
+	g_auto(GStrv) names = g_strsplit(text, " ", DRBD_MAX_PEERS);
+
+	for (conv->npeers = 0; names[conv->npeers]; conv->npeers++) {
+		if (!name_valid(names[conv->npeers]))
+			return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid peer");
+		g_strlcpy(conv->peers[conv->npeers], names[conv->npeers], NAME_SIZE);
+	}
+	return 0;
+}
+
+char *conversion_join_peers(const struct conversion *conv, const char *separator)
+{
+	GString *text = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < conv->npeers; i++)
+		g_string_append_printf(text, "%s%s", i ? separator : "", conv->peers[i]);
+	return g_string_free(text, false);
+}
+
+int conversion_from_json(struct json_object *obj, struct conversion *conv, struct ferry_error *err)
+{
+	struct json_object *disks = json_object_object_get(obj, "disks");
+	uint64_t step;
+
+	if (parse_fields(conversion_fields, obj, conv, err) < 0 ||
+	    parse_peers(json_get_string(obj, "peer"), conv, err) < 0 ||
+	    json_read_u64(obj, "step", CONVERT_FINISH, &step, err) < 0 ||
+	    (conv->has_replica &&
+	     replica_from_json(json_object_object_get(obj, "replica"), &conv->replica, err) < 0))
+		return -EINVAL;
+	conv->step = (enum convert_step)step;
+	conv->configured = json_get_bool(obj, "configured");
+	conv->undefined = json_get_bool(obj, "undefined");
+	conv->tracked = json_get_bool(obj, "tracked");
+	conv->bootable = json_get_bool(obj, "bootable");
+	if (conv->bootable && json_read_u64(obj, "epoch", UINT64_MAX, &conv->epoch, err) < 0)
+		return -EINVAL;
+	if (json_get_string(obj, "image_id")[0] &&
+	    json_read_string(obj, "image_id", nonce_valid, conv->image_id, NONCE_SIZE, err) < 0)
+		return -EINVAL;
+	conv->xml = g_strdup(json_get_string(obj, "xml"));
+	conv->params = g_strdup(json_get_string(obj, "params"));
+	if (json_array_length(disks) > DRBD_MAX_VOLUMES)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "too many disks");
+	for (conv->ndisks = 0; conv->ndisks < json_array_length(disks); conv->ndisks++) {
+		struct json_object *member = json_object_array_get_idx(disks, conv->ndisks);
+		struct convert_disk *disk = &conv->disks[conv->ndisks];
+
+		if (parse_fields(disk_fields, member, disk, err) < 0)
+			return -EINVAL;
+		if (conversion_in_place(conv) &&
+		    json_read_string(member, "lv", lvm_name_valid, disk->lv, sizeof disk->lv, err) <
+			    0)
+			return -EINVAL;
+		disk->bytes = (uint64_t)json_get_number(member, "bytes");
+		disk->sliced = json_get_bool(member, "sliced");
+		disk->no_direct_io = json_get_bool(member, "no_direct_io");
+	}
+	return 0;
+}
+
+void conversion_clear(struct conversion *conv)
+{
+	g_clear_pointer(&conv->xml, g_free);
+	g_clear_pointer(&conv->params, g_free);
+}
+
+unsigned int conversion_switched(const struct conversion *conv)
+{
+	unsigned int count = 0;
+
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		count += conv->disks[i].switched;
+	return count;
+}
+
+int journal_lock(const char *domain, struct ferry_error *err)
+{
+	int fd = statefile_lock(&lock_file, domain, LOCK_EX, deadline_in(0), err);
+
+	if (fd == -EWOULDBLOCK)
+		error_set(err, OCF_ERR_GENERIC, EBUSY,
+			  "%s: another ferry convert or adopt is running; wait for it, or end it",
+			  domain);
+	return fd;
+}
+
+int journal_read(const char *domain, struct conversion *conv, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = NULL;
+	int r = statefile_read_json(&vm_conversion_journal, domain, &obj, err);
+
+	if (r < 0)
+		return r;
+	r = conversion_from_json(obj, conv, err);
+	if (r < 0)
+		statefile_error_context(&vm_conversion_journal, domain, err);
+	return r;
+}
+
+struct json_object *conversion_to_json(const struct conversion *conv)
+{
+	struct json_object *obj = format_fields(conversion_fields, conv);
+	struct json_object *disks = json_object_new_array();
+	g_autofree char *peers = conversion_join_peers(conv, " ");
+
+	json_add_string(obj, "peer", peers);
+	json_add(obj, "step", json_object_new_int((int)conv->step));
+	json_add(obj, "configured", json_object_new_boolean(conv->configured));
+	json_add(obj, "undefined", json_object_new_boolean(conv->undefined));
+	json_add(obj, "tracked", json_object_new_boolean(conv->tracked));
+	json_add(obj, "bootable", json_object_new_boolean(conv->bootable));
+	json_add(obj, "epoch", json_object_new_uint64(conv->epoch));
+	json_add_string(obj, "image_id", conv->image_id);
+	json_add(obj, "disks", disks);
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct json_object *disk = format_fields(disk_fields, &conv->disks[i]);
+
+		json_add_string(disk, "lv", conv->disks[i].lv);
+		json_add(disk, "bytes", json_object_new_uint64(conv->disks[i].bytes));
+		json_add(disk, "sliced", json_object_new_boolean(conv->disks[i].sliced));
+		json_add(disk, "no_direct_io",
+			 json_object_new_boolean(conv->disks[i].no_direct_io));
+		json_object_array_add(disks, disk);
+	}
+	if (conv->has_replica)
+		json_add(obj, "replica", replica_to_json(&conv->replica));
+	json_add_string(obj, "params", conv->params ? conv->params : "");
+	json_add_string(obj, "xml", conv->xml);
+	return obj;
+}
+
+int journal_write(const struct conversion *conv, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = conversion_to_json(conv);
+
+	return statefile_write_json(&vm_conversion_journal, conv->domain, obj, err);
+}
+
+int journal_delete(const struct conversion *conv, struct ferry_error *err)
+{
+	return statefile_remove(&vm_conversion_journal, conv->domain, err);
+}

@@ -1,0 +1,700 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks a guest and both nodes, and chooses names, minors and a port. Changes nothing. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/replica/lvm.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/drbd/drbd.h"
+#include "lib/fence/cib.h"
+#include "lib/gate/gate.h"
+#include "lib/owner/disk.h"
+#include "lib/admin/cib/layout.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/cib/plan.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/block.h"
+
+#define MIB (1024 * 1024)
+
+static int refuse(const struct conversion *conv, struct ferry_error *err, const char *problem)
+{
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s %s", conv->domain, problem);
+}
+
+static int check_state(const struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err)
+{
+	if (guest->info.state != VIRT_RUNNING && guest->info.state != VIRT_OFF)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is %s; resume it, or shut it down", conv->domain,
+				 virt_state_name(guest->info.state));
+	if (guest->info.managed_save)
+		return refuse(conv, err, "has a managed save; start it first");
+	return guest->dom ? virt_check_no_snapshots(guest->dom, err) : 0;
+}
+
+/* Even a read-only disk cannot stay on a gate that is about to go. */
+static bool is_copied(const struct conversion *conv, const struct domxml_disk *disk)
+{
+	return disk_xml_is_copied(disk) ||
+	       (conv->to_plain && domxml_gate_volume(disk, conv->resource) >= 0);
+}
+
+static int add_disk(struct conversion *conv, const struct domxml_disk *disk,
+		    struct ferry_error *err)
+{
+	if (!name_valid(disk->target) || conv->ndisks == DRBD_MAX_VOLUMES)
+		return refuse(conv, err, "has too many disks, or one with an invalid target");
+	strcpy(conv->disks[conv->ndisks].target, disk->target);
+	strcpy(conv->disks[conv->ndisks++].source, disk->source);
+	return 0;
+}
+
+/* The running guest is converted, and its definition is what boots later: they must agree. */
+static int check_same_disks(const struct conversion *conv, const struct domxml *live,
+			    struct ferry_error *err)
+{
+	unsigned int count = 0;
+	bool same = true;
+
+	for (unsigned int i = 0; i < live->ndisks; i++) {
+		count += is_copied(conv, &live->disks[i]);
+		if (live->disks[i].mirror)
+			return refuse(conv, err, "has a block job; see virsh blockjob DOMAIN DISK");
+	}
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct domxml_disk *disk = disk_xml_find_disk(live, conv->disks[i].target);
+
+		same = same && disk && strcmp(disk->source, conv->disks[i].source) == 0;
+	}
+	if (!same || count != conv->ndisks)
+		return refuse(conv, err,
+			      "runs with other disks than it is defined with; make them the same, "
+			      "or restart it");
+	return 0;
+}
+
+static int list_disks(struct conversion *conv, const struct subject *guest, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
+
+	for (unsigned int i = 0; r == 0 && i < def->ndisks; i++)
+		if (is_copied(conv, &def->disks[i]))
+			r = add_disk(conv, &def->disks[i], err);
+	if (r < 0)
+		return r;
+	conv->was_running = guest->info.state == VIRT_RUNNING;
+	conv->was_persistent = guest->info.persistent;
+	conv->autostart = guest->info.autostart;
+	return conv->was_running ? check_same_disks(conv, guest->def, err) : 0;
+}
+
+int convert_check_copyable(const struct conversion *conv, const struct domxml *def,
+			   struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct domxml_disk *disk = disk_xml_find_disk(def, conv->disks[i].target);
+
+		if (disk && disk->encrypted)
+			return refuse(conv, err,
+				      "has an encrypted image, whose copy would not be; encrypt in "
+				      "the guest or below LVM instead");
+	}
+	return 0;
+}
+
+static int read_definition(struct conversion *conv, const struct subject *guest,
+			   struct ferry_error *err)
+{
+	if (check_state(conv, guest, err) < 0 ||
+	    (!conv->xml && virt_get_definition(guest->dom, &conv->xml, err) < 0))
+		return -EINVAL;
+	return list_disks(conv, guest, err);
+}
+
+int convert_read_disks(struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err)
+{
+	if (read_definition(conv, guest, err) < 0)
+		return -EINVAL;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const char *target = conv->disks[i].target;
+		int r = virt_block_capacity(guest->dom, disk_xml_find_disk(guest->def, target),
+					    &conv->disks[i].bytes, err);
+
+		if (r < 0) {
+			error_context(err, "%s, disk %s", conv->domain, target);
+			return r;
+		}
+	}
+	return 0;
+}
+
+static int read_guest(struct conversion *conv, struct subject *guest,
+		      const struct convert_opts *opts, struct ferry_error *err)
+{
+	const bool in_place = opts->in_place || !hypervisor_has(HYPERVISOR_BLOCK_COPY);
+	char resource[NAME_SIZE];
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	if (!guest->dom)
+		return refuse(conv, err, "is not a domain on this node; see virsh list --all");
+	if (domxml_find_gate(guest->def, resource))
+		return refuse(conv, err, "is on DRBD already; see ferry configure");
+	if ((in_place ? read_definition : convert_read_disks)(conv, guest, err) < 0)
+		return -EINVAL;
+	if (conv->ndisks == 0)
+		return refuse(conv, err, "has no writable disk");
+	if (convert_check_copyable(conv, guest->def, err) < 0)
+		return -EINVAL;
+	return in_place ? in_place_plan(conv, guest, opts, err) : 0;
+}
+
+static int add_peer(struct conversion *conv, const struct cluster_membership *members,
+		    const char *option, const char *name, struct ferry_error *err)
+{
+	bool is_new = strcmp(name, conv->node) != 0;
+
+	for (unsigned int i = 0; i < conv->npeers; i++)
+		is_new &= strcmp(name, conv->peers[i]) != 0;
+	if (!name[0])
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "use --peer to name another node that is online; see crm_node -l");
+	if (!is_new || !cluster_has_node(members, name))
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s \"%s\": name another node that is online; see crm_node -l",
+				 option, name);
+	if (conv->npeers == DRBD_PEER_SLOTS)
+		return error_set(err, OCF_ERR_CONFIGURED, E2BIG,
+				 "%s \"%s\": name at most %d other nodes", option, name,
+				 DRBD_PEER_SLOTS);
+	g_strlcpy(conv->peers[conv->npeers++], name, NAME_SIZE);
+	return 0;
+}
+
+/* "" unless exactly one node is neither this one nor the tiebreaker. */
+static const char *find_only_peer(const struct conversion *conv,
+				  const struct cluster_membership *members, const char *tiebreaker)
+{
+	const char *found = "";
+
+	for (unsigned int i = 0; i < members->nnodes; i++) {
+		if (g_str_equal(members->nodes[i], conv->node) ||
+		    g_strcmp0(members->nodes[i], tiebreaker) == 0)
+			continue;
+		if (found[0])
+			return "";
+		found = members->nodes[i];
+	}
+	return found;
+}
+
+static int choose_peers(struct conversion *conv, const struct convert_opts *opts,
+			struct ferry_error *err)
+{
+	g_auto(GStrv) named = g_strsplit(opts->peer ? opts->peer : "", " ", 0);
+	struct cluster_membership members;
+	xml_autodoc xmlDoc *cib = NULL;
+	int r = 0;
+
+	if (resources_read_configuration(opts->deadline, &cib, err) < 0 ||
+	    fence_cib_require_fencing(xmlDocGetRootElement(cib), err) < 0 ||
+	    pacemaker_local_node(opts->deadline, conv->node, err) < 0 ||
+	    cluster_get_membership(opts->deadline, &members, err) < 0)
+		return -EIO;
+	conv->npeers = 0;
+	if (!named[0])
+		r = add_peer(conv, &members, "--peer",
+			     find_only_peer(conv, &members, opts->tiebreaker), err);
+	for (char **name = named; r == 0 && *name; name++)
+		r = add_peer(conv, &members, "--peer", *name, err);
+	if (r == 0 && opts->tiebreaker)
+		r = add_peer(conv, &members, "--tiebreaker", opts->tiebreaker, err);
+	conv->replica.nhosts = conv->npeers + 1;
+	conv->replica.has_tiebreaker = opts->tiebreaker != NULL;
+	return r;
+}
+
+/* The cluster's name for a host of the new resource. */
+static const char *node_name(const struct conversion *conv, unsigned int host)
+{
+	return host ? conv->peers[host - 1] : conv->node;
+}
+
+/* The replies of replica_op_inspect, for each of those hosts. */
+struct inventory {
+	struct json_object *nodes[DRBD_PEER_SLOTS + 1];
+};
+
+static void inventory_clear(struct inventory *inventory)
+{
+	for (size_t i = 0; i < G_N_ELEMENTS(inventory->nodes); i++)
+		json_object_put(inventory->nodes[i]);
+}
+
+static uint64_t get_number(const struct inventory *inventory, unsigned int node, const char *key)
+{
+	return json_object_get_uint64(json_object_object_get(inventory->nodes[node], key));
+}
+
+G_GNUC_PRINTF(2, 3)
+static bool is_used(const struct inventory *inventory, const char *fmt, ...)
+{
+	g_autofree char *key = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	key = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	for (size_t i = 0; i < G_N_ELEMENTS(inventory->nodes); i++)
+		if (json_object_object_get(json_object_object_get(inventory->nodes[i], "used"),
+					   key))
+			return true;
+	return false;
+}
+
+static int read_host(struct json_object *own, struct json_object *other, struct replica_host *host,
+		     struct ferry_error *err)
+{
+	const bool has_address = json_get_string(own, "address")[0];
+
+	if (json_read_string(own, "host", name_valid, host->name, sizeof host->name, err) < 0)
+		return -EINVAL;
+	if (json_read_string(has_address ? own : other, has_address ? "address" : "caller",
+			     replica_address_valid, host->address, sizeof host->address, NULL) < 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "cannot find an address of %s for replication; use --network",
+				 host->name);
+	return 0;
+}
+
+static int inspect_nodes(struct conversion *conv, const struct convert_opts *opts,
+			 struct inventory *inventory, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	struct json_object **nodes = inventory->nodes;
+	struct replica *replica = &conv->replica;
+
+	json_add_string(args, "vg", opts->vg ? opts->vg : replica->vg);
+	json_add_string(args, "network", opts->network ? opts->network : "");
+	if (node_call(NULL, &replica_op_inspect, args, opts->deadline, &nodes[0], err) < 0 ||
+	    json_read_string(nodes[0], "vg", name_valid, replica->vg, NAME_SIZE, err) < 0)
+		return -EINVAL;
+	json_add_string(args, "vg", replica->vg);
+	for (unsigned int i = 1; i < replica->nhosts; i++) {
+		json_add(args, "diskless",
+			 json_object_new_boolean(!replica_host_has_disk(replica, i)));
+		if (node_call(node_name(conv, i), &replica_op_inspect, args, opts->deadline,
+			      &nodes[i], err) < 0 ||
+		    read_host(nodes[i], nodes[0], &replica->hosts[i], err) < 0)
+			return -EINVAL;
+	}
+	return read_host(nodes[0], nodes[1], &replica->hosts[0], err);
+}
+
+static uint64_t round_up(uint64_t bytes, uint64_t unit)
+{
+	return (bytes + unit - 1) / unit * unit;
+}
+
+static int check_space(const struct conversion *conv, const struct inventory *inventory,
+		       unsigned int node, struct ferry_error *err)
+{
+	const struct replica *replica = &conv->replica;
+	const uint64_t extent = MAX(get_number(inventory, node, "extent"), 1);
+	const uint64_t available = get_number(inventory, node, "free");
+	uint64_t needed = 0;
+
+	for (unsigned int i = 0; i < replica->nvolumes; i++) {
+		uint64_t bytes = replica_backing_bytes(replica, i);
+
+		if (i < replica->nkept)
+			needed += round_up(replica_metadata_bytes(replica, i), extent);
+		if (i < replica->nkept && node == 0)
+			bytes = replica_device_bytes(replica, i) - replica->bytes[i];
+		needed += round_up(bytes, extent);
+	}
+	if (needed <= available)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+			 "%s: volume group %s has %" PRIu64 " MiB free, and %s needs %" PRIu64
+			 "; extend it%s",
+			 node_name(conv, node), replica->vg, available / MIB, conv->domain,
+			 needed / MIB, replica->nkept ? "" : ", or use another --vg");
+}
+
+static int check_host(const struct conversion *conv, const struct inventory *inventory,
+		      unsigned int node, struct ferry_error *err)
+{
+	const uint64_t major = get_number(inventory, node, "drbd_major");
+
+	if (conv->npeers > 1 && major < 9)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s has DRBD 8.4, which connects only two nodes; name one --peer "
+				 "and no --tiebreaker, or see doc/howto/drbd9.md",
+				 node_name(conv, node));
+	if (major != get_number(inventory, 0, "drbd_major"))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s has another major version of DRBD; load the same on all nodes",
+				 node_name(conv, node));
+	if (!replica_host_has_disk(&conv->replica, node))
+		return 0;
+	if (get_number(inventory, node, "block_size") != get_number(inventory, 0, "block_size"))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "volume group %s has another sector size on %s; DRBD needs the "
+				 "same",
+				 conv->replica.vg, node_name(conv, node));
+	return check_space(conv, inventory, node, err);
+}
+
+static int check_storage(const struct conversion *conv, const struct inventory *inventory,
+			 struct ferry_error *err)
+{
+	const uint64_t block = MAX(get_number(inventory, 0, "block_size"), 512);
+	int r = 0;
+
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (conv->replica.bytes[i] % block != 0)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "disk %s: grow it to a multiple of %" PRIu64 " bytes",
+					 conv->disks[i].target, block);
+	for (unsigned int i = 0; r == 0 && i < conv->replica.nhosts; i++)
+		r = check_host(conv, inventory, i, err);
+	return r;
+}
+
+static bool name_is_used(const struct replica *replica, const struct inventory *inventory)
+{
+	bool used = is_used(inventory, "resource:%s", replica->resource);
+
+	for (unsigned int i = 0; i < replica->nvolumes; i++) {
+		g_autofree char *lv = replica_lv(replica, i);
+		g_autofree char *meta_lv = replica_metadata_lv(replica, i);
+		g_autofree char *link = g_strconcat("/dev/", lv, NULL);
+
+		used |= g_file_test(link, G_FILE_TEST_IS_SYMLINK);
+		used |= is_used(inventory, "lv:%s", lv) || is_used(inventory, "lv:%s", meta_lv);
+	}
+	/* The latter is drbdadm's word for all resources. */
+	return used || strcmp(replica->resource, "all") == 0;
+}
+
+static int allocate(struct conversion *conv, const struct inventory *inventory,
+		    struct ferry_error *err)
+{
+	g_autofree char *stem = lvm_name_for(conv->domain);
+	struct replica *replica = &conv->replica;
+	unsigned int minor = 0;
+	int r;
+
+	snprintf(replica->resource, NAME_SIZE, "%s", stem);
+	for (unsigned int n = 2; name_is_used(replica, inventory); n++)
+		snprintf(replica->resource, NAME_SIZE, "%s_%u", stem, n);
+	strcpy(conv->resource, replica->resource);
+	for (unsigned int i = 0; i < replica->nvolumes; i++) {
+		while (is_used(inventory, "minor:%u", minor))
+			minor++;
+		replica->minors[i] = minor++;
+	}
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct convert_disk *disk = &conv->disks[i];
+
+		if (replica_is_gated(replica))
+			snprintf(disk->dest, sizeof disk->dest, "/dev/mapper/ferry-%s-%u",
+				 conv->resource, i);
+		else
+			snprintf(disk->dest, sizeof disk->dest, "/dev/drbd%u", replica->minors[i]);
+	}
+	for (replica->port = CONVERT_PORT_FIRST; is_used(inventory, "port:%u", replica->port);)
+		replica->port++;
+	conv->has_replica = true;
+	r = nonce_generate(replica->id, err);
+	return r < 0 ? r : nonce_generate(replica->secret, err);
+}
+
+static int validate_nodes(const struct conversion *conv, const char *live_xml,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	const unsigned int count = conv->replica.nhosts - conv->replica.has_tiebreaker;
+	g_autofree char *xml = NULL;
+	int r = disk_xml_format(conv, true, &xml, err);
+
+	if (r < 0)
+		return r;
+	json_add_string(args, "xml", xml);
+	json_add_string(args, "live_xml", live_xml);
+	json_add_string(args, "gate", replica_is_gated(&conv->replica) ? conv->resource : "");
+	json_add_string(args, "transport", opts->transport);
+	json_add_string(args, "address_attribute",
+			opts->address_attribute ? opts->address_attribute : "");
+	/* Each node is checked, and connects to the next one. */
+	for (unsigned int i = 0; r == 0 && i < count; i++) {
+		json_add_string(args, "peer", node_name(conv, (i + 1) % count));
+		json_add(args, "is_source", json_object_new_boolean(i == 0));
+		r = node_call(i ? node_name(conv, i) : NULL, &convert_op_validate, args,
+			      opts->deadline, NULL, err);
+	}
+	return r;
+}
+
+int convert_check_devices(const struct domxml *live, struct ferry_error *err)
+{
+	if (live->host.nblockers == 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s: %s", live->name,
+			 live->host.blockers[0]);
+}
+
+int convert_plan_replica(struct conversion *conv, const char *live_xml,
+			 const struct convert_opts *opts, struct ferry_error *err)
+{
+	ferry_cleanup(inventory_clear) struct inventory inventory = { 0 };
+
+	if (conv->disks[0].bytes < OWNER_AREA)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s, disk %s: grow it to at least 1 MiB", conv->domain,
+				 conv->disks[0].target);
+	conv->replica.bandwidth_mib = opts->bandwidth_mib;
+	conv->replica.nvolumes = MAX(conv->ndisks, conv->replica.owner_volume + 1);
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		conv->replica.bytes[i] = conv->disks[i].bytes;
+	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
+	if (choose_peers(conv, opts, err) < 0 || inspect_nodes(conv, opts, &inventory, err) < 0 ||
+	    check_storage(conv, &inventory, err) < 0 || allocate(conv, &inventory, err) < 0)
+		return -EINVAL;
+	return validate_nodes(conv, live_xml, opts, err);
+}
+
+/* Unlike a migration from another cluster, a conversion cannot choose new paths. */
+static int check_firmware_paths(const struct conversion *conv, const struct domxml *def,
+				const struct convert_opts *opts, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	int r = 0;
+
+	if (!def->firmware.has_variables && !def->firmware.tpm[0])
+		return 0;
+	json_add_string(args, "domain", conv->domain);
+	json_add_string(args, "xml", conv->xml);
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i))
+			r = node_call(conv->peers[i], &convert_op_absent, args, opts->deadline,
+				      NULL, err);
+	return r;
+}
+
+int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
+		      struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	g_autofree char *xml = NULL;
+	int r = read_guest(conv, &guest, opts, err);
+
+	if (r < 0)
+		return r;
+	r = virt_get_live_xml(guest.dom, &xml, err);
+	if (r < 0)
+		return r;
+	r = convert_plan_replica(conv, xml, opts, err);
+	if (r < 0)
+		return r;
+	r = check_firmware_paths(conv, guest.def, opts, err);
+	return r < 0 ? r : convert_check_devices(guest.def, err);
+}
+
+int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
+			const struct convert_opts *opts, struct ferry_error *err)
+{
+	uint64_t needed = 0, available;
+	struct statvfs fs;
+
+	if (statvfs(opts->directory, &fs) < 0)
+		return error_set(err, OCF_ERR_INSTALLED, errno, "--directory \"%s\": %s",
+				 opts->directory, strerror(errno));
+	available = (uint64_t)fs.f_bavail * fs.f_frsize;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct convert_disk *disk = &conv->disks[i];
+		char suffix[16] = "";
+
+		for (unsigned int n = 2; n == 2 || access(disk->dest, F_OK) == 0; n++) {
+			g_autofree char *name = g_strdup_printf("%s-%s%s.qcow2", conv->domain,
+								disk->target, suffix);
+			g_autofree char *path = g_build_filename(opts->directory, name, NULL);
+
+			if (g_strlcpy(disk->dest, path, sizeof disk->dest) >= sizeof disk->dest)
+				return refuse(conv, err, "needs a shorter --directory");
+			snprintf(suffix, sizeof suffix, "-%u", n);
+		}
+		needed += bytes[i];
+	}
+	if (needed <= available)
+		return nonce_generate(conv->image_id, err);
+	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+			 "--directory \"%s\": has %" PRIu64 " MiB free, and %s needs %" PRIu64
+			 "; name another",
+			 opts->directory, available / MIB, conv->domain, needed / MIB);
+}
+
+static int check_no_overlay(const struct conversion *conv, const xmlNode *cib,
+			    struct ferry_error *err)
+{
+	ferry_cleanup(removal_clear) struct removal removal = { 0 };
+	int r = resources_plan_remove(cib, conv->instance, &removal, err);
+
+	if (r < 0)
+		return r;
+	/* For a stopped guest, nothing else shows that DRBD lacks its latest data. */
+	for (unsigned int i = 0; i < removal.constraints->len; i++)
+		if (g_str_has_prefix(removal.constraints->pdata[i], OVERLAY_BAN_PREFIX))
+			return refuse(conv, err,
+				      "has a constraint for an overlay that is not merged; first "
+				      "see \"External snapshots\" in doc/howto/backup.md");
+	return 0;
+}
+
+static int read_resource(struct conversion *conv, const xmlNode *cib, struct ferry_error *err)
+{
+	g_autofree char *xpath = NULL;
+	const xmlNode *vm;
+	int r = check_no_overlay(conv, cib, err);
+
+	if (r < 0)
+		return r;
+	xpath = g_strdup_printf("resources/primitive[@id='%s']", conv->instance);
+	vm = xml_xpath_node(cib, xpath);
+	g_strlcpy(conv->resource, cib_nvpair(vm, "instance_attributes", "gate"), NAME_SIZE);
+	g_strlcpy(conv->config, cib_nvpair(vm, "instance_attributes", "config"),
+		  sizeof conv->config);
+	if (!name_valid(conv->resource))
+		return refuse(conv, err, "is not behind a gate; ferry remove takes it out");
+	/* The agent would find the domain by that name, and stop it with the resource. */
+	if (conv->config[0] != '/' || cib_nvpair(vm, "instance_attributes", "domain")[0])
+		return refuse(conv, err, "must have the parameter config, and not domain");
+	r = io_read_file(conv->config, DOMXML_MAX, &conv->xml, NULL);
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s", conv->config, strerror(-r));
+	return 0;
+}
+
+static int find_drbd_peers(struct conversion *conv, const xmlNode *cib,
+			   const struct drbd_conf *conf, struct ferry_error *err)
+{
+	char node[NAME_SIZE];
+
+	for (unsigned int i = 0; i < conf->nhosts + conf->ntiebreakers; i++) {
+		const char *host =
+			i < conf->nhosts ? conf->hosts[i] : conf->tiebreakers[i - conf->nhosts];
+
+		if (cib_require_node(xml_child(cib, "nodes"), conv->resource, host, node, err) < 0)
+			return -ENOENT;
+		if (conv->npeers == DRBD_MAX_PEERS)
+			return refuse(conv, err, "is on a DRBD resource with too many hosts");
+		if (strcmp(node, conv->node) != 0)
+			strcpy(conv->peers[conv->npeers++], node);
+	}
+	return conv->npeers > 0 ? 0
+				: refuse(conv, err, "is on a DRBD resource without a known peer");
+}
+
+static int check_primary(const struct conversion *conv, const struct drbd_conf *conf,
+			 const struct convert_opts *opts, struct ferry_error *err)
+{
+	struct gate_set gates = { .count = 0 };
+	struct owner_record owner;
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (state.role != DRBD_PRIMARY)
+		return error_set(err, OCF_ERR_GENERIC, EROFS,
+				 "DRBD resource %s is not Primary here; run this where %s runs",
+				 conv->resource, conv->domain);
+	/* The other replica may be the good one. StandAlone is also how a split brain looks. */
+	if (drbd_repair_needed(&state) != DRBD_REPAIR_NONE)
+		return refuse(conv, err,
+			      "has replicas that differ or are StandAlone; first "
+			      "see " DRBD_REPAIR_GUIDE);
+	/* Only the peer may know of a split brain, and the conversion could not end without it. */
+	for (unsigned int i = 0; i < state.npeers; i++)
+		if (!state.peers[i].connected)
+			return refuse(conv, err,
+				      "has a DRBD peer that is not connected; first restore that "
+				      "node or its link: see " DRBD_REPAIR_GUIDE);
+	r = gate_list_configured(conf, gates.devices, &gates.count, err);
+	if (r < 0)
+		return r;
+	r = gate_find_owner(conv->resource, &gates.devices[0], opts->deadline, &owner, err);
+	if (r <= 0)
+		return r;
+	if (owner.saved || owner.held || owner.has_token)
+		return refuse(conv, err, "has a checkpoint, or is being migrated; start it first");
+	return 0;
+}
+
+int check_replica_complete(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	struct drbd_conf conf;
+
+	if (resources_read_configuration(opts->deadline, &cib, err) < 0 ||
+	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0)
+		return -EIO;
+	if (check_no_overlay(conv, xmlDocGetRootElement(cib), err) < 0 ||
+	    check_primary(conv, &conf, opts, err) < 0) {
+		error_context(err, "end this conversion with --abort");
+		return -EINVAL;
+	}
+	return 0;
+}
+
+static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf *conf,
+			  uint64_t *ret_bytes, struct ferry_error *err)
+{
+	struct gate_set gates = { .count = 0 };
+	int r = gate_list_configured(conf, gates.devices, &gates.count, err);
+
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		for (unsigned int j = 0; j < gates.count; j++)
+			if (g_str_has_suffix(conv->disks[i].source, gates.devices[j].name))
+				ret_bytes[i] = gates.devices[j].sectors * 512;
+	return r;
+}
+
+int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
+		       struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	uint64_t bytes[DRBD_MAX_VOLUMES] = { 0 };
+	xml_autodoc xmlDoc *cib = NULL;
+	struct drbd_conf conf;
+
+	conv->to_plain = true;
+	if (pacemaker_local_node(opts->deadline, conv->node, err) < 0 ||
+	    resources_read_configuration(opts->deadline, &cib, err) < 0 ||
+	    read_resource(conv, xmlDocGetRootElement(cib), err) < 0 ||
+	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0 ||
+	    find_drbd_peers(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
+	    check_primary(conv, &conf, opts, err) < 0 ||
+	    subject_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
+	    list_disks(conv, &guest, err) < 0 || get_gate_sizes(conv, &conf, bytes, err) < 0)
+		return -EINVAL;
+	if (guest.dom && !is_active(&guest) && copy_check_disks(conv, guest.def, NULL) < 0)
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "libvirt has an old definition of %s, with other disks; first "
+				 "run: virsh undefine '%s' --keep-nvram --keep-tpm",
+				 conv->domain, conv->domain);
+	return convert_plan_images(conv, bytes, opts, err);
+}

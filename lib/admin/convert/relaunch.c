@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Saving a guest, and restoring it with other paths to its disks. */
+#include "lib/admin/convert/relaunch.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/gate/firmware.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+#include "lib/vm/virt/save.h"
+
+#define REPLICATOR_TIMEOUT_MS 10000
+
+/* The guest's memory, until it runs again. It is not flushed. */
+static const struct statefile image_file = { STATEFILE_LIB "/convert", ".save", domain_name_valid };
+
+/*
+ * This exists from before the guest is paused until it runs again. Once it is paused, it has the
+ * guest's "xml" and the count of "writes".
+ */
+static const struct statefile record_file = { STATEFILE_RUN "/convert", ".json",
+					      domain_name_valid };
+
+bool relaunch_has_image(const char *domain)
+{
+	return statefile_exists(&image_file, domain);
+}
+
+bool relaunch_is_pending(const char *domain)
+{
+	return relaunch_has_image(domain) && statefile_exists(&record_file, domain);
+}
+
+uint64_t relaunch_free_space(void)
+{
+	io_make_dirs(STATEFILE_LIB, 0755);
+	io_make_dirs(image_file.dir, 0700);
+	return io_free_space(image_file.dir);
+}
+
+static int record_writes(const struct relaunch *relaunch, const char *xml, struct ferry_error *err)
+{
+	json_auto struct json_object *record = json_object_new_object();
+	uint64_t writes;
+	int r = relaunch->count_writes(relaunch->arg, &writes, err);
+
+	if (r < 0)
+		return r;
+	json_add_string(record, "xml", xml);
+	json_add(record, "writes", json_object_new_uint64(writes));
+	return statefile_write_json(&record_file, relaunch->domain, record, err);
+}
+
+/* Resume the guest if it is paused by our doing. Its image is obsolete then. */
+static int finish(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
+{
+	int r;
+
+	if (is_active(guest) && guest->info.state != VIRT_RUNNING &&
+	    statefile_exists(&record_file, relaunch->domain)) {
+		r = subject_resume(guest, err);
+		if (r < 0)
+			return r;
+		trace_event("resumed", "%s", relaunch->domain);
+	}
+	r = statefile_remove(&image_file, relaunch->domain, err);
+	if (r < 0)
+		return r;
+	r = statefile_remove(&record_file, relaunch->domain, err);
+	return r < 0 ? r : subject_load(guest, relaunch->domain, err);
+}
+
+/* With cache='unsafe', QEMU leaves its writes in the page cache of the old path. */
+static int flush_disks(const struct domxml *def, struct ferry_error *err)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		int r = disk_xml_is_copied(disk) ? io_sync(disk->source) : 0;
+
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s",
+					 disk->source, strerror(-r));
+	}
+	return 0;
+}
+
+static int save_firmware(const struct relaunch *relaunch, const struct subject *guest,
+			 struct ferry_error *err)
+{
+	if (!relaunch->to_gate || !guest->def)
+		return 0;
+	if (!is_active(guest))
+		return save_inactive_firmware(relaunch->resource, guest->def, err);
+	return firmware_save(relaunch->resource, guest->def->uuid, &guest->def->firmware, err);
+}
+
+/* End all writes to the disks. A hypervisor that saves only running guests cannot do that yet. */
+static int quiesce(const struct relaunch *relaunch, const struct subject *guest,
+		   struct ferry_error *err)
+{
+	int r = statefile_write(&record_file, relaunch->domain, "{}\n", err);
+
+	if (r < 0 || !hypervisor_has(HYPERVISOR_HOLD))
+		return r;
+	r = virt_suspend(guest->dom, err);
+	if (r < 0)
+		return r;
+	r = flush_disks(guest->def, err);
+	if (r < 0)
+		return r;
+	gate_replicator_stop(relaunch->resource, deadline_in(REPLICATOR_TIMEOUT_MS));
+	return save_firmware(relaunch, guest, err);
+}
+
+/*
+ * libvirt deletes the TPM state when the QEMU of a guest without a definition exits, unless Ferry
+ * has started that behind a gate.
+ */
+static int protect_tpm(const struct subject *guest, const char *xml, struct ferry_error *err)
+{
+	int r = guest->info.persistent ? 0 : virt_define(guest->conn, xml, err);
+
+	return r < 0 ? r : virt_sync_definitions(err);
+}
+
+static int pause_and_save(const struct relaunch *relaunch, const struct subject *guest,
+			  const char *xml, struct ferry_error *err)
+{
+	g_autofree char *image = statefile_path(&image_file, relaunch->domain, NULL);
+	const bool needs_definition = relaunch->to_gate && guest->def->firmware.tpm[0];
+	int r = quiesce(relaunch, guest, err);
+
+	if (r < 0)
+		return r;
+	r = virt_check_same_disks(guest->dom, xml, err);
+	if (r < 0)
+		return r;
+	r = record_writes(relaunch, xml, err);
+	if (r < 0)
+		return r;
+	r = needs_definition ? protect_tpm(guest, xml, err) : 0;
+	if (r < 0)
+		return r;
+	trace_event("checkpoint-begin", "%s", relaunch->domain);
+	r = virt_save_file(guest->dom, image, err);
+	if (r < 0)
+		return r;
+	/* Nothing should boot it now. If this fails, it is repeated after the restore. */
+	if (!needs_definition)
+		undefine_guest(guest, NULL);
+	trace_event("checkpoint-written", "%s", relaunch->domain);
+	return hypervisor_has(HYPERVISOR_HOLD) ? 0 : record_writes(relaunch, xml, err);
+}
+
+/* An error does not mean that the guest is still there: libvirtd may have died after the save. */
+static void undo_save(const struct relaunch *relaunch, struct subject *guest)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (subject_load(guest, relaunch->domain, &cause) < 0 ||
+	    (is_active(guest) && finish(relaunch, guest, &cause) < 0))
+		log_warning("%s may be left paused or saved: %s", relaunch->domain, cause.text);
+	else if (is_active(guest) &&
+		 firmware_start_replicator(relaunch->resource, relaunch->domain,
+					   deadline_in(REPLICATOR_TIMEOUT_MS), &cause) < 0)
+		log_warning("%s", cause.text);
+}
+
+static int save(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL, *changed = NULL;
+	int r = finish(relaunch, guest, err); /* of an earlier attempt */
+
+	if (r < 0)
+		return r;
+	if (guest->info.state != VIRT_RUNNING)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it",
+				 relaunch->domain, virt_state_name(guest->info.state));
+	r = virt_get_xml(guest->dom, &xml, err);
+	if (r < 0)
+		return r;
+	/* After the save it would be too late to learn that this fails. */
+	r = relaunch->format(relaunch->arg, xml, &changed, err);
+	if (r < 0)
+		return r;
+	r = pause_and_save(relaunch, guest, xml, err);
+	if (r < 0) {
+		undo_save(relaunch, guest);
+		return r;
+	}
+	trace_event("checkpoint-stored", "%s", relaunch->domain);
+	return subject_load(guest, relaunch->domain, err);
+}
+
+static int set_aside(const char *domain, const char *image, struct ferry_error *err)
+{
+	int r = io_set_aside(image);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", image, strerror(-r));
+	trace_event("checkpoint-refused", "%s", domain);
+	log_warning("%s: its saved memory may be older than its disks, and is not restored; it is "
+		    "kept in %s" IO_ASIDE_SUFFIX,
+		    domain, image);
+	return 0;
+}
+
+/* Returns 1 if the disks are as they were at the save, else 0. The caller releases *RET_RECORD. */
+static int check_record(const struct relaunch *relaunch, struct json_object **ret_record,
+			struct ferry_error *err)
+{
+	uint64_t writes, recorded;
+	int r = statefile_read_json(&record_file, relaunch->domain, ret_record, err);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	if (json_read_u64(*ret_record, "writes", INT64_MAX, &recorded, NULL) < 0)
+		return 0;
+	r = relaunch->count_writes(relaunch->arg, &writes, err);
+	return r < 0 ? r : writes == recorded;
+}
+
+int relaunch_is_current(const struct relaunch *relaunch, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+
+	return relaunch_has_image(relaunch->domain) ? check_record(relaunch, &record, err) : 0;
+}
+
+static int restore(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
+{
+	g_autofree char *image = statefile_path(&image_file, relaunch->domain, NULL), *xml = NULL;
+	json_auto struct json_object *record = NULL;
+	int r = check_record(relaunch, &record, err);
+
+	if (r < 0)
+		return r;
+	if (r == 0) {
+		/* It may have been booted from its definition, and have changed these files. */
+		r = save_firmware(relaunch, guest, err);
+		return r < 0 ? r : set_aside(relaunch->domain, image, err);
+	}
+
+	r = relaunch->format(relaunch->arg, json_get_string(record, "xml"), &xml, err);
+	if (r == 0)
+		r = virt_restore_file(guest->conn, image, xml, err);
+	if (r < 0) {
+		error_context(err, "%s is saved; to give up its memory, delete %s",
+			      relaunch->domain, image);
+		return r;
+	}
+	trace_event("restored", "%s", relaunch->domain);
+	r = subject_load(guest, relaunch->domain, err);
+	if (r < 0 || is_active(guest))
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, ESRCH,
+			 "%s has stopped right after its restore; its memory is still in %s",
+			 relaunch->domain, image);
+}
+
+/* The job may be the save or the restore of a run that was killed. */
+static int check_idle(const char *domain, const struct subject *guest, struct ferry_error *err)
+{
+	if (!is_active(guest) && virt_find_instance(domain, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s runs outside libvirt; shut it down", domain);
+	if (is_active(guest) && virt_job_active(guest->dom, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is busy; wait for its job",
+				 domain);
+	return 0;
+}
+
+static int save_and_restore(const struct relaunch *relaunch, struct subject *guest,
+			    struct ferry_error *err)
+{
+	int r = check_idle(relaunch->domain, guest, err);
+	bool was_saved;
+
+	if (r == 0 && is_active(guest) && !relaunch->is_done(relaunch->arg, guest->def))
+		r = save(relaunch, guest, err);
+	was_saved = relaunch_has_image(relaunch->domain);
+	if (r == 0 && !is_active(guest) && was_saved)
+		r = restore(relaunch, guest, err);
+	/* Before it writes to the new paths, nothing must be able to boot it from the old ones. */
+	if (r == 0 && was_saved)
+		r = undefine_guest(guest, err);
+	if (r == 0 && was_saved && is_active(guest) && relaunch->definition &&
+	    (virt_define(guest->conn, relaunch->definition, err) < 0 ||
+	     virt_sync_definitions(err) < 0))
+		return -EIO;
+	return r < 0 ? r : finish(relaunch, guest, err);
+}
+
+static int load(const char *domain, struct subject *guest, struct ferry_error *err)
+{
+	int r = subject_load(guest, domain, err);
+
+	if (r < 0 || guest->info.state != VIRT_STRANDED)
+		return r;
+	r = virt_undo_suspend(guest->dom, err);
+	return r < 0 ? r : subject_load(guest, domain, err);
+}
+
+int relaunch_guest(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
+{
+	sigset_t old;
+	int r = load(relaunch->domain, guest, err);
+
+	if (r < 0)
+		return r;
+	io_make_dirs(image_file.dir, 0700);
+	block_interruptions(&old);
+	r = save_and_restore(relaunch, guest, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
+}

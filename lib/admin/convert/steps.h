@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The steps that a conversion shares with lib/admin/cross. Functions return 0 or -errno. */
+#pragma once
+
+#include "lib/admin/convert/convert.h"
+#include "lib/vm/virt/virt.h"
+
+/* The guest, as libvirt has it. */
+struct subject {
+	struct virt_conn *conn;
+	struct virt_dom *dom; /* NULL if libvirt has none */
+	struct virt_info info;
+	struct domxml *def; /* live if it is active; NULL without DOM */
+};
+
+/* Connect if necessary, and refresh everything. The caller clears GUEST in any case. */
+int subject_load(struct subject *guest, const char *domain, struct ferry_error *err);
+void subject_clear(struct subject *guest);
+
+/*
+ * End a pause that a journal or a record claims as its own. That note may be left over, so a domain
+ * that the vm agent holds, or has yet to accept from a migration, stays paused: only the agent can
+ * say whether its memory may run.
+ */
+int subject_resume(const struct subject *guest, struct ferry_error *err);
+
+/* Undefine GUEST durably. Its resource's file CONFIG, if any, stays even if it is libvirt's own. */
+int subject_undefine(const struct subject *guest, const char *config, struct ferry_error *err);
+
+/* Planning, which changes only CONV */
+
+/* List and check the writable disks of GUEST. Reads its definition too, unless CONV has one. */
+int convert_read_disks(struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err);
+
+/* Whether the disks in CONV, which are those of DEF, may be copied. */
+int convert_check_copyable(const struct conversion *conv, const struct domxml *def,
+			   struct ferry_error *err);
+
+/* A device that was hot-plugged is not in the definition, but would block a migration. */
+int convert_check_devices(const struct domxml *live, struct ferry_error *err);
+
+/*
+ * Choose a peer and a DRBD resource for the disks, of which there is at least one. Both nodes must
+ * have the CPU model in LIVE_XML, which describes the guest as it is now.
+ */
+int convert_plan_replica(struct conversion *conv, const char *live_xml,
+			 const struct convert_opts *opts, struct ferry_error *err);
+
+/* Choose a new image in OPTS->directory for each disk, which needs so many BYTES. */
+int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
+			const struct convert_opts *opts, struct ferry_error *err);
+
+/* These can be repeated. */
+
+/* At CONVERT_PREPARE, create the DRBD resource. Then promote it here, and open its gate. */
+int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
+			    struct ferry_error *err);
+
+/* Take it down on both nodes. Its volumes are deleted only if CONV->has_replica. */
+int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err);
+
+/* Returns 1 if the cluster has CONV->instance, and that is this guest's; else 0 or -errno. */
+int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err);
+
+/* Hold or release CONV->instance and its parts, if the cluster has them (resources/manage.h). */
+int convert_set_managed(const struct conversion *conv, bool managed,
+			const struct convert_opts *opts, struct ferry_error *err);
+
+/* Returns 1 if the cluster has CONV->instance, and no hold is in force for it; else 0 or -errno. */
+int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
+		       struct ferry_error *err);
+
+/* Stop and delete them, after definition_op_release on every node. */
+int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
+			     struct ferry_error *err);

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Live migration with the disks to another cluster or host, which shares nothing with this one but
+ * root's ssh. See doc/design/cross-cluster.md. Functions return 0 or -errno unless noted.
+ */
+#pragma once
+
+#include "lib/admin/convert/convert.h"
+#include "lib/admin/cross/protocol.h"
+#include "lib/admin/remote/call.h"
+
+/* The verb of ferry(8) that calls cross_receive(), and the operation that calls cross_serve(). */
+#define CROSS_VERB "incoming"
+#define CROSS_OPERATION "cross-settle"
+
+struct cross_opts {
+	struct ferry_deadline deadline;
+	/* Add the resources for CONV's guest with is-managed=false, or only CHECK that. */
+	int (*configure)(const void *arg, const struct conversion *conv, bool check,
+			 struct ferry_error *err);
+	const void *arg;
+};
+
+/* The strings are the options of ferry migrate, and are NULL if those are not given. */
+struct cross_request {
+	const char *guest, *host;
+	const char *vg, *pool, *peer, *network;
+	const char *networks; /* OLD=NEW,... */
+	const char *assume_shared; /* TARGET,... */
+	char *const *params; /* NAME=VALUE, then NULL */
+	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
+	bool force, dry_run;
+
+	/* Called once both ends have agreed, before anything changes. */
+	void (*planned)(void *arg, struct json_object *report);
+	/* About once a second, in bytes: for each disk's target, then for NULL, the memory. */
+	void (*progress)(void *arg, const char *disk, uint64_t done, uint64_t total);
+	bool (*cancelled)(void *arg);
+	void *arg;
+};
+
+/*
+ * The source's end. The process must ignore SIGPIPE. It adds to REPORT, as far as it gets: "guest",
+ * "host", "cluster", "storage", "parameters"; "disks", each with "target", "source", "bytes", and a
+ * "destination" unless it is shared; "state", "downtime_ms"; and "outdated", the paths that are
+ * kept, with any other DRBD volumes in "not_copied", and in "remainders" a sentence for each
+ * source that has more than was copied. -ECANCELED if it was cancelled.
+ */
+int cross_send(const struct cross_request *request, const struct cross_opts *opts,
+	       struct json_object *report, struct ferry_error *err);
+
+/* The destination's end, on stdin and stdout. */
+int cross_receive(const struct cross_opts *opts, struct ferry_error *err);
+
+/* False on a single host. */
+bool cross_is_cluster_node(void);
+
+/* The domains that have an unfinished migration on this host, or only GUEST's. Caller frees. */
+char **cross_list(const char *guest);
+
+/* Cancel the migration of DOMAIN, and wait for its end. -ESRCH if none runs; else -EALREADY. */
+int cross_cancel(const char *domain, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* What an administrator may decide if the other end is lost. */
+enum cross_override {
+	OVERRIDE_NONE,
+	OVERRIDE_DISCARD, /* abort if that is still possible, and forget the other end */
+	OVERRIDE_RESUME, /* at the destination: take it for committed */
+};
+
+struct cross_outcome {
+	bool is_source;
+	enum cross_state state; /* the last one before CROSS_NONE */
+	bool at_work; /* only from cross_inspect(): a process is still running for it */
+	bool overridden; /* only from cross_recover(): the other end has not confirmed it */
+	bool is_back; /* it is aborted, and only the other end has yet to confirm that */
+	char host[NAME_SIZE]; /* the other end */
+};
+
+/* Read the record of DOMAIN, and change nothing. */
+int cross_inspect(const char *domain, struct cross_outcome *ret_outcome, struct ferry_error *err);
+
+/* Complete or undo the migration of DOMAIN, at both ends. It can be repeated after an error. */
+int cross_recover(const char *domain, enum cross_override override, const struct cross_opts *opts,
+		  struct cross_outcome *ret_outcome, struct ferry_error *err);
+
+/* The other end of that, as in struct node_op. */
+int cross_serve(struct json_object *args, struct json_object *reply, const struct cross_opts *opts,
+		struct ferry_error *err);
+
+/* Whether this node could run the domain "xml", and has "disks" as well (sharing.h). */
+extern const struct node_op cross_op_check_node;
+
+/* Undefine the inactive "domain" if it has this "uuid"; then definition_op_release, given "config". */
+extern const struct node_op cross_op_retire;
+
+/* Replies "started": whether "domain" runs on this node, or may have in the last "age_ms". */
+extern const struct node_op cross_op_started;

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Definitions private to lib/admin/cross. Functions return 0 or -errno unless noted. */
+#pragma once
+
+#include <glib.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/admin/convert/steps.h"
+#include "lib/admin/cross/cross.h"
+
+/*
+ * One end's record, in /var/lib/ferry/cross/DOMAIN.json. CONV has the disks that are copied, and
+ * the guest's definition and resource at this end.
+ */
+struct cross_record {
+	char id[NONCE_SIZE]; /* the same at both ends */
+	char host[NAME_SIZE]; /* the other end; this name may lead to another host */
+	char host_id[NONCE_SIZE]; /* its cross_host_id(); "" in the records of earlier versions */
+	char uuid[UUID_SIZE];
+	bool is_source;
+	enum cross_state state;
+	bool applied; /* this end has done all that CROSS_COMMITTED or CROSS_ABORTED asks for */
+	struct conversion conv;
+	int64_t since_ms; /* by the wall clock: from when on nothing may run it at this end; or 0 */
+	struct domlog_position log; /* before the migration, or at the arrival */
+	char new_nvram[512]; /* the file for its UEFI variables at this end, or "" */
+
+	/* The source */
+	bool sent; /* libvirt has reported its success */
+
+	/* The destination */
+	bool is_cluster;
+	int64_t absent_ms; /* by the wall clock: when there was no QEMU, and nothing to keep */
+	char boot_id[UUID_SIZE]; /* the kernel's at that time, or "" */
+	uint64_t qemu_start; /* virt_instance_start() of the QEMU that has arrived, or 0 */
+	char nodes[CLUSTER_MAX_NODES * NAME_SIZE]; /* on shared storage: those that may run it */
+	uint64_t nvram_sum; /* of what Ferry has written to NEW_NVRAM; 0 until that is complete */
+};
+
+/* One end at work. */
+struct cross_end {
+	const struct cross_opts *opts;
+	struct cross_record record;
+	struct subject guest;
+	int lock;
+	enum cross_state decision; /* RECORD.state, unless that has become CROSS_NONE */
+	bool began; /* this process has created the record */
+	bool met_stranger; /* the host that has answered has not proved to be the other end */
+	bool lost_hold; /* the source's cluster was free to start the guest for a while */
+	bool may_discard; /* the administrator gives up what was written at the destination */
+	bool may_boot; /* after an abort; not if the guest's user may have shut it down */
+};
+
+#define CROSS_END_INIT(opts_) { .opts = (opts_), .record.state = CROSS_NONE, .lock = -1 }
+
+/* record.c */
+
+void cross_end_clear(struct cross_end *end);
+#define cross_end_auto ferry_cleanup(cross_end_clear)
+
+/* Take DOMAIN's lock, waiting for WAIT_MS, and read its record. Without one it is CROSS_NONE. */
+int cross_end_open(struct cross_end *end, const char *domain, int64_t wait_ms,
+		   struct ferry_error *err);
+
+/* Make the record durable, with STATE. CROSS_NONE deletes it. */
+int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_error *err);
+
+/*
+ * This host's random ID, which is created on first use. It is kept with the records, so a host that
+ * has lost those has lost its ID too.
+ */
+int cross_host_id(struct ferry_deadline deadline, char ret_id[NONCE_SIZE], struct ferry_error *err);
+
+struct cross_outcome cross_get_outcome(const struct cross_end *end);
+
+/* Whether cross_cancel() has been called for this migration; and tell it of its success. */
+bool cross_is_cancelled(const struct cross_record *record);
+void cross_acknowledge_cancel(const struct cross_record *record);
+
+/* The options for the steps of a conversion. */
+struct convert_opts cross_convert_opts(struct cross_end *end);
+
+/* Returns 1 and Pacemaker's <configuration>, which the caller frees; or 0 on a single host. */
+int cross_read_cluster(struct ferry_deadline deadline, xmlDoc **ret_cib, struct ferry_error *err);
+
+/* The other nodes of the cluster that are online, and the local one's name. */
+int cross_list_nodes(struct ferry_deadline deadline, char ret_self[NAME_SIZE], char ***ret_others,
+		     struct ferry_error *err);
+
+/* settle.c */
+
+/* Take the step of the state table for MEMORY and PEER, and record it. */
+int cross_step(struct cross_end *end, enum cross_memory memory, enum cross_state peer,
+	       struct ferry_error *err);
+
+/* Without a session: take a step, and do what follows from it at this end. */
+int cross_advance(struct cross_end *end, enum cross_state peer, struct ferry_error *err);
+
+/* Advance both ends until they have finished. PEER is what is known of the other so far. */
+int cross_settle(struct cross_end *end, enum cross_state peer, struct ferry_error *err);
+
+/* What differs between the ends. The last two can be repeated. */
+struct cross_role {
+	int (*observe)(struct cross_end *end, enum cross_memory *ret_memory,
+		       struct ferry_error *err);
+	int (*commit)(struct cross_end *end, struct ferry_error *err);
+	int (*abort)(struct cross_end *end, struct ferry_error *err);
+};
+
+extern const struct cross_role cross_source, cross_destination;
+
+/* source.c */
+
+/* Load the guest, and replace the recorded XML by its definition, if any, without the bar. */
+int cross_refresh_definition(struct cross_end *end, struct ferry_error *err);
+
+/* Keep libvirt and Pacemaker from starting the guest, even after a reboot. */
+int cross_bar_source(struct cross_end *end, struct ferry_error *err);
+
+/* Returns 1 if somebody has ended the maintenance of its resource since; else 0 or -errno. */
+int cross_check_hold(struct cross_end *end, struct ferry_error *err);
+
+/* If so, hold it again, and wait for whatever Pacemaker has begun. */
+int cross_renew_hold(struct cross_end *end, struct ferry_error *err);
+
+/*
+ * Define the domain with a kernel that does not exist. It must not be transient instead, because
+ * libvirt would delete its TPM state when it stops.
+ */
+int cross_bar_definition(struct cross_end *end, struct ferry_error *err);
+
+/* Returns 1 if the guest, as it was last loaded, has such a definition; else 0 or -errno. */
+int cross_is_barred(const struct cross_end *end, struct ferry_error *err);
+
+/* Delete it, for a guest that is to have none. Its TPM state stays. */
+int cross_drop_definition(const struct cross_end *end, struct ferry_error *err);
+
+/* Whether libvirt has provably sent the guest, and has not started it on this host since. */
+bool cross_is_proved_sent(const struct cross_end *end);
+
+/*
+ * Returns 1 if the guest is running on another node of the source's cluster; 0 if none has started
+ * it since the migration began; or -EINPROGRESS if that is unknown.
+ */
+int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err);
+
+/* Start the domain XML, unless it is active already, and resume it if it is in state PAUSED. */
+int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err);
+
+/*
+ * send.c and receive.c. QEMU brings the UEFI variables along, but writes them only when the guest
+ * resumes. For a crash before that, they are also sent at the beginning and with the commit.
+ */
+void cross_add_nvram(const struct cross_record *record, struct json_object *message);
+int cross_take_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err);
+
+/* placement.c */
+
+/*
+ * Check this end for the guest in REQUEST (send.c), and choose its storage. Fills the record, but
+ * changes nothing. Adds the plan to REPLY. The caller frees *RET_LIVE_XML, for the new QEMU.
+ */
+int cross_plan(struct cross_end *end, struct json_object *request, struct json_object *reply,
+	       char **ret_live_xml, struct ferry_error *err);
+
+/* Create that storage; and keep it for good, or delete it. */
+int cross_create_storage(struct cross_end *end, struct ferry_error *err);
+void cross_keep_storage(struct cross_end *end);
+int cross_delete_storage(struct cross_end *end, struct ferry_error *err);
+
+/* sockets.c: the UNIX sockets that ssh forwards. Each has the same path at both ends. */
+
+enum cross_socket { SOCKET_LIBVIRT, SOCKET_MEMORY, SOCKET_DISKS, SOCKETS };
+
+/* Create the directories. Returns the paths for ssh, then NULL, which the caller frees; or NULL. */
+char **cross_sockets_create(const struct cross_record *record, struct ferry_error *err);
+
+/* Whether that has been done on this host. */
+bool cross_sockets_exist(const struct cross_record *record);
+
+/* Connect those paths with the ones that libvirt and QEMU use. At the source they must exist. */
+int cross_sockets_link(const struct cross_record *record, struct ferry_error *err);
+
+/* The URI by which the source's libvirt reaches SOCKET. The caller frees it. */
+char *cross_socket_uri(const struct cross_record *record, enum cross_socket socket);
+
+void cross_sockets_delete(const struct cross_record *record);

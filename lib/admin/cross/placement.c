@@ -1,0 +1,646 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The destination's checks, and the storage that it chooses, creates and deletes for the disks. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/vm/agent/vm_xml.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/admin/convert/disk_xml.h"
+#include "lib/admin/convert/image.h"
+#include "lib/admin/replica/lvm.h"
+#include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/cross/networks.h"
+#include "lib/vm/guest/sharing.h"
+#include "lib/admin/preflight/facts.h"
+#include "lib/admin/cib/layout.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/virt/host_info.h"
+#include "lib/vm/virt/validate.h"
+
+#define MIB (1024 * 1024)
+#define NVRAM_NAMES 10
+#define IMAGES_DIR "/var/lib/libvirt/images"
+
+struct plan {
+	struct cross_end *end;
+	struct conversion *conv; /* in END */
+	struct json_object *request;
+	struct convert_opts opts;
+	xmlDoc *cib; /* NULL on a single host */
+	char **params;
+	struct domxml *live; /* at the source */
+	struct json_object *shared; /* the disks that stay, from sharing_begin() */
+	uint64_t needed[DRBD_MAX_VOLUMES]; /* bytes, by a sparse copy */
+	char *storage; /* in words */
+};
+
+static void plan_clear(struct plan *plan)
+{
+	xmlFreeDoc(plan->cib);
+	g_strfreev(plan->params);
+	free(plan->live);
+	json_object_put(plan->shared);
+	g_free(plan->storage);
+}
+
+static const char *get_option(const struct plan *plan, const char *name)
+{
+	const char *value = json_get_string(plan->request, name);
+
+	return value[0] ? value : NULL;
+}
+
+/* Any node */
+
+static void check_absent(struct virt_conn *conn, const char *domain, struct findings *findings)
+{
+	g_autofree char *config = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
+	virt_autodom struct virt_dom *dom = NULL;
+
+	if (virt_lookup(conn, domain, &dom, findings_next(findings)) == 0 && dom)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
+			  "a domain '%s' exists already; undefine or rename it", domain);
+	else if (access(config, F_OK) == 0)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
+			  "%s exists; delete it if no guest needs it", config);
+}
+
+static int check_node(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct json_object *disks = json_object_object_get(args, "disks");
+	const char *xml = json_get_string(args, "xml");
+	struct findings warnings = FINDINGS_INIT;
+	struct findings findings = FINDINGS_INIT;
+	virt_autoconn struct virt_conn *conn = NULL;
+	g_autofree struct domxml *def = NULL;
+
+	(void)reply;
+	if (virt_open_local(QEMU_SYSTEM_URI, deadline, &conn, err) < 0 ||
+	    domxml_new(xml, strlen(xml), &def, err) < 0)
+		return -EINVAL;
+	check_absent(conn, def->name, &findings);
+	if (findings_count(&findings) > 0)
+		return findings_report(&findings, err);
+	for (size_t i = 0; i < json_array_length(disks); i++)
+		if (sharing_check(json_object_array_get_idx(disks, i)) != SHARING_PROVED)
+			return error_set(err, OCF_ERR_INSTALLED, ENOENT, "it does not share %s",
+					 json_get_string(json_object_array_get_idx(disks, i),
+							 "path"));
+	vm_xml_preflight(&(struct vm_opts){ .deadline = deadline }, conn,
+			 &(struct vm_xml_guest){ def, xml, xml, false }, &findings, &warnings);
+	for (size_t i = 0; findings_get(&warnings, i); i++)
+		log_warning("%s", findings_get(&warnings, i)->text);
+	return findings_report(&findings, err);
+}
+
+const struct node_op cross_op_check_node = { "cross-check-node", check_node };
+
+/* swtpm overwrites whatever is at the path. */
+static int check_tpm(const struct plan *plan, const char *node, struct ferry_error *err)
+{
+	struct json_object *tpm = json_object_object_get(plan->request, "tpm");
+	json_auto struct json_object *reply = NULL;
+	int r;
+
+	if (!tpm)
+		return 0;
+	r = node_call(node, &sharing_op_check, tpm, plan->opts.deadline, &reply, err);
+	if (r < 0 || json_get_number(reply, "sharing") == SHARING_PROVED ||
+	    json_get_number(reply, "sharing") == SHARING_ABSENT)
+		return r;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "%s on %s has TPM state that is not known to be this guest's; move it "
+			 "away, and correct the <tpm> of any other domain that uses it",
+			 json_get_string(tpm, "path"), node ? node : g_get_host_name());
+}
+
+/* NODE, which is NULL for this one, must share the read-only disks or have declared copies. */
+static int check_kept_paths(const struct plan *plan, const char *node, struct ferry_error *err)
+{
+	struct json_object *disks = json_object_object_get(plan->request, "disks");
+
+	for (size_t i = 0; i < json_array_length(disks); i++) {
+		struct json_object *disk = json_object_array_get_idx(disks, i);
+		const char *target = json_get_string(disk, "target");
+		const struct domxml_disk *live = disk_xml_find_disk(plan->live, target);
+		json_auto struct json_object *reply = NULL;
+		int r;
+
+		if (!live || !live->readonly || json_get_bool(disk, "is_assumed"))
+			continue;
+		r = node_call(node, &sharing_op_check, disk, plan->opts.deadline, &reply, err);
+		if (r < 0)
+			return r;
+		if (json_get_number(reply, "sharing") == SHARING_PROVED)
+			continue;
+		r = error_set(err, OCF_ERR_CONFIGURED, ENODATA,
+			      "%s: the read-only %s is not shared; copy it here, and add "
+			      "--assume-shared %s",
+			      target, json_get_string(disk, "path"), target);
+		if (node)
+			error_context(err, "%s", node);
+		return r;
+	}
+	return check_tpm(plan, node, err);
+}
+
+/* This node */
+
+static int check_host(const struct plan *plan, struct ferry_error *err)
+{
+	const uint64_t resident = (uint64_t)json_get_number(plan->request, "resident");
+	const char *cpu = json_get_string(plan->request, "cpu"), *mode = plan->live->cpu_mode;
+	const uint64_t available = host_available_memory();
+	struct virt_host_info host;
+
+	if (json_get_bool(plan->request, "force"))
+		return 0;
+	if (virt_get_host_info(plan->end->guest.conn, &host, err) < 0)
+		return -EIO;
+	/* QEMU does not check these modes, and the guest would crash later. */
+	if ((strcmp(mode, "host-passthrough") == 0 || strcmp(mode, "maximum") == 0) &&
+	    strcmp(plan->live->domain_type, "kvm") == 0 && strcmp(cpu, host.host_cpu) != 0)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s has the CPU of its host, %s, and this host's is %s; restart "
+				 "it with a model that both have, or add --force if this one has "
+				 "all of its features",
+				 plan->conv->domain, cpu, host.host_cpu);
+	if (resident > available)
+		return error_set(err, OCF_ERR_INSTALLED, ENOMEM,
+				 "%s uses %" PRIu64 " MiB of memory, and only %" PRIu64
+				 " are available; free some, or add --force",
+				 plan->conv->domain, resident / MIB, available / MIB);
+	return 0;
+}
+
+/* A gate is in front of all disks or of none, so with --vg a cluster copies the shared ones too. */
+static int sort_disks(struct plan *plan, const struct conversion *offered, struct ferry_error *err)
+{
+	struct json_object *disks = json_object_object_get(plan->request, "disks");
+	const bool copy_all = plan->cib && get_option(plan, "vg");
+	const bool has_storage = get_option(plan, "vg") || get_option(plan, "pool");
+	struct conversion *conv = plan->conv;
+	unsigned int next = 0;
+
+	for (size_t i = 0; i < json_array_length(disks); i++) {
+		struct json_object *disk = json_object_array_get_idx(disks, i);
+		const char *target = json_get_string(disk, "target");
+		const struct domxml_disk *live = disk_xml_find_disk(plan->live, target);
+		const enum sharing sharing = sharing_check(disk);
+		/* The same address may be another server in this host's network. */
+		const bool in_doubt = sharing == SHARING_UNKNOWN || sharing == SHARING_SAME_ADDRESS;
+		const struct convert_disk *copy = NULL;
+
+		if (live && live->readonly)
+			continue;
+		for (unsigned int j = 0; j < offered->ndisks; j++)
+			if (strcmp(offered->disks[j].target, target) == 0 && live &&
+			    !live->shareable)
+				copy = &offered->disks[j];
+		if (sharing == SHARING_PROVED && !(copy && copy_all)) {
+			json_object_array_add(plan->shared, json_object_get(disk));
+		} else if (in_doubt &&
+			   (!copy || (json_get_bool(disk, "is_network") && !has_storage))) {
+			return error_set(err, OCF_ERR_CONFIGURED, ENODATA,
+					 "%s: nothing proves that %s is the same disk here; if it "
+					 "is, add --assume-shared %s, or else %s",
+					 target, json_get_string(disk, "path"), target,
+					 copy ? "--vg or --pool to copy it" : "detach it");
+		} else if (!copy || next == DRBD_MAX_VOLUMES) {
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "%s: %s is not shared with this host, and is not the "
+					 "guest's own disk; detach it",
+					 target, json_get_string(disk, "path"));
+		} else {
+			plan->needed[next] =
+				MIN((uint64_t)json_get_number(disk, "allocated"), copy->bytes);
+			conv->disks[next++] = *copy;
+		}
+	}
+	conv->ndisks = next;
+	return convert_check_copyable(conv, plan->live, err);
+}
+
+static int plan_volumes(struct plan *plan, const char *vg, struct ferry_error *err)
+{
+	g_autofree char *selection = g_strdup_printf("vg_name=\"%s\"", vg);
+	struct conversion *conv = plan->conv;
+	g_autofree char *stem = lvm_name_for(conv->domain);
+	g_auto(GStrv) rows = NULL, lvs = NULL;
+	uint64_t available, extent, needed = 0;
+
+	if (name_valid(vg) &&
+	    (lvm_report("vgs", "vg_free,vg_extent_size", selection, plan->opts.deadline, &rows,
+			err) < 0 ||
+	     lvm_report("lvs", "lv_name", selection, plan->opts.deadline, &lvs, err) < 0))
+		return -EIO;
+	if (!rows || !rows[0] ||
+	    sscanf(rows[0], "%" SCNu64 " %" SCNu64, &available, &extent) != 2 || extent == 0)
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+				 "--vg \"%s\": there is no such volume group; see vgs", vg);
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct convert_disk *disk = &conv->disks[i];
+		char name[NAME_SIZE];
+
+		snprintf(name, sizeof name, "%s-%s", stem, disk->target);
+		for (unsigned int n = 2; g_strv_contains((const char *const *)lvs, name); n++)
+			snprintf(name, sizeof name, "%s-%s-%u", stem, disk->target, n);
+		snprintf(disk->dest, sizeof disk->dest, "/dev/%s/%s", vg, name);
+		disk->sliced = disk->bytes % extent != 0;
+		needed += (disk->bytes + extent - 1) / extent * extent;
+	}
+	plan->storage = g_strconcat("logical volumes in ", vg, NULL);
+	if (needed <= available)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+			 "volume group %s has %" PRIu64 " MiB free, and %s needs %" PRIu64
+			 "; extend it, or use another --vg",
+			 vg, available / MIB, conv->domain, needed / MIB);
+}
+
+/* ZFS before 2.3 has none, and every disk behind a gate asks for it. */
+static bool has_direct_io(const char *dir)
+{
+	g_autofree char *path = g_build_filename(dir, ".ferry-XXXXXX", NULL);
+	ferry_autoclose int fd = g_mkstemp_full(path, O_RDWR | O_CLOEXEC, 0600);
+
+	if (fd < 0)
+		return true;
+	unlink(path);
+	return fcntl(fd, F_SETFL, O_DIRECT) == 0;
+}
+
+static int plan_images(struct plan *plan, const char *dir, struct ferry_error *err)
+{
+	const bool direct = has_direct_io(dir);
+	uint64_t needed = 0;
+
+	for (unsigned int i = 0; i < plan->conv->ndisks; i++) {
+		needed += plan->needed[i];
+		plan->conv->disks[i].no_direct_io = !direct;
+	}
+	if (needed >= io_free_space(dir))
+		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+				 "%s has %" PRIu64 " MiB free, and %s needs %" PRIu64
+				 "; name another --pool, or a --vg",
+				 dir, io_free_space(dir) / MIB, plan->conv->domain, needed / MIB);
+	plan->conv->to_plain = true;
+	plan->opts.directory = dir;
+	plan->storage = g_strconcat("images in ", dir, NULL);
+	return convert_plan_images(plan->conv, plan->needed, &plan->opts, err);
+}
+
+static int plan_drbd(struct plan *plan, struct ferry_error *err)
+{
+	g_autofree char *peers = NULL;
+	const struct conversion *conv = plan->conv;
+	struct convert_opts *opts = &plan->opts;
+
+	if (json_array_length(plan->shared) > 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "only some disks of %s are shared; add --vg to copy all to DRBD, "
+				 "or --pool for the others",
+				 conv->domain);
+	opts->vg = get_option(plan, "vg");
+	opts->peer = get_option(plan, "peer");
+	opts->network = get_option(plan, "network");
+	opts->transport = layout_param(plan->params, "migration_transport");
+	opts->transport = opts->transport ? opts->transport : "tls";
+	opts->address_attribute = layout_param(plan->params, "migration_address_attribute");
+	if (convert_plan_replica(plan->conv, conv->xml, opts, err) < 0)
+		return -EINVAL;
+	for (unsigned int i = 0; i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i) &&
+		    check_kept_paths(plan, conv->peers[i], err) < 0)
+			return -EINVAL;
+	peers = conversion_join_peers(conv, " and ");
+	plan->storage = g_strdup_printf("DRBD resource %s in %s, on %s and %s", conv->resource,
+					conv->replica.vg, conv->node, peers);
+	return 0;
+}
+
+static int plan_storage(struct plan *plan, struct ferry_error *err)
+{
+	const char *vg = get_option(plan, "vg"), *name = get_option(plan, "pool");
+	struct virt_pool pool = { false, IMAGES_DIR };
+
+	if (plan->conv->ndisks == 0) {
+		plan->storage = g_strdup("shared storage");
+		return 0;
+	}
+	if (plan->cib && !name)
+		return plan_drbd(plan, err);
+	if (name && virt_get_pool(plan->end->guest.conn, name, &pool, err) < 0) {
+		error_context(err, "--pool \"%s\"", name);
+		return -EINVAL;
+	}
+	if (vg || pool.is_vg)
+		return plan_volumes(plan, vg ? vg : pool.location, err);
+	return plan_images(plan, pool.location, err);
+}
+
+/* The XML */
+
+static bool is_network(void *conn, const char *name)
+{
+	return virt_has_network(conn, name);
+}
+
+static int map_networks(const struct plan *plan, const char *xml, char **ret_xml,
+			struct ferry_error *err)
+{
+	return networks_map(xml, json_get_string(plan->request, "networks"), false, is_network,
+			    plan->end->guest.conn, ret_xml, err);
+}
+
+static int replace_disks(const struct plan *plan, char **xml, struct ferry_error *err)
+{
+	g_autofree struct conversion *conv = g_memdup2(plan->conv, sizeof *conv);
+	g_autofree char *old = take_ptr(*xml);
+
+	conv->xml = old;
+	return disk_xml_format(conv, true, xml, err);
+}
+
+/* Returns 1 if PATH exists here or on one of OTHERS, 0 if not, or -errno if that is unknown. */
+static int is_taken(const struct plan *plan, char **others, const char *path)
+{
+	json_auto struct json_object *offer = json_object_new_object();
+
+	if (access(path, F_OK) == 0)
+		return 1;
+	json_add_string(offer, "source", path);
+	for (char **node = others; node && *node; node++) {
+		json_auto struct json_object *reply = NULL;
+		int r = node_call(*node, &sharing_op_check, offer, plan->opts.deadline, &reply,
+				  NULL);
+
+		if (r < 0 && r != -ENOPKG)
+			return r;
+		if (r == 0 && json_get_number(reply, "sharing") != SHARING_ABSENT)
+			return 1;
+	}
+	return 0;
+}
+
+/* A file that exists belongs to a renamed domain, or to the guest's own old disks. */
+static void choose_nvram(const struct plan *plan)
+{
+	const char *wanted = plan->live->firmware.nvram;
+	const int stem = (int)strlen(wanted) - (g_str_has_suffix(wanted, ".fd") ? 3 : 0);
+	char *path = plan->end->record.new_nvram;
+	g_auto(GStrv) others = NULL;
+	char self[NAME_SIZE];
+	int r;
+
+	strcpy(path, wanted);
+	if (!path[0])
+		return;
+	r = plan->cib ? cross_list_nodes(plan->opts.deadline, self, &others, NULL) : 0;
+	for (unsigned int n = 2;
+	     r >= 0 && (r = is_taken(plan, others, path)) > 0 && n < NVRAM_NAMES; n++)
+		snprintf(path, sizeof plan->end->record.new_nvram, "%.*s-%u.fd", MIN(stem, 480),
+			 wanted, n);
+	/* No node has a file with the ID of this migration. */
+	if (r != 0)
+		snprintf(path, sizeof plan->end->record.new_nvram, "%.*s-%s.fd", MIN(stem, 440),
+			 wanted, plan->end->record.id);
+}
+
+static int replace_nvram(const struct plan *plan, char **xml, struct ferry_error *err)
+{
+	const char *path = plan->end->record.new_nvram;
+	xml_autodoc xmlDoc *doc = NULL;
+	xmlNode *nvram;
+
+	if (!path[0])
+		return 0;
+	if (domxml_read_doc(*xml, strlen(*xml), &doc, err) < 0)
+		return -EINVAL;
+	nvram = xml_need_child(xml_need_child(xmlDocGetRootElement(doc), "os"), "nvram");
+	xmlUnsetProp(nvram, BAD_CAST "type");
+	xmlNodeSetContent(nvram, NULL);
+	xmlNodeAddContent(nvram, BAD_CAST path);
+	g_clear_pointer(xml, g_free);
+	return xml_print(doc, xml, err);
+}
+
+/* The other nodes */
+
+static int check_here(const struct plan *plan, const char *xml, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	int r;
+
+	json_add_string(args, "xml", xml);
+	r = node_call(NULL, &cross_op_check_node, args, plan->opts.deadline, NULL, err);
+	if (r < 0 && err && (strstr(err->text, "<interface") || strstr(err->text, "network")))
+		g_strlcat(err->text, "; or use --map-network", sizeof err->text);
+	return r;
+}
+
+/* Even a start asks libvirt on the other nodes that may have the guest. */
+static int check_transport(const struct plan *plan, const char *node, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	struct json_object *params = json_object_new_array();
+
+	for (char **pair = plan->params; *pair; pair++)
+		json_object_array_add(params, json_object_new_string(*pair));
+	json_add(args, "params", params);
+	json_add_string(args, "peer", node);
+	if (node_call(NULL, &host_op_connect, args, plan->opts.deadline, NULL, err) == 0)
+		return 0;
+	error_context(err, "run ferry setup there, or give a migration_transport with --params");
+	return -EIO;
+}
+
+/* Without DRBD, the guest may run on the nodes that have its disks, and all else that it needs. */
+static int choose_nodes(struct plan *plan, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	g_autoptr(GString) nodes = g_string_new(NULL);
+	struct cross_record *record = &plan->end->record;
+	struct conversion *conv = plan->conv;
+	g_autofree char *params = take_ptr(conv->params);
+	const char *peers = layout_param(plan->params, "peers");
+	g_auto(GStrv) named = g_strsplit(peers ? peers : "", " ", 0);
+	struct json_object *offer = NULL;
+	g_auto(GStrv) others = NULL;
+	int r = cross_list_nodes(plan->opts.deadline, conv->node, &others, err);
+
+	if (r < 0)
+		return r;
+	if (conv->ndisks > 0) {
+		struct domxml_disk disk = { .type = "file" };
+
+		g_strlcpy(disk.source, conv->disks[0].dest, sizeof disk.source);
+		offer = sharing_begin(&disk, record->id, NULL);
+		json_object_array_add(plan->shared, offer);
+	}
+	json_add_string(args, "xml", conv->xml);
+	json_add(args, "disks", json_object_get(plan->shared));
+	g_string_append(nodes, conv->node);
+	for (char **node = others; r == 0 && *node; node++) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+
+		r = node_call(*node, &cross_op_check_node, args, plan->opts.deadline, NULL, &cause);
+		if (r == 0)
+			r = check_kept_paths(plan, *node, &cause);
+		if (r == 0) {
+			g_string_append_printf(nodes, " %s", *node);
+			r = check_transport(plan, *node, err);
+		} else if (r == -EEXIST) {
+			error_set(err, cause.code, EEXIST, "%s", cause.text);
+		} else if (g_strv_contains((const char *const *)named, *node)) {
+			error_set(err, cause.code, -r,
+				  "peers names a node that cannot run the guest: %s", cause.text);
+		} else {
+			log_warning("%s will be banned from %s", conv->domain, cause.text);
+			r = 0;
+		}
+	}
+	if (offer)
+		sharing_end(offer);
+	g_strlcpy(record->nodes, nodes->str, sizeof record->nodes);
+	conv->params =
+		peers ? take_ptr(params) : g_strdup_printf("%s 'peers=%s'", params, nodes->str);
+	return r;
+}
+
+static int read_request(struct plan *plan, struct conversion *offered, struct ferry_error *err)
+{
+	const char *live = json_get_string(plan->request, "live_xml");
+	struct conversion *conv = plan->conv;
+
+	if (conversion_from_json(json_object_object_get(plan->request, "guest"), offered, err) <
+		    0 ||
+	    domxml_new(live, strlen(live), &plan->live, err) < 0)
+		return -EINVAL;
+	conv->was_running = true;
+	conv->autostart = offered->autostart;
+	conv->params = g_strdup(offered->params);
+	if (!g_shell_parse_argv(conv->params, NULL, &plan->params, NULL))
+		plan->params = g_new0(char *, 1);
+	return 0;
+}
+
+/* For the live XML, and for the definition. */
+static int localize(const struct plan *plan, char **xml, struct ferry_error *err)
+{
+	if (replace_disks(plan, xml, err) < 0 || replace_nvram(plan, xml, err) < 0)
+		return -EINVAL;
+	return check_here(plan, *xml, err);
+}
+
+static int check_options(const struct plan *plan, struct ferry_error *err)
+{
+	static const char *const only_drbd[] = { "peer", "network" };
+
+	for (size_t i = 0; !plan->conv->has_replica && i < G_N_ELEMENTS(only_drbd); i++)
+		if (get_option(plan, only_drbd[i]))
+			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+					 "--%s \"%s\": it is only for DRBD, but the guest would be "
+					 "on %s",
+					 only_drbd[i], get_option(plan, only_drbd[i]),
+					 plan->storage);
+	return 0;
+}
+
+int cross_plan(struct cross_end *end, struct json_object *request, struct json_object *reply,
+	       char **ret_live_xml, struct ferry_error *err)
+{
+	ferry_cleanup(conversion_clear) struct conversion offered = { .xml = NULL };
+	ferry_cleanup(plan_clear) struct plan plan = { .end = end,
+						       .conv = &end->record.conv,
+						       .request = request,
+						       .opts = cross_convert_opts(end),
+						       .shared = json_object_new_array() };
+	struct conversion *conv = plan.conv;
+
+	if (read_request(&plan, &offered, err) < 0 ||
+	    cross_read_cluster(plan.opts.deadline, &plan.cib, err) < 0 ||
+	    subject_load(&end->guest, conv->domain, err) < 0 ||
+	    map_networks(&plan, json_get_string(request, "live_xml"), ret_live_xml, err) < 0 ||
+	    map_networks(&plan, offered.xml, &conv->xml, err) < 0 ||
+	    check_kept_paths(&plan, NULL, err) < 0 || sort_disks(&plan, &offered, err) < 0 ||
+	    check_host(&plan, err) < 0 || plan_storage(&plan, err) < 0 ||
+	    check_options(&plan, err) < 0)
+		return -EINVAL;
+	choose_nvram(&plan);
+	if (localize(&plan, ret_live_xml, err) < 0 || localize(&plan, &conv->xml, err) < 0)
+		return -EINVAL;
+	end->record.is_cluster = plan.cib != NULL;
+	if (plan.cib && ((!conv->has_replica && choose_nodes(&plan, err) < 0) ||
+			 end->opts->configure(end->opts->arg, conv, true, err) < 0))
+		return -EINVAL;
+	json_add(reply, "guest", conversion_to_json(conv));
+	json_add(reply, "cluster", json_object_new_boolean(plan.cib != NULL));
+	json_add_string(reply, "storage", plan.storage);
+	return 0;
+}
+
+/* Creating and deleting */
+
+/* qemu-img alone would overwrite a file, and make a new one readable for all. */
+static int create_image(const struct cross_record *record, const struct convert_disk *disk,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *size = g_strdup_printf("%" PRIu64, disk->bytes);
+	const char *const argv[] = {
+		"qemu-img", "create", "-q", "-fqcow2", disk->dest, size, NULL
+	};
+	int r = image_create(disk->dest, record->id, err);
+
+	return r < 0 ? r : run_checked(argv, deadline, NULL, err);
+}
+
+void cross_keep_storage(struct cross_end *end)
+{
+	const struct conversion *conv = &end->record.conv;
+
+	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
+		image_keep(conv->disks[i].dest, end->record.id);
+}
+
+int cross_create_storage(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	struct conversion *conv = &end->record.conv;
+
+	if (conv->has_replica)
+		return convert_prepare_replica(conv, &opts, err);
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		int r = conv->to_plain ? create_image(&end->record, disk, opts.deadline, err)
+				       : lvm_create(disk->dest + strlen("/dev/"), disk->bytes,
+						    end->record.id, opts.deadline, err);
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+int cross_delete_storage(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	const struct conversion *conv = &end->record.conv;
+
+	if (conv->has_replica)
+		return convert_remove_replica(conv, &opts, err);
+	if (conv->ndisks > 0 && !conv->to_plain)
+		return lvm_delete_tagged(end->record.id, opts.deadline, err);
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (image_delete(conv->disks[i].dest, end->record.id, err) < 0)
+			return -EIO;
+	return 0;
+}

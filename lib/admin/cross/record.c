@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An end's record and lock, and the cluster that it belongs to. */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/status/view.h"
+#include "lib/owner/disk.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+#include "lib/vm/resource/migration_file.h"
+
+#define HOST_ID "host-id"
+
+static const struct statefile lock_file = { STATEFILE_LOCK, ".cross", domain_name_valid };
+static const struct statefile cancel_file = { STATEFILE_RUN "/cross", ".cancel", nonce_valid };
+static const struct statefile host_id_file = { STATEFILE_LIB, "", name_valid };
+static const struct statefile host_id_lock = { STATEFILE_LOCK, "", name_valid };
+
+static bool is_path_or_empty(const char *text)
+{
+	return !text[0] || text[0] == '/';
+}
+
+static int parse(struct json_object *obj, struct cross_record *record, struct ferry_error *err)
+{
+	record->state = cross_state_parse(json_get_string(obj, "state"));
+	record->is_source = json_get_bool(obj, "is_source");
+	record->applied = json_get_bool(obj, "applied");
+	record->sent = json_get_bool(obj, "sent");
+	record->is_cluster = json_get_bool(obj, "is_cluster");
+	g_strlcpy(record->nodes, json_get_string(obj, "nodes"), sizeof record->nodes);
+	g_strlcpy(record->host_id, json_get_string(obj, "host_id"), sizeof record->host_id);
+	g_strlcpy(record->boot_id, json_get_string(obj, "boot_id"), sizeof record->boot_id);
+	record->since_ms = json_get_number(obj, "since_ms");
+	record->absent_ms = json_get_number(obj, "absent_ms");
+	record->qemu_start = (uint64_t)json_get_number(obj, "qemu_start");
+	record->nvram_sum = (uint64_t)json_get_number(obj, "nvram_sum");
+	record->log.size = (uint64_t)json_get_number(obj, "log_size");
+	record->log.sum = (uint64_t)json_get_number(obj, "log_sum");
+	if (record->state < CROSS_SENDING)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid state");
+	if (json_read_string(obj, "id", nonce_valid, record->id, NONCE_SIZE, err) < 0 ||
+	    json_read_string(obj, "host", name_valid, record->host, NAME_SIZE, err) < 0 ||
+	    json_read_string(obj, "uuid", uuid_valid, record->uuid, UUID_SIZE, err) < 0 ||
+	    json_read_string(obj, "new_nvram", is_path_or_empty, record->new_nvram,
+			     sizeof record->new_nvram, err) < 0)
+		return -EINVAL;
+	return conversion_from_json(json_object_object_get(obj, "guest"), &record->conv, err);
+}
+
+static int read_record(const char *domain, struct cross_record *record, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = NULL;
+	int r = statefile_read_json(&vm_cross_record, domain, &obj, err);
+
+	record->state = CROSS_NONE;
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	r = parse(obj, record, err);
+	if (r < 0)
+		statefile_error_context(&vm_cross_record, domain, err);
+	return r;
+}
+
+static int write_record(const struct cross_record *record, enum cross_state state,
+			struct ferry_error *err)
+{
+	json_auto struct json_object *obj = json_object_new_object();
+
+	json_add_string(obj, "state", cross_state_name(state));
+	json_add_string(obj, "id", record->id);
+	json_add_string(obj, "host", record->host);
+	json_add_string(obj, "host_id", record->host_id);
+	json_add_string(obj, "boot_id", record->boot_id);
+	json_add_string(obj, "uuid", record->uuid);
+	json_add(obj, "is_source", json_object_new_boolean(record->is_source));
+	json_add(obj, "applied", json_object_new_boolean(record->applied));
+	json_add(obj, "sent", json_object_new_boolean(record->sent));
+	json_add(obj, "is_cluster", json_object_new_boolean(record->is_cluster));
+	json_add(obj, "since_ms", json_object_new_int64(record->since_ms));
+	json_add(obj, "absent_ms", json_object_new_int64(record->absent_ms));
+	json_add(obj, "qemu_start", json_object_new_uint64(record->qemu_start));
+	json_add(obj, "nvram_sum", json_object_new_uint64(record->nvram_sum));
+	json_add(obj, "log_size", json_object_new_uint64(record->log.size));
+	json_add(obj, "log_sum", json_object_new_uint64(record->log.sum));
+	json_add_string(obj, "nodes", record->nodes);
+	json_add_string(obj, "new_nvram", record->new_nvram);
+	json_add(obj, "guest", conversion_to_json(&record->conv));
+	return statefile_write_json(&vm_cross_record, record->conv.domain, obj, err);
+}
+
+void cross_end_clear(struct cross_end *end)
+{
+	subject_clear(&end->guest);
+	conversion_clear(&end->record.conv);
+	if (end->lock >= 0)
+		close(end->lock);
+}
+
+int cross_end_open(struct cross_end *end, const char *domain, int64_t wait_ms,
+		   struct ferry_error *err)
+{
+	int r;
+
+	end->lock = statefile_lock(&lock_file, domain, LOCK_EX,
+				   deadline_min(end->opts->deadline, wait_ms), err);
+	if (end->lock == -EWOULDBLOCK)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: a cross-cluster migration is at work; wait, or see ferry "
+				 "cancel",
+				 domain);
+	if (end->lock < 0)
+		return end->lock;
+	g_strlcpy(end->record.conv.domain, domain, NAME_SIZE);
+	r = read_record(domain, &end->record, err);
+	end->decision = end->record.state;
+	return r;
+}
+
+int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_error *err)
+{
+	struct cross_record *record = &end->record;
+	const bool changes = state != record->state;
+	int r = state == CROSS_NONE ? statefile_remove(&vm_cross_record, record->conv.domain, err)
+				    : write_record(record, state, err);
+
+	if (r < 0)
+		return r;
+	record->state = state;
+	if (state != CROSS_NONE)
+		end->decision = state;
+	if (changes) {
+		g_autofree char *event = g_strconcat("cross-", cross_state_name(state), NULL);
+
+		trace_event(event, "%s", record->conv.domain);
+	}
+	return 0;
+}
+
+int cross_host_id(struct ferry_deadline deadline, char ret_id[NONCE_SIZE], struct ferry_error *err)
+{
+	ferry_autoclose int lock = statefile_lock(&host_id_lock, HOST_ID, LOCK_EX, deadline, err);
+	g_autofree char *text = NULL;
+	int r;
+
+	if (lock == -EWOULDBLOCK)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "this host's ID is locked; try again");
+	if (lock < 0)
+		return lock;
+	r = statefile_read(&host_id_file, HOST_ID, &text, NULL, err);
+	if (r < 0 && r != -ENOENT)
+		return r;
+	if (r == 0 && nonce_valid(text)) {
+		strcpy(ret_id, text);
+		return 0;
+	}
+	r = nonce_generate(ret_id, err);
+	return r < 0 ? r : statefile_write(&host_id_file, HOST_ID, ret_id, err);
+}
+
+struct cross_outcome cross_get_outcome(const struct cross_end *end)
+{
+	struct cross_outcome outcome = { .is_source = end->record.is_source,
+					 .state = end->decision,
+					 .is_back = end->decision == CROSS_ABORTED &&
+						    end->record.applied };
+
+	strcpy(outcome.host, end->record.host);
+	return outcome;
+}
+
+int cross_inspect(const char *domain, struct cross_outcome *ret_outcome, struct ferry_error *err)
+{
+	cross_end_auto struct cross_end end = CROSS_END_INIT(NULL);
+	int r = read_record(domain, &end.record, err);
+
+	end.decision = end.record.state;
+	*ret_outcome = cross_get_outcome(&end);
+	ret_outcome->at_work = statefile_is_locked(&lock_file, domain, LOCK_EX);
+	return r;
+}
+
+static bool is_record_of(const char *domain, const char *guest)
+{
+	cross_end_auto struct cross_end end = CROSS_END_INIT(NULL);
+
+	return strcmp(domain, guest) == 0 || (read_record(domain, &end.record, NULL) == 0 &&
+					      strcmp(end.record.conv.instance, guest) == 0);
+}
+
+char **cross_list(const char *guest)
+{
+	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+	g_autoptr(GDir) dir = g_dir_open(vm_cross_record.dir, 0, NULL);
+	const char *name;
+
+	while (dir && (name = g_dir_read_name(dir))) {
+		g_autofree char *domain = NULL;
+
+		if (!g_str_has_suffix(name, vm_cross_record.suffix))
+			continue;
+		domain = g_strndup(name, strlen(name) - strlen(vm_cross_record.suffix));
+		if (domain_name_valid(domain) && (!guest || is_record_of(domain, guest)))
+			g_strv_builder_add(builder, domain);
+	}
+	return g_strv_builder_end(builder);
+}
+
+bool cross_is_cancelled(const struct cross_record *record)
+{
+	return statefile_exists(&cancel_file, record->id);
+}
+
+/* The migration deletes the request once it has aborted, so one that is left came too late. */
+void cross_acknowledge_cancel(const struct cross_record *record)
+{
+	statefile_remove(&cancel_file, record->id, NULL);
+}
+
+int cross_cancel(const char *domain, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	cross_end_auto struct cross_end end = CROSS_END_INIT(NULL);
+	const struct cross_record *record = &end.record;
+	int r = read_record(domain, &end.record, err);
+
+	if (r < 0)
+		return r;
+	if (record->state == CROSS_NONE || !statefile_is_locked(&lock_file, domain, LOCK_EX))
+		return error_set(err, OCF_ERR_GENERIC, ESRCH,
+				 "the migration of %s has been interrupted; run: ferry recover %s",
+				 domain, domain);
+	if (!record->is_source)
+		return error_set(err, OCF_ERR_GENERIC, EALREADY, "%s is coming in; cancel it on %s",
+				 domain, record->host);
+	r = statefile_write(&cancel_file, record->id, "", err);
+	if (r < 0)
+		return r;
+	end.lock = statefile_lock(&lock_file, domain, LOCK_EX, deadline, err);
+	if (end.lock < 0)
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "the migration of %s has not ended yet", domain);
+	if (!cross_is_cancelled(record))
+		return 0;
+	cross_acknowledge_cancel(record);
+	return error_set(err, OCF_ERR_GENERIC, EALREADY,
+			 "too late: see the output of ferry migrate for where %s is", domain);
+}
+
+static void ignore_progress(void *arg, const char *phase, uint64_t done, uint64_t total)
+{
+	(void)arg;
+	(void)phase;
+	(void)done;
+	(void)total;
+}
+
+/* The administrator may remove the resources again, and a recovery must not bring them back. */
+static int configure(void *arg, const struct conversion *conv, struct ferry_error *err)
+{
+	struct cross_end *end = arg;
+	int r = end->opts->configure(end->opts->arg, conv, false, err);
+
+	if (r < 0)
+		return r;
+	end->record.conv.configured = true;
+	return cross_end_write(end, end->record.state, err);
+}
+
+struct convert_opts cross_convert_opts(struct cross_end *end)
+{
+	return (struct convert_opts){ .deadline = end->opts->deadline,
+				      .progress = ignore_progress,
+				      .configure = configure,
+				      .arg = end };
+}
+
+/* Debian starts Pacemaker on a single host too, with one node and no resources. */
+bool cross_is_cluster_node(void)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	const int r = view_read_saved_cib(&cib);
+
+	if (r < 0)
+		return r != -ENOENT;
+	return xml_xpath_node(xmlDocGetRootElement(cib),
+			      "configuration[nodes/node[2] or resources//primitive]");
+}
+
+int cross_read_cluster(struct ferry_deadline deadline, xmlDoc **ret_cib, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (!cross_is_cluster_node())
+		return 0;
+	if (resources_read_configuration(deadline, ret_cib, &cause) < 0)
+		return error_set(err, cause.code, EIO, "this host is a node of a cluster: %s",
+				 cause.text);
+	return 1;
+}
+
+int cross_list_nodes(struct ferry_deadline deadline, char ret_self[NAME_SIZE], char ***ret_others,
+		     struct ferry_error *err)
+{
+	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+	struct cluster_membership members;
+
+	if (pacemaker_local_node(deadline, ret_self, err) < 0 ||
+	    cluster_get_membership(deadline, &members, err) < 0)
+		return -EIO;
+	for (unsigned int i = 0; i < members.nnodes; i++)
+		if (strcmp(members.nodes[i], ret_self) != 0)
+			g_strv_builder_add(builder, members.nodes[i]);
+	*ret_others = g_strv_builder_end(builder);
+	return 0;
+}

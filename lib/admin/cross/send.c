@@ -1,0 +1,758 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The source's end of the session: the offer, libvirt's migration, and the commit. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/admin/convert/disk_xml.h"
+#include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/cross/networks.h"
+#include "lib/drbd/drbd.h"
+#include "lib/admin/remote/session.h"
+#include "lib/vm/guest/sharing.h"
+#include "lib/admin/preflight/facts.h"
+#include "lib/admin/status/state.h"
+#include "lib/owner/disk.h"
+#include "lib/owner/firmware_slot.h"
+#include "lib/admin/cib/layout.h"
+#include "lib/admin/cib/plan.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/block.h"
+#include "lib/vm/virt/host_info.h"
+
+#define POLL_MS 200
+#define PROGRESS_MS 1000
+#define ANSWER_TIMEOUT_MS 60000 /* while the guest is paused */
+#define FINISH_TIMEOUT_MS 600000
+
+struct sender {
+	const struct cross_request *request;
+	struct cross_end end;
+	struct json_object *report;
+	char *live_xml; /* as it is offered */
+	char *params; /* for the destination, quoted as in the shell */
+	struct json_object *disks; /* all that are writable, with their proofs (sharing.h) */
+	struct json_object *tpm; /* likewise its TPM state, unless the path has its UUID */
+	struct conversion *plan; /* the destination's */
+	char drbd[NAME_SIZE]; /* the DRBD resource that only this guest uses, or "" */
+
+	struct session *session;
+	enum cross_state peer;
+	struct ferry_error lost; /* why the session has ended */
+	int64_t shown_ms;
+	bool copying;
+};
+
+static void end_proofs(struct sender *sender)
+{
+	sharing_end(sender->tpm);
+	for (size_t i = 0; i < json_array_length(sender->disks); i++)
+		sharing_end(json_object_array_get_idx(sender->disks, i));
+}
+
+static void sender_clear(struct sender *sender)
+{
+	session_close(&sender->session);
+	cross_end_clear(&sender->end);
+	if (sender->plan)
+		conversion_clear(sender->plan);
+	g_free(sender->plan);
+	g_free(sender->params);
+	g_free(sender->live_xml);
+	json_object_put(sender->disks);
+	json_object_put(sender->tpm);
+}
+
+/* The guest */
+
+/* These describe this cluster's storage, nodes or networks. */
+static bool stays_behind(const char *name, const char *value)
+{
+	static const char *const names[] = { "config",
+					     "domain",
+					     "gate",
+					     "peers",
+					     "checkpoint_peers",
+					     "migration_address_attribute",
+					     "migration_network_suffix",
+					     NULL };
+
+	return g_strv_contains(names, name) ||
+	       (strcmp(name, "checkpoint_store") == 0 && g_str_has_prefix(value, "volume:"));
+}
+
+/* PRIMITIVE may be NULL. */
+static char *format_params(const xmlNode *primitive, char *const *given)
+{
+	g_autofree xmlNode **pairs =
+		xml_xpath_nodes(primitive, "instance_attributes[not(rule)]/nvpair");
+	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+	g_auto(GStrv) words = NULL;
+
+	for (xmlNode **pair = pairs; *pair; pair++) {
+		const char *name = cib_attr(*pair, "name"), *value = cib_attr(*pair, "value");
+		g_autofree char *word = g_strconcat(name, "=", value, NULL);
+
+		if (value[0] && !stays_behind(name, value) && !layout_param(given, name))
+			g_strv_builder_add(builder, word);
+	}
+	g_strv_builder_addv(builder, (const char **)given);
+	words = g_strv_builder_end(builder);
+	for (char **word = words; *word; word++) {
+		g_autofree char *plain = *word;
+
+		*word = g_shell_quote(plain);
+	}
+	return g_strjoinv(" ", words);
+}
+
+static int check_resource(const struct view *view, const struct managed_guest *guest,
+			  const struct guest_state *state, struct removal *ret_removal,
+			  struct ferry_error *err)
+{
+	if (guest->kind != GUEST_VM)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not an ocf:ferry:vm%s",
+				 guest->id,
+				 guest->kind == GUEST_VIRTUALDOMAIN ? "; see ferry adopt" : "");
+	if (state->state != STATE_RUNNING || state->pending || state->failed || state->unmanaged)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s must be running, managed and not failed; see ferry status",
+				 guest->id);
+	if (strcmp(state->node, view->self) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EREMOTE, "%s is on %s; run this there",
+				 guest->id, state->node);
+	return resources_plan_remove(view->configuration, guest->id, ret_removal, err);
+}
+
+/* Not if other guests use the DRBD resource, or may: through a file system on it. */
+static bool disk_leaves_too(const struct managed_guest *guest, const struct removal *removal)
+{
+	g_autofree char *filesystem = layout_filesystem_id(guest->id);
+
+	return guest->drbd[0] && !inventory_is_part(guest, filesystem) &&
+	       g_ptr_array_find_with_equal_func(removal->resources, cib_attr(guest->disk, "id"),
+						g_str_equal, NULL);
+}
+
+/* Take the lock, and find out whether Pacemaker manages the guest. */
+static int open_end(struct sender *sender, struct ferry_error *err)
+{
+	const struct cross_request *request = sender->request;
+	struct conversion *conv = &sender->end.record.conv;
+	const struct ferry_deadline deadline = sender->end.opts->deadline;
+	g_auto(GStrv) unfinished = cross_list(request->guest);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const struct managed_guest *guest = NULL;
+	state_auto struct guest_state state = { 0 };
+	view_auto struct view view = { 0 };
+	ferry_cleanup(removal_clear) struct removal removal = { 0 };
+	xml_autodoc xmlDoc *cib = NULL;
+	int r = unfinished[0] ? 0 : cross_read_cluster(deadline, &cib, err);
+
+	if (r > 0)
+		r = view_load(&view, request->guest, VIEW_LIVE | VIEW_VIRTUALDOMAIN, deadline,
+			      &cause);
+	if (r < 0 && r != -ENOENT)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	if (cib && r == 0) {
+		guest = view.guests->pdata[0];
+		state_get(&view, guest, &state);
+		if (check_resource(&view, guest, &state, &removal, err) < 0)
+			return -EINVAL;
+	}
+	if (cross_end_open(&sender->end,
+			   unfinished[0] ? unfinished[0]
+			   : guest	 ? state.name
+					 : request->guest,
+			   0, err) < 0)
+		return -EBUSY;
+	if (sender->end.record.state != CROSS_NONE)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s has an unfinished migration; run: ferry recover %s",
+				 conv->domain, conv->domain);
+	sender->params = format_params(guest ? guest->primitive : NULL, request->params);
+	if (!guest)
+		return 0;
+	g_strlcpy(conv->instance, guest->id, sizeof conv->instance);
+	g_strlcpy(conv->config, cib_param(guest->primitive, "config"), sizeof conv->config);
+	if (disk_leaves_too(guest, &removal))
+		g_strlcpy(sender->drbd, guest->drbd, sizeof sender->drbd);
+	return 0;
+}
+
+/* The resource's file has the changes that are meant for the next boot. */
+static void read_config(struct cross_end *end)
+{
+	struct conversion *conv = &end->record.conv;
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+
+	if (conv->config[0] && !end->guest.info.persistent &&
+	    io_read_file(conv->config, DOMXML_MAX, &xml, NULL) == 0 &&
+	    domxml_new(xml, strlen(xml), &def, NULL) == 0 &&
+	    strcmp(def->uuid, end->record.uuid) == 0)
+		conv->xml = take_ptr(xml);
+}
+
+static bool is_ferrys(const struct domxml *def)
+{
+	char resource[NAME_SIZE];
+
+	return def->origin.path[0] || def->meta.state != RUN_META_NONE ||
+	       domxml_find_gate(def, resource);
+}
+
+static int read_guest(struct sender *sender, struct ferry_error *err)
+{
+	struct cross_end *end = &sender->end;
+	struct cross_record *record = &end->record;
+	const char *domain = record->conv.domain;
+	struct conversion unfinished = { .xml = NULL };
+	const bool converting = journal_read(domain, &unfinished, NULL) != -ENOENT;
+
+	conversion_clear(&unfinished);
+	if (converting)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s has an unfinished conversion; see ferry convert", domain);
+	if (subject_load(&end->guest, domain, err) < 0)
+		return -EIO;
+	if (!end->guest.dom)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+				 "this host has no guest '%s'; see virsh list, or ferry status",
+				 domain);
+	if (end->guest.info.state != VIRT_RUNNING || virt_job_active(end->guest.dom, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is %s; it must be running, without a job such as a backup",
+				 domain, virt_state_name(end->guest.info.state));
+	if (!record->conv.instance[0] && is_ferrys(end->guest.def))
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "Pacemaker has started %s, but its resource is not found; give "
+				 "the resource's ID",
+				 domain);
+	/* All else is read later, so it is current for as long as this is. */
+	if (virt_get_xml(end->guest.dom, &sender->live_xml, err) < 0 ||
+	    subject_load(&end->guest, domain, err) < 0)
+		return -EIO;
+	if (!end->guest.dom)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s has stopped", domain);
+	record->is_source = true;
+	strcpy(record->uuid, end->guest.info.uuid);
+	g_strlcpy(record->host, sender->request->host, sizeof record->host);
+	if (end->guest.def->firmware.nvram[0] == '/')
+		strcpy(record->new_nvram, end->guest.def->firmware.nvram);
+	read_config(end);
+	if (convert_read_disks(&record->conv, &end->guest, err) < 0 ||
+	    convert_check_devices(end->guest.def, err) < 0)
+		return -EINVAL;
+	return nonce_generate(record->id, err);
+}
+
+/* The offer */
+
+/* What a copy needs at most, if it keeps the holes. */
+static uint64_t get_allocation(const struct domxml_disk *disk)
+{
+	struct stat st;
+
+	if (disk->backing || stat(disk->source, &st) < 0 || !S_ISREG(st.st_mode))
+		return INT64_MAX;
+	return (uint64_t)st.st_blocks * 512;
+}
+
+static void begin_proofs(struct sender *sender, const char *xml)
+{
+	const struct domxml *def = sender->end.guest.def;
+
+	if (def->firmware.tpm[0] && !strstr(def->firmware.tpm, def->uuid)) {
+		struct domxml_disk tpm = { .type = "file", .target = "tpm" };
+
+		g_strlcpy(tpm.source, def->firmware.tpm, sizeof tpm.source);
+		sender->tpm =
+			sharing_begin(&tpm, sender->end.record.id, sender->request->assume_shared);
+	}
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		struct json_object *obj;
+
+		/* A read-only disk is not copied, but the guest may have it mounted. */
+		if (!sharing_is_needed(disk) && strcmp(disk->device, "disk") != 0)
+			continue;
+		obj = sharing_begin(disk, sender->end.record.id, sender->request->assume_shared);
+		sharing_add_backing(obj, disk, xml, sender->end.opts->deadline);
+		json_add(obj, "allocated", json_object_new_uint64(get_allocation(disk)));
+		json_object_array_add(sender->disks, obj);
+	}
+}
+
+static void add_option(struct json_object *obj, const char *name, const char *value)
+{
+	json_add_string(obj, name, value ? value : "");
+}
+
+static int send_offer(struct sender *sender, struct ferry_error *err)
+{
+	const struct cross_request *request = sender->request;
+	const struct cross_record *record = &sender->end.record;
+	struct json_object *offer, *guest;
+	const char *live = sender->live_xml;
+	g_autofree char *mapped = NULL;
+	struct virt_host_info host;
+	char host_id[NONCE_SIZE];
+	int r = cross_host_id(sender->end.opts->deadline, host_id, err);
+
+	if (r < 0)
+		return r;
+	if (virt_get_host_info(sender->end.guest.conn, &host, err) < 0)
+		return -EIO;
+	if (request->networks &&
+	    networks_map(live, request->networks, true, NULL, NULL, &mapped, err) < 0)
+		return -EINVAL;
+	begin_proofs(sender, live);
+	guest = conversion_to_json(&record->conv);
+	json_add_string(guest, "params", sender->params);
+	if (record->conv.instance[0]) /* on a single host, nothing else would start it */
+		json_add(guest, "autostart", json_object_new_boolean(true));
+	offer = json_object_new_object();
+	json_add_string(offer, "version", PACKAGE_VERSION);
+	json_add_string(offer, "id", record->id);
+	json_add_string(offer, "uuid", record->uuid);
+	json_add_string(offer, "host", g_get_host_name());
+	json_add_string(offer, "host_id", host_id);
+	json_add(offer, "guest", guest);
+	json_add_string(offer, "live_xml", live);
+	json_add(offer, "disks", json_object_get(sender->disks));
+	if (sender->tpm)
+		json_add(offer, "tpm", json_object_get(sender->tpm));
+	json_add_string(offer, "cpu", host.host_cpu);
+	json_add(offer, "resident",
+		 json_object_new_uint64(host_resident_memory(record->conv.domain)));
+	json_add(offer, "force", json_object_new_boolean(request->force));
+	add_option(offer, "vg", request->vg);
+	add_option(offer, "pool", request->pool);
+	add_option(offer, "peer", request->peer);
+	add_option(offer, "network", request->network);
+	add_option(offer, "networks", request->networks);
+	session_send(sender->session, offer);
+	return 0;
+}
+
+static int check_cancelled(const struct sender *sender, struct ferry_error *err)
+{
+	if (sender->request->cancelled(sender->request->arg) ||
+	    cross_is_cancelled(&sender->end.record))
+		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "cancelled");
+	if (deadline_passed(sender->end.opts->deadline))
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out; raise --timeout");
+	return 0;
+}
+
+static int await_reply(struct sender *sender, struct json_object **ret_reply,
+		       struct ferry_error *err)
+{
+	int r;
+
+	while ((r = check_cancelled(sender, err)) == 0 &&
+	       (r = session_receive(sender->session, -1, deadline_in(POLL_MS), ret_reply, err)) ==
+		       0)
+		continue;
+	return r;
+}
+
+static const struct convert_disk *find_copy(const struct conversion *plan, const char *target)
+{
+	for (unsigned int i = 0; i < plan->ndisks; i++)
+		if (strcmp(plan->disks[i].target, target) == 0)
+			return &plan->disks[i];
+	return NULL;
+}
+
+static bool is_copied(const struct sender *sender, int volume, int minor)
+{
+	const struct domxml *def = sender->end.guest.def;
+	g_autofree char *device = g_strdup_printf("/dev/drbd%d", minor);
+
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		ferry_autofree char *real = realpath(disk->source, NULL);
+
+		if (find_copy(sender->plan, disk->target) &&
+		    (domxml_gate_volume(disk, sender->drbd) == volume ||
+		     g_strcmp0(real, device) == 0))
+			return true;
+	}
+	return false;
+}
+
+/* A volume that has been detached from the guest still has the only copy of its data. */
+static void list_backing_devices(const struct sender *sender)
+{
+	struct json_object *outdated = json_object_new_array(), *others = json_object_new_array();
+	struct drbd_conf conf;
+
+	json_add(sender->report, "outdated", outdated);
+	json_add(sender->report, "not_copied", others);
+	if (drbd_conf_load(sender->drbd, sender->end.opts->deadline, &conf, NULL) < 0)
+		return;
+	for (unsigned int i = 0; i < conf.nvolumes; i++) {
+		const bool copied = is_copied(sender, conf.volumes[i], conf.minors[i]);
+
+		json_object_array_add(copied ? outdated : others,
+				      json_object_new_string(conf.disks[i]));
+	}
+	if (json_array_length(others) == 0)
+		json_add_string(sender->report, "outdated_drbd_resource", sender->drbd);
+}
+
+static void list_sources(const struct sender *sender)
+{
+	struct json_object *outdated = json_object_new_array(), *notes = json_object_new_array();
+	const struct conversion *conv = &sender->end.record.conv;
+
+	json_add(sender->report, "outdated", outdated);
+	json_add(sender->report, "remainders", notes);
+	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
+		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
+		struct convert_disk disk = { .bytes = 0 };
+		g_autofree char *remainder = NULL;
+
+		g_strlcpy(disk.target, json_get_string(offered, "target"), sizeof disk.target);
+		g_strlcpy(disk.source, json_get_string(offered, "path"), sizeof disk.source);
+		if (!find_copy(sender->plan, disk.target))
+			continue;
+		remainder = convert_describe_remainder(conv, &disk);
+		json_object_array_add(remainder ? notes : outdated,
+				      json_object_new_string(remainder ? remainder : disk.source));
+	}
+}
+
+static void report_plan(struct sender *sender, struct json_object *reply)
+{
+	struct json_object *report = sender->report, *disks = json_object_new_array();
+
+	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
+		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
+		const char *path = json_get_string(offered, "path");
+		const struct convert_disk *copy =
+			find_copy(sender->plan, json_get_string(offered, "target"));
+		struct json_object *disk = json_object_new_object();
+
+		json_add_string(disk, "target", json_get_string(offered, "target"));
+		json_add_string(disk, "source", path);
+		json_object_array_add(disks, disk);
+		if (!copy)
+			continue;
+		json_add_string(disk, "destination", copy->dest);
+		json_add(disk, "bytes", json_object_new_uint64(copy->bytes));
+	}
+	json_add_string(report, "guest", sender->end.record.conv.domain);
+	json_add_string(report, "host", sender->request->host);
+	json_add(report, "cluster", json_object_new_boolean(json_get_bool(reply, "cluster")));
+	json_add_string(report, "storage", json_get_string(reply, "storage"));
+	json_add_string(report, "parameters", sender->plan->params);
+	json_add(report, "disks", disks);
+	if (sender->drbd[0])
+		list_backing_devices(sender);
+	else
+		list_sources(sender);
+	sender->request->planned(sender->request->arg, report);
+}
+
+static int agree(struct sender *sender, struct ferry_error *err)
+{
+	g_auto(GStrv) sockets = cross_sockets_create(&sender->end.record, err);
+	json_auto struct json_object *reply = NULL;
+	int r;
+
+	if (!sockets || session_open(sender->request->host, CROSS_VERB,
+				     (const char *const *)sockets, &sender->session, err) < 0)
+		return -EIO;
+	r = send_offer(sender, err);
+	if (r == 0)
+		r = await_reply(sender, &reply, err);
+	end_proofs(sender);
+	if (r < 0)
+		return r;
+	r = json_read_string(reply, "host_id", nonce_valid, sender->end.record.host_id, NONCE_SIZE,
+			     err);
+	if (r < 0)
+		return r;
+	sender->plan = g_new0(struct conversion, 1);
+	r = conversion_from_json(json_object_object_get(reply, "guest"), sender->plan, err);
+	if (r == 0)
+		report_plan(sender, reply);
+	return r;
+}
+
+/* The migration */
+
+void cross_add_nvram(const struct cross_record *record, struct json_object *message)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state state = { .seq = 1 };
+	g_autofree unsigned char *slot = NULL;
+	g_autofree char *data = NULL, *text = NULL;
+	size_t len;
+	int r;
+
+	if (!record->is_source || !record->new_nvram[0] || record->state == CROSS_ABORTED)
+		return;
+	r = io_read_file(record->new_nvram, FIRMWARE_FILE_MAX, &data, &len);
+	if (r == 0) {
+		slot = g_malloc(FIRMWARE_SLOT);
+		state.files[FIRMWARE_NVRAM] = g_bytes_new_take(take_ptr(data), len);
+		r = firmware_encode(&state, record->uuid, slot, NULL);
+	}
+	if (r < 0) {
+		log_warning("cannot send %s: %s; copy it to %s if the guest loses its memory",
+			    record->new_nvram, strerror(-r), record->host);
+		return;
+	}
+	text = g_base64_encode(slot, (size_t)r);
+	json_add_string(message, "nvram", text);
+}
+
+static void send_state(struct sender *sender)
+{
+	struct json_object *message = json_object_new_object();
+
+	json_add_string(message, "state", cross_state_name(sender->end.record.state));
+	cross_add_nvram(&sender->end.record, message);
+	session_send(sender->session, message);
+}
+
+/* Returns as session_receive() does. The loss of the session ends libvirt's migration too. */
+static int read_state(struct sender *sender, struct ferry_deadline deadline)
+{
+	json_auto struct json_object *message = NULL;
+	int r = sender->session
+			? session_receive(sender->session, -1, deadline, &message, &sender->lost)
+			: -ECONNRESET;
+
+	if (r < 0)
+		session_close(&sender->session);
+	if (r <= 0)
+		return r;
+	sender->peer = cross_state_parse(json_get_string(message, "state"));
+	json_add(sender->report, "running",
+		 json_object_new_boolean(json_get_bool(message, "running")));
+	if (json_object_object_get(message, "downtime_ms"))
+		json_add(sender->report, "downtime_ms",
+			 json_object_new_int64(json_get_number(message, "downtime_ms")));
+	return 1;
+}
+
+static void await_state(struct sender *sender, enum cross_state state, int64_t timeout_ms)
+{
+	const struct ferry_deadline deadline = deadline_in(timeout_ms);
+
+	while (sender->peer != state && read_state(sender, deadline) > 0)
+		continue;
+}
+
+static void show_progress(struct sender *sender, const struct virt_progress *memory)
+{
+	const struct cross_request *request = sender->request;
+
+	if (now_ms() - sender->shown_ms < PROGRESS_MS)
+		return;
+	sender->shown_ms = now_ms();
+	if (memory->total > 0)
+		request->progress(request->arg, NULL, memory->total - memory->remaining,
+				  memory->total);
+	for (unsigned int i = 0; memory->total == 0 && i < sender->plan->ndisks; i++) {
+		const char *target = sender->plan->disks[i].target;
+		uint64_t done, total;
+
+		if (virt_block_progress(sender->end.guest.dom, target, &done, &total, NULL) <= 0)
+			continue;
+		request->progress(request->arg, target, done, total);
+		if (!sender->copying && done > 0) {
+			sender->copying = true;
+			trace_event("cross-copying", "%s", target);
+		}
+	}
+}
+
+/* A recovery would take a rotated log for a start. While the job runs, there has been none. */
+static void follow_rotation(struct cross_end *end)
+{
+	struct domlog_position position;
+
+	if (!virt_log_started(end->record.conv.domain, &end->record.log))
+		return;
+	position = qemu_log_flush(end->record.conv.domain);
+	/* A log counts as rotated for as long as it is empty. */
+	if (position.sum == end->record.log.sum || virt_job_active(end->guest.dom, NULL) <= 0)
+		return;
+	end->record.log = position;
+	cross_end_write(end, end->record.state, NULL);
+}
+
+static int watch(void *arg, const struct virt_progress *progress, struct ferry_error *cause)
+{
+	struct sender *sender = arg;
+
+	if (read_state(sender, deadline_in(0)) < 0)
+		return error_set(cause, OCF_ERR_GENERIC, ECONNRESET, "%s", sender->lost.text);
+	if (now_ms() - sender->shown_ms >= PROGRESS_MS)
+		follow_rotation(&sender->end);
+	show_progress(sender, progress);
+	return check_cancelled(sender, cause);
+}
+
+/* libvirt will not resume the guest here any more. Each millisecond from now on is downtime. */
+static void commit(struct sender *sender, struct ferry_error *err)
+{
+	sender->end.record.sent = true;
+	trace_event("cross-sent", "%s", sender->end.record.conv.domain);
+	if (sender->session && sender->peer != CROSS_ARRIVED)
+		send_state(sender);
+	await_state(sender, CROSS_ARRIVED, ANSWER_TIMEOUT_MS);
+	/* Without its hold, the cluster may be starting the guest; cross_settle() checks. */
+	if (sender->peer == CROSS_ARRIVED && cross_check_hold(&sender->end, NULL) != 0)
+		return;
+	if (cross_step(&sender->end, MEMORY_MOVED, sender->peer, err) < 0 ||
+	    sender->end.record.state != CROSS_COMMITTED || !sender->session)
+		return;
+	send_state(sender);
+	await_state(sender, CROSS_COMMITTED, ANSWER_TIMEOUT_MS);
+}
+
+static bool on_gone(void *arg, const struct virt_progress *last)
+{
+	struct sender *sender = arg;
+
+	(void)last;
+	commit(sender, &sender->lost);
+	return true;
+}
+
+static int migrate(struct sender *sender, const char *dest_xml, struct ferry_error *err)
+{
+	const struct cross_record *record = &sender->end.record;
+	const unsigned int limit = sender->request->bandwidth_mib, ndisks = sender->plan->ndisks;
+	g_autofree char *libvirt_uri = cross_socket_uri(record, SOCKET_LIBVIRT);
+	g_autofree char *memory_uri = cross_socket_uri(record, SOCKET_MEMORY);
+	g_autofree char *disks_uri = cross_socket_uri(record, SOCKET_DISKS);
+	const char *disks[DRBD_MAX_VOLUMES + 1] = { NULL };
+	struct endpoint endpoint = { .transport = ENDPOINT_UNIX };
+	const struct virt_migration migration = {
+		.endpoint = &endpoint,
+		.dest_xml = dest_xml,
+		.source_xml = sender->live_xml,
+		.paused = true,
+		.disks = disks,
+		.disks_uri = disks_uri,
+		.others_shared = json_array_length(sender->disks) > ndisks,
+		/* libvirt applies it to each disk. */
+		.bandwidth_mib = limit ? MAX(limit / MAX(ndisks, 1), 1) : 0,
+		.convergence = VIRT_CONVERGE_AUTO,
+		.watch = watch,
+		.gone = on_gone,
+		.pid = virt_find_instance(record->conv.domain, record->uuid),
+		.arg = sender,
+	};
+	struct virt_migrated result;
+	int r;
+
+	g_strlcpy(endpoint.libvirt_uri, libvirt_uri, sizeof endpoint.libvirt_uri);
+	g_strlcpy(endpoint.migrate_uri, memory_uri, sizeof endpoint.migrate_uri);
+	for (unsigned int i = 0; i < ndisks; i++)
+		disks[i] = sender->plan->disks[i].target;
+	r = virt_migrate(sender->end.guest.dom, &migration, sender->end.opts->deadline, &result,
+			 err);
+	if (r == 0 && !record->sent) {
+		/* If its QEMU is slow to exit, cross_settle() waits for that. */
+		sender->end.record.sent = true;
+		if (virt_find_instance(record->conv.domain, record->uuid) == 0)
+			commit(sender, &sender->lost);
+	}
+	/* The destination's reason is better than libvirt's "broken pipe". */
+	if (r < 0 && r != -ECANCELED && read_state(sender, deadline_in(POLL_MS)) < 0) {
+		error_clear(err);
+		error_set(err, OCF_ERR_GENERIC, ECONNRESET, "%s", sender->lost.text);
+	}
+	return r;
+}
+
+static int transfer(struct sender *sender, struct ferry_error *err)
+{
+	struct cross_end *end = &sender->end;
+	json_auto struct json_object *ready = NULL;
+	int r = virt_check_same_disks(end->guest.dom, sender->live_xml, err);
+
+	if (r < 0)
+		return r;
+	end->record.since_ms = g_get_real_time() / 1000;
+	end->record.log = qemu_log_flush(end->record.conv.domain);
+	r = cross_end_write(end, CROSS_SENDING, err);
+	if (r < 0)
+		return r;
+	send_state(sender);
+	if (cross_bar_source(end, err) < 0 || cross_sockets_link(&end->record, err) < 0)
+		return -EIO;
+	trace_event("cross-barred", "%s", end->record.conv.domain);
+	r = await_reply(sender, &ready, err);
+	return r < 0 ? r : migrate(sender, json_get_string(ready, "xml"), err);
+}
+
+/* FAILURE is that of the transfer, if any. */
+static int conclude(struct sender *sender, const struct ferry_error *failure,
+		    struct ferry_error *err)
+{
+	struct cross_end *end = &sender->end;
+	const struct cross_record *record = &end->record;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	/* The usual end needs no second login. After an error, cross_settle() tries again. */
+	if (sender->peer == CROSS_COMMITTED && cross_advance(end, CROSS_COMMITTED, NULL) == 0)
+		await_state(sender, CROSS_NONE, FINISH_TIMEOUT_MS);
+	session_close(&sender->session);
+	if (record->state == CROSS_SENDING && record->sent)
+		cross_end_write(end, CROSS_SENDING, NULL);
+	r = cross_settle(end, sender->peer == CROSS_NONE ? CROSS_NONE : CROSS_UNKNOWN, &cause);
+	json_add_string(sender->report, "state", cross_state_name(end->decision));
+	if (end->decision != CROSS_ABORTED || !record->applied) {
+		if (r < 0 && failure->code)
+			log_warning("%s", failure->text);
+		return r < 0 ? error_set(err, cause.code, -r, "%s%s", cause.text,
+					 r == -EINPROGRESS ? ""
+							   : "; fix that, and run ferry recover")
+			     : 0;
+	}
+	cross_acknowledge_cancel(record);
+	if (r < 0)
+		log_warning("%s", cause.text);
+	return error_set(err, OCF_ERR_GENERIC, failure->code ? failure->err : EIO,
+			 "%s stays on this host: %s", record->conv.domain,
+			 failure->code ? failure->text : sender->lost.text);
+}
+
+int cross_send(const struct cross_request *request, const struct cross_opts *opts,
+	       struct json_object *report, struct ferry_error *err)
+{
+	ferry_cleanup(sender_clear) struct sender sender = { .request = request,
+							     .end = CROSS_END_INIT(opts),
+							     .report = report,
+							     .disks = json_object_new_array() };
+	struct ferry_error failure = FERRY_ERROR_INIT;
+	int r;
+
+	if (!hypervisor_has(HYPERVISOR_BLOCK_COPY))
+		return error_set(err, OCF_ERR_UNIMPLEMENTED, ENOTSUP,
+				 "%s cannot migrate a guest's disks; stop the guest, and copy them",
+				 hypervisor_get()->name);
+	if (open_end(&sender, err) < 0 || read_guest(&sender, err) < 0)
+		return -EINVAL;
+	r = agree(&sender, err);
+	if (r == 0 && !request->dry_run) {
+		r = transfer(&sender, &failure);
+		if (sender.end.record.state == CROSS_NONE)
+			error_set(err, failure.code, -r, "%s", failure.text);
+		else
+			r = conclude(&sender, &failure, err);
+	}
+	cross_sockets_delete(&sender.end.record);
+	return r;
+}

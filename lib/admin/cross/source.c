@@ -1,0 +1,461 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The guest at the source: barring it from a start, and then giving it up or taking it back. */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/resource/config_file.h"
+
+#define JOB_TIMEOUT_MS 120000
+#define CIB_TIMEOUT_MS 60000
+#define POLL_MS 200
+
+/* Its name is in the error of virsh start. */
+#define MISSING_KERNEL "/nonexistent/migration-unfinished--see-ferry-recover"
+
+/* XML with this KERNEL, or with none. The caller frees *RET_XML. */
+static int with_kernel(const char *xml, const char *kernel, char **ret_xml, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	xmlNode *os;
+
+	if (domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
+		return -EINVAL;
+	os = xml_need_child(xmlDocGetRootElement(doc), "os");
+	xml_remove_all(os, "kernel");
+	if (kernel)
+		xmlNewTextChild(os, NULL, BAD_CAST "kernel", BAD_CAST kernel);
+	return xml_print(doc, ret_xml, err);
+}
+
+/* The definition as it is now, without the bar: it may have been edited during the copy. */
+static int read_unbarred(const struct cross_end *end, char **ret_xml, struct ferry_error *err)
+{
+	const char *original = end->record.conv.xml;
+	const bool is_defined =
+		end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0;
+	g_autofree char *current = NULL, *kernel = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+
+	if (domxml_read_doc(original, strlen(original), &doc, err) < 0 ||
+	    (is_defined && virt_get_definition(end->guest.dom, &current, err) < 0))
+		return -EIO;
+	kernel = xml_xpath_string(xmlDocGetRootElement(doc), "os/kernel");
+	return with_kernel(current ? current : original, kernel, ret_xml, err);
+}
+
+int cross_refresh_definition(struct cross_end *end, struct ferry_error *err)
+{
+	char *xml = NULL;
+
+	if (subject_load(&end->guest, end->record.conv.domain, err) < 0 ||
+	    read_unbarred(end, &xml, err) < 0)
+		return -EIO;
+	g_free(end->record.conv.xml);
+	end->record.conv.xml = xml;
+	return 0;
+}
+
+int cross_bar_definition(struct cross_end *end, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL, *barred = NULL;
+
+	if (read_unbarred(end, &xml, err) < 0 ||
+	    with_kernel(xml, MISSING_KERNEL, &barred, err) < 0 ||
+	    virt_define(end->guest.conn, barred, err) < 0)
+		return -EIO;
+	return virt_sync_definitions(err);
+}
+
+/* Returns 1 or 0. Without one, libvirt may delete the TPM state before the commit. */
+static int needs_definition(const struct cross_end *end, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree char *xml = NULL;
+	int r = virt_get_xml(end->guest.dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_read_doc(xml, strlen(xml), &doc, err);
+	return r < 0 ? r : xml_xpath_node(xmlDocGetRootElement(doc), DOMXML_TRANSIENT_TPM) != NULL;
+}
+
+int cross_is_barred(const struct cross_end *end, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	const int r =
+		end->guest.info.persistent ? virt_get_definition(end->guest.dom, &xml, err) : 0;
+
+	return r < 0 ? r : xml && strstr(xml, MISSING_KERNEL);
+}
+
+int cross_drop_definition(const struct cross_end *end, struct ferry_error *err)
+{
+	const int r = cross_is_barred(end, err);
+
+	if (r < 0)
+		return r;
+	/* libvirt goes on showing the last definition for as long as the guest runs. */
+	if (r > 0 && (virt_define(end->guest.conn, end->record.conv.xml, err) < 0 ||
+		      virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	return config_file_put_back(end->record.conv.config, err);
+}
+
+int cross_bar_source(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	int r = convert_set_managed(&end->record.conv, false, &opts, err);
+
+	if (r < 0)
+		return r;
+	/* Without a resource, an abort may have to boot it, and must know its latest disks. */
+	if (end->record.conv.was_persistent || !end->record.conv.instance[0])
+		return cross_bar_definition(end, err);
+	r = needs_definition(end, err);
+	if (r <= 0)
+		return r;
+	r = config_file_keep(end->record.conv.config, err);
+	return r < 0 ? r : cross_bar_definition(end, err);
+}
+
+int cross_check_hold(struct cross_end *end, struct ferry_error *err)
+{
+	const int r = convert_is_managed(&end->record.conv,
+					 deadline_min(end->opts->deadline, CIB_TIMEOUT_MS), err);
+
+	end->lost_hold |= r > 0;
+	return r;
+}
+
+int cross_renew_hold(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	const struct conversion *conv = &end->record.conv;
+	int r = cross_check_hold(end, err);
+
+	if (r <= 0)
+		return r;
+	log_warning("%s was taken out of maintenance during its migration, and is put back",
+		    conv->instance);
+	r = convert_set_managed(conv, false, &opts, err);
+	if (r == 0)
+		r = cross_check_hold(end, err);
+	if (r <= 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
+			 "%s stays paused on %s while the source's cluster may start it; run on "
+			 "%s: crm_resource -r %s --meta -d maintenance; ferry recover %s",
+			 conv->domain, end->record.host, g_get_host_name(), conv->instance,
+			 conv->domain);
+}
+
+/* A job that has outlived its session cannot go on, but may be about to succeed. */
+static int await_job(struct cross_end *end, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(end->opts->deadline, JOB_TIMEOUT_MS);
+	const char *domain = end->record.conv.domain;
+	struct domstatus status;
+
+	while (virt_status_active(domain, &status) && status.job == VIRT_JOB_MIGRATION_OUT) {
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "libvirt is still migrating %s; see virsh domjobinfo",
+					 domain);
+		deadline_sleep(deadline, POLL_MS);
+	}
+	return subject_load(&end->guest, domain, err);
+}
+
+/*
+ * If somebody has lifted the bar, the disks here are newer than all that was sent. The process that
+ * has just sent the guest does not ask, because the log may be rotated in a long copy.
+ */
+bool cross_is_proved_sent(const struct cross_end *end)
+{
+	const struct cross_record *record = &end->record;
+
+	if (!record->sent)
+		return virt_log_migrated(record->conv.domain, &record->log);
+	return !end->may_boot || !virt_log_started(record->conv.domain, &record->log);
+}
+
+static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(end->opts->deadline, JOB_TIMEOUT_MS);
+	const struct cross_record *record = &end->record;
+	int r = await_job(end, err);
+
+	if (r < 0)
+		return r;
+	*ret_memory = MEMORY_STAYED;
+	/* Without proof either way, the destination may have the only memory: see decide(). */
+	if (!cross_is_proved_sent(end) &&
+	    (virt_find_instance(record->conv.domain, record->uuid) > 0 ||
+	     !qemu_log_may_have_left(record->conv.domain, &record->log)))
+		return 0;
+	*ret_memory = MEMORY_MOVED;
+	while (virt_find_instance(record->conv.domain, record->uuid) != 0) {
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "%s has migrated, but its QEMU has not exited here",
+					 record->conv.domain);
+		deadline_sleep(deadline, POLL_MS);
+	}
+	return 0;
+}
+
+/* It gets an age instead of a time, because the nodes' clocks may differ. */
+static int was_started(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const int64_t since_ms = g_get_real_time() / 1000 - MAX(json_get_number(args, "age_ms"), 0);
+	char domain[NAME_SIZE];
+	bool started;
+
+	(void)deadline;
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
+		return -EINVAL;
+	started = virt_find_instance(NULL, json_get_string(args, "uuid")) > 0;
+	if (!started && virt_find_instance(domain, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ENODATA,
+				 "a domain of that name may be running");
+	/* A refused start and a rotation change the log too. */
+	if (!started && qemu_log_changed(domain, since_ms))
+		return error_set(err, OCF_ERR_GENERIC, ENODATA, "libvirt's log of it has changed");
+	json_add(reply, "started", json_object_new_boolean(started));
+	return 0;
+}
+
+const struct node_op cross_op_started = { "cross-started", was_started };
+
+int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err)
+{
+	const struct cross_record *record = &end->record;
+	const char *domain = record->conv.domain;
+	g_auto(GStrv) nodes = NULL;
+	int r;
+
+	if (!record->conv.instance[0])
+		return 0;
+	r = resources_list_other_nodes(end->opts->deadline, &nodes, err);
+	if (r < 0)
+		return r;
+	for (char **node = nodes; *node; node++) {
+		json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
+		const int64_t age_ms = g_get_real_time() / 1000 - record->since_ms;
+		struct ferry_error cause = FERRY_ERROR_INIT;
+
+		json_add_string(args, "domain", domain);
+		json_add_string(args, "uuid", record->uuid);
+		json_add(args, "age_ms", json_object_new_int64(record->since_ms > 0 ? age_ms : 0));
+		r = node_call(*node, &cross_op_started, args, end->opts->deadline, &reply, &cause);
+		if (r == -ENOPKG) /* It may be only for quorum. */
+			continue;
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
+					 "%s stays paused on %s until %s confirms that it has not "
+					 "run it (%s); then repeat this. If it certainly has not, "
+					 "run on %s: ferry recover %s --force. To boot it at the "
+					 "source, use --discard there",
+					 domain, record->host, *node, cause.text, record->host,
+					 domain);
+		if (json_get_bool(reply, "started")) {
+			log_warning("%s was started on %s, so its migrated memory is stale", domain,
+				    *node);
+			return 1;
+		}
+	}
+	return 0;
+}
+
+int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	virt_autodom struct virt_dom *created = NULL;
+	int r = subject_load(&end->guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	if (end->guest.info.state == paused)
+		return subject_resume(&end->guest, err);
+	if (end->guest.info.state != VIRT_OFF || !end->may_boot)
+		return 0;
+	/* A later virsh start would restore that on the disks that this boot has changed. */
+	if (end->guest.info.managed_save)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s has a managed save; on %s, run: virsh start '%s'; resume "
+				 "it if it is paused, and run: ferry recover %s",
+				 conv->domain, g_get_host_name(), conv->domain, conv->domain);
+	log_warning("%s has lost its memory, and is booted", conv->domain);
+	r = virt_create_paused(end->guest.conn, conv->xml, &created, err);
+	return r < 0 ? r : virt_resume(created, err);
+}
+
+/* Except in white space. */
+static bool differ(const char *a, const char *b)
+{
+	for (;; a++, b++) {
+		a += strspn(a, " \n");
+		b += strspn(b, " \n");
+		if (!*a || *a != *b)
+			return *a != *b;
+	}
+}
+
+/* As definition_op_release does with a resource's file. The kept disks are of no use without it. */
+static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	g_autofree char *path = g_strdup_printf(CONFIG_DIR "/%s.xml.unused", conv->domain);
+	g_autofree char *xml = NULL, *now = NULL, *before = NULL;
+	int r;
+
+	if (subject_load(&end->guest, conv->domain, err) < 0 || read_unbarred(end, &xml, err) < 0 ||
+	    with_kernel(xml, NULL, &now, err) < 0 || with_kernel(conv->xml, NULL, &before, err) < 0)
+		return -EIO;
+	/* An earlier attempt may have undefined it already. */
+	if (end->record.state == CROSS_COMMITTED && conv->was_persistent &&
+	    !end->guest.info.persistent)
+		return 0;
+	if (differ(now, before))
+		log_warning("the definition of %s was changed during the migration, and %s has the "
+			    "old one; see %s",
+			    conv->domain, end->record.host, path);
+	io_make_dirs(CONFIG_DIR, 0755);
+	r = io_make_way(path);
+	if (r == 0)
+		r = io_replace_file(path, xml, strlen(xml), 0600);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
+/* Only this migration may have taken it away, and its definition must have all snapshots. */
+static bool is_safe_to_boot(const struct cross_end *end)
+{
+	const struct cross_record *record = &end->record;
+	const bool started = virt_log_started(record->conv.domain, &record->log);
+
+	if ((started || !record->sent) && qemu_log_may_have_left(record->conv.domain, &record->log))
+		return false;
+	return end->guest.info.persistent && (record->conv.was_persistent || !started);
+}
+
+static int take_back(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	struct conversion *conv = &end->record.conv;
+
+	if (await_job(end, err) < 0 || cross_refresh_definition(end, err) < 0)
+		return -EIO;
+	if (conv->was_persistent && end->guest.info.persistent &&
+	    (virt_define(end->guest.conn, conv->xml, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	end->may_boot = !conv->instance[0] && (end->may_boot || end->record.sent);
+	if (end->may_boot && end->guest.info.state == VIRT_OFF && !is_safe_to_boot(end)) {
+		end->may_boot = false;
+		if (set_definition_aside(end, err) < 0)
+			return -EIO;
+		log_warning("%s is not booted, because it may have run on another host or with "
+			    "other disks; if it has not, run: virsh create %s/%s.xml.unused",
+			    conv->domain, CONFIG_DIR, conv->domain);
+	}
+	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)
+		return -EIO;
+	if (!conv->was_persistent && cross_drop_definition(end, err) < 0)
+		return -EIO;
+	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
+	if (conv->instance[0] && end->guest.info.state == VIRT_OFF &&
+	    resources_refresh(conv->instance, false, opts.deadline, err) < 0)
+		return -EIO;
+	return convert_set_managed(conv, true, &opts, err);
+}
+
+static int retire(struct json_object *args, struct json_object *reply,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	char domain[NAME_SIZE];
+
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
+	    subject_load(&guest, domain, err) < 0)
+		return -EIO;
+	if (guest.dom && guest.info.state == VIRT_OFF &&
+	    strcmp(guest.info.uuid, json_get_string(args, "uuid")) == 0 &&
+	    subject_undefine(&guest, json_get_string(args, "config"), err) < 0)
+		return -EIO;
+	if (!json_get_string(args, "config")[0])
+		return 0;
+	return definition_op_release.run(args, reply, deadline, err);
+}
+
+const struct node_op cross_op_retire = { "cross-retire", retire };
+
+/*
+ * Returns 1 if a resource has the guest's ID or file, but is not the one that was barred; else 0 or
+ * -errno. Even the UUID would not tell: the guest may have returned by way of another node.
+ */
+static int has_successor(const struct cross_end *end, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	xml_autodoc xmlDoc *cib = NULL;
+	g_autofree xmlNode **primitives = NULL;
+	bool found = false;
+	int r = resources_read_configuration(end->opts->deadline, &cib, err);
+
+	if (r < 0)
+		return r;
+	primitives = xml_xpath_nodes(xmlDocGetRootElement(cib), "resources//primitive");
+	for (xmlNode **vm = primitives; *vm; vm++) {
+		if (g_str_equal(cib_attr(*vm, "id"), conv->instance))
+			return !resources_has_hold(*vm);
+		found |= conv->config[0] && g_str_equal(cib_param(*vm, "config"), conv->config);
+	}
+	return found;
+}
+
+static int give_up(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	const struct conversion *conv = &end->record.conv;
+	json_auto struct json_object *args = json_object_new_object();
+	g_auto(GStrv) others = NULL;
+	/* Only a recovery can be late enough for that. Otherwise the hold has just been deleted. */
+	const int r = conv->instance[0] && end->may_boot ? has_successor(end, err) : 0;
+
+	if (r > 0)
+		log_warning("%s has gone to %s, but the resource of that name or XML here is not "
+			    "held by this migration, and is kept; if it is the old one, delete it "
+			    "with ferry remove",
+			    conv->domain, end->record.host);
+	if (r != 0)
+		return MIN(r, 0);
+	json_add_string(args, "domain", conv->domain);
+	json_add_string(args, "uuid", end->record.uuid);
+	json_add_string(args, "config", conv->config);
+	json_add_string(args, "instance", conv->instance);
+	if ((!conv->config[0] && set_definition_aside(end, err) < 0) ||
+	    node_call(NULL, &cross_op_retire, args, opts.deadline, NULL, err) < 0)
+		return -EIO;
+	trace_event("cross-retired", "%s", conv->domain);
+	if (!conv->instance[0])
+		return 0;
+	if (resources_list_other_nodes(opts.deadline, &others, err) < 0)
+		return -EIO;
+	/* A node may be only for quorum, and without the resources nothing starts the guest. */
+	for (char **node = others; *node; node++) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+
+		if (node_call(*node, &cross_op_retire, args, opts.deadline, NULL, &cause) < 0)
+			log_warning("%s; delete the definition of %s there, if it has one",
+				    cause.text, conv->domain);
+	}
+	return convert_remove_resources(conv, &opts, err);
+}
+
+const struct cross_role cross_source = { observe, give_up, take_back };

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads a guest's definition on its node, and writes it on the others. */
+#include "lib/admin/definition/definition.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/virt.h"
+
+int definition_check_disks(const char *name, struct ferry_error *err)
+{
+	struct domstatus status;
+
+	if (!virt_status_active(name, &status))
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
+	for (unsigned int i = 0; i < status.noff_drbd; i++)
+		if (status.gate[0] || status.off_drbd[i].overlay)
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "%s writes %s to %s, not to DRBD; merge or detach that "
+					 "first",
+					 name, status.off_drbd[i].target,
+					 status.off_drbd[i].source);
+	return 0;
+}
+
+static int format_file(const char *xml, char **ret_text, struct ferry_error *err)
+{
+	g_autofree char *plain = NULL;
+	int r = domxml_plain(xml, strlen(xml), &plain, err);
+
+	if (r < 0)
+		return r;
+	*ret_text = g_strconcat(plain, "\n", NULL);
+	return 0;
+}
+
+int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = virt_get_definition(dom, &xml, err);
+
+	return r < 0 ? r : format_file(xml, ret_text, err);
+}
+
+/* libvirt may still have a definition from before the guest was adopted or converted. */
+static int check_gate(const char *name, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	struct domstatus status;
+	char gate[NAME_SIZE];
+	int r;
+
+	if (!virt_status_active(name, &status))
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
+	if (!status.gate[0])
+		return 0;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0 || domxml_find_gate(def, gate))
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "libvirt's definition of %s is outdated, and has no gate; on its node, "
+			 "run: virsh undefine --keep-nvram --keep-tpm '%s'",
+			 name, name);
+}
+
+static bool has_image(const struct domxml *def, const struct domxml_disk *image)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (strcmp(disk->source, image->source) == 0 &&
+		    strcmp(disk->pool, image->pool) == 0 &&
+		    strcmp(disk->server, image->server) == 0 &&
+		    strcmp(disk->format, image->format) == 0)
+			return true;
+	return false;
+}
+
+/* A disk with the guest's data that DEF has and OTHER lacks, or NULL. */
+static const struct domxml_disk *find_extra(const struct domxml *def, const struct domxml *other)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (!disk->readonly && !disk->transient && !has_image(other, disk))
+			return disk;
+	return NULL;
+}
+
+/* An edit may add or remove disks. One in place of another may be an old copy of it. */
+static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL, *live = NULL;
+	const struct domxml_disk *defined, *used;
+	g_autofree char *live_xml = NULL;
+	int r = virt_get_live_xml(dom, &live_xml, err);
+
+	if (r < 0)
+		return r;
+	if (domxml_new(xml, strlen(xml), &def, err) < 0 ||
+	    domxml_new(live_xml, strlen(live_xml), &live, err) < 0)
+		return -EINVAL;
+	defined = find_extra(def, live);
+	used = find_extra(live, def);
+	if (!defined || !used)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s writes to %s, but libvirt's definition has %s instead; correct that "
+			 "on its node, with: virsh edit '%s'",
+			 live->name, used->source, defined->source, live->name);
+}
+
+/* libvirt shows a definition that has been removed for as long as the guest runs. */
+static int read_current(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	struct virt_info info;
+	int r = virt_get_info(dom, &info, err);
+
+	if (r < 0)
+		return r;
+	r = definition_read(dom, ret_text, err);
+	if (r < 0 || info.persistent || check_not_replaced(dom, *ret_text, NULL) == 0)
+		return r;
+	g_clear_pointer(ret_text, g_free);
+	r = virt_get_xml(dom, &xml, err);
+	return r < 0 ? r : format_file(xml, ret_text, err);
+}
+
+static int run_read(struct json_object *args, struct json_object *reply,
+		    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	g_autofree char *text = NULL;
+	char name[NAME_SIZE];
+	int r;
+
+	(void)deadline;
+	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
+	    definition_check_disks(name, err) < 0 ||
+	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0 ||
+	    virt_lookup(conn, name, &dom, err) < 0)
+		return -EIO;
+	if (!dom)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
+	if (read_current(dom, &text, err) < 0)
+		return -EIO;
+	r = check_gate(name, text, err);
+	if (r < 0)
+		return r;
+	r = check_not_replaced(dom, text, err);
+	if (r < 0)
+		return r;
+	json_add_string(reply, "xml", text);
+	return 0;
+}
+
+const struct node_op definition_op_read = { "definition-read", run_read };
+
+static int write_file(const char *path, const char *text, struct ferry_error *err)
+{
+	g_autofree char *dir = g_path_get_dirname(path);
+	int r;
+
+	io_make_dirs(dir, 0755);
+	r = io_replace_file(path, text, strlen(text), 0600); /* it may have a console's password */
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
+static int run_write(struct json_object *args, struct json_object *reply,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *given = json_get_string(args, "path"), *xml = json_get_string(args, "xml");
+	g_autofree struct domxml *def = NULL, *old_def = NULL;
+	g_autofree char *real = realpath(given, NULL), *old = NULL, *backup = NULL;
+	const char *path = real ? real : given;
+	size_t len = 0;
+
+	(void)deadline;
+	if (path[0] != '/')
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "config='%s': expected an absolute path", path);
+	if (domxml_new(xml, strlen(xml), &def, err) < 0)
+		return -EINVAL;
+	io_read_file(path, DOMXML_MAX, &old, &len);
+	if (g_strcmp0(old, xml) == 0)
+		return 0;
+	if (real && (!old || (len > 0 && (domxml_new(old, len, &old_def, NULL) < 0 ||
+					  strcmp(old_def->name, def->name) != 0))))
+		return error_set(err, OCF_ERR_GENERIC, EEXIST,
+				 "%s is not a definition of %s; delete it first", path, def->name);
+	backup = g_strconcat(path, "~", NULL);
+	if (old && write_file(backup, old, err) < 0)
+		return -EIO;
+	json_add(reply, "changed", json_object_new_boolean(true));
+	return write_file(path, xml, err);
+}
+
+const struct node_op definition_op_write = { "definition-write", run_write };
+
+int definition_distribute(const struct view *view, const struct managed_guest *guest,
+			  const char *xml, GPtrArray *changed, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	int result = 0;
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		json_auto struct json_object *reply = NULL;
+		struct json_object *args;
+
+		if (!inventory_may_run(guest, node->name))
+			continue;
+		if (!node->report) {
+			result = error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
+					   "%s does not answer, and keeps the old definition; when "
+					   "it is back, run: ferry save %s",
+					   node->name, guest->id);
+			continue;
+		}
+		args = json_object_new_object();
+		json_add_string(args, "path", cib_param(guest->primitive, "config"));
+		json_add_string(args, "xml", xml);
+		if (view_call(view, node->name, &definition_op_write, args, deadline, &reply, err) <
+		    0)
+			result = -EIO;
+		else if (json_get_bool(reply, "changed"))
+			g_ptr_array_add(changed, (char *)node->name);
+	}
+	return result;
+}
+
+int definition_save(const struct view *view, const struct managed_guest *guest, GPtrArray *changed,
+		    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	state_auto struct guest_state state = { 0 };
+	json_auto struct json_object *reply = NULL;
+	struct json_object *args;
+
+	if (guest->kind != GUEST_VM || !cib_param(guest->primitive, "config")[0])
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s is not an ocf:ferry:vm with the parameter config", guest->id);
+	state_get(view, guest, &state);
+	if (!state.node[0])
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", guest->id);
+	args = json_object_new_object();
+	json_add_string(args, "name", state.name);
+	if (view_call(view, state.node, &definition_op_read, args, deadline, &reply, err) < 0)
+		return -EIO;
+	return definition_distribute(view, guest, json_get_string(reply, "xml"), changed, deadline,
+				     err);
+}

@@ -1,0 +1,621 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The checks of a move: the scheduler first, then the disks, the configuration and the nodes. */
+#include "lib/admin/move/predict.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/vm/domain/domxml.h"
+#include "lib/fence/cib.h"
+#include "lib/vm/guest/compat.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/preflight/facts.h"
+#include "lib/admin/status/readiness.h"
+#include "lib/admin/move/scheduler.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+#define MIB (1024 * 1024)
+/* What a gigabit network and a plain disk can be expected to do, in MiB/s */
+#define MIGRATION_MIB_S 100
+#define CHECKPOINT_MIB_S 50
+
+struct check {
+	const struct view *view;
+	const struct managed_guest *guest;
+	const struct guest_state *state;
+	const struct view_node *target;
+	struct check_result *result;
+	struct ferry_deadline deadline;
+	bool live; /* Pacemaker would migrate a domain */
+};
+
+const char *outcome_name(enum outcome outcome)
+{
+	static const char *const names[] = {
+		[OUTCOME_LIVE] = "live",     [OUTCOME_CHECKPOINT] = "checkpoint",
+		[OUTCOME_REBOOT] = "reboot", [OUTCOME_FAILS] = "fails",
+		[OUTCOME_STOPS] = "stops",   [OUTCOME_STAYS] = "stays",
+	};
+
+	return names[outcome];
+}
+
+const char *severity_name(enum severity severity)
+{
+	return severity == SEVERITY_OK ? "ok" : severity == SEVERITY_WARNING ? "warning" : "error";
+}
+
+static void finding_free(void *arg)
+{
+	struct check_finding *finding = arg;
+
+	g_free(finding->text);
+	g_free(finding);
+}
+
+void check_result_clear(struct check_result *result)
+{
+	g_clear_pointer(&result->findings, g_ptr_array_unref);
+}
+
+G_GNUC_PRINTF(4, 5)
+static void note(const struct check *check, enum severity severity, const char *topic,
+		 const char *fmt, ...)
+{
+	struct check_finding *finding = g_new(struct check_finding, 1);
+	va_list ap;
+
+	va_start(ap, fmt);
+	*finding = (struct check_finding){ severity, topic, g_strdup_vprintf(fmt, ap) };
+	va_end(ap);
+	g_ptr_array_add(check->result->findings, finding);
+}
+
+static void worsen(const struct check *check, enum outcome outcome)
+{
+	check->result->outcome = MAX(check->result->outcome, outcome);
+}
+
+static const char *get_param(const struct check *check, const char *name)
+{
+	return cib_param(check->guest->primitive, name);
+}
+
+/* The scheduler */
+
+static bool arrives(const struct prediction *prediction, const void *arg)
+{
+	const struct check *check = arg;
+
+	return strcmp(prediction->node, check->target->name) == 0 &&
+	       (prediction->migrates || !inventory_migrates(check->guest));
+}
+
+/* The reason, if it is in the state of a node or of the guest. The caller frees it. */
+static char *explain_by_state(const struct check *check)
+{
+	const struct view_node *source = view_find_node(check->view, check->state->node);
+	const char *id = check->guest->id, *target = check->target->name;
+
+	if (!check->target->online)
+		return g_strdup_printf("%s is offline; start Pacemaker there", target);
+	if (view_node_is(check->target, "standby"))
+		return g_strdup_printf("%s is in standby; run: crm node online %s", target, target);
+	if (view_node_is(check->target, "maintenance") ||
+	    (source && view_node_is(source, "maintenance")))
+		return g_strdup_printf("a node is in maintenance; run: crm node ready %s",
+				       view_node_is(check->target, "maintenance")
+					       ? target
+					       : check->state->node);
+	if (check->guest->drbd[0] && !inventory_may_run(check->guest, target) &&
+	    !state_replica(check->target, check->guest))
+		return g_strdup_printf("a constraint keeps it off %s; to add a replica there, see "
+				       "doc/howto/drbd9.md",
+				       target);
+	if (check->state->failed)
+		return g_strdup_printf("a resource has failed; run: ferry recover %s", id);
+	if (check->state->unmanaged)
+		return g_strdup("a resource is unmanaged; see maintenance-mode, and the "
+				"meta-attributes maintenance and is-managed");
+	if (!xml_xpath_node(xmlDocGetRootElement(check->view->mon),
+			    "summary/current_dc[@with_quorum='true']"))
+		return g_strdup("the cluster has no quorum; start more nodes");
+	if (check->state->redundancy > REDUNDANCY_FULL &&
+	    !state_has_current_replica(check->target, check->guest))
+		return g_strdup_printf("the replica on %s is not up to date", target);
+	return NULL;
+}
+
+static bool would_fit_without_limits(const struct check *check, xmlDoc *cib)
+{
+	xml_autodoc xmlDoc *copy = xmlCopyDoc(cib, 1);
+	xmlNode *strategy =
+		xml_xpath_node(xmlDocGetRootElement(copy),
+			       "configuration/crm_config//nvpair[@name='placement-strategy']");
+	struct prediction prediction;
+
+	return strategy && xmlSetProp(strategy, BAD_CAST "value", BAD_CAST "default") &&
+	       scheduler_predict(copy, check->guest, check->deadline, &prediction, NULL, NULL) ==
+		       0 &&
+	       arrives(&prediction, check);
+}
+
+static char *explain(const struct check *check, xmlDoc *cib)
+{
+	const char *target = check->target->name;
+	char *reason = explain_by_state(check);
+	g_autofree char *constraints = NULL;
+
+	if (reason)
+		return reason;
+	constraints = scheduler_blame(cib, check->guest, arrives, check, check->deadline);
+	if (constraints)
+		return g_strdup_printf("in the way is the constraint%s; see crm configure show",
+				       constraints);
+	if (would_fit_without_limits(check, cib))
+		return g_strdup_printf("%s lacks the capacity; see its utilization attributes",
+				       target);
+	if (check->state->failed_parts->len > 0)
+		return g_strdup_printf("%s has failed before; run: ferry recover %s",
+				       (const char *)check->state->failed_parts->pdata[0],
+				       check->guest->id);
+	return g_strdup("see the scores in crm_simulate --live-check --show-scores");
+}
+
+static bool stays(const struct prediction *prediction, const void *arg)
+{
+	(void)arg;
+	return !prediction->leaves;
+}
+
+static void check_return(const struct check *check, xmlDoc *after)
+{
+	struct prediction prediction;
+	g_autofree char *constraints = NULL;
+
+	scheduler_set_pin(after, check->guest, NULL);
+	if (scheduler_predict(after, check->guest, check->deadline, &prediction, NULL, NULL) < 0 ||
+	    !prediction.leaves)
+		return;
+	constraints = scheduler_blame(after, check->guest, stays, NULL, check->deadline);
+	note(check, SEVERITY_WARNING, "scheduler",
+	     "the move's constraint will be kept, or %s would leave %s again because of%s; to "
+	     "avoid that, run: crm resource meta %s set resource-stickiness 20000",
+	     check->guest->id, check->target->name, constraints ? constraints : " the scores",
+	     check->guest->placed);
+}
+
+/* How the guest gets there if Pacemaker stops and starts it, or migrates it. */
+static enum outcome get_method(const struct check *check, bool migrates)
+{
+	if (check->guest->kind == GUEST_COLO || (migrates && check->guest->kind == GUEST_VM))
+		return OUTCOME_LIVE;
+	return migrates || strcmp(get_param(check, "stop_mode"), "checkpoint") == 0
+		       ? OUTCOME_CHECKPOINT
+		       : OUTCOME_REBOOT;
+}
+
+static int check_scheduler(struct check *check, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = xmlCopyDoc(check->view->cib, 1), *after = NULL;
+	const char *target = check->target->name;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct prediction prediction;
+	g_autofree char *reason = NULL;
+	bool there;
+	int r;
+
+	scheduler_set_pin(cib, check->guest, target);
+	r = scheduler_predict(cib, check->guest, check->deadline, &prediction, &after, &cause);
+	if (r < 0 && r != -ELOOP)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	there = r == 0 && strcmp(prediction.node, target) == 0;
+	check->live = there && prediction.migrates && check->guest->kind == GUEST_VM;
+	if (there)
+		worsen(check, get_method(check, prediction.migrates));
+	else
+		worsen(check, r == 0 && prediction.leaves && !prediction.node[0] ? OUTCOME_STOPS
+										 : OUTCOME_STAYS);
+
+	if (r < 0 || !arrives(&prediction, check)) {
+		reason = explain(check, cib);
+		note(check,
+		     check->result->outcome == OUTCOME_CHECKPOINT ? SEVERITY_WARNING
+								  : SEVERITY_ERROR,
+		     "scheduler", "%s: %s",
+		     r < 0		 ? cause.text
+		     : there		 ? "Pacemaker would stop and start it"
+		     : prediction.leaves ? "Pacemaker would not start it there"
+					 : "Pacemaker would not move it",
+		     reason);
+	} else if (check->result->outcome == OUTCOME_REBOOT) {
+		note(check, SEVERITY_ERROR, "scheduler",
+		     "Pacemaker would stop and start it; set the meta-attribute "
+		     "allow-migrate=true, or stop_mode=checkpoint");
+	} else {
+		note(check, SEVERITY_OK, "scheduler", "Pacemaker would %s %s",
+		     prediction.migrates		? "migrate it to"
+		     : check->guest->kind == GUEST_COLO ? "promote"
+							: "start it on",
+		     target);
+	}
+	if (r == 0 && prediction.others[0])
+		note(check, SEVERITY_WARNING, "scheduler", "Pacemaker would also %s",
+		     prediction.others);
+	if (r == 0 && prediction.rebooted[0]) {
+		note(check, SEVERITY_ERROR, "scheduler",
+		     "these would lose their memory:%s; set allow-migrate=true or "
+		     "stop_mode=checkpoint for them",
+		     prediction.rebooted);
+		worsen(check, OUTCOME_REBOOT);
+	}
+	if (there)
+		check_return(check, after);
+	return 0;
+}
+
+/* The disks and the configuration */
+
+static void check_redundancy(const struct check *check)
+{
+	const struct guest_state *state = check->state;
+
+	if (state->redundancy > REDUNDANCY_FULL &&
+	    state_has_current_replica(check->target, check->guest)) {
+		note(check, SEVERITY_WARNING, "replica", "up to date on %s; but on %s, %s",
+		     check->target->name, state->problem_node, state->redundancy_problem);
+		return;
+	}
+	if (state->redundancy == REDUNDANCY_FULL)
+		note(check, SEVERITY_OK, "replica", "up to date");
+	else if (state->redundancy == REDUNDANCY_SYNCING)
+		note(check, SEVERITY_ERROR, "replica",
+		     "%d%% synchronized; wait: ferry status --watch", state->sync_percent);
+	else if (state->redundancy == REDUNDANCY_LOST)
+		note(check, SEVERITY_ERROR, "replica", "%s; %s", state->redundancy_problem,
+		     state->repair_hint[0] ? state->repair_hint : "repair the replication");
+	if (state->redundancy > REDUNDANCY_FULL)
+		worsen(check, OUTCOME_FAILS);
+}
+
+static void check_configuration(const struct check *check)
+{
+	struct ferry_error unfenced = FERRY_ERROR_INIT;
+
+	if (fence_cib_require_fencing(check->view->configuration, &unfenced) < 0)
+		note(check, SEVERITY_WARNING, "fencing", "%s", unfenced.text);
+	else
+		note(check, SEVERITY_OK, "fencing", "enabled");
+	if (check->live &&
+	    strcmp(inventory_op(check->guest, "migrate_to", "on-fail"), "block") != 0)
+		note(check, SEVERITY_WARNING, "operations",
+		     "if the migration fails, Pacemaker stops the guest; set on-fail=block for "
+		     "migrate_to");
+}
+
+/* The nodes */
+
+static struct json_object *make_request(const struct check *check, const char *node)
+{
+	g_autofree xmlNode **pairs =
+		xml_xpath_nodes(check->guest->primitive, "instance_attributes/nvpair");
+	g_autofree char *on_node = g_strconcat("CRM_meta_on_node=", node, NULL);
+	g_autofree char *target =
+		g_strconcat("CRM_meta_migrate_target=", check->target->name, NULL);
+	struct json_object *args = json_object_new_object(), *params = json_object_new_array();
+
+	for (xmlNode **pair = pairs; *pair; pair++) {
+		g_autofree char *param =
+			g_strconcat(cib_attr(*pair, "name"), "=", cib_attr(*pair, "value"), NULL);
+
+		json_object_array_add(params, json_object_new_string(param));
+	}
+	json_object_array_add(params, json_object_new_string(on_node));
+	json_object_array_add(params, json_object_new_string(target));
+	json_add(args, "params", params);
+	json_add(args, "container", json_object_new_boolean(check->guest->kind == GUEST_CONTAINER));
+	json_add(args, "live", json_object_new_boolean(check->live));
+	json_add_string(args, "name", check->state->name);
+	return args;
+}
+
+static size_t note_all(const struct check *check, enum severity severity, const char *topic,
+		       struct json_object *texts)
+{
+	for (size_t i = 0; i < json_array_length(texts); i++)
+		note(check, severity, topic, "%s",
+		     json_object_get_string(json_object_array_get_idx(texts, i)));
+	return json_array_length(texts);
+}
+
+/* Releases ARGS. Returns the reply, or NULL. */
+static struct json_object *ask_node(const struct check *check, const char *node,
+				    const struct node_op *op, struct json_object *args,
+				    const char *topic, const char *all_well)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct json_object *reply = NULL;
+	size_t warnings;
+
+	if (view_call(check->view, node, op, args, check->deadline, &reply, &err) < 0) {
+		note(check, SEVERITY_WARNING, topic, "not checked: %s", err.text);
+		return NULL;
+	}
+	warnings =
+		note_all(check, SEVERITY_WARNING, topic, json_object_object_get(reply, "warnings"));
+	if (note_all(check, SEVERITY_ERROR, topic, json_object_object_get(reply, "errors")) > 0)
+		worsen(check, OUTCOME_FAILS);
+	else if (all_well && warnings == 0)
+		note(check, SEVERITY_OK, topic, "%s", all_well);
+	return reply;
+}
+
+static struct virt_host_info read_host(struct json_object *reply)
+{
+	struct virt_host_info host = { (uint64_t)json_get_number(reply, "qemu"),
+				       (uint64_t)json_get_number(reply, "libvirt"), "" };
+
+	g_strlcpy(host.host_cpu, json_get_string(reply, "cpu"), sizeof host.host_cpu);
+	return host;
+}
+
+/* What a restore refuses, a live migration may survive. */
+static void check_compatibility(const struct check *check, const struct domxml *def,
+				struct json_object *source, struct json_object *target)
+{
+	const struct virt_host_info from = read_host(source), to = read_host(target);
+	struct manifest manifest = { .qemu = from.qemu, .libvirt = from.libvirt };
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	g_strlcpy(manifest.domain, def->name, sizeof manifest.domain);
+	g_strlcpy(manifest.uuid, def->uuid, sizeof manifest.uuid);
+	g_strlcpy(manifest.cpu, def->cpu_mode, sizeof manifest.cpu);
+	g_strlcpy(manifest.host_cpu, from.host_cpu, sizeof manifest.host_cpu);
+	if (!to.qemu || check->result->outcome == OUTCOME_REBOOT ||
+	    checkpoint_check_compatible(&manifest, def->name, def->uuid, &to, &err) == 0)
+		return;
+	note(check, check->live ? SEVERITY_WARNING : SEVERITY_ERROR, "versions", "%s", err.text);
+	if (!check->live)
+		worsen(check, OUTCOME_REBOOT);
+}
+
+static void check_memory(const struct check *check, uint64_t max_mib, uint64_t used_mib,
+			 uint64_t free_mib)
+{
+	const char *target = check->target->name;
+
+	if (used_mib > free_mib) {
+		note(check, SEVERITY_ERROR, "memory",
+		     "it uses %" PRIu64 " MiB, and %s has %" PRIu64
+		     " available; move another guest away",
+		     used_mib, target, free_mib);
+		worsen(check, OUTCOME_FAILS);
+	} else {
+		note(check, max_mib > free_mib ? SEVERITY_WARNING : SEVERITY_OK, "memory",
+		     "it may use %" PRIu64 " MiB, and %s has %" PRIu64 " available", max_mib,
+		     target, free_mib);
+	}
+}
+
+static void check_timeout(const struct check *check, uint64_t used_mib)
+{
+	const char *action = check->live ? "migrate_to" : "stop";
+	const uint64_t timeout_s = inventory_timeout(check->guest, action);
+	const uint64_t limit =
+		g_ascii_strtoull(get_param(check, check->live ? "migration_bandwidth"
+							      : "checkpoint_bandwidth"),
+				 NULL, 10);
+	const uint64_t usual = check->live ? MIGRATION_MIB_S : CHECKPOINT_MIB_S;
+	const uint64_t rate = limit ? MIN(limit, usual) : usual;
+	const uint64_t needed_s = used_mib / rate + 1;
+
+	/* A quarter is kept for a rollback, and dirty memory is sent again. */
+	if (2 * needed_s > timeout_s)
+		note(check, SEVERITY_WARNING, "timeout",
+		     "%s has %" PRIu64 " s, and its memory takes %" PRIu64 " s at %" PRIu64
+		     " MiB/s; raise the timeout",
+		     action, timeout_s, needed_s, rate);
+	else
+		note(check, SEVERITY_OK, "timeout", "%s has %" PRIu64 " s", action, timeout_s);
+}
+
+static void check_nodes(const struct check *check)
+{
+	const char *source = check->state->node, *target = check->target->name;
+	const bool is_vm = check->guest->kind == GUEST_VM;
+	json_auto struct json_object *from = NULL, *to = NULL;
+	g_autofree struct domxml *def = NULL;
+	struct json_object *args = make_request(check, target);
+	uint64_t used_mib;
+	const char *xml;
+
+	if (is_vm)
+		from = ask_node(check, source, &host_op_check_source, make_request(check, source),
+				"source",
+				check->live ? "no job is running; the devices can migrate; the "
+					      "target's libvirt answers"
+					    : "the agent accepts this node");
+	xml = json_get_string(from, "xml");
+	json_add_string(args, "xml", xml);
+	json_add_string(args, "live_xml", json_get_string(from, "live_xml"));
+	to = ask_node(check, target, &host_op_check_target, args, "target",
+		      !check->live ? "the agent accepts this node"
+		      : xml[0]	   ? "has the machine type, networks and images"
+				   : NULL);
+	if (!to || domxml_new(xml, strlen(xml), &def, NULL) < 0)
+		return;
+	used_mib = MIN((uint64_t)json_get_number(from, "resident") / MIB, def->memory_mib);
+	check_compatibility(check, def, from, to);
+	check_memory(check, def->memory_mib, used_mib,
+		     (uint64_t)json_get_number(to, "available") / MIB);
+	if (check->result->outcome != OUTCOME_REBOOT)
+		check_timeout(check, used_mib);
+}
+
+/*
+ * Run OP on the target, about the domain that SOURCE describes (NULL for the target's own file).
+ * Returns the number of errors that it has found, or -errno.
+ */
+static int ask_target(const struct check *check, const struct node_op *op,
+		      struct json_object *source)
+{
+	struct json_object *args = make_request(check, check->target->name);
+	json_auto struct json_object *reply = NULL;
+	g_autofree char *saved = NULL;
+	const char *xml = json_get_string(source, "xml");
+	int r;
+
+	/* This is the XML that a checkpoint would have. */
+	if (xml[0] && virt_complete_xml(xml, &saved, NULL) == 0 && saved)
+		xml = saved;
+	json_add_string(args, "xml", xml);
+	json_add_string(args, "live_xml", json_get_string(source, "live_xml"));
+	json_add_string(args, "peer", check->state->node);
+	r = view_call(check->view, check->target->name, op, args, check->deadline, &reply, NULL);
+	if (r < 0)
+		return r;
+	return (int)json_array_length(json_object_object_get(reply, "errors"));
+}
+
+/* Whether QEMU starts on the target for XML, or for the target's own definition if that is "". */
+static bool starts_on_target(const struct check *check, const char *xml)
+{
+	struct json_object *args = json_object_new_object();
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	json_add_string(args, "name", check->state->name);
+	json_add_string(args, "config",
+			cib_nvpair(check->guest->primitive, "instance_attributes", "config"));
+	json_add_string(args, "xml", xml);
+	if (view_call(check->view, check->target->name, &readiness_op_try_start, args,
+		      check->deadline, NULL, &cause) == 0)
+		return true;
+	log_warning("%s would not start on %s: %s", check->guest->id, check->target->name,
+		    cause.text);
+	return false;
+}
+
+enum acceptance predict_acceptance(const struct view *view, const struct managed_guest *guest,
+				 const struct guest_state *state, const char *target,
+				 struct ferry_deadline deadline)
+{
+	struct check check = { .view = view,
+			       .guest = guest,
+			       .state = state,
+			       .target = view_find_node(view, target),
+			       .deadline = deadline };
+	json_auto struct json_object *source = NULL;
+	int r;
+
+	if (!check.target || state->repair == DRBD_REPAIR_MISMATCH ||
+	    definition_check_disks(state->name, NULL) < 0)
+		return ACCEPTS_NOTHING;
+	/* The start there asks this node's libvirt for the guest, and fails without an answer. */
+	if (ask_target(&check, &host_op_check_target, NULL) != 0 ||
+	    ask_target(&check, &host_op_connect, NULL) != 0)
+		return ACCEPTS_NOTHING;
+	view_call(view, state->node, &host_op_check_source, make_request(&check, state->node),
+		  deadline, &source, NULL);
+	if (!json_get_string(source, "xml")[0])
+		return ACCEPTS_NOTHING;
+	check.live = true;
+	r = ask_target(&check, &host_op_check_target, source);
+	if (r < 0)
+		return ACCEPTS_NOTHING;
+	if (r > 0)
+		return starts_on_target(&check, "") ? ACCEPTS_BOOT : ACCEPTS_NOTHING;
+	return starts_on_target(&check, json_get_string(source, "xml")) ? ACCEPTS_MEMORY
+									: ACCEPTS_NOTHING;
+}
+
+/* Of the nodes that would take the guest, that with the fewest resources; else the likeliest. */
+static const struct view_node *choose_target(const struct check *check, struct ferry_error *err)
+{
+	const struct view_node *best = NULL;
+	g_autoptr(GPtrArray) online = g_ptr_array_new();
+	int fewest = INT_MAX;
+
+	for (unsigned int i = 0; i < check->view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(check->view, i);
+
+		if (strcmp(node->name, check->state->node) == 0 ||
+		    !inventory_may_run(check->guest, node->name))
+			continue;
+		if (node->online)
+			g_ptr_array_add(online, (void *)node);
+		if (!best || (node->online && !best->online))
+			best = node;
+	}
+	for (unsigned int i = 0; online->len > 1 && i < online->len; i++) {
+		const struct view_node *node = online->pdata[i];
+		const int load = atoi(cib_attr(node->status, "resources_running"));
+		xml_autodoc xmlDoc *cib = xmlCopyDoc(check->view->cib, 1);
+		struct prediction prediction;
+
+		scheduler_set_pin(cib, check->guest, node->name);
+		if (load < fewest &&
+		    scheduler_predict(cib, check->guest, check->deadline, &prediction, NULL,
+				      NULL) == 0 &&
+		    strcmp(prediction.node, node->name) == 0) {
+			best = node;
+			fewest = load;
+		}
+	}
+	if (!best)
+		error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+			  "constraints allow %s on no other node than %s", check->guest->id,
+			  check->state->node);
+	return best;
+}
+
+static int check_movable(const struct check *check, struct ferry_error *err)
+{
+	const struct guest_state *state = check->state;
+	const char *id = check->guest->id;
+
+	if (state->state == STATE_MIGRATING)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is migrating already; see ferry status, or ferry cancel", id);
+	if (state->state != STATE_RUNNING && state->state != STATE_PAUSED)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH,
+				 "%s is %s, not running; see ferry status", id,
+				 state_name(state->state));
+	if (check->target && strcmp(check->target->name, state->node) == 0)
+		return error_set(err, OCF_ERR_ARGS, EALREADY, "%s is on %s already", id,
+				 state->node);
+	return 0;
+}
+
+int predict_move(const struct view *view, const struct managed_guest *guest, const char *target,
+	       struct ferry_deadline deadline, struct check_result *ret_result,
+	       struct ferry_error *err)
+{
+	state_auto struct guest_state state = { 0 };
+	struct check check = { view, guest, &state, NULL, ret_result, deadline, false };
+	int r;
+
+	*ret_result =
+		(struct check_result){ .findings = g_ptr_array_new_with_free_func(finding_free) };
+	state_get(view, guest, &state);
+	if (target && !(check.target = view_require_node(view, target, err)))
+		return -ENOENT;
+	r = check_movable(&check, err);
+	if (r < 0)
+		return r;
+	if (!target && !(check.target = choose_target(&check, err)))
+		return -ENOENT;
+	g_strlcpy(ret_result->source, state.node, sizeof ret_result->source);
+	g_strlcpy(ret_result->target, check.target->name, sizeof ret_result->target);
+
+	r = check_scheduler(&check, err);
+	if (r < 0)
+		return r;
+	check_redundancy(&check);
+	check_configuration(&check);
+	if (ret_result->outcome < OUTCOME_FAILS && guest->kind != GUEST_COLO)
+		check_nodes(&check);
+	return 0;
+}

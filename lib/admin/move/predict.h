@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Predicts what moving a guest would do, and why. Changes nothing. */
+#pragma once
+
+#include "lib/admin/status/state.h"
+
+/* From good to bad. */
+enum outcome {
+	OUTCOME_LIVE,
+	OUTCOME_CHECKPOINT,
+	OUTCOME_REBOOT,
+	OUTCOME_FAILS, /* Pacemaker would try, and an action would fail */
+	OUTCOME_STOPS, /* the guest would run nowhere */
+	OUTCOME_STAYS, /* Pacemaker would not move it there */
+};
+
+enum severity { SEVERITY_OK, SEVERITY_WARNING, SEVERITY_ERROR };
+
+struct check_finding {
+	enum severity severity;
+	const char *topic; /* a static word */
+	char *text; /* "problem; hint" */
+};
+
+struct check_result {
+	char source[NAME_SIZE], target[NAME_SIZE];
+	enum outcome outcome;
+	GPtrArray *findings; /* struct check_finding */
+};
+
+/*
+ * Check a move of GUEST to TARGET, or with NULL to any other node. An obstacle is
+ * a finding. It is an error if TARGET is unknown, or if the guest is stopped or there already.
+ * The caller clears *RET_RESULT in any case.
+ */
+int predict_move(const struct view *view, const struct managed_guest *guest, const char *target,
+	       struct ferry_deadline deadline, struct check_result *ret_result,
+	       struct ferry_error *err);
+
+void check_result_clear(struct check_result *result);
+
+enum acceptance {
+	ACCEPTS_NOTHING,
+	ACCEPTS_BOOT, /* it lacks something that the running domain has, such as a CPU feature */
+	ACCEPTS_MEMORY,
+};
+
+/*
+ * How TARGET could start GUEST, whose domain is active on this node, after a stop. The answer is
+ * ACCEPTS_NOTHING if a node does not answer, or if TARGET's disks may lack some of the guest's
+ * data.
+ */
+enum acceptance predict_acceptance(const struct view *view, const struct managed_guest *guest,
+				 const struct guest_state *state, const char *target,
+				 struct ferry_deadline deadline);
+
+/* Static words. */
+const char *outcome_name(enum outcome outcome);
+const char *severity_name(enum severity severity);

@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Runs crm_simulate on a copy of the CIB, and reads its transition graph. */
+#include "lib/admin/move/scheduler.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+#include "lib/util/xml.h"
+
+#define XML_MAX (64 * 1024 * 1024)
+#define SIMULATE_TIMEOUT_MS 120000
+#define TRANSITIONS_MAX 3 /* with a placeholder, the promotion may get one of its own */
+
+static xmlNode *get_constraints(xmlDoc *cib)
+{
+	return xml_xpath_node(xmlDocGetRootElement(cib), "configuration/constraints");
+}
+
+static xmlNode *find_pin(xmlDoc *cib, const struct managed_guest *guest)
+{
+	g_autofree char *id = g_strconcat(PIN_PREFIX, guest->placed, NULL);
+
+	return (xmlNode *)cib_child(get_constraints(cib), "rsc_location", "id", id);
+}
+
+static void add_pin(xmlNode *constraints, const struct managed_guest *guest, const char *node)
+{
+	xmlNode *pin = xmlNewChild(constraints, NULL, BAD_CAST "rsc_location", NULL);
+	g_autofree char *id = g_strconcat(PIN_PREFIX, guest->placed, NULL);
+
+	xmlSetProp(pin, BAD_CAST "id", BAD_CAST id);
+	xmlSetProp(pin, BAD_CAST "rsc", BAD_CAST guest->placed);
+	xmlSetProp(pin, BAD_CAST "role", BAD_CAST "Started");
+	xmlSetProp(pin, BAD_CAST "node", BAD_CAST node);
+	xmlSetProp(pin, BAD_CAST "score", BAD_CAST "INFINITY");
+}
+
+void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const char *node)
+{
+	xmlNode *old = find_pin(cib, guest);
+
+	xmlUnlinkNode(old);
+	xmlFreeNode(old);
+	if (node)
+		add_pin(get_constraints(cib), guest, node);
+}
+
+const char *scheduler_get_pin(const struct view *view, const struct managed_guest *guest)
+{
+	const xmlNode *pin = find_pin(view->cib, guest);
+	const xmlNode *expression = xml_xpath_node(pin, "rule/expression[@attribute='#uname']");
+
+	return expression ? cib_attr(expression, "value") : cib_attr(pin, "node");
+}
+
+int scheduler_pin(const struct view *view, const struct managed_guest *guest, const char *node,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *xpath =
+		g_strdup_printf("/cib/configuration/constraints/*[@id='" PIN_PREFIX "%s']",
+				guest->placed);
+	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
+	g_autofree char *xml = NULL;
+
+	/* A move with a lifetime has a rule, which a merge would keep. */
+	if ((!node || xml_child(find_pin(view->cib, guest), "rule")) &&
+	    pacemaker_remove(xpath, deadline, err) < 0)
+		return -EIO;
+	if (!node)
+		return 0;
+	xmlDocSetRootElement(doc, xmlNewNode(NULL, BAD_CAST "constraints"));
+	add_pin(xmlDocGetRootElement(doc), guest, node);
+	return xml_print(doc, &xml, err) < 0 ? -ENOMEM
+					     : pacemaker_merge("constraints", xml, deadline, err);
+}
+
+static int read_doc(const char *path, xmlDoc **ret_doc, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	size_t len;
+	int r = io_read_file(path, XML_MAX, &xml, &len);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "crm_simulate has written no result");
+	return xml_read_doc(xml, len, XML_MAX, "crm_simulate's result", ret_doc, err);
+}
+
+static int simulate_in(const char *dir, xmlDoc *cib, struct ferry_deadline deadline,
+		       xmlDoc **ret_graph, xmlDoc **ret_after, struct ferry_error *err)
+{
+	g_autofree char *input = g_build_filename(dir, "input", NULL);
+	g_autofree char *graph = g_build_filename(dir, "graph", NULL);
+	g_autofree char *output = g_build_filename(dir, "output", NULL);
+	const char *const argv[] = {
+		"crm_simulate", "--quiet", "--simulate",    "--xml-file", input,
+		"--save-graph", graph,	   "--save-output", output,	  NULL
+	};
+	g_autofree char *xml = NULL;
+	int r = xml_print(cib, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = io_replace_file(input, xml, strlen(xml), 0600);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", input, strerror(-r));
+	r = run_with_stdio(argv, NULL, (int[]){ -1, -1, -1 },
+			   deadline_min(deadline, SIMULATE_TIMEOUT_MS), err);
+	if (r < 0 || read_doc(graph, ret_graph, err) < 0)
+		return -EIO;
+	if (r > 0)
+		return error_set(err, OCF_ERR_GENERIC, ELOOP,
+				 "the scheduler finds no valid order for the actions");
+	return ret_after ? read_doc(output, ret_after, err) : 0;
+}
+
+/* The CIB may have passwords, so the directory is private. */
+static int simulate(xmlDoc *cib, struct ferry_deadline deadline, xmlDoc **ret_graph,
+		    xmlDoc **ret_after, struct ferry_error *err)
+{
+	char dir[] = STATEFILE_RUN "/simulate.XXXXXX";
+	int r;
+
+	io_make_dirs(STATEFILE_RUN, 0700);
+	if (!g_mkdtemp(dir))
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", dir, strerror(errno));
+	r = simulate_in(dir, cib, deadline, ret_graph, ret_after, err);
+	io_remove_tree(dir);
+	return r;
+}
+
+/* Whether STOP, one of the ACTIONS, costs a guest its memory. */
+static bool loses_memory(const xmlNode *stop, xmlNode *const *actions)
+{
+	static const char *const guests[] = { "vm", "container", "VirtualDomain", NULL };
+	const xmlNode *primitive = xml_child(stop, "primitive"),
+		      *params = xml_child(stop, "attributes");
+
+	if (!g_strv_contains(guests, cib_attr(primitive, "type")) ||
+	    cib_attr(params, "snapshot")[0] ||
+	    strcmp(cib_attr(params, "stop_mode"), "checkpoint") == 0)
+		return false;
+	for (; *actions; actions++)
+		if (strcmp(cib_attr(*actions, "operation"), "migrate_from") == 0 &&
+		    strcmp(cib_attr(xml_child(*actions, "primitive"), "id"),
+			   cib_attr(primitive, "id")) == 0)
+			return false;
+	return true;
+}
+
+static void append_id(char *list, size_t size, const char *id)
+{
+	g_strlcat(list, " ", size);
+	g_strlcat(list, id, size);
+}
+
+static void append_other(struct prediction *prediction, const xmlNode *stop,
+			 xmlNode *const *actions)
+{
+	const char *id = cib_attr(xml_child(stop, "primitive"), "id"), *node = NULL;
+	g_autofree char *text = NULL;
+
+	for (; *actions; actions++)
+		if (strcmp(cib_attr(xml_child(*actions, "primitive"), "id"), id) == 0 &&
+		    (strcmp(cib_attr(*actions, "operation"), "start") == 0 ||
+		     strcmp(cib_attr(*actions, "operation"), "migrate_from") == 0))
+			node = cib_attr(*actions, "on_node");
+	if (!node)
+		text = g_strconcat("stop ", id, NULL);
+	else if (strcmp(node, cib_attr(stop, "on_node")) == 0)
+		text = g_strconcat("restart ", id, NULL);
+	else
+		text = g_strdup_printf("move %s to %s", id, node);
+	if (prediction->others[0])
+		g_strlcat(prediction->others, ", ", sizeof prediction->others);
+	g_strlcat(prediction->others, text, sizeof prediction->others);
+}
+
+static void read_action(const xmlNode *action, xmlNode *const *actions,
+			const struct managed_guest *guest, struct prediction *prediction)
+{
+	const xmlNode *primitive = xml_child(action, "primitive");
+	const char *id = cib_attr(primitive, "id"), *operation = cib_attr(action, "operation");
+	const bool promotable = guest->kind == GUEST_COLO;
+	const bool migrates = strcmp(operation, "migrate_from") == 0;
+
+	if (strcmp(id, guest->id) == 0) {
+		prediction->migrates |= migrates;
+		prediction->leaves |= strcmp(operation, promotable ? "demote" : "stop") == 0;
+		if (migrates || strcmp(operation, promotable ? "promote" : "start") == 0)
+			g_strlcpy(prediction->node, cib_attr(action, "on_node"),
+				  sizeof prediction->node);
+	} else if (strcmp(operation, "stop") == 0 && !inventory_is_part(guest, id) &&
+		   strcmp(cib_attr(primitive, "class"), "stonith") != 0 &&
+		   strcmp(id, cib_meta(guest->primitive, "remote-node")) != 0) {
+		append_other(prediction, action, actions);
+		if (loses_memory(action, actions))
+			append_id(prediction->rebooted, sizeof prediction->rebooted, id);
+	}
+}
+
+int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
+		      struct ferry_deadline deadline, struct prediction *ret_prediction,
+		      xmlDoc **ret_after, struct ferry_error *err)
+{
+	const int transitions = guest->has_placeholder ? TRANSITIONS_MAX : 1;
+	xml_autodoc xmlDoc *after = NULL;
+
+	*ret_prediction = (struct prediction){ .leaves = false };
+	for (int i = 0; i < transitions && !ret_prediction->leaves; i++) {
+		xml_autodoc xmlDoc *before = take_ptr(after), *graph = NULL;
+		g_autofree xmlNode **actions = NULL;
+		int r = simulate(before ? before : cib, deadline, &graph,
+				 ret_after || transitions > 1 ? &after : NULL, err);
+
+		if (r < 0 && r != -ELOOP)
+			return r;
+		actions = xml_xpath_nodes(xmlDocGetRootElement(graph), "synapse/action_set/rsc_op");
+		for (xmlNode **action = actions; *action; action++)
+			read_action(*action, actions, guest, ret_prediction);
+		if (r < 0)
+			return r;
+		if (!actions[0])
+			break;
+	}
+	if (ret_after)
+		*ret_after = take_ptr(after);
+	return 0;
+}
+
+/* Whether a constraint ties the guest to a node or to another resource. */
+static bool is_suspect(const xmlNode *constraint, const struct managed_guest *guest)
+{
+	g_autofree xmlNode **names =
+		xml_xpath_nodes(constraint,
+				"@rsc | @with-rsc | @first | @then | .//resource_ref/@id");
+	bool own = false, foreign = false;
+
+	for (xmlNode **name = names; *name; name++) {
+		const char *id = cib_attr((*name)->parent, (const char *)(*name)->name);
+
+		*(inventory_is_part(guest, id) ? &own : &foreign) = true;
+	}
+	if (cib_attr(constraint, "rsc-pattern")[0])
+		return true;
+	/* No order that belongs to a gate is symmetrical. */
+	if (own && !foreign && xml_is(constraint, "rsc_order"))
+		return guest->gate[0] && strcmp(cib_attr(constraint, "symmetrical"), "false") != 0;
+	return own && (foreign || !xml_is(constraint, "rsc_colocation"));
+}
+
+static bool passes(xmlDoc *cib, const struct managed_guest *guest, prediction_test test,
+		   const void *arg, struct ferry_deadline deadline)
+{
+	struct prediction prediction;
+
+	return scheduler_predict(cib, guest, deadline, &prediction, NULL, NULL) == 0 &&
+	       test(&prediction, arg);
+}
+
+/* Take all suspects out. Then put each back, and out again if it spoils the result. */
+char *scheduler_blame(xmlDoc *cib, const struct managed_guest *guest, prediction_test test,
+		      const void *arg, struct ferry_deadline deadline)
+{
+	xml_autodoc xmlDoc *copy = xmlCopyDoc(cib, 1);
+	g_autoptr(GPtrArray) suspects = g_ptr_array_new_with_free_func((GDestroyNotify)xmlFreeNode);
+	g_autofree xmlNode **all = xml_xpath_nodes(get_constraints(copy), "*");
+	const xmlNode *pin = find_pin(copy, guest);
+	g_autoptr(GString) ids = g_string_new(NULL);
+
+	for (xmlNode **node = all; *node; node++) {
+		if (*node != pin && is_suspect(*node, guest)) {
+			xmlUnlinkNode(*node);
+			g_ptr_array_add(suspects, *node);
+		}
+	}
+	if (!passes(copy, guest, test, arg, deadline))
+		return NULL;
+	for (unsigned int i = 0; i < suspects->len; i++) {
+		xmlNode *node =
+			xmlAddChild(get_constraints(copy), xmlCopyNode(suspects->pdata[i], 1));
+
+		if (passes(copy, guest, test, arg, deadline))
+			continue;
+		g_string_append_printf(ids, " %s", cib_attr(node, "id"));
+		xmlUnlinkNode(node);
+		xmlFreeNode(node);
+	}
+	return ids->len ? g_strdup(ids->str) : NULL;
+}

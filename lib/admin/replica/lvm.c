@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* LVM's commands. */
+#include "lib/admin/replica/lvm.h"
+
+#include <glib.h>
+#include <inttypes.h>
+
+#include "lib/admin/cib/layout.h"
+#include "lib/util/log.h"
+#include "lib/util/run.h"
+
+#define STEM_MAX 40 /* LVM doubles each hyphen in a name of at most 127 characters */
+
+int lvm_report(const char *program, const char *fields, const char *selection,
+	       struct ferry_deadline deadline, char ***ret_rows, struct ferry_error *err)
+{
+	const char *const argv[] = { program,	  "--noheadings",  "--nosuffix",
+				     "--units=b", "--separator= ", "--options",
+				     fields,	  "--select",	   selection,
+				     NULL };
+	g_autofree char *out = NULL;
+	int r = run_checked(argv, deadline, &out, err);
+
+	if (r < 0)
+		return r;
+	*ret_rows = g_strsplit(g_strstrip(out), "\n", 0);
+	for (char **row = *ret_rows; *row; row++)
+		g_strstrip(*row);
+	return 0;
+}
+
+int lvm_list_tagged(const char *id, struct ferry_deadline deadline, char ***ret_lvs,
+		    struct ferry_error *err)
+{
+	g_autofree char *selection = g_strconcat("lv_tags=ferry-", id, NULL);
+
+	return lvm_report("lvs", "lv_full_name", selection, deadline, ret_lvs, err);
+}
+
+int lvm_create(const char *lv, uint64_t bytes, const char *id, struct ferry_deadline deadline,
+	       struct ferry_error *err)
+{
+	g_autofree char *tag = g_strconcat("--addtag=ferry-", id, NULL);
+	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", bytes);
+	const char *const argv[] = { "lvcreate", "--yes", size, tag, "--name", lv, NULL };
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
+int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *selection = g_strconcat("lv_tags=ferry-", id, NULL);
+	g_auto(GStrv) rows = NULL;
+	int r = lvm_report("lvs", "lv_full_name,lv_attr", selection, deadline, &rows, err);
+
+	for (size_t i = 0; r == 0 && rows[i]; i++) {
+		g_auto(GStrv) fields = g_strsplit(rows[i], " ", 2);
+		const char *const argv[] = { "lvremove", "--yes", fields[0], NULL };
+
+		/* lvremove takes an origin's snapshots along, and Ferry makes none. */
+		if (fields[0] && fields[1] && g_ascii_tolower(fields[1][0]) == 'o')
+			log_warning("%s is kept on %s, because it has snapshots; to delete all of "
+				    "them, run there: lvremove %s",
+				    fields[0], g_get_host_name(), fields[0]);
+		else
+			r = run_checked(argv, deadline, NULL, err);
+	}
+	return r;
+}
+
+char *lvm_name_for(const char *domain)
+{
+	g_autofree char *id = layout_id(domain);
+	const bool reserved = g_str_has_prefix(id, "snapshot") || g_str_has_prefix(id, "pvmove");
+
+	return g_strdup_printf("%s%.*s", reserved ? "vm-" : "", STEM_MAX, id);
+}
+
+bool lvm_name_valid(const char *name)
+{
+	return g_regex_match_simple("^[A-Za-z0-9+_.][-A-Za-z0-9+_.]*\\z", name, 0, 0);
+}

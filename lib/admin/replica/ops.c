@@ -1,0 +1,652 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The part of a conversion that runs on each node: LVM, DRBD's files, and the domain XML. */
+#include "lib/admin/replica/ops.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <ifaddrs.h>
+#include <inttypes.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/utsname.h>
+
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_xml.h"
+#include "lib/admin/replica/lvm.h"
+#include "lib/admin/replica/replica.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/drbd/sections.h"
+#include "lib/gate/gate.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+#include "lib/vm/resource/config.h"
+#include "lib/vm/resource/config_file.h"
+#include "lib/vm/resource/endpoint.h"
+#include "lib/vm/resource/identity.h"
+
+#define DRBD_DIR "/etc/drbd.d"
+#define DOWN_TIMEOUT_MS 60000
+
+static const struct statefile lock_file = { STATEFILE_LOCK, ".convert-node", name_valid };
+
+static int read_name(struct json_object *args, const char *key, char name[NAME_SIZE],
+		     struct ferry_error *err)
+{
+	return json_read_string(args, key, name_valid, name, NAME_SIZE, err);
+}
+
+static int file_error(const char *path, int r, struct ferry_error *err)
+{
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
+static char *drbd_file(const char *resource)
+{
+	return g_strdup_printf(DRBD_DIR "/%s.res", resource);
+}
+
+/* Inspection */
+
+static void mark_used(struct json_object *used, const char *kind, const char *value)
+{
+	g_autofree char *key = g_strconcat(kind, ":", value, NULL);
+
+	json_add(used, key, json_object_new_boolean(true));
+}
+
+static void mark_matches(struct json_object *used, const char *kind, const char *pattern,
+			 const char *text)
+{
+	g_autoptr(GRegex) regex = g_regex_new(pattern, 0, 0, NULL);
+	g_autoptr(GMatchInfo) match = NULL;
+
+	for (g_regex_match(regex, text, 0, &match); g_match_info_matches(match);
+	     g_match_info_next(match, NULL)) {
+		g_autofree char *value = g_match_info_fetch(match, 1);
+
+		mark_used(used, kind, value);
+	}
+}
+
+static void mark_directory(struct json_object *used, const char *kind, const char *pattern,
+			   const char *path)
+{
+	g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
+	const char *name;
+
+	while (dir && (name = g_dir_read_name(dir)))
+		mark_matches(used, kind, pattern, name);
+}
+
+/* drbdadm refuses all work if two resources share a minor or a port, even with other hosts. */
+static int list_drbd(struct json_object *used, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	static const char *const argv[] = { "drbdadm", "dump-xml", NULL };
+	g_autofree char *xml = NULL;
+	int r = run_checked(argv, deadline, &xml, err);
+
+	if (r < 0)
+		return r;
+	mark_matches(used, "resource", "<resource name=\"([^\"]+)\"", xml);
+	mark_matches(used, "minor", " minor=\"([0-9]+)\"", xml);
+	mark_matches(used, "port", " port=\"([0-9]+)\"", xml);
+	mark_directory(used, "resource", "^(.+)\\.res$", DRBD_DIR);
+	mark_directory(used, "minor", "^drbd([0-9]+)$", "/sys/block");
+	return 0;
+}
+
+static void list_busy_ports(struct json_object *used)
+{
+	for (uint16_t port = CONVERT_PORT_FIRST; port <= CONVERT_PORT_LAST; port++) {
+		const struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(port) };
+		ferry_autoclose int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+		char text[8];
+
+		snprintf(text, sizeof text, "%u", port);
+		if (bind(fd, (const struct sockaddr *)&any, sizeof any) < 0)
+			mark_used(used, "port", text);
+	}
+}
+
+static int get_block_size(const char *vg, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *selection = g_strdup_printf("vg_name=\"%s\"", vg);
+	g_auto(GStrv) devices = NULL;
+	int largest = 512, r = lvm_report("pvs", "pv_name", selection, deadline, &devices, err);
+
+	for (size_t i = 0; r == 0 && devices[i]; i++) {
+		ferry_autoclose int fd = open(devices[i], O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+		int size;
+
+		if (fd >= 0 && ioctl(fd, BLKSSZGET, &size) == 0)
+			largest = MAX(largest, size);
+	}
+	return r < 0 ? r : largest;
+}
+
+static int inspect_vg(const char *wanted, struct json_object *reply, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	g_autoptr(GString) names = g_string_new(NULL);
+	g_auto(GStrv) rows = NULL;
+	int r = lvm_report("vgs", "vg_name,vg_free,vg_extent_size", "vg_name!=\"\"", deadline,
+			   &rows, err);
+
+	for (size_t i = 0; r == 0 && rows[i]; i++) {
+		uint64_t free_bytes, extent;
+		char name[NAME_SIZE];
+
+		if (sscanf(rows[i], "%127s %" SCNu64 " %" SCNu64, name, &free_bytes, &extent) != 3)
+			continue;
+		g_string_append_printf(names, " %s", name);
+		if (wanted[0] ? strcmp(name, wanted) != 0 : rows[1] != NULL)
+			continue;
+		r = get_block_size(name, deadline, err);
+		json_add_string(reply, "vg", name);
+		json_add(reply, "free", json_object_new_uint64(free_bytes));
+		json_add(reply, "extent", json_object_new_uint64(extent));
+		json_add(reply, "block_size", json_object_new_int(r));
+		return MIN(r, 0);
+	}
+	if (r < 0)
+		return r;
+	return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+			 "--vg \"%s\": name a volume group that both nodes have; this one has:%s",
+			 wanted, names->len ? names->str : " none (see vgcreate)");
+}
+
+static bool is_in_network(const struct sockaddr *address, int family, const unsigned char *network,
+			  unsigned int prefix, char text[INET6_ADDRSTRLEN])
+{
+	const unsigned char *bytes;
+
+	if (!address || address->sa_family != family)
+		return false;
+	bytes = family == AF_INET
+			? (const void *)&((const struct sockaddr_in *)address)->sin_addr
+			: (const void *)&((const struct sockaddr_in6 *)address)->sin6_addr;
+	for (unsigned int bit = 0; bit < prefix; bit++)
+		if ((bytes[bit / 8] ^ network[bit / 8]) & (0x80 >> bit % 8))
+			return false;
+	return inet_ntop(family, bytes, text, INET6_ADDRSTRLEN);
+}
+
+static int find_address(const char *network, struct json_object *reply, struct ferry_error *err)
+{
+	const int family = strchr(network, ':') ? AF_INET6 : AF_INET;
+	unsigned char binary[sizeof(struct in6_addr)];
+	struct ifaddrs *all = NULL, *entry;
+	char text[INET6_ADDRSTRLEN];
+	unsigned int prefix;
+	int end = 0;
+
+	if (sscanf(network, "%45[^/]/%3u%n", text, &prefix, &end) != 2 || network[end] ||
+	    prefix > (family == AF_INET ? 32 : 128) || inet_pton(family, text, binary) != 1)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "--network \"%s\": expected ADDRESS/PREFIX, as in 192.0.2.0/24",
+				 network);
+	getifaddrs(&all);
+	entry = all;
+	while (entry && !is_in_network(entry->ifa_addr, family, binary, prefix, text))
+		entry = entry->ifa_next;
+	if (entry)
+		json_add_string(reply, "address", text);
+	else
+		error_set(err, OCF_ERR_INSTALLED, EADDRNOTAVAIL,
+			  "--network \"%s\": this node has no address in it", network);
+	freeifaddrs(all);
+	return json_get_string(reply, "address")[0] ? 0 : -EADDRNOTAVAIL;
+}
+
+static int inspect(struct json_object *args, struct json_object *reply,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_auto(GStrv) ends = g_strsplit(json_get_string(args, "ssh_connection"), " ", 0);
+	const char *network = json_get_string(args, "network");
+	struct json_object *used = json_object_new_object();
+	g_auto(GStrv) lvs = NULL;
+	struct utsname host;
+
+	uname(&host);
+	json_add_string(reply, "host", host.nodename);
+	json_add(reply, "used", used);
+	if (drbd_load_module(deadline, err) < 0 || list_drbd(used, deadline, err) < 0)
+		return -EINVAL;
+	if (!json_get_bool(args, "diskless") &&
+	    (inspect_vg(json_get_string(args, "vg"), reply, deadline, err) < 0 ||
+	     lvm_report("lvs", "lv_full_name", "lv_name!=\"\"", deadline, &lvs, err) < 0))
+		return -EINVAL;
+	json_add(reply, "drbd_major", json_object_new_int(drbd_module_major()));
+	for (char **lv = lvs; lv && *lv; lv++)
+		mark_used(used, "lv", *lv);
+	list_busy_ports(used);
+
+	if (network[0])
+		return find_address(network, reply, err);
+	/* The node's own name may resolve to a loopback address here. */
+	if (g_strv_length(ends) == 4) {
+		json_add_string(reply, "caller", ends[0]);
+		json_add_string(reply, "address", ends[2]);
+	}
+	return 0;
+}
+
+const struct node_op replica_op_inspect = { "convert-inspect", inspect };
+
+/* Validation */
+
+static void check_absent(struct virt_conn *conn, const char *domain, struct findings *findings)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+
+	if (virt_lookup(conn, domain, &dom, findings_next(findings)) == 0 && dom)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
+			  "a domain '%s' exists here too, and could boot from an outdated disk; "
+			  "undefine or rename it",
+			  domain);
+}
+
+/* The other domain need not be one that Ferry could run, so only this much of it is parsed. */
+static int check_other_domain(const struct domxml *def, const char *xml, struct ferry_error *err)
+{
+	g_autofree char *name = NULL, *uuid = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	struct domxml_firmware files;
+	const char *path;
+
+	if (domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
+		return -EINVAL;
+	name = xml_xpath_string(xmlDocGetRootElement(doc), "name");
+	uuid = xml_xpath_string(xmlDocGetRootElement(doc), "uuid");
+	if (!name || !uuid)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt lists an invalid domain");
+	if (domxml_read_firmware(xmlDocGetRootElement(doc), uuid, &files, err) < 0)
+		return -EINVAL;
+	path = domxml_common_firmware(def->name, &def->firmware, name, &files);
+	if (!path)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "the domain '%s' here uses %s, which %s would overwrite; give one of them "
+			 "another path, or undefine it",
+			 name, path, def->name);
+}
+
+static int check_firmware_free(struct virt_conn *conn, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	g_auto(GStrv) others = NULL;
+	int r = domxml_new(xml, strlen(xml), &def, err);
+
+	if (r < 0 || (!def->firmware.has_variables && !def->firmware.tpm[0]))
+		return r;
+	r = virt_list_xml(conn, &others, err);
+	for (size_t i = 0; r == 0 && others[i]; i++)
+		r = check_other_domain(def, others[i], err);
+	return r;
+}
+
+static int absent(struct json_object *args, struct json_object *reply,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+	virt_autoconn struct virt_conn *conn = NULL;
+	char domain[NAME_SIZE];
+
+	(void)reply;
+	(void)deadline;
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
+	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0)
+		return -EINVAL;
+	check_absent(conn, domain, &findings);
+	if (findings_count(&findings) == 0 && json_get_string(args, "xml")[0])
+		return check_firmware_free(conn, json_get_string(args, "xml"), err);
+	return findings_report(&findings, err);
+}
+
+const struct node_op convert_op_absent = { "convert-absent", absent };
+
+static void check_transport(const struct vm_opts *opts, const char *peer, struct findings *findings)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	virt_autoconn struct virt_conn *conn = NULL;
+	struct endpoint endpoint;
+
+	if (vm_endpoint(opts, peer, &endpoint, findings_next(findings)) < 0)
+		return;
+	if (endpoint.transport != ENDPOINT_TLS)
+		vm_endpoint_open(&endpoint, &conn, findings_next(findings));
+	else if (virt_open(endpoint.libvirt_uri, &conn, &cause) < 0)
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EHOSTUNREACH,
+			  "%s; run: ferry setup", cause.text);
+}
+
+static int validate(struct json_object *args, struct json_object *reply,
+		    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *xml = json_get_string(args, "xml");
+	const char *live_xml = json_get_string(args, "live_xml");
+	const char *attribute = json_get_string(args, "address_attribute");
+	struct findings findings = FINDINGS_INIT;
+	struct findings warnings = FINDINGS_INIT;
+	virt_autoconn struct virt_conn *conn = NULL;
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *config = NULL;
+	char gate[NAME_SIZE], peer[NAME_SIZE];
+	const bool gated = json_get_string(args, "gate")[0];
+	const struct vm_opts opts = { .gate = gated ? gate : NULL,
+				      .hypervisor = hypervisor_get()->system_uri,
+				      .transport = json_get_string(args, "transport"),
+				      .address_attribute = name_valid(attribute) ? attribute : NULL,
+				      .deadline = deadline };
+
+	(void)reply;
+	if ((gated && read_name(args, "gate", gate, err) < 0) ||
+	    read_name(args, "peer", peer, err) < 0 || virt_open(opts.hypervisor, &conn, err) < 0)
+		return -EINVAL;
+	def = vm_xml_parse(&opts, xml, strlen(xml), &findings);
+	if (!def || findings_count(&findings) > 0)
+		return findings_report(&findings, err);
+
+	config = g_strdup_printf(CONFIG_DIR "/%s.xml", def->name);
+	if (access(config, F_OK) == 0)
+		error_set(findings_next(&findings), OCF_ERR_INSTALLED, EEXIST,
+			  "%s exists; delete it if no guest needs it", config);
+	if (!json_object_get_boolean(json_object_object_get(args, "is_source")))
+		check_absent(conn, def->name, &findings);
+	vm_xml_preflight(&opts, conn,
+			 &(struct vm_xml_guest){ def, xml, live_xml[0] ? live_xml : xml, false },
+			 &findings, &warnings);
+	for (size_t i = 0; findings_get(&warnings, i); i++)
+		log_warning("%s", findings_get(&warnings, i)->text);
+	if (gated) /* active-passive has no live migration */
+		check_transport(&opts, peer, &findings);
+	return findings_report(&findings, err);
+}
+
+const struct node_op convert_op_validate = { "convert-validate", validate };
+
+/* Creation */
+
+static bool file_is_ours(const char *path, const char *id)
+{
+	g_autofree char *text = NULL;
+
+	return io_read_file(path, RUN_OUTPUT_MAX, &text, NULL) == 0 && strstr(text, id);
+}
+
+static bool is_used(struct json_object *used, const char *kind, unsigned int number)
+{
+	g_autofree char *key = g_strdup_printf("%s:%u", kind, number);
+
+	return json_object_object_get(used, key);
+}
+
+/* Another conversion may have come first. */
+static int check_still_free(const struct replica *replica, const char *path,
+			    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *used = json_object_new_object();
+	int r = list_drbd(used, deadline, err);
+	bool taken = access(path, F_OK) == 0 || is_used(used, "port", replica->port);
+
+	for (unsigned int i = 0; i < replica->nvolumes; i++)
+		taken |= is_used(used, "minor", replica->minors[i]);
+	if (r < 0 || !taken)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EEXIST,
+			 "the name, port or a minor of DRBD resource %s has been taken meanwhile; "
+			 "abort, and convert again",
+			 replica->resource);
+}
+
+static int provide_lv(const char *lv, uint64_t bytes, const char *id, char **existing,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const activate[] = { "lvchange", "--activate=y", lv, NULL };
+	int r = g_strv_contains((const char *const *)existing, lv)
+			? run_checked(activate, deadline, NULL, err)
+			: lvm_create(lv, bytes, id, deadline, err);
+
+	if (r == 0)
+		trace_event("volume-created", "%s", lv);
+	return r;
+}
+
+static int create_volume(const struct replica *replica, unsigned int volume, char **existing,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const bool drbd9 = drbd_module_major() >= 9, kept = volume < replica->nkept;
+	g_autofree char *lv = replica_lv(replica, volume);
+	g_autofree char *meta_lv = replica_metadata_lv(replica, volume);
+	g_autofree char *device = g_strconcat("/dev/", kept ? meta_lv : lv, NULL);
+	g_autofree char *minor = g_strdup_printf("%u", replica->minors[volume]);
+	/* Not through drbdadm, which needs the file, and may report the new device to LINBIT. */
+	const char *const format[] = { "drbdmeta",  "--force",
+				       minor,	    drbd9 ? "v09" : "v08",
+				       device,	    kept ? "flex-external" : "internal",
+				       "create-md", drbd9 ? G_STRINGIFY(DRBD_PEER_SLOTS) : NULL,
+				       NULL };
+	struct utsname host;
+	int r = 0;
+
+	uname(&host);
+	if (!kept || strcmp(host.nodename, replica->hosts[0].name) != 0)
+		r = provide_lv(lv, replica_backing_bytes(replica, volume), replica->id, existing,
+			       deadline, err);
+	if (r == 0 && kept)
+		r = provide_lv(meta_lv, replica_metadata_bytes(replica, volume), replica->id,
+			       existing, deadline, err);
+	return r < 0 ? r : run_checked(format, deadline, NULL, err);
+}
+
+/* LV has this conversion's tag. If the other node has created it, both see the same storage. */
+static int check_not_shared(const char *lv, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *selection = g_strdup_printf("lv_full_name=\"%s\"", lv);
+	g_auto(GStrv) creator = NULL;
+	struct utsname host;
+	int r = lvm_report("lvs", "lv_host", selection, deadline, &creator, err);
+
+	if (r < 0)
+		return r;
+	uname(&host);
+	if (!creator[0] || strcmp(creator[0], host.nodename) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "the volume group of %s is shared with %s; abort, and convert with a --vg "
+			 "on each node's own disks",
+			 lv, creator[0]);
+}
+
+static int create_volumes(const struct replica *replica, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	g_auto(GStrv) existing = NULL;
+	int r;
+
+	if (replica->has_tiebreaker &&
+	    strcmp(g_get_host_name(), replica->hosts[replica->nhosts - 1].name) == 0)
+		return 0;
+	r = lvm_list_tagged(replica->id, deadline, &existing, err);
+	if (r == 0 && existing[0])
+		r = check_not_shared(existing[0], deadline, err);
+	for (unsigned int i = 0; r == 0 && i < replica->nvolumes; i++)
+		r = create_volume(replica, i, existing, deadline, err);
+	return r;
+}
+
+/* The file comes last: once it exists, the volumes may have data. */
+static int create_replica(const struct replica *replica, const char *path,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *text = replica_format_config(replica, drbd_module_major());
+	ferry_autoclose int lock = statefile_lock(&lock_file, "all", LOCK_EX, deadline, err);
+	int r;
+
+	if (lock < 0)
+		return lock;
+	if (file_is_ours(path, replica->id))
+		return 0;
+	r = check_still_free(replica, path, deadline, err);
+	if (r < 0)
+		return r;
+	r = gate_forget_sizes(replica->resource, err);
+	if (r < 0)
+		return r;
+	r = create_volumes(replica, deadline, err);
+	if (r < 0)
+		return r;
+	return file_error(path, io_replace_file(path, text, strlen(text), 0600), err);
+}
+
+static int create(struct json_object *args, struct json_object *reply,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct replica replica;
+	const struct drbd_agent_opts disk = { .resource = replica.resource,
+					.no_peer_wait = true,
+					.deadline = deadline };
+	g_autofree char *path = NULL;
+	int r;
+
+	(void)reply;
+	if (replica_from_json(args, &replica, err) < 0 || drbd_load_module(deadline, err) < 0)
+		return -EINVAL;
+	path = drbd_file(replica.resource);
+	r = create_replica(&replica, path, deadline, err);
+	return r < 0 ? r : drbd_agent_start(&disk, err);
+}
+
+const struct node_op replica_op_create = { "convert-create", create };
+
+/* The file may be the administrator's own work. */
+static int set_aside(const char *path, struct ferry_error *err)
+{
+	int r = io_set_aside(path);
+
+	return r == -ENOENT ? 0 : file_error(path, r, err);
+}
+
+static int write_xml(struct json_object *args, struct json_object *reply,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *xml = json_get_string(args, "xml");
+	g_autofree char *path = NULL, *old = NULL;
+	char domain[NAME_SIZE];
+	int r;
+
+	(void)reply;
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
+		return -EINVAL;
+	/* The first migration to this node overwrites what an earlier domain has left. */
+	if (virt_find_instance(domain, NULL) == 0)
+		vm_firmware_keep_files(xml, deadline);
+	path = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
+	/* There was none when the conversion was planned, but that may be days ago. */
+	io_read_file(path, DOMXML_MAX, &old, NULL);
+	r = g_strcmp0(old, xml) == 0 ? 0 : set_aside(path, err);
+	if (r < 0)
+		return r;
+	io_make_dirs(CONFIG_DIR, 0755);
+	/* It may have the password of the console. */
+	return file_error(path, io_replace_file(path, xml, strlen(xml), 0600), err);
+}
+
+const struct node_op definition_op_create = { "convert-write-xml", write_xml };
+
+/* Removal */
+
+static int release(struct json_object *args, struct json_object *reply,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const struct vm_opts opts = { .config = json_get_string(args, "config"),
+				      .instance = json_get_string(args, "instance"),
+				      .deadline = deadline };
+	const char *disk = json_get_string(args, "disk");
+	int r;
+
+	(void)reply;
+	if (opts.config[0] != '/')
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid path of the domain XML");
+	if (disk[0] && !file_is_ours(opts.config, disk))
+		return 0;
+	r = config_file_put_back(opts.config, err);
+	if (r < 0)
+		return r;
+	r = set_aside(opts.config, err);
+	if (r < 0)
+		return r;
+	r = vm_config_delete_cache(opts.config, err);
+	vm_identity_delete(&opts);
+	/* The guest runs on, and its watcher would take the next conversion for a pivot. */
+	vm_overlay_unwatch(&opts, json_get_string(args, "domain"));
+	return r;
+}
+
+const struct node_op definition_op_release = { "convert-release", release };
+
+/* A file that the administrator has written may define other resources, whatever its name. */
+static bool defines_only(const char *path, const char *resource)
+{
+	struct drbd_section section;
+	struct drbd_span rest;
+	bool found = false;
+	g_autofree char *text = NULL;
+
+	if (io_read_file(path, RUN_OUTPUT_MAX, &text, NULL) < 0)
+		return false;
+	rest = (struct drbd_span){ text, text + strlen(text) };
+	while (drbd_section_next(&rest, &section)) {
+		if (section.kind == DRBD_SECTION_UNKNOWN || section.kind == DRBD_SECTION_SKIP)
+			continue;
+		if (section.kind != DRBD_SECTION_RESOURCE || !drbd_span_is(section.name, resource))
+			return false;
+		found = true;
+	}
+	return found;
+}
+
+static int take_down(const struct drbd_agent_opts *disk, struct ferry_error *err)
+{
+	int r = drbd_agent_stop(disk, err);
+
+	return r < 0 ? r : gate_forget_sizes(disk->resource, err);
+}
+
+static int remove_replica(struct json_object *args, struct json_object *reply,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *id = json_get_string(args, "id");
+	char resource[NAME_SIZE];
+	const struct drbd_agent_opts disk = { .resource = resource,
+					.deadline = deadline_min(deadline, DOWN_TIMEOUT_MS) };
+	g_autofree char *path = NULL;
+	int r = read_name(args, "resource", resource, err);
+
+	(void)reply;
+	if (r < 0)
+		return r;
+	path = drbd_file(resource);
+	if (!nonce_valid(id)) {
+		r = take_down(&disk, err);
+		if (r < 0 || defines_only(path, resource))
+			return r < 0 ? r : set_aside(path, err);
+		log_warning("delete resource %s from DRBD's files, if it is still there", resource);
+		return 0;
+	}
+	if (file_is_ours(path, id) &&
+	    (take_down(&disk, err) < 0 || file_error(path, io_remove_file(path), err) < 0))
+		return -EIO;
+	/* A tiebreaker needs no LVM. */
+	return run_is_installed("lvs") ? lvm_delete_tagged(id, deadline, err) : 0;
+}
+
+const struct node_op replica_op_remove = { "convert-remove", remove_replica };

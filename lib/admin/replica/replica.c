@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The description of a new DRBD resource. Source: drbd.conf(5). */
+#include "lib/admin/replica/replica.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <glib.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/admin/setup/drbd_secret.h"
+#include "lib/owner/record.h"
+#include "lib/util/ocf.h"
+
+#define HANDLER FERRY_SBINDIR "/ferry-fence"
+#define MIB (1024 * 1024)
+#define MINOR_MAX 1048575
+#define BYTES_MAX (UINT64_C(1) << 50)
+
+/*
+ * The metadata has a bit for each peer and 4 KiB, and 36 KiB more (DRBD User's Guide). A spare
+ * bitmap covers the metadata itself and LVM's rounding. DRBD 8.4 gets the same, for its upgrade.
+ */
+#define BYTES_PER_BITMAP_BYTE (8 * 4096 / (DRBD_PEER_SLOTS + 1))
+
+bool replica_address_valid(const char *address)
+{
+	struct in6_addr binary;
+
+	return inet_pton(AF_INET, address, &binary) == 1 ||
+	       inet_pton(AF_INET6, address, &binary) == 1;
+}
+
+struct json_object *replica_to_json(const struct replica *replica)
+{
+	struct json_object *obj = json_object_new_object();
+	struct json_object *hosts = json_object_new_array(), *volumes = json_object_new_array();
+
+	json_add_string(obj, "id", replica->id);
+	json_add_string(obj, "secret", replica->secret);
+	json_add_string(obj, "resource", replica->resource);
+	json_add_string(obj, "vg", replica->vg);
+	json_add(obj, "port", json_object_new_uint64(replica->port));
+	json_add(obj, "bandwidth", json_object_new_uint64(replica->bandwidth_mib));
+	json_add(obj, "kept", json_object_new_uint64(replica->nkept));
+	json_add(obj, "owner_volume", json_object_new_uint64(replica->owner_volume));
+	json_add(obj, "has_tiebreaker", json_object_new_boolean(replica->has_tiebreaker));
+	json_add(obj, "hosts", hosts);
+	json_add(obj, "volumes", volumes);
+	for (unsigned int i = 0; i < replica->nhosts; i++) {
+		struct json_object *host = json_object_new_object();
+
+		json_add_string(host, "name", replica->hosts[i].name);
+		json_add_string(host, "address", replica->hosts[i].address);
+		json_object_array_add(hosts, host);
+	}
+	for (unsigned int i = 0; i < replica->nvolumes; i++) {
+		struct json_object *volume = json_object_new_object();
+
+		json_add(volume, "minor", json_object_new_uint64(replica->minors[i]));
+		json_add(volume, "bytes", json_object_new_uint64(replica->bytes[i]));
+		json_object_array_add(volumes, volume);
+	}
+	return obj;
+}
+
+static int read_uint(struct json_object *obj, const char *key, unsigned int max, unsigned int *ret,
+		     struct ferry_error *err)
+{
+	uint64_t value = 0;
+	int r = json_read_u64(obj, key, max, &value, err);
+
+	*ret = (unsigned int)value;
+	return r;
+}
+
+static int read_host(struct json_object *obj, struct replica_host *host, struct ferry_error *err)
+{
+	if (json_read_string(obj, "name", name_valid, host->name, sizeof host->name, err) < 0)
+		return -EINVAL;
+	return json_read_string(obj, "address", replica_address_valid, host->address,
+				sizeof host->address, err);
+}
+
+int replica_from_json(struct json_object *obj, struct replica *ret_replica, struct ferry_error *err)
+{
+	struct json_object *hosts = json_object_object_get(obj, "hosts");
+	struct json_object *volumes = json_object_object_get(obj, "volumes");
+	struct replica new = { .nvolumes = (unsigned int)json_array_length(volumes),
+			       .nhosts = (unsigned int)json_array_length(hosts),
+			       .has_tiebreaker = json_get_bool(obj, "has_tiebreaker") };
+
+	if (new.nhosts < 2U + new.has_tiebreaker || new.nhosts > G_N_ELEMENTS(new.hosts) ||
+	    new.nvolumes == 0 || new.nvolumes > DRBD_MAX_VOLUMES)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid hosts or volumes");
+	if (json_read_string(obj, "id", nonce_valid, new.id, sizeof new.id, err) < 0 ||
+	    json_read_string(obj, "resource", name_valid, new.resource, NAME_SIZE, err) < 0 ||
+	    json_read_string(obj, "vg", name_valid, new.vg, sizeof new.vg, err) < 0 ||
+	    read_uint(obj, "port", UINT16_MAX, &new.port, err) < 0 ||
+	    read_uint(obj, "bandwidth", REPLICA_BANDWIDTH_MAX, &new.bandwidth_mib, err) < 0)
+		return -EINVAL;
+	for (unsigned int i = 0; i < new.nhosts; i++)
+		if (read_host(json_object_array_get_idx(hosts, i), &new.hosts[i], err) < 0)
+			return -EINVAL;
+	if (json_get_string(obj, "secret")[0] &&
+	    json_read_string(obj, "secret", nonce_valid, new.secret, sizeof new.secret, err) < 0)
+		return -EINVAL;
+	/* The journal of an earlier version has neither. */
+	if (json_object_object_get(obj, "kept") &&
+	    (read_uint(obj, "kept", new.nvolumes, &new.nkept, err) < 0 ||
+	     read_uint(obj, "owner_volume", new.nvolumes - 1, &new.owner_volume, err) < 0))
+		return -EINVAL;
+	for (unsigned int i = 0; i < new.nvolumes; i++) {
+		struct json_object *volume = json_object_array_get_idx(volumes, i);
+
+		if (read_uint(volume, "minor", MINOR_MAX, &new.minors[i], err) < 0 ||
+		    json_read_u64(volume, "bytes", BYTES_MAX, &new.bytes[i], err) < 0)
+			return -EINVAL;
+	}
+	*ret_replica = new;
+	return 0;
+}
+
+uint64_t replica_device_bytes(const struct replica *replica, unsigned int volume)
+{
+	return replica->bytes[volume] + (volume == replica->owner_volume ? OWNER_AREA : 0);
+}
+
+uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volume)
+{
+	const uint64_t bytes = replica_device_bytes(replica, volume);
+
+	return ((bytes + bytes / BYTES_PER_BITMAP_BYTE) / MIB + 2) * MIB;
+}
+
+char *replica_lv(const struct replica *replica, unsigned int volume)
+{
+	return g_strdup_printf("%s/%s-drbd%u", replica->vg, replica->resource, volume);
+}
+
+uint64_t replica_metadata_bytes(const struct replica *replica, unsigned int volume)
+{
+	return (replica_device_bytes(replica, volume) / BYTES_PER_BITMAP_BYTE / MIB + 2) * MIB;
+}
+
+char *replica_metadata_lv(const struct replica *replica, unsigned int volume)
+{
+	return g_strdup_printf("%s/%s-meta%u", replica->vg, replica->resource, volume);
+}
+
+static const char header[] =
+	"# Made by ferry convert (%s).\n"
+	"# Keep it the same on all nodes.\n"
+	"# To grow a volume, first delete its size.\n"
+	"resource \"%s\" {\n"
+	"\thandlers {\n"
+	"\t\tfence-peer \"" HANDLER " fence-peer\";\n"
+	"\t\tunfence-peer \"" HANDLER " unfence-peer\";\n"
+	"\t\tbefore-resync-source \"" HANDLER " before-resync-source || true\";\n"
+	"\t\tafter-resync-target \"" HANDLER " after-resync-target\";\n"
+	"%s\t}\n"
+	"\tnet {\n"
+	"\t\tprotocol C;\n"
+	"\t\tallow-two-primaries no;\n"
+	"\t\tafter-sb-0pri disconnect;\n"
+	"\t\tafter-sb-1pri disconnect;\n"
+	"\t\tafter-sb-2pri disconnect;\n"
+	"\t\tverify-alg crc32c;\n";
+
+static const char quorum_handler[] = "\t\tquorum-lost \"" HANDLER " quorum-lost\";\n";
+
+static const char authentication[] = "\t\tcram-hmac-alg " DRBD_SECRET_ALGORITHM ";\n"
+				     "\t\tshared-secret \"%s\";\n";
+
+static const char fencing[] = "\t\tfencing resource-and-stonith;\n";
+
+static const char drbd9_options[] = "\toptions {\n"
+				    "\t\tauto-promote no;\n"
+				    "\t\tquorum %s;\n"
+				    "\t\ton-no-quorum suspend-io;\n"
+				    "\t}\n";
+
+static const char volume_section[] = "\tvolume %u {\n"
+				     "\t\tdevice /dev/drbd%u;\n"
+				     "\t\tdisk /dev/%s;\n"
+				     "\t\tmeta-disk %s%s;\n"
+				     "\t\tdisk { size %" PRIu64 "s; }\n"
+				     "\t}\n";
+
+static void format_host(GString *text, const struct replica *replica, unsigned int id, bool drbd9)
+{
+	const struct replica_host *host = &replica->hosts[id];
+	const bool ipv6 = strchr(host->address, ':');
+
+	g_string_append_printf(text, "\ton %s {\n", host->name);
+	/* drbdadm would derive one from the address, which could then never change. */
+	if (drbd9)
+		g_string_append_printf(text, "\t\tnode-id %u;\n", id);
+	g_string_append_printf(text, "\t\taddress %s%s%s:%u;\n", ipv6 ? "ipv6 [" : "",
+			       host->address, ipv6 ? "]" : "", replica->port);
+	for (unsigned int i = 0; i < replica->nvolumes && !replica_host_has_disk(replica, id); i++)
+		g_string_append_printf(text, "\t\tvolume %u { disk none; }\n", i);
+	g_string_append(text, "\t}\n");
+}
+
+char *replica_format_config(const struct replica *replica, int drbd_major)
+{
+	const bool drbd9 = drbd_major >= 9;
+	const bool has_third_replica = replica->nhosts > 2 && replica_host_has_disk(replica, 2);
+	GString *text = g_string_new(NULL);
+
+	g_string_printf(text, header, replica->id, replica->resource,
+			has_third_replica ? quorum_handler : "");
+	if (replica->secret[0])
+		g_string_append_printf(text, authentication, replica->secret);
+	g_string_append_printf(text, "%s\t}\n", drbd9 ? fencing : "");
+	if (drbd9)
+		g_string_append_printf(text, drbd9_options,
+				       replica->nhosts > 2 ? "majority" : "off");
+	g_string_append_printf(text, "\tdisk {\n%s", drbd9 ? "" : fencing);
+	if (replica->bandwidth_mib)
+		g_string_append_printf(text, "\t\tc-max-rate %uM;\n", replica->bandwidth_mib);
+	/* The first resync competes with the guest, and by default would yield down to 250 KiB/s.
+	 */
+	if (replica->nkept)
+		g_string_append(text, "\t\tc-min-rate 20M;\n");
+	g_string_append(text, "\t}\n");
+	for (unsigned int i = 0; i < replica->nvolumes; i++) {
+		g_autofree char *lv = replica_lv(replica, i);
+		g_autofree char *meta = i < replica->nkept ? replica_metadata_lv(replica, i) : NULL;
+
+		g_string_append_printf(text, volume_section, i, replica->minors[i], lv,
+				       meta ? "/dev/" : "internal", meta ? meta : "",
+				       replica_device_bytes(replica, i) / 512);
+	}
+	for (unsigned int i = 0; i < replica->nhosts; i++)
+		format_host(text, replica, i, drbd9);
+	if (drbd9) {
+		g_string_append(text, "\tconnection-mesh {\n\t\thosts");
+		for (unsigned int i = 0; i < replica->nhosts; i++)
+			g_string_append_printf(text, " %s", replica->hosts[i].name);
+		g_string_append(text, ";\n\t}\n");
+	}
+	g_string_append(text, "}\n");
+	return g_string_free(text, false);
+}

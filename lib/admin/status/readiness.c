@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks the guests' definitions against this node, in a child, because libvirt may hang. */
+#include "lib/admin/status/readiness.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_xml.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/cib/inventory.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/virt/validate.h"
+
+#define REPLY_MAX (1024 * 1024)
+/* No further guest is examined in the last quarter of the time, so that the others are reported. */
+#define LAST_SHARE 4
+
+#define TRIAL_DOMAIN "ferry-trial"
+
+struct examination {
+	struct json_object *requests;
+	struct ferry_deadline deadline;
+};
+
+static const char *get_optional(struct json_object *request, const char *key)
+{
+	const char *value = json_get_string(request, key);
+
+	return value[0] ? value : NULL;
+}
+
+static void note_missing_cds(const struct domxml *def, struct json_object *result)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		g_autofree char *text = NULL;
+
+		if (!disk->droppable || !disk->source[0] || access(disk->source, R_OK) == 0)
+			continue;
+		text = g_strdup_printf("lacks %s, and would leave that drive empty", disk->source);
+		json_add_string(result, "notice", text);
+	}
+}
+
+static void note_firmware(const char *xml, struct json_object *result)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (vm_firmware_check(xml, &cause) < 0)
+		json_add_string(result, "firmware_problem", cause.text);
+	for (int i = 0; i < FIRMWARE_FILES; i++) {
+		const struct firmware_location found = vm_firmware_locate(xml, i);
+
+		if (found.place == FIRMWARE_MISSING)
+			json_add_string(result, "firmware_missing", found.path);
+		if (found.place == FIRMWARE_SHARED)
+			json_add(result, "firmware_shared", json_object_new_boolean(true));
+	}
+}
+
+/* Ferry's domains are transient. virsh edit and virt-manager make a definition in libvirt. */
+static void note_edit(struct virt_dom *dom, const char *id, const char *file,
+		      struct json_object *result)
+{
+	g_autofree char *defined = NULL, *text = NULL;
+	struct virt_info info;
+
+	if (!dom || virt_get_info(dom, &info, NULL) < 0 || !info.persistent ||
+	    definition_read(dom, &defined, NULL) < 0 || strcmp(defined, file) == 0)
+		return;
+	if (info.state == VIRT_OFF)
+		text = g_strdup_printf("has a definition in libvirt that the cluster does not use; "
+				       "copy what you need to its file, and run there: virsh "
+				       "undefine --keep-nvram --keep-tpm '%s'",
+				       info.name);
+	else
+		text = g_strdup_printf("has a definition in libvirt that differs from its file; to "
+				       "keep that, run: ferry save %s",
+				       id);
+	json_add_string(result, "notice", text);
+}
+
+/* A failover would leave such a disk behind, and a migration may be refused. */
+static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
+			     struct json_object *result)
+{
+	g_autofree struct domxml *live = NULL;
+	g_autofree char *xml = NULL;
+
+	if (!dom || virt_find_instance(def->name, NULL) <= 0 ||
+	    virt_get_live_xml(dom, &xml, NULL) < 0 || domxml_new(xml, strlen(xml), &live, NULL) < 0)
+		return;
+	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
+	     disk++) {
+		g_autofree char *text = NULL;
+		bool known = !disk->source[0];
+
+		for (unsigned int i = 0; i < def->ndisks; i++)
+			known |= strcmp(def->disks[i].target, disk->target) == 0;
+		if (known)
+			continue;
+		text = g_strdup_printf("runs it with %s (%s), which its XML lacks; if all nodes "
+				       "share that, add it to the XML on each, else detach it",
+				       disk->target, disk->source);
+		json_add_string(result, "hot_plugged", text);
+	}
+}
+
+/* Get the XML from which this node would start the guest. The caller frees it. */
+static int read_xml(const struct vm_opts *opts, const char *id, struct virt_dom *dom,
+		    char **ret_xml, struct ferry_error *err)
+{
+	int r;
+
+	if (!opts->config && !dom)
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT, "it is not defined in libvirt");
+	if (!opts->config)
+		return virt_get_definition(dom, ret_xml, err);
+	r = io_read_file(opts->config, DOMXML_MAX, ret_xml, NULL);
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r,
+				 "%s: %s; copy it from another node, or while the guest runs: "
+				 "ferry save %s",
+				 opts->config, strerror(-r), id);
+	return 0;
+}
+
+/* Each node's libvirt completes a definition in its own way, so only the guest's data count. */
+static char *digest_definition(const struct domxml *def)
+{
+	g_autoptr(GString) text = g_string_new(def->uuid);
+
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (!disk->readonly && disk->source[0])
+			g_string_append_printf(text, "\n%s %s", disk->pool, disk->source);
+	return g_compute_checksum_for_string(G_CHECKSUM_SHA256, text->str, -1);
+}
+
+static void examine_guest(struct virt_conn *conn, struct json_object *request,
+			  struct json_object *result, struct findings *findings)
+{
+	const struct vm_opts opts = { .config = get_optional(request, "config"),
+				      .gate = get_optional(request, "gate") };
+	const char *id = json_get_string(request, "id"), *name = get_optional(request, "name");
+	g_autofree char *xml = NULL, *digest = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	g_autofree struct domxml *def = NULL;
+
+	if (!opts.config && name && virt_lookup(conn, name, &dom, findings_next(findings)) < 0)
+		return;
+	if (read_xml(&opts, id, dom, &xml, findings_next(findings)) < 0)
+		return;
+	def = vm_xml_parse(&opts, xml, strlen(xml), findings);
+	if (!def)
+		return;
+	vm_overlay_check_note(def, json_get_string(request, "overlay"), findings_next(findings));
+	vm_xml_validate_files(&opts, def, json_get_bool(request, "has_disks"), findings);
+	virt_validate(conn, def, xml, strlen(xml), findings);
+	note_missing_cds(def, result);
+	note_firmware(xml, result);
+
+	digest = !opts.config ? digest_definition(def)
+			      : g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
+	json_add_string(result, "digest", digest);
+	json_add(result, "defined", json_object_new_boolean(!opts.config));
+	if (opts.config && virt_lookup(conn, def->name, &dom, NULL) == 0)
+		note_edit(dom, id, xml, result);
+	note_hot_plugged(dom, def, result);
+}
+
+static int examine_all(void *arg, int fd, struct ferry_error *err)
+{
+	const struct examination *examination = arg;
+	const struct ferry_deadline last =
+		deadline_reserve(examination->deadline, LAST_SHARE, INT32_MAX);
+	json_auto struct json_object *results = json_object_new_object();
+	virt_autoconn struct virt_conn *conn = NULL;
+	const char *text;
+	int r = virt_open(hypervisor_get()->system_uri, &conn, err);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < json_array_length(examination->requests); i++) {
+		struct json_object *request = json_object_array_get_idx(examination->requests, i);
+		struct findings findings = FINDINGS_INIT;
+		struct json_object *result;
+
+		if (json_get_number(request, "kind") != GUEST_VM || deadline_passed(last))
+			continue;
+		result = json_object_new_object();
+		examine_guest(conn, request, result, &findings);
+		if (findings_get(&findings, 0))
+			json_add_string(result, "obstacle", findings_get(&findings, 0)->text);
+		json_add(results, json_get_string(request, "id"), result);
+	}
+	text = json_object_to_json_string(results);
+	return io_write_all(fd, text, strlen(text));
+}
+
+struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline)
+{
+	struct examination examination = { requests, deadline };
+	struct bounded_output output = { .fn = examine_all, .arg = &examination };
+	g_autofree char *text = NULL;
+
+	bounded_output_begin("checking the guests", &output);
+	if (bounded_output_end(&output, REPLY_MAX, deadline, &text, NULL) < 0)
+		return NULL;
+	return json_read_object(text, strlen(text), NULL);
+}
+
+/* The trial domain has neither the guest's identity nor any device that holds its data. */
+static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree xmlNode **logs = NULL;
+	xmlNode *root;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	root = xmlDocGetRootElement(doc);
+	xml_remove_all(root,
+		       "uuid | metadata | sysinfo | *[namespace-uri() != ''] | "
+		       "os/smbios | os/firmware | os/loader | os/nvram | "
+		       "devices/disk | devices/filesystem | devices/hostdev | devices/lease | "
+		       "devices/memory | devices/pstore | devices/shmem | devices/tpm");
+	/* A switch would take the port from the running guest, and its logs may be shared. */
+	xml_remove_all(root, "devices/interface[@type='hostdev' or virtualport]");
+	xml_remove_all(root, "devices/interface/mac");
+	logs = xml_xpath_nodes(root, "devices//log | devices//*[@type='file']/source");
+	for (xmlNode **log = logs; *log; log++)
+		xmlSetProp(*log, BAD_CAST "append", BAD_CAST "on");
+	xmlUnsetProp(xml_child(root, "os"), BAD_CAST "firmware");
+	xmlNodeSetContent(xml_need_child(root, "name"), BAD_CAST TRIAL_DOMAIN);
+	return xml_print(doc, ret_xml, err);
+}
+
+static int try_start(struct json_object *args, struct json_object *reply,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const struct vm_opts opts = { .config = get_optional(args, "config") };
+	g_autofree char *xml = g_strdup(get_optional(args, "xml")), *trial = NULL;
+	const char *name = json_get_string(args, "name");
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	int r;
+
+	(void)reply;
+	(void)deadline;
+	if (!hypervisor_has(HYPERVISOR_HOLD))
+		return 0;
+	r = virt_open(hypervisor_get()->system_uri, &conn, err);
+	if (r < 0)
+		return r;
+	if (!xml) {
+		r = virt_lookup(conn, name, &dom, err);
+		if (r < 0)
+			return r;
+		r = read_xml(&opts, name, dom, &xml, err);
+		if (r < 0)
+			return r;
+	}
+	r = make_trial_xml(xml, &trial, err);
+	if (r < 0)
+		return r;
+	return virt_try_create(conn, trial, err);
+}
+
+const struct node_op readiness_op_try_start = { "try-start", try_start };

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether this node could start a guest now. This is part of its report (report.h). */
+#pragma once
+
+#include "lib/admin/remote/call.h"
+#include "lib/util/deadline.h"
+#include "lib/util/json.h"
+
+/*
+ * Examine each domain in REQUESTS, the array "guests" of a report's arguments. Returns an object
+ * with a member for each ID that was examined before DEADLINE, or NULL if libvirt has not answered.
+ * The caller releases it. Each member has:
+ *
+ *   obstacle  why a start would fail, or ""
+ *   notice    what else needs attention, with a hint; or ""
+ *   hot_plugged  likewise, about a disk that the running guest has and its XML lacks
+ *   digest    of the domain XML file, or of the UUID and writable disks of a definition, or ""
+ *   defined   true if the digest is that of a definition in libvirt
+ */
+struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline);
+
+/*
+ * Fails unless QEMU starts here for "xml", or else the file "config", or else the defined domain
+ * "name". This finds what no check foresees, such as too few huge pages or a port that is in use.
+ * The trial has another name and no storage, and is destroyed before it has run. Xen has none.
+ */
+extern const struct node_op readiness_op_try_start;

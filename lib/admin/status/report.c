@@ -1,0 +1,497 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A node's report. Each source is read once for all guests, and none can fail the whole. */
+#include "lib/admin/status/report.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/checkpoint/store.h"
+#include "lib/colo/colo.h"
+#include "lib/drbd/drbd.h"
+#include "lib/vm/migration/supervisor.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/cib/inventory.h"
+#include "lib/admin/status/readiness.h"
+#include "lib/admin/status/timeline.h"
+#include "lib/util/bounded.h"
+#include "lib/util/exit_reason.h"
+#include "lib/util/io.h"
+#include "lib/util/run.h"
+#include "lib/util/store_name.h"
+#include "lib/util/trace.h"
+#include "lib/vm/virt/virt.h"
+#include "lib/vm/resource/config.h"
+#include "lib/vm/resource/identity.h"
+#include "lib/vm/resource/migration_file.h"
+
+#define QUERY_TIMEOUT_MS 10000
+#define MILESTONES_MAX 4 /* for each guest and program: what one end of a move has */
+#define LOG_EVENTS_MAX 120 /* for each program; the reply must fit into RUN_OUTPUT_MAX */
+
+struct entry {
+	struct json_object *request, *reply;
+	enum guest_kind kind;
+	char *name;
+	struct drbd_state drbd;
+	uint64_t size_kib;
+	GQueue events; /* from the trace that is being read */
+};
+
+struct report {
+	struct entry *entries;
+	size_t count;
+	GHashTable *by_id, *by_name, *by_drbd;
+	struct json_object *problems;
+	bool log;
+	struct ferry_deadline deadline;
+};
+
+static void add_problem(struct report *report, const struct ferry_error *err)
+{
+	json_object_array_add(report->problems, json_object_new_string(err->text));
+}
+
+static char *read_name(const char *config)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree char *xml = NULL;
+	size_t len;
+
+	if (!g_file_test(config, G_FILE_TEST_IS_REGULAR) ||
+	    io_read_file(config, DOMXML_MAX, &xml, &len) < 0 ||
+	    domxml_read_doc(xml, len, &doc, NULL) < 0)
+		return NULL;
+	return xml_xpath_string(xmlDocGetRootElement(doc), "name");
+}
+
+/* The file may be missing on this node, or on a file system that is not mounted yet. */
+char *report_read_name(const char *id, const char *config, bool hangs)
+{
+	g_autofree char *cache = config[0] ? vm_config_cache_path(config) : NULL;
+	char *name = hangs ? NULL : read_name(config);
+
+	if (!name && cache)
+		name = read_name(cache);
+	return name || !name_valid(id) ? name : vm_identity_name(id);
+}
+
+/* Domains */
+
+static const char *describe_state(const struct domstatus *status)
+{
+	if (status->job == VIRT_JOB_MIGRATION_IN)
+		return "incoming";
+	if (status->state == VIRT_RUNNING)
+		return "running";
+	return status->meta.state == RUN_META_HELD ? "held" : "paused";
+}
+
+static void report_domain(const struct entry *entry)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct migration_record record;
+	struct domstatus status;
+
+	if (virt_status_active(entry->name, &status)) {
+		json_add_string(entry->reply, "state", describe_state(&status));
+		if (vm_is_unproved(json_get_string(entry->request, "id"), entry->name))
+			json_add(entry->reply, "unproved", json_object_new_boolean(true));
+		json_add_string(entry->reply, "uuid", status.uuid);
+		json_add(entry->reply, "epoch", json_object_new_int64((int64_t)status.meta.epoch));
+		json_add(entry->reply, "original",
+			 json_object_new_boolean(status.meta.nonce[0] != '\0'));
+		if (status.noff_drbd > 0 && definition_check_disks(entry->name, &cause) == -EXDEV)
+			json_add_string(entry->reply, "off_drbd", cause.text);
+	}
+	json_add(entry->reply, "migration", migration_progress_read(entry->name));
+	if (supervisor_is_at_work(json_get_string(entry->request, "id")))
+		json_add(entry->reply, "settling", json_object_new_boolean(true));
+	if (migration_file_read(entry->name, &record, NULL) == 0 &&
+	    record.phase == MIGRATION_IN_DOUBT)
+		json_add(entry->reply, "in_doubt", json_object_new_boolean(true));
+}
+
+static void report_colo(const struct entry *entry)
+{
+	struct colo_status status;
+	struct json_object *obj;
+
+	if (!colo_supervisor_pid(entry->name) || colo_status_read(entry->name, &status, NULL) < 0)
+		return;
+	obj = json_object_new_object();
+	json_add(obj, "phase",
+		 json_object_new_int(
+			 (int)colo_reported_phase(status.self.member.phase, status.peer_present)));
+	json_add(obj, "percent", json_object_new_int((int)status.self.percent));
+	json_add_string(obj, "summary", status.summary);
+	json_add_string(obj, "problem", status.self.problem);
+	json_add(entry->reply, "colo", obj);
+}
+
+static int ping_libvirt(void *arg, void *reply, struct ferry_error *err)
+{
+	virt_autoconn struct virt_conn *conn = NULL;
+
+	(void)arg;
+	(void)reply;
+	return virt_open(hypervisor_get()->system_uri, &conn, err);
+}
+
+/* DRBD */
+
+static uint64_t get_statistic(const char *line, const char *key)
+{
+	const char *found = strstr(line, key);
+
+	return found ? g_ascii_strtoull(found + strlen(key), NULL, 10) : 0;
+}
+
+static void feed_drbd_line(const struct report *report, const char *line)
+{
+	const char *field = strstr(line, " name:");
+	const char *value = field ? field + strlen(" name:") : "";
+	g_autofree char *name = g_strndup(value, strcspn(value, " "));
+	struct entry *entry = g_hash_table_lookup(report->by_drbd, name);
+
+	if (!entry)
+		return;
+	drbd_state_feed(&entry->drbd, line, strlen(line), NULL);
+	entry->size_kib += get_statistic(line, " size:");
+}
+
+/* The KiB that the slowest resync has left, or -1 if there is none. */
+static int64_t get_resync_left(const struct drbd_state *state)
+{
+	int64_t most = -1;
+
+	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
+	     peer++) {
+		bool syncing = false;
+		uint64_t left = 0;
+
+		for (unsigned int i = 0; i < peer->nvolumes; i++) {
+			syncing |= strstr(peer->volumes[i].replication, "Sync") != NULL;
+			left += peer->volumes[i].out_of_sync_kib;
+		}
+		if (syncing)
+			most = MAX(most, (int64_t)left);
+	}
+	return most;
+}
+
+/* Several guests may share a DRBD resource, whose state is then in OWNER. */
+static void report_drbd(const struct entry *entry, struct entry *owner)
+{
+	struct json_object *obj = json_object_new_object();
+	char problem[200];
+
+	owner->drbd.initial_done = true;
+	drbd_read_last_attempt(&owner->drbd);
+	drbd_redundancy_text(&owner->drbd, problem, sizeof problem);
+	json_add(obj, "primary", json_object_new_boolean(owner->drbd.role == DRBD_PRIMARY));
+	json_add(obj, "verifying", json_object_new_boolean(drbd_is_verifying(&owner->drbd)));
+	json_add(obj, "peers", json_object_new_uint64(owner->drbd.npeers));
+	json_add(obj, "tiebreaker", json_object_new_boolean(drbd_is_tiebreaker(&owner->drbd)));
+	json_add(obj, "current", json_object_new_boolean(drbd_follows_primary(&owner->drbd)));
+	json_add_string(obj, "problem", problem);
+	json_add(obj, "repair", json_object_new_int((int)drbd_repair_needed(&owner->drbd)));
+	for (unsigned int i = 0; owner->drbd.npeers > 1 && i < owner->drbd.npeers; i++)
+		if (g_str_equal(owner->drbd.peers[i].connection, "StandAlone"))
+			json_add_string(obj, "standalone", owner->drbd.peers[i].name);
+	if (get_resync_left(&owner->drbd) >= 0 && owner->size_kib > 0) {
+		const uint64_t left = MIN((uint64_t)get_resync_left(&owner->drbd), owner->size_kib);
+
+		json_add(obj, "percent",
+			 json_object_new_uint64((owner->size_kib - left) * 100 / owner->size_kib));
+	}
+	json_add(entry->reply, "drbd", obj);
+}
+
+static void report_disks(struct report *report)
+{
+	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
+				     "--statistics",	   "all",     NULL };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	g_autofree char *out = NULL;
+	g_auto(GStrv) lines = NULL;
+
+	if (g_hash_table_size(report->by_drbd) == 0 || drbd_module_major() < 0)
+		return;
+	if (run_checked(argv, report->deadline, &out, &err) < 0) {
+		add_problem(report, &err);
+		return;
+	}
+	lines = g_strsplit(out, "\n", 0);
+	for (char **line = lines; *line; line++)
+		feed_drbd_line(report, *line);
+	for (size_t i = 0; i < report->count; i++) {
+		struct entry *entry = &report->entries[i];
+		struct entry *owner = g_hash_table_lookup(report->by_drbd,
+							  json_get_string(entry->request, "drbd"));
+
+		if (owner && owner->drbd.exists)
+			report_drbd(entry, owner);
+	}
+}
+
+/* Checkpoints */
+
+static int note_checkpoint(void *arg, const char *id, const struct manifest *manifest,
+			   const struct ferry_error *cause)
+{
+	const struct report *report = arg;
+	const struct entry *entry =
+		manifest ? g_hash_table_lookup(report->by_name, manifest->domain) : NULL;
+
+	(void)id;
+	(void)cause;
+	if (entry && manifest->made_ms > json_get_number(entry->reply, "checkpoint"))
+		json_add(entry->reply, "checkpoint", json_object_new_int64(manifest->made_ms));
+	return 0;
+}
+
+/* The backing device of a volume store. Opening DRBD's own could make a demotion fail. */
+static char *get_volume_path(const struct report *report, const struct entry *entry,
+			     const struct store_name *store)
+{
+	char path[PATH_MAX];
+
+	if (!drbd_all_uptodate(&entry->drbd) || json_get_string(entry->reply, "state")[0] ||
+	    drbd_backing_disk(store->resource, store->volume, report->deadline, path, sizeof path,
+			      NULL) < 0)
+		return NULL;
+	return g_strdup(path);
+}
+
+static void report_checkpoints(struct report *report)
+{
+	g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+
+	store_each(&(struct store){ STORE_DIRECTORY, STORE_DEFAULT }, NULL, note_checkpoint, report,
+		   NULL);
+	store_each(&(struct store){ STORE_DIRECTORY, STORE_FALLBACK }, NULL, note_checkpoint,
+		   report, NULL);
+	for (size_t i = 0; i < report->count; i++) {
+		const struct entry *entry = &report->entries[i];
+		struct store_name name;
+		char *path;
+
+		if (store_name_parse(json_get_string(entry->request, "store"), &name, NULL) < 0)
+			continue;
+		path = name.is_volume ? get_volume_path(report, entry, &name) : g_strdup(name.dir);
+		if (path && g_hash_table_add(seen, path))
+			store_each(&(struct store){ name.is_volume ? STORE_VOLUME : STORE_DIRECTORY,
+						    path },
+				   NULL, note_checkpoint, report, NULL);
+	}
+}
+
+/* Traces */
+
+static struct entry *find_subject(const struct report *report, struct json_object *event)
+{
+	struct entry *entry =
+		g_hash_table_lookup(report->by_id, json_get_string(event, "instance"));
+
+	if (!entry)
+		entry = g_hash_table_lookup(report->by_name, json_get_string(event, "domain"));
+	return entry ? entry
+		     : g_hash_table_lookup(report->by_drbd, json_get_string(event, "resource"));
+}
+
+static bool is_loggable(struct json_object *event)
+{
+	static const char *const routine[] = { "validate", "migrate-check", NULL };
+	const char *verb = json_get_string(event, "verb");
+
+	if (strcmp(verb, "monitor") == 0) /* only a failure has that step */
+		return strcmp(json_get_string(event, "step"), "end") == 0;
+	return !g_strv_contains(routine, verb);
+}
+
+/* Most lines need not be parsed. */
+static bool may_matter(const char *line)
+{
+	const char *field = strstr(line, "\"step\":\"");
+	const char *value = field ? field + strlen("\"step\":\"") : "";
+	char step[32];
+
+	g_strlcpy(step, value, MIN(strcspn(value, "\"") + 1, sizeof step));
+	return timeline_is_milestone(step, " boot") || strstr(line, "\"migrate-to\",");
+}
+
+static void note_event(const struct report *report, const char *line)
+{
+	json_auto struct json_object *event = json_read_object(line, strlen(line), NULL);
+	struct entry *entry = event ? find_subject(report, event) : NULL;
+	const char *step = json_get_string(event, "step"),
+		   *detail = json_get_string(event, "detail");
+
+	if (!entry)
+		return;
+	if (strcmp(json_get_string(event, "verb"), "migrate-to") == 0) {
+		if (strcmp(step, "begin") == 0)
+			json_object_object_del(entry->reply, "failure");
+		if (strcmp(step, "end") == 0 && timeline_failure(detail))
+			json_add_string(entry->reply, "failure", timeline_failure(detail));
+	}
+	if (report->log ? !is_loggable(event) : !timeline_is_milestone(step, detail))
+		return;
+	g_queue_push_tail(&entry->events, take_ptr(event));
+	if (entry->events.length > (report->log ? LOG_EVENTS_MAX : MILESTONES_MAX))
+		json_object_put(g_queue_pop_head(&entry->events));
+}
+
+static void read_trace(const struct report *report, const char *program, const char *suffix)
+{
+	g_autofree char *path = g_strconcat(TRACE_DIR "/", program, suffix, NULL);
+	g_autofree char *text = NULL;
+	size_t len;
+
+	if (io_read_file(path, 2 * TRACE_MAX, &text, &len) < 0)
+		return;
+	for (char *line = text, *end; (end = memchr(line, '\n', len - (size_t)(line - text)));
+	     line = end + 1) {
+		*end = '\0';
+		if (report->log || may_matter(line))
+			note_event(report, line);
+	}
+}
+
+static void move_events(const struct report *report, struct entry *entry)
+{
+	static const char *const unused[] = { "mono", "instance", "resource", "domain", NULL };
+	static const char *const only_in_log[] = { "pid", "program", "verb", NULL };
+	struct json_object *event;
+
+	while ((event = g_queue_pop_head(&entry->events))) {
+		for (const char *const *key = unused; *key; key++)
+			json_object_object_del(event, *key);
+		for (const char *const *key = only_in_log; *key && !report->log; key++)
+			json_object_object_del(event, *key);
+		if (!report->log && !strchr(json_get_string(event, "detail"), ':'))
+			json_object_object_del(event, "detail");
+		json_object_array_add(json_object_object_get(entry->reply, "events"), event);
+	}
+}
+
+static void report_traces(const struct report *report)
+{
+	static const char *const programs[] = { "ferry-vm",   "ferry-gate", "ferry-container",
+						"ferry-colo", "ferry-drbd", "ferry-fence" };
+	const size_t with_milestones = 3;
+
+	for (size_t p = 0; p < (report->log ? G_N_ELEMENTS(programs) : with_milestones); p++) {
+		read_trace(report, programs[p], ".jsonl.1");
+		read_trace(report, programs[p], ".jsonl");
+		for (size_t i = 0; i < report->count; i++)
+			move_events(report, &report->entries[i]);
+	}
+}
+
+static void add_entry(struct report *report, struct json_object *request,
+		      struct json_object *guests)
+{
+	const char *id = json_get_string(request, "id"), *name = json_get_string(request, "name");
+	const char *drbd = json_get_string(request, "drbd");
+	struct entry *entry = &report->entries[report->count];
+
+	if (!name_valid(id) || g_hash_table_contains(report->by_id, id))
+		return;
+	report->count++;
+	entry->request = request;
+	entry->reply = json_object_new_object();
+	entry->kind = (enum guest_kind)json_get_number(request, "kind");
+	entry->name = name[0] ? g_strdup(name)
+			      : report_read_name(id, json_get_string(request, "config"), false);
+	if (!entry->name || !domain_name_valid(entry->name)) {
+		g_free(entry->name);
+		entry->name = g_strdup(id); /* as ferry configure names it */
+	}
+	json_add(guests, id, entry->reply);
+	json_add_string(entry->reply, "name", entry->name);
+	json_add(entry->reply, "events", json_object_new_array());
+
+	g_hash_table_insert(report->by_id, (char *)id, entry);
+	g_hash_table_insert(report->by_name, entry->name, entry);
+	if (name_valid(drbd)) {
+		drbd_state_init(&entry->drbd, drbd);
+		g_hash_table_insert(report->by_drbd, (char *)drbd, entry);
+	}
+}
+
+static void collect(struct report *report)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct bounded *ping = NULL;
+
+	for (size_t i = 0; i < report->count; i++) {
+		const struct entry *entry = &report->entries[i];
+
+		if (entry->kind == GUEST_CONTAINER)
+			continue;
+		if (!ping)
+			bounded_begin("connecting", ping_libvirt, NULL, NULL, 0, &ping, NULL);
+		(entry->kind == GUEST_COLO ? report_colo : report_domain)(entry);
+	}
+	report_disks(report);
+	report_checkpoints(report);
+	report_traces(report);
+	if (ping && bounded_end(ping, NULL, report->deadline, &err) < 0) {
+		error_context(&err, "libvirtd does not answer");
+		add_problem(report, &err);
+	}
+}
+
+static int run_report(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct json_object *requests = json_object_object_get(args, "guests");
+	struct json_object *guests = json_object_new_object();
+	g_autofree struct entry *entries = g_new0(struct entry, json_array_length(requests) + 1);
+	g_autoptr(GHashTable) by_id = g_hash_table_new(g_str_hash, g_str_equal);
+	g_autoptr(GHashTable) by_name = g_hash_table_new(g_str_hash, g_str_equal);
+	g_autoptr(GHashTable) by_drbd = g_hash_table_new(g_str_hash, g_str_equal);
+	struct report report = {
+		.entries = entries,
+		.by_id = by_id,
+		.by_name = by_name,
+		.by_drbd = by_drbd,
+		.problems = json_object_new_array(),
+		.log = json_get_bool(args, "log"),
+		.deadline = deadline_min(deadline, QUERY_TIMEOUT_MS),
+	};
+
+	(void)err;
+	json_add(reply, "guests", guests);
+	json_add(reply, "problems", report.problems);
+	for (size_t i = 0; i < json_array_length(requests); i++)
+		add_entry(&report, json_object_array_get_idx(requests, i), guests);
+	json_add(reply, "time", json_object_new_int64(wall_ms()));
+	collect(&report);
+	if (!report.log)
+		json_add(reply, "reasons", exit_reason_list());
+	if (json_get_bool(args, "readiness"))
+		json_add(reply, "readiness", readiness_examine(requests, report.deadline));
+	for (size_t i = 0; i < report.count; i++)
+		g_free(entries[i].name);
+	return 0;
+}
+
+const struct node_op report_op = { "report", run_report };
+
+static int run_cancel(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *progress = NULL;
+	char name[NAME_SIZE];
+
+	(void)reply;
+	(void)deadline;
+	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0)
+		return -EINVAL;
+	progress = migration_progress_read(name);
+	return progress ? migration_request_cancel(name, err) : 0;
+}
+
+const struct node_op report_op_cancel = { "cancel", run_cancel };

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a node knows about its guests, and what an administrator asks of it (lib/admin/remote/call.h). */
+#pragma once
+
+#include "lib/admin/remote/call.h"
+
+/*
+ * "guests" is an array of objects with "id", "kind" (enum guest_kind), and the parameters "name",
+ * "config", "store" and "drbd", which may be "". The reply has "problems", an array of texts, and
+ * "guests", an object with a member for each ID. Of its members, only the first is always there:
+ *
+ *   name        of the domain or container
+ *   state       of the local domain: "running", "paused", "held" or "incoming"
+ *   migration   see migration_progress_read()
+ *   settling    true while the supervisor of a migration from here is at work
+ *   unproved    true if vm_is_unproved()
+ *   in_doubt    true if the last migration from here is
+ *   failure     why the last migrate_to here has failed
+ *   checkpoint  when the newest local checkpoint was made, in ms since 1970
+ *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
+ *               and during a resync "percent"
+ *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
+ *   off_drbd    a message, if the domain writes to a disk that DRBD does not replicate
+ *   events      the latest milestones (timeline.h) or, with the argument "log", trace events
+ *
+ * The reply also has "time", the node's clock in ms since 1970; and with the argument "readiness",
+ * that member (readiness.h), for which each guest needs "gate" and "has_disks". Without "log", it
+ * has "reasons": see exit_reason_list().
+ */
+extern const struct node_op report_op;
+
+/* Cancel the outgoing migration of the domain "name". */
+extern const struct node_op report_op_cancel;
+
+/*
+ * The name of the domain of the resource ID: from its XML file CONFIG unless that HANGS, or else
+ * as the agent has last seen it on this node; or NULL. The caller frees it.
+ */
+char *report_read_name(const char *id, const char *config, bool hangs);

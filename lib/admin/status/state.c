@@ -1,0 +1,748 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Combines what Pacemaker and the nodes say about a guest. */
+/* Pure: no I/O, no clock. */
+#include "lib/admin/status/state.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/cluster.h"
+#include "lib/colo/rules.h"
+#include "lib/fence/cib.h"
+#include "lib/admin/adopt/cib_edit.h"
+#include "lib/owner/claim.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+
+#define FAIL_COUNT "fail-count-"
+
+const char *state_name(enum run_state state)
+{
+	static const char *const names[RUN_STATES] = {
+		[STATE_UNKNOWN] = "unknown",	 [STATE_STOPPED] = "stopped",
+		[STATE_STARTING] = "starting",	 [STATE_RUNNING] = "running",
+		[STATE_MIGRATING] = "migrating", [STATE_PAUSED] = "paused",
+		[STATE_HELD] = "held",		 [STATE_STOPPING] = "stopping",
+	};
+
+	return names[state];
+}
+
+const char *redundancy_name(enum redundancy redundancy)
+{
+	static const char *const names[] = {
+		[REDUNDANCY_NONE] = "none",	  [REDUNDANCY_FULL] = "redundant",
+		[REDUNDANCY_SYNCING] = "syncing", [REDUNDANCY_LOST] = "degraded",
+		[REDUNDANCY_UNKNOWN] = "unknown",
+	};
+
+	return names[redundancy];
+}
+
+void state_clear(struct guest_state *state)
+{
+	g_clear_pointer(&state->attention, g_ptr_array_unref);
+	g_clear_pointer(&state->failed_parts, g_ptr_array_unref);
+}
+
+int state_percent(const struct guest_state *state)
+{
+	if (state->total == 0 || state->remaining > state->total)
+		return 0;
+	return (int)(100.0 * (double)(state->total - state->remaining) / (double)state->total);
+}
+
+G_GNUC_PRINTF(2, 3)
+static void attend(struct guest_state *state, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	g_ptr_array_add(state->attention, g_strdup_vprintf(fmt, ap));
+	va_end(ap);
+}
+
+struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest)
+{
+	return json_object_object_get(json_object_object_get(node->report, "guests"), guest->id);
+}
+
+struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest)
+{
+	return json_object_object_get(state_report(node, guest), "drbd");
+}
+
+bool state_has_current_replica(const struct view_node *node, const struct managed_guest *guest)
+{
+	struct json_object *drbd = state_replica(node, guest);
+
+	return json_get_number(drbd, "peers") > 1 && json_get_bool(drbd, "current");
+}
+
+GArray *state_timeline(const struct view *view, const struct managed_guest *guest)
+{
+	GArray *timeline = timeline_new();
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+
+		timeline_add(timeline, node->name,
+			     json_object_object_get(state_report(node, guest), "events"));
+	}
+	return timeline;
+}
+
+/* Pacemaker's view */
+
+static bool has_flag(const xmlNode *node, const char *name)
+{
+	return strcmp(cib_attr(node, name), "true") == 0;
+}
+
+/* While an action is pending, crm_mon shows that instead of the role. */
+static bool is_pending(const char *role)
+{
+	static const char *const roles[] = { "Starting",  "Stopping", "Migrating",
+					     "Promoting", "Demoting", NULL };
+
+	return g_strv_contains(roles, role);
+}
+
+static void read_placement(const struct managed_guest *guest, const xmlNode *instance,
+			   struct guest_state *state)
+{
+	static const char *const primary[] = { "Promoted", "Master", "Promoting", "Demoting",
+					       NULL };
+	const xmlNode *node = xml_child(instance, "node");
+	const char *role = cib_attr(instance, "role");
+
+	if (!node || (guest->kind == GUEST_COLO && !g_strv_contains(primary, role)))
+		return;
+	state->node = cib_attr(node, "name");
+	state->placed = !xml_next(node, "node");
+	if (strcmp(role, "Starting") == 0 || strcmp(role, "Promoting") == 0)
+		state->state = STATE_STARTING;
+	else if (strcmp(role, "Stopping") == 0 || strcmp(role, "Demoting") == 0)
+		state->state = STATE_STOPPING;
+	else if (strcmp(role, "Migrating") == 0)
+		state->state = STATE_MIGRATING;
+	else /* "cached" means that the node is online */
+		state->state = has_flag(node, "cached") ? STATE_RUNNING : STATE_UNKNOWN;
+}
+
+static void read_resources(const struct view *view, const struct managed_guest *guest,
+			   struct guest_state *state)
+{
+	for (unsigned int i = 0; i < guest->parts->len; i++) {
+		const GPtrArray *instances =
+			g_hash_table_lookup(view->instances, guest->parts->pdata[i]);
+
+		for (unsigned int j = 0; instances && j < instances->len; j++) {
+			const xmlNode *instance = instances->pdata[j];
+			const char *node = cib_attr(xml_child(instance, "node"), "name");
+			const bool is_guest = strcmp(guest->parts->pdata[i], guest->id) == 0;
+
+			state->pending |= is_pending(cib_attr(instance, "role"));
+			state->failed |=
+				has_flag(instance, "failed") || has_flag(instance, "blocked");
+			/* The maintenance of the Secondary's node leaves the guest managed. */
+			if (is_guest || !view_node_is(view_find_node(view, node), "maintenance"))
+				state->unmanaged |= !has_flag(instance, "managed") &&
+						    !has_flag(instance, "blocked");
+			if (is_guest)
+				read_placement(guest, instance, state);
+		}
+	}
+}
+
+/* crm_mon shows a blocked resource as unmanaged anyway, so this is read from the configuration. */
+static bool is_in_maintenance(const struct view *view, const struct managed_guest *guest,
+			      const char *node)
+{
+	const xmlNode *options = xml_child(view->configuration, "crm_config");
+	const char *managed = cib_meta(guest->primitive, "is-managed");
+
+	return (managed[0] && !cib_is_true(managed)) ||
+	       cib_is_true(cib_meta(guest->primitive, "maintenance")) ||
+	       cib_is_true(cib_nvpair(options, "cluster_property_set", "maintenance-mode")) ||
+	       view_node_is(view_find_node(view, node), "maintenance");
+}
+
+/* The part of GUEST whose ID begins KEY and is followed by NEXT, or NULL. */
+static const char *find_part(const struct managed_guest *guest, const char *key, const char *next)
+{
+	for (unsigned int i = 0; i < guest->parts->len; i++) {
+		const char *id = guest->parts->pdata[i];
+
+		if (g_str_has_prefix(key, id) && g_str_has_prefix(key + strlen(id), next))
+			return id;
+	}
+	return NULL;
+}
+
+/* A fail count can outlast its failed action, and still keeps the resource off the node. */
+static void read_fail_counts(const xmlNode *node_state, const struct managed_guest *guest,
+			     struct guest_state *state)
+{
+	const xmlNode *set =
+		xml_child(xml_child(node_state, "transient_attributes"), "instance_attributes");
+
+	for (const xmlNode *pair = xml_child(set, "nvpair"); pair;
+	     pair = xml_next(pair, "nvpair")) {
+		const char *name = cib_attr(pair, "name");
+		const char *id = g_str_has_prefix(name, FAIL_COUNT)
+					 ? find_part(guest, name + strlen(FAIL_COUNT), "#")
+					 : NULL;
+
+		if (!id || g_ptr_array_find(state->failed_parts, id, NULL))
+			continue;
+		g_ptr_array_add(state->failed_parts, (char *)id);
+		attend(state, "%s has a fail count on %s", id, cib_attr(node_state, "uname"));
+	}
+}
+
+/* After the cleanup, only this attribute is left of a failed migration. */
+static void read_note(const xmlNode *node, const struct managed_guest *guest,
+		      struct guest_state *state)
+{
+	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, guest->id, NULL);
+	const char *reason = cib_nvpair(node, "instance_attributes", name);
+
+	if (!reason[0])
+		return;
+	state->noted_node = cib_attr(node, "uname");
+	if (!state->failure[0])
+		attend(state, "a migration from %s has failed: %s", state->noted_node, reason);
+}
+
+static void read_failures(const struct view *view, const struct managed_guest *guest,
+			  struct guest_state *state)
+{
+	const xmlNode *failures = xml_child(xmlDocGetRootElement(view->mon), "failures");
+	const xmlNode *nodes = xml_child(view->configuration, "nodes");
+	const xmlNode *status = xml_child(xmlDocGetRootElement(view->cib), "status");
+
+	for (const xmlNode *xml = xml_child(failures, "failure"); xml;
+	     xml = xml_next(xml, "failure")) {
+		const char *task = cib_attr(xml, "task");
+		g_autofree char *suffix = g_strconcat("_", task, NULL);
+		const char *id = find_part(guest, cib_attr(xml, "op_key"), suffix);
+		const char *name = cib_attr(xml, "node"), *reason = cib_attr(xml, "exitreason");
+		const struct view_node *node = view_find_node(view, name);
+
+		if (!id)
+			continue;
+		if (!g_ptr_array_find(state->failed_parts, id, NULL))
+			g_ptr_array_add(state->failed_parts, (char *)id);
+		if (strcmp(task, "migrate_to") == 0) {
+			const char *traced =
+				node ? json_get_string(state_report(node, guest), "failure") : "";
+
+			reason = state->failure = traced[0]   ? traced
+						  : reason[0] ? reason
+							      : cib_attr(xml, "status");
+		}
+		if (!reason[0])
+			reason = cib_attr(xml, "exitstatus");
+		state->refused |= strstr(reason, OWNER_REFUSED_HINT) != NULL;
+		if (ocf_is_degraded(atoi(cib_attr(xml, "exitcode"))))
+			attend(state, "%s was degraded on %s: %s", id, name, reason);
+		else
+			attend(state, "%s of %s has failed on %s: %s", task, id, name, reason);
+	}
+	for (const xmlNode *xml = xml_child(status, "node_state"); xml;
+	     xml = xml_next(xml, "node_state"))
+		read_fail_counts(xml, guest, state);
+	for (const xmlNode *xml = xml_child(nodes, "node"); xml; xml = xml_next(xml, "node"))
+		read_note(xml, guest, state);
+}
+
+/* The nodes' views */
+
+static void read_migration(struct json_object *migration, struct guest_state *state)
+{
+	state->target = json_get_string(migration, "target");
+	state->total = (uint64_t)json_get_number(migration, "total");
+	state->remaining = (uint64_t)json_get_number(migration, "remaining");
+	state->rate = (uint64_t)json_get_number(migration, "rate");
+	state->iteration = (unsigned int)json_get_number(migration, "iteration");
+}
+
+static void read_drbd(struct json_object *drbd, const char *node, struct guest_state *state)
+{
+	/* The node that sees a split brain first may hang up before the other has seen it. */
+	if (json_get_number(drbd, "repair") > state->repair) {
+		state->repair = (enum drbd_repair)json_get_number(drbd, "repair");
+		state->repair_node = node;
+		state->repair_peer = json_get_string(drbd, "standalone");
+	}
+	/* Otherwise the Primary's word counts. */
+	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
+		return;
+	state->redundancy_problem = json_get_string(drbd, "problem");
+	state->problem_node = node;
+	state->verifying = json_get_bool(drbd, "verifying");
+	state->sync_percent = (int)MIN(json_get_number(drbd, "percent"), 100);
+	if (json_object_object_get(drbd, "percent"))
+		state->redundancy = REDUNDANCY_SYNCING;
+	else
+		state->redundancy =
+			state->redundancy_problem[0] ? REDUNDANCY_LOST : REDUNDANCY_FULL;
+}
+
+static void read_colo(struct json_object *colo, const char *node, struct guest_state *state)
+{
+	const int64_t phase = json_get_number(colo, "phase");
+	const char *problem = json_get_string(colo, "problem");
+
+	if (phase < COLO_TAKING_OVER)
+		return;
+	state->node = node;
+	if (state->state == STATE_UNKNOWN || state->state == STATE_STOPPED || phase == COLO_HELD)
+		state->state = phase == COLO_HELD ? STATE_HELD : STATE_RUNNING;
+	if (phase == COLO_TAKING_OVER && problem[0])
+		state->state = STATE_HELD;
+	state->sync_percent = (int)MIN(json_get_number(colo, "percent"), 100);
+	state->redundancy_problem = problem[0] ? problem : json_get_string(colo, "summary");
+	if (phase == COLO_PRIMARY)
+		state->redundancy = REDUNDANCY_FULL;
+	else if (phase >= COLO_OFFERING && phase < COLO_PRIMARY)
+		state->redundancy = REDUNDANCY_SYNCING;
+	else
+		state->redundancy = REDUNDANCY_LOST;
+}
+
+/* The nodes that have a domain in each state */
+struct domains {
+	const char *running, *paused, *held, *source;
+};
+
+static void read_report(const char *node, struct json_object *report, struct domains *domains,
+			struct guest_state *state)
+{
+	struct json_object *migration = json_object_object_get(report, "migration");
+	const char *domain = json_get_string(report, "state");
+
+	if (!state->name[0] || domain[0])
+		state->name = json_get_string(report, "name");
+	if (strcmp(domain, "paused") == 0 && json_get_bool(report, "unproved")) {
+		domains->held = node;
+		state->in_doubt = true;
+		state->copies++;
+	} else if (strcmp(domain, "running") == 0 || strcmp(domain, "paused") == 0) {
+		*(domain[0] == 'r' ? &domains->running : &domains->paused) = node;
+		state->copies++;
+	} else if (strcmp(domain, "held") == 0) {
+		domains->held = node;
+	}
+	if (migration) {
+		domains->source = node;
+		read_migration(migration, state);
+	}
+	if (json_get_number(report, "checkpoint") > state->checkpoint_ms) {
+		state->checkpoint_ms = json_get_number(report, "checkpoint");
+		state->checkpoint_node = node;
+	}
+	state->settling |= json_get_bool(report, "settling");
+	state->in_doubt |= json_get_bool(report, "in_doubt");
+	read_drbd(json_object_object_get(report, "drbd"), node, state);
+	read_colo(json_object_object_get(report, "colo"), node, state);
+}
+
+static void locate(const struct view *view, const struct managed_guest *guest,
+		   const struct domains *domains, struct guest_state *state)
+{
+	const bool is_domain = guest->kind == GUEST_VM || guest->kind == GUEST_VIRTUALDOMAIN;
+	const bool changing = state->state == STATE_STARTING || state->state == STATE_STOPPING;
+	const struct view_node *believed = view_find_node(view, state->node);
+
+	if (domains->source) {
+		state->node = domains->source;
+		state->state = STATE_MIGRATING;
+	} else if (domains->running) {
+		if (!changing || strcmp(state->node, domains->running) != 0)
+			state->state = STATE_RUNNING;
+		state->node = domains->running;
+		state->stale_node = domains->held ? domains->held : "";
+	} else if (domains->paused || domains->held) {
+		state->node = domains->paused ? domains->paused : domains->held;
+		if (!state->pending || state->state == STATE_RUNNING)
+			state->state = domains->paused ? STATE_PAUSED : STATE_HELD;
+	} else if (is_domain && !state->pending &&
+		   (believed ? believed->report != NULL : !state->incomplete)) {
+		state->node = "";
+		state->state = STATE_STOPPED;
+	}
+	state->placed &= believed && strcmp(believed->name, state->node) == 0;
+}
+
+static void describe_repair(const struct managed_guest *guest, struct guest_state *state)
+{
+	char *hint = state->repair_hint;
+	const size_t size = sizeof state->repair_hint;
+
+	if (state->redundancy != REDUNDANCY_LOST)
+		return;
+	if (state->repair == DRBD_REPAIR_MISMATCH)
+		snprintf(hint, size,
+			 "resynchronize the replicas: see \"Replicas that differ\" "
+			 "in " DRBD_REPAIR_GUIDE);
+	else if (state->repair == DRBD_REPAIR_STANDALONE)
+		snprintf(hint, size, "on %s, run: drbdadm connect %s%s%s", state->repair_node,
+			 guest->drbd, state->repair_peer[0] ? ":" : "", state->repair_peer);
+	else if (state->repair == DRBD_REPAIR_SPLIT_BRAIN)
+		snprintf(hint, size,
+			 "DRBD has detected a split brain: see \"A split brain\" "
+			 "in " DRBD_REPAIR_GUIDE);
+	else if (state->repair == DRBD_REPAIR_STALLED)
+		snprintf(hint, size, "see \"A resync that does not begin\" in " DRBD_REPAIR_GUIDE);
+}
+
+/* With more than two nodes, one loss leaves a spare, and the Primary does not see every link. */
+static void read_other_links(const struct view *view, const struct managed_guest *guest,
+			     struct guest_state *state)
+{
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		struct json_object *drbd = state_replica(node, guest);
+
+		if (json_get_number(drbd, "peers") < 2 || json_get_bool(drbd, "primary"))
+			continue;
+		state->has_spare |= state_has_current_replica(node, guest);
+		if (state->redundancy == REDUNDANCY_FULL && json_get_string(drbd, "problem")[0]) {
+			state->redundancy = REDUNDANCY_LOST;
+			state->redundancy_problem = json_get_string(drbd, "problem");
+			state->problem_node = node->name;
+		}
+	}
+}
+
+static void read_reports(const struct view *view, const struct managed_guest *guest,
+			 struct guest_state *state)
+{
+	g_autoptr(GArray) timeline = state_timeline(view, guest);
+	struct domains domains = { 0 };
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+
+		state->incomplete |= node->silent && inventory_may_have(guest, node->name);
+		if (state_report(node, guest))
+			read_report(node->name, state_report(node, guest), &domains, state);
+	}
+	locate(view, guest, &domains, state);
+	read_other_links(view, guest, state);
+	describe_repair(guest, state);
+	state->history = timeline_summarize(timeline);
+}
+
+static void read_overlay_ban(const struct view *view, const struct managed_guest *guest,
+			     struct guest_state *state)
+{
+	const xmlNode *note = view_overlay_note(view, guest);
+
+	if (strcmp(cib_attr(note, "operation"), "ne") == 0)
+		attend(state,
+		       "the constraint " OVERLAY_BAN_PREFIX "%s prevents its start, because it was "
+		       "writing to %s when it ended; see \"External snapshots\" in "
+		       "doc/howto/backup.md",
+		       guest->id, cib_attr(note, "value"));
+}
+
+/* A reader takes "the peer" in DRBD's problem for the peer of the guest's node. */
+static bool is_remote_view(const struct guest_state *state)
+{
+	return state->problem_node[0] && state->node[0] &&
+	       strcmp(state->problem_node, state->node) != 0;
+}
+
+static bool lacks_node(const struct view *view, const struct managed_guest *guest)
+{
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+
+		if (inventory_may_have(guest, node->name) &&
+		    (!node->online || state_describe_unavailable(node)))
+			return true;
+	}
+	return false;
+}
+
+static void add_warnings(const struct view *view, const struct managed_guest *guest,
+			 struct guest_state *state)
+{
+	const xmlNode *constraints = xml_child(view->configuration, "constraints");
+	g_autofree char *pin = g_strconcat("cli-prefer-", guest->placed, NULL);
+	const xmlNode *constraint = cib_child(constraints, "rsc_location", "id", pin);
+
+	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
+	    view_node_is(view_find_node(view, state->node), "standby"))
+		attend(state,
+		       "it stays on %s until the cause is mended, or until: crm node online %s",
+		       state->node, state->node);
+	else if (state->refused && state->state != STATE_RUNNING)
+		attend(state, "it cannot run with its memory; " OWNER_REFUSED_HINT);
+	else if (state->failed_parts->len > 0 || state->noted_node[0])
+		attend(state, "run: ferry recover %s", guest->id);
+	if (state->redundancy == REDUNDANCY_LOST && state->has_spare)
+		attend(state, "less redundant: on %s, %s%s%s", state->problem_node,
+		       state->redundancy_problem, state->repair_hint[0] ? "; " : "",
+		       state->repair_hint);
+	else if (state->redundancy == REDUNDANCY_LOST && is_remote_view(state))
+		attend(state, "not redundant: as %s sees it, %s%s%s", state->problem_node,
+		       state->redundancy_problem, state->repair_hint[0] ? "; " : "",
+		       state->repair_hint);
+	else if (state->redundancy == REDUNDANCY_LOST)
+		attend(state, "not redundant: %s%s%s", state->redundancy_problem,
+		       state->repair_hint[0] ? "; " : "", state->repair_hint);
+	read_overlay_ban(view, guest, state);
+	if (adoption_is_unfinished(guest))
+		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
+	else if (state->unmanaged)
+		attend(state, "Pacemaker does not manage it");
+	if (state->pending || state->state == STATE_MIGRATING)
+		return;
+	if (state->copies > 1)
+		attend(state, "it has a domain on %u nodes", state->copies);
+	state->missing =
+		state->state == STATE_STOPPED && !state->disabled && !state->unmanaged && view->mon;
+	if (state->missing && lacks_node(view, guest))
+		attend(state, "it should be running; see crm_mon, and " VIEW_ALONE_GUIDE);
+	else if (state->missing)
+		attend(state, "it should be running; see crm_mon");
+	if (constraint && !state->failure[0])
+		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,
+		       guest->placed);
+}
+
+const char *state_describe_unavailable(const struct view_node *node)
+{
+	if (view_node_is(node, "shutdown"))
+		return "is shutting down";
+	if (view_node_is(node, "standby"))
+		return "is in standby";
+	if (view_node_is(node, "maintenance"))
+		return "is in maintenance";
+	return NULL;
+}
+
+/* A failed start, whose fail count is INFINITY, bars the node until a cleanup. */
+static bool has_failed_start(const struct view *view, const struct managed_guest *guest,
+			     const char *node)
+{
+	const xmlNode *status = xml_child(xmlDocGetRootElement(view->cib), "status");
+	const xmlNode *attributes =
+		xml_child(cib_child(status, "node_state", "uname", node), "transient_attributes");
+
+	for (unsigned int i = 0; i < guest->parts->len; i++) {
+		g_autofree char *name =
+			g_strconcat(FAIL_COUNT, guest->parts->pdata[i], "#start_0", NULL);
+
+		if (g_str_equal(cib_nvpair(attributes, "instance_attributes", name), "INFINITY"))
+			return true;
+	}
+	return false;
+}
+
+/* ferry-fence removes its ban only a moment after the resync, or at the next monitor. */
+static bool is_still_banned(const struct view *view, const struct managed_guest *guest,
+			    const char *node)
+{
+	const xmlNode *constraints = xml_child(view->configuration, "constraints");
+	struct fence_resource rsc;
+
+	return guest->drbd[0] &&
+	       fence_cib_resource(view->configuration->parent, guest->drbd, &rsc, NULL) == 0 &&
+	       fence_cib_ban(constraints, &rsc, node, node) == FENCE_BAN_SELF;
+}
+
+/* Whether the guest could start on NODE, by that node's own report and by the constraints. */
+static enum redundancy read_readiness(const struct view *view, const struct managed_guest *guest,
+				      const struct view_node *node, struct guest_state *state)
+{
+	struct json_object *result =
+		json_object_object_get(json_object_object_get(node->report, "readiness"),
+				       guest->id);
+	g_autofree char *ban = g_strdup_printf("cli-ban-%s-on-%s", guest->placed, node->name);
+
+	if (json_get_string(result, "notice")[0])
+		attend(state, "%s %s", node->name, json_get_string(result, "notice"));
+	if (json_get_string(result, "hot_plugged")[0])
+		attend(state, "%s %s", node->name, json_get_string(result, "hot_plugged"));
+	if (json_get_string(result, "obstacle")[0]) {
+		attend(state, "it could not start on %s: %s", node->name,
+		       json_get_string(result, "obstacle"));
+		return REDUNDANCY_LOST;
+	}
+	if (cib_child(xml_child(view->configuration, "constraints"), "rsc_location", "id", ban)) {
+		attend(state,
+		       "the constraint %s keeps it off that node; run: crm resource clear %s", ban,
+		       guest->placed);
+		return REDUNDANCY_LOST;
+	}
+	if (state->redundancy == REDUNDANCY_FULL && is_still_banned(view, guest, node->name)) {
+		attend(state, "the disk on %s is in sync but still banned; see ferry-fence(8)",
+		       node->name);
+		return REDUNDANCY_LOST;
+	}
+	if (has_failed_start(view, guest, node->name)) {
+		attend(state, "a failed start keeps it off %s", node->name);
+		return REDUNDANCY_LOST;
+	}
+	if (result)
+		return REDUNDANCY_FULL;
+	attend(state, "it is unknown whether it could start on %s", node->name);
+	return REDUNDANCY_UNKNOWN;
+}
+
+static void compare_files(const struct view *view, const struct managed_guest *guest,
+			  struct guest_state *state)
+{
+	const char *first = NULL, *first_digest = "";
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		struct json_object *all = json_object_object_get(node->report, "readiness");
+		struct json_object *result = json_object_object_get(all, guest->id);
+		const char *digest = json_get_string(result, "digest");
+
+		if (!digest[0] || !inventory_may_run(guest, node->name))
+			continue;
+		if (!first) {
+			first = node->name;
+			first_digest = digest;
+		}
+		if (strcmp(digest, first_digest) == 0)
+			continue;
+		if (json_get_bool(result, "defined")) {
+			attend(state,
+			       "its UUID or disks differ between its definitions on %s and %s; "
+			       "compare them with virsh dumpxml --inactive %s, and define the "
+			       "right one",
+			       first, node->name, inventory_name(guest));
+		} else {
+			attend(state,
+			       "its XML file differs between %s and %s; copy the right one, or "
+			       "run: ferry save %s",
+			       first, node->name, guest->id);
+		}
+	}
+}
+
+/* Returns false, and says why, unless each node would boot it with the same firmware state. */
+static bool compare_firmware(const struct view *view, const struct managed_guest *guest,
+			     struct guest_state *state)
+{
+	const char *lacking = NULL, *path = "";
+	bool shared = false;
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		struct json_object *all = json_object_object_get(node->report, "readiness");
+		struct json_object *result = json_object_object_get(all, guest->id);
+		const char *problem = json_get_string(result, "firmware_problem");
+
+		if (!inventory_may_run(guest, node->name))
+			continue;
+		if (problem[0]) {
+			attend(state, "not redundant: on %s, %s", node->name, problem);
+			return false;
+		}
+		if (json_get_string(result, "firmware_missing")[0]) {
+			lacking = node->name;
+			path = json_get_string(result, "firmware_missing");
+		} else {
+			shared |= json_get_bool(result, "firmware_shared");
+		}
+	}
+	if (!shared || !lacking)
+		return true;
+	attend(state, "not redundant: %s lacks %s; " FIRMWARE_HINT, lacking, path);
+	return false;
+}
+
+/* An up-to-date replica is of no use unless the guest can start there. */
+static void judge_readiness(const struct view *view, const struct managed_guest *guest,
+			    struct guest_state *state)
+{
+	enum redundancy best = REDUNDANCY_LOST;
+	const struct view_node *home = view_find_node(view, state->node);
+	const char *off_drbd = home ? json_get_string(state_report(home, guest), "off_drbd") : "";
+	const char *obstacle = "";
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		enum redundancy found;
+
+		if (!node->online || !inventory_may_run(guest, node->name))
+			continue;
+		if (state_describe_unavailable(node)) {
+			attend(state, "%s %s", node->name, state_describe_unavailable(node));
+			continue;
+		}
+		found = read_readiness(view, guest, node, state);
+		if (strcmp(node->name, state->node) == 0)
+			continue;
+		if (found == REDUNDANCY_LOST)
+			obstacle = state->attention->pdata[state->attention->len - 1];
+		else if (best != REDUNDANCY_FULL)
+			best = found;
+	}
+	compare_files(view, guest, state);
+	if (!compare_firmware(view, guest, state)) {
+		best = REDUNDANCY_LOST;
+		obstacle = state->attention->pdata[state->attention->len - 1];
+	}
+	if (off_drbd[0]) {
+		attend(state, "not redundant: %s", off_drbd);
+		best = REDUNDANCY_LOST;
+		obstacle = off_drbd;
+	}
+	if (best == REDUNDANCY_LOST)
+		state->obstacle = obstacle;
+	if (state->redundancy != REDUNDANCY_FULL)
+		return;
+	state->redundancy = best;
+	/* Pacemaker does not fail over what it does not manage, and no node runs refused memory. */
+	if (state->unmanaged || (state->refused && state->state != STATE_RUNNING))
+		state->redundancy = REDUNDANCY_LOST;
+	if (best == REDUNDANCY_LOST && !obstacle[0])
+		attend(state, "not redundant: no other node that may run it is available");
+}
+
+void state_get(const struct view *view, const struct managed_guest *guest,
+	       struct guest_state *ret_state)
+{
+	state_clear(ret_state);
+	*ret_state = (struct guest_state){
+		.name = inventory_name(guest),
+		.node = "",
+		.state = view->mon ? STATE_STOPPED : STATE_UNKNOWN,
+		.failed_parts = g_ptr_array_new(),
+		.stale_node = "",
+		.failure = "",
+		.noted_node = "",
+		.redundancy_problem = "",
+		.problem_node = "",
+		.obstacle = "",
+		.repair_node = "",
+		.repair_peer = "",
+		.target = "",
+		.checkpoint_node = "",
+		.attention = g_ptr_array_new_with_free_func(g_free),
+	};
+	read_resources(view, guest, ret_state);
+	if (view->mon)
+		read_failures(view, guest, ret_state);
+	read_reports(view, guest, ret_state);
+	ret_state->disabled =
+		g_ascii_strcasecmp(cib_meta(guest->primitive, "target-role"), "Stopped") == 0;
+	if (ret_state->failed && is_in_maintenance(view, guest, ret_state->node))
+		ret_state->unmanaged = true;
+	add_warnings(view, guest, ret_state);
+	if (view->has_readiness && guest->kind == GUEST_VM)
+		judge_readiness(view, guest, ret_state);
+}

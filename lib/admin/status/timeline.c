@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Downtime and phases from trace events. */
+/* Pure: no I/O, no clock. */
+#include "lib/admin/status/timeline.h"
+
+#include <string.h>
+
+#define EVENT(timeline, i) (&g_array_index(timeline, struct event, i))
+
+/* A phase lasts from one event to the next with one of the names in UNTIL. */
+static const struct {
+	const char *name, *from, *until[3];
+} phases[] = {
+	{ "pre-copy", "precopy-begin", { "precopy-done", "precopy-failed" } },
+	{ "rollback", "precopy-failed", { "rolled-back", "end" } },
+	{ "handoff", "precopy-done", { "handoff-downtime" } },
+	{ "checkpoint", "checkpoint-begin", { "checkpoint-stored", "end" } },
+	{ "dump", "dump-begin", { "dumped", "end" } },
+	{ "store", "dumped", { "checkpoint-written", "end" } },
+	{ "fetch", "fetch-begin", { "fetched", "end" } },
+	{ "verify", "verify-begin", { "verified", "end" } },
+	{ "restore", "restore-begin", { "restored", "end" } },
+	{ "shutdown", "shutdown-requested", { "stopped", "end" } },
+};
+
+static bool is_step(const struct event *event, const char *step)
+{
+	return strcmp(event->step, step) == 0;
+}
+
+GArray *timeline_new(void)
+{
+	return g_array_new(FALSE, FALSE, sizeof(struct event));
+}
+
+static int compare_events(const void *a, const void *b)
+{
+	const struct event *left = a, *right = b;
+
+	return (left->wall > right->wall) - (left->wall < right->wall);
+}
+
+void timeline_add(GArray *timeline, const char *node, struct json_object *events)
+{
+	for (size_t i = 0; i < json_array_length(events); i++) {
+		struct json_object *obj = json_object_array_get_idx(events, i);
+		const struct event event = {
+			.wall = json_get_number(obj, "wall"),
+			.pid = json_get_number(obj, "pid"),
+			.node = node,
+			.program = json_get_string(obj, "program"),
+			.verb = json_get_string(obj, "verb"),
+			.step = json_get_string(obj, "step"),
+			.detail = json_get_string(obj, "detail"),
+		};
+
+		g_array_append_val(timeline, event);
+	}
+	g_array_sort(timeline, compare_events); /* stable */
+}
+
+static bool is_boot(const char *step, const char *detail)
+{
+	const char *verdict = strrchr(detail, ' ');
+
+	return strcmp(step, "reserved") == 0 || strcmp(step, "stale-discarded") == 0 ||
+	       (strcmp(step, "verdict") == 0 && verdict && g_str_has_prefix(verdict, " boot"));
+}
+
+bool timeline_is_milestone(const char *step, const char *detail)
+{
+	static const char *const steps[] = { "downtime",   "handoff-downtime", "checkpoint-begin",
+					     "dump-begin", "restored",	       "resumed",
+					     NULL };
+
+	return g_strv_contains(steps, step) || is_boot(step, detail);
+}
+
+/* DETAIL is "DOMAIN: N ms", and may go on without a colon. */
+static int64_t parse_ms(const char *detail)
+{
+	const char *colon = strrchr(detail, ':');
+	const int64_t ms = colon ? g_ascii_strtoll(colon + 1, NULL, 10) : 0;
+
+	return CLAMP(ms, 0, INT32_MAX);
+}
+
+struct timeline_summary timeline_summarize(const GArray *timeline)
+{
+	struct timeline_summary summary = { .downtime_ms = -1 };
+	int64_t paused = 0, handoff_ms = 0;
+	bool restored = false;
+
+	for (unsigned int i = 0; i < timeline->len; i++) {
+		const struct event *event = EVENT(timeline, i);
+
+		if (is_step(event, "checkpoint-begin") || is_step(event, "dump-begin")) {
+			paused = event->wall;
+			restored = false;
+		} else if (is_step(event, "restored")) {
+			restored = true;
+			summary.booted = 0; /* a reserved domain may have preceded it */
+		} else if (is_step(event, "resumed") && restored && paused) {
+			summary.downtime_ms = event->wall - paused;
+			summary.resumed = event->wall;
+			paused = 0;
+		} else if (is_step(event, "handoff-downtime")) {
+			handoff_ms = parse_ms(event->detail);
+		} else if (is_step(event, "downtime")) {
+			summary.downtime_ms = parse_ms(event->detail) + handoff_ms;
+			summary.resumed = event->wall;
+			handoff_ms = 0;
+		} else if (is_boot(event->step, event->detail)) {
+			summary.booted = event->wall;
+			summary.downtime_ms = -1; /* it would pass for that of the restart */
+			restored = false;
+		}
+	}
+	return summary;
+}
+
+/* The action with which a guest leaves its node. */
+static bool begins_move(const struct event *event)
+{
+	return is_step(event, "begin") &&
+	       (strcmp(event->verb, "migrate-to") == 0 ||
+		(strcmp(event->verb, "demote") == 0 && strcmp(event->program, "ferry-colo") == 0));
+}
+
+static bool begins_stop(const struct event *event)
+{
+	return is_step(event, "begin") && strcmp(event->verb, "stop") == 0 &&
+	       (strcmp(event->program, "ferry-vm") == 0 ||
+		strcmp(event->program, "ferry-container") == 0);
+}
+
+void timeline_keep_last_move(GArray *timeline)
+{
+	bool migrating = false; /* the next stop completes or recovers a migration */
+	unsigned int first = 0;
+
+	for (unsigned int i = 0; i < timeline->len; i++) {
+		const struct event *event = EVENT(timeline, i);
+
+		if (begins_move(event) || (begins_stop(event) && !migrating))
+			first = i;
+		if (begins_move(event) || begins_stop(event))
+			migrating = begins_move(event);
+	}
+	g_array_remove_range(timeline, 0, first);
+}
+
+const char *timeline_failure(const char *detail)
+{
+	const char *reason = strstr(detail, " ms: ");
+
+	return reason && !g_str_has_prefix(detail, "code 0 ") ? reason + strlen(" ms: ") : NULL;
+}
+
+/* The first event after FIRST that is named in UNTIL. An "end" must be that of FIRST's action. */
+static const struct event *find_end(const GArray *timeline, unsigned int first,
+				    const char *const *until)
+{
+	const struct event *begin = EVENT(timeline, first);
+
+	for (unsigned int i = first + 1; i < timeline->len; i++) {
+		const struct event *event = EVENT(timeline, i);
+
+		if (g_strv_contains(until, event->step) &&
+		    (!is_step(event, "end") || (strcmp(event->node, begin->node) == 0 &&
+						strcmp(event->verb, begin->verb) == 0 &&
+						strcmp(event->program, begin->program) == 0)))
+			return event;
+	}
+	return NULL;
+}
+
+static void add_span(GArray *spans, const GArray *timeline, const struct event *begin,
+		     const struct event *end, const char *phase)
+{
+	const struct span span = {
+		.name = phase ? phase : begin->verb,
+		.program = phase ? NULL : begin->program,
+		.node = begin->node,
+		.begin = begin->wall,
+		.end = (end ? end : EVENT(timeline, timeline->len - 1))->wall,
+		.finished = end != NULL,
+		.failure = end && !phase ? timeline_failure(end->detail) : NULL,
+	};
+
+	g_array_append_val(spans, span);
+}
+
+GArray *timeline_spans(const GArray *timeline)
+{
+	static const char *const action_end[] = { "end", NULL };
+	GArray *spans = g_array_new(FALSE, FALSE, sizeof(struct span));
+
+	for (unsigned int i = 0; i < timeline->len; i++) {
+		const struct event *event = EVENT(timeline, i);
+
+		if (is_step(event, "begin"))
+			add_span(spans, timeline, event, find_end(timeline, i, action_end), NULL);
+		for (size_t p = 0; p < G_N_ELEMENTS(phases); p++) {
+			const struct event *end;
+
+			if (!is_step(event, phases[p].from))
+				continue;
+			end = find_end(timeline, i, phases[p].until);
+			/* Only a guest behind a gate has a handoff. */
+			if (end || phases[p].until[1])
+				add_span(spans, timeline, event, end, phases[p].name);
+		}
+	}
+	return spans;
+}

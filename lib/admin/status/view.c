@@ -1,0 +1,430 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Collects the cluster's state. crm_mon and all nodes work at the same time. */
+#include "lib/admin/status/view.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/admin/status/report.h"
+#include "lib/admin/cib/layout.h"
+#include "lib/util/bounded.h"
+#include "lib/util/exit_reason.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
+#include "lib/vm/resource/config.h"
+
+#define PACEMAKER_TIMEOUT_MS 30000
+/* A login to an overloaded node is slow. Only a display can do without that node's answer. */
+#define REPORT_TIMEOUT_MS 20000
+#define LIVE_REPORT_TIMEOUT_MS 90000
+#define FILES_TIMEOUT_MS 10000 /* for all XML files together */
+#define CLOCK_TOLERANCE_MS 3000
+#define XML_MAX (64 * 1024 * 1024)
+
+void view_clear(struct view *view)
+{
+	for (unsigned int i = 0; view->nodes && i < view->nodes->len; i++)
+		json_object_put(VIEW_NODE(view, i)->report);
+	g_clear_pointer(&view->nodes, g_array_unref);
+	g_clear_pointer(&view->guests, g_ptr_array_unref);
+	g_clear_pointer(&view->problems, g_ptr_array_unref);
+	g_clear_pointer(&view->instances, g_hash_table_unref);
+	xmlFreeDoc(view->cib);
+	xmlFreeDoc(view->mon);
+	*view = (struct view){ 0 };
+}
+
+const struct view_node *view_find_node(const struct view *view, const char *name)
+{
+	for (unsigned int i = 0; i < view->nodes->len; i++)
+		if (strcmp(VIEW_NODE(view, i)->name, name) == 0)
+			return VIEW_NODE(view, i);
+	return NULL;
+}
+
+const struct view_node *view_require_node(const struct view *view, const char *name,
+					  struct ferry_error *err)
+{
+	const struct view_node *node = view_find_node(view, name);
+	g_autoptr(GString) names = g_string_new(NULL);
+
+	if (node)
+		return node;
+	for (unsigned int i = 0; i < view->nodes->len; i++)
+		g_string_append_printf(names, " %s", VIEW_NODE(view, i)->name);
+	error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+		  "the cluster has no node '%s'; expected one of:%s", name, names->str);
+	return NULL;
+}
+
+bool view_node_is(const struct view_node *node, const char *name)
+{
+	return node && cib_is_true(cib_attr(node->status, name));
+}
+
+/* As node_call() names NODE. */
+static const char *get_destination(const struct view *view, const char *node)
+{
+	return strcmp(node, view->self) == 0 ? NULL : node;
+}
+
+int view_call(const struct view *view, const char *node, const struct node_op *op,
+	      struct json_object *args, struct ferry_deadline deadline,
+	      struct json_object **ret_reply, struct ferry_error *err)
+{
+	json_auto struct json_object *owned = args;
+
+	return node_call(get_destination(view, node), op, owned, deadline, ret_reply, err);
+}
+
+int view_read_saved_cib(xmlDoc **ret_doc)
+{
+	g_autofree char *xml = NULL;
+	size_t len;
+	int r = io_read_file(CIB_FILE, XML_MAX, &xml, &len);
+
+	return r < 0 ? r : xml_read_doc(xml, len, XML_MAX, CIB_FILE, ret_doc, NULL);
+}
+
+/* Returns 1, or 0 if Pacemaker does not answer. */
+static int load_cib(struct view *view, bool live, struct ferry_deadline deadline,
+		    struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const bool answered =
+		pacemaker_query(NULL, NULL, deadline, &view->cib, &cause) == 0 && view->cib;
+
+	if (!answered && (live || view_read_saved_cib(&view->cib) < 0))
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s; is Pacemaker running on this node?", cause.text);
+	if (!answered)
+		g_ptr_array_add(view->problems,
+				g_strdup_printf("Pacemaker does not answer on this node: %s",
+						cause.text));
+	view->configuration = xml_child(xmlDocGetRootElement(view->cib), "configuration");
+	return answered;
+}
+
+/* crmd is "online" or "offline" before Pacemaker 2.1.7, and since then a time or 0. */
+static bool is_online(const xmlNode *node_state)
+{
+	const char *controller = cib_attr(node_state, "crmd");
+
+	return strcmp(controller, "online") == 0 || g_ascii_strtoull(controller, NULL, 10) > 0;
+}
+
+static void load_nodes(struct view *view, bool live, struct ferry_deadline deadline)
+{
+	const xmlNode *status = xml_child(xmlDocGetRootElement(view->cib), "status");
+	const xmlNode *nodes = xml_child(view->configuration, "nodes");
+
+	for (const xmlNode *xml = xml_child(nodes, "node"); xml; xml = xml_next(xml, "node")) {
+		const char *name = cib_attr(xml, "uname");
+		const struct view_node node = {
+			.name = name,
+			.online =
+				!live || is_online(cib_child(status, "node_state", "uname", name)),
+		};
+
+		if (name_valid(name) && strcmp(cib_attr(xml, "type"), "remote") != 0)
+			g_array_append_val(view->nodes, node);
+	}
+	if (!cib_node_name(nodes, g_get_host_name(), view->self) && live)
+		pacemaker_local_node(deadline, view->self, NULL);
+}
+
+static bool has_name(const struct managed_guest *guest, const char *wanted,
+		     struct ferry_deadline deadline)
+{
+	const char *config = cib_param(guest->primitive, "config");
+	const struct vm_opts opts = { .config = config, .deadline = deadline };
+	g_autofree char *name = NULL, *id = NULL, *file = NULL;
+
+	if (inventory_name(guest)[0] || !config[0])
+		return strcmp(inventory_name(guest), wanted) == 0;
+	name = report_read_name(guest->id, config, vm_config_hangs(&opts));
+	if (name)
+		return strcmp(name, wanted) == 0;
+	/* An unknown name is not another name, and these are all the evidence that is left. */
+	id = layout_id(wanted);
+	file = g_strconcat("/", wanted, ".xml", NULL);
+	return strcmp(guest->id, id) == 0 || g_str_has_suffix(config, file);
+}
+
+static const struct managed_guest *find_guest(const GPtrArray *guests, const char *wanted,
+					      unsigned int flags)
+{
+	const struct ferry_deadline deadline = deadline_in(FILES_TIMEOUT_MS);
+
+	for (unsigned int i = 0; i < guests->len && !(flags & VIEW_BY_NAME); i++)
+		if (strcmp(((const struct managed_guest *)guests->pdata[i])->id, wanted) == 0)
+			return guests->pdata[i];
+	for (unsigned int i = 0; i < guests->len; i++)
+		if (has_name(guests->pdata[i], wanted, deadline))
+			return guests->pdata[i];
+	return NULL;
+}
+
+static int load_guests(struct view *view, const char *wanted, unsigned int flags,
+		       struct ferry_error *err)
+{
+	const struct managed_guest *found;
+
+	view->guests = inventory_list(view->configuration);
+	found = wanted ? find_guest(view->guests, wanted, flags) : NULL;
+	if (wanted && !found)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+				 "the cluster has no guest '%s'; see ferry status", wanted);
+	if (found && found->kind == GUEST_VIRTUALDOMAIN && !(flags & VIEW_VIRTUALDOMAIN))
+		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+				 "%s is a VirtualDomain resource; see ferry adopt", found->id);
+	for (unsigned int i = view->guests->len; i-- > 0;) {
+		const struct managed_guest *guest = view->guests->pdata[i];
+
+		if (found ? guest != found : guest->kind == GUEST_VIRTUALDOMAIN)
+			g_ptr_array_remove_index(view->guests, i);
+	}
+	return 0;
+}
+
+/* The nodes' reports */
+
+const xmlNode *view_overlay_note(const struct view *view, const struct managed_guest *guest)
+{
+	g_autofree char *id = g_strconcat(OVERLAY_BAN_PREFIX, guest->id, NULL);
+	const xmlNode *constraints = xml_child(view->configuration, "constraints");
+
+	return xml_child(xml_child(cib_child(constraints, "rsc_location", "id", id), "rule"),
+			 "expression");
+}
+
+static struct json_object *make_request(const struct view *view, bool log)
+{
+	struct json_object *args = json_object_new_object(), *guests = json_object_new_array();
+
+	for (unsigned int i = 0; i < view->guests->len; i++) {
+		const struct managed_guest *guest = view->guests->pdata[i];
+		struct json_object *obj = json_object_new_object();
+
+		json_add_string(obj, "id", guest->id);
+		json_add(obj, "kind", json_object_new_int((int)guest->kind));
+		json_add_string(obj, "name", inventory_name(guest));
+		json_add_string(obj, "config", cib_param(guest->primitive, "config"));
+		json_add_string(obj, "store", cib_param(guest->primitive, "checkpoint_store"));
+		json_add_string(obj, "drbd", guest->drbd);
+		json_add_string(obj, "gate", cib_param(guest->primitive, "gate"));
+		json_add_string(obj, "overlay", cib_attr(view_overlay_note(view, guest), "value"));
+		/* Otherwise another resource may provide them, on the guest's node only. */
+		json_add(obj, "has_disks", json_object_new_boolean(guest->parts->len == 1));
+		json_object_array_add(guests, obj);
+	}
+	json_add(args, "guests", guests);
+	json_add(args, "log", json_object_new_boolean(log));
+	json_add(args, "readiness", json_object_new_boolean(view->has_readiness));
+	return args;
+}
+
+static bool may_have_guests(const struct view *view, const struct view_node *node)
+{
+	for (unsigned int i = 0; i < view->guests->len; i++)
+		if (inventory_may_have(view->guests->pdata[i], node->name))
+			return true;
+	return false;
+}
+
+static void take_report(struct view *view, struct view_node *node, const struct node_result *result)
+{
+	struct json_object *problems = json_object_object_get(result->reply, "problems");
+	const char *text = result->error.text;
+
+	node->report = result->reply;
+	node->silent = !node->report;
+	if (g_str_has_prefix(text, node->name) && text[strlen(node->name)] == ':')
+		text += strlen(node->name) + 2;
+	if (node->silent)
+		g_ptr_array_add(view->problems,
+				g_strdup_printf("%s does not answer: %s", node->name, text));
+	for (size_t i = 0; i < json_array_length(problems); i++)
+		g_ptr_array_add(view->problems,
+				g_strdup_printf("%s: %s", node->name,
+						json_object_get_string(
+							json_object_array_get_idx(problems, i))));
+}
+
+/* The node has read its clock between ASKED_MS and now. */
+static void check_clock(struct view *view, const struct view_node *node, int64_t asked_ms)
+{
+	const int64_t theirs = json_get_number(node->report, "time");
+	const int64_t skew = MAX(asked_ms - theirs, theirs - wall_ms());
+
+	if (theirs > 0 && skew > CLOCK_TOLERANCE_MS)
+		g_ptr_array_add(view->problems,
+				g_strdup_printf("the clocks of %s and %s differ by at least "
+						"%" G_GINT64_FORMAT
+						" s, which lengthens the downtime of migrations; "
+						"synchronize them",
+						view->self, node->name, skew / 1000));
+}
+
+static void load_reports(struct view *view, unsigned int flags, struct ferry_deadline deadline)
+{
+	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len + 1);
+	g_autoptr(GPtrArray) asked = g_ptr_array_new();
+	json_auto struct json_object *args = make_request(view, flags & VIEW_LOG);
+	const int64_t asked_ms = wall_ms();
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		struct view_node *node = VIEW_NODE(view, i);
+
+		if (!node->online)
+			g_ptr_array_add(view->problems,
+					g_strdup_printf("%s is offline", node->name));
+		if (!node->online || !may_have_guests(view, node))
+			continue;
+		results[asked->len].node = get_destination(view, node->name);
+		g_ptr_array_add(asked, node);
+	}
+	node_call_all(results, asked->len, &report_op, args,
+		      deadline_min(deadline,
+				   flags & VIEW_LIVE ? LIVE_REPORT_TIMEOUT_MS : REPORT_TIMEOUT_MS));
+	for (unsigned int i = 0; i < asked->len; i++) {
+		take_report(view, asked->pdata[i], &results[i]);
+		check_clock(view, asked->pdata[i], asked_ms);
+	}
+}
+
+/* Pacemaker's view */
+
+static int run_crm_mon(void *arg, int fd, struct ferry_error *err)
+{
+	static const char *const argv[] = { "crm_mon", "--output-as=xml", "--inactive",
+					    "--include=none,dc,nodes,resources,failures", NULL };
+	int r = run_with_stdio(argv, NULL, (int[]){ -1, fd, -1 }, deadline_in(PACEMAKER_TIMEOUT_MS),
+			       err);
+
+	(void)arg;
+	return r > 0 ? error_set(err, OCF_ERR_GENERIC, EIO, "crm_mon has failed with %d", r) : r;
+}
+
+/* crm_mon escapes an exit reason itself, and libxml2 then does so again (failed_action_xml()). */
+static void unescape_reason(xmlNode *failure)
+{
+	static const struct {
+		const char *entity;
+		char character;
+	} entities[] = {
+		{ "&apos;", '\'' }, { "&quot;", '"' }, { "&lt;", '<' },
+		{ "&gt;", '>' },    { "&amp;", '&' },
+	};
+	g_autoptr(GString) reason = g_string_new(NULL);
+
+	for (const char *text = cib_attr(failure, "exitreason"); *text;) {
+		char character = *text;
+		size_t len = 1;
+
+		for (size_t i = 0; i < G_N_ELEMENTS(entities); i++) {
+			if (g_str_has_prefix(text, entities[i].entity)) {
+				character = entities[i].character;
+				len = strlen(entities[i].entity);
+			}
+		}
+		g_string_append_c(reason, character);
+		text += len;
+	}
+	xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST reason->str);
+}
+
+static void complete_reason(const struct view *view, xmlNode *failure)
+{
+	const struct view_node *node = view_find_node(view, cib_attr(failure, "node"));
+	struct json_object *list = node ? json_object_object_get(node->report, "reasons") : NULL;
+	const char *reason = cib_attr(failure, "exitreason");
+	const char *whole = exit_reason_complete(list, cib_attr(failure, "op_key"), reason);
+
+	if (whole != reason)
+		xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST whole);
+}
+
+static void index_status(struct view *view)
+{
+	const xmlNode *root = xmlDocGetRootElement(view->mon);
+	g_autofree xmlNode **resources = xml_xpath_nodes(root, "resources//resource");
+
+	for (xmlNode *failure = xml_child(xml_child(root, "failures"), "failure"); failure;
+	     failure = xml_next(failure, "failure")) {
+		unescape_reason(failure);
+		complete_reason(view, failure);
+	}
+	for (xmlNode **resource = resources; *resource; resource++) {
+		const char *id = cib_attr(*resource, "id");
+		GPtrArray *instances = g_hash_table_lookup(view->instances, id);
+
+		if (!instances) {
+			instances = g_ptr_array_new();
+			g_hash_table_insert(view->instances, (char *)id, instances);
+		}
+		g_ptr_array_add(instances, *resource);
+	}
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		struct view_node *node = VIEW_NODE(view, i);
+
+		node->status = cib_child(xml_child(root, "nodes"), "node", "name", node->name);
+	}
+	if (!xml_xpath_node(root, "summary/current_dc[@with_quorum='true']"))
+		g_ptr_array_add(view->problems,
+				g_strdup("the cluster has no quorum, or no DC yet; if a node stays "
+					 "away, see " VIEW_ALONE_GUIDE));
+}
+
+/* Returns as load_cib() does. */
+static int load_without_status(struct view *view, const char *guest, unsigned int flags,
+			       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const int live = load_cib(view, flags & VIEW_LIVE, deadline, err);
+
+	if (live < 0)
+		return live;
+	if (load_guests(view, guest, flags, err) < 0)
+		return -ENOENT;
+	load_nodes(view, live, deadline);
+	view->has_readiness = flags & VIEW_READINESS;
+	if (!(flags & VIEW_NO_REPORTS))
+		load_reports(view, flags, deadline);
+	return live;
+}
+
+int view_load(struct view *view, const char *guest, unsigned int flags,
+	      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct bounded_output mon = { .fn = run_crm_mon };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	g_autofree char *xml = NULL;
+	int live;
+
+	view_clear(view);
+	view->nodes = g_array_new(FALSE, FALSE, sizeof(struct view_node));
+	view->problems = g_ptr_array_new_with_free_func(g_free);
+	view->instances = g_hash_table_new_full(g_str_hash, g_str_equal, NULL,
+						(GDestroyNotify)g_ptr_array_unref);
+	deadline = deadline_min(deadline, PACEMAKER_TIMEOUT_MS + LIVE_REPORT_TIMEOUT_MS);
+
+	bounded_output_begin("crm_mon", &mon);
+	live = load_without_status(view, guest, flags, deadline, err);
+	if (bounded_output_end(&mon, XML_MAX, live > 0 ? deadline : deadline_in(0), &xml, &cause) ==
+		    0 &&
+	    live > 0)
+		xml_read_doc(xml, strlen(xml), XML_MAX, "crm_mon's output", &view->mon, &cause);
+	if (live <= 0)
+		return live;
+	if (view->mon)
+		index_status(view);
+	else if (flags & VIEW_LIVE)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", cause.text);
+	else
+		g_ptr_array_add(view->problems, g_strdup(cause.text));
+	return 0;
+}

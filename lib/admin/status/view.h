@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The state of the cluster's guests: Pacemaker's view from crm_mon, which needs the scheduler, and
+ * that of the nodes themselves (report.h). Whatever does not answer is named, and the rest is used.
+ */
+#pragma once
+
+#include "lib/admin/remote/call.h"
+#include "lib/admin/cib/inventory.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/ids.h"
+
+#define VIEW_ALONE_GUIDE "\"One node starts without its peer\" in doc/howto/recover.md"
+
+struct view_node {
+	const char *name; /* name_valid() */
+	bool online; /* in Pacemaker; true if that is unknown */
+	const xmlNode *status; /* its <node> in crm_mon's output, or NULL */
+	struct json_object *report; /* NULL if it was not asked, or has not answered */
+	bool silent; /* it has not answered */
+};
+
+struct view {
+	xmlDoc *cib; /* without Pacemaker, the copy on disk */
+	const xmlNode *configuration;
+	xmlDoc *mon; /* crm_mon's output, or NULL */
+	GHashTable *instances; /* by resource ID, an array of its <resource> elements in MON */
+	char self[NAME_SIZE]; /* the local node */
+	GPtrArray *guests; /* struct managed_guest */
+	GArray *nodes; /* struct view_node; only cluster nodes */
+	GPtrArray *problems; /* texts about nodes and daemons */
+	bool has_readiness; /* VIEW_READINESS */
+};
+
+enum view_flags {
+	VIEW_LOG = 1 << 0, /* reports have all trace events */
+	VIEW_VIRTUALDOMAIN = 1 << 1, /* GUEST may be one */
+	VIEW_LIVE = 1 << 2, /* fail unless Pacemaker answers */
+	VIEW_READINESS = 1 << 3, /* reports say whether the node could start each guest */
+	VIEW_NO_REPORTS = 1 << 4, /* ask only Pacemaker */
+	VIEW_BY_NAME = 1 << 5, /* GUEST is not a resource ID */
+};
+
+/*
+ * Load all of Ferry's guests, or only GUEST: a resource ID, or the name of a domain or container.
+ * Returns 0, -ENOENT for an unknown guest, or -errno. The caller clears VIEW in any case.
+ */
+int view_load(struct view *view, const char *guest, unsigned int flags,
+	      struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Pacemaker's copy of the CIB on disk, which the caller frees. Returns 0 or -errno. */
+int view_read_saved_cib(xmlDoc **ret_doc);
+
+void view_clear(struct view *view);
+#define view_auto ferry_cleanup(view_clear)
+
+#define VIEW_NODE(view, i) (&g_array_index((view)->nodes, struct view_node, i))
+
+/* NULL if the cluster has no such node. */
+const struct view_node *view_find_node(const struct view *view, const char *name);
+
+/* Likewise, with an error that lists the nodes. */
+const struct view_node *view_require_node(const struct view *view, const char *name,
+					  struct ferry_error *err);
+
+/* Whether crm_mon shows the flag NAME, such as "standby", for NODE, which may be NULL. */
+bool view_node_is(const struct view_node *node, const char *name);
+
+/* node_call() for a node of the cluster, which may be the local one. Releases ARGS. */
+int view_call(const struct view *view, const char *node, const struct node_op *op,
+	      struct json_object *args, struct ferry_deadline deadline,
+	      struct json_object **ret_reply, struct ferry_error *err);
+
+/* The expression of the guest's constraint with OVERLAY_BAN_PREFIX, or NULL. */
+const xmlNode *view_overlay_note(const struct view *view, const struct managed_guest *guest);

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Whether two hosts see the same disk. Equal paths, contents or LVM UUIDs prove nothing, because
+ * one host may be a clone of the other. No disk is ever written.
+ */
+#pragma once
+
+#include <glib.h>
+#include <stdbool.h>
+
+#include "lib/vm/domain/domxml.h"
+#include "lib/admin/remote/call.h"
+
+enum sharing {
+	SHARING_UNKNOWN,
+	SHARING_PROVED,
+	SHARING_SAME_ADDRESS, /* of a network disk; that is one server only within one network */
+	SHARING_ABSENT, /* one host has nothing at that path */
+	SHARING_DISPROVED, /* each host has a disk of its own */
+};
+
+/* False for a read-only disk, and for an empty drive. */
+bool sharing_is_needed(const struct domxml_disk *disk);
+
+/*
+ * Describes DISK for another host, with its "target", a "path" for messages, "is_network", and the
+ * evidence: the WWIDs under a block device, the addresses of a server, or the name of a new file
+ * beside any other path, which need not exist. ID is nonce_valid(). ASSUMED is the value of
+ * --assume-shared, or NULL. The caller releases the result, after sharing_end().
+ */
+struct json_object *sharing_begin(const struct domxml_disk *disk, const char *id,
+				  const char *assumed);
+
+/*
+ * Extend OFFER to the backing files of DISK, which is in the domain XML. Unless they are shared
+ * too, the result is unknown: each host may have a copy of them, which may or may not be equal.
+ */
+void sharing_add_backing(struct json_object *offer, const struct domxml_disk *disk, const char *xml,
+			 struct ferry_deadline deadline);
+
+/* On the other host. The administrator's word counts as proof, unless there is one against it. */
+enum sharing sharing_check(struct json_object *offer);
+
+void sharing_end(struct json_object *offer);
+
+/* The evidence for the block device whose directory in sysfs is DIR, or "". The caller frees it. */
+char *sharing_identify_device(const char *dir);
+
+/* What that evidence from two hosts proves. */
+enum sharing sharing_compare_devices(const char *ours, const char *theirs);
+
+/* A guest that is to run on several nodes of this cluster. All members are borrowed. */
+struct sharing_request {
+	const char *xml;
+	const char *const *nodes; /* then NULL; the others are compared with the first */
+	const char *self; /* the local node */
+	const char *assumed; /* as above */
+	bool may_be_absent; /* a resource may provide a disk only where the guest runs */
+	GHashTable *to_ban; /* optional: this set gets the NODES without Ferry, which else fail */
+};
+
+/* Fails unless the nodes share each writable disk that is not on DRBD. Returns 0 or -errno. */
+int sharing_require(const struct sharing_request *request, struct ferry_deadline deadline,
+		    struct ferry_error *err);
+
+/* What that runs on the nodes. */
+extern const struct node_op sharing_op_begin, sharing_op_check, sharing_op_end;

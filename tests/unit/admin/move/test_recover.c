@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What ferry status and ferry recover make of the answers of Pacemaker and of the nodes. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/history.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/admin/move/move.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/util/exit_reason.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
+#include "tests/unit/wrap.h"
+
+static const char cib[] =
+	"<cib><configuration><nodes><node id='1' uname='node1'/><node id='2' "
+	"uname='node2'/></nodes>"
+	"<resources><clone id='c-disk'><primitive id='disk' class='ocf' provider='ferry' "
+	"type='drbd'>"
+	"<instance_attributes><nvpair name='drbd_resource' value='r0'/></instance_attributes>"
+	"</primitive></clone><primitive id='vm1' class='ocf' provider='ferry' "
+	"type='vm'/></resources>"
+	"<constraints><rsc_colocation rsc='vm1' with-rsc='c-disk' score='INFINITY'/></constraints>"
+	"</configuration><status><node_state uname='node1' crmd='online'/>"
+	"<node_state uname='node2' crmd='online'><transient_attributes><instance_attributes>%s"
+	"</instance_attributes></transient_attributes></node_state></status></cib>";
+
+/* The simulated cluster. The guest runs on node1. */
+static struct cluster {
+	const char *failure; /* why the disk has failed on node2, as crm_mon prints it; or NULL */
+	const char *after_cleanup, *after_refresh; /* what these leave of it */
+	const char *long_reason; /* which node2 has kept of the disk's start, or NULL */
+	bool stopped, node2_silent;
+	const char *problem; /* of DRBD */
+	size_t primary; /* the index of the node that has that role */
+	enum drbd_repair repair[2];
+	unsigned int refreshes;
+	const char *attributes, *flags,
+		*obstacle; /* of node2: in the CIB, crm_mon and its report */
+	int64_t skew_ms; /* of its clock */
+	const char *held_uuid; /* of a domain that is held there, or NULL */
+	int held_epoch;
+} cluster;
+
+WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
+     xmlDoc **ret_doc, struct ferry_error *err)
+{
+	g_autofree char *xml = g_strdup_printf(cib, cluster.attributes);
+
+	return xml_read_doc(xml, strlen(xml), strlen(xml) + 1, "cib", ret_doc, err);
+}
+
+WRAP(int, pacemaker_local_node, struct ferry_deadline deadline, char ret_node[NAME_SIZE],
+     struct ferry_error *err)
+{
+	strcpy(ret_node, "node1");
+	return 0;
+}
+
+/* crm_mon */
+WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[],
+     const int stdio[3], struct ferry_deadline deadline, struct ferry_error *err)
+{
+	dprintf(stdio[1],
+		"<pacemaker-result><summary><current_dc with_quorum='true'/></summary>"
+		"<nodes><node name='node2' %s/></nodes><resources>"
+		"<resource id='vm1' managed='true'>%s</resource></resources><failures>",
+		cluster.flags, cluster.stopped ? "" : "<node name='node1' cached='true'/>");
+	if (cluster.failure)
+		dprintf(stdio[1],
+			"<failure op_key='disk_start_0' task='start' node='node2' exitcode='1' "
+			"exitreason='%s'/>",
+			cluster.failure);
+	dprintf(stdio[1], "</failures></pacemaker-result>");
+	return 0;
+}
+
+static void add_instance(struct json_object *reply, bool held)
+{
+	struct json_object *guest =
+		json_object_object_get(json_object_object_get(reply, "guests"), "vm1");
+
+	json_add_string(guest, "state", held ? "held" : "running");
+	json_add_string(guest, "uuid", held ? cluster.held_uuid : "same");
+	json_add(guest, "epoch", json_object_new_int(held ? cluster.held_epoch : 5));
+	json_add(guest, "original", json_object_new_boolean(true));
+}
+
+WRAP(void, node_call_all, struct node_result *results, size_t count, const struct node_op *op,
+     struct json_object *args, struct ferry_deadline deadline)
+{
+	for (size_t i = 0; i < (cluster.node2_silent ? 1 : count); i++) {
+		g_autofree char *text =
+			g_strdup_printf("{\"guests\":{\"vm1\":{\"name\":\"vm1\",\"state\":\"%s\","
+					"\"drbd\":"
+					"{\"primary\":%s,\"problem\":\"%s\",\"repair\":%d}}},"
+					"\"readiness\":{\"vm1\":{\"obstacle\":\"%s\"}}}",
+					i == 0 && !cluster.stopped ? "running" : "",
+					i == cluster.primary ? "true" : "false", cluster.problem,
+					(int)cluster.repair[i], i == 0 ? "" : cluster.obstacle);
+
+		results[i].reply = json_read_object(text, strlen(text), NULL);
+		json_add(results[i].reply, "time",
+			 json_object_new_int64(wall_ms() + (i == 0 ? 0 : cluster.skew_ms)));
+		if (cluster.held_uuid)
+			add_instance(results[i].reply, i == 1);
+		if (i == 1 && cluster.long_reason) {
+			struct json_object *reasons = json_object_new_object();
+
+			json_add_string(reasons, "disk_start", cluster.long_reason);
+			json_add(results[i].reply, "reasons", reasons);
+		}
+	}
+}
+
+WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	assert_string_equal(id, only_failures ? "disk" : "c-disk");
+	cluster.failure = only_failures ? cluster.after_cleanup : cluster.after_refresh;
+	cluster.refreshes += !only_failures;
+	return 0;
+}
+
+WRAP(int, cluster_is_idle, struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err)
+{
+	*ret_idle = true;
+	return 0;
+}
+
+WRAP(int, resources_await_idle, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(int, history_prune, const char *instance, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	return 0;
+}
+
+static struct ferry_error error;
+
+static int reset(void **state)
+{
+	cluster = (struct cluster){ .problem = "", .attributes = "", .flags = "", .obstacle = "" };
+	return 0;
+}
+
+static int recover(void)
+{
+	const struct move_opts opts = { .guest = "vm1", .deadline = deadline_in(60000) };
+	struct move_result result;
+
+	error_clear(&error);
+	return move_recover(&opts, &result, &error);
+}
+
+/* Returns what ferry recover does if there is nothing to clean up. */
+static int expect_attention(const char *text)
+{
+	state_auto struct guest_state state = { 0 };
+	view_auto struct view view = { 0 };
+
+	assert_int_equal(view_load(&view, "vm1", VIEW_LIVE, deadline_in(60000), NULL), 0);
+	state_get(&view, view.guests->pdata[0], &state);
+	assert_string_equal(state.attention->len > 0 ? state.attention->pdata[0] : "", text);
+	return move_check_recovered(view.guests->pdata[0], &state, NULL);
+}
+
+static void test_cleanup_is_enough(void **state)
+{
+	cluster.failure = "old";
+	assert_int_equal(recover(), 0);
+	assert_int_equal(cluster.refreshes, 0);
+	assert_int_equal(expect_attention(""), 0);
+}
+
+static void test_stopped_without_a_failure(void **state)
+{
+	cluster.stopped = true;
+	assert_int_equal(expect_attention("it should be running; see crm_mon"), -ESRCH);
+}
+
+static void test_refresh_is_needed(void **state)
+{
+	cluster.failure = cluster.after_cleanup = "old";
+	assert_int_equal(recover(), 0);
+	assert_null(cluster.failure);
+}
+
+static void test_failure_returns(void **state)
+{
+	cluster.failure = cluster.after_cleanup = "old";
+	cluster.after_refresh = "new";
+	assert_int_equal(recover(), -EIO);
+	assert_string_equal(error.text,
+			    "vm1 is not recovered: start of disk has failed on node2: new");
+}
+
+static void test_reason_is_unescaped(void **state)
+{
+	cluster.failure = "&amp;apos;r0&amp;apos; &amp;lt;&amp;quot;&amp;gt; &amp;amp;lt; &amp;";
+	expect_attention("start of disk has failed on node2: 'r0' <\"> &lt; &");
+}
+
+static void test_reason_is_complete(void **state)
+{
+	g_autofree char *whole = g_strdup_printf("%0100d; run: a command with all its options", 0);
+	g_autofree char *line = g_strconcat("start of disk has failed on node2: ", whole, NULL);
+	g_autofree char *shortened = exit_reason_shorten(whole);
+
+	assert_true(strlen(shortened) <= EXIT_REASON_MAX);
+	cluster.long_reason = whole;
+	cluster.failure = shortened;
+	expect_attention(line);
+	cluster.failure = "a later one";
+	expect_attention("start of disk has failed on node2: a later one");
+}
+
+static void test_guest_stays_stopped(void **state)
+{
+	cluster.failure = "old";
+	cluster.stopped = true;
+	assert_int_equal(recover(), -ESRCH);
+}
+
+static void test_silent_node(void **state)
+{
+	cluster.node2_silent = true;
+	assert_int_equal(expect_attention(""), -EHOSTUNREACH);
+}
+
+static void test_problem_of_another_node(void **state)
+{
+	cluster.problem = "the peer is Diskless";
+	cluster.primary = 1;
+	expect_attention("not redundant: as node2 sees it, the peer is Diskless");
+}
+
+static void test_repairs(void **state)
+{
+	cluster.problem = "lost";
+	assert_int_equal(expect_attention("not redundant: lost"), 0);
+	cluster.repair[1] = DRBD_REPAIR_STANDALONE;
+	assert_int_equal(expect_attention("not redundant: lost; on node2, run: drbdadm connect r0"),
+			 -ENOTCONN);
+
+	/* Only the Secondary has seen it. */
+	cluster.repair[0] = DRBD_REPAIR_STANDALONE;
+	cluster.repair[1] = DRBD_REPAIR_SPLIT_BRAIN;
+	assert_int_equal(expect_attention(
+				 "not redundant: lost; DRBD has detected a split brain: see "
+				 "\"A split brain\" in doc/howto/recover.md"),
+			 -ENOTCONN);
+	cluster.failure = "old";
+	assert_int_equal(recover(), -ENOTCONN);
+}
+
+static enum redundancy get_redundancy(void)
+{
+	state_auto struct guest_state state = { 0 };
+	view_auto struct view view = { 0 };
+
+	assert_int_equal(view_load(&view, "vm1", VIEW_READINESS, deadline_in(60000), NULL), 0);
+	state_get(&view, view.guests->pdata[0], &state);
+	return state.redundancy;
+}
+
+static void test_peer_in_maintenance(void **state)
+{
+	assert_int_equal(get_redundancy(), REDUNDANCY_FULL);
+	cluster.flags = "maintenance='true'";
+	assert_int_equal(get_redundancy(), REDUNDANCY_LOST);
+}
+
+static void test_failed_start_on_peer(void **state)
+{
+	cluster.attributes = "<nvpair name='fail-count-vm1#start_0' value='INFINITY'/>";
+	assert_int_equal(get_redundancy(), REDUNDANCY_LOST);
+}
+
+static void test_obstacle_outlasts_cleanup(void **state)
+{
+	cluster.failure = "old";
+	cluster.obstacle = "no XML";
+	assert_int_equal(recover(), -ENOTCONN);
+	assert_string_equal(error.text,
+			    "vm1 is not redundant: it could not start on node2: no XML");
+}
+
+static void test_clocks(void **state)
+{
+	for (cluster.skew_ms = -600000; cluster.skew_ms <= 600000; cluster.skew_ms += 600000) {
+		view_auto struct view view = { 0 };
+
+		assert_int_equal(view_load(&view, "vm1", 0, deadline_in(60000), NULL), 0);
+		assert_int_equal(view.problems->len, cluster.skew_ms != 0);
+		if (cluster.skew_ms)
+			assert_non_null(
+				strstr(view.problems->pdata[0], "clocks of node1 and node2"));
+	}
+}
+
+static void test_discard_needs_proof(void **state)
+{
+	const struct move_opts opts = { .guest = "vm1",
+					.dry_run = true,
+					.deadline = deadline_in(60000) };
+	struct move_result result;
+
+	cluster.held_uuid = "other";
+	cluster.held_epoch = 4;
+	assert_int_equal(move_recover(&opts, &result, NULL), -EEXIST);
+	cluster.held_uuid = "same";
+	assert_int_equal(move_recover(&opts, &result, NULL), 0);
+	cluster.held_epoch = 5;
+	assert_int_equal(move_recover(&opts, &result, NULL), -EEXIST);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(test_cleanup_is_enough, reset),
+		cmocka_unit_test_setup(test_stopped_without_a_failure, reset),
+		cmocka_unit_test_setup(test_refresh_is_needed, reset),
+		cmocka_unit_test_setup(test_failure_returns, reset),
+		cmocka_unit_test_setup(test_reason_is_unescaped, reset),
+		cmocka_unit_test_setup(test_reason_is_complete, reset),
+		cmocka_unit_test_setup(test_guest_stays_stopped, reset),
+		cmocka_unit_test_setup(test_silent_node, reset),
+		cmocka_unit_test_setup(test_problem_of_another_node, reset),
+		cmocka_unit_test_setup(test_repairs, reset),
+		cmocka_unit_test_setup(test_peer_in_maintenance, reset),
+		cmocka_unit_test_setup(test_failed_start_on_peer, reset),
+		cmocka_unit_test_setup(test_obstacle_outlasts_cleanup, reset),
+		cmocka_unit_test_setup(test_clocks, reset),
+		cmocka_unit_test_setup(test_discard_needs_proof, reset),
+	};
+
+	return cmocka_run_group_tests_name("recover", tests, NULL, NULL);
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Downtime and phases from trace events. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/admin/status/timeline.h"
+
+struct row {
+	int64_t wall;
+	const char *node, *verb, *step, *detail;
+};
+
+static GArray *make_timeline(const struct row *rows, size_t count)
+{
+	GArray *timeline = timeline_new();
+
+	for (const struct row *row = rows; row < rows + count; row++) {
+		const struct event event = { row->wall, 1,	   row->node,  "ferry-vm",
+					     row->verb, row->step, row->detail };
+
+		g_array_append_val(timeline, event);
+	}
+	return timeline;
+}
+
+#define TIMELINE(...) \
+	make_timeline((const struct row[]){ __VA_ARGS__ }, \
+		      sizeof((const struct row[]){ __VA_ARGS__ }) / sizeof(struct row))
+
+static void test_live_downtime_includes_the_handoff(void **state)
+{
+	g_autoptr(GArray) timeline =
+		TIMELINE({ 10, "a", "start", "reserved", "x" },
+			 { 20, "b", "takeover", "handoff-downtime", "x: 1: 130 ms" },
+			 { 21, "b", "takeover", "resumed", "x: 1" },
+			 { 30, "b", "migrate-from", "downtime",
+			   "x: 1: 200 ms, migration_downtime 300 ms" });
+	const struct timeline_summary summary = timeline_summarize(timeline);
+
+	(void)state;
+	assert_int_equal(summary.downtime_ms, 330);
+	assert_true(summary.resumed > summary.booted);
+}
+
+static void test_checkpoint_downtime(void **state)
+{
+	g_autoptr(GArray) timeline = TIMELINE({ 1000, "a", "stop", "checkpoint-begin", "" },
+					      { 3000, "b", "start", "restored", "" },
+					      { 3500, "b", "start", "resumed", "" },
+					      { 9000, "b", "start", "resumed", "" });
+
+	(void)state;
+	assert_int_equal(timeline_summarize(timeline).downtime_ms, 2500);
+}
+
+static void test_boot_ends_the_downtime_of_a_move(void **state)
+{
+	g_autoptr(GArray) timeline = TIMELINE({ 30, "b", "migrate-from", "downtime", "x: 200 ms" },
+					      { 9000, "b", "start", "reserved", "x" });
+
+	(void)state;
+	assert_int_equal(timeline_summarize(timeline).downtime_ms, -1);
+}
+
+static void test_stale_checkpoint_is_a_boot(void **state)
+{
+	g_autoptr(GArray) timeline = TIMELINE({ 1000, "a", "stop", "checkpoint-begin", "" },
+					      { 3000, "b", "start", "restored", "" },
+					      { 3100, "b", "start", "stale-discarded", "" },
+					      { 3500, "b", "start", "resumed", "" });
+	const struct timeline_summary summary = timeline_summarize(timeline);
+
+	(void)state;
+	assert_int_equal(summary.downtime_ms, -1);
+	assert_int_equal(summary.booted, 3100);
+}
+
+static void test_last_move(void **state)
+{
+	g_autoptr(GArray) timeline =
+		TIMELINE({ 1, "b", "stop", "begin", "" }, { 10, "a", "migrate-to", "begin", "" },
+			 { 11, "a", "migrate-to", "precopy-begin", "" },
+			 { 12, "a", "migrate-to", "precopy-failed", "" },
+			 { 13, "b", "migrate-to", "end", "code 0 after 1 ms" },
+			 { 14, "a", "migrate-to", "end", "code 1 after 4 ms: no route" },
+			 { 20, "a", "stop", "begin", "" });
+	g_autoptr(GArray) spans = NULL;
+	const struct span *span;
+
+	(void)state;
+	timeline_keep_last_move(timeline);
+	spans = timeline_spans(timeline);
+	span = (const struct span *)spans->data;
+	assert_int_equal(spans->len, 4);
+	assert_int_equal(span[0].end, 14);
+	assert_string_equal(span[0].failure, "no route");
+	assert_string_equal(span[1].name, "pre-copy");
+	assert_string_equal(span[2].name, "rollback");
+	assert_false(span[3].finished);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_live_downtime_includes_the_handoff),
+		cmocka_unit_test(test_checkpoint_downtime),
+		cmocka_unit_test(test_boot_ends_the_downtime_of_a_move),
+		cmocka_unit_test(test_stale_checkpoint_is_a_boot),
+		cmocka_unit_test(test_last_move),
+	};
+
+	return cmocka_run_group_tests_name("timeline", tests, NULL, NULL);
+}
