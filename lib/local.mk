@@ -50,6 +50,7 @@ libferry_a_SOURCES += \
 	lib/util/store_name.h \
 	lib/util/trace.c \
 	lib/util/trace.h \
+	lib/util/units.h \
 	lib/util/xml.c \
 	lib/util/xml.h \
 	lib/util/xxh3.h

@@ -8,8 +8,8 @@
 #include "helpers/ferry/ferry.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/units.h"
 
-#define MIB (1024.0 * 1024.0)
 #define BAR_WIDTH 20
 #define LOG_INTERVAL_MS 5000
 

@@ -8,8 +8,8 @@
 #include <time.h>
 
 #include "lib/util/deadline.h"
+#include "lib/util/units.h"
 
-#define MIB (1024.0 * 1024.0)
 
 static void print_progress(const struct progress_meter *meter)
 {
@@ -20,12 +20,12 @@ static void print_progress(const struct progress_meter *meter)
 
 	if (size == FRAME_SIZE_UNKNOWN || size == 0) {
 		fprintf(stderr, "%s: %.0f MiB, %.1f MiB/s\n", meter->name, (double)done / MIB,
-			rate / MIB);
+			rate / (double)MIB);
 		return;
 	}
 	fprintf(stderr, "%s: %.0f%%, %.0f of %.0f MiB, %.1f MiB/s", meter->name,
 		100.0 * (double)done / (double)size, (double)done / MIB, (double)size / MIB,
-		rate / MIB);
+		rate / (double)MIB);
 	if (rate > 0 && done < size)
 		fprintf(stderr, ", %.0f s left", (double)(size - done) / rate);
 	fputc('\n', stderr);

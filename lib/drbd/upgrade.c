@@ -23,9 +23,9 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
+#include "lib/util/units.h"
 
 #define HINT "on this node, run: ferry upgrade-drbd"
-#define MIB (1024 * 1024)
 #define DUMP_MAX (1024 * MIB)
 #define DIGEST_CHARS 64 /* SHA-256 */
 #define UUID_JUST_CREATED 4 /* linux/drbd.h */

@@ -170,7 +170,7 @@ void destination_close(struct destination *dest)
 		close(take_fd(&dest->dir));
 }
 
-static int file_error(const struct destination *dest, const char *name, const char *action,
+static int destination_error(const struct destination *dest, const char *name, const char *action,
 		      int errnum, struct ferry_error *err)
 {
 	return error_set(err, OCF_ERR_GENERIC, errnum, "cannot %s %s/%s: %s", action,
@@ -189,9 +189,9 @@ static int open_locked(const struct destination *dest, int flags, int *ret_fd,
 			       O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC | flags, 0600);
 
 		if (fd < 0)
-			return file_error(dest, dest->part, "open", errno, err);
+			return destination_error(dest, dest->part, "open", errno, err);
 		if (fstat(fd, &fd_stat) < 0 || !S_ISREG(fd_stat.st_mode))
-			return file_error(dest, dest->part, "write to", EINVAL, err);
+			return destination_error(dest, dest->part, "write to", EINVAL, err);
 		/* The directory's owner may have planted the file to tamper with the data. */
 		if (fd_stat.st_uid != geteuid() || fd_stat.st_nlink > 1)
 			return error_set(err, OCF_ERR_GENERIC, EPERM,
@@ -213,7 +213,7 @@ static int open_locked(const struct destination *dest, int flags, int *ret_fd,
 			return 0;
 		}
 	}
-	return file_error(dest, dest->part, "lock", EBUSY, err);
+	return destination_error(dest, dest->part, "lock", EBUSY, err);
 }
 
 /* Release the space that is reserved beyond the end of the file. */
@@ -300,7 +300,7 @@ int destination_begin(const struct destination *dest, bool resume, uint64_t amou
 	if (resume && dest->kind != DESTINATION_MANIFEST)
 		fstat(fd, &st);
 	else if (ftruncate(fd, 0) < 0)
-		return file_error(dest, dest->part, "truncate", errno, err);
+		return destination_error(dest, dest->part, "truncate", errno, err);
 	r = reserve_space(dest, fd, (uint64_t)st.st_blocks * 512, amount, size, &preallocated, err);
 	if (r < 0) {
 		if (st.st_size == 0)
@@ -390,7 +390,7 @@ static int check_manifest(const struct destination *dest, int fd, uint64_t size,
 				 "%s: invalid manifest of %" PRIu64 " bytes", dest->name, size);
 	text = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0);
 	if (text == MAP_FAILED)
-		return file_error(dest, dest->part, "read", errno, err);
+		return destination_error(dest, dest->part, "read", errno, err);
 
 	r = store_dir_manifest(dest->dir_path, domain, id, text, size, manifest_head_from_json,
 			       &manifest, err);
@@ -406,7 +406,7 @@ int destination_commit(const struct destination *dest, int fd, uint64_t size,
 	ferry_autoclose int data_fd = -1;
 
 	if (ftruncate(fd, (off_t)size) < 0 || fsync(fd) < 0)
-		return file_error(dest, dest->part, "sync", errno, err);
+		return destination_error(dest, dest->part, "sync", errno, err);
 	if (dest->kind == DESTINATION_MANIFEST) {
 		int r = check_manifest(dest, fd, size, &data_fd, err);
 
@@ -415,9 +415,9 @@ int destination_commit(const struct destination *dest, int fd, uint64_t size,
 	}
 	if (strcmp(dest->part, dest->name) != 0 &&
 	    renameat(dest->dir, dest->part, dest->dir, dest->name) < 0)
-		return file_error(dest, dest->name, "replace", errno, err);
+		return destination_error(dest, dest->name, "replace", errno, err);
 	if (fsync(dest->dir) < 0)
-		return file_error(dest, dest->name, "sync", errno, err);
+		return destination_error(dest, dest->name, "sync", errno, err);
 	return 0;
 }
 
@@ -427,7 +427,7 @@ int destination_open_read(const struct destination *dest, int *ret_fd, struct fe
 		openat(dest->dir, dest->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 
 	if (fd < 0)
-		return file_error(dest, dest->name, "open", errno, err);
+		return destination_error(dest, dest->name, "open", errno, err);
 	*ret_fd = take_fd(&fd);
 	return 0;
 }

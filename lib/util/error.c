@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/ocf.h"
+
 static void replace_control_chars(char *text)
 {
 	for (; *text; text++)
@@ -47,4 +49,11 @@ void error_clear(struct ferry_error *err)
 {
 	if (err)
 		memset(err, 0, sizeof *err);
+}
+
+int file_error(const char *path, int result, struct ferry_error *err)
+{
+	if (result >= 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, -result, "%s: %s", path, strerror(-result));
 }

@@ -22,6 +22,9 @@ struct ferry_error {
 int error_set(struct ferry_error *err, int code, int errnum, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
 
+/* If RESULT is -errno, fill ERR with "PATH: reason" as a generic error. Returns that, or else 0. */
+int file_error(const char *path, int result, struct ferry_error *err);
+
 /* Prefix ERR's text with "CONTEXT: ", unless ERR is empty. */
 void error_context(struct ferry_error *err, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));

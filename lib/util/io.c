@@ -194,6 +194,20 @@ int io_set_aside(const char *path)
 	return rename(path, aside) < 0 ? -errno : sync_parent(path);
 }
 
+int io_set_aside_if_present(const char *path, struct ferry_error *err)
+{
+	const int r = io_set_aside(path);
+
+	return r == -ENOENT ? 0 : file_error(path, r, err);
+}
+
+bool io_file_contains(const char *path, size_t max, const char *text)
+{
+	g_autofree char *content = NULL;
+
+	return io_read_file(path, max, &content, NULL) == 0 && strstr(content, text);
+}
+
 int io_make_dirs(const char *path, mode_t mode)
 {
 	return g_mkdir_with_parents(path, (int)mode) < 0 ? -errno : 0;

@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/util/error.h"
+
 /*
  * Read a file into a NUL-terminated buffer, which the caller frees. *RET_LEN (optional) excludes
  * the NUL. Returns -EFBIG if the file has more than MAX bytes.
@@ -47,6 +49,12 @@ int io_make_way(const char *path);
 /* Rename PATH to PATH.unused, durably. An earlier file of that name makes way. */
 #define IO_ASIDE_SUFFIX ".unused"
 int io_set_aside(const char *path);
+
+/* The same with an error message. A missing file is no error. */
+int io_set_aside_if_present(const char *path, struct ferry_error *err);
+
+/* Whether PATH can be read, has at most MAX bytes, and contains TEXT. */
+bool io_file_contains(const char *path, size_t max, const char *text);
 
 /* Create the directory PATH and its parents, where missing, with MODE. */
 int io_make_dirs(const char *path, mode_t mode);

@@ -25,8 +25,8 @@
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/config_file.h"
+#include "lib/util/units.h"
 
-#define MIB (1024 * 1024)
 #define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */
 #define RESYNC_TIMEOUT_MS 120000
 #define QUERY_TIMEOUT_MS 30000

@@ -18,11 +18,6 @@ static char *get_tag(const char *path, const char *id)
 	return g_strconcat(path, ".new-", id, NULL);
 }
 
-static int file_error(const char *path, int r, struct ferry_error *err)
-{
-	return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
-}
-
 static int create_file(const char *path)
 {
 	ferry_autoclose int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

@@ -22,8 +22,8 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
+#include "lib/util/units.h"
 
-#define MIB (1024 * 1024)
 #define QUERY_TIMEOUT_MS 30000
 
 /* A checkpoint has the guest's memory, a little for each page, and its devices and manifest. */

@@ -20,8 +20,8 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/virt/block.h"
+#include "lib/util/units.h"
 
-#define MIB (1024 * 1024)
 
 static int refuse(const struct conversion *conv, struct ferry_error *err, const char *problem)
 {

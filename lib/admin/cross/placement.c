@@ -23,8 +23,8 @@
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/host_info.h"
 #include "lib/vm/virt/validate.h"
+#include "lib/util/units.h"
 
-#define MIB (1024 * 1024)
 #define NVRAM_NAMES 10
 #define IMAGES_DIR "/var/lib/libvirt/images"
 

@@ -16,8 +16,8 @@
 #include "lib/admin/move/scheduler.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/units.h"
 
-#define MIB (1024 * 1024)
 /* What a gigabit network and a plain disk can be expected to do, in MiB/s */
 #define MIGRATION_MIB_S 100
 #define CHECKPOINT_MIB_S 50

@@ -42,11 +42,6 @@ static int read_name(struct json_object *args, const char *key, char name[NAME_S
 	return json_read_string(args, key, name_valid, name, NAME_SIZE, err);
 }
 
-static int file_error(const char *path, int r, struct ferry_error *err)
-{
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
-}
-
 static char *drbd_file(const char *resource)
 {
 	return g_strdup_printf(DRBD_DIR "/%s.res", resource);
@@ -375,13 +370,6 @@ const struct node_op convert_op_validate = { "convert-validate", validate };
 
 /* Creation */
 
-static bool file_is_ours(const char *path, const char *id)
-{
-	g_autofree char *text = NULL;
-
-	return io_read_file(path, RUN_OUTPUT_MAX, &text, NULL) == 0 && strstr(text, id);
-}
-
 static bool is_used(struct json_object *used, const char *kind, unsigned int number)
 {
 	g_autofree char *key = g_strdup_printf("%s:%u", kind, number);
@@ -493,7 +481,7 @@ static int create_replica(const struct replica *replica, const char *path,
 
 	if (lock < 0)
 		return lock;
-	if (file_is_ours(path, replica->id))
+	if (io_file_contains(path, RUN_OUTPUT_MAX, replica->id))
 		return 0;
 	r = check_still_free(replica, path, deadline, err);
 	if (r < 0)
@@ -527,14 +515,6 @@ static int create(struct json_object *args, struct json_object *reply,
 
 const struct node_op replica_op_create = { "convert-create", create };
 
-/* The file may be the administrator's own work. */
-static int set_aside(const char *path, struct ferry_error *err)
-{
-	int r = io_set_aside(path);
-
-	return r == -ENOENT ? 0 : file_error(path, r, err);
-}
-
 static int write_xml(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -552,7 +532,7 @@ static int write_xml(struct json_object *args, struct json_object *reply,
 	path = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
 	/* There was none when the conversion was planned, but that may be days ago. */
 	io_read_file(path, DOMXML_MAX, &old, NULL);
-	r = g_strcmp0(old, xml) == 0 ? 0 : set_aside(path, err);
+	r = g_strcmp0(old, xml) == 0 ? 0 : io_set_aside_if_present(path, err);
 	if (r < 0)
 		return r;
 	io_make_dirs(CONFIG_DIR, 0755);
@@ -576,12 +556,12 @@ static int release(struct json_object *args, struct json_object *reply,
 	(void)reply;
 	if (opts.config[0] != '/')
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid path of the domain XML");
-	if (disk[0] && !file_is_ours(opts.config, disk))
+	if (disk[0] && !io_file_contains(opts.config, RUN_OUTPUT_MAX, disk))
 		return 0;
 	r = config_file_put_back(opts.config, err);
 	if (r < 0)
 		return r;
-	r = set_aside(opts.config, err);
+	r = io_set_aside_if_present(opts.config, err);
 	if (r < 0)
 		return r;
 	r = vm_config_delete_cache(opts.config, err);
@@ -638,11 +618,11 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	if (!nonce_valid(id)) {
 		r = take_down(&disk, err);
 		if (r < 0 || defines_only(path, resource))
-			return r < 0 ? r : set_aside(path, err);
+			return r < 0 ? r : io_set_aside_if_present(path, err);
 		log_warning("delete resource %s from DRBD's files, if it is still there", resource);
 		return 0;
 	}
-	if (file_is_ours(path, id) &&
+	if (io_file_contains(path, RUN_OUTPUT_MAX, id) &&
 	    (take_down(&disk, err) < 0 || file_error(path, io_remove_file(path), err) < 0))
 		return -EIO;
 	/* A tiebreaker needs no LVM. */

@@ -11,9 +11,9 @@
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/owner/record.h"
 #include "lib/util/ocf.h"
+#include "lib/util/units.h"
 
 #define HANDLER FERRY_SBINDIR "/ferry-fence"
-#define MIB (1024 * 1024)
 #define MINOR_MAX 1048575
 #define BYTES_MAX (UINT64_C(1) << 50)
 

@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 #include "lib/util/ocf.h"
+#include "lib/util/units.h"
 
-#define MIB (1024.0 * 1024.0)
 
 /* Bytes/s as measured by QEMU, or the overall average until it reports a rate. */
 static uint64_t transfer_rate(const struct virt_progress *progress)
@@ -38,7 +38,7 @@ int precopy_timeout_error(const struct precopy_round *round, const struct virt_p
 {
 	const double remaining = (double)progress->remaining / MIB,
 		     total = (double)progress->total / MIB,
-		     rate = (double)transfer_rate(progress) / MIB;
+		     rate = (double)transfer_rate(progress) / (double)MIB;
 	const double dirty =
 		round->bytes > progress->remaining ? (double)round->bytes / MIB : remaining;
 	const long long seconds = progress->elapsed_ms / 1000;
