@@ -354,6 +354,8 @@ libferry_a_SOURCES += \
 	lib/vm/guest/checkpoint.h \
 	lib/vm/guest/compat.c \
 	lib/vm/guest/compat.h \
+	lib/vm/guest/definition.c \
+	lib/vm/guest/definition.h \
 	lib/vm/guest/firmware.c \
 	lib/vm/guest/firmware.h \
 	lib/vm/guest/guest.c \
@@ -382,6 +384,8 @@ libferry_a_SOURCES += \
 	lib/vm/resource/identity.h \
 	lib/vm/resource/libvirt_jobs.c \
 	lib/vm/resource/libvirt_jobs.h \
+	lib/vm/resource/local.c \
+	lib/vm/resource/local.h \
 	lib/vm/resource/locate.c \
 	lib/vm/resource/locate.h \
 	lib/vm/resource/managed_save.c \
@@ -542,7 +546,11 @@ libferry_a_SOURCES += \
 	lib/admin/preflight/agent.c \
 	lib/admin/preflight/agent.h \
 	lib/admin/preflight/facts.c \
-	lib/admin/preflight/facts.h
+	lib/admin/preflight/facts.h \
+	lib/admin/preflight/shared_disks.c \
+	lib/admin/preflight/shared_disks.h \
+	lib/admin/preflight/validate.c \
+	lib/admin/preflight/validate.h
 
 libferry_a_SOURCES += \
 	lib/admin/replica/lvm.c \

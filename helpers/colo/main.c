@@ -16,6 +16,7 @@
 #include "lib/admin/cib/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/admin/preflight/shared_disks.h"
 
 enum {
 	V_START = 1 << 0,

@@ -23,6 +23,7 @@
 #include "lib/vm/resource/virtualdomain.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/admin/preflight/shared_disks.h"
 
 #define PROBE_TIMEOUT_MS 120000
 #define SWITCH_ATTEMPTS 3

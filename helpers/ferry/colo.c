@@ -16,6 +16,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
+#include "lib/admin/preflight/shared_disks.h"
 
 #define COLO_XPATH "resources/clone/primitive[@provider='ferry'][@type='colo']"
 #define MEMBERS_XPATH "nodes/node[not(@type='remote')]"

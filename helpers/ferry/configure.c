@@ -28,6 +28,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
 #include "lib/util/xml.h"
+#include "lib/admin/preflight/shared_disks.h"
 
 #define VALIDATED_XPATH "resources//primitive[@type='vm' or @type='container' or @type='drbd']"
 #define PARAMS_XPATH "instance_attributes/nvpair"

@@ -20,6 +20,8 @@
 #include "lib/admin/status/report.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/admin/preflight/validate.h"
+#include "lib/admin/preflight/shared_disks.h"
 
 static const struct cli *node_cli;
 

@@ -274,13 +274,11 @@ int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer 
 static int begin_sharing(const struct launch *launch, const struct domxml *def,
 			 struct description *description, struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
 	json_auto struct json_object *sharing = json_object_new_object();
 	int r;
 
-	json_add_string(args, "xml", description->xml);
 	json_add(sharing, "samples", colo_images_sample(launch->opts, def, launch->deadline));
-	r = sharing_op_begin.run(args, sharing, launch->deadline, err);
+	r = sharing_begin_all(description->xml, "", sharing, launch->deadline, err);
 	if (r == 0)
 		g_strlcpy(description->sharing, json_object_to_json_string(sharing),
 			  COLO_SHARING_SIZE);
@@ -361,7 +359,9 @@ static int withdraw(void *offer, void *reply, struct ferry_error *err)
 	json_auto struct json_object *sharing = read_sharing(offer);
 
 	(void)reply;
-	return sharing_op_end.run(sharing, NULL, deadline_never(), err);
+	(void)err;
+	sharing_end_all(sharing);
+	return 0;
 }
 
 void colo_withdraw(struct colo_offer *offer)

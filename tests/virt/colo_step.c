@@ -14,6 +14,7 @@
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor_priv.h"
 #include "lib/vm/guest/sharing.h"
+#include "lib/admin/preflight/shared_disks.h"
 
 /* A marker that has been deleted looks like one on another node's disk. */
 static void pretend_unshared(struct colo_offer *offer)

@@ -37,6 +37,7 @@
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/save.h"
 #include "tests/unit/wrap.h"
+#include "lib/admin/preflight/validate.h"
 
 #define SUCCEEDS(name, ...) \
 	WRAP(int, name, __VA_ARGS__, struct ferry_error *err) \
@@ -261,7 +262,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 					   .force = getenv("FORCE") != NULL,
 					   .progress = ignore_progress };
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	int r;
 
 	for (size_t i = 0; i < G_N_ELEMENTS(ops); i++)
@@ -306,7 +307,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 		g_clear_pointer(&conv.xml, g_free);
 		r = convert_plan_plain(&conv, &opts, err);
 		if (r == 0)
-			r = subject_load(&guest, conv.domain, err);
+			r = local_domain_load(&guest, conv.domain, err);
 		return r < 0 ? r : copy_disks(&conv, &guest, &opts, err);
 	}
 	if (g_str_equal(step, "abort"))

@@ -81,13 +81,6 @@ static void set_maintenance(xmlNode *resource)
 	add_pair(meta, "maintenance", "true");
 }
 
-bool adoption_is_unfinished(const struct managed_guest *guest)
-{
-	g_autofree char *id = g_strconcat(guest->id, ADOPTION_SUFFIX, NULL);
-
-	return cib_child(guest->primitive, "meta_attributes", "id", id) != NULL;
-}
-
 static bool is_sticky_enough(const char *name, const char *old, const char *value)
 {
 	return strcmp(name, "resource-stickiness") == 0 &&

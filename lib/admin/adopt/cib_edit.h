@@ -9,9 +9,6 @@
 #include "lib/admin/cib/inventory.h"
 #include "lib/admin/cib/layout.h"
 
-/* The IDs of those sets are a resource's ID and this. */
-#define ADOPTION_SUFFIX "-ferry-adopt"
-
 /*
  * Edit the <configuration> that GUEST belongs to; GUEST is invalid afterwards. LAYOUT is
  * LAYOUT_SHARED to change only the guest, or LAYOUT_SINGLE_PRIMARY to convert its disk too. Adds a
@@ -19,6 +16,3 @@
  */
 void adoption_edit(xmlNode *configuration, const struct managed_guest *guest, struct layout *layout,
 		   GPtrArray *changes);
-
-/* Whether the guest has been edited, and is still in maintenance. */
-bool adoption_is_unfinished(const struct managed_guest *guest);

@@ -8,8 +8,9 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <glib.h>
 
-#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/convert/disk_xml.h"
 #include "lib/admin/convert/relaunch.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd/files.h"
@@ -26,6 +27,7 @@
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/util/units.h"
+#include "lib/drbd/drbd.h"
 
 #define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */
 #define RESYNC_TIMEOUT_MS 120000
@@ -107,37 +109,6 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 
 /* Firmware state */
 
-int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
-		      struct ferry_error *err)
-{
-	static const char *const suffixes[] = { "fd", "qcow2" };
-
-	*files = def->firmware;
-	if (files->nvram[0] || !files->has_variables)
-		return 0;
-	for (size_t i = 0; i < G_N_ELEMENTS(suffixes); i++) {
-		g_autofree char *nvram =
-			g_strdup_printf(DOMXML_DEFAULT_NVRAM, def->name, suffixes[i]);
-
-		if (access(nvram, F_OK) < 0)
-			continue;
-		if (files->nvram[0])
-			return error_set(err, OCF_ERR_INSTALLED, ENOTUNIQ,
-					 "both %s and %s exist; name the guest's in its <nvram>",
-					 files->nvram, nvram);
-		g_strlcpy(files->nvram, nvram, sizeof files->nvram);
-	}
-	return 0;
-}
-
-int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err)
-{
-	struct domxml_firmware files;
-	int r = complete_firmware(def, &files, err);
-
-	return r < 0 ? r : firmware_save(resource, def->uuid, &files, err);
-}
-
 /* Parse the resource's XML, which may leave the path of the UEFI variables to libvirt. */
 static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_error *err)
 {
@@ -206,7 +177,7 @@ static int check_extensible(const struct drbd_conf *conf, struct ferry_deadline 
 }
 
 /* The running guest may have other devices than its file. */
-static int check_live(const struct subject *guest, const struct drbd_conf *conf,
+static int check_live(const struct local_domain *guest, const struct drbd_conf *conf,
 		      struct ferry_error *err)
 {
 	g_autofree char *live = NULL, *gated = NULL;
@@ -233,7 +204,7 @@ static void add_hosts(struct json_object *reply, const struct drbd_conf *conf)
 	json_add(reply, "replicas", json_object_new_int64(conf->nhosts));
 }
 
-static int inspect_drbd(struct json_object *args, const struct subject *guest, const char *xml,
+static int inspect_drbd(struct json_object *args, const struct local_domain *guest, const char *xml,
 			struct json_object *reply, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
@@ -257,7 +228,7 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *config = json_get_string(args, "config");
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	struct ferry_error obstacle = FERRY_ERROR_INIT;
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *xml = NULL;
@@ -265,7 +236,7 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 
 	if (r < 0)
 		return r;
-	if (parse_config(xml, &def, err) < 0 || subject_load(&guest, def->name, err) < 0)
+	if (parse_config(xml, &def, err) < 0 || local_domain_load(&guest, def->name, err) < 0)
 		return -EINVAL;
 	json_add_string(reply, "xml", xml);
 	if (json_get_string(args, "drbd")[0] &&
@@ -583,11 +554,11 @@ static int switch_guest(const char *name, const char *xml, const char *node,
 			const struct drbd_conf *conf, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	const struct relaunch relaunch = get_relaunch(name, conf);
 	int r = relaunch_guest(&relaunch, &guest, err);
 
-	if (r == 0 && !is_active(&guest))
+	if (r == 0 && !local_domain_is_active(&guest))
 		r = save_stopped_firmware(conf, xml, node, deadline, err);
 	if (virt_find_instance(name, NULL) == 0 &&
 	    gate_close(&(struct gate_opts){ .resource = conf->resource, .deadline = deadline },
@@ -608,18 +579,18 @@ static int switch_guest(const char *name, const char *xml, const char *node,
 static int has_left_device(const char *name, const struct drbd_conf *conf,
 			   struct ferry_deadline deadline, struct ferry_error *err)
 {
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	const struct relaunch relaunch = get_relaunch(name, conf);
 	struct owner_record owner;
 	enum owner_state state;
-	int r = subject_load(&guest, name, err);
+	int r = local_domain_load(&guest, name, err);
 
 	if (r < 0)
 		return r;
-	if (is_active(&guest) && is_behind_gate(NULL, guest.def))
+	if (local_domain_is_active(&guest) && is_behind_gate(NULL, guest.def))
 		return 1;
 	/* A job may be the save of a run that was killed. */
-	if (is_active(&guest) && virt_job_active(guest.dom, NULL) == 0)
+	if (local_domain_is_active(&guest) && virt_job_active(guest.dom, NULL) == 0)
 		return 0;
 	r = relaunch_is_current(&relaunch, err);
 	if (r != 0)

@@ -209,3 +209,10 @@ uint64_t inventory_timeout(const struct managed_guest *guest, const char *name)
 
 	return configured ? configured : pacemaker_default;
 }
+
+bool adoption_is_unfinished(const struct managed_guest *guest)
+{
+	g_autofree char *id = g_strconcat(guest->id, ADOPTION_SUFFIX, NULL);
+
+	return cib_child(guest->primitive, "meta_attributes", "id", id) != NULL;
+}

@@ -48,3 +48,9 @@ const char *inventory_op(const struct managed_guest *guest, const char *name,
 
 /* The timeout of its operation NAME in seconds, or Pacemaker's default. */
 uint64_t inventory_timeout(const struct managed_guest *guest, const char *name);
+
+/* An adoption keeps a resource in maintenance by meta-attributes whose ID is its own and this. */
+#define ADOPTION_SUFFIX "-ferry-adopt"
+
+/* Whether an adoption has edited the guest's resource, and has not finished yet. */
+bool adoption_is_unfinished(const struct managed_guest *guest);

@@ -23,6 +23,8 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/admin/preflight/validate.h"
+#include "lib/admin/definition/definition.h"
 
 static int call_peers(const struct conversion *conv, const struct node_op *op,
 		      struct json_object *args, const struct convert_opts *opts,
@@ -196,7 +198,7 @@ static int distribute_xml(const struct conversion *conv, const struct convert_op
 	return call_all(conv, &definition_op_create, args, opts, err);
 }
 
-static int synchronize(const struct conversion *conv, struct subject *guest,
+static int synchronize(const struct conversion *conv, struct local_domain *guest,
 		       const struct convert_opts *opts, struct ferry_error *err)
 {
 	json_auto struct json_object *replica = replica_to_json(&conv->replica);
@@ -209,7 +211,7 @@ static int synchronize(const struct conversion *conv, struct subject *guest,
 	return r < 0 ? r : await_replica(conv, opts, err);
 }
 
-static int add_resources(struct conversion *conv, struct subject *guest,
+static int add_resources(struct conversion *conv, struct local_domain *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	const struct gate_opts gate = { .resource = conv->resource, .deadline = opts->deadline };
@@ -316,12 +318,12 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
 }
 
 /* Between two runs, virsh migrate may have left only its definition here, and outdated disks. */
-static int check_not_moved(const struct conversion *conv, const struct subject *guest,
+static int check_not_moved(const struct conversion *conv, const struct local_domain *guest,
 			   const struct convert_opts *opts, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object();
 
-	if (is_active(guest) || conversion_switched(conv) > 0)
+	if (local_domain_is_active(guest) || conversion_switched(conv) > 0)
 		return 0;
 	if (virt_migrated_away(&guest->info) || in_place_guest_is_gone(conv, guest))
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
@@ -332,18 +334,18 @@ static int check_not_moved(const struct conversion *conv, const struct subject *
 	return call_peers(conv, &convert_op_absent, args, opts, err);
 }
 
-static int copy_to_drbd(struct conversion *conv, struct subject *guest,
+static int copy_to_drbd(struct conversion *conv, struct local_domain *guest,
 			const struct convert_opts *opts, struct ferry_error *err)
 {
 	/* The guest may leave while DRBD connects. */
 	if (convert_prepare_replica(conv, opts, err) < 0 ||
-	    subject_load(guest, conv->domain, err) < 0 ||
+	    local_domain_load(guest, conv->domain, err) < 0 ||
 	    check_not_moved(conv, guest, opts, err) < 0 || begin_copy_step(conv, err) < 0)
 		return -EIO;
 	return copy_disks(conv, guest, opts, err);
 }
 
-static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+static int to_drbd(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 		   struct ferry_error *err)
 {
 	sigset_t old;
@@ -400,7 +402,7 @@ static int clean_peers(const struct conversion *conv, const struct node_op *op,
 }
 
 /* Afterwards the vm agent cannot identify the guest, so the stop of its resource is harmless. */
-static int release_guest(struct conversion *conv, const struct subject *guest,
+static int release_guest(struct conversion *conv, const struct local_domain *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	json_auto struct json_object *args = NULL;
@@ -526,7 +528,7 @@ static int retire_replica(struct conversion *conv, const struct convert_opts *op
 	return r < 0 ? r : delete_pivot_note(conv, opts, err);
 }
 
-static int copy_to_plain(struct conversion *conv, struct subject *guest,
+static int copy_to_plain(struct conversion *conv, struct local_domain *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	int r = retire_replica(conv, opts, err);
@@ -537,7 +539,7 @@ static int copy_to_plain(struct conversion *conv, struct subject *guest,
 	 */
 	if (conv->step != CONVERT_FINISH &&
 	    (convert_set_managed(conv, false, opts, err) < 0 || attach_drbd(conv, opts, err) < 0 ||
-	     begin_copy_step(conv, err) < 0 || subject_load(guest, conv->domain, err) < 0))
+	     begin_copy_step(conv, err) < 0 || local_domain_load(guest, conv->domain, err) < 0))
 		return -EIO;
 	/* Pacemaker may have run and stopped the guest since the plan. */
 	if (conv->step != CONVERT_FINISH && !conv->has_replica && conversion_switched(conv) == 0 &&
@@ -551,7 +553,7 @@ static int copy_to_plain(struct conversion *conv, struct subject *guest,
 	return journal_write(conv, err);
 }
 
-static int to_plain(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+static int to_plain(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 		    struct ferry_error *err)
 {
 	int r;
@@ -574,7 +576,7 @@ static int to_plain(struct conversion *conv, struct subject *guest, const struct
 
 int convert_run(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
 {
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	int r;
 
 	r = check_instance(conv, opts, err);
@@ -709,7 +711,7 @@ static int reverse(struct conversion *conv, const struct convert_opts *opts,
 	return convert_plan_images(conv, bytes, opts, err);
 }
 
-static int abort_to_plain(struct conversion *conv, const struct subject *guest,
+static int abort_to_plain(struct conversion *conv, const struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	const struct gate_opts gate = { .resource = conv->resource, .deadline = opts->deadline };
@@ -726,7 +728,7 @@ static int abort_to_plain(struct conversion *conv, const struct subject *guest,
 }
 
 /* The administrator gives up what was written to the images. They are kept nevertheless. */
-static int prefer_drbd(struct conversion *conv, struct subject *guest,
+static int prefer_drbd(struct conversion *conv, struct local_domain *guest,
 		       const struct convert_opts *opts, struct ferry_error *err)
 {
 	char gate[NAME_SIZE];
@@ -736,16 +738,16 @@ static int prefer_drbd(struct conversion *conv, struct subject *guest,
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "--discard: %s has no two copies to choose from; omit it",
 				 conv->domain);
-	r = subject_load(guest, conv->domain, err);
+	r = local_domain_load(guest, conv->domain, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; is_active(guest) && i < guest->def->ndisks; i++)
+	for (unsigned int i = 0; local_domain_is_active(guest) && i < guest->def->ndisks; i++)
 		if (is_switched_image(conv, guest->def->disks[i].source) ||
 		    !domxml_find_gate(guest->def, gate))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "%s is running on its images; shut it down first",
 					 conv->domain);
-	r = subject_undefine(guest, conv->config, err);
+	r = local_domain_undefine_keeping(guest, conv->config, err);
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
@@ -777,7 +779,7 @@ static int finish_instead(const struct conversion *conv, const struct convert_op
 
 int convert_abort(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
 {
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	int r;
 
 	if (opts->discard)

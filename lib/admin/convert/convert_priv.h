@@ -9,13 +9,6 @@
 #include "lib/admin/convert/steps.h"
 #include "lib/drbd/drbd.h"
 
-#define NOT_VERBATIM "has a setting, such as <encryption> or <slices>, that a gate would drop"
-
-static inline bool is_active(const struct subject *guest)
-{
-	return guest->info.state != VIRT_OFF;
-}
-
 /* plan.c */
 
 /* Fail if the guest has a checkpoint or an overlay, which a copy of its gates would lack. */
@@ -29,16 +22,16 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
  * The first function gives it one. The second copies it to the journal, with any edits, or fails if
  * the disks have changed. The third does that too, and then removes it.
  */
-int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err);
-int copy_read_tracked(struct conversion *conv, const struct subject *guest,
+int copy_track_disks(const struct conversion *conv, struct local_domain *guest, struct ferry_error *err);
+int copy_read_tracked(struct conversion *conv, const struct local_domain *guest,
 		      const struct convert_opts *opts, struct ferry_error *err);
-int copy_end_tracking(struct conversion *conv, struct subject *guest, struct ferry_error *err);
+int copy_end_tracking(struct conversion *conv, struct local_domain *guest, struct ferry_error *err);
 
 /*
  * Save the firmware state of a stopped guest, which may have run on DRBD without a replicator. Does
  * nothing once it has a resource, because it may then have run on the peer too.
  */
-int copy_stopped_firmware(const struct conversion *conv, const struct subject *guest,
+int copy_stopped_firmware(const struct conversion *conv, const struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err);
 
 /* Check that DEF has the disks of CONV, and no others that would have to be converted. */
@@ -49,11 +42,11 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
  * Load GUEST, and record the disks that libvirt has switched since CONV was written. A switch that
  * was interrupted is ended, which resumes the guest.
  */
-int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+int copy_recover(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 		 struct ferry_error *err);
 
 /* Copy and switch the remaining disks. The gate must be open. A stopped guest stays stopped. */
-int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+int copy_disks(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 	       struct ferry_error *err);
 
 /*
@@ -66,64 +59,43 @@ int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts
 			struct ferry_error *err);
 
 /* Make the owner record name a running guest that is on DRBD, as if Ferry had started it. */
-int copy_adopt(const struct conversion *conv, const struct subject *guest, struct ferry_error *err);
+int copy_adopt(const struct conversion *conv, const struct local_domain *guest, struct ferry_error *err);
 
 /*
  * Cancel the copy of those disks, and leave a stopped guest stopped. Success proves that their
  * destinations can be deleted.
  */
-int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err);
+int copy_cancel(struct conversion *conv, struct local_domain *guest, struct ferry_error *err);
 
 /* Copy the definition to the journal; and define that again if libvirt's file was set aside. */
-int copy_record_definition(struct conversion *conv, const struct subject *guest,
+int copy_record_definition(struct conversion *conv, const struct local_domain *guest,
 			   struct ferry_error *err);
-int copy_keep_definition(const struct conversion *conv, const struct subject *guest,
+int copy_keep_definition(const struct conversion *conv, const struct local_domain *guest,
 			 struct ferry_error *err);
 
 /* Check that the guest still has the disks of CONV, and read its definition again. */
-int refresh_definition(struct conversion *conv, const struct subject *guest,
+int refresh_definition(struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err);
-
-/*
- * If libvirt has deleted the TPM state of the domain XML, as it does for a transient guest, install
- * the replica's. The gate must be open.
- */
-int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err);
-
-/* Durably; a transient guest is left alone. */
-int undefine_guest(const struct subject *guest, struct ferry_error *err);
-
-/* While a guest is paused: block the signals that would end this process. */
-void block_interruptions(sigset_t *ret_old);
 
 /* in_place.c */
 
-/* The FILES of an inactive DEF, which may lack the path that libvirt chooses for the variables. */
-int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
-		      struct ferry_error *err);
-
-/* Copy those files to DRBD. */
-int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err);
-
-/* volumes.c */
-
 /* Whether somebody else has taken the guest out of libvirt. It may run on another host then. */
-bool in_place_guest_is_gone(const struct conversion *conv, const struct subject *guest);
+bool in_place_guest_is_gone(const struct conversion *conv, const struct local_domain *guest);
 
 /* Check that the disks of CONV can be converted in place, and describe them in CONV->replica. */
-int in_place_plan(struct conversion *conv, const struct subject *guest,
+int in_place_plan(struct conversion *conv, const struct local_domain *guest,
 		 const struct convert_opts *opts, struct ferry_error *err);
 
 /* Create the DRBD resource on top of them, and move the guest onto it. */
-int in_place_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+int in_place_convert(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 		    struct ferry_error *err);
 
 /* Fail unless the local volumes have all that the guest has written. */
-int in_place_check_current(struct conversion *conv, const struct subject *guest,
+int in_place_check_current(struct conversion *conv, const struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err);
 
 /* Undo any part of that, but leave the DRBD resource, which is outdated then. */
-int in_place_revert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+int in_place_revert(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 		   struct ferry_error *err);
 
 /* drbd.c */
@@ -135,13 +107,6 @@ int forget_replica(const struct conversion *conv, const struct convert_opts *opt
 /* Wait for the end of DRBD's handshake. */
 int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
 		     struct drbd_state *ret_state, struct ferry_error *err);
-
-/* Sum up one of drbdsetup's statistics, such as "written", over the volumes of RESOURCE. */
-int sum_statistic(const char *resource, const char *name, struct ferry_deadline deadline,
-		  uint64_t *ret_sum, struct ferry_error *err);
-
-/* Zero OWNER_AREA bytes at OFFSET of the block device FD, which is -1 after a failed open(). */
-int zero_range(int fd, uint64_t offset, struct ferry_error *err);
 
 /* Clear the owner area, and write the first record. attach_drbd() does that, except in place. */
 int init_owner(const struct conversion *conv, struct ferry_deadline deadline,

@@ -32,57 +32,20 @@
 /* A switch begins when this much is left to copy, or a quarter of a second at the limit. */
 #define BACKLOG_MIB 16
 
-void subject_clear(struct subject *guest)
-{
-	free(guest->def);
-	virt_dom_free(guest->dom);
-	virt_close(guest->conn);
-}
-
-int subject_load(struct subject *guest, const char *domain, struct ferry_error *err)
-{
-	g_autofree char *xml = NULL;
-	int r = guest->conn ? 0 : virt_open(hypervisor_get()->system_uri, &guest->conn, err);
-
-	free(take_ptr(guest->def));
-	virt_dom_free(take_ptr(guest->dom));
-	guest->info = (struct virt_info){ .state = VIRT_OFF };
-	if (r < 0)
-		return r;
-	r = virt_lookup(guest->conn, domain, &guest->dom, err);
-	if (r < 0 || !guest->dom)
-		return r;
-	if (virt_get_info(guest->dom, &guest->info, err) < 0 ||
-	    virt_get_live_xml(guest->dom, &xml, err) < 0)
-		return -EIO;
-	return domxml_new(xml, strlen(xml), &guest->def, err);
-}
-
-int subject_resume(const struct subject *guest, struct ferry_error *err)
-{
-	const enum run_meta_state state = guest->info.meta.state;
-
-	if (state != RUN_META_HELD && state != RUN_META_RESERVED && !guest->def->incoming)
-		return virt_resume(guest->dom, err);
-	log_warning("%s is held by the cluster, and stays paused; see: ferry status",
-		    guest->def->name);
-	return 0;
-}
-
 /* Unless the administrator has resumed or restarted it. */
-static bool is_only_for_copy(const struct conversion *conv, const struct subject *guest)
+static bool is_only_for_copy(const struct conversion *conv, const struct local_domain *guest)
 {
 	return conv->created_paused && guest->info.state == VIRT_PAUSED_USER &&
 	       virt_has_never_run(guest->dom);
 }
 
-static const struct domxml_disk *live_disk(const struct subject *guest,
+static const struct domxml_disk *live_disk(const struct local_domain *guest,
 					   const struct convert_disk *disk)
 {
 	return guest->def ? disk_xml_find_disk(guest->def, disk->target) : NULL;
 }
 
-static bool is_mirrored(const struct subject *guest, const struct convert_disk *disk)
+static bool is_mirrored(const struct local_domain *guest, const struct convert_disk *disk)
 {
 	const struct domxml_disk *live = live_disk(guest, disk);
 
@@ -114,7 +77,7 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 			 conv->domain);
 }
 
-static int create_paused(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int create_paused(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
 	virt_autodom struct virt_dom *dom = NULL;
 	g_autofree char *xml = NULL;
@@ -122,14 +85,14 @@ static int create_paused(struct conversion *conv, struct subject *guest, struct 
 	if (disk_xml_format(conv, false, &xml, err) < 0 ||
 	    virt_create_paused(guest->conn, xml, &dom, err) < 0)
 		return -EIO;
-	return subject_load(guest, conv->domain, err);
+	return local_domain_load(guest, conv->domain, err);
 }
 
-static int destroy(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int destroy(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
 	int r = guest_destroy(guest->dom, &guest->info, deadline_never(), err);
 
-	return r < 0 ? r : subject_load(guest, conv->domain, err);
+	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
 }
 
 int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err)
@@ -149,7 +112,7 @@ int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *
  * firmware state is on DRBD whenever a disk is. But until it has a resource it can only have run
  * here, perhaps without a replicator, so that the local files are at least as new.
  */
-static int activate(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int activate(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
 	const bool on_drbd = conv->to_plain == (conversion_switched(conv) == 0);
 	const bool may_have_moved = on_drbd && conv->instance[0];
@@ -160,7 +123,7 @@ static int activate(struct conversion *conv, struct subject *guest, struct ferry
 	/* An earlier run may have been killed before it installed that. */
 	if (may_have_moved && is_only_for_copy(conv, guest) && destroy(conv, guest, err) < 0)
 		return -EIO;
-	if (is_active(guest))
+	if (local_domain_is_active(guest))
 		return 0;
 	r = on_drbd ? rescue_tpm_state(conv->resource, conv->xml, err) : 0;
 	if (r < 0)
@@ -189,7 +152,7 @@ static int create_image(const struct conversion *conv, const struct convert_disk
 	return r < 0 ? r : image_create(disk->dest, conv->image_id, err);
 }
 
-static int begin_copy(const struct conversion *conv, const struct subject *guest, unsigned int i,
+static int begin_copy(const struct conversion *conv, const struct local_domain *guest, unsigned int i,
 		      const struct convert_opts *opts, struct ferry_error *err)
 {
 	const struct convert_disk *disk = &conv->disks[i];
@@ -207,7 +170,7 @@ static int begin_copy(const struct conversion *conv, const struct subject *guest
 }
 
 /* Returns 1 if all copies are ready for a pivot, and 2 if nothing is left to copy either. */
-static int poll_copies(const struct conversion *conv, const struct subject *guest,
+static int poll_copies(const struct conversion *conv, const struct local_domain *guest,
 		       uint64_t *ret_done, uint64_t *ret_total, struct ferry_error *err)
 {
 	bool ready = true;
@@ -235,7 +198,7 @@ static int poll_copies(const struct conversion *conv, const struct subject *gues
 	return ready ? 1 + (*ret_done == *ret_total) : 0;
 }
 
-static int await_ready(const struct conversion *conv, struct subject *guest,
+static int await_ready(const struct conversion *conv, struct local_domain *guest,
 		       const struct convert_opts *opts, struct ferry_error *err)
 {
 	const uint64_t limit = (uint64_t)opts->bandwidth_mib << 20;
@@ -243,7 +206,7 @@ static int await_ready(const struct conversion *conv, struct subject *guest,
 
 	while (!deadline_passed(opts->deadline)) {
 		uint64_t done, total;
-		int r = subject_load(guest, conv->domain, err);
+		int r = local_domain_load(guest, conv->domain, err);
 
 		if (r < 0)
 			return r;
@@ -276,7 +239,7 @@ static int flush_copies(const struct conversion *conv, struct ferry_error *err)
 }
 
 /* The guest is paused. Returns 0 without a pivot if the copies do not catch up in time. */
-static int pivot(const struct conversion *conv, const struct subject *guest,
+static int pivot(const struct conversion *conv, const struct local_domain *guest,
 		 struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
@@ -302,7 +265,7 @@ static int pivot(const struct conversion *conv, const struct subject *guest,
 	return r;
 }
 
-static int define(const struct conversion *conv, const struct subject *guest,
+static int define(const struct conversion *conv, const struct local_domain *guest,
 		  struct ferry_error *err)
 {
 	g_autofree char *xml = NULL;
@@ -312,7 +275,7 @@ static int define(const struct conversion *conv, const struct subject *guest,
 	return virt_sync_definitions(err);
 }
 
-int copy_record_definition(struct conversion *conv, const struct subject *guest,
+int copy_record_definition(struct conversion *conv, const struct local_domain *guest,
 			   struct ferry_error *err)
 {
 	char *xml;
@@ -339,7 +302,7 @@ static bool was_same_file(const char *config, const char *path)
 	       a.st_ino == b.st_ino;
 }
 
-int copy_keep_definition(const struct conversion *conv, const struct subject *guest,
+int copy_keep_definition(const struct conversion *conv, const struct local_domain *guest,
 			 struct ferry_error *err)
 {
 	g_autofree char *path =
@@ -361,7 +324,7 @@ int copy_keep_definition(const struct conversion *conv, const struct subject *gu
  * Anybody can pivot a copy that is ready. libvirt records that in the definition, which outlasts
  * the domain and a crash, so a transient guest gets one before its disks are copied.
  */
-static int track_pivots(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int track_pivots(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
 	int r = guest->info.persistent ? 0 : define(conv, guest, err);
 
@@ -369,32 +332,14 @@ static int track_pivots(struct conversion *conv, struct subject *guest, struct f
 		return r;
 	conv->tracked = true;
 	r = journal_write(conv, err);
-	return r < 0 ? r : subject_load(guest, conv->domain, err);
+	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
 }
 
-static bool is_pivoted(const struct subject *guest, const struct convert_disk *disk)
+static bool is_pivoted(const struct local_domain *guest, const struct convert_disk *disk)
 {
 	const struct domxml_disk *live = live_disk(guest, disk);
 
 	return live && strcmp(live->source, disk->dest) == 0;
-}
-
-int undefine_guest(const struct subject *guest, struct ferry_error *err)
-{
-	if (guest->info.persistent && virt_undefine(guest->dom, err) < 0)
-		return -EIO;
-	return virt_sync_definitions(err);
-}
-
-int subject_undefine(const struct subject *guest, const char *config, struct ferry_error *err)
-{
-	int config_result, r = config_file_keep(config, err);
-
-	if (r < 0)
-		return r;
-	r = undefine_guest(guest, err);
-	config_result = config_file_put_back(config, err);
-	return r < 0 ? r : config_result;
 }
 
 static int find_owner_minor(const struct conversion *conv, struct ferry_deadline deadline,
@@ -498,7 +443,7 @@ int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts
 }
 
 /* After a snapshot, for example. Only libvirt's definition has that. */
-static const char *find_newer_disk(const struct conversion *conv, const struct subject *guest)
+static const char *find_newer_disk(const struct conversion *conv, const struct local_domain *guest)
 {
 	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
 	     disk++) {
@@ -511,7 +456,7 @@ static const char *find_newer_disk(const struct conversion *conv, const struct s
 }
 
 /* Keep what virsh edit has changed, before the definition is replaced or removed. */
-static int read_definition(struct conversion *conv, const struct subject *guest,
+static int read_definition(struct conversion *conv, const struct local_domain *guest,
 			   struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
@@ -532,7 +477,7 @@ static int read_definition(struct conversion *conv, const struct subject *guest,
 }
 
 /* From now on nothing must boot the guest from the sources. */
-static int retire_sources(struct conversion *conv, const struct subject *guest,
+static int retire_sources(struct conversion *conv, const struct local_domain *guest,
 			  struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -546,7 +491,7 @@ static int retire_sources(struct conversion *conv, const struct subject *guest,
 	return define(conv, guest, err);
 }
 
-int copy_adopt(const struct conversion *conv, const struct subject *guest, struct ferry_error *err)
+int copy_adopt(const struct conversion *conv, const struct local_domain *guest, struct ferry_error *err)
 {
 	const struct guest_ctx ctx = {
 		.resource = conv->resource,
@@ -563,9 +508,9 @@ int copy_adopt(const struct conversion *conv, const struct subject *guest, struc
 }
 
 /* Record which disks are switched, and only then let the guest write to them. */
-static int end_switch(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int end_switch(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
-	int r = subject_load(guest, conv->domain, err);
+	int r = local_domain_load(guest, conv->domain, err);
 
 	if (r < 0)
 		return r;
@@ -582,28 +527,28 @@ static int end_switch(struct conversion *conv, struct subject *guest, struct fer
 	}
 	if (conv->step == CONVERT_SWITCH && guest->info.state == VIRT_PAUSED_USER &&
 	    !conv->created_paused) {
-		r = subject_resume(guest, err);
+		r = local_domain_resume(guest, err);
 		if (r < 0)
 			return r;
 		trace_event("resumed", "%s", conv->domain);
 	}
 	conv->step = conversion_switched(conv) == conv->ndisks ? CONVERT_FINISH : CONVERT_COPY;
-	if (journal_write(conv, err) < 0 || subject_load(guest, conv->domain, err) < 0)
+	if (journal_write(conv, err) < 0 || local_domain_load(guest, conv->domain, err) < 0)
 		return -EIO;
 	return copy_adopt(conv, guest, err);
 }
 
-static int save_firmware(const struct conversion *conv, const struct subject *guest,
+static int save_firmware(const struct conversion *conv, const struct local_domain *guest,
 			 struct ferry_error *err)
 {
 	if (conv->to_plain)
 		return 0;
-	if (!is_active(guest))
+	if (!local_domain_is_active(guest))
 		return save_inactive_firmware(conv->resource, guest->def, err);
 	return firmware_save(conv->resource, guest->def->uuid, &guest->def->firmware, err);
 }
 
-static int switch_disks(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int switch_disks(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
 	int r, end_result;
 
@@ -629,7 +574,7 @@ static int switch_disks(struct conversion *conv, struct subject *guest, struct f
 }
 
 /* Ctrl-C, the end of an ssh session or the timeout must not leave the guest paused. */
-static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
+static int switch_uninterrupted(struct conversion *conv, struct local_domain *guest,
 				struct ferry_error *err)
 {
 	sigset_t old;
@@ -641,7 +586,7 @@ static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
 	return r;
 }
 
-int copy_stopped_firmware(const struct conversion *conv, const struct subject *guest,
+int copy_stopped_firmware(const struct conversion *conv, const struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	g_autofree struct domxml *undefined = NULL;
@@ -649,7 +594,7 @@ int copy_stopped_firmware(const struct conversion *conv, const struct subject *g
 	struct domxml_firmware files;
 	int r;
 
-	if (conv->to_plain || conv->instance[0] || is_active(guest))
+	if (conv->to_plain || conv->instance[0] || local_domain_is_active(guest))
 		return 0;
 	if (!def) {
 		r = domxml_new(conv->xml, strlen(conv->xml), &undefined, err);
@@ -664,7 +609,7 @@ int copy_stopped_firmware(const struct conversion *conv, const struct subject *g
 	return r < 0 ? r : firmware_save(conv->resource, def->uuid, &files, err);
 }
 
-static bool has_left_a_source(const struct conversion *conv, const struct subject *guest)
+static bool has_left_a_source(const struct conversion *conv, const struct local_domain *guest)
 {
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		if (conv->disks[i].switched || is_pivoted(guest, &conv->disks[i]))
@@ -672,11 +617,11 @@ static bool has_left_a_source(const struct conversion *conv, const struct subjec
 	return false;
 }
 
-int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
+int copy_track_disks(const struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
-	int r = subject_load(guest, conv->domain, err);
+	int r = local_domain_load(guest, conv->domain, err);
 
-	if (r < 0 || !is_active(guest) || guest->info.persistent ||
+	if (r < 0 || !local_domain_is_active(guest) || guest->info.persistent ||
 	    !replica_is_gated(&conv->replica))
 		return r;
 	r = copy_check_disks(conv, guest->def, err);
@@ -688,7 +633,7 @@ int copy_track_disks(const struct conversion *conv, struct subject *guest, struc
 	return r;
 }
 
-static int record_edits(struct conversion *conv, const struct subject *guest,
+static int record_edits(struct conversion *conv, const struct local_domain *guest,
 			struct ferry_error *err)
 {
 	int r = copy_check_disks(conv, guest->def, err);
@@ -699,17 +644,17 @@ static int record_edits(struct conversion *conv, const struct subject *guest,
 	return r < 0 ? r : journal_write(conv, err);
 }
 
-int copy_end_tracking(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+int copy_end_tracking(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
-	int r = subject_load(guest, conv->domain, err);
+	int r = local_domain_load(guest, conv->domain, err);
 
 	if (r < 0 || !guest->dom)
 		return r;
 	r = record_edits(conv, guest, err);
 	if (r < 0)
 		return r;
-	r = undefine_guest(guest, err);
-	return r < 0 ? r : subject_load(guest, conv->domain, err);
+	r = local_domain_undefine(guest, err);
+	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
 }
 
 /* libvirt-guests may have saved it at a reboot, after which its gate must be opened again. */
@@ -728,7 +673,7 @@ static int ask_for_restore(const struct conversion *conv, const struct convert_o
 			 conv->domain, conv->instance[0] ? past_hook : "", conv->domain);
 }
 
-int copy_read_tracked(struct conversion *conv, const struct subject *guest,
+int copy_read_tracked(struct conversion *conv, const struct local_domain *guest,
 		      const struct convert_opts *opts, struct ferry_error *err)
 {
 	if (guest->info.managed_save && has_left_a_source(conv, guest))
@@ -739,7 +684,7 @@ int copy_read_tracked(struct conversion *conv, const struct subject *guest,
 }
 
 /* A killed run may have left no definition, without which that disk is forgotten at a shutdown. */
-static int check_no_newer_disk(const struct conversion *conv, const struct subject *guest,
+static int check_no_newer_disk(const struct conversion *conv, const struct local_domain *guest,
 			       struct ferry_error *err)
 {
 	const char *newer = find_newer_disk(conv, guest);
@@ -757,13 +702,13 @@ static int check_no_newer_disk(const struct conversion *conv, const struct subje
 			 conv->domain, newer);
 }
 
-int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+int copy_recover(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 		 struct ferry_error *err)
 {
 	const bool awaits_resources =
 		conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0];
 	bool pivoted = false;
-	int r = subject_load(guest, conv->domain, err);
+	int r = local_domain_load(guest, conv->domain, err);
 
 	if (r < 0)
 		return r;
@@ -810,7 +755,7 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 }
 
 /* The administrator may have changed the guest during the copy, or during an interruption. */
-int refresh_definition(struct conversion *conv, const struct subject *guest,
+int refresh_definition(struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err)
 {
 	if (guest->info.managed_save)
@@ -827,7 +772,7 @@ int refresh_definition(struct conversion *conv, const struct subject *guest,
 	return read_definition(conv, guest, err);
 }
 
-static int copy_remaining(struct conversion *conv, struct subject *guest,
+static int copy_remaining(struct conversion *conv, struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	int r = 0;
@@ -864,27 +809,27 @@ static int copy_remaining(struct conversion *conv, struct subject *guest,
  * libvirt deletes the TPM state when the QEMU of a guest without a definition exits. So the
  * definition stays until the guest has stopped, or until copy_end_tracking().
  */
-static int drop_definition(const struct conversion *conv, struct subject *guest,
+static int drop_definition(const struct conversion *conv, struct local_domain *guest,
 			   struct ferry_error *err)
 {
 	int r;
 
 	if (conv->to_plain || !guest->info.persistent)
 		return 0;
-	if (subject_load(guest, conv->domain, err) < 0 || copy_adopt(conv, guest, err) < 0 ||
-	    subject_load(guest, conv->domain, err) < 0)
+	if (local_domain_load(guest, conv->domain, err) < 0 || copy_adopt(conv, guest, err) < 0 ||
+	    local_domain_load(guest, conv->domain, err) < 0)
 		return -EIO;
-	if (is_active(guest) && guest->info.state != VIRT_RUNNING)
+	if (local_domain_is_active(guest) && guest->info.state != VIRT_RUNNING)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
 				 virt_state_name(guest->info.state));
-	if (!guest->dom || is_active(guest))
+	if (!guest->dom || local_domain_is_active(guest))
 		return 0;
 	/* It may have stopped just before it got the replicator. */
 	r = save_firmware(conv, guest, err);
-	return r < 0 ? r : undefine_guest(guest, err);
+	return r < 0 ? r : local_domain_undefine(guest, err);
 }
 
-int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+int copy_disks(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 	       struct ferry_error *err)
 {
 	int r = conv->step == CONVERT_FINISH ? 0 : copy_remaining(conv, guest, opts, err);
@@ -895,12 +840,12 @@ int copy_disks(struct conversion *conv, struct subject *guest, const struct conv
 		image_keep(conv->disks[i].dest, conv->image_id);
 	if (is_only_for_copy(conv, guest))
 		r = destroy(conv, guest, err);
-	else if (guest->dom && (is_active(guest) || !conv->to_plain))
+	else if (guest->dom && (local_domain_is_active(guest) || !conv->to_plain))
 		r = copy_check_disks(conv, guest->def, err);
 	return r < 0 ? r : drop_definition(conv, guest, err);
 }
 
-static int end_jobs(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int end_jobs(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
 	int r = 0;
 
@@ -909,11 +854,11 @@ static int end_jobs(struct conversion *conv, struct subject *guest, struct ferry
 	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
 		if (is_mirrored(guest, &conv->disks[i]))
 			r = virt_block_end(guest->dom, conv->disks[i].target, false, err);
-	return r < 0 ? r : subject_load(guest, conv->domain, err);
+	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
 }
 
 /* Any other disk may be an overlay of the destination, or a later copy of it. */
-static int check_on_sources(const struct conversion *conv, const struct subject *guest,
+static int check_on_sources(const struct conversion *conv, const struct local_domain *guest,
 			    struct ferry_error *err)
 {
 	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
@@ -929,7 +874,7 @@ static int check_on_sources(const struct conversion *conv, const struct subject 
 	return 0;
 }
 
-int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+int copy_cancel(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
 	int r = end_jobs(conv, guest, err);
 
@@ -942,7 +887,38 @@ int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_err
 	r = journal_write(conv, err);
 	if (r < 0 || conv->was_persistent)
 		return r;
-	return subject_undefine(guest, conv->config, err);
+	return local_domain_undefine_keeping(guest, conv->config, err);
+}
+
+int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
+		      struct ferry_error *err)
+{
+	static const char *const suffixes[] = { "fd", "qcow2" };
+
+	*files = def->firmware;
+	if (files->nvram[0] || !files->has_variables)
+		return 0;
+	for (size_t i = 0; i < G_N_ELEMENTS(suffixes); i++) {
+		g_autofree char *nvram =
+			g_strdup_printf(DOMXML_DEFAULT_NVRAM, def->name, suffixes[i]);
+
+		if (access(nvram, F_OK) < 0)
+			continue;
+		if (files->nvram[0])
+			return error_set(err, OCF_ERR_INSTALLED, ENOTUNIQ,
+					 "both %s and %s exist; name the guest's in its <nvram>",
+					 files->nvram, nvram);
+		g_strlcpy(files->nvram, nvram, sizeof files->nvram);
+	}
+	return 0;
+}
+
+int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err)
+{
+	struct domxml_firmware files;
+	int r = complete_firmware(def, &files, err);
+
+	return r < 0 ? r : firmware_save(resource, def->uuid, &files, err);
 }
 
 void block_interruptions(sigset_t *ret_old)

@@ -128,7 +128,7 @@ static int plan_disk(struct conversion *conv, struct convert_disk *disk,
 	return 0;
 }
 
-int in_place_plan(struct conversion *conv, const struct subject *guest,
+int in_place_plan(struct conversion *conv, const struct local_domain *guest,
 		 const struct convert_opts *opts, struct ferry_error *err)
 {
 	const uint64_t memory_mib = guest->def->memory_mib;
@@ -305,7 +305,7 @@ static struct relaunch get_relaunch(const struct conversion *conv)
 	};
 }
 
-bool in_place_guest_is_gone(const struct conversion *conv, const struct subject *guest)
+bool in_place_guest_is_gone(const struct conversion *conv, const struct local_domain *guest)
 {
 	return !guest->dom && !conv->undefined && conv->step != CONVERT_FINISH &&
 	       !relaunch_has_image(conv->domain);
@@ -324,7 +324,7 @@ static int record_undefined(struct conversion *conv, bool undefined, struct ferr
  */
 static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_error *err)
 {
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	const pid_t id = virt_find_instance(conv->domain, NULL);
 	g_autofree char *instance = NULL, *recorded = NULL;
 	const struct relaunch relaunch = get_relaunch(conv);
@@ -333,12 +333,12 @@ static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_er
 
 	if (r != 0)
 		return MIN(r, 0);
-	if (subject_load(&guest, conv->domain, err) < 0)
+	if (local_domain_load(&guest, conv->domain, err) < 0)
 		return -EIO;
 	if (!guest.dom || is_on_destinations(conv, guest.def))
 		return virt_sync_definitions(err);
 	if (!has_grown && id == 0)
-		return record_undefined(conv, true, err) < 0 ? -EIO : undefine_guest(&guest, err);
+		return record_undefined(conv, true, err) < 0 ? -EIO : local_domain_undefine(&guest, err);
 	if (id > 0)
 		virt_instance_start(id, &start);
 	instance = g_strdup_printf("%d %" PRIu64, (int)id, start);
@@ -443,7 +443,7 @@ static int for_each_volume(struct conversion *conv,
 /* The switch */
 
 /* Leave the guest, if it is active, running on the destinations in CONV. */
-static int switch_guest(const struct conversion *conv, struct subject *guest,
+static int switch_guest(const struct conversion *conv, struct local_domain *guest,
 			struct ferry_error *err)
 {
 	g_autofree struct conversion *after = g_memdup2(conv, sizeof *conv);
@@ -472,7 +472,7 @@ static int switch_guest(const struct conversion *conv, struct subject *guest,
 }
 
 /* Not of a guest that has been saved: a write to its volume would outdate the image. */
-static int save_firmware(const struct conversion *conv, const struct subject *guest,
+static int save_firmware(const struct conversion *conv, const struct local_domain *guest,
 			 struct ferry_error *err)
 {
 	g_autofree struct domxml *stopped = NULL;
@@ -483,12 +483,12 @@ static int save_firmware(const struct conversion *conv, const struct subject *gu
 	if (!def && domxml_new(conv->xml, strlen(conv->xml), &stopped, err) < 0)
 		return -EINVAL;
 	def = def ? def : stopped;
-	if (!is_active(guest))
+	if (!local_domain_is_active(guest))
 		return save_inactive_firmware(conv->resource, def, err);
 	return firmware_save(conv->resource, def->uuid, &def->firmware, err);
 }
 
-static int move_onto_drbd(struct conversion *conv, struct subject *guest,
+static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	/* DRBD has taken a while to connect, and the guest may have been restarted meanwhile. */
@@ -499,7 +499,7 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 	if (r < 0)
 		return r;
 	/* Without a definition, or with an image, it may have been switched already. */
-	if (subject_load(guest, conv->domain, err) < 0 ||
+	if (local_domain_load(guest, conv->domain, err) < 0 ||
 	    (guest->info.persistent && !relaunch_has_image(conv->domain) &&
 	     !is_on_destinations(conv, guest->def) && refresh_definition(conv, guest, err) < 0))
 		return -EIO;
@@ -508,7 +508,7 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "%s has left this node meanwhile; --abort this", conv->domain);
 	conv->step = CONVERT_COPY;
-	conv->undefined = !is_active(guest);
+	conv->undefined = !local_domain_is_active(guest);
 	if (journal_write(conv, err) < 0 || forget_replica(conv, opts, err) < 0)
 		return -EIO;
 	if (replica_is_gated(&conv->replica) && save_firmware(conv, guest, err) < 0)
@@ -517,7 +517,7 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 	if (r < 0 && relaunch_has_image(conv->domain)) /* which the administrator may delete */
 		record_undefined(conv, true, NULL);
 	if (r < 0 ||
-	    (guest->def && !is_on_destinations(conv, guest->def) && undefine_guest(guest, err) < 0))
+	    (guest->def && !is_on_destinations(conv, guest->def) && local_domain_undefine(guest, err) < 0))
 		return -EIO;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched = true;
@@ -525,11 +525,11 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 	if (journal_write(conv, err) < 0)
 		return -EIO;
 	trace_event("switched", "%s", conv->domain);
-	r = subject_load(guest, conv->domain, err);
+	r = local_domain_load(guest, conv->domain, err);
 	return r < 0 ? r : copy_adopt(conv, guest, err);
 }
 
-int in_place_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+int in_place_convert(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 		    struct ferry_error *err)
 {
 	sigset_t old;
@@ -562,7 +562,7 @@ int in_place_convert(struct conversion *conv, struct subject *guest, const struc
 /* Reverting */
 
 /* Whether an abort has taken the guest off DRBD. */
-static bool is_back(const struct conversion *conv, const struct subject *guest)
+static bool is_back(const struct conversion *conv, const struct local_domain *guest)
 {
 	const struct domxml_disk *live =
 		guest->def ? disk_xml_find_disk(guest->def, conv->disks[0].target) : NULL;
@@ -570,7 +570,7 @@ static bool is_back(const struct conversion *conv, const struct subject *guest)
 	return conv->to_plain && live && strcmp(live->source, conv->disks[0].source) == 0;
 }
 
-int in_place_check_current(struct conversion *conv, const struct subject *guest,
+int in_place_check_current(struct conversion *conv, const struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
@@ -587,7 +587,7 @@ int in_place_check_current(struct conversion *conv, const struct subject *guest,
 	return check_up_to_date(conv, err);
 }
 
-static int move_off_drbd(struct conversion *conv, struct subject *guest,
+static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	g_autofree struct conversion *back = g_memdup2(conv, sizeof *conv);
@@ -606,13 +606,13 @@ static int move_off_drbd(struct conversion *conv, struct subject *guest,
 			    conv->domain, xml_file.dir);
 		return statefile_write(&xml_file, conv->domain, conv->xml, err);
 	}
-	if (record_undefined(conv, !is_active(guest) || !is_back(conv, guest), err) < 0 ||
+	if (record_undefined(conv, !local_domain_is_active(guest) || !is_back(conv, guest), err) < 0 ||
 	    switch_guest(back, guest, err) < 0)
 		return -EIO;
 	/* Such a definition has only served to track its disks. */
 	if (guest->def &&
-	    (is_active(guest) ? !conv->was_persistent : is_on_destinations(conv, guest->def)) &&
-	    (undefine_guest(guest, err) < 0 || subject_load(guest, conv->domain, err) < 0))
+	    (local_domain_is_active(guest) ? !conv->was_persistent : is_on_destinations(conv, guest->def)) &&
+	    (local_domain_undefine(guest, err) < 0 || local_domain_load(guest, conv->domain, err) < 0))
 		return -EIO;
 	conv->step = CONVERT_PREPARE;
 	r = journal_write(conv, err);
@@ -625,10 +625,10 @@ static int move_off_drbd(struct conversion *conv, struct subject *guest,
 	    (virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
 	r = record_undefined(conv, false, err);
-	return r < 0 ? r : subject_load(guest, conv->domain, err);
+	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
 }
 
-int in_place_revert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+int in_place_revert(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 		   struct ferry_error *err)
 {
 	sigset_t old;

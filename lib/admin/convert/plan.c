@@ -21,6 +21,7 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/virt/block.h"
 #include "lib/util/units.h"
+#include "lib/admin/preflight/validate.h"
 
 
 static int refuse(const struct conversion *conv, struct ferry_error *err, const char *problem)
@@ -28,7 +29,7 @@ static int refuse(const struct conversion *conv, struct ferry_error *err, const 
 	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s %s", conv->domain, problem);
 }
 
-static int check_state(const struct conversion *conv, const struct subject *guest,
+static int check_state(const struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err)
 {
 	if (guest->info.state != VIRT_RUNNING && guest->info.state != VIRT_OFF)
@@ -81,7 +82,7 @@ static int check_same_disks(const struct conversion *conv, const struct domxml *
 	return 0;
 }
 
-static int list_disks(struct conversion *conv, const struct subject *guest, struct ferry_error *err)
+static int list_disks(struct conversion *conv, const struct local_domain *guest, struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
 	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
@@ -111,7 +112,7 @@ int convert_check_copyable(const struct conversion *conv, const struct domxml *d
 	return 0;
 }
 
-static int read_definition(struct conversion *conv, const struct subject *guest,
+static int read_definition(struct conversion *conv, const struct local_domain *guest,
 			   struct ferry_error *err)
 {
 	if (check_state(conv, guest, err) < 0 ||
@@ -120,7 +121,7 @@ static int read_definition(struct conversion *conv, const struct subject *guest,
 	return list_disks(conv, guest, err);
 }
 
-int convert_read_disks(struct conversion *conv, const struct subject *guest,
+int convert_read_disks(struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err)
 {
 	if (read_definition(conv, guest, err) < 0)
@@ -138,12 +139,12 @@ int convert_read_disks(struct conversion *conv, const struct subject *guest,
 	return 0;
 }
 
-static int read_guest(struct conversion *conv, struct subject *guest,
+static int read_guest(struct conversion *conv, struct local_domain *guest,
 		      const struct convert_opts *opts, struct ferry_error *err)
 {
 	const bool in_place = opts->in_place || !hypervisor_has(HYPERVISOR_BLOCK_COPY);
 	char resource[NAME_SIZE];
-	int r = subject_load(guest, conv->domain, err);
+	int r = local_domain_load(guest, conv->domain, err);
 
 	if (r < 0)
 		return r;
@@ -497,7 +498,7 @@ static int check_firmware_paths(const struct conversion *conv, const struct domx
 int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 		      struct ferry_error *err)
 {
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	g_autofree char *xml = NULL;
 	int r = read_guest(conv, &guest, opts, err);
 
@@ -676,7 +677,7 @@ static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf 
 int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 		       struct ferry_error *err)
 {
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	uint64_t bytes[DRBD_MAX_VOLUMES] = { 0 };
 	xml_autodoc xmlDoc *cib = NULL;
 	struct drbd_conf conf;
@@ -688,10 +689,10 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0 ||
 	    find_drbd_peers(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
 	    check_primary(conv, &conf, opts, err) < 0 ||
-	    subject_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
+	    local_domain_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
 	    list_disks(conv, &guest, err) < 0 || get_gate_sizes(conv, &conf, bytes, err) < 0)
 		return -EINVAL;
-	if (guest.dom && !is_active(&guest) && copy_check_disks(conv, guest.def, NULL) < 0)
+	if (guest.dom && !local_domain_is_active(&guest) && copy_check_disks(conv, guest.def, NULL) < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
 				 "libvirt has an old definition of %s, with other disks; first "
 				 "run: virsh undefine '%s' --keep-nvram --keep-tpm",

@@ -57,13 +57,13 @@ static int record_writes(const struct relaunch *relaunch, const char *xml, struc
 }
 
 /* Resume the guest if it is paused by our doing. Its image is obsolete then. */
-static int finish(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
+static int finish(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err)
 {
 	int r;
 
-	if (is_active(guest) && guest->info.state != VIRT_RUNNING &&
+	if (local_domain_is_active(guest) && guest->info.state != VIRT_RUNNING &&
 	    statefile_exists(&record_file, relaunch->domain)) {
-		r = subject_resume(guest, err);
+		r = local_domain_resume(guest, err);
 		if (r < 0)
 			return r;
 		trace_event("resumed", "%s", relaunch->domain);
@@ -72,7 +72,7 @@ static int finish(const struct relaunch *relaunch, struct subject *guest, struct
 	if (r < 0)
 		return r;
 	r = statefile_remove(&record_file, relaunch->domain, err);
-	return r < 0 ? r : subject_load(guest, relaunch->domain, err);
+	return r < 0 ? r : local_domain_load(guest, relaunch->domain, err);
 }
 
 /* With cache='unsafe', QEMU leaves its writes in the page cache of the old path. */
@@ -88,18 +88,18 @@ static int flush_disks(const struct domxml *def, struct ferry_error *err)
 	return 0;
 }
 
-static int save_firmware(const struct relaunch *relaunch, const struct subject *guest,
+static int save_firmware(const struct relaunch *relaunch, const struct local_domain *guest,
 			 struct ferry_error *err)
 {
 	if (!relaunch->to_gate || !guest->def)
 		return 0;
-	if (!is_active(guest))
+	if (!local_domain_is_active(guest))
 		return save_inactive_firmware(relaunch->resource, guest->def, err);
 	return firmware_save(relaunch->resource, guest->def->uuid, &guest->def->firmware, err);
 }
 
 /* End all writes to the disks. A hypervisor that saves only running guests cannot do that yet. */
-static int quiesce(const struct relaunch *relaunch, const struct subject *guest,
+static int quiesce(const struct relaunch *relaunch, const struct local_domain *guest,
 		   struct ferry_error *err)
 {
 	int r = statefile_write(&record_file, relaunch->domain, "{}\n", err);
@@ -120,14 +120,14 @@ static int quiesce(const struct relaunch *relaunch, const struct subject *guest,
  * libvirt deletes the TPM state when the QEMU of a guest without a definition exits, unless Ferry
  * has started that behind a gate.
  */
-static int protect_tpm(const struct subject *guest, const char *xml, struct ferry_error *err)
+static int protect_tpm(const struct local_domain *guest, const char *xml, struct ferry_error *err)
 {
 	int r = guest->info.persistent ? 0 : virt_define(guest->conn, xml, err);
 
 	return r < 0 ? r : virt_sync_definitions(err);
 }
 
-static int pause_and_save(const struct relaunch *relaunch, const struct subject *guest,
+static int pause_and_save(const struct relaunch *relaunch, const struct local_domain *guest,
 			  const char *xml, struct ferry_error *err)
 {
 	g_autofree char *image = statefile_path(&image_file, relaunch->domain, NULL);
@@ -151,26 +151,26 @@ static int pause_and_save(const struct relaunch *relaunch, const struct subject 
 		return r;
 	/* Nothing should boot it now. If this fails, it is repeated after the restore. */
 	if (!needs_definition)
-		undefine_guest(guest, NULL);
+		local_domain_undefine(guest, NULL);
 	trace_event("checkpoint-written", "%s", relaunch->domain);
 	return hypervisor_has(HYPERVISOR_HOLD) ? 0 : record_writes(relaunch, xml, err);
 }
 
 /* An error does not mean that the guest is still there: libvirtd may have died after the save. */
-static void undo_save(const struct relaunch *relaunch, struct subject *guest)
+static void undo_save(const struct relaunch *relaunch, struct local_domain *guest)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (subject_load(guest, relaunch->domain, &cause) < 0 ||
-	    (is_active(guest) && finish(relaunch, guest, &cause) < 0))
+	if (local_domain_load(guest, relaunch->domain, &cause) < 0 ||
+	    (local_domain_is_active(guest) && finish(relaunch, guest, &cause) < 0))
 		log_warning("%s may be left paused or saved: %s", relaunch->domain, cause.text);
-	else if (is_active(guest) &&
+	else if (local_domain_is_active(guest) &&
 		 firmware_start_replicator(relaunch->resource, relaunch->domain,
 					   deadline_in(REPLICATOR_TIMEOUT_MS), &cause) < 0)
 		log_warning("%s", cause.text);
 }
 
-static int save(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
+static int save(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err)
 {
 	g_autofree char *xml = NULL, *changed = NULL;
 	int r = finish(relaunch, guest, err); /* of an earlier attempt */
@@ -193,7 +193,7 @@ static int save(const struct relaunch *relaunch, struct subject *guest, struct f
 		return r;
 	}
 	trace_event("checkpoint-stored", "%s", relaunch->domain);
-	return subject_load(guest, relaunch->domain, err);
+	return local_domain_load(guest, relaunch->domain, err);
 }
 
 static int set_aside(const char *domain, const char *image, struct ferry_error *err)
@@ -231,7 +231,7 @@ int relaunch_is_current(const struct relaunch *relaunch, struct ferry_error *err
 	return relaunch_has_image(relaunch->domain) ? check_record(relaunch, &record, err) : 0;
 }
 
-static int restore(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
+static int restore(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err)
 {
 	g_autofree char *image = statefile_path(&image_file, relaunch->domain, NULL), *xml = NULL;
 	json_auto struct json_object *record = NULL;
@@ -254,8 +254,8 @@ static int restore(const struct relaunch *relaunch, struct subject *guest, struc
 		return r;
 	}
 	trace_event("restored", "%s", relaunch->domain);
-	r = subject_load(guest, relaunch->domain, err);
-	if (r < 0 || is_active(guest))
+	r = local_domain_load(guest, relaunch->domain, err);
+	if (r < 0 || local_domain_is_active(guest))
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, ESRCH,
 			 "%s has stopped right after its restore; its memory is still in %s",
@@ -263,49 +263,49 @@ static int restore(const struct relaunch *relaunch, struct subject *guest, struc
 }
 
 /* The job may be the save or the restore of a run that was killed. */
-static int check_idle(const char *domain, const struct subject *guest, struct ferry_error *err)
+static int check_idle(const char *domain, const struct local_domain *guest, struct ferry_error *err)
 {
-	if (!is_active(guest) && virt_find_instance(domain, NULL) != 0)
+	if (!local_domain_is_active(guest) && virt_find_instance(domain, NULL) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s runs outside libvirt; shut it down", domain);
-	if (is_active(guest) && virt_job_active(guest->dom, NULL) != 0)
+	if (local_domain_is_active(guest) && virt_job_active(guest->dom, NULL) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is busy; wait for its job",
 				 domain);
 	return 0;
 }
 
-static int save_and_restore(const struct relaunch *relaunch, struct subject *guest,
+static int save_and_restore(const struct relaunch *relaunch, struct local_domain *guest,
 			    struct ferry_error *err)
 {
 	int r = check_idle(relaunch->domain, guest, err);
 	bool was_saved;
 
-	if (r == 0 && is_active(guest) && !relaunch->is_done(relaunch->arg, guest->def))
+	if (r == 0 && local_domain_is_active(guest) && !relaunch->is_done(relaunch->arg, guest->def))
 		r = save(relaunch, guest, err);
 	was_saved = relaunch_has_image(relaunch->domain);
-	if (r == 0 && !is_active(guest) && was_saved)
+	if (r == 0 && !local_domain_is_active(guest) && was_saved)
 		r = restore(relaunch, guest, err);
 	/* Before it writes to the new paths, nothing must be able to boot it from the old ones. */
 	if (r == 0 && was_saved)
-		r = undefine_guest(guest, err);
-	if (r == 0 && was_saved && is_active(guest) && relaunch->definition &&
+		r = local_domain_undefine(guest, err);
+	if (r == 0 && was_saved && local_domain_is_active(guest) && relaunch->definition &&
 	    (virt_define(guest->conn, relaunch->definition, err) < 0 ||
 	     virt_sync_definitions(err) < 0))
 		return -EIO;
 	return r < 0 ? r : finish(relaunch, guest, err);
 }
 
-static int load(const char *domain, struct subject *guest, struct ferry_error *err)
+static int load(const char *domain, struct local_domain *guest, struct ferry_error *err)
 {
-	int r = subject_load(guest, domain, err);
+	int r = local_domain_load(guest, domain, err);
 
 	if (r < 0 || guest->info.state != VIRT_STRANDED)
 		return r;
 	r = virt_undo_suspend(guest->dom, err);
-	return r < 0 ? r : subject_load(guest, domain, err);
+	return r < 0 ? r : local_domain_load(guest, domain, err);
 }
 
-int relaunch_guest(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
+int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err)
 {
 	sigset_t old;
 	int r = load(relaunch->domain, guest, err);

@@ -2,35 +2,16 @@
 /* The steps that a conversion shares with lib/admin/cross. Functions return 0 or -errno. */
 #pragma once
 
+#include <signal.h>
+
 #include "lib/admin/convert/convert.h"
 #include "lib/vm/virt/virt.h"
-
-/* The guest, as libvirt has it. */
-struct subject {
-	struct virt_conn *conn;
-	struct virt_dom *dom; /* NULL if libvirt has none */
-	struct virt_info info;
-	struct domxml *def; /* live if it is active; NULL without DOM */
-};
-
-/* Connect if necessary, and refresh everything. The caller clears GUEST in any case. */
-int subject_load(struct subject *guest, const char *domain, struct ferry_error *err);
-void subject_clear(struct subject *guest);
-
-/*
- * End a pause that a journal or a record claims as its own. That note may be left over, so a domain
- * that the vm agent holds, or has yet to accept from a migration, stays paused: only the agent can
- * say whether its memory may run.
- */
-int subject_resume(const struct subject *guest, struct ferry_error *err);
-
-/* Undefine GUEST durably. Its resource's file CONFIG, if any, stays even if it is libvirt's own. */
-int subject_undefine(const struct subject *guest, const char *config, struct ferry_error *err);
+#include "lib/vm/resource/local.h"
 
 /* Planning, which changes only CONV */
 
 /* List and check the writable disks of GUEST. Reads its definition too, unless CONV has one. */
-int convert_read_disks(struct conversion *conv, const struct subject *guest,
+int convert_read_disks(struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err);
 
 /* Whether the disks in CONV, which are those of DEF, may be copied. */
@@ -76,3 +57,30 @@ int convert_is_managed(const struct conversion *conv, struct ferry_deadline dead
 /* Stop and delete them, after definition_op_release on every node. */
 int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
 			     struct ferry_error *err);
+
+/* Shared with lib/admin/adopt */
+
+#define NOT_VERBATIM "has a setting, such as <encryption> or <slices>, that a gate would drop"
+
+/*
+ * If libvirt has deleted the TPM state of the domain XML, as it does for a transient guest, install
+ * the replica's. The gate must be open.
+ */
+int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err);
+
+/* While a guest is paused: block the signals that would end this process. */
+void block_interruptions(sigset_t *ret_old);
+
+/* The FILES of an inactive DEF, which may lack the path that libvirt chooses for the variables. */
+int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
+		      struct ferry_error *err);
+
+/* Copy those files to DRBD. */
+int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err);
+
+/* Sum up one of drbdsetup's statistics, such as "written", over the volumes of RESOURCE. */
+int sum_statistic(const char *resource, const char *name, struct ferry_deadline deadline,
+		  uint64_t *ret_sum, struct ferry_error *err);
+
+/* Zero OWNER_AREA bytes at OFFSET of the block device FD, which is -1 after a failed open(). */
+int zero_range(int fd, uint64_t offset, struct ferry_error *err);

@@ -41,7 +41,7 @@ struct cross_record {
 struct cross_end {
 	const struct cross_opts *opts;
 	struct cross_record record;
-	struct subject guest;
+	struct local_domain guest;
 	int lock;
 	enum cross_state decision; /* RECORD.state, unless that has become CROSS_NONE */
 	bool began; /* this process has created the record */

@@ -24,6 +24,7 @@
 #include "lib/vm/virt/host_info.h"
 #include "lib/vm/virt/validate.h"
 #include "lib/util/units.h"
+#include "lib/admin/preflight/shared_disks.h"
 
 #define NVRAM_NAMES 10
 #define IMAGES_DIR "/var/lib/libvirt/images"
@@ -568,7 +569,7 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 
 	if (read_request(&plan, &offered, err) < 0 ||
 	    cross_read_cluster(plan.opts.deadline, &plan.cib, err) < 0 ||
-	    subject_load(&end->guest, conv->domain, err) < 0 ||
+	    local_domain_load(&end->guest, conv->domain, err) < 0 ||
 	    map_networks(&plan, json_get_string(request, "live_xml"), ret_live_xml, err) < 0 ||
 	    map_networks(&plan, offered.xml, &conv->xml, err) < 0 ||
 	    check_kept_paths(&plan, NULL, err) < 0 || sort_disks(&plan, &offered, err) < 0 ||

@@ -20,6 +20,7 @@
 #include "lib/util/proc.h"
 #include "lib/util/xxh3.h"
 #include "lib/vm/resource/managed_save.h"
+#include "lib/admin/definition/definition.h"
 
 static bool is_ours(const struct cross_end *end)
 {
@@ -53,7 +54,7 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 {
 	const struct conversion *conv = &end->record.conv;
 	const char *tpm;
-	int r = subject_load(&end->guest, conv->domain, err);
+	int r = local_domain_load(&end->guest, conv->domain, err);
 
 	*ret_memory = MEMORY_MOVING;
 	if (r < 0 || !is_ours(end) ||
@@ -96,7 +97,7 @@ static bool may_have_new_data(const struct cross_end *end)
 static int clean_up(struct cross_end *end, struct ferry_error *err)
 {
 	const char *domain = end->record.conv.domain;
-	int r = subject_load(&end->guest, domain, err);
+	int r = local_domain_load(&end->guest, domain, err);
 
 	if (r < 0)
 		return r;
@@ -161,7 +162,7 @@ static int install_on_host(struct cross_end *end, struct ferry_error *err)
 
 	if (cross_refresh_definition(end, err) < 0 || check_disks(end, err) < 0 ||
 	    virt_define(end->guest.conn, conv->xml, err) < 0 ||
-	    subject_load(&end->guest, conv->domain, err) < 0)
+	    local_domain_load(&end->guest, conv->domain, err) < 0)
 		return -EIO;
 	end->may_boot = is_ours(end) || !qemu_log_may_have_left(conv->domain, &end->record.log);
 	if (!end->may_boot)
@@ -231,7 +232,7 @@ static int configure_on_shared(struct cross_end *end, struct ferry_error *err)
 /* From here on, the agent watches the disks of the guest if that runs. */
 static int drop_definition(struct cross_end *end, struct ferry_error *err)
 {
-	int r = subject_load(&end->guest, end->record.conv.domain, err);
+	int r = local_domain_load(&end->guest, end->record.conv.domain, err);
 
 	if (r == 0)
 		r = cross_is_barred(end, err);
@@ -283,7 +284,7 @@ static int resume(struct cross_end *end, struct ferry_error *err)
 {
 	if (!is_ours(end) || end->guest.info.state != VIRT_PAUSED_USER)
 		return 0;
-	if (subject_resume(&end->guest, err) < 0)
+	if (local_domain_resume(&end->guest, err) < 0)
 		return -EIO;
 	trace_event("cross-resumed", "%s", end->record.conv.domain);
 	return 0;
@@ -297,7 +298,7 @@ static int install(struct cross_end *end, struct ferry_error *err)
 	if (left < 0)
 		return left;
 	/* It was resumed before it got its resources, so any later pause is somebody else's. */
-	if (subject_load(&end->guest, conv->domain, err) < 0 ||
+	if (local_domain_load(&end->guest, conv->domain, err) < 0 ||
 	    (!conv->configured && resume(end, err) < 0))
 		return -EIO;
 	cross_keep_storage(end);

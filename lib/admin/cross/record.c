@@ -97,7 +97,7 @@ static int write_record(const struct cross_record *record, enum cross_state stat
 
 void cross_end_clear(struct cross_end *end)
 {
-	subject_clear(&end->guest);
+	local_domain_clear(&end->guest);
 	conversion_clear(&end->record.conv);
 	if (end->lock >= 0)
 		close(end->lock);

@@ -217,7 +217,7 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 	if (converting)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has an unfinished conversion; see ferry convert", domain);
-	if (subject_load(&end->guest, domain, err) < 0)
+	if (local_domain_load(&end->guest, domain, err) < 0)
 		return -EIO;
 	if (!end->guest.dom)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
@@ -234,7 +234,7 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 				 domain);
 	/* All else is read later, so it is current for as long as this is. */
 	if (virt_get_xml(end->guest.dom, &sender->live_xml, err) < 0 ||
-	    subject_load(&end->guest, domain, err) < 0)
+	    local_domain_load(&end->guest, domain, err) < 0)
 		return -EIO;
 	if (!end->guest.dom)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s has stopped", domain);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
-#include "lib/admin/replica/ops.h"
+#include "lib/admin/definition/definition.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/util/io.h"
@@ -54,7 +54,7 @@ int cross_refresh_definition(struct cross_end *end, struct ferry_error *err)
 {
 	char *xml = NULL;
 
-	if (subject_load(&end->guest, end->record.conv.domain, err) < 0 ||
+	if (local_domain_load(&end->guest, end->record.conv.domain, err) < 0 ||
 	    read_unbarred(end, &xml, err) < 0)
 		return -EIO;
 	g_free(end->record.conv.xml);
@@ -170,7 +170,7 @@ static int await_job(struct cross_end *end, struct ferry_error *err)
 					 domain);
 		deadline_sleep(deadline, POLL_MS);
 	}
-	return subject_load(&end->guest, domain, err);
+	return local_domain_load(&end->guest, domain, err);
 }
 
 /*
@@ -279,12 +279,12 @@ int cross_make_running(struct cross_end *end, enum virt_state paused, struct fer
 {
 	const struct conversion *conv = &end->record.conv;
 	virt_autodom struct virt_dom *created = NULL;
-	int r = subject_load(&end->guest, conv->domain, err);
+	int r = local_domain_load(&end->guest, conv->domain, err);
 
 	if (r < 0)
 		return r;
 	if (end->guest.info.state == paused)
-		return subject_resume(&end->guest, err);
+		return local_domain_resume(&end->guest, err);
 	if (end->guest.info.state != VIRT_OFF || !end->may_boot)
 		return 0;
 	/* A later virsh start would restore that on the disks that this boot has changed. */
@@ -317,7 +317,7 @@ static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
 	g_autofree char *xml = NULL, *now = NULL, *before = NULL;
 	int r;
 
-	if (subject_load(&end->guest, conv->domain, err) < 0 || read_unbarred(end, &xml, err) < 0 ||
+	if (local_domain_load(&end->guest, conv->domain, err) < 0 || read_unbarred(end, &xml, err) < 0 ||
 	    with_kernel(xml, NULL, &now, err) < 0 || with_kernel(conv->xml, NULL, &before, err) < 0)
 		return -EIO;
 	/* An earlier attempt may have undefined it already. */
@@ -379,15 +379,15 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 static int retire(struct json_object *args, struct json_object *reply,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	char domain[NAME_SIZE];
 
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
-	    subject_load(&guest, domain, err) < 0)
+	    local_domain_load(&guest, domain, err) < 0)
 		return -EIO;
 	if (guest.dom && guest.info.state == VIRT_OFF &&
 	    strcmp(guest.info.uuid, json_get_string(args, "uuid")) == 0 &&
-	    subject_undefine(&guest, json_get_string(args, "config"), err) < 0)
+	    local_domain_undefine_keeping(&guest, json_get_string(args, "config"), err) < 0)
 		return -EIO;
 	if (!json_get_string(args, "config")[0])
 		return 0;

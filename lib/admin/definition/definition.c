@@ -9,41 +9,13 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/virt/virt.h"
-
-int definition_check_disks(const char *name, struct ferry_error *err)
-{
-	struct domstatus status;
-
-	if (!virt_status_active(name, &status))
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
-	for (unsigned int i = 0; i < status.noff_drbd; i++)
-		if (status.gate[0] || status.off_drbd[i].overlay)
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "%s writes %s to %s, not to DRBD; merge or detach that "
-					 "first",
-					 name, status.off_drbd[i].target,
-					 status.off_drbd[i].source);
-	return 0;
-}
-
-static int format_file(const char *xml, char **ret_text, struct ferry_error *err)
-{
-	g_autofree char *plain = NULL;
-	int r = domxml_plain(xml, strlen(xml), &plain, err);
-
-	if (r < 0)
-		return r;
-	*ret_text = g_strconcat(plain, "\n", NULL);
-	return 0;
-}
-
-int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
-{
-	g_autofree char *xml = NULL;
-	int r = virt_get_definition(dom, &xml, err);
-
-	return r < 0 ? r : format_file(xml, ret_text, err);
-}
+#include "lib/util/run.h"
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/resource/config.h"
+#include "lib/vm/resource/config_file.h"
+#include "lib/vm/resource/identity.h"
+#include "lib/vm/guest/definition.h"
 
 /* libvirt may still have a definition from before the guest was adopted or converted. */
 static int check_gate(const char *name, const char *xml, struct ferry_error *err)
@@ -123,7 +95,7 @@ static int read_current(struct virt_dom *dom, char **ret_text, struct ferry_erro
 		return r;
 	g_clear_pointer(ret_text, g_free);
 	r = virt_get_xml(dom, &xml, err);
-	return r < 0 ? r : format_file(xml, ret_text, err);
+	return r < 0 ? r : definition_format(xml, ret_text, err);
 }
 
 static int run_read(struct json_object *args, struct json_object *reply,
@@ -250,3 +222,59 @@ int definition_save(const struct view *view, const struct managed_guest *guest, 
 	return definition_distribute(view, guest, json_get_string(reply, "xml"), changed, deadline,
 				     err);
 }
+
+static int write_xml(struct json_object *args, struct json_object *reply,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *xml = json_get_string(args, "xml");
+	g_autofree char *path = NULL, *old = NULL;
+	char domain[NAME_SIZE];
+	int r;
+
+	(void)reply;
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
+		return -EINVAL;
+	/* The first migration to this node overwrites what an earlier domain has left. */
+	if (virt_find_instance(domain, NULL) == 0)
+		vm_firmware_keep_files(xml, deadline);
+	path = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
+	/* There was none when the conversion was planned, but that may be days ago. */
+	io_read_file(path, DOMXML_MAX, &old, NULL);
+	r = g_strcmp0(old, xml) == 0 ? 0 : io_set_aside_if_present(path, err);
+	if (r < 0)
+		return r;
+	io_make_dirs(CONFIG_DIR, 0755);
+	/* It may have the password of the console. */
+	return file_error(path, io_replace_file(path, xml, strlen(xml), 0600), err);
+}
+
+const struct node_op definition_op_create = { "convert-write-xml", write_xml };
+
+static int release(struct json_object *args, struct json_object *reply,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const struct vm_opts opts = { .config = json_get_string(args, "config"),
+				      .instance = json_get_string(args, "instance"),
+				      .deadline = deadline };
+	const char *disk = json_get_string(args, "disk");
+	int r;
+
+	(void)reply;
+	if (opts.config[0] != '/')
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid path of the domain XML");
+	if (disk[0] && !io_file_contains(opts.config, RUN_OUTPUT_MAX, disk))
+		return 0;
+	r = config_file_put_back(opts.config, err);
+	if (r < 0)
+		return r;
+	r = io_set_aside_if_present(opts.config, err);
+	if (r < 0)
+		return r;
+	r = vm_config_delete_cache(opts.config, err);
+	vm_identity_delete(&opts);
+	/* The guest runs on, and its watcher would take the next conversion for a pivot. */
+	vm_overlay_unwatch(&opts, json_get_string(args, "domain"));
+	return r;
+}
+
+const struct node_op definition_op_release = { "convert-release", release };

@@ -5,12 +5,6 @@
 #include "lib/admin/status/state.h"
 #include "lib/vm/virt/virt.h"
 
-/* The definition of DOM as it would be saved. The caller frees *RET_TEXT. Returns 0 or -errno. */
-int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *err);
-
-/* Fails unless the domain NAME is active here, and writes to no overlay or other disk off DRBD. */
-int definition_check_disks(const char *name, struct ferry_error *err);
-
 /* Replies with the definition of the active domain "name" as "xml" (lib/admin/remote/call.h). */
 extern const struct node_op definition_op_read;
 
@@ -28,3 +22,15 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 /* The same with the definition of the running guest. */
 int definition_save(const struct view *view, const struct managed_guest *guest, GPtrArray *changed,
 		    struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * Write "xml" to CONFIG_DIR/"domain".xml. A different file there is set aside. Unless the domain
+ * runs here, copies are kept of the files at the paths of its firmware state.
+ */
+extern const struct node_op definition_op_create;
+
+/*
+ * Make the vm agent forget "domain": its file "config", and the state of "instance".
+ * With "disk", only if the file names that.
+ */
+extern const struct node_op definition_op_release;

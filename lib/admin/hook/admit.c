@@ -8,7 +8,6 @@
 #include <sys/sysmacros.h>
 
 #include "lib/cluster/cib_nodes.h"
-#include "lib/admin/adopt/cib_edit.h"
 #include "lib/admin/status/state.h"
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"

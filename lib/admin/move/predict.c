@@ -10,7 +10,7 @@
 #include "lib/vm/domain/domxml.h"
 #include "lib/fence/cib.h"
 #include "lib/vm/guest/compat.h"
-#include "lib/admin/definition/definition.h"
+#include "lib/vm/guest/definition.h"
 #include "lib/admin/preflight/facts.h"
 #include "lib/admin/status/readiness.h"
 #include "lib/admin/move/scheduler.h"

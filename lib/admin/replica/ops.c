@@ -13,9 +13,6 @@
 #include <sys/ioctl.h>
 #include <sys/utsname.h>
 
-#include "lib/vm/agent/vm_firmware.h"
-#include "lib/vm/agent/vm_overlay.h"
-#include "lib/vm/agent/vm_xml.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/replica.h"
 #include "lib/drbd_agent/actions.h"
@@ -26,10 +23,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/resource/config.h"
-#include "lib/vm/resource/config_file.h"
-#include "lib/vm/resource/endpoint.h"
-#include "lib/vm/resource/identity.h"
+#include "lib/util/cleanup.h"
 
 #define DRBD_DIR "/etc/drbd.d"
 #define DOWN_TIMEOUT_MS 60000
@@ -236,138 +230,6 @@ static int inspect(struct json_object *args, struct json_object *reply,
 
 const struct node_op replica_op_inspect = { "convert-inspect", inspect };
 
-/* Validation */
-
-static void check_absent(struct virt_conn *conn, const char *domain, struct findings *findings)
-{
-	virt_autodom struct virt_dom *dom = NULL;
-
-	if (virt_lookup(conn, domain, &dom, findings_next(findings)) == 0 && dom)
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
-			  "a domain '%s' exists here too, and could boot from an outdated disk; "
-			  "undefine or rename it",
-			  domain);
-}
-
-/* The other domain need not be one that Ferry could run, so only this much of it is parsed. */
-static int check_other_domain(const struct domxml *def, const char *xml, struct ferry_error *err)
-{
-	g_autofree char *name = NULL, *uuid = NULL;
-	xml_autodoc xmlDoc *doc = NULL;
-	struct domxml_firmware files;
-	const char *path;
-
-	if (domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
-		return -EINVAL;
-	name = xml_xpath_string(xmlDocGetRootElement(doc), "name");
-	uuid = xml_xpath_string(xmlDocGetRootElement(doc), "uuid");
-	if (!name || !uuid)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt lists an invalid domain");
-	if (domxml_read_firmware(xmlDocGetRootElement(doc), uuid, &files, err) < 0)
-		return -EINVAL;
-	path = domxml_common_firmware(def->name, &def->firmware, name, &files);
-	if (!path)
-		return 0;
-	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
-			 "the domain '%s' here uses %s, which %s would overwrite; give one of them "
-			 "another path, or undefine it",
-			 name, path, def->name);
-}
-
-static int check_firmware_free(struct virt_conn *conn, const char *xml, struct ferry_error *err)
-{
-	g_autofree struct domxml *def = NULL;
-	g_auto(GStrv) others = NULL;
-	int r = domxml_new(xml, strlen(xml), &def, err);
-
-	if (r < 0 || (!def->firmware.has_variables && !def->firmware.tpm[0]))
-		return r;
-	r = virt_list_xml(conn, &others, err);
-	for (size_t i = 0; r == 0 && others[i]; i++)
-		r = check_other_domain(def, others[i], err);
-	return r;
-}
-
-static int absent(struct json_object *args, struct json_object *reply,
-		  struct ferry_deadline deadline, struct ferry_error *err)
-{
-	struct findings findings = FINDINGS_INIT;
-	virt_autoconn struct virt_conn *conn = NULL;
-	char domain[NAME_SIZE];
-
-	(void)reply;
-	(void)deadline;
-	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
-	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0)
-		return -EINVAL;
-	check_absent(conn, domain, &findings);
-	if (findings_count(&findings) == 0 && json_get_string(args, "xml")[0])
-		return check_firmware_free(conn, json_get_string(args, "xml"), err);
-	return findings_report(&findings, err);
-}
-
-const struct node_op convert_op_absent = { "convert-absent", absent };
-
-static void check_transport(const struct vm_opts *opts, const char *peer, struct findings *findings)
-{
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	virt_autoconn struct virt_conn *conn = NULL;
-	struct endpoint endpoint;
-
-	if (vm_endpoint(opts, peer, &endpoint, findings_next(findings)) < 0)
-		return;
-	if (endpoint.transport != ENDPOINT_TLS)
-		vm_endpoint_open(&endpoint, &conn, findings_next(findings));
-	else if (virt_open(endpoint.libvirt_uri, &conn, &cause) < 0)
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EHOSTUNREACH,
-			  "%s; run: ferry setup", cause.text);
-}
-
-static int validate(struct json_object *args, struct json_object *reply,
-		    struct ferry_deadline deadline, struct ferry_error *err)
-{
-	const char *xml = json_get_string(args, "xml");
-	const char *live_xml = json_get_string(args, "live_xml");
-	const char *attribute = json_get_string(args, "address_attribute");
-	struct findings findings = FINDINGS_INIT;
-	struct findings warnings = FINDINGS_INIT;
-	virt_autoconn struct virt_conn *conn = NULL;
-	g_autofree struct domxml *def = NULL;
-	g_autofree char *config = NULL;
-	char gate[NAME_SIZE], peer[NAME_SIZE];
-	const bool gated = json_get_string(args, "gate")[0];
-	const struct vm_opts opts = { .gate = gated ? gate : NULL,
-				      .hypervisor = hypervisor_get()->system_uri,
-				      .transport = json_get_string(args, "transport"),
-				      .address_attribute = name_valid(attribute) ? attribute : NULL,
-				      .deadline = deadline };
-
-	(void)reply;
-	if ((gated && read_name(args, "gate", gate, err) < 0) ||
-	    read_name(args, "peer", peer, err) < 0 || virt_open(opts.hypervisor, &conn, err) < 0)
-		return -EINVAL;
-	def = vm_xml_parse(&opts, xml, strlen(xml), &findings);
-	if (!def || findings_count(&findings) > 0)
-		return findings_report(&findings, err);
-
-	config = g_strdup_printf(CONFIG_DIR "/%s.xml", def->name);
-	if (access(config, F_OK) == 0)
-		error_set(findings_next(&findings), OCF_ERR_INSTALLED, EEXIST,
-			  "%s exists; delete it if no guest needs it", config);
-	if (!json_object_get_boolean(json_object_object_get(args, "is_source")))
-		check_absent(conn, def->name, &findings);
-	vm_xml_preflight(&opts, conn,
-			 &(struct vm_xml_guest){ def, xml, live_xml[0] ? live_xml : xml, false },
-			 &findings, &warnings);
-	for (size_t i = 0; findings_get(&warnings, i); i++)
-		log_warning("%s", findings_get(&warnings, i)->text);
-	if (gated) /* active-passive has no live migration */
-		check_transport(&opts, peer, &findings);
-	return findings_report(&findings, err);
-}
-
-const struct node_op convert_op_validate = { "convert-validate", validate };
-
 /* Creation */
 
 static bool is_used(struct json_object *used, const char *kind, unsigned int number)
@@ -515,63 +377,7 @@ static int create(struct json_object *args, struct json_object *reply,
 
 const struct node_op replica_op_create = { "convert-create", create };
 
-static int write_xml(struct json_object *args, struct json_object *reply,
-		     struct ferry_deadline deadline, struct ferry_error *err)
-{
-	const char *xml = json_get_string(args, "xml");
-	g_autofree char *path = NULL, *old = NULL;
-	char domain[NAME_SIZE];
-	int r;
-
-	(void)reply;
-	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
-		return -EINVAL;
-	/* The first migration to this node overwrites what an earlier domain has left. */
-	if (virt_find_instance(domain, NULL) == 0)
-		vm_firmware_keep_files(xml, deadline);
-	path = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
-	/* There was none when the conversion was planned, but that may be days ago. */
-	io_read_file(path, DOMXML_MAX, &old, NULL);
-	r = g_strcmp0(old, xml) == 0 ? 0 : io_set_aside_if_present(path, err);
-	if (r < 0)
-		return r;
-	io_make_dirs(CONFIG_DIR, 0755);
-	/* It may have the password of the console. */
-	return file_error(path, io_replace_file(path, xml, strlen(xml), 0600), err);
-}
-
-const struct node_op definition_op_create = { "convert-write-xml", write_xml };
-
 /* Removal */
-
-static int release(struct json_object *args, struct json_object *reply,
-		   struct ferry_deadline deadline, struct ferry_error *err)
-{
-	const struct vm_opts opts = { .config = json_get_string(args, "config"),
-				      .instance = json_get_string(args, "instance"),
-				      .deadline = deadline };
-	const char *disk = json_get_string(args, "disk");
-	int r;
-
-	(void)reply;
-	if (opts.config[0] != '/')
-		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid path of the domain XML");
-	if (disk[0] && !io_file_contains(opts.config, RUN_OUTPUT_MAX, disk))
-		return 0;
-	r = config_file_put_back(opts.config, err);
-	if (r < 0)
-		return r;
-	r = io_set_aside_if_present(opts.config, err);
-	if (r < 0)
-		return r;
-	r = vm_config_delete_cache(opts.config, err);
-	vm_identity_delete(&opts);
-	/* The guest runs on, and its watcher would take the next conversion for a pivot. */
-	vm_overlay_unwatch(&opts, json_get_string(args, "domain"));
-	return r;
-}
-
-const struct node_op definition_op_release = { "convert-release", release };
 
 /* A file that the administrator has written may define other resources, whatever its name. */
 static bool defines_only(const char *path, const char *resource)

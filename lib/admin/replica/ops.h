@@ -15,30 +15,8 @@
  */
 extern const struct node_op replica_op_inspect;
 
-/*
- * Whether this node can run the domain "xml" behind "gate", and reach libvirt on "peer" by
- * "transport" and "address_attribute". Unless "is_source", it must not have that domain already.
- * "live_xml" describes the guest as it runs now, or is "".
- */
-extern const struct node_op convert_op_validate;
-
-/* Fails if libvirt has the "domain"; or, given its "xml", one with the same firmware files. */
-extern const struct node_op convert_op_absent;
-
 /* Create the logical volumes and the DRBD resource of a struct replica, and bring it up. */
 extern const struct node_op replica_op_create;
-
-/*
- * Write "xml" to CONFIG_DIR/"domain".xml. A different file there is set aside. Unless the domain
- * runs here, copies are kept of the files at the paths of its firmware state.
- */
-extern const struct node_op definition_op_create;
-
-/*
- * Make the vm agent forget "domain": its file "config", and the state of "instance".
- * With "disk", only if the file names that.
- */
-extern const struct node_op definition_op_release;
 
 /* Take "resource" down and disable its file. With "id", delete that and its tagged volumes. */
 extern const struct node_op replica_op_remove;

@@ -9,7 +9,7 @@
 #include "lib/vm/agent/vm_firmware.h"
 #include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/agent/vm_xml.h"
-#include "lib/admin/definition/definition.h"
+#include "lib/vm/guest/definition.h"
 #include "lib/admin/cib/inventory.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"

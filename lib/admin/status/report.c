@@ -9,7 +9,7 @@
 #include "lib/colo/colo.h"
 #include "lib/drbd/drbd.h"
 #include "lib/vm/migration/supervisor.h"
-#include "lib/admin/definition/definition.h"
+#include "lib/vm/guest/definition.h"
 #include "lib/admin/cib/inventory.h"
 #include "lib/admin/status/readiness.h"
 #include "lib/admin/status/timeline.h"

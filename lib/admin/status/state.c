@@ -12,7 +12,6 @@
 #include "lib/cluster/cluster.h"
 #include "lib/colo/rules.h"
 #include "lib/fence/cib.h"
-#include "lib/admin/adopt/cib_edit.h"
 #include "lib/owner/claim.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"

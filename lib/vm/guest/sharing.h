@@ -9,7 +9,8 @@
 #include <stdbool.h>
 
 #include "lib/vm/domain/domxml.h"
-#include "lib/admin/remote/call.h"
+#include "lib/util/deadline.h"
+#include "lib/util/json.h"
 
 enum sharing {
 	SHARING_UNKNOWN,
@@ -49,19 +50,11 @@ char *sharing_identify_device(const char *dir);
 /* What that evidence from two hosts proves. */
 enum sharing sharing_compare_devices(const char *ours, const char *theirs);
 
-/* A guest that is to run on several nodes of this cluster. All members are borrowed. */
-struct sharing_request {
-	const char *xml;
-	const char *const *nodes; /* then NULL; the others are compared with the first */
-	const char *self; /* the local node */
-	const char *assumed; /* as above */
-	bool may_be_absent; /* a resource may provide a disk only where the guest runs */
-	GHashTable *to_ban; /* optional: this set gets the NODES without Ferry, which else fail */
-};
+/*
+ * sharing_begin() for each writable disk of the domain XML that is not on DRBD. Adds them to the
+ * object OFFERS, as the array "disks". Returns 0 or -errno.
+ */
+int sharing_begin_all(const char *xml, const char *assumed, struct json_object *offers,
+		     struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Fails unless the nodes share each writable disk that is not on DRBD. Returns 0 or -errno. */
-int sharing_require(const struct sharing_request *request, struct ferry_deadline deadline,
-		    struct ferry_error *err);
-
-/* What that runs on the nodes. */
-extern const struct node_op sharing_op_begin, sharing_op_check, sharing_op_end;
+void sharing_end_all(struct json_object *offers);
