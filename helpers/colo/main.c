@@ -8,15 +8,15 @@
 
 #include "helpers/common/background.h"
 #include "helpers/common/cli.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/preflight/shared_disks.h"
 #include "lib/colo/actions.h"
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
-#include "lib/vm/guest/sharing.h"
 #include "lib/owner/disk.h"
-#include "lib/admin/cib/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/admin/preflight/shared_disks.h"
+#include "lib/vm/guest/sharing.h"
 
 enum {
 	V_START = 1 << 0,

@@ -7,8 +7,8 @@
 
 #include "helpers/common/background.h"
 #include "helpers/common/cli.h"
-#include "lib/drbd_agent/actions.h"
 #include "lib/drbd/drbd.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"

@@ -8,22 +8,22 @@
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
+#include "lib/admin/adopt/cib_edit.h"
+#include "lib/admin/adopt/ops.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/preflight/agent.h"
+#include "lib/admin/preflight/facts.h"
+#include "lib/admin/preflight/shared_disks.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/admin/adopt/ops.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/fence/cib.h"
-#include "lib/admin/preflight/agent.h"
-#include "lib/vm/guest/sharing.h"
-#include "lib/admin/adopt/cib_edit.h"
-#include "lib/admin/definition/definition.h"
-#include "lib/admin/preflight/facts.h"
-#include "lib/admin/cib/manage.h"
-#include "lib/vm/resource/virtualdomain.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/admin/preflight/shared_disks.h"
+#include "lib/vm/guest/sharing.h"
+#include "lib/vm/resource/virtualdomain.h"
 
 #define PROBE_TIMEOUT_MS 120000
 #define SWITCH_ATTEMPTS 3
@@ -601,8 +601,8 @@ static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
 	if (inspect_home(adoption, err) < 0 || find_disk_nodes(adoption, err) < 0)
 		return -EIO;
 	/* Inspect it again, because the devices may not have existed. */
-	if (count_hosts(adoption) > 0 && (call_all(adoption, &adopt_op_configure, err) < 0 ||
-					  inspect_home(adoption, err) < 0))
+	if (count_hosts(adoption) > 0 &&
+	    (call_all(adoption, &adopt_op_configure, err) < 0 || inspect_home(adoption, err) < 0))
 		return -EIO;
 	if (!json_get_string(adoption->home, "gated_xml")[0])
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s",

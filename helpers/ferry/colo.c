@@ -7,16 +7,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/admin/cib/layout.h"
+#include "lib/admin/preflight/shared_disks.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
-#include "lib/vm/guest/sharing.h"
-#include "lib/admin/cib/layout.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
-#include "lib/admin/preflight/shared_disks.h"
+#include "lib/vm/guest/sharing.h"
 
 #define COLO_XPATH "resources/clone/primitive[@provider='ferry'][@type='colo']"
 #define MEMBERS_XPATH "nodes/node[not(@type='remote')]"

@@ -5,8 +5,8 @@
 #include <libxml/tree.h>
 
 #include "helpers/common/cli.h"
-#include "lib/vm/domain/domxml.h"
 #include "lib/admin/remote/call.h"
+#include "lib/vm/domain/domxml.h"
 
 /* Check this node for the domain in "xml". Replies with "qemu", its version. */
 extern const struct node_op colo_op_check;

@@ -7,11 +7,11 @@
 
 #include "helpers/ferry/ferry.h"
 #include "lib/cluster/cib_nodes.h"
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
+#include "lib/vm/domain/domxml.h"
 
 #define GUESTS_XPATH "resources//primitive[@type='vm' or @type='colo' or @type='VirtualDomain']"
 

@@ -9,14 +9,14 @@
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
-#include "lib/drbd/drbd.h"
 #include "lib/admin/cib/manage.h"
+#include "lib/drbd/drbd.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/xml.h"
 #include "lib/util/units.h"
+#include "lib/util/xml.h"
 
 #define TERMINAL_INTERVAL_MS 500
 #define LOG_INTERVAL_MS 5000
@@ -88,7 +88,8 @@ static void show_plan(const struct command *cmd, const struct conversion *conv, 
 			say(cmd->cli, "  %s: %s -> %s\n", disk->target, disk->source, disk->dest);
 		else
 			say(cmd->cli, "  %s: %s -> /dev/drbd%u on %s, %.0f MiB\n", disk->target,
-			    disk->source, replica->minors[i], lv, (double)replica->bytes[i] / (double)MIB);
+			    disk->source, replica->minors[i], lv,
+			    (double)replica->bytes[i] / (double)MIB);
 	}
 	if (conv->to_plain)
 		return;

@@ -5,13 +5,13 @@
 #include <libxml/tree.h>
 
 #include "helpers/common/cli.h"
-#include "lib/admin/convert/journal.h"
-#include "lib/admin/replica/ops.h"
-#include "lib/admin/cross/cross.h"
-#include "lib/vm/domain/domxml.h"
-#include "lib/admin/move/predict.h"
-#include "lib/admin/move/move.h"
 #include "lib/admin/cib/layout.h"
+#include "lib/admin/convert/journal.h"
+#include "lib/admin/cross/cross.h"
+#include "lib/admin/move/move.h"
+#include "lib/admin/move/predict.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/vm/domain/domxml.h"
 
 enum output_format { OUTPUT_CRM, OUTPUT_PCS };
 

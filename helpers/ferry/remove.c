@@ -7,10 +7,10 @@
 
 #include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/container/container.h"
 #include "lib/owner/cib.h"
-#include "lib/admin/cib/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

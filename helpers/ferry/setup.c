@@ -6,14 +6,14 @@
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
-#include "lib/cluster/cib_nodes.h"
-#include "lib/cluster/pacemaker.h"
-#include "lib/fence/cib.h"
+#include "lib/admin/cib/manage.h"
 #include "lib/admin/setup/certificate.h"
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/admin/setup/tls.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/fence/cib.h"
 #include "lib/owner/disk.h"
-#include "lib/admin/cib/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

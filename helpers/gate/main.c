@@ -7,11 +7,11 @@
 
 #include "helpers/common/background.h"
 #include "helpers/common/cli.h"
-#include "lib/vm/agent/gate.h"
 #include "lib/gate/status.h"
-#include "lib/vm/guest/firmware.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/agent/gate.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/vm/virt/hypervisor.h"
 
 /* cli_verb.id */

@@ -8,14 +8,14 @@
 #include <time.h>
 
 #include "helpers/vm/params.h"
-#include "lib/vm/agent/vm.h"
-#include "lib/cluster/cib_nodes.h"
-#include "lib/vm/guest/checkpoint.h"
 #include "lib/admin/status/state.h"
 #include "lib/admin/status/view.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/agent/vm.h"
+#include "lib/vm/guest/checkpoint.h"
 
 struct listing {
 	const struct cli *cli;

@@ -10,16 +10,16 @@
 #include "helpers/common/stop_params.h"
 #include "helpers/vm/checkpoints.h"
 #include "helpers/vm/params.h"
+#include "lib/owner/lineage.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/migration/worker.h"
-#include "lib/owner/lineage.h"
-#include "lib/vm/storage/takeover.h"
-#include "lib/util/io.h"
-#include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/identity.h"
+#include "lib/vm/storage/takeover.h"
 
 static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {

@@ -6,8 +6,8 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/vm/resource/virtualdomain.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/resource/virtualdomain.h"
 
 #define DEFAULT_DOWNTIME_MS 300
 

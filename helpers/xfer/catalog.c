@@ -14,7 +14,6 @@
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
-
 /* Missing keys read as empty or 0, because an older ferryd may omit them. */
 static const char *get_string(struct json_object *obj, const char *key)
 {

@@ -10,7 +10,6 @@
 #include "lib/util/deadline.h"
 #include "lib/util/units.h"
 
-
 static void print_progress(const struct progress_meter *meter)
 {
 	uint64_t size = meter->progress->size, done = meter->progress->done,

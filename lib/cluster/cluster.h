@@ -51,9 +51,9 @@ bool cluster_controller_online(const char *node, struct ferry_deadline deadline)
 bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 
 /*
- * With a resource's ID, the constraint that notes its overlays (lib/vm/agent/vm_overlay.h). Its only
- * expression compares node names with the note, which is no node's name. So it has no effect with
- * the operation "eq", and is a ban from all nodes with "ne".
+ * With a resource's ID, the constraint that notes its overlays (lib/vm/agent/vm_overlay.h). Its
+ * only expression compares node names with the note, which is no node's name. So it has no effect
+ * with the operation "eq", and is a ban from all nodes with "ne".
  *
  * The following functions return 0 or -errno. RSC must be name_valid().
  */

@@ -12,11 +12,11 @@
 #include "lib/colo/images.h"
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor.h"
-#include "lib/vm/guest/guest.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/vm/guest/guest.h"
 
 #define POLL_MS 25
 #define EXIT_TIMEOUT_MS 15000

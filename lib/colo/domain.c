@@ -7,9 +7,9 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/vm/domain/domstatus.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
+#include "lib/vm/domain/domstatus.h"
 
 #define QEMU_URI "http://libvirt.org/schemas/domain/qemu/1.0"
 #define COMMANDLINE "*[namespace-uri()='" QEMU_URI "'][local-name()='commandline']"

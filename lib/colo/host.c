@@ -13,13 +13,13 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
-#include "lib/vm/virt/tls_file.h"
 #include "lib/util/address.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/vm/virt/qemu_tls.h"
+#include "lib/vm/virt/tls_file.h"
 #include "lib/vm/virt/validate.h"
 
 /* 10.0 never enters COLO, 7.2 corrupts its secondary, and monitor_add() needs 11.1. */

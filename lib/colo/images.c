@@ -9,14 +9,14 @@
 #include <sys/stat.h>
 
 #include "lib/colo/host.h"
-#include "lib/vm/guest/firmware.h"
-#include "lib/vm/guest/sharing.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/sharing.h"
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/hypervisor.h"
 

@@ -11,7 +11,6 @@
 
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
-#include "lib/vm/guest/sharing.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -19,6 +18,7 @@
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
+#include "lib/vm/guest/sharing.h"
 
 #define DESCRIBE_TIMEOUT_MS 30000
 #define WITHDRAW_TIMEOUT_MS 5000

@@ -9,12 +9,12 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/drbd_agent/actions_priv.h"
-#include "lib/drbd_agent/handoff_file.h"
-#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/upgrade.h"
+#include "lib/drbd_agent/actions_priv.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/gate/gate.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -118,7 +118,8 @@ static int check_floating(const struct drbd_agent_opts *opts, const struct drbd_
 }
 
 /* A running resource is left unchanged if its configuration files have become invalid. */
-static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf, struct ferry_error *err)
+static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
+		     struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_state state;
@@ -142,7 +143,8 @@ static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
 	return r < 0 ? r : drbd_up(opts->resource, opts->deadline, err);
 }
 
-static int bring_up(const struct drbd_agent_opts *opts, struct drbd_conf *conf, struct ferry_error *err)
+static int bring_up(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
+		    struct ferry_error *err)
 {
 	ferry_autoclose int lock = -1;
 	struct drbd_state state;

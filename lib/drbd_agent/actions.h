@@ -44,10 +44,11 @@ bool drbd_agent_peer_released(const struct drbd_state *state);
 
 /*
  * Promote for the takeover, which holds its lock, and record that (handoff_file.h). -EBUSY unless
- * drbd_agent_peer_released(). WATCH follows the resource; *RET_STATE is the state before the promotion.
+ * drbd_agent_peer_released(). WATCH follows the resource; *RET_STATE is the state before the
+ * promotion.
  */
 int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
-		       struct drbd_state *ret_state, struct ferry_error *err);
+			     struct drbd_state *ret_state, struct ferry_error *err);
 
 /* Fails with -EBUSY if a gate is open. */
 int drbd_agent_demote(const struct drbd_agent_opts *opts, struct ferry_error *err);
@@ -63,14 +64,15 @@ int drbd_agent_demote_unconfirmed(const struct drbd_agent_opts *opts, struct fer
  *
  * Also creates missing gates, and updates the promotion score and the redundancy attribute.
  */
-int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code, struct drbd_state *ret_state,
-		 struct ferry_error *err);
+int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
+		       struct drbd_state *ret_state, struct ferry_error *err);
 
 /* LEVEL is OCF_CHECK_LEVEL. DRBD's configuration and the host are checked from 10 on. */
 int drbd_agent_validate(const struct drbd_agent_opts *opts, int level, struct ferry_error *err);
 
 /* Handle a NOTIFICATION such as "post-promote": update the score and allow-two-primaries. */
-int drbd_agent_notify(const struct drbd_agent_opts *opts, const char *notification, struct ferry_error *err);
+int drbd_agent_notify(const struct drbd_agent_opts *opts, const char *notification,
+		      struct ferry_error *err);
 
 /*
  * Every local disk is UpToDate. The role must not matter, or clearing the constraint of "crm

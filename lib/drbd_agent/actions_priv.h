@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Internals of lib/drbd_agent. NOTIFICATION is as in drbd_agent_notify(), or "" in other actions. */
+/* Internals of lib/drbd_agent. NOTIFICATION is as in drbd_agent_notify(), or "" in other actions.
+ */
 #pragma once
 
 #include "lib/drbd_agent/actions.h"
@@ -8,14 +9,16 @@
 
 /* Report everything that would keep the resource from starting here. Loads the DRBD module. */
 int drbd_agent_check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
-		    struct ferry_error *err);
+			  struct ferry_error *err);
 
 /* score.c */
 
 /* How many hosts with a replica are cluster members; DRBD_MAX_HOSTS if that is unknown. */
-unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts, const struct drbd_conf *conf);
+unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts,
+				      const struct drbd_conf *conf);
 
-/* drbd_agent_score(), with a warning if only a peer or the administrator can make the disk promotable. */
+/* drbd_agent_score(), with a warning if only a peer or the administrator can make the disk
+ * promotable. */
 int drbd_agent_base_score(const struct drbd_agent_opts *opts, const struct drbd_state *state);
 
 /* Ignores DUAL_SCORE_KEEP. Errors are only logged, because the next monitor retries. */
@@ -23,7 +26,7 @@ void drbd_agent_set_score(const struct drbd_agent_opts *opts, int score);
 
 /* Set the score for STATE. With two Primaries, only drbd_agent_dual_monitor() removes a score. */
 void drbd_agent_update_score(const struct drbd_agent_opts *opts, const struct drbd_state *state,
-		       const char *notification);
+			     const char *notification);
 
 /*
  * If STATE is not UpToDate, leave a process that sets the score as soon as it is, or ends with the
@@ -39,14 +42,14 @@ void drbd_agent_follow_resync(const struct drbd_agent_opts *opts, const struct d
  * and before a peer starts.
  */
 int drbd_agent_dual_notify(const struct drbd_agent_opts *opts, const char *notification,
-		     const struct drbd_state *state, struct ferry_error *err);
+			   const struct drbd_state *state, struct ferry_error *err);
 
 /*
  * Clear a leftover allow-two-primaries, and set the score. Returns true, with the reason in ERR, if
  * two consecutive monitors have found two Primaries in an idle cluster.
  */
-bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct drbd_state *state, int base_score,
-		       struct ferry_error *err);
+bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct drbd_state *state,
+			     int base_score, struct ferry_error *err);
 
 /* Record that allow-two-primaries is no longer set, as after a start or a stop. */
 void drbd_agent_dual_reset(const struct drbd_agent_opts *opts);
@@ -60,7 +63,8 @@ int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error
  * Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log changes.
  * Also publish the data generation while a rival needs it. STATE is NULL if the resource is down.
  */
-void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts, const struct drbd_state *state);
+void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
+				  const struct drbd_state *state);
 
 /*
  * For a Primary that is about to lose its role. A peer that has lost the link still calls its disk

@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
 #include "lib/drbd/dual_file.h"
+#include "lib/drbd_agent/actions_priv.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -49,8 +49,8 @@ static bool lost_peer_is_member(const struct drbd_agent_opts *opts, const struct
 	return false;
 }
 
-static enum dual_event monitor_event(const struct drbd_agent_opts *opts, const struct drbd_state *state,
-				     bool idle)
+static enum dual_event monitor_event(const struct drbd_agent_opts *opts,
+				     const struct drbd_state *state, bool idle)
 {
 	if (has_two_primaries(state))
 		return idle ? DUAL_EV_TWO_IDLE : DUAL_EV_TWO_BUSY;
@@ -147,7 +147,8 @@ void drbd_agent_dual_reset(const struct drbd_agent_opts *opts)
 }
 
 /* Query allow-two-primaries, and close the recorded window if it is not set. */
-static int query_allowed(const struct drbd_agent_opts *opts, bool *ret_allowed, struct ferry_error *err)
+static int query_allowed(const struct drbd_agent_opts *opts, bool *ret_allowed,
+			 struct ferry_error *err)
 {
 	int r = drbd_two_primaries_get(opts->resource, opts->deadline, ret_allowed, err);
 
@@ -177,7 +178,7 @@ static int handle_pre_promote(const struct drbd_agent_opts *opts, const struct d
 }
 
 int drbd_agent_dual_notify(const struct drbd_agent_opts *opts, const char *notification,
-		     const struct drbd_state *state, struct ferry_error *err)
+			   const struct drbd_state *state, struct ferry_error *err)
 {
 	enum dual_event event = DUAL_EV_ENDED;
 	enum dual_action action;
@@ -219,8 +220,8 @@ static bool query_idle(const struct drbd_agent_opts *opts)
 	return idle;
 }
 
-bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct drbd_state *state, int base_score,
-		       struct ferry_error *err)
+bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct drbd_state *state,
+			     int base_score, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	enum dual_action action = DUAL_NOTHING;

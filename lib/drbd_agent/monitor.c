@@ -6,12 +6,12 @@
 #include <stdio.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/drbd_agent/actions_priv.h"
-#include "lib/drbd_agent/handoff_file.h"
-#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/generation.h"
+#include "lib/drbd_agent/actions_priv.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/fence/cib.h"
 #include "lib/fence/file.h"
 #include "lib/gate/gate.h"
@@ -78,7 +78,8 @@ static void report_generation(const struct drbd_agent_opts *opts, const struct d
  * lost peer was the DC, the new DC does not find that monitor in the history, and waits for its
  * cancellation to time out before it fences.
  */
-void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts, const struct drbd_state *state)
+void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
+				  const struct drbd_state *state)
 {
 	const char *value = state ? drbd_degradation(state) : NULL;
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -243,8 +244,8 @@ static void reconcile_fencing(const struct drbd_agent_opts *opts, const struct d
 		log_warning("%s", cause.text);
 }
 
-int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code, struct drbd_state *ret_state,
-		 struct ferry_error *err)
+int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
+		       struct drbd_state *ret_state, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
 	const struct handoff_record before = read_handoff(opts);
@@ -283,8 +284,8 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code, struct
 	}
 
 	if (opts->during_migration)
-		lingering =
-			drbd_agent_dual_monitor(opts, ret_state, drbd_agent_base_score(opts, ret_state), err);
+		lingering = drbd_agent_dual_monitor(opts, ret_state,
+						    drbd_agent_base_score(opts, ret_state), err);
 	else
 		drbd_agent_update_score(opts, ret_state, "");
 	drbd_agent_report_redundancy(opts, ret_state);
@@ -310,7 +311,8 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code, struct
 	return 0;
 }
 
-int drbd_agent_notify(const struct drbd_agent_opts *opts, const char *notification, struct ferry_error *err)
+int drbd_agent_notify(const struct drbd_agent_opts *opts, const char *notification,
+		      struct ferry_error *err)
 {
 	struct drbd_state state;
 	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);

@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <glib.h>
 
-#include "lib/drbd_agent/actions_priv.h"
-#include "lib/drbd_agent/handoff_file.h"
-#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
 #include "lib/drbd/find.h"
+#include "lib/drbd_agent/actions_priv.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/fence/ban.h"
 #include "lib/fence/decision.h"
 #include "lib/fence/file.h"
@@ -98,7 +98,8 @@ static void wait_for_peer_demotion(const struct drbd_agent_opts *opts, struct dr
 			 NULL);
 }
 
-static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch, struct ferry_error *err)
+static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
+		   struct ferry_error *err)
 {
 	struct drbd_state state;
 	char text[200];
@@ -168,8 +169,8 @@ static int lock_role(const struct drbd_agent_opts *opts)
  * DRBD calls no handler for a peer that it knows as Outdated, although a third node may have
  * synchronized and readmitted that since. So a new Primary does its work before the gate opens.
  */
-static int exclude_outdated_peers(const struct drbd_agent_opts *opts, const struct drbd_watch *watch,
-				  struct ferry_error *err)
+static int exclude_outdated_peers(const struct drbd_agent_opts *opts,
+				  const struct drbd_watch *watch, struct ferry_error *err)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry-fence";
 	const char *const argv[] = { program, "exclude", "--drbd-resource", opts->resource, NULL };
@@ -184,7 +185,7 @@ static int exclude_outdated_peers(const struct drbd_agent_opts *opts, const stru
 }
 
 int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
-		       struct drbd_state *ret_state, struct ferry_error *err)
+			     struct drbd_state *ret_state, struct ferry_error *err)
 {
 	const struct drbd_state *state;
 	int r = drbd_watch_poll(watch, &state, err);

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
+#include "lib/drbd_agent/actions_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
@@ -20,7 +20,8 @@ static const struct statefile follower_lock = { STATEFILE_LOCK, ".resync", name_
 
 int drbd_agent_score(const struct drbd_state *state)
 {
-	return state->exists && drbd_all_uptodate(state) ? DRBD_AGENT_SCORE_UPTODATE : DRBD_AGENT_SCORE_NONE;
+	return state->exists && drbd_all_uptodate(state) ? DRBD_AGENT_SCORE_UPTODATE
+							 : DRBD_AGENT_SCORE_NONE;
 }
 
 bool drbd_agent_awaits_peer(const struct drbd_state *state)
@@ -45,7 +46,8 @@ bool drbd_agent_is_catching_up(const struct drbd_state *state)
 		consistent |= state->volumes[i].disk == DRBD_CONSISTENT;
 	if (state->npeers > 1 && consistent && drbd_any_peer_connected(state))
 		return true;
-	return drbd_agent_score(state) < 0 && !drbd_agent_awaits_peer(state) && drbd_is_sync_target(state);
+	return drbd_agent_score(state) < 0 && !drbd_agent_awaits_peer(state) &&
+	       drbd_is_sync_target(state);
 }
 
 void drbd_agent_set_score(const struct drbd_agent_opts *opts, int score)
@@ -58,7 +60,8 @@ void drbd_agent_set_score(const struct drbd_agent_opts *opts, int score)
 		log_warning("%s", cause.text);
 }
 
-unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts, const struct drbd_conf *conf)
+unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts,
+				      const struct drbd_conf *conf)
 {
 	struct cluster_membership membership;
 	unsigned int members = 0;
@@ -82,7 +85,7 @@ int drbd_agent_base_score(const struct drbd_agent_opts *opts, const struct drbd_
 }
 
 void drbd_agent_update_score(const struct drbd_agent_opts *opts, const struct drbd_state *state,
-		       const char *notification)
+			     const char *notification)
 {
 	const bool peer_stopped = strcmp(notification, "post-stop") == 0;
 	int score = drbd_agent_base_score(opts, state);

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/upgrade.h"
+#include "lib/drbd_agent/actions_priv.h"
 #include "lib/gate/gate.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
@@ -98,8 +98,8 @@ static void check_handlers(const struct drbd_conf *conf, bool validating, struct
 		log_warning("%s", cause.text);
 }
 
-static int check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf, bool validating,
-		      struct ferry_error *err)
+static int check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
+		      bool validating, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 
@@ -122,7 +122,7 @@ static int check_host(const struct drbd_agent_opts *opts, const struct drbd_conf
 }
 
 int drbd_agent_check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
-		    struct ferry_error *err)
+			  struct ferry_error *err)
 {
 	return check_host(opts, conf, false, err); /* attaching a disk checks its metadata */
 }

@@ -171,7 +171,7 @@ void destination_close(struct destination *dest)
 }
 
 static int destination_error(const struct destination *dest, const char *name, const char *action,
-		      int errnum, struct ferry_error *err)
+			     int errnum, struct ferry_error *err)
 {
 	return error_set(err, OCF_ERR_GENERIC, errnum, "cannot %s %s/%s: %s", action,
 			 dest->dir_path, name, strerror(errnum));

@@ -3,8 +3,8 @@
  * Domain log; the first two bytes give its size at the start of the migration. It proves success
  * only if both lines follow that offset and the preceding text is unchanged.
  */
-#include "lib/vm/domain/domlog.h"
 #include "lib/util/cleanup.h"
+#include "lib/vm/domain/domlog.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

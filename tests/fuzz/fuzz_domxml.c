@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/cleanup.h"
+#include "lib/vm/domain/domxml.h"
 #include "tests/fuzz/fuzz.h"
 
 static const struct run_meta held = {

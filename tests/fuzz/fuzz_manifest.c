@@ -10,8 +10,8 @@
 #include <xxhash.h>
 
 #include "lib/checkpoint/manifest.h"
-#include "lib/vm/guest/compat.h"
 #include "lib/util/cleanup.h"
+#include "lib/vm/guest/compat.h"
 #include "tests/fuzz/fuzz.h"
 
 static void round_trip(const char *text, size_t len)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Xen's list of domains. A match is never dom0, and is found by its ID too. */
-#include "lib/vm/domain/xl_list.h"
 #include "lib/util/cleanup.h"
+#include "lib/vm/domain/xl_list.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

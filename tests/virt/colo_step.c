@@ -10,11 +10,11 @@
 #include <glib.h>
 #include <stdio.h>
 
+#include "lib/admin/preflight/shared_disks.h"
 #include "lib/colo/images.h"
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor_priv.h"
 #include "lib/vm/guest/sharing.h"
-#include "lib/admin/preflight/shared_disks.h"
 
 /* A marker that has been deleted looks like one on another node's disk. */
 static void pretend_unshared(struct colo_offer *offer)

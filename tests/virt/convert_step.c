@@ -18,26 +18,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/adopt/ops.h"
-#include "lib/admin/replica/ops.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/preflight/validate.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/admin/setup/drbd_secret.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
-#include "lib/vm/guest/guest.h"
-#include "lib/admin/setup/drbd_secret.h"
-#include "lib/admin/definition/definition.h"
 #include "lib/owner/disk.h"
-#include "lib/admin/cib/manage.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/save.h"
 #include "tests/unit/wrap.h"
-#include "lib/admin/preflight/validate.h"
 
 #define SUCCEEDS(name, ...) \
 	WRAP(int, name, __VA_ARGS__, struct ferry_error *err) \
@@ -255,7 +255,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 					      &definition_op_create, &convert_op_absent,
 					      &cross_op_retire,	     &definition_op_read,
 					      &drbd_secret_op_write, &adopt_op_configure,
-					      &adopt_op_survey,   &adopt_op_switch };
+					      &adopt_op_survey,	     &adopt_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never(),
 					   .directory = "/tmp",

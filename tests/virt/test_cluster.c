@@ -17,13 +17,13 @@
 
 #include <cmocka.h>
 
+#include "lib/admin/cib/manage.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/cib.h"
 #include "lib/owner/lineage.h"
 #include "lib/owner/shared.h"
-#include "lib/admin/cib/manage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"

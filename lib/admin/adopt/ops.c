@@ -4,30 +4,30 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <glib.h>
 
 #include "lib/admin/convert/disk_xml.h"
 #include "lib/admin/convert/relaunch.h"
-#include "lib/drbd_agent/actions.h"
+#include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/sections.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
-#include "lib/vm/guest/firmware.h"
-#include "lib/vm/guest/guest.h"
 #include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/resource/config_file.h"
 #include "lib/util/units.h"
-#include "lib/drbd/drbd.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/guest.h"
+#include "lib/vm/resource/config_file.h"
 
 #define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */
 #define RESYNC_TIMEOUT_MS 120000
@@ -508,8 +508,8 @@ static int run_configure(struct json_object *args, struct json_object *reply,
 {
 	char resource[NAME_SIZE];
 	const struct drbd_agent_opts disk = { .resource = resource,
-					.no_peer_wait = true,
-					.deadline = deadline };
+					      .no_peer_wait = true,
+					      .deadline = deadline };
 	struct drbd_conf conf;
 
 	(void)reply;
@@ -635,8 +635,9 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	if (await_redundancy(conf.resource, deadline, err) < 0 ||
-	    drbd_agent_promote(&(struct drbd_agent_opts){ .resource = conf.resource, .deadline = deadline },
-			 err) < 0 ||
+	    drbd_agent_promote(&(struct drbd_agent_opts){ .resource = conf.resource,
+							  .deadline = deadline },
+			       err) < 0 ||
 	    gate_open(&conf, deadline, err) < 0)
 		return -EIO;
 	r = is_space_unseen(name, node, json_get_string(args, "stamp"), &conf, deadline, err);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Putting a gate between a guest and the DRBD devices that it uses already, without copying them.
- * These are operations on a node (lib/admin/remote/call.h), in the order of their use. All take "drbd", the
- * resource, and can be repeated. See doc/design/conversion.md.
+ * These are operations on a node (lib/admin/remote/call.h), in the order of their use. All take
+ * "drbd", the resource, and can be repeated. See doc/design/conversion.md.
  */
 #pragma once
 

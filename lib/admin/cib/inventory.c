@@ -3,8 +3,8 @@
 /* Pure: no I/O, no clock. */
 #include "lib/admin/cib/inventory.h"
 
-#include "lib/cluster/cib_nodes.h"
 #include "lib/admin/cib/layout.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/util/xml.h"
 
 struct index {

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-#include "lib/cluster/cib_nodes.h"
 #include "lib/admin/cib/manage.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/util/xml.h"
 
 /* The examples' timeouts allow for this much memory. More is assumed to move at these rates. */

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/cluster/cib_nodes.h"
 #include "lib/admin/cib/layout.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 

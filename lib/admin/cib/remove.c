@@ -5,10 +5,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/manage.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
-#include "lib/admin/cib/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"

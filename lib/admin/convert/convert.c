@@ -4,27 +4,27 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/vm/agent/vm_overlay.h"
-#include "lib/cluster/cib_nodes.h"
-#include "lib/cluster/cluster.h"
-#include "lib/cluster/pacemaker.h"
-#include "lib/admin/convert/convert_priv.h"
-#include "lib/admin/convert/image.h"
-#include "lib/admin/replica/ops.h"
-#include "lib/admin/convert/relaunch.h"
-#include "lib/drbd_agent/actions.h"
-#include "lib/drbd/drbd.h"
-#include "lib/gate/firmware.h"
-#include "lib/gate/gate.h"
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/cib/remove.h"
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/convert/image.h"
+#include "lib/admin/convert/relaunch.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/preflight/validate.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/drbd/drbd.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/gate/firmware.h"
+#include "lib/gate/gate.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/resource/migration_file.h"
-#include "lib/admin/preflight/validate.h"
-#include "lib/admin/definition/definition.h"
 
 static int call_peers(const struct conversion *conv, const struct node_op *op,
 		      struct json_object *args, const struct convert_opts *opts,
@@ -275,8 +275,8 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 {
 	struct drbd_state state;
 	const struct drbd_agent_opts disk = { .resource = conv->resource,
-					.no_peer_wait = true,
-					.deadline = opts->deadline };
+					      .no_peer_wait = true,
+					      .deadline = opts->deadline };
 	int r = drbd_load_module(opts->deadline, err);
 
 	if (r == 0)
@@ -287,7 +287,8 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 		r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : 0;
 		return r < 0 ? r : convert_set_managed(conv, true, opts, err);
 	}
-	r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : drbd_agent_start(&disk, err);
+	r = state.exists ? drbd_up(conv->resource, opts->deadline, err)
+			 : drbd_agent_start(&disk, err);
 	if (r < 0)
 		return r;
 	if (state.exists && state.role == DRBD_PRIMARY &&
@@ -345,8 +346,8 @@ static int copy_to_drbd(struct conversion *conv, struct local_domain *guest,
 	return copy_disks(conv, guest, opts, err);
 }
 
-static int to_drbd(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
-		   struct ferry_error *err)
+static int to_drbd(struct conversion *conv, struct local_domain *guest,
+		   const struct convert_opts *opts, struct ferry_error *err)
 {
 	sigset_t old;
 	int r;
@@ -553,8 +554,8 @@ static int copy_to_plain(struct conversion *conv, struct local_domain *guest,
 	return journal_write(conv, err);
 }
 
-static int to_plain(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
-		    struct ferry_error *err)
+static int to_plain(struct conversion *conv, struct local_domain *guest,
+		    const struct convert_opts *opts, struct ferry_error *err)
 {
 	int r;
 

@@ -9,8 +9,8 @@
 #pragma once
 
 #include "lib/admin/convert/journal.h"
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/deadline.h"
+#include "lib/vm/domain/domxml.h"
 
 struct convert_opts {
 	const char *peer; /* one or more, separated by spaces; NULL: the only other node */

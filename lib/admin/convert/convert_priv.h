@@ -22,7 +22,8 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
  * The first function gives it one. The second copies it to the journal, with any edits, or fails if
  * the disks have changed. The third does that too, and then removes it.
  */
-int copy_track_disks(const struct conversion *conv, struct local_domain *guest, struct ferry_error *err);
+int copy_track_disks(const struct conversion *conv, struct local_domain *guest,
+		     struct ferry_error *err);
 int copy_read_tracked(struct conversion *conv, const struct local_domain *guest,
 		      const struct convert_opts *opts, struct ferry_error *err);
 int copy_end_tracking(struct conversion *conv, struct local_domain *guest, struct ferry_error *err);
@@ -42,8 +43,8 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
  * Load GUEST, and record the disks that libvirt has switched since CONV was written. A switch that
  * was interrupted is ended, which resumes the guest.
  */
-int copy_recover(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
-		 struct ferry_error *err);
+int copy_recover(struct conversion *conv, struct local_domain *guest,
+		 const struct convert_opts *opts, struct ferry_error *err);
 
 /* Copy and switch the remaining disks. The gate must be open. A stopped guest stays stopped. */
 int copy_disks(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
@@ -59,7 +60,8 @@ int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts
 			struct ferry_error *err);
 
 /* Make the owner record name a running guest that is on DRBD, as if Ferry had started it. */
-int copy_adopt(const struct conversion *conv, const struct local_domain *guest, struct ferry_error *err);
+int copy_adopt(const struct conversion *conv, const struct local_domain *guest,
+	       struct ferry_error *err);
 
 /*
  * Cancel the copy of those disks, and leave a stopped guest stopped. Success proves that their
@@ -84,19 +86,19 @@ bool in_place_guest_is_gone(const struct conversion *conv, const struct local_do
 
 /* Check that the disks of CONV can be converted in place, and describe them in CONV->replica. */
 int in_place_plan(struct conversion *conv, const struct local_domain *guest,
-		 const struct convert_opts *opts, struct ferry_error *err);
+		  const struct convert_opts *opts, struct ferry_error *err);
 
 /* Create the DRBD resource on top of them, and move the guest onto it. */
-int in_place_convert(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
-		    struct ferry_error *err);
+int in_place_convert(struct conversion *conv, struct local_domain *guest,
+		     const struct convert_opts *opts, struct ferry_error *err);
 
 /* Fail unless the local volumes have all that the guest has written. */
 int in_place_check_current(struct conversion *conv, const struct local_domain *guest,
-			  const struct convert_opts *opts, struct ferry_error *err);
+			   const struct convert_opts *opts, struct ferry_error *err);
 
 /* Undo any part of that, but leave the DRBD resource, which is outdated then. */
-int in_place_revert(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
-		   struct ferry_error *err);
+int in_place_revert(struct conversion *conv, struct local_domain *guest,
+		    const struct convert_opts *opts, struct ferry_error *err);
 
 /* drbd.c */
 

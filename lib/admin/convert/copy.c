@@ -11,17 +11,17 @@
 
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/convert/image.h"
-#include "lib/drbd_agent/actions.h"
 #include "lib/drbd/drbd.h"
-#include "lib/vm/guest/firmware.h"
-#include "lib/vm/guest/guest.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/owner/disk.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/virt/block.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/config_file.h"
+#include "lib/vm/virt/block.h"
 
 #define POLL_MS 100
 #define DRAIN_POLL_MS 2
@@ -77,7 +77,8 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 			 conv->domain);
 }
 
-static int create_paused(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
+static int create_paused(struct conversion *conv, struct local_domain *guest,
+			 struct ferry_error *err)
 {
 	virt_autodom struct virt_dom *dom = NULL;
 	g_autofree char *xml = NULL;
@@ -152,8 +153,8 @@ static int create_image(const struct conversion *conv, const struct convert_disk
 	return r < 0 ? r : image_create(disk->dest, conv->image_id, err);
 }
 
-static int begin_copy(const struct conversion *conv, const struct local_domain *guest, unsigned int i,
-		      const struct convert_opts *opts, struct ferry_error *err)
+static int begin_copy(const struct conversion *conv, const struct local_domain *guest,
+		      unsigned int i, const struct convert_opts *opts, struct ferry_error *err)
 {
 	const struct convert_disk *disk = &conv->disks[i];
 	const unsigned int share = MAX(opts->bandwidth_mib / conv->ndisks, 1);
@@ -324,7 +325,8 @@ int copy_keep_definition(const struct conversion *conv, const struct local_domai
  * Anybody can pivot a copy that is ready. libvirt records that in the definition, which outlasts
  * the domain and a crash, so a transient guest gets one before its disks are copied.
  */
-static int track_pivots(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
+static int track_pivots(struct conversion *conv, struct local_domain *guest,
+			struct ferry_error *err)
 {
 	int r = guest->info.persistent ? 0 : define(conv, guest, err);
 
@@ -413,8 +415,8 @@ int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts
 			struct ferry_error *err)
 {
 	const struct drbd_agent_opts disk = { .resource = conv->resource,
-					.deadline =
-						deadline_min(opts->deadline, ADOPT_TIMEOUT_MS) };
+					      .deadline = deadline_min(opts->deadline,
+								       ADOPT_TIMEOUT_MS) };
 	struct drbd_state state;
 	int r;
 
@@ -491,7 +493,8 @@ static int retire_sources(struct conversion *conv, const struct local_domain *gu
 	return define(conv, guest, err);
 }
 
-int copy_adopt(const struct conversion *conv, const struct local_domain *guest, struct ferry_error *err)
+int copy_adopt(const struct conversion *conv, const struct local_domain *guest,
+	       struct ferry_error *err)
 {
 	const struct guest_ctx ctx = {
 		.resource = conv->resource,
@@ -548,7 +551,8 @@ static int save_firmware(const struct conversion *conv, const struct local_domai
 	return firmware_save(conv->resource, guest->def->uuid, &guest->def->firmware, err);
 }
 
-static int switch_disks(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
+static int switch_disks(struct conversion *conv, struct local_domain *guest,
+			struct ferry_error *err)
 {
 	int r, end_result;
 
@@ -617,7 +621,8 @@ static bool has_left_a_source(const struct conversion *conv, const struct local_
 	return false;
 }
 
-int copy_track_disks(const struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
+int copy_track_disks(const struct conversion *conv, struct local_domain *guest,
+		     struct ferry_error *err)
 {
 	int r = local_domain_load(guest, conv->domain, err);
 
@@ -702,8 +707,8 @@ static int check_no_newer_disk(const struct conversion *conv, const struct local
 			 conv->domain, newer);
 }
 
-int copy_recover(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
-		 struct ferry_error *err)
+int copy_recover(struct conversion *conv, struct local_domain *guest,
+		 const struct convert_opts *opts, struct ferry_error *err)
 {
 	const bool awaits_resources =
 		conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0];

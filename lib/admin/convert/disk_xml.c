@@ -82,7 +82,7 @@ static int add_uuid(const char *xml, xmlNode *domain, struct ferry_error *err)
 }
 
 int disk_xml_format(const struct conversion *conv, bool all, char **ret_xml,
-		      struct ferry_error *err)
+		    struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	g_autofree char *plain = NULL;

@@ -16,4 +16,4 @@ const struct domxml_disk *disk_xml_find_disk(const struct domxml *def, const cha
  * disks, or else for those that are switched. The caller frees *RET_XML.
  */
 int disk_xml_format(const struct conversion *conv, bool all, char **ret_xml,
-		      struct ferry_error *err);
+		    struct ferry_error *err);

@@ -190,8 +190,8 @@ int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 		struct ferry_error *err)
 {
 	const struct drbd_agent_opts disk = { .resource = conv->resource,
-					.deadline =
-						deadline_min(opts->deadline, ACTION_TIMEOUT_MS) };
+					      .deadline = deadline_min(opts->deadline,
+								       ACTION_TIMEOUT_MS) };
 	struct drbd_state state;
 	struct drbd_conf conf;
 

@@ -13,16 +13,16 @@
 #include <sys/sysmacros.h>
 
 #include "lib/admin/convert/convert_priv.h"
-#include "lib/admin/replica/lvm.h"
 #include "lib/admin/convert/relaunch.h"
+#include "lib/admin/replica/lvm.h"
 #include "lib/drbd/drbd.h"
-#include "lib/vm/guest/firmware.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
 #include "lib/util/units.h"
+#include "lib/vm/guest/firmware.h"
 
 #define QUERY_TIMEOUT_MS 30000
 
@@ -129,7 +129,7 @@ static int plan_disk(struct conversion *conv, struct convert_disk *disk,
 }
 
 int in_place_plan(struct conversion *conv, const struct local_domain *guest,
-		 const struct convert_opts *opts, struct ferry_error *err)
+		  const struct convert_opts *opts, struct ferry_error *err)
 {
 	const uint64_t memory_mib = guest->def->memory_mib;
 	struct replica *replica = &conv->replica;
@@ -338,7 +338,8 @@ static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_er
 	if (!guest.dom || is_on_destinations(conv, guest.def))
 		return virt_sync_definitions(err);
 	if (!has_grown && id == 0)
-		return record_undefined(conv, true, err) < 0 ? -EIO : local_domain_undefine(&guest, err);
+		return record_undefined(conv, true, err) < 0 ? -EIO
+							     : local_domain_undefine(&guest, err);
 	if (id > 0)
 		virt_instance_start(id, &start);
 	instance = g_strdup_printf("%d %" PRIu64, (int)id, start);
@@ -454,8 +455,7 @@ static int switch_guest(const struct conversion *conv, struct local_domain *gues
 	/* Only a definition records a snapshot beyond the end of QEMU. */
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		after->disks[i].switched |= !conv->to_plain;
-	if (replica_is_gated(&conv->replica) &&
-	    disk_xml_format(after, false, &definition, err) < 0)
+	if (replica_is_gated(&conv->replica) && disk_xml_format(after, false, &definition, err) < 0)
 		return -EINVAL;
 	relaunch.definition = definition;
 
@@ -516,8 +516,8 @@ static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
 	r = switch_guest(conv, guest, err);
 	if (r < 0 && relaunch_has_image(conv->domain)) /* which the administrator may delete */
 		record_undefined(conv, true, NULL);
-	if (r < 0 ||
-	    (guest->def && !is_on_destinations(conv, guest->def) && local_domain_undefine(guest, err) < 0))
+	if (r < 0 || (guest->def && !is_on_destinations(conv, guest->def) &&
+		      local_domain_undefine(guest, err) < 0))
 		return -EIO;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched = true;
@@ -529,8 +529,8 @@ static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
 	return r < 0 ? r : copy_adopt(conv, guest, err);
 }
 
-int in_place_convert(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
-		    struct ferry_error *err)
+int in_place_convert(struct conversion *conv, struct local_domain *guest,
+		     const struct convert_opts *opts, struct ferry_error *err)
 {
 	sigset_t old;
 	int r;
@@ -571,7 +571,7 @@ static bool is_back(const struct conversion *conv, const struct local_domain *gu
 }
 
 int in_place_check_current(struct conversion *conv, const struct local_domain *guest,
-			  const struct convert_opts *opts, struct ferry_error *err)
+			   const struct convert_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
 
@@ -606,13 +606,16 @@ static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
 			    conv->domain, xml_file.dir);
 		return statefile_write(&xml_file, conv->domain, conv->xml, err);
 	}
-	if (record_undefined(conv, !local_domain_is_active(guest) || !is_back(conv, guest), err) < 0 ||
+	if (record_undefined(conv, !local_domain_is_active(guest) || !is_back(conv, guest), err) <
+		    0 ||
 	    switch_guest(back, guest, err) < 0)
 		return -EIO;
 	/* Such a definition has only served to track its disks. */
 	if (guest->def &&
-	    (local_domain_is_active(guest) ? !conv->was_persistent : is_on_destinations(conv, guest->def)) &&
-	    (local_domain_undefine(guest, err) < 0 || local_domain_load(guest, conv->domain, err) < 0))
+	    (local_domain_is_active(guest) ? !conv->was_persistent
+					   : is_on_destinations(conv, guest->def)) &&
+	    (local_domain_undefine(guest, err) < 0 ||
+	     local_domain_load(guest, conv->domain, err) < 0))
 		return -EIO;
 	conv->step = CONVERT_PREPARE;
 	r = journal_write(conv, err);
@@ -628,8 +631,8 @@ static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
 	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
 }
 
-int in_place_revert(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
-		   struct ferry_error *err)
+int in_place_revert(struct conversion *conv, struct local_domain *guest,
+		    const struct convert_opts *opts, struct ferry_error *err)
 {
 	sigset_t old;
 	int r = in_place_check_current(conv, guest, opts, err);

@@ -5,24 +5,23 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "lib/cluster/cib_nodes.h"
-#include "lib/cluster/pacemaker.h"
+#include "lib/admin/cib/layout.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/cib/plan.h"
 #include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/preflight/validate.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/ops.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/cib.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
-#include "lib/admin/cib/layout.h"
-#include "lib/admin/cib/manage.h"
-#include "lib/admin/cib/plan.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/block.h"
 #include "lib/util/units.h"
-#include "lib/admin/preflight/validate.h"
-
+#include "lib/vm/virt/block.h"
 
 static int refuse(const struct conversion *conv, struct ferry_error *err, const char *problem)
 {
@@ -82,7 +81,8 @@ static int check_same_disks(const struct conversion *conv, const struct domxml *
 	return 0;
 }
 
-static int list_disks(struct conversion *conv, const struct local_domain *guest, struct ferry_error *err)
+static int list_disks(struct conversion *conv, const struct local_domain *guest,
+		      struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
 	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
@@ -689,10 +689,12 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0 ||
 	    find_drbd_peers(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
 	    check_primary(conv, &conf, opts, err) < 0 ||
-	    local_domain_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
-	    list_disks(conv, &guest, err) < 0 || get_gate_sizes(conv, &conf, bytes, err) < 0)
+	    local_domain_load(&guest, conv->domain, err) < 0 ||
+	    check_state(conv, &guest, err) < 0 || list_disks(conv, &guest, err) < 0 ||
+	    get_gate_sizes(conv, &conf, bytes, err) < 0)
 		return -EINVAL;
-	if (guest.dom && !local_domain_is_active(&guest) && copy_check_disks(conv, guest.def, NULL) < 0)
+	if (guest.dom && !local_domain_is_active(&guest) &&
+	    copy_check_disks(conv, guest.def, NULL) < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
 				 "libvirt has an old definition of %s, with other disks; first "
 				 "run: virsh undefine '%s' --keep-nvram --keep-tpm",

@@ -7,11 +7,11 @@
 
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/gate/firmware.h"
-#include "lib/vm/guest/firmware.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/vm/virt/save.h"
 
 #define REPLICATOR_TIMEOUT_MS 10000
@@ -57,7 +57,8 @@ static int record_writes(const struct relaunch *relaunch, const char *xml, struc
 }
 
 /* Resume the guest if it is paused by our doing. Its image is obsolete then. */
-static int finish(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err)
+static int finish(const struct relaunch *relaunch, struct local_domain *guest,
+		  struct ferry_error *err)
 {
 	int r;
 
@@ -170,7 +171,8 @@ static void undo_save(const struct relaunch *relaunch, struct local_domain *gues
 		log_warning("%s", cause.text);
 }
 
-static int save(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err)
+static int save(const struct relaunch *relaunch, struct local_domain *guest,
+		struct ferry_error *err)
 {
 	g_autofree char *xml = NULL, *changed = NULL;
 	int r = finish(relaunch, guest, err); /* of an earlier attempt */
@@ -231,7 +233,8 @@ int relaunch_is_current(const struct relaunch *relaunch, struct ferry_error *err
 	return relaunch_has_image(relaunch->domain) ? check_record(relaunch, &record, err) : 0;
 }
 
-static int restore(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err)
+static int restore(const struct relaunch *relaunch, struct local_domain *guest,
+		   struct ferry_error *err)
 {
 	g_autofree char *image = statefile_path(&image_file, relaunch->domain, NULL), *xml = NULL;
 	json_auto struct json_object *record = NULL;
@@ -280,7 +283,8 @@ static int save_and_restore(const struct relaunch *relaunch, struct local_domain
 	int r = check_idle(relaunch->domain, guest, err);
 	bool was_saved;
 
-	if (r == 0 && local_domain_is_active(guest) && !relaunch->is_done(relaunch->arg, guest->def))
+	if (r == 0 && local_domain_is_active(guest) &&
+	    !relaunch->is_done(relaunch->arg, guest->def))
 		r = save(relaunch, guest, err);
 	was_saved = relaunch_has_image(relaunch->domain);
 	if (r == 0 && !local_domain_is_active(guest) && was_saved)
@@ -305,7 +309,8 @@ static int load(const char *domain, struct local_domain *guest, struct ferry_err
 	return r < 0 ? r : local_domain_load(guest, domain, err);
 }
 
-int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err)
+int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest,
+		   struct ferry_error *err)
 {
 	sigset_t old;
 	int r = load(relaunch->domain, guest, err);

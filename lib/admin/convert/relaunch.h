@@ -33,7 +33,8 @@ struct relaunch {
  * interruption, also with other paths. Signals that would end the process wait meanwhile.
  * Returns 0 or -errno.
  */
-int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest, struct ferry_error *err);
+int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest,
+		   struct ferry_error *err);
 
 /* Whether this node has the saved memory of DOMAIN. */
 bool relaunch_has_image(const char *domain);

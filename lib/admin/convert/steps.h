@@ -5,8 +5,8 @@
 #include <signal.h>
 
 #include "lib/admin/convert/convert.h"
-#include "lib/vm/virt/virt.h"
 #include "lib/vm/resource/local.h"
+#include "lib/vm/virt/virt.h"
 
 /* Planning, which changes only CONV */
 

@@ -91,7 +91,8 @@ int cross_serve(struct json_object *args, struct json_object *reply, const struc
 /* Whether this node could run the domain "xml", and has "disks" as well (sharing.h). */
 extern const struct node_op cross_op_check_node;
 
-/* Undefine the inactive "domain" if it has this "uuid"; then definition_op_release, given "config". */
+/* Undefine the inactive "domain" if it has this "uuid"; then definition_op_release, given "config".
+ */
 extern const struct node_op cross_op_retire;
 
 /* Replies "started": whether "domain" runs on this node, or may have in the last "age_ms". */

@@ -4,9 +4,9 @@
 
 #include <glib.h>
 
-#include "lib/cluster/cluster.h"
 #include "lib/admin/convert/steps.h"
 #include "lib/admin/cross/cross.h"
+#include "lib/cluster/cluster.h"
 
 /*
  * One end's record, in /var/lib/ferry/cross/DOMAIN.json. CONV has the disks that are copied, and

@@ -7,8 +7,8 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
 
 #define SOURCES_XPATH \
 	"devices/interface[@type='network']/source/@network | " \

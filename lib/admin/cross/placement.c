@@ -6,25 +6,25 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/vm/agent/vm_xml.h"
-#include "lib/cluster/cib_nodes.h"
+#include "lib/admin/cib/layout.h"
 #include "lib/admin/convert/disk_xml.h"
 #include "lib/admin/convert/image.h"
-#include "lib/admin/replica/lvm.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/cross/networks.h"
-#include "lib/vm/guest/sharing.h"
 #include "lib/admin/preflight/facts.h"
-#include "lib/admin/cib/layout.h"
+#include "lib/admin/preflight/shared_disks.h"
+#include "lib/admin/replica/lvm.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/util/units.h"
+#include "lib/vm/agent/vm_xml.h"
+#include "lib/vm/guest/sharing.h"
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/host_info.h"
 #include "lib/vm/virt/validate.h"
-#include "lib/util/units.h"
-#include "lib/admin/preflight/shared_disks.h"
 
 #define NVRAM_NAMES 10
 #define IMAGES_DIR "/var/lib/libvirt/images"

@@ -5,22 +5,22 @@
 #include <string.h>
 #include <sys/inotify.h>
 
-#include "lib/admin/convert/disk_xml.h"
-#include "lib/admin/convert/image.h"
-#include "lib/admin/replica/ops.h"
-#include "lib/admin/cross/cross_priv.h"
-#include "lib/vm/guest/firmware.h"
-#include "lib/vm/guest/guest.h"
-#include "lib/admin/remote/session.h"
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/cib/manage.h"
+#include "lib/admin/convert/disk_xml.h"
+#include "lib/admin/convert/image.h"
+#include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/remote/session.h"
+#include "lib/admin/replica/ops.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/xxh3.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/managed_save.h"
-#include "lib/admin/definition/definition.h"
 
 static bool is_ours(const struct cross_end *end)
 {

@@ -3,13 +3,13 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/status/view.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/admin/cross/cross_priv.h"
-#include "lib/admin/status/view.h"
 #include "lib/owner/disk.h"
-#include "lib/admin/cib/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"

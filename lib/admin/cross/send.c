@@ -4,22 +4,22 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/cluster/cib_nodes.h"
+#include "lib/admin/cib/layout.h"
+#include "lib/admin/cib/plan.h"
 #include "lib/admin/convert/disk_xml.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/cross/networks.h"
-#include "lib/drbd/drbd.h"
-#include "lib/admin/remote/session.h"
-#include "lib/vm/guest/sharing.h"
 #include "lib/admin/preflight/facts.h"
+#include "lib/admin/remote/session.h"
 #include "lib/admin/status/state.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
 #include "lib/owner/firmware_slot.h"
-#include "lib/admin/cib/layout.h"
-#include "lib/admin/cib/plan.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/guest/sharing.h"
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/host_info.h"
 

@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/cluster/cib_nodes.h"
-#include "lib/admin/definition/definition.h"
-#include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/cib/manage.h"
+#include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -317,8 +317,9 @@ static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
 	g_autofree char *xml = NULL, *now = NULL, *before = NULL;
 	int r;
 
-	if (local_domain_load(&end->guest, conv->domain, err) < 0 || read_unbarred(end, &xml, err) < 0 ||
-	    with_kernel(xml, NULL, &now, err) < 0 || with_kernel(conv->xml, NULL, &before, err) < 0)
+	if (local_domain_load(&end->guest, conv->domain, err) < 0 ||
+	    read_unbarred(end, &xml, err) < 0 || with_kernel(xml, NULL, &now, err) < 0 ||
+	    with_kernel(conv->xml, NULL, &before, err) < 0)
 		return -EIO;
 	/* An earlier attempt may have undefined it already. */
 	if (end->record.state == CROSS_COMMITTED && conv->was_persistent &&

@@ -8,14 +8,14 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/virt.h"
 #include "lib/util/run.h"
 #include "lib/vm/agent/vm_firmware.h"
 #include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/guest/definition.h"
 #include "lib/vm/resource/config.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/identity.h"
-#include "lib/vm/guest/definition.h"
+#include "lib/vm/virt/virt.h"
 
 /* libvirt may still have a definition from before the guest was adopted or converted. */
 static int check_gate(const char *name, const char *xml, struct ferry_error *err)

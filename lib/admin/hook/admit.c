@@ -7,19 +7,19 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/cluster/cib_nodes.h"
 #include "lib/admin/status/state.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/virt/hypervisor.h"
-#include "lib/vm/virt/virt.h"
 #include "lib/vm/resource/config.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/resource/reboot.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/virt/virt.h"
 
 #define REVOKE_TIMEOUT_MS 60000
 #define ASK_TIMEOUT_MS 30000

@@ -4,9 +4,9 @@
 
 #include <stdbool.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/admin/remote/call.h"
 #include "lib/util/deadline.h"
+#include "lib/vm/domain/domxml.h"
 
 /*
  * Returns 0, or -EPERM with a message that names the command to use instead. DEF is the domain that

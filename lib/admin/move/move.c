@@ -5,18 +5,18 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/move/predict.h"
+#include "lib/admin/move/scheduler.h"
+#include "lib/admin/status/report.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/supervisor.h"
-#include "lib/admin/move/predict.h"
-#include "lib/admin/status/report.h"
-#include "lib/admin/move/scheduler.h"
-#include "lib/admin/cib/manage.h"
-#include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
 
@@ -841,7 +841,7 @@ static int unblock(struct move *move, struct ferry_error *err)
 	if (turn < 0)
 		return turn; /* -EWOULDBLOCK is -EAGAIN */
 	acceptance = predict_acceptance(&move->view, move->guest, &move->state, node,
-				      deadline_in(SUPERVISOR_QUERY_MS));
+					deadline_in(SUPERVISOR_QUERY_MS));
 	if (acceptance == ACCEPTS_NOTHING)
 		return strand(move, err);
 	/* What has been repaired meanwhile may have been the cause. */

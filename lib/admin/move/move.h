@@ -52,8 +52,8 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 		 struct ferry_error *err);
 
 /*
- * The work of a migration's supervisor (lib/vm/migration/supervisor.h), on its source. FD is its end
- * of the connection to migrate_to. If that action fails and blocks the guest:
+ * The work of a migration's supervisor (lib/vm/migration/supervisor.h), on its source. FD is its
+ * end of the connection to migrate_to. If that action fails and blocks the guest:
  *
  *   the guest may stay where it is      the move is withdrawn, as by move_recover()
  *   it must leave, as after a standby   it is evicted; but unless this node is shutting down, it

@@ -6,17 +6,17 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/cluster/cib_nodes.h"
-#include "lib/vm/domain/domxml.h"
-#include "lib/fence/cib.h"
-#include "lib/vm/guest/compat.h"
-#include "lib/vm/guest/definition.h"
+#include "lib/admin/move/scheduler.h"
 #include "lib/admin/preflight/facts.h"
 #include "lib/admin/status/readiness.h"
-#include "lib/admin/move/scheduler.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/fence/cib.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
+#include "lib/vm/domain/domxml.h"
+#include "lib/vm/guest/compat.h"
+#include "lib/vm/guest/definition.h"
 
 /* What a gigabit network and a plain disk can be expected to do, in MiB/s */
 #define MIGRATION_MIB_S 100
@@ -499,8 +499,8 @@ static bool starts_on_target(const struct check *check, const char *xml)
 }
 
 enum acceptance predict_acceptance(const struct view *view, const struct managed_guest *guest,
-				 const struct guest_state *state, const char *target,
-				 struct ferry_deadline deadline)
+				   const struct guest_state *state, const char *target,
+				   struct ferry_deadline deadline)
 {
 	struct check check = { .view = view,
 			       .guest = guest,
@@ -590,8 +590,8 @@ static int check_movable(const struct check *check, struct ferry_error *err)
 }
 
 int predict_move(const struct view *view, const struct managed_guest *guest, const char *target,
-	       struct ferry_deadline deadline, struct check_result *ret_result,
-	       struct ferry_error *err)
+		 struct ferry_deadline deadline, struct check_result *ret_result,
+		 struct ferry_error *err)
 {
 	state_auto struct guest_state state = { 0 };
 	struct check check = { view, guest, &state, NULL, ret_result, deadline, false };

@@ -34,8 +34,8 @@ struct check_result {
  * The caller clears *RET_RESULT in any case.
  */
 int predict_move(const struct view *view, const struct managed_guest *guest, const char *target,
-	       struct ferry_deadline deadline, struct check_result *ret_result,
-	       struct ferry_error *err);
+		 struct ferry_deadline deadline, struct check_result *ret_result,
+		 struct ferry_error *err);
 
 void check_result_clear(struct check_result *result);
 
@@ -51,8 +51,8 @@ enum acceptance {
  * data.
  */
 enum acceptance predict_acceptance(const struct view *view, const struct managed_guest *guest,
-				 const struct guest_state *state, const char *target,
-				 struct ferry_deadline deadline);
+				   const struct guest_state *state, const char *target,
+				   struct ferry_deadline deadline);
 
 /* Static words. */
 const char *outcome_name(enum outcome outcome);

@@ -5,16 +5,16 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/vm/agent/vm_firmware.h"
-#include "lib/vm/agent/vm_xml.h"
-#include "lib/admin/preflight/agent.h"
 #include "lib/admin/cib/layout.h"
+#include "lib/admin/preflight/agent.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/vm/virt/host_info.h"
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/peer.h"
+#include "lib/vm/virt/host_info.h"
 
 #define CONNECT_TIMEOUT_MS 30000
 

@@ -11,7 +11,8 @@
 static int run_begin(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	return sharing_begin_all(json_get_string(args, "xml"), json_get_string(args, "assumed"), reply, deadline, err);
+	return sharing_begin_all(json_get_string(args, "xml"), json_get_string(args, "assumed"),
+				 reply, deadline, err);
 }
 
 const struct node_op sharing_op_begin = { "sharing-begin", run_begin };

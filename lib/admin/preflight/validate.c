@@ -117,7 +117,8 @@ static int validate(struct json_object *args, struct json_object *reply,
 
 	(void)reply;
 	if ((gated && json_read_string(args, "gate", name_valid, gate, NAME_SIZE, err) < 0) ||
-	    json_read_string(args, "peer", name_valid, peer, NAME_SIZE, err) < 0 || virt_open(opts.hypervisor, &conn, err) < 0)
+	    json_read_string(args, "peer", name_valid, peer, NAME_SIZE, err) < 0 ||
+	    virt_open(opts.hypervisor, &conn, err) < 0)
 		return -EINVAL;
 	def = vm_xml_parse(&opts, xml, strlen(xml), &findings);
 	if (!def || findings_count(&findings) > 0)

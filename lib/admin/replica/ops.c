@@ -15,15 +15,15 @@
 
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/replica.h"
-#include "lib/drbd_agent/actions.h"
 #include "lib/drbd/sections.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/util/cleanup.h"
 
 #define DRBD_DIR "/etc/drbd.d"
 #define DOWN_TIMEOUT_MS 60000
@@ -362,8 +362,8 @@ static int create(struct json_object *args, struct json_object *reply,
 {
 	struct replica replica;
 	const struct drbd_agent_opts disk = { .resource = replica.resource,
-					.no_peer_wait = true,
-					.deadline = deadline };
+					      .no_peer_wait = true,
+					      .deadline = deadline };
 	g_autofree char *path = NULL;
 	int r;
 
@@ -413,7 +413,7 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	const char *id = json_get_string(args, "id");
 	char resource[NAME_SIZE];
 	const struct drbd_agent_opts disk = { .resource = resource,
-					.deadline = deadline_min(deadline, DOWN_TIMEOUT_MS) };
+					      .deadline = deadline_min(deadline, DOWN_TIMEOUT_MS) };
 	g_autofree char *path = NULL;
 	int r = read_name(args, "resource", resource, err);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a conversion does on each of its two nodes (lib/admin/remote/call.h). All can be repeated. */
+/* What a conversion does on each of its two nodes (lib/admin/remote/call.h). All can be repeated.
+ */
 #pragma once
 
 #include "lib/admin/remote/call.h"

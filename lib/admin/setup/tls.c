@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 
 #include "lib/admin/setup/certificate.h"
-#include "lib/vm/virt/tls_file.h"
 #include "lib/util/address.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -19,6 +18,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/virt/qemu_tls.h"
+#include "lib/vm/virt/tls_file.h"
 
 #define CLIENT_CERTIFICATE "/etc/pki/libvirt/clientcert.pem"
 #define IDENTITY_FILES 5

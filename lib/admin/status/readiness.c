@@ -6,14 +6,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/vm/agent/vm_firmware.h"
-#include "lib/vm/agent/vm_overlay.h"
-#include "lib/vm/agent/vm_xml.h"
-#include "lib/vm/guest/definition.h"
 #include "lib/admin/cib/inventory.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_xml.h"
+#include "lib/vm/guest/definition.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/virt/validate.h"
 

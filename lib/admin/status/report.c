@@ -5,24 +5,24 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/checkpoint/store.h"
-#include "lib/colo/colo.h"
-#include "lib/drbd/drbd.h"
-#include "lib/vm/migration/supervisor.h"
-#include "lib/vm/guest/definition.h"
 #include "lib/admin/cib/inventory.h"
 #include "lib/admin/status/readiness.h"
 #include "lib/admin/status/timeline.h"
+#include "lib/checkpoint/store.h"
+#include "lib/colo/colo.h"
+#include "lib/drbd/drbd.h"
 #include "lib/util/bounded.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/io.h"
 #include "lib/util/run.h"
 #include "lib/util/store_name.h"
 #include "lib/util/trace.h"
-#include "lib/vm/virt/virt.h"
+#include "lib/vm/guest/definition.h"
+#include "lib/vm/migration/supervisor.h"
 #include "lib/vm/resource/config.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/virt/virt.h"
 
 #define QUERY_TIMEOUT_MS 10000
 #define MILESTONES_MAX 4 /* for each guest and program: what one end of a move has */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a node knows about its guests, and what an administrator asks of it (lib/admin/remote/call.h). */
+/* What a node knows about its guests, and what an administrator asks of it
+ * (lib/admin/remote/call.h). */
 #pragma once
 
 #include "lib/admin/remote/call.h"

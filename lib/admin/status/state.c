@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/vm/agent/vm_firmware.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/colo/rules.h"
@@ -15,6 +14,7 @@
 #include "lib/owner/claim.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
+#include "lib/vm/agent/vm_firmware.h"
 
 #define FAIL_COUNT "fail-count-"
 

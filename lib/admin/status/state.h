@@ -2,9 +2,9 @@
 /* One guest's state, from a view. Where they differ, the nodes know better than Pacemaker. */
 #pragma once
 
-#include "lib/drbd/events.h"
 #include "lib/admin/status/timeline.h"
 #include "lib/admin/status/view.h"
+#include "lib/drbd/events.h"
 
 enum run_state {
 	STATE_UNKNOWN,

@@ -5,10 +5,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/layout.h"
+#include "lib/admin/status/report.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/admin/status/report.h"
-#include "lib/admin/cib/layout.h"
 #include "lib/util/bounded.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/io.h"

@@ -5,8 +5,8 @@
  */
 #pragma once
 
-#include "lib/admin/remote/call.h"
 #include "lib/admin/cib/inventory.h"
+#include "lib/admin/remote/call.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ids.h"
 

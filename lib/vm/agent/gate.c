@@ -6,19 +6,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
-#include "lib/vm/migration/recover.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/vm.h"
+#include "lib/vm/virt/hypervisor.h"
 
 /* Half of a stop's time, up to a limit, is reserved for closing the gate. */
 #define CLOSE_SHARE 2
@@ -122,7 +122,8 @@ static int recover_migration(const struct gate_opts *opts, struct ferry_error *e
 int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
-	const struct drbd_agent_opts disk = { .resource = opts->resource, .deadline = opts->deadline };
+	const struct drbd_agent_opts disk = { .resource = opts->resource,
+					      .deadline = opts->deadline };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_set gates = { .count = 0 };
 	bool open = false, leftover = false;

@@ -8,9 +8,9 @@
 #include <stdbool.h>
 
 #include "lib/gate/gate.h"
-#include "lib/vm/storage/gate_start.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/vm/storage/gate_start.h"
 
 /*
  * Correct OPTS->domain: set it to the active domain whose disks are on the gate, and clear it if it

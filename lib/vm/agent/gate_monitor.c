@@ -5,16 +5,16 @@
  */
 #include <errno.h>
 
-#include "lib/vm/agent/gate.h"
 #include "lib/cluster/cluster.h"
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
-#include "lib/vm/guest/firmware.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/agent/gate.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define CONTROLLER_TIMEOUT_MS 5000
 

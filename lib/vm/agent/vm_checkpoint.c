@@ -8,20 +8,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/vm/guest/qemu_ga.h"
-#include "lib/vm/guest/checkpoint.h"
-#include "lib/vm/guest/guest.h"
-#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/owner/disk.h"
 #include "lib/owner/lineage.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/host_info.h"
+#include "lib/vm/guest/checkpoint.h"
+#include "lib/vm/guest/guest.h"
+#include "lib/vm/guest/qemu_ga.h"
+#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/replicate.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/vm/virt/host_info.h"
 
 /*
  * A quarter of the action's time, up to a limit, is reserved in case the save fails: to resume and
@@ -344,7 +344,7 @@ static void resume_after_failure(struct vm_ctx *vm)
 	/* Only if the guest keeps running: a shutdown needs the time, and thaws it anyway. */
 	if (vm->dom && vm->opts->full_fails && !vm->opts->rescue)
 		qemu_ga_post_resume(vm->dom, held && !vm->guest.policy.keep_clock,
-					vm->opts->deadline);
+				    vm->opts->deadline);
 }
 
 int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)

@@ -8,18 +8,18 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/vm/agent/vm_xml.h"
 #include "lib/drbd/drbd.h"
-#include "lib/vm/guest/firmware.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/agent/vm_xml.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/first_boot.h"
 #include "lib/vm/resource/remote_checkpoint.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define HAS_NVRAM_FILE \
 	"os[@firmware='efi' or loader/@type='pflash'][not(loader/@stateless='yes')]" \

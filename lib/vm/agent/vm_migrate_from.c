@@ -4,21 +4,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/vm/agent/vm.h"
-#include "lib/vm/agent/vm_overlay.h"
-#include "lib/vm/agent/vm_scripts.h"
 #include "lib/cluster/history.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/vm/guest/activate.h"
-#include "lib/vm/migration/recover.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/agent/vm.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_scripts.h"
+#include "lib/vm/guest/activate.h"
+#include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/config.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/resource/reboot.h"
+#include "lib/vm/storage/storage.h"
 
 #define POLL_MS 50
 

@@ -3,13 +3,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/vm/agent/vm.h"
 #include "lib/cluster/history.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/agent/vm.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/storage/storage.h"
-#include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 /* In a standby of many guests the CIB may take long to answer. The guest runs meanwhile. */
 #define CIB_SHARE 4

@@ -10,7 +10,6 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
-#include "lib/vm/agent/vm_xml.h"
 #include "lib/util/bounded.h"
 #include "lib/util/detach.h"
 #include "lib/util/io.h"
@@ -21,8 +20,9 @@
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
 #include "lib/util/xml.h"
-#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define SEPARATOR ", " /* of the files in a note, which is NODE:FILES */
 #define SOURCE_MAX (sizeof((struct domstatus_disk *)NULL)->source - 1)

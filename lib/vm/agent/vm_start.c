@@ -4,20 +4,11 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "lib/vm/agent/vm.h"
-#include "lib/vm/agent/vm_firmware.h"
-#include "lib/vm/agent/vm_overlay.h"
-#include "lib/vm/agent/vm_scripts.h"
-#include "lib/vm/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/gate/firmware.h"
-#include "lib/vm/guest/activate.h"
-#include "lib/vm/guest/resume_policy_file.h"
-#include "lib/vm/migration/recover.h"
 #include "lib/owner/cib.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/io.h"
@@ -25,12 +16,21 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/util/store_name.h"
+#include "lib/vm/agent/vm.h"
+#include "lib/vm/agent/vm_firmware.h"
+#include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_scripts.h"
+#include "lib/vm/agent/vm_xml.h"
+#include "lib/vm/guest/activate.h"
+#include "lib/vm/guest/resume_policy_file.h"
+#include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/config.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/managed_save.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/resource/reboot.h"
+#include "lib/vm/storage/storage.h"
 
 #define POLL_MS 200
 #define GUARD_TIMEOUT_S 30

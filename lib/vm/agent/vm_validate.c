@@ -3,18 +3,18 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/vm/agent/vm.h"
-#include "lib/vm/agent/vm_scripts.h"
-#include "lib/vm/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
-#include "lib/vm/storage/lvm_scan.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/validate.h"
+#include "lib/vm/agent/vm.h"
+#include "lib/vm/agent/vm_scripts.h"
+#include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/resource/endpoint.h"
+#include "lib/vm/storage/lvm_scan.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/vm/virt/validate.h"
 
 /* Reads the file itself into VM, never the cached copy. The caller frees the result. */
 static struct domxml *check_config(struct vm_ctx *vm, bool must_exist, struct findings *findings)

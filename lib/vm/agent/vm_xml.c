@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/vm/storage/lvm_scan.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/storage/lvm_scan.h"
+#include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/validate.h"
 
 static void check_readable(const struct domxml *def, const char *device, const char *path,

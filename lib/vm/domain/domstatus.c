@@ -11,9 +11,9 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
+#include "lib/vm/domain/domxml.h"
 
 #define STATUS_MAX (2 * 1024 * 1024)
 

@@ -12,11 +12,11 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/owner/run_metadata.h"
+#include "lib/util/error.h"
 #include "lib/vm/domain/domstate.h"
 #include "lib/vm/domain/domxml_host.h"
 #include "lib/vm/domain/metadata.h"
-#include "lib/owner/run_metadata.h"
-#include "lib/util/error.h"
 
 #define DOMSTATUS_DISKS 64
 

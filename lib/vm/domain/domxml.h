@@ -10,11 +10,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/vm/domain/domxml_host.h"
-#include "lib/vm/domain/metadata.h"
 #include "lib/owner/run_metadata.h"
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
+#include "lib/vm/domain/domxml_host.h"
+#include "lib/vm/domain/metadata.h"
 
 #define CONFIG_DIR "/etc/ferry" /* has DOMAIN.xml, by default */
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
 
 #define GATE_PATH_PREFIX "/dev/mapper/ferry-"
 

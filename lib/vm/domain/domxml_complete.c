@@ -4,8 +4,8 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/xml.h"
+#include "lib/vm/domain/domxml.h"
 
 #define GEOMETRY_HEADS 16
 #define GEOMETRY_SECS 63

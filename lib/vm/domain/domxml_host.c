@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
 
 /* See qemuTPMEmulatorStorageBuildPath() in libvirt, and swtpm's directory backend. */
 #define TPM_DIR "/var/lib/libvirt/swtpm"

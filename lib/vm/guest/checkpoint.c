@@ -8,11 +8,11 @@
 
 #include "lib/checkpoint/image.h"
 #include "lib/drbd/drbd.h"
-#include "lib/vm/guest/compat.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/guest/compat.h"
 #include "lib/vm/virt/host_info.h"
 #include "lib/vm/virt/save.h"
 

@@ -10,8 +10,8 @@
 
 #include "lib/checkpoint/keyring.h"
 #include "lib/checkpoint/store.h"
-#include "lib/vm/guest/guest.h"
 #include "lib/util/store_name.h"
+#include "lib/vm/guest/guest.h"
 
 /* Bytes of a save image besides the RAM: device state, domain XML and framing. */
 #define CHECKPOINT_OVERHEAD (32 * 1024 * 1024)

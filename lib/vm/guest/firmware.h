@@ -12,9 +12,9 @@
  */
 #pragma once
 
-#include "lib/vm/domain/domxml_host.h"
 #include "lib/owner/firmware_slot.h"
 #include "lib/util/deadline.h"
+#include "lib/vm/domain/domxml_host.h"
 
 /* Copy the local FILES to DRBD. Only for a domain that has run in its present QEMU. */
 int firmware_save(const char *resource, const char *uuid, const struct domxml_firmware *files,

@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 
 #include "lib/checkpoint/store.h"
-#include "lib/vm/guest/firmware.h"
-#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/owner/claim.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/resume_policy_file.h"
 
 #define SHUTDOWN_REPEAT_MS 3000 /* a booting guest misses shutdown requests */
 #define SEAL_TIMEOUT_MS 10000

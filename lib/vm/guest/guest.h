@@ -5,11 +5,11 @@
  */
 #pragma once
 
-#include "lib/vm/guest/resume_policy.h"
 #include "lib/owner/shared.h"
 #include "lib/owner/verdict.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/vm/guest/resume_policy.h"
 #include "lib/vm/virt/virt.h"
 
 struct guest_ctx {

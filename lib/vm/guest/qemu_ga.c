@@ -41,7 +41,7 @@ static int thaw_and_clear_flag(struct virt_dom *dom, struct ferry_deadline deadl
 }
 
 int qemu_ga_thaw(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
-		     struct ferry_error *err)
+		 struct ferry_error *err)
 {
 	int r;
 

@@ -19,7 +19,7 @@ void qemu_ga_freeze(struct virt_dom *dom, const char *name, struct ferry_deadlin
 
 /* Returns 1 if thawed, 0 if the flag is not set, or -errno: then assume they are still frozen. */
 int qemu_ga_thaw(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
-		     struct ferry_error *err);
+		 struct ferry_error *err);
 
 /* Set the guest's clock to the host's. Failure is logged unless there is no agent channel. */
 void qemu_ga_set_clock(struct virt_dom *dom, const char *name, struct ferry_deadline deadline);

@@ -13,7 +13,6 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/vm/domain/domstatus.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ids.h"
@@ -21,6 +20,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/vm/domain/domstatus.h"
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/hypervisor.h"
 
@@ -451,7 +451,7 @@ static bool must_be_shared(const struct domxml_disk *disk)
 }
 
 int sharing_begin_all(const char *xml, const char *assumed, struct json_object *offers,
-		     struct ferry_deadline deadline, struct ferry_error *err)
+		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
 	struct json_object *disks;

@@ -8,9 +8,9 @@
 #include <glib.h>
 #include <stdbool.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/deadline.h"
 #include "lib/util/json.h"
+#include "lib/vm/domain/domxml.h"
 
 enum sharing {
 	SHARING_UNKNOWN,
@@ -55,6 +55,6 @@ enum sharing sharing_compare_devices(const char *ours, const char *theirs);
  * object OFFERS, as the array "disks". Returns 0 or -errno.
  */
 int sharing_begin_all(const char *xml, const char *assumed, struct json_object *offers,
-		     struct ferry_deadline deadline, struct ferry_error *err);
+		      struct ferry_deadline deadline, struct ferry_error *err);
 
 void sharing_end_all(struct json_object *offers);

@@ -4,10 +4,10 @@
 
 #include <errno.h>
 
-#include "lib/vm/migration/recover.h"
-#include "lib/vm/migration/worker.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/migration/recover.h"
+#include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/migration_file.h"
 
 #define RECOVER_TIMEOUT_MS 5000 /* of a monitor's time */

@@ -7,12 +7,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/vm/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define CANCEL_RETRY_MS 100
 #define EXIT_POLL_MS 100

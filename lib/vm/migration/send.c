@@ -7,17 +7,17 @@
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/vm/migration/converge.h"
-#include "lib/vm/migration/recover.h"
-#include "lib/vm/migration/worker.h"
 #include "lib/owner/disk.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/migration/converge.h"
+#include "lib/vm/migration/recover.h"
+#include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/storage/storage.h"
+#include "lib/vm/virt/hypervisor.h"
 
 /* A quarter of the action's time, up to a minute, is reserved for a rollback. */
 #define ROLLBACK_SHARE 4

@@ -6,16 +6,16 @@
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/vm/migration/recover.h"
-#include "lib/vm/migration/worker.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/vm/migration/recover.h"
+#include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/locate.h"
 #include "lib/vm/resource/peer.h"
+#include "lib/vm/storage/storage.h"
 
 #define POLL_MS 500
 #define RESUME_TIMEOUT_MS 10000

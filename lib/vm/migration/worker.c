@@ -7,18 +7,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/drbd/drbd.h"
-#include "lib/vm/migration/recover.h"
+#include "lib/drbd_agent/takeover_lock.h"
 #include "lib/owner/disk.h"
-#include "lib/vm/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/libvirt_jobs.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/storage/storage.h"
 
 #define CLOSE_S 5 /* for closing the connections to libvirt */
 #define COMMIT_MIN_MS 10000 /* for writing the handoff token */

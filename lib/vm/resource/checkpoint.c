@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/vm/domain/domxml.h"
-#include "lib/vm/guest/checkpoint.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
+#include "lib/vm/guest/checkpoint.h"
 #include "lib/vm/resource/checkpoint.h"
 
 int vm_checkpoint_name(const struct vm_opts *opts, struct store_name *ret_name,

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/vm/virt/virt.h"
 
 #define KEPT_SUFFIX ".ferry-kept"

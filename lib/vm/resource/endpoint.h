@@ -2,8 +2,8 @@
 /* A node's migration endpoint, from the parameters and the cluster configuration. */
 #pragma once
 
-#include "lib/vm/virt/endpoint.h"
 #include "lib/vm/resource/vm.h"
+#include "lib/vm/virt/endpoint.h"
 
 /*
  * Get the endpoint of NODE, which may be the local node. The address is the node attribute named by

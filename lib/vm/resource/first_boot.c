@@ -6,13 +6,13 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/vm/guest/firmware.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/virt/store.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/endpoint.h"
 #include "lib/vm/resource/remote_checkpoint.h"
+#include "lib/vm/virt/store.h"
 
 /* The administrator creates this file to allow one first boot without a node that is lost. */
 static const struct statefile consent = { STATEFILE_RUN, ".first-boot", domain_name_valid };

@@ -10,14 +10,14 @@
 #include <sys/sysmacros.h>
 
 #include "lib/gate/device.h"
-#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/virt/hypervisor.h"
 
 /*
  * One file per resource, with the lines "UUID NAME" and "PID START_TIME", of which an earlier

@@ -9,8 +9,8 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define POLL_MS 200
 #define START_POLL_MS 50

@@ -53,7 +53,8 @@ int local_domain_undefine(const struct local_domain *guest, struct ferry_error *
 	return virt_sync_definitions(err);
 }
 
-int local_domain_undefine_keeping(const struct local_domain *guest, const char *config, struct ferry_error *err)
+int local_domain_undefine_keeping(const struct local_domain *guest, const char *config,
+				  struct ferry_error *err)
 {
 	int config_result, r = config_file_keep(config, err);
 

@@ -14,8 +14,8 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 #include "lib/util/json.h"
-#include "lib/vm/virt/precopy.h"
 #include "lib/vm/resource/migration_record.h"
+#include "lib/vm/virt/precopy.h"
 
 /* A missing record reads as MIGRATION_NONE. */
 int migration_file_read(const char *domain, struct migration_record *ret_record,

@@ -6,9 +6,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/vm/domain/domlog.h"
 #include "lib/util/error.h"
 #include "lib/util/ids.h"
+#include "lib/vm/domain/domlog.h"
 
 enum migration_phase {
 	/* No record. */

@@ -9,9 +9,9 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/managed_save.h"
+#include "lib/vm/virt/hypervisor.h"
 
 /* agents/host/libxl-hook.in links it to the thread of libvirtd that may reboot the domain. */
 static const struct statefile ended = { STATEFILE_RUN "/ended", "", domain_name_valid };

@@ -16,17 +16,17 @@
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/gate.h"
-#include "lib/vm/guest/checkpoint.h"
-#include "lib/vm/guest/compat.h"
 #include "lib/owner/disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/virt/host_info.h"
-#include "lib/vm/virt/store.h"
+#include "lib/vm/guest/checkpoint.h"
+#include "lib/vm/guest/compat.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/endpoint.h"
 #include "lib/vm/resource/replicate.h"
+#include "lib/vm/virt/host_info.h"
+#include "lib/vm/virt/store.h"
 
 #define CATALOG_TIMEOUT_MS 5000
 #define LOCATIONS_MAX 16

@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "lib/catalog/command.h"
-#include "lib/vm/guest/checkpoint.h"
-#include "lib/vm/guest/guest.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/guest/checkpoint.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/config.h"
 

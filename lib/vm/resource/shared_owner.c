@@ -7,13 +7,13 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/drbd/drbd.h"
 #include "lib/owner/by_disk.h"
 #include "lib/owner/cib.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/vm.h"
 

@@ -7,10 +7,10 @@
 #include <sys/sysmacros.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/vm/resource/config.h"
 #include "lib/vm/resource/vm.h"
 

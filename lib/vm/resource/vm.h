@@ -6,11 +6,11 @@
 
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/conf.h"
-#include "lib/vm/guest/guest.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/vm/virt/virt.h"
 
 enum vm_stop_mode { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT, VM_STOP_DESTROY };

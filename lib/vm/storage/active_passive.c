@@ -7,9 +7,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/checkpoint.h"
+#include "lib/vm/storage/storage_priv.h"
 
 static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			 struct findings *findings)

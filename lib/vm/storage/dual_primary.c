@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/drbd/drbd.h"
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/vm/resource/config.h"
+#include "lib/vm/storage/storage_priv.h"
 
 /* So that the migration is cancelled if replication fails. One resource stands for the link. */
 static int watch_replication(const struct vm_ctx *vm, struct drbd_watch **watch,

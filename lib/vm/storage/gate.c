@@ -10,14 +10,14 @@
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/owner/verdict.h"
-#include "lib/vm/storage/gate_handoff.h"
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/locate.h"
+#include "lib/vm/storage/gate_handoff.h"
+#include "lib/vm/storage/storage_priv.h"
 
 #define GATE_RETRY_MS 100
 #define PROMOTION_WAIT_MS 20000

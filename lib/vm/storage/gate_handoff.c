@@ -5,15 +5,15 @@
 #include <errno.h>
 #include <glib.h>
 
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
-#include "lib/drbd/drbd.h"
 #include "lib/fence/file.h"
 #include "lib/gate/gate.h"
-#include "lib/vm/storage/gate_start.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/storage/gate_start.h"
 
 /* This is downtime: whatever takes longer is left to Pacemaker's own actions. */
 #define RELEASE_TIMEOUT_MS 10000

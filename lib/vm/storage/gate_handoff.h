@@ -5,8 +5,8 @@
  * the target's takeover (takeover.h) do that instead; Pacemaker's actions follow, and find it done.
  *
  * It is opportunistic: whatever does not succeed at once is left to Pacemaker. Each node records
- * what it has done ahead of Pacemaker (lib/drbd_agent/handoff_file.h), for the monitors and in case the
- * migration is reversed. Functions that take ERR return 0 or -errno.
+ * what it has done ahead of Pacemaker (lib/drbd_agent/handoff_file.h), for the monitors and in case
+ * the migration is reversed. Functions that take ERR return 0 or -errno.
  */
 #pragma once
 

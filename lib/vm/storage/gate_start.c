@@ -5,14 +5,14 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/drbd/drbd.h"
-#include "lib/vm/guest/activate.h"
-#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/guest/activate.h"
+#include "lib/vm/guest/resume_policy_file.h"
 #include "lib/vm/virt/hypervisor.h"
 
 /* Resume the guest behind the gate, if it is on this node. */
@@ -60,8 +60,8 @@ static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 			 struct ferry_error *err)
 {
 	const struct drbd_agent_opts disk = { .resource = opts->resource,
-					.has_clone = true,
-					.deadline = opts->deadline };
+					      .has_clone = true,
+					      .deadline = opts->deadline };
 	int r;
 
 	/* The handoff may have been killed after demoting only some of the volumes. */

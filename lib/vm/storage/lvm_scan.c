@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/vm/domain/domstatus.h"
-#include "lib/vm/storage/lvm_filter.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/vm/domain/domstatus.h"
+#include "lib/vm/storage/lvm_filter.h"
 
 #define DEVICES_FILE "/etc/lvm/devices/system.devices"
 

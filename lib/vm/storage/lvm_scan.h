@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/deadline.h"
+#include "lib/vm/domain/domxml.h"
 
 struct lvm_scan {
 	bool lacks_filter; /* false without LVM, or if it has a list of its devices */

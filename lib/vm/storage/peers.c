@@ -7,12 +7,12 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/libvirt_jobs.h"
 #include "lib/vm/resource/peer.h"
+#include "lib/vm/storage/storage_priv.h"
 
 #define RETRY_MS 500
 /* After a failure, half of the remaining time is for the query and half for acting on it. */

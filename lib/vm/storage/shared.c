@@ -10,11 +10,11 @@
 
 #include "lib/checkpoint/store.h"
 #include "lib/owner/cib.h"
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/identity.h"
+#include "lib/vm/storage/storage_priv.h"
 
 static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			 struct findings *findings)

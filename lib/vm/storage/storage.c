@@ -5,13 +5,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/vm/guest/activate.h"
-#include "lib/vm/guest/resume_policy_file.h"
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
+#include "lib/vm/guest/activate.h"
+#include "lib/vm/guest/resume_policy_file.h"
+#include "lib/vm/storage/storage_priv.h"
 #include "lib/vm/virt/hypervisor.h"
 
 const struct storage_driver *storage_driver(const struct vm_opts *opts)

@@ -16,9 +16,9 @@
 
 #include <stdbool.h>
 
+#include "lib/drbd/drbd.h"
 #include "lib/vm/domain/domstatus.h"
 #include "lib/vm/domain/domxml.h"
-#include "lib/drbd/drbd.h"
 #include "lib/vm/resource/migration_record.h"
 #include "lib/vm/resource/remote_checkpoint.h"
 #include "lib/vm/resource/vm.h"

@@ -7,22 +7,22 @@
 
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/quorum.h"
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/drbd/drbd.h"
 #include "lib/fence/ban.h"
 #include "lib/fence/decision.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
-#include "lib/vm/storage/gate_handoff.h"
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/bounded.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/trace.h"
+#include "lib/vm/storage/gate_handoff.h"
+#include "lib/vm/storage/storage_priv.h"
 #include "lib/vm/virt/api.h"
 #include "lib/vm/virt/hypervisor.h"
 
@@ -113,7 +113,7 @@ static int await_release(struct takeover *takeover, struct ferry_error *err)
 static int promote(struct takeover *takeover, struct ferry_error *err)
 {
 	const struct drbd_agent_opts disk = { .resource = takeover->opts.gate,
-					.deadline = takeover->opts.deadline };
+					      .deadline = takeover->opts.deadline };
 	struct drbd_state state;
 	bool quorate = false;
 	int r = quorum_query(&quorate, err);

@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/vm/domain/domxml.h"
-#include "lib/vm/domain/metadata.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
+#include "lib/vm/domain/metadata.h"
 #include "lib/vm/virt/virt_priv.h"
 
 /* How long after a resume QEMU may take to report the agent as connected. */

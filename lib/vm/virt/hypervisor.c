@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt.h"
 #include "lib/vm/virt/xen_priv.h"

@@ -13,10 +13,10 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "lib/vm/domain/domlog.h"
-#include "lib/vm/domain/domstatus.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/vm/domain/domlog.h"
+#include "lib/vm/domain/domstatus.h"
 
 #define QEMU_SYSTEM_URI "qemu:///system"
 

@@ -8,7 +8,6 @@
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
-
 /* Bytes/s as measured by QEMU, or the overall average until it reports a rate. */
 static uint64_t transfer_rate(const struct virt_progress *progress)
 {

@@ -5,8 +5,8 @@
  */
 #pragma once
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/findings.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/vm/virt/virt.h"
 
 /*

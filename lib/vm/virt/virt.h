@@ -10,12 +10,12 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/vm/domain/domstate.h"
-#include "lib/vm/domain/domxml.h"
 #include "lib/owner/run_metadata.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/vm/domain/domstate.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/vm/virt/endpoint.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/virt/precopy.h"

@@ -8,8 +8,6 @@
 #include <sys/stat.h>
 #include <xxhash.h>
 
-#include "lib/vm/domain/domxml.h"
-#include "lib/vm/domain/xl_list.h"
 #include "lib/util/bounded.h"
 #include "lib/util/dynlib.h"
 #include "lib/util/io.h"
@@ -17,6 +15,8 @@
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
+#include "lib/vm/domain/domxml.h"
+#include "lib/vm/domain/xl_list.h"
 #include "lib/vm/virt/virt_priv.h"
 #include "lib/vm/virt/xen_priv.h"
 

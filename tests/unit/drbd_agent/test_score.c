@@ -36,7 +36,8 @@ static void test_every_pair_of_disks(void **state)
 				const int worse = a < b ? a : b;
 
 				assert_int_equal(drbd_agent_score(&drbd),
-						 worse == DRBD_UPTODATE ? DRBD_AGENT_SCORE_UPTODATE : -1);
+						 worse == DRBD_UPTODATE ? DRBD_AGENT_SCORE_UPTODATE
+									: -1);
 				assert_int_equal(drbd_agent_awaits_peer(&drbd),
 						 worse == DRBD_CONSISTENT && !connected);
 			}

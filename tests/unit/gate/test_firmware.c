@@ -16,8 +16,6 @@
 #include "lib/gate/device.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
-#include "lib/vm/guest/firmware.h"
-#include "lib/vm/guest/guest.h"
 #include "lib/owner/content.h"
 #include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
@@ -25,6 +23,8 @@
 #include "lib/util/json.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/guest/firmware.h"
+#include "lib/vm/guest/guest.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "tests/unit/wrap.h"
 

@@ -8,10 +8,10 @@
 
 #include <cmocka.h>
 
-#include "lib/cluster/cib_nodes.h"
 #include "lib/admin/adopt/cib_edit.h"
-#include "lib/vm/resource/virtualdomain.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/util/xml.h"
+#include "lib/vm/resource/virtualdomain.h"
 
 static const char cib[] =
 	"<configuration><resources>"

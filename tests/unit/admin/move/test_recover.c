@@ -10,11 +10,11 @@
 
 #include <cmocka.h>
 
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/move/move.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/admin/move/move.h"
-#include "lib/admin/cib/manage.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"

@@ -7,18 +7,18 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/agent/vm.h"
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/drbd/drbd.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/agent/vm.h"
 #include "lib/vm/guest/activate.h"
 #include "lib/vm/migration/recover.h"
-#include "lib/vm/storage/gate_start.h"
-#include "lib/vm/storage/storage.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/config.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/storage/gate_start.h"
+#include "lib/vm/storage/storage.h"
 #include "tests/unit/wrap.h"
 
 static struct node {

@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/agent/vm.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/agent/vm.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "tests/unit/wrap.h"
 

@@ -13,14 +13,14 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/agent/vm.h"
-#include "lib/vm/agent/vm_checkpoint.h"
 #include "lib/cluster/history.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/vm/migration/recover.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/vm/agent/vm.h"
+#include "lib/vm/agent/vm_checkpoint.h"
+#include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "tests/unit/wrap.h"
 

@@ -10,8 +10,8 @@
 #include <libvirt/libvirt.h>
 #include <cmocka.h>
 
-#include "lib/vm/domain/domstatus.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domstatus.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define FUTURE 64 /* beyond any state, reason or job type of today */

@@ -11,10 +11,10 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/domain/domstatus.h"
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domstatus.h"
+#include "lib/vm/domain/domxml.h"
 #include "tests/unit/vm/domain/domxml_kit.h"
 
 static void test_read(void **state)

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/domain/domxml.h"
 #include "tests/unit/vm/domain/domxml_kit.h"
 
 #define OS "<boot dev='hd'/>" /* in <os> */

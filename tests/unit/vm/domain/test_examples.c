@@ -11,11 +11,11 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/drbd/conf.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/run.h"
+#include "lib/vm/domain/domxml.h"
 
 static const char *example(const char *name)
 {

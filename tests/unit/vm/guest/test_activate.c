@@ -10,8 +10,8 @@
 
 #include "lib/checkpoint/store.h"
 #include "lib/drbd/drbd.h"
-#include "lib/vm/guest/activate.h"
 #include "lib/owner/disk.h"
+#include "lib/vm/guest/activate.h"
 #include "tests/unit/wrap.h"
 
 static bool saved, resumed;

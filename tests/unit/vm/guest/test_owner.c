@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/guest/guest.h"
 #include "lib/owner/claim.h"
 #include "lib/owner/disk.h"
+#include "lib/vm/guest/guest.h"
 #include "tests/unit/wrap.h"
 
 #define NONCE "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/guest/sharing.h"
 #include "lib/util/io.h"
+#include "lib/vm/guest/sharing.h"
 
 #define ID "0123456789abcdef0123456789abcdef"
 

@@ -14,9 +14,9 @@
 #include "lib/drbd/drbd.h"
 #include "lib/owner/firmware_slot.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/virt/store.h"
 #include "lib/vm/resource/endpoint.h"
 #include "lib/vm/resource/first_boot.h"
+#include "lib/vm/virt/store.h"
 #include "tests/unit/wrap.h"
 
 #define UUID "11111111-2222-3333-4444-555555555555"

@@ -10,10 +10,10 @@
 #include <cmocka.h>
 
 #include "lib/util/io.h"
-#include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/managed_save.h"
 #include "lib/vm/resource/reboot.h"
+#include "lib/vm/virt/hypervisor.h"
 #include "tests/unit/wrap.h"
 
 #define XEN "xen:///system"

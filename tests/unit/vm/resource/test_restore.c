@@ -21,9 +21,9 @@
 #include "lib/owner/disk.h"
 #include "lib/util/io.h"
 #include "lib/util/secret.h"
+#include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/virt/host_info.h"
 #include "lib/vm/virt/save.h"
-#include "lib/vm/resource/checkpoint.h"
 #include "tests/unit/checkpoint/checkpoints.h"
 #include "tests/unit/wrap.h"
 

@@ -9,14 +9,14 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/agent/gate.h"
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/vm/agent/gate.h"
 #include "tests/unit/wrap.h"
 
 /* The simulated node. */
@@ -255,8 +255,8 @@ static void become_secondary(void)
 static int disk_monitor_code(bool probe)
 {
 	const struct drbd_agent_opts o = { .resource = "r0",
-				     .probe = probe,
-				     .deadline = deadline_in(1000) };
+					   .probe = probe,
+					   .deadline = deadline_in(1000) };
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct drbd_state s;
 	int code = -1;

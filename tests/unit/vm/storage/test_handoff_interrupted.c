@@ -10,10 +10,10 @@
 
 #include <cmocka.h>
 
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/drbd/drbd.h"
 #include "lib/gate/gate.h"
 #include "lib/vm/storage/gate_handoff.h"
 #include "lib/vm/storage/gate_start.h"

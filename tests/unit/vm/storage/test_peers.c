@@ -12,9 +12,9 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/peer.h"
+#include "lib/vm/storage/storage_priv.h"
 #include "tests/unit/wrap.h"
 
 #define SILENT (-1)

@@ -11,10 +11,10 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/agent/vm_checkpoint.h"
 #include "lib/owner/cib.h"
-#include "lib/vm/storage/storage_priv.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/agent/vm_checkpoint.h"
+#include "lib/vm/storage/storage_priv.h"
 #include "tests/unit/wrap.h"
 
 static const struct {

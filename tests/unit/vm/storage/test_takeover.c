@@ -9,15 +9,15 @@
 
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/quorum.h"
+#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/drbd/drbd.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
-#include "lib/vm/storage/takeover.h"
 #include "lib/util/detach.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/vm/storage/takeover.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "tests/unit/run_kit.h"
 
