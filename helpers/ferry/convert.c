@@ -55,7 +55,7 @@ static void show_progress(void *arg, const char *phase, uint64_t done, uint64_t 
 		(int)(100.0 * (double)done / (double)total));
 	if (!last)
 		fprintf(stderr, " of %.0f MiB, %.1f MiB/s", (double)total / MIB,
-			MAX(rate, 0) / (double)MIB);
+			MAX(rate, 0) / MIB);
 	if (rate > 0 && !last) {
 		const uint64_t left = (uint64_t)((double)(total - done) / rate);
 
@@ -88,8 +88,7 @@ static void show_plan(const struct command *cmd, const struct conversion *conv, 
 			say(cmd->cli, "  %s: %s -> %s\n", disk->target, disk->source, disk->dest);
 		else
 			say(cmd->cli, "  %s: %s -> /dev/drbd%u on %s, %.0f MiB\n", disk->target,
-			    disk->source, replica->minors[i], lv,
-			    (double)replica->bytes[i] / (double)MIB);
+			    disk->source, replica->minors[i], lv, (double)replica->bytes[i] / MIB);
 	}
 	if (conv->to_plain)
 		return;
@@ -103,7 +102,7 @@ static void show_plan(const struct command *cmd, const struct conversion *conv, 
 					      : "");
 	if (!replica_is_gated(replica))
 		say(cmd->cli, "  Active-passive, with %.0f MiB for checkpoints on /dev/drbd%u\n",
-		    (double)replica->bytes[replica->owner_volume] / (double)MIB,
+		    (double)replica->bytes[replica->owner_volume] / MIB,
 		    replica->minors[replica->owner_volume]);
 	say(cmd->cli, "  DRBD resource %s: %s (%s)", conv->resource, conv->node,
 	    replica->hosts[0].address);

@@ -84,7 +84,7 @@ static void show_plan(void *arg, struct json_object *report)
 		if (json_get_string(disk, "destination")[0])
 			say_line(cmd->cli, "  %s: %s -> %s, %.0f MiB", target, source,
 				 json_get_string(disk, "destination"),
-				 (double)json_get_number(disk, "bytes") / (double)MIB);
+				 (double)json_get_number(disk, "bytes") / MIB);
 		else
 			say_line(cmd->cli, "  %s: %s is shared", target, source);
 	}
@@ -127,7 +127,7 @@ static char *format_meters(const struct command *cmd)
 		}
 	}
 	if (rates > 0)
-		g_string_append_printf(text, "%.1f MiB/s, %u:%02u left, ", rates / (double)MIB,
+		g_string_append_printf(text, "%.1f MiB/s, %u:%02u left, ", rates / MIB,
 				       (unsigned int)MIN(seconds, 1e9) / 60,
 				       (unsigned int)MIN(seconds, 1e9) % 60);
 	g_string_truncate(text, text->len - 2);

@@ -138,13 +138,13 @@ static void print_session(struct json_object *session)
 
 	printf("  %s  %s", get_string(session, "node"), get_string(session, "direction"));
 	if (*name) {
-		printf("  %s  %.0f", name, done / (double)MIB);
+		printf("  %s  %.0f", name, done / MIB);
 		if (size > 0)
-			printf(" of %.0f MiB  %.0f%%", size / (double)MIB, 100 * done / size);
+			printf(" of %.0f MiB  %.0f%%", size / MIB, 100 * done / size);
 		else
 			printf(" MiB");
 		if (seconds > 0)
-			printf("  %.0f MiB/s", done / (double)MIB / (double)seconds);
+			printf("  %.0f MiB/s", done / MIB / (double)seconds);
 	}
 	putchar('\n');
 }
@@ -215,7 +215,7 @@ static void print_stores(struct json_object *status)
 		printf("  %s  %s checkpoint%s, %.0f MiB\n", get_string(store, "store"),
 		       get_string(store, "checkpoints"),
 		       get_u64(store, "checkpoints") == 1 ? "" : "s",
-		       (double)get_u64(store, "bytes") / (double)MIB);
+		       (double)get_u64(store, "bytes") / MIB);
 	}
 }
 

@@ -19,12 +19,12 @@ static void print_progress(const struct progress_meter *meter)
 
 	if (size == FRAME_SIZE_UNKNOWN || size == 0) {
 		fprintf(stderr, "%s: %.0f MiB, %.1f MiB/s\n", meter->name, (double)done / MIB,
-			rate / (double)MIB);
+			rate / MIB);
 		return;
 	}
 	fprintf(stderr, "%s: %.0f%%, %.0f of %.0f MiB, %.1f MiB/s", meter->name,
 		100.0 * (double)done / (double)size, (double)done / MIB, (double)size / MIB,
-		rate / (double)MIB);
+		rate / MIB);
 	if (rate > 0 && done < size)
 		fprintf(stderr, ", %.0f s left", (double)(size - done) / rate);
 	fputc('\n', stderr);

@@ -37,7 +37,7 @@ int precopy_timeout_error(const struct precopy_round *round, const struct virt_p
 {
 	const double remaining = (double)progress->remaining / MIB,
 		     total = (double)progress->total / MIB,
-		     rate = (double)transfer_rate(progress) / (double)MIB;
+		     rate = (double)transfer_rate(progress) / MIB;
 	const double dirty =
 		round->bytes > progress->remaining ? (double)round->bytes / MIB : remaining;
 	const long long seconds = progress->elapsed_ms / 1000;
