@@ -14,8 +14,8 @@ EXTRA_DIST += tests/virt/runtime
 dist_check_SCRIPTS += tests/virt/convert.t
 check_PROGRAMS += tests/virt/convert_step
 tests_virt_convert_step_LDFLAGS = $(call wrap, \
-	attach_drbd blockdev_written drbd_agent_promote drbd_agent_start drbd_agent_stop domxml_check_gated \
-	drbd_conf_load drbd_load_module \
+	attach_drbd blockdev_written drbd_agent_promote drbd_agent_start drbd_agent_stop \
+	domxml_check_gated drbd_conf_load drbd_load_module \
 	drbd_module_major drbd_wait forget_replica gate_close gate_firmware_save \
 	gate_firmware_read gate_open guest_register node_call run_checked virt_restore_file \
 	virt_save_file virt_undefine drbd_get_state gate_find_owner \
