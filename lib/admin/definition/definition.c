@@ -63,13 +63,11 @@ static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferr
 {
 	g_autofree struct domxml *def = NULL, *live = NULL;
 	const struct domxml_disk *defined, *used;
-	g_autofree char *live_xml = NULL;
-	int r = virt_get_live_xml(dom, &live_xml, err);
+	int r = virt_get_live_def(dom, &live, err);
 
 	if (r < 0)
 		return r;
-	if (domxml_new(xml, strlen(xml), &def, err) < 0 ||
-	    domxml_new(live_xml, strlen(live_xml), &live, err) < 0)
+	if (domxml_new(xml, strlen(xml), &def, err) < 0)
 		return -EINVAL;
 	defined = find_extra(def, live);
 	used = find_extra(live, def);

@@ -90,10 +90,9 @@ static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
 			     struct json_object *result)
 {
 	g_autofree struct domxml *live = NULL;
-	g_autofree char *xml = NULL;
 
 	if (!dom || virt_find_instance(def->name, NULL) <= 0 ||
-	    virt_get_live_xml(dom, &xml, NULL) < 0 || domxml_new(xml, strlen(xml), &live, NULL) < 0)
+	    virt_get_live_def(dom, &live, NULL) < 0)
 		return;
 	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
 	     disk++) {

@@ -267,12 +267,8 @@ static int check_live_disks(const struct vm_ctx *vm, const struct store_name *na
 			    struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
-	ferry_autofree char *xml = NULL;
-	int r = virt_get_live_xml(vm->dom, &xml, err);
+	int r = virt_get_live_def(vm->dom, &def, err);
 
-	if (r < 0)
-		return r;
-	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0)
 		return r;
 	r = vm_checkpoint_check_exclusive(def, err);

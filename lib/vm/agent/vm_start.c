@@ -407,7 +407,6 @@ static int identify_for_start(struct vm_ctx *vm, const struct vm_opts *opts,
 static int revoke_other_uuids(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
-	ferry_autofree char *xml = NULL;
 	xml_autodoc xmlDoc *records = NULL;
 	int r;
 
@@ -421,10 +420,7 @@ static int revoke_other_uuids(const struct vm_ctx *vm, struct ferry_error *err)
 	}
 	if (r < 0 || !records)
 		return r;
-	r = virt_get_live_xml(vm->dom, &xml, err);
-	if (r < 0)
-		return r;
-	r = domxml_new(xml, strlen(xml), &def, err);
+	r = virt_get_live_def(vm->dom, &def, err);
 	if (r < 0)
 		return r;
 	return storage_revoke_other_uuids(vm->opts, def, xmlDocGetRootElement(records), err);

@@ -49,7 +49,6 @@ static int init_manifest(struct virt_conn *conn, struct virt_dom *dom, const cha
 			 struct manifest *manifest, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
-	ferry_autofree char *xml = NULL;
 	struct virt_host_info host;
 	struct virt_info info;
 	int r;
@@ -63,10 +62,7 @@ static int init_manifest(struct virt_conn *conn, struct virt_dom *dom, const cha
 	r = virt_ram_kib(dom, &manifest->ram_kib, err);
 	if (r < 0)
 		return r;
-	r = virt_get_live_xml(dom, &xml, err);
-	if (r < 0)
-		return r;
-	r = domxml_new(xml, strlen(xml), &def, err);
+	r = virt_get_live_def(dom, &def, err);
 	if (r < 0)
 		return r;
 	r = nonce_generate(manifest->id, err);

@@ -139,11 +139,9 @@ static int get_gated_def(const struct instance *inst, struct domxml **ret_def,
 			 struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
-	ferry_autofree char *xml = NULL;
 	char resource[NAME_SIZE];
 
-	if (virt_get_live_xml(inst->dom, &xml, err) < 0 ||
-	    domxml_new(xml, strlen(xml), &def, err) < 0)
+	if (virt_get_live_def(inst->dom, &def, err) < 0)
 		return -EIO;
 	if (domxml_find_gate(def, resource) && g_strcmp0(resource, inst->ctx->resource) == 0)
 		*ret_def = take_ptr(def);

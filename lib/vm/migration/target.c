@@ -109,13 +109,9 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
-	ferry_autofree char *xml = NULL;
 	const struct domxml_disk *disk;
-	int r = virt_get_live_xml(vm->dom, &xml, err);
+	int r = virt_get_live_def(vm->dom, &def, err);
 
-	if (r < 0)
-		return r;
-	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0)
 		return r;
 	disk = domxml_find_cached_disk(def);

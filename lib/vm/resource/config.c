@@ -205,14 +205,13 @@ int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom, c
 				struct ferry_error *err)
 {
 	ferry_autofree struct domxml *live = NULL, *def = NULL;
-	ferry_autofree char *live_xml = NULL, *xml = NULL;
+	ferry_autofree char *xml = NULL;
 	const struct domxml_disk *disk;
 	int r;
 
 	if (vm->opts->gate) /* it has no such disks */
 		return 0;
-	if (virt_get_live_xml(dom, &live_xml, err) < 0 ||
-	    domxml_new(live_xml, strlen(live_xml), &live, err) < 0)
+	if (virt_get_live_def(dom, &live, err) < 0)
 		return -EIO;
 	if (!find_unshared(live, NULL))
 		return 0;

@@ -18,7 +18,6 @@ void local_domain_clear(struct local_domain *guest)
 
 int local_domain_load(struct local_domain *guest, const char *domain, struct ferry_error *err)
 {
-	g_autofree char *xml = NULL;
 	int r = guest->conn ? 0 : virt_open(hypervisor_get()->system_uri, &guest->conn, err);
 
 	free(take_ptr(guest->def));
@@ -30,9 +29,9 @@ int local_domain_load(struct local_domain *guest, const char *domain, struct fer
 	if (r < 0 || !guest->dom)
 		return r;
 	if (virt_get_info(guest->dom, &guest->info, err) < 0 ||
-	    virt_get_live_xml(guest->dom, &xml, err) < 0)
+	    virt_get_live_def(guest->dom, &guest->def, err) < 0)
 		return -EIO;
-	return domxml_new(xml, strlen(xml), &guest->def, err);
+	return 0;
 }
 
 int local_domain_resume(const struct local_domain *guest, struct ferry_error *err)

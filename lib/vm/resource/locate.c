@@ -37,12 +37,8 @@ static int check_replicated(const struct vm_ctx *vm, struct virt_dom *dom, const
 			    struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
-	ferry_autofree char *xml = NULL;
-	int r = virt_get_live_xml(dom, &xml, err);
+	int r = virt_get_live_def(dom, &def, err);
 
-	if (r < 0)
-		return r;
-	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0)
 		return r;
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)

@@ -64,7 +64,6 @@ static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_share
 {
 	const bool use_live_uuid = !vm->xml || vm->info.meta.nonce[0] != '\0';
 	ferry_autofree struct domxml *config = NULL, *live = NULL;
-	ferry_autofree char *live_xml = NULL;
 	int r;
 
 	memset(ret_shared, 0, sizeof *ret_shared);
@@ -78,10 +77,7 @@ static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_share
 			return 0;
 	}
 
-	r = virt_get_live_xml(vm->dom, &live_xml, err);
-	if (r < 0)
-		return r;
-	r = domxml_new(live_xml, strlen(live_xml), &live, err);
+	r = virt_get_live_def(vm->dom, &live, err);
 	if (r < 0)
 		return r;
 	if (use_live_uuid)

@@ -182,11 +182,9 @@ static int check_live_domain(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 	ferry_autofree struct domxml *def = NULL;
-	ferry_autofree char *xml = NULL;
 	int r;
 
-	if (virt_get_live_xml(vm->dom, &xml, findings_next(&findings)) == 0 &&
-	    domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0)
+	if (virt_get_live_def(vm->dom, &def, findings_next(&findings)) == 0)
 		domxml_check_gated(def, vm->opts->gate, &findings);
 	r = findings_report(&findings, err);
 	if (r < 0)

@@ -176,6 +176,16 @@ void virt_dom_free(struct virt_dom *dom)
 	free(dom);
 }
 
+int virt_get_live_def(struct virt_dom *dom, struct domxml **ret_def, struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_live_xml(dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	return domxml_new(xml, strlen(xml), ret_def, err);
+}
+
 bool virt_paused_by_user(const struct virt_info *info)
 {
 	return info->state == VIRT_PAUSED_USER && info->meta.state == RUN_META_RUNNING &&

@@ -110,6 +110,9 @@ int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err);
 /* The live XML, including hot-plugged devices; caller frees. */
 int virt_get_live_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
 
+/* Get the live XML and parse it. The caller frees *RET_DEF. */
+int virt_get_live_def(struct virt_dom *dom, struct domxml **ret_def, struct ferry_error *err);
+
 /*
  * Create a transient domain from XML, or start a defined one, paused. A managed save is ignored
  * only with HYPERVISOR_FORCE_BOOT.
