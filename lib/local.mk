@@ -523,6 +523,10 @@ libferry_a_SOURCES += \
 	lib/admin/cib/remove.h
 
 libferry_a_SOURCES += \
+	lib/admin/job/job.c \
+	lib/admin/job/job.h
+
+libferry_a_SOURCES += \
 	lib/admin/status/readiness.c \
 	lib/admin/status/readiness.h \
 	lib/admin/status/report.c \

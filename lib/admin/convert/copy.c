@@ -925,14 +925,3 @@ int save_inactive_firmware(const char *resource, const struct domxml *def, struc
 
 	return r < 0 ? r : firmware_save(resource, def->uuid, &files, err);
 }
-
-void block_interruptions(sigset_t *ret_old)
-{
-	static const int signals[] = { SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP };
-	sigset_t blocked;
-
-	sigemptyset(&blocked);
-	for (size_t i = 0; i < G_N_ELEMENTS(signals); i++)
-		sigaddset(&blocked, signals[i]);
-	sigprocmask(SIG_BLOCK, &blocked, ret_old);
-}

@@ -182,7 +182,7 @@ int journal_lock(const char *domain, struct ferry_error *err)
 int journal_read(const char *domain, struct conversion *conv, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = NULL;
-	int r = statefile_read_json(&vm_conversion_journal, domain, &obj, err);
+	int r = job_read_journal(&vm_conversion_journal, domain, &obj, err);
 
 	if (r < 0)
 		return r;
@@ -228,7 +228,7 @@ int journal_write(const struct conversion *conv, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = conversion_to_json(conv);
 
-	return statefile_write_json(&vm_conversion_journal, conv->domain, obj, err);
+	return job_write_journal(&vm_conversion_journal, conv->domain, obj, err);
 }
 
 int journal_delete(const struct conversion *conv, struct ferry_error *err)

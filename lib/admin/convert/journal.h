@@ -7,6 +7,7 @@
 
 #include <limits.h>
 
+#include "lib/admin/job/job.h"
 #include "lib/admin/replica/replica.h"
 
 enum convert_step {

@@ -2,8 +2,6 @@
 /* The steps that a conversion shares with lib/admin/cross. Functions return 0 or -errno. */
 #pragma once
 
-#include <signal.h>
-
 #include "lib/admin/convert/convert.h"
 #include "lib/vm/resource/local.h"
 #include "lib/vm/virt/virt.h"
@@ -67,9 +65,6 @@ int convert_remove_resources(const struct conversion *conv, const struct convert
  * the replica's. The gate must be open.
  */
 int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err);
-
-/* While a guest is paused: block the signals that would end this process. */
-void block_interruptions(sigset_t *ret_old);
 
 /* The FILES of an inactive DEF, which may lack the path that libvirt chooses for the variables. */
 int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
