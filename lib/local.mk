@@ -524,7 +524,9 @@ libferry_a_SOURCES += \
 
 libferry_a_SOURCES += \
 	lib/admin/job/job.c \
-	lib/admin/job/job.h
+	lib/admin/job/job.h \
+	lib/admin/job/lock.c \
+	lib/admin/job/lock.h
 
 libferry_a_SOURCES += \
 	lib/admin/status/readiness.c \

@@ -88,6 +88,15 @@ static bool back_off(int errnum, int attempt)
 	return true;
 }
 
+bool pacemaker_is_stopped(void)
+{
+	g_autofree char *sockets = NULL;
+
+	/* libqb names a socket after its IPC server. pacemakerd restarts a dead CIB manager. */
+	return g_file_get_contents("/proc/net/unix", &sockets, NULL, NULL) &&
+	       !strstr(sockets, "cib_rw") && !strstr(sockets, CRM_SYSTEM_MCP);
+}
+
 /* The CIB manager */
 
 struct cib_request {

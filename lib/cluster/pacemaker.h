@@ -61,6 +61,9 @@ int pacemaker_remove(const char *xpath, struct ferry_deadline deadline, struct f
 int pacemaker_set_node_attribute(const char *node, const char *name, const char *value,
 				 struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Whether Pacemaker is known not to run on this node, as opposed to not answering. */
+bool pacemaker_is_stopped(void);
+
 /* The local node's name in the cluster. */
 int pacemaker_local_node(struct ferry_deadline deadline, char ret_node[NAME_SIZE],
 			 struct ferry_error *err);
