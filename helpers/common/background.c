@@ -4,10 +4,7 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include <syslog.h>
-
-#include "lib/util/ocf.h"
 
 void log_to_syslog(void *arg, enum log_level level, const char *line)
 {
@@ -22,6 +19,6 @@ int background_redirect(struct ferry_error *err)
 	log_set_sink(log_to_syslog, NULL);
 	if (!freopen("/dev/null", "r", stdin) || !freopen("/dev/null", "w", stdout) ||
 	    !freopen("/dev/null", "w", stderr))
-		return error_set(err, OCF_ERR_GENERIC, errno, "/dev/null: %s", strerror(errno));
+		return file_error("/dev/null", -errno, err);
 	return 0;
 }

@@ -90,8 +90,7 @@ static const char *ocf_name(const struct param *param)
 
 	if (!param->env)
 		return param->name;
-	return strncmp(param->env, prefix, strlen(prefix)) == 0 ? param->env + strlen(prefix)
-								: param->env;
+	return g_str_has_prefix(param->env, prefix) ? param->env + strlen(prefix) : param->env;
 }
 
 static int refuse_value(const struct cli *cli, const struct param *param, const char *value,
@@ -234,9 +233,7 @@ void cli_answer(const struct cli *cli, const char *name, struct json_object *val
 /* The part of the timeout that is reserved for reporting a failure: 10%, within 0.2 to 5 s. */
 static int64_t timeout_margin(int64_t timeout_ms)
 {
-	int64_t margin = timeout_ms / 10;
-
-	return margin < 200 ? 200 : margin > 5000 ? 5000 : margin;
+	return CLAMP(timeout_ms / 10, 200, 5000);
 }
 
 static int set_deadline(struct cli *cli, struct ferry_error *err)
@@ -444,7 +441,7 @@ static const struct option *long_options(const struct param *params)
 		{ "timeout", required_argument, NULL, OPT_TIMEOUT },
 		{ 0 },
 	};
-	static struct option options[MAX_PARAMS + sizeof common / sizeof *common];
+	static struct option options[MAX_PARAMS + G_N_ELEMENTS(common)];
 	static char names[MAX_PARAMS][PARAM_NAME_SIZE];
 	int n;
 

@@ -3,6 +3,7 @@
 #include "helpers/common/param.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,7 +74,7 @@ static int parse_bool(const struct param *param, const char *value, void *field,
 	static const char *const words[] = { "false", "true", "no", "yes", "n",
 					     "y",     "off",  "on", "0",   "1" };
 
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+	for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
 		if (strcasecmp(value, words[i]) == 0)
 			return store_scalar(param, i % 2, field);
 	return param_invalid(err, "expected one of: true false");
@@ -246,9 +247,7 @@ bool param_is_required(const struct param *param, unsigned int verb)
 const char *param_option_name(const struct param *param, char buf[PARAM_NAME_SIZE])
 {
 	snprintf(buf, PARAM_NAME_SIZE, "%s", param->name);
-	for (char *p = buf; (p = strchr(p, '_'));)
-		*p = '-';
-	return buf;
+	return g_strdelimit(buf, "_", '-');
 }
 
 const char *param_list_choices(const struct param *param, char *buf, size_t size)

@@ -593,8 +593,7 @@ static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 		const bool stopped = cluster_resource_disabled(guest->id, cli_deadline(cli));
 		const char *note = stopped ? ", with target-role=Stopped" : "";
 
-		if (!cli_json(cli))
-			printf("%s is configured already%s\n", guest->id, note);
+		say(cli, "%s is configured already%s\n", guest->id, note);
 	} else if (!guest->options.dry_run) {
 		/* check() has seen that the other node has nothing to lose. */
 		if (is_new_colo(guest, wanted) && colo_claim(guest->def->name, true, err) < 0)
@@ -622,8 +621,7 @@ static int print(const struct cli *cli, const struct guest *guest, xmlNode *want
 	else if (is_new_colo(guest, wanted))
 		log_warning("after loading this, run here: ferry-colo claim %s", guest->def->name);
 	cli_answer(cli, "text", json_object_new_string(text));
-	if (!cli_json(cli))
-		fputs(text, stdout);
+	say(cli, "%s", text);
 	return 0;
 }
 

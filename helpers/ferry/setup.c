@@ -87,7 +87,7 @@ static int add_host(struct setup *setup, const char *node, struct ferry_error *e
 		skip(setup, node, "Ferry is not installed");
 	else if (r < 0)
 		return error_set(err, cause.code, -r, "%s", cause.text);
-	else if (!json_object_get_boolean(json_object_object_get(reply, "hypervisor")))
+	else if (!json_get_bool(reply, "hypervisor"))
 		skip(setup, node, "libvirt is not installed");
 	else
 		setup->hosts[setup->nhosts++] = (struct host){ node, take_ptr(reply) };

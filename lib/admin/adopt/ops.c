@@ -432,7 +432,7 @@ static int write_and_read(const char *path, const char *text, struct drbd_conf *
 				stat(path, &st) == 0 ? st.st_mode & 0777 : 0600);
 
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
+		return file_error(path, r, err);
 	return drbd_files_read(resource, deadline, conf, err);
 }
 

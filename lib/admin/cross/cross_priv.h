@@ -172,8 +172,11 @@ int cross_delete_storage(struct cross_end *end, struct ferry_error *err);
 
 enum cross_socket { SOCKET_LIBVIRT, SOCKET_MEMORY, SOCKET_DISKS, SOCKETS };
 
-/* Create the directories. Returns the paths for ssh, then NULL, which the caller frees; or NULL. */
-char **cross_sockets_create(const struct cross_record *record, struct ferry_error *err);
+/* Create the directory for the sockets that ssh uses. */
+int cross_sockets_create(const struct cross_record *record, struct ferry_error *err);
+
+/* The paths that ssh must forward. The caller frees the result with g_strfreev(). */
+char **cross_sockets_list(const struct cross_record *record);
 
 /* Whether that has been done on this host. */
 bool cross_sockets_exist(const struct cross_record *record);

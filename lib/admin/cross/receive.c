@@ -65,7 +65,7 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	tpm = end->guest.def->firmware.tpm;
 	if (r == 0 && tpm[0] && access(tpm, F_OK) == 0)
 		r = flush(tpm, err);
-	end->record.since_ms = g_get_real_time() / 1000;
+	end->record.since_ms = wall_ms();
 	end->record.log = qemu_log_flush(conv->domain);
 	/* A recovery may see a later QEMU, which knows nothing of the writes of the first. */
 	if (end->began)
@@ -365,7 +365,7 @@ static int write_nvram(struct cross_end *end, GBytes *bytes, struct ferry_error 
 	fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	r = fd < 0 ? -errno : io_pwrite_all(fd, data, len, 0);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
+		return file_error(path, r, err);
 	record->nvram_sum = sum;
 	r = flush(path, err);
 	return r < 0 ? r : cross_end_write(end, record->state, err);
@@ -413,7 +413,6 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 {
 	struct cross_record *record = &end->record;
 	g_autofree char *completed = NULL, *xml = NULL;
-	g_auto(GStrv) sockets = NULL;
 	struct json_object *reply;
 
 	end->began = true;
@@ -423,8 +422,7 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	    unpack_nvram(end, message, err) < 0 ||
 	    (!record->conv.has_replica && cross_bar_definition(end, err) < 0))
 		return -EIO;
-	sockets = cross_sockets_create(record, err);
-	if (!sockets || cross_sockets_link(record, err) < 0 ||
+	if (cross_sockets_create(record, err) < 0 || cross_sockets_link(record, err) < 0 ||
 	    virt_complete_xml(live_xml, &completed, err) < 0 ||
 	    keep_tpm_state(completed ? completed : live_xml, &xml, err) < 0)
 		return -EIO;

@@ -460,12 +460,13 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 
 static int agree(struct sender *sender, struct ferry_error *err)
 {
-	g_auto(GStrv) sockets = cross_sockets_create(&sender->end.record, err);
+	g_auto(GStrv) sockets = cross_sockets_list(&sender->end.record);
 	json_auto struct json_object *reply = NULL;
 	int r;
 
-	if (!sockets || session_open(sender->request->host, CROSS_VERB,
-				     (const char *const *)sockets, &sender->session, err) < 0)
+	if (cross_sockets_create(&sender->end.record, err) < 0 ||
+	    session_open(sender->request->host, CROSS_VERB, (const char *const *)sockets,
+			 &sender->session, err) < 0)
 		return -EIO;
 	r = send_offer(sender, err);
 	if (r == 0)
@@ -683,7 +684,7 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	end->record.since_ms = g_get_real_time() / 1000;
+	end->record.since_ms = wall_ms();
 	end->record.log = qemu_log_flush(end->record.conv.domain);
 	r = cross_end_write(end, CROSS_SENDING, err);
 	if (r < 0)

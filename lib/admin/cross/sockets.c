@@ -10,7 +10,6 @@
 
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
 #define LIBVIRT_RUN "/run/libvirt"
@@ -51,22 +50,17 @@ char *cross_socket_uri(const struct cross_record *record, enum cross_socket sock
 			   escaped, NULL);
 }
 
-static int path_error(const char *path, int errnum, struct ferry_error *err)
-{
-	return error_set(err, OCF_ERR_GENERIC, errnum, "%s: %s", path, strerror(errnum));
-}
-
-char **cross_sockets_create(const struct cross_record *record, struct ferry_error *err)
+int cross_sockets_create(const struct cross_record *record, struct ferry_error *err)
 {
 	g_autofree char *dir = ssh_path(record, "");
-	int r = io_make_dirs(dir, 0700);
-	char **paths;
 
-	if (r < 0) {
-		path_error(dir, -r, err);
-		return NULL;
-	}
-	paths = g_new0(char *, SOCKETS + 1);
+	return file_error(dir, io_make_dirs(dir, 0700), err);
+}
+
+char **cross_sockets_list(const struct cross_record *record)
+{
+	char **paths = g_new0(char *, SOCKETS + 1);
+
 	for (int i = 0; i < SOCKETS; i++)
 		paths[i] = ssh_path(record, names[i]);
 	return paths;
@@ -100,13 +94,13 @@ int cross_sockets_link(const struct cross_record *record, struct ferry_error *er
 	struct stat qemu;
 
 	if (stat(QEMU_LIB, &qemu) < 0)
-		return path_error(QEMU_LIB, errno, err);
+		return file_error(QEMU_LIB, -errno, err);
 	if (mkdir(dir, 0700) < 0 || chown(dir, 0, qemu.st_gid) < 0 ||
 	    chmod(dir, record->is_source ? 0710 : 0730) < 0 ||
 	    !link_socket(record, SOCKET_MEMORY, qemu.st_gid) ||
 	    !link_socket(record, SOCKET_DISKS, qemu.st_gid) ||
 	    (!record->is_source && symlink(daemon, libvirt) < 0))
-		return path_error(dir, errno, err);
+		return file_error(dir, -errno, err);
 	return 0;
 }
 

@@ -215,7 +215,7 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 static int was_started(struct json_object *args, struct json_object *reply,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const int64_t since_ms = g_get_real_time() / 1000 - MAX(json_get_number(args, "age_ms"), 0);
+	const int64_t since_ms = wall_ms() - MAX(json_get_number(args, "age_ms"), 0);
 	char domain[NAME_SIZE];
 	bool started;
 
@@ -249,7 +249,7 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 		return r;
 	for (char **node = nodes; *node; node++) {
 		json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
-		const int64_t age_ms = g_get_real_time() / 1000 - record->since_ms;
+		const int64_t age_ms = wall_ms() - record->since_ms;
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
 		json_add_string(args, "domain", domain);
@@ -333,7 +333,7 @@ static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
 	r = io_make_way(path);
 	if (r == 0)
 		r = io_replace_file(path, xml, strlen(xml), 0600);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+	return file_error(path, r, err);
 }
 
 /* Only this migration may have taken it away, and its definition must have all snapshots. */

@@ -35,10 +35,16 @@ bool drbd_secret_can_write(const char *value)
 	return true;
 }
 
-static int read_resource(struct json_object *args, char ret_resource[NAME_SIZE],
-			 struct ferry_error *err)
+/* Read the "resource" of ARGS from DRBD's files. Returns -ENOENT if they do not define it. */
+static int read_conf(struct json_object *args, struct ferry_deadline deadline,
+		     struct drbd_conf *ret_conf, struct ferry_error *err)
 {
-	return json_read_string(args, "resource", name_valid, ret_resource, NAME_SIZE, err);
+	char resource[NAME_SIZE];
+	int r = json_read_string(args, "resource", name_valid, resource, sizeof resource, err);
+
+	if (r < 0)
+		return r;
+	return drbd_files_read(resource, deadline, ret_conf, err);
 }
 
 /* DRBD ignores a secret without an algorithm. */
@@ -72,13 +78,9 @@ static int inspect(struct json_object *args, struct json_object *reply,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	char resource[NAME_SIZE];
 	struct drbd_conf conf;
-	int r = read_resource(args, resource, err);
+	int r = read_conf(args, deadline, &conf, &cause);
 
-	if (r < 0)
-		return r;
-	r = drbd_files_read(resource, deadline, &conf, &cause);
 	if (r == -ENOENT)
 		return 0;
 	if (r < 0)
@@ -97,9 +99,7 @@ const struct node_op drbd_secret_op_inspect = { "drbd-secret-read", inspect };
 
 static int write_file(const char *path, const char *text, mode_t mode, struct ferry_error *err)
 {
-	int r = io_replace_file(path, text, strlen(text), mode);
-
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+	return file_error(path, io_replace_file(path, text, strlen(text), mode), err);
 }
 
 /* Add the options in ARGS to *TEXT, or withdraw them. CONF is what the files have now. */
@@ -139,26 +139,23 @@ static int write_secret(struct json_object *args, struct json_object *reply,
 {
 	g_autofree char *found = NULL, *old = NULL, *edited = NULL;
 	ferry_autofree char *path = NULL;
-	ferry_autoclose int lock = -1;
-	char resource[NAME_SIZE];
+	ferry_autoclose int lock = drbd_files_lock(deadline, err);
 	struct drbd_conf conf;
 	struct stat st;
-	int r = read_resource(args, resource, err);
+	int r;
 
 	(void)reply;
-	if (r < 0)
-		return r;
-	lock = drbd_files_lock(deadline, err);
 	if (lock < 0)
 		return lock;
-	r = drbd_files_read(resource, deadline, &conf, err);
+	r = read_conf(args, deadline, &conf, err);
 	if (r < 0)
 		return r;
-	found = drbd_files_find(resource);
+	found = drbd_files_find(conf.resource);
 	path = found ? realpath(found, NULL) : NULL;
 	if (!path || stat(path, &st) < 0 || io_read_file(path, CONFIG_MAX, &old, NULL) < 0)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
-				 "cannot read the file that defines DRBD resource %s", resource);
+				 "cannot read the file that defines DRBD resource %s",
+				 conf.resource);
 	edited = g_strdup(old);
 	r = edit_options(args, &conf, &edited, err);
 	if (r < 0 || strcmp(edited, old) == 0)
@@ -166,7 +163,7 @@ static int write_secret(struct json_object *args, struct json_object *reply,
 	r = write_file(path, edited, 0600, err);
 	if (r < 0)
 		return r;
-	r = drbd_files_read(resource, deadline, &conf, err);
+	r = read_conf(args, deadline, &conf, err);
 	if (r == 0 && (json_get_bool(args, "withdraw") || has_secret(&conf)))
 		return 0;
 	write_file(path, old, st.st_mode & 0777, NULL);
@@ -180,20 +177,16 @@ const struct node_op drbd_secret_op_write = { "drbd-secret-write", write_secret 
 static int apply(struct json_object *args, struct json_object *reply,
 		 struct ferry_deadline deadline, struct ferry_error *err)
 {
-	char resource[NAME_SIZE];
 	struct drbd_conf conf;
-	int r = read_resource(args, resource, err);
+	int r = read_conf(args, deadline, &conf, err);
 
 	(void)reply;
-	if (r < 0)
-		return r;
-	r = drbd_files_read(resource, deadline, &conf, err);
 	if (r < 0)
 		return r;
 	r = kernel_is_stale(&conf, deadline, err);
 	if (r <= 0)
 		return r;
-	r = drbd_snapshot_update(resource, deadline, err);
+	r = drbd_snapshot_update(conf.resource, deadline, err);
 	if (r < 0)
 		return r;
 	r = drbd_set_secret(&conf, deadline, err);
@@ -204,7 +197,7 @@ static int apply(struct json_object *args, struct json_object *reply,
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, EIO,
 			 "DRBD resource %s has not taken its secret; run: drbdadm adjust %s",
-			 resource, resource);
+			 conf.resource, conf.resource);
 }
 
 const struct node_op drbd_secret_op_apply = { "drbd-secret-apply", apply };

@@ -103,13 +103,6 @@ static bool is_installed(const char *program)
 	return exists(merged) || exists(merged + strlen("/usr"));
 }
 
-static bool file_has(const char *path, const char *word)
-{
-	g_autofree char *text = NULL;
-
-	return io_read_file(path, CONFIG_MAX, &text, NULL) == 0 && strstr(text, word);
-}
-
 /* A missing file is empty. */
 static int read_config(const char *path, char **ret_text, struct ferry_error *err)
 {
@@ -224,7 +217,7 @@ static bool has_logical_volume_on_drbd(void)
 	if (glob("/sys/block/drbd*/holders/*/dm/uuid", 0, NULL, &holders) != 0)
 		return false;
 	for (size_t i = 0; i < holders.gl_pathc && !found; i++)
-		found = file_has(holders.gl_pathv[i], "LVM-");
+		found = io_file_contains(holders.gl_pathv[i], CONFIG_MAX, "LVM-");
 	globfree(&holders);
 	return found;
 }
@@ -276,8 +269,9 @@ static int apply_lvm(struct host *host, struct ferry_error *err)
 static int check_apparmor(struct host *host, struct ferry_error *err)
 {
 	(void)err;
-	if (!exists(APPARMOR_PROFILE) || file_has(APPARMOR_PROFILE, "libvirt-qemu.d") ||
-	    file_has(APPARMOR_LOCAL, APPARMOR_INCLUDE))
+	if (!exists(APPARMOR_PROFILE) ||
+	    io_file_contains(APPARMOR_PROFILE, CONFIG_MAX, "libvirt-qemu.d") ||
+	    io_file_contains(APPARMOR_LOCAL, CONFIG_MAX, APPARMOR_INCLUDE))
 		return 0;
 	return needs(host, "include Ferry's AppArmor rules in %s", APPARMOR_LOCAL);
 }
@@ -524,16 +518,14 @@ static int report_outsiders(struct host *host, const char *setting, struct ferry
 static int read_client_dns(const struct host *host, char ***ret_dns, struct ferry_error *err)
 {
 	struct json_object *all = json_object_object_get(host->args, "clients");
-	GPtrArray *dns;
+	g_autoptr(GStrvBuilder) dns = g_strv_builder_new();
 
 	if (!json_object_is_type(all, json_type_object) || !json_get_string(all, host->node)[0])
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the nodes' DNs are unknown; upgrade Ferry on every node");
-	dns = g_ptr_array_new();
 	for (struct lh_entry *e = json_object_get_object(all)->head; e; e = e->next)
-		g_ptr_array_add(dns, g_strdup(json_get_string(all, lh_entry_k(e))));
-	g_ptr_array_add(dns, NULL);
-	*ret_dns = (char **)g_ptr_array_free(dns, false);
+		g_strv_builder_add(dns, json_get_string(all, lh_entry_k(e)));
+	*ret_dns = g_strv_builder_end(dns);
 	return 0;
 }
 
@@ -775,11 +767,6 @@ static const struct step {
 	{ check_hook, apply_hook },
 };
 
-static bool applies(struct json_object *args)
-{
-	return json_object_get_boolean(json_object_object_get(args, "apply"));
-}
-
 static int run_steps(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -808,7 +795,7 @@ static int run_steps(struct json_object *args, struct json_object *reply,
 		if (r <= 0)
 			continue;
 		json_object_array_add(changes, json_object_new_string(host.change));
-		r = applies(args) ? steps[i].apply(&host, err) : 0;
+		r = json_get_bool(args, "apply") ? steps[i].apply(&host, err) : 0;
 	}
 	return r;
 }
@@ -856,7 +843,7 @@ static int get_credentials(struct json_object *args, struct json_object *reply,
 		if (foreign)
 			json_add_string(identity, "foreign", foreign);
 		else
-			r = tls_authority(i, node, applies(args), &authority, err);
+			r = tls_authority(i, node, json_get_bool(args, "apply"), &authority, err);
 		if (foreign && i == TLS_LIBVIRT)
 			add_client_dn(identity);
 		if (authority)
