@@ -35,7 +35,7 @@ static const char *id_of(const xmlNode *node)
 	return cib_attr(node, "id");
 }
 
-/* OLD is "" if there was none. */
+/* List the change of a setting from OLD, which is "" if it was not set, to VALUE. */
 static void list_setting(const struct edit *edit, const xmlNode *resource, const char *kind,
 			 const char *name, const char *old, const char *value)
 {
@@ -73,6 +73,7 @@ static void add_pair(xmlNode *meta, const char *name, const char *value)
 	set(pair, "value", value);
 }
 
+/* Put RESOURCE into maintenance. The ID of the new set marks the adoption as unfinished. */
 static void set_maintenance(xmlNode *resource)
 {
 	xmlNode *meta = add_meta_set(resource, ADOPTION_SUFFIX);
@@ -81,6 +82,7 @@ static void set_maintenance(xmlNode *resource)
 	add_pair(meta, "maintenance", "true");
 }
 
+/* Whether NAME is resource-stickiness, and the administrator's OLD value is at least VALUE. */
 static bool is_sticky_enough(const char *name, const char *old, const char *value)
 {
 	return strcmp(name, "resource-stickiness") == 0 &&
@@ -114,7 +116,10 @@ static void merge_meta(const struct edit *edit, xmlNode *resource, const xmlNode
 	}
 }
 
-/* The administrator's intervals, and longer timeouts, are kept. */
+/*
+ * Add the operation WANTED to PRIMITIVE, or update the existing one. The administrator's interval
+ * is kept, and so is a timeout that is longer than ours.
+ */
 static void merge_operation(const struct edit *edit, xmlNode *primitive, const xmlNode *wanted)
 {
 	const char *name = cib_attr(wanted, "name"), *timeout = cib_attr(wanted, "timeout");
@@ -178,7 +183,7 @@ static void edit_guest(const struct edit *edit, xmlNode *primitive, const xmlNod
 	replace_agent(edit, primitive, wanted);
 	if (edit->gated)
 		merge_meta(edit, primitive, wanted);
-	/* Else each move makes Pacemaker move another guest, to balance their number. */
+	/* Without stickiness, each move makes Pacemaker move another guest, for balance. */
 	if (!cib_meta(primitive, "resource-stickiness")[0])
 		set_meta(edit, primitive, "resource-stickiness", "1");
 	for (xmlNode **op = ops; *op; op++)
@@ -203,7 +208,10 @@ static void edit_disk(const struct edit *edit, xmlNode *clone, const xmlNode *wa
 	set_maintenance(clone);
 }
 
-/* "Promote, then start" would keep the guest from migrating. */
+/*
+ * Delete the orderings and colocations that involve only the guest and its disk. The usual "promote
+ * the disk, then start the guest" would prevent a live migration.
+ */
 static void delete_ties(const struct edit *edit)
 {
 	g_autofree xmlNode **ties =
@@ -227,7 +235,7 @@ static void delete_ties(const struct edit *edit)
 	}
 }
 
-/* Unless an earlier guest, or the administrator, has one of that ID. */
+/* Copy the elements of SECTION from WANTED, except those whose IDs the CIB already has. */
 static void add_section(const struct edit *edit, const xmlNode *wanted, const char *section)
 {
 	xmlNode *parent = xml_child(edit->configuration, section);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* From a DRBD device to its gate. */
+/* The node operations of ferry adopt, which move a guest from DRBD devices to their gates. */
 #include "lib/admin/adopt/ops.h"
 
 #include <errno.h>
@@ -45,7 +45,7 @@ static int load_conf(struct json_object *args, struct ferry_deadline deadline,
 	return drbd_conf_load(resource, deadline, ret_conf, err);
 }
 
-/* The volume of CONF that DISK is, directly or by its gate; or -1. */
+/* The number of the volume of CONF that DISK uses, directly or through its gate; or -1. */
 static int find_volume(const struct domxml_disk *disk, const struct drbd_conf *conf)
 {
 	struct stat st;
@@ -61,7 +61,10 @@ static int find_volume(const struct domxml_disk *disk, const struct drbd_conf *c
 	return -1;
 }
 
-/* XML with gates for its disks, and with UUID if it has none and that is not "". */
+/*
+ * Rewrite the domain XML so that its writable disks are gates. If it has no UUID, add UUID, unless
+ * that is "". Returns -EXDEV if a disk cannot have a gate. The caller frees *RET_XML.
+ */
 static int make_gated(const char *xml, const char *uuid, const struct drbd_conf *conf,
 		      char **ret_xml, struct ferry_error *err)
 {
@@ -70,6 +73,7 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 	struct findings findings = FINDINGS_INIT;
 	xml_autodoc xmlDoc *doc = NULL;
 	g_autofree char *named = NULL;
+	int r;
 
 	if (domxml_new(xml, strlen(xml), &def, err) < 0 ||
 	    domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
@@ -95,16 +99,18 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 			 volume);
 		conv->ndisks++;
 	}
-	if (xml_print(doc, &named, err) < 0)
-		return -ENOMEM;
+	r = xml_print(doc, &named, err);
+	if (r < 0)
+		return r;
 	conv->xml = named;
 	if (disk_xml_format(conv, true, ret_xml, err) < 0 ||
 	    domxml_new(*ret_xml, strlen(*ret_xml), &gated, err) < 0)
 		return -EINVAL;
 	domxml_check_gated(gated, conf->resource, &findings);
-	return findings_get(&findings, 0) ? error_set(err, OCF_ERR_CONFIGURED, EXDEV, "%s",
-						      findings_get(&findings, 0)->text)
-					  : 0;
+	if (findings_get(&findings, 0))
+		return error_set(err, OCF_ERR_CONFIGURED, EXDEV, "%s",
+				 findings_get(&findings, 0)->text);
+	return 0;
 }
 
 /* Firmware state */
@@ -114,10 +120,12 @@ static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_e
 {
 	int r = domxml_new(xml, strlen(xml), ret_def, err);
 
-	return r < 0 ? r : complete_firmware(*ret_def, &(*ret_def)->firmware, err);
+	if (r < 0)
+		return r;
+	return complete_firmware(*ret_def, &(*ret_def)->firmware, err);
 }
 
-/* Nothing is added for a file that is missing or empty. */
+/* Add the SHA-256 of the file PATH to REPLY as KEY, unless the file is missing or empty. */
 static int add_digest(struct json_object *reply, const char *key, const char *path,
 		      struct ferry_error *err)
 {
@@ -136,7 +144,7 @@ static int add_digest(struct json_object *reply, const char *key, const char *pa
 	return 0;
 }
 
-/* Once the guest has run behind its gate, only its last node can have newer files than DRBD. */
+/* Copy the UEFI variables and TPM state of a stopped guest from this NODE to DRBD. */
 static int save_stopped_firmware(const struct drbd_conf *conf, const char *xml, const char *node,
 				 struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -145,10 +153,13 @@ static int save_stopped_firmware(const struct drbd_conf *conf, const char *xml, 
 	enum owner_state state;
 	int r = owner_disk_read(conf->minors[0], deadline, &state, &owner, NULL, 0, err);
 
+	/* If the guest has run behind its gate on another node, the files here are outdated. */
 	if (r < 0 || (state == OWNER_VALID && owner.epoch > 0 && strcmp(owner.node, node) != 0))
 		return r;
 	r = parse_config(xml, &def, err);
-	return r < 0 ? r : firmware_save(conf->resource, def->uuid, &def->firmware, err);
+	if (r < 0)
+		return r;
+	return firmware_save(conf->resource, def->uuid, &def->firmware, err);
 }
 
 /* Inspection */
@@ -176,16 +187,24 @@ static int check_extensible(const struct drbd_conf *conf, struct ferry_deadline 
 	return 0;
 }
 
-/* The running guest may have other devices than its file. */
+/*
+ * Check that an active guest can be saved, and restored behind a gate. Its live XML is checked too,
+ * because it may have other devices than its file.
+ */
 static int check_live(const struct local_domain *guest, const struct drbd_conf *conf,
 		      struct ferry_error *err)
 {
 	g_autofree char *live = NULL, *gated = NULL;
+	int r;
 
 	if (guest->info.state == VIRT_OFF)
 		return 0;
-	if (virt_get_xml(guest->dom, &live, err) < 0 || make_gated(live, "", conf, &gated, err) < 0)
-		return -EINVAL;
+	r = virt_get_xml(guest->dom, &live, err);
+	if (r < 0)
+		return r;
+	r = make_gated(live, "", conf, &gated, err);
+	if (r < 0)
+		return r;
 	if (relaunch_free_space() / MIB < guest->def->memory_mib)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
 				 STATEFILE_LIB " has no space for the guest's memory");
@@ -210,16 +229,21 @@ static int inspect_drbd(struct json_object *args, const struct local_domain *gue
 {
 	g_autofree char *gated = NULL;
 	struct drbd_conf conf;
+	int r;
 
 	if (!hypervisor_has(HYPERVISOR_HOLD))
 		return error_set(err, OCF_ERR_CONFIGURED, ENOTSUP, "%s does not support gates",
 				 hypervisor_get()->name);
-	if (load_conf(args, deadline, &conf, err) < 0)
-		return -EINVAL;
+	r = load_conf(args, deadline, &conf, err);
+	if (r < 0)
+		return r;
 	add_hosts(reply, &conf);
-	if (make_gated(xml, guest->info.uuid, &conf, &gated, err) < 0 ||
-	    check_live(guest, &conf, err) < 0)
-		return -EINVAL;
+	r = make_gated(xml, guest->info.uuid, &conf, &gated, err);
+	if (r < 0)
+		return r;
+	r = check_live(guest, &conf, err);
+	if (r < 0)
+		return r;
 	json_add_string(reply, "gated_xml", gated);
 	return check_extensible(&conf, deadline, err);
 }
@@ -236,8 +260,12 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 
 	if (r < 0)
 		return r;
-	if (parse_config(xml, &def, err) < 0 || local_domain_load(&guest, def->name, err) < 0)
-		return -EINVAL;
+	r = parse_config(xml, &def, err);
+	if (r < 0)
+		return r;
+	r = local_domain_load(&guest, def->name, err);
+	if (r < 0)
+		return r;
 	json_add_string(reply, "xml", xml);
 	if (json_get_string(args, "drbd")[0] &&
 	    inspect_drbd(args, &guest, xml, reply, deadline, &obstacle) < 0)
@@ -247,9 +275,12 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 
 const struct node_op adopt_op_inspect = { "in-place-inspect", run_inspect };
 
-/* Space for the owner record. More of it does no harm, so each attempt adds some. */
+/* Space for the owner record. Each attempt enlarges the volume again, which does no harm. */
 
-/* A gate that outlived the growth would have its old owner area erased, which the guest may use. */
+/*
+ * Remove the gates of RESOURCE before it is enlarged. An existing gate would follow the growth by
+ * erasing its old owner area, where the guest may have data by now.
+ */
 static int remove_gates(const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
@@ -270,17 +301,21 @@ static int run_extend(struct json_object *args, struct json_object *reply,
 	int r;
 
 	(void)reply;
-	if (load_conf(args, deadline, &conf, err) < 0)
-		return -EINVAL;
+	r = load_conf(args, deadline, &conf, err);
+	if (r < 0)
+		return r;
 	if (conf.is_tiebreaker)
 		return 0;
-	if (check_extensible(&conf, deadline, err) < 0)
-		return -EINVAL;
+	r = check_extensible(&conf, deadline, err);
+	if (r < 0)
+		return r;
 	r = remove_gates(conf.resource, deadline, err);
 	if (r < 0)
 		return r;
 	r = gate_forget_sizes(conf.resource, err);
-	return r < 0 ? r : run_checked(argv, deadline, NULL, err);
+	if (r < 0)
+		return r;
+	return run_checked(argv, deadline, NULL, err);
 }
 
 const struct node_op adopt_op_extend = { "in-place-extend", run_extend };
@@ -300,7 +335,7 @@ static int await_redundancy(const char *resource, struct ferry_deadline deadline
 			 &state, err);
 }
 
-/* The new space has DRBD's former metadata. */
+/* Zero the end of the enlarged device, which still contains DRBD's former metadata. */
 static int zero_owner_area(int minor, uint64_t device_bytes, struct ferry_error *err)
 {
 	g_autofree char *path = g_strdup_printf("/dev/drbd%d", minor);
@@ -310,8 +345,10 @@ static int zero_owner_area(int minor, uint64_t device_bytes, struct ferry_error 
 }
 
 /*
- * The guest may be booted by hand on either node. DRBD's own count includes the peer's writes, but
- * is rounded to KiB. The backing device's would include DRBD's metadata.
+ * Get a number that changes with every write to the resource ARG. The guest may be booted by hand
+ * on either node, so two counters are added: DRBD's own includes the peer's writes, but is rounded
+ * to KiB, and the block layer's is exact, but local. The counter of the backing device is of no
+ * use, because it includes DRBD's metadata.
  */
 static int count_writes(const void *arg, uint64_t *ret_count, struct ferry_error *err)
 {
@@ -335,26 +372,33 @@ static int count_writes(const void *arg, uint64_t *ret_count, struct ferry_error
 }
 
 /*
- * A text that changes if the guest is started, and so sees the device at its present size. It names
- * the guest's QEMU, or else has the count of writes. The caller frees it.
+ * Get a text that changes if the guest is started, because a new QEMU sees the device at its
+ * present size. The text identifies the QEMU process, or for a stopped guest has the count of
+ * writes. The caller frees *RET_STAMP.
  */
 static int get_stamp(const char *name, const char *node, const struct drbd_conf *conf,
 		     char **ret_stamp, struct ferry_error *err)
 {
 	const pid_t id = virt_find_instance(name, NULL);
 	uint64_t number = 0;
-	int r = id > 0 ? virt_instance_start(id, &number) : id;
+	int r;
 
-	if (r < 0)
-		return virt_find_error(r, err);
-	r = id > 0 ? 0 : count_writes(conf, &number, err);
-	if (r < 0)
-		return r;
+	if (id < 0)
+		return virt_find_error(id, err);
+	if (id > 0) {
+		r = virt_instance_start(id, &number);
+		if (r < 0)
+			return virt_find_error(r, err);
+	} else {
+		r = count_writes(conf, &number, err);
+		if (r < 0)
+			return r;
+	}
 	*ret_stamp = g_strdup_printf("%s %d %" PRIu64, node, (int)id, number);
 	return 0;
 }
 
-/* INSTANCE is an earlier result of virt_find_instance(). */
+/* Returns -ESTALE if virt_find_instance() no longer gives INSTANCE for the domain NAME. */
 static int check_not_restarted(const char *name, pid_t instance, struct ferry_error *err)
 {
 	if (instance < 0)
@@ -378,32 +422,51 @@ static int run_reserve(struct json_object *args, struct json_object *reply,
 	uint64_t old_bytes, bytes;
 	unsigned int block;
 	pid_t instance;
+	int r = load_conf(args, deadline, &conf, err);
 
-	if (load_conf(args, deadline, &conf, err) < 0 ||
-	    domxml_new(xml, strlen(xml), &def, err) < 0 ||
-	    json_read_string(args, "node", name_valid, owner.node, sizeof owner.node, err) < 0)
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	if (json_read_string(args, "node", name_valid, owner.node, sizeof owner.node, err) < 0)
 		return -EINVAL;
 	instance = virt_find_instance(def->name, NULL);
-	if (drbd_device_limits(conf.minors[0], &old_bytes, &block, err) < 0 ||
-	    run_checked(resize, deadline, NULL, err) < 0 ||
-	    await_redundancy(conf.resource, deadline, err) < 0 ||
-	    drbd_device_limits(conf.minors[0], &bytes, &block, err) < 0)
-		return -EIO;
+	r = drbd_device_limits(conf.minors[0], &old_bytes, &block, err);
+	if (r < 0)
+		return r;
+	r = run_checked(resize, deadline, NULL, err);
+	if (r < 0)
+		return r;
+	r = await_redundancy(conf.resource, deadline, err);
+	if (r < 0)
+		return r;
+	r = drbd_device_limits(conf.minors[0], &bytes, &block, err);
+	if (r < 0)
+		return r;
 	if (bytes < old_bytes + OWNER_AREA)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
 				 "%s has not grown; remove the option size from its configuration",
 				 conf.resource);
-	if (check_not_restarted(def->name, instance, err) < 0)
-		return -ESTALE;
+	r = check_not_restarted(def->name, instance, err);
+	if (r < 0)
+		return r;
 	strcpy(owner.resource, conf.resource);
 	strcpy(owner.domain, def->name);
 	strcpy(owner.uuid, def->uuid);
 	memset(owner.nonce, '0', NONCE_LEN);
-	if (zero_owner_area(conf.minors[0], bytes, err) < 0 ||
-	    owner_disk_clear(conf.minors[0], old_bytes, deadline, err) < 0 ||
-	    owner_disk_write(conf.minors[0], &owner, deadline, err) < 0 ||
-	    get_stamp(def->name, owner.node, &conf, &stamp, err) < 0)
-		return -EIO;
+	r = zero_owner_area(conf.minors[0], bytes, err);
+	if (r < 0)
+		return r;
+	r = owner_disk_clear(conf.minors[0], old_bytes, deadline, err);
+	if (r < 0)
+		return r;
+	r = owner_disk_write(conf.minors[0], &owner, deadline, err);
+	if (r < 0)
+		return r;
+	r = get_stamp(def->name, owner.node, &conf, &stamp, err);
+	if (r < 0)
+		return r;
 	json_add_string(reply, "stamp", stamp);
 	return check_not_restarted(def->name, instance, err);
 }
@@ -423,6 +486,7 @@ static void set_option(char **text, const struct drbd_conf *conf, const char *su
 	}
 }
 
+/* Replace DRBD's file PATH with TEXT, keeping its mode, and read CONF again. */
 static int write_and_read(const char *path, const char *text, struct drbd_conf *conf,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -436,12 +500,16 @@ static int write_and_read(const char *path, const char *text, struct drbd_conf *
 	return drbd_files_read(resource, deadline, conf, err);
 }
 
-/* As in doc/examples/r0.res. What the common section sets can only be overridden. */
+/*
+ * Give the resource the settings of doc/examples/r0.res. OLD is the text of its file. Unwanted
+ * settings are overridden instead of deleted, because they may come from the common section.
+ */
 static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const bool drbd9 = drbd_module_major() >= 9;
 	g_autofree char *text = g_strdup(old);
+	int r;
 
 	set_option(&text, conf, "startup", "become-primary-on", NULL);
 	if (conf->allow_two_primaries)
@@ -465,9 +533,10 @@ static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 		set_option(&text, conf, "handlers", "quorum-lost", "\"" FENCE " quorum-lost\"");
 	set_option(&text, conf, "handlers", "unfence-peer", "\"" FENCE " unfence-peer\"");
 	set_option(&text, conf, "handlers", "fence-peer", "\"" FENCE " fence-peer\"");
-	if (write_and_read(path, text, conf, deadline, err) < 0)
-		return -EINVAL;
-	/* Any other handler is the administrator's own. */
+	r = write_and_read(path, text, conf, deadline, err);
+	if (r < 0)
+		return r;
+	/* Keep an after-resync-target handler, unless it is DRBD's crm-unfence-peer script. */
 	if (conf->after_resync[0] && !conf->crm_unfence)
 		return 0;
 	set_option(&text, conf, "handlers", "after-resync-target",
@@ -475,6 +544,15 @@ static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
 	return write_and_read(path, text, conf, deadline, err);
 }
 
+static bool is_adapted(const struct drbd_conf *conf)
+{
+	return strstr(conf->fence_peer, FENCE) && !conf->crm_unfence &&
+	       !conf->resolves_split_brain && conf->before_resync[0] &&
+	       !drbd_conf_lacks_resync_handler(conf) && !drbd_conf_lacks_quorum_handler(conf) &&
+	       drbd_conf_check_local(conf, NULL) == 0;
+}
+
+/* Edit the resource's file if necessary, with a backup in PATH~. A failed edit is undone. */
 static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
@@ -484,9 +562,7 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	struct drbd_conf edited = *conf;
 	ferry_autoclose int lock = -1;
 
-	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence && !conf->resolves_split_brain &&
-	    conf->before_resync[0] && !drbd_conf_lacks_resync_handler(conf) &&
-	    !drbd_conf_lacks_quorum_handler(conf) && drbd_conf_check_local(conf, NULL) == 0)
+	if (is_adapted(conf))
 		return 0;
 	lock = drbd_files_lock(deadline, err);
 	if (lock < 0)
@@ -511,13 +587,22 @@ static int run_configure(struct json_object *args, struct json_object *reply,
 					      .no_peer_wait = true,
 					      .deadline = deadline };
 	struct drbd_conf conf;
+	int r;
 
 	(void)reply;
-	if (json_read_string(args, "drbd", name_valid, resource, sizeof resource, err) < 0 ||
-	    drbd_files_read(resource, deadline, &conf, err) < 0 ||
-	    adapt_file(&conf, deadline, err) < 0 ||
-	    (!json_get_bool(args, "primary") && drbd_agent_demote(&disk, err) < 0))
-		return -EIO;
+	if (json_read_string(args, "drbd", name_valid, resource, sizeof resource, err) < 0)
+		return -EINVAL;
+	r = drbd_files_read(resource, deadline, &conf, err);
+	if (r < 0)
+		return r;
+	r = adapt_file(&conf, deadline, err);
+	if (r < 0)
+		return r;
+	if (!json_get_bool(args, "primary")) {
+		r = drbd_agent_demote(&disk, err);
+		if (r < 0)
+			return r;
+	}
 	return drbd_agent_start(&disk, err);
 }
 
@@ -549,7 +634,10 @@ static struct relaunch get_relaunch(const char *name, const struct drbd_conf *co
 				  .arg = conf };
 }
 
-/* The gate is open, and stays so only for a guest that is active. */
+/*
+ * Restart the guest's QEMU behind the gate, which must be open. If the guest is stopped, copy only
+ * its firmware state, and close the gate again.
+ */
 static int switch_guest(const char *name, const char *xml, const char *node,
 			const struct drbd_conf *conf, struct ferry_deadline deadline,
 			struct ferry_error *err)
@@ -560,10 +648,13 @@ static int switch_guest(const char *name, const char *xml, const char *node,
 
 	if (r == 0 && !local_domain_is_active(&guest))
 		r = save_stopped_firmware(conf, xml, node, deadline, err);
-	if (virt_find_instance(name, NULL) == 0 &&
-	    gate_close(&(struct gate_opts){ .resource = conf->resource, .deadline = deadline },
-		       err) < 0)
-		return -EIO;
+	if (virt_find_instance(name, NULL) == 0) {
+		const struct gate_opts gate = { .resource = conf->resource, .deadline = deadline };
+		const int closed = gate_close(&gate, err);
+
+		if (closed < 0)
+			return closed;
+	}
 	if (r < 0 || guest.info.state == VIRT_OFF)
 		return r;
 	r = guest_register(guest.dom,
@@ -572,10 +663,15 @@ static int switch_guest(const char *name, const char *xml, const char *node,
 						.node = node,
 						.deadline = deadline },
 			   err);
-	return r < 0 ? r : firmware_start_replicator(conf->resource, name, deadline, err);
+	if (r < 0)
+		return r;
+	return firmware_start_replicator(conf->resource, name, deadline, err);
 }
 
-/* Returns 1 if the guest has got behind its gate, or was saved and has not run since; else 0. */
+/*
+ * Returns 1 if the guest has run behind its gate, or was saved and has not run since; else 0 or
+ * -errno.
+ */
 static int has_left_device(const char *name, const struct drbd_conf *conf,
 			   struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -589,7 +685,7 @@ static int has_left_device(const char *name, const struct drbd_conf *conf,
 		return r;
 	if (local_domain_is_active(&guest) && is_behind_gate(NULL, guest.def))
 		return 1;
-	/* A job may be the save of a run that was killed. */
+	/* If libvirt has a job, an interrupted ferry adopt may still be saving the guest. */
 	if (local_domain_is_active(&guest) && virt_job_active(guest.dom, NULL) == 0)
 		return 0;
 	r = relaunch_is_current(&relaunch, err);
@@ -599,7 +695,10 @@ static int has_left_device(const char *name, const struct drbd_conf *conf,
 	return r < 0 ? r : state == OWNER_VALID && owner.epoch > 0;
 }
 
-/* Returns 1 if the guest cannot have seen the space of the owner record, else 0. */
+/*
+ * Returns 1 if the guest cannot have seen the space of the owner record, 0 if it may have, or
+ * -errno. RESERVED is the stamp from the time when that space was added.
+ */
 static int is_space_unseen(const char *name, const char *node, const char *reserved,
 			   const struct drbd_conf *conf, struct ferry_deadline deadline,
 			   struct ferry_error *err)
@@ -609,7 +708,9 @@ static int is_space_unseen(const char *name, const char *node, const char *reser
 
 	if (r < 0)
 		return r;
-	return g_strcmp0(stamp, reserved) == 0 ? 1 : has_left_device(name, conf, deadline, err);
+	if (g_strcmp0(stamp, reserved) == 0)
+		return 1;
+	return has_left_device(name, conf, deadline, err);
 }
 
 static int run_switch(struct json_object *args, struct json_object *reply,
@@ -620,31 +721,40 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	ferry_autoclose int lock = -1;
 	char name[NAME_SIZE], node[NAME_SIZE];
 	struct drbd_conf conf;
+	const struct drbd_agent_opts disk = { .resource = conf.resource, .deadline = deadline };
 	sigset_t old;
 	int r, config_result;
 
-	if (load_conf(args, deadline, &conf, err) < 0 ||
-	    json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
+	r = load_conf(args, deadline, &conf, err);
+	if (r < 0)
+		return r;
+	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
 	    json_read_string(args, "node", name_valid, node, sizeof node, err) < 0)
-		return -EIO;
-	/* This goes on when the command is interrupted on another node, and may meet its rerun. */
+		return -EINVAL;
+	/*
+	 * If the command is interrupted on another node, this operation keeps running. The lock
+	 * keeps the repeated command from starting a second one.
+	 */
 	lock = journal_lock(name, err);
 	if (lock < 0)
 		return lock;
 	r = config_file_read(config, &xml, err);
 	if (r < 0)
 		return r;
-	if (await_redundancy(conf.resource, deadline, err) < 0 ||
-	    drbd_agent_promote(&(struct drbd_agent_opts){ .resource = conf.resource,
-							  .deadline = deadline },
-			       err) < 0 ||
-	    gate_open(&conf, deadline, err) < 0)
-		return -EIO;
+	r = await_redundancy(conf.resource, deadline, err);
+	if (r < 0)
+		return r;
+	r = drbd_agent_promote(&disk, err);
+	if (r < 0)
+		return r;
+	r = gate_open(&conf, deadline, err);
+	if (r < 0)
+		return r;
 	r = is_space_unseen(name, node, json_get_string(args, "stamp"), &conf, deadline, err);
 	if (r < 0)
 		return r;
 	json_add(reply, "needs_space", json_object_new_boolean(r == 0));
-	if (r == 0) /* The old owner area may have the only copy. */
+	if (r == 0) /* The old owner area may have the only copy of the TPM state. */
 		return rescue_tpm_state(conf.resource, xml, err);
 	r = config_file_keep(config, err);
 	if (r < 0)
@@ -668,19 +778,25 @@ static int run_survey(struct json_object *args, struct json_object *reply,
 	g_autofree char *xml = NULL;
 	struct relaunch relaunch;
 	struct drbd_conf conf;
-	int r;
+	int r = load_conf(args, deadline, &conf, err);
 
-	if (load_conf(args, deadline, &conf, err) < 0 ||
-	    config_file_read(json_get_string(args, "config"), &xml, err) < 0 ||
-	    parse_config(xml, &def, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
+	r = config_file_read(json_get_string(args, "config"), &xml, err);
+	if (r < 0)
+		return r;
+	r = parse_config(xml, &def, err);
+	if (r < 0)
+		return r;
 	relaunch = get_relaunch(def->name, &conf);
 	json_add(reply, "has_image", json_object_new_boolean(relaunch_has_image(def->name)));
-	/* DRBD may be down, and then there is no such proof. */
+	/* An error counts as "not saved": if DRBD is down, nothing proves the image current. */
 	json_add(reply, "is_saved",
 		 json_object_new_boolean(relaunch_is_current(&relaunch, NULL) > 0));
 	r = add_digest(reply, "nvram", def->firmware.nvram, err);
-	return r < 0 ? r : add_digest(reply, "tpm", def->firmware.tpm, err);
+	if (r < 0)
+		return r;
+	return add_digest(reply, "tpm", def->firmware.tpm, err);
 }
 
 const struct node_op adopt_op_survey = { "in-place-survey", run_survey };

@@ -9,9 +9,10 @@
 #include "lib/admin/remote/call.h"
 
 /*
- * Takes "config". Replies with that file as "xml", or an error. With "drbd", also with
- * "gated_xml" if a gate fits, and any "obstacle" to one. If the domain is active, its UUID and its
- * disks count. DRBD's "hosts" begin with those that have a disk, whose number is "replicas".
+ * Read the domain XML in the file "config", and reply with it as "xml". Given "drbd", also reply
+ * with "gated_xml" if the disks can be gates, and with any "obstacle" to that. For an active
+ * domain, its live UUID and disks are taken into account. "hosts" lists DRBD's hosts, of which the
+ * first "replicas" have a disk.
  */
 extern const struct node_op adopt_op_inspect;
 
@@ -22,9 +23,9 @@ extern const struct node_op adopt_op_inspect;
 extern const struct node_op adopt_op_survey;
 
 /*
- * The index of the guest's node in an array of such replies. If their firmware files contradict
- * each other, the result is NAMED, the administrator's choice or -1. Neither DRBD's roles nor the
- * times of files on two nodes show where a guest has last run.
+ * Choose the node of a stopped guest from SURVEYS, an array of such replies, and return its index.
+ * If the nodes have conflicting firmware files, return NAMED, which is the administrator's choice
+ * or -1: neither DRBD's roles nor the files' times show where a guest has last run.
  */
 int adopt_choose_node(struct json_object *surveys, int named);
 
