@@ -18,7 +18,10 @@
 #define LOG_INTERVAL_MS 5000
 #define REPORT_MAX 65536
 
-/* Shared with the worker, which outlives a command that is killed, in order to cancel. */
+/*
+ * Memory that is shared with the worker process. The migration runs in a worker so that it can
+ * still be cancelled cleanly if the command is killed.
+ */
 static struct shared {
 	volatile sig_atomic_t interrupted;
 	char report[REPORT_MAX];
@@ -51,6 +54,7 @@ struct cross_opts cross_opts_for(const struct cli *cli)
 	return (struct cross_opts){ cli_deadline(cli), configure, cli };
 }
 
+/* Print one line, made safe for a terminal: parts of it come from the other host. */
 G_GNUC_PRINTF(2, 3)
 static void say_line(const struct cli *cli, const char *fmt, ...)
 {
@@ -315,14 +319,14 @@ unsigned int show_cross_migrations(const char *guest)
 
 	for (char **domain = domains; *domain; domain++) {
 		struct cross_outcome outcome;
-		g_autofree char *text = cross_inspect(*domain, &outcome, NULL) == 0
-						? describe(*domain, &outcome)
-						: NULL;
+		g_autofree char *text = NULL;
 
-		if (text)
-			log_warning("%s See: %s", text,
-				    outcome.at_work ? "virsh domjobinfo DOMAIN, at the source"
-						    : "ferry recover");
+		if (cross_inspect(*domain, &outcome, NULL) < 0)
+			continue;
+		text = describe(*domain, &outcome);
+		log_warning("%s See: %s", text,
+			    outcome.at_work ? "virsh domjobinfo DOMAIN, at the source"
+					    : "ferry recover");
 	}
 	return g_strv_length(domains);
 }
@@ -350,9 +354,7 @@ int recover_cross_cluster(const struct cli *cli, const struct ferry_options *opt
 			  const char *domain, struct ferry_error *err)
 {
 	const struct cross_opts opts = cross_opts_for(cli);
-	const enum cross_override override = options->discard ? OVERRIDE_DISCARD
-					     : options->force ? OVERRIDE_RESUME
-							      : OVERRIDE_NONE;
+	enum cross_override override = OVERRIDE_NONE;
 	g_autofree char *text = NULL;
 	struct cross_outcome outcome;
 	int r = cross_inspect(domain, &outcome, err);
@@ -366,6 +368,10 @@ int recover_cross_cluster(const struct cli *cli, const struct ferry_options *opt
 		 outcome.at_work && !options->dry_run ? " Waiting a minute for its end." : "");
 	if (options->dry_run)
 		return 0;
+	if (options->discard)
+		override = OVERRIDE_DISCARD;
+	else if (options->force)
+		override = OVERRIDE_RESUME;
 	r = cross_recover(domain, override, &opts, &outcome, err);
 	if (r == 0)
 		show_outcome(cli, domain, &outcome);

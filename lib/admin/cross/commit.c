@@ -8,7 +8,10 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
-/* The destination may be finishing by itself. It does not wait in turn, which would deadlock. */
+/*
+ * How long cross_serve() waits for the lock. The destination may be finishing by itself, so it gets
+ * much time. The source must give up soon, or two ends that call each other would deadlock.
+ */
 #define DESTINATION_WAIT_MS 480000
 #define SOURCE_WAIT_MS 5000
 #define OWN_WAIT_MS 60000 /* for a process that has yet to miss the heartbeat */
@@ -31,34 +34,47 @@ int cross_step(struct cross_end *end, enum cross_memory memory, enum cross_state
 {
 	const enum cross_state next = cross_next(end->record.state, memory, peer);
 
-	return next == end->record.state ? 0 : cross_end_write(end, next, err);
+	if (next == end->record.state)
+		return 0;
+	return cross_end_write(end, next, err);
 }
 
-/* Before the commit. Returns 1 if the source's cluster has started the guest; else 0 or -errno. */
+/*
+ * Check before the commit whether the source's cluster has started the guest again. Returns 1 if
+ * so, 0 if not, -EINPROGRESS if that is unknown, or another -errno.
+ */
 static int was_restarted(struct cross_end *end, struct ferry_error *err)
 {
 	const int r = cross_renew_hold(end, err);
 
 	if (r < 0)
 		return r;
-	/* In a recovery, the guest may have been down for long. */
-	return end->may_boot || end->lost_hold ? cross_started_elsewhere(end, err) : 0;
+	/* A recovery may come long after the guest has left, so it always asks the other nodes. */
+	if (end->may_boot || end->lost_hold)
+		return cross_started_elsewhere(end, err);
+	return 0;
 }
 
+/*
+ * Follow the state table until this end's state no longer changes, and record each new state.
+ * Returns -EINPROGRESS if the source lacks the proof that it needs for a commit.
+ */
 static int decide(struct cross_end *end, enum cross_state peer, struct ferry_error *err)
 {
 	enum cross_state before;
 
 	do {
 		enum cross_memory memory = MEMORY_STAYED;
+		int r;
 
 		before = end->record.state;
-		if ((before == CROSS_SENDING || before == CROSS_RECEIVING) &&
-		    get_role(end)->observe(end, &memory, err) < 0)
-			return -EIO;
+		if (before == CROSS_SENDING || before == CROSS_RECEIVING) {
+			r = get_role(end)->observe(end, &memory, err);
+			if (r < 0)
+				return r;
+		}
 		if (before == CROSS_SENDING && memory == MEMORY_MOVED && peer == CROSS_ARRIVED) {
-			const int r = was_restarted(end, err);
-
+			r = was_restarted(end, err);
 			if (r < 0)
 				return r;
 			if (r > 0)
@@ -73,48 +89,63 @@ static int decide(struct cross_end *end, enum cross_state peer, struct ferry_err
 					 "the source",
 					 end->record.conv.domain, end->record.host,
 					 end->record.host, end->record.conv.domain);
-		/* Without a session, nothing is being sent any more. */
-		if (cross_step(end, memory, before == CROSS_RECEIVING ? CROSS_UNKNOWN : peer, err) <
-		    0)
-			return -EIO;
+		/*
+		 * The session has ended, so a destination that is still receiving gets no more
+		 * data, whatever the source's record says.
+		 */
+		r = cross_step(end, memory, before == CROSS_RECEIVING ? CROSS_UNKNOWN : peer, err);
+		if (r < 0)
+			return r;
 	} while (end->record.state != before);
 	return 0;
 }
 
-/* The source's record lasts until the destination has none, because that may have to ask. */
+/* Carry out the commit or abort at this end, if there is one, and then delete the record. */
 static int apply(struct cross_end *end, enum cross_state peer, struct ferry_error *err)
 {
 	struct cross_record *record = &end->record;
 	const struct cross_role *role = get_role(end);
+	int r;
 
 	if (!is_decided(record->state))
 		return 0;
 	if (!record->applied) {
-		int r = (record->state == CROSS_COMMITTED ? role->commit : role->abort)(end, err);
-
+		if (record->state == CROSS_COMMITTED)
+			r = role->commit(end, err);
+		else
+			r = role->abort(end, err);
 		if (r < 0)
 			return r;
 		cross_sockets_delete(record);
 		record->applied = true;
-		if (record->is_source && cross_end_write(end, record->state, err) < 0)
-			return -EIO;
+		if (record->is_source) {
+			r = cross_end_write(end, record->state, err);
+			if (r < 0)
+				return r;
+		}
 	}
-	return record->is_source && peer != CROSS_NONE ? 0 : cross_end_write(end, CROSS_NONE, err);
+	/* The source keeps its record for as long as the destination may ask for the decision. */
+	if (record->is_source && peer != CROSS_NONE)
+		return 0;
+	return cross_end_write(end, CROSS_NONE, err);
 }
 
 int cross_advance(struct cross_end *end, enum cross_state peer, struct ferry_error *err)
 {
 	int r = decide(end, peer, err);
 
-	/* The guest is paused until the destination hears of the commit, so that comes first. */
+	/* The guest is paused until the destination hears of the commit, so clean up later. */
 	if (r < 0 || (end->record.state == CROSS_COMMITTED && peer == CROSS_ARRIVED))
 		return r;
 	return apply(end, peer, err);
 }
 
 /*
- * Any host can say that it has no record. That counts only from the host with which the migration
- * began, and not after an arrival: the source keeps its record for as long as the destination does.
+ * Whether REPLY comes from the other end of this migration, and not from a host of the same name.
+ *
+ * Any host can say that it has no record, so that answer needs the host ID from the beginning of
+ * the migration. After an arrival it is never believed, because the source keeps its record for as
+ * long as the destination does.
  */
 static bool is_other_end(const struct cross_record *record, struct json_object *reply)
 {
@@ -124,6 +155,7 @@ static bool is_other_end(const struct cross_record *record, struct json_object *
 	       strcmp(json_get_string(reply, "host_id"), record->host_id) == 0;
 }
 
+/* Tell the other end our state, and return its own; or CROSS_UNKNOWN with the reason in ERR. */
 static enum cross_state exchange(struct cross_end *end, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
@@ -136,18 +168,22 @@ static enum cross_state exchange(struct cross_end *end, struct ferry_error *err)
 	if (node_call(end->record.host, &settle_op, args, end->opts->deadline, &reply, err) < 0)
 		return CROSS_UNKNOWN;
 	end->met_stranger = !is_other_end(&end->record, reply);
-	if (!end->met_stranger && cross_take_nvram(end, reply, err) < 0)
+	if (end->met_stranger) {
+		error_set(err, OCF_ERR_GENERIC, ENOENT,
+			  "the host that answers as %s has no record of this migration; it may be "
+			  "another host of that name, or have lost its data",
+			  end->record.host);
 		return CROSS_UNKNOWN;
-	if (!end->met_stranger)
-		return cross_state_parse(json_get_string(reply, "state"));
-	error_set(err, OCF_ERR_GENERIC, ENOENT,
-		  "the host that answers as %s has no record of this migration; it may be another "
-		  "host of that name, or have lost its data",
-		  end->record.host);
-	return CROSS_UNKNOWN;
+	}
+	if (cross_take_nvram(end, reply, err) < 0)
+		return CROSS_UNKNOWN;
+	return cross_state_parse(json_get_string(reply, "state"));
 }
 
-/* After an override, this end has no record, but the other must still learn of the decision. */
+/*
+ * Answer for a migration of which this host has no record. If an administrator has decided it here
+ * with --force or --discard, the other end must still learn of that decision.
+ */
 static int answer_from_override(const char *id, const char *domain, enum cross_state peer,
 				struct json_object *reply, struct ferry_error *err)
 {
@@ -188,22 +224,28 @@ int cross_serve(struct json_object *args, struct json_object *reply, const struc
 		return r;
 	json_add_string(reply, "host_id", host_id);
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
-	    json_read_string(args, "id", nonce_valid, id, sizeof id, err) < 0 ||
-	    cross_end_open(&end, domain, wait_ms, err) < 0)
-		return -EIO;
+	    json_read_string(args, "id", nonce_valid, id, sizeof id, err) < 0)
+		return -EINVAL;
+	r = cross_end_open(&end, domain, wait_ms, err);
+	if (r < 0)
+		return r;
 	if (strcmp(record->id, id) != 0 || record->is_source == from_source)
 		return answer_from_override(id, domain, peer, reply, err);
 	json_add(reply, "knows_id", json_object_new_boolean(true));
 	end.may_boot = true;
-	if (cross_take_nvram(&end, args, err) < 0 || cross_advance(&end, peer, err) < 0)
-		return -EIO;
+	r = cross_take_nvram(&end, args, err);
+	if (r < 0)
+		return r;
+	r = cross_advance(&end, peer, err);
+	if (r < 0)
+		return r;
 	if (peer == CROSS_ARRIVED)
 		cross_add_nvram(record, reply);
 	json_add_string(reply, "state", cross_state_name(record->state));
 	return 0;
 }
 
-/* Says what is left to do, if this end has not finished. */
+/* Tell the administrator what is left to do. Returns -EINPROGRESS unless this end is done. */
 static int report_unsettled(const struct cross_end *end, const char *cause, struct ferry_error *err)
 {
 	const struct cross_record *record = &end->record;
@@ -248,7 +290,10 @@ static int report_unsettled(const struct cross_end *end, const char *cause, stru
 	}
 }
 
-/* The destination may be waiting with the guest paused, or an administrator may have resumed it. */
+/*
+ * Whether the source must contact the destination before it acts. The guest may be waiting there,
+ * paused, or an administrator may have resumed it there.
+ */
 static bool must_ask_first(const struct cross_end *end, enum cross_state peer)
 {
 	const struct cross_record *record = &end->record;
@@ -263,9 +308,11 @@ int cross_settle(struct cross_end *end, enum cross_state peer, struct ferry_erro
 	const struct cross_record *record = &end->record;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	enum cross_state told = CROSS_UNKNOWN;
-	int r = must_ask_first(end, peer) ? 0 : cross_advance(end, peer, err);
+	int r = 0;
 
-	/* States only advance, so this ends. */
+	if (!must_ask_first(end, peer))
+		r = cross_advance(end, peer, err);
+	/* This loop ends, because an end never returns to an earlier state. */
 	while (r == 0 && record->state != told && peer != CROSS_NONE) {
 		told = record->state;
 		peer = exchange(end, &cause);
@@ -278,10 +325,12 @@ int cross_settle(struct cross_end *end, enum cross_state peer, struct ferry_erro
 	return report_unsettled(end, cause.text, err);
 }
 
+/* Decide the migration as the administrator says, without the other end, and carry that out. */
 static int override_state(struct cross_end *end, enum cross_override override,
 			  struct ferry_error *err)
 {
 	enum cross_state state = end->record.state;
+	int r;
 
 	if (override == OVERRIDE_RESUME && state != CROSS_ARRIVED)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
@@ -289,9 +338,12 @@ static int override_state(struct cross_end *end, enum cross_override override,
 				 "does not answer");
 	if (!is_decided(state))
 		state = override == OVERRIDE_RESUME ? CROSS_COMMITTED : CROSS_ABORTED;
-	if (statefile_write(&override_file, end->record.id, cross_state_name(state), err) < 0 ||
-	    cross_end_write(end, state, err) < 0)
-		return -EIO;
+	r = statefile_write(&override_file, end->record.id, cross_state_name(state), err);
+	if (r < 0)
+		return r;
+	r = cross_end_write(end, state, err);
+	if (r < 0)
+		return r;
 	if (end->record.is_source && state == CROSS_COMMITTED)
 		log_warning("%s may have run on %s, so it is not started from its old disks",
 			    end->record.conv.domain, end->record.host);
@@ -310,8 +362,9 @@ int cross_recover(const char *domain, enum cross_override override, const struct
 		return r;
 	end.may_boot = true;
 	end.may_discard = override == OVERRIDE_DISCARD;
-	/* An override applies only if the other end cannot settle it. */
-	r = end.record.state == CROSS_NONE ? 0 : cross_settle(&end, CROSS_UNKNOWN, &cause);
+	/* An override applies only if the two ends cannot reach a decision by themselves. */
+	if (end.record.state != CROSS_NONE)
+		r = cross_settle(&end, CROSS_UNKNOWN, &cause);
 	overridden = r == -EINPROGRESS && override != OVERRIDE_NONE;
 	if (overridden)
 		r = override_state(&end, override, err);

@@ -15,7 +15,7 @@
 
 struct cross_opts {
 	struct ferry_deadline deadline;
-	/* Add the resources for CONV's guest with is-managed=false, or only CHECK that. */
+	/* Add the resources of CONV's guest, unmanaged. With CHECK, only test that this works. */
 	int (*configure)(const void *arg, const struct conversion *conv, bool check,
 			 struct ferry_error *err);
 	const void *arg;
@@ -49,23 +49,26 @@ struct cross_request {
 int cross_send(const struct cross_request *request, const struct cross_opts *opts,
 	       struct json_object *report, struct ferry_error *err);
 
-/* The destination's end, on stdin and stdout. */
+/* Run the destination's end of a migration, with the session on stdin and stdout. */
 int cross_receive(const struct cross_opts *opts, struct ferry_error *err);
 
-/* False on a single host. */
+/* Whether this host belongs to a cluster, even if Pacemaker is not running at the moment. */
 bool cross_is_cluster_node(void);
 
 /* The domains that have an unfinished migration on this host, or only GUEST's. Caller frees. */
 char **cross_list(const char *guest);
 
-/* Cancel the migration of DOMAIN, and wait for its end. -ESRCH if none runs; else -EALREADY. */
+/*
+ * Cancel the migration of DOMAIN, and wait for its end. Returns -ESRCH if no process is running it,
+ * -EALREADY if it is too late or this host is the destination, or -ETIMEDOUT.
+ */
 int cross_cancel(const char *domain, struct ferry_deadline deadline, struct ferry_error *err);
 
 /* What an administrator may decide if the other end is lost. */
 enum cross_override {
 	OVERRIDE_NONE,
 	OVERRIDE_DISCARD, /* abort if that is still possible, and forget the other end */
-	OVERRIDE_RESUME, /* at the destination: take it for committed */
+	OVERRIDE_RESUME, /* at the destination: assume that the source has committed */
 };
 
 struct cross_outcome {
@@ -84,16 +87,21 @@ int cross_inspect(const char *domain, struct cross_outcome *ret_outcome, struct 
 int cross_recover(const char *domain, enum cross_override override, const struct cross_opts *opts,
 		  struct cross_outcome *ret_outcome, struct ferry_error *err);
 
-/* The other end of that, as in struct node_op. */
+/* Exchange states with the other end, and act on the result. This is a node operation. */
 int cross_serve(struct json_object *args, struct json_object *reply, const struct cross_opts *opts,
 		struct ferry_error *err);
 
 /* Whether this node could run the domain "xml", and has "disks" as well (sharing.h). */
 extern const struct node_op cross_op_check_node;
 
-/* Undefine the inactive "domain" if it has this "uuid"; then definition_op_release, given "config".
+/*
+ * Undefine "domain" if it is inactive and has this "uuid". If "config" is given, also run
+ * definition_op_release.
  */
 extern const struct node_op cross_op_retire;
 
-/* Replies "started": whether "domain" runs on this node, or may have in the last "age_ms". */
+/*
+ * Replies with "started", which is true if the domain with "uuid" runs on this node. Fails with
+ * -ENODATA if "domain" may have run here in the last "age_ms".
+ */
 extern const struct node_op cross_op_started;

@@ -21,23 +21,23 @@ struct cross_record {
 	enum cross_state state;
 	bool applied; /* this end has done all that CROSS_COMMITTED or CROSS_ABORTED asks for */
 	struct conversion conv;
-	int64_t since_ms; /* by the wall clock: from when on nothing may run it at this end; or 0 */
-	struct domlog_position log; /* before the migration, or at the arrival */
+	int64_t since_ms; /* wall clock; since then the guest must not have run here; or 0 */
+	struct domlog_position log; /* of libvirt's log, before sending or at the arrival */
 	char new_nvram[512]; /* the file for its UEFI variables at this end, or "" */
 
 	/* The source */
-	bool sent; /* libvirt has reported its success */
+	bool sent; /* libvirt has reported that the migration has succeeded */
 
 	/* The destination */
 	bool is_cluster;
-	int64_t absent_ms; /* by the wall clock: when there was no QEMU, and nothing to keep */
+	int64_t absent_ms; /* wall clock; at that time there was no QEMU, and no data to keep */
 	char boot_id[UUID_SIZE]; /* the kernel's at that time, or "" */
 	uint64_t qemu_start; /* virt_instance_start() of the QEMU that has arrived, or 0 */
 	char nodes[CLUSTER_MAX_NODES * NAME_SIZE]; /* on shared storage: those that may run it */
 	uint64_t nvram_sum; /* of what Ferry has written to NEW_NVRAM; 0 until that is complete */
 };
 
-/* One end at work. */
+/* The state of a process that works on one end of a migration. */
 struct cross_end {
 	const struct cross_opts *opts;
 	struct cross_record record;
@@ -48,7 +48,7 @@ struct cross_end {
 	bool met_stranger; /* the host that has answered has not proved to be the other end */
 	bool lost_hold; /* the source's cluster was free to start the guest for a while */
 	bool may_discard; /* the administrator gives up what was written at the destination */
-	bool may_boot; /* after an abort; not if the guest's user may have shut it down */
+	bool may_boot; /* boot the guest if it is off; false if its user may have shut it down */
 };
 
 #define CROSS_END_INIT(opts_) { .opts = (opts_), .record.state = CROSS_NONE, .lock = -1 }
@@ -73,7 +73,7 @@ int cross_host_id(struct ferry_deadline deadline, char ret_id[NONCE_SIZE], struc
 
 struct cross_outcome cross_get_outcome(const struct cross_end *end);
 
-/* Whether cross_cancel() has been called for this migration; and tell it of its success. */
+/* Test whether cross_cancel() has asked for an abort, and tell it that the abort is done. */
 bool cross_is_cancelled(const struct cross_record *record);
 void cross_acknowledge_cancel(const struct cross_record *record);
 
@@ -87,19 +87,22 @@ int cross_read_cluster(struct ferry_deadline deadline, xmlDoc **ret_cib, struct 
 int cross_list_nodes(struct ferry_deadline deadline, char ret_self[NAME_SIZE], char ***ret_others,
 		     struct ferry_error *err);
 
-/* settle.c */
+/* commit.c */
 
 /* Take the step of the state table for MEMORY and PEER, and record it. */
 int cross_step(struct cross_end *end, enum cross_memory memory, enum cross_state peer,
 	       struct ferry_error *err);
 
-/* Without a session: take a step, and do what follows from it at this end. */
+/* Once the session has ended: decide from PEER's state, and carry that out at this end. */
 int cross_advance(struct cross_end *end, enum cross_state peer, struct ferry_error *err);
 
-/* Advance both ends until they have finished. PEER is what is known of the other so far. */
+/*
+ * Advance both ends until they have finished. PEER is the last known state of the other end.
+ * Returns -EINPROGRESS only if the other end or an administrator must act first.
+ */
 int cross_settle(struct cross_end *end, enum cross_state peer, struct ferry_error *err);
 
-/* What differs between the ends. The last two can be repeated. */
+/* What differs between the source and the destination. COMMIT and ABORT can be repeated. */
 struct cross_role {
 	int (*observe)(struct cross_end *end, enum cross_memory *ret_memory,
 		       struct ferry_error *err);
@@ -117,22 +120,22 @@ int cross_refresh_definition(struct cross_end *end, struct ferry_error *err);
 /* Keep libvirt and Pacemaker from starting the guest, even after a reboot. */
 int cross_bar_source(struct cross_end *end, struct ferry_error *err);
 
-/* Returns 1 if somebody has ended the maintenance of its resource since; else 0 or -errno. */
+/* Returns 1 if somebody has taken the guest's resource out of maintenance; else 0 or -errno. */
 int cross_check_hold(struct cross_end *end, struct ferry_error *err);
 
-/* If so, hold it again, and wait for whatever Pacemaker has begun. */
+/* Put the resource back into maintenance if necessary, and wait until Pacemaker is idle. */
 int cross_renew_hold(struct cross_end *end, struct ferry_error *err);
 
 /*
- * Define the domain with a kernel that does not exist. It must not be transient instead, because
- * libvirt would delete its TPM state when it stops.
+ * Bar the domain from starting, by defining it with a kernel that does not exist. Undefining it
+ * would not do, because libvirt deletes the TPM state of a transient domain when that stops.
  */
 int cross_bar_definition(struct cross_end *end, struct ferry_error *err);
 
 /* Returns 1 if the guest, as it was last loaded, has such a definition; else 0 or -errno. */
 int cross_is_barred(const struct cross_end *end, struct ferry_error *err);
 
-/* Delete it, for a guest that is to have none. Its TPM state stays. */
+/* Delete the barred definition of a guest that is to be transient. Its TPM state is kept. */
 int cross_drop_definition(const struct cross_end *end, struct ferry_error *err);
 
 /* Whether libvirt has provably sent the guest, and has not started it on this host since. */
@@ -144,7 +147,7 @@ bool cross_is_proved_sent(const struct cross_end *end);
  */
 int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err);
 
-/* Start the domain XML, unless it is active already, and resume it if it is in state PAUSED. */
+/* Resume the guest if it is in the state PAUSED. Boot it if it is off and END->may_boot. */
 int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err);
 
 /*
@@ -178,10 +181,10 @@ int cross_sockets_create(const struct cross_record *record, struct ferry_error *
 /* The paths that ssh must forward. The caller frees the result with g_strfreev(). */
 char **cross_sockets_list(const struct cross_record *record);
 
-/* Whether that has been done on this host. */
+/* Whether cross_sockets_create() has been called for this migration on this host. */
 bool cross_sockets_exist(const struct cross_record *record);
 
-/* Connect those paths with the ones that libvirt and QEMU use. At the source they must exist. */
+/* Link ssh's paths to those of libvirt and QEMU. At the source, ssh must be listening. */
 int cross_sockets_link(const struct cross_record *record, struct ferry_error *err);
 
 /* The URI by which the source's libvirt reaches SOCKET. The caller frees it. */

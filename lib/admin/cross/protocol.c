@@ -19,13 +19,13 @@ static const struct {
 	{ CROSS_SENDING, ~IS(MEMORY_MOVING), IS(CROSS_COMMITTED), CROSS_COMMITTED },
 	/* The commit point. The source's QEMU has exited, so its disks have nothing newer. */
 	{ CROSS_SENDING, IS(MEMORY_MOVED), IS(CROSS_ARRIVED), CROSS_COMMITTED },
-	/* The memory is lost, but the guest has never run there. */
+	/* The memory is lost, but the guest has never run at the destination. */
 	{ CROSS_SENDING, IS(MEMORY_MOVED), IS(CROSS_ABORTED) | IS(CROSS_NONE), CROSS_ABORTED },
-	/* Even if the destination has a copy: libvirt may have resumed the guest since. */
+	/* Abort even if a copy has arrived: libvirt may have resumed the guest at the source. */
 	{ CROSS_SENDING, IS(MEMORY_STAYED), ANY, CROSS_ABORTED },
 
 	{ CROSS_RECEIVING, IS(MEMORY_MOVED), ANY, CROSS_ARRIVED },
-	/* It has promised nothing yet. */
+	/* Before the arrival the destination has promised nothing, so it may abort alone. */
 	{ CROSS_RECEIVING, ANY, ~IS(CROSS_SENDING), CROSS_ABORTED },
 
 	/* From here on, only the source decides. */

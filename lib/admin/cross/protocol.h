@@ -13,7 +13,7 @@ enum cross_state {
 	CROSS_NONE, /* no record: it has not begun, or has finished */
 	CROSS_SENDING, /* the source; nothing may start the guest there */
 	CROSS_RECEIVING, /* the destination */
-	CROSS_ARRIVED, /* the destination has all, durably; the guest is paused */
+	CROSS_ARRIVED, /* the destination has flushed the disks, and the guest is paused there */
 	CROSS_COMMITTED, /* the guest belongs to the destination */
 	CROSS_ABORTED, /* the guest belongs to the source */
 };
@@ -21,7 +21,7 @@ enum cross_state {
 /* What an end's own libvirt shows. */
 enum cross_memory {
 	MEMORY_MOVING, /* libvirt's migration may still succeed */
-	MEMORY_MOVED, /* it has; a source without proof must not act on CROSS_ARRIVED */
+	MEMORY_MOVED, /* it has succeeded; before a commit, the source also needs proof of that */
 	MEMORY_STAYED, /* it has failed, or the guest has run at the source since */
 };
 
@@ -29,8 +29,8 @@ enum cross_memory {
 enum cross_state cross_next(enum cross_state state, enum cross_memory memory,
 			    enum cross_state peer);
 
-/* A static word. */
+/* The name of STATE in records and messages, as a static string. */
 const char *cross_state_name(enum cross_state state);
 
-/* CROSS_UNKNOWN for any other text. */
+/* The state with this NAME, or CROSS_UNKNOWN. */
 enum cross_state cross_state_parse(const char *name);

@@ -22,12 +22,14 @@
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/managed_save.h"
 
-static bool is_ours(const struct cross_end *end)
+/* Whether the domain, as last loaded, is active and has the UUID of the migrating guest. */
+static bool is_active(const struct cross_end *end)
 {
 	return end->guest.info.state != VIRT_OFF &&
 	       strcmp(end->guest.info.uuid, end->record.uuid) == 0;
 }
 
+/* Flush a block device, or a file and its directory. */
 static int flush(const char *path, struct ferry_error *err)
 {
 	g_autofree char *dir = g_path_get_dirname(path);
@@ -35,12 +37,16 @@ static int flush(const char *path, struct ferry_error *err)
 
 	if (r == 0 && !g_str_has_prefix(path, "/dev/"))
 		r = io_sync(dir);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", path,
-				 strerror(-r))
-		     : 0;
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", path,
+				 strerror(-r));
+	return 0;
 }
 
-/* Within one boot, this tells a domain's QEMUs apart. 0 if there is none, or it is unknown. */
+/*
+ * The start time of the guest's QEMU, which identifies the process within one boot of the host.
+ * Returns 0 if there is no QEMU, or on error.
+ */
 static uint64_t get_qemu_start(const struct cross_record *record)
 {
 	const pid_t pid = virt_find_instance(record->conv.domain, record->uuid);
@@ -49,7 +55,10 @@ static uint64_t get_qemu_start(const struct cross_record *record)
 	return pid > 0 && virt_instance_start(pid, &start) == 0 ? start : 0;
 }
 
-/* libvirt gives the domain this state at the end of its migration. Only then is all of it here. */
+/*
+ * Find out whether the guest has arrived, and if so, flush its disks and TPM state. libvirt reports
+ * the domain as paused by the user, or running, only once its migration is complete.
+ */
 static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
@@ -57,7 +66,7 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	int r = local_domain_load(&end->guest, conv->domain, err);
 
 	*ret_memory = MEMORY_MOVING;
-	if (r < 0 || !is_ours(end) ||
+	if (r < 0 || !is_active(end) ||
 	    (end->guest.info.state != VIRT_PAUSED_USER && end->guest.info.state != VIRT_RUNNING))
 		return r;
 	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
@@ -67,14 +76,17 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 		r = flush(tpm, err);
 	end->record.since_ms = wall_ms();
 	end->record.log = qemu_log_flush(conv->domain);
-	/* A recovery may see a later QEMU, which knows nothing of the writes of the first. */
+	/* A recovery may find a later QEMU, whose counters lack the writes of the first one. */
 	if (end->began)
 		end->record.qemu_start = get_qemu_start(&end->record);
 	*ret_memory = MEMORY_MOVED;
 	return r;
 }
 
-/* Only its QEMU can prove that a copy has not written: neither a resume nor a crash is logged. */
+/*
+ * Whether the guest may have written to the copied disks at this end. Only the QEMU that has
+ * arrived can prove that it has not, because libvirt logs neither a resume nor a crash.
+ */
 static bool may_have_new_data(const struct cross_end *end)
 {
 	const struct cross_record *record = &end->record;
@@ -82,18 +94,22 @@ static bool may_have_new_data(const struct cross_end *end)
 
 	if (record->conv.ndisks == 0)
 		return false;
-	/* libvirt does not flush its log, so after a crash that may lack a whole run. */
+	/* libvirt does not flush its log, so after a reboot a whole run may be missing from it. */
 	if (proc_boot_id(boot_id) < 0 || strcmp(boot_id, record->boot_id) != 0)
 		return true;
 	if (record->since_ms > 0)
-		return !is_ours(end) || !record->qemu_start ||
+		return !is_active(end) || !record->qemu_start ||
 		       get_qemu_start(record) != record->qemu_start ||
 		       qmp_may_have_written(end->guest.dom);
 	/* Only the process that has followed the migration knows that nothing has arrived. */
 	return !end->began &&
-	       (is_ours(end) || qemu_log_changed(record->conv.domain, record->absent_ms));
+	       (is_active(end) || qemu_log_changed(record->conv.domain, record->absent_ms));
 }
 
+/*
+ * Abort at the destination: destroy the incoming domain, and delete the copies of its disks.
+ * Returns -EBUSY instead if they may have data that the source lacks.
+ */
 static int clean_up(struct cross_end *end, struct ferry_error *err)
 {
 	const char *domain = end->record.conv.domain;
@@ -101,7 +117,7 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	if (is_ours(end) && end->guest.info.state == VIRT_RUNNING)
+	if (is_active(end) && end->guest.info.state == VIRT_RUNNING)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has been resumed here by hand, but belongs to %s; save its "
 				 "new data, destroy it, and run on %s: ferry recover %s --discard",
@@ -111,25 +127,39 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 				 "%s belongs to %s, but may have run here; save "
 				 "any new data, and run on %s: ferry recover %s --discard",
 				 domain, end->record.host, g_get_host_name(), domain);
-	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0 &&
-	    (vm_managed_save_rename(end->guest.dom, &end->guest.info, err) < 0 ||
-	     virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
-		return -EIO;
-	if (is_ours(end) &&
-	    guest_destroy(end->guest.dom, &end->guest.info, end->opts->deadline, err) < 0)
-		return -EIO;
-	/* Nobody can resume it any more, and a second attempt could not ask its QEMU. */
+	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0) {
+		r = vm_managed_save_rename(end->guest.dom, &end->guest.info, err);
+		if (r < 0)
+			return r;
+		r = virt_undefine(end->guest.dom, err);
+		if (r < 0)
+			return r;
+		r = virt_sync_definitions(err);
+		if (r < 0)
+			return r;
+	}
+	if (is_active(end)) {
+		r = guest_destroy(end->guest.dom, &end->guest.info, end->opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	/* Record that there is nothing to keep: a second attempt could no longer ask QEMU. */
 	end->record.since_ms = 0;
 	proc_boot_id(end->record.boot_id);
 	end->record.absent_ms = wall_ms();
-	/* The file system may be full of the very copy that is to be deleted. */
+	/* Ignore a failure: the copy that is to be deleted may have filled the file system. */
 	cross_end_write(end, CROSS_ABORTED, NULL);
 	if (end->record.new_nvram[0])
 		r = image_delete(end->record.new_nvram, end->record.id, err);
-	return r < 0 ? r : cross_delete_storage(end, err);
+	if (r < 0)
+		return r;
+	return cross_delete_storage(end, err);
 }
 
-/* The XML that is about to be installed must not boot the guest from an outdated image. */
+/*
+ * Returns -ESTALE if the guest has switched to other images since its arrival, as by a snapshot.
+ * The recorded XML, which is about to be installed, would then boot it from outdated ones.
+ */
 static int check_disks(const struct cross_end *end, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
@@ -137,10 +167,10 @@ static int check_disks(const struct cross_end *end, struct ferry_error *err)
 	g_autofree char *undefine = NULL;
 	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
 
-	/* Once the guest has stopped, only its definition knows of its snapshots. */
+	/* Check a stopped guest too, because libvirt records its snapshots in the definition. */
 	if (r < 0 || !end->guest.dom || strcmp(end->guest.info.uuid, end->record.uuid) != 0)
 		return r;
-	if (!is_ours(end))
+	if (!is_active(end))
 		undefine = g_strdup_printf("virsh undefine '%s' --keep-nvram --keep-tpm; ",
 					   conv->domain);
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
@@ -156,58 +186,79 @@ static int check_disks(const struct cross_end *end, struct ferry_error *err)
 	return 0;
 }
 
+/* Commit on a single host: define the guest in libvirt, and make it run. */
 static int install_on_host(struct cross_end *end, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
+	int r = cross_refresh_definition(end, err);
 
-	if (cross_refresh_definition(end, err) < 0 || check_disks(end, err) < 0 ||
-	    virt_define(end->guest.conn, conv->xml, err) < 0 ||
-	    local_domain_load(&end->guest, conv->domain, err) < 0)
-		return -EIO;
-	end->may_boot = is_ours(end) || !qemu_log_may_have_left(conv->domain, &end->record.log);
+	if (r < 0)
+		return r;
+	r = check_disks(end, err);
+	if (r < 0)
+		return r;
+	r = virt_define(end->guest.conn, conv->xml, err);
+	if (r < 0)
+		return r;
+	r = local_domain_load(&end->guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	end->may_boot = is_active(end) || !qemu_log_may_have_left(conv->domain, &end->record.log);
 	if (!end->may_boot)
 		log_warning("%s is not booted, because it may have been migrated on; if it has run "
 			    "nowhere else, run on %s: virsh start '%s'",
 			    conv->domain, g_get_host_name(), conv->domain);
-	if ((end->may_boot && conv->autostart && virt_set_autostart(end->guest.dom, err) < 0) ||
-	    virt_sync_definitions(err) < 0)
-		return -EIO;
+	if (end->may_boot && conv->autostart) {
+		r = virt_set_autostart(end->guest.dom, err);
+		if (r < 0)
+			return r;
+	}
+	r = virt_sync_definitions(err);
+	if (r < 0)
+		return r;
 	return cross_make_running(end, VIRT_PAUSED_USER, err);
 }
 
-/* After a crash, the guest may boot on the peer, and must find its firmware state there. */
+/* Copy the firmware state of a stopped guest to DRBD, because it may boot on the peer. */
 static int save_firmware(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	const struct cross_record *record = &end->record;
 	g_autofree struct domxml *def = NULL;
-	int r;
+	int r = domxml_new(record->conv.xml, strlen(record->conv.xml), &def, err);
 
-	if (domxml_new(record->conv.xml, strlen(record->conv.xml), &def, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
 	if (!def->firmware.nvram[0] && !def->firmware.tpm[0])
 		return 0;
 	r = convert_prepare_replica(&record->conv, &opts, err);
-	return r < 0 ? r : firmware_save(record->conv.resource, record->uuid, &def->firmware, err);
+	if (r < 0)
+		return r;
+	return firmware_save(record->conv.resource, record->uuid, &def->firmware, err);
 }
 
-/* From here on, it is a conversion whose disks are switched. */
+/* Commit onto DRBD. What remains is the last part of a conversion, after its disks' pivot. */
 static int install_on_drbd(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
 	ferry_autoclose int lock = journal_lock(conv->domain, err);
+	int r;
 
 	if (lock < 0)
 		return lock;
 	conv->step = CONVERT_FINISH;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched = true;
-	if (!conv->configured && !is_ours(end) && save_firmware(end, err) < 0)
-		return -EIO;
+	if (!conv->configured && !is_active(end)) {
+		r = save_firmware(end, err);
+		if (r < 0)
+			return r;
+	}
 	return convert_run(conv, &opts, err);
 }
 
+/* Write the domain XML on every node that may run the guest, and add its resource. */
 static int configure_on_shared(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
@@ -221,15 +272,20 @@ static int configure_on_shared(struct cross_end *end, struct ferry_error *err)
 		return r;
 	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "xml", text);
-	for (char **node = nodes; *node; node++)
-		if (node_call(strcmp(*node, conv->node) == 0 ? NULL : *node, &definition_op_create,
-			      args, opts.deadline, NULL, err) < 0)
-			return -EIO;
+	for (char **node = nodes; *node; node++) {
+		r = node_call(strcmp(*node, conv->node) == 0 ? NULL : *node, &definition_op_create,
+			      args, opts.deadline, NULL, err);
+		if (r < 0)
+			return r;
+	}
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
 	return opts.configure(opts.arg, conv, err);
 }
 
-/* From here on, the agent watches the disks of the guest if that runs. */
+/*
+ * Delete the barred definition before Pacemaker takes over. The agent watches the disks of a
+ * running guest, so only those of a stopped guest are checked here.
+ */
 static int drop_definition(struct cross_end *end, struct ferry_error *err)
 {
 	int r = local_domain_load(&end->guest, end->record.conv.domain, err);
@@ -238,25 +294,37 @@ static int drop_definition(struct cross_end *end, struct ferry_error *err)
 		r = cross_is_barred(end, err);
 	if (r <= 0)
 		return r;
-	if (!is_ours(end) && (check_disks(end, err) < 0 ||
-			      vm_managed_save_rename(end->guest.dom, &end->guest.info, err) < 0))
-		return -EIO;
+	if (!is_active(end)) {
+		r = check_disks(end, err);
+		if (r < 0)
+			return r;
+		r = vm_managed_save_rename(end->guest.dom, &end->guest.info, err);
+		if (r < 0)
+			return r;
+	}
 	return cross_drop_definition(end, err);
 }
 
 static int install_on_shared(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
-	int r = end->record.conv.configured ? 0 : configure_on_shared(end, err);
+	int r = 0;
 
+	if (!end->record.conv.configured)
+		r = configure_on_shared(end, err);
 	if (r == 0)
 		r = resources_await_idle(opts.deadline, err);
 	if (r == 0)
 		r = drop_definition(end, err);
-	return r < 0 ? r : convert_set_managed(&end->record.conv, true, &opts, err);
+	if (r < 0)
+		return r;
+	return convert_set_managed(&end->record.conv, true, &opts, err);
 }
 
-/* Returns 1 if the guest has had its resources, and has them no longer; else 0 or -errno. */
+/*
+ * Returns 1 if the guest's resources were added and have been removed again; else 0 or -errno. If
+ * the resources exist, that is noted in the record.
+ */
 static int has_left_cluster(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
@@ -282,25 +350,40 @@ static int has_left_cluster(struct cross_end *end, struct ferry_error *err)
 
 static int resume(struct cross_end *end, struct ferry_error *err)
 {
-	if (!is_ours(end) || end->guest.info.state != VIRT_PAUSED_USER)
+	int r;
+
+	if (!is_active(end) || end->guest.info.state != VIRT_PAUSED_USER)
 		return 0;
-	if (local_domain_resume(&end->guest, err) < 0)
-		return -EIO;
+	r = local_domain_resume(&end->guest, err);
+	if (r < 0)
+		return r;
 	trace_event("cross-resumed", "%s", end->record.conv.domain);
 	return 0;
 }
 
+/* Commit at the destination: resume the guest, and hand it over to libvirt or Pacemaker. */
 static int install(struct cross_end *end, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
-	const int left = end->record.is_cluster ? has_left_cluster(end, err) : 0;
+	int left = 0;
+	int r;
 
+	if (end->record.is_cluster)
+		left = has_left_cluster(end, err);
 	if (left < 0)
 		return left;
-	/* It was resumed before it got its resources, so any later pause is somebody else's. */
-	if (local_domain_load(&end->guest, conv->domain, err) < 0 ||
-	    (!conv->configured && resume(end, err) < 0))
-		return -EIO;
+	/*
+	 * A guest that has its resources was resumed already, so somebody else has paused it if it
+	 * is paused now.
+	 */
+	r = local_domain_load(&end->guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	if (!conv->configured) {
+		r = resume(end, err);
+		if (r < 0)
+			return r;
+	}
 	cross_keep_storage(end);
 	if (end->record.new_nvram[0])
 		image_keep(end->record.new_nvram, end->record.id);
@@ -308,12 +391,15 @@ static int install(struct cross_end *end, struct ferry_error *err)
 		log_warning("%s has arrived, and has been removed from the cluster since; see "
 			    "ferry configure",
 			    conv->domain);
-		return conv->has_replica ? journal_delete(conv, err) : drop_definition(end, err);
+		if (conv->has_replica)
+			return journal_delete(conv, err);
+		return drop_definition(end, err);
 	}
 	if (!end->record.is_cluster)
 		return install_on_host(end, err);
-	return end->record.conv.has_replica ? install_on_drbd(end, err)
-					    : install_on_shared(end, err);
+	if (conv->has_replica)
+		return install_on_drbd(end, err);
+	return install_on_shared(end, err);
 }
 
 const struct cross_role cross_destination = { observe, install, clean_up };
@@ -330,13 +416,13 @@ static int await_message(struct session *session, struct json_object **ret_messa
 	return r;
 }
 
-/* Never 0, and JSON can hold it. */
+/* A checksum that is never 0, and fits a signed JSON integer. */
 static uint64_t get_sum(const void *data, size_t len)
 {
 	return XXH3_64bits(data, len) >> 1 | 1;
 }
 
-/* In place, because QEMU may have it open. */
+/* Write the UEFI variables. The file is overwritten in place, because QEMU may have it open. */
 static int write_nvram(struct cross_end *end, GBytes *bytes, struct ferry_error *err)
 {
 	struct cross_record *record = &end->record;
@@ -350,7 +436,7 @@ static int write_nvram(struct cross_end *end, GBytes *bytes, struct ferry_error 
 
 	if (sum == record->nvram_sum)
 		return 0;
-	/* A guest that was resumed by hand has newer ones. */
+	/* If the file has changed, the guest was resumed by hand and has newer variables. */
 	if (record->nvram_sum && io_read_file(path, FIRMWARE_FILE_MAX, &old, &old_len) == 0 &&
 	    get_sum(old, old_len) != record->nvram_sum)
 		return 0;
@@ -368,7 +454,9 @@ static int write_nvram(struct cross_end *end, GBytes *bytes, struct ferry_error 
 		return file_error(path, r, err);
 	record->nvram_sum = sum;
 	r = flush(path, err);
-	return r < 0 ? r : cross_end_write(end, record->state, err);
+	if (r < 0)
+		return r;
+	return cross_end_write(end, record->state, err);
 }
 
 static int unpack_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err)
@@ -382,7 +470,9 @@ static int unpack_nvram(struct cross_end *end, struct json_object *message, stru
 		return 0;
 	slots = memcpy(g_malloc0(FIRMWARE_SLOTS), slot, MIN(len, FIRMWARE_SLOT));
 	state = firmware_decode(slots, end->record.uuid);
-	return state.files[FIRMWARE_NVRAM] ? write_nvram(end, state.files[FIRMWARE_NVRAM], err) : 0;
+	if (!state.files[FIRMWARE_NVRAM])
+		return 0;
+	return write_nvram(end, state.files[FIRMWARE_NVRAM], err);
 }
 
 int cross_take_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err)
@@ -393,7 +483,10 @@ int cross_take_nvram(struct cross_end *end, struct json_object *message, struct 
 	return unpack_nvram(end, message, err);
 }
 
-/* An abort must not delete the TPM state: both ends may have the same directory for it. */
+/*
+ * Mark the TPM state in XML as persistent. Otherwise libvirt would delete it in an abort, and both
+ * ends may have the same directory for it. The caller frees *RET_XML.
+ */
 static int keep_tpm_state(const char *xml, char **ret_xml, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -408,24 +501,44 @@ static int keep_tpm_state(const char *xml, char **ret_xml, struct ferry_error *e
 	return xml_print(doc, ret_xml, err);
 }
 
+/* Create the record, the storage and the sockets, and send the XML for the new QEMU. */
 static int prepare(struct cross_end *end, struct session *session, const char *live_xml,
 		   struct json_object *message, struct ferry_error *err)
 {
 	struct cross_record *record = &end->record;
 	g_autofree char *completed = NULL, *xml = NULL;
 	struct json_object *reply;
+	int r;
 
 	end->began = true;
 	proc_boot_id(record->boot_id);
 	record->absent_ms = wall_ms();
-	if (cross_end_write(end, CROSS_RECEIVING, err) < 0 || cross_create_storage(end, err) < 0 ||
-	    unpack_nvram(end, message, err) < 0 ||
-	    (!record->conv.has_replica && cross_bar_definition(end, err) < 0))
-		return -EIO;
-	if (cross_sockets_create(record, err) < 0 || cross_sockets_link(record, err) < 0 ||
-	    virt_complete_xml(live_xml, &completed, err) < 0 ||
-	    keep_tpm_state(completed ? completed : live_xml, &xml, err) < 0)
-		return -EIO;
+	r = cross_end_write(end, CROSS_RECEIVING, err);
+	if (r < 0)
+		return r;
+	r = cross_create_storage(end, err);
+	if (r < 0)
+		return r;
+	r = unpack_nvram(end, message, err);
+	if (r < 0)
+		return r;
+	if (!record->conv.has_replica) {
+		r = cross_bar_definition(end, err);
+		if (r < 0)
+			return r;
+	}
+	r = cross_sockets_create(record, err);
+	if (r < 0)
+		return r;
+	r = cross_sockets_link(record, err);
+	if (r < 0)
+		return r;
+	r = virt_complete_xml(live_xml, &completed, err);
+	if (r < 0)
+		return r;
+	r = keep_tpm_state(completed ? completed : live_xml, &xml, err);
+	if (r < 0)
+		return r;
 	trace_event("cross-prepared", "%s", record->conv.domain);
 	reply = json_object_new_object();
 	json_add_string(reply, "xml", xml);
@@ -446,7 +559,10 @@ static void send_state(const struct cross_end *end, struct session *session, int
 	session_send(session, message);
 }
 
-/* libvirt rewrites the domain's status file whenever its state changes. -1 only costs time. */
+/*
+ * Returns a descriptor that becomes readable when libvirt rewrites a status file, which it does
+ * whenever a domain changes its state. Without one (-1), the arrival is merely noticed later.
+ */
 static int watch_status(void)
 {
 	int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
@@ -456,7 +572,7 @@ static int watch_status(void)
 	return fd;
 }
 
-/* Whether libvirt is worth asking: during its job, a query could wait for a long time. */
+/* Check the status file for an arrival. A call to libvirt could block during its migration. */
 static bool may_have_arrived(const char *domain, int watch)
 {
 	struct domstatus status;
@@ -468,46 +584,57 @@ static bool may_have_arrived(const char *domain, int watch)
 	       (status.state == VIRT_PAUSED_USER || status.state == VIRT_RUNNING);
 }
 
-/* Until the migration is decided, or the source is lost. */
+/* Follow the migration until it is decided or the source is lost. Resume after a commit. */
 static int follow(struct cross_end *end, struct session *session, struct ferry_error *err)
 {
 	const struct cross_record *record = &end->record;
 	ferry_autoclose int watch = watch_status();
 	int64_t arrived_ms = 0, downtime_ms;
+	int r;
 
 	while (record->state == CROSS_RECEIVING || record->state == CROSS_ARRIVED) {
 		const bool receiving = record->state == CROSS_RECEIVING;
 		json_auto struct json_object *message = NULL;
 		enum cross_memory memory = MEMORY_MOVING;
-		int r = session_receive(session, receiving ? watch : -1, deadline_never(), &message,
-					err);
+		enum cross_state peer = CROSS_SENDING;
 
+		r = session_receive(session, receiving ? watch : -1, deadline_never(), &message,
+				    err);
 		if (r < 0)
 			return r;
+		if (message)
+			peer = cross_state_parse(json_get_string(message, "state"));
 		if (receiving && (message || may_have_arrived(record->conv.domain, watch))) {
 			arrived_ms = now_ms();
 			r = observe(end, &memory, err);
+			if (r < 0)
+				return r;
 		}
-		if (r < 0 || cross_take_nvram(end, message, err) < 0 ||
-		    cross_step(end, memory,
-			       message ? cross_state_parse(json_get_string(message, "state"))
-				       : CROSS_SENDING,
-			       err) < 0)
-			return -EIO;
+		r = cross_take_nvram(end, message, err);
+		if (r < 0)
+			return r;
+		r = cross_step(end, memory, peer, err);
+		if (r < 0)
+			return r;
 		if (receiving && record->state == CROSS_ARRIVED)
 			send_state(end, session, -1);
 	}
-	if (record->state != CROSS_COMMITTED || resume(end, err) < 0)
+	if (record->state != CROSS_COMMITTED)
 		return -EIO;
+	r = resume(end, err);
+	if (r < 0)
+		return r;
 	downtime_ms = now_ms() - arrived_ms;
 	send_state(end, session, downtime_ms + MAX(virt_get_downtime(end->guest.dom), 0));
 	return 0;
 }
 
+/* Validate the source's offer, take the lock, and fill in the record without writing it. */
 static int open_end(struct cross_end *end, struct json_object *request, struct ferry_error *err)
 {
 	struct cross_record *record = &end->record;
 	char domain[NAME_SIZE];
+	int r;
 
 	if (strcmp(json_get_string(request, "version"), PACKAGE_VERSION) != 0)
 		return error_set(err, OCF_ERR_INSTALLED, EPROTO,
@@ -515,14 +642,16 @@ static int open_end(struct cross_end *end, struct json_object *request, struct f
 				 PACKAGE_VERSION);
 	if (json_read_string(request, "id", nonce_valid, record->id, NONCE_SIZE, err) < 0)
 		return -EINVAL;
-	/* So far only the source has created them. Its name may be that of another host too. */
+	/* Only the source has created its sockets so far. Host names need not be unique. */
 	if (cross_sockets_exist(record))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "--to-cluster: this is the guest's own host");
 	if (json_read_string(json_object_object_get(request, "guest"), "domain", domain_name_valid,
-			     domain, sizeof domain, err) < 0 ||
-	    cross_end_open(end, domain, 0, err) < 0)
+			     domain, sizeof domain, err) < 0)
 		return -EINVAL;
+	r = cross_end_open(end, domain, 0, err);
+	if (r < 0)
+		return r;
 	if (record->state != CROSS_NONE)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has an unfinished migration; run there: ferry recover %s",
@@ -539,18 +668,27 @@ static int converse(struct cross_end *end, struct session *session, struct ferry
 	json_auto struct json_object *request = NULL, *go = NULL, *plan = json_object_new_object();
 	g_autofree char *live_xml = NULL;
 	char host_id[NONCE_SIZE];
-	int r;
+	int r = await_message(session, &request, err);
 
-	if (await_message(session, &request, err) < 0 || open_end(end, request, err) < 0 ||
-	    cross_plan(end, request, plan, &live_xml, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
+	r = open_end(end, request, err);
+	if (r < 0)
+		return r;
+	r = cross_plan(end, request, plan, &live_xml, err);
+	if (r < 0)
+		return r;
 	r = cross_host_id(end->opts->deadline, host_id, err);
 	if (r < 0)
 		return r;
 	json_add_string(plan, "host_id", host_id);
 	session_send(session, json_object_get(plan));
-	if (await_message(session, &go, err) < 0 || prepare(end, session, live_xml, go, err) < 0)
-		return -EIO;
+	r = await_message(session, &go, err);
+	if (r < 0)
+		return r;
+	r = prepare(end, session, live_xml, go, err);
+	if (r < 0)
+		return r;
 	return follow(end, session, err);
 }
 
@@ -568,11 +706,14 @@ int cross_receive(const struct cross_opts *opts, struct ferry_error *err)
 		trace_event("cross-failed", "%s", cause.text);
 		session_send_error(session, r, &cause);
 	}
-	/* A record that was there before is not this session's. */
+	/* Leave alone the record of an earlier migration. */
 	if (!end.began)
 		return 0;
 	r = cross_advance(&end, CROSS_UNKNOWN, err);
-	/* The domain may have vanished between two calls. A recovery would know less about it. */
+	/*
+	 * Try once more, because the domain may have vanished between two calls to libvirt. A later
+	 * recovery could not prove that the guest has not run.
+	 */
 	if (r < 0 && end.record.state != CROSS_COMMITTED) {
 		error_clear(err);
 		r = cross_advance(&end, CROSS_UNKNOWN, err);

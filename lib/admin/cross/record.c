@@ -127,9 +127,12 @@ int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_
 {
 	struct cross_record *record = &end->record;
 	const bool changes = state != record->state;
-	int r = state == CROSS_NONE ? statefile_remove(&vm_cross_record, record->conv.domain, err)
-				    : write_record(record, state, err);
+	int r;
 
+	if (state == CROSS_NONE)
+		r = statefile_remove(&vm_cross_record, record->conv.domain, err);
+	else
+		r = write_record(record, state, err);
 	if (r < 0)
 		return r;
 	record->state = state;
@@ -162,7 +165,9 @@ int cross_host_id(struct ferry_deadline deadline, char ret_id[NONCE_SIZE], struc
 		return 0;
 	}
 	r = nonce_generate(ret_id, err);
-	return r < 0 ? r : statefile_write(&host_id_file, HOST_ID, ret_id, err);
+	if (r < 0)
+		return r;
+	return statefile_write(&host_id_file, HOST_ID, ret_id, err);
 }
 
 struct cross_outcome cross_get_outcome(const struct cross_end *end)
@@ -187,6 +192,7 @@ int cross_inspect(const char *domain, struct cross_outcome *ret_outcome, struct 
 	return r;
 }
 
+/* Whether GUEST is the name DOMAIN, or the resource ID in the record of DOMAIN. */
 static bool is_record_of(const char *domain, const char *guest)
 {
 	cross_end_auto struct cross_end end = CROSS_END_INIT(NULL);
@@ -218,7 +224,7 @@ bool cross_is_cancelled(const struct cross_record *record)
 	return statefile_exists(&cancel_file, record->id);
 }
 
-/* The migration deletes the request once it has aborted, so one that is left came too late. */
+/* If cross_cancel() still finds its request after the migration's end, it came too late. */
 void cross_acknowledge_cancel(const struct cross_record *record)
 {
 	statefile_remove(&cancel_file, record->id, NULL);
@@ -261,7 +267,10 @@ static void ignore_progress(void *arg, const char *phase, uint64_t done, uint64_
 	(void)total;
 }
 
-/* The administrator may remove the resources again, and a recovery must not bring them back. */
+/*
+ * Add the guest's resources, and record that. The administrator may remove them again, and a
+ * recovery must not bring them back.
+ */
 static int configure(void *arg, const struct conversion *conv, struct ferry_error *err)
 {
 	struct cross_end *end = arg;
@@ -299,6 +308,7 @@ int cross_read_cluster(struct ferry_deadline deadline, xmlDoc **ret_cib, struct 
 
 	if (!cross_is_cluster_node())
 		return 0;
+	/* The result is always -EIO, because a caller takes -ENOENT for "no such guest". */
 	if (resources_read_configuration(deadline, ret_cib, &cause) < 0)
 		return error_set(err, cause.code, EIO, "this host is a node of a cluster: %s",
 				 cause.text);
@@ -310,10 +320,13 @@ int cross_list_nodes(struct ferry_deadline deadline, char ret_self[NAME_SIZE], c
 {
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
 	struct cluster_membership members;
+	int r = pacemaker_local_node(deadline, ret_self, err);
 
-	if (pacemaker_local_node(deadline, ret_self, err) < 0 ||
-	    cluster_get_membership(deadline, &members, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = cluster_get_membership(deadline, &members, err);
+	if (r < 0)
+		return r;
 	for (unsigned int i = 0; i < members.nnodes; i++)
 		if (strcmp(members.nodes[i], ret_self) != 0)
 			g_strv_builder_add(builder, members.nodes[i]);

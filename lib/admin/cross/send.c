@@ -40,7 +40,7 @@ struct sender {
 	char drbd[NAME_SIZE]; /* the DRBD resource that only this guest uses, or "" */
 
 	struct session *session;
-	enum cross_state peer;
+	enum cross_state peer_state;
 	struct ferry_error lost; /* why the session has ended */
 	int64_t shown_ms;
 	bool copying;
@@ -68,7 +68,7 @@ static void sender_clear(struct sender *sender)
 
 /* The guest */
 
-/* These describe this cluster's storage, nodes or networks. */
+/* Whether a parameter describes this cluster's storage, nodes or networks, and so is not sent. */
 static bool stays_behind(const char *name, const char *value)
 {
 	static const char *const names[] = { "config",
@@ -84,7 +84,10 @@ static bool stays_behind(const char *name, const char *value)
 	       (strcmp(name, "checkpoint_store") == 0 && g_str_has_prefix(value, "volume:"));
 }
 
-/* PRIMITIVE may be NULL. */
+/*
+ * Format the parameters for the destination, quoted as in the shell: those of PRIMITIVE, which may
+ * be NULL, overridden by GIVEN. The caller frees the result.
+ */
 static char *format_params(const xmlNode *primitive, char *const *given)
 {
 	g_autofree xmlNode **pairs =
@@ -127,7 +130,10 @@ static int check_resource(const struct view *view, const struct managed_guest *g
 	return resources_plan_remove(view->configuration, guest->id, ret_removal, err);
 }
 
-/* Not if other guests use the DRBD resource, or may: through a file system on it. */
+/*
+ * Whether the guest's DRBD resource becomes unused. It does not if other guests use it, or if it
+ * has a file system, which they might use.
+ */
 static bool disk_leaves_too(const struct managed_guest *guest, const struct removal *removal)
 {
 	g_autofree char *filesystem = layout_filesystem_id(guest->id);
@@ -150,25 +156,30 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 	view_auto struct view view = { 0 };
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	xml_autodoc xmlDoc *cib = NULL;
-	int r = unfinished[0] ? 0 : cross_read_cluster(deadline, &cib, err);
+	const char *domain = request->guest;
+	int r = 0;
 
+	if (unfinished[0])
+		domain = unfinished[0];
+	else
+		r = cross_read_cluster(deadline, &cib, err);
 	if (r > 0)
 		r = view_load(&view, request->guest, VIEW_LIVE | VIEW_VIRTUALDOMAIN, deadline,
 			      &cause);
+	/* -ENOENT means that the guest has no resource, which read_guest() verifies. */
 	if (r < 0 && r != -ENOENT)
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	if (cib && r == 0) {
 		guest = view.guests->pdata[0];
 		state_get(&view, guest, &state);
-		if (check_resource(&view, guest, &state, &removal, err) < 0)
-			return -EINVAL;
+		domain = state.name;
+		r = check_resource(&view, guest, &state, &removal, err);
+		if (r < 0)
+			return r;
 	}
-	if (cross_end_open(&sender->end,
-			   unfinished[0] ? unfinished[0]
-			   : guest	 ? state.name
-					 : request->guest,
-			   0, err) < 0)
-		return -EBUSY;
+	r = cross_end_open(&sender->end, domain, 0, err);
+	if (r < 0)
+		return r;
 	if (sender->end.record.state != CROSS_NONE)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has an unfinished migration; run: ferry recover %s",
@@ -183,7 +194,7 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 	return 0;
 }
 
-/* The resource's file has the changes that are meant for the next boot. */
+/* Prefer the resource's XML file, which has the changes that are meant for the next boot. */
 static void read_config(struct cross_end *end)
 {
 	struct conversion *conv = &end->record.conv;
@@ -197,6 +208,7 @@ static void read_config(struct cross_end *end)
 		conv->xml = take_ptr(xml);
 }
 
+/* Whether the live domain DEF shows that the vm agent has started it. */
 static bool is_ferrys(const struct domxml *def)
 {
 	char resource[NAME_SIZE];
@@ -212,13 +224,15 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 	const char *domain = record->conv.domain;
 	struct conversion unfinished = { .xml = NULL };
 	const bool converting = journal_read(domain, &unfinished, NULL) != -ENOENT;
+	int r;
 
 	conversion_clear(&unfinished);
 	if (converting)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has an unfinished conversion; see ferry convert", domain);
-	if (local_domain_load(&end->guest, domain, err) < 0)
-		return -EIO;
+	r = local_domain_load(&end->guest, domain, err);
+	if (r < 0)
+		return r;
 	if (!end->guest.dom)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
 				 "this host has no guest '%s'; see virsh list, or ferry status",
@@ -232,10 +246,16 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 				 "Pacemaker has started %s, but its resource is not found; give "
 				 "the resource's ID",
 				 domain);
-	/* All else is read later, so it is current for as long as this is. */
-	if (virt_get_xml(end->guest.dom, &sender->live_xml, err) < 0 ||
-	    local_domain_load(&end->guest, domain, err) < 0)
-		return -EIO;
+	/*
+	 * Read the live XML first. If its disks are still the same when the migration begins, then
+	 * everything that is read after it is current too.
+	 */
+	r = virt_get_xml(end->guest.dom, &sender->live_xml, err);
+	if (r < 0)
+		return r;
+	r = local_domain_load(&end->guest, domain, err);
+	if (r < 0)
+		return r;
 	if (!end->guest.dom)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s has stopped", domain);
 	record->is_source = true;
@@ -244,15 +264,18 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 	if (end->guest.def->firmware.nvram[0] == '/')
 		strcpy(record->new_nvram, end->guest.def->firmware.nvram);
 	read_config(end);
-	if (convert_read_disks(&record->conv, &end->guest, err) < 0 ||
-	    convert_check_devices(end->guest.def, err) < 0)
-		return -EINVAL;
+	r = convert_read_disks(&record->conv, &end->guest, err);
+	if (r < 0)
+		return r;
+	r = convert_check_devices(end->guest.def, err);
+	if (r < 0)
+		return r;
 	return nonce_generate(record->id, err);
 }
 
 /* The offer */
 
-/* What a copy needs at most, if it keeps the holes. */
+/* The most bytes that a sparse copy of DISK needs, or INT64_MAX if that is unknown. */
 static uint64_t get_allocation(const struct domxml_disk *disk)
 {
 	struct stat st;
@@ -262,6 +285,7 @@ static uint64_t get_allocation(const struct domxml_disk *disk)
 	return (uint64_t)st.st_blocks * 512;
 }
 
+/* Prepare the proofs by which the destination finds out which storage it shares with us. */
 static void begin_proofs(struct sender *sender, const char *xml)
 {
 	const struct domxml *def = sender->end.guest.def;
@@ -306,9 +330,10 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 		return r;
 	if (virt_get_host_info(sender->end.guest.conn, &host, err) < 0)
 		return -EIO;
-	if (request->networks &&
-	    networks_map(live, request->networks, true, NULL, NULL, &mapped, err) < 0)
-		return -EINVAL;
+	if (request->networks)
+		r = networks_map(live, request->networks, true, NULL, NULL, &mapped, err);
+	if (r < 0)
+		return r;
 	begin_proofs(sender, live);
 	guest = conversion_to_json(&record->conv);
 	json_add_string(guest, "params", sender->params);
@@ -353,10 +378,12 @@ static int await_reply(struct sender *sender, struct json_object **ret_reply,
 {
 	int r;
 
-	while ((r = check_cancelled(sender, err)) == 0 &&
-	       (r = session_receive(sender->session, -1, deadline_in(POLL_MS), ret_reply, err)) ==
-		       0)
-		continue;
+	do {
+		r = check_cancelled(sender, err);
+		if (r < 0)
+			return r;
+		r = session_receive(sender->session, -1, deadline_in(POLL_MS), ret_reply, err);
+	} while (r == 0);
 	return r;
 }
 
@@ -384,7 +411,10 @@ static bool is_copied(const struct sender *sender, int volume, int minor)
 	return false;
 }
 
-/* A volume that has been detached from the guest still has the only copy of its data. */
+/*
+ * Report which backing devices of the DRBD resource become outdated. A volume that the guest does
+ * not use is not copied, and still has the only copy of its data.
+ */
 static void list_backing_devices(const struct sender *sender)
 {
 	struct json_object *outdated = json_object_new_array(), *others = json_object_new_array();
@@ -458,16 +488,19 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 	sender->request->planned(sender->request->arg, report);
 }
 
+/* Open the session, send the offer, and report the destination's plan. */
 static int agree(struct sender *sender, struct ferry_error *err)
 {
 	g_auto(GStrv) sockets = cross_sockets_list(&sender->end.record);
 	json_auto struct json_object *reply = NULL;
-	int r;
+	int r = cross_sockets_create(&sender->end.record, err);
 
-	if (cross_sockets_create(&sender->end.record, err) < 0 ||
-	    session_open(sender->request->host, CROSS_VERB, (const char *const *)sockets,
-			 &sender->session, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = session_open(sender->request->host, CROSS_VERB, (const char *const *)sockets,
+			 &sender->session, err);
+	if (r < 0)
+		return r;
 	r = send_offer(sender, err);
 	if (r == 0)
 		r = await_reply(sender, &reply, err);
@@ -521,19 +554,23 @@ static void send_state(struct sender *sender)
 	session_send(sender->session, message);
 }
 
-/* Returns as session_receive() does. The loss of the session ends libvirt's migration too. */
+/*
+ * Read the destination's next state. Returns as session_receive() does. An error closes the
+ * session, which ends libvirt's migration too.
+ */
 static int read_state(struct sender *sender, struct ferry_deadline deadline)
 {
 	json_auto struct json_object *message = NULL;
-	int r = sender->session
-			? session_receive(sender->session, -1, deadline, &message, &sender->lost)
-			: -ECONNRESET;
+	int r;
 
+	if (!sender->session)
+		return -ECONNRESET;
+	r = session_receive(sender->session, -1, deadline, &message, &sender->lost);
 	if (r < 0)
 		session_close(&sender->session);
 	if (r <= 0)
 		return r;
-	sender->peer = cross_state_parse(json_get_string(message, "state"));
+	sender->peer_state = cross_state_parse(json_get_string(message, "state"));
 	json_add(sender->report, "running",
 		 json_object_new_boolean(json_get_bool(message, "running")));
 	if (json_object_object_get(message, "downtime_ms"))
@@ -546,7 +583,7 @@ static void await_state(struct sender *sender, enum cross_state state, int64_t t
 {
 	const struct ferry_deadline deadline = deadline_in(timeout_ms);
 
-	while (sender->peer != state && read_state(sender, deadline) > 0)
+	while (sender->peer_state != state && read_state(sender, deadline) > 0)
 		continue;
 }
 
@@ -574,7 +611,10 @@ static void show_progress(struct sender *sender, const struct virt_progress *mem
 	}
 }
 
-/* A recovery would take a rotated log for a start. While the job runs, there has been none. */
+/*
+ * Update the recorded position in libvirt's log after a rotation, which a recovery would take for a
+ * start of the guest. There cannot have been a start while the migration job is running.
+ */
 static void follow_rotation(struct cross_end *end)
 {
 	struct domlog_position position;
@@ -601,18 +641,21 @@ static int watch(void *arg, const struct virt_progress *progress, struct ferry_e
 	return check_cancelled(sender, cause);
 }
 
-/* libvirt will not resume the guest here any more. Each millisecond from now on is downtime. */
-static void commit(struct sender *sender, struct ferry_error *err)
+/*
+ * Commit once the source's QEMU has exited, and tell the destination. The guest is paused
+ * meanwhile, so this must be quick. After any failure, conclude() takes over.
+ */
+static void commit(struct sender *sender)
 {
 	sender->end.record.sent = true;
 	trace_event("cross-sent", "%s", sender->end.record.conv.domain);
-	if (sender->session && sender->peer != CROSS_ARRIVED)
+	if (sender->session && sender->peer_state != CROSS_ARRIVED)
 		send_state(sender);
 	await_state(sender, CROSS_ARRIVED, ANSWER_TIMEOUT_MS);
-	/* Without its hold, the cluster may be starting the guest; cross_settle() checks. */
-	if (sender->peer == CROSS_ARRIVED && cross_check_hold(&sender->end, NULL) != 0)
+	/* Outside maintenance, the cluster may be starting the guest; cross_settle() checks. */
+	if (sender->peer_state == CROSS_ARRIVED && cross_check_hold(&sender->end, NULL) != 0)
 		return;
-	if (cross_step(&sender->end, MEMORY_MOVED, sender->peer, err) < 0 ||
+	if (cross_step(&sender->end, MEMORY_MOVED, sender->peer_state, &sender->lost) < 0 ||
 	    sender->end.record.state != CROSS_COMMITTED || !sender->session)
 		return;
 	send_state(sender);
@@ -624,7 +667,7 @@ static bool on_gone(void *arg, const struct virt_progress *last)
 	struct sender *sender = arg;
 
 	(void)last;
-	commit(sender, &sender->lost);
+	commit(sender);
 	return true;
 }
 
@@ -645,7 +688,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 		.disks = disks,
 		.disks_uri = disks_uri,
 		.others_shared = json_array_length(sender->disks) > ndisks,
-		/* libvirt applies it to each disk. */
+		/* libvirt applies the limit to each disk separately. */
 		.bandwidth_mib = limit ? MAX(limit / MAX(ndisks, 1), 1) : 0,
 		.convergence = VIRT_CONVERGE_AUTO,
 		.watch = watch,
@@ -666,7 +709,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 		/* If its QEMU is slow to exit, cross_settle() waits for that. */
 		sender->end.record.sent = true;
 		if (virt_find_instance(record->conv.domain, record->uuid) == 0)
-			commit(sender, &sender->lost);
+			commit(sender);
 	}
 	/* The destination's reason is better than libvirt's "broken pipe". */
 	if (r < 0 && r != -ECANCELED && read_state(sender, deadline_in(POLL_MS)) < 0) {
@@ -676,6 +719,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	return r;
 }
 
+/* Write the record, bar the guest from starting at the source, and let libvirt migrate it. */
 static int transfer(struct sender *sender, struct ferry_error *err)
 {
 	struct cross_end *end = &sender->end;
@@ -690,14 +734,20 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	send_state(sender);
-	if (cross_bar_source(end, err) < 0 || cross_sockets_link(&end->record, err) < 0)
-		return -EIO;
+	r = cross_bar_source(end, err);
+	if (r < 0)
+		return r;
+	r = cross_sockets_link(&end->record, err);
+	if (r < 0)
+		return r;
 	trace_event("cross-barred", "%s", end->record.conv.domain);
 	r = await_reply(sender, &ready, err);
-	return r < 0 ? r : migrate(sender, json_get_string(ready, "xml"), err);
+	if (r < 0)
+		return r;
+	return migrate(sender, json_get_string(ready, "xml"), err);
 }
 
-/* FAILURE is that of the transfer, if any. */
+/* Finish the commit or abort at both ends. FAILURE is the error of transfer(), or is empty. */
 static int conclude(struct sender *sender, const struct ferry_error *failure,
 		    struct ferry_error *err)
 {
@@ -706,21 +756,22 @@ static int conclude(struct sender *sender, const struct ferry_error *failure,
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
-	/* The usual end needs no second login. After an error, cross_settle() tries again. */
-	if (sender->peer == CROSS_COMMITTED && cross_advance(end, CROSS_COMMITTED, NULL) == 0)
+	/* Finish within the session if possible. After an error, cross_settle() tries again. */
+	if (sender->peer_state == CROSS_COMMITTED && cross_advance(end, CROSS_COMMITTED, NULL) == 0)
 		await_state(sender, CROSS_NONE, FINISH_TIMEOUT_MS);
 	session_close(&sender->session);
 	if (record->state == CROSS_SENDING && record->sent)
 		cross_end_write(end, CROSS_SENDING, NULL);
-	r = cross_settle(end, sender->peer == CROSS_NONE ? CROSS_NONE : CROSS_UNKNOWN, &cause);
+	r = cross_settle(end, sender->peer_state == CROSS_NONE ? CROSS_NONE : CROSS_UNKNOWN,
+			 &cause);
 	json_add_string(sender->report, "state", cross_state_name(end->decision));
 	if (end->decision != CROSS_ABORTED || !record->applied) {
-		if (r < 0 && failure->code)
+		if (r >= 0)
+			return 0;
+		if (failure->code)
 			log_warning("%s", failure->text);
-		return r < 0 ? error_set(err, cause.code, -r, "%s%s", cause.text,
-					 r == -EINPROGRESS ? ""
-							   : "; fix that, and run ferry recover")
-			     : 0;
+		return error_set(err, cause.code, -r, "%s%s", cause.text,
+				 r == -EINPROGRESS ? "" : "; fix that, and run ferry recover");
 	}
 	cross_acknowledge_cancel(record);
 	if (r < 0)
@@ -744,8 +795,12 @@ int cross_send(const struct cross_request *request, const struct cross_opts *opt
 		return error_set(err, OCF_ERR_UNIMPLEMENTED, ENOTSUP,
 				 "%s cannot migrate a guest's disks; stop the guest, and copy them",
 				 hypervisor_get()->name);
-	if (open_end(&sender, err) < 0 || read_guest(&sender, err) < 0)
-		return -EINVAL;
+	r = open_end(&sender, err);
+	if (r < 0)
+		return r;
+	r = read_guest(&sender, err);
+	if (r < 0)
+		return r;
 	r = agree(&sender, err);
 	if (r == 0 && !request->dry_run) {
 		r = transfer(&sender, &failure);

@@ -18,7 +18,7 @@
 
 static const char *const names[] = { "libvirt", "memory", "disks" };
 
-/* Only for root: ssh follows what is in here. */
+/* The path of a socket for ssh. Only root may enter its directory, because ssh follows links. */
 static char *ssh_path(const struct cross_record *record, const char *name)
 {
 	return g_strdup_printf(STATEFILE_RUN "/cross/%.*s/%s", SHORT_ID, record->id, name);
@@ -73,7 +73,10 @@ bool cross_sockets_exist(const struct cross_record *record)
 	return access(dir, F_OK) == 0;
 }
 
-/* Returns false with errno set. AppArmor would resolve a symbolic link for QEMU. */
+/*
+ * Link ssh's path of SOCKET and QEMU's. Returns false with errno set on failure. The source needs a
+ * hard link, because AppArmor would check QEMU's access against the target of a symbolic one.
+ */
 static bool link_socket(const struct cross_record *record, enum cross_socket socket, gid_t group)
 {
 	g_autofree char *outer = ssh_path(record, names[socket]);

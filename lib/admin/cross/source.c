@@ -16,17 +16,18 @@
 #define CIB_TIMEOUT_MS 60000
 #define POLL_MS 200
 
-/* Its name is in the error of virsh start. */
+/* virsh start shows this path in its error, which tells the administrator what to do. */
 #define MISSING_KERNEL "/nonexistent/migration-unfinished--see-ferry-recover"
 
-/* XML with this KERNEL, or with none. The caller frees *RET_XML. */
+/* Set the <kernel> of the domain XML, or delete it if KERNEL is NULL. Caller frees *RET_XML. */
 static int with_kernel(const char *xml, const char *kernel, char **ret_xml, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	xmlNode *os;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
-	if (domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
 	os = xml_need_child(xmlDocGetRootElement(doc), "os");
 	xml_remove_all(os, "kernel");
 	if (kernel)
@@ -34,7 +35,10 @@ static int with_kernel(const char *xml, const char *kernel, char **ret_xml, stru
 	return xml_print(doc, ret_xml, err);
 }
 
-/* The definition as it is now, without the bar: it may have been edited during the copy. */
+/*
+ * Get the guest's definition with its original kernel. libvirt's is preferred to the recorded one,
+ * because it may have been edited during the copy. The caller frees *RET_XML.
+ */
 static int read_unbarred(const struct cross_end *end, char **ret_xml, struct ferry_error *err)
 {
 	const char *original = end->record.conv.xml;
@@ -42,10 +46,15 @@ static int read_unbarred(const struct cross_end *end, char **ret_xml, struct fer
 		end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0;
 	g_autofree char *current = NULL, *kernel = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
+	int r = domxml_read_doc(original, strlen(original), &doc, err);
 
-	if (domxml_read_doc(original, strlen(original), &doc, err) < 0 ||
-	    (is_defined && virt_get_definition(end->guest.dom, &current, err) < 0))
-		return -EIO;
+	if (r < 0)
+		return r;
+	if (is_defined) {
+		r = virt_get_definition(end->guest.dom, &current, err);
+		if (r < 0)
+			return r;
+	}
 	kernel = xml_xpath_string(xmlDocGetRootElement(doc), "os/kernel");
 	return with_kernel(current ? current : original, kernel, ret_xml, err);
 }
@@ -53,10 +62,13 @@ static int read_unbarred(const struct cross_end *end, char **ret_xml, struct fer
 int cross_refresh_definition(struct cross_end *end, struct ferry_error *err)
 {
 	char *xml = NULL;
+	int r = local_domain_load(&end->guest, end->record.conv.domain, err);
 
-	if (local_domain_load(&end->guest, end->record.conv.domain, err) < 0 ||
-	    read_unbarred(end, &xml, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = read_unbarred(end, &xml, err);
+	if (r < 0)
+		return r;
 	g_free(end->record.conv.xml);
 	end->record.conv.xml = xml;
 	return 0;
@@ -65,15 +77,23 @@ int cross_refresh_definition(struct cross_end *end, struct ferry_error *err)
 int cross_bar_definition(struct cross_end *end, struct ferry_error *err)
 {
 	g_autofree char *xml = NULL, *barred = NULL;
+	int r = read_unbarred(end, &xml, err);
 
-	if (read_unbarred(end, &xml, err) < 0 ||
-	    with_kernel(xml, MISSING_KERNEL, &barred, err) < 0 ||
-	    virt_define(end->guest.conn, barred, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = with_kernel(xml, MISSING_KERNEL, &barred, err);
+	if (r < 0)
+		return r;
+	r = virt_define(end->guest.conn, barred, err);
+	if (r < 0)
+		return r;
 	return virt_sync_definitions(err);
 }
 
-/* Returns 1 or 0. Without one, libvirt may delete the TPM state before the commit. */
+/*
+ * Returns 1 if libvirt would delete the TPM state of this transient guest when its QEMU exits,
+ * which is before the commit; else 0 or -errno.
+ */
 static int needs_definition(const struct cross_end *end, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -83,28 +103,42 @@ static int needs_definition(const struct cross_end *end, struct ferry_error *err
 	if (r < 0)
 		return r;
 	r = domxml_read_doc(xml, strlen(xml), &doc, err);
-	return r < 0 ? r : xml_xpath_node(xmlDocGetRootElement(doc), DOMXML_TRANSIENT_TPM) != NULL;
+	if (r < 0)
+		return r;
+	return xml_xpath_node(xmlDocGetRootElement(doc), DOMXML_TRANSIENT_TPM) != NULL;
 }
 
 int cross_is_barred(const struct cross_end *end, struct ferry_error *err)
 {
 	g_autofree char *xml = NULL;
-	const int r =
-		end->guest.info.persistent ? virt_get_definition(end->guest.dom, &xml, err) : 0;
+	int r;
 
-	return r < 0 ? r : xml && strstr(xml, MISSING_KERNEL);
+	if (!end->guest.info.persistent)
+		return 0;
+	r = virt_get_definition(end->guest.dom, &xml, err);
+	if (r < 0)
+		return r;
+	return strstr(xml, MISSING_KERNEL) != NULL;
 }
 
 int cross_drop_definition(const struct cross_end *end, struct ferry_error *err)
 {
-	const int r = cross_is_barred(end, err);
+	int r = cross_is_barred(end, err);
 
 	if (r < 0)
 		return r;
-	/* libvirt goes on showing the last definition for as long as the guest runs. */
-	if (r > 0 && (virt_define(end->guest.conn, end->record.conv.xml, err) < 0 ||
-		      virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
-		return -EIO;
+	/* Lift the bar first: libvirt shows the last definition for as long as the guest runs. */
+	if (r > 0) {
+		r = virt_define(end->guest.conn, end->record.conv.xml, err);
+		if (r < 0)
+			return r;
+		r = virt_undefine(end->guest.dom, err);
+		if (r < 0)
+			return r;
+		r = virt_sync_definitions(err);
+		if (r < 0)
+			return r;
+	}
 	return config_file_put_back(end->record.conv.config, err);
 }
 
@@ -115,14 +149,19 @@ int cross_bar_source(struct cross_end *end, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	/* Without a resource, an abort may have to boot it, and must know its latest disks. */
+	/*
+	 * An abort may have to boot a guest that has no resource. Only a definition keeps track of
+	 * its snapshots, so even a transient guest gets one.
+	 */
 	if (end->record.conv.was_persistent || !end->record.conv.instance[0])
 		return cross_bar_definition(end, err);
 	r = needs_definition(end, err);
 	if (r <= 0)
 		return r;
 	r = config_file_keep(end->record.conv.config, err);
-	return r < 0 ? r : cross_bar_definition(end, err);
+	if (r < 0)
+		return r;
+	return cross_bar_definition(end, err);
 }
 
 int cross_check_hold(struct cross_end *end, struct ferry_error *err)
@@ -156,7 +195,10 @@ int cross_renew_hold(struct cross_end *end, struct ferry_error *err)
 			 conv->domain);
 }
 
-/* A job that has outlived its session cannot go on, but may be about to succeed. */
+/*
+ * Wait for the end of libvirt's migration job, and load the guest. Without the session the job
+ * cannot send any more, but it may be about to succeed.
+ */
 static int await_job(struct cross_end *end, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_min(end->opts->deadline, JOB_TIMEOUT_MS);
@@ -174,8 +216,9 @@ static int await_job(struct cross_end *end, struct ferry_error *err)
 }
 
 /*
- * If somebody has lifted the bar, the disks here are newer than all that was sent. The process that
- * has just sent the guest does not ask, because the log may be rotated in a long copy.
+ * If somebody has lifted the bar and started the guest, the disks here are newer than what was
+ * sent. The process that has just sent the guest does not search the log for such a start, because
+ * the log may be rotated during a long copy.
  */
 bool cross_is_proved_sent(const struct cross_end *end)
 {
@@ -186,6 +229,7 @@ bool cross_is_proved_sent(const struct cross_end *end)
 	return !end->may_boot || !virt_log_started(record->conv.domain, &record->log);
 }
 
+/* Find out whether the guest has left this host, and if so, wait until its QEMU has exited. */
 static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_min(end->opts->deadline, JOB_TIMEOUT_MS);
@@ -195,7 +239,10 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	if (r < 0)
 		return r;
 	*ret_memory = MEMORY_STAYED;
-	/* Without proof either way, the destination may have the only memory: see decide(). */
+	/*
+	 * In doubt, report MEMORY_MOVED, because the destination may have the only copy of the
+	 * memory. decide() does not commit without proof.
+	 */
 	if (!cross_is_proved_sent(end) &&
 	    (virt_find_instance(record->conv.domain, record->uuid) > 0 ||
 	     !qemu_log_may_have_left(record->conv.domain, &record->log)))
@@ -211,7 +258,7 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	return 0;
 }
 
-/* It gets an age instead of a time, because the nodes' clocks may differ. */
+/* The operation takes an age instead of a time, because the nodes' clocks may differ. */
 static int was_started(struct json_object *args, struct json_object *reply,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -226,7 +273,7 @@ static int was_started(struct json_object *args, struct json_object *reply,
 	if (!started && virt_find_instance(domain, NULL) != 0)
 		return error_set(err, OCF_ERR_GENERIC, ENODATA,
 				 "a domain of that name may be running");
-	/* A refused start and a rotation change the log too. */
+	/* A changed log is no proof of a start: a refused start or a rotation changes it too. */
 	if (!started && qemu_log_changed(domain, since_ms))
 		return error_set(err, OCF_ERR_GENERIC, ENODATA, "libvirt's log of it has changed");
 	json_add(reply, "started", json_object_new_boolean(started));
@@ -256,7 +303,7 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 		json_add_string(args, "uuid", record->uuid);
 		json_add(args, "age_ms", json_object_new_int64(record->since_ms > 0 ? age_ms : 0));
 		r = node_call(*node, &cross_op_started, args, end->opts->deadline, &reply, &cause);
-		if (r == -ENOPKG) /* It may be only for quorum. */
+		if (r == -ENOPKG) /* A node without Ferry may serve only for quorum. */
 			continue;
 		if (r < 0)
 			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
@@ -287,7 +334,7 @@ int cross_make_running(struct cross_end *end, enum virt_state paused, struct fer
 		return local_domain_resume(&end->guest, err);
 	if (end->guest.info.state != VIRT_OFF || !end->may_boot)
 		return 0;
-	/* A later virsh start would restore that on the disks that this boot has changed. */
+	/* After a boot, a later virsh start would restore the old memory onto changed disks. */
 	if (end->guest.info.managed_save)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has a managed save; on %s, run: virsh start '%s'; resume "
@@ -295,10 +342,12 @@ int cross_make_running(struct cross_end *end, enum virt_state paused, struct fer
 				 conv->domain, g_get_host_name(), conv->domain, conv->domain);
 	log_warning("%s has lost its memory, and is booted", conv->domain);
 	r = virt_create_paused(end->guest.conn, conv->xml, &created, err);
-	return r < 0 ? r : virt_resume(created, err);
+	if (r < 0)
+		return r;
+	return virt_resume(created, err);
 }
 
-/* Except in white space. */
+/* Whether A and B differ in more than white space. */
 static bool differ(const char *a, const char *b)
 {
 	for (;; a++, b++) {
@@ -309,18 +358,28 @@ static bool differ(const char *a, const char *b)
 	}
 }
 
-/* As definition_op_release does with a resource's file. The kept disks are of no use without it. */
+/*
+ * Save the guest's definition as DOMAIN.xml.unused, as definition_op_release does with the file of
+ * a resource. The disks that are kept at the source are of no use without it.
+ */
 static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
 	g_autofree char *path = g_strdup_printf(CONFIG_DIR "/%s.xml.unused", conv->domain);
 	g_autofree char *xml = NULL, *now = NULL, *before = NULL;
-	int r;
+	int r = local_domain_load(&end->guest, conv->domain, err);
 
-	if (local_domain_load(&end->guest, conv->domain, err) < 0 ||
-	    read_unbarred(end, &xml, err) < 0 || with_kernel(xml, NULL, &now, err) < 0 ||
-	    with_kernel(conv->xml, NULL, &before, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = read_unbarred(end, &xml, err);
+	if (r < 0)
+		return r;
+	r = with_kernel(xml, NULL, &now, err);
+	if (r < 0)
+		return r;
+	r = with_kernel(conv->xml, NULL, &before, err);
+	if (r < 0)
+		return r;
 	/* An earlier attempt may have undefined it already. */
 	if (end->record.state == CROSS_COMMITTED && conv->was_persistent &&
 	    !end->guest.info.persistent)
@@ -336,7 +395,10 @@ static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
 	return file_error(path, r, err);
 }
 
-/* Only this migration may have taken it away, and its definition must have all snapshots. */
+/*
+ * Whether an abort may boot the guest. No other migration may have taken the guest away, and its
+ * definition must name its latest images.
+ */
 static bool is_safe_to_boot(const struct cross_end *end)
 {
 	const struct cross_record *record = &end->record;
@@ -347,33 +409,50 @@ static bool is_safe_to_boot(const struct cross_end *end)
 	return end->guest.info.persistent && (record->conv.was_persistent || !started);
 }
 
+/* Abort at the source: lift the bar, make the guest run, and end the maintenance. */
 static int take_back(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
+	int r = await_job(end, err);
 
-	if (await_job(end, err) < 0 || cross_refresh_definition(end, err) < 0)
-		return -EIO;
-	if (conv->was_persistent && end->guest.info.persistent &&
-	    (virt_define(end->guest.conn, conv->xml, err) < 0 || virt_sync_definitions(err) < 0))
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = cross_refresh_definition(end, err);
+	if (r < 0)
+		return r;
+	if (conv->was_persistent && end->guest.info.persistent) {
+		r = virt_define(end->guest.conn, conv->xml, err);
+		if (r < 0)
+			return r;
+		r = virt_sync_definitions(err);
+		if (r < 0)
+			return r;
+	}
 	end->may_boot = !conv->instance[0] && (end->may_boot || end->record.sent);
 	if (end->may_boot && end->guest.info.state == VIRT_OFF && !is_safe_to_boot(end)) {
 		end->may_boot = false;
-		if (set_definition_aside(end, err) < 0)
-			return -EIO;
+		r = set_definition_aside(end, err);
+		if (r < 0)
+			return r;
 		log_warning("%s is not booted, because it may have run on another host or with "
 			    "other disks; if it has not, run: virsh create %s/%s.xml.unused",
 			    conv->domain, CONFIG_DIR, conv->domain);
 	}
-	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)
-		return -EIO;
-	if (!conv->was_persistent && cross_drop_definition(end, err) < 0)
-		return -EIO;
+	r = cross_make_running(end, VIRT_PAUSED_MIGRATING, err);
+	if (r < 0)
+		return r;
+	if (!conv->was_persistent) {
+		r = cross_drop_definition(end, err);
+		if (r < 0)
+			return r;
+	}
 	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
-	if (conv->instance[0] && end->guest.info.state == VIRT_OFF &&
-	    resources_refresh(conv->instance, false, opts.deadline, err) < 0)
-		return -EIO;
+	if (conv->instance[0] && end->guest.info.state == VIRT_OFF) {
+		r = resources_refresh(conv->instance, false, opts.deadline, err);
+		if (r < 0)
+			return r;
+	}
 	return convert_set_managed(conv, true, &opts, err);
 }
 
@@ -382,14 +461,19 @@ static int retire(struct json_object *args, struct json_object *reply,
 {
 	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	char domain[NAME_SIZE];
+	int r;
 
-	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
-	    local_domain_load(&guest, domain, err) < 0)
-		return -EIO;
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
+		return -EINVAL;
+	r = local_domain_load(&guest, domain, err);
+	if (r < 0)
+		return r;
 	if (guest.dom && guest.info.state == VIRT_OFF &&
-	    strcmp(guest.info.uuid, json_get_string(args, "uuid")) == 0 &&
-	    local_domain_undefine_keeping(&guest, json_get_string(args, "config"), err) < 0)
-		return -EIO;
+	    strcmp(guest.info.uuid, json_get_string(args, "uuid")) == 0) {
+		r = local_domain_undefine_keeping(&guest, json_get_string(args, "config"), err);
+		if (r < 0)
+			return r;
+	}
 	if (!json_get_string(args, "config")[0])
 		return 0;
 	return definition_op_release.run(args, reply, deadline, err);
@@ -420,15 +504,21 @@ static int has_successor(const struct cross_end *end, struct ferry_error *err)
 	return found;
 }
 
+/* Commit at the source: delete the guest's definitions and resources. Its disks are kept. */
 static int give_up(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	const struct conversion *conv = &end->record.conv;
 	json_auto struct json_object *args = json_object_new_object();
 	g_auto(GStrv) others = NULL;
-	/* Only a recovery can be late enough for that. Otherwise the hold has just been deleted. */
-	const int r = conv->instance[0] && end->may_boot ? has_successor(end, err) : 0;
+	int r = 0;
 
+	/*
+	 * Only a recovery can come late enough to find another resource. If the sending process
+	 * finds no hold, somebody has just ended the maintenance of the same resource.
+	 */
+	if (conv->instance[0] && end->may_boot)
+		r = has_successor(end, err);
 	if (r > 0)
 		log_warning("%s has gone to %s, but the resource of that name or XML here is not "
 			    "held by this migration, and is kept; if it is the old one, delete it "
@@ -440,15 +530,24 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 	json_add_string(args, "uuid", end->record.uuid);
 	json_add_string(args, "config", conv->config);
 	json_add_string(args, "instance", conv->instance);
-	if ((!conv->config[0] && set_definition_aside(end, err) < 0) ||
-	    node_call(NULL, &cross_op_retire, args, opts.deadline, NULL, err) < 0)
-		return -EIO;
+	if (!conv->config[0]) {
+		r = set_definition_aside(end, err);
+		if (r < 0)
+			return r;
+	}
+	r = node_call(NULL, &cross_op_retire, args, opts.deadline, NULL, err);
+	if (r < 0)
+		return r;
 	trace_event("cross-retired", "%s", conv->domain);
 	if (!conv->instance[0])
 		return 0;
-	if (resources_list_other_nodes(opts.deadline, &others, err) < 0)
-		return -EIO;
-	/* A node may be only for quorum, and without the resources nothing starts the guest. */
+	r = resources_list_other_nodes(opts.deadline, &others, err);
+	if (r < 0)
+		return r;
+	/*
+	 * A failure is only a warning: the node may serve only for quorum, and nothing starts the
+	 * guest once its resources are gone.
+	 */
 	for (char **node = others; *node; node++) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
