@@ -161,7 +161,10 @@ static int read_param(const struct cli *cli, const struct param *param, void *de
 		return 0;
 	if ((cli->verb->flags & VERB_LENIENT) &&
 	    (param->flags & (PARAM_LENIENT | PARAM_RELOADABLE))) {
-		/* A monitor only reports these, and a start or migration would refuse them. */
+		/*
+		 * A monitor does not use a reloadable parameter, so its message names no fallback.
+		 * A start or migration would refuse the value.
+		 */
 		if (strcmp(cli->verb->name, "monitor") == 0 && (param->flags & PARAM_RELOADABLE))
 			error_set(cli->ignored, OCF_DEGRADED, 0, "%s", cause.text);
 		else if (fallback)
@@ -244,7 +247,7 @@ static int set_deadline(struct cli *cli, struct ferry_error *err)
 	if (cli->verb->flags & VERB_DAYS)
 		cli->timeout_ms = CLI_MAX_TIMEOUT_MS;
 	r = parse_value(cli, &timeout_param, cli->timeout, cli, err);
-	/* Even after an error, because is_stopped() may need it. */
+	/* Set the deadline even after an error, because is_stopped() may need it. */
 	cli->deadline = deadline_in(cli->timeout_ms - timeout_margin(cli->timeout_ms));
 	return r;
 }
@@ -274,8 +277,8 @@ static bool verb_is(const struct cli *cli, const char *name)
 }
 
 /*
- * Parts of /proc and of the kernel's tables are hidden from other users, and must not be mistaken
- * for absent. Only validation below level 10 does not examine the host.
+ * Require root, except for a validation below level 10, which does not examine the host. Parts of
+ * /proc and of the kernel's tables are hidden from other users, and would be mistaken for absent.
  */
 static int check_root(const struct cli *cli, struct ferry_error *err)
 {
@@ -356,16 +359,24 @@ static int run_verb(struct cli *cli, struct ferry_error *err)
 /* Replace exit codes from which Pacemaker would draw the wrong conclusion (see tests/sim). */
 static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *err)
 {
-	/* After a probe, 6 means "active, so stop it"; 2 only bans the resource from the node. */
+	/*
+	 * After a probe, Pacemaker takes OCF_ERR_CONFIGURED for "active, so stop it". OCF_ERR_ARGS
+	 * only bans the resource from the node.
+	 */
 	if (verb_is(cli, "monitor") && code == OCF_ERR_CONFIGURED)
 		return OCF_ERR_ARGS;
 
-	/* These would ban the node, and have the disk promoted elsewhere under a running guest. */
+	/*
+	 * With these codes, Pacemaker would ban the source node, and promote the disk elsewhere
+	 * while the guest is still running.
+	 */
 	if (verb_is(cli, "migrate-to") &&
 	    (code == OCF_ERR_ARGS || code == OCF_ERR_UNIMPLEMENTED || code == OCF_ERR_INSTALLED))
 		return OCF_ERR_GENERIC;
 
-	/* A refused start is followed by a stop with the same values, whose failure means fencing.
+	/*
+	 * After a refused start, Pacemaker calls stop with the same parameters. If that failed too,
+	 * the node would be fenced.
 	 */
 	if (strcmp(cli->action->name, "stop") == 0 && code == OCF_ERR_CONFIGURED &&
 	    cli->program->agent->is_stopped(cli)) {
@@ -376,7 +387,10 @@ static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *
 	return code;
 }
 
-/* Only Pacemaker sets OCF_EXIT_REASON_PREFIX. Whoever else calls an agent gets the whole reason. */
+/*
+ * Shorten an exit reason that is too long for Pacemaker, and save the whole text for ferry status.
+ * Other callers, which do not set OCF_EXIT_REASON_PREFIX, get the whole reason.
+ */
 static void fit_exit_reason(const struct cli *cli, struct ferry_error *err)
 {
 	const char *id = getenv("OCF_RESOURCE_INSTANCE");
@@ -588,7 +602,9 @@ static int run_command(struct cli *cli, int argc, char **argv, struct ferry_erro
 	}
 	if (cli->json)
 		cli->answer = json_object_new_object();
-	return r < 0 ? err->code : run_verb(cli, err);
+	if (r < 0)
+		return err->code;
+	return run_verb(cli, err);
 }
 
 static int print_result(const struct cli *cli, int code, const struct ferry_error *err)

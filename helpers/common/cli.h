@@ -35,7 +35,7 @@ enum cli_verb_flags {
 	VERB_LENIENT = 1 << 1,
 	/* The default timeout is CLI_SLOW_TIMEOUT_MS. */
 	VERB_SLOW = 1 << 2,
-	/* With VERB_SLOW: it is CLI_MAX_TIMEOUT_MS instead, because the verb copies disks. */
+	/* With VERB_SLOW, for a verb that copies disks: the default is CLI_MAX_TIMEOUT_MS. */
 	VERB_DAYS = 1 << 3,
 	/* Not for the administrator, so no error suggests it. */
 	VERB_INTERNAL = 1 << 4,
@@ -105,8 +105,7 @@ int cli_read_params(const struct cli *cli, void *dest, struct ferry_error *err);
 /* The same, adding every invalid value to FINDINGS. */
 void cli_collect_params(const struct cli *cli, void *dest, struct findings *findings);
 
-/* The unvalidated value of a parameter, its default, or NULL. Aborts if NAME is not in the table.
- */
+/* The unvalidated value of a parameter, its default, or NULL. Aborts if NAME is unknown. */
 const char *cli_get(const struct cli *cli, const char *name);
 
 /* Replace a value; NULL unsets it. VALUE is not copied. */

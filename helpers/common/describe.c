@@ -152,7 +152,7 @@ static void usage_option(const struct param *param, bool required)
 	puts(note);
 }
 
-/* The option with the default of VERB or, if that is NULL, of the program's verbs in general. */
+/* The option --timeout, with the default of VERB, or of the whole program if VERB is NULL. */
 static struct param timeout_of(const struct cli_program *program, const struct cli_verb *verb)
 {
 	struct param timeout = timeout_option;

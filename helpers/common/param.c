@@ -137,7 +137,7 @@ static int parse_domain(const struct param *param, const char *value, void *fiel
 	return parse_text(param, value, field, err);
 }
 
-/* These would corrupt a log line, a terminal or a state file. UTF-8 is allowed. */
+/* Control characters would corrupt a log line, a terminal or a state file. UTF-8 is allowed. */
 static bool has_control_chars(const char *s)
 {
 	for (; *s; s++)
@@ -187,7 +187,7 @@ static int parse_hypervisor(const struct param *param, const char *value, void *
 static int parse_qemu(const struct param *param, const char *value, void *field,
 		      struct ferry_error *err)
 {
-	/* Also for a stop or monitor that goes on despite the error. */
+	/* Select the driver first, because a stop or monitor continues after an invalid value. */
 	hypervisor_select(QEMU_SYSTEM_URI);
 	if (strstr(value, ":///") && strncmp(value, "qemu", 4) != 0)
 		return param_invalid(err, "this driver is not supported; use qemu:///system");

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The watchdog, which exits with an exit reason if a verb hangs, and the trace sink that feeds it.
- */
+/* The watchdog, which ends a hanging verb with an exit reason that names its last trace event. */
 #pragma once
 
 #include <stdbool.h>

@@ -95,8 +95,10 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 
 	guest->config = options->config ? g_strdup(options->config)
 					: g_strdup_printf(CONFIG_DIR "/%s.xml", options->guest);
-	r = guest->conv ? disk_xml_format(guest->conv, true, &xml, err)
-			: io_read_file(guest->config, DOMXML_MAX, &xml, &len);
+	if (guest->conv)
+		r = disk_xml_format(guest->conv, true, &xml, err);
+	else
+		r = io_read_file(guest->config, DOMXML_MAX, &xml, &len);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r,
 				 "%s: %s; put the domain XML there on %s, or use --config",
@@ -135,7 +137,10 @@ static int read_params(const struct cli *cli, struct guest *guest, struct ferry_
 	return 0;
 }
 
-/* Finds the DRBD resource too, unless the guest uses the DRBD devices and has no volume store. */
+/*
+ * Tell the kind of storage from the guest's disks. Also sets GUEST->drbd_resource, if a gate or a
+ * checkpoint volume names it.
+ */
 static enum layout_storage detect_storage(struct guest *guest)
 {
 	const char *store = get_param(guest, "checkpoint_store");
@@ -192,7 +197,10 @@ static bool is_volume_of(const char *path, const struct drbd_conf *conf)
 	return g_str_has_prefix(path, by_name);
 }
 
-/* Otherwise the guest would follow the promotion of another disk. */
+/*
+ * Check that all DRBD disks of DEF, which may be NULL, are volumes of CONF. Otherwise the
+ * constraints would tie the guest to the promotion of the wrong resource.
+ */
 static int check_disks(const struct domxml *def, const struct drbd_conf *conf,
 		       struct ferry_error *err)
 {
@@ -207,16 +215,18 @@ static int check_disks(const struct domxml *def, const struct drbd_conf *conf,
 	return 0;
 }
 
-/* The caller frees *RET_NAMES in any case. */
+/* Translate DRBD's HOSTS into node names. The caller frees *RET_NAMES, also after an error. */
 static int name_hosts(const struct guest *guest, const xmlNode *nodes, char hosts[][NAME_SIZE],
 		      unsigned int count, char ***ret_names, struct ferry_error *err)
 {
 	char node[NAME_SIZE];
+	int r;
 
 	*ret_names = g_new0(char *, count + 1);
 	for (unsigned int i = 0; i < count; i++) {
-		if (cib_require_node(nodes, guest->drbd_resource, hosts[i], node, err) < 0)
-			return -ENOENT;
+		r = cib_require_node(nodes, guest->drbd_resource, hosts[i], node, err);
+		if (r < 0)
+			return r;
 		(*ret_names)[i] = g_strdup(node);
 	}
 	return 0;
@@ -243,10 +253,12 @@ static int get_drbd_nodes(const struct cli *cli, struct guest *guest, const xmlN
 		return cli_refuse(cli, "dual_primary", err,
 				  "it has more than two hosts; put the guest behind a gate");
 	r = name_hosts(guest, nodes, conf.tiebreakers, conf.ntiebreakers, &guest->tiebreakers, err);
-	return r < 0 ? r : name_hosts(guest, nodes, conf.hosts, conf.nhosts, ret_nodes, err);
+	if (r < 0)
+		return r;
+	return name_hosts(guest, nodes, conf.hosts, conf.nhosts, ret_nodes, err);
 }
 
-/* Likewise, for a resource that may not exist yet. */
+/* Like get_drbd_nodes(), for a conversion, whose DRBD resource may not exist yet. */
 static char **get_planned_nodes(struct guest *guest)
 {
 	const struct conversion *conv = guest->conv;
@@ -270,6 +282,7 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 	const char *peers = get_param(guest, guest->options.colo ? "nodes" : "peers");
 	g_autofree char *joined = NULL;
 	g_auto(GStrv) allowed = NULL;
+	int r = 0;
 
 	if (!guest->drbd_resource[0] && !peers)
 		return 0;
@@ -277,8 +290,10 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 		allowed = get_planned_nodes(guest);
 	else if (!guest->drbd_resource[0])
 		allowed = g_strsplit(peers, " ", 0);
-	else if (get_drbd_nodes(cli, guest, nodes, &allowed, err) < 0)
-		return -EINVAL;
+	else
+		r = get_drbd_nodes(cli, guest, nodes, &allowed, err);
+	if (r < 0)
+		return r;
 
 	for (char **name = allowed; *name; name++)
 		if (**name && !cib_child(nodes, "node", "uname", *name))
@@ -364,29 +379,44 @@ static int describe_container(const struct cli *cli, struct guest *guest, struct
 static int describe_colo(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
 	g_autofree char *nodes = NULL, *port = NULL;
+	int r;
 
 	guest->storage = LAYOUT_COLO;
-	if (read_domain(guest, err) < 0 || read_params(cli, guest, err) < 0 ||
-	    resources_read_configuration(cli_deadline(cli), &guest->cib, err) < 0)
-		return -EINVAL;
+	r = read_domain(guest, err);
+	if (r < 0)
+		return r;
+	r = read_params(cli, guest, err);
+	if (r < 0)
+		return r;
+	r = resources_read_configuration(cli_deadline(cli), &guest->cib, err);
+	if (r < 0)
+		return r;
 	if (get_param(guest, "nodes"))
 		return cli_refuse(cli, "params", err, "nodes follows from --peer");
-	if (colo_choose(cli, xmlDocGetRootElement(guest->cib), guest->id, guest->options.peer,
-			&nodes, &port, err) < 0)
-		return -EINVAL;
+	r = colo_choose(cli, xmlDocGetRootElement(guest->cib), guest->id, guest->options.peer,
+			&nodes, &port, err);
+	if (r < 0)
+		return r;
 	default_param(guest, "domain", guest->def->name);
 	default_param(guest, "nodes", nodes);
 	default_param(guest, "port", port);
-	if (agent_validate("colo", (char **)guest->params->pdata, 0, cli_deadline(cli), err) < 0)
-		return -EINVAL;
+	r = agent_validate("colo", (char **)guest->params->pdata, 0, cli_deadline(cli), err);
+	if (r < 0)
+		return r;
 	return choose_nodes(cli, guest, err);
 }
 
 static int describe_guest(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
 	const bool container = guest->options.container;
-	int r = container ? describe_container(cli, guest, err) : describe_domain(cli, guest, err);
+	int r;
 
+	if (guest->options.colo)
+		return describe_colo(cli, guest, err);
+	if (container)
+		r = describe_container(cli, guest, err);
+	else
+		r = describe_domain(cli, guest, err);
 	if (r < 0)
 		return r;
 	r = agent_validate(container ? "container" : "vm", (char **)guest->params->pdata, 0,
@@ -399,7 +429,7 @@ static int describe_guest(const struct cli *cli, struct guest *guest, struct fer
 	return choose_nodes(cli, guest, err);
 }
 
-/* The agents check this node for each resource that is to be added. */
+/* Let the agent of each resource in WANTED validate it on this node. */
 static int validate_resources(const struct cli *cli, const xmlNode *wanted, struct ferry_error *err)
 {
 	g_autofree xmlNode **primitives = xml_xpath_nodes(wanted, VALIDATED_XPATH);
@@ -442,7 +472,10 @@ static bool is_exclusive(const struct domxml_disk *disk)
 	return disk->source[0] && !disk->readonly && !disk->shareable;
 }
 
-/* A copied XML file often keeps the original's UUID, disk or firmware state. */
+/*
+ * Whether the guest has the name, UUID, firmware state or a disk of OTHER, as often happens with a
+ * copied XML file. ARG is a struct clash, which gets a description.
+ */
 static bool clashes(const struct domxml *other, void *arg)
 {
 	struct clash *clash = arg;
@@ -479,7 +512,7 @@ static int plan(const struct guest *guest, xmlNode *wanted, struct ferry_error *
 	return resources_plan_add(xmlDocGetRootElement(guest->cib), wanted, err);
 }
 
-/* WANTED is what the cluster lacks. */
+/* Whether a COLO guest is being added. plan() must have reduced WANTED already. */
 static bool is_new_colo(const struct guest *guest, const xmlNode *wanted)
 {
 	return guest->options.colo && xml_xpath_node(wanted, "resources/*");
@@ -532,7 +565,10 @@ static int check_sharing(const struct cli *cli, const struct guest *guest, const
 	return r;
 }
 
-/* Nothing shows who has used a container's files while it had no resource. */
+/*
+ * Refuse a new container that has a checkpoint from an earlier resource. Nothing shows whether its
+ * files were changed while it had no resource.
+ */
 static int check_old_checkpoint(const struct cli *cli, const struct guest *guest,
 				const xmlNode *wanted, struct ferry_error *err)
 {
@@ -570,7 +606,9 @@ static int check(const struct cli *cli, const struct guest *guest, xmlNode *want
 	if (r < 0)
 		return r;
 	r = validate_resources(cli, wanted, err);
-	return r < 0 ? r : check_sharing(cli, guest, wanted, err);
+	if (r < 0)
+		return r;
+	return check_sharing(cli, guest, wanted, err);
 }
 
 static int merge(const struct cli *cli, xmlDoc *doc, struct ferry_error *err)
@@ -578,7 +616,9 @@ static int merge(const struct cli *cli, xmlDoc *doc, struct ferry_error *err)
 	g_autofree char *xml = NULL;
 	int r = xml_print(doc, &xml, err);
 
-	return r < 0 ? r : pacemaker_merge("configuration", xml, cli_deadline(cli), err);
+	if (r < 0)
+		return r;
+	return pacemaker_merge("configuration", xml, cli_deadline(cli), err);
 }
 
 static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
@@ -596,8 +636,11 @@ static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 		say(cli, "%s is configured already%s\n", guest->id, note);
 	} else if (!guest->options.dry_run) {
 		/* check() has seen that the other node has nothing to lose. */
-		if (is_new_colo(guest, wanted) && colo_claim(guest->def->name, true, err) < 0)
-			return -EIO;
+		if (is_new_colo(guest, wanted)) {
+			r = colo_claim(guest->def->name, true, err);
+			if (r < 0)
+				return r;
+		}
 		r = merge(cli, doc, err);
 		if (r < 0)
 			return r;
@@ -625,7 +668,7 @@ static int print(const struct cli *cli, const struct guest *guest, xmlNode *want
 	return 0;
 }
 
-/* The caller frees the result. */
+/* Build the guest's resources and constraints. The caller frees the result. */
 static xmlDoc *build(const struct guest *guest)
 {
 	const xmlNode *receiver = xml_xpath_node(xmlDocGetRootElement(guest->cib), RECEIVER_XPATH);
@@ -665,7 +708,9 @@ int configure_converted(const struct cli *cli, const struct conversion *conv, bo
 		return r;
 	doc = build(&guest);
 	r = plan(&guest, xmlDocGetRootElement(doc), err);
-	return r < 0 || check ? r : merge(cli, doc, err);
+	if (r < 0 || check)
+		return r;
+	return merge(cli, doc, err);
 }
 
 static int check_options(const struct ferry_options *options, struct ferry_error *err)
@@ -703,7 +748,7 @@ int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = check_options(&guest.options, err);
 	if (r < 0)
 		return r;
-	r = guest.options.colo ? describe_colo(cli, &guest, err) : describe_guest(cli, &guest, err);
+	r = describe_guest(cli, &guest, err);
 	if (r < 0)
 		return r;
 	do {

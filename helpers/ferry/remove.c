@@ -16,7 +16,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-/* NULL if the resource ID is of another TYPE. */
+/* The primitive with this ID, or NULL if its agent is not TYPE. */
 static const xmlNode *find_primitive(const xmlNode *cib, const char *id, const char *type)
 {
 	g_autofree char *xpath =
@@ -25,15 +25,20 @@ static const xmlNode *find_primitive(const xmlNode *cib, const char *id, const c
 	return xml_xpath_node(cib, xpath);
 }
 
-/* Whoever uses its files next needs what it has only in memory, and makes a checkpoint unsafe. */
+/*
+ * Make the container's next stop a shutdown. Whoever uses its files afterwards needs the data that
+ * it has only in memory, and by changing the files would make a checkpoint unsafe to restore.
+ */
 static int prevent_checkpoint(const struct cli *cli, const xmlNode *container,
 			      struct ferry_error *err)
 {
 	const int r = resources_set_param(cib_attr(container, "id"), "stop_mode", "shutdown",
 					  cli_deadline(cli), err);
 
+	if (r < 0)
+		return r;
 	/* The stop gets the new value only after Pacemaker's reload. */
-	return r < 0 ? r : resources_await_idle(cli_deadline(cli), err);
+	return resources_await_idle(cli_deadline(cli), err);
 }
 
 static void report_checkpoint(const struct cli *cli, const xmlNode *container)
@@ -49,14 +54,17 @@ static void report_checkpoint(const struct cli *cli, const xmlNode *container)
 			    name, saved.store);
 }
 
-/* It is not deleted here, because it decides whether a checkpoint is valid if the guest returns. */
+/*
+ * Warn if the guest leaves an owner record in the CIB. The record is not deleted, because it
+ * decides whether a checkpoint is valid if the guest returns.
+ */
 static void report_owner_record(const struct cli *cli, const xmlNode *vm)
 {
 	g_autofree struct domxml *def = read_guest_definition(vm);
 	xml_autodoc xmlDoc *cib = NULL;
 	g_autofree char *record = NULL;
 
-	/* The stop may have created it. */
+	/* Read the CIB again, because the stop may have created the record. */
 	if (resources_read_configuration(cli_deadline(cli), &cib, NULL) == 0)
 		record = owner_cib_find(xmlDocGetRootElement(cib), def->name, def->uuid);
 	if (record)
@@ -80,20 +88,22 @@ static void report_vm(const struct cli *cli, const xmlNode *vm)
 	report_owner_record(cli, vm);
 }
 
-/* CONTAINER is NULL unless the guest is a running one. */
+/* Stop the guest, and delete its resources. CONTAINER is set only for a running container. */
 static int stop_and_remove(const struct cli *cli, const struct removal *removal,
 			   const xmlNode *container, struct ferry_error *err)
 {
 	const bool would_save =
 		container && strcmp(cib_param(container, "stop_mode"), "checkpoint") == 0;
-	int r = would_save ? prevent_checkpoint(cli, container, err) : 0;
+	int r = 0;
 
+	if (would_save)
+		r = prevent_checkpoint(cli, container, err);
 	if (r == 0)
 		r = removal_run(removal, cli_deadline(cli), err);
 	if (r < 0)
 		log_warning("%s may be left stopped; run ferry remove again to finish",
 			    removal->vm);
-	/* This is not undone here, because the stop may be yet to come. */
+	/* The old stop_mode is not restored, because Pacemaker may have yet to run the stop. */
 	if (r < 0 && would_save)
 		log_warning("%s may be left with stop_mode=shutdown; to keep it instead, run: "
 			    "crm_resource -r %s -p stop_mode -v checkpoint",

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry save: write a running guest's definition to its file on all nodes. */
-#include <errno.h>
-
 #include "helpers/ferry/ferry.h"
 #include "lib/admin/definition/definition.h"
 
@@ -13,9 +11,12 @@ int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	int r;
 
 	(void)ret_code;
-	if (cli_read_params(cli, &options, err) < 0 ||
-	    view_load(&view, options.guest, 0, cli_deadline(cli), err) < 0)
-		return -EINVAL;
+	r = cli_read_params(cli, &options, err);
+	if (r < 0)
+		return r;
+	r = view_load(&view, options.guest, 0, cli_deadline(cli), err);
+	if (r < 0)
+		return r;
 	r = definition_save(&view, view.guests->pdata[0], changed, cli_deadline(cli), err);
 	report_ids(cli, "Saved the definition on", "nodes", changed);
 	if (r == 0 && changed->len == 0)

@@ -94,7 +94,7 @@ static int add_host(struct setup *setup, const char *node, struct ferry_error *e
 	return 0;
 }
 
-/* If one node keeps the administrator's CA for migration, the others could not do without it. */
+/* If one node uses the administrator's CA for migration, tell all nodes to keep that CA. */
 static void gather_own_migration(struct setup *setup)
 {
 	for (unsigned int i = 0; i < setup->nhosts; i++)
@@ -175,8 +175,10 @@ static int gather_authorities(struct setup *setup, enum tls_identity identity,
 				 "%s has your own certificates for %s (%s), but %s has not; %s",
 				 foreign->name, tls_name(identity),
 				 credential(foreign, identity, "foreign"), ours->name, hint);
+	if (foreign && identity == TLS_LIBVIRT)
+		return gather_clients(setup, err);
 	if (foreign)
-		return identity == TLS_LIBVIRT ? gather_clients(setup, err) : 0;
+		return 0;
 	json_add(setup->args, tls_name(identity), take_ptr(authorities));
 	return 1;
 }
@@ -201,7 +203,7 @@ static const char *line_at(struct json_object *lines, size_t i)
 	return json_object_get_string(json_object_array_get_idx(lines, i));
 }
 
-/* Returns whether there are changes. */
+/* Print the changes and warnings in NODE's REPLY. Returns whether there are changes. */
 static bool show_plan(struct setup *setup, const char *node, struct json_object *reply)
 {
 	struct json_object *changes = read_lines(reply, "changes");
@@ -290,7 +292,10 @@ static void survey_options(struct json_object *reply, unsigned int host,
 	}
 }
 
-/* What a host has is never replaced, and so the others must be able to take it. */
+/*
+ * Whether all hosts can be given the same options. An existing value is never replaced, so the
+ * hosts must agree on it, and it must be one that can be written to the other files.
+ */
 static bool can_complete(const struct open_resource *resource, const struct secret_survey *survey)
 {
 	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
@@ -332,7 +337,10 @@ static const char *describe_change(const struct open_resource *resource)
 	return "add a shared secret to its file";
 }
 
-/* A secret that only some of its hosts get would disconnect the others. */
+/*
+ * Add the DRBD resource NAME to those that need a secret, if it lacks one. Only warn if some of its
+ * hosts cannot get the secret, because they would be disconnected.
+ */
 static int plan_secret(struct setup *setup, const char *name, struct ferry_error *err)
 {
 	struct open_resource resource = { .name = name };
@@ -391,28 +399,31 @@ static int complete_files(struct setup *setup, struct open_resource *resource,
 {
 	char *secret = resource->options[DRBD_SECRET_TEXT].value;
 	char *algorithm = resource->options[DRBD_SECRET_HMAC].value;
-	int r = secret[0] ? 0 : nonce_generate(secret, err);
+	int r = 0;
 
+	if (!secret[0])
+		r = nonce_generate(secret, err);
 	if (!algorithm[0])
 		strcpy(algorithm, DRBD_SECRET_ALGORITHM);
 	for (unsigned int i = 0; r == 0 && i < setup->nhosts; i++)
 		if (resource->is_on[i])
 			r = write_options(setup, resource, i, false, err);
-	/* A host that alone has the secret could not connect again. */
+	/* Undo a partial change: hosts with different secrets could not reconnect. */
 	for (unsigned int i = 0; r < 0 && i < setup->nhosts; i++)
 		if (resource->is_on[i])
 			write_options(setup, resource, i, true, NULL);
 	return r;
 }
 
-/* No kernel gets a secret before all files have it. */
+/* Write the secret to the files of all hosts, and only then give it to their kernels. */
 static int apply_secret(struct setup *setup, struct open_resource *resource,
 			struct ferry_error *err)
 {
-	int r;
+	int r = 0;
 
 	json_add_string(setup->args, "resource", resource->name);
-	r = resource->needs_options ? complete_files(setup, resource, err) : 0;
+	if (resource->needs_options)
+		r = complete_files(setup, resource, err);
 	for (unsigned int i = 0; r == 0 && i < setup->nhosts; i++)
 		if (resource->is_on[i])
 			r = call(setup, setup->hosts[i].name, &drbd_secret_op_apply, NULL, err);
@@ -477,7 +488,8 @@ static int run_setup(struct setup *setup, const struct ferry_options *options,
 	}
 	if (needed && !options->yes && isatty(STDIN_FILENO) && ask_to_continue(err) < 0)
 		return -ECANCELED;
-	r = hosts_need_changes ? apply(setup, err) : 0;
+	if (hosts_need_changes)
+		r = apply(setup, err);
 	if (r == 0)
 		r = apply_secrets(setup, err);
 	if (r == 0)

@@ -22,9 +22,12 @@
 #define SHELL_NOT_FOUND 127
 #define ERRNO_MAX 4095
 
-static char control_option[sizeof STATEFILE_RUN + 64]; /* "": as root has configured ssh */
+static char control_option[sizeof STATEFILE_RUN + 64]; /* if "", root's ssh_config applies */
 
-/* Each command has sockets of its own, so none finds a connection to a node's earlier boot. */
+/*
+ * The path of the control socket contains our process ID, so that no command reuses a connection
+ * that was made before a node rebooted.
+ */
 void node_keep_connections(void)
 {
 	if (io_make_dirs(STATEFILE_RUN, 0700) == 0)
@@ -32,6 +35,7 @@ void node_keep_connections(void)
 			 "-oControlPath=" STATEFILE_RUN "/ssh.%d.%%C", (int)getpid());
 }
 
+/* Fill ERR from the "error" member of an answer, and return its -errno. */
 static int read_error(struct json_object *error, struct ferry_error *err)
 {
 	uint64_t code = OCF_ERR_GENERIC, errnum = EIO;
@@ -42,7 +46,7 @@ static int read_error(struct json_object *error, struct ferry_error *err)
 			 json_get_string(error, "text"));
 }
 
-/* Validation logs each of its findings. */
+/* An answer holds only one error, but a validation logs all of its findings. */
 void node_relay_log(const char *node, const char *text)
 {
 	g_auto(GStrv) lines = g_strsplit(text, "\n", 0);
@@ -128,7 +132,9 @@ static int call_remote(const char *node, const struct node_op *op, struct json_o
 	json_add(request, "arguments", json_object_get(args));
 	text = json_write_line(request);
 	r = run_with_input((const char *const *)argv, text, deadline, &result, err);
-	return r < 0 ? r : read_reply(node, &result, ret_reply, err);
+	if (r < 0)
+		return r;
+	return read_reply(node, &result, ret_reply, err);
 }
 
 int node_call(const char *node, const struct node_op *op, struct json_object *args,
@@ -139,8 +145,10 @@ int node_call(const char *node, const struct node_op *op, struct json_object *ar
 	int r;
 
 	deadline = deadline_min(deadline, CALL_TIMEOUT_MS);
-	r = node ? call_remote(node, op, args, deadline, &reply, err)
-		 : op->run(args, reply, deadline, err);
+	if (node)
+		r = call_remote(node, op, args, deadline, &reply, err);
+	else
+		r = op->run(args, reply, deadline, err);
 	if (r < 0 && node)
 		error_context(err, "%s", node);
 	if (r >= 0 && ret_reply)
@@ -182,7 +190,7 @@ void node_call_all(struct node_result *results, size_t count, const struct node_
 						   deadline };
 		bounded_output_begin(op->name, &calls[i].output);
 	}
-	/* A little later, so that a child can still say what it has waited for. */
+	/* Wait a little longer than the children, so that they can report their own timeouts. */
 	deadline = deadline_in(deadline_poll_ms(deadline) + REPORT_MS);
 	for (size_t i = 0; i < count; i++) {
 		g_autofree char *text = NULL;

@@ -75,7 +75,7 @@ static char **make_command(const char *host, const char *verb, const char *const
 {
 	g_autoptr(GPtrArray) options = g_ptr_array_new_with_free_func(g_free);
 
-	/* A shared connection would outlive this one, and keep the sockets. */
+	/* A multiplexed connection would outlive the session, and keep forwarding the sockets. */
 	g_ptr_array_add(options, g_strdup("-oControlPath=none"));
 	g_ptr_array_add(options, g_strdup("-oExitOnForwardFailure=yes"));
 	for (; *sockets; sockets++)
@@ -117,7 +117,7 @@ void session_close(struct session **session_ptr)
 
 	if (!session)
 		return;
-	/* First, because the thread may be blocked in a write. */
+	/* End ssh before taking the mutex: the heartbeat thread may be blocked in a write. */
 	if (session->ssh)
 		run_process_end(session->ssh, deadline_in(0));
 	g_mutex_lock(&session->mutex);
@@ -167,7 +167,10 @@ static char *read_log(struct session *session)
 	return g_strstrip(text);
 }
 
-/* Returns as session_receive() does. Root's shell may print a greeting, which is skipped. */
+/*
+ * Take the next complete message from the input buffer. Returns 1, 0 if there is none, or -errno.
+ * Lines that are not JSON, such as heartbeats or a greeting from root's shell, are skipped.
+ */
 static int take_message(struct session *session, struct json_object **ret_message,
 			struct ferry_error *err)
 {
@@ -177,14 +180,16 @@ static int take_message(struct session *session, struct json_object **ret_messag
 	while ((end = memchr(input->str, '\n', input->len))) {
 		const size_t len = (size_t)(end - input->str);
 		json_auto struct json_object *answer = json_read_object(input->str, len, NULL);
-		g_autofree char *log = answer && session->ssh ? read_log(session) : NULL;
 		int r;
 
 		g_string_erase(input, 0, (gssize)len + 1);
 		if (!answer)
 			continue;
-		if (log)
+		if (session->ssh) {
+			g_autofree char *log = read_log(session);
+
 			node_relay_log(session->host, log);
+		}
 		r = node_read_answer(answer, ret_message, err);
 		return r < 0 ? r : 1;
 	}
@@ -193,6 +198,7 @@ static int take_message(struct session *session, struct json_object **ret_messag
 	return 0;
 }
 
+/* Explain why the connection was closed. Always returns -errno. */
 static int report_end(struct session *session, struct ferry_error *err)
 {
 	g_autofree char *log = NULL;

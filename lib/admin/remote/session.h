@@ -11,7 +11,7 @@
 #include "lib/util/error.h"
 #include "lib/util/json.h"
 
-/* After so long without a heartbeat, the other end is given up. */
+/* The session fails if the other end sends no heartbeat for this long. */
 #define SESSION_SILENCE_MS 30000
 
 struct session;
@@ -23,10 +23,10 @@ struct session;
 int session_open(const char *host, const char *verb, const char *const *sockets,
 		 struct session **ret_session, struct ferry_error *err);
 
-/* The other end, on stdin and stdout. */
+/* Begin the called end of a session, on stdin and stdout. -ENOTTY if stdin is a terminal. */
 int session_accept(struct session **ret_session, struct ferry_error *err);
 
-/* Releases MESSAGE. A failure shows at the next session_receive(). */
+/* Send MESSAGE, and release it. A failure is reported by the next session_receive(). */
 void session_send(struct session *session, struct json_object *message);
 
 /* Make the other end's session_receive() fail with R, which is negative, and ERR. */

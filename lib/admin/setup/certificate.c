@@ -52,7 +52,7 @@ static int pair_init(struct pair *pair, const char *unit, const char *name, int6
 		r = gnutls_rnd(GNUTLS_RND_NONCE, serial + 1, sizeof serial - 1);
 	if (r >= 0)
 		r = gnutls_x509_crt_set_serial(pair->crt, serial, sizeof serial);
-	/* Another node's clock may be behind. */
+	/* Make it valid from yesterday, because another node's clock may be behind. */
 	if (r >= 0)
 		r = gnutls_x509_crt_set_activation_time(pair->crt, now - CERTIFICATE_DAY);
 	if (r >= 0)
@@ -61,7 +61,9 @@ static int pair_init(struct pair *pair, const char *unit, const char *name, int6
 		r = add_to_subject(pair, GNUTLS_OID_X520_ORGANIZATION_NAME, "Ferry");
 	if (r >= 0)
 		r = add_to_subject(pair, GNUTLS_OID_X520_ORGANIZATIONAL_UNIT_NAME, unit);
-	return r < 0 ? r : add_to_subject(pair, GNUTLS_OID_X520_COMMON_NAME, name);
+	if (r < 0)
+		return r;
+	return add_to_subject(pair, GNUTLS_OID_X520_COMMON_NAME, name);
 }
 
 static int sign(struct pair *pair, const struct pair *issuer)
@@ -80,7 +82,9 @@ static int make_authority(struct pair *ca, const char *unit, const char *name, i
 
 	if (r >= 0)
 		r = gnutls_x509_crt_set_key_usage(ca->crt, GNUTLS_KEY_KEY_CERT_SIGN);
-	return r < 0 ? r : sign(ca, ca);
+	if (r < 0)
+		return r;
+	return sign(ca, ca);
 }
 
 static int add_name(struct pair *pair, const char *name)
@@ -99,7 +103,10 @@ static int add_name(struct pair *pair, const char *name)
 						    (unsigned int)strlen(name), GNUTLS_FSAN_APPEND);
 }
 
-/* No key usage: libvirt 9 and QEMU would demand keyEncipherment, which RFC 8813 forbids here. */
+/*
+ * Make a certificate for a server and client. It has no key usage extension: libvirt 9 and QEMU
+ * would then demand keyEncipherment, which RFC 8813 forbids for an ECDSA key.
+ */
 static int make_leaf(struct pair *leaf, const struct pair *ca, const char *unit, char *const *names,
 		     int64_t now)
 {
@@ -111,16 +118,21 @@ static int make_leaf(struct pair *leaf, const struct pair *ca, const char *unit,
 		r = gnutls_x509_crt_set_key_purpose_oid(leaf->crt, GNUTLS_KP_TLS_WWW_SERVER, 0);
 	if (r >= 0)
 		r = gnutls_x509_crt_set_key_purpose_oid(leaf->crt, GNUTLS_KP_TLS_WWW_CLIENT, 0);
-	return r < 0 ? r : sign(leaf, ca);
+	if (r < 0)
+		return r;
+	return sign(leaf, ca);
 }
 
 /* Export the certificate, or with KEY its key. */
 static int export_pem(const struct pair *pair, bool key, char **ret_text)
 {
 	gnutls_datum_t pem;
-	int r = key ? gnutls_x509_privkey_export2(pair->key, GNUTLS_X509_FMT_PEM, &pem)
-		    : gnutls_x509_crt_export2(pair->crt, GNUTLS_X509_FMT_PEM, &pem);
+	int r;
 
+	if (key)
+		r = gnutls_x509_privkey_export2(pair->key, GNUTLS_X509_FMT_PEM, &pem);
+	else
+		r = gnutls_x509_crt_export2(pair->crt, GNUTLS_X509_FMT_PEM, &pem);
 	if (r < 0)
 		return r;
 	*ret_text = g_strndup((const char *)pem.data, pem.size);
@@ -133,7 +145,9 @@ static int import_pem(struct pair *pair, const char *text)
 	const gnutls_datum_t pem = { (unsigned char *)text, (unsigned int)strlen(text) };
 	int r = gnutls_x509_crt_init(&pair->crt);
 
-	return r < 0 ? r : gnutls_x509_crt_import(pair->crt, &pem, GNUTLS_X509_FMT_PEM);
+	if (r < 0)
+		return r;
+	return gnutls_x509_crt_import(pair->crt, &pem, GNUTLS_X509_FMT_PEM);
 }
 
 void credentials_clear(struct credentials *credentials)

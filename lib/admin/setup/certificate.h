@@ -36,7 +36,7 @@ bool certificate_is_current(const char *certificate, char *const *names, int64_t
 /* Whether TEXT is one CA certificate as credentials_issue() formats it, and nothing else. */
 bool certificate_is_authority(const char *text);
 
-/* Its alternative names of the type DNS, if any. The caller frees the result with g_strfreev(). */
+/* The subject's alternative DNS names. The caller frees the result with g_strfreev(). */
 char **certificate_dns_names(const char *certificate);
 
 /* Get the subject's DN as libvirt formats it, which the caller frees. Returns 0 or -EINVAL. */

@@ -54,8 +54,8 @@ static bool has_secret(const struct drbd_conf *conf)
 }
 
 /*
- * Returns 1 if the kernel has a connection without the secret in CONF, else 0 or -errno. The
- * administrator's secret may be printed with escapes, so there any secret counts.
+ * Returns 1 if the kernel has a connection without the secret in CONF, else 0 or -errno. Only a
+ * secret that Ferry has generated is compared, because drbdsetup may print others with escapes.
  */
 static int kernel_is_stale(const struct drbd_conf *conf, struct ferry_deadline deadline,
 			   struct ferry_error *err)

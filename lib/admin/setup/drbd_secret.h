@@ -12,7 +12,7 @@
 
 #define DRBD_SECRET_ALGORITHM "sha256"
 
-/* The two options that it takes, and their names, in DRBD's files and in these operations. */
+/* The two options that authentication needs. The operations use DRBD's names for them. */
 enum drbd_secret_option { DRBD_SECRET_TEXT, DRBD_SECRET_HMAC, DRBD_SECRET_OPTIONS };
 extern const char *const drbd_secret_keys[DRBD_SECRET_OPTIONS];
 
@@ -27,8 +27,9 @@ bool drbd_secret_can_write(const char *value);
 extern const struct node_op drbd_secret_op_inspect;
 
 /*
- * Takes each option, and unless it is "", adds it to the resource's file, which only root can then
- * read. -EEXIST if it has another value. With "withdraw", deletes it if it has this value.
+ * Add each option that is given and not "" to the resource's file, and make the file readable only
+ * by root. Returns -EEXIST if an option has another value already. With "withdraw", delete the
+ * options that have the given values instead.
  */
 extern const struct node_op drbd_secret_op_write;
 

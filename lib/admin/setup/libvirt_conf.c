@@ -15,7 +15,7 @@ struct token {
 	size_t quote; /* the length of the quotes at each end */
 };
 
-/* A string has no escapes. One that is not terminated ends the text. */
+/* Read the string at P. libvirt's strings have no escapes. An unterminated one ends the text. */
 static struct token string_token(const char *p, const char *quote)
 {
 	const char *close = strstr(p + strlen(quote), quote);
@@ -89,7 +89,7 @@ bool libvirt_conf_can_list(const char *dn)
 	return dn[0] && !strpbrk(dn, "*?\"") && g_utf8_validate(dn, -1, NULL);
 }
 
-/* The checksum in the header reveals an edit of LINE. */
+/* Put our comment before LINE. The comment has a checksum, which reveals a later edit. */
 static char *with_header(const char *line)
 {
 	g_autofree char *sum = g_compute_checksum_for_string(G_CHECKSUM_SHA256, line, -1);

@@ -74,7 +74,7 @@ static void host_clear(struct host *host)
 	g_free(host->new_qemu_config);
 }
 
-/* The result of a check that has found something to change. */
+/* Describe the change that a check has found necessary. Returns 1, for the check to pass on. */
 G_GNUC_PRINTF(2, 3) static int needs(struct host *host, const char *fmt, ...)
 {
 	va_list ap;
@@ -103,7 +103,7 @@ static bool is_installed(const char *program)
 	return exists(merged) || exists(merged + strlen("/usr"));
 }
 
-/* A missing file is empty. */
+/* Read a configuration file, or "" if it is missing. The caller frees *RET_TEXT. */
 static int read_config(const char *path, char **ret_text, struct ferry_error *err)
 {
 	int r = io_read_file(path, CONFIG_MAX, ret_text, NULL);
@@ -116,7 +116,7 @@ static int read_config(const char *path, char **ret_text, struct ferry_error *er
 	return 0;
 }
 
-/* Keeps the mode, and a symbolic link. */
+/* Replace a configuration file, keeping its mode. A symbolic link is followed. */
 static int write_config(const char *path, const char *text, struct ferry_error *err)
 {
 	ferry_autofree char *target = realpath(path, NULL);
@@ -158,15 +158,20 @@ static bool unit_is_enabled(const struct host *host, const char *unit)
 	return unit_has(host, unit, "UnitFileState", "=enabled\n");
 }
 
-/* The inode's time in nanoseconds, or 0: a package's files keep the mtime of their build. */
+/*
+ * The ctime of PATH in nanoseconds, or 0. The mtime would not do, because a package's files keep
+ * that of their build.
+ */
 static int64_t changed_at(const char *path)
 {
 	struct stat st;
 
-	return stat(path, &st) < 0 ? 0
-				   : st.st_ctim.tv_sec * INT64_C(1000000000) + st.st_ctim.tv_nsec;
+	if (stat(path, &st) < 0)
+		return 0;
+	return st.st_ctim.tv_sec * INT64_C(1000000000) + st.st_ctim.tv_nsec;
 }
 
+/* Whether DAEMON was started before the last change of PATH. */
 static bool runs_since_before(const struct daemon *daemon, const char *path)
 {
 	int64_t start = changed_at(daemon->pid_file);
@@ -182,7 +187,7 @@ static int check_drbd(struct host *host, struct ferry_error *err)
 				      "guest's DRBD resource; run: systemctl disable drbd";
 	const char *const argv[] = { "modprobe", "--dry-run", "drbd", NULL };
 
-	/* Not errors: guests on shared storage need no DRBD. */
+	/* These are only warnings, because guests on shared storage need no DRBD. */
 	(void)err;
 	if (!is_installed("drbdadm"))
 		add_warning(host, no_utils);
@@ -202,11 +207,12 @@ static bool sets_lvm_filter(const char *path)
 	return edited;
 }
 
-/* lvmlocal.conf overrides lvm.conf. */
+/* The file whose global_filter is in effect, or should be: lvmlocal.conf overrides lvm.conf. */
 static const char *lvm_filter_file(void)
 {
-	return !sets_lvm_filter(LVM_LOCAL_CONF) && sets_lvm_filter(LVM_CONF) ? LVM_CONF
-									     : LVM_LOCAL_CONF;
+	if (!sets_lvm_filter(LVM_LOCAL_CONF) && sets_lvm_filter(LVM_CONF))
+		return LVM_CONF;
+	return LVM_LOCAL_CONF;
 }
 
 static bool has_logical_volume_on_drbd(void)
@@ -364,13 +370,12 @@ static int check_identity(struct host *host, enum tls_identity identity, struct 
 
 static int apply_identities(struct host *host, struct ferry_error *err)
 {
-	for (enum tls_identity i = 0; i < TLS_IDENTITIES; i++) {
-		int r = host->peers[i] ? tls_install(i, host->peers[i], false, err) : 0;
+	int r = 0;
 
-		if (r < 0)
-			return r;
-	}
-	return 0;
+	for (enum tls_identity i = 0; r >= 0 && i < TLS_IDENTITIES; i++)
+		if (host->peers[i])
+			r = tls_install(i, host->peers[i], false, err);
+	return MIN(r, 0);
 }
 
 static int check_libvirt_identity(struct host *host, struct ferry_error *err)
@@ -380,8 +385,9 @@ static int check_libvirt_identity(struct host *host, struct ferry_error *err)
 
 static int check_qemu_identity(struct host *host, struct ferry_error *err)
 {
-	return hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) ? check_identity(host, TLS_QEMU, err)
-							    : 0;
+	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return 0;
+	return check_identity(host, TLS_QEMU, err);
 }
 
 /* Whether the setting NAME has a value other than USUAL. */
@@ -442,8 +448,9 @@ static char *choose_cert_dir(struct host *host, const char *theirs)
 }
 
 /*
- * libvirt cannot give QEMU a list of DNs, so only the CA decides whom QEMU admits. Migrations get
- * Ferry's CAs, whatever the administrator's defaults are for consoles and disks.
+ * Check that QEMU accepts migrations only from the cluster's nodes. libvirt cannot give QEMU a list
+ * of DNs, so the CA alone decides. Migrations therefore get Ferry's CAs, whatever the
+ * administrator's defaults are for consoles and disks.
  */
 static int check_qemu_clients(struct host *host, struct ferry_error *err)
 {
@@ -537,7 +544,7 @@ static bool list_admits(char *const *list, const char *dn)
 	return false;
 }
 
-/* The administrator's LIST is never edited. It should admit DNS and nothing else. */
+/* Check that the administrator's LIST, which is never edited, admits exactly the nodes' DNs. */
 static int check_foreign_list(struct host *host, char *const *list, char *const *dns,
 			      struct ferry_error *err)
 {
@@ -553,7 +560,7 @@ static int check_foreign_list(struct host *host, char *const *list, char *const 
 	return 0;
 }
 
-/* Ferry's CAs have signed only the nodes' certificates, so Ferry's list is no longer needed. */
+/* Remove Ferry's list of DNs from CONFIG: Ferry's CAs have signed only for the nodes. */
 static int edit_for_our_cas(struct host *host, const char *config, char **ret_config,
 			    struct ferry_error *err)
 {
@@ -565,7 +572,10 @@ static int edit_for_our_cas(struct host *host, const char *config, char **ret_co
 	return 0;
 }
 
-/* The administrator's CA may sign for anybody, and a client of libvirt has root's rights. */
+/*
+ * Restrict CONFIG to the nodes' DNs. The administrator's CA may sign for anybody, and a client of
+ * libvirt has root's rights.
+ */
 static int edit_for_foreign_ca(struct host *host, const char *config, char **ret_config,
 			       struct ferry_error *err)
 {
@@ -651,8 +661,9 @@ static int check_listener(struct host *host, struct ferry_error *err)
 }
 
 /*
- * systemd refuses to start a socket while its service runs. The other sockets stay open, so that
- * libvirt remains reachable if this is interrupted; but a client may then restart the service.
+ * Stop the daemon and start its TLS socket, which systemd refuses while the daemon runs. The other
+ * sockets stay open, so that libvirt remains reachable if this is interrupted. A client may
+ * activate the daemon through them at the wrong moment, so there are several attempts.
  */
 static int start_socket(const struct host *host, struct ferry_error *err)
 {
@@ -680,7 +691,7 @@ static int apply_listener(struct host *host, struct ferry_error *err)
 	if (r == 0)
 		return systemctl(host, "enable", daemon->tls_socket, err);
 
-	/* With that socket, a certificate that it dislikes keeps the daemon from starting. */
+	/* Undo this: with the TLS socket, a bad certificate keeps the daemon from starting. */
 	systemctl(host, "stop", daemon->tls_socket, NULL);
 	systemctl(host, "reset-failed", daemon->service, NULL);
 	systemctl(host, "restart", daemon->service, NULL);
@@ -703,7 +714,7 @@ static int apply_enabled(struct host *host, struct ferry_error *err)
 	return systemctl(host, "enable", host->listener->tls_socket, err);
 }
 
-/* The daemon reads qemu.conf only when it starts. */
+/* Check whether the daemon needs a restart, because it reads qemu.conf only when it starts. */
 static int check_driver(struct host *host, struct ferry_error *err)
 {
 	(void)err;
@@ -744,7 +755,9 @@ static int apply_hook(struct host *host, struct ferry_error *err)
 {
 	int r = systemctl(host, "try-reload-or-restart", host->driver->service, err);
 
-	return r < 0 ? r : statefile_write(&reloaded, host->driver->service, "", err);
+	if (r < 0)
+		return r;
+	return statefile_write(&reloaded, host->driver->service, "", err);
 }
 
 static const struct step {
@@ -795,12 +808,16 @@ static int run_steps(struct json_object *args, struct json_object *reply,
 		if (r <= 0)
 			continue;
 		json_object_array_add(changes, json_object_new_string(host.change));
-		r = json_get_bool(args, "apply") ? steps[i].apply(&host, err) : 0;
+		if (json_get_bool(args, "apply"))
+			r = steps[i].apply(&host, err);
 	}
-	return r;
+	return MIN(r, 0);
 }
 
-/* A failure is part of the reply: it does not matter if the caller refuses for another reason. */
+/*
+ * Add "dn" or "dn_error" to IDENTITY. A failure does not fail the operation, because the caller may
+ * have a more important problem to report.
+ */
 static void add_client_dn(struct json_object *identity)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -849,7 +866,9 @@ static int get_credentials(struct json_object *args, struct json_object *reply,
 		if (authority)
 			json_add_string(identity, "authority", authority);
 	}
-	return r < 0 ? r : add_own_migration(reply, err);
+	if (r < 0)
+		return r;
+	return add_own_migration(reply, err);
 }
 
 static int open_endpoint(void *arg, void *reply, struct ferry_error *err)

@@ -115,14 +115,14 @@ static void add_name(GPtrArray *names, const char *name)
 		g_ptr_array_add(names, g_strdup(name));
 }
 
-/* The address, and its name: a network for migrations may be reached by either. */
+/* Add ADDRESS and its host name to NAMES, because a migration may use either. */
 static void add_address(GPtrArray *names, const struct sockaddr *address)
 {
 	socklen_t len = address->sa_family == AF_INET ? sizeof(struct sockaddr_in)
 						      : sizeof(struct sockaddr_in6);
 	char host[NI_MAXHOST];
 
-	/* A link-local address has a zone, and so is bad. */
+	/* This skips link-local addresses, whose zone makes them ADDRESS_BAD. */
 	if (getnameinfo(address, len, host, sizeof host, NULL, 0, NI_NUMERICHOST) != 0 ||
 	    address_kind(host) == ADDRESS_BAD)
 		return;
@@ -131,7 +131,7 @@ static void add_address(GPtrArray *names, const struct sockaddr *address)
 		add_name(names, host);
 }
 
-/* Migrations may use any name in the administrator's certificate, which Ferry's succeeds. */
+/* Add the names of the administrator's certificate for QEMU, which migrations may still use. */
 static void add_former_names(GPtrArray *names)
 {
 	static const char path[] = QEMU_TLS_DIR "/server-cert.pem";
@@ -271,12 +271,14 @@ int tls_install(enum tls_identity identity, const char *peers, bool dry_run,
 		g_autofree char *text = format_file(record, f->content, peers);
 		mode_t mode = f->content == KEY ? key_mode : 0644;
 
-		/* The CA file is the last to be written, so its time is the identity's. */
+		/* Rewrite the CA file after any change: its time shows if libvirtd must restart. */
 		if (file_is(f->path, text, mode, owner.st_gid) &&
 		    !(changed && f->content == AUTHORITIES))
 			continue;
 		changed = true;
-		r = dry_run ? 0 : write_file(f->path, text, mode, owner.st_gid);
+		if (dry_run)
+			break;
+		r = write_file(f->path, text, mode, owner.st_gid);
 		if (r < 0)
 			return error_set(err, OCF_ERR_GENERIC, -r, "cannot write %s: %s", f->path,
 					 strerror(-r));

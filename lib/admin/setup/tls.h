@@ -22,10 +22,10 @@ enum tls_identity { TLS_LIBVIRT, TLS_QEMU, TLS_IDENTITIES };
 /* "libvirt" or "QEMU" */
 const char *tls_name(enum tls_identity identity);
 
-/* The directory of QEMU's identity. It makes way for the administrator's files. */
+/* The directory of QEMU's identity: a subdirectory, if the usual one has foreign files. */
 const char *tls_qemu_dir(void);
 
-/* One of the identity's files that tls_install() has not written as it is now, or NULL. */
+/* The path of a file of IDENTITY that the administrator has written or edited, or NULL. */
 const char *tls_foreign_file(enum tls_identity identity);
 
 /* Get the DN of libvirt's client certificate, which the caller frees. Returns 0 or -errno. */
