@@ -5,6 +5,7 @@
 
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/job/job.h"
 #include "lib/admin/status/view.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
@@ -57,7 +58,7 @@ static int parse(struct json_object *obj, struct cross_record *record, struct fe
 static int read_record(const char *domain, struct cross_record *record, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = NULL;
-	int r = statefile_read_json(&vm_cross_record, domain, &obj, err);
+	int r = job_read_journal(&vm_cross_record, domain, &obj, err);
 
 	record->state = CROSS_NONE;
 	if (r < 0)
@@ -92,7 +93,7 @@ static int write_record(const struct cross_record *record, enum cross_state stat
 	json_add_string(obj, "nodes", record->nodes);
 	json_add_string(obj, "new_nvram", record->new_nvram);
 	json_add(obj, "guest", conversion_to_json(&record->conv));
-	return statefile_write_json(&vm_cross_record, record->conv.domain, obj, err);
+	return job_write_journal(&vm_cross_record, record->conv.domain, obj, err);
 }
 
 void cross_end_clear(struct cross_end *end)
