@@ -124,6 +124,8 @@ static int apply(struct cross_end *end, enum cross_state peer, struct ferry_erro
 				return r;
 		}
 	}
+	/* This end is done with the guest, even if the other end stays unreachable. */
+	cross_end_unlock_cluster(end);
 	/* The source keeps its record for as long as the destination may ask for the decision. */
 	if (record->is_source && peer != CROSS_NONE)
 		return 0;

@@ -6,6 +6,7 @@
 
 #include "lib/admin/convert/steps.h"
 #include "lib/admin/cross/cross.h"
+#include "lib/admin/job/lock.h"
 #include "lib/cluster/cluster.h"
 
 /*
@@ -42,7 +43,7 @@ struct cross_end {
 	const struct cross_opts *opts;
 	struct cross_record record;
 	struct local_domain guest;
-	int lock;
+	struct job_lock lock;
 	enum cross_state decision; /* RECORD.state, unless that has become CROSS_NONE */
 	bool began; /* this process has created the record */
 	bool met_stranger; /* the host that has answered has not proved to be the other end */
@@ -51,16 +52,25 @@ struct cross_end {
 	bool may_boot; /* boot the guest if it is off; false if its user may have shut it down */
 };
 
-#define CROSS_END_INIT(opts_) { .opts = (opts_), .record.state = CROSS_NONE, .lock = -1 }
+#define CROSS_END_INIT(opts_) { .opts = (opts_), .record.state = CROSS_NONE, .lock = JOB_LOCK_INIT }
 
 /* record.c */
 
 void cross_end_clear(struct cross_end *end);
 #define cross_end_auto ferry_cleanup(cross_end_clear)
 
-/* Take DOMAIN's lock, waiting for WAIT_MS, and read its record. Without one it is CROSS_NONE. */
+/*
+ * Take DOMAIN's lock on this node, waiting for up to WAIT_MS, and read its record. If there is
+ * none, the state is CROSS_NONE. Returns -EBUSY if another process has the lock.
+ */
 int cross_end_open(struct cross_end *end, const char *domain, int64_t wait_ms,
 		   struct ferry_error *err);
+
+/* Extend the lock to the cluster for a new migration. A DRY_RUN only checks that it is free. */
+int cross_end_lock_cluster(struct cross_end *end, bool dry_run, struct ferry_error *err);
+
+/* Release that part of the lock, even if an interrupted process took it. Failures are logged. */
+void cross_end_unlock_cluster(struct cross_end *end);
 
 /* Make the record durable, with STATE. CROSS_NONE deletes it. */
 int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_error *err);

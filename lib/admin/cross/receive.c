@@ -242,11 +242,8 @@ static int install_on_drbd(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
-	ferry_autoclose int lock = journal_lock(conv->domain, err);
 	int r;
 
-	if (lock < 0)
-		return lock;
 	conv->step = CONVERT_FINISH;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched = true;
@@ -508,8 +505,10 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	struct cross_record *record = &end->record;
 	g_autofree char *completed = NULL, *xml = NULL;
 	struct json_object *reply;
-	int r;
+	int r = cross_end_lock_cluster(end, false, err);
 
+	if (r < 0)
+		return r;
 	end->began = true;
 	proc_boot_id(record->boot_id);
 	record->absent_ms = wall_ms();
@@ -673,6 +672,10 @@ static int converse(struct cross_end *end, struct session *session, struct ferry
 	if (r < 0)
 		return r;
 	r = open_end(end, request, err);
+	if (r < 0)
+		return r;
+	/* The offer may be a dry run, so the CIB is not changed before prepare(). */
+	r = cross_end_lock_cluster(end, true, err);
 	if (r < 0)
 		return r;
 	r = cross_plan(end, request, plan, &live_xml, err);

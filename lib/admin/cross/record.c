@@ -17,8 +17,9 @@
 #include "lib/vm/resource/migration_file.h"
 
 #define HOST_ID "host-id"
+#define MIN_WAIT_MS 200 /* job_is_running() takes the lock for a moment */
+#define CIB_TIMEOUT_MS 30000
 
-static const struct statefile lock_file = { STATEFILE_LOCK, ".cross", domain_name_valid };
 static const struct statefile cancel_file = { STATEFILE_RUN "/cross", ".cancel", nonce_valid };
 static const struct statefile host_id_file = { STATEFILE_LIB, "", name_valid };
 static const struct statefile host_id_lock = { STATEFILE_LOCK, "", name_valid };
@@ -100,28 +101,47 @@ void cross_end_clear(struct cross_end *end)
 {
 	local_domain_clear(&end->guest);
 	conversion_clear(&end->record.conv);
-	if (end->lock >= 0)
-		close(end->lock);
+	job_unlock(&end->lock);
 }
 
 int cross_end_open(struct cross_end *end, const char *domain, int64_t wait_ms,
 		   struct ferry_error *err)
 {
-	int r;
+	const struct ferry_deadline deadline =
+		deadline_min(end->opts->deadline, MAX(wait_ms, MIN_WAIT_MS));
+	int r = job_lock_node(&end->lock, domain, deadline, err);
 
-	end->lock = statefile_lock(&lock_file, domain, LOCK_EX,
-				   deadline_min(end->opts->deadline, wait_ms), err);
-	if (end->lock == -EWOULDBLOCK)
+	if (r == -EBUSY && statefile_exists(&vm_cross_record, domain)) {
+		error_clear(err);
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s: a cross-cluster migration is at work; wait, or see ferry "
 				 "cancel",
 				 domain);
-	if (end->lock < 0)
-		return end->lock;
+	}
+	if (r < 0)
+		return r;
 	g_strlcpy(end->record.conv.domain, domain, NAME_SIZE);
 	r = read_record(domain, &end->record, err);
 	end->decision = end->record.state;
 	return r;
+}
+
+int cross_end_lock_cluster(struct cross_end *end, bool dry_run, struct ferry_error *err)
+{
+	if (!cross_is_cluster_node())
+		return 0;
+	return job_lock_cluster(&end->lock, JOB_CROSS, dry_run, end->opts->deadline, err);
+}
+
+void cross_end_unlock_cluster(struct cross_end *end)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (!end->lock.entry.nonce[0] &&
+	    job_lock_reclaim(&end->lock, JOB_CROSS, deadline_in(CIB_TIMEOUT_MS), &cause) < 0)
+		log_warning("%s: its lock may be left in the CIB: %s", end->record.conv.domain,
+			    cause.text);
+	job_unlock_cluster(&end->lock);
 }
 
 int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_error *err)
@@ -189,7 +209,7 @@ int cross_inspect(const char *domain, struct cross_outcome *ret_outcome, struct 
 
 	end.decision = end.record.state;
 	*ret_outcome = cross_get_outcome(&end);
-	ret_outcome->at_work = statefile_is_locked(&lock_file, domain, LOCK_EX);
+	ret_outcome->at_work = job_is_running(domain);
 	return r;
 }
 
@@ -239,7 +259,7 @@ int cross_cancel(const char *domain, struct ferry_deadline deadline, struct ferr
 
 	if (r < 0)
 		return r;
-	if (record->state == CROSS_NONE || !statefile_is_locked(&lock_file, domain, LOCK_EX))
+	if (record->state == CROSS_NONE || !job_is_running(domain))
 		return error_set(err, OCF_ERR_GENERIC, ESRCH,
 				 "the migration of %s has been interrupted; run: ferry recover %s",
 				 domain, domain);
@@ -249,8 +269,8 @@ int cross_cancel(const char *domain, struct ferry_deadline deadline, struct ferr
 	r = statefile_write(&cancel_file, record->id, "", err);
 	if (r < 0)
 		return r;
-	end.lock = statefile_lock(&lock_file, domain, LOCK_EX, deadline, err);
-	if (end.lock < 0)
+	r = job_lock_node(&end.lock, domain, deadline, NULL);
+	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 				 "the migration of %s has not ended yet", domain);
 	if (!cross_is_cancelled(record))

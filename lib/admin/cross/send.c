@@ -801,6 +801,9 @@ int cross_send(const struct cross_request *request, const struct cross_opts *opt
 	r = read_guest(&sender, err);
 	if (r < 0)
 		return r;
+	r = cross_end_lock_cluster(&sender.end, request->dry_run, err);
+	if (r < 0)
+		return r;
 	r = agree(&sender, err);
 	if (r == 0 && !request->dry_run) {
 		r = transfer(&sender, &failure);

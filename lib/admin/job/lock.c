@@ -354,6 +354,24 @@ int job_lock_take(struct job_lock *lock, const char *domain, enum job_kind kind,
 	return job_lock_cluster(lock, kind, dry_run, deadline, err);
 }
 
+int job_lock_reclaim(struct job_lock *lock, enum job_kind kind, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	struct job_entry old = { .nonce = "" };
+	xml_autodoc xmlDoc *cib = NULL;
+	char self[NAME_SIZE];
+	int r = read_cluster(deadline, &cib, err);
+
+	if (r > 0)
+		r = find_entry(xmlDocGetRootElement(cib), lock->entry.domain, &old, err);
+	if (r <= 0)
+		return r;
+	r = pacemaker_local_node(deadline, self, err);
+	if (r == 0 && old.kind == kind && g_str_equal(old.node, self))
+		lock->entry = old;
+	return r;
+}
+
 void job_unlock_cluster(struct job_lock *lock)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;

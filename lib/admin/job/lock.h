@@ -63,6 +63,13 @@ int job_lock_node(struct job_lock *lock, const char *domain, struct ferry_deadli
 int job_lock_cluster(struct job_lock *lock, enum job_kind kind, bool dry_run,
 		     struct ferry_deadline deadline, struct ferry_error *err);
 
+/*
+ * For a recovery that must not depend on the CIB, and so has only the flock: if an earlier job of
+ * this KIND on this node has left an entry, make it LOCK's. This does not change the CIB.
+ */
+int job_lock_reclaim(struct job_lock *lock, enum job_kind kind, struct ferry_deadline deadline,
+		     struct ferry_error *err);
+
 /* Delete LOCK's entry, if any, even if the job still has a journal. A failure is only logged. */
 void job_unlock_cluster(struct job_lock *lock);
 
