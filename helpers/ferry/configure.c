@@ -10,6 +10,7 @@
 #include "lib/admin/cib/format.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/convert/disk_xml.h"
+#include "lib/admin/job/lock.h"
 #include "lib/admin/preflight/agent.h"
 #include "lib/admin/preflight/shared_disks.h"
 #include "lib/cluster/cib_nodes.h"
@@ -740,6 +741,7 @@ int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	ferry_cleanup(guest_clear) struct guest guest = { .params = list_new(),
 							  .banned = list_new() };
+	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	int r = cli_read_params(cli, &guest.options, err);
 
 	(void)ret_code;
@@ -749,6 +751,12 @@ int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = describe_guest(cli, &guest, err);
+	if (r < 0)
+		return r;
+	/* The change is a single transaction, so it needs no entry of its own in the CIB. */
+	if (guest.options.apply)
+		r = job_lock_take(&lock, guest.options.guest, JOB_CONFIGURE, true,
+				  cli_deadline(cli), err);
 	if (r < 0)
 		return r;
 	do {

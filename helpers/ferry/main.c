@@ -90,14 +90,16 @@ static const struct param param_table[] = {
 	{
 		.name = "force",
 		PARAM_FLAG(force),
-		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT | V_RECOVER | V_CONVERT | V_CONFIGURE,
+		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT | V_RECOVER | V_CONVERT | V_CONFIGURE |
+			 V_SAVE,
 		.shortdesc = "Accept a risk that has been named, such as a reboot",
 		.longdesc = "Accept a reboot or a likely failure; with adopt, lost settings. With "
 			    "recover, resume a guest that has arrived from a host that is lost for "
 			    "good. With convert --to-plain, go on with the images although DRBD "
 			    "may be newer. With configure, restore the checkpoint of a container "
 			    "that was removed, although nothing proves that its files are "
-			    "unchanged.",
+			    "unchanged. With save, ignore another command that is working on the "
+			    "guest.",
 	},
 	{
 		.name = "discard",

@@ -8,6 +8,7 @@
 #include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
 #include "lib/admin/cib/manage.h"
+#include "lib/admin/job/lock.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/container/container.h"
 #include "lib/owner/cib.h"
@@ -39,6 +40,21 @@ static int prevent_checkpoint(const struct cli *cli, const xmlNode *container,
 		return r;
 	/* The stop gets the new value only after Pacemaker's reload. */
 	return resources_await_idle(cli_deadline(cli), err);
+}
+
+/* Lock the guest of the resource ID on this node, and check that no other node has a job for it. */
+static int lock_guest(const struct cli *cli, const xmlNode *cib, const char *id,
+		      struct job_lock *lock, struct ferry_error *err)
+{
+	/* The ID of a COLO guest is that of its clone. */
+	g_autofree char *xpath =
+		g_strdup_printf("resources//primitive[@id='%s' or ../@id='%s']", id, id);
+	const xmlNode *primitive = xml_xpath_node(cib, xpath);
+	g_autofree struct domxml *def = read_guest_definition(primitive);
+	const char *name = def->name[0] ? def->name : cib_param(primitive, "name");
+
+	return job_lock_take(lock, domain_name_valid(name) ? name : id, JOB_REMOVE, true,
+			     cli_deadline(cli), err);
 }
 
 static void report_checkpoint(const struct cli *cli, const xmlNode *container)
@@ -115,6 +131,7 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *cib = NULL;
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
+	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	struct ferry_options options = { 0 };
 	const xmlNode *container, *vm;
 	const char *id;
@@ -132,6 +149,9 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 				  err);
 	if (r < 0)
 		return r;
+	r = lock_guest(cli, xmlDocGetRootElement(cib), removal.vm, &lock, err);
+	if (r < 0)
+		return r;
 	r = removal_check(&removal, cli_deadline(cli), &active, err);
 	if (r < 0)
 		return r;
@@ -142,6 +162,10 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		if (active && !options.yes)
 			return error_set(err, OCF_ERR_ARGS, EBUSY,
 					 "%s is running; add --yes to stop it", removal.vm);
+		/* This comes after all checks, so that a refusal leaves the CIB unchanged. */
+		r = job_lock_cluster(&lock, JOB_REMOVE, false, cli_deadline(cli), err);
+		if (r < 0)
+			return r;
 		r = stop_and_remove(cli, &removal, active ? container : NULL, err);
 		if (r < 0)
 			return r;

@@ -2,12 +2,16 @@
 /* ferry save: write a running guest's definition to its file on all nodes. */
 #include "helpers/ferry/ferry.h"
 #include "lib/admin/definition/definition.h"
+#include "lib/admin/job/lock.h"
+#include "lib/admin/status/state.h"
 
 int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) changed = g_ptr_array_new();
 	struct ferry_options options = { 0 };
 	view_auto struct view view = { 0 };
+	state_auto struct guest_state state = { 0 };
+	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	int r;
 
 	(void)ret_code;
@@ -15,6 +19,12 @@ int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = view_load(&view, options.guest, 0, cli_deadline(cli), err);
+	if (r < 0)
+		return r;
+	state_get(&view, view.guests->pdata[0], &state);
+	/* The name is unknown only if no node has answered, and then nothing can be saved. */
+	if (!options.force && state.name[0])
+		r = job_lock_take(&lock, state.name, JOB_SAVE, false, cli_deadline(cli), err);
 	if (r < 0)
 		return r;
 	r = definition_save(&view, view.guests->pdata[0], changed, cli_deadline(cli), err);

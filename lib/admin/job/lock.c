@@ -35,6 +35,7 @@ static const struct {
 	[JOB_CONVERT_ABORT] = { "convert --abort", "convert --abort", &vm_conversion_journal },
 	[JOB_CROSS] = { "migrate --to-cluster", "recover", &vm_cross_record },
 	[JOB_ADOPT] = { "adopt", "adopt", NULL },
+	[JOB_CONFIGURE] = { "configure", "configure", NULL },
 	[JOB_REMOVE] = { "remove", "remove", NULL },
 	[JOB_SAVE] = { "save", "save", NULL },
 	[JOB_UNKNOWN] = { "command of a newer version", "status", NULL },

@@ -31,6 +31,7 @@ enum job_kind {
 	JOB_CROSS, /* either end of a cross-cluster migration; its record is its journal */
 	/* These have no journal, so they hold the lock only while they run. */
 	JOB_ADOPT,
+	JOB_CONFIGURE,
 	JOB_REMOVE,
 	JOB_SAVE,
 	JOB_UNKNOWN, /* of a newer version of Ferry */

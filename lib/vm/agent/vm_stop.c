@@ -592,7 +592,8 @@ static bool follows_cleanup(const struct vm_opts *opts)
 static void save_config(const struct vm_ctx *vm)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry";
-	const char *const argv[] = { program, "save", vm->opts->instance, NULL };
+	/* --force ignores the guest's lock, because ferry remove holds that during the stop. */
+	const char *const argv[] = { program, "save", vm->opts->instance, "--force", NULL };
 	const struct ferry_deadline deadline =
 		deadline_min(vm->opts->deadline,
 			     deadline_poll_ms(vm->opts->deadline) / SAVE_CONFIG_SHARE);
