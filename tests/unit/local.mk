@@ -265,7 +265,12 @@ UNIT_TESTS += \
 
 UNIT_TESTS += \
 	tests/unit/admin/cross/test_networks \
-	tests/unit/admin/cross/test_protocol
+	tests/unit/admin/cross/test_protocol \
+	tests/unit/admin/cross/test_record
+tests_unit_admin_cross_test_record_LDFLAGS = $(call wrap, \
+	node_call pacemaker_create pacemaker_is_stopped pacemaker_local_node pacemaker_remove \
+	resources_read_configuration statefile_exists statefile_lock statefile_read_json \
+	statefile_write_json)
 
 UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \
