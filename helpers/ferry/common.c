@@ -42,13 +42,18 @@ int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 	return 0;
 }
 
+struct json_object *strings_to_json(const GPtrArray *strings)
+{
+	struct json_object *array = json_object_new_array();
+
+	for (unsigned int i = 0; i < strings->len; i++)
+		json_object_array_add(array, json_object_new_string(strings->pdata[i]));
+	return array;
+}
+
 void report_ids(const struct cli *cli, const char *label, const char *member, const GPtrArray *ids)
 {
-	json_object *array = json_object_new_array();
-
-	for (unsigned int i = 0; i < ids->len; i++)
-		json_object_array_add(array, json_object_new_string(ids->pdata[i]));
-	cli_answer(cli, member, array);
+	cli_answer(cli, member, strings_to_json(ids));
 	if (cli_json(cli) || ids->len == 0)
 		return;
 	printf("%s:", label);
@@ -59,7 +64,7 @@ void report_ids(const struct cli *cli, const char *label, const char *member, co
 
 struct domxml *read_guest_definition(const xmlNode *primitive)
 {
-	const char *config = cib_nvpair(primitive, "instance_attributes", "config");
+	const char *config = cib_param(primitive, "config");
 	g_autofree char *xml = NULL;
 	struct domxml *def = NULL;
 	size_t len;
@@ -69,8 +74,7 @@ struct domxml *read_guest_definition(const xmlNode *primitive)
 	    domxml_new(xml, len, &def, NULL) == 0)
 		return def;
 	def = g_new0(struct domxml, 1);
-	g_strlcpy(def->name, cib_nvpair(primitive, "instance_attributes", "domain"),
-		  sizeof def->name);
+	g_strlcpy(def->name, cib_param(primitive, "domain"), sizeof def->name);
 	return def;
 }
 
@@ -153,20 +157,15 @@ void show_pin(const struct cli *cli, const char *guest, const struct move_result
 		    guest, result->node);
 }
 
-static bool read_confirmation(void)
+int ask_to_continue(struct ferry_error *err)
 {
 	char answer[16];
 
 	fputs("Make these changes? [y/N] ", stderr);
-	if (!fgets(answer, sizeof answer, stdin))
-		return false;
-	g_strstrip(answer);
-	return g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0;
-}
-
-int ask_to_continue(struct ferry_error *err)
-{
-	return read_confirmation() ? 0
-				   : error_set(err, OCF_ERR_GENERIC, ECANCELED,
-					       "cancelled; nothing was changed");
+	if (fgets(answer, sizeof answer, stdin)) {
+		g_strstrip(answer);
+		if (g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0)
+			return 0;
+	}
+	return error_set(err, OCF_ERR_GENERIC, ECANCELED, "cancelled; nothing was changed");
 }

@@ -208,11 +208,6 @@ static int list_guests(const struct ferry_options *options, struct ferry_deadlin
 	return 0;
 }
 
-static bool has_id(GPtrArray *ids, const char *id)
-{
-	return g_ptr_array_find_with_equal_func(ids, id, g_str_equal, NULL);
-}
-
 /* The list is read again after each move, because a colocation may have taken others along. */
 int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
@@ -232,7 +227,7 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		struct ferry_error cause = FERRY_ERROR_INIT;
 		struct json_object *answer;
 
-		if (has_id(tried, ids->pdata[i])) {
+		if (id_list_has(tried, ids->pdata[i])) {
 			i++;
 			continue;
 		}

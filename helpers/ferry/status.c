@@ -122,15 +122,6 @@ static void print_table(const struct status *status)
 
 /* JSON */
 
-static struct json_object *to_array(const GPtrArray *texts)
-{
-	struct json_object *array = json_object_new_array();
-
-	for (unsigned int i = 0; i < texts->len; i++)
-		json_object_array_add(array, json_object_new_string(texts->pdata[i]));
-	return array;
-}
-
 /* The nodes that have its DRBD resource up, each with its own view. */
 static struct json_object *replicas_to_json(const struct view *view,
 					    const struct managed_guest *guest)
@@ -178,7 +169,7 @@ static struct json_object *guest_to_json(const struct view *view, const struct m
 	}
 	if (state->history.downtime_ms >= 0)
 		json_add(obj, "downtime_ms", json_object_new_int64(state->history.downtime_ms));
-	json_add(obj, "attention", to_array(state->attention));
+	json_add(obj, "attention", strings_to_json(state->attention));
 	return obj;
 }
 
@@ -190,7 +181,7 @@ static void answer(const struct cli *cli, const struct status *status)
 		json_object_array_add(guests, guest_to_json(&status->view, guest_at(status, i),
 							    &status->states[i]));
 	cli_answer(cli, "guests", guests);
-	cli_answer(cli, "problems", to_array(status->view.problems));
+	cli_answer(cli, "problems", strings_to_json(status->view.problems));
 }
 
 /* Prometheus. A negative value is left out. */

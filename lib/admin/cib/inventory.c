@@ -17,28 +17,29 @@ static const char *id_of(const xmlNode *node)
 	return cib_attr(node, "id");
 }
 
-static bool has_agent(const xmlNode *resource, const char *provider, const char *type)
+bool inventory_has_agent(const xmlNode *resource, const char *provider, const char *type)
 {
-	const xmlNode *primitive =
-		xml_is(resource, "primitive") ? resource : xml_child(resource, "primitive");
+	const xmlNode *primitive = resource && xml_is(resource, "primitive")
+					   ? resource
+					   : xml_child(resource, "primitive");
 
 	return g_str_equal(cib_attr(primitive, "type"), type) &&
 	       g_str_equal(cib_attr(primitive, "provider"), provider);
 }
 
-static bool has_string(GPtrArray *strings, const char *string)
+bool id_list_has(GPtrArray *list, const char *id)
 {
-	return g_ptr_array_find_with_equal_func(strings, string, g_str_equal, NULL);
+	return g_ptr_array_find_with_equal_func(list, id, g_str_equal, NULL);
 }
 
 bool inventory_is_part(const struct managed_guest *guest, const char *id)
 {
-	return has_string(guest->parts, id);
+	return id_list_has(guest->parts, id);
 }
 
 bool inventory_may_run(const struct managed_guest *guest, const char *node)
 {
-	return !has_string(guest->banned, node);
+	return !id_list_has(guest->banned, node);
 }
 
 bool inventory_may_have(const struct managed_guest *guest, const char *node)
@@ -65,7 +66,8 @@ static void add_leader(struct managed_guest *guest, const xmlNode *leader)
 {
 	g_autofree char *placeholder = layout_placeholder_id(guest->id);
 
-	if (has_agent(leader, "ferry", "drbd") || has_agent(leader, "linbit", "drbd")) {
+	if (inventory_has_agent(leader, "ferry", "drbd") ||
+	    inventory_has_agent(leader, "linbit", "drbd")) {
 		const xmlNode *primitive = xml_child(leader, "primitive");
 
 		if (!primitive)
@@ -79,7 +81,7 @@ static void add_leader(struct managed_guest *guest, const xmlNode *leader)
 		guest->placed = id_of(leader);
 		guest->has_placeholder = true;
 		add_part(guest, leader);
-	} else if (has_agent(leader, "heartbeat", "Filesystem")) {
+	} else if (inventory_has_agent(leader, "heartbeat", "Filesystem")) {
 		add_part(guest, leader);
 	}
 }
@@ -92,7 +94,7 @@ static void add_colocated(struct managed_guest *guest, const struct index *index
 
 		if (g_str_equal(with, guest->id)) {
 			other = g_hash_table_lookup(index->resources, rsc);
-			if (other && has_agent(other, "ferry", "gate")) {
+			if (inventory_has_agent(other, "ferry", "gate")) {
 				guest->gate = id_of(other);
 				add_part(guest, other);
 			}
@@ -170,7 +172,7 @@ GPtrArray *inventory_list(const xmlNode *configuration)
 		    !(xml_is((*node)->parent, "resources") || name_valid(id_of((*node)->parent))))
 			continue;
 		for (size_t kind = 0; kind < G_N_ELEMENTS(agents); kind++)
-			if (has_agent(*node, agents[kind][0], agents[kind][1]))
+			if (inventory_has_agent(*node, agents[kind][0], agents[kind][1]))
 				g_ptr_array_add(guests,
 						guest_new(*node, (enum guest_kind)kind, &index));
 	}

@@ -11,6 +11,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* "crm resource move" names its location constraint with this prefix and the resource's ID. */
+#define PIN_PREFIX "cli-prefer-"
+
 enum guest_kind { GUEST_VM, GUEST_CONTAINER, GUEST_COLO, GUEST_VIRTUALDOMAIN };
 
 struct managed_guest {
@@ -28,6 +31,12 @@ struct managed_guest {
 
 /* All of Ferry's guests and all VirtualDomains, in the order of the CIB. The caller frees it. */
 GPtrArray *inventory_list(const xmlNode *configuration);
+
+/* Whether RESOURCE (may be NULL), or the first primitive in it, has the agent PROVIDER:TYPE. */
+bool inventory_has_agent(const xmlNode *resource, const char *provider, const char *type);
+
+/* Whether LIST, an array of resource IDs or node names, contains ID. */
+bool id_list_has(GPtrArray *list, const char *id);
 
 bool inventory_is_part(const struct managed_guest *guest, const char *id);
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/inventory.h"
 #include "lib/admin/cib/layout.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/ocf.h"
@@ -36,14 +37,6 @@ static const xmlNode *primitive_of(const xmlNode *resource)
 	return xml_is(resource, "clone") ? xml_child(resource, "primitive") : resource;
 }
 
-static bool has_agent(const xmlNode *resource, const char *provider, const char *type)
-{
-	const xmlNode *primitive = resource ? primitive_of(resource) : NULL;
-
-	return strcmp(cib_attr(primitive, "provider"), provider) == 0 &&
-	       strcmp(cib_attr(primitive, "type"), type) == 0;
-}
-
 /* linbit:drbd has a parameter of the same name. */
 static int check_unmanaged(const xmlNode *cib, const xmlNode *primitive, struct ferry_error *err)
 {
@@ -66,7 +59,8 @@ static int check_same_resource(const xmlNode *present, const xmlNode *wanted,
 	g_autofree xmlNode **pairs = xml_xpath_nodes(wanted, ".//instance_attributes/nvpair");
 	const xmlNode *primitive = primitive_of(wanted);
 
-	if (!has_agent(present, cib_attr(primitive, "provider"), cib_attr(primitive, "type")))
+	if (!inventory_has_agent(present, cib_attr(primitive, "provider"),
+				 cib_attr(primitive, "type")))
 		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
 				 "resource %s exists, and is no ocf:%s:%s; remove or rename it",
 				 id_of(present), cib_attr(primitive, "provider"),
@@ -154,14 +148,9 @@ static const xmlNode *find_resource(const xmlNode *cib, const char *id)
 	return find(cib, "resources//*[self::primitive or self::clone]", "id", id);
 }
 
-static bool contains(GPtrArray *ids, const char *id)
-{
-	return g_ptr_array_find_with_equal_func(ids, id, g_str_equal, NULL);
-}
-
 static void add_once(GPtrArray *ids, const xmlNode *node)
 {
-	if (!contains(ids, id_of(node)))
+	if (!id_list_has(ids, id_of(node)))
 		g_ptr_array_add(ids, (char *)id_of(node));
 }
 
@@ -176,11 +165,13 @@ static void find_parts(const xmlNode *cib, const char *id, struct removal *remov
 		const xmlNode *follower = find_resource(cib, cib_attr(colocations[i], "rsc"));
 		const xmlNode *leader = find_resource(cib, cib_attr(colocations[i], "with-rsc"));
 
-		if (strcmp(id_of(leader), id) == 0 && has_agent(follower, "ferry", "gate"))
+		if (strcmp(id_of(leader), id) == 0 &&
+		    inventory_has_agent(follower, "ferry", "gate"))
 			g_ptr_array_insert(removal->resources, 1, (char *)id_of(follower));
-		if (strcmp(id_of(follower), id) == 0 && (has_agent(leader, "ferry", "drbd") ||
-							 strcmp(id_of(leader), placeholder) == 0 ||
-							 strcmp(id_of(leader), filesystem) == 0))
+		if (strcmp(id_of(follower), id) == 0 &&
+		    (inventory_has_agent(leader, "ferry", "drbd") ||
+		     strcmp(id_of(leader), placeholder) == 0 ||
+		     strcmp(id_of(leader), filesystem) == 0))
 			add_once(removal->resources, leader);
 	}
 }
@@ -218,8 +209,8 @@ static bool is_part(const xmlNode *cib, const struct removal *removal, const cha
 {
 	const xmlNode *resource = find_resource(cib, id);
 
-	return resource && (contains(removal->resources, id) ||
-			    contains(removal->resources, id_of(resource->parent)));
+	return resource && (id_list_has(removal->resources, id) ||
+			    id_list_has(removal->resources, id_of(resource->parent)));
 }
 
 /* Whether the dependent resource cannot run without the other. */
@@ -261,11 +252,12 @@ int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *re
 	const xmlNode *vm = find_resource(cib, id);
 	int r = 0;
 
-	if (vm && has_agent(vm, "ferry", "colo") && xml_is(vm->parent, "clone"))
+	if (inventory_has_agent(vm, "ferry", "colo") && xml_is(vm->parent, "clone"))
 		vm = vm->parent;
 	*ret_removal = (struct removal){ id_of(vm), g_ptr_array_new(), g_ptr_array_new() };
-	if (vm && !has_agent(vm, "ferry", "vm") && !has_agent(vm, "ferry", "container") &&
-	    !has_agent(vm, "ferry", "colo"))
+	if (vm && !inventory_has_agent(vm, "ferry", "vm") &&
+	    !inventory_has_agent(vm, "ferry", "container") &&
+	    !inventory_has_agent(vm, "ferry", "colo"))
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
 				 "resource %s is not an ocf:ferry:vm, container or colo; remove it "
 				 "with crm or pcs",
@@ -277,7 +269,7 @@ int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *re
 				 id);
 	add_once(ret_removal->resources, vm);
 	find_parts(cib, id, ret_removal);
-	if (contains(ret_removal->resources, filesystem))
+	if (id_list_has(ret_removal->resources, filesystem))
 		find_parts(cib, filesystem, ret_removal);
 	for (unsigned int i = 0; r == 0 && i < ret_removal->resources->len; i++)
 		r = check_removable(cib, ret_removal->resources->pdata[i], err);

@@ -107,13 +107,6 @@ int removal_check(const struct removal *removal, struct ferry_deadline deadline,
 	return 0;
 }
 
-static int stop_resource(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
-{
-	int r = resources_disable(id, deadline, err);
-
-	return r < 0 ? r : await_state(id, deadline, NULL, err);
-}
-
 static void append_ids(GString *xpath, const char *section, const GPtrArray *ids)
 {
 	for (unsigned int i = 0; i < ids->len; i++)
@@ -127,11 +120,15 @@ int removal_run(const struct removal *removal, struct ferry_deadline deadline,
 	g_autoptr(GString) xpath = g_string_new(NULL);
 
 	for (unsigned int i = 0; i < removal->resources->len; i++) {
-		int r = stop_resource(removal->resources->pdata[i], deadline, err);
+		const char *id = removal->resources->pdata[i];
+		int r = resources_disable(id, deadline, err);
 
 		if (r < 0)
 			return r;
-		trace_event("resource-stopped", "%s", (const char *)removal->resources->pdata[i]);
+		r = await_state(id, deadline, NULL, err);
+		if (r < 0)
+			return r;
+		trace_event("resource-stopped", "%s", id);
 	}
 	append_ids(xpath, "constraints", removal->constraints);
 	append_ids(xpath, "resources", removal->resources);

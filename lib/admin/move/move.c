@@ -163,37 +163,14 @@ static char *format_other_moves(const struct move *move, const char *node)
 			       id, node, placed, node, id, placed);
 }
 
-static int clear_other_moves(const struct move *move, const char *node, struct ferry_error *err)
+static int keep_on(struct move *move, const char *node, struct ferry_error *err)
 {
 	g_autofree char *xpath = format_other_moves(move, node);
+	int r = pin(move, node, err);
 
+	if (r < 0)
+		return r;
 	return pacemaker_remove(xpath, move->opts->deadline, err);
-}
-
-static bool has_failed(const struct move *move, const char *part)
-{
-	return g_ptr_array_find_with_equal_func(move->state.failed_parts, part, g_str_equal, NULL);
-}
-
-static int clean_up_parts(const struct move *move, struct ferry_error *err)
-{
-	const struct guest_state *state = &move->state;
-	const char *id = move->guest->id;
-	/* A cleanup leaves the entries of a failed migration that make it active on two nodes. */
-	const bool refresh = state->failure[0] || (state->failed && has_failed(move, id));
-
-	if (refresh && announce(move, "crm resource refresh %s", id) &&
-	    resources_refresh(id, false, move->opts->deadline, err) < 0)
-		return -EIO;
-	for (unsigned int i = 0; i < state->failed_parts->len; i++) {
-		const char *part = state->failed_parts->pdata[i];
-
-		if (!(refresh && strcmp(part, id) == 0) &&
-		    announce(move, "crm resource cleanup %s", part) &&
-		    resources_refresh(part, true, move->opts->deadline, err) < 0)
-			return -EIO;
-	}
-	return 0;
 }
 
 /* Without the pruning, a change of a parameter would restart the guest until its next monitor. */
@@ -216,13 +193,45 @@ static int await_cleanup(struct move *move, struct ferry_error *err)
 	return r;
 }
 
+static int clean_up_parts(struct move *move, struct ferry_error *err)
+{
+	const struct guest_state *state = &move->state;
+	const char *id = move->guest->id;
+	/*
+	 * The guest's own resource needs a refresh: a cleanup would keep the history of a failed
+	 * migration, by which Pacemaker takes the guest for active on two nodes.
+	 */
+	const bool refresh =
+		state->failure[0] || (state->failed && id_list_has(state->failed_parts, id));
+	int r;
+
+	if (refresh && announce(move, "crm resource refresh %s", id)) {
+		r = resources_refresh(id, false, move->opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	for (unsigned int i = 0; i < state->failed_parts->len; i++) {
+		const char *part = state->failed_parts->pdata[i];
+		const bool refreshed = refresh && strcmp(part, id) == 0;
+
+		if (refreshed || !announce(move, "crm resource cleanup %s", part))
+			continue;
+		r = resources_refresh(part, true, move->opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	if (move->opts->dry_run)
+		return 0;
+	return await_cleanup(move, err);
+}
+
 /* A cleanup can miss the failure of a clone's instance that is stopped. */
 static int refresh_failed_disk(struct move *move, struct ferry_error *err)
 {
 	const xmlNode *clone = move->guest->disk;
 	int r;
 
-	if (!has_failed(move, cib_attr(xml_child(clone, "primitive"), "id")))
+	if (!id_list_has(move->state.failed_parts, cib_attr(xml_child(clone, "primitive"), "id")))
 		return 0;
 	announce(move, "crm resource refresh %s", cib_attr(clone, "id"));
 	r = resources_refresh(cib_attr(clone, "id"), false, move->opts->deadline, err);
@@ -237,15 +246,9 @@ static int clean_up(struct move *move, struct ferry_error *err)
 
 	if (r < 0 || move->opts->dry_run)
 		return r;
-	r = await_cleanup(move, err);
-	if (r < 0)
-		return r;
 	/* A monitor may report the old state of a resource while another is cleaned up. */
 	if (!move->state.failed && move->state.failed_parts->len > 0) {
 		r = clean_up_parts(move, err);
-		if (r < 0)
-			return r;
-		r = await_cleanup(move, err);
 		if (r < 0)
 			return r;
 	}
@@ -265,7 +268,7 @@ static int settle(struct move *move, struct ferry_error *err)
 	int r;
 
 	if (pinning && announce(move, "crm resource move %s %s", move->guest->placed, node) &&
-	    (pin(move, node, err) < 0 || clear_other_moves(move, node, err) < 0))
+	    keep_on(move, node, err) < 0)
 		return -EIO;
 	r = clean_up(move, err);
 	if (r < 0)
@@ -567,8 +570,7 @@ static int stop_moving(struct move *move, const char *source, bool *ret_pinned,
 		if (move->state.target[0] &&
 		    call_with_name(move, source, &report_op_cancel, err) < 0)
 			return -EIO;
-		if (quiet && !*ret_pinned &&
-		    (pin(move, source, err) < 0 || clear_other_moves(move, source, err) < 0))
+		if (quiet && !*ret_pinned && keep_on(move, source, err) < 0)
 			return -EIO;
 		*ret_pinned |= quiet;
 		if (poll_state(move, err) < 0)
@@ -773,7 +775,7 @@ static void start_missing_replica(struct move *move)
 
 	if (!node)
 		move->replica_tried = false;
-	if (!node || !id[0] || move->replica_tried || has_failed(move, id))
+	if (!node || !id[0] || move->replica_tried || id_list_has(move->state.failed_parts, id))
 		return;
 	move->replica_tried = true;
 	announce(move, "ssh %s crm_resource --force-start --force --resource %s", node, id);
@@ -923,8 +925,7 @@ static const char *describe_failure(const struct move *move, const char *source)
 {
 	const struct guest_state *state = &move->state;
 	const struct view_node *node = view_find_node(&move->view, source);
-	const char *traced =
-		node ? json_get_string(state_report(node, move->guest), "failure") : "";
+	const char *traced = json_get_string(state_report(node, move->guest), "failure");
 
 	if (state->failure[0])
 		return state->failure;

@@ -108,7 +108,7 @@ static int simulate_in(const char *dir, xmlDoc *cib, struct ferry_deadline deadl
 		return r;
 	r = io_replace_file(input, xml, strlen(xml), 0600);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", input, strerror(-r));
+		return file_error(input, r, err);
 	r = run_with_stdio(argv, NULL, (int[]){ -1, -1, -1 },
 			   deadline_min(deadline, SIMULATE_TIMEOUT_MS), err);
 	if (r < 0 || read_doc(graph, ret_graph, err) < 0)
@@ -128,10 +128,22 @@ static int simulate(xmlDoc *cib, struct ferry_deadline deadline, xmlDoc **ret_gr
 
 	io_make_dirs(STATEFILE_RUN, 0700);
 	if (!g_mkdtemp(dir))
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", dir, strerror(errno));
+		return file_error(dir, -errno, err);
 	r = simulate_in(dir, cib, deadline, ret_graph, ret_after, err);
 	io_remove_tree(dir);
 	return r;
+}
+
+/* Returns the ID of the resource on which ACTION, an <rsc_op> of the graph, operates. */
+static const char *resource_of(const xmlNode *action)
+{
+	return cib_attr(xml_child(action, "primitive"), "id");
+}
+
+static bool is_action(const xmlNode *action, const char *id, const char *operation)
+{
+	return g_str_equal(resource_of(action), id) &&
+	       g_str_equal(cib_attr(action, "operation"), operation);
 }
 
 /* Whether STOP, one of the ACTIONS, costs a guest its memory. */
@@ -146,29 +158,19 @@ static bool loses_memory(const xmlNode *stop, xmlNode *const *actions)
 	    strcmp(cib_attr(params, "stop_mode"), "checkpoint") == 0)
 		return false;
 	for (; *actions; actions++)
-		if (strcmp(cib_attr(*actions, "operation"), "migrate_from") == 0 &&
-		    strcmp(cib_attr(xml_child(*actions, "primitive"), "id"),
-			   cib_attr(primitive, "id")) == 0)
+		if (is_action(*actions, resource_of(stop), "migrate_from"))
 			return false;
 	return true;
-}
-
-static void append_id(char *list, size_t size, const char *id)
-{
-	g_strlcat(list, " ", size);
-	g_strlcat(list, id, size);
 }
 
 static void append_other(struct prediction *prediction, const xmlNode *stop,
 			 xmlNode *const *actions)
 {
-	const char *id = cib_attr(xml_child(stop, "primitive"), "id"), *node = NULL;
+	const char *id = resource_of(stop), *node = NULL;
 	g_autofree char *text = NULL;
 
 	for (; *actions; actions++)
-		if (strcmp(cib_attr(xml_child(*actions, "primitive"), "id"), id) == 0 &&
-		    (strcmp(cib_attr(*actions, "operation"), "start") == 0 ||
-		     strcmp(cib_attr(*actions, "operation"), "migrate_from") == 0))
+		if (is_action(*actions, id, "start") || is_action(*actions, id, "migrate_from"))
 			node = cib_attr(*actions, "on_node");
 	if (!node)
 		text = g_strconcat("stop ", id, NULL);
@@ -199,8 +201,10 @@ static void read_action(const xmlNode *action, xmlNode *const *actions,
 		   strcmp(cib_attr(primitive, "class"), "stonith") != 0 &&
 		   strcmp(id, cib_meta(guest->primitive, "remote-node")) != 0) {
 		append_other(prediction, action, actions);
-		if (loses_memory(action, actions))
-			append_id(prediction->rebooted, sizeof prediction->rebooted, id);
+		if (loses_memory(action, actions)) {
+			g_strlcat(prediction->rebooted, " ", sizeof prediction->rebooted);
+			g_strlcat(prediction->rebooted, id, sizeof prediction->rebooted);
+		}
 	}
 }
 

@@ -8,8 +8,6 @@
 
 #include "lib/admin/status/view.h"
 
-#define PIN_PREFIX "cli-prefer-"
-
 /* In CIB, a copy of the view's: keep GUEST on NODE, or with NULL delete that constraint. */
 void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const char *node);
 

@@ -46,11 +46,6 @@ struct report {
 	struct ferry_deadline deadline;
 };
 
-static void add_problem(struct report *report, const struct ferry_error *err)
-{
-	json_object_array_add(report->problems, json_object_new_string(err->text));
-}
-
 static char *read_name(const char *config)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -218,7 +213,7 @@ static void report_disks(struct report *report)
 	if (g_hash_table_size(report->by_drbd) == 0 || drbd_module_major() < 0)
 		return;
 	if (run_checked(argv, report->deadline, &out, &err) < 0) {
-		add_problem(report, &err);
+		json_object_array_add(report->problems, json_object_new_string(err.text));
 		return;
 	}
 	lines = g_strsplit(out, "\n", 0);
@@ -439,7 +434,7 @@ static void collect(struct report *report)
 	report_traces(report);
 	if (ping && bounded_end(ping, NULL, report->deadline, &err) < 0) {
 		error_context(&err, "libvirtd does not answer");
-		add_problem(report, &err);
+		json_object_array_add(report->problems, json_object_new_string(err.text));
 	}
 }
 

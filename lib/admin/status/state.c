@@ -66,6 +66,8 @@ static void attend(struct guest_state *state, const char *fmt, ...)
 
 struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest)
 {
+	if (!node)
+		return NULL;
 	return json_object_object_get(json_object_object_get(node->report, "guests"), guest->id);
 }
 
@@ -237,12 +239,13 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		if (!g_ptr_array_find(state->failed_parts, id, NULL))
 			g_ptr_array_add(state->failed_parts, (char *)id);
 		if (strcmp(task, "migrate_to") == 0) {
-			const char *traced =
-				node ? json_get_string(state_report(node, guest), "failure") : "";
+			const char *traced = json_get_string(state_report(node, guest), "failure");
 
-			reason = state->failure = traced[0]   ? traced
-						  : reason[0] ? reason
-							      : cib_attr(xml, "status");
+			if (traced[0])
+				reason = traced;
+			else if (!reason[0])
+				reason = cib_attr(xml, "status");
+			state->failure = reason;
 		}
 		if (!reason[0])
 			reason = cib_attr(xml, "exitstatus");
@@ -451,11 +454,19 @@ static void read_overlay_ban(const struct view *view, const struct managed_guest
 		       guest->id, cib_attr(note, "value"));
 }
 
-/* A reader takes "the peer" in DRBD's problem for the peer of the guest's node. */
-static bool is_remote_view(const struct guest_state *state)
+static void warn_of_lost_redundancy(struct guest_state *state)
 {
-	return state->problem_node[0] && state->node[0] &&
-	       strcmp(state->problem_node, state->node) != 0;
+	const char *reporter = state->problem_node, *hint = state->repair_hint;
+	g_autofree char *text =
+		g_strconcat(state->redundancy_problem, hint[0] ? "; " : "", hint, NULL);
+
+	/* A problem may speak of "the peer", so name its reporter unless the guest is there. */
+	if (state->has_spare)
+		attend(state, "less redundant: on %s, %s", reporter, text);
+	else if (reporter[0] && state->node[0] && strcmp(reporter, state->node) != 0)
+		attend(state, "not redundant: as %s sees it, %s", reporter, text);
+	else
+		attend(state, "not redundant: %s", text);
 }
 
 static bool lacks_node(const struct view *view, const struct managed_guest *guest)
@@ -473,9 +484,7 @@ static bool lacks_node(const struct view *view, const struct managed_guest *gues
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
-	const xmlNode *constraints = xml_child(view->configuration, "constraints");
-	g_autofree char *pin = g_strconcat("cli-prefer-", guest->placed, NULL);
-	const xmlNode *constraint = cib_child(constraints, "rsc_location", "id", pin);
+	g_autofree char *pin = g_strconcat(PIN_PREFIX, guest->placed, NULL);
 
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby"))
@@ -486,17 +495,8 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, "it cannot run with its memory; " OWNER_REFUSED_HINT);
 	else if (state->failed_parts->len > 0 || state->noted_node[0])
 		attend(state, "run: ferry recover %s", guest->id);
-	if (state->redundancy == REDUNDANCY_LOST && state->has_spare)
-		attend(state, "less redundant: on %s, %s%s%s", state->problem_node,
-		       state->redundancy_problem, state->repair_hint[0] ? "; " : "",
-		       state->repair_hint);
-	else if (state->redundancy == REDUNDANCY_LOST && is_remote_view(state))
-		attend(state, "not redundant: as %s sees it, %s%s%s", state->problem_node,
-		       state->redundancy_problem, state->repair_hint[0] ? "; " : "",
-		       state->repair_hint);
-	else if (state->redundancy == REDUNDANCY_LOST)
-		attend(state, "not redundant: %s%s%s", state->redundancy_problem,
-		       state->repair_hint[0] ? "; " : "", state->repair_hint);
+	if (state->redundancy == REDUNDANCY_LOST)
+		warn_of_lost_redundancy(state);
 	read_overlay_ban(view, guest, state);
 	if (adoption_is_unfinished(guest))
 		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
@@ -512,7 +512,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, "it should be running; see crm_mon, and " VIEW_ALONE_GUIDE);
 	else if (state->missing)
 		attend(state, "it should be running; see crm_mon");
-	if (constraint && !state->failure[0])
+	if (view_find_location(view, pin) && !state->failure[0])
 		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,
 		       guest->placed);
 }
@@ -558,13 +558,18 @@ static bool is_still_banned(const struct view *view, const struct managed_guest 
 	       fence_cib_ban(constraints, &rsc, node, node) == FENCE_BAN_SELF;
 }
 
+/* Returns the result of readiness_examine() for GUEST on NODE, or NULL. */
+static struct json_object *get_readiness(const struct view_node *node,
+					 const struct managed_guest *guest)
+{
+	return json_object_object_get(json_object_object_get(node->report, "readiness"), guest->id);
+}
+
 /* Whether the guest could start on NODE, by that node's own report and by the constraints. */
 static enum redundancy read_readiness(const struct view *view, const struct managed_guest *guest,
 				      const struct view_node *node, struct guest_state *state)
 {
-	struct json_object *result =
-		json_object_object_get(json_object_object_get(node->report, "readiness"),
-				       guest->id);
+	struct json_object *result = get_readiness(node, guest);
 	g_autofree char *ban = g_strdup_printf("cli-ban-%s-on-%s", guest->placed, node->name);
 
 	if (json_get_string(result, "notice")[0])
@@ -576,7 +581,7 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 		       json_get_string(result, "obstacle"));
 		return REDUNDANCY_LOST;
 	}
-	if (cib_child(xml_child(view->configuration, "constraints"), "rsc_location", "id", ban)) {
+	if (view_find_location(view, ban)) {
 		attend(state,
 		       "the constraint %s keeps it off that node; run: crm resource clear %s", ban,
 		       guest->placed);
@@ -604,8 +609,7 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
 		const struct view_node *node = VIEW_NODE(view, i);
-		struct json_object *all = json_object_object_get(node->report, "readiness");
-		struct json_object *result = json_object_object_get(all, guest->id);
+		struct json_object *result = get_readiness(node, guest);
 		const char *digest = json_get_string(result, "digest");
 
 		if (!digest[0] || !inventory_may_run(guest, node->name))
@@ -640,8 +644,7 @@ static bool compare_firmware(const struct view *view, const struct managed_guest
 
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
 		const struct view_node *node = VIEW_NODE(view, i);
-		struct json_object *all = json_object_object_get(node->report, "readiness");
-		struct json_object *result = json_object_object_get(all, guest->id);
+		struct json_object *result = get_readiness(node, guest);
 		const char *problem = json_get_string(result, "firmware_problem");
 
 		if (!inventory_may_run(guest, node->name))
@@ -669,7 +672,7 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 {
 	enum redundancy best = REDUNDANCY_LOST;
 	const struct view_node *home = view_find_node(view, state->node);
-	const char *off_drbd = home ? json_get_string(state_report(home, guest), "off_drbd") : "";
+	const char *off_drbd = json_get_string(state_report(home, guest), "off_drbd");
 	const char *obstacle = "";
 
 	for (unsigned int i = 0; i < view->nodes->len; i++) {

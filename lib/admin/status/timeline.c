@@ -46,7 +46,6 @@ void timeline_add(GArray *timeline, const char *node, struct json_object *events
 		struct json_object *obj = json_object_array_get_idx(events, i);
 		const struct event event = {
 			.wall = json_get_number(obj, "wall"),
-			.pid = json_get_number(obj, "pid"),
 			.node = node,
 			.program = json_get_string(obj, "program"),
 			.verb = json_get_string(obj, "verb"),

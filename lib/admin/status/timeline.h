@@ -11,7 +11,7 @@
 
 /* Strings are borrowed from the JSON, and are "" if missing. */
 struct event {
-	int64_t wall, pid;
+	int64_t wall;
 	const char *node, *program, *verb, *step, *detail;
 };
 

@@ -193,13 +193,16 @@ static int load_guests(struct view *view, const char *wanted, unsigned int flags
 
 /* The nodes' reports */
 
+const xmlNode *view_find_location(const struct view *view, const char *id)
+{
+	return cib_child(xml_child(view->configuration, "constraints"), "rsc_location", "id", id);
+}
+
 const xmlNode *view_overlay_note(const struct view *view, const struct managed_guest *guest)
 {
 	g_autofree char *id = g_strconcat(OVERLAY_BAN_PREFIX, guest->id, NULL);
-	const xmlNode *constraints = xml_child(view->configuration, "constraints");
 
-	return xml_child(xml_child(cib_child(constraints, "rsc_location", "id", id), "rule"),
-			 "expression");
+	return xml_child(xml_child(view_find_location(view, id), "rule"), "expression");
 }
 
 static struct json_object *make_request(const struct view *view, bool log)
@@ -310,31 +313,20 @@ static int run_crm_mon(void *arg, int fd, struct ferry_error *err)
 	return r > 0 ? error_set(err, OCF_ERR_GENERIC, EIO, "crm_mon has failed with %d", r) : r;
 }
 
-/* crm_mon escapes an exit reason itself, and libxml2 then does so again (failed_action_xml()). */
+/*
+ * Undo one level of escaping in the exit reason of FAILURE. crm_mon escapes the reason itself, and
+ * libxml2 then does so again (see Pacemaker's failed_action_xml()).
+ */
 static void unescape_reason(xmlNode *failure)
 {
-	static const struct {
-		const char *entity;
-		char character;
-	} entities[] = {
-		{ "&apos;", '\'' }, { "&quot;", '"' }, { "&lt;", '<' },
-		{ "&gt;", '>' },    { "&amp;", '&' },
-	};
-	g_autoptr(GString) reason = g_string_new(NULL);
+	g_autoptr(GString) reason = g_string_new(cib_attr(failure, "exitreason"));
 
-	for (const char *text = cib_attr(failure, "exitreason"); *text;) {
-		char character = *text;
-		size_t len = 1;
-
-		for (size_t i = 0; i < G_N_ELEMENTS(entities); i++) {
-			if (g_str_has_prefix(text, entities[i].entity)) {
-				character = entities[i].character;
-				len = strlen(entities[i].entity);
-			}
-		}
-		g_string_append_c(reason, character);
-		text += len;
-	}
+	g_string_replace(reason, "&apos;", "'", 0);
+	g_string_replace(reason, "&quot;", "\"", 0);
+	g_string_replace(reason, "&lt;", "<", 0);
+	g_string_replace(reason, "&gt;", ">", 0);
+	/* This one comes last, so that its result cannot begin another entity. */
+	g_string_replace(reason, "&amp;", "&", 0);
 	xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST reason->str);
 }
 

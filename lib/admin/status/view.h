@@ -71,5 +71,8 @@ int view_call(const struct view *view, const char *node, const struct node_op *o
 	      struct json_object *args, struct ferry_deadline deadline,
 	      struct json_object **ret_reply, struct ferry_error *err);
 
+/* Returns the location constraint ID, or NULL. */
+const xmlNode *view_find_location(const struct view *view, const char *id);
+
 /* The expression of the guest's constraint with OVERLAY_BAN_PREFIX, or NULL. */
 const xmlNode *view_overlay_note(const struct view *view, const struct managed_guest *guest);

@@ -20,7 +20,7 @@ static GArray *make_timeline(const struct row *rows, size_t count)
 	GArray *timeline = timeline_new();
 
 	for (const struct row *row = rows; row < rows + count; row++) {
-		const struct event event = { row->wall, 1,	   row->node,  "ferry-vm",
+		const struct event event = { row->wall, row->node, "ferry-vm",
 					     row->verb, row->step, row->detail };
 
 		g_array_append_val(timeline, event);
