@@ -11,7 +11,7 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-/* libvirt waits meanwhile, also to start a domain that is not the cluster's. */
+/* This is short, because libvirt waits for the hook before it starts any domain. */
 #define ADMIT_TIMEOUT_MS 10000
 
 int cmd_admit(const struct cli *cli, int *ret_code, struct ferry_error *err)

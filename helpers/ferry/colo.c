@@ -54,7 +54,7 @@ static int check_node(struct json_object *args, struct json_object *reply,
 
 const struct node_op colo_op_check = { "colo-check", check_node };
 
-/* The guest other than DOMAIN whose ports overlap those from PORT on, or NULL. */
+/* Returns a COLO guest other than DOMAIN that uses one of the COLO_PORTS from PORT on, or NULL. */
 static const xmlNode *find_port_user(const xmlNode *cib, const char *domain, int port)
 {
 	g_autofree xmlNode **guests = xml_xpath_nodes(cib, COLO_XPATH);
@@ -144,7 +144,7 @@ static int check_disks(const struct domxml *def, struct ferry_error *err)
 	return 0;
 }
 
-/* NODE is checked by ssh unless it is LOCAL. */
+/* Run colo_op_check on NODE, by ssh unless it is LOCAL, and get its version of QEMU. */
 static int call_check(const struct cli *cli, struct json_object *args, const char *node,
 		      const char *peer, bool local, uint64_t *ret_version, struct ferry_error *err)
 {
@@ -155,7 +155,9 @@ static int call_check(const struct cli *cli, struct json_object *args, const cha
 	json_add_string(args, "peer", peer);
 	json_add(args, "secondary", json_object_new_boolean(!local));
 	r = node_call(local ? NULL : node, &colo_op_check, args, cli_deadline(cli), &reply, err);
-	return r < 0 ? r : json_read_u64(reply, "qemu", UINT32_MAX, ret_version, err);
+	if (r < 0)
+		return r;
+	return json_read_u64(reply, "qemu", UINT32_MAX, ret_version, err);
 }
 
 static int check_nodes(const struct cli *cli, char *const *params, const char *xml,
@@ -170,13 +172,13 @@ static int check_nodes(const struct cli *cli, char *const *params, const char *x
 	char self[NAME_SIZE];
 	const char *peer;
 	bool tls = true;
-	int r;
+	int r = pacemaker_local_node(cli_deadline(cli), self, err);
 
-	if (pacemaker_local_node(cli_deadline(cli), self, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
 	if (!g_strv_contains((const char *const *)nodes, self) || !nodes[1])
 		return cli_refuse(cli, "params", err, "nodes must name this node, %s", self);
-	peer = nodes[strcmp(nodes[0], self) == 0];
+	peer = strcmp(nodes[0], self) == 0 ? nodes[1] : nodes[0];
 	if (tls_text && *tls_text)
 		param_bool.parse(&(struct param){ .size = sizeof tls }, tls_text, &tls, NULL);
 
@@ -209,22 +211,30 @@ int colo_check_new(const struct cli *cli, const xmlNode *cib, char *const *param
 	struct findings findings = FINDINGS_INIT;
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *xml = NULL;
+	int r;
 
 	if (user)
 		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
 				 "port=%s: is less than %d from that of resource %s; leave it "
 				 "unset",
 				 port, COLO_PORTS, cib_attr(user, "id"));
-	if (colo_config_load(&opts, &xml, &def, err) < 0)
-		return -EINVAL;
+	r = colo_config_load(&opts, &xml, &def, err);
+	if (r < 0)
+		return r;
 	colo_domain_check(def, xml, &findings);
-	if (findings_report(&findings, err) < 0 || colo_check_fencing(cli_deadline(cli), err) < 0 ||
-	    check_disks(def, err) < 0)
-		return -EINVAL;
+	r = findings_report(&findings, err);
+	if (r < 0)
+		return r;
+	r = colo_check_fencing(cli_deadline(cli), err);
+	if (r < 0)
+		return r;
+	r = check_disks(def, err);
+	if (r < 0)
+		return r;
 	return check_nodes(cli, params, xml, err);
 }
 
-/* The state of the disks stays, so that the older ones are not configured by mistake. */
+/* The disks' recorded state is kept, so that check_disks() can refuse the older ones later. */
 static int release_node(struct json_object *args, struct json_object *reply,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -239,7 +249,9 @@ static int release_node(struct json_object *args, struct json_object *reply,
 	colo_disk_read(domain, &disk, NULL);
 	json_add_string(reply, "disk", colo_disk_name(disk));
 	uuid = colo_images_uuid(domain);
-	return disk == COLO_DISK_UNKNOWN && !uuid ? 0 : colo_images_forget(domain, err);
+	if (disk == COLO_DISK_UNKNOWN && !uuid)
+		return 0;
+	return colo_images_forget(domain, err);
 }
 
 const struct node_op colo_op_release = { "colo-release", release_node };

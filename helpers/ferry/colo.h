@@ -12,8 +12,9 @@
 extern const struct node_op colo_op_check;
 
 /*
- * Values for the parameters nodes and port of the resource ID, which the caller frees: its own if
- * it exists in CIB, a <configuration>. PEER is the value of --peer, or NULL.
+ * Choose the parameters "nodes" and "port" of the resource ID; the caller frees both. A resource
+ * that exists in CIB, a <configuration>, keeps its values. PEER is the value of --peer, or NULL.
+ * Returns 0 or -errno.
  */
 int colo_choose(const struct cli *cli, const xmlNode *cib, const char *id, const char *peer,
 		char **ret_nodes, char **ret_port, struct ferry_error *err);

@@ -134,9 +134,9 @@ char *format_duration(int64_t ms)
 		return g_strdup_printf("%.1f s", (double)ms / 1000);
 	if (minutes < 3 * 60)
 		return g_strdup_printf("%d min", (int)minutes);
-	return minutes < 48 * 60
-		       ? g_strdup_printf("%d h", (int)(minutes / 60))
-		       : g_strdup_printf("%" G_GINT64_FORMAT " days", minutes / (24 * 60));
+	if (minutes < 48 * 60)
+		return g_strdup_printf("%d h", (int)(minutes / 60));
+	return g_strdup_printf("%" G_GINT64_FORMAT " days", minutes / (24 * 60));
 }
 
 void warn_about_view(const struct view *view)

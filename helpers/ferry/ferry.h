@@ -41,7 +41,7 @@ struct ferry_options {
 	/* migrate --to-cluster */
 	const char *to_cluster, *pool, *map_network;
 
-	/* convert, and some for that too */
+	/* convert; some also apply to migrate --to-cluster */
 	const char *peer, *tiebreaker, *vg, *network, *directory;
 	unsigned int bandwidth_mib;
 	bool in_place, no_wait, to_plain, abort;
@@ -73,10 +73,10 @@ int recover_cross_cluster(const struct cli *cli, const struct ferry_options *opt
 			  const char *domain, struct ferry_error *err);
 struct cross_opts cross_opts_for(const struct cli *cli);
 
-/* GUEST's domain if such a migration has it in its hands, else NULL. The caller frees it. */
+/* Returns GUEST's domain name if it is migrating between clusters, or NULL. The caller frees it. */
 char *find_cross_migration(const char *guest);
 
-/* Warn about each such migration on this host, or only GUEST's. Returns their number. */
+/* Warn about each cross-cluster migration on this host, or only GUEST's. Returns their number. */
 unsigned int show_cross_migrations(const char *guest);
 
 /* Print to stdout, unless --json was given. */
@@ -85,10 +85,10 @@ void say(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
 /* Ask on the terminal. Returns 0 or -ECANCELED. */
 int ask_to_continue(struct ferry_error *err);
 
-/* TEXT from the CIB or another node, without control characters. The caller frees it. */
+/* Copy TEXT, from the CIB or another node, without control characters. The caller frees it. */
 char *printable(const char *text);
 
-/* "412 ms", "3.2 s" or "5 min". The caller frees it. */
+/* Format MS as in "412 ms", "3.2 s" or "5 min". The caller frees the text. */
 char *format_duration(int64_t ms);
 
 /* Print the findings from MINIMUM on, and return them all as an array. */
@@ -101,7 +101,7 @@ char *describe_outcome(const struct check_result *result);
 /* Warn about each node and daemon that does not answer. */
 void warn_about_view(const struct view *view);
 
-/* Say so if a move's constraint had to stay. */
+/* Tell the administrator if the constraint of a move had to be kept. */
 void show_pin(const struct cli *cli, const char *guest, const struct move_result *result);
 
 /* Add the unmanaged resources of a converted guest to the cluster, or only CHECK that. */
@@ -118,7 +118,10 @@ struct json_object *strings_to_json(const GPtrArray *strings);
 /* Print "LABEL: ID..." unless IDS is empty; with --json, make them the array MEMBER instead. */
 void report_ids(const struct cli *cli, const char *label, const char *member, const GPtrArray *ids);
 
-/* The resource's domain XML, or else only the name in its parameters. The caller frees it. */
+/*
+ * Parse the resource's domain XML file. If that fails, the result has only the name from the
+ * parameter "domain". The caller frees it.
+ */
 struct domxml *read_guest_definition(const xmlNode *primitive);
 
 /*

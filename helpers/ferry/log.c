@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry log: a guest's last move, as a bar for each action and phase. */
-#include <errno.h>
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
@@ -13,6 +12,14 @@ static bool is_cancelled(const struct span *span)
 	return span->failure && strstr(span->failure, MIGRATION_CANCELLED);
 }
 
+static const char *describe_end(const struct span *span)
+{
+	if (span->failure)
+		return is_cancelled(span) ? "  cancelled" : "  FAILED";
+	return span->finished ? "" : "  unfinished";
+}
+
+/* Print SPAN as a bar on an axis that begins at START and is TOTAL ms long. */
 static void show_span(const struct cli *cli, const struct span *span, int64_t start, int64_t total,
 		      int node_width)
 {
@@ -28,10 +35,7 @@ static void show_span(const struct cli *cli, const struct span *span, int64_t st
 	memset(bar, ' ', BAR_WIDTH);
 	memset(bar + from, span->program ? '=' : '#', (size_t)(to - from));
 	say(cli, "%-*s  %-22s |%s| %8s%s\n", node_width, span->node, name, bar, duration,
-	    is_cancelled(span) ? "  cancelled"
-	    : span->failure    ? "  FAILED"
-	    : span->finished   ? ""
-			       : "  unfinished");
+	    describe_end(span));
 }
 
 static struct json_object *span_to_json(const struct span *span)
@@ -101,11 +105,14 @@ int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	const struct managed_guest *guest;
 	struct timeline_summary summary;
 	int node_width = 0;
+	int r = cli_read_params(cli, &options, err);
 
 	(void)ret_code;
-	if (cli_read_params(cli, &options, err) < 0 ||
-	    view_load(&view, options.guest, VIEW_LOG, cli_deadline(cli), err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
+	r = view_load(&view, options.guest, VIEW_LOG, cli_deadline(cli), err);
+	if (r < 0)
+		return r;
 	warn_about_view(&view);
 	guest = view.guests->pdata[0];
 	timeline = state_timeline(&view, guest);

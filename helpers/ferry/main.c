@@ -560,7 +560,10 @@ static const struct cli_verb verbs[] = {
 	{
 		.name = "admit",
 		.id = V_ADMIT,
-		/* Its own deadlines end in a refusal, but the hook would admit after a timeout. */
+		/*
+		 * VERB_SLOW lets the verb's own deadlines expire first. They end in a refusal,
+		 * whereas the hook would admit the domain after the watchdog's timeout.
+		 */
 		.flags = VERB_SLOW | VERB_QUIET | VERB_INTERNAL,
 		.run = cmd_admit,
 		.shortdesc = "Internal: refuse virsh start and migrate for the cluster's guests",

@@ -17,7 +17,7 @@ static volatile sig_atomic_t interrupted;
 
 struct meter {
 	const char *guest, *target;
-	const char *phase; /* that was shown last */
+	const char *phase; /* the phase that was shown last */
 	int64_t shown_ms;
 };
 
@@ -27,7 +27,10 @@ static void on_interrupt(int sig)
 	interrupted = 1;
 }
 
-/* A second Ctrl-C ends the command. A lost terminal does not, so the constraint is cleared. */
+/*
+ * Make the first Ctrl-C cancel the move, and the second end the command. The loss of the terminal
+ * is ignored, so that the constraint is still cleared.
+ */
 static void catch_signals(void)
 {
 	const struct sigaction once = { .sa_handler = on_interrupt,
@@ -72,7 +75,7 @@ static const char *get_phase(const struct guest_state *state, const char *target
 	return running ? "waiting for Pacemaker" : "stopping on the source";
 }
 
-/* On a terminal, one line is updated in place. */
+/* Update one line in place on a terminal. Otherwise print each phase, and the bar at intervals. */
 static void show_progress(void *arg, const struct guest_state *state)
 {
 	struct meter *meter = arg;
@@ -104,11 +107,12 @@ static int report_arrival(const struct cli *cli, const char *id, const struct mo
 	json_add(answer, "rebooted", json_object_new_boolean(result->rebooted));
 	if (result->downtime_ms >= 0)
 		json_add(answer, "downtime_ms", json_object_new_int64(result->downtime_ms));
-	say(cli, "%s is running on %s%s%s.\n", id, result->node,
-	    result->rebooted	       ? ", after a reboot"
-	    : result->downtime_ms >= 0 ? "; downtime "
-				       : "",
-	    result->downtime_ms >= 0 ? downtime : "");
+	if (result->rebooted)
+		say(cli, "%s is running on %s, after a reboot.\n", id, result->node);
+	else if (result->downtime_ms >= 0)
+		say(cli, "%s is running on %s; downtime %s.\n", id, result->node, downtime);
+	else
+		say(cli, "%s is running on %s.\n", id, result->node);
 	show_pin(cli, id, result);
 	if (result->rebooted && !may_reboot)
 		return error_set(err, OCF_ERR_GENERIC, EIO,
@@ -116,7 +120,7 @@ static int report_arrival(const struct cli *cli, const char *id, const struct mo
 	return 0;
 }
 
-/* Adds the members of --json to ANSWER. */
+/* Check and move the guest NAME. The output for --json is added to ANSWER. */
 static int migrate(const struct cli *cli, const struct ferry_options *options, const char *name,
 		   struct json_object *answer, struct ferry_error *err)
 {
@@ -192,9 +196,11 @@ static int list_guests(const struct ferry_options *options, struct ferry_deadlin
 		       GPtrArray *ids, struct ferry_error *err)
 {
 	view_auto struct view view = { 0 };
+	int r = view_load(&view, NULL, VIEW_LIVE, deadline, err);
 
-	if (view_load(&view, NULL, VIEW_LIVE, deadline, err) < 0 ||
-	    !view_require_node(&view, options->source, err) ||
+	if (r < 0)
+		return r;
+	if (!view_require_node(&view, options->source, err) ||
 	    (options->target && !view_require_node(&view, options->target, err)))
 		return -ENOENT;
 	for (unsigned int i = 0; i < view.guests->len; i++) {
@@ -208,20 +214,23 @@ static int list_guests(const struct ferry_options *options, struct ferry_deadlin
 	return 0;
 }
 
-/* The list is read again after each move, because a colocation may have taken others along. */
 int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) ids = g_ptr_array_new_with_free_func(g_free);
 	g_autoptr(GPtrArray) tried = g_ptr_array_new_with_free_func(g_free);
 	json_auto struct json_object *answers = json_object_new_array();
 	struct ferry_options options = { 0 };
-	unsigned int failures = 0;
+	unsigned int failures = 0, left;
+	int r;
 
 	(void)ret_code;
 	cli_answer(cli, "guests", json_object_get(answers));
-	if (cli_read_params(cli, &options, err) < 0 ||
-	    list_guests(&options, cli_deadline(cli), ids, err) < 0)
-		return -EINVAL;
+	r = cli_read_params(cli, &options, err);
+	if (r < 0)
+		return r;
+	r = list_guests(&options, cli_deadline(cli), ids, err);
+	if (r < 0)
+		return r;
 	catch_signals();
 	for (unsigned int i = 0; i < ids->len && !interrupted;) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
@@ -239,15 +248,18 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 			json_add_string(answer, "reason", cause.text);
 			failures++;
 		}
+		/* List the guests again, because a colocation may have taken others along. */
 		g_ptr_array_set_size(ids, 0);
-		if (list_guests(&options, cli_deadline(cli), ids, err) < 0)
-			return -EIO;
+		r = list_guests(&options, cli_deadline(cli), ids, err);
+		if (r < 0)
+			return r;
 		i = 0;
 	}
-	if (options.dry_run ? failures > 0 : ids->len > 0)
+	left = options.dry_run ? failures : ids->len;
+	if (left > 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s %s %u of its guests",
 				 options.source, options.dry_run ? "would keep" : "still has",
-				 options.dry_run ? failures : ids->len);
+				 left);
 	if (failures > 0)
 		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "%u of the moves have failed; see ferry status", failures);
@@ -260,25 +272,28 @@ int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_options options = { 0 };
 	g_autofree char *leaving = NULL;
+	struct move_opts opts = { .deadline = cli_deadline(cli) };
 	struct move_result result;
+	int r = cli_read_params(cli, &options, err);
 
 	(void)ret_code;
-	if (cli_read_params(cli, &options, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
 	signal(SIGHUP, SIG_IGN);
 	leaving = find_cross_migration(options.guest);
 	if (leaving) {
-		if (cross_cancel(leaving, cli_deadline(cli), err) < 0)
-			return -EIO;
+		r = cross_cancel(leaving, opts.deadline, err);
+		if (r < 0)
+			return r;
 		say(cli, "Cancelled. %s stays on this host.\n", options.guest);
 		return 0;
 	}
 	if (!cross_is_cluster_node())
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not migrating", options.guest);
-	if (move_cancel(&(struct move_opts){ .guest = options.guest,
-					     .deadline = cli_deadline(cli) },
-			&result, err) < 0)
-		return -EIO;
+	opts.guest = options.guest;
+	r = move_cancel(&opts, &result, err);
+	if (r < 0)
+		return r;
 	cli_answer(cli, "node", json_object_new_string(result.node));
 	say(cli, "Cancelled. %s is running on %s.\n", options.guest, result.node);
 	show_pin(cli, options.guest, &result);

@@ -26,6 +26,7 @@ static void explain(const struct cli *cli, const char *id, const struct guest_st
 	for (unsigned int i = 0; i < state->attention->len; i++) {
 		g_autofree char *text = printable(state->attention->pdata[i]);
 
+		/* Leave out the advice to run this very command. */
 		if (!g_str_has_prefix(text, "run: "))
 			say(cli, "%s\n", text);
 	}
@@ -51,24 +52,26 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	state_auto struct guest_state state = { 0 };
 	view_auto struct view view = { 0 };
 	struct move_result result;
-	int r;
+	bool in_doubt, has_failure, has_extra_domain;
+	int r = view_load(&view, options->guest, VIEW_LIVE | VIEW_READINESS, opts.deadline, err);
 
-	if (view_load(&view, options->guest, VIEW_LIVE | VIEW_READINESS, opts.deadline, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
 	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
 	opts.dry_run = recovery.dry_run = options->dry_run;
 	opts.discard = options->discard;
 	state_get(&view, view.guests->pdata[0], &state);
 	warn_about_view(&view);
 	explain(cli, opts.guest, &state);
-	if (options->discard && !(state.state == STATE_HELD && state.in_doubt))
+	in_doubt = state.state == STATE_HELD && state.in_doubt;
+	if (options->discard && !in_doubt)
 		log_warning("--discard: %s has no migration in doubt, so nothing is discarded; see "
 			    "\"Memory that is refused\" in " DRBD_REPAIR_GUIDE,
 			    opts.guest);
 	cli_answer(cli, "steps", json_object_get(steps));
-	if (state.failed_parts->len == 0 && !state.failed && !state.stale_node[0] &&
-	    !state.noted_node[0] && !state.settling && state.copies <= 1 &&
-	    !(state.state == STATE_HELD && state.in_doubt)) {
+	has_failure = state.failed_parts->len > 0 || state.failed || state.noted_node[0];
+	has_extra_domain = state.stale_node[0] || state.copies > 1;
+	if (!has_failure && !has_extra_domain && !in_doubt && !state.settling) {
 		r = move_check_recovered(view.guests->pdata[0], &state, err);
 		if (r < 0)
 			return r;
@@ -78,10 +81,9 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 		return 0;
 	}
 
-	if (move_recover(&opts, &result, err) < 0)
-		return -EIO;
-	if (options->dry_run)
-		return 0;
+	r = move_recover(&opts, &result, err);
+	if (r < 0 || options->dry_run)
+		return r;
 	cli_answer(cli, "node", json_object_new_string(result.node));
 	if (result.node[0])
 		say(cli, "Recovered. %s is running on %s%s.\n", opts.guest, result.node,
@@ -93,7 +95,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	return 0;
 }
 
-/* One that fails does not keep the others from their recovery. */
+/* Recover the cross-cluster migrations of all DOMAINS, continuing after a failure. */
 static int recover_all(const struct cli *cli, const struct ferry_options *options, char **domains,
 		       struct ferry_error *err)
 {
@@ -117,22 +119,24 @@ int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_options options = { 0 };
 	g_auto(GStrv) unfinished = NULL;
+	int r = cli_read_params(cli, &options, err);
 
 	(void)ret_code;
-	if (cli_read_params(cli, &options, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
 	unfinished = cross_list(options.guest);
 	if (!options.guest && unfinished[0] && !options.discard && !options.force)
 		return recover_all(cli, &options, unfinished, err);
-	if (cli_require(cli, "guest", err) < 0)
-		return -EINVAL;
+	r = cli_require(cli, "guest", err);
+	if (r < 0)
+		return r;
 	if (unfinished[0]) {
 		g_autofree char *migrating = find_cross_migration(options.guest);
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
 		if (migrating || options.discard || !cross_is_cluster_node())
 			return recover_cross_cluster(cli, &options, unfinished[0], err);
-		/* The guest is its cluster's again, and may have another failure. */
+		/* This cluster manages the guest again, so go on to look for other failures. */
 		if (recover_cross_cluster(cli, &options, unfinished[0], &cause) < 0)
 			log_warning("%s", cause.text);
 	}

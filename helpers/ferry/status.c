@@ -24,7 +24,7 @@ enum {
 
 struct status {
 	struct view view;
-	struct guest_state *states; /* like view.guests */
+	struct guest_state *states; /* one for each of view.guests */
 	unsigned int count;
 };
 
@@ -43,9 +43,9 @@ static const struct managed_guest *guest_at(const struct status *status, unsigne
 
 static const char *kind_name(const struct managed_guest *guest)
 {
-	return guest->kind == GUEST_CONTAINER ? "container"
-	       : guest->kind == GUEST_COLO    ? "colo"
-					      : "vm";
+	if (guest->kind == GUEST_CONTAINER)
+		return "container";
+	return guest->kind == GUEST_COLO ? "colo" : "vm";
 }
 
 /* The table */
@@ -70,8 +70,9 @@ static char *format_checkpoint(const struct guest_state *state)
 {
 	g_autofree char *age = format_duration(MAX(wall_ms() - state->checkpoint_ms, 0));
 
-	return state->checkpoint_ms ? g_strdup_printf("%s old, on %s", age, state->checkpoint_node)
-				    : g_strdup("-");
+	if (!state->checkpoint_ms)
+		return g_strdup("-");
+	return g_strdup_printf("%s old, on %s", age, state->checkpoint_node);
 }
 
 static char **format_row(const char *id, const struct guest_state *state)
@@ -122,7 +123,7 @@ static void print_table(const struct status *status)
 
 /* JSON */
 
-/* The nodes that have its DRBD resource up, each with its own view. */
+/* Returns an object with the DRBD state that each node reports for the guest's resource. */
 static struct json_object *replicas_to_json(const struct view *view,
 					    const struct managed_guest *guest)
 {
@@ -184,7 +185,7 @@ static void answer(const struct cli *cli, const struct status *status)
 	cli_answer(cli, "problems", strings_to_json(status->view.problems));
 }
 
-/* Prometheus. A negative value is left out. */
+/* Prometheus */
 
 enum metric {
 	RUNNING,
@@ -209,6 +210,7 @@ static const char *const metrics[METRICS][2] = {
 	[DOWNTIME] = { "downtime_seconds", "The downtime of its last move." },
 };
 
+/* Returns the value of METRIC, which is negative if the metric does not apply to the guest. */
 static double get_metric(enum metric metric, const struct guest_state *state)
 {
 	const double values[METRICS] = {
@@ -287,8 +289,10 @@ static int show(const struct cli *cli, const struct ferry_options *options, stru
 		fputs(isatty(STDOUT_FILENO) ? "\033[H\033[2J" : "\n", stdout);
 	if (cli_json(cli))
 		answer(cli, &status);
+	else if (options->prometheus)
+		print_metrics(&status);
 	else
-		(options->prometheus ? print_metrics : print_table)(&status);
+		print_table(&status);
 	return 0;
 }
 

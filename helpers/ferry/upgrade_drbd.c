@@ -32,13 +32,16 @@ static int unload_module(struct ferry_deadline deadline, struct ferry_error *err
 	return run_checked(unload, deadline, NULL, err);
 }
 
-/* Even for a dry run, because drbdadm follows the loaded module. */
+/* Load DRBD 9 in place of 8.4. A dry run needs this too, as drbdadm follows the loaded module. */
 static int load_drbd9(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = drbd_module_major() == 8 ? unload_module(deadline, err) : 0;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (drbd_module_major() == 8) {
+		r = unload_module(deadline, err);
+		if (r < 0)
+			return r;
+	}
 	r = drbd_load_module(deadline, err);
 	if (r < 0 || drbd_module_major() >= 9)
 		return r;
@@ -54,7 +57,7 @@ static bool has_ferry_handler(const char *resource)
 	       g_regex_match_simple("^[^#\\n]*ferry-fence fence-peer", text, G_REGEX_MULTILINE, 0);
 }
 
-/* One that fails does not hold up the others. */
+/* Upgrade each DRBD resource that has Ferry's fence-peer handler, continuing after a failure. */
 static int upgrade_all(struct drbd_upgrade_opts *opts, struct ferry_error *err)
 {
 	g_auto(GStrv) resources = drbd_files_list_resources();
@@ -72,6 +75,7 @@ static int upgrade_all(struct drbd_upgrade_opts *opts, struct ferry_error *err)
 		}
 		opts->resource = *name;
 		r = drbd_upgrade(opts, &cause);
+		/* -ENXIO means that the resource is not configured for this host. */
 		if (r == 0 || r == -ENXIO)
 			continue;
 		log_warning("%s: %s", *name, cause.text);
@@ -99,7 +103,10 @@ int cmd_upgrade_drbd(const struct cli *cli, int *ret_code, struct ferry_error *e
 		return r;
 	opts.resource = options.resource;
 	opts.dry_run = options.dry_run;
-	r = options.resource ? drbd_upgrade(&opts, err) : upgrade_all(&opts, err);
+	if (options.resource)
+		r = drbd_upgrade(&opts, err);
+	else
+		r = upgrade_all(&opts, err);
 	if (r < 0 && options.resource)
 		error_context(err, "%s", options.resource);
 	if (r == 0 && !options.dry_run)

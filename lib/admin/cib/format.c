@@ -37,10 +37,11 @@ struct output {
 
 static void put_pair(struct output *out, const char *name, const char *value)
 {
-	g_autofree char *word = needs_quotes(value) ? out->quote(value) : g_strdup(value);
+	g_autofree char *quoted = out->quote(value);
 
 	if (*value)
-		g_string_append_printf(out->text, " %s=%s", name, word);
+		g_string_append_printf(out->text, " %s=%s", name,
+				       needs_quotes(value) ? quoted : value);
 }
 
 static void put_attribute(struct output *out, const xmlNode *node, const char *name)
@@ -48,7 +49,7 @@ static void put_attribute(struct output *out, const xmlNode *node, const char *n
 	put_pair(out, name, cib_attr(node, name));
 }
 
-/* PREFIX is left out if RESOURCE has no such set. */
+/* Append PREFIX and the pairs in RESOURCE's element SET, or nothing if there are none. */
 static void put_nvpairs(struct output *out, const xmlNode *resource, const char *set,
 			const char *prefix)
 {
@@ -83,15 +84,16 @@ static void put_expression(struct output *out, const xmlNode *rule)
 {
 	const xmlNode *expression = xml_child(rule, "expression");
 	const char *attribute = cib_attr(expression, "attribute");
-	g_autofree char *word = out->quote == g_shell_quote && needs_quotes(attribute)
-					? g_shell_quote(attribute)
-					: g_strdup(attribute);
+	g_autofree char *quoted = g_shell_quote(attribute);
 
-	g_string_append_printf(out->text, " %s %s %s", word, cib_attr(expression, "operation"),
+	/* The shell would take "#kind" for a comment. */
+	if (out->quote == g_shell_quote && needs_quotes(attribute))
+		attribute = quoted;
+	g_string_append_printf(out->text, " %s %s %s", attribute, cib_attr(expression, "operation"),
 			       cib_attr(expression, "value"));
 }
 
-/* PREFIX and the attribute's value, if NODE has one. */
+/* Append PREFIX and the value of NODE's attribute NAME, or nothing if that is empty. */
 static void put_optional(struct output *out, const char *prefix, const xmlNode *node,
 			 const char *name)
 {

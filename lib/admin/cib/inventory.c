@@ -54,7 +54,7 @@ bool inventory_may_have(const struct managed_guest *guest, const char *node)
 	return xml_xpath_node(history, "lrm_rsc_op[@operation!='monitor' or @rc-code='0']") != NULL;
 }
 
-/* With its group or clone. */
+/* Add RESOURCE, and any group or clone that contains it, to the guest's parts. */
 static void add_part(struct managed_guest *guest, const xmlNode *resource)
 {
 	for (; !xml_is(resource, "resources"); resource = resource->parent)
@@ -62,6 +62,7 @@ static void add_part(struct managed_guest *guest, const xmlNode *resource)
 			g_ptr_array_add(guest->parts, (char *)id_of(resource));
 }
 
+/* Add LEADER, with which a part is colocated, if it is a disk, placeholder or file system. */
 static void add_leader(struct managed_guest *guest, const xmlNode *leader)
 {
 	g_autofree char *placeholder = layout_placeholder_id(guest->id);
@@ -90,17 +91,19 @@ static void add_colocated(struct managed_guest *guest, const struct index *index
 {
 	for (xmlNode **node = index->colocations; *node; node++) {
 		const char *rsc = cib_attr(*node, "rsc"), *with = cib_attr(*node, "with-rsc");
-		const xmlNode *other;
 
 		if (g_str_equal(with, guest->id)) {
-			other = g_hash_table_lookup(index->resources, rsc);
-			if (inventory_has_agent(other, "ferry", "gate")) {
-				guest->gate = id_of(other);
-				add_part(guest, other);
+			const xmlNode *follower = g_hash_table_lookup(index->resources, rsc);
+
+			if (inventory_has_agent(follower, "ferry", "gate")) {
+				guest->gate = id_of(follower);
+				add_part(guest, follower);
 			}
-		} else if (inventory_is_part(guest, rsc) &&
-			   (other = g_hash_table_lookup(index->resources, with))) {
-			add_leader(guest, other);
+		} else if (inventory_is_part(guest, rsc)) {
+			const xmlNode *leader = g_hash_table_lookup(index->resources, with);
+
+			if (leader)
+				add_leader(guest, leader);
 		}
 	}
 }
@@ -132,6 +135,7 @@ static struct managed_guest *guest_new(const xmlNode *primitive, enum guest_kind
 		.banned = g_ptr_array_new(),
 	};
 	add_part(guest, primitive);
+	/* Follow chains of colocations, as from a container to its file system to its disk. */
 	do {
 		known = guest->parts->len;
 		add_colocated(guest, index);

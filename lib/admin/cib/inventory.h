@@ -25,11 +25,14 @@ struct managed_guest {
 	const char *gate; /* the resource of ocf:ferry:gate */
 	const xmlNode *disk; /* the clone of DRBD, or NULL */
 	const char *drbd; /* its DRBD resource */
-	GPtrArray *parts; /* the IDs of all these, and of a clone's primitive and a file system */
-	GPtrArray *banned; /* nodes that constraints exclude, other than those of a move or ban */
+	GPtrArray *parts; /* the IDs of all its resources, with their groups and clones */
+	GPtrArray *banned; /* nodes excluded by constraints, other than "crm resource ban" */
 };
 
-/* All of Ferry's guests and all VirtualDomains, in the order of the CIB. The caller frees it. */
+/*
+ * Returns Ferry's guests and all VirtualDomain resources as struct managed_guest, in the order of
+ * the CIB. The caller frees the array.
+ */
 GPtrArray *inventory_list(const xmlNode *configuration);
 
 /* Whether RESOURCE (may be NULL), or the first primitive in it, has the agent PROVIDER:TYPE. */
@@ -42,23 +45,26 @@ bool inventory_is_part(const struct managed_guest *guest, const char *id);
 
 bool inventory_may_run(const struct managed_guest *guest, const char *node);
 
-/* Whether it may run on NODE or, by the CIB's <status>, may not have left it yet. */
+/* Whether the guest may run on NODE or, by the CIB's <status>, may not have left it yet. */
 bool inventory_may_have(const struct managed_guest *guest, const char *node);
 
-/* The name of its domain or container if a parameter gives that, else "". */
+/* Returns the name of the domain or container if a parameter gives it, and otherwise "". */
 const char *inventory_name(const struct managed_guest *guest);
 
-/* Whether Pacemaker moves it with migrate_to. */
+/* Whether Pacemaker moves the guest with migrate_to. */
 bool inventory_migrates(const struct managed_guest *guest);
 
-/* An attribute of its operation NAME, else from op_defaults; or "". */
+/* Returns an attribute of the guest's operation NAME, or else that in op_defaults, or "". */
 const char *inventory_op(const struct managed_guest *guest, const char *name,
 			 const char *attribute);
 
-/* The timeout of its operation NAME in seconds, or Pacemaker's default. */
+/* Returns the timeout of the guest's operation NAME in seconds, or Pacemaker's default. */
 uint64_t inventory_timeout(const struct managed_guest *guest, const char *name);
 
-/* An adoption keeps a resource in maintenance by meta-attributes whose ID is its own and this. */
+/*
+ * ferry adopt keeps a resource in maintenance by a set of meta-attributes, whose ID is the
+ * resource's ID with this suffix.
+ */
 #define ADOPTION_SUFFIX "-ferry-adopt"
 
 /* Whether an adoption has edited the guest's resource, and has not finished yet. */

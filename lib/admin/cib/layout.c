@@ -59,7 +59,7 @@ const char *layout_param(char *const *params, const char *name)
 	return NULL;
 }
 
-/* The result lasts as long as the builder. */
+/* Format a string, which the builder owns. */
 G_GNUC_PRINTF(2, 3)
 static const char *text(struct builder *b, const char *fmt, ...)
 {
@@ -73,7 +73,7 @@ static const char *text(struct builder *b, const char *fmt, ...)
 	return result;
 }
 
-/* The arguments are pairs of attribute and value. A NULL value is left out. */
+/* Add an ELEMENT with the given pairs of attribute and value. A NULL value is left out. */
 G_GNUC_NULL_TERMINATED
 static xmlNode *add(xmlNode *parent, const char *element, ...)
 {
@@ -107,6 +107,7 @@ static void add_nvpairs(struct builder *b, xmlNode *resource, const char *kind, 
 
 #define PAIRS(...) ((char *const *)(const char *const[]){ __VA_ARGS__, NULL })
 
+/* Add the meta-attributes in WORDS, "NAME=VALUE ...", and a hold if the layout is unmanaged. */
 static void add_meta(struct builder *b, xmlNode *resource, const char *words)
 {
 	g_auto(GStrv) pairs = g_strsplit(words, " ", 0);
@@ -143,6 +144,7 @@ static void set(xmlNode *node, const char *name, const char *value)
 	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
 }
 
+/* Add a location constraint whose rule has one expression. Returns the <rule>. */
 static xmlNode *add_rule(struct builder *b, const char *id, const char *resource, const char *score,
 			 const char *attribute, const char *operation, const char *value)
 {
@@ -154,6 +156,7 @@ static xmlNode *add_rule(struct builder *b, const char *id, const char *resource
 	return rule;
 }
 
+/* Keep RESOURCE off the banned nodes and off remote nodes. The IDs begin with NAME. */
 static void add_bans(struct builder *b, const char *name, const char *resource)
 {
 	for (char *const *node = b->layout->banned_nodes; *node; node++) {
@@ -188,7 +191,7 @@ static xmlNode *add_order(struct builder *b, const char *id, const char *kind, c
 		   "symmetrical", "false", NULL);
 }
 
-/* USER is the resource that runs where the disk is promoted. */
+/* Add the promotable DRBD clone, and colocate the resource USER with its Promoted instance. */
 static void add_disk(struct builder *b, const char *user)
 {
 	const bool dual = b->layout->storage == LAYOUT_DUAL_PRIMARY;
@@ -348,7 +351,6 @@ static void add_container_on_drbd(struct builder *b)
 		     BAD_CAST "symmetrical");
 }
 
-/* A demote may have to wait for a synchronization. */
 static void add_colo(struct builder *b)
 {
 	xmlNode *clone = add(b->resources, "clone", "id", text(b, "c-%s", b->vm), NULL);
@@ -357,6 +359,7 @@ static void add_colo(struct builder *b)
 	add_op(b, colo, "start", "0", 60);
 	add_op(b, colo, "stop", "0", 240);
 	add_op(b, colo, "promote", "0", 180);
+	/* A demote may have to wait for a synchronization. */
 	add_op(b, colo, "demote", "0", 900 + b->migration_s);
 	set(add_op(b, colo, "monitor", "5s", 30), "role", "Promoted");
 	set(add_op(b, colo, "monitor", "6s", 30), "role", "Unpromoted");
@@ -366,7 +369,7 @@ static void add_colo(struct builder *b)
 	add_bans(b, b->vm, cib_attr(clone, "id"));
 }
 
-/* One clone serves all guests. Returns its ID. */
+/* Add the clone of ocf:ferry:receiver, which serves all guests. Returns its ID. */
 static const char *add_receiver(struct builder *b)
 {
 	xmlNode *clone = add(b->resources, "clone", "id", "c-receiver", NULL);
@@ -381,15 +384,20 @@ static const char *add_receiver(struct builder *b)
 
 static void add_replication(struct builder *b)
 {
-	const char *clone = b->layout->receiver ? b->layout->receiver : add_receiver(b);
+	const char *clone = b->layout->receiver;
 
+	if (!clone)
+		clone = add_receiver(b);
 	add_order(b, text(b, "%s-stop-then-receiver", b->vm), "Optional", b->vm, "stop", clone,
 		  "stop");
 	add_order(b, text(b, "receiver-then-%s", b->vm), "Optional", clone, "start", b->vm,
 		  "start");
 }
 
-/* The seconds that PASSES over the memory take beyond those in the examples. */
+/*
+ * Returns the seconds to add to the examples' timeout for PASSES over the guest's memory, at MIB_S
+ * or at the lower limit in the parameter LIMIT_PARAM.
+ */
 static uint64_t extra_seconds(const struct layout *layout, uint64_t passes, uint64_t mib_s,
 			      const char *limit_param)
 {

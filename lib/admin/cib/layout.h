@@ -30,11 +30,11 @@ struct layout {
 	const char *domain;
 	const char *drbd_resource; /* NULL on shared storage */
 	uint64_t memory_mib;
-	char *const *params; /* all of the guest's agent, as NAME=VALUE */
-	char *const *filesystem; /* LAYOUT_CONTAINER_DRBD: those of ocf:heartbeat:Filesystem */
+	char *const *params; /* all parameters of the guest's agent, as NAME=VALUE */
+	char *const *filesystem; /* LAYOUT_CONTAINER_DRBD: the parameters of its Filesystem */
 	char *const *banned_nodes;
-	char *const *tiebreakers; /* those of them that run the disk even so; may be NULL */
-	unsigned int drbd_nodes; /* including those; 0 means two */
+	char *const *tiebreakers; /* banned nodes that still run the disk; may be NULL */
+	unsigned int drbd_nodes; /* including tiebreakers; 0 means two */
 	bool has_remote_nodes; /* the cluster has remote or guest nodes, which have no disks */
 	bool unmanaged; /* with is-managed=false, until resources_release() */
 	bool cold; /* the guest cannot migrate live, although its storage would allow that */
@@ -42,7 +42,7 @@ struct layout {
 	const char *receiver; /* the ID of the cluster's ocf:ferry:receiver clone; NULL: none yet */
 };
 
-/* The resource ID for a domain: its name, as far as an ID allows. The caller frees it. */
+/* Returns the domain's name, made into a valid resource ID. The caller frees it. */
 char *layout_id(const char *domain);
 
 /* The ID of the placeholder in the dual-primary configuration. The caller frees it. */
@@ -51,11 +51,11 @@ char *layout_placeholder_id(const char *id);
 /* The ID of a container's Filesystem resource. The caller frees it. */
 char *layout_filesystem_id(const char *id);
 
-/* For the member of that name. */
+/* Whether the cluster has Pacemaker Remote nodes or guest nodes. */
 bool layout_has_remote_nodes(const xmlNode *configuration);
 
 /* The value of NAME in PARAMS, or NULL. */
 const char *layout_param(char *const *params, const char *name);
 
-/* A <configuration> with <resources> and <constraints>, which the caller frees. */
+/* Returns a <configuration> with <resources> and <constraints>, which the caller frees. */
 xmlDoc *layout_build(const struct layout *layout);

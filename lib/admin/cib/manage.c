@@ -14,7 +14,7 @@
 #define POLL_MS 250
 #define SETTLE_TIMEOUT_MS 600000
 #define HOLD_SUFFIX "-ferry-hold"
-/* The administrator's tools add pairs to the same set, and give them the ID SET-NAME. */
+/* This marks Ferry's pair in a hold. crm and pcs may add others, with the ID SET-NAME. */
 #define PAIR_SUFFIX "-by-ferry"
 
 int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
@@ -42,7 +42,7 @@ static bool has_attribute(const char *name, struct ferry_deadline deadline)
 static int await_idle(const char *attribute, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
-	/* The DC may not have seen a change at the first query. */
+	/* Two polls in a row are needed, as the DC may not have seen a change at the first. */
 	int idle_polls = 0;
 
 	deadline = deadline_min(deadline, SETTLE_TIMEOUT_MS);
@@ -92,10 +92,10 @@ int resources_force(const char *action, const char *id, const char *node, uint64
 		    struct ferry_error *err)
 {
 	g_autofree char *option = g_strconcat("--force-", action, NULL);
-	/* crm_resource takes neither of these from the CIB. It enforces the timeout. */
+	/* crm_resource takes neither the timeout, which it enforces, nor the node from the CIB. */
 	g_autofree char *timeout = g_strdup_printf("%" G_GUINT64_FORMAT "s", timeout_s);
 	g_autofree char *on_node = g_strconcat("CRM_meta_on_node=", node, NULL);
-	/* Without --force, it refuses to start a clone that is active on another node. */
+	/* Without --force, crm_resource does not start a clone that is active on another node. */
 	const char *const argv[] = { "crm_resource", option,  "--resource", id,	 "--timeout",
 				     timeout,	     on_node, "--force",    NULL };
 
@@ -145,7 +145,9 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 	if (r < 0)
 		return r;
 	r = pacemaker_merge("resources", xml, deadline, err);
-	return r < 0 ? r : await_idle(NULL, deadline, err);
+	if (r < 0)
+		return r;
+	return await_idle(NULL, deadline, err);
 }
 
 /* Delete what the XPath step CHILD selects in each of the resources, in one transaction. */
@@ -181,7 +183,7 @@ bool resources_is_held(const xmlNode *resource)
 					"nvpair[@name='maintenance'][1][@value='true']") != NULL;
 }
 
-/* The whole set if it has nothing but our pairs, and otherwise those. */
+/* The XPath selects the whole set if it has only Ferry's pairs, and otherwise those pairs. */
 int resources_release(const struct removal *resources, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {

@@ -5,7 +5,7 @@
 #include "lib/admin/cib/plan.h"
 #include "lib/util/deadline.h"
 
-/* The live CIB's <configuration>. The caller frees *RET_DOC. */
+/* Read the live CIB's <configuration>. The caller frees *RET_DOC. */
 int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
 				 struct ferry_error *err);
 
@@ -21,8 +21,8 @@ int resources_refresh_on(const char *id, const char *node, struct ferry_deadline
 			 struct ferry_error *err);
 
 /*
- * Run an ACTION, "start" or "stop", that is blocked in Pacemaker, on this node, whose name is NODE.
- * Pacemaker does not learn of it until a refresh.
+ * Run the ACTION "start" or "stop" on this node, whose name is NODE, bypassing Pacemaker. This is
+ * for an action that is blocked. Pacemaker does not learn of the result until a refresh.
  */
 int resources_force(const char *action, const char *id, const char *node, uint64_t timeout_s,
 		    struct ferry_error *err);
@@ -40,10 +40,10 @@ int resources_await_probes(const char *id, struct ferry_deadline deadline, struc
  */
 void resources_add_hold(xmlNode *resource, const char *name, const char *value);
 
-/* Whether RESOURCE has that set. It outlasts a change or the deletion of its meta-attribute. */
+/* Whether RESOURCE or its parent has a hold, even one whose pair was changed or deleted. */
 bool resources_has_hold(const xmlNode *resource);
 
-/* Whether that set still keeps RESOURCE in maintenance. */
+/* Whether a hold still keeps RESOURCE in maintenance. */
 bool resources_is_held(const xmlNode *resource);
 
 /*
@@ -53,13 +53,16 @@ bool resources_is_held(const xmlNode *resource);
 int resources_hold(const xmlNode *cib, const struct removal *resources,
 		   struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Delete their holds, but nothing that was added to those sets since, and wait as above. */
+/*
+ * Delete the holds of RESOURCES, except for pairs that the administrator has added to those sets,
+ * and wait until the cluster is idle.
+ */
 int resources_release(const struct removal *resources, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
 /*
- * Delete all their meta-attributes maintenance and is-managed, also the administrator's, and wait
- * as above. This is for resources that are about to be stopped and deleted.
+ * Delete the meta-attributes maintenance and is-managed of RESOURCES, also the administrator's, and
+ * wait until the cluster is idle. This is for resources that are about to be deleted.
  */
 int resources_manage(const struct removal *resources, struct ferry_deadline deadline,
 		     struct ferry_error *err);
@@ -71,6 +74,6 @@ int resources_disable(const char *id, struct ferry_deadline deadline, struct fer
 int resources_set_param(const char *id, const char *name, const char *value,
 			struct ferry_deadline deadline, struct ferry_error *err);
 
-/* The other full nodes of the cluster, including those that are offline. The caller frees them. */
+/* List the other cluster nodes, also offline ones. Free *RET_NODES with g_strfreev(). */
 int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes,
 			       struct ferry_error *err);

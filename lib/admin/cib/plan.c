@@ -37,7 +37,10 @@ static const xmlNode *primitive_of(const xmlNode *resource)
 	return xml_is(resource, "clone") ? xml_child(resource, "primitive") : resource;
 }
 
-/* linbit:drbd has a parameter of the same name. */
+/*
+ * Returns -EEXIST if a resource of the same type as PRIMITIVE has the same drbd_resource. The
+ * provider is ignored, so that ocf:linbit:drbd is found too.
+ */
 static int check_unmanaged(const xmlNode *cib, const xmlNode *primitive, struct ferry_error *err)
 {
 	const char *resource = cib_param(primitive, "drbd_resource");
@@ -78,7 +81,7 @@ static int check_same_resource(const xmlNode *present, const xmlNode *wanted,
 	return 0;
 }
 
-/* The administrator may have changed a score, but another guest's constraint is a conflict. */
+/* Whether both constraints name the same resources. The administrator may change the rest. */
 static bool is_same_constraint(const xmlNode *present, const xmlNode *wanted)
 {
 	static const char *const names[] = { "rsc", "with-rsc", "first", "then" };
@@ -106,18 +109,26 @@ static int is_present(const xmlNode *cib, const xmlNode *wanted, struct ferry_er
 {
 	const bool is_resource = xml_is(wanted->parent, "resources");
 	const xmlNode *present = find_id(cib, id_of(wanted));
+	int r;
 
+	if (!present && !is_resource)
+		return 0;
 	if (!present) {
-		if (xml_is(wanted, "clone") &&
-		    (present = find_id(cib, id_of(primitive_of(wanted)))))
+		/* A new clone also needs the ID of its primitive. */
+		present = find_id(cib, id_of(primitive_of(wanted)));
+		if (present)
 			return report_taken(present, err);
-		return is_resource ? check_unmanaged(cib, primitive_of(wanted), err) : 0;
+		return check_unmanaged(cib, primitive_of(wanted), err);
 	}
 	if (!xmlStrEqual(present->name, wanted->name))
 		return report_taken(present, err);
-	if (is_resource)
-		return check_same_resource(present, wanted, err) < 0 ? -EEXIST : 1;
-	return is_same_constraint(present, wanted) ? 1 : report_taken(present, err);
+	if (is_resource) {
+		r = check_same_resource(present, wanted, err);
+		return r < 0 ? r : 1;
+	}
+	if (!is_same_constraint(present, wanted))
+		return report_taken(present, err);
+	return 1;
 }
 
 int resources_plan_add(const xmlNode *cib, xmlNode *wanted, struct ferry_error *err)
@@ -165,6 +176,7 @@ static void find_parts(const xmlNode *cib, const char *id, struct removal *remov
 		const xmlNode *follower = find_resource(cib, cib_attr(colocations[i], "rsc"));
 		const xmlNode *leader = find_resource(cib, cib_attr(colocations[i], "with-rsc"));
 
+		/* The gate must stop right after the guest, and before the disk. */
 		if (strcmp(id_of(leader), id) == 0 &&
 		    inventory_has_agent(follower, "ferry", "gate"))
 			g_ptr_array_insert(removal->resources, 1, (char *)id_of(follower));
@@ -184,6 +196,7 @@ static const xmlNode *find_reference(const xmlNode *cib, const xmlNode *resource
 	return user ? user : find(cib, "acls//*", "reference", id_of(resource));
 }
 
+/* Returns -EBUSY if the resource ID is in a group, resource set, tag or ACL. */
 static int check_removable(const xmlNode *cib, const char *id, struct ferry_error *err)
 {
 	const xmlNode *resource = find_resource(cib, id);
@@ -204,7 +217,7 @@ static int check_removable(const xmlNode *cib, const char *id, struct ferry_erro
 			 id, (const char *)user->name, id_of(user));
 }
 
-/* Whether ID is one of the resources, or is in one of the clones. */
+/* Whether ID is one of the resources to remove, or is the primitive of such a clone. */
 static bool is_part(const xmlNode *cib, const struct removal *removal, const char *id)
 {
 	const xmlNode *resource = find_resource(cib, id);
@@ -213,7 +226,7 @@ static bool is_part(const xmlNode *cib, const struct removal *removal, const cha
 			    id_list_has(removal->resources, id_of(resource->parent)));
 }
 
-/* Whether the dependent resource cannot run without the other. */
+/* Whether the constraint NODE keeps its dependent resource from running without the other. */
 static bool is_mandatory(const xmlNode *node)
 {
 	const char *kind = cib_attr(node, "kind"), *score = cib_attr(node, "score");
@@ -223,6 +236,10 @@ static bool is_mandatory(const xmlNode *node)
 	return *score != '-' && g_str_has_suffix(score, "INFINITY");
 }
 
+/*
+ * Add the constraint NODE to REMOVAL if it names one of the guest's resources. Returns -EBUSY if it
+ * would make another resource stop with the guest.
+ */
 static int add_constraint(const xmlNode *cib, const xmlNode *node, struct removal *removal,
 			  struct ferry_error *err)
 {

@@ -21,13 +21,13 @@ int resources_plan_add(const xmlNode *cib, xmlNode *wanted, struct ferry_error *
 struct removal {
 	const char *vm;
 	GPtrArray *resources; /* the guest, then the others: the order in which they stop */
-	GPtrArray *constraints; /* all that name one of those, also the administrator's own */
+	GPtrArray *constraints; /* all that name one of RESOURCES, also the administrator's */
 };
 
 /*
- * Find what belongs to the resource ID. Returns -ENOENT if it is not an
- * ocf:ferry:vm, and -EBUSY if a part of it cannot be deleted without changing other resources. The
- * caller clears *RET_REMOVAL, also after an error.
+ * Find the resources and constraints of the guest ID. Returns -ENOENT if ID is not an ocf:ferry:vm,
+ * container or colo, and -EBUSY if a part of the guest cannot be deleted without changing other
+ * resources. The caller clears *RET_REMOVAL, also after an error.
  */
 int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *ret_removal,
 			  struct ferry_error *err);

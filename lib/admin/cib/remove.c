@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Stops a guest's resources and deletes them. Their state needs the scheduler, hence crm_mon. */
+/* Stops a guest's resources and deletes them. */
 #include "lib/admin/cib/remove.h"
 
 #include <errno.h>
@@ -22,7 +22,10 @@
 
 enum state { STATE_ACTIVE, STATE_STOPPED, STATE_UNKNOWN };
 
-/* Until it has been probed, as after a refresh, a running resource is shown as stopped. */
+/*
+ * Ask crm_mon for the state of a resource. "Stopped" counts only in an idle cluster, because a
+ * running resource is shown as stopped until it has been probed, as after a refresh.
+ */
 static int get_state(const char *id, struct ferry_deadline deadline, enum state *ret_state,
 		     struct ferry_error *err)
 {
@@ -81,7 +84,7 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 int removal_check(const struct removal *removal, struct ferry_deadline deadline, bool *ret_active,
 		  struct ferry_error *err)
 {
-	/* These bans may be all that says which node has the newest data. */
+	/* These constraints may be the only record of where the newest data is. */
 	for (unsigned int i = 0; i < removal->constraints->len; i++) {
 		const char *id = removal->constraints->pdata[i];
 
@@ -97,7 +100,7 @@ int removal_check(const struct removal *removal, struct ferry_deadline deadline,
 					 "first see \"External snapshots\" in doc/howto/backup.md",
 					 removal->vm);
 	}
-	/* The guest is the first, and so is queried last. */
+	/* Go backwards, so that *RET_ACTIVE ends up with the state of the guest itself. */
 	for (unsigned int i = removal->resources->len; i-- > 0;) {
 		int r = await_state(removal->resources->pdata[i], deadline, ret_active, err);
 

@@ -7,7 +7,10 @@
 #include "lib/admin/cib/plan.h"
 #include "lib/util/deadline.h"
 
-/* Whether the guest is active. -EBUSY if a part of it is active, and Pacemaker would not stop it.
+/*
+ * Check that the guest can be removed, and set *RET_ACTIVE if it is active. Returns -EBUSY if
+ * Pacemaker would not stop one of its resources, or if a constraint still guards an outdated
+ * replica or an overlay.
  */
 int removal_check(const struct removal *removal, struct ferry_deadline deadline, bool *ret_active,
 		  struct ferry_error *err);

@@ -25,12 +25,15 @@
 #define ASK_TIMEOUT_MS 30000
 #define ARRIVAL_S 120 /* between libvirt's two calls of the hook for an incoming domain */
 
-/* The second of those calls looks like any other start, so the first leaves this for it. */
+/*
+ * Marks an incoming domain. libvirt's second call of the hook looks like any other start, so the
+ * first call leaves this file.
+ */
 static const struct statefile arrival = { STATEFILE_RUN "/arrival", "", domain_name_valid };
 
 /*
- * The hook keeps this from before it runs ferry admit until the domain runs or has failed to. It is
- * a link to libvirtd in /proc, and so does not count after a crash.
+ * Announces a start. The hook creates this file before it runs ferry admit, and removes it when the
+ * start has succeeded or failed. It is a link to libvirtd in /proc, so a crash voids it.
  */
 static const struct statefile starting = { STATEFILE_RUN "/starting", "", domain_name_valid };
 
@@ -48,27 +51,34 @@ static int refuse_migration(const char *guest, struct ferry_error *err)
 			 guest, guest);
 }
 
-/* This counts only in a migration: a dumped XML or a save image has the metadata too. */
+/*
+ * Whether DEF has the metadata of a migration by Ferry. Ask this only during a migration, because a
+ * dumped XML or a save image has the metadata too.
+ */
 static bool is_sent_by_ferry(const struct domxml *def)
 {
 	return def->meta.state == RUN_META_HELD || def->meta.state == RUN_META_RESERVED ||
 	       def->incoming;
 }
 
-/* libvirt replaces QEMU for that. A gate has no snapshots. */
+/*
+ * Whether libvirt is restarting QEMU to revert a guest that runs here to a snapshot. This does not
+ * apply behind a gate, where there are no snapshots.
+ */
 static bool is_revert(const struct view *view, const struct guest_state *state, const char *domain)
 {
 	return state->state == STATE_RUNNING && strcmp(state->node, view->self) == 0 &&
 	       qemu_log_reverting(domain);
 }
 
+/* Returns 0 if the administrator holds the manual lock, and otherwise -EPERM with ADVICE. */
 static int check_manual_lock(const char *domain, const char *advice, struct ferry_error *err)
 {
 	G_GNUC_UNUSED ferry_autoclose int lock = -1;
 
 	if (statefile_is_locked(&manual_lock, domain, LOCK_SH))
 		return 0;
-	/* This creates the directory, which flock(1) does not. */
+	/* Taking the lock creates its directory, which the suggested flock(1) would not do. */
 	lock = statefile_lock(&manual_lock, domain, LOCK_SH, deadline_in(0), NULL);
 	return error_set(err, OCF_ERR_PERM, EPERM,
 			 "%s is a guest of the cluster, and may be running on another node; "
@@ -77,7 +87,10 @@ static int check_manual_lock(const char *domain, const char *advice, struct ferr
 			 domain, advice, manual_lock.dir, domain, manual_lock.suffix);
 }
 
-/* Even if it is unmanaged: its next start may overwrite this node's disks with the other's. */
+/*
+ * Refuse a COLO guest even if it is unmanaged, because the resource's next start may overwrite this
+ * node's disks with the other node's.
+ */
 static int refuse_colo(const char *domain, struct ferry_error *err)
 {
 	return error_set(err, OCF_ERR_PERM, EPERM,
@@ -97,8 +110,9 @@ static bool writes_to_gate(const struct domxml *def)
 }
 
 /*
- * libvirt's tools would neither claim an epoch nor install and replicate the firmware state. Only a
- * guest on its way into or out of the cluster may do without. GUEST is NULL if it has no resource.
+ * Refuse a domain behind a gate, because libvirt's tools would neither claim an epoch nor install
+ * and replicate the firmware state. The exception is a guest that is being converted, adopted or
+ * migrated between clusters. GUEST is NULL if the domain has no resource.
  */
 static int check_gate(const struct managed_guest *guest, const struct domxml *def,
 		      struct ferry_error *err)
@@ -107,7 +121,7 @@ static int check_gate(const struct managed_guest *guest, const struct domxml *de
 		return 0;
 	if (!guest && statefile_exists(&vm_cross_record, def->name))
 		return 0;
-	/* It would get a blank TPM, which would then replace the replica's. */
+	/* The domain would get a blank TPM, whose state would then replace that on DRBD. */
 	if (writes_to_gate(def) && def->firmware.tpm[0] && access(def->firmware.tpm, F_OK) < 0)
 		return error_set(err, OCF_ERR_PERM, EPERM,
 				 "%s has its TPM state on DRBD, so only Ferry can start it; finish "
@@ -116,7 +130,10 @@ static int check_gate(const struct managed_guest *guest, const struct domxml *de
 				 def->name);
 	if (guest && adoption_is_unfinished(guest))
 		return 0;
-	/* An abort of --to-plain would return it to Pacemaker as it is. */
+	/*
+	 * A conversion is no exception while the guest has a resource and writes to the gate: an
+	 * abort of --to-plain would return the running domain to Pacemaker as it is.
+	 */
 	if (statefile_exists(&vm_conversion_journal, def->name) && !(guest && writes_to_gate(def)))
 		return 0;
 	if (!guest)
@@ -137,11 +154,12 @@ static int report_absence(struct json_object *args, struct json_object *reply,
 	char domain[NAME_SIZE];
 	bool announced;
 	pid_t pid;
+	int r = json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err);
 
 	(void)deadline;
-	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
-		return -EINVAL;
-	/* In this order, because the instance appears before its announcement ends. */
+	if (r < 0)
+		return r;
+	/* Read the announcement first: it is removed only after the instance has appeared. */
 	announced = statefile_exists(&starting, domain) || vm_reboot_is_possible(domain);
 	pid = virt_find_instance(domain, NULL);
 	if (pid < 0)
@@ -153,9 +171,10 @@ static int report_absence(struct json_object *args, struct json_object *reply,
 const struct node_op admit_op_absent = { "admit-absent", report_absence };
 
 /*
- * Pacemaker does not see what is done with an unmanaged guest, so ask the nodes. One on which it
- * has been shut down may still run the guest. Each node announces its start before it asks, so of
- * two that start the guest at once, at least one sees the other.
+ * Refuse the start unless all other nodes prove that they do not run the domain. Pacemaker cannot
+ * tell for an unmanaged guest. Offline nodes are asked too, as they may run the guest without
+ * Pacemaker. Each node announces its start before it asks, so if two start the guest at once, at
+ * least one sees the other.
  */
 static int check_absent_elsewhere(const struct view *view, const struct managed_guest *guest,
 				  const char *domain, struct ferry_error *err)
@@ -187,25 +206,33 @@ static int check_absent_elsewhere(const struct view *view, const struct managed_
 	return advice ? check_manual_lock(domain, advice, err) : 0;
 }
 
+/* Refuse a start or a migration that Pacemaker does not expect, or that may run GUEST twice. */
 static int check_guest(const struct view *view, const struct managed_guest *guest,
 		       const struct domxml *def, bool incoming, struct ferry_error *err)
 {
-	/* With Xen, the note of an arrival outlasts a migration that fails early. */
+	/*
+	 * With Xen, the arrival file outlasts a migration that fails early, so what seems to be an
+	 * incoming domain may be a boot.
+	 */
 	const bool may_boot = !incoming || strcmp(def->domain_type, "xen") == 0;
 	state_auto struct guest_state state = { 0 };
 
-	/* A gate is open on one node at most. Nothing else keeps a second QEMU off the disks. */
+	/*
+	 * Without Pacemaker, only a gate keeps a second QEMU off the disks, because it is open on
+	 * one node at most. check_gate() decides that case.
+	 */
 	if (!view->mon && guest->gate[0])
 		return 0;
 	if (!view->mon)
 		return check_manual_lock(def->name, "start Pacemaker, which does not answer here",
 					 err);
 	state_get(view, guest, &state);
-	if (state.unmanaged && may_boot && !guest->gate[0] && state.node[0] &&
-	    strcmp(state.node, view->self) != 0)
-		return check_manual_lock(def->name, "see ferry status", err);
-	if (state.unmanaged && may_boot && !guest->gate[0] && !is_revert(view, &state, def->name))
-		return check_absent_elsewhere(view, guest, def->name, err);
+	if (state.unmanaged && may_boot && !guest->gate[0]) {
+		if (state.node[0] && strcmp(state.node, view->self) != 0)
+			return check_manual_lock(def->name, "see ferry status", err);
+		if (!is_revert(view, &state, def->name))
+			return check_absent_elsewhere(view, guest, def->name, err);
+	}
 	if (state.unmanaged)
 		return 0;
 	/* During an upgrade, the source may be too old to set the incoming flag. */
@@ -230,8 +257,9 @@ static const char *get_param(const struct managed_guest *guest, const char *name
 }
 
 /*
- * No action of the agent may ever see this run, so the checkpoints must be stale before it begins.
- * GUEST is NULL if no resource has the domain. Its record may have outlived one, which may return.
+ * Make the domain's checkpoints stale before it starts, because the agent may never notice that it
+ * has run. GUEST is NULL if the domain has no resource; it may still have the owner record of a
+ * resource that is added again later. Every failure is -EPERM, so that the start is refused.
  */
 static int revoke_memory(const struct view *view, const struct managed_guest *guest,
 			 const struct domxml *def, struct ferry_error *err)
@@ -254,7 +282,7 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 	if (vm_ctx_init(&vm, &opts, NULL) < 0 || !vm.uuid[0])
 		memcpy(vm.uuid, def->uuid, sizeof vm.uuid);
 	r = storage_revoke_other_uuids(&opts, def, view->configuration, &cause);
-	/* A record that needs no loading is in the CIB. */
+	/* A storage driver without load() keeps the owner record in the CIB. */
 	if (r == 0 &&
 	    (storage_driver(&opts)->load || owner_cib_is_in(view->configuration, vm.uuid)))
 		r = storage_revoke_memory(&vm, def, booted, &cause);
@@ -266,6 +294,7 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 			 def->name, cause.text);
 }
 
+/* If VOLUME has an owner record that names saved or held memory, make that memory stale. */
 static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_volume *volume,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -276,7 +305,10 @@ static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_vol
 	uint64_t bytes;
 	int r = owner_disk_read(volume->minor, deadline, &state, &owner, NULL, 0, err);
 
-	/* QEMU cannot open such a Secondary either, unless another hook promotes it. */
+	/*
+	 * A Secondary may not be readable. QEMU cannot open it either, but another hook may promote
+	 * it, so look for a record on the backing device.
+	 */
 	if (r < 0 && drbd->role != DRBD_PRIMARY && !deadline_passed(deadline)) {
 		error_clear(err);
 		if (drbd_device_limits(volume->minor, &bytes, &block, NULL) < 0 ||
@@ -293,7 +325,10 @@ static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_vol
 		return r;
 	if (state == OWNER_NEWER)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "upgrade Ferry on this node");
-	/* This writes only once: from now on the guest may use the record's place. */
+	/*
+	 * Write only if memory is left to revoke. After the first start, the guest may have its own
+	 * data in the place of the record.
+	 */
 	if (state != OWNER_VALID || strcmp(owner.resource, drbd->resource) != 0 ||
 	    !(owner.saved || owner.held || owner.has_token))
 		return 0;
@@ -302,8 +337,10 @@ static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_vol
 }
 
 /*
- * An owner record on DRBD outlives its guest's resources, which may return. So ask the disk itself.
- * The record may be on another volume, but one of OURS keeps that up to date, or is not started.
+ * If DISK is a writable DRBD device, revoke the memory that its owner record names. The record
+ * outlives the guest's resources, which may be added again, so the CIB cannot tell. All volumes of
+ * the DRBD resource are searched, unless the start is Ferry's own (OURS): Ferry keeps a record on
+ * another volume up to date, or does not start the guest.
  */
 static int revoke_on_drbd(const struct domxml_disk *disk, bool ours, struct ferry_error *err)
 {
@@ -339,7 +376,10 @@ static void note_tpm(const struct domxml *def)
 		statefile_write(&tpm_note, def->name, "", NULL);
 }
 
-/* MIGRATING is true in both calls for an incoming domain, and INCOMING in the first. */
+/*
+ * Decide on the start. libvirt calls the hook twice for an incoming domain: MIGRATING is true in
+ * both calls, and INCOMING only in the first.
+ */
 static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -352,7 +392,7 @@ static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 		note_tpm(def);
 		return 0;
 	}
-	/* It would arrive behind a closed gate, and without a handoff token. */
+	/* The domain would arrive behind a closed gate, and without a handoff token. */
 	if (incoming && def->meta.state == RUN_META_RUNNING && domxml_find_gate(def, resource))
 		return refuse_migration(def->name, err);
 
@@ -365,13 +405,19 @@ static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 		return refuse_colo(def->name, err);
 	if (guest && guest->kind != GUEST_VM)
 		return 0;
-	r = guest ? check_guest(&view, guest, def, migrating, err) : 0;
-	if (r == 0)
-		r = check_gate(guest, def, err);
+	if (guest) {
+		r = check_guest(&view, guest, def, migrating, err);
+		if (r < 0)
+			return r;
+	}
+	r = check_gate(guest, def, err);
 	/* For an incoming domain, libvirt calls the hook again as it starts QEMU. */
 	if (r < 0 || incoming || !view.configuration)
 		return r;
-	/* It has left DRBD. A new owner record would look like a boot from there, and allow one. */
+	/*
+	 * A conversion has moved the guest off DRBD. Leave the owner record alone: a new one would
+	 * look as if the guest had booted from DRBD, and would allow such a boot.
+	 */
 	if (guest && guest->gate[0] && !writes_to_gate(def) &&
 	    statefile_exists(&vm_conversion_journal, def->name))
 		return 0;
@@ -388,5 +434,7 @@ int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline 
 	r = check_domain(def, incoming, migrating, deadline, err);
 	for (unsigned int i = 0; r == 0 && !migrating && i < def->ndisks; i++)
 		r = revoke_on_drbd(&def->disks[i], virt_start_is_ours(def->name), err);
-	return r == 0 && incoming ? statefile_write(&arrival, def->name, "", err) : r;
+	if (r != 0 || !incoming)
+		return r;
+	return statefile_write(&arrival, def->name, "", err);
 }

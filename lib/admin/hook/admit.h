@@ -9,11 +9,12 @@
 #include "lib/vm/domain/domxml.h"
 
 /*
- * Returns 0, or -EPERM with a message that names the command to use instead. DEF is the domain that
- * libvirt is about to start or, if INCOMING, to receive by a migration. What Ferry itself does is
- * admitted without a query. Others may start a guest only if it has no gate, and is unmanaged and
- * runs on no other node, or they hold the lock in ferry-host(7). Its checkpoints are then made
- * stale.
+ * Decide whether libvirt may start DEF or, if INCOMING, receive it by a migration. Returns 0,
+ * -EPERM with a message that names the command to use instead, or another -errno.
+ *
+ * Ferry's own starts and migrations are admitted without asking the cluster. Anybody else may start
+ * one of the cluster's guests only if it has no gate, and either it is unmanaged and runs on no
+ * other node, or they hold the lock in ferry-host(7). The guest's checkpoints are then made stale.
  *
  * This never calls libvirt, which is waiting for its hook.
  */

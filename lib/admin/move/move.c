@@ -22,7 +22,7 @@
 
 #define POLL_MS 400
 #define IDLE_QUERY_MS 5000
-/* The DC may not have seen a change at the first queries. */
+/* The cluster counts as idle after this many polls, as the DC may not see a change at once. */
 #define IDLE_POLLS 3
 /* Pacemaker may not answer for a moment, as during an election. */
 #define FAILED_POLLS_MAX 10
@@ -31,10 +31,13 @@
 #define SUPERVISOR_QUERY_MS 120000
 /* A query or a change can fail in an election, or while many guests are migrating. */
 #define SUPERVISOR_ERRORS_MAX 5
-/* The configured timeout of the stop may come from a rule, which is not evaluated here. */
+/*
+ * An eviction gets at least this long, because the stop's configured timeout may come from a rule,
+ * which is not evaluated here.
+ */
 #define EVICTION_MIN_S 180
 #define REPLICA_START_S 240
-/* Others take the supervisor's lock for a moment, to test it. */
+/* Other processes take the supervisor's lock for a moment, to test whether it is held. */
 #define SUPERVISOR_LOCK_MS 1000
 
 struct move {
@@ -43,13 +46,13 @@ struct move {
 	unsigned int view_flags; /* in addition to VIEW_LIVE */
 	const struct managed_guest *guest;
 	struct guest_state state;
-	unsigned int idle_polls; /* in a row, up to the one before STATE was read */
+	unsigned int idle_polls; /* consecutive polls that found the DC idle before reading STATE */
 	struct move_result *result;
 	bool supervising; /* this process is the supervisor of the migration */
-	bool noted; /* it has recorded the reason of the failure */
-	bool stranded; /* it has found that the guest can neither stay nor leave */
-	bool replica_tried; /* it has tried to start the replica that is missing now */
-	bool was_busy; /* at any poll */
+	bool noted; /* the supervisor has recorded the reason of the failure */
+	bool stranded; /* the supervisor has found that the guest can neither stay nor leave */
+	bool replica_tried; /* the supervisor has tried to start the missing replica */
+	bool was_busy; /* some poll has found the guest busy */
 };
 
 static void move_clear(struct move *move)
@@ -58,12 +61,17 @@ static void move_clear(struct move *move)
 	view_clear(&move->view);
 }
 
+/* Whether an action, a migration or another process's supervisor is working on the guest. */
 static bool is_busy(const struct move *move)
 {
 	return move->state.pending || move->state.state == STATE_MIGRATING ||
 	       (move->state.settling && !move->supervising);
 }
 
+/*
+ * Read the cluster's state anew. This invalidates all pointers into the view, the guest and its
+ * state, even if it fails. Returns -ENOENT if the cluster has no such guest.
+ */
 static int load(struct move *move, struct ferry_error *err)
 {
 	const struct move_opts *opts = move->opts;
@@ -83,6 +91,7 @@ static int load(struct move *move, struct ferry_error *err)
 	return 0;
 }
 
+/* Sleep for MOVE_POLL_MS, call load() with a few retries, and report the progress. */
 static int poll_state(struct move *move, struct ferry_error *err)
 {
 	const struct move_opts *opts = move->opts;
@@ -108,11 +117,13 @@ static bool is_on(const struct move *move, const char *node)
 	return strcmp(move->state.node, node) == 0;
 }
 
+/* Whether the guest is running or paused, as opposed to held, stopped or in transition. */
 static bool is_active(const struct move *move)
 {
 	return move->state.state == STATE_RUNNING || move->state.state == STATE_PAUSED;
 }
 
+/* Report the command that is equivalent to the next step. Returns false in a dry run. */
 G_GNUC_PRINTF(2, 3)
 static bool announce(const struct move *move, const char *fmt, ...)
 {
@@ -127,13 +138,17 @@ static bool announce(const struct move *move, const char *fmt, ...)
 	return !move->opts->dry_run;
 }
 
+/* Set the constraint that pins the guest to NODE, or delete it if NODE is NULL. */
 static int pin(struct move *move, const char *node, struct ferry_error *err)
 {
 	move->idle_polls = 0;
 	return scheduler_pin(&move->view, move->guest, node, move->opts->deadline, err);
 }
 
-/* In an idle cluster: clear the constraint, unless the guest would then move again. */
+/*
+ * Delete the pin, unless the guest might leave its node without it; the result's member "pinned"
+ * says which. The cluster must be idle.
+ */
 static int release(struct move *move, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
@@ -147,12 +162,18 @@ static int release(struct move *move, struct ferry_error *err)
 				      NULL);
 		move->result->pinned = (r < 0 && r != -ELOOP) || prediction.leaves;
 	}
-	return move->result->pinned ? 0 : pin(move, NULL, err);
+	if (move->result->pinned)
+		return 0;
+	return pin(move, NULL, err);
 }
 
 /* Recovery */
 
-/* "crm resource ban" moves a guest too, and so does a move of a placeholder's guest. */
+/*
+ * Returns an XPath for the constraints, other than the pin, by which an administrator may have
+ * moved the guest off NODE: those of "crm resource ban", and that of a "crm resource move" that
+ * named the guest instead of its placeholder or group. The caller frees it.
+ */
 static char *format_other_moves(const struct move *move, const char *node)
 {
 	const char *id = move->guest->id, *placed = move->guest->placed;
@@ -163,6 +184,7 @@ static char *format_other_moves(const struct move *move, const char *node)
 			       id, node, placed, node, id, placed);
 }
 
+/* Pin the guest to NODE, and delete the constraints of other moves away from NODE. */
 static int keep_on(struct move *move, const char *node, struct ferry_error *err)
 {
 	g_autofree char *xpath = format_other_moves(move, node);
@@ -173,7 +195,7 @@ static int keep_on(struct move *move, const char *node, struct ferry_error *err)
 	return pacemaker_remove(xpath, move->opts->deadline, err);
 }
 
-/* Without the pruning, a change of a parameter would restart the guest until its next monitor. */
+/* Wait until Pacemaker has acted on a cleanup, and reload the state. */
 static int await_cleanup(struct move *move, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = move->opts->deadline;
@@ -181,6 +203,7 @@ static int await_cleanup(struct move *move, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
+	/* Otherwise a parameter change before the next monitor would restart the guest. */
 	r = history_prune(move->guest->id, deadline, err);
 	if (r < 0)
 		return r;
@@ -193,6 +216,7 @@ static int await_cleanup(struct move *move, struct ferry_error *err)
 	return r;
 }
 
+/* Clean up each of the guest's resources that has failed, and wait for the result. */
 static int clean_up_parts(struct move *move, struct ferry_error *err)
 {
 	const struct guest_state *state = &move->state;
@@ -225,7 +249,7 @@ static int clean_up_parts(struct move *move, struct ferry_error *err)
 	return await_cleanup(move, err);
 }
 
-/* A cleanup can miss the failure of a clone's instance that is stopped. */
+/* Refresh the disk's clone if it still has a failure: a cleanup can miss a stopped instance. */
 static int refresh_failed_disk(struct move *move, struct ferry_error *err)
 {
 	const xmlNode *clone = move->guest->disk;
@@ -246,7 +270,10 @@ static int clean_up(struct move *move, struct ferry_error *err)
 
 	if (r < 0 || move->opts->dry_run)
 		return r;
-	/* A monitor may report the old state of a resource while another is cleaned up. */
+	/*
+	 * Repeat the cleanup once, because a monitor may have reported the old state of one
+	 * resource while another was being cleaned up.
+	 */
 	if (!move->state.failed && move->state.failed_parts->len > 0) {
 		r = clean_up_parts(move, err);
 		if (r < 0)
@@ -256,8 +283,9 @@ static int clean_up(struct move *move, struct ferry_error *err)
 }
 
 /*
- * A cleanup alone would start the migration again, so the guest is pinned to where it is. The
- * constraint of a move is then deleted, unless the failure has nothing to do with that.
+ * Clean up the guest's failures without moving it. After a failed move, a cleanup alone would start
+ * the migration again, so the guest is pinned to its node meanwhile. After any other failure, an
+ * existing pin is left as it is.
  */
 static int settle(struct move *move, struct ferry_error *err)
 {
@@ -267,9 +295,11 @@ static int settle(struct move *move, struct ferry_error *err)
 	const bool releasing = pinning || (after_move && wanted[0]);
 	int r;
 
-	if (pinning && announce(move, "crm resource move %s %s", move->guest->placed, node) &&
-	    keep_on(move, node, err) < 0)
-		return -EIO;
+	if (pinning && announce(move, "crm resource move %s %s", move->guest->placed, node)) {
+		r = keep_on(move, node, err);
+		if (r < 0)
+			return r;
+	}
 	r = clean_up(move, err);
 	if (r < 0)
 		return r;
@@ -285,15 +315,19 @@ static int run_discard(struct json_object *args, struct json_object *reply,
 	virt_autodom struct virt_dom *dom = NULL;
 	struct virt_info info;
 	char name[NAME_SIZE];
+	bool held;
 
 	(void)reply;
+	/* All of these give -EIO, because the supervisor gives up after -ENOENT or -EPERM. */
 	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
 	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0 ||
 	    virt_lookup(conn, name, &dom, err) < 0 || (dom && virt_get_info(dom, &info, err) < 0))
 		return -EIO;
 	if (!dom || info.state == VIRT_OFF)
 		return 0;
-	if ((info.state != VIRT_PAUSED_USER || info.meta.state != RUN_META_HELD) &&
+	held = info.state == VIRT_PAUSED_USER && info.meta.state == RUN_META_HELD;
+	/* The domain may have been resumed since the caller read this node's report. */
+	if (!held &&
 	    (info.state == VIRT_RUNNING || !vm_is_unproved(json_get_string(args, "id"), name)))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s is no longer held; see ferry status", name);
@@ -302,6 +336,7 @@ static int run_discard(struct json_object *args, struct json_object *reply,
 
 const struct node_op move_op_discard = { "discard", run_discard };
 
+/* Run OP on NODE, with the resource's "id" and the domain's "name" as its arguments. */
 static int call_with_name(const struct move *move, const char *node, const struct node_op *op,
 			  struct ferry_error *err)
 {
@@ -319,7 +354,10 @@ static int discard(const struct move *move, const char *node, struct ferry_error
 	return call_with_name(move, node, &move_op_discard, err);
 }
 
-/* Whether the same guest runs in a later epoch, or is the original of the copy on NODE. */
+/*
+ * Whether the held domain on NODE is provably obsolete: the running domain has the same UUID, and
+ * either has a later epoch, or is the original of which the held domain is a copy.
+ */
 static bool is_superseded(const struct move *move, const char *node)
 {
 	struct json_object *held = state_report(view_find_node(&move->view, node), move->guest);
@@ -334,6 +372,10 @@ static bool is_superseded(const struct move *move, const char *node)
 	return held_epoch < epoch || (held_epoch == epoch && !json_get_bool(held, "original"));
 }
 
+/*
+ * Destroy a held domain that is left on another node than the running guest. Returns -EEXIST if
+ * nothing proves that this domain is obsolete.
+ */
 static int discard_stale(struct move *move, struct ferry_error *err)
 {
 	const char *node = move->state.stale_node;
@@ -360,7 +402,7 @@ static int report_remaining(const struct managed_guest *guest, const struct gues
 			 guest->id);
 }
 
-/* Delete the supervisor's note of a failure, of which the administrator has now been told. */
+/* Delete the node attribute in which the supervisor has recorded a failed migration. */
 static int acknowledge(const struct move *move, struct ferry_error *err)
 {
 	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, move->guest->id, NULL);
@@ -377,7 +419,10 @@ static bool runs_here(const struct move *move)
 	return is_on(move, move->view.self) && move->state.state == STATE_RUNNING;
 }
 
-/* Where Pacemaker would start it after a cleanup, with a pin to SOURCE; "" if that is unknown. */
+/*
+ * Predict the node on which Pacemaker would start the guest after keep_on() for SOURCE and a
+ * refresh. RET_NODE is "" if there is none, or if the prediction fails.
+ */
 static void predict_node(const struct move *move, const char *source, char ret_node[NAME_SIZE])
 {
 	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
@@ -392,7 +437,10 @@ static void predict_node(const struct move *move, const char *source, char ret_n
 	g_strlcpy(ret_node, prediction.node, NAME_SIZE);
 }
 
-/* In the supervisor: whether the guest is known not to have left, whatever the target would say. */
+/*
+ * Whether this node, the source of the migration, knows without an answer from the target that the
+ * guest has not left.
+ */
 static bool has_stayed(const struct move *move)
 {
 	struct migration_record record;
@@ -415,6 +463,11 @@ static bool has_nowhere_to_go(const struct move *move)
 	return !node[0];
 }
 
+/*
+ * Return the guest to Pacemaker's management: destroy an obsolete domain, and clean up the
+ * failures. Returns -EPERM if the migration is in doubt and OPTS->discard is not set, and -EEXIST
+ * if the guest has several domains and the right one is unknown.
+ */
 static int recover(struct move *move, struct ferry_error *err)
 {
 	const struct guest_state *state = &move->state;
@@ -516,6 +569,7 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 
 /* Cancellation */
 
+/* Returns -EALREADY if cancelling the move would not leave the guest running on its source. */
 static int check_cancellable(const struct move *move, struct ferry_error *err)
 {
 	const struct view_node *source = view_find_node(&move->view, move->state.node);
@@ -540,6 +594,7 @@ static int check_cancellable(const struct move *move, struct ferry_error *err)
 	return 0;
 }
 
+/* Returns -EALREADY if Pacemaker would move the guest off SOURCE even with a pin to it. */
 static int check_may_stay(const struct move *move, const char *source, struct ferry_error *err)
 {
 	char node[NAME_SIZE];
@@ -553,33 +608,49 @@ static int check_may_stay(const struct move *move, const char *source, struct fe
 }
 
 /*
- * The constraint stays while migrate_to runs: if the switchover wins, the guest is not to come
- * back. A migration may also begin just after the constraint has been turned around.
+ * Cancel any migration from SOURCE, until migrate_to has failed, or the cluster is idle with the
+ * guest pinned there. Sets *RET_PINNED if the pin was changed. Returns -EALREADY if it is too late.
  */
 static int stop_moving(struct move *move, const char *source, bool *ret_pinned,
 		       struct ferry_error *err)
 {
 	while (is_on(move, source)) {
-		const bool quiet = !is_busy(move);
+		const bool busy = is_busy(move);
+		/* A migration may still begin just after the pin has been changed. */
+		const bool withdrawn = *ret_pinned && move->idle_polls >= IDLE_POLLS;
+		int r;
 
-		if (quiet &&
-		    (move->state.failure[0] || (*ret_pinned && move->idle_polls >= IDLE_POLLS)))
+		if (!busy && (move->state.failure[0] || withdrawn))
 			return 0;
-		if (!quiet && check_cancellable(move, err) < 0)
-			return -EALREADY;
-		if (move->state.target[0] &&
-		    call_with_name(move, source, &report_op_cancel, err) < 0)
-			return -EIO;
-		if (quiet && !*ret_pinned && keep_on(move, source, err) < 0)
-			return -EIO;
-		*ret_pinned |= quiet;
-		if (poll_state(move, err) < 0)
-			return -EIO;
+		if (busy) {
+			r = check_cancellable(move, err);
+			if (r < 0)
+				return r;
+		}
+		if (move->state.target[0]) {
+			r = call_with_name(move, source, &report_op_cancel, err);
+			if (r < 0)
+				return r;
+		}
+		/*
+		 * The pin is not changed while migrate_to runs: if the switchover came before the
+		 * cancellation, Pacemaker would migrate the guest back.
+		 */
+		if (!busy && !*ret_pinned) {
+			r = keep_on(move, source, err);
+			if (r < 0)
+				return r;
+			*ret_pinned = true;
+		}
+		r = poll_state(move, err);
+		if (r < 0)
+			return r;
 	}
 	return error_set(err, OCF_ERR_GENERIC, EALREADY, "too late: %s has left %s",
 			 move->guest->id, source);
 }
 
+/* Cancel the move and clean up. If it is too late, restore the pin and return -EALREADY. */
 static int cancel(struct move *move, const char *source, struct ferry_error *err)
 {
 	g_autofree char *wanted = g_strdup(scheduler_get_pin(&move->view, move->guest));
@@ -613,14 +684,21 @@ int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
 				 move.guest->id,
 				 is_busy(&move) ? ", or is past the switchover" : "");
 	source = g_strdup(move.state.node);
-	if (check_cancellable(&move, err) < 0 || check_may_stay(&move, source, err) < 0)
-		return -EALREADY;
+	r = check_cancellable(&move, err);
+	if (r < 0)
+		return r;
+	r = check_may_stay(&move, source, err);
+	if (r < 0)
+		return r;
 	return cancel(&move, source, err);
 }
 
 /* The supervisor */
 
-/* Unlike resources_await_idle(), this has no time limit, and ends when Pacemaker does. */
+/*
+ * Wait until the cluster is idle. Unlike resources_await_idle(), this has no time limit, and fails
+ * when Pacemaker on this node no longer answers.
+ */
 static int await_idle_while_member(struct ferry_error *err)
 {
 	char node[NAME_SIZE];
@@ -646,13 +724,14 @@ static bool is_blocked(const struct move *move)
 	       g_str_equal(inventory_op(move->guest, "migrate_to", "on-fail"), "block");
 }
 
+/* Record why the migration has failed in a node attribute, which outlasts the cleanup. */
 static void note_failure(const struct move *move)
 {
 	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, move->guest->id, NULL);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	g_autoptr(GString) reason = g_string_new(move->state.failure);
 
-	/* The note is still there when the guest has left. */
+	/* This part would be wrong after an eviction, which leaves the attribute in place. */
 	g_string_replace(reason, "; the guest continues on the source", "", 0);
 	if (!strstr(reason->str, MIGRATION_CANCELLED) &&
 	    pacemaker_set_node_attribute(move->view.self, name, reason->str,
@@ -660,7 +739,7 @@ static void note_failure(const struct move *move)
 		log_warning("%s", cause.text);
 }
 
-/* A change of an attribute aborts the transition, so it waits for the end of the handoff. */
+/* After a successful migration, delete this node's note of an earlier failure, if any. */
 static int forget_failure(const char *id, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_in(SUPERVISOR_QUERY_MS);
@@ -675,6 +754,7 @@ static int forget_failure(const char *id, struct ferry_error *err)
 	r = pacemaker_local_node(deadline, node, err);
 	if (r < 0)
 		return r;
+	/* Changing an attribute aborts the transition, so let the handoff finish first. */
 	r = await_idle_while_member(err);
 	if (r < 0)
 		return r;
@@ -682,7 +762,10 @@ static int forget_failure(const char *id, struct ferry_error *err)
 	return pacemaker_remove(local_xpath, deadline_in(SUPERVISOR_QUERY_MS), err);
 }
 
-/* If the agent was killed too, nobody has yet looked at what a dead worker has left. */
+/*
+ * Whether it is known how the migration has ended. Its record still says MIGRATION_SENDING if both
+ * the worker and the agent were killed, because nothing has then examined the domain.
+ */
 static bool outcome_is_known(const struct move *move)
 {
 	struct migration_record record;
@@ -693,22 +776,23 @@ static bool outcome_is_known(const struct move *move)
 	       migration_has_completed(&record, deadline_in(SUPERVISOR_QUERY_MS));
 }
 
-/* Pacemaker then tries the migration again, or starts the guest if that has been stopped. */
+/* Refresh the resource, so that Pacemaker retries the migration or starts an evicted guest. */
 static int refresh_guest(const struct move *move, struct ferry_error *err)
 {
 	int r;
 
 	announce(move, "crm resource refresh %s", move->guest->id);
 	r = resources_refresh(move->guest->id, false, move->opts->deadline, err);
-	/* If this node shuts down, Pacemaker exits before the cluster is idle. */
+	/* Ignore an error: if this node shuts down, Pacemaker exits before it is idle. */
 	if (r == 0)
 		await_idle_while_member(NULL);
 	return r;
 }
 
 /*
- * The guest is stopped while it is still blocked. After the refresh Pacemaker would migrate it
- * again, or, if this node shuts down, might exit before a probe has found the guest.
+ * Stop the guest on this node, so that Pacemaker starts it on another. The stop must precede the
+ * refresh: afterwards Pacemaker would migrate the guest again or, if this node is shutting down,
+ * might exit before a probe has found it.
  */
 static int evict(const struct move *move, enum eviction eviction, struct ferry_error *err)
 {
@@ -747,7 +831,7 @@ static int run_start_replica(struct json_object *args, struct json_object *reply
 
 const struct node_op move_op_start_replica = { "start-replica", run_start_replica };
 
-/* A node that should have a replica of the guest's disk, and has reported none; or NULL. */
+/* Returns a node that should have a replica of the disk but reports none, or NULL. */
 static const char *find_missing_replica(const struct move *move)
 {
 	for (unsigned int i = 0; i < move->view.nodes->len; i++) {
@@ -763,8 +847,9 @@ static const char *find_missing_replica(const struct move *move)
 }
 
 /*
- * When the peer returns, the scheduler plans to move this node's instance of the disk there, which
- * has to wait for the blocked guest. So the guest would be neither replicated nor able to leave.
+ * Start the disk resource on a peer that has returned, bypassing Pacemaker. The scheduler plans to
+ * move this node's instance of the disk there, and that move waits for the blocked guest. So the
+ * guest would be neither replicated nor able to leave.
  */
 static void start_missing_replica(struct move *move)
 {
@@ -787,8 +872,9 @@ static void start_missing_replica(struct move *move)
 }
 
 /*
- * Until a new probe on the target, Pacemaker takes the blocked guest for active there too. That
- * node could then not shut down, although a reboot may be what repairs it. Returns as unblock().
+ * Leave the guest blocked on this node, because no other can take it. Returns -EAGAIN unless
+ * something fails. The other nodes are probed once, as Pacemaker otherwise takes the guest for
+ * active on the target too. That node could then not shut down, although a reboot may repair it.
  */
 static int strand(struct move *move, struct ferry_error *err)
 {
@@ -809,7 +895,10 @@ static int strand(struct move *move, struct ferry_error *err)
 	return -EAGAIN;
 }
 
-/* Returns 0, -EAGAIN if nothing can be done yet, or another -errno. */
+/*
+ * Recover the blocked guest on this node if it may stay, and otherwise evict it. Returns 0, -EAGAIN
+ * if nothing can be done yet, or another -errno.
+ */
 static int unblock(struct move *move, struct ferry_error *err)
 {
 	const char *self = move->view.self;
@@ -838,7 +927,10 @@ static int unblock(struct move *move, struct ferry_error *err)
 	if (g_str_equal(node, self) || (!node[0] && !has_nowhere_to_go(move)))
 		return recover(move, err);
 	start_missing_replica(move);
-	/* One cause fails all migrations of a standby, and each stop's timeout is for one save. */
+	/*
+	 * Evict one guest at a time. All migrations of a standby tend to fail together, and the
+	 * timeout of a stop allows for only one save.
+	 */
 	turn = supervisor_take_turn(err);
 	if (turn < 0)
 		return turn; /* -EWOULDBLOCK is -EAGAIN */
@@ -846,7 +938,7 @@ static int unblock(struct move *move, struct ferry_error *err)
 					deadline_in(SUPERVISOR_QUERY_MS));
 	if (acceptance == ACCEPTS_NOTHING)
 		return strand(move, err);
-	/* What has been repaired meanwhile may have been the cause. */
+	/* The target has been repaired since the failure, so a migration may work now. */
 	if (move->stranded)
 		return refresh_guest(move, err);
 	return evict(move, acceptance == ACCEPTS_MEMORY ? EVICTION_CHECKPOINT : EVICTION_STOP, err);
@@ -869,7 +961,10 @@ static int settle_once(struct move *move, struct ferry_error *err)
 	return r;
 }
 
-/* The migration is in doubt, the guest has several domains, or its resource has been deleted. */
+/*
+ * Whether a retry after the error R is useless: the migration is in doubt (-EPERM), the guest has
+ * several domains (-EEXIST), or its resource has been deleted (-ENOENT).
+ */
 static bool is_final(int r)
 {
 	return r == -EPERM || r == -EEXIST || r == -ENOENT;
@@ -902,7 +997,7 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 		if (r != -EAGAIN)
 			log_warning("%s: %s; trying again", opts->guest, err->text);
 		error_clear(err);
-		/* Meanwhile the administrator may act, and a newer supervisor may take over. */
+		/* Sleep without the lock, so that ferry recover or a newer supervisor can act. */
 		close(take_fd(&lock));
 		deadline_sleep(opts->deadline, STRANDED_POLL_MS);
 		lock = supervisor_lock(opts->guest, deadline_in(SUPERVISOR_LOCK_MS), err);
@@ -912,13 +1007,36 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 
 /* Moving */
 
-/* The move has replaced any earlier constraint, which may have kept the guest where it is. */
+/*
+ * Withdraw a move that Pacemaker has not carried out. The pin is not simply deleted, because it may
+ * have replaced an earlier one that kept the guest on SOURCE.
+ */
 static int give_up(struct move *move, const char *source, struct ferry_error *err)
 {
-	if (pin(move, source, err) < 0 || resources_await_idle(move->opts->deadline, err) < 0 ||
-	    load(move, err) < 0)
-		return -EIO;
+	int r = pin(move, source, err);
+
+	if (r < 0)
+		return r;
+	r = resources_await_idle(move->opts->deadline, err);
+	if (r < 0)
+		return r;
+	r = load(move, err);
+	if (r < 0)
+		return r;
 	return release(move, err);
+}
+
+static int recover_on_source(struct move *move, const char *source, struct ferry_error *err)
+{
+	int r;
+
+	if (move->state.failure[0])
+		r = recover(move, err);
+	else
+		r = give_up(move, source, err);
+	if (r < 0)
+		return r;
+	return acknowledge(move, err);
 }
 
 static const char *describe_failure(const struct move *move, const char *source)
@@ -936,10 +1054,10 @@ static const char *describe_failure(const struct move *move, const char *source)
 	return "Pacemaker has not moved it";
 }
 
+/* Return the error of a failed move, after recovering the guest if it is still on SOURCE. */
 static int report_failure(struct move *move, const char *source, const char *target,
 			  struct ferry_error *err)
 {
-	const struct guest_state *state = &move->state;
 	g_autofree char *id = g_strdup(move->guest->id);
 	g_autofree char *reason = g_strdup(describe_failure(move, source));
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -948,8 +1066,7 @@ static int report_failure(struct move *move, const char *source, const char *tar
 		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: " MIGRATION_CANCELLED, id);
 	if (!is_on(move, source) || !is_active(move))
 		log_warning("see ferry log %s, and then: ferry recover %s", id, id);
-	else if ((state->failure[0] ? recover(move, &cause) : give_up(move, source, &cause)) < 0 ||
-		 acknowledge(move, &cause) < 0)
+	else if (recover_on_source(move, source, &cause) < 0)
 		log_warning("%s; run: ferry recover %s", cause.text, id);
 	else
 		log_info("%s is still running on %s, and is managed", id, source);
@@ -962,30 +1079,42 @@ static bool has_arrived(const struct move *move, const char *target)
 	return is_on(move, target) && is_active(move) && move->state.placed && !move->state.failed;
 }
 
-/* Returns 1 if Pacemaker has finished, 0 if the move has been cancelled, or -errno. */
+/* Whether Pacemaker has finished with the move, successfully or not. */
+static bool has_finished(const struct move *move, const char *target)
+{
+	if (is_busy(move))
+		return false;
+	if (strstr(move->state.failure, MIGRATION_CANCELLED))
+		return true;
+	return move->idle_polls >= (has_arrived(move, target) ? 1 : IDLE_POLLS);
+}
+
+/* Wait until Pacemaker has finished. Returns -ECANCELED if an interrupt has cancelled the move. */
 static int await_move(struct move *move, const char *source, const char *target,
 		      struct ferry_error *err)
 {
 	bool may_cancel = move->opts->interrupted != NULL;
 
 	do {
-		int r;
+		int r = poll_state(move, err);
 
-		if (poll_state(move, err) < 0)
-			return -EIO;
+		if (r < 0)
+			return r;
 		if (may_cancel && *move->opts->interrupted) {
 			struct ferry_error cause = FERRY_ERROR_INIT;
 
 			r = cancel(move, source, &cause);
+			if (r >= 0)
+				return error_set(err, OCF_ERR_GENERIC, ECANCELED,
+						 "cancelled; %s is still running on %s",
+						 move->guest->id, source);
 			if (r != -EALREADY)
-				return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+				return error_set(err, cause.code, -r, "%s", cause.text);
 			log_warning("%s", cause.text);
 			may_cancel = false;
 		}
-	} while (is_busy(move) ||
-		 (move->idle_polls < (has_arrived(move, target) ? 1 : IDLE_POLLS) &&
-		  !strstr(move->state.failure, MIGRATION_CANCELLED)));
-	return 1;
+	} while (!has_finished(move, target));
+	return 0;
 }
 
 int move_run(const struct move_opts *opts, const char *target, struct move_result *ret_result,
@@ -997,16 +1126,15 @@ int move_run(const struct move_opts *opts, const char *target, struct move_resul
 	int r;
 
 	*ret_result = (struct move_result){ .downtime_ms = -1 };
-	if (load(&move, err) < 0)
-		return -EIO;
+	r = load(&move, err);
+	if (r < 0)
+		return r;
 	source = g_strdup(move.state.node);
 	before = move.state.history;
-	if (pin(&move, target, err) < 0)
-		return -EIO;
+	r = pin(&move, target, err);
+	if (r < 0)
+		return r;
 	r = await_move(&move, source, target, err);
-	if (r == 0)
-		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
-				 "cancelled; %s is still running on %s", move.guest->id, source);
 	if (r < 0)
 		return r;
 	if (!has_arrived(&move, target))

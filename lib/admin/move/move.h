@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Moving a guest, cancelling that, and recovering from its failure. All three act only as an
- * administrator could: by a location constraint and by a cleanup. So they can be killed at any
- * time, and Pacemaker's own tools go on working. Functions return 0 or -errno.
+ * Moving a guest, cancelling a move, and recovering from a failed one. These functions act only as
+ * an administrator could: by a location constraint and by a cleanup. So the process can be killed
+ * at any time, and Pacemaker's own tools go on working. Functions return 0 or -errno.
  */
 #pragma once
 
@@ -15,12 +15,11 @@ struct move_opts {
 	struct ferry_deadline deadline;
 	/* Optional. Called about twice a second while the guest is moving. */
 	void (*progress)(void *arg, const struct guest_state *state);
-	/* Optional. Called before each step of a recovery, with what an administrator would type.
-	 */
+	/* Optional. Called before each step of a recovery, with the equivalent command. */
 	void (*step)(void *arg, const char *command);
 	void *arg;
-	const volatile sig_atomic_t
-		*interrupted; /* optional; once it is set, the move is cancelled */
+	/* Optional. Once this flag is set, move_run() cancels the move. */
+	const volatile sig_atomic_t *interrupted;
 	bool dry_run; /* recover: only call STEP */
 	bool discard; /* recover: may destroy a held domain that nothing proves stale */
 };
@@ -40,13 +39,16 @@ struct move_result {
 int move_run(const struct move_opts *opts, const char *target, struct move_result *ret_result,
 	     struct ferry_error *err);
 
-/* -ESRCH if it is not moving; -EALREADY if it is too late, so that the guest moves on. */
+/*
+ * Cancel the guest's move, whoever has started it, and clean up. Returns -ESRCH if the guest is not
+ * moving, and -EALREADY if it is too late, in which case the move continues.
+ */
 int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
 		struct ferry_error *err);
 
 /*
- * Make Pacemaker manage the guest again, wherever it is. -EPERM if that needs OPTS->discard. It
- * succeeds only if move_check_recovered() then does.
+ * Make Pacemaker manage the guest again, wherever it is, and then call move_check_recovered().
+ * Returns -EPERM if its migration is in doubt and OPTS->discard is not set.
  */
 int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 		 struct ferry_error *err);

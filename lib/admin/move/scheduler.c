@@ -67,17 +67,22 @@ int scheduler_pin(const struct view *view, const struct managed_guest *guest, co
 				guest->placed);
 	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
 	g_autofree char *xml = NULL;
+	int r;
 
-	/* A move with a lifetime has a rule, which a merge would keep. */
-	if ((!node || xml_child(find_pin(view->cib, guest), "rule")) &&
-	    pacemaker_remove(xpath, deadline, err) < 0)
-		return -EIO;
+	/* The pin of a move with a lifetime has a rule, which a merge would keep. */
+	if (!node || xml_child(find_pin(view->cib, guest), "rule")) {
+		r = pacemaker_remove(xpath, deadline, err);
+		if (r < 0)
+			return r;
+	}
 	if (!node)
 		return 0;
 	xmlDocSetRootElement(doc, xmlNewNode(NULL, BAD_CAST "constraints"));
 	add_pin(xmlDocGetRootElement(doc), guest, node);
-	return xml_print(doc, &xml, err) < 0 ? -ENOMEM
-					     : pacemaker_merge("constraints", xml, deadline, err);
+	r = xml_print(doc, &xml, err);
+	if (r < 0)
+		return r;
+	return pacemaker_merge("constraints", xml, deadline, err);
 }
 
 static int read_doc(const char *path, xmlDoc **ret_doc, struct ferry_error *err)
@@ -111,15 +116,18 @@ static int simulate_in(const char *dir, xmlDoc *cib, struct ferry_deadline deadl
 		return file_error(input, r, err);
 	r = run_with_stdio(argv, NULL, (int[]){ -1, -1, -1 },
 			   deadline_min(deadline, SIMULATE_TIMEOUT_MS), err);
+	/* The code is not passed on, because -ELOOP promises the caller a graph. */
 	if (r < 0 || read_doc(graph, ret_graph, err) < 0)
 		return -EIO;
 	if (r > 0)
 		return error_set(err, OCF_ERR_GENERIC, ELOOP,
 				 "the scheduler finds no valid order for the actions");
-	return ret_after ? read_doc(output, ret_after, err) : 0;
+	if (!ret_after)
+		return 0;
+	return read_doc(output, ret_after, err);
 }
 
-/* The CIB may have passwords, so the directory is private. */
+/* Simulate one transition. The files are in a private directory, as a CIB may have passwords. */
 static int simulate(xmlDoc *cib, struct ferry_deadline deadline, xmlDoc **ret_graph,
 		    xmlDoc **ret_after, struct ferry_error *err)
 {
@@ -163,6 +171,7 @@ static bool loses_memory(const xmlNode *stop, xmlNode *const *actions)
 	return true;
 }
 
+/* Describe in PREDICTION what happens to the resource of STOP, which is not the guest's. */
 static void append_other(struct prediction *prediction, const xmlNode *stop,
 			 xmlNode *const *actions)
 {
@@ -237,7 +246,7 @@ int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
 	return 0;
 }
 
-/* Whether a constraint ties the guest to a node or to another resource. */
+/* Whether CONSTRAINT may hinder a move, as by tying the guest to a node or another resource. */
 static bool is_suspect(const xmlNode *constraint, const struct managed_guest *guest)
 {
 	g_autofree xmlNode **names =
@@ -248,11 +257,12 @@ static bool is_suspect(const xmlNode *constraint, const struct managed_guest *gu
 	for (xmlNode **name = names; *name; name++) {
 		const char *id = cib_attr((*name)->parent, (const char *)(*name)->name);
 
-		*(inventory_is_part(guest, id) ? &own : &foreign) = true;
+		own |= inventory_is_part(guest, id);
+		foreign |= !inventory_is_part(guest, id);
 	}
 	if (cib_attr(constraint, "rsc-pattern")[0])
 		return true;
-	/* No order that belongs to a gate is symmetrical. */
+	/* With a gate, Ferry's own orders are asymmetrical, so a symmetrical one is suspect. */
 	if (own && !foreign && xml_is(constraint, "rsc_order"))
 		return guest->gate[0] && strcmp(cib_attr(constraint, "symmetrical"), "false") != 0;
 	return own && (foreign || !xml_is(constraint, "rsc_colocation"));
@@ -267,7 +277,7 @@ static bool passes(xmlDoc *cib, const struct managed_guest *guest, prediction_te
 	       test(&prediction, arg);
 }
 
-/* Take all suspects out. Then put each back, and out again if it spoils the result. */
+/* Remove all suspects, then put them back one by one, except those that make TEST fail. */
 char *scheduler_blame(xmlDoc *cib, const struct managed_guest *guest, prediction_test test,
 		      const void *arg, struct ferry_deadline deadline)
 {

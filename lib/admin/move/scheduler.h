@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Moving a guest by a location constraint, and asking the real scheduler what that would do.
- * The constraint is that of "crm resource move", so "crm resource clear" deletes it.
+ * This "pin" is the constraint of "crm resource move", so "crm resource clear" deletes it.
  * Functions return 0 or -errno. Source: crm_simulate(8).
  */
 #pragma once
 
 #include "lib/admin/status/view.h"
 
-/* In CIB, a copy of the view's: keep GUEST on NODE, or with NULL delete that constraint. */
+/* Edit CIB, a copy of the view's: pin GUEST to NODE, or delete the pin if NODE is NULL. */
 void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const char *node);
 
-/* The node of that constraint in the view, or "". */
+/* Returns the node to which GUEST is pinned, owned by VIEW; or "". */
 const char *scheduler_get_pin(const struct view *view, const struct managed_guest *guest);
 
 /* Like scheduler_set_pin(), in the live cluster. Does not wait for the effect. */
@@ -27,9 +27,9 @@ struct prediction {
 };
 
 /*
- * What Pacemaker would do with CIB. If RET_AFTER is not NULL, the caller frees the resulting CIB.
- * -ELOOP if not all of the plan can be executed, as while another guest is blocked in a standby.
- * *RET_PREDICTION then has what is planned.
+ * Predict what Pacemaker would do with CIB. If RET_AFTER is not NULL, it gets the resulting CIB,
+ * which the caller frees. Returns -ELOOP if not all of the plan can be executed, as while another
+ * guest is blocked in a standby; *RET_PREDICTION is filled in that case too.
  */
 int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
 		      struct ferry_deadline deadline, struct prediction *ret_prediction,
@@ -38,8 +38,8 @@ int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
 typedef bool (*prediction_test)(const struct prediction *prediction, const void *arg);
 
 /*
- * The constraints in CIB without which the prediction would pass TEST: their IDs, each after a
- * space. NULL if constraints are not the reason. The caller frees the result.
+ * Find the constraints in CIB that make the prediction fail TEST. Returns their IDs, each after a
+ * space, or NULL if constraints are not the reason. The caller frees the result.
  */
 char *scheduler_blame(xmlDoc *cib, const struct managed_guest *guest, prediction_test test,
 		      const void *arg, struct ferry_deadline deadline);

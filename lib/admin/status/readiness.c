@@ -18,7 +18,7 @@
 #include "lib/vm/virt/validate.h"
 
 #define REPLY_MAX (1024 * 1024)
-/* No further guest is examined in the last quarter of the time, so that the others are reported. */
+/* No guest is begun in the last quarter of the time, so that the results arrive in time. */
 #define LAST_SHARE 4
 
 #define TRIAL_DOMAIN "ferry-trial"
@@ -63,7 +63,10 @@ static void note_firmware(const char *xml, struct json_object *result)
 	}
 }
 
-/* Ferry's domains are transient. virsh edit and virt-manager make a definition in libvirt. */
+/*
+ * Add a notice if libvirt has a definition of DOM that differs from FILE, the text of its XML file.
+ * Ferry's domains are transient, but virsh edit and virt-manager make them persistent.
+ */
 static void note_edit(struct virt_dom *dom, const char *id, const char *file,
 		      struct json_object *result)
 {
@@ -85,7 +88,10 @@ static void note_edit(struct virt_dom *dom, const char *id, const char *file,
 	json_add_string(result, "notice", text);
 }
 
-/* A failover would leave such a disk behind, and a migration may be refused. */
+/*
+ * Add a notice if the running domain has a disk that DEF lacks. A failover would leave that disk
+ * behind, and a migration may be refused.
+ */
 static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
 			     struct json_object *result)
 {
@@ -129,7 +135,10 @@ static int read_xml(const struct vm_opts *opts, const char *id, struct virt_dom 
 	return 0;
 }
 
-/* Each node's libvirt completes a definition in its own way, so only the guest's data count. */
+/*
+ * Returns a digest of the UUID and the writable disks, which the caller frees. The rest is left
+ * out, because each node's libvirt completes a definition in its own way.
+ */
 static char *digest_definition(const struct domxml *def)
 {
 	g_autoptr(GString) text = g_string_new(def->uuid);
@@ -163,8 +172,10 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 	note_missing_cds(def, result);
 	note_firmware(xml, result);
 
-	digest = !opts.config ? digest_definition(def)
-			      : g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
+	if (opts.config)
+		digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
+	else
+		digest = digest_definition(def);
 	json_add_string(result, "digest", digest);
 	json_add(result, "defined", json_object_new_boolean(!opts.config));
 	if (opts.config && virt_lookup(conn, def->name, &dom, NULL) == 0)
@@ -213,7 +224,7 @@ struct json_object *readiness_examine(struct json_object *requests, struct ferry
 	return json_read_object(text, strlen(text), NULL);
 }
 
-/* The trial domain has neither the guest's identity nor any device that holds its data. */
+/* Make the XML of a trial domain, without the guest's identity or any device with its data. */
 static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -229,9 +240,10 @@ static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *e
 		       "os/smbios | os/firmware | os/loader | os/nvram | "
 		       "devices/disk | devices/filesystem | devices/hostdev | devices/lease | "
 		       "devices/memory | devices/pstore | devices/shmem | devices/tpm");
-	/* A switch would take the port from the running guest, and its logs may be shared. */
+	/* A virtual switch would take the port away from the running guest. */
 	xml_remove_all(root, "devices/interface[@type='hostdev' or virtualport]");
 	xml_remove_all(root, "devices/interface/mac");
+	/* The running guest may write to the same log files, so they must not be truncated. */
 	logs = xml_xpath_nodes(root, "devices//log | devices//*[@type='file']/source");
 	for (xmlNode **log = logs; *log; log++)
 		xmlSetProp(*log, BAD_CAST "append", BAD_CAST "on");

@@ -11,17 +11,21 @@
  * with a member for each ID that was examined before DEADLINE, or NULL if libvirt has not answered.
  * The caller releases it. Each member has:
  *
- *   obstacle  why a start would fail, or ""
- *   notice    what else needs attention, with a hint; or ""
- *   hot_plugged  likewise, about a disk that the running guest has and its XML lacks
- *   digest    of the domain XML file, or of the UUID and writable disks of a definition, or ""
- *   defined   true if the digest is that of a definition in libvirt
+ *   obstacle          why a start would fail, or ""
+ *   notice            what else needs attention, with a hint; or ""
+ *   hot_plugged       likewise, about a disk that the running guest has and its XML lacks
+ *   digest            of the domain XML file, or of a definition's UUID and writable disks; or ""
+ *   defined           true if the digest is that of a definition in libvirt
+ *   firmware_problem  the error of vm_firmware_check(), or ""
+ *   firmware_missing  the path of UEFI variables or TPM state that this node lacks, or ""
+ *   firmware_shared   true if such a file is on shared storage
  */
 struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline);
 
 /*
- * Fails unless QEMU starts here for "xml", or else the file "config", or else the defined domain
- * "name". This finds what no check foresees, such as too few huge pages or a port that is in use.
- * The trial has another name and no storage, and is destroyed before it has run. Xen has none.
+ * Check that QEMU starts on this node for "xml", or else for the file "config", or else for the
+ * defined domain "name". This finds what no other check foresees, such as too few huge pages or a
+ * port that is in use. The trial domain has another name and no storage, and is destroyed before it
+ * has run. On Xen, this succeeds without a trial.
  */
 extern const struct node_op readiness_op_try_start;

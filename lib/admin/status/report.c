@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node's report. Each source is read once for all guests, and none can fail the whole. */
+/* A node's report. Each source is read once for all guests; if one fails, the rest is reported. */
 #include "lib/admin/status/report.h"
 
 #include <errno.h>
@@ -25,7 +25,7 @@
 #include "lib/vm/virt/virt.h"
 
 #define QUERY_TIMEOUT_MS 10000
-#define MILESTONES_MAX 4 /* for each guest and program: what one end of a move has */
+#define MILESTONES_MAX 4 /* per guest and program; enough for one end of a move */
 #define LOG_EVENTS_MAX 120 /* for each program; the reply must fit into RUN_OUTPUT_MAX */
 
 struct entry {
@@ -59,15 +59,17 @@ static char *read_name(const char *config)
 	return xml_xpath_string(xmlDocGetRootElement(doc), "name");
 }
 
-/* The file may be missing on this node, or on a file system that is not mounted yet. */
 char *report_read_name(const char *id, const char *config, bool hangs)
 {
 	g_autofree char *cache = config[0] ? vm_config_cache_path(config) : NULL;
 	char *name = hangs ? NULL : read_name(config);
 
+	/* The file may be missing on this node, or on a file system that is not mounted yet. */
 	if (!name && cache)
 		name = read_name(cache);
-	return name || !name_valid(id) ? name : vm_identity_name(id);
+	if (!name && name_valid(id))
+		name = vm_identity_name(id);
+	return name;
 }
 
 /* Domains */
@@ -141,6 +143,7 @@ static uint64_t get_statistic(const char *line, const char *key)
 	return found ? g_ascii_strtoull(found + strlen(key), NULL, 10) : 0;
 }
 
+/* Pass a LINE of "drbdsetup events2" to the entry of the resource that it names. */
 static void feed_drbd_line(const struct report *report, const char *line)
 {
 	const char *field = strstr(line, " name:");
@@ -174,7 +177,7 @@ static int64_t get_resync_left(const struct drbd_state *state)
 	return most;
 }
 
-/* Several guests may share a DRBD resource, whose state is then in OWNER. */
+/* Add "drbd" to ENTRY's reply. OWNER has the state; it differs if guests share a resource. */
 static void report_drbd(const struct entry *entry, struct entry *owner)
 {
 	struct json_object *obj = json_object_new_object();
@@ -245,7 +248,10 @@ static int note_checkpoint(void *arg, const char *id, const struct manifest *man
 	return 0;
 }
 
-/* The backing device of a volume store. Opening DRBD's own could make a demotion fail. */
+/*
+ * Returns the backing device of a volume store, which the caller frees; or NULL if the replica is
+ * not UpToDate or the domain is active here. Opening the DRBD device could make a demotion fail.
+ */
 static char *get_volume_path(const struct report *report, const struct entry *entry,
 			     const struct store_name *store)
 {
@@ -283,6 +289,7 @@ static void report_checkpoints(struct report *report)
 
 /* Traces */
 
+/* Returns the entry of the guest that a trace EVENT is about, or NULL. */
 static struct entry *find_subject(const struct report *report, struct json_object *event)
 {
 	struct entry *entry =
@@ -290,8 +297,9 @@ static struct entry *find_subject(const struct report *report, struct json_objec
 
 	if (!entry)
 		entry = g_hash_table_lookup(report->by_name, json_get_string(event, "domain"));
-	return entry ? entry
-		     : g_hash_table_lookup(report->by_drbd, json_get_string(event, "resource"));
+	if (!entry)
+		entry = g_hash_table_lookup(report->by_drbd, json_get_string(event, "resource"));
+	return entry;
 }
 
 static bool is_loggable(struct json_object *event)
@@ -299,12 +307,12 @@ static bool is_loggable(struct json_object *event)
 	static const char *const routine[] = { "validate", "migrate-check", NULL };
 	const char *verb = json_get_string(event, "verb");
 
-	if (strcmp(verb, "monitor") == 0) /* only a failure has that step */
+	if (strcmp(verb, "monitor") == 0) /* a monitor traces its end only if it fails */
 		return strcmp(json_get_string(event, "step"), "end") == 0;
 	return !g_strv_contains(routine, verb);
 }
 
-/* Most lines need not be parsed. */
+/* Whether LINE may be a milestone or belong to a migrate_to. This saves parsing most lines. */
 static bool may_matter(const char *line)
 {
 	const char *field = strstr(line, "\"step\":\"");
@@ -330,7 +338,9 @@ static void note_event(const struct report *report, const char *line)
 		if (strcmp(step, "end") == 0 && timeline_failure(detail))
 			json_add_string(entry->reply, "failure", timeline_failure(detail));
 	}
-	if (report->log ? !is_loggable(event) : !timeline_is_milestone(step, detail))
+	if (report->log && !is_loggable(event))
+		return;
+	if (!report->log && !timeline_is_milestone(step, detail))
 		return;
 	g_queue_push_tail(&entry->events, take_ptr(event));
 	if (entry->events.length > (report->log ? LOG_EVENTS_MAX : MILESTONES_MAX))
@@ -353,6 +363,7 @@ static void read_trace(const struct report *report, const char *program, const c
 	}
 }
 
+/* Move ENTRY's queued events to its reply, without the members that the caller does not need. */
 static void move_events(const struct report *report, struct entry *entry)
 {
 	static const char *const unused[] = { "mono", "instance", "resource", "domain", NULL };
@@ -374,6 +385,7 @@ static void report_traces(const struct report *report)
 {
 	static const char *const programs[] = { "ferry-vm",   "ferry-gate", "ferry-container",
 						"ferry-colo", "ferry-drbd", "ferry-fence" };
+	/* Only the first three programs are searched for milestones. */
 	const size_t with_milestones = 3;
 
 	for (size_t p = 0; p < (report->log ? G_N_ELEMENTS(programs) : with_milestones); p++) {
@@ -427,7 +439,10 @@ static void collect(struct report *report)
 			continue;
 		if (!ping)
 			bounded_begin("connecting", ping_libvirt, NULL, NULL, 0, &ping, NULL);
-		(entry->kind == GUEST_COLO ? report_colo : report_domain)(entry);
+		if (entry->kind == GUEST_COLO)
+			report_colo(entry);
+		else
+			report_domain(entry);
 	}
 	report_disks(report);
 	report_checkpoints(report);
@@ -480,13 +495,16 @@ static int run_cancel(struct json_object *args, struct json_object *reply,
 {
 	json_auto struct json_object *progress = NULL;
 	char name[NAME_SIZE];
+	int r = json_read_string(args, "name", domain_name_valid, name, sizeof name, err);
 
 	(void)reply;
 	(void)deadline;
-	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
 	progress = migration_progress_read(name);
-	return progress ? migration_request_cancel(name, err) : 0;
+	if (!progress)
+		return 0;
+	return migration_request_cancel(name, err);
 }
 
 const struct node_op report_op_cancel = { "cancel", run_cancel };

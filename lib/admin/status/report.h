@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a node knows about its guests, and what an administrator asks of it
- * (lib/admin/remote/call.h). */
+/* The node operations (lib/admin/remote/call.h) that report on guests and cancel a migration. */
 #pragma once
 
 #include "lib/admin/remote/call.h"
@@ -15,8 +14,8 @@
  *   migration   see migration_progress_read()
  *   settling    true while the supervisor of a migration from here is at work
  *   unproved    true if vm_is_unproved()
- *   in_doubt    true if the last migration from here is
- *   failure     why the last migrate_to here has failed
+ *   in_doubt    true if the last migration from here is in doubt
+ * failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970
  *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
  *               and during a resync "percent"
@@ -34,7 +33,8 @@ extern const struct node_op report_op;
 extern const struct node_op report_op_cancel;
 
 /*
- * The name of the domain of the resource ID: from its XML file CONFIG unless that HANGS, or else
- * as the agent has last seen it on this node; or NULL. The caller frees it.
+ * Returns the domain name of the resource ID, which the caller frees, or NULL. It is read from the
+ * XML file CONFIG, unless HANGS says that this would block. The fallback is the name that the agent
+ * has last seen on this node.
  */
 char *report_read_name(const char *id, const char *config, bool hangs);

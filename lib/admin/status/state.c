@@ -54,6 +54,7 @@ int state_percent(const struct guest_state *state)
 	return (int)(100.0 * (double)(state->total - state->remaining) / (double)state->total);
 }
 
+/* Add a message to the list of what needs the administrator's attention. */
 G_GNUC_PRINTF(2, 3)
 static void attend(struct guest_state *state, const char *fmt, ...)
 {
@@ -103,7 +104,7 @@ static bool has_flag(const xmlNode *node, const char *name)
 	return strcmp(cib_attr(node, name), "true") == 0;
 }
 
-/* While an action is pending, crm_mon shows that instead of the role. */
+/* Whether ROLE names a pending action, which crm_mon shows in place of the role. */
 static bool is_pending(const char *role)
 {
 	static const char *const roles[] = { "Starting",  "Stopping", "Migrating",
@@ -112,6 +113,7 @@ static bool is_pending(const char *role)
 	return g_strv_contains(roles, role);
 }
 
+/* Take the guest's node and state from INSTANCE, a <resource> in crm_mon's output. */
 static void read_placement(const struct managed_guest *guest, const xmlNode *instance,
 			   struct guest_state *state)
 {
@@ -149,7 +151,10 @@ static void read_resources(const struct view *view, const struct managed_guest *
 			state->pending |= is_pending(cib_attr(instance, "role"));
 			state->failed |=
 				has_flag(instance, "failed") || has_flag(instance, "blocked");
-			/* The maintenance of the Secondary's node leaves the guest managed. */
+			/*
+			 * The guest is still managed if only the Secondary's node is in
+			 * maintenance.
+			 */
 			if (is_guest || !view_node_is(view_find_node(view, node), "maintenance"))
 				state->unmanaged |= !has_flag(instance, "managed") &&
 						    !has_flag(instance, "blocked");
@@ -159,7 +164,10 @@ static void read_resources(const struct view *view, const struct managed_guest *
 	}
 }
 
-/* crm_mon shows a blocked resource as unmanaged anyway, so this is read from the configuration. */
+/*
+ * Whether the configuration tells Pacemaker not to manage the guest on NODE. For a blocked
+ * resource, crm_mon does not reveal this, because it always shows one as unmanaged.
+ */
 static bool is_in_maintenance(const struct view *view, const struct managed_guest *guest,
 			      const char *node)
 {
@@ -172,7 +180,7 @@ static bool is_in_maintenance(const struct view *view, const struct managed_gues
 	       view_node_is(view_find_node(view, node), "maintenance");
 }
 
-/* The part of GUEST whose ID begins KEY and is followed by NEXT, or NULL. */
+/* Returns the ID of the guest's resource for which KEY begins with ID and NEXT, or NULL. */
 static const char *find_part(const struct managed_guest *guest, const char *key, const char *next)
 {
 	for (unsigned int i = 0; i < guest->parts->len; i++) {
@@ -184,7 +192,10 @@ static const char *find_part(const struct managed_guest *guest, const char *key,
 	return NULL;
 }
 
-/* A fail count can outlast its failed action, and still keeps the resource off the node. */
+/*
+ * Report the fail counts on one node. A fail count can outlast the record of its failed action, and
+ * still keeps the resource off the node.
+ */
 static void read_fail_counts(const xmlNode *node_state, const struct managed_guest *guest,
 			     struct guest_state *state)
 {
@@ -194,10 +205,10 @@ static void read_fail_counts(const xmlNode *node_state, const struct managed_gue
 	for (const xmlNode *pair = xml_child(set, "nvpair"); pair;
 	     pair = xml_next(pair, "nvpair")) {
 		const char *name = cib_attr(pair, "name");
-		const char *id = g_str_has_prefix(name, FAIL_COUNT)
-					 ? find_part(guest, name + strlen(FAIL_COUNT), "#")
-					 : NULL;
+		const char *id = NULL;
 
+		if (g_str_has_prefix(name, FAIL_COUNT))
+			id = find_part(guest, name + strlen(FAIL_COUNT), "#");
 		if (!id || g_ptr_array_find(state->failed_parts, id, NULL))
 			continue;
 		g_ptr_array_add(state->failed_parts, (char *)id);
@@ -205,7 +216,7 @@ static void read_fail_counts(const xmlNode *node_state, const struct managed_gue
 	}
 }
 
-/* After the cleanup, only this attribute is left of a failed migration. */
+/* Report a failed migration that the supervisor has recorded in an attribute of NODE. */
 static void read_note(const xmlNode *node, const struct managed_guest *guest,
 		      struct guest_state *state)
 {
@@ -275,13 +286,16 @@ static void read_migration(struct json_object *migration, struct guest_state *st
 
 static void read_drbd(struct json_object *drbd, const char *node, struct guest_state *state)
 {
-	/* The node that sees a split brain first may hang up before the other has seen it. */
+	/*
+	 * Take the most serious repair that any node reports: the first node to detect a split
+	 * brain may disconnect before the other has detected it.
+	 */
 	if (json_get_number(drbd, "repair") > state->repair) {
 		state->repair = (enum drbd_repair)json_get_number(drbd, "repair");
 		state->repair_node = node;
 		state->repair_peer = json_get_string(drbd, "standalone");
 	}
-	/* Otherwise the Primary's word counts. */
+	/* For everything else, use the Primary's report, or without a Primary the first one. */
 	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
 		return;
 	state->redundancy_problem = json_get_string(drbd, "problem");
@@ -290,9 +304,10 @@ static void read_drbd(struct json_object *drbd, const char *node, struct guest_s
 	state->sync_percent = (int)MIN(json_get_number(drbd, "percent"), 100);
 	if (json_object_object_get(drbd, "percent"))
 		state->redundancy = REDUNDANCY_SYNCING;
+	else if (state->redundancy_problem[0])
+		state->redundancy = REDUNDANCY_LOST;
 	else
-		state->redundancy =
-			state->redundancy_problem[0] ? REDUNDANCY_LOST : REDUNDANCY_FULL;
+		state->redundancy = REDUNDANCY_FULL;
 }
 
 static void read_colo(struct json_object *colo, const char *node, struct guest_state *state)
@@ -303,10 +318,10 @@ static void read_colo(struct json_object *colo, const char *node, struct guest_s
 	if (phase < COLO_TAKING_OVER)
 		return;
 	state->node = node;
-	if (state->state == STATE_UNKNOWN || state->state == STATE_STOPPED || phase == COLO_HELD)
-		state->state = phase == COLO_HELD ? STATE_HELD : STATE_RUNNING;
-	if (phase == COLO_TAKING_OVER && problem[0])
+	if (phase == COLO_HELD || (phase == COLO_TAKING_OVER && problem[0]))
 		state->state = STATE_HELD;
+	else if (state->state == STATE_UNKNOWN || state->state == STATE_STOPPED)
+		state->state = STATE_RUNNING;
 	state->sync_percent = (int)MIN(json_get_number(colo, "percent"), 100);
 	state->redundancy_problem = problem[0] ? problem : json_get_string(colo, "summary");
 	if (phase == COLO_PRIMARY)
@@ -317,7 +332,7 @@ static void read_colo(struct json_object *colo, const char *node, struct guest_s
 		state->redundancy = REDUNDANCY_LOST;
 }
 
-/* The nodes that have a domain in each state */
+/* For each state, a node that has such a domain, or NULL. SOURCE runs a migration worker. */
 struct domains {
 	const char *running, *paused, *held, *source;
 };
@@ -334,8 +349,11 @@ static void read_report(const char *node, struct json_object *report, struct dom
 		domains->held = node;
 		state->in_doubt = true;
 		state->copies++;
-	} else if (strcmp(domain, "running") == 0 || strcmp(domain, "paused") == 0) {
-		*(domain[0] == 'r' ? &domains->running : &domains->paused) = node;
+	} else if (strcmp(domain, "running") == 0) {
+		domains->running = node;
+		state->copies++;
+	} else if (strcmp(domain, "paused") == 0) {
+		domains->paused = node;
 		state->copies++;
 	} else if (strcmp(domain, "held") == 0) {
 		domains->held = node;
@@ -354,12 +372,15 @@ static void read_report(const char *node, struct json_object *report, struct dom
 	read_colo(json_object_object_get(report, "colo"), node, state);
 }
 
+/* Correct Pacemaker's idea of the guest's node and state by the DOMAINS that really exist. */
 static void locate(const struct view *view, const struct managed_guest *guest,
 		   const struct domains *domains, struct guest_state *state)
 {
 	const bool is_domain = guest->kind == GUEST_VM || guest->kind == GUEST_VIRTUALDOMAIN;
 	const bool changing = state->state == STATE_STARTING || state->state == STATE_STOPPING;
 	const struct view_node *believed = view_find_node(view, state->node);
+	/* The lack of a domain counts only if the nodes that could have one have answered. */
+	const bool answered = believed ? believed->report != NULL : !state->incomplete;
 
 	if (domains->source) {
 		state->node = domains->source;
@@ -373,8 +394,7 @@ static void locate(const struct view *view, const struct managed_guest *guest,
 		state->node = domains->paused ? domains->paused : domains->held;
 		if (!state->pending || state->state == STATE_RUNNING)
 			state->state = domains->paused ? STATE_PAUSED : STATE_HELD;
-	} else if (is_domain && !state->pending &&
-		   (believed ? believed->report != NULL : !state->incomplete)) {
+	} else if (is_domain && !state->pending && answered) {
 		state->node = "";
 		state->state = STATE_STOPPED;
 	}
@@ -403,7 +423,10 @@ static void describe_repair(const struct managed_guest *guest, struct guest_stat
 		snprintf(hint, size, "see \"A resync that does not begin\" in " DRBD_REPAIR_GUIDE);
 }
 
-/* With more than two nodes, one loss leaves a spare, and the Primary does not see every link. */
+/*
+ * Read the Secondaries' reports if DRBD has more than two nodes. The Primary does not see the links
+ * between them, and after the loss of one replica another may still be current.
+ */
 static void read_other_links(const struct view *view, const struct managed_guest *guest,
 			     struct guest_state *state)
 {
@@ -469,6 +492,7 @@ static void warn_of_lost_redundancy(struct guest_state *state)
 		attend(state, "not redundant: %s", text);
 }
 
+/* Whether a node that may have the guest is offline or unavailable. */
 static bool lacks_node(const struct view *view, const struct managed_guest *guest)
 {
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
@@ -528,7 +552,7 @@ const char *state_describe_unavailable(const struct view_node *node)
 	return NULL;
 }
 
-/* A failed start, whose fail count is INFINITY, bars the node until a cleanup. */
+/* Whether a failed start has set a fail count of INFINITY, which bars NODE until a cleanup. */
 static bool has_failed_start(const struct view *view, const struct managed_guest *guest,
 			     const char *node)
 {
@@ -546,7 +570,10 @@ static bool has_failed_start(const struct view *view, const struct managed_guest
 	return false;
 }
 
-/* ferry-fence removes its ban only a moment after the resync, or at the next monitor. */
+/*
+ * Whether ferry-fence's constraint bans the disk on NODE. The ban outlasts a resync by a moment, or
+ * until the next monitor.
+ */
 static bool is_still_banned(const struct view *view, const struct managed_guest *guest,
 			    const char *node)
 {
@@ -565,7 +592,10 @@ static struct json_object *get_readiness(const struct view_node *node,
 	return json_object_object_get(json_object_object_get(node->report, "readiness"), guest->id);
 }
 
-/* Whether the guest could start on NODE, by that node's own report and by the constraints. */
+/*
+ * Returns REDUNDANCY_FULL if the guest could start on NODE, by that node's report and by the
+ * constraints. Otherwise the reason is the last message in STATE's attention.
+ */
 static enum redundancy read_readiness(const struct view *view, const struct managed_guest *guest,
 				      const struct view_node *node, struct guest_state *state)
 {
@@ -602,6 +632,7 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 	return REDUNDANCY_UNKNOWN;
 }
 
+/* Warn if the nodes that may run the guest have different domain XML for it. */
 static void compare_files(const struct view *view, const struct managed_guest *guest,
 			  struct guest_state *state)
 {
@@ -635,7 +666,7 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 	}
 }
 
-/* Returns false, and says why, unless each node would boot it with the same firmware state. */
+/* Whether all nodes would boot the guest with the same firmware state. If not, add a message. */
 static bool compare_firmware(const struct view *view, const struct managed_guest *guest,
 			     struct guest_state *state)
 {
@@ -666,7 +697,10 @@ static bool compare_firmware(const struct view *view, const struct managed_guest
 	return false;
 }
 
-/* An up-to-date replica is of no use unless the guest can start there. */
+/*
+ * Lower the redundancy unless another node could start the guest: an up-to-date replica alone does
+ * not allow a failover.
+ */
 static void judge_readiness(const struct view *view, const struct managed_guest *guest,
 			    struct guest_state *state)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One guest's state, from a view. Where they differ, the nodes know better than Pacemaker. */
+/* One guest's state, derived from a view. The nodes' reports override Pacemaker's view. */
 #pragma once
 
 #include "lib/admin/status/timeline.h"
@@ -35,18 +35,18 @@ struct guest_state {
 	/* Pacemaker's view */
 	bool placed; /* it is active on NODE, and only there */
 	bool pending; /* an action other than a monitor runs on one of its resources */
-	bool failed; /* one of them has failed, and has not been recovered */
+	bool failed; /* one of its resources has failed or is blocked */
 	bool refused; /* a start has failed because its memory does not match its disk */
 	bool unmanaged;
 	bool disabled; /* target-role is Stopped */
 	bool missing; /* it should be running, but is stopped */
-	GPtrArray *failed_parts; /* the IDs of those that have failed actions or fail counts */
+	GPtrArray *failed_parts; /* the IDs of its resources with failed actions or fail counts */
 
 	/* The nodes' views */
 	bool incomplete; /* an online node that may run it has not answered */
 	unsigned int copies; /* domains that are running or paused */
 	const char *stale_node; /* where a held domain is left although it runs on NODE */
-	bool in_doubt; /* its last migration is */
+	bool in_doubt; /* its last migration is in doubt, or its paused domain is unproved */
 	const char *failure; /* why migrate_to has failed, until that is cleaned up */
 	bool settling; /* the supervisor of its migration is at work */
 	const char *noted_node; /* a node with the attribute FAILED_MIGRATION_PREFIX for it */
@@ -55,12 +55,12 @@ struct guest_state {
 	int sync_percent;
 	bool verifying; /* DRBD is comparing the replicas */
 	const char *redundancy_problem;
-	const char *problem_node; /* whose DRBD reports that */
+	const char *problem_node; /* the node that reports REDUNDANCY_PROBLEM */
 	bool has_spare; /* some Secondary is state_has_current_replica() */
 	const char *obstacle; /* with VIEW_READINESS: why no other node could start it */
 	enum drbd_repair repair; /* the highest that a node reports */
-	const char *repair_node; /* that node */
-	const char *repair_peer; /* if that has several peers, one towards which it is StandAlone */
+	const char *repair_node; /* the node that reports REPAIR */
+	const char *repair_peer; /* if REPAIR_NODE has several peers, one that is StandAlone */
 	char repair_hint[256]; /* if redundancy is lost, and only an administrator can restore it */
 
 	/* While a migration worker runs on NODE; see struct virt_progress. */
@@ -68,41 +68,41 @@ struct guest_state {
 	uint64_t total, remaining, rate;
 	unsigned int iteration;
 
-	int64_t checkpoint_ms; /* when the newest was made, or 0 */
+	int64_t checkpoint_ms; /* when the newest checkpoint was made, since 1970; or 0 */
 	const char *checkpoint_node;
 	struct timeline_summary history;
 
 	GPtrArray *attention; /* texts, each with a hint; those about failed_parts come first */
 };
 
-/* The caller clears *RET_STATE, which may be cleared or filled already. */
+/* Derive GUEST's state. *RET_STATE must be zeroed or filled already; the caller clears it. */
 void state_get(const struct view *view, const struct managed_guest *guest,
 	       struct guest_state *ret_state);
 
 void state_clear(struct guest_state *state);
 #define state_auto ferry_cleanup(state_clear)
 
-/* NODE's report on the guest (report.h), or NULL. */
+/* Returns NODE's report on GUEST (report.h), owned by the view; or NULL. NODE may be NULL. */
 struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest);
 
-/* The part of that about DRBD, or NULL. */
+/* Returns the member "drbd" of state_report(), or NULL. */
 struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest);
 
 /*
- * Whether DRBD has more than two nodes, and the guest could move to NODE's replica. With two, its
- * redundancy says that.
+ * Whether the DRBD resource has more than two nodes, and the guest could move to NODE's replica.
+ * For two nodes, use the guest's redundancy instead.
  */
 bool state_has_current_replica(const struct view_node *node, const struct managed_guest *guest);
 
-/* The guest's trace events in the view. The caller frees them. */
+/* Returns the guest's trace events from all nodes (timeline.h). The caller frees the array. */
 GArray *state_timeline(const struct view *view, const struct managed_guest *guest);
 
-/* Why Pacemaker would start nothing on the online NODE, in static words; or NULL. */
+/* Returns a static phrase that says why Pacemaker starts nothing on the online NODE, or NULL. */
 const char *state_describe_unavailable(const struct view_node *node);
 
 /* The percentage of its memory that a migrating guest has sent. */
 int state_percent(const struct guest_state *state);
 
-/* Static words. */
+/* These return static strings. */
 const char *state_name(enum run_state state);
 const char *redundancy_name(enum redundancy redundancy);

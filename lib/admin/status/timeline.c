@@ -7,7 +7,7 @@
 
 #define EVENT(timeline, i) (&g_array_index(timeline, struct event, i))
 
-/* A phase lasts from one event to the next with one of the names in UNTIL. */
+/* A phase lasts from the event FROM to the next event that is named in UNTIL. */
 static const struct {
 	const char *name, *from, *until[3];
 } phases[] = {
@@ -75,7 +75,7 @@ bool timeline_is_milestone(const char *step, const char *detail)
 	return g_strv_contains(steps, step) || is_boot(step, detail);
 }
 
-/* DETAIL is "DOMAIN: N ms", and may go on without a colon. */
+/* Returns the N of a DETAIL "DOMAIN: N ms...". DOMAIN may contain colons, but the rest may not. */
 static int64_t parse_ms(const char *detail)
 {
 	const char *colon = strrchr(detail, ':');
@@ -98,7 +98,8 @@ struct timeline_summary timeline_summarize(const GArray *timeline)
 			restored = false;
 		} else if (is_step(event, "restored")) {
 			restored = true;
-			summary.booted = 0; /* a reserved domain may have preceded it */
+			/* A domain that was reserved before the restore has not booted. */
+			summary.booted = 0;
 		} else if (is_step(event, "resumed") && restored && paused) {
 			summary.downtime_ms = event->wall - paused;
 			summary.resumed = event->wall;
@@ -111,14 +112,15 @@ struct timeline_summary timeline_summarize(const GArray *timeline)
 			handoff_ms = 0;
 		} else if (is_boot(event->step, event->detail)) {
 			summary.booted = event->wall;
-			summary.downtime_ms = -1; /* it would pass for that of the restart */
+			/* An earlier move's downtime would be mistaken for that of the restart. */
+			summary.downtime_ms = -1;
 			restored = false;
 		}
 	}
 	return summary;
 }
 
-/* The action with which a guest leaves its node. */
+/* Whether EVENT begins a live move: a migrate_to, or the demotion of a COLO guest. */
 static bool begins_move(const struct event *event)
 {
 	return is_step(event, "begin") &&
@@ -164,11 +166,11 @@ static const struct event *find_end(const GArray *timeline, unsigned int first,
 
 	for (unsigned int i = first + 1; i < timeline->len; i++) {
 		const struct event *event = EVENT(timeline, i);
+		const bool same_action = strcmp(event->node, begin->node) == 0 &&
+					 strcmp(event->verb, begin->verb) == 0 &&
+					 strcmp(event->program, begin->program) == 0;
 
-		if (g_strv_contains(until, event->step) &&
-		    (!is_step(event, "end") || (strcmp(event->node, begin->node) == 0 &&
-						strcmp(event->verb, begin->verb) == 0 &&
-						strcmp(event->program, begin->program) == 0)))
+		if (g_strv_contains(until, event->step) && (!is_step(event, "end") || same_action))
 			return event;
 	}
 	return NULL;
@@ -206,7 +208,10 @@ GArray *timeline_spans(const GArray *timeline)
 			if (!is_step(event, phases[p].from))
 				continue;
 			end = find_end(timeline, i, phases[p].until);
-			/* Only a guest behind a gate has a handoff. */
+			/*
+			 * Only a guest behind a gate has a handoff, the one phase with a single
+			 * end. So that phase is left out instead of being shown as unfinished.
+			 */
 			if (end || phases[p].until[1])
 				add_span(spans, timeline, event, end, phases[p].name);
 		}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The trace events (lib/util/trace.h) of one guest from all nodes, and what follows from them.
- * Times are in ms of each node's wall clock.
+ * The trace events (lib/util/trace.h) of one guest from all nodes, and the downtime and phases that
+ * they show. Times are in ms since 1970, by each node's own clock.
  */
 #pragma once
 
@@ -21,11 +21,11 @@ struct span {
 	const char *program; /* NULL for a phase */
 	const char *node; /* where it began */
 	int64_t begin, end;
-	bool finished; /* else END is that of the timeline */
+	bool finished; /* if false, END is the time of the last event */
 	const char *failure; /* of an action, or NULL */
 };
 
-/* An empty array of struct event. */
+/* Returns an empty array of struct event, which the caller frees. */
 GArray *timeline_new(void);
 
 /* Add the JSON array EVENTS (may be NULL) of NODE, keeping the timeline in order. */
@@ -36,7 +36,7 @@ bool timeline_is_milestone(const char *step, const char *detail);
 
 struct timeline_summary {
 	int64_t downtime_ms; /* of the last move that kept the memory; -1 if there is none */
-	int64_t resumed; /* when that ended */
+	int64_t resumed; /* when that downtime ended */
 	int64_t booted; /* when the guest last started without its memory, or 0 */
 };
 
@@ -45,7 +45,7 @@ struct timeline_summary timeline_summarize(const GArray *timeline);
 /* Drop all that precedes the last migration or stop of the guest, if there is one. */
 void timeline_keep_last_move(GArray *timeline);
 
-/* An array of struct span in the order of their beginnings. The caller frees it. */
+/* Returns an array of struct span, sorted by their beginnings, which the caller frees. */
 GArray *timeline_spans(const GArray *timeline);
 
 /* The reason in the detail of an "end" event, or NULL if the action has succeeded. */

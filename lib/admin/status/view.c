@@ -18,7 +18,10 @@
 #include "lib/vm/resource/config.h"
 
 #define PACEMAKER_TIMEOUT_MS 30000
-/* A login to an overloaded node is slow. Only a display can do without that node's answer. */
+/*
+ * A login to an overloaded node is slow. A command that only displays the state can do without that
+ * node's report; one that acts on it (VIEW_LIVE) waits longer.
+ */
 #define REPORT_TIMEOUT_MS 20000
 #define LIVE_REPORT_TIMEOUT_MS 90000
 #define FILES_TIMEOUT_MS 10000 /* for all XML files together */
@@ -66,7 +69,7 @@ bool view_node_is(const struct view_node *node, const char *name)
 	return node && cib_is_true(cib_attr(node->status, name));
 }
 
-/* As node_call() names NODE. */
+/* Returns the argument for node_call() that stands for NODE: NULL for the local node. */
 static const char *get_destination(const struct view *view, const char *node)
 {
 	return strcmp(node, view->self) == 0 ? NULL : node;
@@ -87,10 +90,15 @@ int view_read_saved_cib(xmlDoc **ret_doc)
 	size_t len;
 	int r = io_read_file(CIB_FILE, XML_MAX, &xml, &len);
 
-	return r < 0 ? r : xml_read_doc(xml, len, XML_MAX, CIB_FILE, ret_doc, NULL);
+	if (r < 0)
+		return r;
+	return xml_read_doc(xml, len, XML_MAX, CIB_FILE, ret_doc, NULL);
 }
 
-/* Returns 1, or 0 if Pacemaker does not answer. */
+/*
+ * Load the live CIB and return 1. If Pacemaker does not answer and LIVE is false, load the copy on
+ * disk and return 0. Every failure is -EIO, because -ENOENT would mean "no such guest".
+ */
 static int load_cib(struct view *view, bool live, struct ferry_deadline deadline,
 		    struct ferry_error *err)
 {
@@ -109,7 +117,7 @@ static int load_cib(struct view *view, bool live, struct ferry_deadline deadline
 	return answered;
 }
 
-/* crmd is "online" or "offline" before Pacemaker 2.1.7, and since then a time or 0. */
+/* The attribute crmd is "online" or "offline" before Pacemaker 2.1.7, and later a time or 0. */
 static bool is_online(const xmlNode *node_state)
 {
 	const char *controller = cib_attr(node_state, "crmd");
@@ -137,6 +145,7 @@ static void load_nodes(struct view *view, bool live, struct ferry_deadline deadl
 		pacemaker_local_node(deadline, view->self, NULL);
 }
 
+/* Whether the guest's domain or container is named WANTED. */
 static bool has_name(const struct managed_guest *guest, const char *wanted,
 		     struct ferry_deadline deadline)
 {
@@ -149,7 +158,10 @@ static bool has_name(const struct managed_guest *guest, const char *wanted,
 	name = report_read_name(guest->id, config, vm_config_hangs(&opts));
 	if (name)
 		return strcmp(name, wanted) == 0;
-	/* An unknown name is not another name, and these are all the evidence that is left. */
+	/*
+	 * The name cannot be read, which does not prove that it differs. So go by the resource's ID
+	 * and the name of its XML file.
+	 */
 	id = layout_id(wanted);
 	file = g_strconcat("/", wanted, ".xml", NULL);
 	return strcmp(guest->id, id) == 0 || g_str_has_suffix(config, file);
@@ -221,7 +233,10 @@ static struct json_object *make_request(const struct view *view, bool log)
 		json_add_string(obj, "drbd", guest->drbd);
 		json_add_string(obj, "gate", cib_param(guest->primitive, "gate"));
 		json_add_string(obj, "overlay", cib_attr(view_overlay_note(view, guest), "value"));
-		/* Otherwise another resource may provide them, on the guest's node only. */
+		/*
+		 * If the guest has other resources, those may provide its disks, and only on the
+		 * node where it runs. The disks then cannot be checked.
+		 */
 		json_add(obj, "has_disks", json_object_new_boolean(guest->parts->len == 1));
 		json_object_array_add(guests, obj);
 	}
@@ -239,6 +254,7 @@ static bool may_have_guests(const struct view *view, const struct view_node *nod
 	return false;
 }
 
+/* Store NODE's reply, taking ownership of it, and add its problems to the view's. */
 static void take_report(struct view *view, struct view_node *node, const struct node_result *result)
 {
 	struct json_object *problems = json_object_object_get(result->reply, "problems");
@@ -246,6 +262,7 @@ static void take_report(struct view *view, struct view_node *node, const struct 
 
 	node->report = result->reply;
 	node->silent = !node->report;
+	/* Skip the prefix "NODE: " that node_call() has added. */
 	if (g_str_has_prefix(text, node->name) && text[strlen(node->name)] == ':')
 		text += strlen(node->name) + 2;
 	if (node->silent)
@@ -258,7 +275,7 @@ static void take_report(struct view *view, struct view_node *node, const struct 
 							json_object_array_get_idx(problems, i))));
 }
 
-/* The node has read its clock between ASKED_MS and now. */
+/* Report a problem unless NODE's clock showed a time between about ASKED_MS and now. */
 static void check_clock(struct view *view, const struct view_node *node, int64_t asked_ms)
 {
 	const int64_t theirs = json_get_number(node->report, "time");
@@ -310,7 +327,9 @@ static int run_crm_mon(void *arg, int fd, struct ferry_error *err)
 			       err);
 
 	(void)arg;
-	return r > 0 ? error_set(err, OCF_ERR_GENERIC, EIO, "crm_mon has failed with %d", r) : r;
+	if (r > 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "crm_mon has failed with %d", r);
+	return r;
 }
 
 /*
@@ -330,6 +349,7 @@ static void unescape_reason(xmlNode *failure)
 	xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST reason->str);
 }
 
+/* Replace an exit reason that was shortened for Pacemaker by the node's full text. */
 static void complete_reason(const struct view *view, xmlNode *failure)
 {
 	const struct view_node *node = view_find_node(view, cib_attr(failure, "node"));
@@ -372,16 +392,18 @@ static void index_status(struct view *view)
 					 "away, see " VIEW_ALONE_GUIDE));
 }
 
-/* Returns as load_cib() does. */
+/* Load everything but crm_mon's output. Returns as load_cib() does, or -ENOENT for the guest. */
 static int load_without_status(struct view *view, const char *guest, unsigned int flags,
 			       struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const int live = load_cib(view, flags & VIEW_LIVE, deadline, err);
+	int r;
 
 	if (live < 0)
 		return live;
-	if (load_guests(view, guest, flags, err) < 0)
-		return -ENOENT;
+	r = load_guests(view, guest, flags, err);
+	if (r < 0)
+		return r;
 	load_nodes(view, live, deadline);
 	view->has_readiness = flags & VIEW_READINESS;
 	if (!(flags & VIEW_NO_REPORTS))
@@ -395,7 +417,7 @@ int view_load(struct view *view, const char *guest, unsigned int flags,
 	struct bounded_output mon = { .fn = run_crm_mon };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	g_autofree char *xml = NULL;
-	int live;
+	int live, r;
 
 	view_clear(view);
 	view->nodes = g_array_new(FALSE, FALSE, sizeof(struct view_node));
@@ -406,12 +428,12 @@ int view_load(struct view *view, const char *guest, unsigned int flags,
 
 	bounded_output_begin("crm_mon", &mon);
 	live = load_without_status(view, guest, flags, deadline, err);
-	if (bounded_output_end(&mon, XML_MAX, live > 0 ? deadline : deadline_in(0), &xml, &cause) ==
-		    0 &&
-	    live > 0)
-		xml_read_doc(xml, strlen(xml), XML_MAX, "crm_mon's output", &view->mon, &cause);
+	/* Without a live CIB, crm_mon's output is of no use, so do not wait for it. */
+	r = bounded_output_end(&mon, XML_MAX, live > 0 ? deadline : deadline_in(0), &xml, &cause);
 	if (live <= 0)
 		return live;
+	if (r == 0)
+		xml_read_doc(xml, strlen(xml), XML_MAX, "crm_mon's output", &view->mon, &cause);
 	if (view->mon)
 		index_status(view);
 	else if (flags & VIEW_LIVE)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The state of the cluster's guests: Pacemaker's view from crm_mon, which needs the scheduler, and
- * that of the nodes themselves (report.h). Whatever does not answer is named, and the rest is used.
+ * The state of the cluster's guests, as Pacemaker sees it and as the nodes report it (report.h).
+ * Pacemaker's view comes from crm_mon, because deriving it from the CIB needs the scheduler. A node
+ * or daemon that does not answer is listed as a problem, and the other answers are used.
  */
 #pragma once
 
@@ -17,7 +18,7 @@ struct view_node {
 	bool online; /* in Pacemaker; true if that is unknown */
 	const xmlNode *status; /* its <node> in crm_mon's output, or NULL */
 	struct json_object *report; /* NULL if it was not asked, or has not answered */
-	bool silent; /* it has not answered */
+	bool silent; /* it was asked, and has not answered */
 };
 
 struct view {
@@ -34,7 +35,7 @@ struct view {
 
 enum view_flags {
 	VIEW_LOG = 1 << 0, /* reports have all trace events */
-	VIEW_VIRTUALDOMAIN = 1 << 1, /* GUEST may be one */
+	VIEW_VIRTUALDOMAIN = 1 << 1, /* GUEST may be a VirtualDomain resource */
 	VIEW_LIVE = 1 << 2, /* fail unless Pacemaker answers */
 	VIEW_READINESS = 1 << 3, /* reports say whether the node could start each guest */
 	VIEW_NO_REPORTS = 1 << 4, /* ask only Pacemaker */
@@ -48,7 +49,7 @@ enum view_flags {
 int view_load(struct view *view, const char *guest, unsigned int flags,
 	      struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Pacemaker's copy of the CIB on disk, which the caller frees. Returns 0 or -errno. */
+/* Read Pacemaker's copy of the CIB on disk, which the caller frees. Returns 0 or -errno. */
 int view_read_saved_cib(xmlDoc **ret_doc);
 
 void view_clear(struct view *view);
@@ -56,7 +57,7 @@ void view_clear(struct view *view);
 
 #define VIEW_NODE(view, i) (&g_array_index((view)->nodes, struct view_node, i))
 
-/* NULL if the cluster has no such node. */
+/* Returns the node NAME, owned by VIEW, or NULL if the cluster has no such node. */
 const struct view_node *view_find_node(const struct view *view, const char *name);
 
 /* Likewise, with an error that lists the nodes. */
@@ -74,5 +75,5 @@ int view_call(const struct view *view, const char *node, const struct node_op *o
 /* Returns the location constraint ID, or NULL. */
 const xmlNode *view_find_location(const struct view *view, const char *id);
 
-/* The expression of the guest's constraint with OVERLAY_BAN_PREFIX, or NULL. */
+/* Returns the <expression> of the guest's constraint with OVERLAY_BAN_PREFIX, or NULL. */
 const xmlNode *view_overlay_note(const struct view *view, const struct managed_guest *guest);
