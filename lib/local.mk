@@ -567,12 +567,16 @@ libferry_a_SOURCES += \
 	lib/admin/replica/replica.h
 
 libferry_a_SOURCES += \
+	lib/admin/move/migrate.c \
 	lib/admin/move/move.c \
 	lib/admin/move/move.h \
+	lib/admin/move/move_priv.h \
 	lib/admin/move/predict.c \
 	lib/admin/move/predict.h \
+	lib/admin/move/recover.c \
 	lib/admin/move/scheduler.c \
-	lib/admin/move/scheduler.h
+	lib/admin/move/scheduler.h \
+	lib/admin/move/supervisor.c
 
 libferry_a_SOURCES += \
 	lib/admin/convert/convert.c \
