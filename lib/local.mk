@@ -89,6 +89,7 @@ libferry_a_SOURCES += \
 	lib/drbd/generation.h \
 	lib/drbd/metadata.c \
 	lib/drbd/metadata.h \
+	lib/drbd/module.c \
 	lib/drbd/reconnect.c \
 	lib/drbd/sections.c \
 	lib/drbd/sections.h \

@@ -44,42 +44,6 @@ static int parse_kernel_code(const char *text)
 	return p && sscanf(p, ": (%d)", &code) == 1 ? (code < 0 ? -code : code) : 0;
 }
 
-/* DRBD's tools advise create-md whenever an attach fails, even if the volume has data. */
-static void drop_create_md_advice(char *text)
-{
-	g_autoptr(GRegex) advice = g_regex_new("[^;]*create-md[^;]*;?", 0, 0, NULL);
-	g_autofree char *rest = g_regex_replace_literal(advice, text, -1, 0, "", 0, NULL);
-
-	if (rest)
-		strcpy(text, rest);
-}
-
-/* FILE is NULL for the default configuration. */
-static int run_drbdadm(const char *file, const char *command, const char *resource,
-		       struct ferry_deadline deadline, struct ferry_error *err)
-{
-	const char *const plain[] = { "drbdadm", command, resource, NULL };
-	const char *const with_file[] = {
-		"drbdadm", "--config-file", file, command, resource, NULL
-	};
-	struct run_result res;
-	int r = run(file ? with_file : plain, NULL, deadline, &res, err);
-
-	if (r < 0)
-		return r;
-	drop_create_md_advice(res.err);
-	/* drbdadm names the command that has failed, and drbdmeta is the first to read the disk. */
-	if (res.status != 0 && g_regex_match_simple("drbdmeta|meta.data", res.err, 0, 0))
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "drbdadm %s %s failed (%d): %.500s; " DRBD_FAILED_DISK_HINT, command,
-			      resource, res.status, res.err);
-	else if (res.status != 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdadm %s %s failed (%d): %s", command,
-			      resource, res.status, res.err);
-	run_result_clear(&res);
-	return r;
-}
-
 /* *ret_code is the kernel's error code, or 0. */
 static int run_drbdsetup(const char *command, const char *object, struct ferry_deadline deadline,
 			 int *ret_code, struct ferry_error *err)
@@ -117,24 +81,6 @@ static int set_role(const struct drbd_state *state, const char *role,
 			return r;
 	}
 	return 0;
-}
-
-int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err)
-{
-	static const char *const argv[] = { "modprobe", "drbd", NULL };
-	struct run_result res;
-	int r;
-
-	if (drbd_module_major() != -ENODEV)
-		return 0;
-	r = run(argv, NULL, deadline, &res, err);
-	if (r < 0)
-		return r;
-	if (res.status != 0)
-		r = error_set(err, OCF_ERR_INSTALLED, ENODEV,
-			      "cannot load the DRBD module: modprobe drbd failed: %s", res.err);
-	run_result_clear(&res);
-	return r;
 }
 
 /* SETTINGS is from drbd_show(), and VALUES is a regular expression. */
@@ -189,10 +135,10 @@ static int up_or_adjust(const char *file, const char *resource, struct ferry_dea
 	if (r < 0)
 		return r;
 	if (!state.exists)
-		return run_drbdadm(file, "up", resource, deadline, err);
+		return drbd_run_drbdadm(file, "up", resource, deadline, err);
 	had_fencing = has_fencing(resource, deadline);
 	/* An earlier start may have been killed halfway: adjust completes it. */
-	r = run_drbdadm(file, "adjust", resource, deadline, err);
+	r = drbd_run_drbdadm(file, "adjust", resource, deadline, err);
 	return r < 0 || had_fencing ? r : record_fencing(resource, deadline, err);
 }
 
@@ -206,43 +152,6 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
 		return 0;
 	log_warning("%s; retrying with the configuration snapshot of %s", cause.text, resource);
 	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
-}
-
-int drbd_connect_peer(const char *resource, const struct drbd_peer *peer,
-		      struct ferry_deadline deadline, struct ferry_error *err)
-{
-	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-	const char *const argv[] = { "drbdsetup", "connect", resource, id, NULL };
-
-	if (strcmp(peer->connection, "StandAlone") != 0)
-		return 0;
-	return run_checked(argv, deadline, NULL, err);
-}
-
-int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
-			 struct ferry_deadline deadline, struct ferry_error *err)
-{
-	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-	const char *const argv[] = {
-		"drbdsetup", "disconnect", resource, id, force ? "--force" : NULL, NULL
-	};
-
-	return run_checked(argv, deadline, NULL, err);
-}
-
-int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
-		 struct ferry_error *err)
-{
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
-	int r = 0;
-
-	if (state->npeers <= 1)
-		return run_drbdadm(drbd_snapshot_path(state->resource, path), "connect",
-				   state->resource, deadline, err);
-	/* drbdadm would fail at the first peer that is connected. */
-	for (unsigned int i = 0; r == 0 && i < state->npeers; i++)
-		r = drbd_connect_peer(state->resource, &state->peers[i], deadline, err);
-	return r;
 }
 
 /* On 8.4, drbdadm passes on only the options that it is given. SECOND may be NULL. */

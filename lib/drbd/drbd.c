@@ -61,42 +61,6 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 	return 0;
 }
 
-int drbd_module_major(void)
-{
-	ferry_autofree char *text = NULL;
-	int major;
-
-	if (access("/sys/module/drbd", F_OK) < 0 && errno == ENOENT &&
-	    access("/sys/module", F_OK) == 0)
-		return -ENODEV;
-	if (io_read_file("/sys/module/drbd/version", 64, &text, NULL) == 0)
-		return sscanf(text, "%d", &major) == 1 ? major : -EINVAL;
-	if (io_read_file("/proc/drbd", 65536, &text, NULL) == 0)
-		return sscanf(text, "version: %d", &major) == 1 ? major : -EINVAL;
-	return -EIO;
-}
-
-int drbd_conf_check_local(const struct drbd_conf *conf, struct ferry_error *err)
-{
-	return drbd_conf_check(conf, drbd_module_major() >= 9, err);
-}
-
-const char *drbd_setup_program(void)
-{
-	static const char *const paths[] = {
-		"/usr/lib/drbd/drbdsetup-84",
-		"/lib/drbd/drbdsetup-84",
-	};
-
-	if (drbd_module_major() != 8)
-		return "drbdsetup";
-	for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
-		if (access(paths[i], X_OK) == 0)
-			return paths[i];
-	}
-	return "drbdsetup";
-}
-
 static int parse_events(const struct run_result *res, struct drbd_state *state,
 			struct ferry_error *err)
 {

@@ -35,6 +35,10 @@ int drbd_conf_check_local(const struct drbd_conf *conf, struct ferry_error *err)
  */
 const char *drbd_setup_program(void);
 
+/* Run "drbdadm COMMAND RESOURCE" with the configuration FILE, or the default one if it is NULL. */
+int drbd_run_drbdadm(const char *file, const char *command, const char *resource,
+		     struct ferry_deadline deadline, struct ferry_error *err);
+
 /* Get the current state. A resource that is down is no error: its "exists" is false. */
 int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 		   struct drbd_state *ret_state, struct ferry_error *err);

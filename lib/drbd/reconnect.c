@@ -39,6 +39,43 @@ static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart"
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
 
+int drbd_connect_peer(const char *resource, const struct drbd_peer *peer,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	const char *const argv[] = { "drbdsetup", "connect", resource, id, NULL };
+
+	if (strcmp(peer->connection, "StandAlone") != 0)
+		return 0;
+	return run_checked(argv, deadline, NULL, err);
+}
+
+int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	const char *const argv[] = {
+		"drbdsetup", "disconnect", resource, id, force ? "--force" : NULL, NULL
+	};
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
+int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
+		 struct ferry_error *err)
+{
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	int r = 0;
+
+	if (state->npeers <= 1)
+		return drbd_run_drbdadm(drbd_snapshot_path(state->resource, path), "connect",
+					state->resource, deadline, err);
+	/* drbdadm would fail at the first peer that is connected. */
+	for (unsigned int i = 0; r == 0 && i < state->npeers; i++)
+		r = drbd_connect_peer(state->resource, &state->peers[i], deadline, err);
+	return r;
+}
+
 bool drbd_address_missing(const struct drbd_conf *conf)
 {
 	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };

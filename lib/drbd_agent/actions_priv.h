@@ -35,6 +35,13 @@ void drbd_agent_update_score(const struct drbd_agent_opts *opts, const struct dr
  */
 void drbd_agent_follow_resync(const struct drbd_agent_opts *opts, const struct drbd_state *state);
 
+/*
+ * Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log changes.
+ * Also publish the data generation while a rival needs it. STATE is NULL if the resource is down.
+ */
+void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
+				  const struct drbd_state *state);
+
 /* dual_primary.c */
 
 /*
@@ -59,12 +66,7 @@ void drbd_agent_dual_reset(const struct drbd_agent_opts *opts);
 /* Returns -EIO if a backing device has failed or was detached. */
 int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error *err);
 
-/*
- * Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log changes.
- * Also publish the data generation while a rival needs it. STATE is NULL if the resource is down.
- */
-void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
-				  const struct drbd_state *state);
+/* role.c */
 
 /*
  * For a Primary that is about to lose its role. A peer that has lost the link still calls its disk

@@ -2,24 +2,19 @@
 /* The monitor and notify actions of ocf:ferry:drbd. */
 #include <errno.h>
 #include <glib.h>
-#include <inttypes.h>
-#include <stdio.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
-#include "lib/drbd/generation.h"
 #include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/fence/cib.h"
 #include "lib/fence/file.h"
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
-#define ATTRIBUTE_TIMEOUT_MS 5000
 #define REFRESH_TIMEOUT_MS 8000
 
 int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error *err)
@@ -37,70 +32,6 @@ int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error
 					 drbd_disk_name(disk));
 	}
 	return 0;
-}
-
-/* The value of the attribute FENCE_GENERATION_PREFIX, or NULL. The caller frees it. */
-static char *format_generation(const struct drbd_state *state, const char *history)
-{
-	g_autofree char *generation = drbd_generation_of(history);
-	GString *text;
-
-	if (!generation)
-		return NULL;
-	text = g_string_new(generation);
-	/* A Primary that is back from a crash has marked its activity log, but has no newer data.
-	 */
-	for (unsigned int i = 0; drbd_all_uptodate(state) && i < state->npeers; i++)
-		if (!state->peers[i].connected)
-			g_string_append_printf(text, " %s=%" PRIu64, state->peers[i].name,
-					       drbd_peer_out_of_sync_kib(&state->peers[i]));
-	return g_string_free(text, FALSE);
-}
-
-/* For the fence-peer handler of another replica: see "A failed disk" in doc/design/fencing.md. */
-static void report_generation(const struct drbd_agent_opts *opts, const struct drbd_state *state)
-{
-	const struct ferry_deadline deadline = deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS);
-	const struct drbd_peer *rival = state ? fence_find_rival(state) : NULL;
-	g_autofree char *name = g_strconcat(FENCE_GENERATION_PREFIX, opts->resource, NULL);
-	g_autofree char *history = NULL, *generation = NULL;
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
-	if (rival && drbd_get_history(state, rival, deadline, &history, &cause) == 0)
-		generation = format_generation(state, history);
-	cluster_set_attribute(name, generation, opts->probe, deadline, &cause);
-	if (cause.code)
-		log_warning("%s", cause.text);
-}
-
-/*
- * A degraded exit code is no alternative, because Pacemaker records it as a failed action. If the
- * lost peer was the DC, the new DC does not find that monitor in the history, and waits for its
- * cancellation to time out before it fences.
- */
-void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
-				  const struct drbd_state *state)
-{
-	const char *value = state ? drbd_degradation(state) : NULL;
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	char name[NAME_SIZE + 16], text[200];
-	int r;
-
-	if (!opts->instance)
-		return;
-	report_generation(opts, state);
-	snprintf(name, sizeof name, "ferry-degraded-%s", opts->resource);
-	r = cluster_set_attribute(name, value, opts->probe,
-				  deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS), &cause);
-	if (r < 0)
-		log_warning("%s", cause.text);
-	if (r == 0 || !state)
-		return;
-	drbd_redundancy_text(state, text, sizeof text);
-	if (value)
-		log_warning("%s is not redundant: %s", opts->resource, text);
-	else
-		log_info("%s is redundant again", opts->resource);
 }
 
 /* Unused device-mapper devices get removed, by blkdeactivate(8) or "dmsetup remove_all". */

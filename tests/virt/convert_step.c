@@ -89,7 +89,9 @@ WRAP(int, drbd_get_state, const char *resource, struct ferry_deadline deadline,
 				     .exists = getenv("STANDALONE") != NULL,
 				     .nvolumes = 1,
 				     .volumes[0].disk = DRBD_UPTODATE };
-	return getenv("PRIMARY") ? 0 : __real_drbd_get_state(resource, deadline, ret_state, err);
+	if (!getenv("PRIMARY"))
+		drbd_state_init(ret_state, resource); /* it is down */
+	return 0;
 }
 
 WRAP(int, gate_find_owner, const char *resource, const struct gate_device *gate,

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* DRBD's kernel module, and the tools that control it. */
+#include <errno.h>
+#include <glib.h>
+#include <string.h>
+
+#include "lib/drbd/drbd.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+
+int drbd_module_major(void)
+{
+	ferry_autofree char *text = NULL;
+	int major;
+
+	if (access("/sys/module/drbd", F_OK) < 0 && errno == ENOENT &&
+	    access("/sys/module", F_OK) == 0)
+		return -ENODEV;
+	if (io_read_file("/sys/module/drbd/version", 64, &text, NULL) == 0)
+		return sscanf(text, "%d", &major) == 1 ? major : -EINVAL;
+	if (io_read_file("/proc/drbd", 65536, &text, NULL) == 0)
+		return sscanf(text, "version: %d", &major) == 1 ? major : -EINVAL;
+	return -EIO;
+}
+
+int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	static const char *const argv[] = { "modprobe", "drbd", NULL };
+	struct run_result res;
+	int r;
+
+	if (drbd_module_major() != -ENODEV)
+		return 0;
+	r = run(argv, NULL, deadline, &res, err);
+	if (r < 0)
+		return r;
+	if (res.status != 0)
+		r = error_set(err, OCF_ERR_INSTALLED, ENODEV,
+			      "cannot load the DRBD module: modprobe drbd failed: %s", res.err);
+	run_result_clear(&res);
+	return r;
+}
+
+int drbd_conf_check_local(const struct drbd_conf *conf, struct ferry_error *err)
+{
+	return drbd_conf_check(conf, drbd_module_major() >= 9, err);
+}
+
+const char *drbd_setup_program(void)
+{
+	static const char *const paths[] = {
+		"/usr/lib/drbd/drbdsetup-84",
+		"/lib/drbd/drbdsetup-84",
+	};
+
+	if (drbd_module_major() != 8)
+		return "drbdsetup";
+	for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
+		if (access(paths[i], X_OK) == 0)
+			return paths[i];
+	}
+	return "drbdsetup";
+}
+
+/* DRBD's tools advise create-md whenever an attach fails, even if the volume has data. */
+static void drop_create_md_advice(char *text)
+{
+	g_autoptr(GRegex) advice = g_regex_new("[^;]*create-md[^;]*;?", 0, 0, NULL);
+	g_autofree char *rest = g_regex_replace_literal(advice, text, -1, 0, "", 0, NULL);
+
+	if (rest)
+		strcpy(text, rest);
+}
+
+int drbd_run_drbdadm(const char *file, const char *command, const char *resource,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const plain[] = { "drbdadm", command, resource, NULL };
+	const char *const with_file[] = {
+		"drbdadm", "--config-file", file, command, resource, NULL
+	};
+	struct run_result res;
+	int r = run(file ? with_file : plain, NULL, deadline, &res, err);
+
+	if (r < 0)
+		return r;
+	drop_create_md_advice(res.err);
+	/* drbdadm names the command that has failed, and drbdmeta is the first to read the disk. */
+	if (res.status != 0 && g_regex_match_simple("drbdmeta|meta.data", res.err, 0, 0))
+		r = error_set(err, OCF_ERR_GENERIC, EIO,
+			      "drbdadm %s %s failed (%d): %.500s; " DRBD_FAILED_DISK_HINT, command,
+			      resource, res.status, res.err);
+	else if (res.status != 0)
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdadm %s %s failed (%d): %s", command,
+			      resource, res.status, res.err);
+	run_result_clear(&res);
+	return r;
+}
