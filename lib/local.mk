@@ -77,8 +77,6 @@ libferry_a_SOURCES += \
 	lib/drbd/drbd.h \
 	lib/drbd/dual.c \
 	lib/drbd/dual.h \
-	lib/drbd/dual_file.c \
-	lib/drbd/dual_file.h \
 	lib/drbd/events.c \
 	lib/drbd/events.h \
 	lib/drbd/files.c \
@@ -94,7 +92,6 @@ libferry_a_SOURCES += \
 	lib/drbd/sections.c \
 	lib/drbd/sections.h \
 	lib/drbd/state.c \
-	lib/drbd/state_priv.h \
 	lib/drbd/upgrade.c \
 	lib/drbd/upgrade.h \
 	lib/drbd/watch.c

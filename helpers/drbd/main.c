@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry-drbd and ocf:ferry:drbd: parameters, verbs and actions. */
 #include <errno.h>
-#include <json-c/json.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,6 +10,7 @@
 #include "lib/drbd_agent/actions.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/json.h"
 #include "lib/util/ocf.h"
 
 /* cli_verb.id */
@@ -174,13 +174,9 @@ static json_object *volumes_json(const struct drbd_state *state)
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		json_object *volume = json_object_new_object();
 
-		json_object_object_add(volume, "volume",
-				       json_object_new_int(state->volumes[i].volume));
-		json_object_object_add(volume, "minor",
-				       json_object_new_int(state->volumes[i].minor));
-		json_object_object_add(volume, "disk",
-				       json_object_new_string(
-					       drbd_disk_name(state->volumes[i].disk)));
+		json_add(volume, "volume", json_object_new_int(state->volumes[i].volume));
+		json_add(volume, "minor", json_object_new_int(state->volumes[i].minor));
+		json_add_string(volume, "disk", drbd_disk_name(state->volumes[i].disk));
 		json_object_array_add(list, volume);
 	}
 	return list;
@@ -193,12 +189,9 @@ static json_object *peers_json(const struct drbd_state *state)
 	for (unsigned int i = 0; i < state->npeers; i++) {
 		json_object *peer = json_object_new_object();
 
-		json_object_object_add(peer, "name", json_object_new_string(state->peers[i].name));
-		json_object_object_add(peer, "connection",
-				       json_object_new_string(state->peers[i].connection));
-		json_object_object_add(peer, "role",
-				       json_object_new_string(
-					       drbd_role_name(state->peers[i].role)));
+		json_add_string(peer, "name", state->peers[i].name);
+		json_add_string(peer, "connection", state->peers[i].connection);
+		json_add_string(peer, "role", drbd_role_name(state->peers[i].role));
 		json_object_array_add(list, peer);
 	}
 	return list;
@@ -287,7 +280,7 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 	struct drbd_params params;
 	struct owner_record owner;
 	enum owner_state state;
-	char reason[160];
+	char reason[OWNER_REASON_SIZE];
 	int minor, r = read_params(cli, &params, err);
 
 	(void)ret_code;

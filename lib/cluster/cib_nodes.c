@@ -102,8 +102,7 @@ static enum match match_host(const xmlNode *node, const char *host)
 	const char *name = cib_attr(node, "uname");
 	size_t len = strcspn(host, ".");
 
-	if (strcasecmp(cib_nvpair(node, "instance_attributes", CIB_HOSTNAME_ATTRIBUTE), host) ==
-		    0 ||
+	if (strcasecmp(cib_param(node, CIB_HOSTNAME_ATTRIBUTE), host) == 0 ||
 	    has_address(node, host))
 		return BY_ATTRIBUTE;
 	if (strcasecmp(name, host) == 0)

@@ -98,11 +98,10 @@ bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
 {
 	const char *const argv[] = { "crm_resource",	"--resource",  rsc, "--meta",
 				     "--get-parameter", "target-role", NULL };
-	ferry_cleanup(run_result_clear) struct run_result result = { .out = NULL };
+	g_autofree char *role = NULL;
 
-	if (run(argv, NULL, deadline, &result, NULL) < 0 || result.status != 0)
-		return false;
-	return strncasecmp(result.out, "stopped", strlen("stopped")) == 0;
+	return run_checked(argv, deadline, &role, NULL) == 0 &&
+	       strncasecmp(role, "stopped", strlen("stopped")) == 0;
 }
 
 /*

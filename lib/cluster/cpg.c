@@ -86,7 +86,7 @@ static void on_membership_change(cpg_handle_t cpg, const struct cpg_name *name,
 	(void)name;
 	if (!group)
 		return;
-	group->nmembers = nmembers < CPG_MEMBERS_MAX ? nmembers : CPG_MEMBERS_MAX;
+	group->nmembers = MIN(nmembers, CPG_MEMBERS_MAX);
 	memcpy(group->members, members, group->nmembers * sizeof *members);
 	for (size_t i = 0; i < nleft; i++)
 		report_member(group, &left[i], false);
@@ -207,14 +207,11 @@ int group_send(struct group *group, const char *text, size_t len, struct ferry_e
 
 void group_leave(struct group *group)
 {
-	static const struct group_events no_events;
-
 	if (!group)
 		return;
 	if (group->reconnect_timer)
 		qb_loop_timer_del(group->loop, group->reconnect_timer);
-	group->events = &no_events;
-	group->nmembers = 0;
+	group->nmembers = 0; /* so that disconnect() reports no member as having left */
 	disconnect(group); /* leaves the group, too */
 	free(group);
 }

@@ -56,9 +56,8 @@ static int load_libraries(struct ferry_error *err)
 }
 
 /* Like bounded(), but never inline. */
-static int run_in_child(const char *what, int (*fn)(void *, void *, struct ferry_error *),
-			void *arg, void *reply, size_t size, struct ferry_deadline deadline,
-			struct ferry_error *err)
+static int run_in_child(const char *what, bounded_fn fn, void *arg, void *reply, size_t size,
+			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct bounded *child;
 	int r = bounded_begin(what, fn, arg, reply, size, &child, err);

@@ -15,7 +15,7 @@
 
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
-#include "lib/util/blockdev.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -44,25 +44,45 @@ static int parse_kernel_code(const char *text)
 	return p && sscanf(p, ": (%d)", &code) == 1 ? (code < 0 ? -code : code) : 0;
 }
 
-/* *ret_code is the kernel's error code, or 0. */
+/*
+ * Like run_checked(), with WHAT as the command's name in the message. *RET_CODE is the kernel's
+ * error code, or 0 if the tool has printed none.
+ */
+static int run_tool(const char *what, const char *const argv[], struct ferry_deadline deadline,
+		    int *ret_code, struct ferry_error *err)
+{
+	ferry_cleanup(run_result_clear) struct run_result res = { 0 };
+	int r = run(argv, NULL, deadline, &res, err);
+
+	*ret_code = 0;
+	if (r < 0 || res.status == 0)
+		return r;
+	*ret_code = parse_kernel_code(res.err);
+	return error_set(err, OCF_ERR_GENERIC, EIO, "%s failed (%d): %s", what, res.status,
+			 res.err);
+}
+
 static int run_drbdsetup(const char *command, const char *object, struct ferry_deadline deadline,
 			 int *ret_code, struct ferry_error *err)
 {
 	const char *const argv[] = { drbd_setup_program(), command, object, NULL };
-	struct run_result res;
-	int r = run(argv, NULL, deadline, &res, err);
+	g_autofree char *what = g_strdup_printf("drbdsetup %s %s", command, object);
 
-	*ret_code = 0;
-	if (r < 0)
-		return r;
-	if (res.status != 0) {
-		*ret_code = parse_kernel_code(res.err);
-		r = error_set(err, OCF_ERR_GENERIC, *ret_code == 0 ? EIO : EBUSY,
-			      "drbdsetup %s %s failed (%d): %s", command, object, res.status,
-			      res.err);
+	return run_tool(what, argv, deadline, ret_code, err);
+}
+
+/* Run "drbdsetup COMMAND MINOR" for each volume, until one fails. */
+static int run_on_minors(const struct drbd_state *state, const char *command,
+			 struct ferry_deadline deadline, int *ret_code, struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		g_autofree char *minor = g_strdup_printf("%d", state->volumes[i].minor);
+		int r = run_drbdsetup(command, minor, deadline, ret_code, err);
+
+		if (r < 0)
+			return r;
 	}
-	run_result_clear(&res);
-	return r;
+	return 0;
 }
 
 /* DRBD 9 has one role for the resource, 8.4 one for each volume. */
@@ -71,16 +91,7 @@ static int set_role(const struct drbd_state *state, const char *role,
 {
 	if (drbd_module_major() != 8)
 		return run_drbdsetup(role, state->resource, deadline, ret_code, err);
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		char minor[16];
-		int r;
-
-		snprintf(minor, sizeof minor, "%d", state->volumes[i].minor);
-		r = run_drbdsetup(role, minor, deadline, ret_code, err);
-		if (r < 0)
-			return r;
-	}
-	return 0;
+	return run_on_minors(state, role, deadline, ret_code, err);
 }
 
 /* SETTINGS is from drbd_show(), and VALUES is a regular expression. */
@@ -291,21 +302,10 @@ static int set_net_option(const char *resource, const char *option, struct ferry
 		"net-options", option,		resource,
 		NULL
 	};
-	struct run_result res;
-	int r = run(argv, NULL, deadline, &res, err);
+	g_autofree char *what = g_strdup_printf("drbdadm net-options %s %s", option, resource);
+	int r = run_tool(what, argv, deadline, ret_code, err);
 
-	*ret_code = 0;
-	if (r < 0)
-		return r;
-	if (res.status != 0) {
-		*ret_code = parse_kernel_code(res.err);
-		r = error_set(err, OCF_ERR_GENERIC,
-			      *ret_code == KERNEL_NEED_ALLOW_TWO_PRI ? EBUSY : EIO,
-			      "drbdadm net-options %s %s failed (%d): %s", option, resource,
-			      res.status, res.err);
-	}
-	run_result_clear(&res);
-	return r;
+	return *ret_code == KERNEL_NEED_ALLOW_TWO_PRI ? -EBUSY : r;
 }
 
 int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_deadline deadline,
@@ -324,15 +324,6 @@ int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_dead
 	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
 }
 
-/* The kernel's message does not name the holder. */
-static void find_holder(const struct drbd_state *state, char *buf, size_t size)
-{
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)state->volumes[i].minor, buf,
-				    size))
-			return;
-}
-
 int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err)
 {
@@ -341,7 +332,7 @@ int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadlin
 	int code, r = set_role(state, "secondary", deadline, &code, &cause);
 
 	if (r < 0 && code == KERNEL_DEVICE_IN_USE) {
-		find_holder(state, holder, sizeof holder);
+		drbd_find_holder(state, holder, sizeof holder);
 		return error_set(err, cause.code, EBUSY,
 				 "DRBD resource '%s' is held open by %s: %s", state->resource,
 				 holder, cause.text);
@@ -355,15 +346,10 @@ int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadlin
 int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		char minor[16];
-		int code, r;
+	int code, r = run_on_minors(state, "resume-io", deadline, &code, err);
 
-		snprintf(minor, sizeof minor, "%d", state->volumes[i].minor);
-		r = run_drbdsetup("resume-io", minor, deadline, &code, err);
-		if (r < 0)
-			return r;
-	}
+	if (r < 0)
+		return r;
 	trace_event("io-resumed", "%s", state->resource);
 	return 0;
 }
@@ -400,7 +386,7 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 	if (state.npeers > 1)
 		leave_primary(&state, false, retry_deadline);
 	/* The kernel refuses while udev or LVM scans a device, or during another state change. */
-	while ((r = run_drbdsetup("down", resource, deadline, &code, &cause)) == -EBUSY &&
+	while ((r = run_drbdsetup("down", resource, deadline, &code, &cause)) < 0 && code != 0 &&
 	       !deadline_passed(retry_deadline)) {
 		/* DRBD 9's Primary lets no peer go whose disk has failed. Its handler bans it
 		 * instead. */
@@ -414,31 +400,22 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 	if (r == 0)
 		return 0;
 	if (code == KERNEL_DEVICE_IN_USE) {
-		find_holder(&state, holder, sizeof holder);
+		drbd_find_holder(&state, holder, sizeof holder);
 		error_context(&cause, "DRBD resource '%s' is held open by %s", resource, holder);
 	}
-	return error_set(err, cause.code, -r, "%s", cause.text);
+	return error_set(err, cause.code, code != 0 ? EBUSY : -r, "%s", cause.text);
 }
 
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		char minor[16];
+		g_autofree char *minor = g_strdup_printf("%d", state->volumes[i].minor);
+		g_autofree char *what = g_strconcat("drbdsetup detach ", minor, NULL);
 		const char *const argv[] = { drbd_setup_program(), "detach", minor, "--force",
 					     NULL };
-		struct run_result res;
-		int r;
+		int code, r = run_tool(what, argv, deadline, &code, err);
 
-		snprintf(minor, sizeof minor, "%d", state->volumes[i].minor);
-		r = run(argv, NULL, deadline, &res, err);
-		if (r < 0)
-			return r;
-		if (res.status != 0)
-			r = error_set(err, OCF_ERR_GENERIC, EIO,
-				      "drbdsetup detach %s failed (%d): %s", minor, res.status,
-				      res.err);
-		run_result_clear(&res);
 		if (r < 0)
 			return r;
 	}

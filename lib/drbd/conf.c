@@ -77,6 +77,24 @@ static int read_flag(const xmlNode *scope, const char *section, const char *opti
 /* Apply the options of SCOPE (common, resource or connection) on top of CONF. */
 static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry_error *err)
 {
+	const struct {
+		const char *section, *option;
+		char *buf;
+		size_t size;
+	} strings[] = {
+		/* fencing is a disk option in DRBD 8.4, and a net option in DRBD 9. */
+		{ "disk", "fencing", conf->fencing, sizeof conf->fencing },
+		{ "net", "fencing", conf->fencing, sizeof conf->fencing },
+		{ "options", "quorum", conf->quorum, sizeof conf->quorum },
+		{ "net", "cram-hmac-alg", conf->cram_hmac_alg, sizeof conf->cram_hmac_alg },
+		{ "net", "shared-secret", conf->shared_secret, sizeof conf->shared_secret },
+		{ "handlers", "before-resync-source", conf->before_resync,
+		  sizeof conf->before_resync },
+		{ "handlers", "after-resync-target", conf->after_resync,
+		  sizeof conf->after_resync },
+		{ "handlers", "quorum-lost", conf->quorum_lost, sizeof conf->quorum_lost },
+		{ "handlers", "fence-peer", conf->fence_peer, sizeof conf->fence_peer },
+	};
 	char protocol[64] = "";
 	bool found = false;
 	int r = read_option(scope, "net", "protocol", protocol, sizeof protocol, &found, err);
@@ -89,26 +107,12 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 		conf->protocol = g_ascii_toupper(protocol[0]);
 	}
 
-	/* fencing is a disk option in DRBD 8.4, and a net option in DRBD 9. */
-	r = read_option(scope, "disk", "fencing", conf->fencing, sizeof conf->fencing, &found, err);
-	if (r < 0)
-		return r;
-	r = read_option(scope, "net", "fencing", conf->fencing, sizeof conf->fencing, &found, err);
-	if (r < 0)
-		return r;
-
-	r = read_option(scope, "options", "quorum", conf->quorum, sizeof conf->quorum, &found, err);
-	if (r < 0)
-		return r;
-
-	r = read_option(scope, "net", "cram-hmac-alg", conf->cram_hmac_alg,
-			sizeof conf->cram_hmac_alg, &found, err);
-	if (r < 0)
-		return r;
-	r = read_option(scope, "net", "shared-secret", conf->shared_secret,
-			sizeof conf->shared_secret, &found, err);
-	if (r < 0)
-		return r;
+	for (size_t i = 0; i < G_N_ELEMENTS(strings); i++) {
+		r = read_option(scope, strings[i].section, strings[i].option, strings[i].buf,
+				strings[i].size, &found, err);
+		if (r < 0)
+			return r;
+	}
 
 	for (int primaries = 0; primaries <= 2; primaries++) {
 		char key[32], policy[64] = "disconnect";
@@ -134,20 +138,7 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 
 	if (is_crm_unfence(scope, "after-resync-target") || is_crm_unfence(scope, "unfence-peer"))
 		conf->crm_unfence = true;
-	r = read_option(scope, "handlers", "before-resync-source", conf->before_resync,
-			sizeof conf->before_resync, &found, err);
-	if (r < 0)
-		return r;
-	r = read_option(scope, "handlers", "after-resync-target", conf->after_resync,
-			sizeof conf->after_resync, &found, err);
-	if (r < 0)
-		return r;
-	r = read_option(scope, "handlers", "quorum-lost", conf->quorum_lost,
-			sizeof conf->quorum_lost, &found, err);
-	if (r < 0)
-		return r;
-	return read_option(scope, "handlers", "fence-peer", conf->fence_peer,
-			   sizeof conf->fence_peer, &found, err);
+	return 0;
 }
 
 /* A connection may override the resource's net options: keep the least safe value of each. */

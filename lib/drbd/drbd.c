@@ -13,6 +13,7 @@
 #include "lib/drbd/dual.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/find.h"
+#include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -188,6 +189,15 @@ int drbd_backing_disk(const char *resource, int volume, struct ferry_deadline de
 				 resource, volume);
 	strcpy(ret_path, disk);
 	return 0;
+}
+
+bool drbd_find_holder(const struct drbd_state *state, char *buf, size_t size)
+{
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)state->volumes[i].minor, buf,
+				    size))
+			return true;
+	return false;
 }
 
 static int read_sysfs_u64(int minor, const char *file, uint64_t *ret, struct ferry_error *err)

@@ -199,6 +199,12 @@ int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resour
 int drbd_backing_disk(const char *resource, int volume, struct ferry_deadline deadline,
 		      char *ret_path, size_t size, struct ferry_error *err);
 
+/*
+ * Whether any device of the resource is in use. BUF describes one user, as for blockdev_holder();
+ * DRBD's own error messages do not name it.
+ */
+bool drbd_find_holder(const struct drbd_state *state, char *buf, size_t size);
+
 /* /sys/block/drbdMINOR: size in bytes and logical block size. -ENXIO when not attached. */
 int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
 		       struct ferry_error *err);

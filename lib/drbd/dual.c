@@ -81,14 +81,9 @@ struct dual_transition dual_next(enum dual_state state, enum dual_event event)
 	return transitions[state][event];
 }
 
-static const char *dual_state_name(enum dual_state state)
-{
-	return (unsigned int)state < DUAL_STATES ? state_names[state] : "unknown";
-}
-
 int dual_window_print(const struct dual_window *window, char *ret_text, size_t size)
 {
-	int n = snprintf(ret_text, size, "%s %" PRId64 "\n", dual_state_name(window->state),
+	int n = snprintf(ret_text, size, "%s %" PRId64 "\n", state_names[window->state],
 			 window->since);
 
 	return n < 0 || (size_t)n >= size ? -ENOSPC : 0;

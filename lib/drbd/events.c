@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/drbd/state_priv.h"
 #include "lib/util/ocf.h"
 
 #define LINE_MAX_BYTES 4096
@@ -23,6 +22,58 @@ struct event {
 	const char *role, *disk, *peer_disk, *client, *peer_client, *upper_pending;
 	int64_t volume, minor, node_id, out_of_sync;
 };
+
+static const char *const role_names[] = {
+	[DRBD_ROLE_UNKNOWN] = "Unknown",
+	[DRBD_SECONDARY] = "Secondary",
+	[DRBD_PRIMARY] = "Primary",
+};
+
+static const char *const disk_names[] = {
+	[DRBD_DISKLESS] = "Diskless",	    [DRBD_ATTACHING] = "Attaching",
+	[DRBD_DETACHING] = "Detaching",	    [DRBD_FAILED] = "Failed",
+	[DRBD_NEGOTIATING] = "Negotiating", [DRBD_INCONSISTENT] = "Inconsistent",
+	[DRBD_OUTDATED] = "Outdated",	    [DRBD_DISK_UNKNOWN] = "DUnknown",
+	[DRBD_CONSISTENT] = "Consistent",   [DRBD_UPTODATE] = "UpToDate",
+};
+
+const char *drbd_role_name(enum drbd_role role)
+{
+	return (unsigned int)role <= DRBD_PRIMARY ? role_names[role] : "Unknown";
+}
+
+const char *drbd_disk_name(enum drbd_disk disk)
+{
+	return (unsigned int)disk <= DRBD_UPTODATE ? disk_names[disk] : "DUnknown";
+}
+
+static int parse_role(const char *name, enum drbd_role *ret)
+{
+	for (enum drbd_role role = DRBD_ROLE_UNKNOWN; role <= DRBD_PRIMARY; role++) {
+		if (strcmp(name, role_names[role]) == 0) {
+			*ret = role;
+			return 0;
+		}
+	}
+	return -EINVAL;
+}
+
+static int parse_disk(const char *name, enum drbd_disk *ret)
+{
+	for (enum drbd_disk disk = DRBD_DISKLESS; disk <= DRBD_UPTODATE; disk++) {
+		if (strcmp(name, disk_names[disk]) == 0) {
+			*ret = disk;
+			return 0;
+		}
+	}
+	return -EINVAL;
+}
+
+void drbd_state_init(struct drbd_state *state, const char *resource)
+{
+	memset(state, 0, sizeof *state);
+	snprintf(state->resource, sizeof state->resource, "%s", resource);
+}
 
 static int event_error(struct ferry_error *err, const char *problem, const char *value)
 {
@@ -146,7 +197,7 @@ static int feed_resource(struct drbd_state *state, const struct event *event, bo
 		state->initial_done = done;
 		return 0;
 	}
-	if (event->role && drbd_role_parse(event->role, &role) < 0)
+	if (event->role && parse_role(event->role, &role) < 0)
 		return event_error(err, "unknown role", event->role);
 	if (event->suspended && strlen(event->suspended) >= sizeof state->suspended_reason)
 		return event_error(err, "overlong value of suspended", event->suspended);
@@ -175,7 +226,7 @@ static int feed_device(struct drbd_state *state, const struct event *event, bool
 		return 0;
 	}
 	disk = vol ? vol->disk : DRBD_DISK_UNKNOWN;
-	if (event->disk && drbd_disk_parse(event->disk, &disk) < 0)
+	if (event->disk && parse_disk(event->disk, &disk) < 0)
 		return event_error(err, "unknown disk state", event->disk);
 	if (!vol) {
 		if (state->nvolumes >= DRBD_MAX_VOLUMES)
@@ -227,7 +278,7 @@ static int feed_connection(struct drbd_state *state, const struct event *event, 
 			REMOVE_AT(state->peers, &state->npeers, (size_t)(peer - state->peers));
 		return 0;
 	}
-	if (event->role && drbd_role_parse(event->role, &role) < 0)
+	if (event->role && parse_role(event->role, &role) < 0)
 		return event_error(err, "unknown role", event->role);
 	if (event->connection && strlen(event->connection) >= sizeof peer->connection)
 		return event_error(err, "overlong connection state", event->connection);
@@ -258,7 +309,7 @@ static int feed_peer_device(struct drbd_state *state, const struct event *event,
 			REMOVE_AT(peer->volumes, &peer->nvolumes, (size_t)(vol - peer->volumes));
 		return 0;
 	}
-	if (event->peer_disk && drbd_disk_parse(event->peer_disk, &disk) < 0)
+	if (event->peer_disk && parse_disk(event->peer_disk, &disk) < 0)
 		return event_error(err, "unknown disk state", event->peer_disk);
 	if (event->replication && strlen(event->replication) >= sizeof vol->replication)
 		return event_error(err, "overlong replication state", event->replication);

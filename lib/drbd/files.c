@@ -455,7 +455,7 @@ static int register_link(const char *kind, const char *name, const char *target,
 	io_make_dirs(REGISTRY_DIR, 0700);
 	unlink(temp);
 	if (symlink(target, temp) < 0 || rename(temp, link) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", link, strerror(errno));
+		return file_error(link, -errno, err);
 	return 0;
 }
 

@@ -9,60 +9,7 @@
 #include <string.h>
 
 #include "lib/drbd/events.h"
-#include "lib/drbd/state_priv.h"
 #include "lib/util/ocf.h"
-
-static const char *const role_names[] = {
-	[DRBD_ROLE_UNKNOWN] = "Unknown",
-	[DRBD_SECONDARY] = "Secondary",
-	[DRBD_PRIMARY] = "Primary",
-};
-
-static const char *const disk_names[] = {
-	[DRBD_DISKLESS] = "Diskless",	    [DRBD_ATTACHING] = "Attaching",
-	[DRBD_DETACHING] = "Detaching",	    [DRBD_FAILED] = "Failed",
-	[DRBD_NEGOTIATING] = "Negotiating", [DRBD_INCONSISTENT] = "Inconsistent",
-	[DRBD_OUTDATED] = "Outdated",	    [DRBD_DISK_UNKNOWN] = "DUnknown",
-	[DRBD_CONSISTENT] = "Consistent",   [DRBD_UPTODATE] = "UpToDate",
-};
-
-const char *drbd_role_name(enum drbd_role role)
-{
-	return (unsigned int)role <= DRBD_PRIMARY ? role_names[role] : "Unknown";
-}
-
-const char *drbd_disk_name(enum drbd_disk disk)
-{
-	return (unsigned int)disk <= DRBD_UPTODATE ? disk_names[disk] : "DUnknown";
-}
-
-int drbd_role_parse(const char *name, enum drbd_role *ret)
-{
-	for (enum drbd_role role = DRBD_ROLE_UNKNOWN; role <= DRBD_PRIMARY; role++) {
-		if (strcmp(name, role_names[role]) == 0) {
-			*ret = role;
-			return 0;
-		}
-	}
-	return -EINVAL;
-}
-
-int drbd_disk_parse(const char *name, enum drbd_disk *ret)
-{
-	for (enum drbd_disk disk = DRBD_DISKLESS; disk <= DRBD_UPTODATE; disk++) {
-		if (strcmp(name, disk_names[disk]) == 0) {
-			*ret = disk;
-			return 0;
-		}
-	}
-	return -EINVAL;
-}
-
-void drbd_state_init(struct drbd_state *state, const char *resource)
-{
-	memset(state, 0, sizeof *state);
-	snprintf(state->resource, sizeof state->resource, "%s", resource);
-}
 
 bool drbd_all_uptodate(const struct drbd_state *state)
 {

@@ -77,13 +77,15 @@ static bool announce(const struct upgrade *upgrade, const char *fmt, ...)
 
 /* Metadata */
 
+/* The beginning of every drbdmeta command line. FORMAT is "v08" or "v09". */
+#define DRBDMETA_ARGS(volume, format) \
+	"drbdmeta", "--force", (volume)->minor, (format), (volume)->device, (volume)->index
+
 /* ARGUMENT may be NULL. */
 static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, const char *format,
 		    const char *command, const char *argument, struct ferry_error *err)
 {
-	const char *const argv[] = { "drbdmeta", "--force",	 volume->minor,
-				     format,	 volume->device, volume->index,
-				     command,	 argument,	 NULL };
+	const char *const argv[] = { DRBDMETA_ARGS(volume, format), command, argument, NULL };
 
 	return run_checked(argv, upgrade->opts->deadline, NULL, err);
 }
@@ -92,8 +94,7 @@ static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, 
 static int has_format(const struct upgrade *upgrade, const struct volume *volume,
 		      const char *format, struct ferry_error *err)
 {
-	const char *const argv[] = { "drbdmeta",     "--force",	    volume->minor, format,
-				     volume->device, volume->index, "dstate",	   NULL };
+	const char *const argv[] = { DRBDMETA_ARGS(volume, format), "dstate", NULL };
 	struct run_result result;
 	int r = run(argv, NULL, upgrade->opts->deadline, &result, err);
 
@@ -126,8 +127,7 @@ static int get_format(const struct upgrade *upgrade, const struct volume *volume
 static int run_dump(const struct upgrade *upgrade, const struct volume *volume, const char *format,
 		    char **ret_dump, struct ferry_error *err)
 {
-	const char *const argv[] = { "drbdmeta",     "--force",	    volume->minor, format,
-				     volume->device, volume->index, "dump-md",	   NULL };
+	const char *const argv[] = { DRBDMETA_ARGS(volume, format), "dump-md", NULL };
 	ferry_autoclose int fd = memfd_create("dump-md", MFD_CLOEXEC);
 	const int r = run_with_stdio(argv, NULL, (const int[]){ -1, fd, -1 },
 				     upgrade->opts->deadline, err);
@@ -264,8 +264,7 @@ static int64_t get_shortage(const struct volume *volume, const struct drbd_metad
 	uint64_t needed = drbd_metadata_bytes(metadata, metadata->data_bytes);
 
 	if (bytes < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", volume->device,
-				 strerror(errno));
+		return file_error(volume->device, -errno, err);
 	if (volume->is_internal)
 		needed = metadata->data_bytes + drbd_metadata_bytes(metadata, (uint64_t)bytes);
 	return MAX((int64_t)needed - bytes / 4096 * 4096, 0);
@@ -281,8 +280,7 @@ static int clear_external(const struct volume *volume, const struct drbd_metadat
 				     metadata->fixed_bytes };
 
 	if (fd < 0 || ioctl(fd, BLKZEROOUT, range) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", volume->device,
-				 strerror(errno));
+		return file_error(volume->device, -errno, err);
 	return 0;
 }
 
@@ -584,7 +582,7 @@ static int upgrade_file(const struct upgrade *upgrade, const char *path, struct 
 		r = io_replace_file(backup, old, strlen(old), 0600);
 	if (r == 0)
 		r = io_replace_file(path, new, strlen(new), st.st_mode & 0777);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+	return file_error(path, r, err);
 }
 
 static int upgrade_resource(struct upgrade *upgrade, struct ferry_error *err)

@@ -9,11 +9,14 @@
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
-#include "lib/drbd/dual_file.h"
 #include "lib/drbd_agent/actions_priv.h"
-#include "lib/util/blockdev.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+
+/* This node's record of the window. Like the option itself, it does not survive a reboot. */
+static const struct statefile window_file = { STATEFILE_RUN "/drbd", ".dual-primary", name_valid };
 
 static bool has_two_primaries(const struct drbd_state *state)
 {
@@ -59,22 +62,31 @@ static enum dual_event monitor_event(const struct drbd_agent_opts *opts,
 	return lost_peer_is_member(opts, state) ? DUAL_EV_DISCONNECTED : DUAL_EV_PEER_LOST;
 }
 
-/* An unreadable record counts as none. */
+/* Read the recorded window. A missing or unreadable record counts as a closed window. */
 static void window_load(const struct drbd_agent_opts *opts, struct dual_window *window)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	ferry_autofree char *text = NULL;
+	int r = statefile_read(&window_file, opts->resource, &text, NULL, &cause);
 
-	if (dual_file_read(opts->resource, window, &cause) == 0)
-		return;
-	log_warning("%s", cause.text);
 	*window = (struct dual_window){ .state = DUAL_CLOSED };
+	if (r == 0 && dual_window_parse(text, window, &cause) < 0)
+		statefile_error_context(&window_file, opts->resource, &cause);
+	if (cause.code)
+		log_warning("%s", cause.text);
 }
 
+/* Record WINDOW, or delete the record if it is closed. Errors are only logged. */
 static void window_save(const struct drbd_agent_opts *opts, const struct dual_window *window)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	char text[64]; /* enough for any state and time */
 
-	if (dual_file_write(opts->resource, window, &cause) < 0)
+	if (window->state == DUAL_CLOSED)
+		statefile_remove(&window_file, opts->resource, &cause);
+	else if (dual_window_print(window, text, sizeof text) == 0)
+		statefile_write(&window_file, opts->resource, text, &cause);
+	if (cause.code)
 		log_warning("%s", cause.text);
 }
 
@@ -199,15 +211,6 @@ int drbd_agent_dual_notify(const struct drbd_agent_opts *opts, const char *notif
 			    err);
 }
 
-static bool find_holder(const struct drbd_state *state, char *buf, size_t size)
-{
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)state->volumes[i].minor, buf,
-				    size))
-			return true;
-	return false;
-}
-
 /* This contacts the DC, so call it only while two Primaries are allowed. */
 static bool query_idle(const struct drbd_agent_opts *opts)
 {
@@ -236,7 +239,7 @@ bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct dr
 	if (r < 0)
 		log_warning("%s: %s; the next monitor tries again", opts->resource, cause.text);
 	if (has_two_primaries(state))
-		in_use = find_holder(state, holder, sizeof holder);
+		in_use = drbd_find_holder(state, holder, sizeof holder);
 	drbd_agent_set_score(opts, dual_score(state, base_score, in_use, idle, false));
 	if (action != DUAL_REPORT)
 		return false;

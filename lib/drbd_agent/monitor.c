@@ -165,13 +165,10 @@ static bool report_as_primary(const struct drbd_agent_opts *opts, const struct d
 /* DRBD never retries a fencing handler, so make up for a failed or missed call. */
 static void reconcile_fencing(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
-	static const char program[] = FERRY_SBINDIR "/ferry-fence";
-	const char *const argv[] = { program, "reconcile", "--drbd-resource", opts->resource,
-				     NULL };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (opts->instance && fence_file_reconcile_due(state) &&
-	    run_checked(argv, opts->deadline, NULL, &cause) < 0)
+	    drbd_agent_run_fence(opts, "reconcile", opts->deadline, &cause) < 0)
 		log_warning("%s", cause.text);
 }
 

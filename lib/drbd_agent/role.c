@@ -165,6 +165,15 @@ static int lock_role(const struct drbd_agent_opts *opts)
 				 deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS));
 }
 
+int drbd_agent_run_fence(const struct drbd_agent_opts *opts, const char *verb,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry-fence";
+	const char *const argv[] = { program, verb, "--drbd-resource", opts->resource, NULL };
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
 /*
  * DRBD calls no handler for a peer that it knows as Outdated, although a third node may have
  * synchronized and readmitted that since. So a new Primary does its work before the gate opens.
@@ -172,8 +181,6 @@ static int lock_role(const struct drbd_agent_opts *opts)
 static int exclude_outdated_peers(const struct drbd_agent_opts *opts,
 				  const struct drbd_watch *watch, struct ferry_error *err)
 {
-	static const char program[] = FERRY_SBINDIR "/ferry-fence";
-	const char *const argv[] = { program, "exclude", "--drbd-resource", opts->resource, NULL };
 	const struct drbd_state *state = drbd_watch_all_peers(watch);
 	const struct ferry_deadline deadline =
 		deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS);
@@ -181,7 +188,7 @@ static int exclude_outdated_peers(const struct drbd_agent_opts *opts,
 	if (!fence_peer_may_catch_up(state) || gate_resource_state(opts->resource) == GATE_OPEN ||
 	    fence_ban_covers_outdated(state, deadline))
 		return 0;
-	return run_checked(argv, deadline, NULL, err);
+	return drbd_agent_run_fence(opts, "exclude", deadline, err);
 }
 
 int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
@@ -266,9 +273,6 @@ static int check_gates_closed(const char *resource, struct ferry_error *err)
 
 void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
-	static const char program[] = FERRY_SBINDIR "/ferry-fence";
-	const char *const argv[] = { program, "reconcile", "--drbd-resource", opts->resource,
-				     NULL };
 	const struct ferry_deadline deadline =
 		deadline_min(deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS),
 			     BAN_TIMEOUT_MS);
@@ -282,7 +286,7 @@ void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drb
 	if (!fence_file_is_marked(opts->resource, FENCE_FILE_BANNED))
 		return;
 	fence_file_expire(opts->resource, FENCE_FILE_BANNED);
-	if (run_checked(argv, deadline, NULL, &cause) < 0) {
+	if (drbd_agent_run_fence(opts, "reconcile", deadline, &cause) < 0) {
 		log_warning("%s", cause.text);
 		return;
 	}

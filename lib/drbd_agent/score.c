@@ -96,9 +96,8 @@ void drbd_agent_update_score(const struct drbd_agent_opts *opts, const struct dr
 	int score = drbd_agent_base_score(opts, state);
 
 	if (opts->during_migration)
-		drbd_agent_set_score(opts, dual_score(state, score, false, false, peer_stopped));
-	else
-		drbd_agent_set_score(opts, score);
+		score = dual_score(state, score, false, false, peer_stopped);
+	drbd_agent_set_score(opts, score);
 }
 
 /* The value of the attribute FENCE_GENERATION_PREFIX, or NULL. The caller frees it. */

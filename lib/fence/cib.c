@@ -62,26 +62,20 @@ int fence_cib_resource(const xmlNode *cib, const char *drbd_resource,
 	return 0;
 }
 
-static const char *cluster_property(const xmlNode *cib, const char *name)
-{
-	return cib_nvpair(fence_cib_section(cib, "crm_config"), "cluster_property_set", name);
-}
-
 /* Pacemaker's booleans; also in_ccm and crmd, which since 2.1.7 are a timestamp or 0. */
 static bool is_true(const char *value)
 {
-	static const char *const true_values[] = { "true", "yes", "y", "on", "online" };
-
-	for (size_t i = 0; i < G_N_ELEMENTS(true_values); i++)
-		if (strcasecmp(value, true_values[i]) == 0)
-			return true;
-	return strtoll(value, NULL, 10) > 0;
+	return cib_is_true(value) || strcasecmp(value, "online") == 0 ||
+	       strtoll(value, NULL, 10) > 0;
 }
 
 bool fence_cib_quorate(const xmlNode *cib, bool corosync_quorate)
 {
+	const char *policy = cib_nvpair(fence_cib_section(cib, "crm_config"),
+					"cluster_property_set", "no-quorum-policy");
+
 	return (corosync_quorate && is_true(cib_attr(cib, "have-quorum"))) ||
-	       strcasecmp(cluster_property(cib, "no-quorum-policy"), "ignore") == 0;
+	       strcasecmp(policy, "ignore") == 0;
 }
 
 /* Pacemaker 3.0.2 has renamed stonith-NAME to fencing-NAME. */

@@ -142,11 +142,7 @@ static bool is_in_use(const struct drbd_state *state)
 {
 	char holder[200];
 
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)state->volumes[i].minor, holder,
-				    sizeof holder))
-			return true;
-	return false;
+	return drbd_find_holder(state, holder, sizeof holder);
 }
 
 static void query_peer(const struct view *view, struct progress *progress,

@@ -277,7 +277,7 @@ static int keep_file(const struct firmware_source *source, enum firmware_file fi
 		return -EINVAL;
 	r = io_make_way(path);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
+		return file_error(path, r, err);
 	r = statefile_write_len(&unsaved_files[file], source->uuid, g_bytes_get_data(bytes, NULL),
 				g_bytes_get_size(bytes), err);
 	if (r < 0)
@@ -307,14 +307,13 @@ static void make_last_copy(const char *resource, struct ferry_deadline deadline)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct last_copy copy = { .resource = resource };
 	json_auto struct json_object *obj = NULL;
-	char no_reply = 0;
 
 	if (statefile_read_json(&pending_file, resource, &obj, NULL) < 0)
 		return;
 	copy.source.uuid = json_get_string(obj, "uuid");
 	for (int i = 0; i < FIRMWARE_FILES; i++)
 		copy.source.paths[i] = json_get_string(obj, file_keys[i]);
-	if (bounded("saving the firmware state", run_last_copy, &copy, &no_reply, sizeof no_reply,
+	if (bounded("saving the firmware state", run_last_copy, &copy, NULL, 0,
 		    deadline_min(deadline, LAST_COPY_TIMEOUT_MS), &cause) < 0) {
 		log_error("%s: %s", resource, cause.text);
 		keep_unsaved(&copy.source);

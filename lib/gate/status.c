@@ -9,19 +9,9 @@
 
 const char *gate_status_name(enum gate_state state)
 {
-	switch (state) {
-	case GATE_ABSENT:
-	case GATE_CLOSED:
-	case GATE_OPEN:
-	case GATE_FOREIGN:
+	if (state == GATE_ABSENT || state == GATE_CLOSED || state == GATE_OPEN ||
+	    state == GATE_FOREIGN)
 		return gate_state_name(state);
-	case GATE_CLOSED_SUSPENDED:
-	case GATE_OPEN_SUSPENDED:
-	case GATE_CLOSED_LOADED:
-	case GATE_OPEN_LOADED:
-	case GATE_STATES:
-		break;
-	}
 	return "half";
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/cluster/pacemaker.h"
+#include "lib/util/json.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
@@ -30,43 +31,18 @@ static char *version_xpath(const struct owner_record *owner)
 			       owner->uuid, owner->nonce, owner->seq);
 }
 
-/*
- * Replace UTF-8 by \u escapes (RFC 8259, section 7): Pacemaker 2.1.5 truncates a value at the first
- * quotation mark after a non-ASCII character. The caller frees the result.
- */
-static char *escape_non_ascii(const char *json)
-{
-	GString *out = g_string_new(NULL);
-
-	while (*json) {
-		int len = (int)strnlen(json, 4);
-		int c = xmlGetUTF8Char((const xmlChar *)json, &len);
-
-		if (c < 0x80) {
-			g_string_append_c(out, *json++);
-			continue;
-		}
-		if (c > 0xffff) {
-			g_string_append_printf(out, "\\u%04x", 0xd800U + ((c - 0x10000U) >> 10));
-			c = 0xdc00 + (c & 0x3ff);
-		}
-		g_string_append_printf(out, "\\u%04x", (unsigned int)c);
-		json += len;
-	}
-	return g_string_free(out, FALSE);
-}
-
 /* The caller frees the result. */
 static char *format_template(const char *uuid, const char *json)
 {
 	g_autofree char *id = g_strdup_printf(TEMPLATE_ID, uuid);
-	g_autofree char *value = escape_non_ascii(json);
+	/* Pacemaker 2.1.5 truncates a value at the first quote after a non-ASCII character. */
+	g_autoptr(GString) value = json_escape_utf8(json, strlen(json));
 
 	return g_markup_printf_escaped("<template id='%s' class='ocf' provider='ferry' type='vm'>"
 				       "<meta_attributes id='%s-meta'>"
 				       "<nvpair id='%s-meta-stamp' name='stamp' value='%s'/>"
 				       "</meta_attributes></template>",
-				       id, id, id, value);
+				       id, id, id, value->str);
 }
 
 static int parse_template(const xmlNode *element, const char *uuid, struct owner_record *ret_owner,

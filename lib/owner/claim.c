@@ -445,21 +445,29 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	return finish_claim(guest, epoch, nonce, err);
 }
 
+/* Begin the epoch after LAST with a nonce that no instance has, which makes all of them stale. */
+static int begin_unowned_epoch(const struct owner_store *store, const struct owner_guest *guest,
+			       uint64_t last, struct ferry_error *err)
+{
+	char nonce[NONCE_SIZE];
+	int r = nonce_generate(nonce, err);
+
+	if (r < 0)
+		return r;
+	return advance_epoch(store, guest, last + 1, nonce, err);
+}
+
 int owner_invalidate(const struct owner_store *store, const struct owner_guest *guest,
 		     struct ferry_error *err)
 {
 	struct owner_record owner;
-	char nonce[NONCE_SIZE];
 	bool found = false;
 	int r;
 
 	r = store->backend->read(store, &guest->meta, &found, &owner, err);
 	if (r < 0 || !found || owner.epoch == 0)
 		return r;
-	r = nonce_generate(nonce, err);
-	if (r < 0)
-		return r;
-	return advance_epoch(store, guest, owner.epoch + 1, nonce, err);
+	return begin_unowned_epoch(store, guest, owner.epoch, err);
 }
 
 int owner_revoke_saved(const struct owner_store *store, const struct owner_guest *guest,
@@ -467,7 +475,6 @@ int owner_revoke_saved(const struct owner_store *store, const struct owner_guest
 {
 	struct owner_record owner;
 	enum verdict verdict;
-	char nonce[NONCE_SIZE];
 	int r = get_verdict(store, guest, &verdict, &owner, err);
 
 	if (r < 0)
@@ -476,8 +483,7 @@ int owner_revoke_saved(const struct owner_store *store, const struct owner_guest
 	    !(guest->meta.state == RUN_META_HELD && is_owner(verdict)))
 		return 0;
 	log_warning("%s: its data may have changed, so its saved memory is stale", guest->name);
-	r = nonce_generate(nonce, err);
-	return r < 0 ? r : advance_epoch(store, guest, owner.epoch + 1, nonce, err);
+	return begin_unowned_epoch(store, guest, owner.epoch, err);
 }
 
 int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,

@@ -66,8 +66,7 @@ struct area {
 static void area_close(struct area *area)
 {
 	free(area->buf);
-	if (area->fd >= 0)
-		close(area->fd);
+	cleanup_close(&area->fd);
 }
 
 static int area_open(struct area *area, const struct request *req, struct ferry_error *err)
@@ -123,15 +122,6 @@ static int zero_range(const struct area *area, off_t start, off_t end, struct fe
 	return 0;
 }
 
-static int clear_slots(const struct area *area, struct ferry_error *err)
-{
-	int r;
-
-	memset(area->buf, 0, OWNER_SLOTS);
-	r = io_pwrite_all(area->fd, area->buf, OWNER_SLOTS, area->offset);
-	return r < 0 ? record_io_error("clear", r, err) : 0;
-}
-
 /* Write OWNER, flush, and read it back into RES. */
 static int write_slot(const struct area *area, const struct owner_record *owner, struct result *res,
 		      struct ferry_error *err)
@@ -183,9 +173,10 @@ static int clear_and_reserve(const struct area *area, struct ferry_error *err)
 {
 	int r;
 
-	r = clear_slots(area, err);
+	memset(area->buf, 0, OWNER_SLOTS);
+	r = io_pwrite_all(area->fd, area->buf, OWNER_SLOTS, area->offset);
 	if (r < 0)
-		return r;
+		return record_io_error("clear", r, err);
 	return write_reservation(area, err);
 }
 

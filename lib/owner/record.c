@@ -243,11 +243,10 @@ static bool add_token(struct json_object *obj, const struct handoff_token *token
 	if (!json_add(obj, "certificate", member))
 		return false;
 	sizes = json_object_new_array();
-	if (!json_add(member, "move", json_object_new_string(token->migration)) ||
+	if (!json_add_string(member, "move", token->migration) ||
 	    !json_add(member, "epoch", json_object_new_uint64(token->epoch)) ||
-	    !json_add(member, "from", json_object_new_string(token->from)) ||
-	    !json_add(member, "to", json_object_new_string(token->to)) ||
-	    !json_add(member, "volume_bytes", sizes))
+	    !json_add_string(member, "from", token->from) ||
+	    !json_add_string(member, "to", token->to) || !json_add(member, "volume_bytes", sizes))
 		return false;
 	for (unsigned int i = 0; i < token->volumes && i < OWNER_MAX_VOLUMES; i++) {
 		struct json_object *size = json_object_new_uint64(token->volume_bytes[i]);
@@ -264,21 +263,20 @@ static bool add_checkpoint(struct json_object *obj, const struct owner_checkpoin
 {
 	struct json_object *saved = json_object_new_object();
 
-	return json_add(obj, "checkpoint", saved) &&
-	       json_add(saved, "id", json_object_new_string(checkpoint->id)) &&
-	       json_add(saved, "store", json_object_new_string(checkpoint->store));
+	return json_add(obj, "checkpoint", saved) && json_add_string(saved, "id", checkpoint->id) &&
+	       json_add_string(saved, "store", checkpoint->store);
 }
 
 static struct json_object *build_payload(const struct owner_record *owner)
 {
 	struct json_object *obj = json_object_new_object();
 
-	if (obj && json_add(obj, "resource", json_object_new_string(owner->resource)) &&
-	    json_add(obj, "domain", json_object_new_string(owner->domain)) &&
-	    json_add(obj, "uuid", json_object_new_string(owner->uuid)) &&
+	if (obj && json_add_string(obj, "resource", owner->resource) &&
+	    json_add_string(obj, "domain", owner->domain) &&
+	    json_add_string(obj, "uuid", owner->uuid) &&
 	    json_add(obj, "epoch", json_object_new_uint64(owner->epoch)) &&
-	    json_add(obj, "nonce", json_object_new_string(owner->nonce)) &&
-	    json_add(obj, "node", json_object_new_string(owner->node)) &&
+	    json_add_string(obj, "nonce", owner->nonce) &&
+	    json_add_string(obj, "node", owner->node) &&
 	    (!owner->has_token || add_token(obj, &owner->token)) &&
 	    (!owner->held || json_add(obj, "held", json_object_new_boolean(true))) &&
 	    (!owner->saved || add_checkpoint(obj, &owner->checkpoint)) &&

@@ -69,17 +69,6 @@ static bool is_run_meta_element(const xmlNode *node)
 	       (!node->ns || strcmp((const char *)node->ns->href, RUN_META_URI) == 0);
 }
 
-static int state_from_name(const char *name, enum run_meta_state *ret_state)
-{
-	for (enum run_meta_state state = RUN_META_RESERVED; state <= RUN_META_RUNNING; state++) {
-		if (strcmp(name, state_names[state]) == 0) {
-			*ret_state = state;
-			return 0;
-		}
-	}
-	return -EINVAL;
-}
-
 static int parse_element(const xmlNode *node, struct run_meta *ret_meta, struct ferry_error *err)
 {
 	struct run_meta meta;
@@ -93,7 +82,10 @@ static int parse_element(const xmlNode *node, struct run_meta *ret_meta, struct 
 	r = xml_attr(node, "state", state, sizeof state, err);
 	if (r < 0)
 		return r;
-	if (state_from_name(state, &meta.state) < 0)
+	for (enum run_meta_state known = RUN_META_RESERVED; known <= RUN_META_RUNNING; known++)
+		if (strcmp(state, state_names[known]) == 0)
+			meta.state = known;
+	if (meta.state == RUN_META_NONE)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "run metadata: unknown state \"%s\"",
 				 state);
 	r = xml_attr_u64(node, "epoch", UINT64_MAX - 2, &meta.epoch, err);

@@ -97,9 +97,7 @@ static int sidecar_write_child(void *arg, void *reply, struct ferry_error *err)
 	/* A full disk must not prevent a start. The record fits into the block that it has. */
 	if (r == -ENOSPC || r == -EDQUOT)
 		r = overwrite_file(req->path, text) < 0 ? r : 0;
-	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", req->path, strerror(-r));
-	return 0;
+	return file_error(req->path, r, err);
 }
 
 static int sidecar_read(const char *path, struct ferry_deadline deadline,

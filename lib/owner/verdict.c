@@ -86,27 +86,19 @@ enum verdict verdict_of(const struct run_meta *meta, const char *uuid,
 
 const char *verdict_name(enum verdict verdict)
 {
-	switch (verdict) {
-	case VERDICT_RUN_CLAIMED:
-		return "run-claimed";
-	case VERDICT_RUN_ORIGINAL:
-		return "run-original";
-	case VERDICT_RUN_SUCCESSOR:
-		return "run-successor";
-	case VERDICT_BOOT:
-		return "boot";
-	case VERDICT_BOOT_UNCLAIMED:
-		return "boot-unclaimed";
-	case VERDICT_STALE:
-		return "stale";
-	case VERDICT_UNDECIDED:
-		return "undecided";
-	case VERDICT_OLD_DISK:
-		return "old-disk";
-	case VERDICT_FOREIGN:
-		return "foreign";
-	}
-	return "unknown";
+	static const char *const names[VERDICT_COUNT] = {
+		[VERDICT_RUN_CLAIMED] = "run-claimed",
+		[VERDICT_RUN_ORIGINAL] = "run-original",
+		[VERDICT_RUN_SUCCESSOR] = "run-successor",
+		[VERDICT_BOOT] = "boot",
+		[VERDICT_BOOT_UNCLAIMED] = "boot-unclaimed",
+		[VERDICT_STALE] = "stale",
+		[VERDICT_UNDECIDED] = "undecided",
+		[VERDICT_OLD_DISK] = "old-disk",
+		[VERDICT_FOREIGN] = "foreign",
+	};
+
+	return (unsigned int)verdict < VERDICT_COUNT ? names[verdict] : "unknown";
 }
 
 bool verdict_clock_behind(enum verdict verdict, bool restored)

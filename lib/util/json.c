@@ -12,8 +12,7 @@
 
 #define DEPTH_MAX 8
 
-/* In strict mode json-c 0.18 takes the bytes of UTF-8 for control characters, so escape them. */
-static GString *escape_utf8(const char *text, size_t len)
+GString *json_escape_utf8(const char *text, size_t len)
 {
 	GString *ascii = g_string_sized_new(len);
 	bool escaped = false;
@@ -70,7 +69,8 @@ static struct json_object *parse_object(const char *text, size_t len, struct fer
 
 struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *err)
 {
-	g_autoptr(GString) ascii = escape_utf8(text, len);
+	/* In strict mode, json-c 0.18 takes the bytes of UTF-8 for control characters. */
+	g_autoptr(GString) ascii = json_escape_utf8(text, len);
 
 	return parse_object(ascii->str, ascii->len, err);
 }
@@ -84,12 +84,11 @@ static int bad_member(struct ferry_error *err, const char *key)
 int json_read_string(struct json_object *obj, const char *key, bool (*valid)(const char *),
 		     char *buf, size_t size, struct ferry_error *err)
 {
-	struct json_object *value;
+	struct json_object *value = json_object_object_get(obj, key);
 	const char *text;
 	size_t len;
 
-	if (!json_object_object_get_ex(obj, key, &value) ||
-	    !json_object_is_type(value, json_type_string))
+	if (!json_object_is_type(value, json_type_string))
 		return bad_member(err, key);
 	text = json_object_get_string(value);
 	len = (size_t)json_object_get_string_len(value);
@@ -103,11 +102,10 @@ int json_read_string(struct json_object *obj, const char *key, bool (*valid)(con
 int json_read_u64(struct json_object *obj, const char *key, uint64_t max, uint64_t *ret,
 		  struct ferry_error *err)
 {
-	struct json_object *value;
+	struct json_object *value = json_object_object_get(obj, key);
 	uint64_t number;
 
-	if (!json_object_object_get_ex(obj, key, &value) ||
-	    !json_object_is_type(value, json_type_int))
+	if (!json_object_is_type(value, json_type_int))
 		return bad_member(err, key);
 	/* json-c clamps on overflow, so reject the extreme values, which we never write. */
 	if (json_object_get_int64(value) < 0)
@@ -121,10 +119,9 @@ int json_read_u64(struct json_object *obj, const char *key, uint64_t max, uint64
 
 int json_read_i64(struct json_object *obj, const char *key, int64_t *ret, struct ferry_error *err)
 {
-	struct json_object *value;
+	struct json_object *value = json_object_object_get(obj, key);
 
-	if (!json_object_object_get_ex(obj, key, &value) ||
-	    !json_object_is_type(value, json_type_int))
+	if (!json_object_is_type(value, json_type_int))
 		return bad_member(err, key);
 	if (json_object_get_uint64(value) > INT64_MAX) /* json-c would clamp it */
 		return bad_member(err, key);

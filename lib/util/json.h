@@ -5,12 +5,19 @@
  */
 #pragma once
 
+#include <glib.h>
 #include <json-c/json.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "lib/util/error.h"
+
+/*
+ * Copy the JSON TEXT with its UTF-8 replaced by escapes (RFC 8259, section 7). Bytes that are not
+ * valid UTF-8 are kept. The caller frees the result.
+ */
+GString *json_escape_utf8(const char *text, size_t len);
 
 /* Parse LEN bytes as exactly one JSON object, which the caller releases. Returns NULL on error. */
 struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *err);

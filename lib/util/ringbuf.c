@@ -98,7 +98,7 @@ int ringbuf_open(const char *path, struct ringbuf **ret_ring, struct ferry_error
 	struct stat st;
 
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+		return file_error(path, -errno, err);
 	if (!S_ISREG(st.st_mode) || st.st_size <= HEADER_SIZE)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: not a ring buffer", path);
 	ring = ringbuf_map(fd, (size_t)st.st_size - HEADER_SIZE, PROT_READ, err);

@@ -38,12 +38,6 @@ struct child {
 
 #define CHILD_INIT { -1, -1, -1, -1 }
 
-struct output {
-	char *buf;
-	size_t len, max;
-	bool truncated;
-};
-
 struct run_stream {
 	struct child child;
 	size_t begin, end; /* the part of buf that has not been returned yet */
@@ -215,42 +209,32 @@ static int child_spawn(const char *const argv[], const char *const extra_env[], 
 	return 0;
 }
 
-static void output_clear(struct output *output)
-{
-	g_free(output->buf);
-}
-
-/* Drain the pipe FD. Returns 1 if it is still open, 0 at end of file, or -errno. */
-static int output_read(struct output *output, int fd)
+/*
+ * Append what the pipe FD has to OUTPUT, and discard what exceeds MAX bytes in all. Returns 1 if
+ * the pipe is still open, 0 at end of file, or -errno.
+ */
+static int output_read(GString *output, size_t max, int fd)
 {
 	for (;;) {
 		char chunk[4096];
 		ssize_t n = TEMP_FAILURE_RETRY(read(fd, chunk, sizeof chunk));
-		size_t keep;
 
 		if (n < 0)
 			return errno == EAGAIN ? 1 : -errno;
 		if (n == 0)
 			return 0;
-		keep = MIN((size_t)n, output->max - output->len);
-		output->truncated |= keep < (size_t)n;
-		if (keep == 0)
-			continue;
-		output->buf = g_realloc(output->buf, output->len + keep + 1);
-		memcpy(output->buf + output->len, chunk, keep);
-		output->len += keep;
-		output->buf[output->len] = '\0';
+		g_string_append_len(output, chunk, MIN(n, (ssize_t)(max - output->len)));
 	}
 }
 
-static void output_join_lines(const struct output *output, char *buf, size_t size)
+static void output_join_lines(const GString *output, char *buf, size_t size)
 {
 	size_t n = 0, len = output->len;
 
-	while (len > 0 && (output->buf[len - 1] == '\n' || output->buf[len - 1] == ' '))
+	while (len > 0 && (output->str[len - 1] == '\n' || output->str[len - 1] == ' '))
 		len--;
 	for (size_t i = 0; i < len && n + 3 < size; i++) {
-		const unsigned char c = (unsigned char)output->buf[i];
+		const unsigned char c = (unsigned char)output->str[i];
 
 		if (c == '\n')
 			buf[n++] = ';';
@@ -260,15 +244,17 @@ static void output_join_lines(const struct output *output, char *buf, size_t siz
 }
 
 /* Read until the child exits, not until end of file: a daemon may have inherited the pipes. */
-static int child_wait(const struct child *child, struct ferry_deadline deadline, struct output *out,
-		      struct output *errors, int *ret_status)
+static int child_wait(const struct child *child, struct ferry_deadline deadline, GString *out,
+		      GString *errors, int *ret_status)
 {
 	struct pollfd fds[] = {
 		{ .fd = child->stdout_fd, .events = POLLIN },
 		{ .fd = child->stderr_fd, .events = POLLIN },
 		{ .fd = child->pidfd, .events = POLLIN },
 	};
-	struct output *outputs[] = { out, errors };
+	GString *outputs[] = { out, errors };
+	/* One more byte of stdout reveals that it is too long. stderr is just cut off. */
+	const size_t limits[] = { RUN_OUTPUT_MAX + 1, RUN_OUTPUT_MAX };
 	bool exited = false;
 
 	while (!exited) {
@@ -280,13 +266,13 @@ static int child_wait(const struct child *child, struct ferry_deadline deadline,
 
 			if (fds[i].fd < 0 || (!fds[i].revents && !exited))
 				continue;
-			r = output_read(outputs[i], fds[i].fd);
+			r = output_read(outputs[i], limits[i], fds[i].fd);
 			if (r < 0)
 				return r;
 			if (r == 0)
 				fds[i].fd = -1;
 		}
-		if (out->truncated)
+		if (out->len > RUN_OUTPUT_MAX)
 			return -EMSGSIZE;
 		if (!exited && deadline_passed(deadline))
 			return -ETIMEDOUT;
@@ -308,9 +294,9 @@ static void hide_secrets(char *text)
 static int child_finish(struct child *child, const char *name, struct ferry_deadline deadline,
 			struct run_result *ret_result, struct ferry_error *err)
 {
-	ferry_cleanup(output_clear) struct output out = { .max = RUN_OUTPUT_MAX };
-	ferry_cleanup(output_clear) struct output errors = { .max = RUN_OUTPUT_MAX };
-	int status = 0, r = child_wait(child, deadline, &out, &errors, &status);
+	g_autoptr(GString) out = g_string_new(NULL);
+	g_autoptr(GString) errors = g_string_new(NULL);
+	int status = 0, r = child_wait(child, deadline, out, errors, &status);
 
 	if (r == -ETIMEDOUT)
 		return error_set(err, OCF_ERR_GENERIC, -r,
@@ -324,12 +310,11 @@ static int child_finish(struct child *child, const char *name, struct ferry_dead
 
 	close_fd(&child->pidfd); /* the PID may be reused now, and must not be killed */
 	ret_result->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
-	ret_result->out = out.buf ? take_ptr(out.buf) : g_strdup("");
-	ret_result->out_len = out.len;
-	if (errors.buf)
-		hide_secrets(errors.buf);
-	output_join_lines(&errors, ret_result->err, sizeof ret_result->err);
-	ret_result->err_lines = errors.buf ? take_ptr(errors.buf) : g_strdup("");
+	ret_result->out_len = out->len;
+	ret_result->out = g_string_free(take_ptr(out), FALSE);
+	hide_secrets(errors->str);
+	output_join_lines(errors, ret_result->err, sizeof ret_result->err);
+	ret_result->err_lines = g_string_free(take_ptr(errors), FALSE);
 	return 0;
 }
 

@@ -23,11 +23,6 @@
 #define LOCK_RETRY_MAX_MS 250
 #define LOCK_RETRY_SHARE 8
 
-static int path_error(const char *path, int errnum, struct ferry_error *err)
-{
-	return error_set(err, OCF_ERR_GENERIC, errnum, "%s: %s", path, strerror(errnum));
-}
-
 static bool is_file_name(const char *name)
 {
 	return name[0] && !strchr(name, '/') && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
@@ -57,7 +52,7 @@ int statefile_read(const struct statefile *file, const char *key, char **ret_tex
 	if (!path)
 		return -EINVAL;
 	r = io_read_file(path, CONTENT_MAX, ret_text, ret_len);
-	return r < 0 && r != -ENOENT ? path_error(path, -r, err) : r;
+	return r == -ENOENT ? r : file_error(path, r, err);
 }
 
 int statefile_read_json(const struct statefile *file, const char *key, struct json_object **ret_obj,
@@ -86,12 +81,11 @@ int statefile_write_len(const struct statefile *file, const char *key, const cha
 	if (!path)
 		return -EINVAL;
 	if (!text)
-		return path_error(path, ENOMEM, err);
+		return file_error(path, -ENOMEM, err);
 	r = io_make_dirs(file->dir, 0700);
 	if (r < 0)
-		return path_error(path, -r, err);
-	r = io_replace_file(path, text, len, 0600);
-	return r < 0 ? path_error(path, -r, err) : 0;
+		return file_error(path, r, err);
+	return file_error(path, io_replace_file(path, text, len, 0600), err);
 }
 
 int statefile_write(const struct statefile *file, const char *key, const char *text,
@@ -111,12 +105,10 @@ int statefile_write_json(const struct statefile *file, const char *key, struct j
 int statefile_remove(const struct statefile *file, const char *key, struct ferry_error *err)
 {
 	ferry_autofree char *path = statefile_path(file, key, err);
-	int r;
 
 	if (!path)
 		return -EINVAL;
-	r = io_remove_file(path);
-	return r < 0 ? path_error(path, -r, err) : 0;
+	return file_error(path, io_remove_file(path), err);
 }
 
 bool statefile_exists(const struct statefile *file, const char *key)
@@ -155,16 +147,16 @@ int statefile_lock(const struct statefile *file, const char *key, int mode,
 		return -EINVAL;
 	r = io_make_dirs(file->dir, 0700);
 	if (r < 0)
-		return path_error(path, -r, err);
+		return file_error(path, r, err);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd < 0)
-		return path_error(path, errno, err);
+		return file_error(path, -errno, err);
 
 	if (deadline.at != deadline_never().at)
 		mode |= LOCK_NB;
 	while (flock(fd, mode) < 0) {
 		if (errno != EWOULDBLOCK && errno != EINTR)
-			return path_error(path, errno, err);
+			return file_error(path, -errno, err);
 		if (deadline_passed(deadline))
 			return -EWOULDBLOCK;
 		deadline_sleep(deadline, CLAMP((now_ms() - start_ms) / LOCK_RETRY_SHARE,
@@ -192,7 +184,7 @@ int statefile_lock_as_holder(const struct statefile *file, const char *key, stru
 	io_make_dirs(file->dir, 0700);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+		return file_error(path, -errno, err);
 	return fcntl(fd, F_SETLK, &lock) < 0 ? -EBUSY : take_fd(&fd);
 }
 

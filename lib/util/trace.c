@@ -24,7 +24,7 @@ void trace_set_domain(const char *domain)
 static void add_string(struct json_object *obj, const char *key, const char *value)
 {
 	if (value && *value)
-		json_add(obj, key, json_object_new_string(value));
+		json_add_string(obj, key, value);
 }
 
 static char *format_line(const struct trace *trace, const char *event, const char *detail,
