@@ -163,10 +163,13 @@ static int run_in_background(action_fn *action, const struct cli *cli, struct fe
 static int verb_fence_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct fence_params params;
-	int r;
+	int r = read_params(cli, &params, err);
 
-	if (read_params(cli, &params, err) < 0 || read_peer(&params.fence, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
+	r = read_peer(&params.fence, err);
+	if (r < 0)
+		return r;
 	params.fence.deadline = deadline_in(params.promotion_timeout_s * 1000);
 	fence_file_lock(params.fence.resource, FENCE_FILE_ACTIVE); /* until exit */
 	r = run_handler(fence_peer, &params.fence, err);

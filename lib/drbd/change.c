@@ -282,6 +282,7 @@ int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 		}
 		if (r == 0)
 			break;
+		/* Pass on no other code, because -ENOENT would mean that the resource is down. */
 		if (code != KERNEL_TWO_PRIMARIES)
 			return error_set(err, cause.code, EIO, "%s", cause.text);
 		if (deadline_passed(retry_deadline))
@@ -337,6 +338,7 @@ int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadlin
 				 "DRBD resource '%s' is held open by %s: %s", state->resource,
 				 holder, cause.text);
 	}
+	/* Pass on no other code, because callers take -ENOENT for a resource that is down. */
 	if (r < 0)
 		return error_set(err, cause.code, EIO, "%s", cause.text);
 	trace_event("demoted", "%s", state->resource);

@@ -132,6 +132,8 @@ static int run_dump(const struct upgrade *upgrade, const struct volume *volume, 
 	const int r = run_with_stdio(argv, NULL, (const int[]){ -1, fd, -1 },
 				     upgrade->opts->deadline, err);
 
+	if (r < 0)
+		return r;
 	if (r == 0 && lseek(fd, 0, SEEK_SET) == 0 && io_read_fd(fd, DUMP_MAX, ret_dump, NULL) == 0)
 		return 0;
 	error_set(err, OCF_ERR_GENERIC, EIO, "drbdmeta cannot dump the metadata on %s",

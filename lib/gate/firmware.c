@@ -186,8 +186,13 @@ static int snapshot_files(const struct firmware_source *source, struct firmware_
 	ferry_cleanup(firmware_state_clear) struct firmware_state again = { 0 };
 
 	for (int i = 0; i < SNAPSHOT_TRIES; i++) {
-		if (read_files(source, state, err) < 0 || read_files(source, &again, err) < 0)
-			return -EIO;
+		int r = read_files(source, state, err);
+
+		if (r < 0)
+			return r;
+		r = read_files(source, &again, err);
+		if (r < 0)
+			return r;
 		if (firmware_state_includes(state, &again))
 			return 0;
 		deadline_sleep(deadline_never(), FIRMWARE_SETTLE_MS);
