@@ -193,9 +193,12 @@ static int verb_before_resync(const struct cli *cli, int *ret_code, struct ferry
 	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0)
-		r = read_peer(&params.fence, err);
-	return r < 0 ? r : run_handler(fence_before_resync, &params.fence, err);
+	if (r < 0)
+		return r;
+	r = read_peer(&params.fence, err);
+	if (r < 0)
+		return r;
+	return run_handler(fence_before_resync, &params.fence, err);
 }
 
 static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -211,7 +214,9 @@ static int verb_quorum_lost(const struct cli *cli, int *ret_code, struct ferry_e
 	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	return r < 0 ? r : run_handler(fence_exclude, &params.fence, err);
+	if (r < 0)
+		return r;
+	return run_handler(fence_exclude, &params.fence, err);
 }
 
 static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -226,7 +231,9 @@ static int verb_exclude(const struct cli *cli, int *ret_code, struct ferry_error
 	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	return r < 0 ? r : fence_exclude(&params.fence, err);
+	if (r < 0)
+		return r;
+	return fence_exclude(&params.fence, err);
 }
 
 /* An owner record on DRBD goes back with the data, but one in the CIB does not. */
@@ -239,7 +246,9 @@ static int revoke_memory(const struct fence_opts *opts, struct ferry_error *err)
 		return r;
 	/* This CIB is about to outrank the peer's, with the records of all other guests. */
 	r = lineage_make_current(opts->deadline, err);
-	return r < 0 ? r : owner_revoke_by_drbd(&conf, opts->deadline, err);
+	if (r < 0)
+		return r;
+	return owner_revoke_by_drbd(&conf, opts->deadline, err);
 }
 
 static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -271,13 +280,14 @@ static int verb_outdate_cib(const struct cli *cli, int *ret_code, struct ferry_e
 	if (!params.yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "changes to the CIB that only an absent node has will be lost, "
-				 "and "
-				 "so may saved memory; confirm with --yes");
+				 "and so may saved memory; confirm with --yes");
 	r = owner_shared_check_quorum(err);
 	if (r < 0)
 		return r;
 	r = lineage_make_current(cli_deadline(cli), err);
-	return r < 0 ? r : cluster_outrank_absent(cli_deadline(cli), err);
+	if (r < 0)
+		return r;
+	return cluster_outrank_absent(cli_deadline(cli), err);
 }
 
 static const struct cli_verb verbs[] = {

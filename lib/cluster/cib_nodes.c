@@ -15,9 +15,9 @@ const char *cib_attr(const xmlNode *node, const char *name)
 {
 	const xmlAttr *attr = node ? xmlHasProp(node, BAD_CAST name) : NULL;
 
-	return attr && attr->children && attr->children->content
-		       ? (const char *)attr->children->content
-		       : "";
+	if (attr && attr->children && attr->children->content)
+		return (const char *)attr->children->content;
+	return "";
 }
 
 const xmlNode *cib_child(const xmlNode *parent, const char *element, const char *name,

@@ -353,5 +353,7 @@ int cluster_delete_overlay_note(const char *rsc, struct ferry_deadline deadline,
 	/* Usually there is none, and a query does not involve the other nodes. */
 	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
 
-	return doc ? pacemaker_remove(xpath, deadline, err) : r;
+	if (doc)
+		return pacemaker_remove(xpath, deadline, err);
+	return r;
 }

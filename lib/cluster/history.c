@@ -27,9 +27,9 @@
 #define OBSOLETE_XPATH "//node_state//lrm_resource[@id='%s']/" OBSOLETE_ENTRIES
 #define NODE_XPATH "/cib/status/node_state[@uname='%s']"
 #define RESOURCE_XPATH NODE_XPATH "//lrm_resource[@id='%s']"
+#define IS_ARRIVAL "[@operation='migrate_from']"
 #define OBSOLETE_ARRIVALS_XPATH \
-	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES "[@operation='migrate_" \
-		   "from']"
+	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES IS_ARRIVAL
 
 static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
@@ -125,7 +125,7 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 	if (xml_xpath_node(xmlDocGetRootElement(doc), later))
 		return error_set(err, OCF_ERR_GENERIC, ETIME,
 				 "the clock of %s is ahead; synchronize the nodes' clocks", target);
-	if (!xml_xpath_node(xmlDocGetRootElement(doc), "lrm_rsc_op[@operation='migrate_from']"))
+	if (!xml_xpath_node(xmlDocGetRootElement(doc), "lrm_rsc_op" IS_ARRIVAL))
 		return 0;
 	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
 	return pacemaker_remove(obsolete, deadline, err);

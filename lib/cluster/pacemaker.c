@@ -62,7 +62,9 @@ static int run_in_child(const char *what, bounded_fn fn, void *arg, void *reply,
 	struct bounded *child;
 	int r = bounded_begin(what, fn, arg, reply, size, &child, err);
 
-	return r < 0 ? r : bounded_end(child, reply, deadline, err);
+	if (r < 0)
+		return r;
+	return bounded_end(child, reply, deadline, err);
 }
 
 /* RC is a standard Pacemaker return code. */
@@ -224,7 +226,9 @@ static int run_prepared_query(struct ferry_deadline deadline, xmlDoc **ret_doc,
 
 	eventfd_write(cue_fd, 1);
 	r = bounded_end(take_ptr(prepared.child), NULL, deadline, err);
-	return r <= 0 ? r : parse_output(output_fd, ret_doc, err);
+	if (r <= 0)
+		return r;
+	return parse_output(output_fd, ret_doc, err);
 }
 
 int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline deadline,
@@ -244,7 +248,9 @@ int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline d
 		return error_set(err, OCF_ERR_GENERIC, errno, "cannot read the CIB: %s",
 				 strerror(errno));
 	r = call_cib(&request, deadline, err);
-	return r <= 0 ? r : parse_output(fd, ret_doc, err);
+	if (r <= 0)
+		return r;
+	return parse_output(fd, ret_doc, err);
 }
 
 static int report_conflict(struct ferry_error *err)
@@ -302,8 +308,9 @@ static int perform_replace_cib(cib_t *cib, const struct cib_request *request,
 {
 	int rc = cib->cmds->replace(cib, NULL, request->input, cib_sync_call);
 
-	return rc == -pcmk_err_old_data ? report_conflict(err)
-					: check_legacy_rc(rc, "update the CIB", err);
+	if (rc == -pcmk_err_old_data)
+		return report_conflict(err);
+	return check_legacy_rc(rc, "update the CIB", err);
 }
 
 int pacemaker_replace_configuration(xmlDoc *cib, const char *xml, struct ferry_deadline deadline,

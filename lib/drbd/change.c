@@ -41,7 +41,7 @@ static int parse_kernel_code(const char *text)
 	const char *p = strstr(text, ": (");
 	int code;
 
-	return p && sscanf(p, ": (%d)", &code) == 1 ? (code < 0 ? -code : code) : 0;
+	return p && sscanf(p, ": (%d)", &code) == 1 ? abs(code) : 0;
 }
 
 /*
@@ -150,7 +150,9 @@ static int up_or_adjust(const char *file, const char *resource, struct ferry_dea
 	had_fencing = has_fencing(resource, deadline);
 	/* An earlier start may have been killed halfway: adjust completes it. */
 	r = drbd_run_drbdadm(file, "adjust", resource, deadline, err);
-	return r < 0 || had_fencing ? r : record_fencing(resource, deadline, err);
+	if (r < 0 || had_fencing)
+		return r;
+	return record_fencing(resource, deadline, err);
 }
 
 int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
@@ -203,7 +205,9 @@ static int set_quorum(const char *resource, const char *value, struct ferry_dead
 	g_autofree char *option = g_strconcat("--quorum=", value, NULL);
 	const char *const argv[] = { "drbdsetup", "resource-options", resource, option, NULL };
 
-	return drbd_module_major() < 9 ? 0 : run_checked(argv, deadline, NULL, err);
+	if (drbd_module_major() < 9)
+		return 0;
+	return run_checked(argv, deadline, NULL, err);
 }
 
 int drbd_lift_quorum(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
@@ -217,7 +221,9 @@ int drbd_restore_quorum(const char *resource, struct ferry_deadline deadline,
 	struct drbd_conf conf;
 	const int r = drbd_conf_load(resource, deadline, &conf, err);
 
-	return r < 0 || !conf.quorum[0] ? r : set_quorum(resource, conf.quorum, deadline, err);
+	if (r < 0 || !conf.quorum[0])
+		return r;
+	return set_quorum(resource, conf.quorum, deadline, err);
 }
 
 int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,

@@ -257,9 +257,10 @@ static int add_hosts(char **names, bool diskless, struct drbd_conf *conf, struct
 			return dump_error(err, conf->resource, "too many hosts");
 		if (!name_valid(*names) && !g_hostname_is_ip_address(*names))
 			return dump_error(err, conf->resource, "invalid host name");
-		g_strlcpy(diskless ? conf->tiebreakers[conf->ntiebreakers++]
-				   : conf->hosts[conf->nhosts++],
-			  *names, NAME_SIZE);
+		if (diskless)
+			g_strlcpy(conf->tiebreakers[conf->ntiebreakers++], *names, NAME_SIZE);
+		else
+			g_strlcpy(conf->hosts[conf->nhosts++], *names, NAME_SIZE);
 	}
 	return 0;
 }
@@ -295,9 +296,12 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 		unsigned int n = 0;
 		char list[DRBD_MAX_HOSTS * NAME_SIZE] = ""; /* "on" takes several names */
 		g_auto(GStrv) names = NULL;
-		int r = floating ? xml_text(xml_child(node, "address"), list, sizeof list, err)
-				 : xml_attr(node, "name", list, sizeof list, err);
+		int r;
 
+		if (floating)
+			r = xml_text(xml_child(node, "address"), list, sizeof list, err);
+		else
+			r = xml_attr(node, "name", list, sizeof list, err);
 		if (r < 0)
 			return r;
 		list[strcspn(list, "%")] = '\0'; /* the scope of a link-local address */

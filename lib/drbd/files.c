@@ -320,7 +320,10 @@ static int run_with_config(const char *text, const char *command, const char *ob
 	if (fd < 0)
 		return snapshot_error(-errno, err);
 	r = io_write_all(fd, text, strlen(text));
-	r = r < 0 ? snapshot_error(r, err) : run(argv, env, deadline, &res, err);
+	if (r < 0)
+		snapshot_error(r, err);
+	else
+		r = run(argv, env, deadline, &res, err);
 	unlink(temp);
 	if (r == -ENOENT)
 		error_context(err, "install drbd-utils");
@@ -374,7 +377,9 @@ int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 	if (r < 0)
 		return r;
 	r = drbd_files_dump(text, resource, NULL, deadline, &xml, err);
-	return r < 0 ? r : parse_local(xml, resource, ret_conf, err);
+	if (r < 0)
+		return r;
+	return parse_local(xml, resource, ret_conf, err);
 }
 
 int drbd_files_dry_run(const char *text, const char *resource, struct ferry_deadline deadline,
@@ -480,7 +485,9 @@ int drbd_snapshot_read(const char *resource, struct drbd_conf *ret_conf)
 	ferry_autofree char *xml = NULL;
 	int r = statefile_read(&xml_file, resource, &xml, NULL, NULL);
 
-	return r < 0 ? r : parse_local(xml, resource, ret_conf, NULL);
+	if (r < 0)
+		return r;
+	return parse_local(xml, resource, ret_conf, NULL);
 }
 
 const char *drbd_snapshot_path(const char *resource, char buf[DRBD_SNAPSHOT_PATH_SIZE])

@@ -140,7 +140,9 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 			return 0;
 		r = drbd_connect_peer(state->resource, peer, deadline, err);
 	}
-	return r < 0 ? r : statefile_remove(&restart_file, state->resource, err);
+	if (r < 0)
+		return r;
+	return statefile_remove(&restart_file, state->resource, err);
 }
 
 /*
@@ -183,7 +185,9 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 
 	/* Otherwise this resync would end like the last one. */
 	stalled = drbd_find_stalled_peer(&state);
-	return stalled ? drbd_restart_connection(state.resource, stalled, deadline, err) : 0;
+	if (stalled)
+		return drbd_restart_connection(state.resource, stalled, deadline, err);
+	return 0;
 }
 
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,

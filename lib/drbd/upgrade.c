@@ -254,7 +254,9 @@ static int upgrade_format(const struct upgrade *upgrade, const struct volume *vo
 		return r;
 	trace_event("metadata-converted", "%s", volume->device);
 	r = complete_format(upgrade, volume, old, err);
-	return r < 0 ? r : statefile_remove(&format_journal, upgrade->opts->resource, err);
+	if (r < 0)
+		return r;
+	return statefile_remove(&format_journal, upgrade->opts->resource, err);
 }
 
 /* The bytes by which the device must grow for DRBD_PEER_SLOTS, or -errno. */
@@ -297,9 +299,11 @@ static int rewrite_metadata(const struct upgrade *upgrade, const struct volume *
 	    get_shortage(volume, &metadata, err) != 0)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
 				 "%s has no room for its new metadata; enlarge it", volume->device);
-	r = volume->is_internal ? 0 : clear_external(volume, &metadata, err);
-	if (r < 0)
-		return r;
+	if (!volume->is_internal) {
+		r = clear_external(volume, &metadata, err);
+		if (r < 0)
+			return r;
+	}
 	r = drbdmeta(upgrade, volume, "v09", "create-md", G_STRINGIFY(DRBD_PEER_SLOTS), err);
 	if (r < 0)
 		return r;
@@ -358,7 +362,9 @@ static int add_slots(const struct upgrade *upgrade, const struct volume *volume,
 		return r;
 	trace_event("metadata-saved", "%s", volume->device);
 	r = rewrite_metadata(upgrade, volume, superblock, err);
-	return r < 0 ? r : statefile_remove(&slots_journal, upgrade->opts->resource, err);
+	if (r < 0)
+		return r;
+	return statefile_remove(&slots_journal, upgrade->opts->resource, err);
 }
 
 static int resume_format(const struct upgrade *upgrade, const struct volume *volume,
@@ -368,7 +374,9 @@ static int resume_format(const struct upgrade *upgrade, const struct volume *vol
 
 	if (format < 0)
 		return format;
-	return format == 8 ? 0 : complete_format(upgrade, volume, text, err);
+	if (format == 8)
+		return 0;
+	return complete_format(upgrade, volume, text, err);
 }
 
 /* The extents that lvextend has added may end with the metadata of a deleted volume. */
@@ -430,7 +438,9 @@ static int resume(const struct upgrade *upgrade, const struct statefile *journal
 			      volume->device))
 			return 0;
 		r = step(upgrade, volume, body, err);
-		return r < 0 ? r : statefile_remove(journal, upgrade->opts->resource, err);
+		if (r < 0)
+			return r;
+		return statefile_remove(journal, upgrade->opts->resource, err);
 	}
 	error_set(err, OCF_ERR_GENERIC, ESTALE,
 		  "its device is missing or has been replaced; activate it, or if it is lost, "
@@ -571,15 +581,18 @@ static int upgrade_file(const struct upgrade *upgrade, const char *path, struct 
 {
 	g_autofree char *backup = g_strconcat(path, "~", NULL), *old = NULL, *new = NULL;
 	struct stat st;
-	int r = stat(path, &st) < 0 ? -errno : io_read_file(path, DUMP_MAX, &old, NULL);
+	int r;
 
-	if (r == 0) {
-		new = drbd_section_upgrade(old, upgrade->opts->resource, upgrade->first_id);
-		if (g_str_equal(old, new) ||
-		    !announce(upgrade, "%s: rewrite it, and keep the old one as %s", path, backup))
-			return 0;
-		r = io_make_way(backup);
-	}
+	if (stat(path, &st) < 0)
+		return file_error(path, -errno, err);
+	r = io_read_file(path, DUMP_MAX, &old, NULL);
+	if (r < 0)
+		return file_error(path, r, err);
+	new = drbd_section_upgrade(old, upgrade->opts->resource, upgrade->first_id);
+	if (g_str_equal(old, new) ||
+	    !announce(upgrade, "%s: rewrite it, and keep the old one as %s", path, backup))
+		return 0;
+	r = io_make_way(backup);
 	if (r == 0)
 		r = io_replace_file(backup, old, strlen(old), 0600);
 	if (r == 0)

@@ -130,17 +130,23 @@ static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
 	if (!state.exists)
 		drbd_snapshot_remove(opts->resource);
 	r = drbd_snapshot_update(opts->resource, opts->deadline, &cause);
-	if (drbd_snapshot_read(opts->resource, conf) < 0)
-		return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : -EIO;
+	if (drbd_snapshot_read(opts->resource, conf) < 0) {
+		if (r < 0)
+			return error_set(err, cause.code, -r, "%s", cause.text);
+		return -EIO; /* -ENOENT would mean that the resource is not configured */
+	}
 	if (r < 0) {
 		log_warning("%s keeps its last valid configuration: %s", opts->resource,
 			    cause.text);
 		return drbd_agent_check_host(opts, conf, err);
 	}
 	r = drbd_agent_check_host(opts, conf, err);
-	if (r == 0)
-		r = check_floating(opts, conf, err);
-	return r < 0 ? r : drbd_up(opts->resource, opts->deadline, err);
+	if (r < 0)
+		return r;
+	r = check_floating(opts, conf, err);
+	if (r < 0)
+		return r;
+	return drbd_up(opts->resource, opts->deadline, err);
 }
 
 static int bring_up(const struct drbd_agent_opts *opts, struct drbd_conf *conf,

@@ -44,10 +44,10 @@ static int create_missing_gates(const struct drbd_agent_opts *opts, const struct
 	int r = 0;
 
 	/* A resource that was brought up by hand has not passed the checks of a start. */
-	if (opts->probe)
-		r = drbd_snapshot_read(opts->resource, &conf) == 0
-			    ? drbd_agent_check_host(opts, &conf, err)
-			    : drbd_agent_validate(opts, 10, err);
+	if (opts->probe && drbd_snapshot_read(opts->resource, &conf) == 0)
+		r = drbd_agent_check_host(opts, &conf, err);
+	else if (opts->probe)
+		r = drbd_agent_validate(opts, 10, err);
 	if (r < 0)
 		return r;
 	drbd_conf_from_state(state, &conf);

@@ -208,7 +208,9 @@ int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_wat
 	/* The role does not change, so there is nothing to record. */
 	if (ret_state->role == DRBD_PRIMARY) {
 		r = promote(opts, watch, err);
-		return r < 0 ? r : exclude_outdated_peers(opts, watch, err);
+		if (r < 0)
+			return r;
+		return exclude_outdated_peers(opts, watch, err);
 	}
 
 	r = handoff_file_begin(HANDOFF_DISK, opts->resource, HANDOFF_ACQUIRED, err);

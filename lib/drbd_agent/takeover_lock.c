@@ -57,8 +57,9 @@ int takeover_lock(const char *resource, struct ferry_deadline deadline, struct f
 
 	if (fd < 0)
 		return fd;
-	return find_takeover(resource, &process) && process.pid == getpid() ? take_fd(&fd)
-									    : -ECANCELED;
+	if (!find_takeover(resource, &process) || process.pid != getpid())
+		return -ECANCELED;
+	return take_fd(&fd);
 }
 
 void takeover_cancel(const char *resource)

@@ -75,7 +75,9 @@ static int read_drbd(struct view *view, struct ferry_error *err)
 {
 	const int r = take_lock(view, FENCE_FILE_UPDATE, err);
 
-	return r < 0 ? r : drbd_get_state(view->opts->resource, deadline_never(), &view->drbd, err);
+	if (r < 0)
+		return r;
+	return drbd_get_state(view->opts->resource, deadline_never(), &view->drbd, err);
 }
 
 static int read_cib(struct view *view, struct ferry_error *err)
@@ -381,8 +383,9 @@ static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 	if (progress->decision.action != FENCE_WRITE_BAN)
 		return 0;
 	trace_event("banning", "%s: %s", view->peer, progress->decision.reason);
-	return facts.ban == FENCE_BAN_NONE ? create_ban(view, err)
-					   : remove_from_ban(view, view->self, view->peer, err);
+	if (facts.ban == FENCE_BAN_NONE)
+		return create_ban(view, err);
+	return remove_from_ban(view, view->self, view->peer, err);
 }
 
 static bool peer_answers(struct view *view, const struct drbd_peer *peer, struct progress *progress)
@@ -559,7 +562,8 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 		/* Without its list of peers, the marker makes the next monitor try again. */
 		fence_file_mark(resource, FENCE_FILE_BANNED);
 		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc))) {
-			r = view.drbd.npeers > 1 ? update_exemptions(&view, err) : 0;
+			if (view.drbd.npeers > 1)
+				r = update_exemptions(&view, err);
 			if (r == 0)
 				fence_file_mark_banned(&view.drbd);
 			return r;
@@ -642,7 +646,9 @@ static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_s
 		if (r < 0)
 			return r;
 	}
-	return found ? 0 : error_set(err, OCF_ERR_GENERIC, ECANCELED, "all peers are connected");
+	if (found)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ECANCELED, "all peers are connected");
 }
 
 static int fence_if_lost(const struct fence_opts *opts, struct ferry_error *err)
@@ -677,7 +683,9 @@ int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
 		return r;
 	/* Even if it is back, a peer of DRBD 9 may have synchronized an Outdated replica. */
 	others = fence_exclude(opts, &cause);
-	return others < 0 ? error_set(err, cause.code, -others, "%s", cause.text) : r;
+	if (others < 0)
+		return error_set(err, cause.code, -others, "%s", cause.text);
+	return r;
 }
 
 /* ARG: the state for which the peers were excluded. It must still hold, and so must the ban. */
@@ -703,7 +711,9 @@ static int resume_io(void *arg, void *reply, struct ferry_error *err)
 	/* Only the exit code of its own handler makes DRBD discount a peer's vote. */
 	if (before->npeers > 1 && (lacks_replica || strstr(view.drbd.suspended_reason, "quorum")))
 		r = drbd_lift_quorum(opts.resource, deadline_never(), err);
-	return r < 0 ? r : drbd_resume_io(&view.drbd, deadline_never(), err);
+	if (r < 0)
+		return r;
+	return drbd_resume_io(&view.drbd, deadline_never(), err);
 }
 
 int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
@@ -765,7 +775,9 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 		r = cluster_outrank_absent(deadline_never(), err);
 	if (r < 0)
 		return r;
-	return facts.ban == FENCE_BAN_SELF ? remove_from_ban(&view, view.peer, NULL, err) : 0;
+	if (facts.ban == FENCE_BAN_SELF)
+		return remove_from_ban(&view, view.peer, NULL, err);
+	return 0;
 }
 
 static int check_peer_down(const struct fence_opts *opts, struct ferry_error *err)
@@ -812,7 +824,9 @@ static int promote_outdated(const struct fence_opts *opts, struct ferry_error *e
 	const int r = bounded("writing the ban", ban_in_child, (void *)opts, NULL, 0,
 			      opts->deadline, err);
 
-	return r < 0 ? r : drbd_force_primary(opts->resource, opts->deadline, err);
+	if (r < 0)
+		return r;
+	return drbd_force_primary(opts->resource, opts->deadline, err);
 }
 
 int fence_outdate_peer(const struct fence_opts *opts,

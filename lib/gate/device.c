@@ -117,7 +117,9 @@ int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
 	int r = query(gate, ret_info, err);
 
 	/* The empty loop device vanishes if another process replaces the table during the query. */
-	return r == 0 && ret_info->major == LOOP_MAJOR ? query(gate, ret_info, err) : r;
+	if (r == 0 && ret_info->major == LOOP_MAJOR)
+		return query(gate, ret_info, err);
+	return r;
 }
 
 bool gate_needs_block_size(const struct gate_device *gate, const struct gate_info *info)

@@ -98,10 +98,11 @@ static void task_cleanup(struct dm_task **task)
 static int load_library(struct ferry_error *err)
 {
 	static bool loaded;
-	int r = loaded ? 0
-		       : dynlib_load(SONAME_DEVMAPPER, "libdevmapper", symbols,
-				     G_N_ELEMENTS(symbols), err);
+	int r = 0;
 
+	if (!loaded)
+		r = dynlib_load(SONAME_DEVMAPPER, "libdevmapper", symbols, G_N_ELEMENTS(symbols),
+				err);
 	loaded = r == 0;
 	return r;
 }

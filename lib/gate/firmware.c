@@ -215,9 +215,12 @@ static int flush_files(const struct firmware_source *source, const struct firmwa
 		if (!state->files[i])
 			continue;
 		fd = firmware_file_open(source->paths[i], O_RDONLY);
-		r = MIN(fd, 0);
-		if (r == 0)
-			r = fsync(fd) < 0 ? -errno : io_sync(dir);
+		if (fd < 0)
+			r = fd;
+		else if (fsync(fd) < 0)
+			r = -errno;
+		else
+			r = io_sync(dir);
 		if (r < 0 && r != -ENOENT) /* libvirt may have deleted it since */
 			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s",
 					 source->paths[i], strerror(-r));

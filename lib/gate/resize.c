@@ -174,7 +174,9 @@ static int extend(const char *resource, const struct gate_device *gate, const st
 	} else if (gate->volume == 0) {
 		r = note_size(resource, old->sectors, err);
 	}
-	return r < 0 ? r : gate_extend(gate, deadline, err);
+	if (r < 0)
+		return r;
+	return gate_extend(gate, deadline, err);
 }
 
 int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadline deadline,

@@ -78,10 +78,15 @@ static int swap_in_child(void *arg, void *reply, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	r = args->old->sectors > 0 ? devmapper_swap(name, err) : devmapper_resume(name, err);
+	if (args->old->sectors > 0)
+		r = devmapper_swap(name, err);
+	else
+		r = devmapper_resume(name, err);
 	if (r < 0)
 		return r;
-	return args->goal == GATE_WANT_OPEN ? drop_caches(path, err) : 0;
+	if (args->goal == GATE_WANT_OPEN)
+		return drop_caches(path, err);
+	return 0;
 }
 
 static int load_table(const struct gate_device *gate, const struct devmapper_table *table,
@@ -227,9 +232,12 @@ static int switch_to_linear(const struct gate_device *gate, const struct gate_in
 static int switch_to_closed(const struct gate_device *gate, const struct gate_info *info,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = info->major != 0 ? load_closed_like_live(gate, info, err)
-				 : load_closed_table(gate, err);
+	int r;
 
+	if (info->major != 0)
+		r = load_closed_like_live(gate, info, err);
+	else
+		r = load_closed_table(gate, err);
 	if (r < 0)
 		return r;
 	r = swap_tables(gate, info, GATE_WANT_CLOSED, deadline, err);

@@ -21,8 +21,9 @@ const char *gate_status_detail(const struct gate_info *info)
 		return info->reason;
 	if (info->state == GATE_CLOSED_SUSPENDED && info->sectors == 0)
 		return "closed, without a table";
-	return strcmp(gate_status_name(info->state), "half") == 0 ? gate_state_name(info->state)
-								  : "";
+	if (strcmp(gate_status_name(info->state), "half") == 0)
+		return gate_state_name(info->state);
+	return "";
 }
 
 static int query_volume(struct gate_volume *volume, struct ferry_error *err)

@@ -23,7 +23,9 @@ static int record_claim(const struct owner_guest *guest, struct run_meta *meta,
 {
 	int r = nonce_generate(meta->claim, err);
 
-	return r < 0 ? r : guest->ops->set_meta(guest, meta, err);
+	if (r < 0)
+		return r;
+	return guest->ops->set_meta(guest, meta, err);
 }
 
 /* Step 2. */
@@ -378,7 +380,9 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 
 int owner_resume_untracked(const struct owner_guest *guest, struct ferry_error *err)
 {
-	return is_held_or_reserved(guest) ? finish_claim(guest, 0, "", err) : 0;
+	if (!is_held_or_reserved(guest))
+		return 0;
+	return finish_claim(guest, 0, "", err);
 }
 
 int owner_reclaim(const struct owner_store *store, const struct owner_guest *guest,
@@ -491,8 +495,11 @@ int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,
 {
 	struct owner_record owner;
 	bool found = false;
-	int r = meta->claim[0] ? store->backend->read(store, meta, &found, &owner, err) : 0;
+	int r;
 
+	if (!meta->claim[0])
+		return 0;
+	r = store->backend->read(store, meta, &found, &owner, err);
 	if (r < 0 || !found || owner.has_token || strcmp(owner.nonce, meta->claim) != 0)
 		return r;
 	/* Only the claim explains a sidecar file that is behind. */

@@ -99,7 +99,9 @@ static int probe_fd(int fd, struct content *content)
 	probe = blkid_new_probe();
 	if (!probe)
 		return -ENOMEM;
-	r = blkid_probe_set_device(probe, fd, 0, 0) == 0 ? add_all(content, probe, head) : -EIO;
+	r = -EIO;
+	if (blkid_probe_set_device(probe, fd, 0, 0) == 0)
+		r = add_all(content, probe, head);
 	if (r == 0 && needs_small_sectors(content, probe)) {
 		*content = (struct content){ .end = 0 };
 		blkid_reset_probe(probe);

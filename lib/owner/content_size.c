@@ -49,8 +49,9 @@ static uint64_t iso_size(const unsigned char *head)
 {
 	const unsigned char *primary = head + 16 * 2048;
 
-	return primary[0] == 1 ? mul_saturate(bytes_get32(primary + 80), get_le16(primary + 128))
-			       : 0;
+	if (primary[0] == 1)
+		return mul_saturate(bytes_get32(primary + 80), get_le16(primary + 128));
+	return 0;
 }
 
 static uint64_t swap_size(const unsigned char *head)

@@ -53,7 +53,9 @@ int firmware_current_slot(const void *slots)
 	const uint64_t first = slot_seq(slots);
 	const uint64_t second = slot_seq((const unsigned char *)slots + FIRMWARE_SLOT);
 
-	return first == 0 && second == 0 ? -ENOENT : second > first;
+	if (first == 0 && second == 0)
+		return -ENOENT;
+	return second > first;
 }
 
 static void unpack(const unsigned char *slot, struct firmware_state *state)

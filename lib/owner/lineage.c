@@ -22,33 +22,48 @@
 #define POLL_INTERVAL_MS 100
 #define EPOCH_GAP 1000
 
-/* It is transient, so a node loses it when it leaves. Its value begins with one of these words. */
+/*
+ * The node attribute which notes that a node's CIB is current. It is transient, so a node loses it
+ * when it leaves. Its value begins with WITH_CONSENT if the administrator has allowed a minority of
+ * the nodes to continue, and otherwise with PLAIN.
+ */
 #define ATTRIBUTE "ferry-cib-current"
 #define PLAIN "since"
 #define WITH_CONSENT "minority-since"
 
-#define SECTION "/cib/configuration/nodes"
-/* The administrator declares a node that never runs Pacemaker, and so has no CIB. */
+/*
+ * The CIB manager evaluates the conditions below as XPath, so that each is one query of one version
+ * of the CIB. A query is a set of elements, followed by predicates that must all hold.
+ */
+
+/* The administrator sets this attribute on a node that never runs Pacemaker, and so has no CIB. */
 #define ONLY_VOTES "*/nvpair[@name='ferry-without-pacemaker'][@value='true']"
-#define NODES SECTION "/node[not(@type='remote' or " ONLY_VOTES ")]"
+
+/* Sets of elements. CLUSTER has exactly one, to which a predicate on the cluster can be applied. */
+#define CLUSTER "/cib/configuration/nodes"
+#define NODES CLUSTER "/node[not(@type='remote' or " ONLY_VOTES ")]"
 #define JOINED "/cib/status/node_state[@join='member'][@crmd='online' or @crmd>0]"
 #define MARKED JOINED "[transient_attributes/*/nvpair[@name='" ATTRIBUTE "']]"
-#define MAJORITY "2 * count(" JOINED ") > count(" NODES ")"
-#define IS_CURRENT "[" MARKED " or " MAJORITY "]"
+#define MARKS JOINED "/*/*/nvpair[@name='" ATTRIBUTE "']"
+
+/* Predicates on one of NODES. A node is marked if it has joined, and has ATTRIBUTE. */
 #define IS_JOINED "[@uname=" JOINED "/@uname]"
 #define IS_ABSENT "[not(@uname=" JOINED "/@uname)]"
 #define IS_UNMARKED "[not(@uname=" MARKED "/@uname)]"
-#define IS_ACCEPTED \
-	"[" JOINED "/*/*/nvpair[@name='" ATTRIBUTE "'][starts-with(@value,'" WITH_CONSENT "')" \
-	"]]"
-#define IS_OUTNUMBERED "[2 * count(" NODES IS_ABSENT ") > count(" NODES ")]"
-#define NEEDS_CONSENT IS_OUTNUMBERED "[not(" SECTION IS_ACCEPTED ")]"
-/* The administrator's consent is for one absence of the other nodes, and ends when they return. */
-#define HAS_OLD_CONSENT IS_ACCEPTED "[not(" SECTION IS_OUTNUMBERED ")]"
 
-/* Followed by a UUID, a template that exists until every node has seen that guest's record. */
+/* Predicates on the cluster. The CIB is current if any node is marked, or most have joined. */
+#define IS_CURRENT "[" MARKED " or 2 * count(" JOINED ") > count(" NODES ")]"
+#define MOST_ABSENT "[2 * count(" NODES IS_ABSENT ") > count(" NODES ")]"
+#define HAS_CONSENT "[" MARKS "[starts-with(@value,'" WITH_CONSENT "')]]"
+#define NOT(predicate) "[not(" CLUSTER predicate ")]"
+#define NEEDS_CONSENT MOST_ABSENT NOT(HAS_CONSENT)
+/* The administrator's consent is for one absence of the other nodes, and ends when they return. */
+#define HAS_OLD_CONSENT HAS_CONSENT NOT(MOST_ABSENT)
+
+/* The template UNSEEN_PREFIX + UUID exists until every node has seen that guest's record. */
 #define UNSEEN_PREFIX "ferry-unseen-"
 #define TEMPLATES "/cib/configuration/resources/template"
+/* All those templates, provided that no node is absent. */
 #define SEEN_BY_NOW TEMPLATES "[starts-with(@id,'" UNSEEN_PREFIX "')][not(" NODES IS_ABSENT ")]"
 
 /* Returns 1, 0 or -errno. */
@@ -103,7 +118,7 @@ void lineage_note_join(struct ferry_deadline deadline)
 /* Returns 1, 0 or -errno. */
 static int is_majority(unsigned int nnodes, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *xpath = g_strdup_printf(SECTION "[%u > count(" NODES ")]", 2 * nnodes);
+	g_autofree char *xpath = g_strdup_printf(CLUSTER "[%u > count(" NODES ")]", 2 * nnodes);
 
 	return cib_has(xpath, deadline, err);
 }
@@ -119,7 +134,7 @@ static bool has_changes_of(const char *node, struct ferry_deadline deadline)
 		return false;
 	admin_epoch = atoll(cib_attr(xmlDocGetRootElement(cib), "admin_epoch"));
 	epoch = atoll(cib_attr(xmlDocGetRootElement(cib), "epoch"));
-	xpath = g_strdup_printf(SECTION "[/cib[@admin_epoch > %lld or "
+	xpath = g_strdup_printf(CLUSTER "[/cib[@admin_epoch > %lld or "
 					"@admin_epoch = %lld and @epoch >= %lld]]",
 				admin_epoch, admin_epoch, epoch);
 	return cib_has(xpath, deadline, NULL) > 0;
@@ -184,7 +199,9 @@ static int revoke_record(const struct owner_record *owner, struct ferry_deadline
 	next.held = next.saved = false;
 	next.seq++;
 	r = nonce_generate(next.nonce, err);
-	return r < 0 ? r : owner_cib_replace(owner, &next, deadline, err);
+	if (r < 0)
+		return r;
+	return owner_cib_replace(owner, &next, deadline, err);
 }
 
 int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err)
@@ -192,8 +209,8 @@ int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err
 	xml_autodoc xmlDoc *doc = NULL;
 	g_autoptr(GArray) records = NULL;
 	/* Claims fail until the CIB is current, so this one query cannot return a new claim. */
-	int r = pacemaker_query(NULL, "/cib/configuration/resources[not(" SECTION IS_CURRENT ")]",
-				deadline, &doc, err);
+	int r = pacemaker_query(NULL, "/cib/configuration/resources" NOT(IS_CURRENT), deadline,
+				&doc, err);
 
 	if (r < 0)
 		return r;
@@ -203,22 +220,24 @@ int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err
 		if (r < 0)
 			return r;
 	}
-	r = cib_has(SECTION IS_OUTNUMBERED, deadline, err);
+	r = cib_has(CLUSTER MOST_ABSENT, deadline, err);
 	if (r < 0)
 		return r;
 	r = mark_nodes(NODES IS_JOINED, r > 0 ? WITH_CONSENT : PLAIN, deadline, err);
 	while (r == 0) {
 		deadline_sleep(deadline, POLL_INTERVAL_MS);
-		r = cib_has(SECTION IS_CURRENT "[not(" SECTION NEEDS_CONSENT ")]", deadline, err);
+		r = cib_has(CLUSTER IS_CURRENT NOT(NEEDS_CONSENT), deadline, err);
 	}
 	return MIN(r, 0);
 }
 
 int lineage_check_current(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const int r = cib_has(SECTION IS_CURRENT, deadline, err);
+	const int r = cib_has(CLUSTER IS_CURRENT, deadline, err);
 
-	return r == 0 ? ask_members(deadline, err) : MIN(r, 0);
+	if (r == 0)
+		return ask_members(deadline, err);
+	return MIN(r, 0);
 }
 
 static int mark_unseen(const char *uuid, struct ferry_deadline deadline, struct ferry_error *err)
@@ -245,18 +264,19 @@ int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
 	r = mark_nodes(NODES IS_JOINED IS_UNMARKED, PLAIN, deadline, err);
 	if (r < 0)
 		return r;
-	r = cib_has(SECTION NEEDS_CONSENT, deadline, err);
+	r = cib_has(CLUSTER NEEDS_CONSENT, deadline, err);
 	if (r > 0)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "most nodes would miss its new owner record; start their "
-				 "Pacemaker, "
-				 "or see outdate-cib in ferry-fence(8)");
+				 "Pacemaker, or see outdate-cib in ferry-fence(8)");
 	if (r < 0 || !new_uuid)
 		return r;
 	/* This comes before the record, which the retry of a killed claim would not take for new.
 	 */
 	r = cib_has(NODES IS_ABSENT, deadline, err);
-	return r <= 0 ? r : mark_unseen(new_uuid, deadline, err);
+	if (r <= 0)
+		return r;
+	return mark_unseen(new_uuid, deadline, err);
 }
 
 int lineage_finish_claim(const char *new_uuid, const struct cluster_membership *members,
@@ -272,7 +292,9 @@ int lineage_finish_claim(const char *new_uuid, const struct cluster_membership *
 	if (r <= 0)
 		return r;
 	r = cluster_outrank_absent(deadline, err);
-	return r < 0 || !new_uuid ? r : mark_unseen(new_uuid, deadline, err);
+	if (r < 0 || !new_uuid)
+		return r;
+	return mark_unseen(new_uuid, deadline, err);
 }
 
 int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct ferry_error *err)
@@ -291,6 +313,5 @@ int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct 
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 			 "an absent node may not know its owner record; while all nodes are "
-			 "online, "
-			 "run: crm resource refresh");
+			 "online, run: crm resource refresh");
 }

@@ -77,26 +77,29 @@ static int sidecar_read_child(void *arg, void *reply, struct ferry_error *err)
 	return 0;
 }
 
-static int overwrite_file(const char *path, const char *text)
+/* Replace the content of PATH in place, which is not atomic. Returns whether that has succeeded. */
+static bool overwrite_file(const char *path, const char *text)
 {
 	ferry_autoclose int fd = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	const size_t len = strlen(text);
 
-	if (fd < 0 || io_pwrite_all(fd, text, len, 0) < 0 || ftruncate(fd, (off_t)len) < 0)
-		return -EIO;
-	return fsync(fd) < 0 ? -EIO : 0;
+	return fd >= 0 && io_pwrite_all(fd, text, len, 0) == 0 && ftruncate(fd, (off_t)len) == 0 &&
+	       fsync(fd) == 0;
 }
 
 static int sidecar_write_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct sidecar_request *req = arg;
 	ferry_autofree char *text = owner_to_json(req->owner);
-	int r = text ? mask_estale(io_replace_file(req->path, text, strlen(text), 0600)) : -ENOMEM;
+	int r;
 
 	(void)reply;
-	/* A full disk must not prevent a start. The record fits into the block that it has. */
-	if (r == -ENOSPC || r == -EDQUOT)
-		r = overwrite_file(req->path, text) < 0 ? r : 0;
+	if (!text)
+		return file_error(req->path, -ENOMEM, err);
+	r = mask_estale(io_replace_file(req->path, text, strlen(text), 0600));
+	/* A full disk must not prevent a start. The record fits into the old file's block. */
+	if ((r == -ENOSPC || r == -EDQUOT) && overwrite_file(req->path, text))
+		return 0;
 	return file_error(req->path, r, err);
 }
 
@@ -133,7 +136,9 @@ int owner_shared_sync_file(struct owner_shared *shared, const struct owner_recor
 	shared->cache_valid = false;
 	/* The other partition may lack the claim, and would take its checkpoint for stale. */
 	r = owner_shared_check_quorum(err);
-	return r < 0 ? r : sidecar_write(shared, owner, deadline, err);
+	if (r < 0)
+		return r;
+	return sidecar_write(shared, owner, deadline, err);
 }
 
 bool owner_shared_advance_file(const struct owner_shared *shared, struct ferry_deadline deadline)
@@ -409,9 +414,11 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	memcpy(owner->store, shared->store, sizeof owner->store);
 
 	/* A checkpoint goes to the file first, so only a rollback leaves the file without it. */
-	r = owner->saved ? sidecar_write(shared, owner, deadline, err) : 0;
-	if (r < 0)
-		return r;
+	if (owner->saved) {
+		r = sidecar_write(shared, owner, deadline, err);
+		if (r < 0)
+			return r;
+	}
 	r = owner_cib_replace(old, owner, deadline, err);
 	if (r == -ESTALE && owner_cib_read(shared->uuid, deadline, &found, &winner, NULL) == 0 &&
 	    found)
@@ -426,9 +433,11 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 		if (r < 0)
 			return r;
 	}
-	r = owner->saved ? 0 : sidecar_write(shared, owner, deadline, err);
-	if (r < 0)
-		return r;
+	if (!owner->saved) {
+		r = sidecar_write(shared, owner, deadline, err);
+		if (r < 0)
+			return r;
+	}
 
 	cache->in_cib = true;
 	cache->in_file = owner->has_sidecar;

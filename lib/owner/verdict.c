@@ -80,8 +80,9 @@ enum verdict verdict_of(const struct run_meta *meta, const char *uuid,
 	if (meta->state == RUN_META_NONE || !run_meta_valid(meta) ||
 	    (owner && !same_id(owner->uuid, uuid)))
 		return VERDICT_FOREIGN;
-	return meta->state == RUN_META_RESERVED ? verdict_reserved(meta, owner)
-						: verdict_with_memory(meta, owner);
+	if (meta->state == RUN_META_RESERVED)
+		return verdict_reserved(meta, owner);
+	return verdict_with_memory(meta, owner);
 }
 
 const char *verdict_name(enum verdict verdict)

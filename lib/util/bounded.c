@@ -176,7 +176,8 @@ int bounded_output_end(struct bounded_output *output, size_t max, struct ferry_d
 	if (r < 0)
 		return r;
 	r = lseek(fd, 0, SEEK_SET) < 0 ? -errno : io_read_fd(fd, max, ret_text, NULL);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "cannot read a child's reply: %s",
-				 strerror(-r))
-		     : 0;
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read a child's reply: %s",
+				 strerror(-r));
+	return 0;
 }

@@ -53,7 +53,9 @@ int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-	return fd < 0 ? -errno : io_read_fd(fd, max, ret_buf, ret_len);
+	if (fd < 0)
+		return -errno;
+	return io_read_fd(fd, max, ret_buf, ret_len);
 }
 
 int io_write_all(int fd, const void *buf, size_t len)
@@ -187,11 +189,16 @@ int io_set_aside(const char *path)
 {
 	g_autofree char *aside = g_strconcat(path, IO_ASIDE_SUFFIX, NULL);
 	struct stat st;
-	int r = lstat(path, &st) < 0 ? -errno : io_make_way(aside);
+	int r;
 
+	if (lstat(path, &st) < 0)
+		return -errno;
+	r = io_make_way(aside);
 	if (r < 0)
 		return r;
-	return rename(path, aside) < 0 ? -errno : sync_parent(path);
+	if (rename(path, aside) < 0)
+		return -errno;
+	return sync_parent(path);
 }
 
 int io_set_aside_if_present(const char *path, struct ferry_error *err)

@@ -334,9 +334,12 @@ int run_with_input(const char *const argv[], const char *input, struct ferry_dea
 {
 	ferry_cleanup(child_clear) struct child child = CHILD_INIT;
 	ferry_autoclose int fd = memfd_create("stdin", MFD_CLOEXEC);
-	int r = fd < 0 || !move_above_stdio(&fd) ? -errno
-						 : io_pwrite_all(fd, input, strlen(input), 0);
+	int r;
 
+	if (fd < 0 || !move_above_stdio(&fd))
+		r = -errno;
+	else
+		r = io_pwrite_all(fd, input, strlen(input), 0);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot create stdin: %s", argv[0],
 				 strerror(-r));

@@ -185,7 +185,9 @@ int statefile_lock_as_holder(const struct statefile *file, const char *key, stru
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd < 0)
 		return file_error(path, -errno, err);
-	return fcntl(fd, F_SETLK, &lock) < 0 ? -EBUSY : take_fd(&fd);
+	if (fcntl(fd, F_SETLK, &lock) < 0)
+		return -EBUSY;
+	return take_fd(&fd);
 }
 
 pid_t statefile_find_holder(const struct statefile *file, const char *key)

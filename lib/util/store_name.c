@@ -46,13 +46,17 @@ static bool parse_volume(const char *text, struct store_name *name)
 int store_name_parse(const char *text, struct store_name *ret_name, struct ferry_error *err)
 {
 	struct store_name name = { .volume = -1 };
+	bool valid;
 
 	if (strlen(text) >= sizeof name.dir)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "longer than %zu characters; " HINT, sizeof name.dir - 1);
 	name.is_volume = g_str_has_prefix(text, VOLUME_PREFIX);
-	if (name.is_volume ? !parse_volume(text + strlen(VOLUME_PREFIX), &name)
-			   : !parse_directory(text, &name))
+	if (name.is_volume)
+		valid = parse_volume(text + strlen(VOLUME_PREFIX), &name);
+	else
+		valid = parse_directory(text, &name);
+	if (!valid)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, HINT);
 	*ret_name = name;
 	return 0;
