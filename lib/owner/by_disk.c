@@ -35,7 +35,10 @@ void owner_fit_disks(const char *disks, char ret_disks[OWNER_DISKS_SIZE])
 	g_strlcpy(ret_disks, kept->str, OWNER_DISKS_SIZE);
 }
 
-/* Other nodes may have another resource with the same minor number. */
+/*
+ * Whether one of the resource's hosts has written OWNER. On other nodes, the same minor number may
+ * belong to another resource.
+ */
 static bool is_from_host_of(const struct owner_record *owner, const struct drbd_conf *conf,
 			    struct ferry_deadline deadline)
 {
@@ -45,7 +48,10 @@ static bool is_from_host_of(const struct owner_record *owner, const struct drbd_
 	return false;
 }
 
-/* The caller releases the array of struct owner_record. */
+/*
+ * Find the RECORDS that have the Nth volume of CONF, under any of its names. The caller releases
+ * the array of struct owner_record.
+ */
 static GArray *find_on_volume(const xmlNode *records, const struct drbd_conf *conf, unsigned int n)
 {
 	g_autofree char *by_minor = g_strdup_printf("/dev/drbd%d", conf->minors[n]);

@@ -31,7 +31,7 @@ static char *version_xpath(const struct owner_record *owner)
 			       owner->uuid, owner->nonce, owner->seq);
 }
 
-/* The caller frees the result. */
+/* Returns the XML of the template that holds the record JSON. The caller frees it. */
 static char *format_template(const char *uuid, const char *json)
 {
 	g_autofree char *id = g_strdup_printf(TEMPLATE_ID, uuid);

@@ -42,11 +42,14 @@ bool owner_cib_is_in(const xmlNode *configuration, const char *uuid);
 int owner_cib_read_all(struct ferry_deadline deadline, xmlDoc **ret_doc, struct ferry_error *err);
 
 /*
- * The valid records that have any of DISKS, in the document of NODE (may be NULL): that of
- * owner_cib_read_all(), or a CIB. The caller releases the array of struct owner_record.
- * If DISKS is NULL, all valid records are returned.
+ * Returns the valid records that have any of DISKS, or all valid records if DISKS is NULL. NODE,
+ * which may be NULL, is any node of a CIB or of the result of owner_cib_read_all(). The caller
+ * releases the array of struct owner_record.
  */
 GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks);
 
-/* The ID of the template for UUID or, if that is "", for DOMAIN; or NULL. The caller frees it. */
+/*
+ * Returns the ID of the template that has the record of the guest UUID, or NULL. If UUID is "", the
+ * guest is found by its name, DOMAIN. The caller frees the ID.
+ */
 char *owner_cib_find(const xmlNode *configuration, const char *domain, const char *uuid);

@@ -17,7 +17,7 @@ static uint64_t next_epoch(const struct owner_store *store, uint64_t last)
 	return (last ? last : store->epoch_base) + 1;
 }
 
-/* Step 1 of a claim. */
+/* Step 1 of a claim: add a new nonce to META as its claim, and store META in the guest. */
 static int record_claim(const struct owner_guest *guest, struct run_meta *meta,
 			struct ferry_error *err)
 {
@@ -28,7 +28,7 @@ static int record_claim(const struct owner_guest *guest, struct run_meta *meta,
 	return guest->ops->set_meta(guest, meta, err);
 }
 
-/* Step 2. */
+/* Step 2 of a claim: write a new owner record with EPOCH and NONCE. */
 static int advance_epoch(const struct owner_store *store, const struct owner_guest *guest,
 			 uint64_t epoch, const char *nonce, struct ferry_error *err)
 {
@@ -47,7 +47,7 @@ static int advance_epoch(const struct owner_store *store, const struct owner_gue
 	return 0;
 }
 
-/* Steps 3 and 4. */
+/* Steps 3 and 4 of a claim: resume the guest, and mark it as running in EPOCH. */
 static int finish_claim(const struct owner_guest *guest, uint64_t epoch, const char *nonce,
 			struct ferry_error *err)
 {
@@ -70,6 +70,7 @@ static int finish_claim(const struct owner_guest *guest, uint64_t epoch, const c
 	return guest->ops->set_meta(guest, &meta, err);
 }
 
+/* Take all four steps of a claim (claim.h). DISK_EPOCH is the record's, or 0 if there is none. */
 static int claim(const struct owner_store *store, const struct owner_guest *guest,
 		 uint64_t disk_epoch, struct ferry_error *err)
 {
@@ -90,9 +91,9 @@ static int claim(const struct owner_store *store, const struct owner_guest *gues
 }
 
 /*
- * An interrupted claim reached the record, so this instance owns OWNER's epoch. A migration whose
- * reply was lost may have duplicated it, claim included: claim anew. The old claim is its only
- * proof of ownership, and therefore becomes its nonce.
+ * Claim another epoch for an instance whose interrupted claim has reached the record OWNER.
+ * Completing the old claim is not enough, because a migration whose reply was lost may have
+ * duplicated the instance together with that claim.
  */
 static int claim_again(const struct owner_store *store, const struct owner_guest *guest,
 		       const struct owner_record *owner, struct ferry_error *err)
@@ -100,13 +101,14 @@ static int claim_again(const struct owner_store *store, const struct owner_guest
 	struct owner_guest original = *guest;
 	int r;
 
-	/* First, because a sidecar file that is two epochs behind would invalidate the instance. */
+	/* Do this first: a sidecar file that is two epochs behind makes the instance stale. */
 	if (store->backend->complete_write) {
 		r = store->backend->complete_write(store, owner, err);
 		if (r < 0)
 			return r;
 	}
 
+	/* The old claim is the instance's only proof of ownership, so keep it as the nonce. */
 	original.meta = run_meta_held(owner->epoch, guest->meta.claim);
 	if (guest->meta.state != RUN_META_RESERVED) {
 		original.meta.state = guest->meta.state;
@@ -116,9 +118,10 @@ static int claim_again(const struct owner_store *store, const struct owner_guest
 }
 
 /*
- * The state "running" is valid only on the node that wrote the record: a plain "virsh migrate"
- * copies the nonce, and if its last reply is lost both instances have it. Suspend such an instance
- * and revoke its nonce, so that no later hold or restore can make it the owner.
+ * Refuse an instance that is marked as running, if another node has written the record. A plain
+ * "virsh migrate" copies the nonce, and if its last reply is lost, both instances have it. The
+ * refused instance is suspended and loses its nonce, so that no later hold or restore can make it
+ * the owner.
  */
 static int check_node(const struct owner_store *store, const struct owner_guest *guest,
 		      const struct owner_record *owner, struct ferry_error *err)
@@ -157,11 +160,17 @@ static int discard_and_boot(const struct owner_store *store, struct owner_guest 
 	return claim(store, guest, disk_epoch, err);
 }
 
-/* If the last epoch ended with a checkpoint, booting invalidates it: apply on_stale. */
+/*
+ * Apply on_stale before a boot, which would make any held or saved memory of the last epoch stale.
+ * Returns -EKEYREJECTED if the guest must not boot.
+ */
 static int check_boot_allowed(const struct owner_guest *guest, const struct owner_policy *policy,
 			      const struct owner_record *owner, struct ferry_error *err)
 {
-	/* A held guest is often saved on a Secondary, which cannot record that. */
+	/*
+	 * A held guest may have a checkpoint all the same: it is often saved on a Secondary, which
+	 * cannot write the record.
+	 */
 	if (!owner->saved && owner->held && policy->stale_fails)
 		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 				 "on_stale='fail': %s was held on %s, and its memory was not "
@@ -181,6 +190,7 @@ static int check_boot_allowed(const struct owner_guest *guest, const struct owne
 	return 0;
 }
 
+/* Replace a stale instance and boot, unless there is a successor or on_stale forbids it. */
 static int handle_stale(const struct owner_store *store, struct owner_guest *guest,
 			const struct owner_policy *policy, const struct owner_record *owner,
 			struct ferry_error *err)
@@ -210,11 +220,13 @@ static int handle_stale(const struct owner_store *store, struct owner_guest *gue
 }
 
 /*
- * Same epoch but no handoff token, which only the source could have written: this instance can
- * never run. Boot from the disk unless the original may still be on the source. That is ruled out
- * if the source has left the cluster; or if this instance was restored, because the start searched
- * all nodes first, and by the record the original was neither held nor saved. (A fenced source may
- * have rejoined by then.)
+ * Handle an instance that has migrated in the record's epoch, but has no handoff token. Only the
+ * source could have written one, so this instance can never run. Boot from the disk instead, unless
+ * the original may still be on the source.
+ *
+ * The original is known to be gone if the source has left the cluster. A fenced source may have
+ * rejoined, however. So it also counts as gone if this instance was restored, because the start has
+ * then searched all nodes, and the record says that the original was neither held nor saved.
  */
 static int handle_undecided(const struct owner_store *store, struct owner_guest *guest,
 			    const struct owner_policy *policy, const struct owner_record *owner,
@@ -286,7 +298,7 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 	case VERDICT_UNDECIDED:
 		return handle_undecided(store, guest, policy, owner, err);
 	case VERDICT_OLD_DISK:
-		/* That is also what check_node() leaves, and then no replica is newer. */
+		/* No replica need be newer: check_node() also leaves an instance like this. */
 		if (owner->epoch >= guest->meta.epoch)
 			return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 					 "%s: its memory and its disk have diverged in epoch "
@@ -309,7 +321,7 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 			 owner->uuid[0] ? owner->uuid : "none");
 }
 
-/* *RET_OWNER is zeroed if there is no record. */
+/* Read the record, and judge GUEST by it. *RET_OWNER is zeroed if there is no record. */
 static int get_verdict(const struct owner_store *store, const struct owner_guest *guest,
 		       enum verdict *ret_verdict, struct owner_record *ret_owner,
 		       struct ferry_error *err)
@@ -356,12 +368,18 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 	if (guest->running && verdict == VERDICT_RUN_ORIGINAL) {
 		if (guest->meta.state == RUN_META_RUNNING)
 			return 0;
-		/* It was held, so an interrupted save may have left a checkpoint of this epoch. */
+		/*
+		 * The guest runs although it is marked as held. An interrupted save may have left a
+		 * checkpoint of this epoch, which must become stale.
+		 */
 		return claim(store, guest, owner.epoch, err);
 	}
 
 	trace_event("verdict", "%s: %s", guest->name, verdict_name(verdict));
-	/* It can write to the disk, and once it is suspended a checkpoint would replace it. */
+	/*
+	 * This instance can write to the disk without owning it. Make the saved memory stale, or it
+	 * would replace the instance as soon as that is suspended.
+	 */
 	if (guest->running && !owner.has_token &&
 	    (verdict == VERDICT_BOOT || verdict == VERDICT_STALE)) {
 		r = owner_revoke_saved(store, guest, err);
@@ -426,7 +444,7 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 		return r;
 	if (verdict == VERDICT_RUN_ORIGINAL)
 		return 0;
-	/* This guest was started with another record, and has been given another guest's. */
+	/* The guest was started with one record, but is now configured with another guest's. */
 	if (guest->meta.state != RUN_META_NONE && owner.uuid[0] &&
 	    strcmp(owner.uuid, guest->uuid) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,
@@ -441,7 +459,10 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	r = nonce_generate(nonce, err);
 	if (r < 0)
 		return r;
-	/* Its epoch may be that of another record, whose checkpoints must rank below. */
+	/*
+	 * The guest's epoch may come from another record. Go beyond it, so that the checkpoints
+	 * from that time count as older.
+	 */
 	epoch = MAX(next_epoch(store, owner.epoch), guest->meta.epoch + 1);
 	r = advance_epoch(store, guest, epoch, nonce, err);
 	if (r < 0)
@@ -502,7 +523,10 @@ int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,
 	r = store->backend->read(store, meta, &found, &owner, err);
 	if (r < 0 || !found || owner.has_token || strcmp(owner.nonce, meta->claim) != 0)
 		return r;
-	/* Only the claim explains a sidecar file that is behind. */
+	/*
+	 * Update the sidecar file before dropping the claim, without which an outdated file would
+	 * look like a rollback of the disk.
+	 */
 	if (store->backend->complete_write)
 		r = store->backend->complete_write(store, &owner, err);
 	if (r == 0)
@@ -510,6 +534,7 @@ int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,
 	return r;
 }
 
+/* Returns the run metadata that GUEST is to have while it is held. */
 static struct run_meta held_meta(const struct owner_store *store, const struct owner_guest *guest)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;

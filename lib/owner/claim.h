@@ -21,7 +21,10 @@
 #include "lib/owner/store.h"
 #include "lib/owner/verdict.h"
 
-/* One discard is not enough, because Pacemaker's retries leave checkpoints on every node. */
+/*
+ * This hint names a procedure and not a command: Pacemaker's retries leave checkpoints on every
+ * node, so discarding one instance is not enough.
+ */
 #define OWNER_REFUSED_HINT "see \"Memory that is refused\" in doc/howto/recover.md"
 
 /* A snapshot of the local instance. Take a new one for each call. */
@@ -34,7 +37,8 @@ struct owner_guest {
 	struct run_meta meta;
 	bool running;
 	bool user_paused; /* paused, but not by Ferry */
-	bool rebooted; /* it is known to be the guest, and a reboot has dropped its metadata */
+	/* The instance is known to be the guest, but a reboot has dropped its run metadata. */
+	bool rebooted;
 };
 
 struct owner_guest_ops {
@@ -71,37 +75,45 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 /* Resume a held or reserved guest for which no owner record is kept. */
 int owner_resume_untracked(const struct owner_guest *guest, struct ferry_error *err);
 
-/* Claim a new epoch for the current owner, so that what a failed migration left behind is stale. */
+/*
+ * Claim a new epoch for GUEST, which must own the disk already. This makes any instance stale that
+ * a failed migration has left behind.
+ */
 int owner_reclaim(const struct owner_store *store, const struct owner_guest *guest,
 		  struct ferry_error *err);
 
 /*
- * Start a new epoch for a running guest unless the record already names it: it may have been
- * started without one, or the CIB was reset. For shared storage, where only the cluster knows which
- * instance should run. A guest that its user has paused can only begin the first epoch, unless it
- * has rebooted, and the caller must know that no other node has an instance. Does nothing for any
- * other paused guest.
+ * Make a running GUEST the owner, in a new epoch, unless the record names it already. The guest may
+ * have been started without a record, or the CIB may have been reset. This is for shared storage,
+ * where only the cluster knows which instance should run. Returns -EEXIST if GUEST has run metadata
+ * and the record is another guest's.
+ *
+ * A guest that its user has paused is registered only if no epoch has begun yet, or if it has
+ * rebooted. The caller must then know that no other node has an instance. Any other paused guest is
+ * left alone.
  */
 int owner_register(const struct owner_store *store, const struct owner_guest *guest,
 		   struct ferry_error *err);
 
 /*
- * GUEST may have written to the disk without a claim. Make all memory stale, by an epoch that no
- * instance owns. Does nothing if no epoch has ever begun.
+ * Make all instances and checkpoints stale, by beginning an epoch that none of them owns. Call this
+ * if GUEST may have written to the disk without a claim. Does nothing if no epoch has ever begun.
  */
 int owner_invalidate(const struct owner_store *store, const struct owner_guest *guest,
 		     struct ferry_error *err);
 
 /*
- * Something else may have written to the disk. Start an epoch that nothing owns, if the present one
- * has ended with a checkpoint or a hold. An instance that runs elsewhere keeps it.
+ * Like owner_invalidate(), but only if the present epoch has ended with a checkpoint or a hold.
+ * Call this if something other than the owner may have written to the disk. An instance that is
+ * running on another node keeps its epoch.
  */
 int owner_revoke_saved(const struct owner_store *store, const struct owner_guest *guest,
 		       struct ferry_error *err);
 
 /*
- * If an interrupted claim of META has reached the record, complete step 2, and make META that of an
- * instance held in the claimed epoch. Otherwise, and after an error, META is unchanged.
+ * Resolve an interrupted claim in META. If the claim has reached the record, complete step 2, and
+ * change META to describe an instance that is held in the claimed epoch. Otherwise, and after an
+ * error, META is unchanged.
  */
 int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,
 		       struct ferry_error *err);
@@ -111,10 +123,14 @@ int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	       struct ferry_error *err);
 
 /*
- * Give GUEST, which has just been held after running here, and its record a new nonce in the same
- * epoch. The old nonce is also on every replica or snapshot that has parted from the disk while the
- * guest ran; the new one follows its last write. The steps are 1, 2 and 4 of a claim, and GUEST
- * still owns the disk if one fails. Does nothing unless it owns the disk. For records on DRBD.
+ * Give GUEST and its record on DRBD a new nonce, within the same epoch. Call this when the guest
+ * has just been held after running on this node. Does nothing unless GUEST owns the disk.
+ *
+ * A replica or snapshot that was separated from the disk while the guest ran has the old nonce, but
+ * lacks the last writes. The new nonce is written after those, so the memory cannot resume on such
+ * a copy.
+ *
+ * This takes steps 1, 2 and 4 of a claim. GUEST still owns the disk if one of them fails.
  */
 int owner_seal(const struct owner_store *store, const struct owner_guest *guest,
 	       struct ferry_error *err);

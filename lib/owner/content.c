@@ -14,6 +14,7 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
+/* Note that data of TYPE reaches up to the offset END. */
 static void extend(struct content *content, const char *type, uint64_t end)
 {
 	if (end <= content->end)
@@ -45,7 +46,7 @@ static int add_signatures(struct content *content, blkid_probe probe, const unsi
 			if (blkid_probe_lookup_value(probe, "SBMAGIC_OFFSET", &offset, NULL) == 0)
 				extend(content, type, strtoull(offset, NULL, 10) + 1);
 		}
-		/* Other tables end with their last partition. */
+		/* A GPT has a backup header. Other tables end with their last partition. */
 		if (blkid_probe_lookup_value(probe, "PTTYPE", &type, NULL) == 0 &&
 		    (strcmp(type, "gpt") == 0 || strcmp(type, "PMBR") == 0))
 			add_header(content, type, head);

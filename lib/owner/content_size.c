@@ -71,7 +71,7 @@ static uint64_t pv_size(const unsigned char *head)
 	return 0;
 }
 
-/* Up to and including the backup header. The primary one is in the second sector. */
+/* The size includes the backup header, whose place is in the primary one in the second sector. */
 static uint64_t gpt_size(const unsigned char *head)
 {
 	for (size_t sector = 512; sector <= 4096; sector *= 2)

@@ -21,10 +21,13 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-/* Follows the slots once the area was found unused, or the administrator has assigned it. */
+/*
+ * This text is written after the slots when Ferry has found the area unused, or the administrator
+ * has assigned it.
+ */
 static const char reservation[] = "Ferry: the last MiB of this volume is reserved\n";
 
-/* For the child process. With only MINOR set, it just reads the record. */
+/* The work for the child process. With only MINOR set, it just reads the record. */
 struct request {
 	int minor;
 
@@ -112,7 +115,7 @@ static int read_slots(const struct area *area, struct result *res, struct ferry_
 	return 0;
 }
 
-/* START and END are offsets in the device. */
+/* Zero the device durably from START to END, which are not relative to the area. */
 static int zero_range(const struct area *area, off_t start, off_t end, struct ferry_error *err)
 {
 	uint64_t range[] = { (uint64_t)start, (uint64_t)(end - start) };
@@ -187,7 +190,10 @@ static int reserve_if_empty(const struct area *area, struct ferry_error *err)
 	return write_reservation(area, err);
 }
 
-/* Check that no data overlaps AREA. If it is RESERVED, data of unknown size was created to fit. */
+/*
+ * Returns -ENOSPC if the disk's content may overlap AREA. Data of unknown size passes if the area
+ * is RESERVED, because it was then created to fit.
+ */
 static int check_overlap(const struct area *area, const struct request *req, bool reserved,
 			 struct ferry_error *err)
 {
@@ -226,6 +232,7 @@ static bool has_other_slot(const struct area *area, uint64_t seq)
 	return owner_decode(area->buf, &other, NULL, 0) == OWNER_VALID;
 }
 
+/* Apply the request's update function to the record in RES. Returns as that function does. */
 static int update_record(const struct area *area, const struct request *req, struct result *res,
 			 struct ferry_error *err)
 {
@@ -242,6 +249,7 @@ static int update_record(const struct area *area, const struct request *req, str
 	if (r <= 0)
 		return r;
 	owner.seq = res->owner.seq + 1;
+	/* The other slot may hold the guest's data, so write the current slot again. */
 	if (req->exposed && !has_other_slot(area, res->owner.seq))
 		owner.seq++;
 	r = write_slot(area, &owner, res, err);
@@ -442,9 +450,12 @@ static int copy_firmware_slot(const struct area *from, int from_slot, const stru
 }
 
 /*
- * For areas that overlap; SLOTS has the old content, and is overwritten. No step writes over its
- * own source, so a retry after a crash finds the current state: in an old slot if one is still
- * valid, or else in the new slot 1, which begins after the end of the old slot 0.
+ * Move the firmware state between areas that overlap. SLOTS has the old content, and is then used
+ * as a buffer.
+ *
+ * No step writes over its own source, so a retry after a crash finds the current state: in an old
+ * slot if one is still valid, or else in the new slot 1, which begins after the end of the old slot
+ * 0.
  */
 static int shift_firmware(const struct area *from, const struct area *to, void *slots)
 {
@@ -462,7 +473,6 @@ static int shift_firmware(const struct area *from, const struct area *to, void *
 	return copy_firmware_slot(to, 1, to, 0, slots);
 }
 
-/* Returns 0 or -errno. */
 static int copy_firmware(const struct area *from, const struct area *to)
 {
 	ferry_autofree void *slots = aligned_alloc(OWNER_SLOT, FIRMWARE_SLOTS);
@@ -478,7 +488,7 @@ static int copy_firmware(const struct area *from, const struct area *to)
 	return io_pwrite_all(to->fd, slots, FIRMWARE_SLOTS, to->offset + FIRMWARE_OFFSET);
 }
 
-/* Where the part of the area FROM ends that is erased once its record is in TO. */
+/* Returns the offset up to which the old area FROM is erased once its record is in TO. */
 static off_t get_erase_end(const struct area *from, const struct area *to)
 {
 	if (to->offset < from->offset + OWNER_SLOTS)
@@ -492,7 +502,10 @@ static int copy_record(const struct area *from, const struct area *to, struct ow
 	struct result written;
 
 	owner.seq++;
-	/* If even the slots overlap, go the same way as shift_firmware(), as far as slot 1. */
+	/*
+	 * If even the record's slots overlap, proceed as shift_firmware() does: put the record into
+	 * both old slots, and then into the new slot 1.
+	 */
 	if (to->offset < from->offset + OWNER_SLOTS) {
 		int r = write_slot(from, &owner, &written, err);
 
@@ -503,7 +516,10 @@ static int copy_record(const struct area *from, const struct area *to, struct ow
 	return write_slot(to, &owner, &written, err);
 }
 
-/* The reservation comes last, because with it an area without a record counts as in use. */
+/*
+ * Copy the firmware state and the record SRC to the area TO, and reserve it. The reservation comes
+ * last, because it makes even an area without a record count as in use.
+ */
 static int copy_area(const struct area *from, const struct area *to, const struct result *src,
 		     struct ferry_error *err)
 {
@@ -523,7 +539,10 @@ static int copy_area(const struct area *from, const struct area *to, const struc
 	return write_reservation(to, err);
 }
 
-/* Whether AREA, whose slots are RES, is in use. A grown volume may end with another's leftovers. */
+/*
+ * Whether RESOURCE uses AREA, whose slots were decoded into RES. The name is compared because the
+ * space that was added to a volume may still have the record of another resource.
+ */
 static bool is_area_of(const char *resource, const struct area *area, const struct result *res)
 {
 	if (res->state == OWNER_VALID)
@@ -582,7 +601,7 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 	/* Unless the gate was open, the administrator may have extended data over the old area. */
 	if (!req->hidden && check_overlap(&old_area, req, false, NULL) < 0)
 		return 0;
-	/* The guest is about to see this part of the disk, which has had the secrets of its TPM. */
+	/* The guest is about to see the old area, which still has the secrets of its TPM. */
 	return zero_range(&area, old_area.offset, get_erase_end(&old_area, &area), err);
 }
 

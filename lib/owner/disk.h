@@ -15,7 +15,10 @@
 /* Modifies OWNER (seq 0 if absent). Returns 1 to write it, 0 to write nothing, or -errno. */
 typedef int (*owner_update_fn)(void *arg, struct owner_record *owner, struct ferry_error *err);
 
-/* Every state is a result, not an error. REASON (optional) is as for owner_decode(). */
+/*
+ * Read the record. An absent or unrecognized record is reported in *RET_STATE, and is not an error.
+ * REASON (optional) is as for owner_decode().
+ */
 int owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
 		    struct owner_record *ret_owner, char *reason, size_t reason_size,
 		    struct ferry_error *err);
@@ -28,7 +31,10 @@ int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline dead
 		    enum owner_state *ret_state, struct owner_record *ret_owner,
 		    struct ferry_error *err);
 
-/* Likewise: whether no guest has claimed an epoch, and there is no replica of firmware state. */
+/*
+ * Like owner_disk_peek(), but find out whether the volume is unused: no guest has claimed an epoch,
+ * and there is no replica of firmware state.
+ */
 int owner_disk_peek_unused(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
 			   bool *ret_unused, struct ferry_error *err);
 
@@ -43,7 +49,11 @@ int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadlin
 int owner_disk_update(int minor, owner_update_fn update, void *arg, struct ferry_deadline deadline,
 		      struct owner_record *ret_owner, struct ferry_error *err);
 
-/* Advance the epoch on a volume that a guest may have used whole. Only a valid slot is written. */
+/*
+ * Make all memory stale by advancing the epoch, on a volume that a guest may have used without a
+ * gate. Only a slot that still has a valid record is written, because the other may hold the
+ * guest's data by now.
+ */
 int owner_disk_revoke(int minor, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
@@ -64,15 +74,16 @@ int owner_disk_clear(int minor, uint64_t data_size, struct ferry_deadline deadli
 		     struct ferry_error *err);
 
 /*
- * After the device has grown, move any record from OLD_OFFSET (bytes) to its end. Idempotent. The
- * old area is erased if an open gate has kept it HIDDEN, or if no data can reach into it.
+ * After the device has grown, move any record from OLD_OFFSET (bytes) to the last MiB. Idempotent.
+ * The old area is erased only if it cannot hold data: either an open gate has kept it HIDDEN, or
+ * the disk's content ends before it.
  */
 int owner_disk_relocate(int minor, uint64_t old_offset, bool hidden, struct ferry_deadline deadline,
 			struct ferry_error *err);
 
 /*
- * Likewise, if OLD_OFFSET is only a guess. Nothing moves unless a record of RESOURCE or a
- * reservation is there, and the end of the device has neither.
+ * Like owner_disk_relocate(), for an OLD_OFFSET that is only a guess. Nothing moves unless a record
+ * of RESOURCE or a reservation is there, and the end of the device has neither.
  */
 int owner_disk_recover(int minor, const char *resource, uint64_t old_offset,
 		       struct ferry_deadline deadline, struct ferry_error *err);

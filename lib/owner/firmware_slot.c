@@ -38,7 +38,7 @@ static uint64_t slot_hash(const unsigned char *slot)
 	return XXH3_64bits(slot + AT_SEQ, AT_PAYLOAD - AT_SEQ + bytes_get32(slot + AT_PACKED));
 }
 
-/* 0 if the slot is invalid. */
+/* Returns the slot's seq, or 0 if the slot is invalid. */
 static uint64_t slot_seq(const unsigned char *slot)
 {
 	if (memcmp(slot, MAGIC, AT_HASH) != 0 ||

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whether this CIB has every claim. */
+/* Checks that the local CIB has every claim of an epoch. */
 #include "lib/owner/lineage.h"
 
 #include <errno.h>
@@ -66,7 +66,7 @@
 /* All those templates, provided that no node is absent. */
 #define SEEN_BY_NOW TEMPLATES "[starts-with(@id,'" UNSEEN_PREFIX "')][not(" NODES IS_ABSENT ")]"
 
-/* Returns 1, 0 or -errno. */
+/* Returns 1 if XPATH matches in the local CIB, 0 if not, or -errno. */
 static int cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -75,10 +75,11 @@ static int cib_has(const char *xpath, struct ferry_deadline deadline, struct fer
 	return r < 0 ? r : doc != NULL;
 }
 
+/* Set ATTRIBUTE, with a value that begins with PREFIX, on the nodes that XPATH selects. */
 static int mark_nodes(const char *xpath, const char *prefix, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
-	/* The attribute manager would not write an unchanged value that the CIB has lost. */
+	/* Add the time: pacemaker-attrd writes no unchanged value, even if the CIB has lost it. */
 	g_autofree char *value = g_strdup_printf("%s-%lld", prefix, (long long)time(NULL));
 	g_autofree xmlNode **nodes = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
@@ -115,7 +116,7 @@ void lineage_note_join(struct ferry_deadline deadline)
 		log_debug("cannot note that the CIB is current: %s", err.text);
 }
 
-/* Returns 1, 0 or -errno. */
+/* Returns 1 if NNODES is more than half of the cluster's nodes, 0 if not, or -errno. */
 static int is_majority(unsigned int nnodes, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *xpath = g_strdup_printf(CLUSTER "[%u > count(" NODES ")]", 2 * nnodes);
@@ -123,7 +124,7 @@ static int is_majority(unsigned int nnodes, struct ferry_deadline deadline, stru
 	return cib_has(xpath, deadline, err);
 }
 
-/* Whether NODE's configuration is no newer than ours. */
+/* Whether NODE's configuration is no newer than the local one. False if NODE does not reply. */
 static bool has_changes_of(const char *node, struct ferry_deadline deadline)
 {
 	xml_autodoc xmlDoc *cib = NULL;
@@ -141,8 +142,9 @@ static bool has_changes_of(const char *node, struct ferry_deadline deadline)
 }
 
 /*
- * For a CIB that is not known to be current. Pacemaker starts resources as soon as corosync has
- * quorum, and a join waits for those starts, so compare with the members' own copies.
+ * Wait until a majority of the nodes has shown a CIB that is no newer than the local one; else
+ * return -EAGAIN. Waiting for them to join would not work: Pacemaker starts resources as soon as
+ * corosync has quorum, and a join waits for those starts.
  */
 static int ask_members(struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -183,6 +185,10 @@ static int ask_members(struct ferry_deadline deadline, struct ferry_error *err)
 	}
 }
 
+/*
+ * Make the memory of OWNER's guest stale, unless a sidecar file protects it. This cannot use
+ * owner_shared_revoke(), which is a claim, and so fails until the CIB is current.
+ */
 static int revoke_record(const struct owner_record *owner, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
@@ -208,7 +214,10 @@ int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	g_autoptr(GArray) records = NULL;
-	/* Claims fail until the CIB is current, so this one query cannot return a new claim. */
+	/*
+	 * Get the records only if the CIB is not current. Claims fail until it is, so this single
+	 * query cannot return a new claim, which must not be revoked.
+	 */
 	int r = pacemaker_query(NULL, "/cib/configuration/resources" NOT(IS_CURRENT), deadline,
 				&doc, err);
 
@@ -224,6 +233,7 @@ int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err
 	if (r < 0)
 		return r;
 	r = mark_nodes(NODES IS_JOINED, r > 0 ? WITH_CONSENT : PLAIN, deadline, err);
+	/* Wait until pacemaker-attrd has written the attribute to the CIB. */
 	while (r == 0) {
 		deadline_sleep(deadline, POLL_INTERVAL_MS);
 		r = cib_has(CLUSTER IS_CURRENT NOT(NEEDS_CONSENT), deadline, err);
@@ -271,7 +281,9 @@ int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
 				 "Pacemaker, or see outdate-cib in ferry-fence(8)");
 	if (r < 0 || !new_uuid)
 		return r;
-	/* This comes before the record, which the retry of a killed claim would not take for new.
+	/*
+	 * Mark the record as unseen before it is written. If the claim were killed in between, its
+	 * retry would no longer know that the record is new.
 	 */
 	r = cib_has(NODES IS_ABSENT, deadline, err);
 	if (r <= 0)
@@ -303,10 +315,10 @@ int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct 
 	g_autofree char *xpath = g_strdup_printf(TEMPLATES "[@id='%s']", id);
 	int r = cib_has(xpath, deadline, NULL);
 
-	/* The last node to join may have had no probe, as one that only provides quorum. */
+	/* The last node to join may have run no probe, if it only provides quorum. */
 	if (r > 0 && pacemaker_remove(SEEN_BY_NOW, deadline, NULL) == 0)
 		r = cib_has(xpath, deadline, NULL);
-	/* A CIB manager that does not answer must not cost every guest its memory. */
+	/* If the CIB manager does not answer, read its file, or no guest could be saved. */
 	if (r < 0 && g_file_get_contents(CIB_FILE, &text, NULL, NULL))
 		r = strstr(text, id) != NULL;
 	if (r == 0)

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Whether this CIB has every claim, which a record without a sidecar file depends on. It is current
- * once a majority of the nodes has joined, and for as long as the cluster runs from then on.
- * See doc/design/checkpoints.md, "Shared storage".
+ * Checks that the local CIB is current: that no absent node's CIB has a claim which this one lacks.
+ * An owner record without a sidecar file can be trusted only then. The CIB is current once a
+ * majority of the nodes has joined, and stays so for as long as the cluster runs.
+ *
+ * Functions return 0 or -errno. See doc/design/checkpoints.md, "Shared storage".
  */
 #pragma once
 
@@ -10,31 +12,39 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
-/* For probes, which follow every join: let the nodes remember that their CIB is current. */
+/*
+ * If the CIB is current, note that in a node attribute, so that it stays known when nodes leave.
+ * Call this from probes, because they follow every join. Errors are only logged.
+ */
 void lineage_note_join(struct ferry_deadline deadline);
 
 /* -EAGAIN unless the CIB is current. This may wait for a member whose Pacemaker is starting. */
 int lineage_check_current(struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * The same before a claim, which also fails if the absent nodes are a majority. NEW_UUID is the
- * guest's if it has no record yet, and otherwise NULL.
+ * Call this before a claim. It is like lineage_check_current(), but also returns -EAGAIN if most
+ * nodes are absent and the administrator has not consented. NEW_UUID is the guest's UUID if it has
+ * no record yet, and otherwise NULL.
  */
 int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
 			  struct ferry_error *err);
 
-/* MEMBERS have confirmed the claim. Keep the CIB of any other node from winning. */
+/*
+ * Call this when MEMBERS have confirmed a claim. If any node has missed the claim, this raises
+ * admin_epoch, so that its CIB cannot replace this one when it joins.
+ */
 int lineage_finish_claim(const char *new_uuid, const struct cluster_membership *members,
 			 struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * -EAGAIN if an absent node may not have seen the guest's record. A node whose CIB has none may
- * boot a domain without a claim, so that must not be saved.
+ * Returns -EAGAIN if an absent node may never have seen the guest's record. The guest must not be
+ * saved then, because a node whose CIB has no record may boot it without a claim.
  */
 int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * Unless the CIB is current, make it so by revoking the memory that only it vouches for. Only the
- * administrator may decide that, because the absent nodes' changes will be discarded.
+ * Declare the CIB current. Unless it is current already, this makes the memory of every guest stale
+ * whose record has no sidecar file. Only the administrator may decide this, because the absent
+ * nodes' changes will be discarded.
  */
 int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err);

@@ -36,7 +36,7 @@ static const char *find_conflict(const struct owner_record *cib, const struct ow
 		return file ? "the disk has a sidecar file that the CIB does not expect" : NULL;
 	if (!file)
 		return "the sidecar file is missing; is this another disk?";
-	/* A backup from while the guest ran has its nonce, but not its checkpoint. */
+	/* A backup from while the guest ran has the same nonce, but lacks the checkpoint. */
 	if ((same_claim(cib, file) && (file->saved || !cib->saved)) ||
 	    claim_interrupted(cib, file, meta))
 		return NULL;

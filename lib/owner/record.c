@@ -29,7 +29,7 @@ static uint64_t slot_hash(const unsigned char *slot, uint32_t len)
 	return XXH3_64bits(text, HASH_OFFSET + len);
 }
 
-/* Applied both after reading and before writing. */
+/* Check that OWNER is consistent. This is done both after reading and before writing. */
 static int validate_record(const struct owner_record *owner, struct ferry_error *err)
 {
 	const struct handoff_token *token = &owner->token;

@@ -49,8 +49,9 @@ struct handoff_token {
 };
 
 /*
- * Says that the epoch ended with a checkpoint, so that nobody invalidates it by booting unawares.
- * It grants nothing: the restored instance may run because it has the record's nonce.
+ * Notes that the epoch has ended with a checkpoint, so that a start can apply on_stale before a
+ * boot makes it stale. It grants nothing: the restored instance may run because it has the record's
+ * nonce.
  */
 struct owner_checkpoint {
 	char id[NONCE_SIZE];
@@ -73,7 +74,10 @@ struct owner_record {
 	bool has_sidecar; /* see reconcile.h; JSON: "beside" */
 	/* Only in the CIB, and optional. Hashes of the guest's disks, each followed by a blank. */
 	char disks[OWNER_DISKS_SIZE];
-	/* Likewise: checkpoint_store, or "" for the default. A stop without quorum saves there. */
+	/*
+	 * Also only in the CIB: checkpoint_store, or "" for the default. A stop without quorum
+	 * saves the guest there.
+	 */
 	char store[STORE_NAME_SIZE];
 };
 

@@ -48,6 +48,7 @@ bool run_meta_valid(const struct run_meta *meta)
 	case RUN_META_RESERVED:
 		return !meta->user_paused && meta->epoch == 0 && !nonce && !migration && !source;
 	case RUN_META_HELD:
+		/* It is either a migrated instance or an original: see run_metadata.h. */
 		return migration == source && nonce != migration && (migration || meta->epoch > 0);
 	case RUN_META_RUNNING:
 		return !migration && !source && nonce == (meta->epoch > 0) && (nonce || !claim);

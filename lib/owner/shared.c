@@ -19,7 +19,10 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-/* For all nodes to confirm a write, and for one reply. A node that is leaving never replies. */
+/*
+ * How long all nodes may take to confirm a write, and one node to reply. A node that is leaving
+ * never replies.
+ */
 #define CONFIRM_TIMEOUT_MS 20000
 #define REPLY_TIMEOUT_MS 5000
 #define RETRY_INTERVAL_MS 200
@@ -134,7 +137,10 @@ int owner_shared_sync_file(struct owner_shared *shared, const struct owner_recor
 	if (owner->has_sidecar && strcmp(shared->cache.file.nonce, owner->nonce) == 0)
 		return 0;
 	shared->cache_valid = false;
-	/* The other partition may lack the claim, and would take its checkpoint for stale. */
+	/*
+	 * Without quorum, the other partition may lack this claim. A newer sidecar file would then
+	 * make the checkpoint that it has look stale.
+	 */
 	r = owner_shared_check_quorum(err);
 	if (r < 0)
 		return r;
@@ -327,6 +333,7 @@ static int wait_confirmed(const struct owner_record *owner, struct cluster_membe
 	}
 }
 
+/* Replace ERR after WINNER has claimed the epoch first. Returns -ESTALE or -EBUSY. */
 static int lost_race_error(const struct owner_record *winner, const char *local_node,
 			   struct ferry_error *err)
 {
@@ -406,14 +413,17 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	owner->seq = old ? old->seq + 1 : 1;
 	/* If root is squashed there can be no sidecar file, and the CIB's record says so. */
 	owner->has_sidecar = cache->writable;
-	/* A writer that does not know the disks leaves those of the claim. */
+	/* If the caller does not know the disks, keep those that the epoch's claim has listed. */
 	if (!shared->disks[0] && old && old->epoch == owner->epoch)
 		memcpy(owner->disks, old->disks, sizeof owner->disks);
 	else
 		memcpy(owner->disks, shared->disks, sizeof owner->disks);
 	memcpy(owner->store, shared->store, sizeof owner->store);
 
-	/* A checkpoint goes to the file first, so only a rollback leaves the file without it. */
+	/*
+	 * Record a checkpoint in the sidecar file first. Then a file without the CIB's checkpoint
+	 * can only mean that the disk was rolled back.
+	 */
 	if (owner->saved) {
 		r = sidecar_write(shared, owner, deadline, err);
 		if (r < 0)

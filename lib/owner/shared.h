@@ -38,7 +38,10 @@ struct owner_shared {
 /* -ENOLINK if the local partition has no quorum, and so may have missed a claim. */
 int owner_shared_check_quorum(struct ferry_error *err);
 
-/* The same, and -EAGAIN if only the CIB has the record, and an absent node may have a newer one. */
+/*
+ * Like owner_shared_check_quorum(). Also returns -EAGAIN if the record has no sidecar file, and an
+ * absent node may have a newer CIB (lineage.h).
+ */
 int owner_shared_check_current(struct owner_shared *shared, struct ferry_deadline deadline,
 			       struct ferry_error *err);
 
@@ -81,6 +84,6 @@ bool owner_shared_advance_file(const struct owner_shared *shared, struct ferry_d
 int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 		       struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Make all memory of the guest with the CIB's record OWNER stale. NODE is the local node. */
+/* Make all of a guest's memory stale. OWNER is its record in the CIB; NODE is the local node. */
 int owner_shared_revoke(const struct owner_record *owner, const char *node,
 			struct ferry_deadline deadline, struct ferry_error *err);

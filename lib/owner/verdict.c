@@ -31,7 +31,7 @@ static enum verdict verdict_reserved(const struct run_meta *meta, const struct o
 	return VERDICT_BOOT;
 }
 
-/* For a held or running instance. */
+/* Judge an instance that is held or running. */
 static enum verdict verdict_with_memory(const struct run_meta *meta,
 					const struct owner_record *owner)
 {

@@ -20,9 +20,9 @@
 #include "lib/owner/record.h"
 #include "lib/owner/run_metadata.h"
 
-/* owner_resume() acts on these. */
+/* What is known about an instance. owner_resume() acts on it. */
 enum verdict {
-	/* Its claim is the record's nonce: an interrupted claim, after which it may have run. */
+	/* The record has its claim: that was interrupted, and the instance may have run since. */
 	VERDICT_RUN_CLAIMED,
 	/* Its nonce is the record's. */
 	VERDICT_RUN_ORIGINAL,
@@ -30,7 +30,7 @@ enum verdict {
 	VERDICT_RUN_SUCCESSOR,
 	/* It has never run. */
 	VERDICT_BOOT,
-	/* Likewise, but a token names a successor, which the start must search for first. */
+	/* It has never run, but a token names a successor, which the start must search for. */
 	VERDICT_BOOT_UNCLAIMED,
 	/* Provably older than the disk. Before booting instead, check for an unclaimed token. */
 	VERDICT_STALE,
