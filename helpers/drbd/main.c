@@ -479,7 +479,10 @@ static const struct cli_action actions[] = {
 	{ 0 },
 };
 
-/* No DRBD resource can have an invalid name. */
+/*
+ * Whether the resource is known to be down despite invalid parameters: no DRBD resource can have an
+ * invalid name.
+ */
 static bool is_stopped(const struct cli *cli)
 {
 	const char *resource = cli_get(cli, "drbd_resource");

@@ -94,7 +94,7 @@ static int set_role(const struct drbd_state *state, const char *role,
 	return run_on_minors(state, role, deadline, ret_code, err);
 }
 
-/* SETTINGS is from drbd_show(), and VALUES is a regular expression. */
+/* Whether option NAME matches the regular expression VALUES in SETTINGS, from drbd_show(). */
 static bool has_setting(const char *settings, const char *name, const char *values)
 {
 	g_autofree char *pattern = g_strdup_printf("^\\s*%s\\s+(%s);", name, values);
@@ -112,8 +112,9 @@ static bool has_fencing(const char *resource, struct ferry_deadline deadline)
 }
 
 /*
- * DRBD 9 attaches a disk as UpToDate unless its metadata notes a fencing policy, and it writes that
- * note only at a state change. So cause one, unless a connection or a resync is still to do that.
+ * Make DRBD 9 write the fencing policy to its metadata; without that note, it attaches the disk as
+ * UpToDate. It writes the note only at a state change, so pause and resume the resync. This is not
+ * needed if a connection or a resync is still to come.
  */
 static int record_fencing(const char *resource, struct ferry_deadline deadline,
 			  struct ferry_error *err)
@@ -130,7 +131,7 @@ static int record_fencing(const char *resource, struct ferry_deadline deadline,
 		return r;
 	snprintf(peer, sizeof peer, "%d", state.peers[0].node_id);
 	snprintf(volume, sizeof volume, "%d", state.volumes[0].volume);
-	/* If somebody has paused it already, resuming is the state change. */
+	/* Ignore a failure: if the resync is paused already, resuming it is the state change. */
 	run_checked(argv, deadline, NULL, NULL);
 	argv[1] = "resume-sync";
 	return run_checked(argv, deadline_in(RESUME_SYNC_MS), NULL, err);
@@ -167,7 +168,10 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
 	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
 }
 
-/* On 8.4, drbdadm passes on only the options that it is given. SECOND may be NULL. */
+/*
+ * Run drbdadm COMMAND with the options FIRST and SECOND, which may be NULL. With DRBD 8.4, drbdadm
+ * passes on only the options that it is given.
+ */
 static int set_options(const char *resource, const char *command, const char *first,
 		       const char *second, struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -238,7 +242,7 @@ int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
 		return 0;
 	policy = g_strconcat("--fencing=", conf.fencing, NULL);
 	r = drbd_show(resource, deadline, &settings, err);
-	/* First, because DRBD refuses resource-and-stonith with protocol A. */
+	/* Set the protocol first, because DRBD refuses resource-and-stonith with protocol A. */
 	if (r == 0 && conf.protocol == 'C' && has_setting(settings, "protocol", "A|B"))
 		r = set_options(resource, "net-options", "--protocol=C", NULL, deadline, err);
 	if (r == 0 && strcmp(conf.fencing, "dont-care") != 0 &&
@@ -254,8 +258,9 @@ int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
 }
 
 /*
- * DRBD checks its quorum before it calls the handler, so a lone survivor would never be promoted,
- * although its peers are fenced. Once the handler has outdated those, they have no votes.
+ * Promote with DRBD's quorum turned off. DRBD checks its quorum before it calls the fence-peer
+ * handler, so a lone survivor would never be promoted, although its peers are fenced. The quorum
+ * can be turned on again afterwards, because peers that the handler has outdated have no votes.
  */
 static int promote_without_quorum(const struct drbd_state *state, struct ferry_deadline deadline,
 				  int *ret_code, struct ferry_error *err)
@@ -362,7 +367,7 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 	return 0;
 }
 
-/* DRBD 9 only. A failure shows in the "down" that follows. */
+/* Disconnect from the Primary (DRBD 9 only). A failure shows in the "down" that follows. */
 static void leave_primary(const struct drbd_state *state, bool force,
 			  struct ferry_deadline deadline)
 {
@@ -388,16 +393,18 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 	error_clear(&cause);
 	drbd_forget_connections(resource);
 	/*
-	 * That outdates this disk. If the other Secondaries see it, their promotion needs no
-	 * handler, which would add to the downtime of a migration.
+	 * Leaving the Primary first outdates this disk while the other Secondaries can see it.
+	 * Their promotion then needs no handler, which would add to the downtime of a migration.
 	 */
 	if (state.npeers > 1)
 		leave_primary(&state, false, retry_deadline);
 	/* The kernel refuses while udev or LVM scans a device, or during another state change. */
 	while ((r = run_drbdsetup("down", resource, deadline, &code, &cause)) < 0 && code != 0 &&
 	       !deadline_passed(retry_deadline)) {
-		/* DRBD 9's Primary lets no peer go whose disk has failed. Its handler bans it
-		 * instead. */
+		/*
+		 * A Primary of DRBD 9 refuses to release a peer whose disk has failed. Disconnect
+		 * by force, so that its fence-peer handler bans this node instead.
+		 */
 		if (code == KERNEL_REFUSED_BY_PEER && drbd_module_major() >= 9 &&
 		    drbd_get_state(resource, deadline, &state, NULL) == 0 &&
 		    !drbd_all_uptodate(&state))

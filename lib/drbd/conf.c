@@ -171,6 +171,7 @@ static int read_connections(const xmlNode *res, struct drbd_conf *conf, struct f
 	return 0;
 }
 
+/* Read the volume numbers and minors of HOST, sorted by volume number. */
 static int read_volumes(const xmlNode *host, int *volumes, int *minors, unsigned int *ret_count,
 			const char *resource, struct ferry_error *err)
 {
@@ -265,7 +266,10 @@ static int add_hosts(char **names, bool diskless, struct drbd_conf *conf, struct
 	return 0;
 }
 
-/* Later versions of drbdadm ignore the case, and a domain that only one of the two names has. */
+/*
+ * Whether HOST is one of NAMES. Like later versions of drbdadm, this ignores the case, and a domain
+ * that only one of the two names has.
+ */
 static bool names_host(char **names, const char *host)
 {
 	for (; *names; names++) {

@@ -71,11 +71,11 @@ int drbd_conf_check(const struct drbd_conf *conf, bool drbd9, struct ferry_error
 /* Report unsafe handlers. These do not prevent a guest from starting. */
 void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *findings);
 
-/* Whether it has more than two replicas, and the loss of quorum does not call ferry-fence. */
+/* Whether CONF has more than two replicas, and the loss of quorum does not call ferry-fence. */
 bool drbd_conf_lacks_quorum_handler(const struct drbd_conf *conf);
 
 /* Whether DRBD 9's quorum is turned on. */
 bool drbd_conf_has_quorum(const struct drbd_conf *conf);
 
-/* Whether it has more than two replicas, and after-resync-target does not call ferry-fence. */
+/* Whether CONF has more than two replicas, and after-resync-target does not call ferry-fence. */
 bool drbd_conf_lacks_resync_handler(const struct drbd_conf *conf);

@@ -20,7 +20,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
-/* "" if CONF does not have that volume. */
+/* Returns the backing device of VOLUME, or "" if CONF does not have that volume. */
 static const char *volume_disk(const struct drbd_conf *conf, int volume)
 {
 	for (unsigned int i = 0; i < conf->nvolumes; i++)
@@ -48,7 +48,10 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 		drbd_conf_from_state(&state, &conf);
 	}
 	*ret_conf = conf;
-	/* A start in progress creates all minors before it attaches the first. */
+	/*
+	 * The kernel's list of volumes may be incomplete during a start. It is complete once a disk
+	 * is attached, because all minors are created first.
+	 */
 	for (unsigned int i = 0; i < state.nvolumes; i++)
 		attached |= state.volumes[i].disk != DRBD_DISKLESS;
 	if (!attached && state.role != DRBD_PRIMARY)

@@ -64,7 +64,7 @@ int drbd_watch_until(struct drbd_watch *watch,
 int drbd_watch_poll(struct drbd_watch *watch, const struct drbd_state **ret_state,
 		    struct ferry_error *err);
 
-/* From now on, its state has only this peer; see drbd_state_select_peer(). */
+/* From now on, report only the peer NODE_ID in WATCH's state; see drbd_state_select_peer(). */
 void drbd_watch_select_peer(struct drbd_watch *watch, int node_id);
 
 /* The state as of the last event processed, regardless of that selection. WATCH owns it. */
@@ -87,13 +87,19 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
  */
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
-/* DRBD 9 only. The first does nothing unless PEER is StandAlone. FORCE does not ask the peer. */
+/*
+ * Connect or disconnect one peer (DRBD 9 only). Connecting does nothing unless PEER is StandAlone.
+ * With FORCE, the peer is not asked to agree to the disconnection.
+ */
 int drbd_connect_peer(const char *resource, const struct drbd_peer *peer,
 		      struct ferry_deadline deadline, struct ferry_error *err);
 int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
 			 struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Connect what is StandAlone. Never discards data: DRBD itself refuses that after a split brain. */
+/*
+ * Connect the peers that are StandAlone. This never discards data: after a split brain, DRBD itself
+ * refuses to connect.
+ */
 int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err);
 
@@ -115,14 +121,17 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err);
 
-/* If SEEN has a volume that drbd_volume_is_left_behind(), and it still is, resync it in full. */
+/*
+ * Start a full resync of each volume for which drbd_volume_is_left_behind(). Does nothing unless
+ * both the state SEEN and a new query show such a volume.
+ */
 int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline deadline,
 			    struct ferry_error *err);
 
 /* Drop what the monitors have noted about the connections of a resource that goes down. */
 void drbd_forget_connections(const char *resource);
 
-/* End what "Stalled resyncs" in doc/design/drbd9.md describes. Call this from each monitor. */
+/* Detect and end a stall: see "Stalled resyncs" in doc/design/drbd9.md. Each monitor calls this. */
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err);
 
@@ -185,8 +194,9 @@ int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline,
 			   struct ferry_error *err);
 
 /*
- * Set it at run time; both 8.4 and 9 propagate it to a connected peer. Clearing it waits a few
- * seconds for a peer's demotion, and returns -EBUSY if there are still two Primaries.
+ * Set or clear allow-two-primaries at run time; both 8.4 and 9 propagate it to a connected peer.
+ * Clearing it waits a few seconds for a peer's demotion, and returns -EBUSY if there are still two
+ * Primaries.
  */
 int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_deadline deadline,
 			   struct ferry_error *err);

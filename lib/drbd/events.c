@@ -132,7 +132,7 @@ static int parse_event(char *buf, struct event *event, struct ferry_error *err)
 {
 	char *save = NULL, *floating = strstr(buf, "ipv6 [");
 
-	/* The name of a floating peer is the only one with a space. */
+	/* Remove the space from the name of a floating IPv6 peer, so that it stays one word. */
 	if (floating)
 		floating[strlen("ipv6")] = ':';
 	memset(event, 0, sizeof *event);

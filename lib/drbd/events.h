@@ -104,12 +104,12 @@ bool drbd_is_tiebreaker(const struct drbd_state *state);
 bool drbd_peer_is_tiebreaker(const struct drbd_peer *peer);
 
 /*
- * Whether a guest could move to this node's replica: it is UpToDate, and either Primary or in sync
- * with the Primary, and no block is known to differ from that one's.
+ * Whether a guest could move to this node's replica. It must be UpToDate, and either be Primary or
+ * be in sync with the Primary, with no block known to differ.
  */
 bool drbd_follows_primary(const struct drbd_state *state);
 
-/* What this node's bitmaps mark for PEER, over all volumes. */
+/* Returns the KiB that this node has marked as out of sync with PEER, over all volumes. */
 uint64_t drbd_peer_out_of_sync_kib(const struct drbd_peer *peer);
 
 /* Every volume's local disk is UpToDate (false when there is none). */
@@ -146,7 +146,10 @@ void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size
  */
 const char *drbd_degradation(const struct drbd_state *state);
 
-/* A degradation that does not end by itself. Nodes send these numbers; the highest one counts. */
+/*
+ * A degradation that does not end by itself. Nodes report these numbers to each other, and the
+ * highest one is shown.
+ */
 enum drbd_repair {
 	DRBD_REPAIR_NONE,
 	DRBD_REPAIR_MISMATCH, /* a verification has found blocks that differ */

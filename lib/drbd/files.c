@@ -112,6 +112,7 @@ static void extract_included(struct extraction *ctx, const char *path, struct dr
 	globfree(&files);
 }
 
+/* Copy the sections that the resource needs from the file PATH and its includes. */
 static int extract_file(struct extraction *ctx, const char *path)
 {
 	ferry_autofree char *text = NULL;
@@ -244,7 +245,9 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 				 "DRBD resource %s is not in "
 				 "drbdadm's configuration; see /etc/drbd.d",
 				 resource);
-	/* It is up only where the lower resource is Primary, so its peer is no fixed node. */
+	/*
+	 * A stacked resource runs wherever the lower one is Primary, so its peer is no fixed node.
+	 */
 	if (ctx.is_stacked)
 		return error_set(err, OCF_ERR_INSTALLED, ENOTSUP,
 				 "DRBD resource %s is stacked, so its peer cannot be fenced; use "
@@ -341,6 +344,7 @@ int drbd_files_dump(const char *text, const char *resource, const char *const en
 	int r = run_with_config(text, "dump-xml", NULL, env, deadline, ret_xml, err);
 	char *end = r < 0 ? NULL : g_strrstr(*ret_xml, "</config>");
 
+	/* Add the element <up> only if the dump may lack something: see conf.h. */
 	if (!end || !g_regex_match_simple("floating|volume.*fencing", text, G_REGEX_DOTALL, 0))
 		return r;
 	r = run_with_config(text, "up", resource, env, deadline, &commands, &cause);
@@ -437,7 +441,10 @@ int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 	r = parse_local(xml, resource, &conf, err);
 	if (r == 0 && old)
 		r = drbd_conf_check_local(&conf, err);
-	/* dump-xml accepts some files that the other commands refuse, and so would the handlers. */
+	/*
+	 * Try a dry run too: dump-xml accepts some files with which drbdadm would refuse to call a
+	 * handler.
+	 */
 	if (r == 0 && old)
 		r = run_with_config(text, "up", resource, NULL, deadline, &commands, err);
 	if (r < 0)

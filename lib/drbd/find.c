@@ -40,7 +40,10 @@ int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t si
 	return -ENOENT;
 }
 
-/* A device is "block drbd0:", "drbd r0/0 drbd0:" or "drbd r0/0 drbd0 PEER:", by DRBD's version. */
+/*
+ * Whether LINE is about a device of the resource. Depending on its version, DRBD writes "block
+ * drbd0:", "drbd r0/0 drbd0:" or "drbd r0/0 drbd0 PEER:".
+ */
 static bool names_device(const char *line, const struct drbd_state *state)
 {
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
@@ -54,7 +57,10 @@ static bool names_device(const char *line, const struct drbd_state *state)
 	return false;
 }
 
-/* The message in LINE, if that is about a StandAlone connection. DRBD 9 names the peer. */
+/*
+ * Returns the message in LINE if it is about the resource or, since DRBD 9 names the peer, about
+ * one of its StandAlone connections. Returns "" otherwise.
+ */
 static const char *connection_message(const char *line, const struct drbd_state *state)
 {
 	char prefix[2 * NAME_SIZE + 16];
@@ -67,7 +73,10 @@ static const char *connection_message(const char *line, const struct drbd_state 
 	return strstr(line, prefix) ? strstr(line, prefix) + strlen(prefix) : "";
 }
 
-/* The data is "unrelated" if the generation at which it has diverged is no longer on record. */
+/*
+ * Whether LINE reports a split brain. DRBD calls the data "unrelated" if the generation at which it
+ * has diverged is no longer on record.
+ */
 static bool reports_divergence(const char *line)
 {
 	return strstr(line, ": Split-Brain detected but unresolved") ||

@@ -21,9 +21,12 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 /* Whether VOLUME is Outdated, and gets no resync although PEER is an UpToDate Primary. */
 bool drbd_volume_is_left_behind(const struct drbd_volume *volume, const struct drbd_peer *peer);
 
-/* These return a pointer into STATE, or NULL. They apply to a Secondary with several peers. */
+/*
+ * The following functions find a peer of a Secondary that has several. They return a pointer into
+ * STATE, or NULL. See "Stalled resyncs" in doc/design/drbd9.md.
+ */
 
-/* The Primary that leaves a volume behind. */
+/* The Primary for which drbd_volume_is_left_behind() is true of some local volume. */
 const struct drbd_peer *drbd_find_unfollowed_primary(const struct drbd_state *state);
 
 /* Another Secondary with which this one exchanges bitmaps, which is normal for a moment. */

@@ -8,7 +8,10 @@
 
 #define UUIDS_PER_VOLUME 4
 
-/* Returns 0, which DRBD uses for "none", if TEXT is no UUID. The lowest bit is only the role. */
+/*
+ * Parse a generation's UUID, without its lowest bit, which only gives the role. Returns 0, which
+ * DRBD uses for "none", if TEXT is invalid.
+ */
 static uint64_t parse_uuid(const char *text)
 {
 	guint64 uuid = 0;
@@ -18,7 +21,7 @@ static uint64_t parse_uuid(const char *text)
 	return uuid & ~UINT64_C(1);
 }
 
-/* The caller frees the result. */
+/* Split HISTORY into one line for each volume. The caller frees the result. */
 static char **split_volumes(const char *history)
 {
 	g_autofree char *copy = g_strdup(history);

@@ -22,7 +22,7 @@ static const char *find_value(const char *dump, const char *section, const char 
 	return found && strchr(found, ';') ? found + strlen(key) : NULL;
 }
 
-/* 0 if there is none. */
+/* Returns find_value() as a number, or 0 if there is none. */
 static uint64_t get_number(const char *dump, const char *section, const char *key)
 {
 	const char *value = find_value(dump, section, key);
@@ -108,7 +108,7 @@ bool drbd_metadata_has_generation(const char *dump, uint64_t uuid)
 	return false;
 }
 
-/* In one peer's bitmap, of 64 bits each. */
+/* Returns the number of 64-bit words that one peer's bitmap needs to cover BYTES. */
 static uint64_t count_words(const struct drbd_metadata *metadata, uint64_t bytes)
 {
 	return divide_up(divide_up(bytes, metadata->bytes_per_bit), 64);

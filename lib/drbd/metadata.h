@@ -24,25 +24,30 @@ struct drbd_metadata {
 	uint64_t fixed_bytes; /* of the superblock and the activity log */
 };
 
-/* Returns 0 or -EINVAL. */
+/* Parse the output of dump-md. Returns 0 or -EINVAL. */
 int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata);
 
-/* Whether DUMP, which has been stripped, is of the generation UUID or has it in its history. */
+/* Whether UUID is the current or an earlier generation in DUMP, after drbd_metadata_strip(). */
 bool drbd_metadata_has_generation(const char *dump, uint64_t uuid);
 
-/* The bytes that it takes with DRBD_PEER_SLOTS, if its bitmaps cover COVERED_BYTES. */
+/* Returns the size of METADATA with DRBD_PEER_SLOTS bitmaps that cover COVERED_BYTES each. */
 uint64_t drbd_metadata_bytes(const struct drbd_metadata *metadata, uint64_t covered_bytes);
 
-/* DUMP with DRBD_PEER_SLOTS, or NULL. The caller frees it. */
+/*
+ * Returns DUMP with DRBD_PEER_SLOTS empty bitmaps, or NULL if it is invalid. The caller frees it.
+ */
 char *drbd_metadata_add_slots(const char *dump);
 
 /* Cut DUMP, of either version, off before its bitmap. */
 void drbd_metadata_strip(char *dump);
 
 /*
- * drbdmeta's conversion from DRBD 8.4 forgets since which generation the bitmap counts, and gives
- * the peer's flags to node 0. In drbd-utils 9.28 to 9.32 it forgets the size too. Return DUMP with
- * all that taken from OLD, the dump before the conversion, and given to PEER_ID. NULL if they are
- * invalid, or of different generations. The caller frees it.
+ * Repair DUMP after drbdmeta has converted it from DRBD 8.4. The conversion forgets since which
+ * generation the bitmap counts, and gives the peer's flags to node 0. In drbd-utils 9.28 to 9.32 it
+ * forgets the size too.
+ *
+ * OLD is the dump from before the conversion, and PEER_ID gets the bitmap and the flags. Returns
+ * the new text, which the caller frees, or NULL if the dumps are invalid or of different
+ * generations.
  */
 char *drbd_metadata_complete(const char *dump, const char *old, int node_id, int peer_id);

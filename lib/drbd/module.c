@@ -64,7 +64,10 @@ const char *drbd_setup_program(void)
 	return "drbdsetup";
 }
 
-/* DRBD's tools advise create-md whenever an attach fails, even if the volume has data. */
+/*
+ * Remove the advice to run create-md from TEXT. DRBD's tools give it whenever an attach fails, even
+ * if the volume has data.
+ */
 static void drop_create_md_advice(char *text)
 {
 	g_autoptr(GRegex) advice = g_regex_new("[^;]*create-md[^;]*;?", 0, 0, NULL);

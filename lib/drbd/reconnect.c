@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reconnection after the loss of the local address, or a failed authentication.
+ * Connecting and disconnecting peers, and repairing connections that DRBD has given up.
  *
  * DRBD 8.4 stays StandAlone if its address is missing when it tries to connect. NetworkManager and
  * systemd-networkd remove the address of a direct link whenever the peer is powered off.
  *
- * It also stays so once it has refused a host without the secret, which could thus end replication.
- * With three nodes, DRBD 9 may do so if a failover changes the data during a handshake.
+ * DRBD also stays StandAlone once it has refused a host without the shared secret, so any such host
+ * could end replication. With three nodes, DRBD 9 may do the same if a failover changes the data
+ * during a handshake.
  */
 #include <errno.h>
 #include <glib.h>
@@ -29,9 +30,11 @@
 /* Exists while a resource waits for its address, because the kernel log may wrap. */
 static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnect", NULL };
 
-/* Has the node ID of a peer with which a resync does not begin, and dates from the first sight. */
+/*
+ * The node ID of a peer with which a resync does not begin. The mtime is when that was first seen.
+ */
 static const struct statefile stalled_file = { STATEFILE_RUN "/drbd", ".stalled", NULL };
-/* Has the node ID of the peer that was disconnected for that, until it is connected again. */
+/* The node ID of a peer that was disconnected to end a stall, until it is connected again. */
 static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart", NULL };
 
 #define STALL_TIMEOUT_S 15
@@ -122,6 +125,7 @@ static bool names_peer(const struct statefile *file, const char *resource,
 	return statefile_read(file, resource, &id, NULL, NULL) == 0 && atoi(id) == peer->node_id;
 }
 
+/* Connect the peer that drbd_restart_connection() has disconnected, once it is StandAlone. */
 static int finish_restart(const struct drbd_state *state, struct ferry_deadline deadline,
 			  struct ferry_error *err)
 {
@@ -146,9 +150,9 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 }
 
 /*
- * Such a volume gets the Primary's generations but not its writes, and almost any change of a
- * connection makes DRBD call it UpToDate. So it is invalidated before anything else: from then on
- * DRBD's own metadata says that it needs a resync.
+ * A volume that is left behind gets the Primary's generations but not its writes, and almost any
+ * change of a connection makes DRBD call it UpToDate. So it is invalidated before anything else:
+ * from then on, DRBD's own metadata says that it needs a resync.
  */
 int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline deadline,
 			    struct ferry_error *err)
@@ -183,7 +187,9 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 		    state.resource, primary->name);
 	trace_event("resync-forced", "%s: %s", state.resource, primary->name);
 
-	/* Otherwise this resync would end like the last one. */
+	/*
+	 * End the stall with the other Secondary, or this resync would leave the disk Outdated too.
+	 */
 	stalled = drbd_find_stalled_peer(&state);
 	if (stalled)
 		return drbd_restart_connection(state.resource, stalled, deadline, err);
@@ -221,7 +227,7 @@ void drbd_forget_connections(const char *resource)
 	statefile_remove(&restart_file, resource, NULL);
 }
 
-/* Of several peers, the administrator may have disconnected one. */
+/* Connect the StandAlone peers, except those that the administrator may have disconnected. */
 static int connect_failed_peers(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err)
 {
@@ -232,6 +238,7 @@ static int connect_failed_peers(const struct drbd_state *state, struct ferry_dea
 	for (unsigned int i = 0; r == 0 && i < state->npeers; i++) {
 		struct drbd_state alone = *state;
 
+		/* Search the kernel log as if only this peer were StandAlone. */
 		for (unsigned int j = 0; j < alone.npeers; j++)
 			if (j != i)
 				alone.peers[j].connection[0] = '\0';

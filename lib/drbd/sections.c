@@ -163,7 +163,7 @@ char *drbd_section_set_option(const char *text, const char *resource, const char
 		if (depth > 1 && drbd_span_is(token, key)) {
 			const char *end = token.begin;
 
-			/* With its line, unless that would join it to a comment. */
+			/* Delete its line too, unless what follows could then join a comment. */
 			while (end > copied && strchr(" \t", end[-1]))
 				end--;
 			skip_statement(&rest);
@@ -260,7 +260,7 @@ char *drbd_section_upgrade(const char *text, const char *resource, int first_id)
 
 	move_fencing(edited, NULL);
 	move_fencing(edited, resource);
-	/* This is how DRBD 8.4 behaves. A resource with node IDs was written for DRBD 9. */
+	/* DRBD 8.4 has no auto-promote. A resource with node IDs was written for DRBD 9 already. */
 	if (!auto_promote && !node_id)
 		edit_option(edited, resource, "options", "auto-promote", "no");
 	if (!node_id && first_id >= 0)

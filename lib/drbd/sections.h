@@ -40,16 +40,17 @@ struct drbd_section {
 bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section);
 
 /*
- * TEXT with the option KEY of RESOURCE deleted wherever it is set, and then, unless VALUE is NULL,
- * set in its SUBSECTION. The caller frees it. NULL if TEXT does not define RESOURCE. If that is
- * NULL, the common section is edited.
+ * Returns a copy of TEXT in which the option KEY of RESOURCE is deleted wherever it is set, and
+ * then, unless VALUE is NULL, set in SUBSECTION. A NULL RESOURCE selects the common section. The
+ * caller frees the result, which is NULL if TEXT has no such section.
  */
 char *drbd_section_set_option(const char *text, const char *resource, const char *subsection,
 			      const char *key, const char *value);
 
 /*
- * TEXT with RESOURCE and the common section, as far as it has them, written for DRBD 9. Two hosts
- * without node IDs get FIRST_ID (0 or 1) and the other one, unless that is -1. The caller frees it.
+ * Returns a copy of TEXT in which RESOURCE and the common section, if present, are rewritten for
+ * DRBD 9. If the resource has two hosts without node IDs, the first gets FIRST_ID (0 or 1), and the
+ * second the other ID; -1 adds none. The caller frees the result.
  */
 char *drbd_section_upgrade(const char *text, const char *resource, int first_id);
 

@@ -163,7 +163,10 @@ static void collect_peer_faults(const struct drbd_state *state, const struct drb
 	}
 }
 
-/* The state does not tell whether such a volume is new, or has data and has lost its source. */
+/*
+ * Whether VOL is Inconsistent on all replicas. The state does not tell whether such a volume is
+ * new, or has data and has lost its sync source.
+ */
 static bool lacks_sync_source(const struct drbd_state *state, const struct drbd_volume *vol)
 {
 	unsigned int inconsistent_peers = 0;
@@ -244,9 +247,12 @@ uint64_t drbd_peer_out_of_sync_kib(const struct drbd_peer *peer)
 }
 
 /*
- * Blocks that a verification has marked, and that DRBD does not resynchronize by itself. In any
- * other state, the marks are those of a pending resync. DRBD also marks a write that has failed,
- * a moment before it changes the state, so nothing that is under way may depend on this.
+ * Returns the KiB that a verification has found to differ, which DRBD does not resynchronize by
+ * itself. Only peers that are otherwise in sync count: for others, the marks are those of a pending
+ * resync.
+ *
+ * DRBD also marks a failed write a moment before it changes the state, so an operation in progress
+ * must not depend on this.
  */
 static uint64_t mismatch_kib(const struct drbd_state *state)
 {
@@ -322,7 +328,10 @@ bool drbd_standalone(const struct drbd_state *state)
 	return state->exists && state->npeers == 0; /* 8.4 announces it as "destroy connection" */
 }
 
-/* With more peers, the monitor ends this: see "Stalled resyncs" in doc/design/drbd9.md. */
+/*
+ * Whether this Primary's only peer is connected and Outdated, and gets no resync. With more peers,
+ * the monitor ends such a stall: see "Stalled resyncs" in doc/design/drbd9.md.
+ */
 static bool resync_is_stalled(const struct drbd_state *state)
 {
 	const struct drbd_peer *peer = &state->peers[0];
@@ -340,7 +349,7 @@ enum drbd_repair drbd_repair_needed(const struct drbd_state *state)
 {
 	if (state->last_attempt == DRBD_ATTEMPT_SPLIT_BRAIN)
 		return DRBD_REPAIR_SPLIT_BRAIN;
-	/* After these two, the monitor connects it. */
+	/* After a missing address or a protocol error, the monitor reconnects by itself. */
 	if (drbd_standalone(state) && state->last_attempt != DRBD_ATTEMPT_NO_ADDRESS &&
 	    state->last_attempt != DRBD_ATTEMPT_PROTOCOL_ERROR)
 		return DRBD_REPAIR_STANDALONE;

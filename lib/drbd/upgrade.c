@@ -32,13 +32,16 @@
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".upgrade", name_valid };
 
-/* While a volume is changed: journal_header(), then the old or the new superblock. */
+/*
+ * A journal exists while a volume's metadata is being changed. It has journal_header(), followed by
+ * the old superblock for a change of the format, or by the new one for added slots.
+ */
 static const struct statefile format_journal = { STATEFILE_LIB "/drbd", ".format", name_valid };
 static const struct statefile slots_journal = { STATEFILE_LIB "/drbd", ".slots", name_valid };
 /* The input of restore-md */
 static const struct statefile input_file = { STATEFILE_RUN "/drbd", ".restore", name_valid };
 
-/* In the terms of drbdmeta(8). The strings are interned. */
+/* A volume, in the terms of drbdmeta(8). The strings are from g_intern_string(). */
 struct volume {
 	const char *minor, *device, *index;
 	const char *data; /* the backing device; DEVICE has the metadata */
@@ -60,7 +63,7 @@ struct upgrade {
 	bool is_due; /* it cannot come up as it is */
 };
 
-/* Returns whether the change is to be made. */
+/* Report a change to the user. Returns whether to make it, which is false in a dry run. */
 G_GNUC_PRINTF(2, 3)
 static bool announce(const struct upgrade *upgrade, const char *fmt, ...)
 {
@@ -81,7 +84,7 @@ static bool announce(const struct upgrade *upgrade, const char *fmt, ...)
 #define DRBDMETA_ARGS(volume, format) \
 	"drbdmeta", "--force", (volume)->minor, (format), (volume)->device, (volume)->index
 
-/* ARGUMENT may be NULL. */
+/* Run a drbdmeta COMMAND on VOLUME. ARGUMENT may be NULL. */
 static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, const char *format,
 		    const char *command, const char *argument, struct ferry_error *err)
 {
@@ -90,7 +93,7 @@ static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, 
 	return run_checked(argv, upgrade->opts->deadline, NULL, err);
 }
 
-/* Returns 1 or 0, or -errno if drbdmeta has given no answer. */
+/* Returns 1 if VOLUME has metadata of FORMAT, 0 if not, or -errno if drbdmeta cannot tell. */
 static int has_format(const struct upgrade *upgrade, const struct volume *volume,
 		      const char *format, struct ferry_error *err)
 {
@@ -123,7 +126,10 @@ static int get_format(const struct upgrade *upgrade, const struct volume *volume
 	return r > 0 ? 9 : r;
 }
 
-/* With its bitmap, a dump can exceed what run() accepts. The caller frees *RET_DUMP in any case. */
+/*
+ * Get the output of dump-md, through a file, because with its bitmap it can exceed what run()
+ * accepts. The caller frees *RET_DUMP in any case.
+ */
 static int run_dump(const struct upgrade *upgrade, const struct volume *volume, const char *format,
 		    char **ret_dump, struct ferry_error *err)
 {
@@ -165,8 +171,9 @@ static int write_superblock(const struct upgrade *upgrade, const struct volume *
 }
 
 /*
- * A disk that has replaced this one must never get its metadata. Some devices are known only by
- * their place on the bus, so this samples the data too. Returns NULL if a device cannot be read.
+ * Returns a line that identifies VOLUME, so that a journal is never applied to a replacement disk.
+ * It includes a digest of the first MiB, because some devices are known only by their place on the
+ * bus. The caller frees the line, which is NULL if a device cannot be read.
  */
 static char *journal_header(const struct volume *volume)
 {
@@ -211,7 +218,7 @@ static int write_journal(const struct upgrade *upgrade, const struct statefile *
 	return statefile_write(journal, upgrade->opts->resource, entry, err);
 }
 
-/* OLD is the dump of DRBD 8.4's metadata. */
+/* Restore what drbdmeta's conversion has lost. OLD is the dump of DRBD 8.4's metadata. */
 static int complete_format(const struct upgrade *upgrade, const struct volume *volume,
 			   const char *old, struct ferry_error *err)
 {
@@ -219,7 +226,7 @@ static int complete_format(const struct upgrade *upgrade, const struct volume *v
 	struct drbd_metadata metadata;
 	const int r = read_dump(upgrade, volume, &dump, &metadata, err);
 
-	/* With a node ID, this has been done, or somebody has attached the volume. */
+	/* A node ID means that this step is done, or that somebody has attached the volume. */
 	if (r < 0 || metadata.node_id >= 0)
 		return r;
 	edited = drbd_metadata_complete(dump, old, upgrade->setup.node_id, upgrade->setup.peer_id);
@@ -248,7 +255,7 @@ static int upgrade_format(const struct upgrade *upgrade, const struct volume *vo
 	r = write_journal(upgrade, &format_journal, volume, old, err);
 	if (r < 0)
 		return r;
-	/* This converts valid metadata of another format, such as that which has just been read. */
+	/* create-md converts valid metadata of another format, instead of erasing it. */
 	r = drbdmeta(upgrade, volume, "v09", "create-md", "1", err);
 	if (r < 0)
 		return r;
@@ -274,7 +281,7 @@ static int64_t get_shortage(const struct volume *volume, const struct drbd_metad
 	return MAX((int64_t)needed - bytes / 4096 * 4096, 0);
 }
 
-/* On a device of their own, drbd-utils 9.22 clears only the beginning of the bitmaps. */
+/* Zero the bitmaps of external metadata, of which drbd-utils 9.22 clears only the beginning. */
 static int clear_external(const struct volume *volume, const struct drbd_metadata *metadata,
 			  struct ferry_error *err)
 {
@@ -288,7 +295,10 @@ static int clear_external(const struct volume *volume, const struct drbd_metadat
 	return 0;
 }
 
-/* SUPERBLOCK is in the journal. create-md clears the bitmaps, which had no bit set. */
+/*
+ * Create metadata with DRBD_PEER_SLOTS, and restore SUPERBLOCK, which must be in the journal.
+ * create-md clears the bitmaps, so the old one must have had no bit set.
+ */
 static int rewrite_metadata(const struct upgrade *upgrade, const struct volume *volume,
 			    const char *superblock, struct ferry_error *err)
 {
@@ -321,7 +331,10 @@ static int extend_device(const struct upgrade *upgrade, const struct volume *vol
 	return run_checked(argv, upgrade->opts->deadline, NULL, err);
 }
 
-/* A volume that cannot get them works as before, so that is no error. */
+/*
+ * Give VOLUME's metadata slots for more peers. If that is not possible, the volume works as before,
+ * so it is only reported.
+ */
 static int add_slots(const struct upgrade *upgrade, const struct volume *volume,
 		     struct ferry_error *err)
 {
@@ -330,7 +343,7 @@ static int add_slots(const struct upgrade *upgrade, const struct volume *volume,
 	int64_t shortage, mib;
 	int r = read_dump(upgrade, volume, &dump, &metadata, err);
 
-	/* The place of metadata with a numeric index has a fixed size. */
+	/* Metadata with a numeric index has a fixed size, and cannot grow. */
 	if (r < 0 || metadata.max_peers > 1 || g_ascii_isdigit(volume->index[0]))
 		return r;
 	if (!metadata.is_clean) {
@@ -379,7 +392,10 @@ static int resume_format(const struct upgrade *upgrade, const struct volume *vol
 	return complete_format(upgrade, volume, text, err);
 }
 
-/* The extents that lvextend has added may end with the metadata of a deleted volume. */
+/*
+ * Returns -ESTALE unless DUMP has the generation of the journal's SUPERBLOCK. The extents that
+ * lvextend has added may end with the metadata of a deleted volume.
+ */
 static int check_own_metadata(const struct upgrade *upgrade, const struct volume *volume,
 			      char *dump, const char *superblock, struct ferry_error *err)
 {
@@ -397,7 +413,11 @@ static int check_own_metadata(const struct upgrade *upgrade, const struct volume
 	return -ESTALE;
 }
 
-/* Metadata that has a generation is the old or the new, and may be later than the journal's. */
+/*
+ * Finish an interrupted add_slots() with TEXT, the journal's superblock. Only missing or freshly
+ * created metadata is rewritten. Any other is from before or after the whole change, and may be
+ * newer than the journal.
+ */
 static int resume_slots(const struct upgrade *upgrade, const struct volume *volume,
 			const char *text, struct ferry_error *err)
 {
@@ -418,6 +438,7 @@ static int resume_slots(const struct upgrade *upgrade, const struct volume *volu
 	return rewrite_metadata(upgrade, volume, text, err);
 }
 
+/* If JOURNAL exists, call STEP for the volume that it names, and then delete it. */
 static int resume(const struct upgrade *upgrade, const struct statefile *journal,
 		  int (*step)(const struct upgrade *, const struct volume *, const char *,
 			      struct ferry_error *),
@@ -504,7 +525,10 @@ static void parse_command(const char *line, struct setup *setup)
 		};
 }
 
-/* For the configuration TEXT after its upgrade; FIRST_ID is as for drbd_section_upgrade(). */
+/*
+ * Fill in UPGRADE->setup from a dry run of drbdadm with the upgraded form of the configuration
+ * TEXT. FIRST_ID is as for drbd_section_upgrade().
+ */
 static int read_setup(struct upgrade *upgrade, const char *text, int first_id,
 		      struct ferry_error *err)
 {
@@ -552,8 +576,9 @@ static int read_node_id(const struct upgrade *upgrade, int *ret_id, struct ferry
 }
 
 /*
- * Each node decides alone, and both must agree. So this node keeps the ID in its metadata, or else
- * takes that which drbdadm derives from the two addresses.
+ * Choose the hosts' node IDs. Both nodes must reach the same result without asking each other. So
+ * this node keeps the ID in its metadata, or else takes the one that drbdadm derives from the two
+ * addresses.
  */
 static int choose_node_ids(struct upgrade *upgrade, const char *text, struct ferry_error *err)
 {

@@ -20,12 +20,16 @@ struct drbd_upgrade_opts {
 };
 
 /*
- * DRBD 9 must be loaded. After an interruption, call it again. Returns -ENXIO if this host is none
- * of the resource's, and -EBUSY if the resource needs the upgrade but is up.
+ * Upgrade the resource on this node; DRBD 9 must be loaded. After an interruption, call this again.
+ * Returns -ENXIO if the resource is not configured for this host, and -EBUSY if it needs the
+ * upgrade but is up.
  */
 int drbd_upgrade(const struct drbd_upgrade_opts *opts, struct ferry_error *err);
 
-/* Keep an upgrade away, by a descriptor that is returned. Fails if one is unfinished. */
+/*
+ * Returns a descriptor that prevents an upgrade of RESOURCE until it is closed, or -errno. An
+ * unfinished upgrade gives -EBUSY.
+ */
 int drbd_upgrade_exclude(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err);
 

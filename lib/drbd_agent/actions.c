@@ -31,7 +31,7 @@
 #define GATE_STOP_MIN_MS 1000
 #define GATE_STOP_MAX_MS 60000
 
-/* Every disk has finished attaching. */
+/* Whether every disk in the configuration ARG has finished attaching. */
 static bool is_attached(const struct drbd_state *state, void *arg)
 {
 	const struct drbd_conf *conf = arg;
@@ -43,7 +43,7 @@ static bool is_attached(const struct drbd_state *state, void *arg)
 	return state->nvolumes == conf->nvolumes;
 }
 
-/* All peers are connected, and the direction of any resync is decided. */
+/* Whether all replicas are connected, and the direction of any resync is decided. */
 static bool handshake_done(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
@@ -99,7 +99,10 @@ static int create_gates(const struct drbd_agent_opts *opts, const struct drbd_co
 	return 0;
 }
 
-/* The peers must fence the node that really has a floating address. */
+/*
+ * Check that the CIB assigns this host's floating address to this node. Otherwise the peers'
+ * fence-peer handler could exclude the wrong node.
+ */
 static int check_floating(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
 			  struct ferry_error *err)
 {
@@ -117,7 +120,10 @@ static int check_floating(const struct drbd_agent_opts *opts, const struct drbd_
 			 opts->resource, conf->address, node);
 }
 
-/* A running resource is left unchanged if its configuration files have become invalid. */
+/*
+ * Read the configuration into CONF, check the host, and bring the resource up or adjust it. A
+ * running resource is left unchanged if its configuration files have become invalid.
+ */
 static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
 		     struct ferry_error *err)
 {
@@ -204,7 +210,7 @@ int drbd_agent_start(const struct drbd_agent_opts *opts, struct ferry_error *err
 		if (r < 0)
 			return r;
 	}
-	/* Otherwise the disk would get no score before the next monitor, delaying a failover. */
+	/* Wait for a short resync, or the disk would get its score late and delay a failover. */
 	if (drbd_is_sync_target(&state))
 		drbd_wait(opts->resource, resync_done, NULL,
 			  deadline_min(opts->deadline, RESYNC_TIMEOUT_MS), &state, NULL);
@@ -217,7 +223,9 @@ int drbd_agent_start(const struct drbd_agent_opts *opts, struct ferry_error *err
 }
 
 /*
- * A closed gate does not hold the DRBD device, so it may remain while a held guest has it open. The
+ * Remove GATE for a stop. Returns -EBUSY if it is open and in use.
+ *
+ * A closed gate does not hold the DRBD device, so it may remain while a held guest uses it. The
  * guest loses nothing, whereas a failed stop would get the node fenced. The next start reuses the
  * gate, and a later stop removes it.
  */
@@ -251,9 +259,9 @@ static int remove_gate(const struct drbd_agent_opts *opts, const struct gate_dev
 }
 
 /*
- * Pacemaker does not know that a takeover has opened the gate. It stops the guest first, which
- * closes the gate again, but not if the guest is unmanaged or blocked. Then close it here,
- * which holds the guest with its memory: a failure of this stop would get the node fenced.
+ * Close a gate that a takeover has opened without Pacemaker's knowledge, and hold its guest.
+ * Usually the guest's stop has closed the gate already, but Pacemaker does not stop a guest that is
+ * unmanaged or blocked. The open gate would then fail the disk's stop, and get the node fenced.
  */
 static void stop_unconfirmed_gate(const struct drbd_agent_opts *opts)
 {

@@ -43,14 +43,14 @@ int drbd_agent_promote(const struct drbd_agent_opts *opts, struct ferry_error *e
 bool drbd_agent_peer_released(const struct drbd_state *state);
 
 /*
- * Promote for the takeover, which holds its lock, and record that (handoff_file.h). -EBUSY unless
- * drbd_agent_peer_released(). WATCH follows the resource; *RET_STATE is the state before the
- * promotion.
+ * Promote ahead of Pacemaker, and record that (handoff_file.h). The caller is the takeover, and
+ * holds its lock. Returns -EBUSY unless drbd_agent_peer_released(). WATCH follows the resource;
+ * *RET_STATE is the state before the promotion.
  */
 int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 			     struct drbd_state *ret_state, struct ferry_error *err);
 
-/* Fails with -EBUSY if a gate is open. */
+/* Make the resource Secondary. Returns -EBUSY if a gate is open, and -ENOENT if it is down. */
 int drbd_agent_demote(const struct drbd_agent_opts *opts, struct ferry_error *err);
 
 /* Undo an early promotion that Pacemaker has not confirmed, and so would never undo itself. */
@@ -75,9 +75,9 @@ int drbd_agent_notify(const struct drbd_agent_opts *opts, const char *notificati
 		      struct ferry_error *err);
 
 /*
- * Every local disk is UpToDate. The role must not matter, or clearing the constraint of "crm
- * resource move" would pull the guest back. The guest's stickiness in
- * doc/examples/single-primary.crm must exceed this value.
+ * The promotion score of a node whose disks are all UpToDate. It must not depend on the role, or
+ * clearing the constraint of "crm resource move" would pull the guest back. The guest's stickiness
+ * in doc/examples/single-primary.crm must exceed this value.
  */
 #define DRBD_AGENT_SCORE_UPTODATE 10000
 

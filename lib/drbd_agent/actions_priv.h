@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Internals of lib/drbd_agent. NOTIFICATION is as in drbd_agent_notify(), or "" in other actions.
+/*
+ * Internals of lib/drbd_agent. NOTIFICATION is as for drbd_agent_notify(), or "" in other actions.
  */
 #pragma once
 
@@ -17,11 +18,16 @@ int drbd_agent_check_host(const struct drbd_agent_opts *opts, const struct drbd_
 unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts,
 				      const struct drbd_conf *conf);
 
-/* drbd_agent_score(), with a warning if only a peer or the administrator can make the disk
- * promotable. */
+/*
+ * Returns drbd_agent_score(), and logs a warning if only a peer or the administrator can make the
+ * disk promotable.
+ */
 int drbd_agent_base_score(const struct drbd_agent_opts *opts, const struct drbd_state *state);
 
-/* Ignores DUAL_SCORE_KEEP. Errors are only logged, because the next monitor retries. */
+/*
+ * Set the promotion score, unless SCORE is DUAL_SCORE_KEEP. Errors are only logged, because the
+ * next monitor retries.
+ */
 void drbd_agent_set_score(const struct drbd_agent_opts *opts, int score);
 
 /* Set the score for STATE. With two Primaries, only drbd_agent_dual_monitor() removes a score. */
@@ -29,15 +35,17 @@ void drbd_agent_update_score(const struct drbd_agent_opts *opts, const struct dr
 			     const char *notification);
 
 /*
- * If STATE is not UpToDate, leave a process that sets the score as soon as it is, or ends with the
- * resource. Until the next monitor, Pacemaker would otherwise stop a guest that it could migrate
- * here. The caller must hold no lock.
+ * If the disk is not UpToDate, start a background process that sets the score as soon as it is.
+ * Until the next monitor, Pacemaker would otherwise stop a guest that it could migrate here. The
+ * process also exits if the resource goes down. The caller must hold no lock, because the process
+ * would inherit it.
  */
 void drbd_agent_follow_resync(const struct drbd_agent_opts *opts, const struct drbd_state *state);
 
 /*
- * Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log changes.
- * Also publish the data generation while a rival needs it. STATE is NULL if the resource is down.
+ * Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log changes. Also
+ * publish the data generation while fence_find_rival() finds a replica that may need it. STATE is
+ * NULL if the resource is down.
  */
 void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 				  const struct drbd_state *state);
@@ -73,8 +81,9 @@ int drbd_agent_run_fence(const struct drbd_agent_opts *opts, const char *verb,
 			 struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * For a Primary that is about to lose its role. A peer that has lost the link still calls its disk
- * UpToDate, so without its ban this could be the first step of a move to that stale disk. An error
- * is only logged, because a failed demotion can get the node with the only good disk fenced.
+ * On a Primary that is about to lose its role, make sure that the replicas which are behind are
+ * banned. A peer that has lost the link still calls its disk UpToDate, so Pacemaker could otherwise
+ * promote it next. An error is only logged, because a failed demotion can get the node with the
+ * only good disk fenced.
  */
 void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drbd_state *state);

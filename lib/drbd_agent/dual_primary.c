@@ -99,6 +99,7 @@ static void log_window_closed(const struct drbd_agent_opts *opts, const struct d
 	log_info("%s: two Primaries were allowed for %lld ms (%s)", opts->resource, ms, reason);
 }
 
+/* Make the transition for EVENT: set or clear allow-two-primaries, and record the new WINDOW. */
 static int apply_event(const struct drbd_agent_opts *opts, struct dual_window *window,
 		       enum dual_event event, enum dual_action *ret_action, struct ferry_error *err)
 {
@@ -108,7 +109,10 @@ static int apply_event(const struct drbd_agent_opts *opts, struct dual_window *w
 
 	*ret_action = transition.action;
 	if (transition.action == DUAL_ALLOW) {
-		/* Record first. After a crash in between, the kernel's state overrides it. */
+		/*
+		 * Record the window first. If the option is then never set, the next monitor sees
+		 * that in the kernel, and closes the window.
+		 */
 		if (old == DUAL_CLOSED)
 			window->since = now_ms();
 		window->state = transition.next;
@@ -139,7 +143,7 @@ static int handle_event(const struct drbd_agent_opts *opts, enum dual_event even
 
 	window_load(opts, &window);
 	if (window.state == DUAL_CLOSED) {
-		/* Just set by the peer's notification, or manually: the window starts now. */
+		/* The peer's agent or the administrator has set the option: start the window. */
 		window = (struct dual_window){ DUAL_ALLOWED, now_ms() };
 		window_save(opts, &window);
 	}
@@ -211,7 +215,10 @@ int drbd_agent_dual_notify(const struct drbd_agent_opts *opts, const char *notif
 			    err);
 }
 
-/* This contacts the DC, so call it only while two Primaries are allowed. */
+/*
+ * Whether the cluster is known to be idle. This contacts the DC, so call it only while two
+ * Primaries are allowed.
+ */
 static bool query_idle(const struct drbd_agent_opts *opts)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;

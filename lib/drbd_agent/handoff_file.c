@@ -22,6 +22,7 @@ static const char *const members[] = {
 	[HANDOFF_ACQUIRED] = "acquired",
 };
 
+/* Whether Pacemaker may still confirm a change that was made at the time SINCE. */
 static bool confirmation_expected(int64_t since)
 {
 	const int64_t age = now_ms() - since;

@@ -34,7 +34,10 @@ int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error
 	return 0;
 }
 
-/* Unused device-mapper devices get removed, by blkdeactivate(8) or "dmsetup remove_all". */
+/*
+ * Create the gates that are missing, closed. blkdeactivate(8) and "dmsetup remove_all" remove every
+ * device-mapper device that is not in use.
+ */
 static int create_missing_gates(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 				struct ferry_error *err)
 {
@@ -63,6 +66,7 @@ static int create_missing_gates(const struct drbd_agent_opts *opts, const struct
 	return 0;
 }
 
+/* Fail if a disk is detached or a gate is foreign. Missing gates are created. */
 static int check_health(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 			struct ferry_error *err)
 {
@@ -94,7 +98,10 @@ static int check_health(const struct drbd_agent_opts *opts, const struct drbd_st
 	return 0;
 }
 
-/* Errors are only logged: they must not fail a running resource. */
+/*
+ * Update the snapshot of the configuration and, except in a probe, repair the connections. Errors
+ * are only logged, because they must not fail a running resource.
+ */
 static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 					  const struct drbd_state *state)
 {
@@ -115,7 +122,10 @@ static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 		log_warning("%s", cause.text);
 }
 
-/* Pacemaker may have found it running, or somebody may have adjusted it to an unsafe file. */
+/*
+ * Correct unsafe options in the kernel. The resource may have been brought up outside Pacemaker, or
+ * adjusted to an unsafe configuration file.
+ */
 static void restore_safety(const struct drbd_agent_opts *opts)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, REFRESH_TIMEOUT_MS);
@@ -217,8 +227,10 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	else
 		drbd_agent_update_score(opts, ret_state, "");
 	drbd_agent_report_redundancy(opts, ret_state);
-	if (!opts->probe) /* which holds a lock, and is followed by a monitor */
+	/* The background process would inherit a probe's lock. A monitor follows the probe. */
+	if (!opts->probe)
 		drbd_agent_follow_resync(opts, ret_state);
+	/* If a volume has grown, give its closed gate the size that an incoming guest must see. */
 	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY &&
 	    !drbd_is_tiebreaker(ret_state)) {
 		drbd_conf_from_state(ret_state, &conf);

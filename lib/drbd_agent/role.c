@@ -54,6 +54,8 @@ static bool is_uptodate(const struct drbd_state *state, void *arg)
 }
 
 /*
+ * Wait for a disk that DRBD is about to make UpToDate, and update STATE.
+ *
  * A node that crashed as Primary may be back before this one is promoted in its place, and then
  * resyncs its last writes to this disk. Refusing the promotion meanwhile would count as a failure,
  * and ban this disk until an administrator cleans up.
@@ -68,10 +70,11 @@ static void wait_for_resync(const struct drbd_agent_opts *opts, struct drbd_watc
 	trace_event("resync-awaited", "%s", opts->resource);
 	drbd_watch_until(watch, resync_done, NULL, deadline_min(opts->deadline, RESYNC_TIMEOUT_MS),
 			 state, NULL);
+	/* See "Stalled resyncs" in doc/design/drbd9.md. */
 	stalled = drbd_find_outdated_peer(state);
 	if (stalled && drbd_agent_awaits_peer(state))
 		drbd_restart_connection(opts->resource, stalled, opts->deadline, NULL);
-	/* Whichever side has ended that connection, the disk follows a moment later. */
+	/* The disk becomes UpToDate a moment after either side has ended a stalled connection. */
 	if (state->npeers > 1)
 		drbd_watch_until(watch, is_uptodate, NULL,
 				 deadline_min(opts->deadline, CONFIRM_TIMEOUT_MS), state, NULL);
@@ -84,8 +87,8 @@ static bool no_peer_is_primary(const struct drbd_state *state, void *arg)
 }
 
 /*
- * A reversed migration may have left the peer Primary after an early handoff. The peer demotes
- * itself once the guest has left it.
+ * Wait until no peer is Primary, and update STATE. A reversed migration may have left the peer
+ * Primary after an early handoff. The peer demotes itself once the guest has left it.
  */
 static void wait_for_peer_demotion(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 				   struct drbd_state *state)
@@ -116,7 +119,9 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 	if (is_promoted(&state, NULL) && state.nvolumes == 1)
 		return 0;
 
-	/* In this order, because the loss of a Primary can leave this disk Consistent. */
+	/*
+	 * Wait for the demotion before the resync: losing a Primary can leave this disk Consistent.
+	 */
 	wait_for_peer_demotion(opts, watch, &state);
 	/* DRBD would not refuse if somebody has set allow-two-primaries. */
 	if (!opts->during_migration && state.role != DRBD_PRIMARY && drbd_any_peer_primary(&state))
@@ -125,7 +130,10 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 				 "demote it on the other node first",
 				 opts->resource);
 	wait_for_resync(opts, watch, &state);
-	/* DRBD 9 may be about to make a Consistent disk UpToDate. If not, the handler refuses. */
+	/*
+	 * A Consistent disk passes, because DRBD 9 may be about to make it UpToDate. Otherwise the
+	 * fence-peer handler refuses the promotion.
+	 */
 	if (drbd_agent_score(&state) < 0 && !drbd_agent_awaits_peer(&state)) {
 		drbd_redundancy_text(&state, text, sizeof text);
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
@@ -158,7 +166,9 @@ bool drbd_agent_peer_released(const struct drbd_state *state)
 				 (drbd_fully_redundant(state) && !drbd_any_peer_primary(state)));
 }
 
-/* Callers continue without the lock if this fails. */
+/*
+ * Returns a descriptor that holds handoff_file_lock(), or -errno. Callers continue in either case.
+ */
 static int lock_role(const struct drbd_agent_opts *opts)
 {
 	return handoff_file_lock(opts->resource,
@@ -175,8 +185,9 @@ int drbd_agent_run_fence(const struct drbd_agent_opts *opts, const char *verb,
 }
 
 /*
- * DRBD calls no handler for a peer that it knows as Outdated, although a third node may have
- * synchronized and readmitted that since. So a new Primary does its work before the gate opens.
+ * On a new Primary, ban the disconnected replicas before the gate opens. DRBD calls no fence-peer
+ * handler for a peer that it knows as Outdated, although a third node may since have synchronized
+ * that peer and lifted its ban.
  */
 static int exclude_outdated_peers(const struct drbd_agent_opts *opts,
 				  const struct drbd_watch *watch, struct ferry_error *err)
@@ -282,7 +293,7 @@ void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drb
 
 	if (!fence_is_ahead(state))
 		return;
-	/* Without a disk of its own, DRBD has called no handler, so there may be no ban yet. */
+	/* DRBD calls no handler on a Primary whose disk has failed, so there may be no ban yet. */
 	if (!drbd_all_uptodate(state))
 		fence_file_mark(opts->resource, FENCE_FILE_BANNED);
 	if (!fence_file_is_marked(opts->resource, FENCE_FILE_BANNED))
@@ -292,7 +303,10 @@ void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drb
 		log_warning("%s", cause.text);
 		return;
 	}
-	/* It works in the background, and renews or removes the marker once it has seen the CIB. */
+	/*
+	 * ferry-fence continues in the background. It renews or removes the marker once it has seen
+	 * the CIB.
+	 */
 	while (fence_file_is_marked(opts->resource, FENCE_FILE_BANNED) &&
 	       !fence_file_is_recent(opts->resource, FENCE_FILE_BANNED, BAN_TIMEOUT_MS / 1000)) {
 		if (deadline_passed(deadline)) {
@@ -318,6 +332,7 @@ static int demote(const struct drbd_agent_opts *opts, struct ferry_error *err)
 		ferry_autoclose int lock = -1;
 
 		drbd_agent_confirm_ban(opts, &state);
+		/* Stay Primary for as long as ferry-fence is relaxing the ban. */
 		if (state.npeers > 1) {
 			lock = fence_file_lock_ban(opts->resource, opts->deadline, err);
 			if (lock < 0)

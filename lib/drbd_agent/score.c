@@ -18,7 +18,10 @@
 
 #define ATTRIBUTE_TIMEOUT_MS 5000
 #define UPDATE_TIMEOUT_MS 20000
-/* An earlier process may be about to exit, after a monitor has overwritten its score. */
+/*
+ * How long to wait for the lock of an earlier follower. That process may be about to exit, after a
+ * monitor has overwritten the score that it has set.
+ */
 #define FOLLOWER_EXIT_MS 2000
 
 static const struct statefile follower_lock = { STATEFILE_LOCK, ".resync", name_valid };
@@ -109,7 +112,9 @@ static char *format_generation(const struct drbd_state *state, const char *histo
 	if (!generation)
 		return NULL;
 	text = g_string_new(generation);
-	/* A Primary that is back from a crash has marked its activity log, but has no newer data.
+	/*
+	 * Only an UpToDate disk reports the blocks that its peers lack. A Primary that is back from
+	 * a crash has marked its whole activity log, but has no newer data.
 	 */
 	for (unsigned int i = 0; drbd_all_uptodate(state) && i < state->npeers; i++)
 		if (!state->peers[i].connected)
@@ -118,7 +123,10 @@ static char *format_generation(const struct drbd_state *state, const char *histo
 	return g_string_free(text, FALSE);
 }
 
-/* For the fence-peer handler of another replica: see "A failed disk" in doc/design/fencing.md. */
+/*
+ * Publish the data generation for the fence-peer handler of another replica, or delete it when none
+ * needs it. See "A failed disk" in doc/design/fencing.md.
+ */
 static void report_generation(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS);
@@ -135,9 +143,9 @@ static void report_generation(const struct drbd_agent_opts *opts, const struct d
 }
 
 /*
- * A degraded exit code is no alternative, because Pacemaker records it as a failed action. If the
- * lost peer was the DC, the new DC does not find that monitor in the history, and waits for its
- * cancellation to time out before it fences.
+ * This uses a node attribute, because Pacemaker records a degraded exit code as a failed action. If
+ * the lost peer was the DC, the new DC then does not find that monitor in the history, and waits
+ * for its cancellation to time out before it fences.
  */
 void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 				  const struct drbd_state *state)
@@ -170,6 +178,7 @@ static bool is_uptodate_or_down(const struct drbd_state *state, void *arg)
 	return !state->exists || drbd_all_uptodate(state) || drbd_is_tiebreaker(state);
 }
 
+/* The background process of drbd_agent_follow_resync(). */
 static int follower_main(void *arg, struct detached *self, struct ferry_error *err)
 {
 	struct drbd_agent_opts *opts = arg;

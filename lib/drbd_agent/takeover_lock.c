@@ -37,6 +37,7 @@ int takeover_register(const char *resource, struct ferry_error *err)
 	return statefile_write_json(&process_file, resource, complete ? record : NULL, err);
 }
 
+/* Get the registered takeover of RESOURCE. Returns false if there is none, or if it has exited. */
 static bool find_takeover(const char *resource, struct process *ret_process)
 {
 	json_auto struct json_object *record = NULL;
@@ -88,7 +89,7 @@ int takeover_exclude(const char *resource, struct ferry_deadline deadline)
 
 	if (fd != -EWOULDBLOCK)
 		return fd;
-	/* It has just exited, or an earlier action has killed it: do not wait for it again. */
+	/* Do not wait for a takeover that has just exited, or that an earlier action has killed. */
 	if (!find_takeover(resource, &process))
 		return lock_shared(resource, deadline_in(0));
 

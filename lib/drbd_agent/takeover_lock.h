@@ -3,8 +3,8 @@
  * Mutual exclusion between the takeover (lib/vm/storage/takeover.h), which Pacemaker does not know
  * about, and Pacemaker's actions on the same DRBD resource, gate and guest.
  *
- * The actions share a lock, which the takeover holds alone from the promotion to the resume. It may
- * be killed at any point, so an action that has waited too long does that and carries on.
+ * The actions share a lock, which the takeover holds alone from the promotion to the resume. It is
+ * safe to kill the takeover at any point, so an action that has waited too long kills it.
  */
 #pragma once
 
@@ -27,8 +27,9 @@ int takeover_register(const char *resource, struct ferry_error *err);
 int takeover_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * In an action that has excluded the takeover: keep it out for good. After a promotion, the
- * takeover's DRBD events may lag, and it would record a promotion that nothing confirms.
+ * In an action that has excluded the takeover: make its takeover_lock() fail from now on. After
+ * Pacemaker's promotion, the takeover's DRBD events may lag, so it would record an early promotion
+ * that nothing confirms.
  */
 void takeover_cancel(const char *resource);
 

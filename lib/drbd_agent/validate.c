@@ -35,6 +35,7 @@ static int check_gate_name(const char *resource, int volume, struct ferry_error 
 			 info.reason);
 }
 
+/* Returns -EEXIST if another DRBD resource is known to use MINOR. */
 static int check_minor(const struct drbd_agent_opts *opts, int minor, struct ferry_error *err)
 {
 	char owner[NAME_SIZE];
@@ -74,7 +75,10 @@ static void check_backing_device(const struct drbd_agent_opts *opts, const char 
 					  findings_next(findings));
 }
 
-/* A start only warns: a cluster that is being upgraded must still be able to run its guests. */
+/*
+ * Check DRBD's handlers. Problems are ERRORS only when VALIDATING. A start just logs them, because
+ * a cluster that is being upgraded must still be able to run its guests.
+ */
 static void check_handlers(const struct drbd_conf *conf, bool validating, struct findings *errors)
 {
 	struct findings warnings = FINDINGS_INIT, *findings = validating ? errors : &warnings;
@@ -89,7 +93,9 @@ static void check_handlers(const struct drbd_conf *conf, bool validating, struct
 			  "use " FERRY_SBINDIR "/ferry-fence",
 			  conf->resource, program);
 	drbd_conf_handler_findings(conf, findings);
-	/* The monitor does its work too, unless a resync is very short. */
+	/*
+	 * This is only a warning: the monitor writes the same ban, unless a resync is very short.
+	 */
 	if (strstr(conf->fence_peer, "ferry-fence") && !strstr(conf->before_resync, "ferry-fence"))
 		log_warning("DRBD resource %s: add the before-resync-source handler of "
 			    "ferry-fence(8), or a partition during a resync can lose writes",
