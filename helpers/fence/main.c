@@ -118,7 +118,7 @@ static int read_peer(struct fence_opts *opts, struct ferry_error *err)
 
 typedef int action_fn(const struct fence_opts *opts, struct ferry_error *err);
 
-/* Nobody reads a handler's stderr, and it has no time limit. */
+/* Run ACTION without a time limit, and log to syslog, because nobody reads a handler's stderr. */
 static int run_handler(action_fn *action, const struct fence_opts *opts, struct ferry_error *err)
 {
 	int r;
@@ -180,7 +180,10 @@ static int verb_fence_peer(const struct cli *cli, int *ret_code, struct ferry_er
 	return 0;
 }
 
-/* DRBD calls this from its worker thread, which replicates nothing until the handler returns. */
+/*
+ * This runs in the background, because DRBD calls it from its worker thread, which replicates
+ * nothing until the handler returns.
+ */
 static int verb_unfence_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
@@ -207,7 +210,10 @@ static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_
 	return run_in_background(fence_check_resync, cli, err);
 }
 
-/* DRBD 9 calls this from the thread that would resume I/O after a reconnection. */
+/*
+ * This must not run in the background. DRBD 9 calls it from the thread that would resume I/O after
+ * a reconnection, so I/O stays suspended until the ban is written.
+ */
 static int verb_quorum_lost(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct fence_params params;
@@ -236,7 +242,10 @@ static int verb_exclude(const struct cli *cli, int *ret_code, struct ferry_error
 	return fence_exclude(&params.fence, err);
 }
 
-/* An owner record on DRBD goes back with the data, but one in the CIB does not. */
+/*
+ * Make saved memory stale before the resource continues with older data. An owner record on DRBD
+ * returns to its older state together with the data, but one in the CIB does not.
+ */
 static int revoke_memory(const struct fence_opts *opts, struct ferry_error *err)
 {
 	struct drbd_conf conf;
@@ -244,7 +253,7 @@ static int revoke_memory(const struct fence_opts *opts, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	/* This CIB is about to outrank the peer's, with the records of all other guests. */
+	/* This CIB is about to outrank the peer's, which may have newer records of other guests. */
 	r = lineage_make_current(opts->deadline, err);
 	if (r < 0)
 		return r;

@@ -62,7 +62,7 @@ int fence_cib_resource(const xmlNode *cib, const char *drbd_resource,
 	return 0;
 }
 
-/* Pacemaker's booleans; also in_ccm and crmd, which since 2.1.7 are a timestamp or 0. */
+/* Like cib_is_true(), but also for in_ccm and crmd, which since 2.1.7 are a timestamp or 0. */
 static bool is_true(const char *value)
 {
 	return cib_is_true(value) || strcasecmp(value, "online") == 0 ||
@@ -134,7 +134,10 @@ bool fence_cib_has_history(const xmlNode *cib, const char *node)
 	return xml_xpath_node(node_state(cib, node), "lrm/*/lrm_resource") != NULL;
 }
 
-/* RESOURCE_last_0 is the latest non-recurring operation, whether pending, failed or successful. */
+/*
+ * Derive the role of PRIMITIVE from the history in a node's STATE. The entry RESOURCE_last_0 is the
+ * latest non-recurring operation, whether pending, failed or successful.
+ */
 static enum fence_role resource_role(const xmlNode *state, const char *primitive)
 {
 	const xmlNode *history, *op;
@@ -161,6 +164,8 @@ static enum fence_role resource_role(const xmlNode *state, const char *primitive
 }
 
 /*
+ * Classify a node by its STATE in the CIB and the ROLE of its DRBD resource.
+ *
  * After fencing, the DC sets expected="down" and erases the node's history; it sets "member" again
  * before it starts anything there. "down" alone is no proof: a new DC also writes it for a lost
  * node that it knows nothing about.

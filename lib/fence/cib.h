@@ -12,8 +12,9 @@
 
 #define FENCE_BAN_PREFIX "drbd-fence-by-handler-"
 /*
- * Followed by a DRBD resource, the node attribute "GENERATION PEER=KIB ...": its data generation
- * (lib/drbd/generation.h), and how much each peer is known to lack.
+ * This prefix and a DRBD resource's name form a node attribute. Its value, "GENERATION PEER=KIB
+ * ...", has the node's data generation (lib/drbd/generation.h), and how much each peer is known to
+ * lack.
  */
 #define FENCE_GENERATION_PREFIX "ferry-generation-"
 #define FENCE_ID_SIZE (2 * NAME_SIZE + 32)
@@ -25,7 +26,7 @@ struct fence_resource {
 	char ban_id[FENCE_ID_SIZE]; /* as DRBD's own handlers name it, to share the lock */
 };
 
-/* -ENOENT if no clone manages DRBD_RESOURCE. */
+/* Find the clone that manages DRBD_RESOURCE. Returns 0, or -ENOENT if there is none. */
 int fence_cib_resource(const xmlNode *cib, const char *drbd_resource,
 		       struct fence_resource *ret_rsc, struct ferry_error *err);
 
@@ -35,7 +36,7 @@ const xmlNode *fence_cib_section(const xmlNode *cib, const char *name);
 /* Whether the cluster is quorate according to the CIB and to corosync, or ignores quorum. */
 bool fence_cib_quorate(const xmlNode *cib, bool corosync_quorate);
 
-/* "reboot" or "off"; NULL if fencing is disabled. */
+/* Returns the cluster's fencing action, "reboot" or "off", or NULL if fencing is disabled. */
 const char *fence_cib_action(const xmlNode *cib);
 
 /*

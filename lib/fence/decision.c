@@ -20,7 +20,7 @@ static const struct row {
 	{ .local = FENCE_NO_DATA, .then = { FENCE_REFUSE, "the local disk is not up to date" } },
 	{ .ban = FENCE_BAN_SELF,
 	  .then = { FENCE_REFUSE, "this node is banned: another has newer data" } },
-	/* That there is no ban proves nothing: it may have been lost, or never been written. */
+	/* A missing ban proves nothing: it may have been lost, or never been written. */
 	{ .local = FENCE_CONSISTENT,
 	  .then = { FENCE_REFUSE, "the peer has not connected, and may have newer data" } },
 	{ .with = FENCE_RIVAL_NEWER,
@@ -206,6 +206,9 @@ bool fence_may_detach(const struct drbd_state *state)
 
 bool fence_may_unban(const struct drbd_state *state, unsigned int nexempt)
 {
-	/* Only a node that may be writing alone knows for certain that it is not. */
+	/*
+	 * Only the Primary, or the only node that can become one, knows that no write is missing.
+	 * Another node may not have noticed a broken connection yet.
+	 */
 	return drbd_fully_redundant(state) && (nexempt == 1 || state->role == DRBD_PRIMARY);
 }

@@ -76,6 +76,7 @@ struct fence_decision {
 	const char *reason; /* static */
 };
 
+/* Returns what the fence-peer handler must do next, given FACTS. */
 struct fence_decision fence_decide(const struct fence_facts *facts);
 
 /* Whether the administrator may discard the peer's data: its disk is known not to be running. */
@@ -91,8 +92,9 @@ bool fence_peer_is_outdated(const struct drbd_peer *peer);
 bool fence_has_current_data(const struct drbd_state *state);
 
 /*
- * Of three or more replicas without a Primary in sight: one that could be promoted without hearing
- * of this node's data. Returns a pointer into STATE, or NULL.
+ * Find a rival: a disconnected replica that could be promoted without knowing of this node's data.
+ * Only a Secondary that sees no Primary has one, and only with three or more replicas. Returns a
+ * pointer into STATE, or NULL.
  */
 const struct drbd_peer *fence_find_rival(const struct drbd_state *state);
 
@@ -102,26 +104,29 @@ enum fence_local fence_local_state(const struct drbd_state *state);
 /* Whether PEER is connected, and all its volumes are UpToDate. */
 bool fence_peer_in_sync(const struct drbd_peer *peer);
 
-/* Whether this is a Primary whose I/O is suspended for fencing, and at most for quorum too. */
+/* Whether this is a Primary whose I/O is suspended for fencing, or for fencing and quorum. */
 bool fence_is_suspended(const struct drbd_state *state);
 
 /* Whether PEER is a replica that is neither in sync nor a second Primary. */
 bool fence_peer_is_behind(const struct drbd_peer *peer);
 
 /*
- * Whether this Primary writes while a replica is behind. That must be banned even if DRBD has
- * called no handler, because it can become UpToDate without this node hearing of it.
+ * Whether this Primary writes while a replica is behind. That replica must be banned even if DRBD
+ * has called no handler, because it can become UpToDate without this node noticing.
  */
 bool fence_is_ahead(const struct drbd_state *state);
 
 /* Whether DRBD lets this node write without a disconnected peer. */
 bool fence_has_outdated_peer(const struct drbd_state *state);
 
-/* Whether such a peer could become UpToDate through a third node, unknown to this one. */
+/* Whether an Outdated peer could become UpToDate through a third node, unnoticed by this one. */
 bool fence_peer_may_catch_up(const struct drbd_state *state);
 
-/* Whether I/O that is resumed without the disks can only fail. Requests in flight could succeed. */
+/*
+ * Whether detaching the disks would make all suspended I/O fail. That is not so while a peer is
+ * connected, or while requests are in flight, which DRBD would acknowledge.
+ */
 bool fence_may_detach(const struct drbd_state *state);
 
-/* Whether a node that the constraint exempts, one of NEXEMPT, may remove it. */
+/* Whether this node, one of the NEXEMPT that the ban exempts, may remove the ban. */
 bool fence_may_unban(const struct drbd_state *state, unsigned int nexempt);

@@ -27,13 +27,19 @@
 /* A round that takes longer is killed and repeated. */
 #define ROUND_TIMEOUT_MS 90000
 #define ROUND_INTERVAL_MS 1000
-/* The guest's writes may wait for before-resync-source. The monitor makes up for a timeout. */
+/*
+ * The time limit of before-resync-source, for which the guest's writes may have to wait. After a
+ * timeout, the monitor writes the ban.
+ */
 #define RESYNC_DELAY_MS 2000
 /* A call this soon after a timeout belongs to the same promotion. */
 #define RETRY_S 10
 /* Time for the DC to request fencing before the handler does. */
 #define FENCE_GRACE_S 10
-/* Longer than the usual pcmk_delay_base, which could otherwise cancel it out. */
+/*
+ * The added delay of one of two nodes: see grace_ms(). It is longer than the usual pcmk_delay_base,
+ * which could otherwise cancel it out.
+ */
 #define TIE_BREAK_S 25
 /* With two Primaries, the head start of the one that runs the guest. */
 #define PRECEDENCE_MS 15000
@@ -43,7 +49,7 @@
 #define PEER_TIMEOUT_MIN_S 2
 #define PEER_TIMEOUT_MAX_S 20
 
-/* The ban with this ID, provided that it exempts this node */
+/* The format of an XPath that selects a ban by its ID, provided that it exempts the given node. */
 #define BAN_XPATH "//rsc_location[@id='%s'][rule/expression/@value='%s']"
 
 /* DRBD's and the cluster's state. Exists only in a bounded() child, whose exit frees it. */
@@ -71,6 +77,7 @@ static int take_lock(const struct view *view, enum fence_file kind, struct ferry
 	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "cannot lock: %s", strerror(-r)) : 0;
 }
 
+/* Take the lock FENCE_FILE_UPDATE, and read DRBD's state into VIEW. */
 static int read_drbd(struct view *view, struct ferry_error *err)
 {
 	const int r = take_lock(view, FENCE_FILE_UPDATE, err);
@@ -80,6 +87,7 @@ static int read_drbd(struct view *view, struct ferry_error *err)
 	return drbd_get_state(view->opts->resource, deadline_never(), &view->drbd, err);
 }
 
+/* Read the CIB into VIEW. Returns -ENOENT only if no clone manages the resource. */
 static int read_cib(struct view *view, struct ferry_error *err)
 {
 	xmlDoc *doc;
@@ -96,12 +104,14 @@ static int read_cib(struct view *view, struct ferry_error *err)
 	return pacemaker_local_node(deadline_never(), view->self, err);
 }
 
+/* Whether HOST is a cluster node other than this one. Its node name is stored in VIEW->peer. */
 static bool is_peer_host(struct view *view, const char *host)
 {
 	return host && cib_node_name(view->nodes, host, view->peer) &&
 	       strcmp(view->peer, view->self) != 0;
 }
 
+/* Set VIEW->peer to the cluster node of DRBD's PEER, which may be NULL. -ENXIO if none matches. */
 static int find_peer_node(struct view *view, const struct drbd_peer *peer, struct ferry_error *err)
 {
 	const xmlNode *first = xml_child(view->nodes, "node");
@@ -131,7 +141,10 @@ static int find_peer_node(struct view *view, const struct drbd_peer *peer, struc
 			 " to its floating address");
 }
 
-/* NULL if there is none: DRBD 8.4 lists no connection while it is StandAlone. */
+/*
+ * Returns the peer NODE_ID, or the first peer if NODE_ID is negative. The result may be NULL: DRBD
+ * 8.4 lists no connection while it is StandAlone.
+ */
 static const struct drbd_peer *find_connection(const struct drbd_state *state, int node_id)
 {
 	for (unsigned int i = 0; i < state->npeers; i++)
@@ -147,6 +160,7 @@ static bool is_in_use(const struct drbd_state *state)
 	return drbd_find_holder(state, holder, sizeof holder);
 }
 
+/* Read the constraints from the peer's own CIB. If it answers, add the resulting flags to FACTS. */
 static void query_peer(const struct view *view, struct progress *progress,
 		       struct fence_facts *facts)
 {
@@ -171,7 +185,10 @@ static void query_peer(const struct view *view, struct progress *progress,
 		facts->flags |= FENCE_BLOCKS_USER;
 }
 
-/* Two nodes may both have quorum and a suspended Primary: they must not fence each other. */
+/*
+ * Returns how long to wait before requesting fencing. Two nodes may both have quorum and a
+ * suspended Primary, so the one with the higher name waits longer, or they would fence each other.
+ */
 static int64_t grace_ms(const struct view *view)
 {
 	bool yields = xmlChildElementCount((xmlNode *)view->nodes) == 2 &&
@@ -196,6 +213,7 @@ static int gather_facts(const struct view *view, struct progress *progress,
 		query_peer(view, progress, facts);
 	r = fence_apply_history(view->cib, view->peer, facts, err);
 
+	/* The grace period runs only while there is quorum, and nobody is fencing the lost peer. */
 	if (facts->node != FENCE_NODE_LOST || (facts->flags & (FENCE_PENDING | FENCE_NO_QUORUM)))
 		progress->grace = deadline_never();
 	else
@@ -205,7 +223,7 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	return r;
 }
 
-/* The KiB that WORDS of a report have for this node. */
+/* Returns how many KiB this node lacks, according to the WORDS of a peer's generation attribute. */
 static uint64_t find_missed_kib(const struct view *view, char *const words[])
 {
 	for (size_t i = 0; words[i]; i++) {
@@ -219,7 +237,10 @@ static uint64_t find_missed_kib(const struct view *view, char *const words[])
 	return 0;
 }
 
-/* REPORT is PEER's attribute FENCE_GENERATION_PREFIX, and not empty. */
+/*
+ * Set FENCE_RIVAL_NEWER in FACTS if PEER has data that this node lacks. REPORT is the value of its
+ * attribute FENCE_GENERATION_PREFIX, and is not empty.
+ */
 static int compare_generation(const struct view *view, const struct drbd_peer *peer,
 			      const char *report, struct fence_facts *facts,
 			      struct ferry_error *err)
@@ -232,7 +253,9 @@ static int compare_generation(const struct view *view, const struct drbd_peer *p
 		return r;
 	if (!drbd_history_includes(history, words[0]))
 		facts->flags |= FENCE_RIVAL_NEWER;
-	/* DRBD begins no generation if the last has had no write yet. Then only its bitmap tells.
+	/*
+	 * DRBD begins no new generation if the last has had no write yet. So within the same
+	 * generation, the replica that has marked more blocks is the newer one.
 	 */
 	ours = drbd_generation_of(history);
 	if (g_strcmp0(ours, words[0]) == 0 &&
@@ -242,9 +265,12 @@ static int compare_generation(const struct view *view, const struct drbd_peer *p
 }
 
 /*
- * A Primary whose disk has failed can leave a replica behind, and die before it has banned that. So
- * a promotion compares its data with that of each replica that it is about to ban. It waits for
- * their reports only if a node is missing, because a demotion would have written the ban.
+ * Before a promotion, compare the local data with that of each replica that is about to be banned,
+ * and set the FENCE_RIVAL_* flags in FACTS. A Primary whose disk has failed can leave a replica
+ * behind, and die before it has banned that replica.
+ *
+ * A missing report is waited for only if a node is missing too, because the Primary's demotion
+ * would have written the ban.
  */
 static int compare_with_rivals(const struct view *view, struct fence_facts *facts,
 			       struct ferry_error *err)
@@ -263,7 +289,10 @@ static int compare_with_rivals(const struct view *view, struct fence_facts *fact
 
 		if (drbd_peer_is_tiebreaker(peer) || !cib_node_name(view->nodes, peer->name, node))
 			continue;
-		/* This former Primary has no score, but it has lived to be demoted. */
+		/*
+		 * A former Primary with a failed disk has no score, but does not count as missing:
+		 * it has survived until its demotion.
+		 */
 		if (peer->connected && peer->volumes[0].disk == DRBD_DISKLESS)
 			continue;
 		fence_cib_facts(view->cib, &view->rsc, view->self, node, &other);
@@ -309,7 +338,7 @@ static int create_ban(const struct view *view, struct ferry_error *err)
 	return pacemaker_create("constraints", ban, deadline_never(), err);
 }
 
-/* While one replica is away, follow another that has caught up or has fallen behind. */
+/* While the ban must stay for one replica, rewrite it if another has caught up or fallen behind. */
 static int update_exemptions(const struct view *view, struct ferry_error *err)
 {
 	g_autofree char *xpath = g_strdup_printf(BAN_XPATH, view->rsc.ban_id, view->self);
@@ -352,6 +381,7 @@ static int remove_from_ban(const struct view *view, const char *holder, const ch
 	return pacemaker_remove(xpath->str, deadline_never(), err);
 }
 
+/* Gather the facts about PEER, store the decision in PROGRESS, and carry it out. */
 static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 			  struct progress *progress, struct ferry_error *err)
 {
@@ -398,9 +428,10 @@ static bool peer_answers(struct view *view, const struct drbd_peer *peer, struct
 }
 
 /*
- * A tiebreaker needs no ban, but its loss may be the first sign of a partition. An agreement makes
- * a Primary begin a data generation, and a replica that is promoted without having heard of that
- * later reports a split brain. So each replica must first prove to be there, or be excluded.
+ * Decide after the loss of a tiebreaker. It needs no ban, but its loss may be the first sign of a
+ * partition. If the handler agrees, a Primary begins a new data generation, and a replica that is
+ * promoted without knowing that generation later reports a split brain. So each replica must first
+ * prove to be reachable, or be excluded.
  */
 static int decide_on_tiebreaker(struct view *view, struct progress *progress,
 				struct ferry_error *err)
@@ -428,6 +459,7 @@ static int decide_on_tiebreaker(struct view *view, struct progress *progress,
 	return 0;
 }
 
+/* One round of exclude_peer(), in a bounded() child. REPLY is the struct progress. */
 static int fence_round(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
@@ -455,6 +487,10 @@ static int fence_round(void *arg, void *reply, struct ferry_error *err)
 	return decide_and_act(&view, peer, progress, err);
 }
 
+/*
+ * Repeat fence_round() until the peer cannot be promoted. Returns -ECANCELED if that is no longer
+ * needed. A promotion can also fail with -EPERM or -ETIMEDOUT, whereas a Primary waits for ever.
+ */
 static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 {
 	struct progress progress = {
@@ -517,7 +553,10 @@ static int publish_hostname(const struct view *view, struct ferry_error *err)
 					    deadline_never(), err);
 }
 
-/* After a resize, the peer is still UpToDate when DRBD calls before-resync-source. */
+/*
+ * Mark the peer NODE_ID as Inconsistent in STATE. After a resize, it is still UpToDate when DRBD
+ * calls before-resync-source.
+ */
 static void anticipate_resync(struct drbd_state *state, int node_id)
 {
 	const struct drbd_peer *peer = find_connection(state, node_id);
@@ -526,6 +565,7 @@ static void anticipate_resync(struct drbd_state *state, int node_id)
 		state->peers[peer - state->peers].volumes[0].disk = DRBD_INCONSISTENT;
 }
 
+/* In a bounded() child: create, rewrite or remove this node's ban, to match DRBD's state. */
 static int update_ban(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
@@ -559,7 +599,7 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 		return r;
 	}
 	if (ban == FENCE_BAN_PEER) {
-		/* Without its list of peers, the marker makes the next monitor try again. */
+		/* Empty the marker's list of peers, so that the monitor retries after a failure. */
 		fence_file_mark(resource, FENCE_FILE_BANNED);
 		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc))) {
 			if (view.drbd.npeers > 1)
@@ -574,7 +614,7 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 		trace_event("unbanned", "%s", view.rsc.ban_id);
 		log_info("%s: all replicas are in sync; removed %s", resource, view.rsc.ban_id);
 	}
-	/* A conversion, a promotion that was killed, or resume_io() may have left it off. */
+	/* A conversion, a killed promotion or resume_io() may have left DRBD's quorum off. */
 	if (view.drbd.npeers > 1 && drbd_fully_redundant(&view.drbd))
 		r = drbd_restore_quorum(resource, deadline_never(), err);
 	if (r < 0)
@@ -617,7 +657,10 @@ int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	/* After a migration, those marks would look like damage. A reconnection clears them. */
+	/*
+	 * Blocks that stay marked as out of sync with another Secondary would look like damage
+	 * after a migration. A reconnection clears the marks.
+	 */
 	marked = drbd_find_marked_peer(&state);
 	if (marked)
 		return drbd_restart_connection(opts->resource, marked, deadline, err);
@@ -651,6 +694,7 @@ static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_s
 	return error_set(err, OCF_ERR_GENERIC, ECANCELED, "all peers are connected");
 }
 
+/* Like exclude_peer(), but it is no error if there is nothing to fence any more. */
 static int fence_if_lost(const struct fence_opts *opts, struct ferry_error *err)
 {
 	const int r = exclude_peer(opts, err);
@@ -681,14 +725,20 @@ int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
 
 	if (opts->peer_node_id < 0 || (r < 0 && r != -ECANCELED))
 		return r;
-	/* Even if it is back, a peer of DRBD 9 may have synchronized an Outdated replica. */
+	/*
+	 * With DRBD 9, exclude the Outdated replicas too. Even if the lost peer has reconnected, it
+	 * may have synchronized one of them meanwhile.
+	 */
 	others = fence_exclude(opts, &cause);
 	if (others < 0)
 		return error_set(err, cause.code, -others, "%s", cause.text);
 	return r;
 }
 
-/* ARG: the state for which the peers were excluded. It must still hold, and so must the ban. */
+/*
+ * In a bounded() child: resume I/O in place of a handler. ARG is the DRBD state for which the peers
+ * were excluded. Does nothing if a connection has changed since, or the ban is gone.
+ */
 static int resume_io(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct drbd_state *before = arg;
@@ -708,7 +758,10 @@ static int resume_io(void *arg, void *reply, struct ferry_error *err)
 	}
 	if (lacks_replica && !fence_file_is_marked(opts.resource, FENCE_FILE_BANNED))
 		return 0;
-	/* Only the exit code of its own handler makes DRBD discount a peer's vote. */
+	/*
+	 * Turn the quorum off: DRBD ignores a lost peer's vote only if a handler that it has called
+	 * itself has outdated that peer.
+	 */
 	if (before->npeers > 1 && (lacks_replica || strstr(view.drbd.suspended_reason, "quorum")))
 		r = drbd_lift_quorum(opts.resource, deadline_never(), err);
 	if (r < 0)
@@ -732,6 +785,10 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
 		       err);
 }
 
+/*
+ * The bounded() child of check_peer_down() and give_up_peer(). Returns -EPERM unless the peer's
+ * disk is known not to be running.
+ */
 static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
@@ -770,7 +827,10 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 				 view.peer);
 	if (*check_only)
 		return 0;
-	/* The lost node's ban would move the guest back to the data that was given up. */
+	/*
+	 * The lost node's CIB must not win when it returns: its ban would move the guest back to
+	 * the data that was given up.
+	 */
 	if (facts.node == FENCE_NODE_DOWN)
 		r = cluster_outrank_absent(deadline_never(), err);
 	if (r < 0)
@@ -797,7 +857,10 @@ static int give_up_peer(const struct fence_opts *opts, struct ferry_error *err)
 		       sizeof check_only, opts->deadline, err);
 }
 
-/* This only makes the ban stricter, so it does not need FENCE_FILE_RELAX. */
+/*
+ * In a bounded() child: ban all peers that are not in sync. This only makes the ban stricter, so it
+ * does not need FENCE_FILE_RELAX.
+ */
 static int ban_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	struct view view = { .opts = arg };
@@ -818,7 +881,7 @@ static int ban_in_child(void *arg, void *reply, struct ferry_error *err)
 	return pacemaker_replace(xpath, ban, deadline_never(), err);
 }
 
-/* An Outdated disk is promoted only by force, and DRBD then calls no handler to write the ban. */
+/* Write the ban, and promote an Outdated disk. That needs force, and DRBD then calls no handler. */
 static int promote_outdated(const struct fence_opts *opts, struct ferry_error *err)
 {
 	const int r = bounded("writing the ban", ban_in_child, (void *)opts, NULL, 0,

@@ -80,6 +80,9 @@ int fencer_request(const char *node, const char *action, int tolerance_s, struct
 	rc = fencer->cmds->fence(fencer, st_opt_none, node, action, FENCE_TIMEOUT_S, tolerance_s);
 	if (rc < 0)
 		return check_legacy_rc(rc, "request fencing", err);
-	/* A synchronous call: the fencer drops the unread requests of a client that has exited. */
+	/*
+	 * End with a synchronous call, because the fencer drops the unread requests of a client
+	 * that has exited.
+	 */
 	return fencer_get_history(node, &history, err);
 }

@@ -72,7 +72,7 @@ void fence_file_mark_banned(const struct drbd_state *state)
 {
 	g_autofree char *ids = list_peers_behind(state);
 
-	/* An empty file needs no space. */
+	/* If the file system is full, set the marker without the list: an empty file fits. */
 	if (statefile_write(&files[FENCE_FILE_BANNED], state->resource, ids, NULL) < 0)
 		fence_file_mark(state->resource, FENCE_FILE_BANNED);
 	statefile_remove(&files[FENCE_FILE_CLEAR], state->resource, NULL);

@@ -25,8 +25,9 @@ enum fence_file {
 int fence_file_lock(const char *resource, enum fence_file kind);
 
 /*
- * Hold this over a demotion. Only a Primary may relax a ban that exempts several nodes, so it must
- * stay one until that is written. Returns a descriptor, which the caller closes, or -errno.
+ * Take the lock FENCE_FILE_RELAX, which a demotion must hold. Only a Primary may relax a ban that
+ * exempts several nodes, so the node must stay Primary until that change is written. Returns a
+ * descriptor, which the caller closes, or -errno.
  */
 int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err);
@@ -36,10 +37,13 @@ bool fence_file_is_locked(const char *resource, enum fence_file kind);
 /* Set a marker; CLEAR and BANNED remove each other. Best effort. */
 void fence_file_mark(const char *resource, enum fence_file kind);
 
-/* BANNED also lists the peers that are behind, so that the monitor notices one more. */
+/*
+ * Set FENCE_FILE_BANNED, with a list of the peers that are behind, so that the monitor notices if
+ * another falls behind.
+ */
 void fence_file_mark_banned(const struct drbd_state *state);
 
-/* Whether that was done within the last minute, and for the same peers. */
+/* Whether fence_file_mark_banned() was called within the last minute, and for the same peers. */
 bool fence_file_ban_is_current(const struct drbd_state *state);
 
 bool fence_file_is_marked(const char *resource, enum fence_file kind);

@@ -39,6 +39,7 @@ int fence_apply_history(const xmlNode *cib, const char *peer, struct fence_facts
 	return r;
 }
 
+/* In a bounded() child: correct the facts in REPLY by asking corosync and the fencer. */
 static int check_claim(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct claim *claim = arg;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whether a peer is really down. The CIB of a node that has restarted alone may only say so. */
+/*
+ * Checks of whether a peer is really down. The CIB is not enough: on a node that has restarted
+ * alone, it can show a running peer as down.
+ */
 #pragma once
 
 #include "lib/fence/cib.h"
