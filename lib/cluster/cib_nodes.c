@@ -84,7 +84,10 @@ uint64_t cib_seconds(const char *value)
 	return !unit[0] || unit[0] == 's' ? number : 0;
 }
 
-/* DRBD 9 names a floating peer "192.0.2.1:7788" or "ipv6 [::1]:7788". */
+/*
+ * Whether NODE has the address in HOST. DRBD 9 names a floating peer "192.0.2.1:7788" or "ipv6
+ * [::1]:7788".
+ */
 static bool has_address(const xmlNode *node, const char *host)
 {
 	const char *start = strchr(host, '[') ? strchr(host, '[') + 1 : host;

@@ -15,7 +15,7 @@
 /* The permanent node attribute that holds `uname -n`, where that is not the node's name. */
 #define CIB_HOSTNAME_ATTRIBUTE "ferry-hostname"
 
-/* The one that lists the node's addresses, for DRBD's floating hosts, which have no names. */
+/* The node attribute that lists a node's addresses, since DRBD's floating hosts have no names. */
 #define CIB_ADDRESSES_ATTRIBUTE "ferry-addresses"
 
 /*
@@ -34,7 +34,7 @@ const xmlNode *cib_node_of_host(const xmlNode *nodes, const char *host);
 /* The node name of HOST. False if there is no such node, or its name is not name_valid(). */
 bool cib_node_name(const xmlNode *nodes, const char *host, char ret_name[NAME_SIZE]);
 
-/* The same, with -ENOENT and an error that says how to make HOST of the DRBD RESOURCE known. */
+/* Like cib_node_name(), for a HOST of the DRBD RESOURCE. Returns 0, or -ENOENT with a hint. */
 int cib_require_node(const xmlNode *nodes, const char *resource, const char *host,
 		     char ret_name[NAME_SIZE], struct ferry_error *err);
 

@@ -105,8 +105,8 @@ bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
 }
 
 /*
- * An absent node may have raised its own admin_epoch, so the time lets the later decision win. It
- * is in seconds since 2020, because Pacemaker reads an int.
+ * The new admin_epoch is at least the time, so that the later decision wins if an absent node has
+ * raised its own too. It is in seconds since 2020, because Pacemaker reads an int.
  */
 int cluster_outrank_absent(struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -122,7 +122,10 @@ int cluster_outrank_absent(struct ferry_deadline deadline, struct ferry_error *e
 	xml = g_strdup_printf("<cib admin_epoch=\"%lld\"/>", MAX(last + 1, now));
 	r = pacemaker_merge(NULL, xml, deadline, err);
 	if (r < 0) {
-		/* Pacemaker refuses to lower the value that a concurrent caller has written. */
+		/*
+		 * A concurrent caller may have written a higher value, which Pacemaker refuses to
+		 * lower. That counts as success.
+		 */
 		g_autofree char *xpath = g_strdup_printf("/cib[@admin_epoch>%lld]", last);
 		xml_autodoc xmlDoc *raised = NULL;
 
@@ -205,7 +208,7 @@ int cluster_node_attribute(const char *node, const char *name, struct ferry_dead
 	return 0;
 }
 
-/* A missing file counts as "". */
+/* Whether CACHE has VALUE for KEY. A missing file counts as "". */
 static bool is_cached(const struct statefile *cache, const char *key, const char *value)
 {
 	g_autofree char *cached = NULL;
@@ -231,7 +234,7 @@ static int write_score(const char *rsc, const char *value, struct ferry_deadline
 	return 0;
 }
 
-/* False if the CIB cannot be read. */
+/* Whether the CIB has VALUE as this node's promotion score. False if it cannot be read. */
 static bool score_is_in_cib(const char *rsc, const char *value, struct ferry_deadline deadline)
 {
 	g_autofree char *name = g_strconcat(CIB_PROMOTION_PREFIX, rsc, NULL);
@@ -350,7 +353,7 @@ int cluster_delete_overlay_note(const char *rsc, struct ferry_deadline deadline,
 	g_autofree char *xpath =
 		g_strdup_printf(OVERLAY_XPATH "[rule/expression/@operation='eq']", rsc);
 	xml_autodoc xmlDoc *doc = NULL;
-	/* Usually there is none, and a query does not involve the other nodes. */
+	/* Query first: usually there is no note, and a query does not involve the other nodes. */
 	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
 
 	if (doc)

@@ -18,7 +18,7 @@ struct cluster_membership {
 	char nodes[CLUSTER_MAX_NODES][NAME_SIZE];
 };
 
-/* A failed query is an error, never "offline". */
+/* Get the members and the quorum. A failed query is an error, and never means "offline". */
 int cluster_get_membership(struct ferry_deadline deadline, struct cluster_membership *ret_members,
 			   struct ferry_error *err);
 
@@ -51,9 +51,9 @@ bool cluster_controller_online(const char *node, struct ferry_deadline deadline)
 bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 
 /*
- * With a resource's ID, the constraint that notes its overlays (lib/vm/agent/vm_overlay.h). Its
- * only expression compares node names with the note, which is no node's name. So it has no effect
- * with the operation "eq", and is a ban from all nodes with "ne".
+ * This prefix and a resource's ID name the constraint that holds a note of the resource's overlays
+ * (lib/vm/agent/vm_overlay.h). Its only expression compares node names with the note, which is no
+ * node's name. So it has no effect with the operation "eq", and is a ban from all nodes with "ne".
  *
  * The following functions return 0 or -errno. RSC must be name_valid().
  */
@@ -109,8 +109,9 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * Followed by a resource's ID, the node attribute that has the reason of a failed migration from
- * that node. It is permanent, because the node is often rebooted next. The format takes the ID.
+ * This prefix and a resource's ID name the node attribute that has the reason of a failed migration
+ * from that node. It is permanent, because the node is often rebooted next. The XPath is a format
+ * that takes the ID.
  */
 #define FAILED_MIGRATION_PREFIX "ferry-failed-migration-"
 #define FAILED_MIGRATION_XPATH \

@@ -64,8 +64,10 @@ enum history history_get(const char *instance)
 }
 
 /*
- * After a standby all guests get here at once, and Pacemaker 2.1.5 kills a CIB manager that is busy
- * for 30 s. Each removal costs it a copy of the CIB, even if nothing matches. So take turns.
+ * Serialize the CIB requests of this node's guests. Returns as statefile_lock() does.
+ *
+ * After a standby, all guests prune at once, and Pacemaker 2.1.5 kills a CIB manager that is busy
+ * for 30 s. Each removal costs it a copy of the CIB, even if nothing matches.
  */
 static int lock_requests(struct ferry_deadline deadline)
 {
@@ -83,7 +85,9 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	if (!instance || !name_valid(instance))
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid resource name '%s'",
 				 instance ? instance : "");
-	/* Also before the lock, which migrations need while the cluster is busy. */
+	/*
+	 * Check before taking the lock too, because migrations need it while the cluster is busy.
+	 */
 	r = cluster_is_idle(deadline, &idle, err);
 	if (r < 0 || !idle)
 		return r;
@@ -116,7 +120,7 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 		return 0;
 	if (!name_valid(instance) || !name_valid(target))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid resource or node name");
-	/* Read first, and remove the entries of all guests together. */
+	/* Removals are expensive, so read first, and remove the entries of all guests together. */
 	lock = lock_requests(deadline);
 	resource = g_strdup_printf(RESOURCE_XPATH, target, instance);
 	r = pacemaker_query(NULL, resource, deadline, &doc, err);

@@ -55,7 +55,7 @@ static int load_libraries(struct ferry_error *err)
 			   G_N_ELEMENTS(symbols), err);
 }
 
-/* Like bounded(), but never inline. */
+/* Like bounded(), but this forks even after bounded_inline_nested(). */
 static int run_in_child(const char *what, bounded_fn fn, void *arg, void *reply, size_t size,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -80,7 +80,9 @@ static int check_legacy_rc(int rc, const char *action, struct ferry_error *err)
 	return rc >= 0 ? 0 : check_rc(api.pcmk_legacy2rc(rc), action, err);
 }
 
-/* Wait before the next attempt to connect to a busy daemon. False: give up. */
+/*
+ * Wait before the next attempt to connect to a busy daemon. Returns false if there is to be none.
+ */
 static bool back_off(int errnum, int attempt)
 {
 	if ((errnum != EAGAIN && errnum != EALREADY) || attempt == CONNECT_ATTEMPTS)
@@ -177,6 +179,7 @@ static struct {
 	int cue_fd, output_fd;
 } prepared;
 
+/* In the prepared child: wait until run_prepared_query() gives the cue, and then query. */
 static int perform_query_on_cue(cib_t *cib, const struct cib_request *request,
 				struct ferry_error *err)
 {

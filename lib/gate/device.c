@@ -55,7 +55,7 @@ static bool fails_all_io(const struct devmapper_table *table)
 	return strcmp(table->target, "error") == 0;
 }
 
-/* Also fills in the members of INFO that depend on the table. */
+/* Derive the gate's state from STATUS, and fill in the members of INFO that depend on the table. */
 static enum gate_state classify(const struct gate_device *gate,
 				const struct devmapper_status *status, struct gate_info *info)
 {
@@ -116,7 +116,10 @@ int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
 {
 	int r = query(gate, ret_info, err);
 
-	/* The empty loop device vanishes if another process replaces the table during the query. */
+	/*
+	 * A closed gate looks open if its empty loop device has vanished, because another process
+	 * has replaced the table during the query. Ask again in that case.
+	 */
 	if (r == 0 && ret_info->major == LOOP_MAJOR)
 		return query(gate, ret_info, err);
 	return r;

@@ -82,7 +82,7 @@ bool gate_needs_block_size(const struct gate_device *gate, const struct gate_inf
 int gate_set_state(const struct gate_device *gate, enum gate_goal goal,
 		   struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Create a closed gate. An existing one is not touched, so another action may be opening it. */
+/* Create a closed gate. An existing gate is not touched, as another action may be opening it. */
 int gate_create(const struct gate_device *gate, struct ferry_error *err);
 
 /* Grow the gate to GATE->sectors. An open gate may be in use meanwhile, a closed one may not. */

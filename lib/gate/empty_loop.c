@@ -21,8 +21,10 @@
 #define ATTEMPTS_MAX 256
 
 /*
- * Recent kernels fail all I/O as beyond the end of the device. Older ones skip that check for a
- * length of 0: there the seals fail writes, and the open mode fails reads, which would return
+ * Returns a descriptor of the empty backing file, or -errno.
+ *
+ * Recent kernels fail all I/O as beyond the end of the loop device. Older ones skip that check for
+ * a length of 0: there the seals fail writes, and the open mode fails reads, which would return
  * zeros.
  */
 static int open_empty_file(void)

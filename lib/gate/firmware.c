@@ -28,7 +28,7 @@ static const struct statefile lock_file = { STATEFILE_LOCK, ".firmware", name_va
 /* Names the local files while they may be newer than the replica. */
 static const struct statefile pending_file = { STATEFILE_RUN "/firmware", ".json", name_valid };
 
-/* The files whose last copy has failed, by the domain's UUID. */
+/* Local copies, by the domain's UUID, of files that could not be written to the replica. */
 static const struct statefile unsaved_files[FIRMWARE_FILES] = {
 	[FIRMWARE_NVRAM] = { STATEFILE_LIB "/firmware", ".nvram", uuid_valid },
 	[FIRMWARE_TPM] = { STATEFILE_LIB "/firmware", ".tpm", uuid_valid },
@@ -64,7 +64,10 @@ static bool has_owner_at(const struct replica *replica, off_t offset)
 	       owner_decode(replica->slots, &owner, NULL, 0) == OWNER_VALID;
 }
 
-/* On a volume that has grown, the area stays at the gate's end until its record has moved. */
+/*
+ * Returns the offset of the owner record's area. On a volume that has grown, the area stays at the
+ * gate's end until the record has been relocated.
+ */
 static off_t find_area(const struct replica *replica, off_t gate_end)
 {
 	const off_t last = lseek(replica->fd, 0, SEEK_END) - OWNER_AREA;
@@ -74,6 +77,7 @@ static off_t find_area(const struct replica *replica, off_t gate_end)
 	return gate_end;
 }
 
+/* Open the DRBD device behind the open gate of volume 0, and read both slots. */
 static int replica_read(struct replica *replica, const char *resource, struct ferry_error *err)
 {
 	struct gate_device gate = { .volume = 0 };
@@ -148,7 +152,7 @@ int firmware_file_open(const char *path, int flags)
 	return S_ISREG(st.st_mode) && st.st_nlink <= 1 ? take_fd(&fd) : -EINVAL;
 }
 
-/* A missing or empty file is left out: it must not erase the replica. */
+/* Read PATH. If it is missing or empty, *RET_BYTES stays unset, so that the replica is kept. */
 static int read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
 {
 	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
@@ -177,8 +181,8 @@ static int read_files(const struct firmware_source *source, struct firmware_stat
 }
 
 /*
- * QEMU writes in place. Two equal reads are the state at one instant, as after a power loss, which
- * UEFI's variable store is made to survive.
+ * Read the files until two reads are equal, because QEMU writes in place. The result is then the
+ * state at one instant, as after a power loss, which UEFI's variable store is made to survive.
  */
 static int snapshot_files(const struct firmware_source *source, struct firmware_state *state,
 			  struct ferry_error *err)
@@ -201,8 +205,9 @@ static int snapshot_files(const struct firmware_source *source, struct firmware_
 }
 
 /*
- * Neither QEMU nor swtpm flushes its file. After a power loss it could then be older than the
- * replica, and a conversion that continues would copy it over that. swtpm replaces its file.
+ * Make the local files durable, which neither QEMU nor swtpm does. After a power loss they could
+ * otherwise be older than the replica, and a resumed conversion would overwrite the replica with
+ * them. The directories are flushed too, because swtpm replaces its file.
  */
 static int flush_files(const struct firmware_source *source, const struct firmware_state *state,
 		       struct ferry_error *err)
@@ -241,7 +246,7 @@ int gate_firmware_save(const char *resource, const struct firmware_source *sourc
 		return r;
 	if (r > 0)
 		trace_event("firmware-saved", "%s", resource);
-	/* Only now, so that a slow local disk does not delay the replica. */
+	/* Flush last, so that a slow local disk does not delay the replica. */
 	return flush_files(source, &state, err);
 }
 
@@ -295,7 +300,7 @@ static int keep_file(const struct firmware_source *source, enum firmware_file fi
 	return 0;
 }
 
-/* The next boot overwrites the files with the older replica. */
+/* Keep a local copy of the files, because the next boot overwrites them with the older replica. */
 static void keep_unsaved(const struct firmware_source *source)
 {
 	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
@@ -309,7 +314,7 @@ static void keep_unsaved(const struct firmware_source *source)
 		log_error("%s", cause.text);
 }
 
-/* In place of a replicator that has died, hung or failed. */
+/* Copy any pending files to the replica, in place of a replicator that has died, hung or failed. */
 static void make_last_copy(const char *resource, struct ferry_deadline deadline)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -326,7 +331,9 @@ static void make_last_copy(const char *resource, struct ferry_deadline deadline)
 		log_error("%s: %s", resource, cause.text);
 		keep_unsaved(&copy.source);
 	}
-	/* Also after a failure: once the guest has run elsewhere, these files are the older ones.
+	/*
+	 * Clear the note even after a failure. Once the guest has run elsewhere, these files are
+	 * older than the replica, and must not be copied to it.
 	 */
 	gate_firmware_clear_pending(resource);
 }

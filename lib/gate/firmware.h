@@ -11,10 +11,15 @@
 #include "lib/owner/firmware_slot.h"
 #include "lib/util/deadline.h"
 
-/* UEFI writes a variable byte by byte. Waiting this long also limits the load from a guest. */
+/*
+ * How long to let the files settle after a change, because UEFI writes a variable byte by byte.
+ * This also limits the load that a guest can cause.
+ */
 #define FIRMWARE_SETTLE_MS 50
 
-/* A domain's files on this node. The strings are borrowed, and a path is "" if it has no such file.
+/*
+ * A domain's firmware files on this node. The strings are borrowed. A path is "" if the domain has
+ * no such file.
  */
 struct firmware_source {
 	const char *uuid;
@@ -22,8 +27,9 @@ struct firmware_source {
 };
 
 /*
- * Open one of them with FLAGS as for open(2), and return the descriptor. QEMU's and swtpm's users
- * own their directories, and must not redirect root, so links and special files give an error.
+ * Open a firmware file with FLAGS as for open(2), and return the descriptor. Links and special
+ * files are refused, because QEMU's and swtpm's users own the directories, and could otherwise
+ * redirect root to another file.
  */
 int firmware_file_open(const char *path, int flags);
 
@@ -39,8 +45,8 @@ int gate_firmware_save(const char *resource, const struct firmware_source *sourc
 		       struct ferry_error *err);
 
 /*
- * Record that the files may be newer than the replica from now on, and that this is no longer so.
- * The first is due when the guest runs, and the second after the replicator's last copy.
+ * Set or clear the note that the local files may be newer than the replica. Set it when the guest
+ * runs, and clear it after the replicator's last copy.
  */
 int gate_firmware_set_pending(const char *resource, const struct firmware_source *source,
 			      struct ferry_error *err);

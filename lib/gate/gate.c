@@ -38,6 +38,7 @@ int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline, stru
 {
 	int r = open_all(conf, deadline, err);
 
+	/* A volume has grown, so the owner record must move before its gate can open. */
 	if (r == -ERANGE) {
 		error_clear(err);
 		r = gate_resize(conf, true, deadline, err);

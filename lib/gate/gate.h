@@ -61,10 +61,13 @@ int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_de
 /* Whether the gate is open and its DRBD volume has grown. */
 bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *info);
 
-/* Note durably that GATE has had this size, if it is that of volume 0. A failure is only logged. */
+/*
+ * If GATE belongs to volume 0, note durably that it has had SECTORS, so that the owner record can
+ * be found after the volume has grown. A failure is only logged.
+ */
 void gate_note_size(const char *resource, const struct gate_device *gate, uint64_t sectors);
 
-/* Forget those sizes, once the places of earlier owner records may be the guest's. */
+/* Forget the noted sizes. Call this once guest data may be where owner records used to be. */
 int gate_forget_sizes(const char *resource, struct ferry_error *err);
 
 /* Whether GATE, of volume 0, has had a smaller size since gate_recover_owner(). */
@@ -78,7 +81,7 @@ int gate_find_owner(const char *resource, const struct gate_device *gate,
 		    struct ferry_deadline deadline, struct owner_record *ret_owner,
 		    struct ferry_error *err);
 
-/* Before GATE, of volume 0, is opened: relocate an owner record that is at one of those sizes. */
+/* Before GATE, of volume 0, is opened: relocate an owner record that is still at a noted size. */
 int gate_recover_owner(const char *resource, const struct gate_device *gate,
 		       struct ferry_deadline deadline, struct ferry_error *err);
 

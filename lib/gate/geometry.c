@@ -32,7 +32,10 @@ int gate_check_limits(const char *device, int volume, uint64_t bytes, unsigned i
 	return 0;
 }
 
-/* QEMU learns from a closed gate that 512 bytes are enough; dm-crypt can demand a whole block. */
+/*
+ * Refuse a device that needs buffers aligned to more than 512 bytes, as dm-crypt can. QEMU would
+ * learn from the closed gate that 512 bytes are enough.
+ */
 static int check_memory_alignment(const char *device, int minor, struct ferry_error *err)
 {
 	unsigned int bytes = blockdev_memory_alignment(DRBD_BLOCK_MAJOR, (unsigned int)minor);

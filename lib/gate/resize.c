@@ -18,7 +18,9 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
-/* Sizes of the gate of volume 0, in sectors, one on each line. They are hints, and prove nothing.
+/*
+ * The sizes that the gate of volume 0 has had, in sectors, one on each line. They only say where to
+ * search for the owner record.
  */
 static const struct statefile sizes_file = { STATEFILE_LIB "/gate", ".sizes", name_valid };
 
@@ -140,6 +142,7 @@ int gate_recover_owner(const char *resource, const struct gate_device *gate,
 	int r = read_sizes(resource, &sizes, err);
 	uint64_t old = size_below(sizes, gate->sectors);
 
+	/* An unreadable list does not matter if the record is in its place already. */
 	if (r < 0 && ends_with_owner(resource, gate, deadline)) {
 		error_clear(err);
 		write_sizes(resource, NULL, gate->sectors, NULL);
@@ -150,7 +153,7 @@ int gate_recover_owner(const char *resource, const struct gate_device *gate,
 	r = gate_get_info(gate, &info, err);
 	if (r < 0 || info.major != 0)
 		return r;
-	/* From the end, because the guest can write anything below the real record. */
+	/* Try the largest size first: below the real record, the guest could have forged one. */
 	for (; old > 0; old = size_below(sizes, old)) {
 		r = owner_disk_recover((int)gate->minor, resource, old * 512, deadline, err);
 		if (r < 0)
@@ -185,7 +188,7 @@ int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadli
 	struct gate_device gates[DRBD_MAX_VOLUMES];
 	struct gate_info info;
 	unsigned int count = 0;
-	/* The slower of two relocations would copy an area that the other has erased. */
+	/* Without this lock, one relocation could copy an area that another has just erased. */
 	ferry_autoclose int lock =
 		statefile_lock(&lock_file, conf->resource, LOCK_EX, deadline, err);
 	int r;

@@ -64,7 +64,10 @@ static int drop_caches(const char *path, struct ferry_error *err)
 	return 0;
 }
 
-/* Runs under bounded(), because every call can block on I/O that DRBD has frozen. */
+/*
+ * Flush a gate that is being closed, and activate its new table. This runs under bounded(), because
+ * every call can block on I/O that DRBD has frozen.
+ */
 static int swap_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct swap_args *args = arg;
@@ -102,8 +105,8 @@ static int load_table(const struct gate_device *gate, const struct devmapper_tab
 }
 
 /*
- * The caller keeps *RET_LOOP, a descriptor or -1, open until the kernel has the table. After a
- * failure, *RET_TABLE is an error table.
+ * Build a table that fails all I/O. The caller keeps *RET_LOOP, a descriptor or -1, open until the
+ * kernel has the table. After a failure, *RET_TABLE is an error table, which is usable too.
  */
 static int make_closed_table(const struct gate_device *gate, struct devmapper_table *ret_table,
 			     int *ret_loop, struct ferry_error *err)
@@ -148,13 +151,19 @@ static int load_closed_like_live(const struct gate_device *gate, const struct ga
 
 	live.sectors = info->sectors;
 	live.block_size = blockdev_block_size(info->own_major, info->own_minor);
-	/* A failure to close would get the node fenced. gate_resize() corrects the block size. */
+	/*
+	 * Without a loop device, use the error table, because a failure to close would get the node
+	 * fenced. gate_resize() corrects the block size later.
+	 */
 	if (make_closed_table(&live, &table, &loop, &cause) < 0)
 		log_warning("%s", cause.text);
 	return load_table(gate, &table, err);
 }
 
-/* ERR already has the cause of the failure; add the state in which the gate is left. */
+/*
+ * After a failed swap, drop the new table, or close the gate if it was left suspended. ERR already
+ * has the cause; this adds the state in which the gate is left.
+ */
 static void recover_failed_swap(const struct gate_device *gate, struct ferry_deadline deadline,
 				struct ferry_error *err)
 {
@@ -183,7 +192,10 @@ static void recover_failed_swap(const struct gate_device *gate, struct ferry_dea
 		error_context(err, "%s was closed again", gate->name);
 }
 
-/* Activate the inactive table, or just resume if there is none. OLD predates its loading. */
+/*
+ * Activate the inactive table, or just resume if there is none. OLD is the gate's state from before
+ * that table was loaded.
+ */
 static int swap_tables(const struct gate_device *gate, const struct gate_info *old,
 		       enum gate_goal goal, struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -246,7 +258,7 @@ static int switch_to_closed(const struct gate_device *gate, const struct gate_in
 	return verify_released(gate, info, err);
 }
 
-/* The kernel would accept a table that is larger than the DRBD device. */
+/* Check that the DRBD device is large enough. The kernel would accept a table that exceeds it. */
 static int check_lower_device(const struct gate_device *gate, struct ferry_error *err)
 {
 	uint64_t sectors = 0;
@@ -267,7 +279,9 @@ static int check_lower_device(const struct gate_device *gate, struct ferry_error
 	return 0;
 }
 
-/* The live table is the only record of the size that QEMU has seen, so check before replacing it.
+/*
+ * Check that the live table has GATE's size. Call this before replacing the table, which is the
+ * only record of the size that QEMU has seen. -ERANGE means that gate_resize() can correct it.
  */
 static int check_size(const struct gate_device *gate, const struct gate_info *info,
 		      struct ferry_error *err)

@@ -205,7 +205,10 @@ static int get_zvol_guid(const char *path, char **ret_guid)
 	return run_checked(argv, deadline_in(ZFS_TIMEOUT_MS), ret_guid, NULL);
 }
 
-/* Device numbers change with a boot. A device that has no ID is known by its place on the bus. */
+/*
+ * Identify the disk PATH, whose directory in sysfs is DIR. Device numbers can change with a boot,
+ * so a disk without a UUID or a serial number is identified by its place on the bus.
+ */
 static int get_disk_id(const char *path, const char *dir, char **ret_id)
 {
 	static const char *const uuids[] = { "dm/uuid", "md/uuid",	  "wwid", "device/wwid",
@@ -229,7 +232,7 @@ static int get_disk_id(const char *path, const char *dir, char **ret_id)
 	if (r < 0 || !place)
 		return -ENODEV; /* never -ENOENT: the disk is there */
 	if (!id) {
-		/* What follows is numbered in the order of probing. */
+		/* Drop the rest of the path, which is numbered in the order of probing. */
 		g_auto(GStrv) parts =
 			g_regex_split_simple("/(block/|(virtio|ata|host|usb)\\d)", place, 0, 0);
 

@@ -88,7 +88,7 @@ int bounded_begin(const char *what, bounded_fn fn, void *arg, const void *reply,
 	return 0;
 }
 
-/* The function may have failed without filling CAUSE. */
+/* Return RESULT, and after a failure fill ERR, even if the function has left CAUSE empty. */
 static int propagate(int result, const struct ferry_error *cause, struct ferry_error *err)
 {
 	if (result >= 0)

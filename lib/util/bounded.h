@@ -31,7 +31,7 @@ int bounded_begin(const char *what, bounded_fn fn, void *arg, const void *reply,
 int bounded_end(struct bounded *call, void *reply, struct ferry_deadline deadline,
 		struct ferry_error *err);
 
-/* A call whose reply has no fixed size: FN writes it to FD. Zero it first. */
+/* A call whose reply has no fixed size, because FN writes it to FD. Start with a zeroed struct. */
 struct bounded_output {
 	struct bounded *call;
 	int fd;

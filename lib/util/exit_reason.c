@@ -8,7 +8,10 @@
 #include "lib/util/statefile.h"
 
 #define MARKER "... (see ferry status)"
-/* In bytes. The list is only a part of a reply that must fit into RUN_OUTPUT_MAX. */
+/*
+ * The limit of exit_reason_list() in bytes. The list is only a part of a reply that must fit into
+ * RUN_OUTPUT_MAX.
+ */
 #define LIST_MAX (64 * 1024)
 
 static const struct statefile reason_file = { STATEFILE_RUN "/reason", "", NULL };
@@ -19,7 +22,10 @@ char *exit_reason_shorten(const char *text)
 
 	if (strlen(text) <= EXIT_REASON_MAX)
 		return g_strdup(text);
-	/* Half a name could be that of another guest, and half a character is invalid in XML. */
+	/*
+	 * Cut at a space: half a name could be that of another guest, and half a character is
+	 * invalid in XML.
+	 */
 	end = memrchr(text, ' ', EXIT_REASON_MAX - strlen(MARKER) + 1);
 	return g_strdup_printf("%.*s" MARKER, end ? (int)(end - text) : 0, text);
 }

@@ -43,14 +43,16 @@ int io_sync_file_system(const char *dir);
 /* Delete PATH durably, if it exists. */
 int io_remove_file(const char *path);
 
-/* Make way for a new file: if PATH exists, rename it to the first of PATH.1, ... that does not. */
+/*
+ * Make way for a new file: if PATH exists, rename it to the first free name of PATH.1, PATH.2, ...
+ */
 int io_make_way(const char *path);
 
-/* Rename PATH to PATH.unused, durably. An earlier file of that name makes way. */
+/* Rename PATH to PATH.unused, durably. An earlier file of that name is kept by io_make_way(). */
 #define IO_ASIDE_SUFFIX ".unused"
 int io_set_aside(const char *path);
 
-/* The same with an error message. A missing file is no error. */
+/* Like io_set_aside(), but fills ERR, and a missing file is no error. */
 int io_set_aside_if_present(const char *path, struct ferry_error *err);
 
 /* Whether PATH can be read, has at most MAX bytes, and contains TEXT. */

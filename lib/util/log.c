@@ -39,7 +39,7 @@ void log_msg(enum log_level level, const char *fmt, ...)
 
 void trace_event(const char *name, const char *fmt, ...)
 {
-	/* ferry status takes the whole reason of a failed migration from here. */
+	/* This is large because ferry status takes the reason of a failed migration from it. */
 	char detail[1024];
 	va_list ap;
 

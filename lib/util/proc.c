@@ -142,10 +142,10 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
 
 void proc_set_urgent(bool urgent)
 {
-	/* The lowest real-time priority: a nice value counts only within a control group. */
+	/* Use the lowest real-time priority, as a nice value counts only within a control group. */
 	const struct sched_param param = { .sched_priority = urgent ? 1 : 0 };
 
-	/* A kernel with RT_GROUP_SCHED may refuse that. */
+	/* A kernel with RT_GROUP_SCHED may refuse it; fall back to the nice value then. */
 	if (sched_setscheduler(0, urgent ? SCHED_RR : SCHED_OTHER, &param) < 0 || !urgent)
 		setpriority(PRIO_PROCESS, 0, urgent ? PRIO_MIN : 0);
 }

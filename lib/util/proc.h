@@ -40,9 +40,9 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * Let the calling thread, and the threads and processes that it starts from now on, run ahead of
- * ordinary ones; or end that. For short work during a guest's downtime, and for waiting for it.
- * Does nothing without CAP_SYS_NICE.
+ * Raise or reset the scheduling priority of the calling thread, and of the threads and processes
+ * that it starts from now on. Use it for short work during a guest's downtime, and while waiting
+ * for such work. Does nothing without CAP_SYS_NICE.
  */
 void proc_set_urgent(bool urgent);
 

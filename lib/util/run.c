@@ -87,7 +87,10 @@ static int find_program(const char *name, char *path, size_t size)
 	return -ENOENT;
 }
 
-/* The child overwrites descriptors 0 to 2, which may be free in this process. */
+/*
+ * Renumber *FD if it is 0, 1 or 2. Those may be free in this process, but the child overwrites
+ * them. Returns false with errno set.
+ */
 static bool move_above_stdio(int *fd)
 {
 	if (*fd <= STDERR_FILENO) {
@@ -280,7 +283,10 @@ static int child_wait(const struct child *child, struct ferry_deadline deadline,
 	return proc_reap(child->pid, child->pidfd, deadline_never(), ret_status);
 }
 
-/* drbdadm quotes a drbdsetup command that has failed, and the text may end up in the CIB. */
+/*
+ * Mask DRBD's shared secret in TEXT. drbdadm quotes a drbdsetup command that has failed, and the
+ * message may end up in the CIB.
+ */
 static void hide_secrets(char *text)
 {
 	static const char option[] = "--shared-secret=";

@@ -93,7 +93,7 @@ void run_feed_last(struct run_feed *feed, const char *line);
 int run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
 		 struct run_result *ret_result, struct ferry_error *err);
 
-/* A running program whose standard streams are the caller's business. */
+/* A running program whose standard streams the caller provides. */
 struct run_process;
 
 /* STDIO is as for run_with_stdio(). */

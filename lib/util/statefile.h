@@ -92,5 +92,8 @@ bool statefile_is_locked(const struct statefile *file, const char *key, int mode
 int statefile_lock_as_holder(const struct statefile *file, const char *key,
 			     struct ferry_error *err);
 
-/* The process that has that lock, or 0. Not for the holder itself, which would lose its lock. */
+/*
+ * Returns the process that holds the lock of statefile_lock_as_holder(), or 0. The holder itself
+ * must not call this: closing any descriptor of the file releases a POSIX lock.
+ */
 pid_t statefile_find_holder(const struct statefile *file, const char *key);

@@ -66,7 +66,10 @@ static int open_file(const char *program)
 	return fd;
 }
 
-/* A crash can leave half a line, or zeros, which would spoil the event that follows. */
+/*
+ * Whether the file lacks its last newline. A crash can leave half a line, or zeros, which would
+ * spoil the event that follows.
+ */
 static bool is_torn(int fd)
 {
 	struct stat st;
