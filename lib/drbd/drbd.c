@@ -6,9 +6,7 @@
 #include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/drbd/dual.h"
 #include "lib/drbd/files.h"

@@ -12,12 +12,10 @@
 #include <errno.h>
 #include <glib.h>
 #include <netdb.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/klog.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"

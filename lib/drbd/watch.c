@@ -2,7 +2,6 @@
 /* Following DRBD's event stream, which avoids a process for each state query. */
 #include <errno.h>
 #include <glib.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/drbd/drbd.h"

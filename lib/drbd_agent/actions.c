@@ -3,7 +3,6 @@
 #include "lib/drbd_agent/actions.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"

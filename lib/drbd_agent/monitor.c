@@ -13,7 +13,6 @@
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/run.h"
 
 #define REFRESH_TIMEOUT_MS 8000
 

@@ -17,7 +17,6 @@
 #include "lib/fence/fencer.h"
 #include "lib/fence/file.h"
 #include "lib/fence/peer.h"
-#include "lib/util/blockdev.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "lib/gate/device.h"
-#include "lib/owner/disk.h"
+#include "lib/owner/record.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
