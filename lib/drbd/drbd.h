@@ -87,12 +87,7 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
  */
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
-/*
- * Connect or disconnect one peer (DRBD 9 only). Connecting does nothing unless PEER is StandAlone.
- * With FORCE, the peer is not asked to agree to the disconnection.
- */
-int drbd_connect_peer(const char *resource, const struct drbd_peer *peer,
-		      struct ferry_deadline deadline, struct ferry_error *err);
+/* Disconnect from PEER (DRBD 9 only). With FORCE, the peer is not asked to agree. */
 int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
 			 struct ferry_deadline deadline, struct ferry_error *err);
 

@@ -40,8 +40,9 @@ static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart"
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
 
-int drbd_connect_peer(const char *resource, const struct drbd_peer *peer,
-		      struct ferry_deadline deadline, struct ferry_error *err)
+/* Connect PEER if it is StandAlone (DRBD 9 only). */
+static int connect_peer(const char *resource, const struct drbd_peer *peer,
+			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
 	const char *const argv[] = { "drbdsetup", "connect", resource, id, NULL };
@@ -73,7 +74,7 @@ int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
 					state->resource, deadline, err);
 	/* drbdadm would fail at the first peer that is connected. */
 	for (unsigned int i = 0; r == 0 && i < state->npeers; i++)
-		r = drbd_connect_peer(state->resource, &state->peers[i], deadline, err);
+		r = connect_peer(state->resource, &state->peers[i], deadline, err);
 	return r;
 }
 
@@ -140,7 +141,7 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 		if (peer->connected &&
 		    statefile_is_recent(&restart_file, state->resource, STALL_TIMEOUT_S))
 			return 0;
-		r = drbd_connect_peer(state->resource, peer, deadline, err);
+		r = connect_peer(state->resource, peer, deadline, err);
 	}
 	if (r < 0)
 		return r;
@@ -242,7 +243,7 @@ static int connect_failed_peers(const struct drbd_state *state, struct ferry_dea
 				alone.peers[j].connection[0] = '\0';
 		drbd_read_last_attempt(&alone);
 		if (alone.last_attempt != DRBD_ATTEMPT_OTHER)
-			r = drbd_connect_peer(state->resource, &state->peers[i], deadline, err);
+			r = connect_peer(state->resource, &state->peers[i], deadline, err);
 	}
 	return r;
 }
