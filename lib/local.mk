@@ -482,7 +482,6 @@ libferry_a_SOURCES += \
 	lib/colo/replication.h \
 	lib/colo/rules.c \
 	lib/colo/rules.h \
-	lib/colo/steps.c \
 	lib/colo/supervisor.c \
 	lib/colo/supervisor.h \
 	lib/colo/supervisor_priv.h

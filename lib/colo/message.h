@@ -52,7 +52,7 @@ struct colo_status {
 	char dir[MONITOR_DIR_SIZE];
 	struct colo_devices devices;
 	uint64_t port, checkpoint_interval_ms; /* a reload does not change them for QEMU */
-	uint64_t nvram_stamp; /* see supervisor_nvram_stamp(); from when the memory was copied */
+	uint64_t nvram_stamp; /* see get_nvram_stamp(); from when the memory was copied */
 	bool broken, hold;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the supervisor's loop and its steps share. */
+/* The supervisor's state. It is in a header so that tests can run single steps. */
 #pragma once
 
 #include <qb/qbloop.h>
@@ -35,26 +35,6 @@ struct supervisor {
 	char attribute[64];
 	bool cluster_failed;
 };
-
-/*
- * A number that changes with the guest's UEFI variables; 0 if it has none. QEMU does not track
- * writes to flash, so only a synchronization brings them to the secondary, and no checkpoint does.
- */
-uint64_t supervisor_nvram_stamp(const struct supervisor *sv);
-
-/* Write the status, and send it to the peer if it has changed. */
-void supervisor_publish(struct supervisor *sv);
-
-/* Watch QEMU's process, and connect to its monitor unless that is done. */
-int supervisor_attach(struct supervisor *sv, struct ferry_error *err);
-
-/* Stop watching QEMU, which has exited. */
-void supervisor_release(struct supervisor *sv);
-
-void supervisor_set_phase(struct supervisor *sv, enum colo_phase phase, const char *reason);
-
-/* Log PROBLEM unless it is known, and keep it for the status. */
-void supervisor_set_problem(struct supervisor *sv, const char *problem);
 
 /* Carry out any step but COLO_WAIT and COLO_EXIT. Returns the ms until the next one is due. */
 int64_t supervisor_step(struct supervisor *sv, struct colo_decision decision);

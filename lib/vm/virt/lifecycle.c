@@ -92,25 +92,15 @@ int virt_resume(struct virt_dom *dom, struct ferry_error *err)
 	return error_set(err, cause.code, -r, "%s", cause.text);
 }
 
-static int get_xml(struct virt_dom *dom, unsigned int flags, char **ret_xml,
-		   struct ferry_error *err)
+/* Unit tests wrap virt_get_live_xml(), which works only for calls from another file. */
+int virt_get_live_def(struct virt_dom *dom, struct domxml **ret_def, struct ferry_error *err)
 {
-	char *xml = dom->api->virDomainGetXMLDesc(dom->dom, flags);
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_live_xml(dom, &xml, err);
 
-	if (!xml)
-		return virt_api_error(dom->api, err, "cannot get the domain XML");
-	*ret_xml = xml;
-	return 0;
-}
-
-int virt_get_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
-{
-	return get_xml(dom, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE, ret_xml, err);
-}
-
-int virt_get_live_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
-{
-	return get_xml(dom, 0, ret_xml, err);
+	if (r < 0)
+		return r;
+	return domxml_new(xml, strlen(xml), ret_def, err);
 }
 
 static uint64_t get_sectors(const char *path)
@@ -245,11 +235,6 @@ int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err
 		return virt_api_error(conn->api, err, "cannot define the domain");
 	conn->api->virDomainFree(dom);
 	return 0;
-}
-
-int virt_get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
-{
-	return get_xml(dom, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_INACTIVE, ret_xml, err);
 }
 
 int virt_undefine(struct virt_dom *dom, struct ferry_error *err)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Connections, lookup, and the state of a domain. */
+/* Connections, lookup, and the state and XML of a domain. */
 #include <errno.h>
 #include <glib.h>
 #include <stdlib.h>
@@ -176,14 +176,30 @@ void virt_dom_free(struct virt_dom *dom)
 	free(dom);
 }
 
-int virt_get_live_def(struct virt_dom *dom, struct domxml **ret_def, struct ferry_error *err)
+static int get_xml(struct virt_dom *dom, unsigned int flags, char **ret_xml,
+		   struct ferry_error *err)
 {
-	ferry_autofree char *xml = NULL;
-	int r = virt_get_live_xml(dom, &xml, err);
+	char *xml = dom->api->virDomainGetXMLDesc(dom->dom, flags);
 
-	if (r < 0)
-		return r;
-	return domxml_new(xml, strlen(xml), ret_def, err);
+	if (!xml)
+		return virt_api_error(dom->api, err, "cannot get the domain XML");
+	*ret_xml = xml;
+	return 0;
+}
+
+int virt_get_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	return get_xml(dom, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE, ret_xml, err);
+}
+
+int virt_get_live_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	return get_xml(dom, 0, ret_xml, err);
+}
+
+int virt_get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	return get_xml(dom, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_INACTIVE, ret_xml, err);
 }
 
 bool virt_paused_by_user(const struct virt_info *info)
