@@ -217,7 +217,7 @@ int colo_supervisor_lock(const char *domain, struct ferry_error *err)
 	io_make_dirs(STATEFILE_LOCK, 0700);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+		return file_error(path, -errno, err);
 	if (fcntl(fd, F_SETLK, &lock) < 0)
 		return error_set(err, OCF_ERR_GENERIC, EWOULDBLOCK, "%s has a supervisor already",
 				 domain);

@@ -17,7 +17,9 @@
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
 #include "lib/util/run.h"
+#include "lib/util/units.h"
 #include "lib/vm/virt/qemu_tls.h"
 #include "lib/vm/virt/tls_file.h"
 #include "lib/vm/virt/validate.h"
@@ -111,15 +113,11 @@ int colo_check_same_qemu(uint64_t local, uint64_t other, const char *node, struc
 
 int colo_check_memory(const struct domxml *def, bool now, struct ferry_error *err)
 {
-	const char *key = now ? "MemAvailable:" : "MemTotal:", *line = NULL;
-	g_autofree char *text = NULL;
-	uint64_t mib;
+	const uint64_t bytes = proc_read_size("/proc/meminfo", now ? "MemAvailable:" : "MemTotal:");
+	const uint64_t mib = bytes / MIB;
 
-	if (io_read_file("/proc/meminfo", 65536, &text, NULL) == 0)
-		line = strstr(text, key);
-	if (!line)
+	if (bytes == 0)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot read /proc/meminfo");
-	mib = g_ascii_strtoull(line + strlen(key), NULL, 10) / 1024;
 	if (mib / 2 >= def->memory_mib)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, ENOMEM,

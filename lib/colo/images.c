@@ -378,7 +378,7 @@ static int list_images(const struct colo_opts *opts, const struct domxml *def,
 			return r;
 		r = blockdev_get_id(path, &id);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
+			return file_error(path, r, err);
 		json_add_string(images, path,
 				json_object_object_get(kept, path) ? json_get_string(kept, path)
 								   : id);

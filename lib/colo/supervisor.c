@@ -585,15 +585,6 @@ static int receive(struct supervisor *sv, struct ferry_error *err)
 	return 0;
 }
 
-static int confirm(struct supervisor *sv, struct ferry_error *err)
-{
-	int r = set_disk(sv, COLO_DISK_REPLICA, err);
-
-	if (r == 0)
-		set_phase(sv, COLO_SECONDARY, NULL);
-	return r;
-}
-
 static int resume(struct supervisor *sv, struct ferry_error *err)
 {
 	if (attach_qemu(sv, err) < 0 || colo_secondary_resume(&sv->qemu, err) < 0)
@@ -712,7 +703,7 @@ static int begin_colo(struct supervisor *sv, struct ferry_error *err)
 	return 0;
 }
 
-static int advance(struct supervisor *sv, struct ferry_error *err)
+static int synchronize(struct supervisor *sv, struct ferry_error *err)
 {
 	const enum colo_phase phase = sv->status.self.member.phase;
 	const char *peer = sv->status.peer.address;
@@ -745,14 +736,6 @@ static int advance(struct supervisor *sv, struct ferry_error *err)
 	r = colo_primary_copy_memory(&sv->qemu, peer, err);
 	if (r == 0)
 		begin_copy(sv, COLO_COPYING_MEMORY);
-	return r;
-}
-
-static int synchronize(struct supervisor *sv, struct ferry_error *err)
-{
-	int r = advance(sv, err);
-
-	sv->status.broken |= r < 0;
 	return r;
 }
 
@@ -819,6 +802,8 @@ static int hand_over(struct supervisor *sv, struct ferry_error *err)
 
 static int run_step(struct supervisor *sv, struct colo_decision decision, struct ferry_error *err)
 {
+	int r;
+
 	switch (decision.step) {
 	case COLO_REFUSE:
 		refuse(sv, decision.reason);
@@ -834,7 +819,10 @@ static int run_step(struct supervisor *sv, struct colo_decision decision, struct
 	case COLO_RECEIVE:
 		return receive(sv, err);
 	case COLO_CONFIRM:
-		return confirm(sv, err);
+		r = set_disk(sv, COLO_DISK_REPLICA, err);
+		if (r == 0)
+			set_phase(sv, COLO_SECONDARY, NULL);
+		return r;
 	case COLO_TAKE_OVER:
 		return take_over(sv, decision.reason, err);
 	case COLO_RESUME:
@@ -842,7 +830,9 @@ static int run_step(struct supervisor *sv, struct colo_decision decision, struct
 	case COLO_OFFER:
 		return offer(sv, err);
 	case COLO_SYNCHRONIZE:
-		return synchronize(sv, err);
+		r = synchronize(sv, err);
+		sv->status.broken |= r < 0;
+		return r;
 	case COLO_ISOLATE:
 		return isolate(sv, decision.reason, err);
 	case COLO_DETACH:

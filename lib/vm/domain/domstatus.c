@@ -22,18 +22,6 @@ static int parse_error(struct ferry_error *err, const char *problem)
 	return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt's status file: %s", problem);
 }
 
-/* After a failed migration the phase is "confirm3_cancelled", and libvirt resumes the guest. */
-static bool migration_confirmed(const xmlNode *root)
-{
-	const xmlNode *job = xml_child(root, "job");
-	char async[24], phase[24];
-
-	return job && xml_attr(job, "async", async, sizeof async, NULL) == 0 &&
-	       strcmp(async, "migration out") == 0 &&
-	       xml_attr(job, "phase", phase, sizeof phase, NULL) == 0 &&
-	       strcmp(phase, "confirm3") == 0;
-}
-
 static enum virt_job parse_job(const xmlNode *root)
 {
 	char async[32];
@@ -127,8 +115,10 @@ static int parse_process(const xmlNode *root, struct domstatus *status, struct f
 
 	status->pid = (pid_t)pid;
 	status->id = (int)id;
-	status->migrated = migration_confirmed(root);
 	status->job = parse_job(root);
+	/* After a failed migration the phase is "confirm3_cancelled", and the guest resumes. */
+	status->migrated = status->job == VIRT_JOB_MIGRATION_OUT &&
+			   xml_prop_is(xml_child(root, "job"), "phase", "confirm3");
 	status->state = domstate_from_status(status->state_name, status->reason_name, status->job);
 	return 0;
 }
@@ -150,7 +140,7 @@ static int parse_domain(const xmlNode *domain, struct domstatus *status, struct 
 	status->transient_tpm =
 		status->firmware.tpm[0] && xml_xpath_node(domain, DOMXML_TRANSIENT_TPM);
 	origin_from_domain(domain, status->name, status->uuid, &status->origin);
-	status->frozen = frozen_in_domain(domain);
+	status->frozen = xml_metadata_next(domain, NULL, FROZEN_URI) != NULL;
 	status->incoming = xml_metadata_next(domain, NULL, INCOMING_URI) != NULL;
 	return run_meta_from_domain(domain, &status->meta, err);
 }

@@ -61,7 +61,6 @@ static int parse_disk_target(const xmlNode *target, struct domxml_disk *disk,
 static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 {
 	const xmlNode *geometry = xml_child(node, "geometry");
-	char policy[24];
 
 	disk->readonly = xml_child(node, "readonly") || strcmp(disk->device, "cdrom") == 0;
 	disk->shareable = xml_child(node, "shareable");
@@ -82,9 +81,7 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 	disk->geometry = geometry && xmlHasProp(geometry, (const xmlChar *)"cyls") &&
 			 xmlHasProp(geometry, (const xmlChar *)"heads") &&
 			 xmlHasProp(geometry, (const xmlChar *)"secs");
-	disk->optional = xml_prop(xml_child(node, "source"), "startupPolicy", policy, sizeof policy,
-				  NULL) == 0 &&
-			 strcmp(policy, "optional") == 0;
+	disk->optional = xml_prop_is(xml_child(node, "source"), "startupPolicy", "optional");
 	/* libvirt's Xen driver ignores the policy. */
 	disk->droppable =
 		!xml_prop_is(xmlDocGetRootElement(node->doc), "type", "xen") &&
@@ -318,22 +315,16 @@ int domxml_new(const char *xml, size_t len, struct domxml **ret_def, struct ferr
 static void remove_metadata(xmlNode *domain, const char *uri)
 {
 	ferry_autofree char *xpath = g_strdup_printf("metadata/*[namespace-uri()='%s']", uri);
-	ferry_autofree xmlNode **nodes = xml_xpath_nodes(domain, xpath);
 
-	for (size_t i = 0; nodes[i]; i++) {
-		xmlUnlinkNode(nodes[i]);
-		xmlFreeNode(nodes[i]);
-	}
+	xml_remove_all(domain, xpath);
 }
 
 /* Takes ownership of NODE. libvirt requires the element to declare its own namespace. */
 static bool add_metadata(xmlNode *domain, xmlNode *node, const char *key, const char *uri)
 {
-	xmlNode *metadata = xml_child(domain, "metadata");
+	xmlNode *metadata = xml_need_child(domain, "metadata");
 	xmlNs *ns;
 
-	if (node && !metadata)
-		metadata = xmlNewChild(domain, NULL, (const xmlChar *)"metadata", NULL);
 	if (!node || !metadata) {
 		xmlFreeNode(node);
 		return false;
@@ -343,11 +334,6 @@ static bool add_metadata(xmlNode *domain, xmlNode *node, const char *key, const 
 	if (ns)
 		xmlSetNs(node, ns);
 	return ns;
-}
-
-static int report_oom(struct ferry_error *err)
-{
-	return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 }
 
 int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *meta, char **ret_xml,
@@ -369,7 +355,7 @@ int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *met
 		remove_metadata(domain, FROZEN_URI);
 	if (meta->state != RUN_META_NONE &&
 	    !add_metadata(domain, run_meta_to_node(meta), RUN_META_KEY, RUN_META_URI))
-		return report_oom(err);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	return xml_print(doc, ret_xml, err);
 }
 
@@ -386,7 +372,7 @@ static int replace_metadata(const char *xml, size_t len, const char *uri, const 
 	}
 	remove_metadata(xmlDocGetRootElement(doc), uri);
 	if (key && !add_metadata(xmlDocGetRootElement(doc), node, key, uri))
-		return report_oom(err);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	return xml_print(doc, ret_xml, err);
 }
 

@@ -121,16 +121,6 @@ static int check_chardev(const xmlNode *node, const char *type, struct domxml_ho
 	return 0;
 }
 
-static int check_interface(const char *type, struct domxml_host *host)
-{
-	if (strcmp(type, "hostdev") == 0 || strcmp(type, "vdpa") == 0)
-		return add_blocker(host,
-				   "<interface type='%s'> is a host device; use type='bridge' or "
-				   "'network'",
-				   type);
-	return 0;
-}
-
 /* Record the device if it blocks migration. */
 static int check_device(const xmlNode *node, struct domxml_host *host, struct ferry_error *err)
 {
@@ -153,8 +143,8 @@ static int check_device(const xmlNode *node, struct domxml_host *host, struct fe
 		  "needs local files; use mode='passthrough'" },
 		{ "audio", "type", "file", "writes to a local file; use type='none'" },
 	};
-	static const char *const chardevs[] = { "serial",  "parallel", "console",
-						"channel", "redirdev", "smartcard" };
+	static const char *const chardevs[] = { "serial",   "parallel",	 "console", "channel",
+						"redirdev", "smartcard", NULL };
 	const char *name = (const char *)node->name;
 	char value[256];
 	int r;
@@ -175,11 +165,14 @@ static int check_device(const xmlNode *node, struct domxml_host *host, struct fe
 	r = xml_prop(node, "type", value, sizeof value, err);
 	if (r < 0)
 		return r;
-	if (strcmp(name, "interface") == 0)
-		return check_interface(value, host);
-	for (size_t i = 0; i < G_N_ELEMENTS(chardevs); i++)
-		if (strcmp(name, chardevs[i]) == 0)
-			return check_chardev(node, value, host);
+	if (strcmp(name, "interface") == 0 &&
+	    (strcmp(value, "hostdev") == 0 || strcmp(value, "vdpa") == 0))
+		return add_blocker(host,
+				   "<interface type='%s'> is a host device; use type='bridge' or "
+				   "'network'",
+				   value);
+	if (g_strv_contains(chardevs, name))
+		return check_chardev(node, value, host);
 	return 0;
 }
 

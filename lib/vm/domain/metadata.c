@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The origin, the frozen flag and the takeover request in a domain's <metadata>. No I/O, and no
+ * The origin and the takeover request in a domain's <metadata>. No I/O, and no
  * XPath: every monitor runs this.
  */
 #include "lib/vm/domain/metadata.h"
@@ -46,11 +46,6 @@ bool origin_from_xml(const char *xml, const char *name, const char *uuid, struct
 
 	return xml_read_doc(xml, strlen(xml), ORIGIN_MAX, "the origin", &doc, NULL) == 0 &&
 	       parse_origin(xmlDocGetRootElement(doc), name, uuid, ret_origin);
-}
-
-bool frozen_in_domain(const xmlNode *domain)
-{
-	return xml_metadata_next(domain, NULL, FROZEN_URI) != NULL;
 }
 
 void origin_from_domain(const xmlNode *domain, const char *name, const char *uuid,

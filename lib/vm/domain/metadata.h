@@ -84,9 +84,6 @@ bool origin_from_xml(const char *xml, const char *name, const char *uuid,
 /* Format for virDomainSetMetadata(). The caller frees the result; NULL if out of memory. */
 char *origin_to_xml(const struct origin *origin);
 
-/* Whether a <domain> has the frozen flag. */
-bool frozen_in_domain(const xmlNode *domain);
-
 /* The request in the <metadata> of a <domain>; gate "" if there is none, or no valid one. */
 void takeover_request_from_domain(const xmlNode *domain, struct takeover_request *ret_request);
 

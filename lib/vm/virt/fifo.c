@@ -143,11 +143,11 @@ static void guard_stop(struct virt_fifo *fifo)
 		;
 }
 
-static int make_fifo(char *ret_path, size_t size, struct ferry_error *err)
+int fifo_create(char ret_path[FIFO_PATH_SIZE], struct ferry_error *err)
 {
 	static unsigned int serial;
 
-	snprintf(ret_path, size, FIFO_DIR "/%d.%u", (int)getpid(), serial++);
+	snprintf(ret_path, FIFO_PATH_SIZE, FIFO_DIR "/%d.%u", (int)getpid(), serial++);
 	rmdir(ret_path); /* left by an earlier process with this pid */
 	if (mkfifo(ret_path, 0600) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "cannot create %s: %s", ret_path,
@@ -163,12 +163,12 @@ int fifo_init(struct virt_fifo *fifo, struct ferry_deadline deadline, struct fer
 	fifo->path[0] = '\0';
 	fifo->deadline = deadline;
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, FIFO_DIR ": %s", strerror(-r));
+		return file_error(FIFO_DIR, r, err);
 	remove_stale_directories();
 	fifo->done_fd = eventfd(0, EFD_CLOEXEC);
 	if (fifo->done_fd < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
-	r = make_fifo(fifo->path, sizeof fifo->path, err);
+	r = fifo_create(fifo->path, err);
 	if (r < 0) {
 		fifo->path[0] = '\0';
 		return r;
@@ -180,11 +180,6 @@ int fifo_guard_latch(struct virt_fifo *fifo, int latch_fd, struct ferry_error *e
 {
 	guard_stop(fifo);
 	return guard_start(fifo, latch_fd, err);
-}
-
-int fifo_create_sibling(const struct virt_fifo *fifo, char *ret_tmp, struct ferry_error *err)
-{
-	return make_fifo(ret_tmp, sizeof fifo->path, err);
 }
 
 void fifo_block(struct virt_fifo *fifo)

@@ -7,13 +7,15 @@
 
 #include "lib/vm/virt/virt_priv.h"
 
+#define FIFO_PATH_SIZE 128
+
 struct virt_fifo {
 	const struct virt_api *api;
 	virDomainPtr dom; /* save */
 	char *dxml; /* save: replaces the XML in the image; may be NULL */
 	virConnectPtr conn; /* restore */
 	struct ferry_deadline deadline;
-	char path[128]; /* of the FIFO, "" if there is none */
+	char path[FIFO_PATH_SIZE]; /* of the FIFO, "" if there is none */
 	int guard_fd; /* pipe to the guard: a byte dismisses it, EOF triggers it */
 	pid_t guard;
 	bool (*is_stored)(void *arg); /* see fifo_guard_latch() */
@@ -35,8 +37,8 @@ int fifo_init(struct virt_fifo *fifo, struct ferry_deadline deadline, struct fer
 /* Replace the guard by one that keeps LATCH_FD open, and drains it if FIFO->is_stored(). */
 int fifo_guard_latch(struct virt_fifo *fifo, int latch_fd, struct ferry_error *err);
 
-/* Create a second FIFO and return its path in RET_TMP, which is as large as fifo->path. */
-int fifo_create_sibling(const struct virt_fifo *fifo, char *ret_tmp, struct ferry_error *err);
+/* Create a FIFO with a new name, in the directory that fifo_init() has prepared. */
+int fifo_create(char ret_path[FIFO_PATH_SIZE], struct ferry_error *err);
 
 /* Replace the FIFO with a directory, so that opening the path for writing fails immediately. */
 void fifo_block(struct virt_fifo *fifo);

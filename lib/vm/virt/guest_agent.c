@@ -70,7 +70,7 @@ int virt_agent_wait_s(int left_ms)
 {
 	int left = left_ms / 1000, half = left / 2;
 
-	return half > left - SYNC_TIMEOUT_S ? half : left - SYNC_TIMEOUT_S;
+	return MAX(half, left - SYNC_TIMEOUT_S);
 }
 
 /*
@@ -81,7 +81,6 @@ static int channel_state(const struct virt_dom *dom)
 {
 	ferry_autofree char *xml = dom->api->virDomainGetXMLDesc(dom->dom, 0);
 	xml_autodoc xmlDoc *doc = NULL;
-	ferry_autofree char *state = NULL;
 	const xmlNode *target;
 
 	if (!xml || domxml_read_doc(xml, strlen(xml), &doc, NULL) < 0)
@@ -89,8 +88,7 @@ static int channel_state(const struct virt_dom *dom)
 	target = xml_xpath_node(xmlDocGetRootElement(doc), AGENT_TARGET_XPATH);
 	if (!target)
 		return -ENOTSUP;
-	state = xml_xpath_string(target, "@state");
-	return g_strcmp0(state, "disconnected") == 0 ? -ENOTCONN : 0;
+	return xml_prop_is(target, "state", "disconnected") ? -ENOTCONN : 0;
 }
 
 static int wait_for_channel(const struct virt_dom *dom, struct ferry_deadline deadline,

@@ -12,22 +12,13 @@
 
 #define CAPABILITIES_MAX (4 * 1024 * 1024)
 
-static int parse_cpu_model(const char *xml, char *ret_model, size_t size, struct ferry_error *err)
-{
-	xml_autodoc xmlDoc *doc = NULL;
-	int r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "host capabilities", &doc, err);
-
-	if (r < 0)
-		return r;
-	return xml_text(xml_xpath_node(xmlDocGetRootElement(doc), "host/cpu/model"), ret_model,
-			size, err);
-}
-
 int virt_get_host_info(struct virt_conn *conn, struct virt_host_info *ret_host,
 		       struct ferry_error *err)
 {
 	ferry_autofree char *xml = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
 	unsigned long qemu, libvirt;
+	int r;
 
 	memset(ret_host, 0, sizeof *ret_host);
 	if (conn->api->virConnectGetVersion(conn->conn, &qemu) < 0 ||
@@ -39,7 +30,11 @@ int virt_get_host_info(struct virt_conn *conn, struct virt_host_info *ret_host,
 		return virt_api_error(conn->api, err, "cannot get the host capabilities");
 	ret_host->qemu = qemu;
 	ret_host->libvirt = libvirt;
-	return parse_cpu_model(xml, ret_host->host_cpu, sizeof ret_host->host_cpu, err);
+	r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "host capabilities", &doc, err);
+	if (r < 0)
+		return r;
+	return xml_text(xml_xpath_node(xmlDocGetRootElement(doc), "host/cpu/model"),
+			ret_host->host_cpu, sizeof ret_host->host_cpu, err);
 }
 
 int virt_ram_kib(struct virt_dom *dom, uint64_t *ret_kib, struct ferry_error *err)

@@ -118,14 +118,6 @@ int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err)
 	return domxml_complete(xml, get_sectors, ret_xml, err);
 }
 
-int virt_get_completed_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
-{
-	ferry_autofree char *xml = NULL;
-	int r = virt_get_xml(dom, &xml, err);
-
-	return r < 0 ? r : virt_complete_xml(xml, ret_xml, err);
-}
-
 /* virt_start_is_ours() holds the lock for a moment. */
 int virt_lock_start_by_name(const char *domain)
 {

@@ -211,8 +211,7 @@ static int connect_to(const char *dir, pid_t pid, struct ferry_error *err)
 	g_snprintf(address.sun_path, sizeof address.sun_path, "%s/" SOCKET_NAME, dir);
 	if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof address) < 0 ||
 	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", address.sun_path,
-				 strerror(errno));
+		return file_error(address.sun_path, -errno, err);
 	if (peer.pid != pid)
 		return error_set(err, OCF_ERR_GENERIC, EPERM, "%s does not belong to process %d",
 				 address.sun_path, pid);

@@ -53,19 +53,15 @@ int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
 
 static int activate_node(struct virt_dom *dom, const char *node, struct ferry_error *err)
 {
-	json_object *args = json_object_new_object();
+	json_object *args =
+		json_tokener_parse("{'type':'nbd','id':'ferry-activate','writable':false}");
 	int r;
 
-	json_object_object_add(args, "type", json_object_new_string("nbd"));
-	json_object_object_add(args, "id", json_object_new_string("ferry-activate"));
-	json_object_object_add(args, "node-name", json_object_new_string(node));
-	json_object_object_add(args, "writable", json_object_new_boolean(0));
+	json_add_string(args, "node-name", node);
 	r = qmp_execute(dom, "block-export-add", args, NULL, err);
 	if (r < 0)
 		return r;
-	args = json_object_new_object();
-	json_object_object_add(args, "id", json_object_new_string("ferry-activate"));
-	json_object_object_add(args, "mode", json_object_new_string("hard"));
+	args = json_tokener_parse("{'id':'ferry-activate','mode':'hard'}");
 	return qmp_execute(dom, "block-export-del", args, NULL, err);
 }
 
@@ -127,12 +123,10 @@ int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
 enum virt_state qmp_query_state(struct virt_dom *dom)
 {
 	json_auto json_object *reply = NULL;
-	json_object *status = NULL;
 
-	if (qmp_execute(dom, "query-status", NULL, &reply, NULL) < 0 ||
-	    !json_object_object_get_ex(reply, "status", &status) || !status)
+	if (qmp_execute(dom, "query-status", NULL, &reply, NULL) < 0)
 		return VIRT_UNKNOWN;
-	return domstate_from_qemu(json_object_get_string(status));
+	return domstate_from_qemu(json_get_string(reply, "status"));
 }
 
 bool qmp_is_prelaunch(struct virt_dom *dom)

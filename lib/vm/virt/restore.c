@@ -35,19 +35,6 @@ static int restore_call(struct virt_fifo *fifo)
 						VIR_DOMAIN_SAVE_PAUSED);
 }
 
-static int start_restore(struct virt_restore *restore, struct ferry_deadline deadline,
-			 struct ferry_error *err)
-{
-	int r = fifo_init(&restore->fifo, deadline, err);
-
-	if (r < 0)
-		return r;
-	restore->replay = malloc(REPLAY_MAX);
-	if (!restore->replay)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
-	return fifo_begin(&restore->fifo, restore_call, err);
-}
-
 int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
 		       struct virt_restore **ret_restore, struct ferry_error *err)
 {
@@ -57,7 +44,10 @@ int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
 	restore->fd = -1;
 	restore->fifo.api = conn->api;
 	restore->fifo.conn = conn->conn;
-	r = start_restore(restore, deadline, err);
+	restore->replay = g_malloc(REPLAY_MAX);
+	r = fifo_init(&restore->fifo, deadline, err);
+	if (r == 0)
+		r = fifo_begin(&restore->fifo, restore_call, err);
 	if (r < 0) {
 		virt_restore_end(restore, false, NULL);
 		return r;
@@ -69,8 +59,8 @@ int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
 /* Put a new FIFO at the path, for the next open. */
 static int replace_fifo(struct virt_restore *restore)
 {
-	char tmp[sizeof restore->fifo.path];
-	int r = fifo_create_sibling(&restore->fifo, tmp, NULL);
+	char tmp[FIFO_PATH_SIZE];
+	int r = fifo_create(tmp, NULL);
 
 	if (r == 0 && rename(tmp, restore->fifo.path) < 0) {
 		r = -errno;
@@ -270,6 +260,6 @@ int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
 	}
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+		return file_error(path, -errno, err);
 	return restore_edited(conn, fd, xml, err);
 }

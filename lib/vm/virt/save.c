@@ -56,37 +56,27 @@ static int save_call(struct virt_fifo *fifo)
 	return r;
 }
 
-/* libvirt's Xen driver leaves the passwords of consoles out, so a restore would open them. */
-static int get_secure_xml(struct virt_save *save, struct ferry_error *err)
-{
-	int r;
-
-	if (!hypervisor_get()->replace_save_xml)
-		return 0;
-	r = virt_get_xml(save->dom, &save->secure_xml, err);
-	if (r == 0 && !strstr(save->secure_xml, " passwd="))
-		free(take_ptr(save->secure_xml));
-	return r;
-}
-
-static int start_save(struct virt_save *save, struct virt_dom *dom, struct ferry_deadline deadline,
+static int start_save(struct virt_save *save, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
+	ferry_autofree char *xml = NULL;
 	int r = fifo_init(&save->fifo, deadline, err);
 
 	if (r < 0)
 		return r;
-	r = virt_get_completed_xml(dom, &save->fifo.dxml, err);
+	r = virt_get_xml(save->dom, &xml, err);
 	if (r < 0)
 		return r;
-	r = get_secure_xml(save, err);
+	r = virt_complete_xml(xml, &save->fifo.dxml, err);
 	if (r < 0)
 		return r;
+	/* libvirt's Xen driver omits console passwords, so a restored domain would have none. */
+	if (hypervisor_get()->replace_save_xml && strstr(xml, " passwd="))
+		save->secure_xml = take_ptr(xml);
 	/* Open our end first, or libvirt would block in open() with the domain locked. */
 	save->stream_fd = open(save->fifo.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (save->stream_fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", save->fifo.path,
-				 strerror(errno));
+		return file_error(save->fifo.path, -errno, err);
 	return fifo_begin(&save->fifo, save_call, err);
 }
 
@@ -101,7 +91,7 @@ int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
 	save->dom = dom;
 	save->fifo.api = dom->api;
 	save->fifo.dom = dom->dom;
-	r = start_save(save, dom, deadline, err);
+	r = start_save(save, deadline, err);
 	if (r < 0) {
 		virt_save_end(save, false, NULL);
 		return r;
@@ -127,9 +117,9 @@ static int fill_latch(struct virt_save *save, int fd)
 /* libvirt has the first FIFO open; install the latch for its next open(). */
 static int set_latch(struct virt_save *save, struct ferry_error *err)
 {
-	char tmp[sizeof save->fifo.path];
+	char tmp[FIFO_PATH_SIZE];
 	ferry_autoclose int fd = -1, reader = -1;
-	int r = fifo_create_sibling(&save->fifo, tmp, err);
+	int r = fifo_create(tmp, err);
 
 	if (r < 0)
 		return r;
@@ -141,7 +131,7 @@ static int set_latch(struct virt_save *save, struct ferry_error *err)
 		r = -errno;
 	if (r < 0) {
 		unlink(tmp);
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", tmp, strerror(-r));
+		return file_error(tmp, r, err);
 	}
 	save->latch_fd = take_fd(&reader);
 	/*
@@ -182,8 +172,7 @@ static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct
 		if (n > 0 || (n == 0 && save->latch_fd >= 0 && is_at_latch(save)))
 			return n;
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
-			return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", save->fifo.path,
-					 strerror(errno));
+			return file_error(save->fifo.path, -errno, err);
 		/* Without a latch, only the call's result tells a whole image from a part. */
 		if (n == 0 && save->has_data && save->latch_fd < 0)
 			return fifo_join(&save->fifo, err);

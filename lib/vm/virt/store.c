@@ -14,11 +14,10 @@
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
-#include "lib/util/xml.h"
 #include "lib/vm/virt/virt_priv.h"
 
 #define POOL_RETRIES 10 /* to find an unused variant of the path */
-#define PATH_VARIANTS 256
+#define POOL_XML "<pool type=\"dir\"><name>ferry-%s</name><target><path>%s</path></target></pool>"
 #define RECV_SIZE (256 * 1024) /* about as much as libvirt sends at once */
 
 struct virt_store {
@@ -34,27 +33,18 @@ struct virt_store {
  */
 static int format_pool_xml(const char *dir, char **ret_xml, struct ferry_error *err)
 {
-	char id[NONCE_SIZE], name[NONCE_SIZE + 8], path[STORE_NAME_SIZE + 2 * PATH_VARIANTS + 2];
-	xml_autodoc xmlDoc *doc = xmlNewDoc((const xmlChar *)"1.0");
-	xmlNode *pool = doc ? xmlNewDocNode(doc, NULL, (const xmlChar *)"pool", NULL) : NULL;
+	g_autoptr(GString) path = g_string_new(dir);
+	char id[NONCE_SIZE];
 	unsigned int dots;
-	int len, r = nonce_generate(id, err);
+	int r = nonce_generate(id, err);
 
 	if (r < 0)
 		return r;
-	snprintf(name, sizeof name, "ferry-%s", id);
 	sscanf(id, "%2x", &dots);
-	len = snprintf(path, sizeof path - 2 * PATH_VARIANTS, "%s", dir);
 	for (unsigned int i = 0; i <= dots; i++)
-		len += sprintf(path + len, "/.");
-	if (!pool)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
-	xmlDocSetRootElement(doc, pool);
-	xmlNewProp(pool, (const xmlChar *)"type", (const xmlChar *)"dir");
-	xmlNewTextChild(pool, NULL, (const xmlChar *)"name", (const xmlChar *)name);
-	xmlNewTextChild(xmlNewChild(pool, NULL, (const xmlChar *)"target", NULL), NULL,
-			(const xmlChar *)"path", (const xmlChar *)path);
-	return xml_print(doc, ret_xml, err);
+		g_string_append(path, "/.");
+	*ret_xml = g_markup_printf_escaped(POOL_XML, id, path->str);
+	return 0;
 }
 
 static int report_pool_error(const struct virt_api *api, const char *dir, struct ferry_error *err)

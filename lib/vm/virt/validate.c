@@ -160,8 +160,6 @@ static void check_disk_type(const struct domxml_disk *disk, struct findings *fin
 static void check_device(const struct virt_conn *conn, const xmlNode *node,
 			 struct findings *findings)
 {
-	char type[VALUE_SIZE];
-
 	if (xml_is(node, "interface"))
 		check_interface(conn, node, findings);
 	if (xml_is(node, "graphics")) {
@@ -169,7 +167,7 @@ static void check_device(const struct virt_conn *conn, const xmlNode *node,
 		check_listen(xml_child(node, "listen"), "address", findings);
 	}
 	check_parent_directory(xml_child(node, "log"), "file", findings);
-	if (get_attr(node, "type", type) && strcmp(type, "file") == 0)
+	if (xml_prop_is(node, "type", "file"))
 		check_parent_directory(xml_child(node, "source"), "path", findings);
 }
 
@@ -205,40 +203,20 @@ static bool check_machine(const struct virt_conn *conn, const xmlNode *domain,
 	return capabilities != NULL;
 }
 
-static bool is_one_of(const xmlNode *node, const char *const *names)
-{
-	while (*names && !xml_is(node, *names))
-		names++;
-	return *names != NULL;
-}
-
-/* Removes the child elements that are among NAMES if LISTED, else the others. */
-static void remove_children(xmlNode *parent, const char *const *names, bool listed)
-{
-	for (xmlNode *node = xmlFirstElementChild(parent), *next; node; node = next) {
-		next = xmlNextElementSibling(node);
-		if (is_one_of(node, names) != listed)
-			continue;
-		xmlUnlinkNode(node);
-		xmlFreeNode(node);
-	}
-}
-
 /*
  * virConnectDomainXMLToNative() creates tap devices, whose names a running domain may be using. So
  * keep only the frontend of each interface, and drop devices that need host preparation.
  */
 static void detach_from_host(xmlNode *devices)
 {
-	static const char *const host_backed[] = { "hostdev", "filesystem", "tpm", "vsock", NULL };
-	static const char *const frontend[] = { "mac", "model", "address", "boot", "rom", NULL };
 	xmlNode *node;
 
-	remove_children(devices, host_backed, true);
+	xml_remove_all(devices, "hostdev | filesystem | tpm | vsock");
 	for (node = xml_child(devices, "interface"); node; node = xml_next(node, "interface")) {
 		xmlSetProp(node, (const xmlChar *)"type",
 			   (const xmlChar *)hypervisor_get()->inert_interface);
-		remove_children(node, frontend, false);
+		xml_remove_all(node, "*[not(self::mac or self::model or self::address or "
+				     "self::boot or self::rom)]");
 	}
 }
 

@@ -18,8 +18,5 @@ struct virt_dom {
 /* Takes ownership of DOM. Free the result with virt_dom_free(). */
 struct virt_dom *virt_dom_wrap(const struct virt_api *api, virDomainPtr dom);
 
-/* virt_complete_xml() for the domain's own XML. */
-int virt_get_completed_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
-
 /* Returns a descriptor that makes virt_start_is_ours() true for the domain in XML, or -errno. */
 int virt_lock_start(const char *xml);
