@@ -310,7 +310,10 @@ static int run_action(const struct cli *cli, int *ret_code, struct ferry_error *
 	}
 	switch (cli_verb_id(cli)) {
 	case V_START:
-		return require_peer(&p, err) < 0 ? -EINVAL : colo_start(&p.action, err);
+		r = require_peer(&p, err);
+		if (r < 0)
+			return r;
+		return colo_start(&p.action, err);
 	case V_STOP:
 		return colo_stop(&p.action, err);
 	case V_PROMOTE:
@@ -373,15 +376,20 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 	struct colo_params p;
 	const char *domain;
 	bool supervised;
+	int r;
 
 	(void)ret_code;
-	if (read_params(cli, &p, err) < 0)
-		return -EINVAL;
+	r = read_params(cli, &p, err);
+	if (r < 0)
+		return r;
 	domain = p.action.opts.domain;
 	supervised = colo_supervisor_pid(domain);
-	if (colo_status_read(domain, &status, err) < 0 ||
-	    colo_disk_read(domain, &status.self.member.disk, err) < 0)
-		return -EIO;
+	r = colo_status_read(domain, &status, err);
+	if (r < 0)
+		return r;
+	r = colo_disk_read(domain, &status.self.member.disk, err);
+	if (r < 0)
+		return r;
 	if (!supervised && !status.serial && !status.self.member.disk)
 		return error_set(err, OCF_NOT_RUNNING, ENOENT,
 				 "this node has no COLO guest '%s'; give its domain name", domain);
@@ -408,10 +416,12 @@ static int verb_claim(const struct cli *cli, int *ret_code, struct ferry_error *
 {
 	struct colo_params p;
 	enum colo_disk disk;
+	int r;
 
 	(void)ret_code;
-	if (read_params(cli, &p, err) < 0)
-		return -EINVAL;
+	r = read_params(cli, &p, err);
+	if (r < 0)
+		return r;
 	/* A mistyped name must not leave a record behind. */
 	if (colo_disk_read(p.action.opts.domain, &disk, NULL) == 0 && !disk && !p.force &&
 	    !colo_supervisor_pid(p.action.opts.domain) && access(p.action.opts.config, F_OK) < 0)
@@ -475,14 +485,18 @@ static int discard_disk(const struct colo_params *p, struct ferry_error *err)
 static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct colo_params p;
+	int r;
 
 	(void)ret_code;
-	if (read_params(cli, &p, err) < 0)
-		return -EINVAL;
+	r = read_params(cli, &p, err);
+	if (r < 0)
+		return r;
 	if (!p.yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the local disks will be overwritten; confirm with --yes");
-	return p.disk ? discard_disk(&p, err) : colo_discard(p.action.opts.domain, err);
+	if (p.disk)
+		return discard_disk(&p, err);
+	return colo_discard(p.action.opts.domain, err);
 }
 
 static const struct cli_verb verbs[] = {

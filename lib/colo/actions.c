@@ -32,7 +32,9 @@ static int supervise(void *arg, struct detached *self, struct ferry_error *err)
 	const struct colo_action *action = arg;
 	int r = action->daemonize(err);
 
-	return r < 0 ? r : colo_supervise(&action->opts, self, err);
+	if (r < 0)
+		return r;
+	return colo_supervise(&action->opts, self, err);
 }
 
 static int kill_supervisor(const struct colo_action *action, struct ferry_error *err)
@@ -65,10 +67,15 @@ static int await(const struct colo_action *action, uint64_t serial, status_test 
 {
 	const char *domain = action->opts.domain;
 	struct colo_status status;
+	int r;
 
 	for (;;) {
-		if (need_supervisor(action, err) < 0 || colo_status_read(domain, &status, err) < 0)
-			return -EIO;
+		r = need_supervisor(action, err);
+		if (r < 0)
+			return r;
+		r = colo_status_read(domain, &status, err);
+		if (r < 0)
+			return r;
 		if (status.serial == serial && test(&status))
 			return 0;
 		if (status.serial == serial && status.refusal[0])
@@ -99,7 +106,9 @@ static int reach(const struct colo_action *action, enum colo_goal goal, status_t
 	uint64_t serial;
 	int r = set_goal(action->opts.domain, goal, &serial, err);
 
-	return r < 0 ? r : await(action, serial, test, deadline, err);
+	if (r < 0)
+		return r;
+	return await(action, serial, test, deadline, err);
 }
 
 static bool is_heard(const struct colo_status *status)
@@ -159,8 +168,7 @@ static int check_name_is_free(const struct colo_opts *opts, struct ferry_error *
 	if (r == 0 && virt_find_instance(opts->domain, NULL) > 0)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
 				 "%s: a domain of this name is running here, and is not known to "
-				 "be "
-				 "this guest; shut it down, and rename it",
+				 "be this guest; shut it down, and rename it",
 				 opts->domain);
 	return r;
 }
@@ -175,12 +183,19 @@ static int set_standby(const struct colo_action *action, struct ferry_error *err
 int colo_start(const struct colo_action *action, struct ferry_error *err)
 {
 	const struct colo_opts *opts = &action->opts;
+	int r;
 
 	if (is_started(opts->domain))
 		return need_supervisor(action, err);
-	if (colo_check_fencing(action->deadline, err) < 0 || check_name_is_free(opts, err) < 0 ||
-	    colo_remove_files(opts->domain, err) < 0)
-		return -EINVAL;
+	r = colo_check_fencing(action->deadline, err);
+	if (r < 0)
+		return r;
+	r = check_name_is_free(opts, err);
+	if (r < 0)
+		return r;
+	r = colo_remove_files(opts->domain, err);
+	if (r < 0)
+		return r;
 	if (opts->instance)
 		cluster_invalidate_promotion(opts->instance);
 	return reach(action, COLO_GOAL_STANDBY, is_heard, action->deadline, err);
@@ -205,17 +220,25 @@ static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
 	struct virt_info info;
+	int r;
 
 	(void)reply;
-	if (virt_open_local(shutdown->opts->hypervisor, shutdown->deadline, &conn, err) < 0 ||
-	    virt_lookup(conn, shutdown->opts->domain, &dom, err) < 0)
-		return -EIO;
+	r = virt_open_local(shutdown->opts->hypervisor, shutdown->deadline, &conn, err);
+	if (r < 0)
+		return r;
+	r = virt_lookup(conn, shutdown->opts->domain, &dom, err);
+	if (r < 0)
+		return r;
 	if (!dom)
 		return 0;
-	if (virt_get_info(dom, &info, err) < 0)
-		return -EIO;
-	if (info.state != VIRT_RUNNING && virt_resume(dom, err) < 0)
-		return -EIO;
+	r = virt_get_info(dom, &info, err);
+	if (r < 0)
+		return r;
+	if (info.state != VIRT_RUNNING) {
+		r = virt_resume(dom, err);
+		if (r < 0)
+			return r;
+	}
 	return guest_shut_down(dom, &info, VIRT_SHUTDOWN_DEFAULT, shutdown->deadline, err);
 }
 
@@ -255,10 +278,14 @@ static int hand_over(const struct colo_action *action, struct ferry_error *err)
 		deadline_reserve(action->deadline, SHUTDOWN_SHARE,
 				 action->shutdown_timeout_s * 1000LL + KILL_MAX_MS);
 	uint64_t serial;
+	int r;
 
-	if (set_goal(action->opts.domain, goal, &serial, err) < 0 ||
-	    await(action, serial, has_no_guest, deadline, err) < 0)
-		return -EIO;
+	r = set_goal(action->opts.domain, goal, &serial, err);
+	if (r < 0)
+		return r;
+	r = await(action, serial, has_no_guest, deadline, err);
+	if (r < 0)
+		return r;
 	/* So that this node knows that its disks are old, should it be stopped next. */
 	await(action, serial, peer_has_taken_over,
 	      deadline_min(action->deadline, TAKEOVER_TIMEOUT_MS), NULL);
@@ -279,7 +306,9 @@ int colo_demote(const struct colo_action *action, struct ferry_error *err)
 		r = shut_down(action, true, err);
 	}
 	/* A node that is about to stop is not synchronized again. */
-	return r < 0 || action->self_stops ? r : set_standby(action, err);
+	if (r < 0 || action->self_stops)
+		return r;
+	return set_standby(action, err);
 }
 
 static int end_supervisor(const struct colo_action *action, struct ferry_error *err)
@@ -298,11 +327,18 @@ int colo_stop(const struct colo_action *action, struct ferry_error *err)
 {
 	const struct colo_opts *opts = &action->opts;
 	const bool started = is_started(opts->domain);
+	int r;
 
 	/* A supervisor that was starting QEMU may have left one behind. */
-	if (shut_down(action, started, err) < 0 || end_supervisor(action, err) < 0 ||
-	    colo_kill(opts, action->deadline, err) < 0)
-		return -EIO;
+	r = shut_down(action, started, err);
+	if (r < 0)
+		return r;
+	r = end_supervisor(action, err);
+	if (r < 0)
+		return r;
+	r = colo_kill(opts, action->deadline, err);
+	if (r < 0)
+		return r;
 	if (started && opts->instance) {
 		g_autofree char *name = g_strconcat(COLO_ATTRIBUTE_PREFIX, opts->instance, NULL);
 
@@ -357,10 +393,19 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 		*ret_code = OCF_NOT_RUNNING;
 		return check_no_process(&action->opts, err);
 	}
-	if (r < 0 || colo_status_read(domain, &status, err) < 0 ||
-	    (action->probe && handle_probe(&action->opts, err) < 0) ||
-	    keep_supervisor(action, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = colo_status_read(domain, &status, err);
+	if (r < 0)
+		return r;
+	if (action->probe) {
+		r = handle_probe(&action->opts, err);
+		if (r < 0)
+			return r;
+	}
+	r = keep_supervisor(action, err);
+	if (r < 0)
+		return r;
 	if (goal == COLO_GOAL_RUN) {
 		if (!is_running(&status) || !proc_alive((pid_t)status.pid, status.start_time))
 			return error_set(err, OCF_FAILED_PROMOTED, ESRCH, "%s is not running%s%s",
@@ -373,18 +418,24 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 		*ret_code = OCF_DEGRADED;
 		error_set(err, OCF_DEGRADED, 0, "%s: %s", domain, status.self.problem);
 	}
-	/* The stop that a demote has expected was not carried out. */
-	if (goal != COLO_GOAL_STANDBY && status.self.member.phase == COLO_IDLE &&
-	    set_standby(action, err) < 0)
-		return -EIO;
-	return status.self.member.phase == COLO_IDLE ? check_idle(&action->opts, err) : 0;
+	if (status.self.member.phase != COLO_IDLE)
+		return 0;
+	/* A demote leaves its goal in place if it expects a stop, but that stop has not come. */
+	if (goal != COLO_GOAL_STANDBY) {
+		r = set_standby(action, err);
+		if (r < 0)
+			return r;
+	}
+	return check_idle(&action->opts, err);
 }
 
 int colo_reload(const struct colo_action *action, struct ferry_error *err)
 {
 	int r = kill_supervisor(action, err);
 
-	return r < 0 || !is_started(action->opts.domain) ? r : need_supervisor(action, err);
+	if (r < 0 || !is_started(action->opts.domain))
+		return r;
+	return need_supervisor(action, err);
 }
 
 static int record(const char *domain, enum colo_disk disk, struct ferry_error *err)
@@ -407,10 +458,14 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 	struct colo_view view = { 0 };
 	const char *obstacle;
 	enum colo_disk disk;
+	int r;
 
-	if (colo_status_read(domain, &status, err) < 0 ||
-	    (colo_disk_read(domain, &disk, force ? NULL : err) < 0 && !force))
-		return -EIO;
+	r = colo_status_read(domain, &status, err);
+	if (r < 0)
+		return r;
+	r = colo_disk_read(domain, &disk, force ? NULL : err);
+	if (r < 0 && !force)
+		return r;
 	/* A claim of a replica means the recorded disks, so only a further one accepts others. */
 	if (disk == COLO_DISK_NEWEST && force && virt_find_instance(domain, NULL) == 0)
 		return colo_images_forget(domain, err);
@@ -437,5 +492,7 @@ int colo_discard(const char *domain, struct ferry_error *err)
 {
 	int r = record(domain, COLO_DISK_INCONSISTENT, err);
 
-	return r < 0 ? r : colo_images_give_up(domain, err);
+	if (r < 0)
+		return r;
+	return colo_images_give_up(domain, err);
 }

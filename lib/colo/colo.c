@@ -77,7 +77,9 @@ int colo_disk_write(const char *domain, enum colo_disk disk, const char *peer,
 		json_add_string(obj, "peer", peer);
 	text = g_strdup_printf("%-*s\n", RECORD_SIZE - 1,
 			       json_object_to_json_string_ext(obj, JSON_C_TO_STRING_PLAIN));
-	return overwrite_record(domain, text) ? 0 : statefile_write(&disk_file, domain, text, err);
+	if (overwrite_record(domain, text))
+		return 0;
+	return statefile_write(&disk_file, domain, text, err);
 }
 
 /* Likewise if /run is full. The padding reserves the space, and the lock keeps readers out. */
@@ -119,7 +121,9 @@ int colo_goal_read(const char *domain, enum colo_goal *ret_goal, uint64_t *ret_s
 	if (r < 0)
 		return r;
 	r = colo_goal_parse(obj, ret_goal, err);
-	return r < 0 ? r : json_read_u64(obj, "serial", INT64_MAX, ret_serial, err);
+	if (r < 0)
+		return r;
+	return json_read_u64(obj, "serial", INT64_MAX, ret_serial, err);
 }
 
 int colo_goal_write(const char *domain, enum colo_goal goal, uint64_t *ret_serial,

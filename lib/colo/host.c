@@ -96,9 +96,9 @@ int colo_check_qemu(const char *xml, struct ferry_deadline deadline, uint64_t *r
 				 "Debian 13 from trixie-backports",
 				 major, minor, SERIES(QEMU_MIN_VERSION));
 	r = check_feature(argv[0], "-object", "help", "colo-compare", deadline, err);
-	return r < 0 ? r
-		     : check_feature(argv[0], "-drive", "format=help", "replication", deadline,
-				     err);
+	if (r < 0)
+		return r;
+	return check_feature(argv[0], "-drive", "format=help", "replication", deadline, err);
 }
 
 int colo_check_same_qemu(uint64_t local, uint64_t other, const char *node, struct ferry_error *err)
@@ -159,7 +159,9 @@ int colo_check_fencing(struct ferry_deadline deadline, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = fence_cib_require_fencing(xmlDocGetRootElement(doc), &cause);
-	return r < 0 ? error_set(err, OCF_ERR_INSTALLED, -r, "%s", cause.text) : 0;
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s", cause.text);
+	return 0;
 }
 
 static void cleanup_addrinfo(struct addrinfo **info)
@@ -188,8 +190,10 @@ static int find_address(void *arg, void *reply, struct ferry_error *err)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT, "%s: %s; see address_attribute",
 				 lookup->host, gai_strerror(r));
 	fd = socket(info->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	r = lookup->is_peer ? connect(fd, info->ai_addr, info->ai_addrlen)
-			    : bind(fd, info->ai_addr, info->ai_addrlen);
+	if (lookup->is_peer)
+		r = connect(fd, info->ai_addr, info->ai_addrlen);
+	else
+		r = bind(fd, info->ai_addr, info->ai_addrlen);
 	if (r < 0 || getsockname(fd, address, &len) < 0)
 		return error_set(err, OCF_ERR_INSTALLED, errno, "%s: %s; see address_attribute",
 				 lookup->host, strerror(errno));

@@ -70,7 +70,9 @@ static int get_path(const struct colo_opts *opts, const struct domxml_disk *disk
 		return 0;
 	}
 	r = virt_open_local(opts->hypervisor, deadline, &conn, err);
-	return r < 0 ? r : virt_get_volume_path(conn, disk->pool, disk->source, ret_path, err);
+	if (r < 0)
+		return r;
+	return virt_get_volume_path(conn, disk->pool, disk->source, ret_path, err);
 }
 
 /* Earlier releases have recorded "device" or "" for a device without a UUID or WWID, and for a
@@ -195,8 +197,7 @@ static int check_disk(const struct colo_opts *opts, const struct proof *proof,
 	if (problem)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
 				 "%s %s, and is not known to be this guest's; to have it "
-				 "overwritten "
-				 "unless the nodes share it, run on that node: "
+				 "overwritten unless the nodes share it, run on that node: "
 				 "ferry-colo discard %s --disk %s --yes",
 				 path, problem, opts->domain, quoted);
 	if (sharing == SHARING_DISPROVED)

@@ -42,7 +42,9 @@ static int get_devices(struct virt_dom *dom, struct colo_devices *ret_devices,
 	g_autofree char *xml = NULL;
 	int r = virt_get_live_xml(dom, &xml, err);
 
-	return r < 0 ? r : colo_domain_devices(xml, ret_devices, err);
+	if (r < 0)
+		return r;
+	return colo_domain_devices(xml, ret_devices, err);
 }
 
 static int find_process(const char *domain, struct colo_status *status, struct ferry_error *err)
@@ -78,10 +80,18 @@ static int create(const struct launch *launch, const char *xml, const char *uuid
 	if (virt_find_instance(opts->domain, NULL) == 0 &&
 	    virt_lookup(conn, opts->domain, &old, NULL) == 0 && old)
 		virt_destroy(old, NULL);
-	if (virt_create_paused(conn, derived, &dom, err) < 0 ||
-	    find_process(opts->domain, status, err) < 0 || monitor_add(dom, status->dir, err) < 0)
-		return -EIO;
-	return launch->offer ? get_devices(dom, &status->devices, err) : virt_resume(dom, err);
+	r = virt_create_paused(conn, derived, &dom, err);
+	if (r < 0)
+		return r;
+	r = find_process(opts->domain, status, err);
+	if (r < 0)
+		return r;
+	r = monitor_add(dom, status->dir, err);
+	if (r < 0)
+		return r;
+	if (launch->offer)
+		return get_devices(dom, &status->devices, err);
+	return virt_resume(dom, err);
 }
 
 static int check_domain(const struct domxml *def, const char *xml, struct ferry_error *err)
@@ -100,10 +110,15 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 	uint64_t version;
 	int r;
 
-	if (colo_config_load(launch->opts, &xml, &def, err) < 0 ||
-	    check_domain(def, xml, err) < 0 ||
-	    colo_check_qemu(xml, launch->deadline, &version, err) < 0)
-		return -EINVAL;
+	r = colo_config_load(launch->opts, &xml, &def, err);
+	if (r < 0)
+		return r;
+	r = check_domain(def, xml, err);
+	if (r < 0)
+		return r;
+	r = colo_check_qemu(xml, launch->deadline, &version, err);
+	if (r < 0)
+		return r;
 	r = colo_images_check_boot(launch->opts, def, launch->deadline, err);
 	if (r < 0)
 		return r;
@@ -168,6 +183,7 @@ static int create_images(const struct launch *launch, const struct domxml *def,
 			 struct ferry_error *err)
 {
 	unsigned int index = 0;
+	int r;
 
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
 		if (!colo_disk_is_replicated(disk))
@@ -175,9 +191,10 @@ static int create_images(const struct launch *launch, const struct domxml *def,
 		if (index == launch->offer->ndisks)
 			return error_set(err, OCF_ERR_GENERIC, EINVAL,
 					 "the primary has sent no size for disk %s", disk->target);
-		if (create_image(launch->opts, disk, launch->offer->sizes[index++],
-				 launch->deadline, err) < 0)
-			return -EIO;
+		r = create_image(launch->opts, disk, launch->offer->sizes[index++],
+				 launch->deadline, err);
+		if (r < 0)
+			return r;
 	}
 	return 0;
 }
@@ -231,20 +248,38 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	struct json_object *offers = json_object_object_get(sharing, "disks");
 	g_autofree struct domxml *def = NULL;
 	uint64_t version;
+	int r;
 
-	if (domxml_new(xml, strlen(xml), &def, err) < 0)
-		return -EINVAL;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
 	if (strcmp(def->name, opts->domain) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "the primary offers the domain '%s'",
 				 def->name);
-	if (check_domain(def, xml, err) < 0 ||
-	    colo_check_qemu(xml, launch->deadline, &version, err) < 0 ||
-	    colo_check_same_qemu(version, launch->offer->qemu_version, opts->peer, err) < 0 ||
-	    colo_check_memory(def, true, err) < 0 ||
-	    colo_images_check(opts, def, offers, launch->deadline, err) < 0 ||
-	    check_samples(launch, def, json_object_object_get(sharing, "samples"), err) < 0 ||
-	    create_config(opts->config, xml, err) < 0 || create_images(launch, def, err) < 0)
-		return -EINVAL;
+	r = check_domain(def, xml, err);
+	if (r < 0)
+		return r;
+	r = colo_check_qemu(xml, launch->deadline, &version, err);
+	if (r < 0)
+		return r;
+	r = colo_check_same_qemu(version, launch->offer->qemu_version, opts->peer, err);
+	if (r < 0)
+		return r;
+	r = colo_check_memory(def, true, err);
+	if (r < 0)
+		return r;
+	r = colo_images_check(opts, def, offers, launch->deadline, err);
+	if (r < 0)
+		return r;
+	r = check_samples(launch, def, json_object_object_get(sharing, "samples"), err);
+	if (r < 0)
+		return r;
+	r = create_config(opts->config, xml, err);
+	if (r < 0)
+		return r;
+	r = create_images(launch, def, err);
+	if (r < 0)
+		return r;
 	/* A record that still names other disks would let this node boot those. */
 	if (colo_images_record(opts, def, COLO_IMAGES_SYNC, launch->deadline) < 0 ||
 	    colo_images_check_boot(opts, def, launch->deadline, NULL) == -ESTALE)
@@ -295,21 +330,31 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	g_autofree struct domxml *def = NULL;
 	int r;
 
-	if (virt_open(launch->opts->hypervisor, &conn, err) < 0 ||
-	    virt_lookup(conn, launch->opts->domain, &dom, err) < 0)
-		return -EIO;
+	r = virt_open(launch->opts->hypervisor, &conn, err);
+	if (r < 0)
+		return r;
+	r = virt_lookup(conn, launch->opts->domain, &dom, err);
+	if (r < 0)
+		return r;
 	if (!dom)
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "libvirt does not know the domain");
-	if (virt_get_xml(dom, &xml, err) < 0 ||
-	    colo_domain_derive(xml, COLO_XML_OFFER, &derived, err) < 0 ||
-	    domxml_new(derived, strlen(derived), &def, err) < 0)
-		return -EIO;
+	r = virt_get_xml(dom, &xml, err);
+	if (r < 0)
+		return r;
+	r = colo_domain_derive(xml, COLO_XML_OFFER, &derived, err);
+	if (r < 0)
+		return r;
+	r = domxml_new(derived, strlen(derived), &def, err);
+	if (r < 0)
+		return r;
 	colo_images_record(launch->opts, def, COLO_IMAGES_RUNNING, launch->deadline);
 	if (g_strlcpy(description->xml, derived, COLO_XML_MAX) >= COLO_XML_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG, "the domain XML exceeds %d KiB",
 				 COLO_XML_MAX / 1024);
 	r = get_devices(dom, &description->devices, err);
-	return r < 0 ? r : begin_sharing(launch, def, description, err);
+	if (r < 0)
+		return r;
+	return begin_sharing(launch, def, description, err);
 }
 
 int colo_describe(const struct colo_opts *opts, struct colo_offer *offer,
@@ -335,14 +380,22 @@ static int record_running(void *arg, void *reply, struct ferry_error *err)
 	g_autofree struct domxml *def = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	size_t len;
+	int r;
 
 	(void)reply;
-	if (io_read_file(path, DOMXML_MAX, &text, &len) < 0 ||
-	    xml_read_doc(text, len, DOMXML_MAX, path, &doc, err) < 0)
-		return -EIO;
+	r = io_read_file(path, DOMXML_MAX, &text, &len);
+	if (r < 0)
+		return r;
+	r = xml_read_doc(text, len, DOMXML_MAX, path, &doc, err);
+	if (r < 0)
+		return r;
 	xmlFreeNode(xmlDocSetRootElement(doc, xml_child(xmlDocGetRootElement(doc), "domain")));
-	if (xml_print(doc, &xml, err) < 0 || domxml_new(xml, strlen(xml), &def, err) < 0)
-		return -EINVAL;
+	r = xml_print(doc, &xml, err);
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
 	return colo_images_record(launch->opts, def, COLO_IMAGES_RUNNING, launch->deadline);
 }
 

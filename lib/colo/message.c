@@ -225,7 +225,9 @@ int colo_message_parse(struct json_object *obj, struct colo_message *ret_message
 	member->handed_over = json_get_bool(obj, "handed_over");
 	member->handed_over_held = json_get_bool(obj, "handed_over_held");
 	ret_message->percent = (unsigned int)percent;
-	return ret_offer && phase == COLO_OFFERING ? parse_offer(obj, ret_offer, err) : 0;
+	if (ret_offer && phase == COLO_OFFERING)
+		return parse_offer(obj, ret_offer, err);
+	return 0;
 }
 
 struct json_object *colo_status_format(const struct colo_status *status)

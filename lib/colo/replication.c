@@ -85,12 +85,13 @@ static struct json_object *query(struct script *s, const char *command)
 static void qmp_if_needed(struct script *s, const char *command, const char *arguments)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = s->r;
+	int r;
 
-	if (r == 0)
-		r = monitor_call(s->qemu->monitor, command, arguments, stall_deadline(s->qemu),
-				 NULL, &cause);
-	if (s->r == 0 && r < 0 && r != -EIO)
+	if (s->r != 0)
+		return;
+	r = monitor_call(s->qemu->monitor, command, arguments, stall_deadline(s->qemu), NULL,
+			 &cause);
+	if (r < 0 && r != -EIO)
 		s->r = error_set(s->err, cause.code, -r, "%s", cause.text);
 }
 

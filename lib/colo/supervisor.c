@@ -196,7 +196,10 @@ static void observe_failure(struct supervisor *sv)
 	const struct colo_events *events = &sv->qemu.events;
 	const bool failed = sv->hung || (events->disk_failed && !events->replica_failed);
 
-	sv->failed = failed && (sv->failed || colo_probe_write(sv->opts->domain, NULL) == 0);
+	if (!failed)
+		sv->failed = false;
+	else if (!sv->failed)
+		sv->failed = colo_probe_write(sv->opts->domain, NULL) == 0;
 }
 
 /* After a block copy or a snapshot, the image in the config file must not be booted any more. */
@@ -269,7 +272,8 @@ static void on_message(void *arg, uint32_t nodeid, uint32_t pid, const char *tex
 	struct colo_message message;
 
 	if (nodeid == 0) {
-		sv->undelivered -= sv->undelivered > 0;
+		if (sv->undelivered > 0)
+			sv->undelivered--;
 		return;
 	}
 	obj = json_read_object(text, len, &err);
@@ -568,17 +572,34 @@ static int receive(struct supervisor *sv, struct ferry_error *err)
 {
 	struct colo_status *status = &sv->status;
 	uint64_t version;
+	int r;
 
 	g_strlcpy(status->self.member.session, status->peer.member.session, NONCE_SIZE);
 	begin_start(sv);
-	if (begin_session(sv, err) < 0 ||
-	    colo_launch_secondary(sv->opts, &sv->peer_offer, status, err) < 0 ||
-	    attach_qemu(sv, err) < 0 || colo_qemu_inspect(&sv->qemu, &version, err) < 0 ||
-	    check_sizes(sv, err) < 0 ||
-	    colo_secondary_connect(&sv->qemu, status->peer.address, err) < 0 ||
-	    colo_secondary_listen(&sv->qemu, status->self.address, err) < 0 ||
-	    set_disk(sv, COLO_DISK_INCONSISTENT, err) < 0)
-		return -EIO;
+	r = begin_session(sv, err);
+	if (r < 0)
+		return r;
+	r = colo_launch_secondary(sv->opts, &sv->peer_offer, status, err);
+	if (r < 0)
+		return r;
+	r = attach_qemu(sv, err);
+	if (r < 0)
+		return r;
+	r = colo_qemu_inspect(&sv->qemu, &version, err);
+	if (r < 0)
+		return r;
+	r = check_sizes(sv, err);
+	if (r < 0)
+		return r;
+	r = colo_secondary_connect(&sv->qemu, status->peer.address, err);
+	if (r < 0)
+		return r;
+	r = colo_secondary_listen(&sv->qemu, status->self.address, err);
+	if (r < 0)
+		return r;
+	r = set_disk(sv, COLO_DISK_INCONSISTENT, err);
+	if (r < 0)
+		return r;
 	colo_images_mark_copies(sv->opts->domain);
 	set_problem(sv, "");
 	set_phase(sv, COLO_RECEIVING, NULL);
@@ -587,8 +608,13 @@ static int receive(struct supervisor *sv, struct ferry_error *err)
 
 static int resume(struct supervisor *sv, struct ferry_error *err)
 {
-	if (attach_qemu(sv, err) < 0 || colo_secondary_resume(&sv->qemu, err) < 0)
-		return -EIO;
+	int r = attach_qemu(sv, err);
+
+	if (r < 0)
+		return r;
+	r = colo_secondary_resume(&sv->qemu, err);
+	if (r < 0)
+		return r;
 	sv->status.broken = true;
 	set_phase(sv, COLO_UNPROTECTED, "resumed");
 	return 0;
@@ -599,10 +625,13 @@ static int fail_over(struct supervisor *sv, struct ferry_error *err)
 {
 	int r;
 
+	/* Connecting to a blocked QEMU can fail with -EAGAIN, which must not pass for progress. */
 	if (set_disk(sv, COLO_DISK_INCONSISTENT, err) < 0 || unblock(sv, err) < 0)
 		return -EIO;
 	r = colo_secondary_fail_over(&sv->qemu, err);
-	return r < 0 ? r : set_disk(sv, COLO_DISK_NEWEST, err);
+	if (r < 0)
+		return r;
+	return set_disk(sv, COLO_DISK_NEWEST, err);
 }
 
 static int take_over(struct supervisor *sv, const char *reason, struct ferry_error *err)
@@ -629,25 +658,38 @@ static void delay_retry(struct supervisor *sv)
 {
 	sv->retry_ms = CLAMP(sv->retry_ms * 2, RETRY_MIN_MS, RETRY_MAX_MS);
 	sv->retry_at = deadline_in(sv->retry_ms);
-	sv->status.goal_served |= ++sv->failures >= HANDOVER_ATTEMPTS;
+	if (++sv->failures >= HANDOVER_ATTEMPTS)
+		sv->status.goal_served = true;
 }
 
 static int prepare_offer(struct supervisor *sv, struct ferry_error *err)
 {
 	struct colo_status *status = &sv->status;
 	bool running;
+	int r;
 
-	if (attach_qemu(sv, err) < 0 || colo_qemu_is_running(&sv->qemu, &running, err) < 0)
-		return -EIO;
+	r = attach_qemu(sv, err);
+	if (r < 0)
+		return r;
+	r = colo_qemu_is_running(&sv->qemu, &running, err);
+	if (r < 0)
+		return r;
 	if (!running)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "the guest is paused, and COLO would resume it; see virsh "
 				 "domstate --reason");
-	if (begin_session(sv, err) < 0 ||
-	    colo_describe(sv->opts, &sv->offer, &status->devices, err) < 0 ||
-	    colo_qemu_inspect(&sv->qemu, &sv->offer.qemu_version, err) < 0 ||
-	    nonce_generate(status->self.member.session, err) < 0)
-		return -EIO;
+	r = begin_session(sv, err);
+	if (r < 0)
+		return r;
+	r = colo_describe(sv->opts, &sv->offer, &status->devices, err);
+	if (r < 0)
+		return r;
+	r = colo_qemu_inspect(&sv->qemu, &sv->offer.qemu_version, err);
+	if (r < 0)
+		return r;
+	r = nonce_generate(status->self.member.session, err);
+	if (r < 0)
+		return r;
 	sv->offer.ndisks = status->devices.ndisks;
 	for (unsigned int i = 0; i < status->devices.ndisks; i++)
 		sv->offer.sizes[i] = status->devices.disks[i].size;
@@ -678,9 +720,10 @@ static void note_progress(struct supervisor *sv, const struct colo_progress *pro
 	if (progress->moved != sv->moved)
 		sv->stalls_at = deadline_in(sv->opts->stall_timeout_s * 1000LL);
 	sv->moved = progress->moved;
-	sv->throttled_until = progress->throttled
-				      ? deadline_min(sv->throttled_until, THROTTLED_MAX_MS)
-				      : deadline_never();
+	if (progress->throttled)
+		sv->throttled_until = deadline_min(sv->throttled_until, THROTTLED_MAX_MS);
+	else
+		sv->throttled_until = deadline_never();
 	sv->status.self.percent = progress->percent;
 }
 
@@ -695,9 +738,13 @@ static void begin_copy(struct supervisor *sv, enum colo_phase phase)
 /* The peer becomes promotable when it hears of this phase, so the record comes first. */
 static int begin_colo(struct supervisor *sv, struct ferry_error *err)
 {
-	if (colo_primary_switch_over(&sv->qemu, err) < 0 ||
-	    set_disk(sv, COLO_DISK_ORIGINAL, err) < 0)
-		return -EIO;
+	int r = colo_primary_switch_over(&sv->qemu, err);
+
+	if (r < 0)
+		return r;
+	r = set_disk(sv, COLO_DISK_ORIGINAL, err);
+	if (r < 0)
+		return r;
 	sv->retry_ms /= 4;
 	set_phase(sv, COLO_PRIMARY, NULL);
 	return 0;
@@ -716,8 +763,10 @@ static int synchronize(struct supervisor *sv, struct ferry_error *err)
 			begin_copy(sv, COLO_COPYING_DISKS);
 		return r;
 	}
-	r = phase == COLO_COPYING_DISKS ? colo_primary_poll_disks(&sv->qemu, &progress, err)
-					: colo_primary_poll_memory(&sv->qemu, &progress, err);
+	if (phase == COLO_COPYING_DISKS)
+		r = colo_primary_poll_disks(&sv->qemu, &progress, err);
+	else
+		r = colo_primary_poll_memory(&sv->qemu, &progress, err);
 	if (r < 0)
 		return r;
 	note_progress(sv, &progress);
@@ -743,20 +792,29 @@ static int synchronize(struct supervisor *sv, struct ferry_error *err)
 static int isolate(struct supervisor *sv, const char *reason, struct ferry_error *err)
 {
 	bool running;
+	int r;
 
 	sv->status.broken = true;
 	colo_qemu_yank(&sv->qemu);
-	sv->hung = attach_qemu(sv, err) < 0 || colo_qemu_is_running(&sv->qemu, &running, err) < 0;
-	if (sv->hung)
-		return -EIO;
+	r = attach_qemu(sv, err);
+	if (r == 0)
+		r = colo_qemu_is_running(&sv->qemu, &running, err);
+	sv->hung = r < 0;
+	if (r < 0)
+		return r;
 	set_phase(sv, COLO_ISOLATED, reason);
 	return 0;
 }
 
 static int clean_up(struct supervisor *sv, struct ferry_error *err)
 {
-	if (attach_qemu(sv, err) < 0 || colo_qemu_clean_up(&sv->qemu, err) < 0)
-		return -EIO;
+	int r = attach_qemu(sv, err);
+
+	if (r < 0)
+		return r;
+	r = colo_qemu_clean_up(&sv->qemu, err);
+	if (r < 0)
+		return r;
 	sv->qemu.events = (struct colo_events){ 0 };
 	sv->status.devices = (struct colo_devices){ 0 };
 	sv->status.broken = false;
@@ -766,13 +824,20 @@ static int clean_up(struct supervisor *sv, struct ferry_error *err)
 static int detach(struct supervisor *sv, const char *reason, struct ferry_error *err)
 {
 	struct colo_status *status = &sv->status;
+	int r;
 
 	status->broken = true;
 	if (status->self.member.phase == COLO_PRIMARY)
 		set_phase(sv, COLO_ISOLATED, reason);
-	if (set_disk(sv, COLO_DISK_NEWEST, err) < 0 || unblock(sv, err) < 0 ||
-	    colo_primary_detach(&sv->qemu, err) < 0)
-		return -EIO;
+	r = set_disk(sv, COLO_DISK_NEWEST, err);
+	if (r < 0)
+		return r;
+	r = unblock(sv, err);
+	if (r < 0)
+		return r;
+	r = colo_primary_detach(&sv->qemu, err);
+	if (r < 0)
+		return r;
 	sv->hung = false;
 	delay_retry(sv);
 	set_phase(sv, COLO_UNPROTECTED, reason);
@@ -783,18 +848,23 @@ static int detach(struct supervisor *sv, const char *reason, struct ferry_error 
 static int hand_over(struct supervisor *sv, struct ferry_error *err)
 {
 	struct colo_member *self = &sv->status.self.member;
+	int r;
 
-	if (attach_qemu(sv, err) < 0 || colo_primary_checkpoint(&sv->qemu, err) < 0) {
+	r = attach_qemu(sv, err);
+	if (r == 0)
+		r = colo_primary_checkpoint(&sv->qemu, err);
+	if (r < 0) {
 		sv->status.broken = true;
-		return -EIO;
+		return r;
 	}
 	if (get_nvram_stamp(sv) != sv->status.nvram_stamp) {
 		sv->status.broken = true;
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "the guest has changed its UEFI variables");
 	}
-	if (destroy(sv, "handing the guest over", err) < 0)
-		return -EIO;
+	r = destroy(sv, "handing the guest over", err);
+	if (r < 0)
+		return r;
 	self->handed_over = true;
 	self->handed_over_held = self->goal == COLO_GOAL_HAND_OVER_HELD;
 	return 0;
@@ -811,8 +881,9 @@ static int run_step(struct supervisor *sv, struct colo_decision decision, struct
 	case COLO_MARK_NEWEST:
 		return set_disk(sv, COLO_DISK_NEWEST, err);
 	case COLO_MARK_REPLICA:
-		if (colo_images_keep_nvram(sv->opts->domain, err) < 0)
-			return -EIO;
+		r = colo_images_keep_nvram(sv->opts->domain, err);
+		if (r < 0)
+			return r;
 		return set_disk(sv, COLO_DISK_REPLICA, err);
 	case COLO_BOOT:
 		return boot(sv, err);
@@ -967,6 +1038,7 @@ int colo_supervise(const struct colo_opts *opts, struct detached *self, struct f
 	g_autofree char *hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, opts->domain, -1);
 	g_autofree char *group = g_strconcat("ferry-colo-", hash, NULL);
 	ferry_autoclose int lock = -1;
+	int r;
 
 	sv->opts = opts;
 	sv->pidfd = -1;
@@ -979,9 +1051,12 @@ int colo_supervise(const struct colo_opts *opts, struct detached *self, struct f
 	lock = colo_supervisor_lock(opts->domain, err);
 	if (lock < 0)
 		return lock;
-	if (load_status(sv, err) < 0 ||
-	    group_join(sv->loop, group, &events, sv, &sv->group, err) < 0)
-		return -EIO;
+	r = load_status(sv, err);
+	if (r < 0)
+		return r;
+	r = group_join(sv->loop, group, &events, sv, &sv->group, err);
+	if (r < 0)
+		return r;
 	trace_event("supervising", "%s: %s", opts->domain,
 		    colo_phase_name(sv->status.self.member.phase));
 	detach_succeed(self);

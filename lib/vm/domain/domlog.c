@@ -29,8 +29,9 @@ static const char *find_unique(const char *text, size_t len, const char *needle)
 	const size_t n = strlen(needle);
 	const char *match = memmem(text, len, needle, n);
 
-	return match && !memmem(match + n, len - (size_t)(match + n - text), needle, n) ? match
-											: NULL;
+	if (!match || memmem(match + n, len - (size_t)(match + n - text), needle, n))
+		return NULL;
+	return match;
 }
 
 /* libvirt's own lines start with "2026-12-17 10:15:00.123+0000: "; QEMU's do not. */
@@ -64,9 +65,9 @@ bool domlog_migrated(const struct domlog_position *since, const char *text, size
 	 * migration counts wherever it appears.
 	 */
 	migration = find_unique(text, len, "initiating migration");
-	shutdown = find_unique(text, len, "shutting down");
+	shutdown = find_unique(text, len, stop);
 	return migration && shutdown && migration < shutdown && follows_timestamp(text, shutdown) &&
-	       !memmem(text, len, "starting up", 11) &&
+	       !memmem(text, len, start, strlen(start)) &&
 	       len - (size_t)(shutdown - text) >= sizeof success - 1 &&
 	       memcmp(shutdown, success, sizeof success - 1) == 0;
 }

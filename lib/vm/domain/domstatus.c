@@ -107,8 +107,10 @@ static int parse_process(const xmlNode *root, struct domstatus *status, struct f
 	    xml_attr(root, "reason", status->reason_name, sizeof status->reason_name, err) < 0)
 		return -EINVAL;
 	r = xml_attr_u64(root, "pid", INT_MAX, &pid, err);
+	if (r == -ENOENT)
+		return parse_error(err, "missing pid");
 	if (r < 0)
-		return r == -ENOENT ? parse_error(err, "missing pid") : r;
+		return r;
 	xml_attr_u64(xml_child(root, "domain"), "id", INT_MAX, &id, NULL);
 	if (!status->state_name[0] || !status->reason_name[0])
 		return parse_error(err, "missing state or reason");

@@ -208,9 +208,10 @@ static uint64_t parse_memory(const xmlNode *domain)
 	uint64_t sum = 0;
 	char text[32];
 
+	if (memory && xml_text(memory, text, sizeof text, NULL) < 0)
+		return 0;
 	if (memory)
-		return xml_text(memory, text, sizeof text, NULL) < 0 ? 0
-								     : scale_to_mib(text, memory);
+		return scale_to_mib(text, memory);
 	for (; cell; cell = xml_next(cell, "cell"))
 		if (xml_attr(cell, "memory", text, sizeof text, NULL) == 0)
 			sum += scale_to_mib(text, cell);

@@ -54,7 +54,9 @@ static int add_image_element(struct domxml_host *host, const xmlNode *node, stru
 	char path[sizeof host->images[0].path];
 	int r = xml_string(node, path, sizeof path, err);
 
-	return r < 0 || !node ? r : add_image(host, (const char *)node->name, path, err);
+	if (r < 0 || !node)
+		return r;
+	return add_image(host, (const char *)node->name, path, err);
 }
 
 static int check_firmware(const xmlNode *os, struct domxml_host *host, struct ferry_error *err)

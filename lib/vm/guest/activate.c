@@ -174,7 +174,8 @@ static int replace_domain(struct virt_conn *conn, struct virt_dom **dom,
 		if (!replacement)
 			return error_set(err, OCF_ERR_GENERIC, ENOENT,
 					 "%s: domain disappeared after the restore", info->name);
-		r = reserved ? check_same_disks(&before, err) : 0;
+		if (reserved)
+			r = check_same_disks(&before, err);
 		if (r < 0 && undo_restore(conn, &replacement, info, xml, ctx, &cause) < 0)
 			log_error("%s", cause.text);
 	}
@@ -317,10 +318,12 @@ bool guest_restore_current(struct virt_conn *conn, const char *domain, const cha
 	struct store store;
 	bool found = false;
 
-	if (guest_read_owner(ctx, &none, &found, &owner, &cause) < 0 || !found || !owner.saved ||
-	    find_checkpoint(ctx, domain, &owner, path, &store, &manifest, &cause) < 0 ||
-	    store.kind != STORE_VOLUME ||
-	    checkpoint_restore(conn, &store, &manifest, domain, uuid, ctx->deadline, &cause) < 0)
+	if (guest_read_owner(ctx, &none, &found, &owner, &cause) < 0 || !found || !owner.saved)
+		return false;
+	if (find_checkpoint(ctx, domain, &owner, path, &store, &manifest, &cause) < 0 ||
+	    store.kind != STORE_VOLUME)
+		return false;
+	if (checkpoint_restore(conn, &store, &manifest, domain, uuid, ctx->deadline, &cause) < 0)
 		return false;
 	memcpy(policy->id, manifest.id, sizeof policy->id);
 	g_strlcpy(policy->store, owner.checkpoint.store, sizeof policy->store);

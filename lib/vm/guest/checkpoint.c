@@ -159,9 +159,11 @@ static int write_image(struct virt_save *save, const struct checkpoint_opts *opt
 	r = image_pack(&source, &image_opts, writer->data, manifest, err);
 	if (r < 0)
 		return r;
-	r = opts->written ? opts->written(opts->arg, err) : 0;
-	if (r < 0)
-		return r;
+	if (opts->written) {
+		r = opts->written(opts->arg, err);
+		if (r < 0)
+			return r;
+	}
 	r = signature_sign(&writer->key, manifest, err);
 	if (r < 0)
 		return r;

@@ -40,5 +40,7 @@ int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *e
 	g_autofree char *xml = NULL;
 	int r = virt_get_definition(dom, &xml, err);
 
-	return r < 0 ? r : definition_format(xml, ret_text, err);
+	if (r < 0)
+		return r;
+	return definition_format(xml, ret_text, err);
 }

@@ -52,15 +52,19 @@ int firmware_save(const char *resource, const char *uuid, const struct domxml_fi
 {
 	const struct firmware_source source = get_source(uuid, files);
 
-	return has_files(files) ? gate_firmware_save(resource, &source, err) : 0;
+	if (!has_files(files))
+		return 0;
+	return gate_firmware_save(resource, &source, err);
 }
 
 /* Only the files that the domain has now. */
 static int read_replica(const char *resource, const char *uuid, const struct domxml_firmware *files,
 			struct firmware_state *state, struct ferry_error *err)
 {
-	int r = has_files(files) ? gate_firmware_read(resource, uuid, state, err) : 0;
+	int r = 0;
 
+	if (has_files(files))
+		r = gate_firmware_read(resource, uuid, state, err);
 	for (int i = 0; i < FIRMWARE_FILES; i++)
 		if (!path_of(files, i)[0])
 			g_clear_pointer(&state->files[i], g_bytes_unref);
@@ -73,7 +77,9 @@ int firmware_has_replica(const char *resource, const char *uuid,
 	ferry_cleanup(firmware_state_clear) struct firmware_state replica = { 0 };
 	int r = read_replica(resource, uuid, files, &replica, err);
 
-	return r < 0 ? r : replica.files[FIRMWARE_NVRAM] || replica.files[FIRMWARE_TPM];
+	if (r < 0)
+		return r;
+	return replica.files[FIRMWARE_NVRAM] || replica.files[FIRMWARE_TPM];
 }
 
 int firmware_read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
@@ -320,8 +326,12 @@ static int replicator_main(void *arg, struct detached *self, struct ferry_error 
 	int r;
 
 	proc_set_urgent(false); /* inherited from a takeover */
-	if (rep->redirect(err) < 0 || open_events(rep, err) < 0)
-		return -EIO;
+	r = rep->redirect(err);
+	if (r < 0)
+		return r;
+	r = open_events(rep, err);
+	if (r < 0)
+		return r;
 	lock = gate_replicator_lock(rep->resource, err);
 	if (lock < 0)
 		return lock == -EBUSY ? 0 : lock;

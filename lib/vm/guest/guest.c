@@ -140,9 +140,11 @@ static int get_gated_def(const struct instance *inst, struct domxml **ret_def,
 {
 	ferry_autofree struct domxml *def = NULL;
 	char resource[NAME_SIZE];
+	int r;
 
-	if (virt_get_live_def(inst->dom, &def, err) < 0)
-		return -EIO;
+	r = virt_get_live_def(inst->dom, &def, err);
+	if (r < 0)
+		return r;
 	if (domxml_find_gate(def, resource) && g_strcmp0(resource, inst->ctx->resource) == 0)
 		*ret_def = take_ptr(def);
 	return 0;
@@ -302,7 +304,9 @@ static int reload_firmware(struct instance *inst, struct ferry_error *err)
 	/* Keeps the monitor from reporting the domain as gone in the meantime. */
 	lock = restore_lock(def->name);
 	r = domain_destroy(&inst->guest, err);
-	return r < 0 ? r : domain_recreate(&inst->guest, err);
+	if (r < 0)
+		return r;
+	return domain_recreate(&inst->guest, err);
 }
 
 /* One that was resumed by hand behind its closed gate has stopped at its first I/O. */

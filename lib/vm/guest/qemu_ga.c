@@ -77,9 +77,10 @@ static void undo_freeze(struct virt_dom *dom, const char *name, bool timed_out,
 			struct ferry_deadline deadline)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = timed_out ? send_thaw(dom, deadline, &cause)
-			  : thaw_and_clear_flag(dom, deadline, &cause);
+	int r = send_thaw(dom, deadline, &cause);
 
+	if (r >= 0 && !timed_out)
+		r = virt_set_frozen(dom, false, &cause);
 	if (r < 0)
 		log_warning("%s: file systems may be frozen, and will be thawed when the guest "
 			    "agent responds: %s",

@@ -101,6 +101,7 @@ int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *re
 	ferry_autofree char *xml = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *node;
+	int r;
 
 	if (pool && conn->api->virStoragePoolIsActive(pool) == 1)
 		xml = conn->api->virStoragePoolGetXMLDesc(pool, 0);
@@ -109,8 +110,9 @@ int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *re
 	if (!xml)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "no such storage pool is active; see virsh pool-list");
-	if (xml_read_doc(xml, strlen(xml), DOMXML_MAX, "the pool's XML", &doc, err) < 0)
-		return -EINVAL;
+	r = xml_read_doc(xml, strlen(xml), DOMXML_MAX, "the pool's XML", &doc, err);
+	if (r < 0)
+		return r;
 	node = xml_xpath_node(xmlDocGetRootElement(doc), location);
 	if (!node)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,

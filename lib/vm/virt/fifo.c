@@ -248,9 +248,9 @@ int fifo_join(struct virt_fifo *fifo, struct ferry_error *err)
 		pthread_join(fifo->thread, NULL);
 		fifo->joined = true;
 	}
-	return fifo->result < 0
-		       ? error_set(err, fifo->error.code, fifo->error.err, "%s", fifo->error.text)
-		       : 0;
+	if (fifo->result < 0)
+		return error_set(err, fifo->error.code, fifo->error.err, "%s", fifo->error.text);
+	return 0;
 }
 
 void fifo_clear(struct virt_fifo *fifo)

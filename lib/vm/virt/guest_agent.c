@@ -121,7 +121,7 @@ static int send_with_retry(const struct virt_dom *dom, const struct agent_reques
 		return r;
 	while ((seconds = virt_agent_wait_s(deadline_poll_ms(request->deadline))) > 0) {
 		int64_t start = now_ms();
-		bool waited;
+		bool waited, unanswered, may_be_freezing, no_agent;
 		int code;
 
 		dom->api->virDomainAgentSetResponseTimeout(dom->dom, seconds, 0);
@@ -129,9 +129,10 @@ static int send_with_retry(const struct virt_dom *dom, const struct agent_reques
 			return 0;
 		code = virt_api_errno(dom->api);
 		waited = now_ms() - start >= IMMEDIATE_ERROR_MS;
-		if ((code != VIR_ERR_AGENT_UNRESPONSIVE && code != AGENT_COMMAND_TIMEOUT) ||
-		    (waited ? request->command == VIRT_AGENT_FREEZE
-			    : deadline_passed(connect_deadline)))
+		unanswered = code == VIR_ERR_AGENT_UNRESPONSIVE || code == AGENT_COMMAND_TIMEOUT;
+		may_be_freezing = waited && request->command == VIRT_AGENT_FREEZE;
+		no_agent = !waited && deadline_passed(connect_deadline);
+		if (!unanswered || may_be_freezing || no_agent)
 			return virt_api_error(dom->api, err, "guest agent");
 		deadline_sleep(request->deadline, RETRY_MS);
 	}

@@ -105,7 +105,9 @@ uint64_t virt_unassigned_memory(void)
 
 int virt_undo_suspend(struct virt_dom *dom, struct ferry_error *err)
 {
-	return hypervisor_get()->undo_suspend ? hypervisor_get()->undo_suspend(dom, err) : 0;
+	if (!hypervisor_get()->undo_suspend)
+		return 0;
+	return hypervisor_get()->undo_suspend(dom, err);
 }
 
 char *virt_status_path(const char *domain)
@@ -160,8 +162,9 @@ bool virt_status_next(DIR **dir, struct domstatus *ret_status)
 
 struct domlog_position virt_log_position(const char *domain)
 {
-	return hypervisor_get()->log_position ? hypervisor_get()->log_position(domain)
-					      : (struct domlog_position){ 0 };
+	if (!hypervisor_get()->log_position)
+		return (struct domlog_position){ 0 };
+	return hypervisor_get()->log_position(domain);
 }
 
 bool virt_log_started(const char *domain, const struct domlog_position *since)
@@ -181,7 +184,9 @@ char *virt_managed_save_path(const char *domain)
 
 int virt_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
 {
-	return hypervisor_get()->activate_blocks ? hypervisor_get()->activate_blocks(dom, err) : 0;
+	if (!hypervisor_get()->activate_blocks)
+		return 0;
+	return hypervisor_get()->activate_blocks(dom, err);
 }
 
 enum virt_state virt_query_hypervisor(struct virt_dom *dom)

@@ -54,9 +54,11 @@ int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err)
 		return 0;
 	if (!flag)
 		return virt_api_error(dom->api, err, "cannot read the incoming flag");
-	r = strstr(flag, INCOMING_RESUME) ? virt_resume(dom, err) : 0;
-	if (r < 0)
-		return r;
+	if (strstr(flag, INCOMING_RESUME)) {
+		r = virt_resume(dom, err);
+		if (r < 0)
+			return r;
+	}
 	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL, NULL,
 					   INCOMING_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
 		return virt_api_error(dom->api, err, "cannot remove the incoming flag");
@@ -130,7 +132,9 @@ int virt_lock_start(const char *xml)
 	ferry_autofree struct domxml *def = NULL;
 	int r = domxml_new(xml, strlen(xml), &def, NULL);
 
-	return r < 0 ? r : virt_lock_start_by_name(def->name);
+	if (r < 0)
+		return r;
+	return virt_lock_start_by_name(def->name);
 }
 
 bool virt_start_is_ours(const char *domain)

@@ -74,15 +74,16 @@ static void *migrate_thread(void *arg)
 static int job_connect(struct migration_job *job, struct ferry_error *err)
 {
 	const struct virt_api *api = job->dom->api;
-	char *uri = api->virConnectGetURI(api->virDomainGetConnect(job->dom->dom));
+	ferry_autofree char *uri = api->virConnectGetURI(api->virDomainGetConnect(job->dom->dom));
 
-	job->thread_conn = uri ? api->virConnectOpen(uri) : NULL;
-	free(uri);
-	job->thread_dom = job->thread_conn
-				  ? api->virDomainLookupByName(job->thread_conn,
-							       api->virDomainGetName(job->dom->dom))
-				  : NULL;
-	return job->thread_dom ? 0 : virt_api_error(api, err, "cannot connect for the migration");
+	if (uri)
+		job->thread_conn = api->virConnectOpen(uri);
+	if (job->thread_conn)
+		job->thread_dom = api->virDomainLookupByName(job->thread_conn,
+							     api->virDomainGetName(job->dom->dom));
+	if (!job->thread_dom)
+		return virt_api_error(api, err, "cannot connect for the migration");
+	return 0;
 }
 
 static unsigned int get_flags(const struct virt_migration *migration)
@@ -138,9 +139,10 @@ static int job_build_params(struct migration_job *job, struct ferry_error *err)
 						  migration->disks_uri);
 	if (migration->dest_xml) {
 		ferry_autofree char *completed = NULL;
+		const int result = virt_complete_xml(migration->dest_xml, &completed, err);
 
-		if (virt_complete_xml(migration->dest_xml, &completed, err) < 0)
-			return -EINVAL;
+		if (result < 0)
+			return result;
 		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
 						  VIR_MIGRATE_PARAM_DEST_XML,
 						  completed ? completed : migration->dest_xml);
@@ -228,10 +230,17 @@ int virt_check_same_disks(struct virt_dom *dom, const char *xml, struct ferry_er
 {
 	g_autoptr(GString) before = g_string_new(NULL), now = g_string_new(NULL);
 	ferry_autofree char *live = NULL;
+	int r;
 
-	if (virt_get_xml(dom, &live, err) < 0 || list_sources(xml, before, err) < 0 ||
-	    list_sources(live, now, err) < 0)
-		return -EIO;
+	r = virt_get_xml(dom, &live, err);
+	if (r < 0)
+		return r;
+	r = list_sources(xml, before, err);
+	if (r < 0)
+		return r;
+	r = list_sources(live, now, err);
+	if (r < 0)
+		return r;
 	if (g_string_equal(before, now))
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
@@ -299,7 +308,7 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 
 	while (poll_job(job, fds, cause) <= 0 || !fds[0].revents) {
 		struct virt_progress progress;
-		int active;
+		int active = 0;
 
 		if (fds[1].revents) {
 			if (migration_confirmed(job) &&
@@ -314,9 +323,8 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 		 */
 		if (fds[1].fd >= 0 && !deadline_passed(deadline) && migration_confirmed(job))
 			continue;
-		active = hypervisor_has(HYPERVISOR_MIGRATION_CONTROL)
-				 ? get_progress(job->dom, &progress)
-				 : 0;
+		if (hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+			active = get_progress(job->dom, &progress);
 
 		if (active == 1)
 			*last = progress;
@@ -436,9 +444,11 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	r = job_build_params(&job, err);
 	if (r < 0)
 		return r;
-	r = migration->source_xml ? virt_check_same_disks(dom, migration->source_xml, err) : 0;
-	if (r < 0)
-		return r;
+	if (migration->source_xml) {
+		r = virt_check_same_disks(dom, migration->source_xml, err);
+		if (r < 0)
+			return r;
+	}
 	job.done_fd = eventfd(0, EFD_CLOEXEC);
 	if (job.done_fd < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));

@@ -62,7 +62,9 @@ int monitor_add(struct virt_dom *dom, char ret_dir[MONITOR_DIR_SIZE], struct fer
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "libvirt has no directory %s",
 				 pattern);
 	r = qmp_execute(dom, "chardev-add", parse_with_path(chardev, ret_dir), NULL, err);
-	return r < 0 ? r : qmp_execute(dom, "object-add", json_tokener_parse(object), NULL, err);
+	if (r < 0)
+		return r;
+	return qmp_execute(dom, "object-add", json_tokener_parse(object), NULL, err);
 }
 
 static struct json_object *parse(const char *text, size_t len)

@@ -110,10 +110,12 @@ static bool is_system_qemu(pid_t pid)
 
 	snprintf(path, sizeof path, "/proc/%ld/exe", (long)pid);
 	/* Without CAP_SYS_PTRACE the link cannot be read, and the user has to suffice. */
-	if (readlink(path, exe, sizeof exe - 1) < 0
-		    ? errno != EACCES
-		    : !strstr(basename(exe), "qemu-system") && !strstr(basename(exe), "qemu-kvm"))
+	if (readlink(path, exe, sizeof exe - 1) < 0) {
+		if (errno != EACCES)
+			return false;
+	} else if (!strstr(basename(exe), "qemu-system") && !strstr(basename(exe), "qemu-kvm")) {
 		return false;
+	}
 	snprintf(path, sizeof path, "/proc/%ld/ns/pid", (long)pid);
 	if (stat(path, &st) == 0 && stat("/proc/self/ns/pid", &ref) == 0 && st.st_ino != ref.st_ino)
 		return false; /* in a container */

@@ -148,10 +148,13 @@ int virt_restore_write(void *arg, const void *buf, size_t len)
 {
 	struct virt_restore *restore = arg;
 	size_t n = 0;
-	int r = restore->fd < 0 ? wait_for_reader(restore, restore->fifo.deadline) : 0;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (restore->fd < 0) {
+		r = wait_for_reader(restore, restore->fifo.deadline);
+		if (r < 0)
+			return r;
+	}
 	if (restore->replay) {
 		n = MIN(len, REPLAY_MAX - restore->replay_len);
 		r = write_buffered(restore, buf, n);
@@ -244,13 +247,17 @@ static int restore_edited(struct virt_conn *conn, int fd, const char *xml, struc
 int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
 		      struct ferry_error *err)
 {
-	G_GNUC_UNUSED ferry_autoclose int lock = xml ? virt_lock_start(xml) : -1;
+	G_GNUC_UNUSED ferry_autoclose int lock = -1;
 	ferry_autofree char *completed = NULL;
 	ferry_autoclose int fd = -1;
-	int r = xml ? virt_complete_xml(xml, &completed, err) : 0;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (xml) {
+		lock = virt_lock_start(xml);
+		r = virt_complete_xml(xml, &completed, err);
+		if (r < 0)
+			return r;
+	}
 	xml = completed ? completed : xml;
 	if (!xml || hypervisor_has(HYPERVISOR_SAVE_OPTIONS)) {
 		if (conn->api->virDomainRestoreFlags(conn->conn, path, xml,

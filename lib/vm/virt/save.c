@@ -154,18 +154,18 @@ static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct
 	struct pollfd done = { .fd = save->fifo.done_fd, .events = POLLIN };
 
 	for (;;) {
+		ssize_t n;
+		int r;
+
 		/*
 		 * Check the deadline here too: if the store is slower than QEMU, there is always
 		 * something to read, and fifo_wait() is never called.
 		 */
-		bool expired = deadline_passed(save->fifo.deadline);
-		ssize_t n = expired ? -1 : read(save->stream_fd, buf, len);
-		int r;
-
-		if (expired)
+		if (deadline_passed(save->fifo.deadline))
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 					 "save timed out; raise the stop timeout, or use a faster "
 					 "checkpoint store");
+		n = read(save->stream_fd, buf, len);
 		if (n > 0 && !save->has_data && save->header_size == 0)
 			fifo_enlarge(save->stream_fd);
 		save->has_data |= n > 0;
@@ -242,8 +242,10 @@ static int read_start(struct virt_save *save, struct ferry_error *err)
 {
 	ferry_autofree char *xml = take_ptr(save->secure_xml);
 
+	if (!xml && save->header_read < save->header_size)
+		return read_header(save, err);
 	if (!xml)
-		return save->header_read < save->header_size ? read_header(save, err) : 0;
+		return 0;
 	save->start =
 		hypervisor_get()->replace_save_xml(read_exactly, save, xml, &save->start_size, err);
 	return save->start ? 0 : -EPROTO;
@@ -273,7 +275,9 @@ int virt_save_guard(struct virt_save *save, bool (*is_stored)(void *arg), void *
 {
 	save->fifo.is_stored = is_stored;
 	save->fifo.arg = arg;
-	return save->latch_fd < 0 ? 0 : fifo_guard_latch(&save->fifo, save->latch_fd, err);
+	if (save->latch_fd < 0)
+		return 0;
+	return fifo_guard_latch(&save->fifo, save->latch_fd, err);
 }
 
 /* Point of no return: once libvirt has rewritten the header, it destroys the domain. */
@@ -343,11 +347,12 @@ static void undo_suspend(struct virt_dom *dom)
 int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 {
 	struct ferry_error ignored = FERRY_ERROR_INIT;
-	int r;
+	int r = -ECANCELED;
 
 	if (!save)
 		return 0;
-	r = durable ? virt_save_release(save, err) : -ECANCELED;
+	if (durable)
+		r = virt_save_release(save, err);
 	if (r == 0)
 		r = fifo_join(&save->fifo, err);
 	if (r < 0 && save->fifo.started) {

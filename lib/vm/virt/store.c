@@ -99,14 +99,17 @@ typedef int (*sink_fn)(void *arg, const void *buf, size_t len, struct ferry_erro
 static int receive_stream(struct virt_store *store, virStreamPtr stream, const char *name,
 			  sink_fn sink, void *arg, struct ferry_error *err)
 {
-	ferry_autofree char *buf = malloc(RECV_SIZE);
-	int n, r = buf ? 0 : error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	ferry_autofree char *buf = g_malloc(RECV_SIZE);
+	int n, r = 0;
 
 	while (r == 0) {
 		n = store->api->virStreamRecv(stream, buf, RECV_SIZE);
 		if (n == 0 && store->api->virStreamFinish(stream) == 0)
 			return 0;
-		r = n > 0 ? sink(arg, buf, (size_t)n, err) : virt_api_error(store->api, err, name);
+		if (n > 0)
+			r = sink(arg, buf, (size_t)n, err);
+		else
+			r = virt_api_error(store->api, err, name);
 	}
 	store->api->virStreamAbort(stream);
 	return r;
@@ -296,9 +299,10 @@ int virt_store_fetch(struct virt_store *store, const struct manifest *manifest,
 	fetch.buf = store_io_alloc(2 * CHUNK_BYTES);
 	fetch.codec = chunk_codec_new(mac);
 	store_dir_name(name, manifest->domain, manifest->id, STORE_SUFFIX_DATA);
-	r = fetch.buf && fetch.codec ? download(store, name, data_sink, &fetch, err)
-				     : error_set(err, OCF_ERR_GENERIC, ENOMEM,
-						 "out of memory fetching a checkpoint");
+	if (fetch.buf && fetch.codec)
+		r = download(store, name, data_sink, &fetch, err);
+	else
+		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory fetching a checkpoint");
 	if (r == 0 && fetch.left > 0)
 		r = error_set(err, OCF_ERR_GENERIC, EBADMSG,
 			      "%s/%s is truncated by %" PRIu64 " bytes", store->dir, name,
@@ -320,8 +324,9 @@ static int delete_volume(struct virt_store *store, const char *domain, const cha
 
 	store_dir_name(name, domain, id, suffix);
 	vol = store->api->virStorageVolLookupByName(store->pool, name);
-	if (vol ? store->api->virStorageVolDelete(vol, 0) < 0
-		: virt_api_errno(store->api) != VIR_ERR_NO_STORAGE_VOL) {
+	if (!vol && virt_api_errno(store->api) == VIR_ERR_NO_STORAGE_VOL)
+		return 0;
+	if (!vol || store->api->virStorageVolDelete(vol, 0) < 0) {
 		r = virt_api_error(store->api, err, name);
 		error_context(err, "%s", store->dir);
 	}
@@ -335,7 +340,9 @@ int virt_store_remove(struct virt_store *store, const char *domain, const char *
 {
 	int r = delete_volume(store, domain, id, STORE_SUFFIX_MANIFEST, err);
 
-	return r < 0 ? r : delete_volume(store, domain, id, STORE_SUFFIX_DATA, err);
+	if (r < 0)
+		return r;
+	return delete_volume(store, domain, id, STORE_SUFFIX_DATA, err);
 }
 
 struct file_buffer {

@@ -60,7 +60,9 @@ int virt_open_local(const char *uri, struct ferry_deadline deadline, struct virt
 		error_clear(&cause);
 		r = virt_open(uri, ret_conn, &cause);
 	}
-	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+	if (r < 0)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	return 0;
 }
 
 void virt_close(struct virt_conn *conn)

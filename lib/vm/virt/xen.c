@@ -51,7 +51,9 @@ int xen_is_dom0(void)
 	unsigned long long features;
 	int r = read_number(SYSFS "/properties/features", 16, &features);
 
-	return r < 0 && r != -ENOENT ? r : (features & FEATURE_DOM0) != 0;
+	if (r < 0 && r != -ENOENT)
+		return r;
+	return (features & FEATURE_DOM0) != 0;
 }
 
 /* Instances */
@@ -66,7 +68,9 @@ static int find_domain(const struct xl_query *query, struct xl_domain *ret_domai
 	if (r <= 0)
 		return r;
 	r = run_checked(argv, deadline_in(XL_TIMEOUT_MS), &out, NULL);
-	return r < 0 ? r : xl_list_find(out, query, ret_domain);
+	if (r < 0)
+		return r;
+	return xl_list_find(out, query, ret_domain);
 }
 
 static int find_by_id(pid_t id, struct xl_domain *ret_domain)
@@ -127,8 +131,10 @@ static int xen_instance_kill(pid_t id, struct ferry_deadline deadline, struct fe
 	uint64_t start = 0;
 	int r = xen_instance_start(id, &start);
 
+	if (r == -ESRCH)
+		return 0;
 	if (r < 0)
-		return r == -ESRCH ? 0 : virt_find_error(r, err);
+		return virt_find_error(r, err);
 	if (run_checked(argv, deadline, NULL, &cause) < 0)
 		log_warning("%s", cause.text);
 	return xen_instance_wait_gone(id, start, deadline, err);
@@ -299,9 +305,10 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 				     api.xtl_createlogger_stdiostream(log, level_error, 0)) != 0 ||
 		 api.libxl_domain_resume(ctx, (uint32_t)id, 1, NULL) != 0;
 	fclose(log);
-	return failed ? error_set(err, OCF_ERR_GENERIC, EIO, "cannot resume Xen domain %d: %s",
-				  (int)id, g_strchomp(messages))
-		      : 0;
+	if (failed)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot resume Xen domain %d: %s",
+				 (int)id, g_strchomp(messages));
+	return 0;
 }
 
 static int xen_undo_suspend(struct virt_dom *dom, struct ferry_error *err)
