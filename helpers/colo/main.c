@@ -455,7 +455,10 @@ static int check_not_shared(const struct colo_params *p, const char *node,
 			 p->disk, node);
 }
 
-/* On a shared disk, a synchronization would overwrite the guest's only copy. */
+/*
+ * Give up one disk, after checking that no other node shares it. On a shared disk, a
+ * synchronization would overwrite the guest's only copy.
+ */
 static int discard_disk(const struct colo_params *p, struct ferry_error *err)
 {
 	struct domxml_disk disk = { 0 };
@@ -628,7 +631,10 @@ static const struct cli_action actions[] = {
 	{ 0 },
 };
 
-/* A stop fails for its parameters only if there is no valid name, and so no domain. */
+/*
+ * Invalid parameters fail a stop only if the domain's name is invalid. Then no such domain can be
+ * running, so the resource counts as stopped.
+ */
 static bool is_stopped(const struct cli *cli)
 {
 	struct colo_params p;

@@ -111,6 +111,7 @@ static int reach(const struct colo_action *action, enum colo_goal goal, status_t
 	return await(action, serial, test, deadline, err);
 }
 
+/* A status_test that holds as soon as the supervisor has read the goal. */
 static bool is_heard(const struct colo_status *status)
 {
 	(void)status;
@@ -140,6 +141,7 @@ static bool peer_has_taken_over(const struct colo_status *status)
 	       status->peer.member.phase == COLO_IDLE;
 }
 
+/* Whether the resource is started here. A goal file that is unreadable counts as started. */
 static bool is_started(const char *domain)
 {
 	enum colo_goal goal;
@@ -242,7 +244,10 @@ static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
 	return guest_shut_down(dom, &info, VIRT_SHUTDOWN_DEFAULT, shutdown->deadline, err);
 }
 
-/* Afterwards there is no QEMU. The supervisor, unless STARTED is false, first ends replication. */
+/*
+ * Shut the guest down, and kill QEMU if that fails. If the resource is STARTED, first have the
+ * supervisor end replication.
+ */
 static int shut_down(const struct colo_action *action, bool started, struct ferry_error *err)
 {
 	const char *domain = action->opts.domain;
@@ -255,7 +260,10 @@ static int shut_down(const struct colo_action *action, bool started, struct ferr
 	if (started)
 		r = reach(action, COLO_GOAL_SHUT_DOWN, is_alone, shutdown.deadline, &cause);
 	shutdown.deadline = deadline_min(shutdown.deadline, action->shutdown_timeout_s * 1000LL);
-	/* Without the supervisor, only a guest that the peer cannot run may be resumed. */
+	/*
+	 * A shutdown resumes the guest. If the supervisor has not confirmed the end of replication,
+	 * that is safe only if the peer cannot run the guest.
+	 */
 	colo_disk_read(domain, &disk, NULL);
 	if (r < 0 && disk == COLO_DISK_NEWEST && !deadline_passed(shutdown.deadline)) {
 		log_warning("%s", cause.text);
@@ -286,7 +294,10 @@ static int hand_over(const struct colo_action *action, struct ferry_error *err)
 	r = await(action, serial, has_no_guest, deadline, err);
 	if (r < 0)
 		return r;
-	/* So that this node knows that its disks are old, should it be stopped next. */
+	/*
+	 * Wait for the takeover, so that this node learns that its disks are outdated before it may
+	 * be stopped.
+	 */
 	await(action, serial, peer_has_taken_over,
 	      deadline_min(action->deadline, TAKEOVER_TIMEOUT_MS), NULL);
 	return 0;
@@ -329,13 +340,13 @@ int colo_stop(const struct colo_action *action, struct ferry_error *err)
 	const bool started = is_started(opts->domain);
 	int r;
 
-	/* A supervisor that was starting QEMU may have left one behind. */
 	r = shut_down(action, started, err);
 	if (r < 0)
 		return r;
 	r = end_supervisor(action, err);
 	if (r < 0)
 		return r;
+	/* A supervisor that was starting QEMU may have left one behind. */
 	r = colo_kill(opts, action->deadline, err);
 	if (r < 0)
 		return r;
@@ -369,7 +380,10 @@ static int keep_supervisor(const struct colo_action *action, struct ferry_error 
 	return colo_reload(action, err);
 }
 
-/* The supervisor reports COLO_STARTING before there is a QEMU. */
+/*
+ * Fail if there is a QEMU although the supervisor is idle. The status is read again after a QEMU is
+ * found, because the supervisor may just have begun to start one; it reports that first.
+ */
 static int check_idle(const struct colo_opts *opts, struct ferry_error *err)
 {
 	struct colo_status status;
@@ -466,7 +480,10 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 	r = colo_disk_read(domain, &disk, force ? NULL : err);
 	if (r < 0 && !force)
 		return r;
-	/* A claim of a replica means the recorded disks, so only a further one accepts others. */
+	/*
+	 * The first claim applies to the recorded disks. Only a forced claim of disks that are the
+	 * newest already accepts other disks in their place.
+	 */
 	if (disk == COLO_DISK_NEWEST && force && virt_find_instance(domain, NULL) == 0)
 		return colo_images_forget(domain, err);
 	if (disk == COLO_DISK_NEWEST)
@@ -484,6 +501,7 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 				 "%s: %s, or to use these anyway, run: ferry-colo claim %s --force",
 				 domain, obstacle, domain);
 	if (status.self.member.phase == COLO_SECONDARY)
+		/* Without the pending probe, a secondary can be promoted again. */
 		return colo_probe_remove(domain, err);
 	return record(domain, COLO_DISK_NEWEST, err);
 }

@@ -52,7 +52,10 @@ bool colo_disk_has_other_peer(const char *domain, const char *peer)
 	return recorded[0] && g_ascii_strcasecmp(recorded, peer) != 0;
 }
 
-/* The shorter record of an earlier release is padded first, so that it is valid at all times. */
+/*
+ * Overwrite the existing record in place with TEXT; false if that fails. The shorter record of an
+ * earlier release is padded with blanks first, so that it is valid at all times.
+ */
 static bool overwrite_record(const char *domain, const char *text)
 {
 	g_autofree char *path = statefile_path(&disk_file, domain, NULL);
@@ -82,7 +85,10 @@ int colo_disk_write(const char *domain, enum colo_disk disk, const char *peer,
 	return statefile_write(&disk_file, domain, text, err);
 }
 
-/* Likewise if /run is full. The padding reserves the space, and the lock keeps readers out. */
+/*
+ * Write OBJ to a state file, even if /run is full. The file is padded to a fixed size, so if it
+ * cannot be replaced, it can be overwritten in place, under a lock that keeps readers out.
+ */
 static int write_reserved(const struct statefile *file, const char *domain, struct json_object *obj,
 			  struct ferry_error *err)
 {
@@ -155,7 +161,8 @@ int colo_status_write(const char *domain, const struct colo_status *status, stru
 {
 	json_auto struct json_object *obj = colo_status_format(status);
 
-	json_add(obj, "written", json_object_new_int64(now_ms())); /* the wall clock may be set */
+	/* monotonic: the wall clock may jump */
+	json_add(obj, "written", json_object_new_int64(now_ms()));
 	return write_reserved(&status_file, domain, obj, err);
 }
 

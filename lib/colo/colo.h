@@ -29,17 +29,20 @@ struct colo_opts {
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 };
 
-/* The record of the local disks, which survives a crash. Without one they are unknown. */
+/* Read the durable state of the local disks; COLO_DISK_UNKNOWN if none is recorded. */
 int colo_disk_read(const char *domain, enum colo_disk *ret_disk, struct ferry_error *err);
 
-/* PEER is the node that the disks are compared with; NULL if the record holds for any. */
+/* Record the state of the local disks relative to those of PEER, or of any node if it is NULL. */
 int colo_disk_write(const char *domain, enum colo_disk disk, const char *peer,
 		    struct ferry_error *err);
 
 /* Whether the record was written for another node than PEER, or cannot be read. */
 bool colo_disk_has_other_peer(const char *domain, const char *peer);
 
-/* -ENOENT, with ERR untouched, while the resource is stopped. Each write has a new serial. */
+/*
+ * Read and write the goal. Each write has a new serial. While the resource is stopped, reading
+ * returns -ENOENT and leaves ERR untouched.
+ */
 int colo_goal_read(const char *domain, enum colo_goal *ret_goal, uint64_t *ret_serial,
 		   struct ferry_error *err);
 int colo_goal_write(const char *domain, enum colo_goal goal, uint64_t *ret_serial,
@@ -54,9 +57,10 @@ int colo_status_write(const char *domain, const struct colo_status *status,
 bool colo_status_is_stale(const char *domain);
 
 /*
- * Record a probe, which shows that Pacemaker may have been down. The peer may then have gone on
- * alone, so a secondary is not promoted until its primary has responded to this one. A primary
- * uses it to get a fresh message from its secondary.
+ * Record a probe, which the supervisor sends to its peer as a challenge. A probe shows that
+ * Pacemaker may have been down here, and the peer may then have gone on alone. So a secondary is
+ * not promoted until its primary has responded. A primary uses the same means to get a fresh
+ * message from its secondary.
  */
 int colo_probe_write(const char *domain, struct ferry_error *err);
 int colo_probe_remove(const char *domain, struct ferry_error *err);
@@ -64,11 +68,14 @@ int colo_probe_remove(const char *domain, struct ferry_error *err);
 /* A number that differs for each probe; 0 if there was none. */
 uint64_t colo_probe_read(const char *domain);
 
-/* The UUID of the last domain that the supervisor has begun to create; or NULL. Free it. */
+/*
+ * Write and read the UUID of the last domain that the supervisor has begun to create. Reading
+ * returns NULL if there is none; the caller frees the result.
+ */
 int colo_uuid_write(const char *domain, const char *uuid, struct ferry_error *err);
 char *colo_uuid_read(const char *domain);
 
-/* Delete what lasts only while the resource is started. */
+/* Delete the files in /run, which marks the resource as stopped. */
 int colo_remove_files(const char *domain, struct ferry_error *err);
 
 /* Become the domain's supervisor, until the returned descriptor is closed. Else -EWOULDBLOCK. */

@@ -89,7 +89,10 @@ static void set(xmlNode *node, const char *name, const char *value)
 	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
 }
 
-/* filter-rewriter computes whole checksums, which the host would complete a second time. */
+/*
+ * Let QEMU serve the interface, with one queue and no offloads. filter-rewriter computes whole
+ * checksums, which the host would otherwise complete a second time.
+ */
 static void derive_interface(xmlNode *interface)
 {
 	static const char *const offloads[] = { "csum", "gso", "tso4", "tso6", "ecn", "ufo" };

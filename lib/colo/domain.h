@@ -25,7 +25,7 @@ struct colo_devices {
 	char interfaces[COLO_MAX_INTERFACES][COLO_ID_SIZE];
 };
 
-/* Whether the guest can write to it, so that it must be replicated. */
+/* Whether the guest can write to DISK, which must then be replicated. */
 bool colo_disk_is_replicated(const struct domxml_disk *disk);
 
 /* Add what COLO cannot replicate to FINDINGS, as OCF_ERR_INSTALLED. DEF is parsed from XML. */

@@ -24,7 +24,7 @@
 #include "lib/vm/virt/tls_file.h"
 #include "lib/vm/virt/validate.h"
 
-/* 10.0 never enters COLO, 7.2 corrupts its secondary, and monitor_add() needs 11.1. */
+/* QEMU 10.0 never enters COLO, 7.2 corrupts its secondary, and monitor_add() needs 11.1. */
 #define QEMU_MIN_VERSION 11001000
 #define DEFAULT_EMULATOR "/usr/bin/qemu-system-x86_64"
 #define SERIES(version) (unsigned int)((version) / 1000000), (unsigned int)((version) / 1000 % 1000)
@@ -206,7 +206,10 @@ static int find_address(void *arg, void *reply, struct ferry_error *err)
 	return 0;
 }
 
-/* A node's own name often resolves to a loopback address, so that is not used. */
+/*
+ * Without address_attribute, use the source address of the route to the peer. The node's own name
+ * often resolves to a loopback address.
+ */
 int colo_local_address(const struct colo_opts *opts, struct ferry_deadline deadline,
 		       char ret_address[INET6_ADDRSTRLEN], struct ferry_error *err)
 {
@@ -230,7 +233,10 @@ int colo_local_address(const struct colo_opts *opts, struct ferry_deadline deadl
 		       INET6_ADDRSTRLEN, deadline, err);
 }
 
-/* Whoever started a defined domain would run it beside the cluster's, on outdated disks. */
+/*
+ * Refuse a domain that is defined in libvirt or running outside the cluster. A defined domain could
+ * be started by hand, and would run beside the cluster's guest, on outdated disks.
+ */
 static int check_undefined(struct virt_conn *conn, const char *domain, struct ferry_error *err)
 {
 	virt_autodom struct virt_dom *dom = NULL;
@@ -254,7 +260,10 @@ static int check_undefined(struct virt_conn *conn, const char *domain, struct fe
 	return 0;
 }
 
-/* An image is created if it is missing, but its directory may be a file system to be mounted. */
+/*
+ * Check that the disks exist. For a replicated image only the directory must: a missing image is
+ * created, but a missing directory may be a file system that is not mounted.
+ */
 static void check_disk_paths(const struct domxml *def, struct findings *findings)
 {
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {

@@ -15,15 +15,21 @@ int colo_config_load(const struct colo_opts *opts, char **ret_xml, struct domxml
 int colo_check_qemu(const char *xml, struct ferry_deadline deadline, uint64_t *ret_version,
 		    struct ferry_error *err);
 
-/* Releases of one stable series count as the same: they migrate to each other. */
+/*
+ * Check that the LOCAL version of QEMU and the OTHER one, on NODE, are of one stable series, whose
+ * releases can migrate to each other.
+ */
 int colo_check_same_qemu(uint64_t local, uint64_t other, const char *node, struct ferry_error *err);
 
-/* Check that a secondary fits into the memory that is free NOW, or else into all of it. */
+/* Check that a secondary fits into the available memory if NOW, else into the total memory. */
 int colo_check_memory(const struct domxml *def, bool now, struct ferry_error *err);
 
 int colo_check_tls(const struct colo_opts *opts, struct ferry_error *err);
 
-/* OCF_ERR_INSTALLED too: a start that fails must not stop the guest on the other node. */
+/*
+ * Check that the cluster has fencing. If not, the error is OCF_ERR_INSTALLED, so that the failed
+ * start does not stop the guest on the other node.
+ */
 int colo_check_fencing(struct ferry_deadline deadline, struct ferry_error *err);
 
 /* This node's numeric address on the replication network. */

@@ -75,8 +75,10 @@ static int get_path(const struct colo_opts *opts, const struct domxml_disk *disk
 	return virt_get_volume_path(conn, disk->pool, disk->source, ret_path, err);
 }
 
-/* Earlier releases have recorded "device" or "" for a device without a UUID or WWID, and for a
- * partition the ID of its disk. */
+/*
+ * Whether IMAGES records the disk with this ID at PATH. Earlier releases recorded "device" or ""
+ * for a device without a UUID or WWID, and for a partition the ID of its disk.
+ */
 static bool is_recorded(struct json_object *images, const char *path, const char *id)
 {
 	const char *known = json_get_string(images, path);
@@ -93,7 +95,7 @@ struct proof {
 	struct json_object *images; /* IDs by path, if they were recorded for this guest */
 	const struct domxml *config; /* or else a definition whose disks are the guest's */
 	struct json_object *discarded; /* IDs by path, which the administrator has given up */
-	bool given_up; /* whatever is at the paths, unless it is the primary's disk too */
+	bool given_up; /* any disk may be overwritten, unless the primary shares it */
 	struct json_object *offers; /* the primary's, from sharing_begin() */
 };
 
@@ -117,15 +119,14 @@ static enum sharing get_sharing(const struct proof *proof, const struct domxml_d
 
 		if (strcmp(json_get_string(offer, "target"), disk->target) != 0)
 			continue;
-		/* Only the top image is overwritten, whether its backing files are shared or not.
-		 */
+		/* Only the top image is overwritten, so ignore its backing files. */
 		json_object_object_del(offer, "backing");
 		return sharing_check(offer);
 	}
 	return SHARING_UNKNOWN;
 }
 
-/* NULL if the disk is empty. The caller frees the result. */
+/* Say that the disk has or may have data; NULL if it is all zeros. The caller frees the text. */
 static char *describe_data(const struct domxml_disk *disk, const char *path,
 			   struct ferry_deadline deadline)
 {
@@ -142,7 +143,10 @@ static char *describe_data(const struct domxml_disk *disk, const char *path,
 	return g_strdup_printf("may have data (%s)", r < 0 ? cause.text : result.err);
 }
 
-/* NULL unless another domain's XML in DIR has the disk with this ID. The caller frees it. */
+/*
+ * Say which other domain with XML in DIR uses the disk with this ID; NULL if none does. The caller
+ * frees the text.
+ */
 static char *describe_user(const struct colo_opts *opts, const char *dir, const char *id,
 			   struct ferry_deadline deadline)
 {
@@ -169,6 +173,7 @@ static char *describe_user(const struct colo_opts *opts, const char *dir, const 
 	return NULL;
 }
 
+/* Check that a synchronization may overwrite DISK, which is at PATH on this node. */
 static int check_disk(const struct colo_opts *opts, const struct proof *proof,
 		      const struct domxml_disk *disk, const char *path,
 		      struct ferry_deadline deadline, struct ferry_error *err)
@@ -224,7 +229,10 @@ static char *find_read_only(const struct colo_opts *opts, const struct domxml *d
 	return NULL;
 }
 
-/* Nothing copies a disk that has become read-only, and the primary may have written it before. */
+/*
+ * Refuse a read-only disk that this node last had as a writable one. The primary may have written
+ * to it since, and read-only disks are not synchronized.
+ */
 static int check_read_only(const struct colo_opts *opts, const struct domxml *def,
 			   struct json_object *record, struct ferry_deadline deadline,
 			   struct ferry_error *err)
@@ -271,7 +279,10 @@ struct json_object *colo_images_sample(const struct colo_opts *opts, const struc
 	return samples;
 }
 
-/* After a takeover, this node would boot that guest instead, or take its QEMU for this one's. */
+/*
+ * Refuse a local config file with another UUID than DEF. After a takeover, this node would boot
+ * that other guest, or mistake its QEMU for this guest's.
+ */
 static int check_config(const struct colo_opts *opts, const struct domxml *config,
 			const struct domxml *def, struct ferry_error *err)
 {
@@ -281,14 +292,17 @@ static int check_config(const struct colo_opts *opts, const struct domxml *confi
 			 "%s has the UUID of another guest; move it away", opts->config);
 }
 
-/* Earlier releases did not record the path. */
+/* Whether RECORD has another path than PATH under KEY. Earlier releases recorded none. */
 static bool has_moved(struct json_object *record, const char *key, const char *path)
 {
 	return json_object_object_get(record, key) &&
 	       strcmp(json_get_string(record, key), path) != 0;
 }
 
-/* libvirt names the NVRAM file after the domain, and a domain that is renamed keeps it. */
+/*
+ * Refuse existing firmware files that are not known to be this guest's. libvirt names the NVRAM
+ * file after the domain, but a renamed domain keeps its file, so the name proves nothing.
+ */
 static int check_firmware(struct json_object *record, bool had_guest,
 			  const struct domxml_firmware *files, struct ferry_error *err)
 {
@@ -448,6 +462,7 @@ int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *de
 			 path, opts->config, opts->domain);
 }
 
+/* -ESTALE if the firmware file PATH is outdated, or the one under KEY is missing or replaced. */
 static int check_recorded(const struct colo_opts *opts, struct json_object *record, const char *key,
 			  const char *path, const char *what, struct ferry_error *err)
 {
@@ -509,7 +524,7 @@ static bool add_omitted_file(struct json_object *outdated, const char *known, co
 	return true;
 }
 
-/* Give RECORD the list of copies in OLD, and return it. */
+/* Carry the "copies" (see colo_images_mark_copies()) over from OLD to RECORD, and return them. */
 static struct json_object *keep_copies(struct json_object *record, struct json_object *old)
 {
 	struct json_object *copies = json_object_new_object();
@@ -617,7 +632,6 @@ char *colo_images_uuid(const char *domain)
 	return g_strdup(json_get_string(record, "uuid"));
 }
 
-/* Without a list, the disks in the config file would count as the guest's. */
 int colo_images_forget(const char *domain, struct ferry_error *err)
 {
 	json_auto struct json_object *record = new_record(), *old = NULL;
@@ -625,6 +639,7 @@ int colo_images_forget(const char *domain, struct ferry_error *err)
 	read_record(domain, &old, NULL);
 	json_add_string(record, "uuid", json_get_string(old, "uuid"));
 	keep_copies(record, old);
+	/* Without this empty list, the disks in the config file would count as the guest's. */
 	json_add(record, "images", json_object_new_object());
 	json_add(record, "forgotten", json_object_new_boolean(true));
 	return statefile_write_json(&images_file, domain, record, err);
@@ -634,7 +649,7 @@ int colo_images_give_up(const char *domain, struct ferry_error *err)
 {
 	json_auto struct json_object *record = NULL;
 
-	/* The recorded disks are still known not to be shared. A damaged record is replaced. */
+	/* Keep the record, which shows that its disks are not shared, unless it is damaged. */
 	if (read_record(domain, &record, NULL) < 0 || !record) {
 		json_object_put(record);
 		record = new_record();

@@ -22,13 +22,16 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		      struct ferry_error *err);
 
 /*
- * The size of each read-only disk of DEF and a digest of its beginning, by target. The supervisor
- * cannot wait for all of a large one. The caller releases the result.
+ * Return the size of each read-only disk of DEF and a digest of its beginning, by target. Reading a
+ * whole disk would block the supervisor for too long. The caller releases the result.
  */
 struct json_object *colo_images_sample(const struct colo_opts *opts, const struct domxml *def,
 				       struct ferry_deadline deadline);
 
-/* -ESTALE if a disk of DEF is outdated, or replaces a recorded one. Others may come and go. */
+/*
+ * Check DEF's disks before a boot. Returns -ESTALE if one is outdated, or replaces a recorded disk.
+ * Merely adding or removing disks is allowed.
+ */
 int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *def,
 			   struct ferry_deadline deadline, struct ferry_error *err);
 
@@ -38,8 +41,8 @@ int colo_images_check_firmware(const struct colo_opts *opts, const struct domxml
 
 enum colo_images_use {
 	COLO_IMAGES_BOOT,
-	COLO_IMAGES_RUNNING, /* it still has the recorded disks, whatever is at their paths now */
-	COLO_IMAGES_SYNC, /* what it omits becomes outdated: the other node may have written it */
+	COLO_IMAGES_RUNNING, /* QEMU has the recorded disks open, whatever is at their paths */
+	COLO_IMAGES_SYNC, /* omitted disks become outdated: the peer may have written them */
 };
 
 /*
@@ -49,20 +52,27 @@ enum colo_images_use {
 int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 		       enum colo_images_use use, struct ferry_deadline deadline);
 
-/* Keep a copy of a former primary's UEFI variables: no checkpoint has carried the last ones. */
+/*
+ * Keep a copy of a former primary's UEFI variables. Checkpoints do not carry them, so the peer may
+ * lack the last changes.
+ */
 int colo_images_keep_nvram(const char *domain, struct ferry_error *err);
 
 /* Note that a synchronization is about to overwrite the recorded disks. A failure is logged. */
 void colo_images_mark_copies(const char *domain);
 
 /*
- * Replace *XML, from which DEF is parsed, by one without a <backingStore> for such disks. They were
- * written over the backing files that their headers name, if any, and are right only with those.
+ * Replace *XML, from which DEF is parsed, by XML without a <backingStore> for the disks that a
+ * synchronization has written. Those are valid only with the backing files that their own headers
+ * name.
  */
 int colo_images_drop_backing(const struct colo_opts *opts, const struct domxml *def, char **xml,
 			     struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Afterwards any disk may be booted, and none that has data overwritten. The UUID is kept. */
+/*
+ * Forget the recorded disks, but keep the UUID. Afterwards the guest may boot from any disk, and no
+ * disk that has data may be overwritten.
+ */
 int colo_images_forget(const char *domain, struct ferry_error *err);
 
 /* The recorded UUID, or NULL. The caller frees it. */

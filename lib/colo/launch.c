@@ -142,7 +142,10 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 	r = colo_images_check_firmware(launch->opts, def, err);
 	if (r < 0)
 		return r;
-	/* If this boot fails before libvirt has created a file, the next must not miss it. */
+	/*
+	 * Record only firmware files that exist. Otherwise, if this boot failed before libvirt
+	 * created them, the next boot would be refused because they are missing.
+	 */
 	if (access(def->firmware.nvram, F_OK) < 0)
 		def->firmware.nvram[0] = '\0';
 	if (access(def->firmware.tpm, F_OK) < 0)
@@ -164,7 +167,7 @@ static int create_image(const struct colo_opts *opts, const struct domxml_disk *
 	if (strcmp(disk->type, "file") != 0 || disk->source[0] != '/' ||
 	    access(disk->source, F_OK) == 0)
 		return 0;
-	/* The launch may still fail, and an empty image is no replica. */
+	/* A new, empty image is not a replica. Record that first, since the launch may fail. */
 	if (colo_disk_read(opts->domain, &state, NULL) == 0 && state >= COLO_DISK_REPLICA) {
 		r = colo_disk_write(opts->domain, COLO_DISK_INCONSISTENT, opts->peer, err);
 		if (r < 0)
@@ -199,7 +202,10 @@ static int create_images(const struct launch *launch, const struct domxml *def,
 	return 0;
 }
 
-/* Without the file, this node could take the guest over, but never boot it again. */
+/*
+ * Create the config file from XML if it is missing. Without it, this node could take the guest
+ * over, but never boot it again.
+ */
 static int create_config(const char *path, const char *xml, struct ferry_error *err)
 {
 	g_autofree char *dir = g_path_get_dirname(path);
@@ -215,13 +221,13 @@ static int create_config(const char *path, const char *xml, struct ferry_error *
 	return 0;
 }
 
-/* NULL if there is none. The caller releases the result. */
+/* Parse OFFER's evidence of shared disks; NULL if it has none. The caller releases the result. */
 static struct json_object *read_sharing(const struct colo_offer *offer)
 {
 	return json_read_object(offer->sharing, strlen(offer->sharing), NULL);
 }
 
-/* The guest's memory has cached parts of its read-only disks. */
+/* Check that the read-only disks match the primary's, because the guest has cached parts. */
 static int check_samples(const struct launch *launch, const struct domxml *def,
 			 struct json_object *offered, struct ferry_error *err)
 {
@@ -427,7 +433,10 @@ void colo_withdraw(struct colo_offer *offer)
 	offer->sharing[0] = '\0';
 }
 
-/* On a node that has never had the guest's disks, the config file may be another guest's too. */
+/*
+ * Whether PID has the UUID in the config file; returns as qemu_process_has_uuid() does. On a node
+ * that has never had the guest's disks, the file may be another guest's, so it does not count.
+ */
 static int has_configured_uuid(const struct colo_opts *opts, pid_t pid)
 {
 	g_autofree struct domxml *def = NULL;
@@ -456,7 +465,9 @@ pid_t colo_find_guest(const struct colo_opts *opts)
 	r = qemu_process_has_uuid(pid, uuid);
 	if (r == 0)
 		r = has_configured_uuid(opts, pid);
-	/* One that is exiting may be the guest and still write, and nothing can harm it any more.
+	/*
+	 * Count an exiting QEMU (-ENODATA) as the guest: it may still write to the disks, and
+	 * killing it does no harm if it is another's.
 	 */
 	return r > 0 || r == -ENODATA ? pid : r;
 }

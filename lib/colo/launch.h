@@ -14,8 +14,9 @@ int colo_launch_primary(const struct colo_opts *opts, struct colo_status *status
 			struct ferry_error *err);
 
 /*
- * Create a paused secondary, and fill in the same and its devices' aliases. Disk images and a
- * config file that this node lacks are created. Disks that are not the guest's are refused.
+ * Create a paused secondary, and fill in STATUS's pid, start_time, dir and device aliases. Disk
+ * images and a config file that this node lacks are created. Disks that are not the guest's are
+ * refused.
  */
 int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer *offer,
 			  struct colo_status *status, struct ferry_error *err);
@@ -27,7 +28,7 @@ int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer 
 int colo_describe(const struct colo_opts *opts, struct colo_offer *offer,
 		  struct colo_devices *ret_devices, struct ferry_error *err);
 
-/* Record the disks in libvirt's status file. Only a pool's volumes need libvirtd. */
+/* Record the disks that libvirt's status file names. Only a pool's volumes need libvirtd. */
 int colo_record_running(const struct colo_opts *opts);
 
 /* Delete the files that colo_describe() has created beside the images, if any. */

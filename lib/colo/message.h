@@ -19,7 +19,7 @@
 struct colo_message {
 	char node[NAME_SIZE];
 	struct colo_member member;
-	/* The last probe here, and the last one known of the peer. See colo_probe_write(). */
+	/* This node's last probe, and the last one received from the peer: colo_probe_write(). */
 	uint64_t challenge, response;
 	char address[INET6_ADDRSTRLEN]; /* numeric, on the replication network; may be "" */
 	unsigned int percent; /* of the copy in progress */
@@ -35,7 +35,7 @@ struct colo_offer {
 	char sharing[COLO_SHARING_SIZE]; /* the reply of sharing_op_begin as text; may be "" */
 };
 
-/* The supervisor's memory, from which its successor continues. */
+/* The supervisor's state, from which a restarted supervisor continues. */
 struct colo_status {
 	struct colo_message self;
 	struct colo_message peer;

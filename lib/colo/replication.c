@@ -21,7 +21,10 @@
 #define ID "ferry-"
 #define TLS_SERVER ID "tls-server"
 #define TLS_CLIENT ID "tls-client"
-/* Not removed: it still translates the connections that were opened just before a failover. */
+/*
+ * The rewriter lacks the prefix, so that it stays after a failover. It still has to translate the
+ * connections that were opened just before.
+ */
 #define REWRITER "rewriter-ferry"
 
 #define POLL_MS 20
@@ -81,7 +84,7 @@ static struct json_object *query(struct script *s, const char *command)
 	return qmp(s, command, "%s", "");
 }
 
-/* For a command that QEMU refuses if it is not needed. */
+/* Run COMMAND, but ignore an error reply (-EIO): QEMU refuses it if there is nothing to do. */
 static void qmp_if_needed(struct script *s, const char *command, const char *arguments)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -152,7 +155,10 @@ static char **list_ids(struct json_object *array, const char *key, const char *p
 	return g_strv_builder_end(ids);
 }
 
-/* A file in QEMU's directory, as a JSON string: the domain's name is part of it. Caller frees. */
+/*
+ * The path of a file in QEMU's directory, as a JSON string, which the caller frees. It needs
+ * quoting because it contains the domain's name.
+ */
 static char *quote_path(const struct script *s, const char *name, unsigned int index)
 {
 	g_autofree char *path = g_strdup_printf("%s/%s%u", s->qemu->dir, name, index);
@@ -163,8 +169,9 @@ static char *quote_path(const struct script *s, const char *name, unsigned int i
 /* Events and the monitor */
 
 /*
- * The replica serves a read that has failed, so it has the only copy of those sectors, which the
- * next synchronization would destroy. A full disk pauses the guest, like any other guest.
+ * Whether an error of the primary's own disk means that the secondary must take over. The replica
+ * serves a failed read, so it has the only copy of those sectors, which the next synchronization
+ * would destroy. A full disk merely pauses the guest, as it does without COLO.
  */
 static bool is_fatal_disk_error(struct json_object *data)
 {
@@ -227,6 +234,9 @@ static void inspect_disk(struct script *s, struct json_object *blocks,
 {
 	struct json_object *node;
 
+	/*
+	 * Look for the disk by its alias. If QEMU does not list it that way, it is a virtio disk.
+	 */
 	disk->is_virtio = false;
 	disk->is_virtio = !find_block(blocks, disk);
 	node = get(find_block(blocks, disk), "inserted");
@@ -276,7 +286,10 @@ static int get_peer_name(int fd, struct sockaddr *address, socklen_t *len)
 	return getpeername(fd, address, len);
 }
 
-/* A new connection to the monitor needs the main loop, so a restarted supervisor may have none. */
+/*
+ * Shut down QEMU's replication sockets without the monitor. A restarted supervisor cannot connect
+ * to the monitor while QEMU's main loop is blocked.
+ */
 static void shut_down_sockets(const struct colo_qemu *qemu)
 {
 	g_autofree char *path = g_strdup_printf("/proc/%d/fd", qemu->pid);
@@ -320,7 +333,7 @@ static int yank_all(struct colo_qemu *qemu, struct ferry_deadline deadline)
 	return monitor_call_oob(qemu->monitor, "yank", arguments->str, deadline, NULL, NULL);
 }
 
-/* QEMU yanks nothing if one of the instances has gone meanwhile. */
+/* QEMU rejects the whole yank if an instance has gone since the query, so try twice. */
 void colo_qemu_yank(struct colo_qemu *qemu)
 {
 	const struct ferry_deadline deadline = stall_deadline(qemu);
@@ -379,7 +392,10 @@ static void add_pipe(struct script *s, const char *name, unsigned int index)
 	qmp(s, "chardev-add", format, name, "out", index, path, "'server':false");
 }
 
-/* The queue is tx for packets to the guest, which pass the filters in order, and rx from it. */
+/*
+ * Add a network filter to interface INDEX. The queue "tx" has the packets to the guest, which pass
+ * the filters in order, and "rx" has those from the guest.
+ */
 G_GNUC_PRINTF(5, 6)
 static void add_filter(struct script *s, unsigned int index, const char *type, const char *id,
 		       const char *fmt, ...)
@@ -411,8 +427,9 @@ static void attach_node(struct script *s, unsigned int index, const char *name)
 }
 
 /*
- * Our top node and the device cannot both have libvirt's node, so the device gets one in between
- * that fails all requests. They would pause the guest, and be retried when it resumes.
+ * Add a block node that fails all requests. Our top node and the device cannot both use libvirt's
+ * node, so the device is parked on this one while the top node is inserted or removed. A request in
+ * that time pauses the guest, and is retried when it resumes.
  */
 static void add_parking_node(struct script *s, unsigned int index)
 {
@@ -481,7 +498,7 @@ static void check_jobs(struct script *s, struct json_object *jobs)
 			     json_get_string(job, "error"));
 }
 
-/* Run COMMAND, with KEY set to its ID, for everything in LIST that begins with PREFIX. */
+/* Run COMMAND for each ID in LIST, which is passed as the argument KEY. Frees LIST. */
 static void apply(struct script *s, char **list, const char *command, const char *key)
 {
 	g_auto(GStrv) ids = list;
@@ -510,9 +527,12 @@ static void delete_objects(struct script *s, const char *prefix)
 }
 
 /*
- * A snapshot or a pivot replaces libvirt's node. Once the device is parked, only the status knows
- * which it was, so a change fails the step: the status is written before the next one. Returns the
- * node, which during a block job is a filter. TOP is what the device has.
+ * Return the name of libvirt's block node for DISK, which is a filter during a block job. TOP is
+ * the node that the device is attached to.
+ *
+ * A snapshot or a pivot replaces libvirt's node. In that case, update DISK and fail the step, so
+ * that the status file is written before the retry: once the device is parked, only that file tells
+ * which node it had.
  */
 static const char *follow_node(struct script *s, struct json_object *top,
 			       struct colo_device_disk *disk)
@@ -532,7 +552,7 @@ static const char *follow_node(struct script *s, struct json_object *top,
 	return g_str_has_prefix(node, ID) ? disk->node : node;
 }
 
-/* QEMU aborts if a device is attached to the node that it has. */
+/* Attach each device to libvirt's block node again, and delete our top node. */
 static void restore_drives(struct script *s)
 {
 	json_auto struct json_object *blocks = json_object_get(query(s, "query-block"));
@@ -543,6 +563,7 @@ static void restore_drives(struct script *s)
 		struct json_object *inserted = get(find_block(blocks, disk), "inserted");
 		const char *node = json_get_string(inserted, "node-name"), *below;
 
+		/* QEMU aborts if a device is attached to the node that it already has. */
 		if (!g_str_has_prefix(node, ID))
 			continue;
 		below = follow_node(s, inserted, disk);
@@ -553,7 +574,10 @@ static void restore_drives(struct script *s)
 	}
 }
 
-/* The instance is unregistered last, after the migration's thread has ended. */
+/*
+ * Request a failover if COLO is still active, and return whether the migration has ended. QEMU
+ * unregisters the migration's yank instance last, after its thread has exited.
+ */
 static bool migration_has_ended(struct script *s)
 {
 	struct json_object *instances, *instance;
@@ -602,8 +626,9 @@ int colo_secondary_connect(struct colo_qemu *qemu, const char *peer, struct ferr
 }
 
 /*
- * A buffer is emptied at every checkpoint, and is of no use after a crash, so it is never flushed.
- * AppArmor allows no locks in that directory. The caller frees the result, its blockdev options.
+ * Create the image for an active or hidden disk, and return its blockdev options, which the caller
+ * frees. It is emptied at every checkpoint and useless after a crash, so it is never flushed.
+ * AppArmor allows no locks in its directory.
  */
 static char *create_buffer(struct script *s, const char *name, unsigned int index)
 {
@@ -657,7 +682,7 @@ int colo_secondary_listen(struct colo_qemu *qemu, const char *self, struct ferry
 	return s.r;
 }
 
-/* Guest writes wait for the mirror, so it converges. */
+/* With write-blocking, the guest's writes wait for the mirror, so the copy converges. */
 int colo_primary_copy_disks(struct colo_qemu *qemu, const char *peer, struct ferry_error *err)
 {
 	SCRIPT(s);
@@ -720,7 +745,7 @@ static void add_compare(struct script *s, unsigned int i)
 	    i, i, i, i, i, timeout, MAX(timeout / 4, SCAN_CYCLE_MIN_MS));
 }
 
-/* Also prepares what it can for the switchover, which pauses the guest. */
+/* The parking nodes and colo-compare are added now, to shorten the pause at the switchover. */
 int colo_primary_copy_memory(struct colo_qemu *qemu, const char *peer, struct ferry_error *err)
 {
 	SCRIPT(s);
@@ -764,7 +789,10 @@ int colo_primary_poll_memory(struct colo_qemu *qemu, struct colo_progress *ret_p
 	return s.r;
 }
 
-/* They come after an old rewriter, so that both guests see the same sequence numbers. */
+/*
+ * These filters come after any rewriter that an earlier failover has left, so that both guests see
+ * the same TCP sequence numbers.
+ */
 static void add_primary_filters(struct script *s, unsigned int i)
 {
 	add_filter(s, i, "mirror", ID "filter-input", "'queue':'tx','outdev':'" ID "input%u'", i);
@@ -774,7 +802,10 @@ static void add_primary_filters(struct script *s, unsigned int i)
 		   "'queue':'rx','outdev':'" ID "primary-in%u'", i);
 }
 
-/* The status is "colo" too early; the primary resumes once the secondary is running. */
+/*
+ * QEMU reports the status "colo" too early. So also wait for the primary to resume, which it does
+ * once the secondary is running.
+ */
 static bool colo_has_begun(struct script *s)
 {
 	if (s->qemu->events.exited)
@@ -786,7 +817,7 @@ int colo_primary_switch_over(struct colo_qemu *qemu, struct ferry_error *err)
 {
 	SCRIPT(s);
 
-	/* A mirror that is ready ends with a complete copy. */
+	/* Cancelling a mirror job that is ready leaves a complete copy. */
 	apply(&s, list_ids(query(&s, "query-jobs"), "id", ID), "block-job-cancel", "device");
 	finish_jobs(&s, true);
 	for (unsigned int i = 0; i < s.devices->ndisks; i++) {
@@ -850,7 +881,7 @@ int colo_primary_detach(struct colo_qemu *qemu, struct ferry_error *err)
 	restore_drives(&s);
 	delete_objects(&s, ID "filter");
 	await(&s, primary_has_ended, "the end of the migration");
-	/* A write that had missed the replica is retried. The user's own pause is kept. */
+	/* Resume, which retries any write that missed the replica. Keep a pause by the user. */
 	query(&s, "query-status");
 	if (!has(s.result, "status", "paused") && !has(s.result, "status", "running"))
 		qmp_if_needed(&s, "cont", "");
@@ -869,7 +900,10 @@ int colo_secondary_fail_over(struct colo_qemu *qemu, struct ferry_error *err)
 	SCRIPT(s);
 	struct ferry_deadline deadline = deadline_in(EXIT_WAIT_MS);
 
-	/* A checkpoint that has arrived is loaded first: the primary has released its output. */
+	/*
+	 * Let QEMU finish loading a checkpoint that has arrived, because the primary has already
+	 * released the output up to that checkpoint.
+	 */
 	colo_qemu_yank(qemu);
 	query(&s, "stop");
 	while (has(query(&s, "query-colo-status"), "mode", "secondary") && !qemu->events.exited &&
@@ -877,7 +911,7 @@ int colo_secondary_fail_over(struct colo_qemu *qemu, struct ferry_error *err)
 		monitor_dispatch(qemu->monitor, deadline);
 	qmp_if_needed(&s, "nbd-server-stop", "");
 	await(&s, migration_has_ended, "the failover");
-	query(&s, "stop"); /* QEMU has resumed it */
+	query(&s, "stop"); /* the failover has resumed the guest */
 
 	deadline = deadline_in(COMMIT_WAIT_MS);
 	while (!buffers_are_committed(&s)) {
@@ -903,7 +937,7 @@ int colo_secondary_resume(struct colo_qemu *qemu, struct ferry_error *err)
 	return s.r;
 }
 
-/* Users come before what they use. */
+/* The order matters: an object must be removed before the objects that it uses. */
 int colo_qemu_clean_up(struct colo_qemu *qemu, struct ferry_error *err)
 {
 	SCRIPT(s);

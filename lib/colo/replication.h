@@ -22,7 +22,7 @@
 
 #include "lib/colo/colo.h"
 
-/* What the events have told. The caller may reset it. */
+/* What QEMU's events have reported. The caller may reset it. */
 struct colo_events {
 	int64_t resumed_at; /* now_ms() of the last resume, which ends every checkpoint */
 	bool migration_changed;
@@ -66,7 +66,7 @@ int colo_primary_copy_memory(struct colo_qemu *qemu, const char *peer, struct fe
 int colo_primary_switch_over(struct colo_qemu *qemu, struct ferry_error *err);
 
 struct colo_progress {
-	bool ready; /* for the next function above */
+	bool ready; /* for the next stage of the synchronization */
 	bool throttled; /* auto-converge can do no more */
 	uint64_t moved; /* bytes so far */
 	unsigned int percent;
@@ -89,7 +89,7 @@ int colo_primary_detach(struct colo_qemu *qemu, struct ferry_error *err);
  */
 int colo_secondary_fail_over(struct colo_qemu *qemu, struct ferry_error *err);
 
-/* After that: let the guest run on its own interfaces. */
+/* After colo_secondary_fail_over(), resume the guest on this node's disks and interfaces. */
 int colo_secondary_resume(struct colo_qemu *qemu, struct ferry_error *err);
 
 /* After a detach or a resume: remove the rest, while the guest runs. Idempotent. */

@@ -38,18 +38,25 @@ static bool peer_is_outdated(const struct colo_view *view)
 	       (view->peer.disk == COLO_DISK_INCONSISTENT || view->peer.disk == COLO_DISK_REPLICA);
 }
 
-/* Otherwise the two records cannot be compared: a third node may have gone on with the guest. */
+/*
+ * Whether both disk records were written for this pair of nodes. If not, they cannot be compared,
+ * because a third node may have gone on with the guest.
+ */
 static bool same_pair(const struct colo_view *view)
 {
 	return !view->self.other_peer && !view->peer.other_peer;
 }
 
-/* Usable disks from a pair with a third node. No record here shows that they are outdated. */
+/*
+ * Whether MEMBER has usable disks from a pair with a third node. No record of the present pair can
+ * show that they are outdated.
+ */
 static bool has_other_copy(const struct colo_member *member)
 {
 	return member->other_peer && member->disk >= COLO_DISK_REPLICA;
 }
 
+/* Whether the peer cannot be promoted, so that the primary may go on alone. */
 static bool peer_is_barred(const struct colo_view *view)
 {
 	return peer_is_outdated(view) || view->peer_stopped ||
@@ -86,7 +93,7 @@ const char *colo_boot_obstacle(const struct colo_view *view)
 	return "no node is known to have the newest disks; run ferry-colo claim on one";
 }
 
-/* A peer without a record keeps whatever data it has: see images.h. */
+/* A peer without a record is no obstacle, because its data is not overwritten: see images.h. */
 const char *colo_claim_obstacle(const struct colo_view *view)
 {
 	const enum colo_disk self = view->self.disk, peer = view->peer.disk;
@@ -149,7 +156,7 @@ static struct colo_decision decide_secondary(const struct colo_view *view)
 		return STEP(WAIT, NULL);
 	if (view->unconfirmed)
 		return STEP(REFUSE, "the primary may have gone on while Pacemaker was down here");
-	/* Pacemaker has demoted or fenced it, so its last message is on the way. */
+	/* Pacemaker has demoted or fenced the primary, so wait for its last message. */
 	if (view->peer_present && colo_has_guest(view->peer.phase))
 		return STEP(WAIT, NULL);
 	return STEP(TAKE_OVER, "the primary is gone");
@@ -201,7 +208,10 @@ static struct colo_decision decide_primary(const struct colo_view *view)
 		return STEP(DETACH, "the secondary is gone");
 	if (view->peer.disk == COLO_DISK_NEWEST || colo_has_guest(view->peer.phase))
 		return STEP(DESTROY, "the other node has taken over");
-	/* Without quorum, say. The secondary takes over once this node is fenced. */
+	/*
+	 * This happens after a loss of quorum, for example. The secondary takes over once this node
+	 * is fenced.
+	 */
 	if (is_leaving(view) && view->peer_missing)
 		return STEP(DESTROY, "it is being demoted, and the secondary cannot be reached");
 	if (isolated)

@@ -62,7 +62,7 @@ struct colo_member {
 struct colo_view {
 	struct colo_member self;
 	struct colo_member peer; /* its last message; zeroed if there was none */
-	bool peer_present; /* its supervisor is in the process group, and has spoken */
+	bool peer_present; /* its supervisor is in the process group, and has sent a message */
 	bool peer_stopped; /* it is absent, and Pacemaker has fenced or stopped it */
 	bool peer_missing; /* it is absent for longer than the restart of a supervisor takes */
 	bool peer_responded; /* to this node's latest challenge */
@@ -105,6 +105,7 @@ struct colo_decision colo_decide(const struct colo_view *view);
 /* -INFINITY, which no location constraint overrides. */
 #define COLO_SCORE_NEVER (-1000000)
 
+/* This node's promotion score. */
 int colo_score(const struct colo_view *view);
 
 /* Why the peer's disks must not be overwritten, with a hint; NULL if they may be. Static. */
@@ -113,7 +114,7 @@ const char *colo_peer_conflict(const struct colo_view *view);
 /* Why a node without a guest cannot boot it, with a hint; NULL if it can. Static. */
 const char *colo_boot_obstacle(const struct colo_view *view);
 
-/* Likewise, why it takes force to declare this node's disks the newest. */
+/* Why a claim of this node's disks needs --force, with a hint; NULL if it does not. Static. */
 const char *colo_claim_obstacle(const struct colo_view *view);
 
 static inline bool colo_has_guest(enum colo_phase phase)
@@ -121,7 +122,10 @@ static inline bool colo_has_guest(enum colo_phase phase)
 	return phase >= COLO_TAKING_OVER;
 }
 
-/* For monitoring. QEMU replicates without the peer's supervisor, but cannot take over. */
+/*
+ * The phase to show to monitoring. Without the peer's supervisor a primary counts as unprotected:
+ * QEMU still replicates, but nothing would make the secondary take over.
+ */
 static inline enum colo_phase colo_reported_phase(enum colo_phase phase, bool peer_present)
 {
 	return phase == COLO_PRIMARY && !peer_present ? COLO_UNPROTECTED : phase;

@@ -57,7 +57,7 @@ static void set_phase(struct supervisor *sv, enum colo_phase phase, const char *
 
 	sv->status.self.member.phase = phase;
 	sv->status.self.percent = 0;
-	/* A promote need wait no longer. */
+	/* Without a QEMU the goal cannot be reached, so let a waiting promote action fail now. */
 	if (phase == COLO_IDLE && sv->status.self.member.goal == COLO_GOAL_RUN &&
 	    !sv->status.refusal[0])
 		g_strlcpy(sv->status.refusal, reason, sizeof sv->status.refusal);
@@ -190,7 +190,10 @@ static const char *find_breakage(const struct supervisor *sv)
 	return NULL;
 }
 
-/* The secondary must be known to be well since then: the same fault may have hit it. */
+/*
+ * Note whether the primary itself has failed. When it first does, challenge the secondary: the same
+ * fault may have hit it, so only a response from after the failure counts.
+ */
 static void observe_failure(struct supervisor *sv)
 {
 	const struct colo_events *events = &sv->qemu.events;
@@ -202,7 +205,10 @@ static void observe_failure(struct supervisor *sv)
 		sv->failed = colo_probe_write(sv->opts->domain, NULL) == 0;
 }
 
-/* After a block copy or a snapshot, the image in the config file must not be booted any more. */
+/*
+ * Record the guest's disks whenever they change. After a block copy or a snapshot, the image in the
+ * config file is outdated, and must not be booted any more.
+ */
 static void observe_disks(struct supervisor *sv)
 {
 	uint64_t hash = sv->status.pid;
@@ -299,7 +305,10 @@ static void on_message(void *arg, uint32_t nodeid, uint32_t pid, const char *tex
 	schedule(sv, 0);
 }
 
-/* A node that Pacemaker lets start the resource again is probed first: see colo_probe_write(). */
+/*
+ * Whether Pacemaker has fenced the peer or stopped the resource there. A secondary that has
+ * survived there is probed before it can be promoted: see colo_probe_write().
+ */
 static bool peer_is_stopped(const struct colo_opts *opts)
 {
 	return opts->instance &&
@@ -353,7 +362,7 @@ static void observe_files(struct supervisor *sv)
 	/* A guest that fails later is for Pacemaker to restart. */
 	if (self->goal == COLO_GOAL_RUN && colo_has_guest(self->phase))
 		status->goal_served = true;
-	/* ferry-colo claim and discard write it too. */
+	/* Reread the disk record, because "ferry-colo claim" and "discard" write it too. */
 	if (self->phase == COLO_IDLE && colo_disk_read(sv->opts->domain, &self->disk, &err) < 0)
 		set_problem(sv, err.text);
 	if (self->phase == COLO_IDLE)
@@ -425,7 +434,10 @@ static void send_message(struct supervisor *sv)
 	}
 }
 
-/* The file comes first: a successor must know all that the peer has been told. */
+/*
+ * Write the status file, and send the state to the peer if it has changed. The file comes first,
+ * because a restarted supervisor must know all that the peer has been told.
+ */
 static void publish(struct supervisor *sv)
 {
 	const struct colo_view view = get_view(sv);
@@ -437,7 +449,10 @@ static void publish(struct supervisor *sv)
 	send_message(sv);
 }
 
-/* Every change runs the scheduler, so progress is shown in tenths. */
+/*
+ * Update the promotion score and the node attribute. Every change runs Pacemaker's scheduler, so
+ * progress is rounded down to tens of percent.
+ */
 static void update_cluster(struct supervisor *sv)
 {
 	const struct colo_message *self = &sv->status.self;
@@ -492,7 +507,10 @@ static void refuse(struct supervisor *sv, const char *reason)
 	g_strlcpy(sv->status.refusal, reason, sizeof sv->status.refusal);
 }
 
-/* A QEMU that is blocked on its storage never runs again. The monitor reports it if it stays. */
+/*
+ * Kill QEMU, and become idle. A timeout is not an error, because a killed QEMU that is blocked on
+ * its storage never runs again. The monitor action reports it if it remains.
+ */
 static int destroy(struct supervisor *sv, const char *reason, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -507,7 +525,7 @@ static int destroy(struct supervisor *sv, const char *reason, struct ferry_error
 	return 0;
 }
 
-/* A blocked QEMU accepts no new connection. */
+/* Connect to QEMU's monitor. A blocked QEMU accepts no new connection, so yank first. */
 static int unblock(struct supervisor *sv, struct ferry_error *err)
 {
 	if (!sv->qemu.monitor)
@@ -567,7 +585,7 @@ static int begin_session(struct supervisor *sv, struct ferry_error *err)
 				  err);
 }
 
-/* After an error the phase is still COLO_STARTING, whose next step is to destroy. */
+/* Start a secondary. An error leaves the phase COLO_STARTING, so the next step destroys QEMU. */
 static int receive(struct supervisor *sv, struct ferry_error *err)
 {
 	struct colo_status *status = &sv->status;
@@ -620,7 +638,10 @@ static int resume(struct supervisor *sv, struct ferry_error *err)
 	return 0;
 }
 
-/* Until the buffers are committed, the disks are useless, and the old primary's are the newest. */
+/*
+ * Commit the secondary's disk buffers; -EAGAIN while that is in progress. Until it is complete, the
+ * local disks are inconsistent, and the old primary's are the newest.
+ */
 static int fail_over(struct supervisor *sv, struct ferry_error *err)
 {
 	int r;
@@ -693,7 +714,7 @@ static int prepare_offer(struct supervisor *sv, struct ferry_error *err)
 	sv->offer.ndisks = status->devices.ndisks;
 	for (unsigned int i = 0; i < status->devices.ndisks; i++)
 		sv->offer.sizes[i] = status->devices.disks[i].size;
-	/* Until it is offered, this is left for the next step to clean up. */
+	/* If the offer is not completed, the next step must remove what is added to QEMU now. */
 	status->broken = true;
 	publish(sv);
 	return colo_primary_listen(&sv->qemu, status->self.address, err);
@@ -729,13 +750,14 @@ static void note_progress(struct supervisor *sv, const struct colo_progress *pro
 
 static void begin_copy(struct supervisor *sv, enum colo_phase phase)
 {
+	/* Differ from the zero below, so that note_progress() restarts the stall timer. */
 	sv->moved = 1;
 	note_progress(sv, &(struct colo_progress){ 0 });
 	set_problem(sv, "");
 	set_phase(sv, phase, NULL);
 }
 
-/* The peer becomes promotable when it hears of this phase, so the record comes first. */
+/* Enter COLO. Record the disks first: the peer becomes promotable on hearing of COLO_PRIMARY. */
 static int begin_colo(struct supervisor *sv, struct ferry_error *err)
 {
 	int r = colo_primary_switch_over(&sv->qemu, err);
@@ -750,6 +772,7 @@ static int begin_colo(struct supervisor *sv, struct ferry_error *err)
 	return 0;
 }
 
+/* Begin or poll the current stage of a synchronization, and go on to the next when it is ready. */
 static int synchronize(struct supervisor *sv, struct ferry_error *err)
 {
 	const enum colo_phase phase = sv->status.self.member.phase;
@@ -788,7 +811,11 @@ static int synchronize(struct supervisor *sv, struct ferry_error *err)
 	return r;
 }
 
-/* If the fault is the primary's own, the secondary is the copy to keep, and must not be told. */
+/*
+ * End replication, with the guest's output still held. If QEMU does not respond even then, the
+ * secondary is the copy to keep. So the phase stays, because COLO_ISOLATED would make the peer
+ * destroy its secondary.
+ */
 static int isolate(struct supervisor *sv, const char *reason, struct ferry_error *err)
 {
 	bool running;
@@ -844,7 +871,10 @@ static int detach(struct supervisor *sv, const char *reason, struct ferry_error 
 	return 0;
 }
 
-/* The checkpoint brings along what COLO does not compare, such as the console. */
+/*
+ * Take a last checkpoint, and destroy the primary so that the secondary takes over. The checkpoint
+ * carries the state that COLO does not compare, such as the console.
+ */
 static int hand_over(struct supervisor *sv, struct ferry_error *err)
 {
 	struct colo_member *self = &sv->status.self.member;
@@ -939,7 +969,7 @@ int64_t supervisor_step(struct supervisor *sv, struct colo_decision decision)
 
 /* The loop */
 
-/* The peer may be waiting for the last message, to go on alone. */
+/* Delay the exit until the last message is delivered: the peer may need it to go on alone. */
 static bool may_exit(struct supervisor *sv)
 {
 	sv->exit_at = deadline_min(sv->exit_at, EXIT_TIMEOUT_MS);
@@ -975,7 +1005,7 @@ static void reconcile(void *arg)
 			qb_loop_stop(sv->loop);
 		delay_ms = CIB_POLL_MS / 10;
 	} else if (delay_ms > 0) {
-		/* Not between the steps of a failover: it takes long. */
+		/* This is slow, so it is skipped between the steps of a failover. */
 		update_cluster(sv);
 	}
 	if (!sv->sent && sv->status.peer_present)
@@ -990,7 +1020,10 @@ static int32_t on_signal(int32_t signum, void *arg)
 	return 0;
 }
 
-/* What the peer said may be out of date, and a synchronization is simply begun again. */
+/*
+ * Continue from the status file of an earlier supervisor. The peer's last message may be outdated,
+ * so it is dropped. An interrupted synchronization is marked as broken, and begins again.
+ */
 static int load_status(struct supervisor *sv, struct ferry_error *err)
 {
 	struct colo_status *status = &sv->status;
@@ -1006,7 +1039,10 @@ static int load_status(struct supervisor *sv, struct ferry_error *err)
 	status->peer_present = false;
 	if (self->phase >= COLO_OFFERING && self->phase < COLO_PRIMARY) {
 		status->broken = true;
-		/* The offer itself is lost. With that record, the peer may be promotable. */
+		/*
+		 * The offer is not in the file. If the disks are recorded as the original, the peer
+		 * may already be promotable.
+		 */
 		self->phase = self->disk == COLO_DISK_ORIGINAL ? COLO_ISOLATED : COLO_COPYING_DISKS;
 	}
 	sv->session = *sv->opts;

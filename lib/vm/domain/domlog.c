@@ -80,6 +80,7 @@ bool domlog_started(const struct domlog_position *since, const char *text, size_
 
 	if (len < tail_len || domlog_position(text, since->size).sum != since->sum)
 		return true;
+	/* A start counts unless the first shutdown that follows it has the reason "failed". */
 	text = memmem(text + tail_len, len - tail_len, start, strlen(start));
 	while (text) {
 		const char *next = memmem(text + 1, (size_t)(end - text - 1), start, strlen(start));
@@ -102,6 +103,7 @@ bool domlog_may_have_left(const struct domlog_position *since, const char *text,
 
 	if (len < tail_len || domlog_position(text, since->size).sum != since->sum)
 		return true;
+	/* Find the last migration. A start after it means that the domain has come back. */
 	for (text += tail_len; (text = memmem(text, (size_t)(end - text), left, strlen(left)));
 	     text++)
 		last = text;

@@ -18,7 +18,10 @@
 /* A log is identified by the checksum of this many bytes before a position. */
 #define DOMLOG_TAIL 512
 
-/* The end of a log at some moment. Size 0 (empty or missing log) proves no migration. */
+/*
+ * The end of a log at some moment. Size 0 means that the log was empty or missing; such a position
+ * cannot be used to prove a migration.
+ */
 struct domlog_position {
 	uint64_t size;
 	uint64_t sum; /* 63 bits, which JSON can hold */
@@ -27,7 +30,7 @@ struct domlog_position {
 /* Offset of the first byte that domlog_position() needs of a log of SIZE bytes. */
 uint64_t domlog_tail_offset(uint64_t size);
 
-/* TEXT: the log from domlog_tail_offset(SIZE) to SIZE. */
+/* The position SIZE in a log. TEXT is the part from domlog_tail_offset(SIZE) to SIZE. */
 struct domlog_position domlog_position(const char *text, uint64_t size);
 
 /*
@@ -43,5 +46,8 @@ bool domlog_migrated(const struct domlog_position *since, const char *text, size
  */
 bool domlog_started(const struct domlog_position *since, const char *text, size_t len);
 
-/* Likewise, whether it may have migrated to any host, and has not been started here again. */
+/*
+ * Whether the domain may have migrated away after SINCE, and has not been started here again. TEXT
+ * is as above. Returns true if the log was rotated.
+ */
 bool domlog_may_have_left(const struct domlog_position *since, const char *text, size_t len);

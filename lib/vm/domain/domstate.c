@@ -16,9 +16,9 @@ struct state_map {
 };
 
 /*
- * By virDomainState. Only a paused domain's reason matters; the others say how the state came
- * about. That includes "running (crashed)", which is writing a kdump, and "running (post-copy
- * failed)", whose migration can be resumed.
+ * Indexed by virDomainState. The reason matters only for a paused domain; in other states it merely
+ * says how the state came about. That includes "running (crashed)", where the guest is writing a
+ * kdump, and "running (post-copy failed)", where the migration can be resumed.
  */
 static const struct state_map states[] = {
 	[0] = { "nostate", VIRT_UNKNOWN },
@@ -71,7 +71,7 @@ static const struct {
 	[VIRT_UNKNOWN] = { "in an unexplained state", OCF_DEGRADED, true },
 };
 
-/* The state of a domain that is paused during each job, unless by the user or a failure. */
+/* What "paused" means during each job, unless the user or a failure has caused the pause. */
 static const struct state_map jobs[] = {
 	[VIRT_JOB_NONE] = { "none", VIRT_UNKNOWN },
 	[VIRT_JOB_START] = { "start", VIRT_PAUSED_JOB },
@@ -117,7 +117,10 @@ enum virt_state domstate_from_status(const char *state_name, const char *reason,
 		domstate_from_api(raw_state,
 				  index_of(paused_reasons, COUNT(paused_reasons), reason));
 
-	/* <watchdog action='dump'/> and <on_crash>coredump-*: recovery would cut the dump short. */
+	/*
+	 * libvirt is dumping a failed guest, for <watchdog action='dump'/> or <on_crash>coredump-*.
+	 * Do not report the failure yet, because recovery would cut the dump short.
+	 */
 	if (job == VIRT_JOB_DUMP && (state == VIRT_PAUSED_BROKEN || state == VIRT_CRASHED))
 		return VIRT_PAUSED_JOB;
 	/* A guest that was restored paused keeps the reason "migration". */

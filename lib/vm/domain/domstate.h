@@ -36,7 +36,7 @@ enum virt_job {
 	VIRT_JOB_UNKNOWN,
 };
 
-/* From the numbers of virDomainGetState(). */
+/* Translate the state and reason that virDomainGetState() returns. */
 enum virt_state domstate_from_api(int state, int reason);
 
 /*
@@ -45,19 +45,22 @@ enum virt_state domstate_from_api(int state, int reason);
  */
 enum virt_state domstate_from_status(const char *state_name, const char *reason, enum virt_job job);
 
-/* From the RunState of QMP's query-status, where libvirt has no explanation. */
+/* Translate the RunState of QMP's query-status, for a state that libvirt cannot explain. */
 enum virt_state domstate_from_qemu(const char *status);
 
 /* The OCF code of a monitor, unless the run metadata or the gate explains the state. */
 int domstate_monitor_code(enum virt_state state);
 
-/* The guest is not running, but has not failed, and resuming it is up to libvirt or its user. */
+/*
+ * Whether a guest in STATE is neither running nor failed, so that libvirt or the user resumes it,
+ * and Ferry does not.
+ */
 bool domstate_leave_alone(enum virt_state state);
 
 /* A static text that follows "the guest is". */
 const char *virt_state_name(enum virt_state state);
 
-/* From the attribute async of a status file's <job>; "" is VIRT_JOB_NONE. */
+/* Translate the async attribute of a status file's <job>; "" is VIRT_JOB_NONE. */
 enum virt_job virt_job_from_status(const char *name);
 const char *virt_job_name(enum virt_job job); /* static */
 

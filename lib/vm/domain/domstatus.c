@@ -44,7 +44,10 @@ static bool record_gate(const char *path, struct domstatus *status)
 	return domxml_gate_resource(path, status->gate[0] ? other : status->gate);
 }
 
-/* LAYER is a <disk> or a <backingStore>. False for an empty drive, and at the end of a chain. */
+/*
+ * Get the source of LAYER, which is a <disk> or a <backingStore>. Returns false for an empty drive,
+ * and at the end of a backing chain.
+ */
 static bool get_source(const xmlNode *layer, char ret_path[PATH_MAX])
 {
 	static const char *const attrs[] = { "dev", "file", "name", "volume" };
@@ -88,6 +91,7 @@ static void parse_disk(const xmlNode *disk, struct domstatus *status)
 	on_drbd = record_gate(path, status) || domstatus_is_drbd(path);
 	snprintf(entry.source, sizeof entry.source, "%.*s", (int)sizeof entry.source - 1, path);
 	xml_attr(xml_child(disk, "target"), "dev", entry.target, sizeof entry.target, NULL);
+	/* A disk that has DRBD only further down its backing chain is an overlay. */
 	while (!on_drbd && (layer = xml_child(layer, "backingStore")) && get_source(layer, path))
 		entry.overlay |= record_gate(path, status) || domstatus_is_drbd(path);
 	if (xml_child(disk, "readonly"))

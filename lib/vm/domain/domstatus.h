@@ -40,8 +40,8 @@ struct domstatus {
 	bool migrated; /* migrated away: libvirt will kill this QEMU and never resume it */
 	struct run_meta meta;
 	struct origin origin;
-	bool incoming; /* it still has the flag of a migration without a gate */
-	bool transient_tpm; /* libvirt deletes its state with the domain, unless that is defined */
+	bool incoming; /* the incoming flag is still set (metadata.h) */
+	bool transient_tpm; /* libvirt deletes the TPM state when a transient domain ends */
 	bool frozen; /* its file systems were frozen for a save (metadata.h) */
 	char gate[NAME_SIZE]; /* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
 	struct domxml_firmware firmware;
@@ -49,7 +49,7 @@ struct domstatus {
 	uint64_t sources[4 * DOMSTATUS_DISKS]; /* hashes, for domstatus_uses() */
 	unsigned int ndisks;
 	struct domstatus_disk disks[DOMSTATUS_DISKS];
-	unsigned int noff_drbd; /* those whose active layer is neither a gate nor a DRBD device */
+	unsigned int noff_drbd; /* disks whose active layer is neither a gate nor DRBD */
 	struct domstatus_disk off_drbd[DOMSTATUS_DISKS];
 };
 

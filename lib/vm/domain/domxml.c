@@ -70,7 +70,9 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 	xml_string(xml_xpath_node(node, "mirror/source/@dev | mirror/source/@file"),
 		   disk->mirror_dest, sizeof disk->mirror_dest, NULL);
 	disk->encrypted = xml_xpath_node(node, "encryption | source[1]/encryption");
-	/* What is not known to be harmless counts like <slices>. */
+	/*
+	 * Assume that an unknown child of <source> changes what the guest sees, as <slices> does.
+	 */
 	disk->verbatim =
 		!xml_xpath_node(node, "encryption | driver[@type != 'raw'] | "
 				      "source/*[not(self::seclabel or self::privateData)]");
@@ -82,7 +84,7 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 			 xmlHasProp(geometry, (const xmlChar *)"heads") &&
 			 xmlHasProp(geometry, (const xmlChar *)"secs");
 	disk->optional = xml_prop_is(xml_child(node, "source"), "startupPolicy", "optional");
-	/* libvirt's Xen driver ignores the policy. */
+	/* libvirt's Xen driver ignores startupPolicy. */
 	disk->droppable =
 		!xml_prop_is(xmlDocGetRootElement(node->doc), "type", "xen") &&
 		xml_prop_is(node, "device", "cdrom") && strcmp(disk->type, "file") == 0 &&
@@ -129,7 +131,10 @@ static int parse_disks(const xmlNode *domain, struct domxml *def, struct ferry_e
 	return 0;
 }
 
-/* libvirt accepts either case, and any hyphens and blanks before each byte. */
+/*
+ * Convert TEXT to the canonical form of a UUID; false if it is invalid. Like libvirt, accept either
+ * case, and any hyphens and blanks before each byte.
+ */
 static bool canonical_uuid(const char *text, char ret_uuid[UUID_SIZE])
 {
 	for (int byte = 0; byte < 16; byte++) {
@@ -167,7 +172,10 @@ static int parse_uuid(const xmlNode *domain, struct domxml *def, struct ferry_er
 			 def->name, text);
 }
 
-/* libvirt would generate another one on each node. This is a version 8 UUID (RFC 9562). */
+/*
+ * Derive a version 8 UUID (RFC 9562) from the domain's name. Left to itself, libvirt would generate
+ * a different UUID on each node.
+ */
 static void derive_uuid(struct domxml *def)
 {
 	g_autofree char *hex = g_compute_checksum_for_string(G_CHECKSUM_SHA256, def->name, -1);
@@ -177,7 +185,10 @@ static void derive_uuid(struct domxml *def)
 	canonical_uuid(hex, def->uuid);
 }
 
-/* Units are as in virScaleInteger(): b or bytes; k or KiB for 1024; KB for 1000; and so on. */
+/*
+ * Convert TEXT, in the unit that UNIT_NODE gives, to MiB, rounded up; 0 if it is invalid. Units are
+ * as in virScaleInteger(): b or bytes; k or KiB for 1024; KB for 1000; and so on.
+ */
 static uint64_t scale_to_mib(const char *text, const xmlNode *unit_node)
 {
 	static const char prefixes[] = "bkmgtpe";
@@ -200,7 +211,7 @@ static uint64_t scale_to_mib(const char *text, const xmlNode *unit_node)
 	return (value + (1 << 20) - 1) >> 20;
 }
 
-/* With NUMA cells, <memory> may be left out. */
+/* The domain's memory in MiB. If <memory> is left out, it is the sum of the NUMA cells. */
 static uint64_t parse_memory(const xmlNode *domain)
 {
 	const xmlNode *memory = xml_child(domain, "memory");
@@ -249,7 +260,10 @@ static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_
 	return run_meta_from_domain(domain, &def->meta, err);
 }
 
-/* libvirt selects by XPath, such as ./devices/disk, so it also reads a second <devices>. */
+/*
+ * Move the children of all further NAME elements into the first. libvirt selects by XPath, such as
+ * ./devices/disk, so it also reads a second <devices>.
+ */
 static void merge_repeated(xmlNode *domain, const char *name)
 {
 	xmlNode *first = xml_child(domain, name);

@@ -31,24 +31,25 @@ struct domxml_disk {
 	char source[512]; /* dev=, file=, name=, ..., as the type says; "" for an empty drive */
 	char pool[NAME_SIZE]; /* of type volume, else "" */
 	char protocol[16]; /* of type network, else "" */
-	char server[256]; /* its first host: a name, an address or a socket's path; or "" */
+	char server[256]; /* a network disk's first host: name, address or socket path; or "" */
 	char target[32]; /* vda */
 	char format[16]; /* driver type=; raw if not given: libvirt does not probe */
 	bool readonly, shareable, backing; /* backing: a <backingStore> with content */
 	bool transient, mirror; /* mirror: a block job is active */
-	bool mirror_ready; /* for a pivot */
+	bool mirror_ready; /* the block job is ready for a pivot */
 	char mirror_dest[512];
 	bool encrypted;
 	bool verbatim; /* the guest sees the bytes of SOURCE as they are, and all of them */
 	bool blkback; /* with Xen, its I/O passes through no cache in dom0 */
 	bool geometry; /* cyls, heads and secs are given */
 	bool optional; /* libvirt may start the guest without its image (startupPolicy) */
-	bool droppable; /* a CD drive for files, to which domxml_complete() gives that policy */
+	bool droppable; /* a file-backed CD drive, which domxml_complete() makes optional */
 };
 
 struct domxml {
 	char name[NAME_SIZE];
-	char uuid[UUID_SIZE]; /* if there is none: derived from the name behind a gate, else "" */
+	/* If the XML has no UUID: derived from the name if a disk is a gate, else "". */
+	char uuid[UUID_SIZE];
 	char domain_type[16]; /* qemu, kvm, lxc, ... */
 	char on_crash[24]; /* "" if not given (libvirt: destroy) */
 	char machine[64]; /* QEMU's, "" if not given */
@@ -121,8 +122,9 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 		    struct ferry_error *err);
 
 /*
- * In place of startupPolicy: leave out each droppable CD image for which IS_MISSING is true. The
- * caller frees *RET_XML, which is NULL if there is none. Returns 0 or -errno.
+ * Copy XML without each droppable CD image for which IS_MISSING is true, for a hypervisor that
+ * lacks startupPolicy. The caller frees *RET_XML, which is NULL if no image is missing. Returns 0
+ * or -errno.
  */
 int domxml_drop_cds(const char *xml, bool (*is_missing)(const char *path), char **ret_xml,
 		    struct ferry_error *err);
@@ -133,8 +135,8 @@ bool domxml_find_gate(const struct domxml *def, char ret_resource[NAME_SIZE]);
 /* Whether PATH is a gate, /dev/mapper/ferry-RESOURCE-VOLUME. If not, RET_RESOURCE is unchanged. */
 bool domxml_gate_resource(const char *path, char ret_resource[NAME_SIZE]);
 
-/* The volume of RESOURCE (may be NULL) whose gate is the disk's source; -1 if there is none. */
+/* If DISK is a gate of RESOURCE (may be NULL), return its DRBD volume number; else -1. */
 int domxml_gate_volume(const struct domxml_disk *disk, const char *resource);
 
-/* A disk of a Xen domain whose writes dom0 caches, so that it cannot migrate live; or NULL. */
+/* Find a disk whose writes Xen's dom0 caches, which rules out a live migration; or NULL. */
 const struct domxml_disk *domxml_find_cached_disk(const struct domxml *def);

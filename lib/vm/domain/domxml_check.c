@@ -40,6 +40,7 @@ int domxml_gate_volume(const struct domxml_disk *disk, const char *resource)
 	if (!resource || !domxml_gate_resource(disk->source, found) || strcmp(found, resource) != 0)
 		return -1;
 	digits = strrchr(disk->source, '-') + 1;
+	/* Reject leading zeros, and numbers that are too long for a volume. */
 	return strlen(digits) > 5 || (digits[0] == '0' && digits[1]) ? -1 : atoi(digits);
 }
 

@@ -61,7 +61,10 @@ static bool complete_domain(xmlNode *domain, const struct domxml *def)
 		xmlNodeSetContent(xml_need_child(domain, "uuid"), BAD_CAST def->uuid);
 		changed = true;
 	}
-	/* libvirt would restart it without a claim. Pacemaker restarts it instead. */
+	/*
+	 * libvirt would restart a crashed guest without claiming an epoch. Leave the restart to
+	 * Pacemaker.
+	 */
 	if (g_str_has_suffix(def->on_crash, "restart")) {
 		xmlNodeSetContent(xml_child(domain, "on_crash"),
 				  BAD_CAST(def->on_crash[0] == 'c' ? "coredump-destroy"
@@ -89,7 +92,7 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 		return r;
 	domain = xmlDocGetRootElement(doc);
 	changed = domxml_find_gate(def, resource) && complete_domain(domain, def);
-	/* libvirt would delete the state of a transient domain when that ends. */
+	/* By default, libvirt deletes the TPM state when a transient domain ends. */
 	node = xml_xpath_node(domain, "devices/tpm/backend[@type='emulator']");
 	if (node && (def->meta.state != RUN_META_NONE || domxml_find_gate(def, resource)))
 		changed |= set_value(node, "persistent_state", "yes");
@@ -128,7 +131,7 @@ int domxml_drop_cds(const char *xml, bool (*is_missing)(const char *path), char 
 
 		if (!disk->droppable || !disk->source[0] || !is_missing(disk->source))
 			continue;
-		/* Only an emulated drive can be empty. */
+		/* Only an emulated drive can be empty, so remove a paravirtual one entirely. */
 		xml_remove_all(nodes[i],
 			       xml_xpath_node(nodes[i], "/domain/os[type='hvm']") ? "source" : ".");
 		changed = true;

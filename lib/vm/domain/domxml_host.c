@@ -224,7 +224,7 @@ static int read_nvram_path(const xmlNode *nvram, char *path, size_t size, struct
 	return xml_prop(xml_child(nvram, "source"), "file", path, size, err);
 }
 
-/* <source> is new in libvirt 10.10. */
+/* Get the path of swtpm's state file. The backend's <source> is new in libvirt 10.10. */
 static int read_tpm_path(const xmlNode *backend, const char *uuid, char *path, size_t size,
 			 struct ferry_error *err)
 {
@@ -259,6 +259,7 @@ int domxml_read_firmware(const xmlNode *domain, const char *uuid,
 	return read_tpm_path(backend, uuid, ret_firmware->tpm, sizeof ret_firmware->tpm, err);
 }
 
+/* Whether the domain NAME keeps its UEFI variables in PATH, by its XML or by libvirt's default. */
 static bool uses_nvram(const char *name, const struct domxml_firmware *files, const char *path)
 {
 	g_autofree char *stem = g_strdup_printf(DOMXML_DEFAULT_NVRAM, name, "");

@@ -26,7 +26,10 @@ struct domxml_host {
 /* Fill *HOST, which the caller has zeroed, from a <domain>. Returns 0 or -EINVAL. */
 int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct ferry_error *err);
 
-/* With a domain's name, and "fd" or "qcow2". See qemuDomainNVRAMPathFormat() in libvirt. */
+/*
+ * The format of libvirt's default NVRAM path. It takes the domain's name, and "fd" or "qcow2". See
+ * qemuDomainNVRAMPathFormat() in libvirt.
+ */
 #define DOMXML_DEFAULT_NVRAM "/var/lib/libvirt/qemu/nvram/%s_VARS.%s"
 
 /* The local files in which libvirt keeps state of the guest. "" if there is none. */
@@ -36,7 +39,7 @@ struct domxml_firmware {
 	bool has_variables; /* it boots with UEFI, even if NVRAM is "" */
 };
 
-/* Returns 0 or -EINVAL. UUID is the domain's. */
+/* Find the firmware files of a <domain> that has this UUID. Returns 0 or -EINVAL. */
 int domxml_read_firmware(const xmlNode *domain, const char *uuid,
 			 struct domxml_firmware *ret_firmware, struct ferry_error *err);
 

@@ -67,7 +67,7 @@ struct origin {
 	char domain[NAME_SIZE]; /* UUID or name; "" if it is not bound to a domain */
 };
 
-/* The origin for the file PATH with this content. -ENAMETOOLONG. */
+/* Build the origin for the file PATH with this content. Returns 0 or -ENAMETOOLONG. */
 int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin);
 
 /* The origin in the <metadata> of a <domain>; path "" if there is none, or no valid one. */

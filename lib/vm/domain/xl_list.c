@@ -26,6 +26,7 @@ static enum xl_state parse_state(const char *letters)
 
 static bool matches(char **fields, const struct xl_query *query)
 {
+	/* A dying domain without a name is a zombie. */
 	if (strcmp(fields[FIELD_NAME], "(null)") == 0 && fields[FIELD_STATE][5] == 'd')
 		return false;
 	return atoi(fields[FIELD_ID]) == query->id ||
@@ -58,5 +59,6 @@ int xl_list_find(const char *text, const struct xl_query *query, struct xl_domai
 			return 1;
 		}
 	}
+	/* A list without dom0 is incomplete, so it cannot prove that the domain is absent. */
 	return has_dom0 ? 0 : -EPROTO;
 }

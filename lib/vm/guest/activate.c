@@ -59,13 +59,16 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 	r = store_find(ret_store, domain, id, ret_manifest, &cause);
 	if (r == -ENOENT)
 		return r;
-	/* The mere chance of an unrecorded checkpoint does not keep the guest down. */
+	/*
+	 * If the store has failed, and the owner record shows no saved or held memory, let the
+	 * guest boot although the store might have an unrecorded checkpoint.
+	 */
 	if (r < 0 && !owner->saved && !owner->held && !ctx->policy.stale_fails &&
 	    store_is_dead(ret_store, domain, ctx->deadline))
 		return -ENOENT;
 	if (r < 0)
 		return error_set(err, cause.code, cause.err, "%s", cause.text);
-	/* The nonce is still its claim if owner_seal() has failed half-way. */
+	/* If owner_seal() has failed half-way, the record's nonce is still the manifest's claim. */
 	if (ret_manifest->epoch != owner->epoch ||
 	    (strcmp(ret_manifest->nonce, owner->nonce) != 0 &&
 	     strcmp(ret_manifest->claim, owner->nonce) != 0))
@@ -78,7 +81,10 @@ static bool is_replaceable(const struct guest_ctx *ctx, const struct virt_info *
 			   const struct owner_record *owner)
 {
 	const enum verdict verdict = verdict_of(&info->meta, info->uuid, owner);
-	/* It was resumed by hand. Without a gate, it may have written before the error. */
+	/*
+	 * A domain that was resumed by hand behind a closed gate has stopped at its first I/O.
+	 * Without a gate, it may have written before the I/O error.
+	 */
 	const bool stopped_by_gate =
 		info->state == VIRT_PAUSED_IOERROR && !ctx->shared && !ctx->owner_in_store;
 
@@ -105,8 +111,9 @@ static bool has_disk(const struct domstatus *status, const char *source)
 }
 
 /*
- * A restore uses the saved XML. If a boot, which is what RESERVED was for, has another disk in the
- * place of one, the next boot would lose all that is written until then.
+ * Fail with -EXDEV if the restored domain has another disk in the place of one that the RESERVED
+ * domain had. A restore uses the saved XML, but a boot uses the same XML as RESERVED, so the next
+ * boot would lose all that is written until then.
  */
 static int check_same_disks(const struct domstatus *reserved, struct ferry_error *err)
 {
@@ -198,6 +205,7 @@ static int restore_checkpoint(struct virt_conn *conn, struct virt_dom **dom,
 	int r;
 
 	r = find_checkpoint(ctx, info->name, owner, path, &store, &manifest, err);
+	/* With a message, -ENOENT is a failure, such as a missing volume. */
 	if (r == -ENOENT && !err->code)
 		return 0;
 	if (r < 0)
@@ -212,7 +220,10 @@ static int restore_checkpoint(struct virt_conn *conn, struct virt_dom **dom,
 	return 0;
 }
 
-/* MINOR has an owner record of the guest, which is no longer the one in use. */
+/*
+ * Revoke the guest's former owner record on MINOR, if it still vouches for any memory. With
+ * on_stale=fail, return -EKEYREJECTED instead.
+ */
 static int revoke_former_record(const struct guest_ctx *ctx, const char *domain, int minor,
 				struct ferry_error *err)
 {
@@ -240,8 +251,9 @@ static int revoke_former_record(const struct guest_ctx *ctx, const char *domain,
 }
 
 /*
- * A change of gate or checkpoint_store moves the owner record to another volume. If the change were
- * undone after a boot, the former record would still vouch for the former memory.
+ * Revoke the guest's owner records on the other volumes of the DRBD resource. Changing gate or
+ * checkpoint_store moves the record to another volume. If the change were undone after a boot, the
+ * former record would still vouch for outdated memory.
  */
 static int revoke_former_records(const struct guest_ctx *ctx, const struct virt_info *info,
 				 struct ferry_error *err)
@@ -479,7 +491,7 @@ int guest_activate(struct virt_conn *conn, struct virt_dom **dom, struct guest_c
 		qemu_ga_post_resume(*dom, set_clock, ctx->deadline);
 	}
 
-	/* Last, so that a retry after a kill still knows that the guest was restored. */
+	/* Delete the checkpoint last, so that a retry after a kill still knows of the restore. */
 	if ((restored || ctx->policy.replicated) && virt_get_info(*dom, &info, NULL) == 0 &&
 	    info.meta.state == RUN_META_RUNNING)
 		delete_checkpoint(&info, ctx);

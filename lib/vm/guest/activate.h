@@ -7,8 +7,8 @@
 /*
  * Resume *DOM with guest_resume(). If it is reserved or stale and the epoch's checkpoint is
  * available locally, restore that first, which replaces *DOM and updates CTX->policy. Afterwards
- * thaw the guest, set its clock (agent.h), and delete the checkpoint. -EXDEV if that has other
- * disks than the reserved domain.
+ * thaw the guest, set its clock (qemu_ga.h), and delete the checkpoint. Returns 0 or -errno: -EXDEV
+ * if the checkpoint has other disks than the reserved domain.
  */
 int guest_activate(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx *ctx,
 		   struct ferry_error *err);
@@ -23,9 +23,10 @@ bool guest_is_activated(const char *domain, pid_t pid, const struct guest_ctx *c
 void guest_log_downtime(struct virt_dom *dom, unsigned int limit_ms);
 
 /*
- * For an inactive domain whose owner record can be read already: restore the checkpoint on a volume
- * that the record names, paused, and note that in POLICY. This saves the time to create a domain
- * that guest_activate() would only replace. If it returns false, that will find and report why.
+ * Restore an inactive domain, paused, if its owner record is readable already and names a
+ * checkpoint on a volume. Note the checkpoint in POLICY. This saves creating a domain that
+ * guest_activate() would only replace. Returns false if nothing was restored; guest_activate() then
+ * reports any error.
  */
 bool guest_restore_current(struct virt_conn *conn, const char *domain, const char *uuid,
 			   const struct guest_ctx *ctx, struct resume_policy *policy);

@@ -201,7 +201,10 @@ static int finish_save(struct virt_save *save, struct virt_dom *dom,
 	/* If the domain is gone despite an error, the checkpoint is all that is left: keep it. */
 	if (r == 0 || pid == 0 || !virt_instance_alive(pid, start_time))
 		return 0;
-	/* Likewise if libvirtd is late or lost: the domain stays paused until the stop kills it. */
+	/*
+	 * Keep it too if libvirtd is late or unreachable. The domain then stays paused until the
+	 * stop action kills it.
+	 */
 	if (hypervisor_has(HYPERVISOR_HOLD) &&
 	    (r == -ETIMEDOUT || virt_get_info(dom, &info, NULL) < 0))
 		return 0;

@@ -57,7 +57,7 @@ int firmware_save(const char *resource, const char *uuid, const struct domxml_fi
 	return gate_firmware_save(resource, &source, err);
 }
 
-/* Only the files that the domain has now. */
+/* Read the replica from DRBD, leaving out any file that the domain no longer has. */
 static int read_replica(const char *resource, const char *uuid, const struct domxml_firmware *files,
 			struct firmware_state *state, struct ferry_error *err)
 {
@@ -152,7 +152,10 @@ void firmware_drop_copy(const char *guest, enum firmware_file file, const char *
 		statefile_remove(&copies[file], key, NULL);
 }
 
-/* In place, to keep the owner and the label. The next start notices an interrupted write. */
+/*
+ * The file is written in place, to keep its owner and security label. The next start notices an
+ * interrupted write.
+ */
 int firmware_write_file(const char *path, GBytes *bytes, struct ferry_error *err)
 {
 	g_autofree char *dir = g_path_get_dirname(path);
@@ -256,7 +259,7 @@ static int open_events(struct replicator *rep, struct ferry_error *err)
 	rep->fds[FD_QEMU] = (struct pollfd){ proc_open(rep->status.pid), POLLIN, 0 };
 	rep->fds[FD_SIGNAL] = (struct pollfd){ signalfd(-1, &term, SFD_CLOEXEC), POLLIN, 0 };
 	rep->nvram = firmware_file_open(files->nvram, O_RDONLY);
-	/* swtpm replaces its file. */
+	/* swtpm replaces its file by renaming, so watch the directory. */
 	if (changes < 0 || rep->fds[FD_QEMU].fd < 0 || rep->fds[FD_SIGNAL].fd < 0 ||
 	    (files->nvram[0] &&
 	     inotify_add_watch(changes, files->nvram, IN_MODIFY | IN_ATTRIB) < 0) ||
@@ -266,7 +269,7 @@ static int open_events(struct replicator *rep, struct ferry_error *err)
 	return 0;
 }
 
-/* Returns false if this is the last round. */
+/* Wait for a change and let it settle. Returns false if QEMU has exited or SIGTERM has arrived. */
 static bool await_change(struct replicator *rep)
 {
 	char events[4096];
@@ -280,8 +283,9 @@ static bool await_change(struct replicator *rep)
 }
 
 /*
- * After a migration or a restore, QEMU writes the variables to its file only when it resumes, which
- * may be up to its user. Returns false if QEMU or this process is to end before that.
+ * Wait until the guest runs; false if QEMU exits or SIGTERM arrives first. After a migration or a
+ * restore, QEMU writes the UEFI variables to their file only when the guest resumes, and the user
+ * may keep it paused.
  */
 static bool await_resume(struct replicator *rep)
 {
@@ -297,7 +301,10 @@ static bool await_resume(struct replicator *rep)
 	return false;
 }
 
-/* After "virsh undefine --nvram", QEMU goes on writing to a file that has no name. */
+/*
+ * If the NVRAM file has been deleted, recreate it from our open descriptor. After "virsh undefine
+ * --nvram", QEMU goes on writing to the deleted file.
+ */
 static int rescue_nvram(const struct replicator *rep, struct ferry_error *err)
 {
 	const char *path = rep->status.firmware.nvram;
@@ -355,7 +362,7 @@ static int replicator_main(void *arg, struct detached *self, struct ferry_error 
 		if (r == 0)
 			r = firmware_save(rep->resource, status->uuid, &status->firmware, err);
 	}
-	/* The gate's monitor starts it again, and reports the error if it persists. */
+	/* The gate's monitor restarts the replicator, and reports the error if it persists. */
 	if (r < 0)
 		log_warning("%s: %s", status->name, err->text);
 	else

@@ -25,8 +25,9 @@ int firmware_has_replica(const char *resource, const char *uuid,
 			 const struct domxml_firmware *files, struct ferry_error *err);
 
 /*
- * Keep a copy of PATH in /var/lib/ferry/firmware, under the name or UUID GUEST, except if it has
- * the content UNLESS (may be NULL). Returns 0, or -errno after logging the failure.
+ * Keep a copy of PATH in /var/lib/ferry/firmware, named after GUEST (a name or UUID). No copy is
+ * made if the content equals UNLESS, which may be NULL. Returns 0, or -errno after logging the
+ * failure.
  */
 int firmware_keep_copy(const char *guest, enum firmware_file file, const char *path,
 		       GBytes *unless);
@@ -43,7 +44,10 @@ int firmware_write_file(const char *path, GBytes *bytes, struct ferry_error *err
 /* Delete the copy that has the same content as PATH, if there is one. */
 void firmware_drop_copy(const char *guest, enum firmware_file file, const char *path);
 
-/* Overwrite the inactive domain's local FILES with the replica. Those that differ get a copy. */
+/*
+ * Overwrite the inactive domain's local FILES with the replica, after keeping a copy of each one
+ * that differs.
+ */
 int firmware_install(const char *resource, const char *uuid, const struct domxml_firmware *files,
 		     struct ferry_error *err);
 

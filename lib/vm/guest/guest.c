@@ -85,7 +85,9 @@ int guest_recreate_paused(struct virt_conn *conn, const struct virt_info *info, 
 
 	if (r < 0)
 		return r;
-	/* Beside a config file, a definition is a leftover that may have the guest's former disks.
+	/*
+	 * Prefer XML to libvirt's definition if the guest has a config file. The definition is then
+	 * a leftover, which may name the guest's former disks.
 	 */
 	if (!info->persistent || def->origin.path[0] || info->meta.state == RUN_META_RESERVED) {
 		ferry_autofree char *reserved_xml = NULL;
@@ -150,7 +152,7 @@ static int get_gated_def(const struct instance *inst, struct domxml **ret_def,
 	return 0;
 }
 
-/* Also prepares the firmware state, because a boot follows. */
+/* Destroy the domain, and install the replicated firmware state for the boot that follows. */
 static int domain_destroy(const struct owner_guest *guest, struct ferry_error *err)
 {
 	struct instance *inst = guest->opaque;
@@ -240,7 +242,10 @@ static int volume_write(const struct owner_store *store, struct owner_record *ow
 	return r;
 }
 
-/* A record on a checkpoint volume, which has no gate that would notice its growth. */
+/*
+ * The backend for an owner record on a checkpoint volume. No gate notices when that volume grows,
+ * so each access calls store_track_owner().
+ */
 static const struct owner_backend volume_backend = {
 	.read = volume_read,
 	.write = volume_write,
@@ -287,8 +292,9 @@ int guest_add_checkpoint(const struct guest_ctx *ctx, const struct run_meta *met
 }
 
 /*
- * QEMU and swtpm have read their files before the gate opened, perhaps on another node. So even if
- * the local files are current, what they have loaded may not be.
+ * If DRBD has a replica of the firmware state, recreate the reserved domain with it. QEMU and swtpm
+ * read their files before the gate opened, perhaps on another node, so what they have loaded may be
+ * outdated even if the local files are current.
  */
 static int reload_firmware(struct instance *inst, struct ferry_error *err)
 {
@@ -309,7 +315,10 @@ static int reload_firmware(struct instance *inst, struct ferry_error *err)
 	return domain_recreate(&inst->guest, err);
 }
 
-/* One that was resumed by hand behind its closed gate has stopped at its first I/O. */
+/*
+ * Whether the domain is reserved and has never used its disk. That includes a domain that was
+ * resumed by hand behind its closed gate, and has stopped at its first I/O.
+ */
 static bool has_never_run(const struct virt_info *info)
 {
 	return (info->state == VIRT_PAUSED_USER || info->state == VIRT_PAUSED_IOERROR) &&
@@ -317,8 +326,8 @@ static bool has_never_run(const struct virt_info *info)
 }
 
 /*
- * When a live migration has left the domain paused on this node, by the wall clock; else 0.
- * libvirt's own downtime ends then, with its last update of the status file.
+ * The wall-clock time at which a live migration left the domain paused on this node, or 0. This is
+ * libvirt's last update of the status file, where its own measure of downtime ends.
  */
 static int64_t get_arrival_ms(const struct virt_info *info)
 {
@@ -374,7 +383,7 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 	r = owner_resume(&store, &inst.guest, &policy, ret_verdict, err);
 	if (r < 0)
 		return r;
-	/* The guest runs, so this must not fail. The gate's monitor retries. */
+	/* The guest is running, so only warn. The gate's monitor tries again. */
 	if (firmware_start_replicator(ctx->resource, info->name, ctx->deadline, &cause) < 0)
 		log_warning("%s", cause.text);
 	return 0;
@@ -459,12 +468,15 @@ int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_e
 		return 0;
 	if (inst.info.state != VIRT_RUNNING && inst.info.state != VIRT_PAUSED_IOERROR)
 		return 0;
-	/* Where a save needs a running domain, it is the save that suspends it. */
+	/* Without HYPERVISOR_HOLD only a running domain can be saved, so do not pause it here. */
 	inst.guest.running &= hypervisor_has(HYPERVISOR_HOLD);
 	r = owner_hold(ctx->shared || ctx->owner_minor >= 0 ? &store : NULL, &inst.guest, err);
 	if (r < 0)
 		return r;
-	/* One that was held and paused already may have a checkpoint, which must stay valid. */
+	/*
+	 * Do not seal a domain that was held and paused already: it may have a checkpoint, which
+	 * must stay valid.
+	 */
 	if (inst.info.state == VIRT_RUNNING || inst.info.meta.state != RUN_META_HELD)
 		guest_seal(dom, ctx);
 	return 0;

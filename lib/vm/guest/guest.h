@@ -17,12 +17,15 @@ struct guest_ctx {
 	const char *resource; /* NULL if the guest has none */
 	struct owner_shared *shared; /* NULL if it is on DRBD */
 	int owner_minor; /* -1 if unknown */
-	bool owner_in_store; /* that is the checkpoint volume, and there is no gate */
+	bool owner_in_store; /* owner_minor is the checkpoint volume, and there is no gate */
 	const struct owner_record *owner; /* as read when the gate was opened, or NULL */
 
 	const char *node; /* the local node */
 	struct ferry_deadline deadline;
-	bool stopping; /* in a stop, which resumes it only to end it, and sees to the guest agent */
+	/*
+	 * Set by a stop, which resumes the guest only to end it, and calls the guest agent itself.
+	 */
+	bool stopping;
 	unsigned int downtime_ms; /* migration_downtime after a live migration, else 0 */
 	struct resume_policy policy;
 };
@@ -45,10 +48,10 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 /* owner_reclaim(), after a failed migration: libvirt resumes the source without calling a hook. */
 int guest_reclaim(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
-/* owner_register(). */
+/* Apply owner_register() to DOM, with the owner record of CTX. */
 int guest_register(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
-/* owner_invalidate(). */
+/* Apply owner_invalidate() to DOM, with the owner record of CTX. */
 int guest_invalidate(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
 /* owner_seal(), as in guest_hold(). A failure is only logged, since the memory must be kept. */
@@ -74,9 +77,9 @@ int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 		  struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * Recreate a destroyed domain as reserved: from XML, which it had. libvirt's definition is used
- * only in place of the XML of old memory, and only if the guest has no config file.
- * The caller frees *RET_DOM, which may be set on error too.
+ * Recreate a destroyed domain, paused and reserved. INFO and XML describe it as it was. It is
+ * created from XML, except that a persistent domain that was not reserved and has no config file is
+ * started from libvirt's definition. The caller frees *RET_DOM, which may be set on error too.
  */
 int guest_recreate_paused(struct virt_conn *conn, const struct virt_info *info, const char *xml,
 			  struct virt_dom **ret_dom, struct ferry_error *err);

@@ -7,7 +7,7 @@
 #include "lib/util/log.h"
 #include "lib/vm/virt/guest_agent.h"
 
-/* A command gets this fraction of the remaining time. Nothing matters as much as a thaw. */
+/* A command gets this fraction of the remaining time. A thaw matters most, so it gets more. */
 #define COMMAND_DIVISOR 4
 #define THAW_DIVISOR 2
 
@@ -92,7 +92,7 @@ static int freeze(struct virt_dom *dom, const char *name, struct ferry_deadline 
 {
 	int r;
 
-	/* Thaw first: that proves that the agent can, and cleans up after a killed save. */
+	/* Thaw first, to prove that the agent can thaw, and to clean up after a killed save. */
 	r = thaw_and_clear_flag(dom, deadline, err);
 	if (r < 0)
 		return r;

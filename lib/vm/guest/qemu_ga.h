@@ -17,7 +17,10 @@
 /* Freeze the file systems of a running guest before it is saved. Failure is only logged. */
 void qemu_ga_freeze(struct virt_dom *dom, const char *name, struct ferry_deadline deadline);
 
-/* Returns 1 if thawed, 0 if the flag is not set, or -errno: then assume they are still frozen. */
+/*
+ * Thaw the guest's file systems if the frozen flag is set. Returns 1 if they were thawed, 0 if the
+ * flag is not set, or -errno if they may still be frozen.
+ */
 int qemu_ga_thaw(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
 		 struct ferry_error *err);
 

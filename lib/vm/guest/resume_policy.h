@@ -27,7 +27,7 @@ struct resume_policy {
 	char store[STORE_NAME_SIZE];
 	char id[NONCE_SIZE];
 
-	/* If it was fetched: the source's libvirt URI, and its id in the same directory there. */
+	/* For a fetched checkpoint: the source node's libvirt URI, and the original's id there. */
 	char from[RESUME_URI_SIZE];
 	char from_id[NONCE_SIZE];
 };

@@ -36,14 +36,20 @@ static char *read_attribute(const char *dir, const char *name)
 	return io_read_file(path, ATTRIBUTE_MAX, &text, NULL) < 0 ? NULL : g_strstrip(text);
 }
 
-/* Other kinds, such as t10, may be made of a model's name and a serial number like "QM00001". */
+/*
+ * Whether WWID is of a globally unique kind. Other kinds, such as t10, may consist of a model name
+ * and a serial number like "QM00001".
+ */
 static bool is_unique(const char *wwid)
 {
 	return wwid && (g_str_has_prefix(wwid, "naa.") || g_str_has_prefix(wwid, "eui.") ||
 			g_str_has_prefix(wwid, "uuid."));
 }
 
-/* Adds to the set IDS. Returns false if anything under DIR has no ID. */
+/*
+ * Add the IDs of the block device at the sysfs directory DIR, and of the devices below it, to IDS.
+ * Returns false if any of them has no ID.
+ */
 static bool collect(const char *dir, GTree *ids)
 {
 	g_autofree char *partition = read_attribute(dir, "partition");
@@ -98,7 +104,10 @@ char *sharing_identify_device(const char *dir)
 	return g_string_free(text, FALSE);
 }
 
-/* One disk can have a WWID of each kind, as when it is exported by both iSCSI and NVMe. */
+/*
+ * Whether A and B are different WWIDs of the same kind. One disk can have a WWID of each kind, as
+ * when it is exported by both iSCSI and NVMe.
+ */
 static bool wwids_differ(const char *a, const char *b)
 {
 	return strncmp(a, b, strcspn(a, ".")) == 0 && strcmp(a, b) != 0;
@@ -152,7 +161,10 @@ static int create_marker(const char *marker)
 	return fd < 0 ? -1 : close(fd);
 }
 
-/* Calls CHANGE for the marker. NFS with root_squash allows that only to the image's owner. */
+/*
+ * Create or delete the marker file beside PATH by calling CHANGE; true on success. If root is
+ * denied, as on NFS with root_squash, retry as the image's owner.
+ */
 static bool change_marker(int (*change)(const char *marker), const char *path, const char *id)
 {
 	g_autofree char *marker = marker_path(path, id);
@@ -259,7 +271,10 @@ static bool is_own_address(const char *address)
 	return found;
 }
 
-/* Its addresses as one text, or "", which the caller frees; and whether it is this host. */
+/*
+ * Return SERVER's sorted addresses as one string, or "" if it has none. The caller frees it.
+ * *RET_IS_OWN tells whether the server is this host.
+ */
 static char *resolve_server(const char *server, bool *ret_is_own)
 {
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
@@ -315,7 +330,7 @@ static enum sharing check_server(struct json_object *offer)
 
 bool sharing_is_needed(const struct domxml_disk *disk)
 {
-	/* The others may have no source: a network disk needs no name, for example. */
+	/* For these types, no source means an empty drive. A network disk needs no source name. */
 	const bool has_path = strcmp(disk->type, "file") == 0 || strcmp(disk->type, "block") == 0;
 
 	return !disk->readonly && (disk->source[0] || !has_path);
@@ -343,7 +358,10 @@ struct json_object *sharing_begin(const struct domxml_disk *disk, const char *id
 	return offer;
 }
 
-/* A PATH that is not absolute proves nothing. Disks may have a common one, so each gets an ID. */
+/*
+ * Add the evidence for the backing file PATH to LAYERS; there is none unless PATH is absolute.
+ * Several disks may have the same backing file, so each marker gets its own ID.
+ */
 static void offer_layer(struct json_object *layers, const char *path)
 {
 	struct json_object *layer = json_object_new_object();
@@ -355,7 +373,7 @@ static void offer_layer(struct json_object *layers, const char *path)
 	json_object_array_add(layers, layer);
 }
 
-/* Those that the header of the image PATH leads to. */
+/* Add the backing chain that the header of the image PATH names to LAYERS. */
 static void probe_layers(struct json_object *layers, const char *path, const char *format,
 			 struct ferry_deadline deadline)
 {
@@ -370,6 +388,7 @@ static void probe_layers(struct json_object *layers, const char *path, const cha
 		return;
 	if (run_checked(argv, deadline, &out, NULL) == 0)
 		chain = json_tokener_parse(out);
+	/* If the chain is unknown, add a layer that can never be proved to be shared. */
 	if (!chain)
 		offer_layer(layers, "");
 	for (size_t i = 1; i < json_array_length(chain); i++)
@@ -388,7 +407,7 @@ void sharing_add_backing(struct json_object *offer, const struct domxml_disk *di
 	xml_autodoc xmlDoc *doc = NULL;
 
 	json_add(offer, "backing", layers);
-	/* The XML overrides the headers, as far as it goes. */
+	/* The XML's <backingStore> overrides the image headers, which apply where it ends. */
 	if (name_valid(disk->target) && domxml_read_doc(xml, strlen(xml), &doc, NULL) == 0)
 		nodes = xml_xpath_nodes(xmlDocGetRootElement(doc), xpath);
 	if (!nodes || !nodes[0]) {

@@ -15,7 +15,8 @@
 enum sharing {
 	SHARING_UNKNOWN,
 	SHARING_PROVED,
-	SHARING_SAME_ADDRESS, /* of a network disk; that is one server only within one network */
+	/* A network disk's server has the same address, which on separate networks is no proof. */
+	SHARING_SAME_ADDRESS,
 	SHARING_ABSENT, /* one host has nothing at that path */
 	SHARING_DISPROVED, /* each host has a disk of its own */
 };
@@ -39,15 +40,19 @@ struct json_object *sharing_begin(const struct domxml_disk *disk, const char *id
 void sharing_add_backing(struct json_object *offer, const struct domxml_disk *disk, const char *xml,
 			 struct ferry_deadline deadline);
 
-/* On the other host. The administrator's word counts as proof, unless there is one against it. */
+/*
+ * Evaluate OFFER on the other host. --assume-shared counts as proof, unless the disk is absent or
+ * proved not to be shared.
+ */
 enum sharing sharing_check(struct json_object *offer);
 
+/* Delete the marker files of OFFER, on the host that has made it. */
 void sharing_end(struct json_object *offer);
 
 /* The evidence for the block device whose directory in sysfs is DIR, or "". The caller frees it. */
 char *sharing_identify_device(const char *dir);
 
-/* What that evidence from two hosts proves. */
+/* Compare the results of sharing_identify_device() from two hosts. */
 enum sharing sharing_compare_devices(const char *ours, const char *theirs);
 
 /*

@@ -112,7 +112,7 @@ struct virt_api {
 #undef VIRT_API_MEMBER
 };
 
-/* Load once; the table lives as long as the process. */
+/* Load libvirt on the first call. The table lives as long as the process. Returns 0 or -errno. */
 int virt_api_get(const struct virt_api **ret_api, struct ferry_error *err);
 
 /*

@@ -13,7 +13,10 @@
 #define DEVICE_XML "<disk type='block'><driver type='raw'/><source dev='%s'/></disk>"
 #define FILE_XML "<disk type='file'><driver type='qcow2'/><source file='%s'/></disk>"
 
-/* libvirt resolves a pool's volume only when it starts the domain. */
+/*
+ * Ask the storage pool for the size of an inactive domain's disk. libvirt resolves a disk of type
+ * volume only when it starts the domain.
+ */
 static int volume_capacity(struct virt_dom *dom, const struct domxml_disk *disk,
 			   uint64_t *ret_bytes, struct ferry_error *err)
 {
@@ -77,7 +80,10 @@ int virt_block_progress(struct virt_dom *dom, const char *target, uint64_t *ret_
 	return r;
 }
 
-/* QEMU's stop flushes every node even if it has nothing to stop, but libvirt would not send it. */
+/*
+ * QMP's "stop" flushes every block node even if the guest is paused already. It is sent directly,
+ * because libvirt would not send it to a paused domain.
+ */
 int virt_block_flush(struct virt_dom *dom, struct ferry_error *err)
 {
 	return qmp_execute(dom, "stop", NULL, NULL, err);

@@ -25,10 +25,13 @@ int virt_block_copy(struct virt_dom *dom, const char *target, const struct virt_
 int virt_block_progress(struct virt_dom *dom, const char *target, uint64_t *ret_done,
 			uint64_t *ret_total, struct ferry_error *err);
 
-/* Make a paused domain write the metadata that it has cached, also that of its copies. */
+/* Make a paused domain's QEMU write its cached image metadata, also to the copies. */
 int virt_block_flush(struct virt_dom *dom, struct ferry_error *err);
 
-/* End the job, and wait for that. With PIVOT the domain uses the copy, which must be ready. */
+/*
+ * End the block job, and wait until it has ended. With PIVOT the domain switches to the copy, which
+ * must be ready.
+ */
 int virt_block_end(struct virt_dom *dom, const char *target, bool pivot, struct ferry_error *err);
 
 struct virt_pool {

@@ -79,7 +79,7 @@ int endpoint_init(const char *hypervisor, const char *transport, const char *nod
 		 endpoint.transport == ENDPOINT_SSH ? "?no_tty=1" : "");
 	if (endpoint.transport != ENDPOINT_SSH)
 		snprintf(endpoint.migrate_uri, sizeof endpoint.migrate_uri, "tcp://%s", host);
-	/* Not for a name: the target would resolve it by itself, perhaps to a loopback address. */
+	/* Do not listen on a host name: the target might resolve it to a loopback address. */
 	if (endpoint.transport != ENDPOINT_SSH && address_kind(address) != ADDRESS_NAME)
 		snprintf(endpoint.listen, sizeof endpoint.listen, "%s", address);
 	*ret_endpoint = endpoint;

@@ -38,7 +38,10 @@ int endpoint_init(const char *hypervisor, const char *transport, const char *nod
 		  const char *address, const char *address_source, struct endpoint *ret_endpoint,
 		  struct ferry_error *err);
 
-/* Log in as USER, which is name_valid(), unless that is NULL. Use PORT for the stream unless 0. */
+/*
+ * Set the login USER, which must be name_valid(), and the PORT of the migration stream. NULL and 0
+ * keep the defaults.
+ */
 void endpoint_customize(struct endpoint *endpoint, const char *user, unsigned int port);
 
 /* Format a hint for a failed connection to the remote libvirtd. */

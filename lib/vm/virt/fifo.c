@@ -70,6 +70,10 @@ static void remove_stale_directories(void)
 	}
 }
 
+/*
+ * Called in the guard after its parent has died. If the image is stored, drain the latch, so that
+ * libvirt completes the save and destroys the domain.
+ */
 static void release_if_stored(const struct virt_fifo *fifo, int latch_fd)
 {
 	char discard[4096];
@@ -101,6 +105,7 @@ static void __attribute__((noreturn)) guard_main(const struct virt_fifo *fifo, i
 	do
 		n = read(0, &c, 1);
 	while (n < 0 && errno == EINTR);
+	/* End of file means that the parent has died without dismissing the guard. */
 	if (n == 0 && latch_fd >= 0)
 		release_if_stored(fifo, 1);
 	if (n == 0 && replace_with_directory(fifo->path, renamed, sizeof renamed) == 0) {
@@ -190,7 +195,7 @@ void fifo_block(struct virt_fifo *fifo)
 	if (r < 0)
 		log_warning("%s: %s", fifo->path, strerror(-r));
 	remove(renamed);
-	guard_stop(fifo); /* its work is done, and it may keep the latch open */
+	guard_stop(fifo); /* the guard is no longer needed, and may hold the latch open */
 }
 
 static void *call_thread(void *arg)

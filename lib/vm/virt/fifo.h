@@ -34,7 +34,10 @@ struct virt_fifo {
  */
 int fifo_init(struct virt_fifo *fifo, struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Replace the guard by one that keeps LATCH_FD open, and drains it if FIFO->is_stored(). */
+/*
+ * Replace the guard by one that keeps LATCH_FD (see save.h) open. If this process dies, that guard
+ * drains the latch, provided that FIFO->is_stored() is true.
+ */
 int fifo_guard_latch(struct virt_fifo *fifo, int latch_fd, struct ferry_error *err);
 
 /* Create a FIFO with a new name, in the directory that fifo_init() has prepared. */

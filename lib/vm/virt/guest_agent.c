@@ -20,7 +20,7 @@
 /* A faster error means that no agent is connected; libvirt waits longer for a hung one. */
 #define IMMEDIATE_ERROR_MS 1000
 
-/* libvirt first sends guest-sync, with the command's timeout but at most this. */
+/* libvirt sends guest-sync before a command, and waits at most this long for its reply. */
 #define SYNC_TIMEOUT_S 5
 
 #define RETRY_MS 100

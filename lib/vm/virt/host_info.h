@@ -6,8 +6,8 @@
 #include "lib/vm/virt/virt.h"
 
 struct virt_host_info {
-	uint64_t qemu, libvirt; /* the former is any hypervisor's; major * 1000000 + minor * 1000 +
-				   release */
+	/* Versions, as major * 1000000 + minor * 1000 + release. Under Xen, "qemu" is Xen's. */
+	uint64_t qemu, libvirt;
 	char host_cpu[MANIFEST_WORD];
 };
 

@@ -30,7 +30,7 @@ enum hypervisor_feature {
 	HYPERVISOR_HOLD = 1 << 0,
 	/* A save takes flags and XML, and a restore takes XML. */
 	HYPERVISOR_SAVE_OPTIONS = 1 << 1,
-	/* A managed save is restored only by a start that wants it. */
+	/* A start can ignore a managed save image (VIR_DOMAIN_START_FORCE_BOOT). */
 	HYPERVISOR_FORCE_BOOT = 1 << 2,
 	/* Disks can be copied while the domain runs, also in a migration. */
 	HYPERVISOR_BLOCK_COPY = 1 << 3,
@@ -69,17 +69,16 @@ struct hypervisor_driver {
 	int (*finish_save_header)(void *header, struct ferry_error *err);
 
 	/*
-	 * Without HYPERVISOR_SAVE_OPTIONS: READ a save image from its start to the end of its XML,
-	 * and return what replaces that part to give the domain this XML. The caller frees it. NULL
-	 * on error. READ gets exactly LEN bytes, and returns 0 or -errno.
+	 * Replace the XML in a save image, for a driver without HYPERVISOR_SAVE_OPTIONS. Consumes
+	 * the image's header and XML through READ, which reads exactly LEN bytes and returns 0 or
+	 * -errno. Returns a new header followed by XML, which the caller frees, or NULL on error.
 	 */
 	void *(*replace_save_xml)(int (*read)(void *arg, void *buf, size_t len,
 					      struct ferry_error *err),
 				  void *arg, const char *xml, size_t *ret_len,
 				  struct ferry_error *err);
 
-	/* Whether a status file describes a live domain, rather than being left over. May amend it.
-	 */
+	/* Whether STATUS describes a live domain, and is not left over. May correct STATUS. */
 	bool (*is_alive)(struct domstatus *status);
 
 	/* Optional: correct what libvirt has said about a domain. */
@@ -133,7 +132,10 @@ const struct hypervisor_driver *hypervisor_for_domain(const char *type);
  */
 pid_t virt_find_instance(const char *domain, const char *uuid);
 
-/* Whether the QEMU with this PID runs that UUID: 1 or 0; -ENODATA if it is exiting; or -errno. */
+/*
+ * Returns 1 if the QEMU process PID runs the domain UUID, 0 if not, -ENODATA if the process is
+ * exiting, or another -errno.
+ */
 int qemu_process_has_uuid(pid_t pid, const char *uuid);
 
 /* Whether the guest has written to a disk in this QEMU. True if QEMU does not tell. */
@@ -148,27 +150,32 @@ int virt_instance_start(pid_t id, uint64_t *ret_start);
 /* False only if the instance is known to be gone. */
 bool virt_instance_alive(pid_t id, uint64_t start);
 
-/* Returns 0 once it is gone, -ETIMEDOUT or another -errno. */
+/* Wait until the instance is gone. Returns 0, -ETIMEDOUT or another -errno. */
 int virt_instance_wait_gone(pid_t id, uint64_t start, struct ferry_deadline deadline,
 			    struct ferry_error *err);
 
-/* Destroy it without libvirtd, and wait as virt_instance_wait_gone() does. */
+/* Destroy the instance without libvirtd, and wait as virt_instance_wait_gone() does. */
 int virt_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Bytes that the instance occupies, and that the hypervisor has apart from Linux; 0 if unknown. */
+/* The bytes of memory that the instance occupies; 0 if unknown. */
 uint64_t virt_instance_memory(pid_t id);
+
+/* The bytes of free memory that the hypervisor keeps outside Linux; 0 if none or unknown. */
 uint64_t virt_unassigned_memory(void);
 
 /*
- * Let a local domain that is VIRT_STRANDED run again, and do nothing to any other. That state
- * proves that no save image or other node has all of its memory.
+ * Resume a local domain if it is VIRT_STRANDED; otherwise do nothing. This is safe, because that
+ * state proves that no save image and no other node has all of the domain's memory.
  */
 int virt_undo_suspend(struct virt_dom *dom, struct ferry_error *err);
 
 /* The path of libvirt's status file, which the caller frees. */
 char *virt_status_path(const char *domain);
 
-/* Read libvirt's status file. On any error, including unexpected content, query libvirtd. */
+/*
+ * Read libvirt's status file. Returns 0 or -errno. An error, which includes unexpected content,
+ * says nothing about the domain: the caller should then query libvirtd.
+ */
 int virt_status_read(const char *domain, struct domstatus *ret_status);
 
 /* Likewise, for a live domain only. False does not prove absence: see virt_find_instance(). */
@@ -186,16 +193,16 @@ bool virt_log_migrated(const char *domain, const struct domlog_position *since);
 /* Whether the domain may have been started after SINCE. True when in doubt. */
 bool virt_log_started(const char *domain, const struct domlog_position *since);
 
-/* As virt_log_position(), for a position that is to outlast a crash. */
+/* Like virt_log_position(), but also flush the log, so that the position survives a crash. */
 struct domlog_position qemu_log_flush(const char *domain);
 
 /* Whether the domain's last run here may have ended in a migration after SINCE. True in doubt. */
 bool qemu_log_may_have_left(const char *domain, const struct domlog_position *since);
 
-/* Whether the domain's log was written or rotated after that time of the wall clock. */
+/* Whether the domain's log was written or rotated after SINCE_MS, by the wall clock. */
 bool qemu_log_changed(const char *domain, int64_t since_ms);
 
-/* Whether its last QEMU was ended to revert to a snapshot. True when in doubt. */
+/* Whether the domain's last QEMU was ended to revert to a snapshot. True when in doubt. */
 bool qemu_log_reverting(const char *domain);
 
 /* Where libvirt keeps the domain's managed save image. The caller frees the result. */
@@ -211,7 +218,7 @@ enum virt_state virt_query_hypervisor(struct virt_dom *dom);
 bool virt_has_never_run(struct virt_dom *dom);
 
 /*
- * For the source of a failed migration, which is not running: 1 if it may have sent all of its
- * memory, and has not run since; 0 if not; or -errno.
+ * Examine the source domain of a failed migration, which is not running. Returns 1 if it may have
+ * sent all of its memory and has not run since, 0 if not, or -errno.
  */
 int virt_was_sent(struct virt_dom *dom, const struct virt_info *info, struct ferry_error *err);

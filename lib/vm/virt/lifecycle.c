@@ -120,7 +120,7 @@ int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err)
 	return domxml_complete(xml, get_sectors, ret_xml, err);
 }
 
-/* virt_start_is_ours() holds the lock for a moment. */
+/* This waits briefly, because virt_start_is_ours() takes the lock for a moment to test it. */
 int virt_lock_start_by_name(const char *domain)
 {
 	return statefile_lock(&start_lock, domain, LOCK_SH, deadline_in(START_LOCK_TIMEOUT_MS),
@@ -208,7 +208,7 @@ int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 	r = complete_for_boot(xml, &completed, err);
 	if (r < 0)
 		return r;
-	/* This overrides the definition only while the domain is active. */
+	/* Creating the domain from XML overrides its definition only while it is active. */
 	if (completed)
 		return virt_create_paused(&conn, completed, &active, err);
 	if (dom->api->virDomainCreateWithFlags(dom->dom, flags) < 0)

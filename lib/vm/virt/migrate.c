@@ -41,7 +41,7 @@ struct migration_job {
 	unsigned int flags;
 	int done_fd;
 	int result, error_code; /* of libvirt's call */
-	bool disks_checked; /* since the job has begun */
+	bool disks_checked; /* the disks were compared after the job had begun */
 	bool sent; /* some memory has been transferred */
 	struct ferry_error error;
 	bool watchdog_started; /* after an abort, to report a job that does not stop */
@@ -206,6 +206,7 @@ static bool migration_confirmed(const struct migration_job *job)
 	       status.migrated;
 }
 
+/* Append the sources of the writable disks in XML, and of their backing files, to LIST. */
 static int list_sources(const char *xml, GString *list, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -248,8 +249,11 @@ int virt_check_same_disks(struct virt_dom *dom, const char *xml, struct ferry_er
 }
 
 /*
- * libvirt lets the target's XML name any disks, and allows snapshots and pivots until its job has
- * begun. Returns false if this is to be repeated.
+ * Once the migration job has begun, set CAUSE if the disks differ from those in source_xml. Returns
+ * false if the check could not be made yet.
+ *
+ * libvirt allows snapshots and pivots until the job begins, and lets the target's XML name any
+ * disks, so the target could otherwise open an outdated image.
  */
 static bool check_disks(struct migration_job *job, struct ferry_error *cause)
 {
@@ -270,7 +274,10 @@ static bool check_disks(struct migration_job *job, struct ferry_error *cause)
 	return job->disks_checked;
 }
 
-/* Wait for one interval. A small guest could have left by its end, so look for the job's begin. */
+/*
+ * Poll FDS for one interval, and return as poll() does. Until the disks have been checked, wake up
+ * more often, because a small guest could migrate within one interval.
+ */
 static int poll_job(struct migration_job *job, struct pollfd fds[2], struct ferry_error *cause)
 {
 	const struct ferry_deadline end = deadline_in(POLL_INTERVAL_MS);
@@ -286,7 +293,10 @@ static int poll_job(struct migration_job *job, struct pollfd fds[2], struct ferr
 	return poll(fds, 2, cause->code ? 0 : POLL_INTERVAL_MS);
 }
 
-/* A separate thread, because libvirt may also block the one that aborts the job. */
+/*
+ * Call the stuck() callback if the job does not end after an abort. This needs its own thread,
+ * because libvirt may also block the thread that aborts the job.
+ */
 static void *watchdog_thread(void *arg)
 {
 	struct migration_job *job = arg;
@@ -310,6 +320,7 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 		struct virt_progress progress;
 		int active = 0;
 
+		/* The source QEMU has exited. */
 		if (fds[1].revents) {
 			if (migration_confirmed(job) &&
 			    job->migration->gone(job->migration->arg, last))
@@ -384,8 +395,8 @@ static bool is_connection_error(int error_code)
 }
 
 /*
- * libvirt also reports what the target lacks, such as an image or a bridge, with the code of a
- * failed connection. So the message must speak of the transport, or name no cause at all.
+ * Whether MESSAGE mentions the transport, or names no cause at all. The error code is not enough:
+ * libvirt uses the same codes if the target lacks an image or a bridge.
  */
 static bool may_be_transport(const char *message)
 {

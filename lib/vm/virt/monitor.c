@@ -14,7 +14,7 @@
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt_priv.h"
 
-/* Not longer than libvirt's monitor.sock, for which the directory's name leaves room. */
+/* This must be no longer than "monitor.sock", for which libvirt leaves room in the path. */
 #define SOCKET_NAME "ferry.qmp"
 #define MESSAGE_MAX (4 * 1024 * 1024)
 #define DEPTH_MAX 1024 /* query-block nests every image of a backing chain */
@@ -51,7 +51,10 @@ int monitor_add(struct virt_dom *dom, char ret_dir[MONITOR_DIR_SIZE], struct fer
 	g_autofree char *name = g_strdup(dom->api->virDomainGetName(dom->dom));
 	int r;
 
-	/* libvirt shortens the name, and a crash of the node leaves old directories behind. */
+	/*
+	 * Find the domain's directory. libvirt shortens the name in it, and a crash of the node
+	 * leaves old directories with the same ID behind, so take the longest match.
+	 */
 	ret_dir[0] = '\0';
 	glob(pattern, GLOB_ONLYDIR, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++)
@@ -139,7 +142,10 @@ static int exchange(struct monitor *monitor, bool oob, const char *command, cons
 				oob ? "exec-oob" : "execute", command, arguments, id);
 	const ssize_t len = (ssize_t)strlen(text);
 
-	/* With a full queue, QEMU would no longer read out-of-band commands. */
+	/*
+	 * Keep at most one in-band command pending. If its queue filled up, QEMU would no longer
+	 * read out-of-band commands.
+	 */
 	if (!oob && monitor->unanswered) {
 		json_auto struct json_object *late = NULL;
 		int r = await_reply(monitor, monitor->unanswered, deadline, &late);
@@ -202,7 +208,10 @@ int monitor_dispatch(struct monitor *monitor, struct ferry_deadline deadline)
 	return 0;
 }
 
-/* QEMU may write to the directory, so the socket could be a link to another. */
+/*
+ * Connect to the monitor's socket, and return the descriptor or -errno. The peer must be PID: QEMU
+ * may write to DIR, so it could replace the socket with a link to another one.
+ */
 static int connect_to(const char *dir, pid_t pid, struct ferry_error *err)
 {
 	ferry_autoclose int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -230,7 +239,7 @@ int monitor_open(const char *dir, pid_t pid, monitor_event_fn on_event, void *ar
 	if (r < 0)
 		return r;
 	monitor = g_new(struct monitor, 1);
-	/* IDs differ from an earlier connection's, whose late reply may arrive on this one. */
+	/* Derive the IDs from the clock: a late reply to an earlier connection may arrive here. */
 	*monitor = (struct monitor){ r, g_string_new(NULL), on_event, arg, now_ms() * 1000, 0 };
 	r = monitor_call(monitor, "qmp_capabilities", "'enable':['oob']", deadline, NULL, err);
 	if (r < 0) {

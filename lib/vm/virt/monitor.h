@@ -17,7 +17,7 @@
 
 struct monitor;
 
-/* DATA, which may be NULL, is borrowed. Must not call the monitor. */
+/* Receives a QMP event. DATA is borrowed, and may be NULL. Must not call the monitor. */
 typedef void (*monitor_event_fn)(void *arg, const char *event, struct json_object *data);
 
 /*

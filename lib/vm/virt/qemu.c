@@ -100,8 +100,9 @@ static pid_t pid_file_holder(const char *domain)
 }
 
 /*
- * Could this node's libvirt have started PID? Arguments alone prove nothing, nor does the user
- * alone: anybody can pass any arguments to a set-user-ID program.
+ * Whether this node's libvirt could have started PID, judging by its executable, PID namespace and
+ * user. The arguments and the user are not enough, because anybody can pass any arguments to a
+ * set-user-ID program.
  */
 static bool is_system_qemu(pid_t pid)
 {
@@ -109,7 +110,7 @@ static bool is_system_qemu(pid_t pid)
 	struct stat st, ref;
 
 	snprintf(path, sizeof path, "/proc/%ld/exe", (long)pid);
-	/* Without CAP_SYS_PTRACE the link cannot be read, and the user has to suffice. */
+	/* Without CAP_SYS_PTRACE the link is unreadable, and the checks below have to suffice. */
 	if (readlink(path, exe, sizeof exe - 1) < 0) {
 		if (errno != EACCES)
 			return false;

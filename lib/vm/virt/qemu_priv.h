@@ -5,7 +5,7 @@
 #include "lib/util/json.h"
 #include "lib/vm/virt/hypervisor.h"
 
-/* libvirtd makes the user of qemu.conf its owner. */
+/* This directory belongs to the user that qemu.conf configures for QEMU. */
 #define QEMU_LIB_DIR "/var/lib/libvirt/qemu"
 
 extern const struct hypervisor_driver qemu_driver;
@@ -13,7 +13,10 @@ extern const struct hypervisor_driver qemu_driver;
 /* Whether PID is a QEMU of qemu:///system with "-name guest=DOMAIN" or "-uuid UUID" (or NULL). */
 bool qemu_process_matches(pid_t pid, const char *domain, const char *uuid);
 
-/* Takes ownership of ARGS, which may be NULL. A QMP error reply yields -EIO. */
+/*
+ * Run a QMP command through libvirt. Takes ownership of ARGS, which may be NULL. The caller
+ * releases *RET_RETURN (optional). Returns 0 or -errno; a QMP error reply is -EIO.
+ */
 int qmp_execute(struct virt_dom *dom, const char *command, struct json_object *args,
 		struct json_object **ret_return, struct ferry_error *err);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where the certificates are with which QEMU migrates and replicates. ferry setup makes them. */
+/* The directory of QEMU's certificates for migration and COLO, which ferry setup creates. */
 #pragma once
 
 #include <glib.h>
@@ -7,10 +7,13 @@
 /* libvirt's default. */
 #define QEMU_TLS_DIR "/etc/pki/qemu"
 
-/* Ferry's, if the default has the administrator's. libvirt's AppArmor profile covers it. */
+/*
+ * Ferry's certificates go here if the default directory has the administrator's own. libvirt's
+ * AppArmor profile covers this path.
+ */
 #define QEMU_TLS_SUBDIR QEMU_TLS_DIR "/ferry"
 
-/* The one that is in use. */
+/* The directory that is in use. */
 static inline const char *qemu_tls_dir(void)
 {
 	return g_file_test(QEMU_TLS_SUBDIR, G_FILE_TEST_IS_DIR) ? QEMU_TLS_SUBDIR : QEMU_TLS_DIR;

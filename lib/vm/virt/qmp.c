@@ -149,7 +149,10 @@ int qmp_was_sent(struct virt_dom *dom, struct ferry_error *err)
 	status = json_get_string(run, "status");
 	if (strcmp(status, "postmigrate") != 0 && strcmp(status, "finish-migrate") != 0)
 		return 0;
-	/* A failure in the last iteration leaves that state too. libvirt then runs no target. */
+	/*
+	 * A migration that fails in its last iteration leaves the same run state. In that case
+	 * libvirt does not run the target.
+	 */
 	r = qmp_execute(dom, "query-migrate", NULL, &migration, err);
 	if (r < 0)
 		return r;
@@ -157,7 +160,7 @@ int qmp_was_sent(struct virt_dom *dom, struct ferry_error *err)
 	return strcmp(status, "failed") != 0 && !g_str_has_prefix(status, "cancel");
 }
 
-/* These are the devices' counters, so what a migration has copied is not among them. */
+/* query-blockstats counts the requests of the guest's devices, not what a migration has copied. */
 bool qmp_may_have_written(struct virt_dom *dom)
 {
 	json_auto struct json_object *devices = NULL;

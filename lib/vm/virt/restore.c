@@ -127,6 +127,7 @@ static int replay_image(struct virt_restore *restore)
 	return r;
 }
 
+/* Write DATA, and keep it for a replay. LEN must fit into the rest of the replay buffer. */
 static int write_buffered(struct virt_restore *restore, const char *data, size_t len)
 {
 	int r;
@@ -222,7 +223,7 @@ static int read_file(void *arg, void *buf, size_t len, struct ferry_error *err)
 	return 0;
 }
 
-/* Feed libvirt the image FD with another beginning. */
+/* Restore from the image in FD, replacing its XML on the way to libvirt. */
 static int restore_edited(struct virt_conn *conn, int fd, const char *xml, struct ferry_error *err)
 {
 	size_t len = 0;

@@ -25,7 +25,7 @@ struct virt_save {
 	size_t latch_bytes; /* padding still in the latch */
 	unsigned char header[HYPERVISOR_SAVE_HEADER_MAX];
 	size_t header_size, header_read;
-	char *secure_xml; /* is yet to replace the image's; or NULL */
+	char *secure_xml; /* XML with passwords that has yet to replace the image's; or NULL */
 	char *start; /* what the caller gets in place of the image's header, or header and XML */
 	size_t start_size, start_returned;
 	bool has_data, eof;
@@ -135,8 +135,8 @@ static int set_latch(struct virt_save *save, struct ferry_error *err)
 	}
 	save->latch_fd = take_fd(&reader);
 	/*
-	 * Only now: if the whole image fitted into the first FIFO, the save could complete without
-	 * the latch.
+	 * Do not enlarge the first FIFO before the latch is in place: if the whole image fitted
+	 * into it, the save could complete without the latch.
 	 */
 	fifo_enlarge(save->stream_fd);
 	return 0;
@@ -238,6 +238,7 @@ static int read_exactly(void *arg, void *buf, size_t len, struct ferry_error *er
 	return 0;
 }
 
+/* On the first call, read the beginning of the image, and put its replacement in SAVE->start. */
 static int read_start(struct virt_save *save, struct ferry_error *err)
 {
 	ferry_autofree char *xml = take_ptr(save->secure_xml);
@@ -329,8 +330,8 @@ static void abort_save(struct virt_save *save)
 		close(save->latch_fd);
 	save->stream_fd = save->latch_fd = -1;
 	/*
-	 * Only now: during its last write, to the latch, libvirt holds the lock that this call
-	 * needs.
+	 * Abort the job only after closing the latch. While libvirt is blocked on the latch, it
+	 * holds the lock that the abort needs.
 	 */
 	if (!save->eof)
 		hypervisor_get()->abort_job(save->dom);

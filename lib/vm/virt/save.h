@@ -29,8 +29,8 @@ int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
 ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err);
 
 /*
- * Once the entire image has been read: if this process dies from now on, a child calls IS_STORED,
- * and lets libvirt destroy the domain if that is true.
+ * Arrange that, if this process dies, a child calls IS_STORED and lets libvirt destroy the domain
+ * if the result is true. Call this after the entire image has been read.
  */
 int virt_save_guard(struct virt_save *save, bool (*is_stored)(void *arg), void *arg,
 		    struct ferry_error *err);
@@ -74,8 +74,8 @@ int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_e
 int virt_save_file(struct virt_dom *dom, const char *path, struct ferry_error *err);
 
 /*
- * Restore a domain from that file, paused. XML, unless NULL, replaces its own, from which it may
- * differ in its disks' sources.
+ * Restore a domain from the file PATH, paused. XML, unless NULL, replaces the XML in the image, and
+ * may give the disks other sources.
  */
 int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
 		      struct ferry_error *err);

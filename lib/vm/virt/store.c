@@ -164,7 +164,10 @@ static int manifest_sink(void *arg, const void *buf, size_t len, struct ferry_er
 	return 0;
 }
 
-/* Offer volume NAME to PICK if it is a manifest of DOMAIN. One that fails may be the newest. */
+/*
+ * Offer volume NAME to PICK if it is a manifest of DOMAIN. If libvirt cannot download it, the whole
+ * search fails, because that manifest may be the newest.
+ */
 static int consider_volume(struct virt_store *store, const char *name, const char *domain,
 			   struct store_pick *pick, struct ferry_error *err)
 {
@@ -237,8 +240,8 @@ struct fetch_state {
 };
 
 /*
- * libvirt follows symbolic links. Unverified, any file of the other node could be copied to where
- * the store's users can read it.
+ * Verify a chunk before storing it. libvirt follows symbolic links, so without this check any file
+ * of the other node could be copied to where the store's users can read it.
  */
 static int verify_and_store_chunk(struct fetch_state *fetch, struct ferry_error *err)
 {

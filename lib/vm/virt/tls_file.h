@@ -6,7 +6,7 @@
 
 #define TLS_FILE_MAX (1024 * 1024) /* bytes */
 
-/* PEM, marked as Ferry's. The caller frees the result. */
+/* Prefix PEM with a line that marks it as written by Ferry. The caller frees the result. */
 char *tls_file_with_header(const char *pem);
 
 /* Whether PATH exists, and is not as Ferry has written it. */

@@ -31,6 +31,7 @@ static const char *get_attr(const xmlNode *node, const char *name, char buf[VALU
 	return xml_prop(node, name, buf, VALUE_SIZE, NULL) == 0 && buf[0] ? buf : NULL;
 }
 
+/* Report an existing domain that has only one of DEF's name and UUID. */
 static void check_identity(const struct virt_conn *conn, const struct domxml *def,
 			   struct findings *findings)
 {
@@ -182,6 +183,7 @@ static void check_tpm(const char *capabilities, struct findings *findings)
 			  "<tpm>: this node has no TPM emulator; install swtpm-tools");
 }
 
+/* Returns whether this node supports the domain's emulator, architecture, machine and type. */
 static bool check_machine(const struct virt_conn *conn, const xmlNode *domain,
 			  struct findings *findings)
 {

@@ -2,7 +2,8 @@
 /*
  * Wrappers for the libvirt API, which is loaded on demand (api.h). Calls may block indefinitely;
  * the helper's watchdog (helpers/common/cli.h) bounds them. Functions return 0 or -errno unless
- * noted. "No such domain" is a result, not an error.
+ * noted. For lookups, virt_get_info() and stops, "no such domain" is a result; elsewhere it is
+ * -ENOENT.
  */
 #pragma once
 
@@ -102,8 +103,8 @@ int virt_resume(struct virt_dom *dom, struct ferry_error *err);
 int virt_get_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
 
 /*
- * domxml_complete() for XML, with this node's gates. Whatever libvirt creates a QEMU from passes
- * through here: at a start, in a migration, and in a save image.
+ * Apply domxml_complete() to XML, with the sizes of this node's gates. The caller frees *RET_XML,
+ * which is NULL if nothing is missing. This is done for a start, a migration and a save image.
  */
 int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err);
 
@@ -121,13 +122,16 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 		       struct ferry_error *err);
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err);
 
-/* Whether a process is starting DOMAIN with one of those, or with virt_restore_file() and XML. */
+/*
+ * Whether a Ferry process holds the start lock of DOMAIN. The two functions above take it, and so
+ * does virt_restore_file() if it is given XML.
+ */
 bool virt_start_is_ours(const char *domain);
 
-/* For any other start: returns a descriptor that makes that true, or -errno. */
+/* Take the start lock. Returns a descriptor, which the caller closes to release it, or -errno. */
 int virt_lock_start_by_name(const char *domain);
 
-/* Resume the domain if its incoming flag (lib/vm/domain/metadata.h) says so, and remove that. */
+/* Resume the domain if its incoming flag (metadata.h) asks for that. Then remove the flag. */
 int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err);
 
 /* QEMU only: create a paused domain and destroy it. If the caller dies, libvirt destroys it. */
@@ -139,13 +143,16 @@ int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err);
 /* Define a domain, or make a running transient one persistent. */
 int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err);
 
-/* The definition, with secrets; for a transient domain, what it would be. The caller frees it. */
+/*
+ * Get the inactive XML, with secrets. This also works for a transient domain. The caller frees
+ * *RET_XML.
+ */
 int virt_get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
 
 /* Delete the definition, but keep the UEFI variables and the TPM state. */
 int virt_undefine(struct virt_dom *dom, struct ferry_error *err);
 
-/* Make what was defined or undefined durable, which libvirt does not. */
+/* Flush the directory of libvirt's definitions, which libvirt itself does not do. */
 int virt_sync_definitions(struct ferry_error *err);
 
 int virt_set_autostart(struct virt_dom *dom, struct ferry_error *err);
@@ -176,8 +183,8 @@ struct virt_migration {
 	/* Optional, and ends with NULL: the targets of disks to copy. They must exist on the
 	 * target. */
 	const char *const *disks;
-	const char *disks_uri; /* of the target's NBD server for those */
-	bool others_shared; /* provably, even if libvirt does not know their file system */
+	const char *disks_uri; /* of the target's NBD server, which receives those disks */
+	bool others_shared; /* the other disks are proved to be shared: VIR_MIGRATE_UNSAFE */
 	unsigned int downtime_ms; /* maximum downtime; 0: QEMU's default */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 	unsigned int parallel; /* number of parallel connections; 0: a single stream */

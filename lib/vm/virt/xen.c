@@ -86,7 +86,10 @@ static pid_t xen_find_instance(const char *name, const char *uuid)
 	return r <= 0 ? r : domain.id;
 }
 
-/* IDs begin anew at each boot, and wrap around after 32751 domains. */
+/*
+ * Derive the start value from the domain's UUID and the boot ID. Xen's domain IDs begin anew at
+ * each boot, and wrap around after 32751 domains.
+ */
 static int xen_instance_start(pid_t id, uint64_t *ret_start)
 {
 	char boot_id[UUID_SIZE];
@@ -122,7 +125,7 @@ static int xen_instance_wait_gone(pid_t id, uint64_t start, struct ferry_deadlin
 	return 0;
 }
 
-/* xl also fails if libvirtd was faster, so only the list decides. */
+/* "xl destroy" also fails if libvirtd has destroyed the domain first, so "xl list" decides. */
 static int xen_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	ferry_autofree char *number = g_strdup_printf("%d", (int)id);
@@ -187,13 +190,16 @@ static bool is_local(struct virt_dom *dom)
 	return uri && strstr(uri, ":///");
 }
 
-/* Whether Xen has the domain in a state that libvirtd is not dealing with, then in *RET_STATE. */
+/*
+ * Whether Xen has the domain suspended or shut down, while libvirtd has no job and reports it as
+ * running. If so, *RET_STATE is Xen's state.
+ */
 static bool is_abandoned(struct virt_dom *dom, enum xl_state *ret_state)
 {
 	struct xl_domain domain = { 0 };
 	int raw_state, raw_reason;
 
-	/* In this order: a job that succeeds ends with another state. */
+	/* Query the state after the job: if a job has just succeeded, the state has changed. */
 	if (find_by_id(get_id(dom), &domain) <= 0 || domain.state < XL_SUSPENDED ||
 	    virt_job_active(dom, NULL) != 0 ||
 	    dom->api->virDomainGetState(dom->dom, &raw_state, &raw_reason, 0) < 0 ||
@@ -203,7 +209,10 @@ static bool is_abandoned(struct virt_dom *dom, enum xl_state *ret_state)
 	return true;
 }
 
-/* libvirtd misses a shutdown of a domain that has ever been suspended and resumed. */
+/*
+ * Get the real state of a domain that libvirt reports as running. libvirtd misses the shutdown of a
+ * domain that has ever been suspended and resumed.
+ */
 static enum virt_state examine_running(struct virt_dom *dom)
 {
 	enum xl_state state;
@@ -238,7 +247,10 @@ static enum virt_state xen_query_state(struct virt_dom *dom)
 
 /* Jobs */
 
-/* Its arguments are "--save-domain STREAM_FD CONTROL_FD ID ...". */
+/*
+ * Whether PID is the libxl-save-helper of domain ID. The helper's arguments are "--save-domain
+ * STREAM_FD CONTROL_FD ID ...".
+ */
 static bool is_save_helper(const char *pid, pid_t id)
 {
 	ferry_autofree char *link = g_strdup_printf("/proc/%s/exe", pid);
@@ -257,7 +269,7 @@ static bool is_save_helper(const char *pid, pid_t id)
 	       atoi(args[4]) == id;
 }
 
-/* libvirt has no call for this. libxl cancels an operation by the same signal. */
+/* libvirt cannot abort a Xen job, so terminate the save helper, as libxl does to cancel. */
 static int xen_abort_job(struct virt_dom *dom)
 {
 	g_autoptr(GDir) dir = g_dir_open("/proc", 0, NULL);
@@ -270,8 +282,9 @@ static int xen_abort_job(struct virt_dom *dom)
 }
 
 /*
- * Neither libvirt nor xl has a command for this. The library's name changes with each release of
- * Xen, but these functions do not, so Ferry needs no headers and runs with any.
+ * Resume a suspended domain through libxl, because neither libvirt nor xl has a command for that.
+ * The library's name changes with each release of Xen, but these functions do not, so Ferry needs
+ * no headers and runs with any release.
  */
 static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 {
@@ -296,6 +309,7 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 	read_number(SYSFS "/version/major", 10, &major);
 	read_number(SYSFS "/version/minor", 10, &minor);
 	soname = g_strdup_printf("libxenlight.so.%llu.%llu", major, minor);
+	/* -ELIBACC keeps a missing library from being taken for a missing domain (-ENOENT). */
 	if (dynlib_load(soname, "Xen's tools", symbols, G_N_ELEMENTS(symbols), err) < 0)
 		return -ELIBACC;
 	log = fmemopen(messages, sizeof messages - 1, "w");
