@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The origin and the takeover request in a domain's <metadata>. No I/O, and no
- * XPath: every monitor runs this.
+ * The origin and the takeover request in a domain's <metadata>. No I/O, and no XPath: every monitor
+ * runs this.
  */
 #include "lib/vm/domain/metadata.h"
 

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 #include "lib/vm/virt/virt_priv.h"
 

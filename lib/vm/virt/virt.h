@@ -180,8 +180,7 @@ struct virt_migration {
 	const char *dest_xml; /* domain XML for the target, including its run metadata */
 	const char *source_xml; /* optional: see virt_check_same_disks(); a change aborts the job */
 	bool paused; /* leave it paused on the target */
-	/* Optional, and ends with NULL: the targets of disks to copy. They must exist on the
-	 * target. */
+	/* Optional, NULL-terminated: the disks to copy ("vda"). They must exist on the target. */
 	const char *const *disks;
 	const char *disks_uri; /* of the target's NBD server, which receives those disks */
 	bool others_shared; /* the other disks are proved to be shared: VIR_MIGRATE_UNSAFE */

@@ -304,14 +304,15 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 	void *ctx = NULL;
 	bool failed;
 	FILE *log;
+	int r;
 
 	(void)reply;
 	read_number(SYSFS "/version/major", 10, &major);
 	read_number(SYSFS "/version/minor", 10, &minor);
 	soname = g_strdup_printf("libxenlight.so.%llu.%llu", major, minor);
-	/* -ELIBACC keeps a missing library from being taken for a missing domain (-ENOENT). */
-	if (dynlib_load(soname, "Xen's tools", symbols, G_N_ELEMENTS(symbols), err) < 0)
-		return -ELIBACC;
+	r = dynlib_load(soname, "Xen's tools", symbols, G_N_ELEMENTS(symbols), err);
+	if (r < 0)
+		return r;
 	log = fmemopen(messages, sizeof messages - 1, "w");
 	if (!log)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
