@@ -84,9 +84,7 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 			 xmlHasProp(geometry, (const xmlChar *)"heads") &&
 			 xmlHasProp(geometry, (const xmlChar *)"secs");
 	disk->optional = xml_prop_is(xml_child(node, "source"), "startupPolicy", "optional");
-	/* libvirt's Xen driver ignores startupPolicy. */
 	disk->droppable =
-		!xml_prop_is(xmlDocGetRootElement(node->doc), "type", "xen") &&
 		xml_prop_is(node, "device", "cdrom") && strcmp(disk->type, "file") == 0 &&
 		(disk->optional || xml_prop_is(xml_child(node, "source"), "startupPolicy", ""));
 }

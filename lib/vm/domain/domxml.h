@@ -43,7 +43,7 @@ struct domxml_disk {
 	bool blkback; /* with Xen, its I/O passes through no cache in dom0 */
 	bool geometry; /* cyls, heads and secs are given */
 	bool optional; /* libvirt may start the guest without its image (startupPolicy) */
-	bool droppable; /* a file-backed CD drive, which domxml_complete() makes optional */
+	bool droppable; /* a file-backed CD drive whose image is left out if it is missing */
 };
 
 struct domxml {

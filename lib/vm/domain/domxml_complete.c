@@ -102,7 +102,8 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 			changed |= complete_driver(xml_need_child(node, "driver"));
 			changed |= complete_geometry(node, disk, get_sectors(disk->source));
 		}
-		if (disk->droppable)
+		/* libvirt's Xen driver ignores startupPolicy: see domxml_drop_cds(). */
+		if (disk->droppable && strcmp(def->domain_type, "xen") != 0)
 			changed |= set_value(xml_need_child(node, "source"), "startupPolicy",
 					     "optional");
 		node = xml_next(node, "disk");

@@ -107,9 +107,12 @@ static void assert_dropped(const char *os, const char *xpath)
 		"<disk device='cdrom'><source file='/gone'/></disk>"
 		"<disk device='cdrom'><source file='/here'/></disk>"
 		"<disk device='cdrom'><source file='/a' startupPolicy='mandatory'/></disk>";
-	g_autofree char *xml = make_xml(os, "<source dev='/dev/drbd0'/>", cds), *result = NULL;
+	g_autofree char *untyped = make_xml(os, "<source dev='/dev/drbd0'/>", cds), *result = NULL;
+	g_autofree char *xml = g_strconcat("<domain type='xen'", strchr(untyped, '>'), NULL);
 	xml_autodoc xmlDoc *doc = NULL;
 
+	assert_int_equal(domxml_complete(xml, get_sectors, &result, NULL), 0);
+	assert_null(result);
 	assert_int_equal(domxml_drop_cds(xml, is_missing, &result, NULL), 0);
 	assert_non_null(result);
 	assert_null(strstr(result, "/gone"));
