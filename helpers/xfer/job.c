@@ -2,7 +2,6 @@
 /* Splits a send or fetch command into transfers of single files. */
 #include "helpers/xfer/job.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <glib.h>
 #include <limits.h>
@@ -13,7 +12,6 @@
 #include "helpers/xfer/follow.h"
 #include "helpers/xfer/progress.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
@@ -108,45 +106,6 @@ static int send_file(struct job *job, const char *path, const char *name, bool f
 	return r;
 }
 
-static int send_directory(struct job *job, const char *path, const char *name,
-			  struct ferry_error *err)
-{
-	ferry_autoclosedir DIR *dir = opendir(path);
-	const struct dirent *entry;
-
-	if (!dir)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", path,
-				 strerror(errno));
-	while (errno = 0, (entry = readdir(dir))) {
-		ferry_autofree char *child = g_strdup_printf("%s/%s", path, entry->d_name);
-		ferry_autofree char *target = g_strdup_printf("%s/%s", name, entry->d_name);
-		struct stat st;
-		int r = 0;
-
-		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-			continue;
-		if (strlen(child) >= PATH_MAX || strlen(target) >= FRAME_NAME_SIZE)
-			return error_set(err, OCF_ERR_GENERIC, ENAMETOOLONG, "%s: name too long",
-					 child);
-		if (lstat(child, &st) < 0)
-			return error_set(err, OCF_ERR_GENERIC, errno, "cannot stat %s: %s", child,
-					 strerror(errno));
-
-		if (S_ISDIR(st.st_mode))
-			r = send_directory(job, child, target, err);
-		else if (S_ISREG(st.st_mode))
-			r = send_file(job, child, target, false, err);
-		else
-			log_warning("%s is not a regular file; skipped", child);
-		if (r < 0)
-			return r;
-	}
-	if (errno)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", path,
-				 strerror(errno));
-	return 0;
-}
-
 /* Derive the names of a checkpoint's two files from PATH, whose suffix is optional. */
 static int checkpoint_paths(const char *path, char **ret_data, char **ret_manifest,
 			    struct ferry_error *err)
@@ -196,12 +155,7 @@ int job_send(struct job *job, const char *path, const char *target, struct ferry
 		return send_checkpoint(job, path, err);
 	if (stat(path, &st) < 0)
 		return error_set(err, OCF_ERR_ARGS, errno, "%s: %s", path, strerror(errno));
-	if (!S_ISDIR(st.st_mode))
-		return send_file(job, path, target ? target : base_name(path), job->follow, err);
-	if (job->follow)
-		return error_set(err, OCF_ERR_ARGS, EISDIR,
-				 "%s is a directory; --follow needs a file", path);
-	return send_directory(job, path, target ? target : base_name(path), err);
+	return send_file(job, path, target ? target : base_name(path), job->follow, err);
 }
 
 static int fetch_file(struct job *job, const char *name, const char *path, struct ferry_error *err)
@@ -257,78 +211,9 @@ static int fetch_checkpoint(struct job *job, const char *name, const char *store
 	return fetch_to_store(job, manifest, store, NULL, err);
 }
 
-/* The peer controls the length of this list, so allocations are checked. */
-struct name_list {
-	char **names;
-	size_t n;
-};
-
-static void name_list_clear(struct name_list *list)
-{
-	for (size_t i = 0; i < list->n; i++)
-		free(list->names[i]);
-	free(list->names);
-}
-
-static int name_list_add(void *arg, const char *name, uint64_t size, struct ferry_error *err)
-{
-	struct name_list *list = arg;
-	char **names = list->names;
-
-	(void)size;
-	if (list->n % 64 == 0)
-		names = realloc(names, (list->n + 64) * sizeof *names);
-	if (names)
-		list->names = names;
-	if (!names || !(names[list->n] = strdup(name)))
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-				 "cannot allocate a list of %zu files", list->n);
-	list->n++;
-	return 0;
-}
-
-/* Fetch ENTRY, which the peer listed for NAME, to the corresponding path at or below TARGET. */
-static int fetch_entry(struct job *job, const char *entry, const char *name, const char *target,
-		       struct ferry_error *err)
-{
-	const char *subpath = g_str_has_prefix(entry, name) ? entry + strlen(name) : NULL;
-	char path[PATH_MAX];
-
-	if (!subpath || (*subpath && *subpath != '/') ||
-	    (size_t)snprintf(path, sizeof path, "%s%s", target, subpath) >= sizeof path)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "peer listed %.200s, which was not requested", entry);
-	if (*subpath) {
-		ferry_autofree char *dir = g_path_get_dirname(path);
-		int r = io_make_dirs(dir, 0700);
-
-		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot create directory %s: %s",
-					 dir, strerror(-r));
-	}
-	return fetch_file(job, entry, path, err);
-}
-
 int job_fetch(struct job *job, const char *name, const char *target, struct ferry_error *err)
 {
-	ferry_cleanup(name_list_clear) struct name_list list = { NULL, 0 };
-	struct frame_request request;
-	int r;
-
 	if (job->area == AREA_CHECKPOINT)
 		return fetch_checkpoint(job, name, target ? target : ".", err);
-
-	/* List everything first: a connection handles one request at a time. */
-	r = make_request(job, name, &request, err);
-	if (r < 0)
-		return r;
-	r = xfer_list(job->xfer, &request, name_list_add, &list, err);
-	if (r < 0)
-		return r;
-	for (size_t i = 0; i < list.n; i++) {
-		r = fetch_entry(job, list.names[i], name, target ? target : base_name(name), err);
-		if (r < 0)
-			return r;
-	}
-	return 0;
+	return fetch_file(job, name, target ? target : base_name(name), err);
 }

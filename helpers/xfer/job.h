@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One send or fetch command: a file, a directory tree, or the two files of a checkpoint. */
+/* One send or fetch command: a file, a block device, or the two files of a checkpoint. */
 #pragma once
 
 #include <stdbool.h>

@@ -46,14 +46,14 @@ static const struct param param_table[] = {
 		.flags = PARAM_REQUIRED,
 		.verbs = V_SEND,
 		.metavar = "PATH",
-		.shortdesc = "File, block device or directory to send",
+		.shortdesc = "File or block device to send",
 	},
 	{
 		.name = "name",
 		PARAM_STRING(name, param_text),
 		.flags = PARAM_REQUIRED,
 		.verbs = V_FETCH | V_CANCEL,
-		.shortdesc = "File or directory to fetch, or transfer to cancel",
+		.shortdesc = "File to fetch, or transfer to cancel",
 	},
 	{
 		.name = "as",
@@ -336,12 +336,10 @@ static const struct cli_verb verbs[] = {
 		.flags = VERB_SLOW,
 		.args = { "peer", "file" },
 		.run = verb_transfer,
-		.shortdesc = "Send a file, block device, directory or checkpoint to another node",
-		.longdesc = "Send a file, block device or directory to the files directory of the "
-			    "remote ferryd, under its base name or --as. Directories are sent "
-			    "recursively; symbolic links and special files are skipped with a "
-			    "warning. Names may contain A-Z a-z 0-9 . _ + : @ and -, and no "
-			    "component may begin with a dot.\n"
+		.shortdesc = "Send a file, block device or checkpoint to another node",
+		.longdesc = "Send a file or block device to the files directory of the remote "
+			    "ferryd, under its base name or --as. Names may contain A-Z a-z 0-9 "
+			    ". _ + : @ and -, and no component may begin with a dot.\n"
 			    "The output of --json has files, bytes, kept (bytes already present), "
 			    "broken (failed connections), seconds, and the frames and bytes that "
 			    "crossed the network.",
@@ -352,10 +350,9 @@ static const struct cli_verb verbs[] = {
 		.flags = VERB_SLOW,
 		.args = { "peer", "name" },
 		.run = verb_transfer,
-		.shortdesc = "Fetch a file, directory or checkpoint from another node",
-		.longdesc = "Fetch a file or directory from the files directory of the remote "
-			    "ferryd, into the current directory or to --as. The output is as for "
-			    "send.",
+		.shortdesc = "Fetch a file or checkpoint from another node",
+		.longdesc = "Fetch a file from the files directory of the remote ferryd, into the "
+			    "current directory or to --as. The output is as for send.",
 	},
 	{
 		.name = "locate",

@@ -82,7 +82,6 @@ const char *frame_name(int type)
 		[FRAME_HAVE] = "HAVE",	   [FRAME_DATA] = "DATA",	[FRAME_ZERO] = "ZERO",
 		[FRAME_FLUSH] = "FLUSH",   [FRAME_FLUSHED] = "FLUSHED", [FRAME_FINISH] = "FINISH",
 		[FRAME_DONE] = "DONE",	   [FRAME_GET] = "GET",		[FRAME_FILE] = "FILE",
-		[FRAME_LIST] = "LIST",	   [FRAME_ENTRY] = "ENTRY",
 	};
 
 	return type > 0 && type < FRAME_TYPES ? names[type] : "?";

@@ -52,8 +52,7 @@ enum frame_type {
 	FRAME_DONE,
 	FRAME_GET,
 	FRAME_FILE,
-	FRAME_LIST,
-	FRAME_ENTRY,
+	/* Earlier builds used 19 and 20 to list directories. Do not reuse these numbers. */
 	FRAME_TYPES
 };
 
@@ -85,7 +84,7 @@ int frame_decode_welcome(const unsigned char *in, size_t len, char ret_node[FRAM
 
 enum frame_area { AREA_FILES, AREA_CHECKPOINT, AREAS };
 
-/* Body of PUT, GET and LIST. The decoder fails with -EINVAL if the name is invalid. */
+/* Body of PUT and GET. The decoder fails with -EINVAL if the name is invalid. */
 struct frame_request {
 	enum frame_area area;
 	bool resume; /* skip the chunks that the receiver already has */

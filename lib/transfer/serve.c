@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A ferryd session: the handshake, and the requests PUT, JOIN, GET and LIST. */
+/* A ferryd session: the handshake, and the requests PUT, JOIN and GET. */
 #include "lib/transfer/serve.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/transfer/destination.h"
@@ -68,7 +65,7 @@ static void install_signal_handlers(void)
 	sigaction(SIGPIPE, &ignore, NULL);
 }
 
-/* Receive the body of PUT, GET or LIST. */
+/* Receive the body of PUT or GET. */
 static int read_request(struct session *session, const struct frame_header *header,
 			struct frame_request *ret_request, struct ferry_error *err)
 {
@@ -307,101 +304,6 @@ static int handle_get(struct session *session, const struct frame_header *header
 	return 0;
 }
 
-static int send_entry(struct session *session, const char *name, off_t size, uint64_t *count,
-		      struct ferry_error *err)
-{
-	++*count;
-	return channel_send(session->channel, FRAME_ENTRY, (uint64_t)size, name, strlen(name), err);
-}
-
-static int open_subdir(int parent, const char *name)
-{
-	return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-}
-
-/*
- * Send an ENTRY for every file below the directory FD, whose path is NAME. Skips names that a peer
- * could not request. Takes ownership of FD.
- */
-static int list_tree(struct session *session, int fd, const char *name, int depth, uint64_t *count,
-		     struct ferry_error *err)
-{
-	ferry_autoclosedir DIR *dir = fdopendir(fd);
-	const struct dirent *entry;
-
-	if (!dir) {
-		close(fd);
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", name,
-				 strerror(errno));
-	}
-	while (errno = 0, (entry = readdir(dir))) {
-		char path[FRAME_NAME_SIZE];
-		int len = snprintf(path, sizeof path, "%s%s%s", name, *name ? "/" : "",
-				   entry->d_name);
-		struct stat st;
-		int r = 0;
-
-		if ((size_t)len >= sizeof path || !frame_path_valid(path) ||
-		    fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-			continue;
-		if (S_ISREG(st.st_mode)) {
-			r = send_entry(session, path, st.st_size, count, err);
-		} else if (S_ISDIR(st.st_mode) && depth < FRAME_DEPTH_MAX) {
-			int subdir = open_subdir(dirfd(dir), entry->d_name);
-
-			if (subdir >= 0)
-				r = list_tree(session, subdir, path, depth + 1, count, err);
-		}
-		if (r < 0)
-			return r;
-	}
-	if (errno)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", name,
-				 strerror(errno));
-	return 0;
-}
-
-static int send_entries(struct session *session, const struct frame_request *request,
-			uint64_t *count, struct ferry_error *err)
-{
-	ferry_cleanup(destination_close) struct destination dest = { .dir = -1 };
-	struct stat st;
-	int fd;
-	int r = destination_find(&session->roots, request, false, &dest, err);
-
-	if (r < 0)
-		return r;
-	if (fstatat(dest.dir, dest.name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: %s", dest.dir_path, dest.name,
-				 strerror(errno));
-	if (S_ISREG(st.st_mode))
-		return send_entry(session, request->name, st.st_size, count, err);
-	if (!S_ISDIR(st.st_mode) || request->area != AREA_FILES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s is not a regular file",
-				 request->name);
-
-	fd = open_subdir(dest.dir, dest.name);
-	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot open %s: %s", request->name,
-				 strerror(errno));
-	return list_tree(session, fd, request->name, 1, count, err);
-}
-
-static int handle_list(struct session *session, const struct frame_header *header,
-		       struct ferry_error *err)
-{
-	struct frame_request request;
-	uint64_t count = 0;
-	int r = read_request(session, header, &request, err);
-
-	if (r < 0)
-		return r;
-	r = send_entries(session, &request, &count, err);
-	if (r < 0)
-		return r;
-	return channel_send(session->channel, FRAME_DONE, count, NULL, 0, err);
-}
-
 /* On success the connection is idle again. */
 static int dispatch_request(struct session *session, const struct frame_header *header,
 			    struct ferry_error *err)
@@ -413,8 +315,6 @@ static int dispatch_request(struct session *session, const struct frame_header *
 		return handle_join(session, header, err);
 	case FRAME_GET:
 		return handle_get(session, header, err);
-	case FRAME_LIST:
-		return handle_list(session, header, err);
 	default:
 		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s from a client",
 				 frame_name(header->type));

@@ -58,10 +58,5 @@ int xfer_put(struct xfer *xfer, struct source *source, const struct frame_reques
 int xfer_get(struct xfer *xfer, const struct frame_request *request, const struct destination *dest,
 	     struct xfer_progress *progress, struct ferry_error *err);
 
-/* Invoke CALLBACK for the file named in REQUEST, or for every file below that directory. */
-int xfer_list(struct xfer *xfer, const struct frame_request *request,
-	      int (*callback)(void *arg, const char *name, uint64_t size, struct ferry_error *err),
-	      void *arg, struct ferry_error *err);
-
 /* Totals over all connections, including closed ones. */
 void xfer_counts(const struct xfer *xfer, struct channel_counts *ret_sum);

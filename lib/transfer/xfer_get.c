@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The client side of GET and LIST. */
+/* The client side of GET. */
 #include <errno.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "lib/transfer/receive.h"
 #include "lib/transfer/state.h"
@@ -24,12 +22,6 @@ struct download {
 	int state; /* of the first stream */
 	int stripes;
 	_Atomic bool single_stream; /* an additional connection has failed */
-};
-
-struct listing {
-	const struct frame_request *request;
-	int (*callback)(void *arg, const char *name, uint64_t size, struct ferry_error *err);
-	void *arg;
 };
 
 static int request_stripe(struct stream *stream, const struct download *download, int stripe,
@@ -166,62 +158,4 @@ int xfer_get(struct xfer *xfer, const struct frame_request *request, const struc
 
 	download.sink = (struct sink){ .fd = -1, .table = &download.table };
 	return xfer_retry(xfer, attempt_get, &download, progress, err);
-}
-
-static int handle_entry(struct channel *channel, const struct frame_header *header,
-			const struct listing *listing, struct ferry_error *err)
-{
-	char name[FRAME_NAME_SIZE];
-	int r;
-
-	if (header->type != FRAME_ENTRY || header->len >= sizeof name)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s in reply to LIST",
-				 frame_name(header->type));
-	r = channel_recv_body(channel, name, header->len, err);
-	if (r < 0)
-		return r;
-	name[header->len] = '\0';
-
-	/* The name becomes part of a local path. */
-	if (strlen(name) != header->len || !frame_path_valid(name))
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer listed an invalid name");
-	return listing->callback(listing->arg, name, header->arg, err);
-}
-
-static int attempt_list(struct xfer *xfer, void *arg, struct ferry_error *err)
-{
-	const struct listing *listing = arg;
-	struct stream *stream = &xfer->streams[0];
-	unsigned char body[FRAME_CONTROL_MAX];
-	int r = stream_connect(stream, err);
-
-	if (r < 0)
-		return r;
-	r = channel_send(stream->channel, FRAME_LIST, 0, body,
-			 frame_encode_request(body, listing->request), err);
-	if (r < 0)
-		return r;
-
-	for (;;) {
-		struct frame_header header;
-
-		r = channel_recv_header(stream->channel, &header, err);
-		if (r < 0)
-			return r;
-		if (header.type == FRAME_DONE)
-			return 0;
-		r = handle_entry(stream->channel, &header, listing, err);
-		if (r != 0)
-			return r;
-	}
-}
-
-int xfer_list(struct xfer *xfer, const struct frame_request *request,
-	      int (*callback)(void *arg, const char *name, uint64_t size, struct ferry_error *err),
-	      void *arg, struct ferry_error *err)
-{
-	struct listing listing = { request, callback, arg };
-	struct xfer_progress progress = { .size = 0 };
-
-	return xfer_retry(xfer, attempt_list, &listing, &progress, err);
 }

@@ -66,8 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t size)
 			check_hello(in, header.len);
 		else if (header.type == FRAME_WELCOME)
 			check_welcome(in, header.len);
-		else if (header.type == FRAME_PUT || header.type == FRAME_GET ||
-			 header.type == FRAME_LIST)
+		else if (header.type == FRAME_PUT || header.type == FRAME_GET)
 			check_request(in, header.len);
 		else if (header.type == FRAME_DATA)
 			check_data(in, header.len);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The client against arbitrary replies. The first byte selects PUT, GET or LIST. */
+/* The client against arbitrary replies. The first byte selects PUT or GET. */
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -43,28 +43,8 @@ static void run_get(struct xfer *xfer, struct ferry_error *err)
 	destination_close(&dest);
 }
 
-static int check_entry(void *arg, const char *name, uint64_t size, struct ferry_error *err)
-{
-	(void)arg;
-	(void)size;
-	(void)err;
-	must(name[0] != '/' && name[0] != '.' && !strstr(name, "/."));
-	return 0;
-}
-
-static void run_list(struct xfer *xfer, struct ferry_error *err)
-{
-	const struct frame_request request = { .area = AREA_FILES,
-					       .name = "directory",
-					       .stripes = 1 };
-
-	xfer_list(xfer, &request, check_entry, NULL, err);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static void (*const operations[])(struct xfer *xfer,
-					  struct ferry_error *err) = { run_put, run_get, run_list };
 	const struct channel_opts channel_opts = { .idle_timeout_ms = 1000,
 						   .deadline = deadline_never() };
 	/* The expired deadline prevents retries. */
@@ -86,7 +66,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	xfer = xfer_new(&opts);
 	must(buffer_init(&xfer->streams[0].buffer, &err) == 0 &&
 	     channel_open(fds[1], &channel_opts, &xfer->streams[0].channel, &err) == 0);
-	operations[data[0] % 3](xfer, &err);
+	if (data[0] % 2 == 0)
+		run_put(xfer, &err);
+	else
+		run_get(xfer, &err);
 	xfer_close(xfer);
 	close(fds[0]);
 	return 0;

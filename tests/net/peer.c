@@ -204,7 +204,6 @@ static void all_requests(struct session *session)
 		frame_encode_u64(table + 8 * i, i < 3 ? DIGEST_ZEROS : last);
 	add_u64_frame(session, FRAME_FINISH, 3 * FRAME_CHUNK + 77,
 		      XXH3_64bits(table, sizeof table));
-	add_frame(session, FRAME_LIST, 0, body, frame_encode_request(body, &request));
 	add_frame(session, FRAME_JOIN, 0, "0123456789abcdef0123456789abcdef", 32);
 	add_frame(session, FRAME_GET, 0, body, frame_encode_request(body, &request));
 }

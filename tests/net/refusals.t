@@ -68,26 +68,23 @@ else
 fi
 daemon_stop
 
-# Replace the directory that the session's sandbox allows.
-# shellcheck disable=SC2317 # called by until_true
-tree_started() { ls "$tmp"/files/tree/.*.part >/dev/null 2>&1; }
+# Replace the store that the session's sandbox allows, between a checkpoint's data and its manifest.
 description="a session is confined to its directories"
 if python3 -c 'import ctypes, sys; sys.exit(ctypes.CDLL(None).syscall(444, None, 0, 1) < 1)'; then
 	daemon_start
-	mkdir "$tmp/tree"
-	head -c 8M "$tmp/dump" | tee "$tmp/tree/one" >"$tmp/tree/two"
-	exec_send "$tmp/tree" --bandwidth 4 --streams 1 &
+	id=$("$builddir/tests/net/put_checkpoint" "$tmp/local" vm2 7 8)
+	exec_send "$tmp/local/vm2.$id.ram" --area checkpoint --bandwidth 2 --streams 1 \
+		--compress none &
 	sender=$!
-	until_true 60 tree_started
-	mv "$tmp/files" "$tmp/moved"
-	mkdir -m 700 "$tmp/files"
+	until_true 60 test -e "$tmp/store/vm2.$id.ram"
+	mv "$tmp/store" "$tmp/moved"
+	install -d -m 700 "$tmp/store" # ferryd may have created it already
 	wait $sender; rc=$?
 	check_fails "$description" "Permission denied"
-	silent "nothing is written to the new directory" "$(ls -A "$tmp/files")"
+	silent "nothing is written to the new directory" "$(ls -A "$tmp/store")"
 	until_true 60 no_sessions
 	daemon_stop
-	rmdir "$tmp/files"
-	mv "$tmp/moved" "$tmp/files"
+	rm -r "$tmp/moved"
 else
 	skip "$description" "Landlock is unavailable"
 fi

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Sending and fetching files, holes, block devices, directories, growing files and checkpoints. The
-# checks use frame counts rather than timing.
+# Sending and fetching files, holes, block devices, growing files and checkpoints. The checks use
+# frame counts rather than timing.
 set -u
 # shellcheck source=tests/net/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/net/lib.sh"
@@ -58,28 +58,13 @@ else
 	skip "$description" "no loop device available"
 fi
 
-mkdir -p "$tmp/tree/a/b"
-for i in 1 2 3 4 5; do seq "$i" 2000 >"$tmp/tree/a/$i"; done
-cp "$tmp/mixed" "$tmp/tree/a/b/large"
-: >"$tmp/tree/none"
-ln -s /etc/passwd "$tmp/tree/link"
-xfer send "$tmp/tree"
-check "a directory: its files" "$(field files)" = 7
-rm "$tmp/tree/link"
-silent "the directory's copy is identical" "$(diff -r "$tmp/tree" "$tmp/files/tree" 2>&1)"
-check_contains "a symbolic link is skipped with a warning" \
-	"$tmp/stderr" "tree/link is not a regular file"
-xfer fetch tree --as "$tmp/local/tree"
-silent "a directory, fetched" "$(diff -r "$tmp/tree" "$tmp/local/tree" 2>&1)"
-
-if needs strace "a directory that cannot be listed"; then
-	plain=$isolated
-	isolated="set -- strace -DfI1 -o /dev/null -P $tmp/tree/a -e inject=getdents64:error=EIO \
-		\"\$@\"; $plain"
-	xfer send "$tmp/tree"
-	isolated=$plain
-	check_contains "a directory that cannot be listed" "$tmp/stderr" "cannot list $tmp/tree/a"
-fi
+xfer send "$tmp/local"
+check_contains "a directory is not sent" "$tmp/stderr" "local is not a regular file"
+xfer fetch deep --as "$tmp/local/refused"
+check_contains "a directory is not fetched" "$tmp/stderr" "deep is not a regular file"
+xfer fetch missing --as "$tmp/local/refused"
+check_contains "a missing file is reported" "$tmp/stderr" "missing: No such file"
+silent "a refused fetch leaves no file" "$(find "$tmp/local" -name '*refused*')"
 
 # The writer reports its progress; the sender must not read beyond that.
 head -c 3M "$tmp/mixed" >"$tmp/grows"

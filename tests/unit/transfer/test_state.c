@@ -15,28 +15,24 @@
 
 /*
  * Columns: HELLO WELCOME REFUSED CANCEL, ALIVE PUT READY JOIN, ASK HAVE DATA ZERO, FLUSH FLUSHED
- * FINISH DONE, GET FILE LIST ENTRY.
+ * FINISH DONE, GET FILE.
  */
 static const char *const receiver[RECEIVER_STATES] = {
-	[RECEIVER_NEW] = "i.xx .... .... .... ....",
-	[RECEIVER_IDLE] = "..xx ir.j .... .... sri.",
-	[RECEIVER_RECEIVING] = "..xx r... r.rr f... ....",
-	[RECEIVER_JOINED] = "..xx j... j.jj i... ....",
-	[RECEIVER_FLUSHED] = "..xx f... .... ..i. ....",
-	[RECEIVER_SENDING] = "..xx s... .... ...i ....",
-	[RECEIVER_CLOSED] = ".... .... .... .... ....",
+	[RECEIVER_NEW] = "i.xx .... .... .... ..",
+	[RECEIVER_IDLE] = "..xx ir.j .... .... sr",
+	[RECEIVER_RECEIVING] = "..xx r... r.rr f... ..",
+	[RECEIVER_JOINED] = "..xx j... j.jj i... ..",
+	[RECEIVER_FLUSHED] = "..xx f... .... ..i. ..",
+	[RECEIVER_SENDING] = "..xx s... .... ...i ..",
+	[RECEIVER_CLOSED] = ".... .... .... .... ..",
 };
 static const char receiver_letters[] = "nirjfsx";
 
 static const char *const sender[SENDER_STATES] = {
-	[SENDER_IDLE] = "..xx io.o .... .... .s..",
-	[SENDER_OFFERED] = "..xx o.s. .... .... ....",
-	[SENDER_SENDING] = "..xx s... q.ss f... ....",
-	[SENDER_QUERYING] = "..xx q... .s.. .... ....",
-	[SENDER_FLUSHING] = "..xx f... .... .F.. ....",
-	[SENDER_FLUSHED] = "..xx F..o .... ..n. ....",
-	[SENDER_FINISHING] = "..xx n... .... ...i ....",
-	[SENDER_CLOSED] = ".... .... .... .... ....",
+	[SENDER_IDLE] = "..xx io.o .... .... .s",      [SENDER_OFFERED] = "..xx o.s. .... .... ..",
+	[SENDER_SENDING] = "..xx s... q.ss f... ..",   [SENDER_QUERYING] = "..xx q... .s.. .... ..",
+	[SENDER_FLUSHING] = "..xx f... .... .F.. ..",  [SENDER_FLUSHED] = "..xx F..o .... ..n. ..",
+	[SENDER_FINISHING] = "..xx n... .... ...i ..", [SENDER_CLOSED] = ".... .... .... .... ..",
 };
 static const char sender_letters[] = "iosqfFnx";
 
