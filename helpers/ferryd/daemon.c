@@ -188,13 +188,11 @@ static struct json_object *members_json(const struct daemon *daemon)
 		const struct catalog_member *member = &daemon->catalog.members[i];
 		struct json_object *obj = json_object_new_object();
 
-		json_object_object_add(obj, "node", json_object_new_string(member->node));
-		json_object_object_add(obj, "address",
-				       json_object_new_string(member_address(member)));
-		json_object_object_add(obj, "port", json_object_new_int(member->port));
-		json_object_object_add(obj, "partial", json_object_new_boolean(member->partial));
-		json_object_object_add(obj, "checkpoints",
-				       json_object_new_int64((int64_t)member->n));
+		json_add_string(obj, "node", member->node);
+		json_add_string(obj, "address", member_address(member));
+		json_add(obj, "port", json_object_new_int(member->port));
+		json_add(obj, "partial", json_object_new_boolean(member->partial));
+		json_add(obj, "checkpoints", json_object_new_int64((int64_t)member->n));
 		json_object_array_add(list, obj);
 	}
 	return list;
@@ -221,8 +219,8 @@ static struct json_object *handle_locate(struct daemon *daemon, struct json_obje
 							       member->port, matches[i].entry));
 	}
 	reply = json_object_new_object();
-	json_object_object_add(reply, "held", list);
-	json_object_object_add(reply, "members", members_json(daemon));
+	json_add(reply, "held", list);
+	json_add(reply, "members", members_json(daemon));
 	return reply;
 }
 
@@ -247,7 +245,7 @@ static struct json_object *handle_expire(struct daemon *daemon, struct json_obje
 		 group_send(daemon->group, text, strlen(text), &err) < 0)
 		return ferryd_error_reply(err.text);
 	obj = json_object_new_object();
-	json_object_object_add(obj, "members", json_object_new_int64((int64_t)daemon->catalog.n));
+	json_add(obj, "members", json_object_new_int64((int64_t)daemon->catalog.n));
 	return obj;
 }
 
@@ -260,8 +258,7 @@ static struct json_object *handle_cancel(struct daemon *daemon, struct json_obje
 	if (json_read_string(request, "name", frame_path_valid, name, sizeof name, &err) < 0)
 		return ferryd_error_reply(err.text);
 	obj = json_object_new_object();
-	json_object_object_add(obj, "sessions",
-			       json_object_new_uint64(sessions_cancel(&daemon->sessions, name)));
+	json_add(obj, "sessions", json_object_new_uint64(sessions_cancel(&daemon->sessions, name)));
 	return obj;
 }
 
@@ -280,9 +277,9 @@ static struct json_object *stores_json(const struct daemon *daemon)
 			n++;
 			bytes += local->entries[i].bytes;
 		}
-		json_object_object_add(obj, "store", json_object_new_string(*dir));
-		json_object_object_add(obj, "checkpoints", json_object_new_uint64(n));
-		json_object_object_add(obj, "bytes", json_object_new_uint64(bytes));
+		json_add_string(obj, "store", *dir);
+		json_add(obj, "checkpoints", json_object_new_uint64(n));
+		json_add(obj, "bytes", json_object_new_uint64(bytes));
 		json_object_array_add(list, obj);
 	}
 	return list;
@@ -292,25 +289,22 @@ static struct json_object *handle_status(struct daemon *daemon)
 {
 	struct json_object *obj = json_object_new_object();
 
-	json_object_object_add(obj, "version", json_object_new_string(PACKAGE_VERSION));
-	json_object_object_add(obj, "pid", json_object_new_int(getpid()));
-	json_object_object_add(obj, "node", json_object_new_string(daemon->self.node));
-	json_object_object_add(obj, "address", json_object_new_string(daemon->self.address));
-	json_object_object_add(obj, "port", json_object_new_int(daemon->self.port));
-	json_object_object_add(obj, "key", json_object_new_string(daemon->opts->key));
-	json_object_object_add(obj, "plain", json_object_new_boolean(daemon->serve.plain));
-	json_object_object_add(obj, "landlock",
-			       json_object_new_boolean(sandbox_landlock_abi() > 0));
-	json_object_object_add(obj, "seconds",
-			       json_object_new_int64((now_ms() - daemon->start_ms) / 1000));
-	json_object_object_add(obj, "group", json_object_new_boolean(group_joined(daemon->group)));
-	json_object_object_add(obj, "members", members_json(daemon));
-	json_object_object_add(obj, "max_sessions",
-			       json_object_new_int64((int64_t)daemon->sessions.max));
-	json_object_object_add(obj, "served", json_object_new_uint64(daemon->sessions.served));
-	json_object_object_add(obj, "refused", json_object_new_uint64(daemon->sessions.refused));
-	json_object_object_add(obj, "sessions", sessions_json(&daemon->sessions));
-	json_object_object_add(obj, "stores", stores_json(daemon));
+	json_add_string(obj, "version", PACKAGE_VERSION);
+	json_add(obj, "pid", json_object_new_int(getpid()));
+	json_add_string(obj, "node", daemon->self.node);
+	json_add_string(obj, "address", daemon->self.address);
+	json_add(obj, "port", json_object_new_int(daemon->self.port));
+	json_add_string(obj, "key", daemon->opts->key);
+	json_add(obj, "plain", json_object_new_boolean(daemon->serve.plain));
+	json_add(obj, "landlock", json_object_new_boolean(sandbox_landlock_abi() > 0));
+	json_add(obj, "seconds", json_object_new_int64((now_ms() - daemon->start_ms) / 1000));
+	json_add(obj, "group", json_object_new_boolean(group_joined(daemon->group)));
+	json_add(obj, "members", members_json(daemon));
+	json_add(obj, "max_sessions", json_object_new_int64((int64_t)daemon->sessions.max));
+	json_add(obj, "served", json_object_new_uint64(daemon->sessions.served));
+	json_add(obj, "refused", json_object_new_uint64(daemon->sessions.refused));
+	json_add(obj, "sessions", sessions_json(&daemon->sessions));
+	json_add(obj, "stores", stores_json(daemon));
 	return obj;
 }
 

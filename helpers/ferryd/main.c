@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferryd and ocf:ferry:receiver: parameters, verbs and actions. The main loop is in daemon.c. */
 #include <errno.h>
-#include <fcntl.h>
 #include <glib.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <syslog.h>
@@ -25,6 +23,7 @@
 #include "lib/util/detach.h"
 #include "lib/util/findings.h"
 #include "lib/util/io.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
@@ -203,12 +202,10 @@ static int verb_run(const struct cli *cli, int *ret_code, struct ferry_error *er
 
 static int ping(const struct cli *cli, struct ferry_error *err)
 {
-	struct json_object *request = ferryd_request_new("ping"), *reply = NULL;
-	int r;
+	json_auto struct json_object *reply = NULL;
 
-	r = ferryd_request(request, deadline_min(cli_deadline(cli), PING_TIMEOUT_MS), &reply, err);
-	json_object_put(reply);
-	return r;
+	return ferryd_request(ferryd_request_new("ping"),
+			      deadline_min(cli_deadline(cli), PING_TIMEOUT_MS), &reply, err);
 }
 
 static void notify_parent(void *self)

@@ -7,8 +7,6 @@
 #include <glib.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
@@ -68,7 +66,6 @@ struct stores {
 static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid_t parent)
 {
 	struct scan *scan = stores->scan;
-	size_t deleted = 0;
 
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	signal(SIGTERM, SIG_DFL);
@@ -81,8 +78,7 @@ static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid
 		transfer_prune(stores->opts, PRUNE_AGE_MS, &scan->error);
 	for (size_t i = 0; i < scan->n_expiries; i++)
 		catalog_expire_local(stores->opts->stores, scan->expiries[i].domain,
-				     scan->expiries[i].uuid, scan->expiries[i].epoch, &deleted,
-				     &scan->error);
+				     scan->expiries[i].uuid, scan->expiries[i].epoch, &scan->error);
 	scan->partial = catalog_list_local(stores->opts->stores, scan->entries,
 					   CATALOG_MEMBER_ENTRIES, &scan->n, &scan->error) < 0;
 	scan->done = true;
@@ -249,8 +245,7 @@ void stores_expire(struct stores *stores, const char *domain, const char *uuid, 
 	}
 	if (i == stores->n_expiries) {
 		stores->expiries[stores->n_expiries++] = (struct expiry){ .epoch = epoch };
-		snprintf(stores->expiries[i].domain, sizeof stores->expiries[i].domain, "%s",
-			 domain);
+		g_strlcpy(stores->expiries[i].domain, domain, sizeof stores->expiries[i].domain);
 		g_strlcpy(stores->expiries[i].uuid, uuid, sizeof stores->expiries[i].uuid);
 	} else if (stores->expiries[i].epoch < epoch) {
 		stores->expiries[i].epoch = epoch;

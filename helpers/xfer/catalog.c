@@ -14,7 +14,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
-/* Missing keys read as empty or 0, because an older ferryd may omit them. */
+/* A string or a number as text; "" if it is missing, because an older ferryd may omit it. */
 static const char *get_string(struct json_object *obj, const char *key)
 {
 	struct json_object *value;
@@ -24,24 +24,7 @@ static const char *get_string(struct json_object *obj, const char *key)
 
 static uint64_t get_u64(struct json_object *obj, const char *key)
 {
-	struct json_object *value;
-
-	return json_object_object_get_ex(obj, key, &value) ? json_object_get_uint64(value) : 0;
-}
-
-static bool get_bool(struct json_object *obj, const char *key)
-{
-	struct json_object *value;
-
-	return json_object_object_get_ex(obj, key, &value) && json_object_get_boolean(value);
-}
-
-static size_t get_array(struct json_object *obj, const char *key, struct json_object **ret_list)
-{
-	return json_object_object_get_ex(obj, key, ret_list) &&
-			       json_object_is_type(*ret_list, json_type_array)
-		       ? json_object_array_length(*ret_list)
-		       : 0;
+	return json_object_get_uint64(json_object_object_get(obj, key));
 }
 
 static void print_time(int64_t ms)
@@ -117,7 +100,7 @@ int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 
 	(void)ret_code;
 	if (request)
-		json_object_object_add(request, "name", json_object_new_string(name));
+		json_add_string(request, "name", name);
 	r = ferryd_request(request, cli_deadline(cli), &obj, err);
 	if (r < 0)
 		return r;
@@ -151,8 +134,8 @@ static void print_session(struct json_object *session)
 
 static void print_sessions(struct json_object *status)
 {
-	struct json_object *list = NULL;
-	size_t n = get_array(status, "sessions", &list), unauthenticated = 0;
+	struct json_object *list = json_object_object_get(status, "sessions");
+	size_t n = json_array_length(list), unauthenticated = 0;
 
 	printf("sessions: %zu of %s; %s served, %s refused\n", n,
 	       get_string(status, "max_sessions"), get_string(status, "served"),
@@ -160,7 +143,7 @@ static void print_sessions(struct json_object *status)
 	for (size_t i = 0; i < n; i++) {
 		struct json_object *session = json_object_array_get_idx(list, i);
 
-		if (get_bool(session, "proved"))
+		if (json_get_bool(session, "proved"))
 			print_session(session);
 		else
 			unauthenticated++;
@@ -178,8 +161,8 @@ static void print_daemon(struct json_object *status)
 	       get_string(status, "seconds"));
 	printf("listening on port %s of %s%s\n", get_string(status, "port"),
 	       *address ? address : "all addresses",
-	       get_bool(status, "plain") ? ", without encryption or authentication" : "");
-	if (get_bool(status, "landlock"))
+	       json_get_bool(status, "plain") ? ", without encryption or authentication" : "");
+	if (json_get_bool(status, "landlock"))
 		puts("sandbox: seccomp and Landlock");
 	else
 		puts("sandbox: seccomp only; without Landlock, sessions are not confined to their "
@@ -188,12 +171,11 @@ static void print_daemon(struct json_object *status)
 
 static void print_members(struct json_object *status)
 {
-	struct json_object *list = NULL;
-	size_t n = get_array(status, "members", &list);
+	struct json_object *list = json_object_object_get(status, "members");
 
 	printf("group: %s\n",
-	       get_bool(status, "group") ? "joined" : "not joined (corosync unavailable)");
-	for (size_t i = 0; i < n; i++) {
+	       json_get_bool(status, "group") ? "joined" : "not joined (corosync unavailable)");
+	for (size_t i = 0; i < json_array_length(list); i++) {
 		struct json_object *member = json_object_array_get_idx(list, i);
 
 		printf("  %s  %s port %s  %s checkpoint%s\n", get_string(member, "node"),
@@ -205,11 +187,10 @@ static void print_members(struct json_object *status)
 
 static void print_stores(struct json_object *status)
 {
-	struct json_object *list = NULL;
-	size_t n = get_array(status, "stores", &list);
+	struct json_object *list = json_object_object_get(status, "stores");
 
 	puts("stores:");
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < json_array_length(list); i++) {
 		struct json_object *store = json_object_array_get_idx(list, i);
 
 		printf("  %s  %s checkpoint%s, %.0f MiB\n", get_string(store, "store"),

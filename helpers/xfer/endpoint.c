@@ -10,41 +10,34 @@
 #include "lib/catalog/ipc.h"
 #include "lib/transfer/serve.h"
 #include "lib/util/json.h"
-#include "lib/util/ocf.h"
 
 #define QUERY_TIMEOUT_MS 2000
 
 static void copy_member(struct json_object *obj, const char *key, char *buf, size_t size)
 {
-	struct json_object *value;
+	const char *value = json_object_get_string(json_object_object_get(obj, key));
 
-	if (json_object_object_get_ex(obj, key, &value) &&
-	    strlen(json_object_get_string(value)) > 0 &&
-	    strlen(json_object_get_string(value)) < size)
-		strcpy(buf, json_object_get_string(value));
+	if (value && value[0] && strlen(value) < size)
+		strcpy(buf, value);
 }
 
 /* The local settings apply to the peer too: one cluster resource configures every ferryd. */
 static void query_local_ferryd(const char *peer, struct ferry_deadline deadline,
 			       struct xfer_endpoint *endpoint)
 {
-	struct json_object *request = ferryd_request_new("status"), *list = NULL, *value;
+	struct json_object *request = ferryd_request_new("status"), *list;
 	json_auto struct json_object *obj = NULL;
 
 	if (ferryd_request(request, deadline_min(deadline, QUERY_TIMEOUT_MS), &obj, NULL) < 0)
 		return;
 	copy_member(obj, "port", endpoint->port, sizeof endpoint->port);
 	copy_member(obj, "key", endpoint->key, sizeof endpoint->key);
-	endpoint->plain =
-		json_object_object_get_ex(obj, "plain", &value) && json_object_get_boolean(value);
-	if (!json_object_object_get_ex(obj, "members", &list) ||
-	    !json_object_is_type(list, json_type_array))
-		return;
-	for (size_t i = 0; i < json_object_array_length(list); i++) {
+	endpoint->plain = json_get_bool(obj, "plain");
+	list = json_object_object_get(obj, "members");
+	for (size_t i = 0; i < json_array_length(list); i++) {
 		struct json_object *member = json_object_array_get_idx(list, i);
 
-		if (!json_object_object_get_ex(member, "node", &value) ||
-		    strcmp(json_object_get_string(value), peer) != 0)
+		if (strcmp(json_get_string(member, "node"), peer) != 0)
 			continue;
 		copy_member(member, "address", endpoint->address, sizeof endpoint->address);
 		copy_member(member, "port", endpoint->port, sizeof endpoint->port);

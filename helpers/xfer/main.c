@@ -14,6 +14,7 @@
 #include "helpers/xfer/params.h"
 #include "lib/transfer/serve.h"
 #include "lib/util/ocf.h"
+#include "lib/util/units.h"
 
 /* cli_verb.id */
 enum {
@@ -260,15 +261,11 @@ static int read_transfer_params(const struct cli *cli, struct xfer_params *param
 	opts->self = cli_node(cli);
 	opts->address = endpoint->address;
 	opts->port = endpoint->port;
-	opts->rate = params->bandwidth_mib << 20;
+	opts->rate = params->bandwidth_mib * MIB;
 	opts->idle_timeout_ms = params->idle_timeout_s * 1000;
 	opts->stall_timeout_ms = params->stall_timeout_s * 1000;
 	opts->deadline = cli_deadline(cli);
 	opts->stop = check_interrupted;
-	if (!params->job.follow) {
-		params->job.max_size = 0;
-		params->job.ringbuf_path = NULL;
-	}
 	return 0;
 }
 
@@ -301,8 +298,8 @@ static void report_totals(const struct cli *cli, const struct job *job, const ch
 	cli_answer(cli, "frames_in", frames_json(counts.frames_in));
 	if (succeeded && !cli_json(cli))
 		printf("%s %" PRIu64 " file%s, %.1f MiB, in %.1f s; %.1f MiB already present\n",
-		       direction, job->files, job->files == 1 ? "" : "s",
-		       (double)job->bytes / 1048576, seconds, (double)job->kept / 1048576);
+		       direction, job->files, job->files == 1 ? "" : "s", (double)job->bytes / MIB,
+		       seconds, (double)job->kept / MIB);
 }
 
 static int verb_transfer(const struct cli *cli, int *ret_code, struct ferry_error *err)

@@ -3,7 +3,6 @@
 #include "helpers/xfer/progress.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
 

@@ -67,6 +67,12 @@ struct catalog_message {
 	uint64_t epoch;
 };
 
+struct json_object;
+
+/* Parse an element of "held". Fails with -EINVAL. */
+int catalog_entry_from_json(struct json_object *obj, struct catalog_entry *entry,
+			    struct ferry_error *err);
+
 /* The caller frees *ret_text. Fails with -EINVAL if the result would not parse, or -ENOMEM. */
 int catalog_to_json(const struct catalog_message *msg, char **ret_text, struct ferry_error *err);
 

@@ -12,7 +12,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
-/* On failure, the last line of stderr has the reason. */
+/* Run ferry-xfer. Returns -ENOTCONN, with its messages, if it fails. The caller clears RESULT. */
 static int run_xfer(const char *const argv[], struct ferry_deadline deadline,
 		    struct run_result *result, struct ferry_error *err)
 {
@@ -23,9 +23,7 @@ static int run_xfer(const char *const argv[], struct ferry_deadline deadline,
 		return r;
 	reason = g_string_new(result->err);
 	g_string_replace(reason, "ocf-exit-reason:", "", 0);
-	r = error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s", reason->str);
-	run_result_clear(result);
-	return r;
+	return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s", reason->str);
 }
 
 static bool has_announced(struct json_object *reply, const char *node)
@@ -46,13 +44,12 @@ int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 	const char *const argv[] = { "ferry-xfer", "locate", "--domain", domain, "--json", NULL };
 	json_auto struct json_object *reply = NULL;
 	struct cluster_membership members;
-	struct run_result result;
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 	int r = run_xfer(argv, deadline, &result, err);
 
 	if (r < 0)
 		return r;
 	reply = json_read_object(result.out, result.out_len, err);
-	run_result_clear(&result);
 	if (!reply)
 		return -EINVAL;
 	r = cluster_get_membership(deadline, &members, err);
@@ -79,15 +76,10 @@ int ferryd_run_expire(const char *domain, const char *uuid, uint64_t epoch,
 				     uuid[0] ? "--uuid" : NULL,
 				     uuid,
 				     NULL };
-	struct run_result result;
-	int r;
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 
 	snprintf(epoch_text, sizeof epoch_text, "%" PRIu64, epoch);
-	r = run_xfer(argv, deadline, &result, err);
-	if (r < 0)
-		return r;
-	run_result_clear(&result);
-	return 0;
+	return run_xfer(argv, deadline, &result, err);
 }
 
 int ferryd_run_fetch(const struct catalog_location *location, const char *dir,

@@ -5,11 +5,9 @@
 #include <errno.h>
 #include <glib.h>
 #include <qb/qbipcs.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -86,7 +84,7 @@ struct json_object *ferryd_error_reply(const char *message)
 {
 	struct json_object *reply = json_object_new_object();
 
-	json_add(reply, "error", json_object_new_string(message));
+	json_add_string(reply, "error", message);
 	return reply;
 }
 

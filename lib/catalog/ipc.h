@@ -61,8 +61,8 @@ int ferryd_locate(const char *domain, struct ferry_deadline deadline,
 		  struct json_object **ret_reply, struct ferry_error *err);
 
 /*
- * Have all members delete DOMAIN's checkpoints up to and including EPOCH. RET_MEMBERS, if not NULL,
- * receives the number of members notified. UUID is as for store_expire().
+ * Have all members delete DOMAIN's checkpoints up to and including EPOCH. *RET_MEMBERS is the
+ * number of members notified. UUID is as for store_expire().
  */
 int ferryd_expire(const char *domain, const char *uuid, uint64_t epoch,
 		  struct ferry_deadline deadline, uint64_t *ret_members, struct ferry_error *err);

@@ -68,7 +68,8 @@ int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
 {
 	ferry_autofree char *text = request ? json_write_line(request) : NULL;
 	ferry_autofree struct response *response = calloc(1, sizeof *response);
-	struct json_object *reply, *message;
+	json_auto struct json_object *reply = NULL;
+	struct json_object *message;
 	int r;
 
 	if (!text || !response)
@@ -80,13 +81,10 @@ int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
 				 (size_t)response->header.size - sizeof response->header, err);
 	if (!reply)
 		return -EINVAL;
-	if (json_object_object_get_ex(reply, "error", &message)) {
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "ferryd: %s",
-			      json_object_get_string(message));
-		json_object_put(reply);
-		return r;
-	}
-	*ret_reply = reply;
+	if (json_object_object_get_ex(reply, "error", &message))
+		return error_set(err, OCF_ERR_GENERIC, EIO, "ferryd: %s",
+				 json_object_get_string(message));
+	*ret_reply = take_ptr(reply);
 	return 0;
 }
 
@@ -94,7 +92,7 @@ struct json_object *ferryd_request_new(const char *op)
 {
 	json_auto struct json_object *request = json_object_new_object();
 
-	if (!request || !json_add(request, "op", json_object_new_string(op)))
+	if (!request || !json_add_string(request, "op", op))
 		return NULL;
 	return take_ptr(request);
 }
@@ -103,7 +101,7 @@ static struct json_object *domain_request_new(const char *op, const char *domain
 {
 	json_auto struct json_object *request = ferryd_request_new(op);
 
-	if (!request || !json_add(request, "domain", json_object_new_string(domain)))
+	if (!request || !json_add_string(request, "domain", domain))
 		return NULL;
 	return take_ptr(request);
 }
@@ -119,21 +117,15 @@ int ferryd_expire(const char *domain, const char *uuid, uint64_t epoch,
 {
 	struct json_object *request = domain_request_new("expire", domain);
 	json_auto struct json_object *reply = NULL;
-	uint64_t members;
 	int r;
 
 	if (request && (!json_add(request, "epoch", json_object_new_uint64(epoch)) ||
-			(uuid[0] && !json_add(request, "uuid", json_object_new_string(uuid))))) {
+			(uuid[0] && !json_add_string(request, "uuid", uuid)))) {
 		json_object_put(request);
 		request = NULL;
 	}
 	r = ferryd_request(request, deadline, &reply, err);
 	if (r < 0)
 		return r;
-	r = json_read_u64(reply, "members", UINT32_MAX, &members, err);
-	if (r < 0)
-		return r;
-	if (ret_members)
-		*ret_members = members;
-	return 0;
+	return json_read_u64(reply, "members", UINT32_MAX, ret_members, err);
 }

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/checkpoint/store.h"
 #include "lib/util/ocf.h"
@@ -57,17 +56,12 @@ int catalog_list_local(const char *const *stores, struct catalog_entry *ret, siz
 	return 0;
 }
 
-int catalog_expire_local(const char *const *stores, const char *domain, const char *uuid,
-			 uint64_t epoch, size_t *ret_deleted, struct ferry_error *err)
+void catalog_expire_local(const char *const *stores, const char *domain, const char *uuid,
+			  uint64_t epoch, struct ferry_error *err)
 {
-	int first_error = 0;
-
 	for (; *stores; stores++) {
 		const struct store store = { STORE_DIRECTORY, *stores };
-		int r = store_expire(&store, domain, uuid, epoch, NULL, ret_deleted, err);
 
-		if (r < 0 && first_error == 0)
-			first_error = r;
+		store_expire(&store, domain, uuid, epoch, NULL, NULL, err);
 	}
-	return first_error;
 }

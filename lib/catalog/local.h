@@ -19,9 +19,8 @@ int catalog_list_local(const char *const *stores, struct catalog_entry *ret, siz
 		       size_t *ret_n, struct ferry_error *err);
 
 /*
- * Delete DOMAIN's checkpoints up to and including EPOCH, and add their number to *ret_deleted.
- * Continues after an error and returns the first, such as -EBUSY for a checkpoint being written.
- * UUID is as for store_expire().
+ * Delete DOMAIN's checkpoints up to and including EPOCH. UUID is as for store_expire(). Continues
+ * after an error, such as a checkpoint that is being written, and leaves the first in ERR.
  */
-int catalog_expire_local(const char *const *stores, const char *domain, const char *uuid,
-			 uint64_t epoch, size_t *ret_deleted, struct ferry_error *err);
+void catalog_expire_local(const char *const *stores, const char *domain, const char *uuid,
+			  uint64_t epoch, struct ferry_error *err);

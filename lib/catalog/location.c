@@ -14,32 +14,13 @@ static bool address_valid(const char *address)
 	return address_kind(address) != ADDRESS_BAD;
 }
 
-static int parse_entry(struct json_object *obj, struct catalog_entry *entry,
-		       struct ferry_error *err)
-{
-	entry->uuid[0] = '\0';
-	if (json_read_string(obj, "domain", domain_name_valid, entry->domain, sizeof entry->domain,
-			     err) < 0)
-		return -EINVAL;
-	if (json_object_object_get_ex(obj, "uuid", NULL) &&
-	    json_read_string(obj, "uuid", uuid_valid, entry->uuid, sizeof entry->uuid, err) < 0)
-		return -EINVAL;
-	if (json_read_string(obj, "id", nonce_valid, entry->id, sizeof entry->id, err) < 0 ||
-	    json_read_string(obj, "store", store_name_valid, entry->store, sizeof entry->store,
-			     err) < 0 ||
-	    json_read_u64(obj, "epoch", UINT64_MAX, &entry->epoch, err) < 0 ||
-	    json_read_u64(obj, "bytes", UINT64_MAX, &entry->bytes, err) < 0)
-		return -EINVAL;
-	return json_read_i64(obj, "made_ms", &entry->made_ms, err);
-}
-
 static int parse_location(struct json_object *obj, struct catalog_location *loc,
 			  struct ferry_error *err)
 {
 	uint64_t port;
 
 	if (json_read_string(obj, "node", name_valid, loc->node, sizeof loc->node, err) < 0 ||
-	    parse_entry(obj, &loc->entry, err) < 0 ||
+	    catalog_entry_from_json(obj, &loc->entry, err) < 0 ||
 	    json_read_u64(obj, "port", UINT16_MAX, &port, err) < 0)
 		return -EINVAL;
 	loc->port = (uint16_t)port;
@@ -73,16 +54,16 @@ struct json_object *catalog_location_to_json(const char *node, const char *addre
 {
 	struct json_object *obj = json_object_new_object();
 
-	json_object_object_add(obj, "node", json_object_new_string(node));
-	json_object_object_add(obj, "address", json_object_new_string(address));
-	json_object_object_add(obj, "port", json_object_new_int(port));
-	json_object_object_add(obj, "domain", json_object_new_string(entry->domain));
+	json_add_string(obj, "node", node);
+	json_add_string(obj, "address", address);
+	json_add(obj, "port", json_object_new_int(port));
+	json_add_string(obj, "domain", entry->domain);
 	if (entry->uuid[0])
-		json_object_object_add(obj, "uuid", json_object_new_string(entry->uuid));
-	json_object_object_add(obj, "id", json_object_new_string(entry->id));
-	json_object_object_add(obj, "epoch", json_object_new_uint64(entry->epoch));
-	json_object_object_add(obj, "made_ms", json_object_new_int64(entry->made_ms));
-	json_object_object_add(obj, "bytes", json_object_new_uint64(entry->bytes));
-	json_object_object_add(obj, "store", json_object_new_string(entry->store));
+		json_add_string(obj, "uuid", entry->uuid);
+	json_add_string(obj, "id", entry->id);
+	json_add(obj, "epoch", json_object_new_uint64(entry->epoch));
+	json_add(obj, "made_ms", json_object_new_int64(entry->made_ms));
+	json_add(obj, "bytes", json_object_new_uint64(entry->bytes));
+	json_add_string(obj, "store", entry->store);
 	return obj;
 }

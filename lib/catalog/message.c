@@ -2,6 +2,7 @@
 /* The JSON form of catalog messages. They come from cluster nodes, but are not trusted. */
 /* Pure: no I/O, no clock. */
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 
 #include "lib/catalog/catalog.h"
@@ -28,13 +29,13 @@ static struct json_object *entry_to_json(const struct catalog_entry *entry)
 {
 	struct json_object *obj = json_object_new_object();
 
-	if (obj && json_add(obj, "domain", json_object_new_string(entry->domain)) &&
-	    json_add(obj, "id", json_object_new_string(entry->id)) &&
-	    (!entry->uuid[0] || json_add(obj, "uuid", json_object_new_string(entry->uuid))) &&
+	if (obj && json_add_string(obj, "domain", entry->domain) &&
+	    json_add_string(obj, "id", entry->id) &&
+	    (!entry->uuid[0] || json_add_string(obj, "uuid", entry->uuid)) &&
 	    json_add(obj, "epoch", json_object_new_uint64(entry->epoch)) &&
 	    json_add(obj, "made_ms", json_object_new_int64(entry->made_ms)) &&
 	    json_add(obj, "bytes", json_object_new_uint64(entry->bytes)) &&
-	    json_add(obj, "store", json_object_new_string(entry->store)))
+	    json_add_string(obj, "store", entry->store))
 		return obj;
 	json_object_put(obj);
 	return NULL;
@@ -56,9 +57,8 @@ static bool add_announce(struct json_object *obj, const struct catalog_message *
 {
 	struct json_object *list = json_object_new_array();
 
-	if (!json_add(obj, "kind", json_object_new_string("holds")) ||
-	    !json_add(obj, "node", json_object_new_string(msg->node)) ||
-	    !json_add(obj, "address", json_object_new_string(msg->address)) ||
+	if (!json_add_string(obj, "kind", "holds") || !json_add_string(obj, "node", msg->node) ||
+	    !json_add_string(obj, "address", msg->address) ||
 	    !json_add(obj, "port", json_object_new_int(msg->port)) ||
 	    (msg->partial && !json_add(obj, "partial", json_object_new_boolean(true))) ||
 	    !json_add(obj, "first", json_object_new_boolean(msg->first))) {
@@ -80,9 +80,9 @@ static bool add_announce(struct json_object *obj, const struct catalog_message *
 
 static bool add_expire(struct json_object *obj, const struct catalog_message *msg)
 {
-	return json_add(obj, "kind", json_object_new_string("forget")) &&
-	       json_add(obj, "domain", json_object_new_string(msg->domain)) &&
-	       (!msg->uuid[0] || json_add(obj, "uuid", json_object_new_string(msg->uuid))) &&
+	return json_add_string(obj, "kind", "forget") &&
+	       json_add_string(obj, "domain", msg->domain) &&
+	       (!msg->uuid[0] || json_add_string(obj, "uuid", msg->uuid)) &&
 	       json_add(obj, "epoch", json_object_new_uint64(msg->epoch));
 }
 
@@ -105,19 +105,26 @@ int catalog_to_json(const struct catalog_message *msg, char **ret_text, struct f
 	return 0;
 }
 
-static int parse_entry(struct json_object *obj, struct catalog_entry *entry,
-		       struct ferry_error *err)
+/* Read "domain", and "uuid", which is optional. */
+static int parse_guest(struct json_object *obj, char ret_domain[NAME_SIZE],
+		       char ret_uuid[UUID_SIZE], struct ferry_error *err)
+{
+	int r = json_read_string(obj, "domain", domain_name_valid, ret_domain, NAME_SIZE, err);
+
+	ret_uuid[0] = '\0';
+	if (r < 0 || !json_object_object_get_ex(obj, "uuid", NULL))
+		return r;
+	return json_read_string(obj, "uuid", uuid_valid, ret_uuid, UUID_SIZE, err);
+}
+
+int catalog_entry_from_json(struct json_object *obj, struct catalog_entry *entry,
+			    struct ferry_error *err)
 {
 	if (!json_object_is_type(obj, json_type_object))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "element of \"held\" is not an object");
-	if (json_read_string(obj, "domain", domain_name_valid, entry->domain, sizeof entry->domain,
-			     err) < 0)
-		return -EINVAL;
-	if (json_object_object_get_ex(obj, "uuid", NULL) &&
-	    json_read_string(obj, "uuid", uuid_valid, entry->uuid, sizeof entry->uuid, err) < 0)
-		return -EINVAL;
-	if (json_read_string(obj, "id", nonce_valid, entry->id, sizeof entry->id, err) < 0 ||
+	if (parse_guest(obj, entry->domain, entry->uuid, err) < 0 ||
+	    json_read_string(obj, "id", nonce_valid, entry->id, sizeof entry->id, err) < 0 ||
 	    json_read_u64(obj, "epoch", UINT64_MAX, &entry->epoch, err) < 0 ||
 	    json_read_u64(obj, "bytes", UINT64_MAX, &entry->bytes, err) < 0 ||
 	    json_read_i64(obj, "made_ms", &entry->made_ms, err) < 0)
@@ -136,9 +143,7 @@ static int parse_sources(struct json_object *obj, struct catalog_sources *source
 	if (!json_object_is_type(list, json_type_array))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "member \"from\" is not an array");
 	/* A newer version may list more addresses. The rest of its message is still useful. */
-	sources->n = json_object_array_length(list);
-	if (sources->n > CATALOG_SOURCES_MAX)
-		sources->n = CATALOG_SOURCES_MAX;
+	sources->n = MIN(json_object_array_length(list), CATALOG_SOURCES_MAX);
 	for (size_t i = 0; i < sources->n; i++) {
 		struct json_object *item = json_object_array_get_idx(list, i);
 		const char *text = json_object_is_type(item, json_type_string)
@@ -188,7 +193,8 @@ static int parse_announce(struct json_object *obj, struct catalog_message *msg,
 				 "member \"held\" is missing or invalid");
 	msg->n = json_object_array_length(list);
 	for (size_t i = 0; i < msg->n; i++) {
-		r = parse_entry(json_object_array_get_idx(list, i), &msg->entries[i], err);
+		r = catalog_entry_from_json(json_object_array_get_idx(list, i), &msg->entries[i],
+					    err);
 		if (r < 0)
 			return r;
 	}
@@ -218,13 +224,9 @@ int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_
 		r = parse_announce(obj, &msg, err);
 	} else if (strcmp(kind, "forget") == 0) {
 		msg.kind = CATALOG_EXPIRE;
-		r = json_read_string(obj, "domain", domain_name_valid, msg.domain,
-				     sizeof msg.domain, err);
+		r = parse_guest(obj, msg.domain, msg.uuid, err);
 		if (r < 0)
 			return r;
-		if (json_object_object_get_ex(obj, "uuid", NULL) &&
-		    json_read_string(obj, "uuid", uuid_valid, msg.uuid, sizeof msg.uuid, err) < 0)
-			return -EINVAL;
 		r = json_read_u64(obj, "epoch", UINT64_MAX, &msg.epoch, err);
 	} else {
 		r = error_set(err, OCF_ERR_GENERIC, ENOTSUP, "unknown message kind \"%s\"", kind);

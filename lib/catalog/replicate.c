@@ -5,12 +5,10 @@
 #include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/ringbuf.h"
 #include "lib/util/run.h"
 #include "lib/util/store_name.h"

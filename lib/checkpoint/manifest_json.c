@@ -52,11 +52,6 @@ static struct json_object *format_chunks(const struct manifest *manifest)
 	return json_object_new_string_len(hex, (int)len);
 }
 
-static bool add_string(struct json_object *obj, const char *key, const char *str)
-{
-	return json_add(obj, key, json_object_new_string(str));
-}
-
 static bool add_u64(struct json_object *obj, const char *key, uint64_t n)
 {
 	return json_add(obj, key, json_object_new_uint64(n));
@@ -69,25 +64,28 @@ static bool add_members(struct json_object *obj, const struct manifest *manifest
 	put_hex(whole, manifest->whole, HASH_HEX);
 	return add_u64(obj, "format",
 		       manifest->signature[0] ? MANIFEST_FORMAT : MANIFEST_FORMAT_UNSIGNED) &&
-	       add_string(obj, "id", manifest->id) && add_string(obj, "domain", manifest->domain) &&
-	       add_string(obj, "uuid", manifest->uuid) && add_string(obj, "node", manifest->node) &&
+	       json_add_string(obj, "id", manifest->id) &&
+	       json_add_string(obj, "domain", manifest->domain) &&
+	       json_add_string(obj, "uuid", manifest->uuid) &&
+	       json_add_string(obj, "node", manifest->node) &&
 	       json_add(obj, "made_ms", json_object_new_int64(manifest->made_ms)) &&
-	       add_string(obj, "how", manifest->how) &&
-	       add_string(obj, "resource", manifest->resource) &&
+	       json_add_string(obj, "how", manifest->how) &&
+	       json_add_string(obj, "resource", manifest->resource) &&
 	       add_u64(obj, "epoch", manifest->epoch) &&
-	       add_string(obj, "nonce", manifest->nonce) &&
-	       (!manifest->claim[0] || add_string(obj, "claim", manifest->claim)) &&
+	       json_add_string(obj, "nonce", manifest->nonce) &&
+	       (!manifest->claim[0] || json_add_string(obj, "claim", manifest->claim)) &&
 	       add_u64(obj, "qemu", manifest->qemu) && add_u64(obj, "libvirt", manifest->libvirt) &&
-	       add_string(obj, "machine", manifest->machine) &&
-	       add_string(obj, "cpu", manifest->cpu) &&
-	       add_string(obj, "host_cpu", manifest->host_cpu) &&
+	       json_add_string(obj, "machine", manifest->machine) &&
+	       json_add_string(obj, "cpu", manifest->cpu) &&
+	       json_add_string(obj, "host_cpu", manifest->host_cpu) &&
 	       add_u64(obj, "ram_kib", manifest->ram_kib) &&
 	       add_u64(obj, "image_bytes", manifest->image_bytes) &&
 	       add_u64(obj, "chunk_bytes", manifest->chunk_bytes) &&
-	       add_string(obj, "whole", whole) &&
+	       json_add_string(obj, "whole", whole) &&
 	       add_u64(obj, "stored_bytes", manifest->stored_bytes) &&
-	       (!manifest->signature[0] || (add_string(obj, "key", manifest->key) &&
-					    add_string(obj, "signature", manifest->signature))) &&
+	       (!manifest->signature[0] ||
+		(json_add_string(obj, "key", manifest->key) &&
+		 json_add_string(obj, "signature", manifest->signature))) &&
 	       json_add(obj, "chunks", format_chunks(manifest));
 }
 

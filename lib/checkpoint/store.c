@@ -24,12 +24,7 @@
 
 const struct store_ops *store_get_ops(const struct store *store)
 {
-	static const struct store_ops *const backends[] = {
-		[STORE_DIRECTORY] = &store_dir_ops,
-		[STORE_VOLUME] = &store_volume_ops,
-	};
-
-	return backends[store->kind];
+	return store->kind == STORE_VOLUME ? &store_volume_ops : &store_dir_ops;
 }
 
 int store_mask_estale(int r, struct ferry_error *err)

@@ -83,9 +83,7 @@ static int reserve_space(struct store_writer *writer, uint64_t bytes, struct fer
 	/* Check first: fallocate() would fill the file system before failing. */
 	if (fstatvfs(writer->dir, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < bytes)
 		return no_space_error(writer, bytes, err);
-	do
-		r = fallocate(writer->fd, 0, 0, (off_t)bytes) < 0 ? errno : 0;
-	while (r == EINTR);
+	r = TEMP_FAILURE_RETRY(fallocate(writer->fd, 0, 0, (off_t)bytes)) < 0 ? errno : 0;
 	if (r == 0 || r == EOPNOTSUPP || r == ENOSYS)
 		return 0;
 	if (r == ENOSPC || r == EDQUOT || r == EFBIG)
@@ -368,19 +366,16 @@ static int scan_one(int dir, const char *path, const char *domain, const char *i
 {
 	const struct scan_ctx *ctx = arg;
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct manifest manifest;
+	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
 	int r;
 
 	(void)err;
 	if (strcmp(suffix, STORE_SUFFIX_MANIFEST) != 0)
 		return 0;
-	memset(&manifest, 0, sizeof manifest);
 	r = load_manifest(dir, path, domain, id, &manifest, &cause);
 	if (r == -ENOENT) /* removed concurrently */
 		return 0;
-	r = ctx->fn(ctx->arg, id, r == 0 ? &manifest : NULL, &cause);
-	manifest_clear(&manifest);
-	return r;
+	return ctx->fn(ctx->arg, id, r == 0 ? &manifest : NULL, &cause);
 }
 
 static int dir_scan(const char *path, const char *domain, store_scan_fn fn, void *arg,

@@ -91,6 +91,17 @@ static int read_header(const char *path, int fd, struct volume *volume, struct f
 	return 0;
 }
 
+/* Open the volume and read its header. The caller closes *RET_FD, even after an error. */
+static int load_volume(const char *path, bool writable, int *ret_fd, struct volume *volume,
+		       struct ferry_error *err)
+{
+	int r = open_volume(path, writable, ret_fd, volume, err);
+
+	if (r < 0)
+		return r;
+	return read_header(path, *ret_fd, volume, err);
+}
+
 static int foreign_data_error(const char *path, const struct volume *volume,
 			      struct ferry_error *err)
 {
@@ -226,11 +237,8 @@ static int volume_begin(struct store_writer *writer, uint64_t reserve, struct fe
 	uint64_t needed =
 		VOLUME_DATA + reserve + store_align(reserve / CHUNK_BYTES * 24 + MANIFEST_OVERHEAD);
 	struct volume volume;
-	int r = open_volume(writer->path, true, &writer->fd, &volume, err);
+	int r = load_volume(writer->path, true, &writer->fd, &volume, err);
 
-	if (r < 0)
-		return r;
-	r = read_header(writer->path, writer->fd, &volume, err);
 	if (r < 0)
 		return r;
 	if (volume.state == VOLUME_FOREIGN || volume.state == VOLUME_NEWER)
@@ -323,11 +331,8 @@ static int volume_scan(const char *path, const char *domain, store_scan_fn fn, v
 	ferry_autoclose int fd = -1;
 	struct manifest manifest;
 	struct volume volume;
-	int r = open_volume(path, false, &fd, &volume, err);
+	int r = load_volume(path, false, &fd, &volume, err);
 
-	if (r < 0)
-		return r;
-	r = read_header(path, fd, &volume, err);
 	if (r < 0)
 		return r;
 	if (volume.state == VOLUME_FOREIGN || volume.state == VOLUME_NEWER) {
@@ -354,11 +359,8 @@ static int volume_open_data(const char *path, const struct manifest *manifest, i
 {
 	ferry_autoclose int fd = -1;
 	struct volume volume;
-	int r = open_volume(path, false, &fd, &volume, err);
+	int r = load_volume(path, false, &fd, &volume, err);
 
-	if (r < 0)
-		return r;
-	r = read_header(path, fd, &volume, err);
 	if (r < 0)
 		return r;
 	if (!has_checkpoint(&volume) || strcmp(volume.header.id, manifest->id) != 0)
@@ -379,11 +381,8 @@ static int remove_matching(const char *path, const char *domain, const char *id,
 {
 	ferry_autoclose int fd = -1;
 	struct volume volume;
-	int r = open_volume(path, true, &fd, &volume, err);
+	int r = load_volume(path, true, &fd, &volume, err);
 
-	if (r < 0)
-		return r;
-	r = read_header(path, fd, &volume, err);
 	if (r < 0 || !has_checkpoint(&volume))
 		return r;
 	if ((id && strcmp(volume.header.id, id) != 0) ||
@@ -472,12 +471,9 @@ static int track_owner_child(void *arg, void *reply, struct ferry_error *err)
 	enum owner_state state;
 	struct volume volume;
 	uint64_t noted;
-	int r = open_volume(path, false, &fd, &volume, err);
+	int r = load_volume(path, false, &fd, &volume, err);
 
 	(void)reply;
-	if (r < 0)
-		return r;
-	r = read_header(path, fd, &volume, err);
 	if (r < 0 || volume.state == VOLUME_FOREIGN || volume.state == VOLUME_NEWER)
 		return r;
 	r = read_owner_note(path, fd, &noted, err);

@@ -47,6 +47,17 @@ static GPtrArray *podman(const struct container *ct)
 	return command;
 }
 
+/* Run podman with ARGS, which end with NULL. Returns as command_run() does. */
+static int run_podman(const struct container *ct, const char *const args[], struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	command_add_all(command, args);
+	return command_run(command, plain_env, ct->deadline, err);
+}
+
+#define PODMAN(ct, err, ...) run_podman(ct, (const char *const[]){ __VA_ARGS__, NULL }, err)
+
 /* Returns 0, or -ENOENT without filling ERR if podman's error has the text MISSING. */
 static int inspect(const struct container *ct, const char *kind, const char *name,
 		   const char *format, const char *missing, struct run_result *result,
@@ -160,7 +171,6 @@ static int add_image_id(const struct container *ct, GChecksum *fingerprint, stru
 static int podman_prepare(const struct container *ct, GChecksum *fingerprint,
 			  struct ferry_error *err)
 {
-	g_autoptr(GPtrArray) pull = podman(ct);
 	const char *image = ct->opts->image;
 	int r;
 
@@ -178,8 +188,7 @@ static int podman_prepare(const struct container *ct, GChecksum *fingerprint,
 				 "allow_pull=true",
 				 image);
 	log_info("%s: pulling %s", ct->opts->name, image);
-	command_add(pull, "pull", "--quiet", image, NULL);
-	r = command_run(pull, plain_env, ct->deadline, err);
+	r = PODMAN(ct, err, "pull", "--quiet", image);
 	return r < 0 ? r : add_image_id(ct, fingerprint, err);
 }
 
@@ -214,14 +223,6 @@ static GPtrArray *create_command(const struct container *ct, bool help)
 	return command;
 }
 
-static int run_verb(const struct container *ct, const char *verb, struct ferry_error *err)
-{
-	g_autoptr(GPtrArray) command = podman(ct);
-
-	command_add(command, verb, ct->opts->name, NULL);
-	return command_run(command, plain_env, ct->deadline, err);
-}
-
 static int podman_create(const struct container *ct, struct ferry_error *err)
 {
 	g_auto(GStrv) arguments = command_split(ct->opts->run_cmd);
@@ -235,7 +236,9 @@ static int podman_create(const struct container *ct, struct ferry_error *err)
 		    NULL);
 	command_add_all(command, (const char *const *)arguments);
 	r = command_run(command, plain_env, ct->deadline, err);
-	return r < 0 ? r : run_verb(ct, "init", err);
+	if (r < 0)
+		return r;
+	return PODMAN(ct, err, "init", ct->opts->name);
 }
 
 int podman_disable_restart(struct container *ct, struct ferry_error *err)
@@ -253,7 +256,7 @@ int podman_disable_restart(struct container *ct, struct ferry_error *err)
 
 static int podman_start(const struct container *ct, struct ferry_error *err)
 {
-	return run_verb(ct, "start", err);
+	return PODMAN(ct, err, "start", ct->opts->name);
 }
 
 static int check_network(const struct container *ct, char *network, struct ferry_error *err)
@@ -261,12 +264,10 @@ static int check_network(const struct container *ct, char *network, struct ferry
 	static const char *const modes[] = { "bridge",	    "container", "default", "host",
 					     "none",	    "ns",	 "pasta",   "private",
 					     "slirp4netns", NULL };
-	g_autoptr(GPtrArray) command = podman(ct);
 
 	network[strcspn(network, ":,")] = '\0';
-	command_add(command, "network", "exists", "--", network, NULL);
 	if (g_strv_contains(modes, network) ||
-	    command_run(command, plain_env, ct->deadline, NULL) != -EIO)
+	    PODMAN(ct, NULL, "network", "exists", "--", network) != -EIO)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 			 "run_opts: this node has no network '%s'; see podman network create",
@@ -329,13 +330,11 @@ static bool profile_is_loaded(const char *profile)
 static int load_profile(const struct container *ct, struct ferry_error *err)
 {
 	const char *profile = ct->state.format.apparmor_profile;
-	g_autoptr(GPtrArray) command = podman(ct);
 
 	if (!profile[0] || strcmp(profile, "unconfined") == 0 || profile_is_loaded(profile))
 		return 0;
-	command_add(command, "run", "--rm", "--network=none", "--pull=never",
-		    "--image-volume=ignore", "--entrypoint=/dev/null", ct->opts->image, NULL);
-	command_run(command, plain_env, ct->deadline, NULL);
+	PODMAN(ct, NULL, "run", "--rm", "--network=none", "--pull=never", "--image-volume=ignore",
+	       "--entrypoint=/dev/null", ct->opts->image);
 	if (!profile_is_loaded(profile))
 		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
 				 "this node lacks the checkpoint's AppArmor profile %s", profile);
@@ -485,10 +484,8 @@ static int podman_shutdown(const struct container *ct, struct ferry_deadline dea
 			   struct ferry_error *err)
 {
 	g_autofree char *seconds = g_strdup_printf("%d", deadline_poll_ms(deadline) / 1000);
-	g_autoptr(GPtrArray) command = podman(ct);
 
-	command_add(command, "stop", "--time", seconds, ct->info.id, NULL);
-	return command_run(command, plain_env, ct->deadline, err);
+	return PODMAN(ct, err, "stop", "--time", seconds, ct->info.id);
 }
 
 /*
@@ -503,16 +500,14 @@ static int remove_volume(const struct container *ct, const char *volume, bool in
 	g_autofree char *kept = g_strdup_printf("%s/%s%s%lld", ct->info.volume_dir, volume,
 						in_dump ? DUMPED_INFIX : ".kept-", now);
 	g_autoptr(GDir) listing = g_dir_open(files, 0, NULL);
-	g_autoptr(GPtrArray) command = podman(ct);
 	int r;
 
-	command_add(command, "volume", "rm", volume, NULL);
 	errno = 0;
 	if (listing && !g_dir_read_name(listing) && errno == 0)
-		return command_run(command, plain_env, ct->deadline, err);
+		return PODMAN(ct, err, "volume", "rm", volume);
 	if (rename(files, kept) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", files, strerror(errno));
-	r = command_run(command, plain_env, ct->deadline, err);
+	r = PODMAN(ct, err, "volume", "rm", volume);
 	if (r < 0 && rename(kept, files) == 0) /* another container may use it */
 		return r;
 	log_info("%s: the files of its volume are set aside in %s", ct->opts->name, kept);
@@ -561,7 +556,6 @@ static void remove_volumes(const struct container *ct)
 
 static int podman_destroy(const struct container *ct, struct ferry_error *err)
 {
-	g_autoptr(GPtrArray) command = podman(ct);
 	int r = 0;
 
 	if (ct->info.status == CONTAINER_ABSENT)
@@ -571,8 +565,7 @@ static int podman_destroy(const struct container *ct, struct ferry_error *err)
 		r = oci_delete(ct->info.runtime, ct->info.id, ct->deadline, err);
 	if (r < 0)
 		return r;
-	command_add(command, "rm", "--force", "--ignore", "--time", "0", ct->info.id, NULL);
-	r = command_run(command, plain_env, ct->deadline, err);
+	r = PODMAN(ct, err, "rm", "--force", "--ignore", "--time", "0", ct->info.id);
 	if (r == 0)
 		remove_volumes(ct);
 	return r;
@@ -580,7 +573,7 @@ static int podman_destroy(const struct container *ct, struct ferry_error *err)
 
 static int podman_unpause(const struct container *ct, struct ferry_error *err)
 {
-	return run_verb(ct, "unpause", err);
+	return PODMAN(ct, err, "unpause", ct->opts->name);
 }
 
 static int podman_exec(const struct container *ct, const char *const argv[],
@@ -595,10 +588,7 @@ static int podman_exec(const struct container *ct, const char *const argv[],
 
 static int podman_healthcheck(const struct container *ct, struct ferry_error *err)
 {
-	g_autoptr(GPtrArray) command = podman(ct);
-
-	command_add(command, "healthcheck", "run", id_or_name(ct), NULL);
-	return command_run(command, plain_env, ct->deadline, err);
+	return PODMAN(ct, err, "healthcheck", "run", id_or_name(ct));
 }
 
 const struct container_driver podman_driver = {

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "lib/transfer/channel_tls.h"
-#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
 #define DEFAULT_IDLE_TIMEOUT_MS 60000

@@ -232,7 +232,7 @@ static int reserve_space(const struct destination *dest, int fd, uint64_t alloca
 	struct statvfs fs;
 	struct statfs type;
 	uint64_t available;
-	int r = 0;
+	int r;
 
 	if (amount == 0)
 		return 0;
@@ -252,9 +252,7 @@ static int reserve_space(const struct destination *dest, int fd, uint64_t alloca
 	 */
 	if (amount < size || (fstatfs(fd, &type) == 0 && type.f_type == TMPFS_MAGIC))
 		return 0;
-	do
-		r = fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size) < 0 ? errno : 0;
-	while (r == EINTR);
+	r = TEMP_FAILURE_RETRY(fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size)) < 0 ? errno : 0;
 	*ret_preallocated = r == 0;
 	if (r == 0 || r == EOPNOTSUPP || r == ENOSYS)
 		return 0;
@@ -423,11 +421,10 @@ int destination_commit(const struct destination *dest, int fd, uint64_t size,
 
 int destination_open_read(const struct destination *dest, int *ret_fd, struct ferry_error *err)
 {
-	ferry_autoclose int fd =
-		openat(dest->dir, dest->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	int fd = openat(dest->dir, dest->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 
 	if (fd < 0)
 		return destination_error(dest, dest->name, "open", errno, err);
-	*ret_fd = take_fd(&fd);
+	*ret_fd = fd;
 	return 0;
 }

@@ -3,6 +3,7 @@
 #include "lib/transfer/ratelimit.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <time.h>
 
 #define BURST_US 100000 /* idle time that may be made up for with a burst */
@@ -14,11 +15,10 @@ void ratelimit_wait(struct ratelimit *limit, size_t len)
 
 	if (limit->rate == 0)
 		return;
-	clock_gettime(CLOCK_MONOTONIC, &ts);
-	now = (int64_t)ts.tv_sec * 1000000 + ts.tv_nsec / 1000;
+	now = g_get_monotonic_time();
 	next = limit->next_us;
 	do
-		start = next < now - BURST_US ? now - BURST_US : next;
+		start = MAX(next, now - BURST_US);
 	while (!atomic_compare_exchange_weak(&limit->next_us, &next,
 					     start + (int64_t)(len * 1000000.0 /
 							       (double)limit->rate)));

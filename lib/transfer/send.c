@@ -134,7 +134,7 @@ static int send_data(struct sender *sender, uint64_t offset, struct frame_data *
 	frame = payload - FRAME_DATA_HEADER_SIZE - FRAME_HEADER_SIZE;
 	frame_encode_header(frame, FRAME_DATA, offset, FRAME_DATA_HEADER_SIZE + len);
 	frame_encode_data(frame + FRAME_HEADER_SIZE, data);
-	if (sender->job->ratelimit && sender->job->ratelimit->rate > 0)
+	if (sender->job->ratelimit)
 		ratelimit_wait(sender->job->ratelimit, len);
 	send_start = now_ns();
 	r = channel_send_frame(sender->channel, frame,

@@ -7,7 +7,6 @@
 #include <glib.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/util/cleanup.h"
@@ -93,10 +92,9 @@ int sink_write_data(const struct sink *sink, uint64_t offset, const struct frame
 				 "chunk at offset %" PRIu64 " was corrupted in transit", offset);
 	for (int page, next = 0;
 	     (page = sparse_next_range(data->mask, data->extent, true, &next)) >= 0;) {
-		size_t from = (size_t)page * SPARSE_PAGE, to = (size_t)next * SPARSE_PAGE;
+		size_t from = (size_t)page * SPARSE_PAGE;
+		size_t to = MIN((size_t)next * SPARSE_PAGE, data->extent);
 
-		if (to > data->extent)
-			to = data->extent;
 		r = io_pwrite_all(sink->fd, buf + consumed, to - from, (off_t)(offset + from));
 		if (r < 0)
 			return write_error(r, offset + from, err);

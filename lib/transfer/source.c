@@ -10,7 +10,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/checkpoint/manifest.h"
 #include "lib/checkpoint/store_io.h"
 #include "lib/transfer/frame.h"
 #include "lib/util/cleanup.h"

@@ -3,7 +3,7 @@
 /* Pure: no I/O, no clock. */
 #include "lib/transfer/sparse.h"
 
-#include <stdbool.h>
+#include <glib.h>
 #include <string.h>
 
 #include "lib/util/bytes.h"
@@ -21,9 +21,7 @@ static bool page_is_present(const unsigned char mask[SPARSE_MASK], int page)
 
 static size_t page_length(size_t len, int page)
 {
-	size_t remaining = len - (size_t)page * SPARSE_PAGE;
-
-	return remaining < SPARSE_PAGE ? remaining : SPARSE_PAGE;
+	return MIN(len - (size_t)page * SPARSE_PAGE, SPARSE_PAGE);
 }
 
 size_t sparse_pack(unsigned char *buf, size_t len, unsigned char ret_mask[SPARSE_MASK])
@@ -35,10 +33,9 @@ size_t sparse_pack(unsigned char *buf, size_t len, unsigned char ret_mask[SPARSE
 		if (!bytes_are_zero(buf + (size_t)i * SPARSE_PAGE, page_length(len, i)))
 			ret_mask[i / 8] |= (unsigned char)(0x80 >> i % 8);
 	for (int first, next = 0; (first = sparse_next_range(ret_mask, len, true, &next)) >= 0;) {
-		size_t from = (size_t)first * SPARSE_PAGE, to = (size_t)next * SPARSE_PAGE;
+		size_t from = (size_t)first * SPARSE_PAGE,
+		       to = MIN((size_t)next * SPARSE_PAGE, len);
 
-		if (to > len)
-			to = len;
 		if (from != packed_len)
 			memmove(buf + packed_len, buf + from, to - from);
 		packed_len += to - from;

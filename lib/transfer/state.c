@@ -4,7 +4,6 @@
 #include "lib/transfer/state.h"
 
 #include <glib.h>
-#include <stdio.h>
 
 /*
  * Not listed: CANCEL and REFUSED close the connection in any state, and ALIVE is ignored in any
@@ -90,44 +89,4 @@ const char *sender_name(int state)
 							  "finishing", "closed" };
 
 	return state >= 0 && state < SENDER_STATES ? names[state] : "?";
-}
-
-struct text {
-	char *buf;
-	size_t size, len;
-};
-
-static void __attribute__((format(printf, 2, 3))) append(struct text *text, const char *fmt, ...)
-{
-	va_list ap;
-	int n;
-
-	va_start(ap, fmt);
-	n = vsnprintf(text->len < text->size ? text->buf + text->len : NULL,
-		      text->len < text->size ? text->size - text->len : 0, fmt, ap);
-	va_end(ap);
-	text->len += n > 0 ? (size_t)n : 0;
-}
-
-static void append_graph(struct text *text, const char *role, const struct transition *row,
-			 size_t n, const char *(*name)(int))
-{
-	append(text, "\tsubgraph cluster_%s {\n\t\tlabel = \"%s\";\n", role, role);
-	for (; n > 0; n--, row++)
-		append(text, "\t\t%s_%s -> %s_%s [label = \"%s\"];\n", role, name(row->from), role,
-		       name(row->to), frame_name(row->frame));
-	append(text, "\t}\n");
-}
-
-size_t transfer_states_dot(char *buf, size_t size)
-{
-	struct text text = { buf, size, 0 };
-
-	append(&text, "// Generated from lib/transfer/state.c. CANCEL and REFUSED end every "
-		      "state.\n");
-	append(&text, "digraph transfer {\n");
-	append_graph(&text, "receiver", receiver, G_N_ELEMENTS(receiver), receiver_name);
-	append_graph(&text, "sender", sender, G_N_ELEMENTS(sender), sender_name);
-	append(&text, "}\n");
-	return text.len;
 }

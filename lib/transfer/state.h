@@ -5,8 +5,6 @@
  */
 #pragma once
 
-#include <stddef.h>
-
 #include "lib/transfer/frame.h"
 
 enum receiver_state {
@@ -38,6 +36,3 @@ int sender_next(int state, int type);
 
 const char *receiver_name(int state);
 const char *sender_name(int state);
-
-/* Format both tables for dot(1). Truncates and returns the length like snprintf(). */
-size_t transfer_states_dot(char *buf, size_t size);

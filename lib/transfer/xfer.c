@@ -2,12 +2,9 @@
 /* The transfer client: parallel streams and retries. */
 #include <errno.h>
 #include <glib.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/transfer/connect.h"
-#include "lib/transfer/send.h"
 #include "lib/transfer/xfer_priv.h"
 #include "lib/util/address.h"
 #include "lib/util/ocf.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The client side of PUT and JOIN. */
 #include <errno.h>
-#include <string.h>
 
 #include "lib/transfer/send.h"
 #include "lib/transfer/state.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Compares both state tables with an independent grid, and with doc/reference/transfer-states.dot.
  */
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -69,30 +69,40 @@ static void test_sender(void **state)
 	assert_matches_grid(sender, SENDER_STATES, sender_letters, sender_next, sender_name);
 }
 
+static void append_graph(GString *text, const char *role, int states, int (*next)(int, int),
+			 const char *(*name)(int))
+{
+	g_string_append_printf(text, "\tsubgraph cluster_%s {\n\t\tlabel = \"%s\";\n", role, role);
+	for (int state = 0; state < states; state++)
+		for (int type = 1; type < FRAME_TYPES; type++) {
+			const int to = next(state, type);
+
+			if (to < 0 || type == FRAME_CANCEL || type == FRAME_REFUSED ||
+			    type == FRAME_ALIVE)
+				continue;
+			g_string_append_printf(text, "\t\t%s_%s -> %s_%s [label = \"%s\"];\n", role,
+					       name(state), role, name(to), frame_name(type));
+		}
+	g_string_append(text, "\t}\n");
+}
+
 /* Set FERRY_WRITE_DOT=1 to regenerate the file. */
 static void test_dot_file(void **state)
 {
-	char path[4096], generated[8192], committed[8192] = "";
-	size_t len = transfer_states_dot(generated, sizeof generated), got;
-	FILE *f;
+	const char *top = getenv("FERRY_SRCDIR") ? getenv("FERRY_SRCDIR") : ".";
+	g_autofree char *path = g_build_filename(top, "doc/reference/transfer-states.dot", NULL);
+	g_autofree char *committed = NULL;
+	g_autoptr(GString) text = g_string_new("// Generated from lib/transfer/state.c. ");
 
 	(void)state;
-	assert_true(len < sizeof generated);
-	assert_true(transfer_states_dot(committed, 10) == len);
-	snprintf(path, sizeof path, "%s/doc/reference/transfer-states.dot",
-		 getenv("FERRY_SRCDIR") ? getenv("FERRY_SRCDIR") : ".");
-	if (getenv("FERRY_WRITE_DOT")) {
-		f = fopen(path, "w");
-		assert_non_null(f);
-		fputs(generated, f);
-		fclose(f);
-	}
-	f = fopen(path, "r");
-	assert_non_null(f);
-	got = fread(committed, 1, sizeof committed - 1, f);
-	committed[got] = '\0';
-	fclose(f);
-	assert_string_equal(committed, generated);
+	g_string_append(text, "CANCEL and REFUSED end every state.\ndigraph transfer {\n");
+	append_graph(text, "receiver", RECEIVER_STATES, receiver_next, receiver_name);
+	append_graph(text, "sender", SENDER_STATES, sender_next, sender_name);
+	g_string_append(text, "}\n");
+	if (getenv("FERRY_WRITE_DOT"))
+		assert_true(g_file_set_contents(path, text->str, -1, NULL));
+	assert_true(g_file_get_contents(path, &committed, NULL, NULL));
+	assert_string_equal(committed, text->str);
 }
 
 int main(void)
