@@ -39,11 +39,12 @@ static int find_victim(const struct admit_session *slots, size_t n, bool cluster
 
 	*ret_count = 0;
 	for (size_t i = 0; i < n; i++) {
-		size_t count = is_pending(&slots[i], cluster)
-				       ? count_from_source(slots, n, &slots[i], cluster)
-				       : 0;
+		size_t count;
 
-		if (count == 0 || count < *ret_count ||
+		if (!is_pending(&slots[i], cluster))
+			continue;
+		count = count_from_source(slots, n, &slots[i], cluster);
+		if (count < *ret_count ||
 		    (count == *ret_count && slots[i].start_ms >= slots[victim].start_ms))
 			continue;
 		*ret_count = count;
@@ -65,6 +66,7 @@ int admit(const struct admit_session *slots, size_t n, size_t max, const struct 
 	}
 	if (active < max && pending < quota)
 		return ADMIT_YES;
+	/* A cluster node that is within its quota takes the place of an outsider. */
 	if (peer->cluster && pending < quota) {
 		victim = find_victim(slots, n, false, &count);
 		if (victim >= 0)

@@ -94,7 +94,10 @@ static void announce(void *arg)
 	int r = 0;
 
 	daemon->announce_timer = 0;
-	/* Before the first scan, an empty list would deny checkpoints that are here. */
+	/*
+	 * Wait for the first scan: an empty list would tell the peers that this node has no
+	 * checkpoints.
+	 */
 	if (!local->node[0])
 		return;
 	do {
@@ -342,10 +345,10 @@ static int32_t on_connection(int32_t fd, int32_t events, void *arg)
 	struct daemon *daemon = arg;
 
 	(void)events;
-	for (int i = 0; i < ACCEPT_BATCH && sessions_accept(&daemon->sessions, fd, &daemon->serve,
-							    is_cluster_address, daemon);
-	     i++)
-		;
+	for (int i = 0; i < ACCEPT_BATCH; i++)
+		if (!sessions_accept(&daemon->sessions, fd, &daemon->serve, is_cluster_address,
+				     daemon))
+			break;
 	return 0;
 }
 
@@ -444,10 +447,11 @@ static int add_loop_sources(struct daemon *daemon)
 static int init_loop(struct daemon *daemon, struct ferry_error *err)
 {
 	static const struct group_events events = { on_member, on_message };
-	int r;
+	int r = -ENOMEM;
 
 	daemon->loop = qb_loop_create();
-	r = daemon->loop ? add_loop_sources(daemon) : -ENOMEM;
+	if (daemon->loop)
+		r = add_loop_sources(daemon);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot set up the main loop: %s",
 				 strerror(-r));

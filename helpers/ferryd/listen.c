@@ -106,11 +106,13 @@ int listen_open(const struct listen_spec *spec, uint16_t port, int *ret_fd,
 	struct listen_spec local = *spec;
 	struct sockaddr_in6 *sin6 = (struct sockaddr_in6 *)&local.address;
 	bool wildcard = local.address.ss_family == AF_UNSPEC;
-	int r = local.prefix_len > 0 ? find_local_address(&local, err) : 0, on = 1, off = 0;
+	int r = 0, on = 1, off = 0;
 	char announced[ADDRESS_SIZE] = "";
 	ferry_autoclose int fd = -1;
 	size_t n;
 
+	if (local.prefix_len > 0)
+		r = find_local_address(&local, err);
 	if (r < 0)
 		return r;
 	if (wildcard)

@@ -182,7 +182,10 @@ static void notify_systemd(void *socket_name)
 
 	if (!socket_name || !*(char *)socket_name)
 		return;
-	r = setenv("NOTIFY_SOCKET", socket_name, true) < 0 ? -errno : sd_notify(true, "READY=1");
+	if (setenv("NOTIFY_SOCKET", socket_name, true) < 0)
+		r = -errno;
+	else
+		r = sd_notify(true, "READY=1");
 	if (r < 0)
 		log_warning("cannot notify systemd of readiness: %s", strerror(-r));
 }
@@ -263,11 +266,13 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 	if (pidfile_wait(deadline_reserve(cli_deadline(cli), 2, KILL_RESERVE_MS), NULL) == 0)
 		return 0;
 	r = pidfile_query(&pid, err);
-	if (r == 0 && pid > 0) {
+	if (r < 0 || pid == 0)
+		return r;
+	if (pid > 0) {
 		log_warning("ferryd did not exit in time; sending SIGKILL");
 		kill(-pid, SIGKILL);
 	}
-	return r < 0 || pid == 0 ? r : pidfile_wait(cli_deadline(cli), err);
+	return pidfile_wait(cli_deadline(cli), err);
 }
 
 static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)

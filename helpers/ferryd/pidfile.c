@@ -36,7 +36,9 @@ static int create_pidfile(void)
 
 	snprintf(text, sizeof text, "%d\n", (int)getpid());
 	r = io_pwrite_all(fd, text, strlen(text), 0);
-	return r < 0 ? r : take_fd(&fd);
+	if (r < 0)
+		return r;
+	return take_fd(&fd);
 }
 
 int pidfile_lock(int *ret_fd, struct ferry_error *err)

@@ -29,7 +29,7 @@
 #define NET_ALL 3 /* TCP bind and connect */
 #define SCOPE_ALL 3 /* abstract sockets and signals */
 
-/* What the filter compares of the flags of open(2) */
+/* The flags of open(2) that the seccomp filter compares */
 #define OPEN_MASK (O_ACCMODE | O_TRUNC)
 
 #ifdef __s390__
@@ -148,12 +148,18 @@ static const struct {
 	{ "openat", { 2, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_RDONLY } },
 	{ "openat", { 2, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_WRONLY } },
 	{ "openat", { 2, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_RDWR } },
-	/* Threads, but no process: it would outlive ferryd. glibc falls back from clone3. */
+	/*
+	 * Allow threads only: a process would outlive ferryd. glibc falls back from clone3 to
+	 * clone.
+	 */
 	{ "clone", { CLONE_FLAGS_ARG, SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD } },
 	{ "mmap", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
 	{ "mmap2", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
 	{ "mprotect", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
-	/* Not F_SETOWN, which can send signals, or F_DUPFD: see sendmsg in load_filter(). */
+	/*
+	 * F_SETOWN is left out because it can send signals, and F_DUPFD because load_filter()
+	 * allows sendmsg for one descriptor number.
+	 */
 	{ "fcntl", { 1, SCMP_CMP_EQ, F_GETFL, 0 } },
 	{ "fcntl", { 1, SCMP_CMP_EQ, F_SETFL, 0 } },
 	{ "fcntl", { 1, SCMP_CMP_EQ, F_SETFD, 0 } },
@@ -260,7 +266,9 @@ static int restrict_calls(int connection, struct ferry_error *err)
 		return setup_error("seccomp", ENOMEM, err);
 	r = load_filter(filter, connection);
 	seccomp_release(filter);
-	return r < 0 ? setup_error("seccomp", -r, err) : 0;
+	if (r < 0)
+		return setup_error("seccomp", -r, err);
+	return 0;
 }
 
 int sandbox_enter(const struct serve_opts *opts, int connection, struct ferry_error *err)
@@ -270,10 +278,12 @@ int sandbox_enter(const struct serve_opts *opts, int connection, struct ferry_er
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
 		return setup_error("PR_SET_NO_NEW_PRIVS", errno, err);
 	r = restrict_files(opts, err);
-	return r < 0 ? r : restrict_calls(connection, err);
+	if (r < 0)
+		return r;
+	return restrict_calls(connection, err);
 }
 
-/* Without directories: one that hangs must not keep ferryd from starting. */
+/* The test uses no directories, because one that hangs must not keep ferryd from starting. */
 static int try_sandbox(void *arg, void *reply, struct ferry_error *err)
 {
 	static const char *const none[] = { NULL };

@@ -93,15 +93,15 @@ static void __attribute__((noreturn)) session_main(const struct sessions *sessio
 /* Find a slot for PEER, evicting another session if necessary. Returns -1 if refused. */
 static int assign_slot(struct sessions *sessions, const struct admit_session *peer)
 {
-	int slot = -1, verdict;
+	int slot = -1, verdict = ADMIT_NO;
 
 	for (size_t i = 0; i < sessions->slots; i++) {
 		sessions->peers[i].authenticated = sessions->status[i].authenticated != 0;
 		if (sessions->pids[i] == 0)
 			slot = (int)i;
 	}
-	verdict =
-		slot < 0 ? ADMIT_NO : admit(sessions->peers, sessions->slots, sessions->max, peer);
+	if (slot >= 0)
+		verdict = admit(sessions->peers, sessions->slots, sessions->max, peer);
 	if (verdict >= 0) {
 		kill(sessions->pids[verdict], SIGKILL);
 		sessions->peers[verdict].active = false;

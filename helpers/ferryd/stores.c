@@ -85,7 +85,10 @@ static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid
 	_exit(0);
 }
 
-/* A scan hangs, was killed or could not begin, so the last list may lack something. */
+/*
+ * Report the last list again, marked as partial. A scan hangs, was killed or could not begin, so
+ * there may be checkpoints that the list lacks.
+ */
 static void on_overdue(void *arg)
 {
 	struct stores *stores = arg;
@@ -180,6 +183,7 @@ bool stores_child_exited(struct stores *stores, pid_t pid)
 	return true;
 }
 
+/* Rescan if a manifest has come or gone. A data file without one is not a checkpoint. */
 static int32_t on_inotify(int32_t fd, int32_t events, void *arg)
 {
 	char buf[4096] __attribute__((aligned(__alignof__(struct inotify_event))));
@@ -194,7 +198,10 @@ static int32_t on_inotify(int32_t fd, int32_t events, void *arg)
 				(const struct inotify_event *)(buf + offset);
 			const char *dot = event->len ? strrchr(event->name, '.') : NULL;
 
-			/* Data files are ignored: only a manifest makes a checkpoint. */
+			/*
+			 * An event without a name concerns the directory itself, or reports lost
+			 * events.
+			 */
 			changed |= event->len == 0 || (dot && strcmp(dot, ".json") == 0);
 			stores->unwatched |= event->len == 0;
 			offset += (ssize_t)(sizeof *event + event->len);

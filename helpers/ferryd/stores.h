@@ -19,7 +19,10 @@ struct stores;
 typedef void (*stores_changed_fn)(void *arg, const struct catalog_entry *entries, size_t n,
 				  bool partial);
 
-/* ON_CHANGE receives the list of checkpoints after every scan. OPTS must outlive *ret_stores. */
+/*
+ * ON_CHANGE receives the list of checkpoints after every scan; PARTIAL means that there may be
+ * more. OPTS must outlive *ret_stores.
+ */
 int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_fn on_change,
 		void *arg, struct stores **ret_stores, struct ferry_error *err);
 

@@ -32,7 +32,7 @@ static bool handle_line(struct source *source, const char *line)
 	return true;
 }
 
-/* No stdio: the thread may be cancelled while it reads. */
+/* This does not use stdio, because the thread may be cancelled while it reads. */
 static void *follow_thread(void *arg)
 {
 	struct source *source = arg;
@@ -63,9 +63,10 @@ int follow_begin(struct source *source, pthread_t *ret_thread, struct ferry_erro
 {
 	int r = pthread_create(ret_thread, NULL, follow_thread, source);
 
-	return r == 0 ? 0
-		      : error_set(err, OCF_ERR_GENERIC, r,
-				  "cannot create a thread for --follow: %s", strerror(r));
+	if (r != 0)
+		return error_set(err, OCF_ERR_GENERIC, r, "cannot create a thread for --follow: %s",
+				 strerror(r));
+	return 0;
 }
 
 void follow_end(pthread_t thread)

@@ -141,7 +141,7 @@ static int send_checkpoint(struct job *job, const char *path, struct ferry_error
 			    cause.text);
 	if (r == 0)
 		r = send_file(job, manifest, base_name(manifest), false, &cause);
-	/* For the manifest, that is also the answer to a retry after a lost acknowledgement. */
+	/* The manifest gives -EEXIST too if it is sent again after a lost acknowledgement. */
 	if (r == 0 || r == -EEXIST)
 		return 0;
 	return error_set(err, cause.code, -r, "%s", cause.text);

@@ -26,6 +26,7 @@ static int run_xfer(const char *const argv[], struct ferry_deadline deadline,
 	return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s", reason->str);
 }
 
+/* Whether the ferryd of NODE has announced a complete list of its checkpoints. */
 static bool has_announced(struct json_object *reply, const char *node)
 {
 	struct json_object *members = json_object_object_get(reply, "members");

@@ -12,7 +12,10 @@
 
 #define REPLICA_HINT "see its log, or unset checkpoint_peers to do without replicas"
 
-/* *RET_SILENT gets the cluster's members whose ferryd has not listed all that they have. */
+/*
+ * Find the MAX newest checkpoints of DOMAIN. *RET_SILENT gets the cluster's members whose ferryd
+ * has announced no list, or only a partial one. Those nodes may have further checkpoints.
+ */
 int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		      struct catalog_location *ret, size_t max, size_t *ret_n,
 		      struct cluster_membership *ret_silent, struct ferry_error *err);

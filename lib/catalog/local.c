@@ -21,6 +21,7 @@ static int add_entry(void *arg, const char *id, const struct manifest *manifest,
 	struct entry_list *list = arg;
 	struct catalog_entry *entry = &list->entries[list->n];
 
+	/* A damaged manifest is skipped, but one that cannot be read makes the list partial. */
 	if (!manifest && (cause->err == EIO || cause->err == ESTALE || cause->err == ENOMEM))
 		error_set(&list->error, cause->code, cause->err, "%s", cause->text);
 	if (!manifest)

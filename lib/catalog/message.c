@@ -91,13 +91,19 @@ int catalog_to_json(const struct catalog_message *msg, char **ret_text, struct f
 	json_auto struct json_object *obj = json_object_new_object();
 	ferry_autofree char *text = NULL;
 	struct catalog_message parsed;
+	bool filled = false;
 	int r;
 
-	if (obj && (msg->kind == CATALOG_ANNOUNCE ? add_announce(obj, msg) : add_expire(obj, msg)))
+	if (obj && msg->kind == CATALOG_ANNOUNCE)
+		filled = add_announce(obj, msg);
+	else if (obj)
+		filled = add_expire(obj, msg);
+	if (filled)
 		text = json_write_line(take_ptr(obj));
 	if (!text)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate catalog message");
 
+	/* Never send a message that the other members would reject. */
 	r = catalog_from_json(text, strlen(text), &parsed, err);
 	if (r < 0)
 		return r;

@@ -18,7 +18,10 @@
 /* How far senders may lag behind before they must read from the disk. */
 #define RINGBUF_SIZE (32 * 1024 * 1024)
 
-/* Per connection, and across retries. Short, because the stop waits for the senders. */
+/*
+ * The first applies to one connection, the second across retries. Both are short, because the stop
+ * waits for the senders.
+ */
 #define IDLE_TIMEOUT_S "5"
 #define STALL_TIMEOUT_S "30"
 
@@ -121,6 +124,7 @@ void replicate_complete(struct replication *repl, uint64_t bytes)
 		run_feed_last(repl->replicas[i].sender, lines);
 }
 
+/* Wait for a sender and log its outcome. Returns whether the replica is complete. */
 static bool finish_sender(const struct replication *repl, const struct replica *replica, bool saved,
 			  struct ferry_deadline deadline)
 {

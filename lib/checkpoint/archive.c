@@ -16,9 +16,10 @@ int archive_open(struct archive *archive, const char *path, struct ferry_error *
 {
 	*archive = (struct archive){ .path = path, .file = -1 };
 	archive->dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	archive->listing = archive->dir < 0 ? NULL : g_dir_open(path, 0, NULL);
+	if (archive->dir >= 0)
+		archive->listing = g_dir_open(path, 0, NULL);
 	if (!archive->listing)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+		return file_error(path, -errno, err);
 	return 0;
 }
 
@@ -36,7 +37,7 @@ void archive_close(struct archive *archive)
 	g_clear_pointer(&archive->listing, g_dir_close);
 }
 
-/* Returns 1, or 0 after the last file. */
+/* Open the next file, skipping symbolic links. Returns 1, 0 after the last file, or -errno. */
 static int open_next(struct archive *archive, struct ferry_error *err)
 {
 	const char *name;
@@ -88,9 +89,11 @@ ssize_t archive_read(void *arg, void *buf, size_t len, struct ferry_error *err)
 	}
 
 	n = TEMP_FAILURE_RETRY(read(archive->file, buf, MIN(len, archive->remaining)));
-	if (n <= 0)
-		return error_set(err, OCF_ERR_GENERIC, n < 0 ? errno : EIO, "%s: %s", archive->path,
-				 n < 0 ? strerror(errno) : "a file was truncated");
+	if (n < 0)
+		return file_error(archive->path, -errno, err);
+	if (n == 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: a file was truncated",
+				 archive->path);
 	archive->remaining -= (uint64_t)n;
 	return n;
 }
@@ -105,6 +108,7 @@ const char *archive_parse_header(const char *line, uint64_t *ret_size)
 	return line + digits + 1;
 }
 
+/* Append C to the header line. At its end, create the file that it names. */
 static int add_to_header(struct archive *archive, char c)
 {
 	const char *name;
@@ -133,8 +137,12 @@ int archive_extract(void *arg, const void *buf, size_t len)
 
 	while (len > 0) {
 		const size_t data = MIN(len, archive->remaining), used = data ? data : 1;
-		int r = data ? io_write_all(archive->file, p, data) : add_to_header(archive, *p);
+		int r;
 
+		if (data > 0)
+			r = io_write_all(archive->file, p, data);
+		else
+			r = add_to_header(archive, *p);
 		if (r < 0)
 			return r;
 		archive->remaining -= data;

@@ -71,7 +71,7 @@ static uint32_t try_compress(struct chunk_codec *codec, const void *in, size_t l
 int chunk_pack(struct chunk_codec *codec, void *in, size_t len, bool compress, void *out,
 	       struct manifest_chunk *ret_chunk, const void **ret_data, struct ferry_error *err)
 {
-	uint32_t out_len;
+	uint32_t out_len = 0;
 	int r;
 
 	if (len == 0 || len > CHUNK_BYTES)
@@ -84,7 +84,8 @@ int chunk_pack(struct chunk_codec *codec, void *in, size_t len, bool compress, v
 	*ret_data = NULL;
 	if (bytes_are_zero(in, len))
 		return 0;
-	out_len = compress ? try_compress(codec, in, len, out) : 0;
+	if (compress)
+		out_len = try_compress(codec, in, len, out);
 	*ret_data = out_len ? out : in;
 	ret_chunk->stored = out_len ? out_len : (uint32_t)len;
 	pad(out_len ? out : in, ret_chunk->stored);

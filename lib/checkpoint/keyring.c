@@ -20,7 +20,10 @@
 #define KEY_COROSYNC "corosync"
 #define KEY_CIB "cib"
 
-/* A template, for the reasons in lib/owner/cib.h. crm_report(8) masks attributes named passw*. */
+/*
+ * The secret is kept in a resource template, for the reasons in lib/owner/cib.h. Its attribute is
+ * called "password" because crm_report(8) masks those named passw*.
+ */
 #define TEMPLATE "ferry-checkpoint-key"
 #define TEMPLATE_XML \
 	"<template id='" TEMPLATE "' class='ocf' provider='ferry' type='vm'>" \
@@ -30,7 +33,10 @@
 #define SECRET_XPATH \
 	"/cib/configuration/resources/template[@id='" TEMPLATE "']//nvpair[@name='password']"
 
-/* The loaders return 1 with the key, 0 if there is none, or -errno. */
+/*
+ * The loaders return 1 with the key, 0 if there is none, or -errno. A key that cannot be read gives
+ * -ENOKEY, because callers would blame the checkpoint for codes such as -EINVAL or -EPERM.
+ */
 static int load_file(const char *path, struct signing_key *ret_key, struct ferry_error *err)
 {
 	ferry_cleanup(secret_clear) struct secret secret = { NULL, 0 };
@@ -39,7 +45,7 @@ static int load_file(const char *path, struct signing_key *ret_key, struct ferry
 
 	if (r == -ENOENT)
 		return 0;
-	if (r < 0) /* not -EINVAL or -EPERM, which would blame the checkpoint */
+	if (r < 0)
 		return error_set(err, cause.code, ENOKEY, "%s", cause.text);
 	r = signature_derive(secret.bytes, secret.len, ret_key, err);
 	return r < 0 ? r : 1;
@@ -89,7 +95,9 @@ static int load_or_create_cib(struct ferry_deadline deadline, struct signing_key
 	if (r != 0)
 		return r;
 	r = create_in_cib(deadline, err);
-	return r < 0 ? r : load_cib(deadline, ret_key, err);
+	if (r < 0)
+		return r;
+	return load_cib(deadline, ret_key, err);
 }
 
 int keyring_check(struct ferry_error *err)
@@ -122,6 +130,7 @@ int keyring_choose(struct manifest *manifest, struct ferry_deadline deadline,
 		log_warning("%s; signing the checkpoint with the key in the CIB", cause.text);
 	if (load_or_create_cib(deadline, ret_key, err) > 0)
 		return 0;
+	/* If the call has failed, ERR keeps that cause. Otherwise the new secret is gone again. */
 	r = error_set(err, OCF_ERR_GENERIC, ENOKEY, TEMPLATE " was removed from the CIB");
 	error_context(err, "no key to sign a checkpoint (corosync-keygen creates " AUTHKEY ")");
 	return r;
@@ -132,7 +141,9 @@ static int matches_file(const char *path, const struct manifest *manifest,
 {
 	int r = load_file(path, ret_key, err);
 
-	return r <= 0 ? r : signature_matches(ret_key, manifest, err);
+	if (r <= 0)
+		return r;
+	return signature_matches(ret_key, manifest, err);
 }
 
 int keyring_verify(const struct manifest *manifest, struct ferry_deadline deadline,

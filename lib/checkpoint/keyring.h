@@ -9,7 +9,7 @@
 #include "lib/checkpoint/signature.h"
 #include "lib/util/deadline.h"
 
-/* -ENOKEY if the authkey exists but cannot be used. Changes nothing. */
+/* Check corosync's authkey, and change nothing. -ENOKEY if it exists but cannot be used. */
 int keyring_check(struct ferry_error *err);
 
 /*

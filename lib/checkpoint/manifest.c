@@ -55,7 +55,10 @@ uint32_t manifest_chunk_len(const struct manifest *manifest, size_t i)
 	return (uint32_t)MIN(manifest->image_bytes - offset, manifest->chunk_bytes);
 }
 
-/* An instance that has only arrived by a migration has neither, and may be its leftover. */
+/*
+ * Whether the saved instance has ever claimed the disk. One that has only arrived by a migration
+ * has neither a nonce nor a claim, and may be a leftover of that migration.
+ */
 static bool has_owned_disk(const struct manifest *manifest)
 {
 	return manifest->nonce[0] || manifest->claim[0];
@@ -75,7 +78,9 @@ bool manifest_preferred(const struct manifest *a, const struct manifest *b, cons
 	bool a_matches = uuid && strcmp(a->uuid, uuid) == 0;
 	bool b_matches = uuid && strcmp(b->uuid, uuid) == 0;
 
-	return a_matches != b_matches ? a_matches : manifest_newer(a, b);
+	if (a_matches != b_matches)
+		return a_matches;
+	return manifest_newer(a, b);
 }
 
 struct run_meta manifest_run_meta(const struct manifest *manifest)

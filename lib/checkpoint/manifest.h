@@ -59,8 +59,7 @@ struct manifest {
 	char nonce[NONCE_SIZE];
 	char claim[NONCE_SIZE]; /* nonce of an interrupted claim of the next epoch, or "" */
 
-	/* Requirements for a restore. The stores do not interpret them; lib/vm/guest/compat.h does.
-	 */
+	/* Requirements for a restore, which only lib/vm/guest/compat.h interprets. */
 	uint64_t qemu, libvirt; /* major * 1000000 + minor * 1000 + release; 0 if not a VM */
 	char machine[MANIFEST_WORD];
 	char cpu[MANIFEST_WORD]; /* CPU mode in the domain XML, or "" */

@@ -93,18 +93,18 @@ int manifest_to_json(const struct manifest *manifest, char **ret_text, size_t *r
 		     struct ferry_error *err)
 {
 	json_auto struct json_object *obj = NULL;
-	const char *body;
-	char *text;
+	const char *body = NULL;
+	char *text = NULL;
 	size_t len = 0;
 	int r = manifest_check(manifest, err);
 
 	if (r < 0)
 		return r;
 	obj = json_object_new_object();
-	body = obj && add_members(obj, manifest)
-		       ? json_object_to_json_string_length(obj, JSON_C_TO_STRING_PLAIN, &len)
-		       : NULL;
-	text = body && len > 1 ? malloc(len + CHECK_LEN + 1) : NULL;
+	if (obj && add_members(obj, manifest))
+		body = json_object_to_json_string_length(obj, JSON_C_TO_STRING_PLAIN, &len);
+	if (body && len > 1)
+		text = malloc(len + CHECK_LEN + 1);
 	if (!text)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory formatting manifest");
 	len--; /* without the closing brace */
@@ -163,11 +163,13 @@ static struct chunk_list find_chunk_list(const char *text, size_t len)
 	static const char name[] = "\"chunks\":\"";
 	const char *hex = memmem(text, len, name, sizeof name - 1), *end;
 
-	if (hex)
-		hex += sizeof name - 1;
-	end = hex ? memchr(hex, '"', len - (size_t)(hex - text)) : NULL;
-	return end ? (struct chunk_list){ hex, (size_t)(end - hex) }
-		   : (struct chunk_list){ NULL, 0 };
+	if (!hex)
+		return (struct chunk_list){ NULL, 0 };
+	hex += sizeof name - 1;
+	end = memchr(hex, '"', len - (size_t)(hex - text));
+	if (!end)
+		return (struct chunk_list){ NULL, 0 };
+	return (struct chunk_list){ hex, (size_t)(end - hex) };
 }
 
 /* Parse TEXT as if its chunk list were an empty string. */

@@ -131,6 +131,7 @@ static void drain_all(struct pipeline_state *state)
 		unsigned int i = (unsigned int)(state->drained % state->nslots);
 		int r;
 
+		/* Wait until a worker has finished the next chunk, or there are no more chunks. */
 		while (state->result == 0 && !(state->drained < state->filled && state->done[i]) &&
 		       !(state->eof && state->drained == state->filled))
 			pthread_cond_wait(&state->slot_done, &state->lock);

@@ -37,7 +37,9 @@ static int hmac(const void *key, size_t key_len, const void *data, size_t len,
 {
 	int r = api.gnutls_hmac_fast(GNUTLS_MAC_SHA256, key, key_len, data, len, out);
 
-	return r < 0 ? mac_error(r, err) : 0;
+	if (r < 0)
+		return mac_error(r, err);
+	return 0;
 }
 
 /* GMAC is GCM without plain text; GnuTLS accelerates this interface. */

@@ -18,7 +18,7 @@
 /* Large enough for one write to keep several disk requests in flight. */
 #define WRITE_BUFFER_SIZE (8 * 1024 * 1024)
 
-/* A store hangs after a quarter of the remaining time, within these limits. */
+/* A store counts as hung after a quarter of the remaining time, within these limits. */
 #define PROBE_MIN_MS 5000
 #define PROBE_MAX_MS 20000
 
@@ -121,10 +121,12 @@ void store_watch(struct store_writer *writer, store_append_fn fn, void *arg)
 
 static int flush_buffer(struct store_writer *writer, struct ferry_error *err)
 {
-	int r = writer->buffered ? write_data(writer, writer->buf, writer->buffered, err) : 0;
+	const size_t len = writer->buffered;
 
+	if (len == 0)
+		return 0;
 	writer->buffered = 0;
-	return r;
+	return write_data(writer, writer->buf, len, err);
 }
 
 /* Coalesce chunks: each write waits for the disk and, if it is replicated, for the peer. */
@@ -173,8 +175,10 @@ int store_prepare(struct store_writer *writer, const struct manifest *manifest,
 int store_commit(struct store_writer *writer, const struct manifest *manifest,
 		 struct ferry_error *err)
 {
-	int r = writer->prepared ? 0 : store_prepare(writer, manifest, err);
+	int r = 0;
 
+	if (!writer->prepared)
+		r = store_prepare(writer, manifest, err);
 	if (r == 0)
 		r = writer->ops->commit(writer, err);
 	if (r < 0)
@@ -222,10 +226,10 @@ int store_pick_one(void *arg, const char *id, struct manifest *manifest,
 {
 	struct store_pick *pick = arg;
 	struct ferry_error rejected = FERRY_ERROR_INIT;
-	int r = manifest && pick->filter
-			? pick->filter->accepts(pick->filter->arg, manifest, &rejected)
-			: 0;
+	int r = 0;
 
+	if (manifest && pick->filter)
+		r = pick->filter->accepts(pick->filter->arg, manifest, &rejected);
 	if (r < 0) {
 		log_warning("%s: %s", manifest->domain, rejected.text);
 		rejected.err = -r;
@@ -238,8 +242,9 @@ int store_pick_one(void *arg, const char *id, struct manifest *manifest,
 			pick->cause = *cause;
 		return 0;
 	}
-	if (pick->id ? strcmp(pick->id, manifest->id) != 0
-		     : pick->found && !manifest_preferred(manifest, &pick->best, pick->uuid))
+	if (pick->id && strcmp(pick->id, manifest->id) != 0)
+		return 0;
+	if (!pick->id && pick->found && !manifest_preferred(manifest, &pick->best, pick->uuid))
 		return 0;
 	manifest_clear(&pick->best);
 	pick->best = *manifest;
@@ -319,6 +324,7 @@ bool store_is_dead(const struct store *store, const char *domain, struct ferry_d
 	int r = bounded(store->path, probe_in_child, &(struct probe){ store, domain }, NULL, 0,
 			deadline_in(timeout_ms), &cause);
 
+	/* A lack of memory or processes on this node says nothing about the store. */
 	if (r == 0 || r == -ENOMEM || r == -EAGAIN)
 		return false;
 	log_warning("%s: %s", domain, cause.text);
@@ -361,7 +367,9 @@ static int collect_expired(void *arg, const char *id, const struct manifest *man
 {
 	struct expire_batch *batch = arg;
 
-	/* Its epoch is unknown, so it may be the only copy of the newest checkpoint. */
+	/*
+	 * An unreadable checkpoint has an unknown epoch, so it may be the only copy of the newest.
+	 */
 	if (!manifest) {
 		log_warning("checkpoint %s is not pruned: %s; to delete only this one, remove its "
 			    "files, or for a volume see ferry-vm checkpoint-discard --id",
@@ -398,6 +406,9 @@ static int expire(const struct store *store, const char *domain, const char *uui
 		}
 		if (removed)
 			*removed += batch_removed;
+		/*
+		 * Go on only if the batch was full, and the next listing will differ from this one.
+		 */
 		if (r == 0 || batch_removed == 0)
 			break;
 	}
@@ -441,6 +452,7 @@ struct supersede_ctx {
 	struct ferry_error *err;
 };
 
+/* Remove the checkpoint OLD if it is an earlier one of the instance that was just saved. */
 static int remove_duplicate(void *arg, const char *id, const struct manifest *old,
 			    const struct ferry_error *cause G_GNUC_UNUSED)
 {
@@ -450,7 +462,11 @@ static int remove_duplicate(void *arg, const char *id, const struct manifest *ol
 	if (!old || strcmp(id, saved->id) == 0 || strcmp(old->uuid, saved->uuid) != 0 ||
 	    old->epoch != saved->epoch || strcmp(old->nonce, saved->nonce) != 0)
 		return 0;
-	/* Migrated instances have no nonce to tell them apart, and a claim may be the owner's. */
+	/*
+	 * Unless the instance was restored from OLD, only a nonce proves that both are the same,
+	 * and instances that have arrived by a migration have none. A checkpoint with a claim is
+	 * kept too, because that claim may have reached the owner record.
+	 */
 	if (strcmp(id, ctx->origin) != 0 && (!old->nonce[0] || old->claim[0]))
 		return 0;
 	return store_remove(ctx->store, saved->domain, id, ctx->err);
@@ -468,6 +484,7 @@ int store_supersede(const struct store *store, const struct manifest *saved, con
 	return store_each(store, saved->domain, remove_duplicate, &ctx, err);
 }
 
+/* Add one checkpoint to the results in ARG, a struct store_discard. */
 static int survey_one(void *arg, const char *id, const struct manifest *manifest,
 		      const struct ferry_error *cause G_GNUC_UNUSED)
 {
@@ -493,6 +510,19 @@ static int survey_one(void *arg, const char *id, const struct manifest *manifest
 	g_strlcpy(guest->id, id, sizeof guest->id);
 	guest->count++;
 	return 0;
+}
+
+static int discard_from(const struct store *store, const char *domain,
+			const struct store_discard *guest, struct ferry_error *err)
+{
+	if (guest->node && !guest->id[0])
+		return 0;
+	if (guest->node)
+		return store_remove(store, domain, guest->id, err);
+	/* An unreadable checkpoint may be the other guest's, and store_expire() keeps those. */
+	if (guest->has_namesake)
+		return store_expire(store, domain, guest->uuid, UINT64_MAX, NULL, NULL, err);
+	return store_prune(store, domain, NULL, err);
 }
 
 int store_discard(const struct store *stores, int n, const char *domain,
@@ -521,12 +551,6 @@ int store_discard(const struct store *stores, int n, const char *domain,
 			    domain);
 
 	for (int i = 0; r == 0 && i < n; i++)
-		if (guest->node)
-			r = guest->id[0] ? store_remove(&stores[i], domain, guest->id, err) : 0;
-		else if (guest->has_namesake)
-			r = store_expire(&stores[i], domain, guest->uuid, UINT64_MAX, NULL, NULL,
-					 err);
-		else
-			r = store_prune(&stores[i], domain, NULL, err);
+		r = discard_from(&stores[i], domain, guest, err);
 	return r;
 }

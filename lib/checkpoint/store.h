@@ -96,7 +96,10 @@ int store_each(const struct store *store, const char *domain, store_each_fn fn, 
 int store_find(const struct store *store, const char *domain, const char *id,
 	       struct manifest *ret_manifest, struct ferry_error *err);
 
-/* A checkpoint for which ACCEPTS returns -errno counts as unreadable, so it hides no other. */
+/*
+ * A checkpoint for which ACCEPTS returns -errno counts as unreadable, so an older one can be chosen
+ * in its place.
+ */
 struct store_filter {
 	int (*accepts)(const void *arg, const struct manifest *manifest, struct ferry_error *err);
 	const void *arg;
@@ -122,7 +125,10 @@ int store_read(const struct store *store, const struct manifest *manifest,
 int store_remove(const struct store *store, const char *domain, const char *id,
 		 struct ferry_error *err);
 
-/* Whether the store as a whole fails or hangs, which is logged. A missing directory does not. */
+/*
+ * Whether listing the store fails or hangs; the cause is logged. A directory that is merely missing
+ * is not dead.
+ */
 bool store_is_dead(const struct store *store, const char *domain, struct ferry_deadline deadline);
 
 /*
@@ -137,8 +143,9 @@ int store_expire(const struct store *store, const char *domain, const char *uuid
 		 const char *keep, size_t *removed, struct ferry_error *err);
 
 /*
- * Remove what the checkpoint SAVED makes redundant: those of earlier epochs, as store_expire()
- * does, and those of the same instance. ORIGIN is the id from which that was restored, or "".
+ * Remove the checkpoints that SAVED makes redundant: those of earlier epochs, as store_expire()
+ * does, and those of the same instance. ORIGIN is the ID of the checkpoint from which that instance
+ * was restored, or "".
  */
 int store_supersede(const struct store *store, const struct manifest *saved, const char *origin,
 		    struct ferry_error *err);
@@ -152,27 +159,30 @@ int store_prune(const struct store *store, const char *domain, const char *keep,
 
 /*
  * The subdirectory for a replica that is to replace a damaged checkpoint, or NULL for a volume. The
- * caller frees it. The two functions above also remove what a killed process has left there.
+ * caller frees it. store_expire() and store_prune() also remove what a killed process has left
+ * there.
  */
 char *store_staging_path(const struct store *store, const char *domain);
 
+/* The guest whose checkpoints store_discard() removes, and what it has found. */
 struct store_discard {
 	char uuid[UUID_SIZE]; /* of the guest; if "", it is taken from the checkpoints */
-	uint64_t epoch; /* is raised to that of its newest checkpoint */
-	bool has_namesake; /* is set if another guest of its name has a checkpoint */
+	uint64_t epoch; /* raised to the epoch of the guest's newest checkpoint */
+	bool has_namesake; /* set if another guest of the same name has a checkpoint */
 
 	/*
 	 * If NODE is set, remove only what that node has saved, or the checkpoint ORIGIN (may be
 	 * NULL), and fail with -ENOTUNIQ if those are several. The store may be shared.
 	 */
 	const char *node, *origin;
-	char id[NONCE_SIZE]; /* is set to that checkpoint */
-	unsigned int count; /* is raised by their number */
+	char id[NONCE_SIZE]; /* set to the ID of the checkpoint that matches */
+	unsigned int count; /* increased by the number of checkpoints that match */
 };
 
 /*
- * Remove one guest's checkpoints from N stores; unreadable ones too, unless it has a namesake.
- * -ENOTUNIQ if it has one, and its UUID was not given.
+ * Remove one guest's checkpoints from N stores. Unreadable ones are removed too, unless another
+ * guest of the same name has a checkpoint. Fails with -ENOTUNIQ if there is such a guest and
+ * GUEST->uuid is not set.
  */
 int store_discard(const struct store *stores, int n, const char *domain,
 		  struct store_discard *guest, struct ferry_error *err);
@@ -210,5 +220,8 @@ int store_pick_end(struct store_pick *pick, int scan_result, const char *path, c
 int store_track_owner(int minor, const char *resource, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
-/* 1 if that device has an owner record of UUID, at its end or as noted; 0 if not; or -errno. */
+/*
+ * Returns 1 if /dev/drbdMINOR has an owner record of the guest UUID, at its end or where
+ * store_track_owner() has noted it; 0 if not; or -errno.
+ */
 int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline);

@@ -25,8 +25,10 @@ int store_dir_open(const char *path, bool create, int *ret_fd, struct ferry_erro
 {
 	ferry_autoclose int fd = -1;
 	struct stat st;
-	int r = create ? io_make_dirs(path, 0700) : 0;
+	int r = 0;
 
+	if (create)
+		r = io_make_dirs(path, 0700);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r,
 				 "%s: cannot create checkpoint directory: %s", path, strerror(-r));
@@ -56,7 +58,9 @@ uint64_t store_dir_free_space(const char *dir)
 {
 	ferry_autoclose int fd = -1;
 
-	return store_dir_open(dir, true, &fd, NULL) < 0 ? 0 : io_free_space(dir);
+	if (store_dir_open(dir, true, &fd, NULL) < 0)
+		return 0;
+	return io_free_space(dir);
 }
 
 static int no_space_error(struct store_writer *writer, uint64_t bytes, struct ferry_error *err)
@@ -395,6 +399,9 @@ static int dir_open_data(const char *path, const struct manifest *manifest, int 
 	store_dir_name(name, manifest->domain, manifest->id, STORE_SUFFIX_DATA);
 	if (r == 0)
 		r = open_regular(dir, path, name, &fd, &size, err);
+	/*
+	 * The manifest exists, so the checkpoint is damaged; -ENOENT would mean that there is none.
+	 */
 	if (r == -ENOENT)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s/%s: checkpoint data is missing",
 				 path, name);
@@ -491,17 +498,23 @@ static int remove_if_orphaned(int dir, const char *path, const char *domain, con
 		tmp_name[STORE_FILENAME_SIZE];
 	ferry_autoclose int fd = -1;
 	struct stat st;
+	int r;
 
 	store_dir_name(data_name, domain, id, STORE_SUFFIX_DATA);
 	store_dir_name(manifest_name, domain, id, STORE_SUFFIX_MANIFEST);
 	store_dir_name(tmp_name, domain, id, STORE_SUFFIX_TMP);
 	fd = openat(dir, data_name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	if (fd < 0 ? errno != ENOENT : flock(fd, LOCK_EX | LOCK_NB) < 0)
+	if (fd < 0 && errno != ENOENT)
+		return 0;
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0)
 		return 0;
 	if (fstatat(dir, manifest_name, &st, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
 		return 0;
-	if ((fd < 0 ? fstatat(dir, tmp_name, &st, AT_SYMLINK_NOFOLLOW) : fstat(fd, &st)) < 0 ||
-	    wall_ms() - (int64_t)st.st_mtim.tv_sec * 1000 < age_ms)
+	if (fd >= 0)
+		r = fstat(fd, &st);
+	else
+		r = fstatat(dir, tmp_name, &st, AT_SYMLINK_NOFOLLOW);
+	if (r < 0 || wall_ms() - (int64_t)st.st_mtim.tv_sec * 1000 < age_ms)
 		return 0;
 	return unlink_uncommitted(dir, path, domain, id, err);
 }
@@ -509,9 +522,12 @@ static int remove_if_orphaned(int dir, const char *path, const char *domain, con
 static int prune_one(int dir, const char *path, const char *domain, const char *id,
 		     const char *suffix, const void *keep, struct ferry_error *err)
 {
-	int r = keep && strcmp(id, keep) == 0 ? 0 : remove_checkpoint(dir, path, domain, id, err);
+	int r;
 
 	(void)suffix;
+	if (keep && strcmp(id, keep) == 0)
+		return 0;
+	r = remove_checkpoint(dir, path, domain, id, err);
 	return r == -EBUSY ? 0 : r;
 }
 

@@ -18,7 +18,9 @@ void store_io_direct(int fd)
 {
 	int flags = fcntl(fd, F_GETFL);
 
-	/* Not in open(): tmpfs refuses O_DIRECT there only after it has created the file. */
+	/*
+	 * The flag is set afterwards, because open() on tmpfs would create the file and then fail.
+	 */
 	if (flags >= 0)
 		fcntl(fd, F_SETFL, flags | O_DIRECT);
 }
@@ -31,7 +33,7 @@ static bool fall_back_to_buffered(int fd, int r)
 {
 	int flags = r == -EINVAL ? fcntl(fd, F_GETFL) : -1;
 
-	/* Another thread may have turned it off first. */
+	/* Another thread may have turned O_DIRECT off already. */
 	return flags >= 0 && (!(flags & O_DIRECT) || fcntl(fd, F_SETFL, flags & ~O_DIRECT) == 0);
 }
 
@@ -39,14 +41,18 @@ int store_io_read(int fd, void *buf, size_t len, uint64_t offset)
 {
 	int r = io_pread_all(fd, buf, len, (off_t)offset);
 
-	return fall_back_to_buffered(fd, r) ? io_pread_all(fd, buf, len, (off_t)offset) : r;
+	if (fall_back_to_buffered(fd, r))
+		r = io_pread_all(fd, buf, len, (off_t)offset);
+	return r;
 }
 
 int store_io_write(int fd, const void *buf, size_t len, uint64_t offset)
 {
 	int r = io_pwrite_all(fd, buf, len, (off_t)offset);
 
-	return fall_back_to_buffered(fd, r) ? io_pwrite_all(fd, buf, len, (off_t)offset) : r;
+	if (fall_back_to_buffered(fd, r))
+		r = io_pwrite_all(fd, buf, len, (off_t)offset);
+	return r;
 }
 
 void *store_io_alloc(size_t len)

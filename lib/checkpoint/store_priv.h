@@ -55,7 +55,7 @@ struct store_ops {
 	int (*remove_partial)(const char *path, const char *domain, int64_t age_ms,
 			      struct ferry_error *err);
 
-	/* Reads may use the page cache. Not so on a volume: the peer's writes bypass it. */
+	/* Whether reads may use the page cache. On a volume, the DRBD peer's writes bypass it. */
 	bool cache_coherent;
 };
 
@@ -69,5 +69,8 @@ static inline uint64_t store_align(uint64_t bytes)
 	return (bytes + STORE_BLOCK - 1) / STORE_BLOCK * STORE_BLOCK;
 }
 
-/* Returns R, but -EREMOTEIO for NFS's -ESTALE, which callers take for "older than its disk". */
+/*
+ * Returns R, but turns NFS's -ESTALE into -EREMOTEIO. To callers, -ESTALE would mean that the
+ * checkpoint is older than the guest's disk.
+ */
 int store_mask_estale(int r, struct ferry_error *err);

@@ -18,7 +18,10 @@
 #define WINDOW_SIZE (1024 * 1024)
 #define SMALL_CHUNK_MAX (WINDOW_SIZE / 2)
 
-/* An I/O error may pass, but a dead store must leave a start enough time to boot the guest. */
+/*
+ * A restore retries after an I/O error, which may be temporary. The limit leaves a start enough
+ * time to boot the guest if the store is dead.
+ */
 #define RETRY_TIMEOUT_MS 10000
 #define RETRY_INTERVAL_MS 500
 
@@ -163,10 +166,10 @@ static int unpack_chunk(void *arg, struct chunk_codec *codec, struct pipeline_sl
 {
 	const struct image_reader *reader = arg;
 	size_t padded = manifest_padded(slot->chunk.stored);
-	int r = padded > SMALL_CHUNK_MAX
-			? read_at(reader, slot->in, padded, slot->offset, slot->index, err)
-			: 0;
+	int r = 0;
 
+	if (padded > SMALL_CHUNK_MAX)
+		r = read_at(reader, slot->in, padded, slot->offset, slot->index, err);
 	if (r < 0)
 		return r;
 	r = chunk_unpack(codec, slot->in, &slot->chunk, slot->len, slot->out, &slot->data, err);
@@ -188,7 +191,9 @@ static int deliver_chunk(void *arg, struct pipeline_slot *slot, struct ferry_err
 				 "checkpoint %s in %s: image checksum mismatch, although all "
 				 "chunks are valid",
 				 reader->manifest->id, reader->store->path);
-	r = reader->write ? reader->write(reader->arg, slot->data, slot->len) : 0;
+	if (!reader->write)
+		return 0;
+	r = reader->write(reader->arg, slot->data, slot->len);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r,
 				 "checkpoint %s: cannot deliver image: %s", reader->manifest->id,

@@ -42,7 +42,7 @@ static int open_volume(const char *path, bool writable, int *ret_fd, struct volu
 	struct stat st;
 	off_t size;
 
-	/* Not ENOENT, which would mean a volume without a checkpoint. */
+	/* A missing device gives -ENODEV, because -ENOENT means a volume without a checkpoint. */
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno == ENOENT ? ENODEV : errno,
 				 "%s: cannot open checkpoint volume: %s; a DRBD device must be "
@@ -75,9 +75,10 @@ static int read_header(const char *path, int fd, struct volume *volume, struct f
 	if (!buf)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s: out of memory", path);
 	r = store_io_read(fd, buf, VOLUME_HEADERS, 0);
-	volume->state = r == 0 ? volume_header_decode(buf, &volume->header, volume->detail,
-						      sizeof volume->detail)
-			       : VOLUME_FOREIGN;
+	volume->state = VOLUME_FOREIGN;
+	if (r == 0)
+		volume->state = volume_header_decode(buf, &volume->header, volume->detail,
+						     sizeof volume->detail);
 	/* Some file systems leave their first blocks zeroed, so check the whole first MiB. */
 	if (r == 0 && volume->state == VOLUME_ABSENT)
 		r = store_io_read(fd, buf, VOLUME_DATA, 0);
@@ -314,7 +315,9 @@ static void volume_abort(struct store_writer *writer)
 {
 	struct volume volume;
 
-	/* volume_begin() marked it empty; only a failed commit can have changed that. */
+	/*
+	 * volume_begin() has marked the volume empty; only a failed commit can have changed that.
+	 */
 	if (read_header(writer->path, writer->fd, &volume, NULL) == 0 &&
 	    volume.state == VOLUME_VALID && !volume.header.occupied &&
 	    volume.header.seq == writer->seq)
@@ -376,6 +379,7 @@ static int volume_open_data(const char *path, const struct manifest *manifest, i
 
 /* ---- removing ---- */
 
+/* Remove DOMAIN's checkpoint if it is ID and is not KEEP. A NULL argument sets no condition. */
 static int remove_matching(const char *path, const char *domain, const char *id, const char *keep,
 			   struct ferry_error *err)
 {
@@ -418,12 +422,14 @@ struct track_request {
 	struct ferry_deadline deadline;
 };
 
-/* *RET_OFFSET is 0 if none has been noted. */
+/* Read where the owner record was last seen. *RET_OFFSET is in bytes, or 0 without a note. */
 static int read_owner_note(const char *path, int fd, uint64_t *ret_offset, struct ferry_error *err)
 {
 	ferry_autofree char *block = store_io_alloc(STORE_BLOCK);
-	int r = block ? store_io_read(fd, block, STORE_BLOCK, VOLUME_HEADERS) : -ENOMEM;
+	int r = -ENOMEM;
 
+	if (block)
+		r = store_io_read(fd, block, STORE_BLOCK, VOLUME_HEADERS);
 	*ret_offset = 0;
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read header: %s", path,
@@ -443,7 +449,7 @@ static int write_owner_note(const char *path, struct volume *volume, uint64_t of
 	int r;
 
 	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+		return file_error(path, -errno, err);
 	if (!block)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s: out of memory", path);
 	store_io_direct(fd);
@@ -479,6 +485,7 @@ static int track_owner_child(void *arg, void *reply, struct ferry_error *err)
 	r = read_owner_note(path, fd, &noted, err);
 	if (r < 0 || noted == volume.owner_offset)
 		return r;
+	/* The volume has grown, so the record is no longer at its end. */
 	if (noted > 0 && noted < volume.owner_offset) {
 		r = owner_disk_recover(req->minor, req->resource, noted, req->deadline, err);
 		if (r < 0)
@@ -506,7 +513,9 @@ static int find_owner_child(void *arg, void *reply, struct ferry_error *err)
 	struct volume volume;
 	int r = open_volume(path, false, &fd, &volume, err);
 
-	return r < 0 ? r : read_owner_note(path, fd, reply, err);
+	if (r < 0)
+		return r;
+	return read_owner_note(path, fd, reply, err);
 }
 
 int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline)

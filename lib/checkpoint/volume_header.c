@@ -44,10 +44,10 @@ static const char *decode_slot(const unsigned char *slot, unsigned int index,
 	header->seq = bytes_get64(slot + OFFSET_SEQ);
 	if (header->seq % 2 != index || header->seq == 0 || header->seq == UINT64_MAX)
 		return "invalid sequence number";
+	if (occupied == 0 && !bytes_are_zero(slot + OFFSET_ID, OFFSET_CHECKSUM - OFFSET_ID))
+		return "nonzero fields in empty header";
 	if (occupied == 0)
-		return bytes_are_zero(slot + OFFSET_ID, OFFSET_CHECKSUM - OFFSET_ID)
-			       ? NULL
-			       : "nonzero fields in empty header";
+		return NULL;
 	memcpy(header->id, slot + OFFSET_ID, NONCE_LEN);
 	header->manifest_offset = bytes_get64(slot + OFFSET_MANIFEST);
 	header->manifest_len = bytes_get64(slot + OFFSET_MANIFEST_LEN);
@@ -89,9 +89,10 @@ enum volume_state volume_header_decode(const void *buf, struct volume_header *re
 	if (has_newer_layout(slot[0]) || has_newer_layout(slot[1]))
 		return VOLUME_NEWER;
 	if (!problem[0] || !problem[1]) {
-		*ret_header = problem[0] || (!problem[1] && header[1].seq > header[0].seq)
-				      ? header[1]
-				      : header[0];
+		const bool use_second =
+			problem[0] || (!problem[1] && header[1].seq > header[0].seq);
+
+		*ret_header = header[use_second];
 		return VOLUME_VALID;
 	}
 	if (bytes_are_zero(buf, VOLUME_HEADERS))

@@ -52,9 +52,11 @@ size_t buffer_compress(struct buffer *buffer, size_t len, int level)
 {
 	size_t n;
 
-	if (buffer_alloc_compressed(buffer, NULL) < 0 ||
-	    (!buffer->cctx && !(buffer->cctx = ZSTD_createCCtx())))
+	if (buffer_alloc_compressed(buffer, NULL) < 0)
 		return 0;
+	if (!buffer->cctx && !(buffer->cctx = ZSTD_createCCtx()))
+		return 0;
+	/* With one byte less than the input, zstd fails unless the data shrinks. */
 	n = ZSTD_compressCCtx(buffer->cctx, buffer->compressed, len - 1, buffer->chunk, len, level);
 	return ZSTD_isError(n) ? 0 : n;
 }

@@ -147,9 +147,9 @@ void channel_set_deadline(struct channel *channel, struct ferry_deadline deadlin
 
 struct ferry_deadline channel_stall_deadline(const struct channel *channel)
 {
-	return channel->opts.stall_timeout_ms
-		       ? deadline_min(channel->opts.deadline, channel->opts.stall_timeout_ms)
-		       : channel->opts.deadline;
+	if (!channel->opts.stall_timeout_ms)
+		return channel->opts.deadline;
+	return deadline_min(channel->opts.deadline, channel->opts.stall_timeout_ms);
 }
 
 /* Interpret errno after a failed send or receive. Returns 0 if the call should be retried. */
@@ -169,9 +169,12 @@ static int send_all(struct channel *channel, const unsigned char *buf, size_t le
 		    struct ferry_error *err)
 {
 	while (len > 0) {
-		ssize_t n = channel->tls ? tls_send(channel->tls, buf, len)
-					 : send(channel->fd, buf, len, MSG_NOSIGNAL);
+		ssize_t n;
 
+		if (channel->tls)
+			n = tls_send(channel->tls, buf, len);
+		else
+			n = send(channel->fd, buf, len, MSG_NOSIGNAL);
 		if (n < 0) {
 			int r = handle_io_error(channel, err);
 
@@ -199,9 +202,12 @@ static int recv_all(struct channel *channel, unsigned char *buf, size_t len,
 	int r;
 
 	while (len > 0) {
-		ssize_t n = channel->tls ? tls_recv(channel->tls, buf, len)
-					 : recv(channel->fd, buf, len, MSG_WAITALL);
+		ssize_t n;
 
+		if (channel->tls)
+			n = tls_recv(channel->tls, buf, len);
+		else
+			n = recv(channel->fd, buf, len, MSG_WAITALL);
 		if (n < 0) {
 			r = handle_io_error(channel, err);
 			if (r < 0)
@@ -253,6 +259,7 @@ int channel_send_frame(struct channel *channel, const unsigned char *frame, size
 		r = recover_remote_error(channel, r, &cause);
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	}
+	/* Byte 5 of the header is the low byte of the frame's type. */
 	channel->counts.frames_out[frame[5] < FRAME_TYPES ? frame[5] : 0]++;
 	return 0;
 }
@@ -341,8 +348,9 @@ void channel_abort(struct channel *channel, int type, const struct ferry_error *
 	 * Complete an interrupted frame first: the peer would read anything else as its remainder,
 	 * and GnuTLS may have started a record for it.
 	 */
-	if (send_all(channel, channel->unsent, channel->unsent_len, NULL) < 0 ||
-	    channel_send(channel, type, (uint64_t)(cause->err ? cause->err : EIO), body, len,
+	if (send_all(channel, channel->unsent, channel->unsent_len, NULL) < 0)
+		return;
+	if (channel_send(channel, type, (uint64_t)(cause->err ? cause->err : EIO), body, len,
 			 NULL) < 0)
 		return;
 	if (channel->tls)

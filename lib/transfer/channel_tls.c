@@ -71,11 +71,13 @@ static int set_credentials(struct tls *tls, bool server)
 
 	if (!server) {
 		r = gnutls_psk_allocate_client_credentials(&tls->client);
-		if (r >= 0)
-			r = gnutls_psk_set_client_credentials(tls->client, IDENTITY, &key,
-							      GNUTLS_PSK_KEY_RAW);
-		return r < 0 ? r
-			     : gnutls_credentials_set(tls->session, GNUTLS_CRD_PSK, tls->client);
+		if (r < 0)
+			return r;
+		r = gnutls_psk_set_client_credentials(tls->client, IDENTITY, &key,
+						      GNUTLS_PSK_KEY_RAW);
+		if (r < 0)
+			return r;
+		return gnutls_credentials_set(tls->session, GNUTLS_CRD_PSK, tls->client);
 	}
 	r = gnutls_psk_allocate_server_credentials(&tls->server);
 	if (r < 0)
@@ -84,6 +86,7 @@ static int set_credentials(struct tls *tls, bool server)
 	return gnutls_credentials_set(tls->session, GNUTLS_CRD_PSK, tls->server);
 }
 
+/* Returns 0 or a GnuTLS error code, which is not an errno. */
 static int init_session(struct tls *tls, bool server)
 {
 	int r = gnutls_init(&tls->session, server ? GNUTLS_SERVER | GNUTLS_NO_TICKETS
@@ -97,7 +100,9 @@ static int init_session(struct tls *tls, bool server)
 	gnutls_transport_set_pull_function(tls->session, pull);
 	gnutls_handshake_set_timeout(tls->session, 0); /* on_timeout() enforces the limit */
 	r = gnutls_priority_set_direct(tls->session, PRIORITY, NULL);
-	return r < 0 ? r : set_credentials(tls, server);
+	if (r < 0)
+		return r;
+	return set_credentials(tls, server);
 }
 
 /* Report the likely cause of the GnuTLS error R. */
@@ -182,6 +187,7 @@ void tls_close(struct tls *tls)
 	g_free(tls);
 }
 
+/* Convert the result R of a GnuTLS call to that of send(2) or recv(2). */
 static ssize_t map_result(ssize_t r)
 {
 	if (r >= 0)

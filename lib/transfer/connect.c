@@ -55,8 +55,9 @@ static int connect_from(const struct addrinfo *ai, unsigned int port,
 }
 
 /*
- * A privileged source port shows ferryd that the node itself is connecting, rather than one of its
- * users or a guest behind its NAT (helpers/ferryd/sessions.c).
+ * Connect from a random privileged port, or from any port if those are in use. Returns 0 or errno.
+ * A privileged port shows ferryd that the node itself is connecting, rather than one of its users
+ * or a guest behind its NAT (helpers/ferryd/sessions.c).
  */
 static int connect_privileged(const struct addrinfo *ai, struct ferry_deadline deadline,
 			      int *ret_fd)
@@ -70,7 +71,9 @@ static int connect_privileged(const struct addrinfo *ai, struct ferry_deadline d
 		if (FIRST_PORT + offsets[i] % PORT_COUNT != RNDC_PORT)
 			r = connect_from(ai, FIRST_PORT + offsets[i] % PORT_COUNT, deadline,
 					 ret_fd);
-	return r == EADDRINUSE || r == EADDRNOTAVAIL ? connect_from(ai, 0, deadline, ret_fd) : r;
+	if (r != EADDRINUSE && r != EADDRNOTAVAIL)
+		return r;
+	return connect_from(ai, 0, deadline, ret_fd);
 }
 
 int connect_to(const char *address, const char *port, int64_t timeout_ms,

@@ -39,8 +39,10 @@ static int open_parent(const char *root, const char *name, bool create, int *ret
 {
 	ferry_autoclose int dir = -1;
 	const char *slash;
-	int r = create ? io_make_dirs(root, 0700) : 0;
+	int r = 0;
 
+	if (create)
+		r = io_make_dirs(root, 0700);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot create directory %s: %s", root,
 				 strerror(-r));
@@ -87,7 +89,7 @@ static int find_file(const struct destination_roots *roots, const struct frame_r
 	return 0;
 }
 
-/* A peer can only choose among the configured stores. */
+/* Returns the configured store that the peer has requested, or NULL if there is no such store. */
 static const char *find_store(const struct destination_roots *roots, const char *requested)
 {
 	if (!requested[0])
@@ -225,6 +227,10 @@ static void release_reserved(int fd)
 		errno = 0; /* it stays reserved until the file is pruned */
 }
 
+/*
+ * Check that AMOUNT bytes fit, counting the ALLOCATED bytes that the partial file has already, and
+ * preallocate the file where that helps.
+ */
 static int reserve_space(const struct destination *dest, int fd, uint64_t allocated,
 			 uint64_t amount, uint64_t size, bool *ret_preallocated,
 			 struct ferry_error *err)
@@ -315,9 +321,9 @@ uint64_t destination_partial_size(const struct destination *dest)
 {
 	struct stat st;
 
-	return fstatat(dest->dir, dest->part, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode)
-		       ? (uint64_t)st.st_size
-		       : 0;
+	if (fstatat(dest->dir, dest->part, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
+		return 0;
+	return (uint64_t)st.st_size;
 }
 
 int destination_join(const struct destination *dest, int *ret_fd, struct ferry_error *err)
@@ -370,8 +376,8 @@ static int lock_data_file(const struct destination *dest, const struct manifest 
 }
 
 /*
- * Map the manifest and skip its chunk list, so that the session's memory use does not depend on the
- * size of the guest.
+ * Validate a received manifest, and lock its data file. The manifest is mapped and its chunk list
+ * skipped, so that the session's memory use does not depend on the size of the guest.
  */
 static int check_manifest(const struct destination *dest, int fd, uint64_t size, int *ret_data_fd,
 			  struct ferry_error *err)

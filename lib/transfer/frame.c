@@ -257,7 +257,7 @@ bool frame_token_valid(const unsigned char *in, size_t len)
 	return true;
 }
 
-/* DOMAIN.ID, with or without an extension. */
+/* Whether PATH is DOMAIN.ID, with or without an extension. */
 static bool is_checkpoint_name(const char *path)
 {
 	char name[FRAME_NAME_SIZE], *dot;

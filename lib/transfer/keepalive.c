@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <time.h>
 
-/* Replication during a stop has an idle timeout of 5 s (lib/vm/resource/replicate.c). */
+/* This must be below the idle timeout of a replication, which is 5 s (lib/catalog/replicate.c). */
 #define INTERVAL_S 2
 /* The stack counts against the session's memory limit. */
 #define STACK_SIZE (256 * 1024)
@@ -81,5 +81,7 @@ int keepalive_run(struct channel *channel, int (*fn)(void *arg, struct ferry_err
 	pthread_join(thread, NULL);
 	if (task.result < 0)
 		return task.result;
-	return r < 0 ? error_set(err, cause.code, cause.err, "%s", cause.text) : 0;
+	if (r < 0)
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+	return 0;
 }

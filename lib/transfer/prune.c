@@ -74,8 +74,12 @@ static void prune(const char *path, name_filter_fn matches, int64_t age_ms, int 
 		  struct ferry_error *err)
 {
 	int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int r = dir < 0 ? (errno == ENOENT ? 0 : -errno) : prune_tree(dir, matches, age_ms, depth);
+	int r = 0;
 
+	if (dir >= 0)
+		r = prune_tree(dir, matches, age_ms, depth);
+	else if (errno != ENOENT)
+		r = -errno;
 	if (r < 0)
 		error_set(err, OCF_ERR_GENERIC, -r, "cannot prune unfinished transfers in %s: %s",
 			  path, strerror(-r));
@@ -90,5 +94,7 @@ int transfer_prune(const struct serve_opts *opts, int64_t age_ms, struct ferry_e
 	for (const char *const *store = opts->stores; *store; store++)
 		store_dir_remove_partial(*store, NULL, age_ms, &cause);
 	prune(opts->run, is_table, 0, 1, &cause);
-	return cause.code ? error_set(err, cause.code, cause.err, "%s", cause.text) : 0;
+	if (cause.code)
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+	return 0;
 }

@@ -40,7 +40,9 @@ int send_frame(struct channel *channel, int *state, int type, uint64_t arg, cons
 {
 	int r = advance_state(state, type, err);
 
-	return r < 0 ? r : channel_send(channel, type, arg, body, len, err);
+	if (r < 0)
+		return r;
+	return channel_send(channel, type, arg, body, len, err);
 }
 
 int send_await(struct channel *channel, int *state, int type, struct frame_header *ret_header,
@@ -291,8 +293,10 @@ static int send_batch(struct sender *sender, uint64_t first, unsigned int count,
 		      struct ferry_error *err)
 {
 	const struct send_job *job = sender->job;
-	int r = job->resume ? query_batch(sender, first, count, err) : 0;
+	int r = 0;
 
+	if (job->resume)
+		r = query_batch(sender, first, count, err);
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < count; i++) {
@@ -364,5 +368,7 @@ int send_finish(struct channel *channel, int *state, uint64_t size, uint64_t dig
 
 	frame_encode_u64(body, digest);
 	r = send_frame(channel, state, FRAME_FINISH, size, body, sizeof body, err);
-	return r < 0 ? r : send_await(channel, state, FRAME_DONE, &header, err);
+	if (r < 0)
+		return r;
+	return send_await(channel, state, FRAME_DONE, &header, err);
 }

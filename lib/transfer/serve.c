@@ -269,6 +269,7 @@ static int send_stripe(struct session *session, const struct frame_request *requ
 	r = source_check_unchanged(source, err);
 	if (r < 0)
 		return r;
+	/* The code goes to the peer, which deletes its partial file after -EIO. */
 	if (table_digest(&table, size, request->stripe, request->stripes, &digest) < 0)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: some chunks were not sent",
 				 request->name);

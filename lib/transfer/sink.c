@@ -100,6 +100,7 @@ int sink_write_data(const struct sink *sink, uint64_t offset, const struct frame
 			return write_error(r, offset + from, err);
 		consumed += to - from;
 	}
+	/* A file that is resumed may have old data where this chunk has pages of zeros. */
 	for (int page, next = 0;
 	     !sink->table->header->was_empty &&
 	     (page = sparse_next_range(data->mask, data->extent, false, &next)) >= 0;) {
@@ -122,6 +123,9 @@ int sink_write_zeros(const struct sink *sink, uint64_t offset, uint64_t len,
 
 	if (r < 0)
 		return r;
+	/*
+	 * In a new file the range reads as zeros already, but preallocated space must be released.
+	 */
 	if (!header->was_empty || header->preallocated) {
 		r = punch_hole(sink, offset, len, err);
 		if (r < 0)
@@ -185,7 +189,9 @@ void sink_close(struct sink *sink)
 
 int sink_flush(const struct sink *sink, struct ferry_error *err)
 {
-	return fdatasync(sink->fd) < 0 ? write_error(-errno, 0, err) : 0;
+	if (fdatasync(sink->fd) < 0)
+		return write_error(-errno, 0, err);
+	return 0;
 }
 
 int sink_verify(const struct sink *sink, uint64_t size, uint64_t digest, unsigned int stripe,

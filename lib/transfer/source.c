@@ -50,6 +50,7 @@ int source_from_fd(int fd, const char *path, bool growing, struct source *ret_so
 	snprintf(ret_source->path, sizeof ret_source->path, "%s", path);
 	ret_source->st = st;
 	ret_source->growing = growing;
+	/* A file that has fewer blocks than its size needs has holes. */
 	ret_source->sparse =
 		!growing && S_ISREG(st.st_mode) && (uint64_t)st.st_blocks * 512 < (uint64_t)size;
 	ret_source->readable = growing ? 0 : (uint64_t)size;

@@ -86,8 +86,8 @@ void xfer_counts(const struct xfer *xfer, struct channel_counts *ret_sum)
 }
 
 /*
- * The shared key proves that the peer is a cluster node, but not which one. Above all, a file on
- * the local node must not pass for a replica.
+ * Check that NODE is the peer that was asked for. The shared key proves only that it is some node
+ * of the cluster, and a file on the local node must not pass for a replica.
  */
 static int check_peer_name(const struct xfer_opts *opts, const char *node, struct ferry_error *err)
 {
@@ -147,8 +147,10 @@ int stream_connect(struct stream *stream, struct ferry_error *err)
 		.arg = stream->xfer,
 	};
 	int fd = -1;
-	int r = stream->buffer.chunk ? 0 : buffer_init(&stream->buffer, err);
+	int r = 0;
 
+	if (!stream->buffer.chunk)
+		r = buffer_init(&stream->buffer, err);
 	if (r < 0 || stream->channel)
 		return r;
 	r = connect_to(opts->address, opts->port, CONNECT_TIMEOUT_MS, opts->deadline, &fd, err);

@@ -97,6 +97,7 @@ static int attempt_put(struct xfer *xfer, void *arg, struct ferry_error *err)
 		return r;
 	size = source_size(upload->source);
 	upload->progress->size = size;
+	/* The code goes to the peer, which deletes its partial file after -EIO. */
 	if (table_digest(&upload->table, size, 0, 1, &digest) < 0)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: some chunks were not sent",
 				 upload->source->path);
