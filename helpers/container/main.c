@@ -30,12 +30,14 @@ static int run_strict(const struct cli *cli,
 
 	collect_all(cli, &params, &findings);
 	r = findings_report(&findings, err);
-	return r < 0 ? r : action(&params.container, err);
+	if (r < 0)
+		return r;
+	return action(&params.container, err);
 }
 
 /*
- * A container must be monitored and stopped whatever is wrong with the rest of its parameters. That
- * is left in INVALID.
+ * Read the parameters, and fail only if there is no valid name. Other problems are reported in
+ * INVALID, because the container must be monitored and stopped in spite of them.
  */
 static int read_lenient(const struct cli *cli, struct container_params *params,
 			struct ferry_error *invalid, struct ferry_error *err)

@@ -22,7 +22,7 @@
 
 #define HEALTH_POLL_MS 1000
 
-/* What crun and runc say */
+/* Matches the errors of crun and runc for a program that the container does not have. */
 #define NO_PROGRAM_PATTERN "executable file .*not found|unable to start .*exec: .*no such file"
 
 /* Of the remaining time, 1/SHARE and at most MAX_MS is reserved for what follows a step. */
@@ -34,11 +34,12 @@
 #define REPORT_SHARE 10 /* saying what has timed out */
 #define REPORT_MAX_MS 2000
 
-/* How long a CRIU that an interrupted action has left may take to finish */
+/* How long CRIU may go on after the action that ran it was interrupted */
 #define ORPHAN_GRACE_MS 30000
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".container", name_valid };
 
+/* Whether the container's memory is, or may be, in a dump on this node instead of running. */
 static bool is_held(const struct container *ct)
 {
 	return !container_is_active(ct) &&
@@ -48,14 +49,17 @@ static bool is_held(const struct container *ct)
 /* ---- health ---- */
 
 /*
- * STARTING: the health check must pass. Otherwise it may fail as often as its retries allow.
- * -ENOEXEC: monitor_cmd is mistyped, which says nothing about the container.
+ * Run monitor_cmd and the container's own health check. If STARTING, the health check must pass;
+ * otherwise it may fail as often as its retries allow. Returns -ENOEXEC if the program of
+ * monitor_cmd does not exist, which says nothing about the container's health.
  */
 static int check_health(struct container *ct, bool starting, struct ferry_error *err)
 {
 	g_auto(GStrv) command = command_split(ct->opts->monitor_cmd);
-	int r = command[0] ? ct->driver->exec(ct, (const char *const *)command, err) : 0;
+	int r = 0;
 
+	if (command[0])
+		r = ct->driver->exec(ct, (const char *const *)command, err);
 	if (r == -EIO && g_regex_match_simple(NO_PROGRAM_PATTERN, err->text, G_REGEX_RAW, 0)) {
 		error_clear(err);
 		return error_set(err, OCF_DEGRADED, ENOEXEC,
@@ -66,7 +70,9 @@ static int check_health(struct container *ct, bool starting, struct ferry_error 
 		error_context(err, "monitor_cmd");
 		return r;
 	}
-	r = ct->state.has_healthcheck ? ct->driver->healthcheck(ct, err) : 0;
+	if (!ct->state.has_healthcheck)
+		return 0;
+	r = ct->driver->healthcheck(ct, err);
 	if (r == -EIO && !starting && container_refresh(ct, NULL) == 0 &&
 	    ct->info.status == CONTAINER_RUNNING && !ct->info.unhealthy) {
 		error_clear(err);
@@ -90,6 +96,9 @@ static int wait_healthy(struct container *ct, struct ferry_error *err)
 			log_warning("%s: %s", ct->opts->name, cause.text);
 		if (r == 0 || r == -ENOEXEC)
 			return 0;
+		/*
+		 * The last attempt may just run out of time, so prefer the cause of an earlier one.
+		 */
 		if (r != -ETIMEDOUT || !last.code)
 			last = cause;
 		if (deadline_passed(ct->deadline))
@@ -101,7 +110,10 @@ static int wait_healthy(struct container *ct, struct ferry_error *err)
 			 "exited right after its start; see its output in the system log");
 }
 
-/* Needs the lock. An old checkpoint must not outlast a container that was started otherwise. */
+/*
+ * Begin an epoch for a running container that has none, for example because it was started by hand.
+ * That makes its old checkpoint stale. The caller holds the lock.
+ */
 static void adopt_or_warn(struct container *ct)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
@@ -113,7 +125,10 @@ static void adopt_or_warn(struct container *ct)
 	ct->deadline = deadline;
 }
 
-/* Pacemaker neither starts a container that a probe has found, nor stops one after a crash. */
+/*
+ * Let the monitor adopt or clean up a container that has no state file. Pacemaker does not start a
+ * container that a probe has found running, nor stop one after its node has crashed.
+ */
 static void handle_missing_state(struct container *ct)
 {
 	ferry_autoclose int lock =
@@ -127,27 +142,44 @@ static void handle_missing_state(struct container *ct)
 		adopt_or_warn(ct);
 	if (container_is_active(ct) && !ct->opts->probe)
 		shares_remember(ct);
-	/* A stop without quorum could not do this. */
+	/* A stop without quorum could not add its checkpoint to the owner record. */
 	if (ct->opts->probe && !container_is_active(ct))
 		container_record_checkpoint(ct);
 }
 
-/* The error advises to remove the other container, and then nothing shows that it has run. */
+/*
+ * Whether a container of this name has run outside Ferry's control, and may have changed the data
+ * since the checkpoint was made.
+ */
+static bool may_have_run_outside(struct container *ct)
+{
+	const struct container_info *info = &ct->info;
+	const int64_t due_ms = container_revocation_due(ct);
+
+	if (container_is_active(ct) && (ct->state.meta.state == RUN_META_NONE || ct->state.dumped))
+		return true;
+	if (due_ms && !container_predates_checkpoint(ct, due_ms))
+		return true;
+	return (info->name_taken || info->ran_outside) && info->may_have_written &&
+	       !container_predates_checkpoint(ct, info->finished_ms);
+}
+
+/*
+ * Fail if another container has the name. Make the checkpoint stale first, if necessary: the error
+ * advises to remove that container, and afterwards nothing would show that it has run.
+ */
 static int check_namesake(struct container *ct, bool starting, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = ct->deadline;
-	const int64_t due_ms = container_revocation_due(ct);
-	const bool runs_outside = container_is_active(ct) &&
-				  (ct->state.meta.state == RUN_META_NONE || ct->state.dumped);
 	int r = 0;
 
 	ct->deadline = deadline_reserve(deadline, 2, INT32_MAX);
-	if (runs_outside || (due_ms && !container_predates_checkpoint(ct, due_ms)) ||
-	    ((ct->info.name_taken || ct->info.ran_outside) && ct->info.may_have_written &&
-	     !container_predates_checkpoint(ct, ct->info.finished_ms)))
+	if (may_have_run_outside(ct))
 		r = container_note_namesake(ct, starting || container_has_checkpoint(ct), err);
 	ct->deadline = deadline;
-	return r < 0 ? r : container_check_name(ct, err);
+	if (r < 0)
+		return r;
+	return container_check_name(ct, err);
 }
 
 static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
@@ -155,6 +187,7 @@ static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 	struct ferry_error taken = FERRY_ERROR_INIT;
 	int r;
 
+	/* While the recorded process is alive, there is no need to ask the runtime. */
 	if (ct->state.meta.state != RUN_META_RUNNING || !container_has_process(ct, ct->state.pid)) {
 		r = container_refresh(ct, err);
 		if (r < 0)
@@ -202,6 +235,7 @@ int container_monitor(const struct container_opts *opts, int *ret_code, struct f
 		volumes_note_probe(&ct);
 	if (r == 0)
 		r = container_check_resource(&ct, false, err);
+	/* The container belongs to another resource of the same name. */
 	if (r == -EEXIST) {
 		error_clear(err);
 		*ret_code = OCF_NOT_RUNNING;
@@ -222,7 +256,7 @@ static int make_directories(const struct container_opts *opts, struct ferry_erro
 	ferry_autoclose int store = -1;
 
 	for (char **dir = dirs; *dir; dir++) {
-		const mode_t mask = umask(0); /* Pacemaker's would lock out other users */
+		const mode_t mask = umask(0); /* Pacemaker's umask would lock out other users */
 		int r = io_make_dirs(g_strstrip(*dir), 0755);
 
 		umask(mask);
@@ -230,10 +264,14 @@ static int make_directories(const struct container_opts *opts, struct ferry_erro
 			return error_set(err, OCF_ERR_GENERIC, -r, "mount_points: %s: %s", *dir,
 					 strerror(-r));
 	}
-	/* For the sidecar file */
+	/* The store must exist before a claim writes the sidecar file into it. */
 	return store_dir_open(opts->store, true, &store, err);
 }
 
+/*
+ * Extract the checkpoint, so that the container is held. Also returns 0 if the container may start
+ * afresh: it has no checkpoint, or an unusable one and on_stale=boot. A migration never may.
+ */
 static int load(struct container *ct, bool migrating, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -259,7 +297,11 @@ static int load(struct container *ct, bool migrating, struct ferry_error *err)
 	return 0;
 }
 
-/* A container that stays held after an error is saved by the stop that follows. */
+/*
+ * Restore the held container, or create a new one. If CRIU cannot restore the dump, start afresh
+ * unless NO_BOOT is set. A container that stays held after an error is saved by the stop that
+ * follows.
+ */
 static int restore_or_boot(struct container *ct, bool no_boot, struct ferry_error *err)
 {
 	int r = container_resume(ct, no_boot, err);
@@ -269,13 +311,16 @@ static int restore_or_boot(struct container *ct, bool no_boot, struct ferry_erro
 	log_warning("%s: %s; starting it afresh", ct->opts->name, err->text);
 	error_clear(err);
 	r = container_discard_dump(ct, err);
-	return r < 0 ? r : container_resume(ct, false, err);
+	if (r < 0)
+		return r;
+	return container_resume(ct, false, err);
 }
 
 static int create(struct container *ct, bool migrating, struct ferry_error *err)
 {
 	int r;
 
+	/* container_destroy() would delete the only dump, which is in podman's own images. */
 	if (container_is_unexported(ct))
 		return container_resume(ct, true, err);
 	r = container_destroy(ct, err);
@@ -303,7 +348,10 @@ static int activate(struct container *ct, bool migrating, struct ferry_error *er
 	r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;
-	r = container_is_active(ct) ? container_adopt(ct, err) : create(ct, migrating, err);
+	if (container_is_active(ct))
+		r = container_adopt(ct, err);
+	else
+		r = create(ct, migrating, err);
 	if (r < 0)
 		return r;
 	history_set(ct->opts->instance, HISTORY_DUE);
@@ -316,7 +364,9 @@ static int activate(struct container *ct, bool migrating, struct ferry_error *er
 	if (ct->opts->stop_mode == CONTAINER_CHECKPOINT && ct->info.named_volume[0])
 		log_warning("%s: cannot be saved, because it uses the podman volume %s",
 			    ct->opts->name, ct->info.named_volume);
-	return ct->info.status == CONTAINER_PAUSED ? 0 : wait_healthy(ct, err);
+	if (ct->info.status == CONTAINER_PAUSED)
+		return 0;
+	return wait_healthy(ct, err);
 }
 
 static int start(struct container *ct, struct ferry_error *err)
@@ -346,7 +396,10 @@ static int save_in_child(void *arg, void *reply, struct ferry_error *err)
 	return container_save(call->ct, call->target, err);
 }
 
-/* Find out what an action that was killed, or a save, has left. */
+/*
+ * Read the state and query the runtime again, and settle any dump or restore that was interrupted.
+ * An earlier action, or the child process of save(), may have been killed.
+ */
 static int reload(struct container *ct, struct ferry_error *err)
 {
 	int r = container_read_state(ct, err);
@@ -365,7 +418,10 @@ static int reload(struct container *ct, struct ferry_error *err)
 			   ct->deadline, err);
 	if (r == 0)
 		r = container_refresh(ct, err);
-	/* Only runc and crun have CRIU work in the staging directory. */
+	/*
+	 * Check whether CRIU has completed the dump meanwhile. Its log is in the staging directory
+	 * only with runc and crun.
+	 */
 	if (r < 0 || !ct->state.dumping || container_is_active(ct) || !criu_has_dumped(ct->staging))
 		return r;
 	ct->state.dumping = false;
@@ -375,6 +431,7 @@ static int reload(struct container *ct, struct ferry_error *err)
 	return container_write_state(ct, err);
 }
 
+/* After a failed save, let the container run again, and delete what was stored of it. */
 static int roll_back(struct container *ct, struct ferry_error *err)
 {
 	int r;
@@ -385,7 +442,8 @@ static int roll_back(struct container *ct, struct ferry_error *err)
 		return r;
 	if (container_is_active(ct)) {
 		io_remove_tree(ct->staging);
-		r = ct->state.meta.state == RUN_META_HELD ? container_adopt(ct, err) : 0;
+		if (ct->state.meta.state == RUN_META_HELD)
+			r = container_adopt(ct, err);
 	} else if (container_is_unexported(ct)) {
 		io_remove_tree(ct->staging);
 		r = container_resume(ct, true, err);
@@ -396,12 +454,15 @@ static int roll_back(struct container *ct, struct ferry_error *err)
 	} else {
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "the dump has ended it");
 	}
-	return r < 0 ? r : container_expire(ct, err);
+	if (r < 0)
+		return r;
+	return container_expire(ct, err);
 }
 
 /*
- * Leaves only the files of its volumes on this node: the checkpoint may never be restored. After an
- * error, a container that was running runs again if possible. The store may hang at any time.
+ * Save the container to a checkpoint, and remove it from this node. Only the files of its volumes
+ * stay, because the checkpoint may never be restored. After an error, a container that was running
+ * runs again if possible.
  */
 static int save(struct container *ct, const char *target, struct ferry_error *err)
 {
@@ -411,6 +472,7 @@ static int save(struct container *ct, const char *target, struct ferry_error *er
 	const bool was_active = container_is_active(ct) || container_is_unexported(ct);
 	int r = 0;
 
+	/* A dump that podman has failed to export must be restored before it can be made again. */
 	if (container_is_unexported(ct)) {
 		ct->deadline = call.deadline;
 		r = roll_back(ct, err);
@@ -420,6 +482,7 @@ static int save(struct container *ct, const char *target, struct ferry_error *er
 	}
 	if (r < 0)
 		return r;
+	/* The store may hang at any time, so a child process writes to it. */
 	r = bounded("saving the checkpoint", save_in_child, &call, NULL, 0, call.deadline, err);
 	if (r == 0) {
 		container_forget(ct);
@@ -481,7 +544,7 @@ static int stop(struct container *ct, struct ferry_error *err)
 
 	if (check_namesake(ct, false, &cause) < 0) {
 		log_warning("%s: %s", ct->opts->name, cause.text);
-		/* It has exited, and is all that shows the next start that it has run. */
+		/* Keep the exited container: only that shows the next start that it has run. */
 		if (ct->info.ran_outside)
 			return 0;
 	}
@@ -493,15 +556,23 @@ static int stop(struct container *ct, struct ferry_error *err)
 	if (!should_save(ct))
 		return shut_down(ct, err);
 	r = save(ct, NULL, &cause);
-	/* Only once: what CRIU cannot dump fails in the same way, and each attempt freezes it. */
+	/*
+	 * Retry only once: a container that CRIU cannot dump fails in the same way again, and each
+	 * attempt freezes it.
+	 */
 	if (container_is_active(ct) && !container_has_failed(ct) &&
 	    container_should_retry(ct, r, ct->deadline, &cause))
 		r = save(ct, NULL, &cause);
 	if (r == 0)
 		return 0;
-	/* A rollback that has failed may have restored it all the same. */
-	if (!container_is_active(ct) && reload(ct, err) < 0)
-		return -EIO;
+	/* A rollback that has reported a failure may have restored the container all the same. */
+	if (!container_is_active(ct)) {
+		const int reloaded = reload(ct, err);
+
+		if (reloaded < 0)
+			return reloaded;
+	}
+	/* After -ESTALE no start could use the memory, so on_full does not apply. */
 	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || is_held(ct)))
 		return error_set(err, OCF_ERR_GENERIC, -r, "on_full='fail': cannot save it: %s",
 				 cause.text);
@@ -544,7 +615,10 @@ static int discard(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = container_delete_checkpoints(ct, err);
-	/* Otherwise a start would go on looking for replicas. The cluster may be stopped. */
+	/*
+	 * Update the owner record, or a start would go on looking for replicas. A failure is only
+	 * logged, because the cluster may be stopped.
+	 */
 	if (r == 0 && container_revoke_saved(ct, &cause) < 0)
 		log_warning("%s: its owner record still expects the checkpoint: %s", ct->opts->name,
 			    cause.text);
@@ -575,6 +649,7 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	r = container_init(&ct, opts, err);
 	if (r == 0)
 		r = container_check_resource(&ct, action->fn == start, err);
+	/* The container belongs to another resource of the same name, so this one is stopped. */
 	if (r == -EEXIST && action->fn == stop) {
 		error_clear(err);
 		return 0;
@@ -586,11 +661,11 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 		r = reload(&ct, err);
 	if (r == 0)
 		r = action->fn(&ct, err);
-	flock(lock, LOCK_UN); /* a child that hangs on the store has inherited it */
+	flock(lock, LOCK_UN); /* a child that hangs on the store has inherited the lock */
 	return r;
 }
 
-/* In a worker, so that killing the helper does not interrupt CRIU. */
+/* Run ACTION in a detached worker, so that killing the helper does not interrupt CRIU. */
 static int run_action(struct action action, struct ferry_error *err)
 {
 	int r = detach_run(run_locked, &action, err);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The actions of ocf:ferry:container; ferry-container(8) describes them. They return 0 or -errno.
- */
+/* The actions of ocf:ferry:container (see ferry-container(8)). They return 0 or -errno. */
 #pragma once
 
 #include "lib/container/container.h"
@@ -22,10 +21,10 @@ int container_discard(const struct container_opts *opts, struct ferry_error *err
 
 /* validate.c */
 
-/* Check the parameters against each other. Needs nothing of the host. */
+/* Check the parameters against each other, without looking at the host. */
 void container_check_params(const struct container_opts *opts, struct findings *findings);
 
-/* What would prevent a checkpoint, but not a start. */
+/* Report parameters that would prevent a checkpoint, although they allow a start. */
 void container_check_saveable(const struct container_opts *opts, struct findings *findings);
 
 /* Check the host, which includes dumping and restoring a trial container. */

@@ -105,9 +105,10 @@ void bundle_resolve_mounts(struct json_object *config, char *(*resolve)(const ch
 
 	for (size_t i = 0; i < json_array_length(mounts); i++) {
 		struct json_object *mount = json_object_array_get_idx(mounts, i);
-		g_autofree char *source =
-			is_bind_mount(mount) ? resolve(json_get_string(mount, "source")) : NULL;
+		g_autofree char *source = NULL;
 
+		if (is_bind_mount(mount))
+			source = resolve(json_get_string(mount, "source"));
 		if (source)
 			json_add_string(mount, "source", source);
 	}

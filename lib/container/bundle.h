@@ -26,7 +26,7 @@ int bundle_adapt(struct json_object *config, const char *bundle, const char *cgr
  */
 void bundle_resolve_mounts(struct json_object *config, char *(*resolve)(const char *path));
 
-/* MOUNT is an element of "mounts". */
+/* Whether MOUNT, an element of "mounts", is a bind mount without the option "ro". */
 bool bundle_is_writable_bind(struct json_object *mount);
 
 /* The root file system's path in CONFIG, or "". */

@@ -25,10 +25,10 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-/* In the dump: its struct dump_format, and as "pre_dump" the signature of that. */
+/* A file in the dump, with its struct dump_format and the signature of its pre-dump */
 #define FORMAT_FILE "ferry.json"
 
-/* In the staging directory: the container's proc_pid_mountinfo(5) before it was dumped here. */
+/* A file in the staging directory, with the container's mountinfo from before its dump */
 #define MOUNTS_FILE "mountinfo"
 
 #define CATALOG_TIMEOUT_MS 10000
@@ -38,13 +38,15 @@
 #define FETCH_SHARE 3
 #define FETCH_RESERVE_MAX_MS 60000
 
+/* A quarter of a save's time, up to a limit, is reserved for what follows the replication. */
 #define FINISH_SHARE 4
 #define FINISH_MAX_MS 10000
 #define EXPIRE_TIMEOUT_MS 30000
 
-/* For clocks that differ, and for the time between a dump and its manifest */
+/* When times are compared, allow for clock skew and for the delay between dump and manifest. */
 #define AGE_MARGIN_MS (24 * 3600 * 1000)
 
+/* The pre-dump and the dump are stored as two checkpoints, under different domain names. */
 enum part { PART_PRE_DUMP, PART_DUMP, PART_COUNT };
 
 static const char *part_domain(const struct container *ct, enum part part, char buf[NAME_SIZE])
@@ -79,7 +81,10 @@ static int accept_current(const void *arg, const struct manifest *manifest, stru
 	return keyring_accepts(&search->deadline, manifest, err);
 }
 
-/* The one that the record names, else the latest. After a rollback of the CIB, they can differ. */
+/*
+ * Find the dump that the owner record names, or else the latest. The two can differ after a
+ * rollback of the CIB. The caller clears *RET_MANIFEST, even after an error.
+ */
 static int find_dump(struct container *ct, struct manifest *ret_manifest, struct ferry_error *err)
 {
 	const struct run_meta reserved = { .state = RUN_META_RESERVED };
@@ -94,16 +99,19 @@ static int find_dump(struct container *ct, struct manifest *ret_manifest, struct
 	int r = store_find_for(&store, part_domain(ct, PART_DUMP, domain), ct->uuid, &authentic,
 			       ret_manifest, err);
 
-	if (r == 0)
-		r = owner_shared_read(&ct->shared, &reserved, ct->deadline, &found, &owner,
-				      conflict, sizeof conflict, err);
-	if (r == 0 && ret_manifest->epoch >= owner.epoch &&
-	    strcmp(ret_manifest->nonce, owner.nonce) != 0 &&
-	    store_find_for(&store, domain, ct->uuid, &current, &named, NULL) == 0) {
+	if (r < 0)
+		return r;
+	r = owner_shared_read(&ct->shared, &reserved, ct->deadline, &found, &owner, conflict,
+			      sizeof conflict, err);
+	if (r < 0)
+		return r;
+	if (ret_manifest->epoch < owner.epoch || strcmp(ret_manifest->nonce, owner.nonce) == 0)
+		return 0;
+	if (store_find_for(&store, domain, ct->uuid, &current, &named, NULL) == 0) {
 		manifest_clear(ret_manifest);
 		*ret_manifest = named;
 	}
-	return r;
+	return 0;
 }
 
 static int expire_local(const struct container *ct, uint64_t epoch, struct ferry_error *err)
@@ -127,12 +135,15 @@ static int expire_in_child(void *arg, void *reply, struct ferry_error *err)
 	return expire_local(ct, ct->state.meta.epoch, err);
 }
 
-/* ferryd may do this at any later time, so EPOCH must have ended. */
+/*
+ * Ask all nodes to delete the checkpoints up to and including EPOCH. ferryd may do so at any later
+ * time, so EPOCH must have ended.
+ */
 static void expire_replicas(const struct container *ct, uint64_t epoch)
 {
 	char domain[NAME_SIZE];
 
-	/* A node that misses this keeps a checkpoint that the owner record refuses. */
+	/* A failure is harmless: a node then keeps a checkpoint that the owner record refuses. */
 	for (enum part part = 0; part < PART_COUNT && container_store_is_local(ct->opts); part++)
 		if (ferryd_run_expire(part_domain(ct, part, domain), ct->uuid, epoch,
 				      deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), NULL) < 0)
@@ -151,7 +162,7 @@ int container_expire(struct container *ct, struct ferry_error *err)
 	return r;
 }
 
-/* The result is zeroed if ferryd knows of no dump. */
+/* Returns the newest dump in ferryd's catalog, or zeros if there is none or no answer. */
 static struct catalog_entry newest_replica(const struct container *ct)
 {
 	struct catalog_location newest = { 0 };
@@ -202,15 +213,19 @@ bool container_predates_checkpoint(struct container *ct, int64_t finished_ms)
 	       finished_ms + AGE_MARGIN_MS < made_ms;
 }
 
+/* Returns 0 if this node or the catalog has a dump of the owner record's epoch. */
 static int find_current(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
 	struct container *ct = arg;
 	struct owner_record owner;
 	bool found = false;
+	int r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 
 	(void)reply;
-	if (owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err) < 0 || !found)
+	if (r < 0)
+		return r;
+	if (!found)
 		return -ENOENT;
 	if (find_dump(ct, &manifest, NULL) == 0 && strcmp(manifest.nonce, owner.nonce) == 0)
 		return 0;
@@ -275,7 +290,10 @@ static int choose_replica_nodes(struct save *save, struct ferry_error *err)
 	return 0;
 }
 
-/* Everything that need not wait for the dump. */
+/*
+ * Choose the key, reserve space and start the senders. None of this needs the dump, so it can be
+ * done before the downtime.
+ */
 static int part_begin(const struct save *save, struct part_writer *writer, struct ferry_error *err)
 {
 	const struct container *ct = save->ct;
@@ -307,7 +325,10 @@ static int part_begin(const struct save *save, struct part_writer *writer, struc
 	return 0;
 }
 
-/* Without the claim: its nonce may reach the record later, for an instance that has run. */
+/*
+ * Fill in MANIFEST. An interrupted claim is left out, because its nonce may reach the owner record
+ * later, for an instance that has run.
+ */
 static void describe(const struct save *save, struct manifest *manifest)
 {
 	const struct container *ct = save->ct;
@@ -323,7 +344,7 @@ static void describe(const struct save *save, struct manifest *manifest)
 	g_strlcpy(manifest->machine, ct->state.fingerprint, sizeof manifest->machine);
 }
 
-/* A slow peer must leave time for the dump, and for what follows that. */
+/* Limit the wait for the replicas of PART, so that a slow peer leaves time for the later steps. */
 static struct ferry_deadline replication_deadline(const struct save *save, enum part part)
 {
 	if (part == PART_PRE_DUMP)
@@ -331,6 +352,10 @@ static struct ferry_deadline replication_deadline(const struct save *save, enum 
 	return deadline_reserve(save->ct->deadline, FINISH_SHARE, FINISH_MAX_MS);
 }
 
+/*
+ * Write, sign and commit a part, and wait for its replicas. Returns -EREMOTEIO if it has not
+ * reached the target of a migration.
+ */
 static int part_commit(const struct save *save, struct part_writer *writer, struct ferry_error *err)
 {
 	const struct container *ct = save->ct;
@@ -390,7 +415,10 @@ static bool on_one_file_system(const char *a, const char *b)
 	return stat(a, &st_a) == 0 && stat(b, &st_b) == 0 && st_a.st_dev == st_b.st_dev;
 }
 
-/* At worst the dump is as large as the pre-dump, and must not fail for want of its space. */
+/*
+ * Whether there is space for both a pre-dump and a dump, which may be just as large. The dump must
+ * not fail because the pre-dump has taken its space.
+ */
 static bool pre_dump_fits(const struct save *save)
 {
 	const struct container *ct = save->ct;
@@ -402,7 +430,10 @@ static bool pre_dump_fits(const struct save *save)
 	       io_free_space(ct->staging) >= copies * both;
 }
 
-/* A pre-dump only saves downtime: go on without one, unless the dump would fail likewise. */
+/*
+ * Make and store a pre-dump. It only shortens the downtime, so a failure is ignored unless the dump
+ * would fail likewise: after a timeout, or if the target cannot be reached.
+ */
 static int try_pre_dump(struct save *save, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -423,17 +454,19 @@ static int try_pre_dump(struct save *save, struct ferry_error *err)
 	return 0;
 }
 
+/* Prepare the dump of a running container: delete its old checkpoints, and make a pre-dump. */
 static int prepare_running(struct save *save, struct ferry_error *err)
 {
 	struct container *ct = save->ct;
-	int r;
+	int r = 0;
 
 	if (ct->info.named_volume[0])
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "the podman volume %s is local to this node; mount a directory on "
 				 "replicated or shared storage instead",
 				 ct->info.named_volume);
-	r = ct->info.status == CONTAINER_PAUSED ? ct->driver->unpause(ct, err) : 0;
+	if (ct->info.status == CONTAINER_PAUSED)
+		r = ct->driver->unpause(ct, err);
 	if (r < 0)
 		return r;
 	r = container_adopt(ct, err);
@@ -449,12 +482,17 @@ static int prepare_running(struct save *save, struct ferry_error *err)
 	io_remove_tree(ct->staging);
 	r = io_make_dirs(ct->staging, 0700);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", ct->staging, strerror(-r));
+		return file_error(ct->staging, r, err);
 	save->size = criu_estimate_size(ct->info.pid);
-	return ct->opts->pre_dump ? try_pre_dump(save, err) : 0;
+	if (!ct->opts->pre_dump)
+		return 0;
+	return try_pre_dump(save, err);
 }
 
-/* Returns 1 if the store has this dump already: an epoch ends with only one. */
+/*
+ * Prepare to store the dump of a held container. Returns 1 if the store has it already, 0 if not,
+ * or -errno. The nonce identifies the dump, because an epoch ends with only one.
+ */
 static int prepare_held(struct save *save, struct ferry_error *err)
 {
 	ferry_cleanup(manifest_clear) struct manifest stored = { 0 };
@@ -471,9 +509,12 @@ static int prepare_held(struct save *save, struct ferry_error *err)
 		return r;
 	if (find_dump(ct, &stored, NULL) == 0 && strcmp(stored.nonce, ct->state.meta.nonce) == 0)
 		return 1;
-	return ct->state.format.incremental ? store_pre_dump(save, err) : 0;
+	if (!ct->state.format.incremental)
+		return 0;
+	return store_pre_dump(save, err);
 }
 
+/* Copy the container's mount table, which flush_mounts() needs after its processes have ended. */
 static int note_mounts(const struct container *ct, struct ferry_error *err)
 {
 	g_autofree char *from = g_strdup_printf("/proc/%d/mountinfo", (int)ct->info.pid);
@@ -509,7 +550,7 @@ static int flush_mounts(const struct container *ct, struct ferry_error *err)
 		if (!g_regex_match_simple(writable, inside, G_REGEX_RAW, 0))
 			continue;
 		r = container_sync(ct, dir);
-		/* NFS may keep root out, but it flushes a file when that is closed. */
+		/* NFS may deny root access, but it flushes each file when the file is closed. */
 		if (r < 0 && r != -ENOTDIR && r != -ENOENT && r != -EACCES)
 			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", dir,
 					 strerror(-r));
@@ -534,13 +575,19 @@ static int dump_running(const struct save *save, struct ferry_error *err)
 	memcpy(ct->state.format.disks, ct->shared.disks, sizeof ct->state.format.disks);
 	ct->state.format.written_ms = 0;
 	r = shares_note(ct, &ct->state.format, err);
-	if (r == 0)
-		r = podman_check_volumes(ct, err);
-	if (r == 0)
-		r = note_mounts(ct, err);
-	if (r == 0)
-		r = flush_mounts(ct, err); /* so that little is left for the downtime */
-	return r < 0 ? r : container_hold(ct, save->pre_dump[0], err);
+	if (r < 0)
+		return r;
+	r = podman_check_volumes(ct, err);
+	if (r < 0)
+		return r;
+	r = note_mounts(ct, err);
+	if (r < 0)
+		return r;
+	/* Flush while the container runs, so that little is left to flush during the downtime. */
+	r = flush_mounts(ct, err);
+	if (r < 0)
+		return r;
+	return container_hold(ct, save->pre_dump[0], err);
 }
 
 static int write_format(const struct save *save, struct ferry_error *err)
@@ -552,7 +599,7 @@ static int write_format(const struct save *save, struct ferry_error *err)
 
 	json_add_string(obj, "pre_dump", save->pre_dump);
 	dump_format_to_json(&ct->state.format, obj);
-	/* Without a sync, which could write the whole dump to the local disk. */
+	/* Do not sync the file, because that could write the whole dump to the local disk. */
 	if (!g_file_set_contents_full(path, json_object_to_json_string(obj), -1,
 				      G_FILE_SET_CONTENTS_NONE, 0600, &error))
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
@@ -582,13 +629,17 @@ static int write_checkpoint(struct container *ct, const char *target, struct fer
 	r = choose_replica_nodes(&save, err);
 	if (r < 0)
 		return r;
-	r = running ? prepare_running(&save, err) : prepare_held(&save, err);
+	if (running)
+		r = prepare_running(&save, err);
+	else
+		r = prepare_held(&save, err);
 	if (r != 0)
 		return MIN(r, 0);
 	r = part_begin(&save, &writer, err);
 	if (r < 0)
 		return r;
-	r = running ? dump_running(&save, err) : 0;
+	if (running)
+		r = dump_running(&save, err);
 	if (r < 0)
 		return r;
 	r = flush_mounts(ct, err);
@@ -608,16 +659,25 @@ static int write_checkpoint(struct container *ct, const char *target, struct fer
 	return r;
 }
 
-/* A running container keeps the directory that a later mount hides, but a restored one does not. */
+/*
+ * Returns -ESTALE if a shared file system has been mounted over a volume since the start. The
+ * running container still sees the hidden directory, but a restored one would not.
+ */
 static int check_hidden_volumes(const struct container *ct, struct ferry_error *err)
 {
 	struct dump_format format;
 	const int r = shares_note(ct, &format, err);
 
-	return r < 0 ? r : shares_check_added(&format, err);
+	if (r < 0)
+		return r;
+	return shares_check_added(&format, err);
 }
 
-/* Only the store that has the sidecar file can show that a migration has left no checkpoint. */
+/*
+ * Check that the store has the sidecar file that the owner record expects. A migration does not
+ * record its checkpoint, so only the right store can show that there is none. Returns -ESTALE if
+ * the file is missing, or -ENOMEDIUM if a recorded checkpoint is on a share that is not mounted.
+ */
 static int check_store(struct container *ct, struct ferry_error *err)
 {
 	struct owner_record owner;
@@ -633,27 +693,35 @@ static int check_store(struct container *ct, struct ferry_error *err)
 	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 	if (r < 0 || !found || !owner.has_sidecar)
 		return r;
-	r = owner.saved ? shares_check_store(ct, err) : 0;
+	if (owner.saved)
+		r = shares_check_store(ct, err);
 	if (r < 0)
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "%s is missing, so the store is new or not mounted", ct->shared.file);
 }
 
-/* The container's own mount does not keep the node's busy, and the next one would hide the dump. */
+/*
+ * Returns -ENOMEDIUM if the store has been unmounted since the start, which the container's own
+ * mounts do not prevent. A dump that was written now would be hidden by the next mount.
+ */
 static int check_store_kept(struct container *ct, struct ferry_error *err)
 {
-	const bool same = ct->shared.file[0] && strcmp(ct->state.store, ct->opts->store) == 0;
-	const int r = same ? check_store(ct, err) : 0;
+	int r;
 
+	if (!ct->shared.file[0] || strcmp(ct->state.store, ct->opts->store) != 0)
+		return 0;
+	r = check_store(ct, err);
 	return r == -ESTALE ? -ENOMEDIUM : r;
 }
 
 int container_save(struct container *ct, const char *target, struct ferry_error *err)
 {
 	const bool running = container_is_active(ct);
-	int r = running ? container_check_current(ct, err) : 0;
+	int r = 0;
 
+	if (running)
+		r = container_check_current(ct, err);
 	if (r == 0 && running)
 		r = check_hidden_volumes(ct, err);
 	if (r == 0 && running)
@@ -663,12 +731,15 @@ int container_save(struct container *ct, const char *target, struct ferry_error 
 	if (r < 0)
 		return r;
 	r = write_checkpoint(ct, target, err);
-	/* Rather give up checkpoints that the owner record refuses than the only valid dump. */
+	/* If the store is full, delete stale checkpoints to make room for the only valid dump. */
 	if (r == -ENOSPC && !running && expire_local(ct, ct->state.meta.epoch - 1, NULL) == 0) {
 		error_clear(err);
 		r = write_checkpoint(ct, target, err);
 	}
-	/* NFS has this code too, and does not mean that the memory is useless. */
+	/*
+	 * Here -ESTALE can come from NFS, but to the caller it would mean that the memory is
+	 * useless.
+	 */
 	return r == -ESTALE ? -EIO : r;
 }
 
@@ -679,7 +750,7 @@ bool container_is_unusable(int r)
 	return r == -ESTALE || r == -EBADMSG || r == -EINVAL || r == -EPROTONOSUPPORT;
 }
 
-/* *RET_OWNER is zeroed if there is no record. */
+/* Read the owner record, which needs quorum. *RET_OWNER is zeroed if there is no record. */
 static int read_owner(struct container *ct, const struct run_meta *meta,
 		      struct owner_record *ret_owner, char conflict[OWNER_REASON_SIZE],
 		      struct ferry_error *err)
@@ -719,7 +790,10 @@ void container_record_checkpoint(struct container *ct)
 		NULL);
 }
 
-/* Only spares the extraction: the claim decides. */
+/*
+ * Returns -ESTALE if the owner record refuses MANIFEST. This only avoids a useless extraction: the
+ * claim checks the record again.
+ */
 static int check_epoch(struct container *ct, const struct manifest *manifest,
 		       struct ferry_error *err)
 {
@@ -753,7 +827,7 @@ static int extract(const struct container *ct, enum part part, const struct mani
 		return r;
 	r = io_make_dirs(dir, 0700);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", dir, strerror(-r));
+		return file_error(dir, r, err);
 	r = archive_open(&archive, dir, err);
 	if (r < 0)
 		return r;
@@ -771,7 +845,7 @@ static int extract(const struct container *ct, enum part part, const struct mani
 struct pre_dump_search {
 	const char *signature;
 	char id[NONCE_SIZE];
-	struct ferry_error fault; /* the first that says nothing about a manifest's content */
+	struct ferry_error fault; /* the first error that does not prove a manifest to be damaged */
 };
 
 static int match_pre_dump(void *arg, const char *id, const struct manifest *manifest,
@@ -801,16 +875,21 @@ static int extract_pre_dump(const struct container *ct, const char *signature,
 	if (r == 0 && !search.id[0] && search.fault.code)
 		r = error_set(err, search.fault.code, search.fault.err, "%s", search.fault.text);
 	if (r < 0)
-		return r == -ESTALE ? -EIO : r; /* from NFS */
+		return r == -ESTALE ? -EIO : r; /* NFS's -ESTALE is no stale checkpoint */
 	if (!search.id[0])
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "the checkpoint's pre-dump is missing from %s, or damaged",
 				 store.path);
 	r = store_find(&store, domain, search.id, &manifest, err);
-	return r < 0 ? r : extract(ct, PART_PRE_DUMP, &manifest, err);
+	if (r < 0)
+		return r;
+	return extract(ct, PART_PRE_DUMP, &manifest, err);
 }
 
-/* Then a difference between the nodes is this node's fault, and no reason to give up the memory. */
+/*
+ * Whether the container was saved by another node that may still be in the cluster. If so, a
+ * difference between the two counts as this node's fault, and is no reason to give up the memory.
+ */
 static bool can_return(const struct container *ct, const struct manifest *manifest)
 {
 	struct cluster_membership members;
@@ -820,6 +899,7 @@ static bool can_return(const struct container *ct, const struct manifest *manife
 		cluster_has_node(&members, manifest->node));
 }
 
+/* Check that the volumes are on the same shared file systems as at the time of the dump. */
 static int check_shares(const struct container *ct, const struct manifest *manifest,
 			struct ferry_error *err)
 {
@@ -833,7 +913,9 @@ static int check_shares(const struct container *ct, const struct manifest *manif
 		return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
 				 "%s on %s; start it there, or discard its checkpoint", cause.text,
 				 manifest->node);
-	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+	if (r < 0)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	return 0;
 }
 
 static int made_otherwise(const struct manifest *manifest, struct ferry_error *err)
@@ -843,7 +925,10 @@ static int made_otherwise(const struct manifest *manifest, struct ferry_error *e
 			 manifest->node);
 }
 
-/* Why the extracted dump has another fingerprint. No node can restore it with other parameters. */
+/*
+ * Report why the extracted dump has another fingerprint. Returns -EINVAL if the parameters have
+ * changed, so that no node can restore it, or else -ENOPKG, which blames this node.
+ */
 static int explain_difference(const struct container *ct, const struct manifest *manifest,
 			      struct ferry_error *err)
 {
@@ -859,6 +944,7 @@ static int explain_difference(const struct container *ct, const struct manifest 
 			 manifest->node, ct->opts->bundle ? "config.json" : "image");
 }
 
+/* Extract the dump and its pre-dump. If the fingerprint DIFFERS, only find out why, and fail. */
 static int extract_all(struct container *ct, const struct manifest *manifest, bool differs,
 		       enum part *ret_damaged, struct ferry_error *err)
 {
@@ -873,7 +959,9 @@ static int extract_all(struct container *ct, const struct manifest *manifest, bo
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
 	ct->state.format = dump_format_from_json(format);
-	r = differs ? explain_difference(ct, manifest, err) : check_shares(ct, manifest, err);
+	if (differs)
+		return explain_difference(ct, manifest, err);
+	r = check_shares(ct, manifest, err);
 	if (r < 0)
 		return r;
 	r = volumes_check_unchanged(ct, manifest->made_ms, err);
@@ -885,10 +973,15 @@ static int extract_all(struct container *ct, const struct manifest *manifest, bo
 		if (r < 0)
 			return r;
 	}
-	return ct->driver->prepare_restore ? ct->driver->prepare_restore(ct, err) : 0;
+	if (!ct->driver->prepare_restore)
+		return 0;
+	return ct->driver->prepare_restore(ct, err);
 }
 
-/* After -EBADMSG, *RET_DAMAGED is the part to blame. */
+/*
+ * Like container_load(), but without asking other nodes. After -EBADMSG or -EIO, *RET_DAMAGED is
+ * the part that could not be read.
+ */
 static int load_local(struct container *ct, const char *fingerprint, enum part *ret_damaged,
 		      struct ferry_error *err)
 {
@@ -916,7 +1009,7 @@ static int load_local(struct container *ct, const char *fingerprint, enum part *
 	r = extract_all(ct, &manifest, differs, ret_damaged, err);
 	if (r < 0) {
 		io_remove_tree(ct->staging);
-		return r == -ENOENT ? -EIO : r; /* it is not the checkpoint that is missing */
+		return r == -ENOENT ? -EIO : r; /* -ENOENT would mean that there is no checkpoint */
 	}
 	ct->state.meta = manifest_run_meta(&manifest);
 	ct->state.dumped = true;
@@ -924,7 +1017,7 @@ static int load_local(struct container *ct, const char *fingerprint, enum part *
 	return 0;
 }
 
-/* The local copy stays until the other one is here. */
+/* Replace the local copy of a checkpoint by the one at LOCATION, once all of that has arrived. */
 static int fetch_over(const struct container *ct, const struct catalog_location *location,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -952,7 +1045,10 @@ static int fetch_over(const struct container *ct, const struct catalog_location 
 	return r;
 }
 
-/* Without checkpoint_peers there may be no ferryd at all. */
+/*
+ * Whether another node has saved the container, and ferryd should know of that. Without
+ * checkpoint_peers, the cluster may have no ferryd at all.
+ */
 static bool expects_replica(const struct container *ct, const struct owner_record *owner)
 {
 	return ct->opts->checkpoint_peers && owner->saved &&
@@ -977,14 +1073,19 @@ static void check_silent(const struct container *ct, const struct owner_record *
 	}
 }
 
-/* NODE may have saved it without quorum, and so without a record. SILENT is NULL if all are. */
+/*
+ * Set FAILURE if NODE, which ran the container last, is a member whose ferryd has not answered.
+ * NODE may have saved the container without quorum, which the owner record does not show. SILENT is
+ * NULL if no node has answered.
+ */
 static void check_last_node(const struct container *ct, const char *node,
 			    const struct cluster_membership *silent, struct ferry_error *failure)
 {
 	struct cluster_membership members;
 
-	if (strcmp(node, ct->opts->node) == 0 ||
-	    (!silent && cluster_get_membership(ct->deadline, &members, failure) < 0))
+	if (strcmp(node, ct->opts->node) == 0)
+		return;
+	if (!silent && cluster_get_membership(ct->deadline, &members, failure) < 0)
 		return;
 	if (cluster_has_node(silent ? silent : &members, node))
 		error_set(failure, OCF_ERR_GENERIC, EAGAIN,
@@ -992,8 +1093,9 @@ static void check_last_node(const struct container *ct, const char *node,
 }
 
 /*
- * Returns whether it has fetched anything. REPLACE: also what this node has, which is damaged.
- * FAILURE is set if another node may have a copy that has not come.
+ * Fetch the copies of PART from OWNER's epoch that this node lacks. With REPLACE, the local copy is
+ * damaged, and is fetched again. Returns whether anything was fetched. Sets FAILURE if another node
+ * may have a copy that has not arrived.
  */
 static bool fetch_part(const struct container *ct, enum part part, const struct owner_record *owner,
 		       bool replace, struct ferry_error *failure)
@@ -1045,7 +1147,7 @@ static bool fetch_part(const struct container *ct, enum part part, const struct 
 	return fetched;
 }
 
-/* DAMAGED is PART_COUNT if no part is. */
+/* Call fetch_part() for both parts. DAMAGED is the one to replace, or PART_COUNT for none. */
 static bool fetch(struct container *ct, enum part damaged, struct ferry_error *failure)
 {
 	const struct run_meta reserved = { .state = RUN_META_RESERVED };
@@ -1074,8 +1176,10 @@ int container_load(struct container *ct, const char *fingerprint, struct ferry_e
 {
 	struct ferry_error failure = FERRY_ERROR_INIT;
 	enum part damaged = PART_DUMP;
-	int r = container_store_is_local(ct->opts) ? 0 : check_store(ct, err);
+	int r = 0;
 
+	if (!container_store_is_local(ct->opts))
+		r = check_store(ct, err);
 	if (r < 0)
 		return r;
 	r = load_local(ct, fingerprint, &damaged, err);
@@ -1087,6 +1191,7 @@ int container_load(struct container *ct, const char *fingerprint, struct ferry_e
 	}
 	if (!needs_other_copy(r) || !failure.code)
 		return r;
+	/* Another node may have a valid copy, so the caller must not start the container afresh. */
 	error_clear(err);
 	return error_set(err, OCF_ERR_GENERIC, EREMOTEIO, "cannot fetch its checkpoint: %s",
 			 failure.text);

@@ -23,12 +23,14 @@
 #include "lib/util/xml.h"
 
 #define CIB_SECRET "lrm://" /* stands for the value: see cibsecret(8) */
+/* The resource with the given ID, if all its parameters are plain values of its own */
 #define PLAIN_RESOURCE_XPATH \
 	"/cib/configuration/resources//primitive[@id='%s'][not(@template)]" \
 	"[not(../instance_attributes)][count(instance_attributes)=1][not(.//rule|.//@id-ref)]"
 
 #define IS_CONTAINER "@provider='ferry' and @type='container'"
 #define NAME_VALUE "instance_attributes/nvpair[@name='name']/@value"
+/* The container resources with a given name, which may come from a template or from the ID */
 #define SAME_NAME_XPATH \
 	"/cib/configuration/resources//primitive[@id%s'%s']" \
 	"[(" IS_CONTAINER ") or @template=//template[" IS_CONTAINER "]/@id]" \
@@ -45,8 +47,14 @@
 static const struct statefile state_file = { STATEFILE_RUN "/container", ".json", name_valid };
 static const struct statefile failed_file = { STATEFILE_RUN "/container", ".failed", name_valid };
 static const struct statefile lost_file = { STATEFILE_RUN "/container", ".lost", name_valid };
+/* The last run of another container of this name that has been dealt with */
 static const struct statefile namesake_file = { STATEFILE_LIB "/namesake", ".run", name_valid };
+/* The start time of the last run that Ferry has started or adopted */
 static const struct statefile own_run_file = { STATEFILE_LIB "/namesake", ".own", name_valid };
+/*
+ * Exists while a revocation is pending. It has the nonce of the epoch that must end, or is empty if
+ * that is unknown.
+ */
 static const struct statefile revoke_file = { STATEFILE_LIB "/namesake", ".due", name_valid };
 
 bool container_name_valid(const char *name)
@@ -166,7 +174,7 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 	return statefile_write_json(&state_file, ct->opts->name, obj, err);
 }
 
-/* RFC 9562, version 8 */
+/* Derive a UUID of version 8 (RFC 9562) from NAME, so that all nodes get the same one. */
 static void derive_uuid(const char *name, char ret_uuid[UUID_SIZE])
 {
 	g_autofree char *seed = g_strconcat("ocf:ferry:container ", name, NULL);
@@ -222,11 +230,15 @@ void container_clear(struct container *ct)
 void container_set_failed(const struct container *ct, bool failed)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
+	int r;
 
 	if (failed == container_has_failed(ct))
 		return;
-	if (failed ? statefile_write(&failed_file, ct->opts->name, "", &err) < 0
-		   : statefile_remove(&failed_file, ct->opts->name, &err) < 0)
+	if (failed)
+		r = statefile_write(&failed_file, ct->opts->name, "", &err);
+	else
+		r = statefile_remove(&failed_file, ct->opts->name, &err);
+	if (r < 0)
 		log_warning("%s", err.text);
 }
 
@@ -271,7 +283,11 @@ void container_digest_parameters(const struct container *ct, char ret_digest[FIN
 	finish_digest(ct, sum, ret_digest);
 }
 
-/* Pacemaker gives a stop the parameters of the start. Rules and templates are not evaluated. */
+/*
+ * Returns the name of a parameter that has another value in the CIB, or NULL if none is known to.
+ * Pacemaker gives a stop the parameters of the start, so only the CIB shows a change. Rules and
+ * templates are not evaluated.
+ */
 static const char *find_changed_parameter(const struct container *ct)
 {
 	const struct container_opts *opts = ct->opts;
@@ -314,7 +330,10 @@ int container_check_current(struct container *ct, struct ferry_error *err)
 	if (changed)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE, "the parameter %s has changed",
 				 changed);
-	/* A dump would carry the policy to the next node. */
+	/*
+	 * A dump would carry podman's restart policy to the next node. Any failure gives -EIO,
+	 * after which a stop tries again.
+	 */
 	if (podman_disable_restart(ct, err) < 0)
 		return -EIO;
 	r = container_prepare(ct, fingerprint, err);
@@ -339,7 +358,7 @@ bool container_should_retry(const struct container *ct, int r, struct ferry_dead
 	return true;
 }
 
-/* False if FILE is missing or empty. */
+/* Whether the container's FILE has other content than TEXT. False if it is missing or empty. */
 static bool file_differs(const struct statefile *file, const struct container *ct, const char *text)
 {
 	g_autofree char *noted = NULL;
@@ -367,6 +386,7 @@ int container_refresh(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	ct->info = info;
+	/* A container with another start time than the recorded one was started by hand. */
 	if (info.status == CONTAINER_STOPPED && info.started_ms &&
 	    ct->state.meta.state == RUN_META_NONE)
 		ct->info.ran_outside |= file_differs(&own_run_file, ct, format_start(ct, start));
@@ -421,7 +441,7 @@ void container_forget(struct container *ct)
 	struct ferry_error err = FERRY_ERROR_INIT;
 	int r;
 
-	/* First, so that the state never describes half a dump. */
+	/* Remove the state first, so that it never describes a dump that is partly deleted. */
 	if (statefile_remove(&state_file, ct->opts->name, &err) < 0)
 		log_warning("%s", err.text);
 	container_set_failed(ct, false);
@@ -445,7 +465,7 @@ struct owner_store container_owner_store(struct container *ct)
 	};
 }
 
-/* What tells this cluster from others without its CIB. The caller frees the result. */
+/* Returns a digest that identifies this cluster even without its CIB. The caller frees it. */
 static char *get_cluster_digest(void)
 {
 	static const char *const files[] = { "/etc/corosync/authkey",
@@ -471,12 +491,13 @@ static int claim_store(void *arg, void *reply, struct ferry_error *err)
 	const bool is_free = access(ct->shared.file, F_OK) < 0 && errno == ENOENT;
 	bool found = false;
 	struct owner_record owner;
-	int r;
+	int r = 0;
 
 	(void)reply;
 	if (io_read_file(path, strlen(digest) + 1, &last, NULL) == 0 && strcmp(last, digest) == 0)
 		return 0;
-	r = is_free ? 0 : owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
+	if (!is_free)
+		r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 	if (r < 0)
 		return r;
 	if (!is_free && !(found && owner.has_sidecar))
@@ -485,7 +506,10 @@ static int claim_store(void *arg, void *reply, struct ferry_error *err)
 				 "to be this cluster's; set another name or store, or if it is the "
 				 "same container, delete %s",
 				 ct->shared.file);
-	/* A full disk must not prevent a start. This is needed only if the CIB loses its record. */
+	/*
+	 * Ignore a failure: a full disk must not prevent a start, and the file is needed only if
+	 * the CIB loses the owner record.
+	 */
 	io_replace_file(path, digest, strlen(digest), 0600);
 	return 0;
 }
@@ -497,7 +521,10 @@ int container_claim_store(struct container *ct, struct ferry_error *err)
 	return bounded("checking checkpoint_store", claim_store, ct, NULL, 0, ct->deadline, err);
 }
 
-/* -EEXIST if a resource whose ID is "=" or "!=" to ID has the container's name. */
+/*
+ * Returns -EEXIST if a resource in the CIB has the container's name. RELATION is "=" to consider
+ * only the resource ID, or "!=" to consider all others.
+ */
 static int check_unique(const struct container *ct, const char *relation, const char *id,
 			struct ferry_error *err)
 {
@@ -515,8 +542,9 @@ static int check_unique(const struct container *ct, const char *relation, const 
 }
 
 /*
- * A holder that is no longer configured has been renamed. This waits for the CIB's answer, because
- * an error would cost the container in a monitor, and the node in a stop.
+ * Returns -EEXIST if the resource that the state file names still has the container. Otherwise that
+ * resource has been renamed. This retries until the CIB answers, because after an error Pacemaker
+ * would restart the container (in a monitor) or fence the node (in a stop).
  */
 static int check_holder(const struct container *ct, struct ferry_error *err)
 {
@@ -557,10 +585,10 @@ static int make_empty_dir(const char *dir, struct ferry_error *err)
 
 	if (r == 0)
 		r = io_make_dirs(dir, 0700);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", dir, strerror(-r)) : 0;
+	return file_error(dir, r, err);
 }
 
-/* An old log must explain no error, and prove nothing. */
+/* Delete CRIU's LOG, so that it cannot be taken for that of the next dump or restore. */
 static void remove_log(const struct container *ct, const char *log)
 {
 	g_autofree char *path = g_build_filename(ct->info.criu_dir, log, NULL);
@@ -611,7 +639,10 @@ int container_dump(struct container *ct, struct ferry_error *err)
 		return r;
 	trace_event("dump-begin", "%s", ct->opts->name);
 	r = ct->driver->dump(ct, err);
-	/* CRIU may have left the network locked. on_full=fail leaves that to the health check. */
+	/*
+	 * A CRIU that has timed out may have left the network locked, so the container counts as
+	 * failed. With on_full=fail, its health check decides that.
+	 */
 	if (r == -ETIMEDOUT && !ct->opts->full_fails)
 		container_set_failed(ct, true);
 	if (r < 0) {
@@ -643,7 +674,10 @@ static void note_process(struct container *ct)
 		log_warning("%s: %s; podman may start it after a crash, so restart the "
 			    "resource with stop_mode=shutdown",
 			    ct->opts->name, err.text);
-	/* After a reboot, only this tells Ferry's run from a later one by hand. */
+	/*
+	 * After a reboot, only the start time tells this run from a later one that was started by
+	 * hand.
+	 */
 	if (ct->info.started_ms &&
 	    statefile_write(&own_run_file, ct->opts->name, format_start(ct, start), NULL) < 0)
 		statefile_remove(&own_run_file, ct->opts->name, NULL);
@@ -656,7 +690,7 @@ static void note_process(struct container *ct)
 
 int container_settle_restore(struct container *ct, struct ferry_error *err)
 {
-	int r = container_refresh(ct, err);
+	int r = container_refresh(ct, err), written;
 
 	if (r == 0)
 		r = criu_terminate(ct->info.criu_dir, deadline_in(0), ct->deadline, err);
@@ -665,10 +699,15 @@ int container_settle_restore(struct container *ct, struct ferry_error *err)
 	ct->state.restore_failed = r < 0;
 	ct->state.dumped =
 		r == 0 && criu_restore_progress(ct->info.criu_dir) != CRIU_MAY_HAVE_RESUMED;
-	return container_write_state(ct, err) < 0 ? -EIO : r;
+	written = container_write_state(ct, err);
+	return written < 0 ? written : r;
 }
 
-/* Returns 0 if the container runs nevertheless. */
+/*
+ * Clean up after the runtime has reported a failed restore. Returns 0 if the container runs
+ * nevertheless, and -ENOEXEC if CRIU has tried and failed. Any other failure gives -EIO, because
+ * -ENOEXEC allows the caller to discard the dump.
+ */
 static int restore_failed(struct container *ct, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -698,6 +737,7 @@ int container_restore(struct container *ct, struct ferry_error *err)
 	int r;
 
 	remove_log(ct, CRIU_RESTORE_LOG);
+	/* Mark the dump as used before CRIU runs, so that it is never restored twice. */
 	ct->state.dumped = false;
 	ct->state.restored = true;
 	ct->state.format.written_ms = 0; /* CRIU creates files, even if it fails */
@@ -720,7 +760,10 @@ int container_restore(struct container *ct, struct ferry_error *err)
 	return 0;
 }
 
-/* Like any dump, it counts as used unless there is proof that nothing has run from it. */
+/*
+ * Restore the container from the runtime's own images, after their export has failed. Like any
+ * dump, they count as used unless CRIU's log proves that nothing has run from them.
+ */
 static int undo_dump(struct container *ct, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = ct->deadline;
@@ -735,7 +778,7 @@ static int undo_dump(struct container *ct, struct ferry_error *err)
 		r = ct->driver->undo_dump(ct, err);
 	ct->deadline = deadline;
 	if (r == 0) {
-		container_set_failed(ct, false); /* it was not CRIU that timed out */
+		container_set_failed(ct, false); /* the export has failed, not CRIU */
 		return 0;
 	}
 	if (criu_terminate(ct->info.criu_dir, deadline_in(0), deadline, NULL) == 0 &&
@@ -774,7 +817,7 @@ static int flush_volumes(void *arg, void *reply, struct ferry_error *err)
 
 	(void)reply;
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", dir, strerror(-r));
+		return file_error(dir, r, err);
 	return container_check_writes(ct, err);
 }
 
@@ -833,7 +876,9 @@ static int create(const struct container *ct, struct ferry_error *err)
 {
 	const int r = ct->driver->create(ct, err);
 
-	return r < 0 ? r : shares_check_mounted(ct, err);
+	if (r < 0)
+		return r;
+	return shares_check_mounted(ct, err);
 }
 
 static int reserve(struct owner_guest *guest, struct ferry_error *err)
@@ -872,7 +917,10 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	struct owner_guest guest;
 	int r;
 
-	/* An action was interrupted, perhaps during a restore. */
+	/*
+	 * The container was started by hand, or an action was interrupted, perhaps during a
+	 * restore.
+	 */
 	if (ct->state.meta.state != RUN_META_RUNNING) {
 		ct->state.meta = (struct run_meta){ .state = RUN_META_NONE };
 		network_finish_restore(ct);
@@ -911,6 +959,7 @@ int64_t container_revocation_due(const struct container *ct)
 	return path && stat(path, &st) == 0 ? st.st_mtime * INT64_C(1000) : 0;
 }
 
+/* Whether NODE is another member of the cluster, and Pacemaker runs the resource there. */
 static bool runs_elsewhere(const struct container *ct, const char *node)
 {
 	const char *const argv[] = { "crm_resource", "--locate",	 "--quiet",
@@ -925,7 +974,6 @@ static bool runs_elsewhere(const struct container *ct, const char *node)
 	       strcmp(g_strchomp(out), node) == 0;
 }
 
-/* revoke_file has the nonce of the epoch that must end, or is empty if that is unknown. */
 int container_note_namesake(struct container *ct, bool stopped, struct ferry_error *err)
 {
 	const struct owner_store store = container_owner_store(ct);
@@ -935,30 +983,37 @@ int container_note_namesake(struct container *ct, bool stopped, struct ferry_err
 	struct owner_record owner;
 	int r;
 
+	/* A run that has ended counts only once. */
 	if (statefile_read(&namesake_file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
 	    strcmp(noted, ct->info.last_run) == 0)
 		is_new = false;
 	if (!is_new && !container_revocation_due(ct))
 		return 0;
 	r = container_claim_store(ct, err);
+	/* Note the revocation as pending first, unless the store is another cluster's (-EEXIST). */
 	if (r != -EEXIST && is_new)
 		statefile_write(&revoke_file, ct->opts->name, "", NULL);
 	if (r < 0)
 		return r;
 	r = store.backend->read(&store, &guest.meta, &found, &owner, err);
+	/* If the epoch that had to end is over, nothing is left to revoke. */
 	if (r == 0 && found && !is_new && owner.nonce[0] &&
 	    file_differs(&revoke_file, ct, owner.nonce))
 		return statefile_remove(&revoke_file, ct->opts->name, err);
-	if (r == 0)
-		r = stopped ? owner_invalidate(&store, &guest, err)
-			    : owner_revoke_saved(&store, &guest, err);
+	if (r == 0 && stopped)
+		r = owner_invalidate(&store, &guest, err);
+	else if (r == 0)
+		r = owner_revoke_saved(&store, &guest, err);
 	if (r < 0) {
-		/* Without the CIB, only this reaches the other nodes. */
+		/* The CIB cannot be changed, so only the sidecar file can tell the other nodes. */
 		owner_shared_advance_file(&ct->shared, deadline_in(SIDECAR_TIMEOUT_MS));
 		owner_shared_set_caching(&ct->shared, false);
 		return r;
 	}
-	/* Otherwise the epoch may have ended with a checkpoint that could not be recorded. */
+	/*
+	 * The revocation stays pending if the epoch may have ended with a checkpoint that could not
+	 * be added to the owner record.
+	 */
 	if (!found || stopped || owner.saved || runs_elsewhere(ct, owner.node))
 		statefile_remove(&revoke_file, ct->opts->name, NULL);
 	else if (is_new)
@@ -997,7 +1052,10 @@ int container_resume(struct container *ct, bool no_boot, struct ferry_error *err
 		r = container_check_writes(ct, err);
 	if (r < 0)
 		return r;
-	/* Before the claim, so that a node that cannot run it leaves the checkpoint valid. */
+	/*
+	 * Create the container before the claim, so that the checkpoint stays valid if this node
+	 * cannot run it.
+	 */
 	if (!held && !container_is_active(ct)) {
 		ct->state.meta = (struct run_meta){ .state = RUN_META_RESERVED };
 		r = container_write_state(ct, err);

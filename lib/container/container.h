@@ -21,7 +21,7 @@
 	"a name has 1 to 96 of the characters A-Z a-z 0-9 . _ -, and begins with a letter or " \
 	"digit"
 
-/* Has a directory for each container, which takes its dumps on their way to and from the store. */
+/* Each container has a staging directory here, for dumps on their way to and from the store. */
 #define CONTAINER_STAGING STATEFILE_LIB "/container"
 
 #define DISCARD_COMMAND "ferry-container discard --name"
@@ -57,14 +57,14 @@ struct container_opts {
 
 /* How a dump was made, and so how it must be restored. */
 struct dump_format {
-	bool incremental; /* it refers to pages of the pre-dump */
+	bool incremental; /* the dump refers to pages of the pre-dump */
 	bool tcp_established; /* connections were dumped; otherwise a restore closes them */
-	char apparmor_profile[NAME_SIZE]; /* that podman has confined it with, or "" */
+	char apparmor_profile[NAME_SIZE]; /* podman's profile for the container, or "" */
 	char parameters[FINGERPRINT_SIZE]; /* container_digest_parameters(); "" if unknown */
-	int64_t written_ms; /* no write of its has a later time stamp; 0 if unknown */
+	int64_t written_ms; /* no write by the container has a later time stamp; 0 if unknown */
 	char writable_paths[PATH_MAX]; /* as in struct container_info */
 	char shared_paths[PATH_MAX]; /* shared file systems at or below writable_paths */
-	char local_paths[PATH_MAX]; /* those writable_paths that provably were on none */
+	char local_paths[PATH_MAX]; /* writable_paths that provably were on no shared file system */
 	char disks[OWNER_DISKS_SIZE]; /* for the owner record; see shares_note_drbd() */
 };
 
@@ -72,16 +72,16 @@ struct dump_format {
 struct container_state {
 	char runtime[8]; /* "podman", "runc" or "crun" */
 	struct run_meta meta;
-	char instance[NAME_SIZE]; /* the resource that it belongs to; "" if unknown */
+	char instance[NAME_SIZE]; /* the resource that owns the container; "" if unknown */
 	char store[STORE_NAME_SIZE]; /* checkpoint_store when its epoch began; "" if unknown */
-	char fingerprint[FINGERPRINT_SIZE]; /* of what it was created from; "" if unknown */
+	char fingerprint[FINGERPRINT_SIZE]; /* from container_prepare(); "" if unknown */
 
 	/* The staging directory has a complete dump, from which nothing has run. */
 	bool dumped;
 	struct dump_format format;
 
 	bool dumping; /* a dump has begun and not succeeded, and nothing has run from it */
-	bool restore_failed; /* and container_settle_restore() has yet to succeed */
+	bool restore_failed; /* a restore has failed, and container_settle_restore() is still due */
 	bool restored; /* the container and its anonymous volumes were made from a dump */
 
 	/* The first process, so that a monitor need not run the runtime. 0 if unknown. */
@@ -96,17 +96,17 @@ enum container_status { CONTAINER_ABSENT, CONTAINER_STOPPED, CONTAINER_RUNNING, 
 /* As reported by the runtime. */
 struct container_info {
 	enum container_status status;
-	bool name_taken; /* by a container that is not this resource's; the status is then absent */
-	bool ran_outside; /* it is this resource's and has exited, but Ferry has not started it */
-	bool may_have_written; /* with either of these: to the data of this resource */
-	char last_run[NAME_SIZE]; /* changes whenever it runs; "" if it is active, or unknown */
+	bool name_taken; /* another container has the name; the status is then CONTAINER_ABSENT */
+	bool ran_outside; /* the resource's container was started outside Ferry, and has exited */
+	bool may_have_written; /* with either of these: it may have changed the resource's data */
+	char last_run[NAME_SIZE]; /* identifies the run that has ended; "" if active or unknown */
 	char id[NAME_SIZE]; /* for the runtime's commands */
 	pid_t pid; /* of the first process; 0 unless running or paused */
 	char runtime[8]; /* "runc" or "crun"; "" for any other */
 	char criu_dir[PATH_MAX]; /* CRIU's working directory, with its logs; "" if there is none */
 	bool address_moves; /* it has its own network namespace, with the same address everywhere */
-	char writable_paths[PATH_MAX]; /* of this node, that it has mounted; one on each line */
-	char writable_targets[PATH_MAX]; /* where it has mounted each of them */
+	char writable_paths[PATH_MAX]; /* the host paths of its writable mounts, one per line */
+	char writable_targets[PATH_MAX]; /* their mount points in the container */
 	bool has_unlisted_volumes; /* those two lists are incomplete */
 
 	/* podman only */
@@ -116,9 +116,9 @@ struct container_info {
 	bool same_command; /* it was created with exactly this image, run_opts and run_cmd */
 	bool has_healthcheck, unhealthy;
 	bool restarts; /* its restart policy lets podman start it after a boot */
-	char named_volume[NAME_SIZE]; /* one that it uses, or a temporary overlay, or "" */
+	char named_volume[NAME_SIZE]; /* a named volume or temporary overlay that it uses, or "" */
 	char anonymous_volumes[ANONYMOUS_VOLUMES_MAX][NAME_SIZE]; /* unused ones are "" */
-	char volume_dir[PATH_MAX]; /* has their files, in NAME/_data; "" if unknown */
+	char volume_dir[PATH_MAX]; /* their files are in NAME/_data below this; "" if unknown */
 	int64_t started_ms, finished_ms; /* by the wall clock; 0 if unknown */
 };
 
@@ -152,14 +152,16 @@ void container_clear(struct container *ct);
 #define container_auto ferry_cleanup(container_clear)
 
 /*
- * A name in a store belongs to the cluster that has used it first; -EEXIST if that may be another.
- * Call this before changing the sidecar file or deleting a checkpoint.
+ * Claim the container's name in a shared store for this cluster. The name belongs to the cluster
+ * that has used it first; returns -EEXIST if that may be another one. Call this before changing the
+ * sidecar file or deleting a checkpoint.
  */
 int container_claim_store(struct container *ct, struct ferry_error *err);
 
 /*
- * -EEXIST if another resource of the cluster has the same name, and CT->state is its. STARTING: or
- * if the owner record does not show that this one has had the name.
+ * Returns -EEXIST if the container belongs to another resource of the same name, according to
+ * CT->state. If the state names no resource and STARTING is set, any other resource of that name
+ * gives -EEXIST, unless the owner record names this one.
  */
 int container_check_resource(const struct container *ct, bool starting, struct ferry_error *err);
 
@@ -177,9 +179,9 @@ void container_set_failed(const struct container *ct, bool failed);
 bool container_has_failed(const struct container *ct);
 
 /*
- * Whether to repeat a call of the runtime that has returned R with the error CAUSE: if it has
- * failed or was killed, CT->retries is set, and DEADLINE leaves time. Then this pauses, and clears
- * CAUSE.
+ * Whether to repeat a call of the runtime that has returned R with the error CAUSE. That is so if R
+ * is -EIO (the runtime has failed or was killed), CT->retries is set, and DEADLINE leaves time.
+ * Before returning true, this logs and clears CAUSE, and sleeps for a second.
  */
 bool container_should_retry(const struct container *ct, int r, struct ferry_deadline deadline,
 			    struct ferry_error *cause);
@@ -187,13 +189,13 @@ bool container_should_retry(const struct container *ct, int r, struct ferry_dead
 /* Update CT->info. After an error it is unchanged. */
 int container_refresh(struct container *ct, struct ferry_error *err);
 
-/* OCF_ERR_INSTALLED if CT->info says that somebody else's container has the name. */
+/* Returns -EEXIST (OCF_ERR_INSTALLED) if CT->info says that another container has the name. */
 int container_check_name(const struct container *ct, struct ferry_error *err);
 
 /* Whether CT->state names PID as the container's first process, and that is still alive. */
 bool container_has_process(const struct container *ct, pid_t pid);
 
-/* Whether CT->info has processes. */
+/* Whether the container is running or paused, according to CT->info. */
 bool container_is_active(const struct container *ct);
 
 /*
@@ -209,23 +211,24 @@ int container_destroy(struct container *ct, struct ferry_error *err);
 void container_forget(struct container *ct);
 
 /*
- * Check that this node can run the container (else OCF_ERR_INSTALLED), and compute a digest of
- * everything that it is created from. Pulls its image if allow_pull says so, unless it is active:
- * then -ESTALE means that it has another image.
+ * Check that this node can run the container (else OCF_ERR_INSTALLED), and compute its fingerprint,
+ * a digest of everything that it is created from. A missing image is pulled if allow_pull is set
+ * and the container is not active. Returns -ESTALE if an active container has another image.
  */
 int container_prepare(const struct container *ct, char ret_fingerprint[FINGERPRINT_SIZE],
 		      struct ferry_error *err);
 
-/* Like that digest, but only of what is the same on all nodes. */
+/* Compute a digest of the parameters alone, which unlike the image are the same on all nodes. */
 void container_digest_parameters(const struct container *ct, char ret_digest[FINGERPRINT_SIZE]);
 
 /*
- * -ESTALE if the running container's image, config.json or parameters have changed since it was
- * created, so that the next start would not use its checkpoint.
+ * Returns -ESTALE if the running container's image, config.json or parameters have changed since it
+ * was created, so that the next start would not use its checkpoint. Also removes podman's restart
+ * policy from the container.
  */
 int container_check_current(struct container *ct, struct ferry_error *err);
 
-/* The checkpoint that the CIB's owner record of the container NAME has; its ID is "" if none. */
+/* Get the checkpoint in the owner record of the container NAME. Its ID is "" if there is none. */
 int container_find_saved(const char *name, struct ferry_deadline deadline,
 			 struct owner_checkpoint *ret_checkpoint, struct ferry_error *err);
 
@@ -239,14 +242,15 @@ struct owner_store container_owner_store(struct container *ct);
 int container_adopt(struct container *ct, struct ferry_error *err);
 
 /*
- * Make the saved memory stale, because the container in CT->info may have used its data.
- * STOPPED: the resource runs nowhere, so also memory that the record does not mention.
+ * Make the saved memory stale, because the container in CT->info has run outside Ferry's control
+ * and may have changed the data. If STOPPED, the resource runs nowhere, and checkpoints that the
+ * owner record does not mention become stale too.
  */
 int container_note_namesake(struct container *ct, bool stopped, struct ferry_error *err);
 
 /*
- * Since when that is pending, in ms of the wall clock, or 0. It must then be repeated even if the
- * container is gone.
+ * Returns since when container_note_namesake() is unfinished, in ms of the wall clock, or 0. It
+ * must then be called again, even if the other container is gone.
  */
 int64_t container_revocation_due(const struct container *ct);
 
@@ -259,7 +263,10 @@ int container_settle_restore(struct container *ct, struct ferry_error *err);
 /* Flush the file system of DIR. The kernel reports lost writes only once, so this records them. */
 int container_sync(const struct container *ct, const char *dir);
 
-/* -EUCLEAN from then on, until container_forget(): the memory must not be saved or restored. */
+/*
+ * Returns -EUCLEAN if container_sync() has seen lost writes since the last container_forget(). The
+ * memory must then be neither saved nor restored.
+ */
 int container_check_writes(const struct container *ct, struct ferry_error *err);
 
 /* Make the anonymous volumes durable. Call this before deleting what they were restored from. */
@@ -268,21 +275,22 @@ int container_flush_volumes(struct container *ct, struct ferry_error *err);
 /* Dump the memory of the running container to CT->pre_dump_dir. It keeps running. */
 int container_pre_dump(struct container *ct, struct ferry_error *err);
 
-/* The steps behind the next two functions, for a container that has no owner record. */
+/* Dump or restore without an owner record. Only the trial container uses these directly. */
 int container_dump(struct container *ct, struct ferry_error *err);
 int container_restore(struct container *ct, struct ferry_error *err);
 
 /*
- * Dump the running container and destroy it. INCREMENTAL: after container_pre_dump(). After an
- * error CT->state.dumped and CT->info say what is left.
+ * Dump the running container and destroy it. Set INCREMENTAL if container_pre_dump() has succeeded.
+ * After an error, CT->state.dumped and CT->info say what is left.
  */
 int container_hold(struct container *ct, bool incremental, struct ferry_error *err);
 
 /*
- * Claim an epoch, and restore the held container or else create a new one, by owner_resume(). A
- * failed restore leaves the container held if it is certain not to have run. It gives -ENOEXEC,
- * unless the runtime has failed before it ran CRIU, which says nothing about the dump.
- * NO_BOOT: fail where on_stale=fail would.
+ * Claim an epoch, and restore the held container or else create a new one, by owner_resume(). With
+ * NO_BOOT, fail where on_stale=fail would.
+ *
+ * Returns -ENOEXEC if CRIU cannot restore the dump, but not if the runtime has failed before it ran
+ * CRIU. A failed restore leaves the container held if it is certain not to have run.
  */
 int container_resume(struct container *ct, bool no_boot, struct ferry_error *err);
 

@@ -27,7 +27,7 @@ const char *criu_path_variable(bool tcp_established)
 	return "PATH=" FERRY_PKGLIBEXECDIR "/tcp-close:" RUNTIME_WRAPPERS ":" RUN_PATH;
 }
 
-/* The caller frees the result; NULL if the process has gone. */
+/* Read /proc/PID/NAME. The caller frees the result, which is NULL if the process has gone. */
 static char *read_proc(const char *pid, const char *name)
 {
 	g_autofree char *path = g_strdup_printf("/proc/%s/%s", pid, name);
@@ -78,7 +78,10 @@ static bool has_name(const char *pid, const char *name)
 	return comm && strcmp(g_strchomp(comm), name) == 0;
 }
 
-/* Only root can enter the runtimes' directories, so no other user's process matches. */
+/*
+ * Whether PID is a CRIU whose working directory is DIR. Only root can enter the runtimes'
+ * directories, so no other user's process matches.
+ */
 static bool is_criu_in(const char *pid, const struct stat *dir)
 {
 	g_autofree char *cwd = g_strdup_printf("/proc/%s/cwd", pid);
@@ -88,7 +91,10 @@ static bool is_criu_in(const char *pid, const struct stat *dir)
 	       st.st_ino == dir->st_ino;
 }
 
-/* conmon runs the runtime in a session of its own, which outlives podman. */
+/*
+ * Whether PID is root's runc or crun, with DIR among its arguments. It may have outlived podman,
+ * because conmon runs it in a session of its own.
+ */
 static bool is_runtime_in(const char *pid, const char *dir)
 {
 	g_autofree char *path = g_strdup_printf("/proc/%s/cmdline", pid);
@@ -107,6 +113,7 @@ static bool is_runtime_in(const char *pid, const char *dir)
 	return false;
 }
 
+/* Send SIGNUM, which may be 0 for none, to the process with the ID NAME, and wait for its exit. */
 static int await_exit(const char *name, int signum, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
@@ -119,7 +126,7 @@ static int await_exit(const char *name, int signum, struct ferry_deadline deadli
 	return proc_wait_gone(pid, start_time, deadline, err);
 }
 
-/* Half-restored processes are children of the runtime. */
+/* Kill PID and its descendants, which include the processes that are partly restored. */
 static int kill_tree(const char *pid, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) pids = list_tree(pid);
@@ -160,9 +167,9 @@ int criu_terminate(const char *dir, struct ferry_deadline grace, struct ferry_de
 	while ((pid = g_dir_read_name(proc))) {
 		int r;
 
-		if (!g_ascii_isdigit(pid[0]) ||
-		    !(is_runtime_in(pid, dir) || is_criu_in(pid, &st)) ||
-		    await_exit(pid, 0, grace, NULL) == 0)
+		if (!g_ascii_isdigit(pid[0]) || !(is_runtime_in(pid, dir) || is_criu_in(pid, &st)))
+			continue;
+		if (await_exit(pid, 0, grace, NULL) == 0)
 			continue;
 		r = kill_tree(pid, deadline, err);
 		if (r < 0)
@@ -172,7 +179,10 @@ int criu_terminate(const char *dir, struct ferry_deadline grace, struct ferry_de
 	return 0;
 }
 
-/* Returns 1 and the rest of the first line with NEEDLE, which the caller frees; 0; or -errno. */
+/*
+ * Search DIR/LOG for NEEDLE. Returns 1 if found, 0 if not or if there is no log, or -errno.
+ * *RET_TEXT (optional) is the line from the first match on; the caller frees it.
+ */
 static int search_log(const char *dir, const char *log, const char *needle, char **ret_text)
 {
 	g_autofree char *path = g_build_filename(dir, log, NULL);
@@ -210,16 +220,17 @@ void criu_explain(const char *dir, const char *log, struct ferry_error *err)
 	error_set(err, code, errnum, "CRIU: %s", text ? text + 3 : line);
 }
 
-/*
- * CRIU logs this before it unlocks the network and lets the processes go. Its log is not buffered,
- * but proves nothing on a full disk. It does nothing unless it can create the log.
- */
 enum criu_progress criu_restore_progress(const char *dir)
 {
 	g_autofree char *log = g_build_filename(dir, CRIU_RESTORE_LOG, NULL);
 
+	/* CRIU does nothing unless it can create its log. */
 	if (!dir[0] || (access(log, F_OK) < 0 && errno == ENOENT))
 		return CRIU_NOT_STARTED;
+	/*
+	 * CRIU logs this line before it unlocks the network and resumes the processes. The log is
+	 * not buffered, but on a full disk a missing line proves nothing.
+	 */
 	if (search_log(dir, CRIU_RESTORE_LOG, "Running post-restore scripts", NULL) != 0 ||
 	    io_free_space(dir) < DUMP_OVERHEAD)
 		return CRIU_MAY_HAVE_RESUMED;

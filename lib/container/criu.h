@@ -15,10 +15,13 @@
 #define CRIU_DUMP_LOG "dump.log"
 #define CRIU_RESTORE_LOG "restore.log"
 
-/* Has programs that wrap CRIU and podman's network helper: see agents/host/runtime. */
+/* The directory with the wrappers of CRIU and podman's network helper (agents/host/runtime) */
 #define RUNTIME_WRAPPERS FERRY_PKGLIBEXECDIR "/runtime"
 
-/* "PATH=...", for a runtime that dumps or restores. Without TCP_ESTABLISHED, CRIU closes those. */
+/*
+ * Returns "PATH=..." for a runtime that dumps or restores. Without TCP_ESTABLISHED, it selects the
+ * wrapper that makes CRIU close TCP connections.
+ */
 const char *criu_path_variable(bool tcp_established);
 
 /* Remove the mounts that a CRIU or a runtime has left in DIR when it was killed. */

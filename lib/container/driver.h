@@ -15,15 +15,15 @@ struct container_driver {
 	unsigned int dump_copies;
 
 	/*
-	 * A runtime that is not installed has no containers. One that is not provably this
-	 * resource's counts as absent, so that nothing is done to it.
+	 * Get the container's status. It is absent if the runtime is not installed. A container
+	 * that is not provably this resource's counts as absent too, so that nothing is done to it.
 	 */
 	int (*query)(const struct container *ct, struct container_info *ret_info,
 		     struct ferry_error *err);
 
 	/*
-	 * Check that this node has what the container needs (else OCF_ERR_INSTALLED), and add to
-	 * FINGERPRINT whatever a restored container would take from its dump instead.
+	 * Check that this node has what the container needs (else OCF_ERR_INSTALLED). Add the
+	 * image's ID or config.json to FINGERPRINT, because a restore would ignore changes to them.
 	 */
 	int (*prepare)(const struct container *ct, GChecksum *fingerprint, struct ferry_error *err);
 
@@ -31,8 +31,8 @@ struct container_driver {
 	int (*prepare_restore)(const struct container *ct, struct ferry_error *err);
 
 	/*
-	 * These follow prepare() and destroy(). create() runs none of the container's programs, and
-	 * start() follows it. restore() leaves the network guarded.
+	 * Call these after prepare() and destroy(). create() runs none of the container's programs;
+	 * start() then does. restore() leaves the network guarded (network.h).
 	 */
 	int (*create)(const struct container *ct, struct ferry_error *err);
 	int (*start)(const struct container *ct, struct ferry_error *err);
@@ -42,7 +42,9 @@ struct container_driver {
 	int (*pre_dump)(const struct container *ct, struct ferry_error *err);
 	int (*dump)(const struct container *ct, struct ferry_error *err);
 
-	/* Optional. Whether a failed dump() has left the runtime a complete copy; and restore that.
+	/*
+	 * Optional. has_images() tells whether a failed dump() has left complete images in the
+	 * runtime's own storage, and undo_dump() restores the container from them.
 	 */
 	bool (*has_images)(const struct container *ct);
 	int (*undo_dump)(const struct container *ct, struct ferry_error *err);
@@ -50,7 +52,9 @@ struct container_driver {
 	/* Optional. Delete the runtime's own copy of a dump that it has restored. */
 	void (*remove_images)(const struct container *ct);
 
-	/* Optional. A dump is restored: delete what destroy() kept of its volumes until then. */
+	/*
+	 * Optional. After a restore, delete the copies of its volumes that destroy() has set aside.
+	 */
 	void (*release_volumes)(const struct container *ct);
 
 	/* Send the stop signal, and wait for the exit until DEADLINE. */
@@ -65,7 +69,9 @@ struct container_driver {
 	/* Run ARGV in the container. -EIO, with its output, unless it exits with 0. */
 	int (*exec)(const struct container *ct, const char *const argv[], struct ferry_error *err);
 
-	/* Likewise, the container's own health check. Only if CT->info says that it has one. */
+	/*
+	 * Like exec(), for the container's own health check. CT->info must say that there is one.
+	 */
 	int (*healthcheck)(const struct container *ct, struct ferry_error *err);
 };
 
@@ -87,7 +93,10 @@ static inline void path_list_add(char list[PATH_MAX], const char *path)
 	g_strlcat(list, path, PATH_MAX);
 }
 
-/* Add to both of INFO's lists, or mark them as incomplete. A SOURCE like "devpts" is no path. */
+/*
+ * Add a writable mount to INFO's lists, or mark them as incomplete if it does not fit. A SOURCE
+ * that is not a path, such as "devpts", is ignored.
+ */
 static inline void info_add_writable(struct container_info *info, const char *source,
 				     const char *target)
 {
@@ -121,14 +130,17 @@ char **command_option_values(const char *text, const char *name, const char *ali
 int command_run(const GPtrArray *command, const char *const env[], struct ferry_deadline deadline,
 		struct ferry_error *err);
 
-/* Kill and delete the container ID of RUNTIME, runc or crun, or whatever it has left of that. */
+/* Kill and delete the container ID of RUNTIME (runc or crun), and remove any leftover state. */
 int oci_delete(const char *runtime, const char *id, struct ferry_deadline deadline,
 	       struct ferry_error *err);
 
-/* Its value is the container's name. Earlier releases have set it to "true". */
+/* The label of Ferry's containers. Its value is the name, or "true" from earlier releases. */
 #define PODMAN_LABEL "ferry.container"
 
-/* Parse podman-container-inspect(1). Another container than OPTS->name counts as absent. */
+/*
+ * Parse the output of podman-container-inspect(1). A container with another name than OPTS->name
+ * counts as absent. Fails with -EINVAL.
+ */
 int podman_parse_inspect(const char *json, size_t len, const struct container_opts *opts,
 			 struct container_info *ret_info, struct ferry_error *err);
 

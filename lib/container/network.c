@@ -20,7 +20,7 @@
 #define NETNS_DIR "/run/netns/"
 #define INTERFACE "eth0"
 #define GUARD_RULES FERRY_PKGDATADIR "/host/restore-guard.nft"
-/* "add" makes this succeed without a guard too. */
+/* The table is added first, so that deleting it succeeds even if there was no guard. */
 #define UNGUARD_COMMANDS "add table inet ferry-restore; delete table inet ferry-restore"
 
 #define IP(ct, err, ...) \
@@ -36,7 +36,10 @@ static const char *netns_name(const char *path)
 	return path + strlen(NETNS_DIR);
 }
 
-/* Other hosts need not learn a new MAC address, because it is derived from the name. */
+/*
+ * Create the container's interface: a veth pair on a bridge, or else a macvlan. Its MAC address is
+ * derived from the name, so other hosts need not learn a new one after a move.
+ */
 static int add_interface(const struct container *ct, const char *netns, struct ferry_error *err)
 {
 	const char *u = ct->uuid, *nic = ct->opts->nic;
@@ -102,7 +105,7 @@ int network_delete(const struct container *ct, struct ferry_error *err)
 
 	if (access(path, F_OK) < 0)
 		return 0;
-	/* The kernel would delete the interface only later, and until then it answers. */
+	/* The kernel would delete the interface only later, and until then its address answers. */
 	IP(ct, NULL, "-netns", netns_name(path), "link", "delete", INTERFACE);
 	return IP(ct, err, "netns", "delete", netns_name(path));
 }
@@ -121,7 +124,7 @@ static int call_in_namespace(const char *netns, int (*fn)(void))
 	return r;
 }
 
-/* RFC 5227, section 2.3 */
+/* Send a gratuitous ARP request, as in RFC 5227, section 2.3. */
 static int send_arp_announcement(int fd, const struct ifaddrs *address)
 {
 	const struct in_addr *ip =
@@ -144,7 +147,7 @@ static int send_arp_announcement(int fd, const struct ifaddrs *address)
 	return sendto(fd, &arp, sizeof arp, 0, (struct sockaddr *)&to, sizeof to) < 0 ? -errno : 0;
 }
 
-/* IPv6 needs nothing: a new interface sends multicast listener reports. */
+/* Announce each IPv4 address. For IPv6, a new interface sends multicast listener reports. */
 static int announce_addresses(void)
 {
 	ferry_autoclose int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);

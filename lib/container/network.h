@@ -13,10 +13,10 @@
 /* The namespace that Ferry creates for a bundle. The caller frees the path. */
 char *network_path(const char *name);
 
-/* Create it, with the interface that CT's parameters ip, nic and gateway describe, if any. */
+/* Create the namespace, with the interface that ip, nic and gateway describe, if any. */
 int network_create(const struct container *ct, bool guarded, struct ferry_error *err);
 
-/* Delete it, if it exists, and with it the rules that CRIU has left there. */
+/* Delete the namespace, if it exists, and with it the firewall rules that CRIU has left there. */
 int network_delete(const struct container *ct, struct ferry_error *err);
 
 /* After a restore: tell the switches where the addresses are, and end the guard. Logs failures. */

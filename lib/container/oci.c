@@ -25,7 +25,10 @@ static char *run_path(const struct container *ct, const char *file)
 	return g_build_filename(RUN_BUNDLES, ct->opts->name, file, NULL);
 }
 
-/* Not below Pacemaker's own cgroup, whose name differs between nodes and which systemd empties. */
+/*
+ * Returns PREFIX and the container's cgroup. That is not below Pacemaker's own cgroup, whose name
+ * differs between nodes and which systemd empties.
+ */
 static char *cgroup_path(const struct container *ct, const char *prefix)
 {
 	return g_strconcat(prefix, "/ferry-", ct->opts->name, NULL);
@@ -56,7 +59,7 @@ static bool has_own_network(const struct container *ct, struct json_object *conf
 	return g_strcmp0(bundle_network(config), netns) == 0;
 }
 
-/* The caller releases *RET_CONFIG, even after an error. */
+/* Read and adapt the bundle's config.json. The caller releases *RET_CONFIG, even after an error. */
 static int load_bundle(const struct container *ct, struct json_object **ret_config,
 		       struct ferry_error *err)
 {
@@ -108,7 +111,10 @@ static bool is_same_directory(const char *path, const char *other)
 	return strcmp(path, other) == 0 || (real_path && g_strcmp0(real_path, real_other) == 0);
 }
 
-/* Ferry runs its copy of the bundle. A container that runs the bundle itself is taken over. */
+/*
+ * Whether BUNDLE is Ferry's copy of the resource's bundle, or the original. A container that runs
+ * the original was not started by Ferry, and is adopted.
+ */
 static bool is_own_bundle(const struct container *ct, const char *bundle)
 {
 	g_autofree char *copy = run_path(ct, NULL);
@@ -117,7 +123,7 @@ static bool is_own_bundle(const struct container *ct, const char *bundle)
 	       (ct->opts->bundle && is_same_directory(bundle, ct->opts->bundle));
 }
 
-/* A container that was taken over may have paths that are relative to its BUNDLE. */
+/* Add a writable mount to INFO. In an adopted container, SOURCE may be relative to BUNDLE. */
 static void add_writable(struct container_info *info, const char *bundle, const char *source,
 			 const char *target)
 {
@@ -160,9 +166,12 @@ static int parse_state(const struct container *ct, const struct run_result *resu
 		g_strlcpy(info->last_run, json_get_string(state, "created"), sizeof info->last_run);
 	if (info->name_taken)
 		return 0;
-	info->status = strcmp(status, "running") == 0  ? CONTAINER_RUNNING
-		       : strcmp(status, "paused") == 0 ? CONTAINER_PAUSED
-						       : CONTAINER_STOPPED;
+	if (strcmp(status, "running") == 0)
+		info->status = CONTAINER_RUNNING;
+	else if (strcmp(status, "paused") == 0)
+		info->status = CONTAINER_PAUSED;
+	else
+		info->status = CONTAINER_STOPPED;
 	if (info->status != CONTAINER_STOPPED)
 		info->pid = pid;
 	else
@@ -218,7 +227,9 @@ static int open_syslog(const struct container *ct, struct ferry_error *err)
 	read_end = fds[0];
 	write_end = fds[1];
 	r = run_with_stdio(argv, NULL, (const int[]){ read_end, -1, -1 }, ct->deadline, err);
-	return r < 0 ? r : take_fd(&write_end);
+	if (r < 0)
+		return r;
+	return take_fd(&write_end);
 }
 
 static int install_bundle(const struct container *ct, bool restoring, struct ferry_error *err)
@@ -236,11 +247,13 @@ static int install_bundle(const struct container *ct, bool restoring, struct fer
 	if (r == 0)
 		r = io_replace_file(path, text, strlen(text), 0600);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
-	return has_own_network(ct, config) ? network_create(ct, restoring, err) : 0;
+		return file_error(path, r, err);
+	if (!has_own_network(ct, config))
+		return 0;
+	return network_create(ct, restoring, err);
 }
 
-/* The last entry of the runtime's log, which has one JSON object per line. */
+/* Fail with the last entry of the runtime's LOG, which has one JSON object per line. */
 static int launch_error(const struct container *ct, const char *log, int status,
 			struct ferry_error *err)
 {
@@ -263,7 +276,10 @@ static void add_criu_options(const struct container *ct, GPtrArray *command, con
 		    ct->state.format.tcp_established ? "--tcp-established" : NULL, NULL);
 }
 
-/* The container inherits the runtime's standard streams. */
+/*
+ * Create or restore the container. It inherits the runtime's standard streams, so those go to the
+ * system log, and the runtime's errors to a file.
+ */
 static int launch(const struct container *ct, bool restoring, struct ferry_error *err)
 {
 	g_autofree char *dir = run_path(ct, NULL), *log = run_path(ct, "runtime.log");
@@ -285,7 +301,9 @@ static int launch(const struct container *ct, bool restoring, struct ferry_error
 	command_add(command, ct->opts->name, NULL);
 	r = run_with_stdio(command_argv(command), env, (const int[]){ -1, output, output },
 			   ct->deadline, err);
-	return r > 0 ? launch_error(ct, log, r, err) : r;
+	if (r > 0)
+		return launch_error(ct, log, r, err);
+	return r;
 }
 
 static int oci_create(const struct container *ct, struct ferry_error *err)
@@ -293,6 +311,7 @@ static int oci_create(const struct container *ct, struct ferry_error *err)
 	return launch(ct, false, err);
 }
 
+/* Returns the path of the pre-dump relative to the dump. The caller frees it. */
 static char *parent_path(const struct container *ct)
 {
 	return g_strconcat("..", strrchr(ct->pre_dump_dir, '/'), NULL);
@@ -303,8 +322,9 @@ static int oci_restore(const struct container *ct, struct ferry_error *err)
 	g_autofree char *link = g_build_filename(ct->dump_dir, "parent", NULL);
 	g_autofree char *parent = parent_path(ct);
 
+	/* CRIU finds the pre-dump by this link, and a checkpoint's archive has no links. */
 	if (ct->state.format.incremental && symlink(parent, link) < 0 && errno != EEXIST)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", link, strerror(errno));
+		return file_error(link, -errno, err);
 	return launch(ct, true, err);
 }
 
@@ -331,7 +351,7 @@ static int oci_dump(const struct container *ct, struct ferry_error *err)
 	return command_run(command, env, ct->deadline, err);
 }
 
-/* ARGS may be NULL. */
+/* Run "RUNTIME VERB NAME ARGS...". ARGS may be NULL. */
 static int run_verb(const struct container *ct, const char *verb, const char *const args[],
 		    struct ferry_error *err)
 {
@@ -357,10 +377,15 @@ static int oci_shutdown(const struct container *ct, struct ferry_deadline deadli
 	if (proc_start_time(ct->info.pid, &start_time, NULL) < 0)
 		return 0;
 	r = run_verb(ct, "kill", (const char *const[]){ "TERM", NULL }, err);
-	return r < 0 ? r : proc_wait_gone(ct->info.pid, start_time, deadline, err);
+	if (r < 0)
+		return r;
+	return proc_wait_gone(ct->info.pid, start_time, deadline, err);
 }
 
-/* A runtime that was killed during a restore has no record of the processes. Needs cgroup v2. */
+/*
+ * Kill all processes in the container's cgroup, and remove it; this needs cgroup v2. A runtime that
+ * was killed during a restore has no record of those processes.
+ */
 static int remove_cgroup(const struct container *ct, struct ferry_error *err)
 {
 	g_autofree char *dir = cgroup_path(ct, CGROUP_MOUNT);
@@ -385,14 +410,18 @@ static int remove_cgroup(const struct container *ct, struct ferry_error *err)
 	return 0;
 }
 
-/* For a restore, runc mounts the root file system in its state, and crun in the bundle. */
+/*
+ * Delete DIR, unless the container's root file system is still mounted in it (-EBUSY). For a
+ * restore, runc mounts that in its state directory, and crun in the bundle.
+ */
 static int remove_directory(const char *dir, struct ferry_error *err)
 {
 	g_autofree char *root = g_build_filename(dir, "criu-root", NULL);
-	int r;
+	int r = -EBUSY;
 
 	criu_unmount(dir);
-	r = access(root, F_OK) == 0 ? -EBUSY : io_remove_tree(dir);
+	if (access(root, F_OK) < 0)
+		r = io_remove_tree(dir);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot remove %s: %s", dir,
 				 strerror(-r));
@@ -404,9 +433,13 @@ int oci_delete(const char *runtime, const char *id, struct ferry_deadline deadli
 {
 	const char *const argv[] = { runtime, "delete", "--force", id, NULL };
 	g_autofree char *state = g_build_filename("/run", runtime, id, NULL);
-	int r = runtime_knows(runtime, id) ? run_checked(argv, deadline, NULL, err) : 0;
+	int r = 0;
 
-	return r < 0 ? r : remove_directory(state, err);
+	if (runtime_knows(runtime, id))
+		r = run_checked(argv, deadline, NULL, err);
+	if (r < 0)
+		return r;
+	return remove_directory(state, err);
 }
 
 static int oci_destroy(const struct container *ct, struct ferry_error *err)
@@ -422,7 +455,9 @@ static int oci_destroy(const struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = remove_directory(bundle, err);
-	return r < 0 ? r : network_delete(ct, err);
+	if (r < 0)
+		return r;
+	return network_delete(ct, err);
 }
 
 static int oci_unpause(const struct container *ct, struct ferry_error *err)

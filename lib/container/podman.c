@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * podman. A dump is its exported checkpoint, which also has the container's configuration, the
- * changes to its root file system and its anonymous volumes.
+ * The driver for podman. A dump is a checkpoint that podman has exported, which also has the
+ * container's configuration, the changes to its root file system and its anonymous volumes.
  */
 #include <errno.h>
 #include <string.h>
@@ -15,7 +15,7 @@
 
 #define EXPORT_FILE "podman.tar"
 
-/* Follows a volume's name, for files that were set aside and that a dump has too */
+/* A volume's files are set aside as VOLUME.dumped-TIME if a dump contains them too. */
 #define DUMPED_INFIX ".dumped-"
 
 /* Bytes that an import must leave free, so that CRIU's log can be trusted */
@@ -27,14 +27,14 @@
 /* The monitor runs the health check. From a systemd timer it could collide with a dump. */
 #define ENV_NO_TIMER "DISABLE_HC_SYSTEMD=true"
 
-/* podman then runs the wrapper of netavark: see network.h. */
+/* Makes podman run the wrapper of netavark, which guards the network: see network.h. */
 #define ENV_GUARD "CONTAINERS_HELPER_BINARY_DIR=" RUNTIME_WRAPPERS
 
 static const char *const plain_env[] = { ENV_NO_TIMER, NULL };
 
 /*
- * A label cannot be added to a container, so this has the ID of one that was taken over. It must
- * still be known after a crash. No other container gets that ID, so the file can be left behind.
+ * The ID of an adopted container, to which no label can be added. It must still be known after a
+ * crash. No other container gets that ID, so the file can be left behind.
  */
 static const struct statefile adopted_file = { STATEFILE_LIB "/adopted", ".id", name_valid };
 
@@ -74,7 +74,7 @@ static int inspect(const struct container *ct, const char *kind, const char *nam
 			 result->status, result->err);
 }
 
-/* Whether a container without the label is this resource's, or becomes that now. */
+/* Whether a container without Ferry's label is this resource's. If so, its ID is recorded. */
 static bool adopt(const struct container *ct, const struct container_info *info)
 {
 	/* A restore begins only while the name is free, and brings back the dump's labels. */
@@ -121,21 +121,21 @@ static int query_name(const struct container *ct, struct container_info *ret_inf
 		memcpy(other.last_run, ret_info->last_run, sizeof other.last_run);
 		*ret_info = other;
 	}
-	/* What Ferry has started since the boot has a state. */
+	/* If Ferry had started the container since the node's boot, there would be a state file. */
 	ret_info->ran_outside = ret_info->status == CONTAINER_STOPPED &&
 				ct->state.meta.state == RUN_META_NONE &&
 				ret_info->started_ms > wall_ms() - g_get_monotonic_time() / 1000;
 	return 0;
 }
 
-/* The name may have been changed by podman rename. */
+/* Returns the running container's ID if it is known, because podman rename changes the name. */
 static const char *id_or_name(const struct container *ct)
 {
 	return ct->state.id[0] && container_has_process(ct, ct->state.pid) ? ct->state.id
 									   : ct->opts->name;
 }
 
-/* A renamed container gets its name back, because a dump would be restored under the other. */
+/* A renamed container gets its name back, because a dump would be restored under the new name. */
 static int podman_query(const struct container *ct, struct container_info *ret_info,
 			struct ferry_error *err)
 {
@@ -189,7 +189,9 @@ static int podman_prepare(const struct container *ct, GChecksum *fingerprint,
 				 image);
 	log_info("%s: pulling %s", ct->opts->name, image);
 	r = PODMAN(ct, err, "pull", "--quiet", image);
-	return r < 0 ? r : add_image_id(ct, fingerprint, err);
+	if (r < 0)
+		return r;
+	return add_image_id(ct, fingerprint, err);
 }
 
 int podman_get_runtime(const struct container *ct, char **ret_name, struct ferry_error *err)
@@ -204,7 +206,10 @@ int podman_get_runtime(const struct container *ct, char **ret_name, struct ferry
 	return r;
 }
 
-/* run_opts may have the --detach of podman run, which podman create does not know. */
+/*
+ * Build "podman create RUN_OPTS", without any -d or --detach, which only podman run knows. With
+ * HELP, podman only parses the options.
+ */
 static GPtrArray *create_command(const struct container *ct, bool help)
 {
 	g_auto(GStrv) options = command_split(ct->opts->run_opts);
@@ -244,8 +249,11 @@ static int podman_create(const struct container *ct, struct ferry_error *err)
 int podman_disable_restart(struct container *ct, struct ferry_error *err)
 {
 	const char *const argv[] = { "podman", "update", "--restart=no", ct->info.id, NULL };
-	const int r = ct->info.restarts ? run_checked(argv, ct->deadline, NULL, err) : 0;
+	int r;
 
+	if (!ct->info.restarts)
+		return 0;
+	r = run_checked(argv, ct->deadline, NULL, err);
 	if (r < 0) {
 		error_context(err, "cannot remove its restart policy");
 		return r;
@@ -274,7 +282,7 @@ static int check_network(const struct container *ct, char *network, struct ferry
 			 network);
 }
 
-/* Without creating the container: its directories may not be mounted on this node. */
+/* This does not create the container, because its directories may not be mounted on this node. */
 int podman_check_options(const struct container *ct, struct ferry_error *err)
 {
 	g_auto(GStrv) networks = command_option_values(ct->opts->run_opts, "--network", "--net");
@@ -324,8 +332,9 @@ static bool profile_is_loaded(const char *profile)
 }
 
 /*
- * Without the container's AppArmor profile, CRIU hangs. podman loads its own only when it runs a
- * container, not when it restores one. So after a boot, have it fail to run one.
+ * Make sure that the dump's AppArmor profile is loaded, because CRIU hangs without it. podman loads
+ * its profile only when it runs a container, not when it restores one. So this runs a container
+ * that fails at once.
  */
 static int load_profile(const struct container *ct, struct ferry_error *err)
 {
@@ -349,7 +358,10 @@ static uint64_t export_size(const char *dir)
 	return stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
-/* A directory in podman's storage, or NULL. podman info is slow, and this counts as downtime. */
+/*
+ * Returns a directory in podman's storage, which the caller frees, or NULL. The image is tried
+ * first, because podman info is slow and this is part of the downtime.
+ */
 static char *find_storage(const struct container *ct)
 {
 	const char *const queries[][7] = {
@@ -424,7 +436,10 @@ static void podman_remove_images(const struct container *ct)
 		     (const char *const[]){ "checkpoint", "pre-checkpoint", ROOTFS_FILES, NULL });
 }
 
-/* podman would export the files of an earlier attempt in OWN_DIR too. */
+/*
+ * Build the command that exports a checkpoint to EXPORT_DIR. Also delete podman's directory of
+ * images, OWN_DIR, or the files of an earlier attempt would be exported too.
+ */
 static GPtrArray *checkpoint_command(const struct container *ct, const char *own_dir,
 				     const char *export_dir)
 {
@@ -445,7 +460,10 @@ static int podman_pre_dump(const struct container *ct, struct ferry_error *err)
 	return command_run(command, plain_env, ct->deadline, err);
 }
 
-/* CRIU writes the inventory last. A podman start since then has made the images stale. */
+/*
+ * The images are complete if they have an inventory, which CRIU writes last. They are stale if the
+ * container has been started since.
+ */
 static bool podman_has_images(const struct container *ct)
 {
 	g_autofree char *path =
@@ -489,8 +507,9 @@ static int podman_shutdown(const struct container *ct, struct ferry_deadline dea
 }
 
 /*
- * podman restores a volume only if its name is free, and cannot rename one. So its files are set
- * aside: for good, or with IN_DUMP until podman_release_volumes().
+ * Remove an anonymous volume, but set its files aside. podman restores a volume only if its name is
+ * free, and cannot rename one. The files stay for good or, if they are IN_DUMP too, until
+ * podman_release_volumes().
  */
 static int remove_volume(const struct container *ct, const char *volume, bool in_dump,
 			 struct ferry_error *err)
@@ -506,15 +525,18 @@ static int remove_volume(const struct container *ct, const char *volume, bool in
 	if (listing && !g_dir_read_name(listing) && errno == 0)
 		return PODMAN(ct, err, "volume", "rm", volume);
 	if (rename(files, kept) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", files, strerror(errno));
+		return file_error(files, -errno, err);
 	r = PODMAN(ct, err, "volume", "rm", volume);
-	if (r < 0 && rename(kept, files) == 0) /* another container may use it */
+	if (r < 0 && rename(kept, files) == 0) /* another container may use the volume */
 		return r;
 	log_info("%s: the files of its volume are set aside in %s", ct->opts->name, kept);
 	return r;
 }
 
-/* The names are random, so a restored volume descends from every earlier dump of that name. */
+/*
+ * Anonymous volumes have random names, so a restored volume descends from every earlier dump that
+ * had a volume of that name.
+ */
 static void podman_release_volumes(const struct container *ct)
 {
 	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++) {
@@ -532,7 +554,10 @@ static void podman_release_volumes(const struct container *ct)
 	}
 }
 
-/* Not by rm --volumes: a restored container's volumes no longer count as anonymous. */
+/*
+ * Remove the container's anonymous volumes. podman rm --volumes would miss those of a restored
+ * container, which no longer count as anonymous.
+ */
 static void remove_volumes(const struct container *ct)
 {
 	const struct container_state *state = &ct->state;
@@ -540,7 +565,7 @@ static void remove_volumes(const struct container *ct)
 		state->restored && state->meta.state == RUN_META_HELD && !state->dumping;
 	const bool ours = ct->info.labelled || copies;
 
-	/* Those of an adopted container stay in place, unless they are in a dump. */
+	/* The volumes of an adopted container stay in place, unless they are in a dump. */
 	if (!ours && !state->dumped)
 		return;
 	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++) {

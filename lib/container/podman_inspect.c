@@ -7,14 +7,17 @@
 #include "lib/container/driver.h"
 #include "lib/util/json.h"
 
-/* An option of podman run, or of its --network. With a MAC address, DHCP gives the same address. */
+/*
+ * Matches an option of podman run, or of its --network, that fixes the address. A MAC address
+ * counts, because DHCP then gives the same IP address.
+ */
 #define FIXED_ADDRESS_PATTERN "^--(ip6?|mac-address)(=|$)|[:,](ip6?|mac)="
 
 #define MOUNT_PATTERN "(^|\\W)(-[dit]*v|--mount)" /* also --volume and --volumes-from */
 #define OVERLAY_PATTERN ":/[^:]*:(?!.*upperdir=)([^:]*,)?O(,|$)" /* its writes are in no dump */
 #define NEVER "0001-01-01"
 
-/* Of a container, and the name of an anonymous volume */
+/* Whether TEXT has the form of podman's IDs, which the names of anonymous volumes have too. */
 static bool is_id(const char *text)
 {
 	return strlen(text) == 64 && strspn(text, "0123456789abcdef") == 64;
@@ -39,7 +42,7 @@ static bool is_runtime(const char *name)
 	return strcmp(name, "runc") == 0 || strcmp(name, "crun") == 0;
 }
 
-/* The first word of the command that has created it which matches PATTERN, or NULL. */
+/* Returns the first word of the container's CreateCommand that matches PATTERN, or NULL. */
 static const char *find_argument(struct json_object *config, const char *pattern)
 {
 	struct json_object *words = json_object_object_get(config, "CreateCommand");
@@ -53,7 +56,10 @@ static const char *find_argument(struct json_object *config, const char *pattern
 	return NULL;
 }
 
-/* Each node allocates other addresses on its own, so they could be taken on the next one. */
+/*
+ * Whether the container has the same address on every node. An address that podman has chosen does
+ * not count, because it may be in use on the next node.
+ */
 static bool address_moves(struct json_object *root)
 {
 	struct json_object *host_config = json_object_object_get(root, "HostConfig");
@@ -86,7 +92,10 @@ static bool same_arguments(const char *const *a, const char *const *b)
 	}
 }
 
-/* ocf:heartbeat:podman runs: podman run -d --name=NAME RUN_OPTS IMAGE RUN_CMD */
+/*
+ * Whether the container was created with the image, run_opts and run_cmd in OPTS.
+ * ocf:heartbeat:podman does that as "podman run -d --name=NAME RUN_OPTS IMAGE RUN_CMD".
+ */
 static bool has_same_command(struct json_object *config, const struct container_opts *opts)
 {
 	struct json_object *words = json_object_object_get(config, "CreateCommand");
@@ -111,7 +120,10 @@ static bool has_same_command(struct json_object *config, const struct container_
 	return same_arguments(command_argv(actual), command_argv(wanted));
 }
 
-/* Whether podman has made the volume NAME for this container. Its form alone does not show that. */
+/*
+ * Whether podman has made the volume NAME for this container. A name that looks like an ID does not
+ * prove that: the command line may refer to another container's volume.
+ */
 static bool is_anonymous(struct json_object *root, const char *name)
 {
 	struct json_object *words =
@@ -155,7 +167,11 @@ static void read_volumes(struct json_object *root, struct container_info *info)
 	}
 }
 
-/* The paths are not compared, because different ones can lead to the same files. */
+/*
+ * Whether the container may have changed the resource's data: it has run with a writable mount, and
+ * run_opts mounts something too. The paths are not compared, because different ones can lead to the
+ * same files.
+ */
 static bool may_have_written(struct json_object *root, const struct container_opts *opts)
 {
 	const char *started = json_get_string(json_object_object_get(root, "State"), "StartedAt");
@@ -238,7 +254,7 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 	if (info.status == CONTAINER_STOPPED) {
 		snprintf(info.last_run, sizeof info.last_run, "%.32s %.40s %.40s", info.id,
 			 json_get_string(state, "StartedAt"), json_get_string(state, "FinishedAt"));
-		/* After a crash of the node, that is the end of an earlier run. */
+		/* After a crash of the node, FinishedAt is the end of an earlier run. */
 		if (read_time(state, "FinishedAt") >= info.started_ms)
 			info.finished_ms = read_time(state, "FinishedAt");
 	}

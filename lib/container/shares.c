@@ -23,7 +23,10 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-/* A template, for the reasons in lib/owner/cib.h. The formats take the container's name. */
+/*
+ * The shares are listed in a resource template, for the reasons in lib/owner/cib.h. These formats
+ * take the container's name.
+ */
 #define TEMPLATE_ID "ferry-shares-%s"
 #define TEMPLATE_XPATH "//template[@id='" TEMPLATE_ID "']"
 
@@ -34,10 +37,13 @@
 #define NODE_MOUNTS "/proc/self/mounts"
 #define NODE_MOUNT_INFO "/proc/self/mountinfo"
 
-/* In fstab, some have other names. */
+/* The types of shares. In fstab, fuse.glusterfs is called glusterfs. */
 #define SHARE_PATTERN "^(" IO_SHARED_TYPES "|glusterfs)$"
 
-/* Any FUSE file system may keep its data in local files, except these. */
+/*
+ * File systems whose block devices cannot be determined. Any FUSE file system may keep its data in
+ * local files, except those listed.
+ */
 #define OPAQUE_PATTERN \
 	"^(zfs|btrfs|bcachefs|overlay|fuse|fuse\\.(?!(glusterfs|ceph-fuse|sshfs|lxcfs)$).*)$"
 
@@ -55,7 +61,10 @@ static void mount_free(void *arg)
 	g_free(mount);
 }
 
-/* FILE has the format of fstab(5). The caller frees *RET_MOUNTS, even after an error. */
+/*
+ * Read FILE, in the format of fstab(5). The caller frees *RET_MOUNTS, even after an error. Any
+ * failure gives -EIO, so that -ENOENT cannot be taken for a missing checkpoint.
+ */
 static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_error *err)
 {
 	FILE *stream = setmntent(file, "re");
@@ -77,7 +86,9 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 	}
 	failed = ferror(stream);
 	endmntent(stream);
-	return failed ? error_set(err, OCF_ERR_GENERIC, EIO, "%s: cannot read it", file) : 0;
+	if (failed)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: cannot read it", file);
+	return 0;
 }
 
 /* The last mount on DIR, which hides the others, or NULL. */
@@ -101,7 +112,7 @@ static const char *path_below(const char *path, const char *dir)
 										 : NULL;
 }
 
-/* Without symbolic links, if PATH exists. The caller frees the result. */
+/* Returns PATH in canonical form, and without symbolic links if it exists. The caller frees it. */
 static char *resolve(const char *path)
 {
 	char real[PATH_MAX];
@@ -124,7 +135,10 @@ static bool is_on_share(const char *path)
 	return io_is_on_file_system(access(inside, F_OK) == 0 ? inside : path, IO_SHARED_TYPES);
 }
 
-/* mount_points may create PATH later. */
+/*
+ * Whether PATH is a directory on no share. If it is missing, its parent decides, because
+ * mount_points may create it later.
+ */
 static bool is_local_directory(const char *path)
 {
 	g_autofree char *parent = g_path_get_dirname(path);
@@ -141,9 +155,11 @@ char *shares_find_local_volume(const char *run_opts, const char *moved)
 	for (char **volume = volumes; *volume; volume++) {
 		g_auto(GStrv) parts = g_strsplit(*volume, ":", 3);
 
-		if (**volume == '/' && parts[1] &&
-		    !(parts[2] && g_regex_match_simple("(^|,)ro(,|$)", parts[2], G_REGEX_RAW, 0)) &&
-		    !(moved && overlap(parts[0], moved)) && is_local_directory(parts[0]))
+		if (**volume != '/' || !parts[1])
+			continue;
+		if (parts[2] && g_regex_match_simple("(^|,)ro(,|$)", parts[2], G_REGEX_RAW, 0))
+			continue;
+		if (!(moved && overlap(parts[0], moved)) && is_local_directory(parts[0]))
 			return g_strdup(parts[0]);
 	}
 	return NULL;
@@ -160,15 +176,16 @@ static int require_all_volumes(const struct container_info *info, struct ferry_e
 }
 
 /*
- * The node may have mounted or unmounted a share since the start, so the container's MOUNTS decide.
- * A volume of which they prove nothing is in neither list.
+ * Classify the volume SOURCE, which the container has mounted on TARGET. Shares at or below it go
+ * to SHARES, and the volume goes to LOCAL_PATHS if it provably is on none. The container's own
+ * MOUNTS decide, because the node may have mounted or unmounted a share since the start.
  */
 static void note_volume(const GPtrArray *mounts, const char *source, const char *target,
 			const char *const targets[], GPtrArray *shares, char local_paths[PATH_MAX])
 {
 	g_autofree char *dir = g_canonicalize_filename(target, "/");
 	const struct mount *top = find_mount(mounts, dir); /* NULL behind a symbolic link */
-	/* After a chroot() they lack the root, and whatever else is outside. */
+	/* After a chroot(), MOUNTS lacks "/" and all that is outside, so it proves nothing. */
 	bool local = top ? !top->shared : find_mount(mounts, "/") != NULL;
 
 	for (unsigned int i = 0; i < mounts->len; i++) {
@@ -199,8 +216,10 @@ static int note_volumes(const struct container *ct, GPtrArray *shares, char loca
 	g_auto(GStrv) sources = g_strsplit(ct->info.writable_paths, "\n", 0);
 	g_auto(GStrv) targets = g_strsplit(ct->info.writable_targets, "\n", 0);
 	g_autoptr(GPtrArray) mounts = NULL;
-	int r = sources[0] ? read_mounts(file, &mounts, err) : 0;
+	int r = 0;
 
+	if (sources[0])
+		r = read_mounts(file, &mounts, err);
 	local_paths[0] = '\0';
 	for (size_t i = 0; r == 0 && sources[i] && targets[i]; i++)
 		note_volume(mounts, sources[i], targets[i], (const char *const *)targets, shares,
@@ -227,7 +246,7 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 	return require_all_volumes(&ct->info, err);
 }
 
-/* The paths that have been on a share, on any node. The caller frees *RET_PATHS. */
+/* Read from the CIB which paths have been on a share, on any node. The caller frees *RET_PATHS. */
 static int read_remembered(const struct container *ct, char ***ret_paths, struct ferry_error *err)
 {
 	g_autofree char *xpath = g_strdup_printf(TEMPLATE_XPATH, ct->opts->name), *list = NULL;
@@ -330,6 +349,7 @@ static int check_remembered(const struct container *ct, char *const volumes[],
 	return r;
 }
 
+/* Returns -ENOMEDIUM if one of VOLUMES needs SHARE, which should be mounted on DIR and is not. */
 static int check_unused(char *const volumes[], const struct mount *share, const char *dir,
 			struct ferry_error *err)
 {
@@ -360,7 +380,7 @@ static int check_fstab(char *const volumes[], struct ferry_error *err)
 		const struct mount *share = wanted->pdata[i];
 		g_autofree char *dir = NULL;
 
-		/* By its name first: a share that is mounted may hang, and be none of ours. */
+		/* Compare the name before resolving it, which could hang on an unrelated share. */
 		if (!share->shared || find_mount(mounts, share->dir))
 			continue;
 		dir = resolve(share->dir);
@@ -383,7 +403,9 @@ int shares_check_mounted(const struct container *ct, struct ferry_error *err)
 		return r;
 	volumes = g_strsplit(info.writable_paths, "\n", 0);
 	r = check_fstab(volumes, err);
-	return r < 0 ? r : check_remembered(ct, volumes, err);
+	if (r < 0)
+		return r;
+	return check_remembered(ct, volumes, err);
 }
 
 /* A line of mountinfo in proc(5). The strings point into that line. */
@@ -418,9 +440,9 @@ static uint64_t get_mount_id(const char *path)
 
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_MNT_ID, &st) == 0)
 		return st.stx_mask & STATX_MNT_ID ? st.stx_mnt_id : 0;
-	return (errno == ENOENT || errno == EACCES) && strcmp(parent, path) != 0
-		       ? get_mount_id(parent)
-		       : 0;
+	if ((errno == ENOENT || errno == EACCES) && strcmp(parent, path) != 0)
+		return get_mount_id(parent);
+	return 0;
 }
 
 /* Whether one of the resolved PATHS, which are on the mounts IDS, may have files on MOUNT. */
@@ -437,7 +459,7 @@ static bool has_files_on(char *const paths[], const uint64_t ids[], const struct
 	return false;
 }
 
-/* The number of the block device DIR in sysfs. After an error it is 0, which sysfs lacks. */
+/* Returns the number of the block device DIR in sysfs, or after an error 0, which no device has. */
 static dev_t read_device_number(const char *dir)
 {
 	g_autofree char *file = g_build_filename(dir, "dev", NULL), *text = NULL;
@@ -514,7 +536,10 @@ static void list_drbd(const struct mount_info *mount, struct ferry_deadline dead
 		add_drbd(st.st_rdev, deadline, disks);
 }
 
-/* An older replica of the file system MOUNT lacks the checkpoint too. */
+/*
+ * Whether the only copy of a checkpoint is on MOUNT's file system. An older replica of that lacks
+ * the checkpoint too, so the owner record need not name its disks.
+ */
 static bool has_only_store(const struct container *ct, const struct mount_info *mount)
 {
 	const char *peers = ct->opts->checkpoint_peers;
@@ -531,7 +556,7 @@ static bool has_only_store(const struct container *ct, const struct mount_info *
 	       stat(ct->opts->store, &store) == 0 && store.st_dev == mounted.st_dev;
 }
 
-/* Add the DRBD devices below VOLUMES, which are lines. This hangs if one is on a dead share. */
+/* Add the DRBD devices below VOLUMES, one path per line. This hangs if one is on a dead share. */
 static int add_volumes(const struct container *ct, const char *volumes, GString *disks,
 		       struct ferry_error *err)
 {
@@ -561,9 +586,11 @@ static int find_drbd(void *arg, void *reply, struct ferry_error *err)
 	const struct container *ct = arg;
 	struct container_info info = ct->info;
 	g_autoptr(GString) disks = g_string_new(NULL);
-	/* Unless it runs, CT->info is from before its creation. */
-	int r = container_is_active(ct) ? 0 : ct->driver->query(ct, &info, err);
+	int r = 0;
 
+	/* Unless the container runs, CT->info is from before its creation. */
+	if (!container_is_active(ct))
+		r = ct->driver->query(ct, &info, err);
 	if (r < 0)
 		return r;
 	r = require_all_volumes(&info, err);
@@ -632,8 +659,10 @@ int shares_check_added(const struct dump_format *format, struct ferry_error *err
 	g_auto(GStrv) shared = g_strsplit(format->shared_paths, "\n", 0);
 	g_auto(GStrv) local = g_strsplit(format->local_paths, "\n", 0);
 	g_autoptr(GPtrArray) mounts = NULL;
-	int r = local[0] ? read_mounts(NODE_MOUNTS, &mounts, err) : 0;
+	int r = 0;
 
+	if (local[0])
+		r = read_mounts(NODE_MOUNTS, &mounts, err);
 	for (char **volume = local; r == 0 && *volume; volume++) {
 		g_autofree char *path = find_added(mounts, *volume, (const char *const *)shared);
 

@@ -137,6 +137,7 @@ static int write_trial_bundle(void)
 	return io_replace_file(TRIAL_BUNDLE "/config.json", text, strlen(text), 0600);
 }
 
+/* Wait until the trial program has its TCP connection. */
 static int wait_connected(struct container *ct, struct ferry_error *err)
 {
 	g_autofree char *fd = NULL;
@@ -167,7 +168,9 @@ static int dump_and_restore(struct container *ct, bool pre_dump, struct ferry_er
 	if (r < 0)
 		return r;
 	r = container_restore(ct, err);
-	return r < 0 ? r : wait_connected(ct, err);
+	if (r < 0)
+		return r;
+	return wait_connected(ct, err);
 }
 
 static void blame_criu(const struct container *ct, struct ferry_error *err)
@@ -201,7 +204,7 @@ static int run_trial(struct container *ct, bool pre_dump, struct ferry_error *er
 	int r = write_trial_bundle();
 
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, TRIAL_BUNDLE ": %s", strerror(-r));
+		return file_error(TRIAL_BUNDLE, r, err);
 	r = ct->driver->create(ct, err);
 	if (r == 0)
 		r = ct->driver->start(ct, err);
@@ -217,7 +220,10 @@ static int run_trial(struct container *ct, bool pre_dump, struct ferry_error *er
 	return r;
 }
 
-/* CRIU may pass its own checks and still fail on this kernel, for example with TCP sockets. */
+/*
+ * Dump and restore a trial container. CRIU may pass its own checks and still fail on this kernel,
+ * for example with TCP sockets.
+ */
 static int try_criu(const struct container_opts *user, const char *runtime, struct ferry_error *err)
 {
 	const struct container_opts opts = { .name = TRIAL_NAME,
@@ -234,7 +240,7 @@ static int try_criu(const struct container_opts *user, const char *runtime, stru
 	r = container_init(&ct, &opts, err);
 	if (r < 0)
 		return r;
-	remove_trial(&ct); /* of a validation that was killed */
+	remove_trial(&ct); /* a validation that was killed may have left one */
 
 	ct.deadline = deadline_reserve(opts.deadline, CLEANUP_SHARE, CLEANUP_MAX_MS);
 	r = run_trial(&ct, user->pre_dump, err);
@@ -250,8 +256,10 @@ static int try_criu(const struct container_opts *user, const char *runtime, stru
 static int check_criu(const struct container *ct, struct ferry_error *err)
 {
 	g_autofree char *runtime = NULL;
-	int r = ct->opts->image ? podman_get_runtime(ct, &runtime, err) : 0;
+	int r = 0;
 
+	if (ct->opts->image)
+		r = podman_get_runtime(ct, &runtime, err);
 	if (r < 0)
 		return r;
 	if (!runtime)

@@ -12,10 +12,10 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-/* These are new after every boot. */
+/* File systems whose files are new after every boot */
 #define VOLATILE_TYPES "(dev)?tmpfs|ramfs|proc|sysfs|cgroup2?|devpts|mqueue|hugetlbfs"
 
-/* For a file server that rounds, or whose clock could not be read */
+/* Allows for a file server that rounds time stamps, or whose clock could not be read. */
 #define MARGIN_MS 1000
 
 static const struct statefile probe_file = { STATEFILE_RUN "/probed", ".container", name_valid };
@@ -28,6 +28,7 @@ void volumes_note_probe(const struct container *ct)
 	statefile_write(&probe_file, ct->opts->name, text, NULL);
 }
 
+/* Whether this node has probed the container since the wall clock time MS. True if unknown. */
 static bool probed_since(const struct container *ct, int64_t ms)
 {
 	g_autofree char *text = NULL;
@@ -49,7 +50,9 @@ void volumes_note_time(struct dump_format *format)
 	struct stat st;
 
 	format->written_ms = wall_ms();
-	/* A file server's clock may be ahead. It shows in the ctime, after any change. */
+	/*
+	 * A file server's clock may be ahead. Read it by setting an atime, which updates the ctime.
+	 */
 	for (char **share = shares; *share; share++) {
 		g_autofree char *dir = g_strconcat(*share, "/.", NULL);
 
@@ -59,15 +62,17 @@ void volumes_note_time(struct dump_format *format)
 	}
 }
 
+/* Whether ENTRY is the checkpoint store, or is on a volatile file system. */
 static bool is_skipped(const FTSENT *entry, const struct stat *store)
 {
 	const struct stat *st = entry->fts_statp;
+	const bool enters_file_system =
+		entry->fts_level == FTS_ROOTLEVEL ||
+		(entry->fts_info == FTS_D && st->st_dev != entry->fts_parent->fts_statp->st_dev);
 
 	if (st->st_dev == store->st_dev && st->st_ino == store->st_ino)
 		return true;
-	return (entry->fts_level == FTS_ROOTLEVEL ||
-		(entry->fts_info == FTS_D && st->st_dev != entry->fts_parent->fts_statp->st_dev)) &&
-	       io_is_on_file_system(entry->fts_path, VOLATILE_TYPES);
+	return enters_file_system && io_is_on_file_system(entry->fts_path, VOLATILE_TYPES);
 }
 
 static bool is_created_after(const char *path, int64_t ms)
@@ -78,7 +83,11 @@ static bool is_created_after(const char *path, int64_t ms)
 	       st.stx_btime.tv_sec >= ms / 1000;
 }
 
-/* No program can set a ctime. mount_points may have just created the volume's directory. */
+/*
+ * Whether ENTRY has changed after LIMIT_MS. For a file the ctime counts, which no program can set.
+ * A volume's own directory does not count if it is new, because mount_points may have just created
+ * it.
+ */
 static bool has_changed(const FTSENT *entry, int64_t limit_ms)
 {
 	if (entry->fts_info == FTS_F)
@@ -98,7 +107,7 @@ static int search_tree(const struct container *ct, FTS *tree, struct ferry_error
 		const int info = entry->fts_info;
 
 		if (info == FTS_DNR || info == FTS_NS || info == FTS_ERR) {
-			/* NFS may keep root out for good. */
+			/* NFS may never allow root to read a directory. */
 			if (entry->fts_errno != ENOENT && entry->fts_errno != EACCES)
 				return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s",
 						 entry->fts_path, strerror(entry->fts_errno));
@@ -110,7 +119,9 @@ static int search_tree(const struct container *ct, FTS *tree, struct ferry_error
 					 entry->fts_path);
 		}
 	}
-	return errno ? error_set(err, OCF_ERR_GENERIC, EIO, "%s", strerror(errno)) : 0;
+	if (errno)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", strerror(errno));
+	return 0;
 }
 
 static int search(void *arg, void *reply, struct ferry_error *err)
@@ -141,11 +152,16 @@ int volumes_check_unchanged(struct container *ct, int64_t made_ms, struct ferry_
 	g_autofree char *override = statefile_path(&override_file, ct->opts->name, NULL);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (!format->writable_paths[0] || !format->written_ms || !probed_since(ct, made_ms) ||
-	    is_touched_since(override, made_ms) ||
-	    bounded("searching its volumes for changes", search, ct, NULL, 0,
+	if (!format->writable_paths[0] || !format->written_ms)
+		return 0;
+	if (!probed_since(ct, made_ms) || is_touched_since(override, made_ms))
+		return 0;
+	if (bounded("searching its volumes for changes", search, ct, NULL, 0,
 		    deadline_reserve(ct->deadline, 3, INT32_MAX), &cause) == 0)
 		return 0;
+	/*
+	 * The search's own code could make the checkpoint count as stale, and on_stale discard it.
+	 */
 	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 			 "%s; discard its checkpoint, or to restore it anyway, run on %s: touch %s",
 			 cause.text, ct->opts->node, override);

@@ -8,6 +8,7 @@
 
 #include "lib/container/container.h"
 
+/* Record the time of a probe, for volumes_check_unchanged(). */
 void volumes_note_probe(const struct container *ct);
 
 /* Set FORMAT->written_ms, once the dumped container's writes are flushed. Hangs if a share does. */
