@@ -34,6 +34,8 @@ libferry_a_SOURCES += \
 	lib/util/json.h \
 	lib/util/log.c \
 	lib/util/log.h \
+	lib/util/mountinfo.c \
+	lib/util/mountinfo.h \
 	lib/util/ocf.c \
 	lib/util/ocf.h \
 	lib/util/proc.c \

@@ -23,6 +23,7 @@
 #include "lib/util/io.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
+#include "lib/util/mountinfo.h"
 #include "lib/util/ocf.h"
 
 /* A file in the dump, with its struct dump_format and the signature of its pre-dump */
@@ -527,33 +528,40 @@ static int note_mounts(const struct container *ct, struct ferry_error *err)
 	return 0;
 }
 
+static bool is_mounted_writable(const GPtrArray *mounts, dev_t dev)
+{
+	for (unsigned int i = 0; i < mounts->len; i++) {
+		const struct mount_info *mount = mounts->pdata[i];
+
+		if (mount->dev == dev && mount->writable)
+			return true;
+	}
+	return false;
+}
+
 /* Flush each of the node's file systems that the container could write to. */
 static int flush_mounts(const struct container *ct, struct ferry_error *err)
 {
 	g_autofree char *path = g_build_filename(ct->staging, MOUNTS_FILE, NULL);
-	g_autofree char *inside = NULL, *outside = NULL;
-	g_autoptr(GError) error = NULL;
-	g_auto(GStrv) lines = NULL;
+	g_autoptr(GPtrArray) inside = NULL, outside = NULL;
 
 	if (access(path, F_OK) < 0 && errno == ENOENT) /* the dump is from a checkpoint */
 		return 0;
-	if (!g_file_get_contents(path, &inside, NULL, &error) ||
-	    !g_file_get_contents("/proc/self/mountinfo", &outside, NULL, &error))
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
-	lines = g_strsplit(g_strchomp(outside), "\n", 0);
-	for (char **line = lines; *line; line++) {
-		g_auto(GStrv) fields = g_strsplit(*line, " ", 0);
-		g_autofree char *writable = g_strdup_printf(" %s [^ ]+ [^ ]+ rw", fields[2]);
-		g_autofree char *dir = g_strcompress(fields[4]);
+	inside = mountinfo_read(path, err);
+	outside = mountinfo_read(MOUNTINFO_SELF, err);
+	if (!inside || !outside)
+		return -EIO;
+	for (unsigned int i = 0; i < outside->len; i++) {
+		const struct mount_info *mount = outside->pdata[i];
 		int r;
 
-		if (!g_regex_match_simple(writable, inside, G_REGEX_RAW, 0))
+		if (!is_mounted_writable(inside, mount->dev))
 			continue;
-		r = container_sync(ct, dir);
+		r = container_sync(ct, mount->dir);
 		/* NFS may deny root access, but it flushes each file when the file is closed. */
 		if (r < 0 && r != -ENOTDIR && r != -ENOENT && r != -EACCES)
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", dir,
-					 strerror(-r));
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s",
+					 mount->dir, strerror(-r));
 	}
 	return 0;
 }

@@ -20,6 +20,7 @@
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
+#include "lib/util/mountinfo.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
@@ -35,7 +36,6 @@
 
 #define FSTAB "/etc/fstab"
 #define NODE_MOUNTS "/proc/self/mounts"
-#define NODE_MOUNT_INFO "/proc/self/mountinfo"
 
 /* The types of shares. In fstab, fuse.glusterfs is called glusterfs. */
 #define SHARE_PATTERN "^(" IO_SHARED_TYPES "|glusterfs)$"
@@ -408,30 +408,6 @@ int shares_check_mounted(const struct container *ct, struct ferry_error *err)
 	return check_remembered(ct, volumes, err);
 }
 
-/* A line of mountinfo in proc(5). The strings point into that line. */
-struct mount_info {
-	uint64_t id;
-	dev_t dev; /* with the major number 0 unless it is on exactly one block device */
-	const char *dir, *type, *source; /* DIR and SOURCE have octal escapes */
-};
-
-static bool parse_mount_info(char *line, struct mount_info *ret_mount)
-{
-	char *rest = strstr(line, " - ");
-	unsigned int high, low;
-
-	if (!rest || sscanf(line, "%*u %*u %u:%u", &high, &low) != 2)
-		return false;
-	ret_mount->dev = makedev(high, low);
-	rest += strlen(" - ");
-	ret_mount->id = g_ascii_strtoull(line, NULL, 10);
-	for (int i = 0; i < 5; i++)
-		ret_mount->dir = strsep(&line, " ");
-	ret_mount->type = strsep(&rest, " ");
-	ret_mount->source = strsep(&rest, " ");
-	return ret_mount->dir && ret_mount->source;
-}
-
 /* The ID of the mount that PATH is on, or would be created on; 0 if that is unknown. */
 static uint64_t get_mount_id(const char *path)
 {
@@ -448,7 +424,7 @@ static uint64_t get_mount_id(const char *path)
 /* Whether one of the resolved PATHS, which are on the mounts IDS, may have files on MOUNT. */
 static bool has_files_on(char *const paths[], const uint64_t ids[], const struct mount_info *mount)
 {
-	g_autofree char *dir = g_strcompress(mount->dir);
+	const char *dir = mount->dir;
 
 	for (size_t i = 0; paths[i]; i++) {
 		if (ids[i] == mount->id || path_below(dir, paths[i]))
@@ -525,7 +501,7 @@ static void add_drbd(dev_t dev, struct ferry_deadline deadline, GString *disks)
 static void list_drbd(const struct mount_info *mount, struct ferry_deadline deadline,
 		      GString *disks)
 {
-	g_autofree char *source = g_strcompress(mount->source);
+	const char *source = mount->source;
 	struct stat st;
 
 	if (g_regex_match_simple(OPAQUE_PATTERN, mount->type, G_REGEX_RAW, 0))
@@ -543,7 +519,7 @@ static void list_drbd(const struct mount_info *mount, struct ferry_deadline dead
 static bool has_only_store(const struct container *ct, const struct mount_info *mount)
 {
 	const char *peers = ct->opts->checkpoint_peers;
-	g_autofree char *dir = g_strcompress(mount->dir);
+	const char *dir = mount->dir;
 	struct stat mounted, store;
 
 	/* A FUSE file system may spread its files over several others. */
@@ -560,10 +536,9 @@ static bool has_only_store(const struct container *ct, const struct mount_info *
 static int add_volumes(const struct container *ct, const char *volumes, GString *disks,
 		       struct ferry_error *err)
 {
-	g_auto(GStrv) paths = g_strsplit(volumes, "\n", 0), lines = NULL;
+	g_auto(GStrv) paths = g_strsplit(volumes, "\n", 0);
 	g_autofree uint64_t *ids = g_new(uint64_t, g_strv_length(paths));
-	g_autofree char *text = NULL;
-	struct mount_info mount;
+	g_autoptr(GPtrArray) mounts = NULL;
 
 	for (size_t i = 0; paths[i]; i++) {
 		g_autofree char *given = paths[i];
@@ -571,13 +546,15 @@ static int add_volumes(const struct container *ct, const char *volumes, GString 
 		paths[i] = resolve(given);
 		ids[i] = get_mount_id(paths[i]);
 	}
-	if (!g_file_get_contents(NODE_MOUNT_INFO, &text, NULL, NULL))
-		return error_set(err, OCF_ERR_GENERIC, EIO, NODE_MOUNT_INFO ": cannot read it");
-	lines = g_strsplit(text, "\n", 0);
-	for (char **line = lines; *line; line++)
-		if (parse_mount_info(*line, &mount) && has_files_on(paths, ids, &mount) &&
-		    !has_only_store(ct, &mount))
-			list_drbd(&mount, ct->deadline, disks);
+	mounts = mountinfo_read(MOUNTINFO_SELF, err);
+	if (!mounts)
+		return -EIO;
+	for (unsigned int i = 0; i < mounts->len; i++) {
+		const struct mount_info *mount = mounts->pdata[i];
+
+		if (has_files_on(paths, ids, mount) && !has_only_store(ct, mount))
+			list_drbd(mount, ct->deadline, disks);
+	}
 	return 0;
 }
 

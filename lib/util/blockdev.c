@@ -15,6 +15,7 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/mountinfo.h"
 #include "lib/util/run.h"
 
 /* From OpenZFS, include/sys/fs/zfs.h */
@@ -120,14 +121,13 @@ static bool find_stacked_device(unsigned int major, unsigned int minor, char *bu
 
 static bool find_mount(dev_t dev, char *buf, size_t size)
 {
-	ferry_autofclose FILE *mountinfo = fopen("/proc/self/mountinfo", "re");
-	unsigned int major, minor;
-	char line[4096], mount_point[1024];
+	g_autoptr(GPtrArray) mounts = mountinfo_read(MOUNTINFO_SELF, NULL);
 
-	while (mountinfo && fgets(line, sizeof line, mountinfo)) {
-		if (sscanf(line, "%*d %*d %u:%u %*s %1023s", &major, &minor, mount_point) == 3 &&
-		    makedev(major, minor) == dev) {
-			snprintf(buf, size, "the mount %s", mount_point);
+	for (unsigned int i = 0; mounts && i < mounts->len; i++) {
+		const struct mount_info *mount = mounts->pdata[i];
+
+		if (mount->dev == dev) {
+			snprintf(buf, size, "the mount %s", mount->dir);
 			return true;
 		}
 	}

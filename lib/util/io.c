@@ -10,9 +10,9 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/sysmacros.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/mountinfo.h"
 
 int io_read_fd(int fd, size_t max, char **ret_buf, size_t *ret_len)
 {
@@ -265,13 +265,18 @@ uint64_t io_free_space(const char *path)
 /* By proc_pid_mountinfo(5): statfs(2) on 9p reports the server's type of file system. */
 bool io_is_on_file_system(const char *path, const char *types)
 {
-	g_autofree char *mounts = NULL, *pattern = NULL;
+	g_autofree char *pattern = g_strdup_printf("^(%s)$", types);
+	g_autoptr(GPtrArray) mounts = NULL;
 	struct stat st;
 
-	if (stat(path, &st) < 0 ||
-	    !g_file_get_contents("/proc/self/mountinfo", &mounts, NULL, NULL))
+	if (stat(path, &st) < 0)
 		return false;
-	pattern = g_strdup_printf("^\\d+ \\d+ %u:%u .* - (%s) ", major(st.st_dev), minor(st.st_dev),
-				  types);
-	return g_regex_match_simple(pattern, mounts, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
+	mounts = mountinfo_read(MOUNTINFO_SELF, NULL);
+	for (unsigned int i = 0; mounts && i < mounts->len; i++) {
+		const struct mount_info *mount = mounts->pdata[i];
+
+		if (mount->dev == st.st_dev)
+			return g_regex_match_simple(pattern, mount->type, G_REGEX_RAW, 0);
+	}
+	return false;
 }

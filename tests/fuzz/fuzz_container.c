@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The same input as podman's description of a container, as config.json and as an archive header.
- */
+/* The same input as a mount table, an archive header, podman's inspect output and config.json. */
 #include "lib/checkpoint/archive.h"
 #include "lib/container/bundle.h"
 #include "lib/container/driver.h"
+#include "lib/util/mountinfo.h"
 #include "tests/fuzz/fuzz.h"
 
 static const struct container_opts opts = { .name = "redis", .image = "redis" };
@@ -18,6 +18,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (!text)
 		return 0;
+	g_ptr_array_unref(mountinfo_parse(text));
+
 	name = archive_parse_header(text, &bytes);
 	must(!name || (!strchr(name, '/') && name[0] != '.' && bytes <= INT64_MAX));
 

@@ -24,6 +24,7 @@ UNIT_TESTS += \
 	tests/unit/util/test_error \
 	tests/unit/util/test_ids \
 	tests/unit/util/test_io \
+	tests/unit/util/test_mountinfo \
 	tests/unit/util/test_proc \
 	tests/unit/util/test_ringbuf \
 	tests/unit/util/test_run \

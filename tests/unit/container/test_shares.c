@@ -24,6 +24,8 @@ static const char *mount_info; /* NULL if it cannot be read */
 WRAP(gboolean, g_file_get_contents, const char *file, char **ret_text, gsize *len, GError **error)
 {
 	*ret_text = g_str_has_suffix(file, "/mountinfo") ? g_strdup(mount_info) : NULL;
+	if (!*ret_text)
+		g_set_error_literal(error, G_FILE_ERROR, G_FILE_ERROR_NOENT, file);
 	return *ret_text != NULL;
 }
 
