@@ -117,6 +117,8 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/owner/by_disk.c \
 	lib/owner/by_disk.h \
+	lib/owner/by_mount.c \
+	lib/owner/by_mount.h \
 	lib/owner/cib.c \
 	lib/owner/cib.h \
 	lib/owner/claim.c \
