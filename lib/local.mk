@@ -280,6 +280,12 @@ libferry_a_SOURCES += \
 	lib/container/criu.c \
 	lib/container/criu.h \
 	lib/container/driver.h \
+	lib/container/fingerprint.c \
+	lib/container/fingerprint.h \
+	lib/container/guest.c \
+	lib/container/guest.h \
+	lib/container/name.c \
+	lib/container/name.h \
 	lib/container/network.c \
 	lib/container/network.h \
 	lib/container/oci.c \

@@ -15,6 +15,8 @@
 #include "lib/checkpoint/store_dir.h"
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
+#include "lib/container/fingerprint.h"
+#include "lib/container/guest.h"
 #include "lib/container/shares.h"
 #include "lib/container/volumes.h"
 #include "lib/owner/cib.h"

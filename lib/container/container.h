@@ -26,6 +26,7 @@
 
 #define DISCARD_COMMAND "ferry-container discard --name"
 
+#define CONTAINER_RETRY_MS 1000 /* between two attempts to reach the runtime or the CIB */
 #define FINGERPRINT_SIZE 33
 #define ANONYMOUS_VOLUMES_MAX 32
 
@@ -151,20 +152,6 @@ int container_init(struct container *ct, const struct container_opts *opts,
 void container_clear(struct container *ct);
 #define container_auto ferry_cleanup(container_clear)
 
-/*
- * Claim the container's name in a shared store for this cluster. The name belongs to the cluster
- * that has used it first; returns -EEXIST if that may be another one. Call this before changing the
- * sidecar file or deleting a checkpoint.
- */
-int container_claim_store(struct container *ct, struct ferry_error *err);
-
-/*
- * Returns -EEXIST if the container belongs to another resource of the same name, according to
- * CT->state. If the state names no resource and STARTING is set, any other resource of that name
- * gives -EEXIST, unless the owner record names this one.
- */
-int container_check_resource(const struct container *ct, bool starting, struct ferry_error *err);
-
 /* Read CT->state again, after another process has changed it. */
 int container_read_state(struct container *ct, struct ferry_error *err);
 
@@ -192,6 +179,13 @@ int container_refresh(struct container *ct, struct ferry_error *err);
 /* Returns -EEXIST (OCF_ERR_INSTALLED) if CT->info says that another container has the name. */
 int container_check_name(const struct container *ct, struct ferry_error *err);
 
+/* Whether the container's FILE has other content than TEXT. False if it is missing or empty. */
+bool container_file_differs(const struct statefile *file, const struct container *ct,
+			    const char *text);
+
+/* Record the first process of CT->info in CT->state, which the caller then writes. */
+void container_note_process(struct container *ct);
+
 /* Whether CT->state names PID as the container's first process, and that is still alive. */
 bool container_has_process(const struct container *ct, pid_t pid);
 
@@ -210,55 +204,12 @@ int container_destroy(struct container *ct, struct ferry_error *err);
 /* Delete the state and the staging directory. */
 void container_forget(struct container *ct);
 
-/*
- * Check that this node can run the container (else OCF_ERR_INSTALLED), and compute its fingerprint,
- * a digest of everything that it is created from. A missing image is pulled if allow_pull is set
- * and the container is not active. Returns -ESTALE if an active container has another image.
- */
-int container_prepare(const struct container *ct, char ret_fingerprint[FINGERPRINT_SIZE],
-		      struct ferry_error *err);
-
-/* Compute a digest of the parameters alone, which unlike the image are the same on all nodes. */
-void container_digest_parameters(const struct container *ct, char ret_digest[FINGERPRINT_SIZE]);
-
-/*
- * Returns -ESTALE if the running container's image, config.json or parameters have changed since it
- * was created, so that the next start would not use its checkpoint. Also removes podman's restart
- * policy from the container.
- */
-int container_check_current(struct container *ct, struct ferry_error *err);
-
 /* Get the checkpoint in the owner record of the container NAME. Its ID is "" if there is none. */
 int container_find_saved(const char *name, struct ferry_deadline deadline,
 			 struct owner_checkpoint *ret_checkpoint, struct ferry_error *err);
 
 /* Whether checkpoint_store is a separate directory on each node. */
 bool container_store_is_local(const struct container_opts *opts);
-
-/* The owner record, which is in the CIB and, unless the store is local, in a sidecar file there. */
-struct owner_store container_owner_store(struct container *ct);
-
-/* Record the running container's process, and start a new epoch unless it owns the present one. */
-int container_adopt(struct container *ct, struct ferry_error *err);
-
-/*
- * Make the saved memory stale, because the container in CT->info has run outside Ferry's control
- * and may have changed the data. If STOPPED, the resource runs nowhere, and checkpoints that the
- * owner record does not mention become stale too.
- */
-int container_note_namesake(struct container *ct, bool stopped, struct ferry_error *err);
-
-/*
- * Returns since when container_note_namesake() is unfinished, in ms of the wall clock, or 0. It
- * must then be called again, even if the other container is gone.
- */
-int64_t container_revocation_due(const struct container *ct);
-
-/* owner_revoke_saved() for the container. */
-int container_revoke_saved(struct container *ct, struct ferry_error *err);
-
-/* After a failed restore, end CRIU. The dump is held again if provably nothing has run from it. */
-int container_settle_restore(struct container *ct, struct ferry_error *err);
 
 /* Flush the file system of DIR. The kernel reports lost writes only once, so this records them. */
 int container_sync(const struct container *ct, const char *dir);
@@ -271,28 +222,3 @@ int container_check_writes(const struct container *ct, struct ferry_error *err);
 
 /* Make the anonymous volumes durable. Call this before deleting what they were restored from. */
 int container_flush_volumes(struct container *ct, struct ferry_error *err);
-
-/* Dump the memory of the running container to CT->pre_dump_dir. It keeps running. */
-int container_pre_dump(struct container *ct, struct ferry_error *err);
-
-/* Dump or restore without an owner record. Only the trial container uses these directly. */
-int container_dump(struct container *ct, struct ferry_error *err);
-int container_restore(struct container *ct, struct ferry_error *err);
-
-/*
- * Dump the running container and destroy it. Set INCREMENTAL if container_pre_dump() has succeeded.
- * After an error, CT->state.dumped and CT->info say what is left.
- */
-int container_hold(struct container *ct, bool incremental, struct ferry_error *err);
-
-/*
- * Claim an epoch, and restore the held container or else create a new one, by owner_resume(). With
- * NO_BOOT, fail where on_stale=fail would.
- *
- * Returns -ENOEXEC if CRIU cannot restore the dump, but not if the runtime has failed before it ran
- * CRIU. A failed restore leaves the container held if it is certain not to have run.
- */
-int container_resume(struct container *ct, bool no_boot, struct ferry_error *err);
-
-/* Discard the held container's dump, so that container_resume() creates a new one. */
-int container_discard_dump(struct container *ct, struct ferry_error *err);

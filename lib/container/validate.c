@@ -7,6 +7,8 @@
 #include "lib/checkpoint/keyring.h"
 #include "lib/container/actions.h"
 #include "lib/container/driver.h"
+#include "lib/container/fingerprint.h"
+#include "lib/container/guest.h"
 #include "lib/util/io.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
