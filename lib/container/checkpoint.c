@@ -69,6 +69,15 @@ static struct store get_store(const struct container *ct)
 	return (struct store){ STORE_DIRECTORY, ct->opts->store };
 }
 
+/*
+ * Filter the result R of reading the CIB or the owner record. A start takes some codes to mean that
+ * the checkpoint is missing or unusable, and would then give up memory that may be valid.
+ */
+static int record_result(int r)
+{
+	return r == -ENOENT || container_is_unusable(r) ? -EREMOTEIO : r;
+}
+
 struct dump_search {
 	const char *nonce;
 	struct ferry_deadline deadline;
@@ -107,7 +116,7 @@ static int find_dump(struct container *ct, struct manifest *ret_manifest, struct
 	r = owner_shared_read(&ct->shared, &reserved, ct->deadline, &found, &owner, conflict,
 			      sizeof conflict, err);
 	if (r < 0)
-		return r;
+		return record_result(r);
 	if (ret_manifest->epoch < owner.epoch || strcmp(ret_manifest->nonce, owner.nonce) == 0)
 		return 0;
 	if (store_find_for(&store, domain, ct->uuid, &current, &named, NULL) == 0) {
@@ -702,11 +711,11 @@ static int check_store(struct container *ct, struct ferry_error *err)
 				 strerror(errno));
 	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 	if (r < 0 || !found || !owner.has_sidecar)
-		return r;
+		return record_result(r);
 	if (owner.saved)
 		r = shares_check_store(ct, err);
 	if (r < 0)
-		return r;
+		return record_result(r);
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "%s is missing, so the store is new or not mounted", ct->shared.file);
 }
@@ -813,7 +822,7 @@ static int check_epoch(struct container *ct, const struct manifest *manifest,
 	int r = read_owner(ct, &meta, &owner, conflict, err);
 
 	if (r < 0 || verdict_of(&meta, ct->uuid, &owner) == VERDICT_RUN_ORIGINAL)
-		return r;
+		return record_result(r);
 	trace_event("checkpoint-refused", "%s %s", ct->opts->name, manifest->id);
 	if (conflict[0])
 		return error_set(err, OCF_ERR_GENERIC, ESTALE, "checkpoint may be stale: %s",

@@ -174,8 +174,11 @@ tests_unit_vm_resource_test_restore_LDFLAGS = $(call wrap, \
 	ferryd_run_locate ferryd_run_fetch guest_read_owner)
 
 UNIT_TESTS += \
+	tests/unit/container/test_load \
 	tests/unit/container/test_parsers \
 	tests/unit/container/test_shares
+tests_unit_container_test_load_LDFLAGS = $(call wrap, \
+	owner_cib_read store_find_for)
 tests_unit_container_test_shares_LDFLAGS = $(call wrap, \
 	g_file_get_contents statx)
 
