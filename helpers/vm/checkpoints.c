@@ -199,7 +199,7 @@ static void complete_from_cib(struct vm_params *params, struct view *view)
 
 	if (vm_ctx_init(&vm, opts, NULL) < 0 ||
 	    view_load(view, vm.domain, VIEW_NO_REPORTS | VIEW_BY_NAME,
-		      deadline_reserve(opts->deadline, 2, INT32_MAX), NULL) < 0)
+		      deadline_half(opts->deadline), NULL) < 0)
 		return;
 	guest = view->guests->pdata[0];
 	if (guest->kind != GUEST_VM)

@@ -24,6 +24,15 @@ int cluster_get_membership(struct ferry_deadline deadline, struct cluster_member
 
 bool cluster_has_node(const struct cluster_membership *members, const char *node);
 
+/* Whether NODE is known to be outside this partition. False if the query fails. */
+static inline bool cluster_node_has_left(const char *node, struct ferry_deadline deadline)
+{
+	struct cluster_membership members;
+
+	return cluster_get_membership(deadline, &members, NULL) == 0 &&
+	       !cluster_has_node(&members, node);
+}
+
 /*
  * The node name of HOST, a host name from DRBD (cib_nodes.h). Returns BUF, or HOST if no other name
  * is known. Reads the CIB unless MEMBERS, which may be NULL, has a node called HOST.

@@ -44,6 +44,12 @@ struct run_meta {
  */
 bool run_meta_valid(const struct run_meta *meta);
 
+/* Whether the instance is held or reserved, so that only a claim may resume it. */
+static inline bool run_meta_is_waiting(const struct run_meta *meta)
+{
+	return meta->state == RUN_META_HELD || meta->state == RUN_META_RESERVED;
+}
+
 /* The metadata of a held original. EPOCH must not be 0. */
 struct run_meta run_meta_held(uint64_t epoch, const char *nonce);
 

@@ -33,6 +33,12 @@ struct ferry_deadline deadline_min(struct ferry_deadline deadline, int64_t ms);
  */
 struct ferry_deadline deadline_reserve(struct ferry_deadline deadline, int share, int64_t max_ms);
 
+/* Shorten DEADLINE by half of the remaining time. */
+static inline struct ferry_deadline deadline_half(struct ferry_deadline deadline)
+{
+	return deadline_reserve(deadline, 2, INT32_MAX);
+}
+
 bool deadline_passed(struct ferry_deadline deadline);
 
 /* The remaining time as a poll(2) timeout: 0 to INT_MAX, or -1 for never. */

@@ -135,7 +135,7 @@ static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
 
 static void check_replicator(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
 {
-	const struct ferry_deadline half = deadline_reserve(opts->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (firmware_start_replicator(opts->resource, opts->domain, half, &cause) == 0)

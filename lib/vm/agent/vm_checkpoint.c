@@ -129,26 +129,22 @@ static int on_written(void *arg, struct ferry_error *err)
 		       job->vm->opts->deadline, err);
 }
 
-/* Name the checkpoint in the owner record, for the next start from this disk. */
-static int record_checkpoint(const struct save_job *job, const struct manifest *manifest,
-			     struct ferry_error *err)
-{
-	const struct vm_ctx *vm = job->vm;
-	const struct run_meta meta = manifest_run_meta(manifest);
-
-	if (!vm->guest.shared && vm->guest.owner_minor < 0)
-		return 0;
-	return guest_add_checkpoint(&vm->guest, &meta, manifest->id, job->store_name, err);
-}
-
+/*
+ * Finish the replicas, and name the checkpoint in the owner record, so that the next start from
+ * this disk looks for it.
+ */
 static void on_committed(void *arg, const struct manifest *manifest)
 {
 	const struct save_job *job = arg;
+	const struct guest_ctx *guest = &job->vm->guest;
+	const struct run_meta meta = manifest_run_meta(manifest);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	replicate_complete(job->replication, manifest->stored_bytes);
+	if (!guest->shared && guest->owner_minor < 0)
+		return;
 	/* Failure is normal for a held guest: the node is often no longer Primary. */
-	if (record_checkpoint(job, manifest, &err) < 0)
+	if (guest_add_checkpoint(guest, &meta, manifest->id, job->store_name, &err) < 0)
 		log_msg(strcmp(manifest->how, "held") == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
 			"%s: cannot add checkpoint %s to the owner record: %s", job->vm->domain,
 			manifest->id, err.text);

@@ -145,7 +145,7 @@ void vm_firmware_keep(const struct vm_ctx *vm)
 {
 	g_autofree char *xml = vm_xml_for_boot(vm);
 
-	vm_firmware_keep_files(xml, deadline_reserve(vm->opts->deadline, 2, INT32_MAX));
+	vm_firmware_keep_files(xml, deadline_half(vm->opts->deadline));
 }
 
 void vm_firmware_keep_unreplicated(struct vm_ctx *vm)
@@ -230,7 +230,7 @@ static int define_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_er
 
 void vm_firmware_protect(struct vm_ctx *vm, const struct domstatus *status)
 {
-	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(vm->opts->deadline);
 
 	if (!status->transient_tpm || status->gate[0] || status->job != VIRT_JOB_NONE)
 		return;

@@ -45,7 +45,7 @@ static int check_arrived(const struct vm_ctx *vm, const char *source, struct fer
 	if (info->state != VIRT_PAUSED_USER)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s after migration", vm->domain,
 				 virt_state_name(info->state));
-	if (info->meta.state != RUN_META_HELD && info->meta.state != RUN_META_RESERVED)
+	if (!run_meta_is_waiting(&info->meta))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: paused, but neither held nor reserved; not migrated by Ferry",
 				 vm->domain);
@@ -136,7 +136,7 @@ static int await_guest(struct vm_ctx *vm, const char *source, struct ferry_error
 /* Nothing later resumes it. A failure of this action would cost its memory, so that only warns. */
 static void finish_incoming(struct vm_ctx *vm)
 {
-	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(vm->opts->deadline);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	while (vm->info.state == VIRT_OFF || virt_finish_incoming(vm->dom, &err) < 0) {

@@ -55,8 +55,7 @@ struct monitor_result {
 
 static bool is_paused_by_ferry(enum virt_state state, const struct run_meta *meta)
 {
-	return state == VIRT_PAUSED_USER &&
-	       (meta->state == RUN_META_HELD || meta->state == RUN_META_RESERVED);
+	return state == VIRT_PAUSED_USER && run_meta_is_waiting(meta);
 }
 
 /* Does not query libvirt, because the action that opened the gate may be waiting for it too. */
@@ -307,8 +306,7 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 
 		active = virt_status_active(vm->domain, &status);
 		if (!active && is_expected(vm)) {
-			const struct ferry_deadline half =
-				deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+			const struct ferry_deadline half = deadline_half(vm->opts->deadline);
 
 			vm_await_start(vm, hypervisor_has(HYPERVISOR_RESET)
 						   ? deadline_min(half, REVERT_TIMEOUT_MS)

@@ -165,10 +165,7 @@ static void watcher_clear(struct watcher *watcher)
 
 static bool is_pivot(const struct watcher *watcher, const char *source)
 {
-	for (const GSList *pivot = watcher->pivots; pivot; pivot = pivot->next)
-		if (strcmp(pivot->data, source) == 0)
-			return true;
-	return false;
+	return g_slist_find_custom(watcher->pivots, source, (GCompareFunc)strcmp) != NULL;
 }
 
 static void add_pivot(struct watcher *watcher, const char *source)
@@ -517,7 +514,7 @@ void vm_overlay_watch(const struct vm_ctx *vm)
 
 static struct ferry_deadline get_cib_deadline(const struct vm_opts *opts)
 {
-	return deadline_min(deadline_reserve(opts->deadline, 2, INT32_MAX), CIB_TIMEOUT_MS);
+	return deadline_min(deadline_half(opts->deadline), CIB_TIMEOUT_MS);
 }
 
 void vm_overlay_unwatch(const struct vm_opts *opts, const char *domain)

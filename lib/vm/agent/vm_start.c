@@ -293,9 +293,8 @@ static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
  */
 static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_error *err)
 {
-	const enum run_meta_state meta_state = vm->info.meta.state;
-	const bool waiting = vm->info.state == VIRT_PAUSED_USER &&
-			     (meta_state == RUN_META_RESERVED || meta_state == RUN_META_HELD);
+	const bool waiting =
+		vm->info.state == VIRT_PAUSED_USER && run_meta_is_waiting(&vm->info.meta);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = 0;
 
@@ -384,7 +383,7 @@ static void guard_end(struct guard *guard)
 
 void vm_start_await_guard(const struct vm_ctx *vm)
 {
-	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(vm->opts->deadline);
 	G_GNUC_UNUSED ferry_autoclose int lock =
 		statefile_lock(&guard_lock, vm->domain, LOCK_EX,
 			       deadline_min(half, GUARD_TIMEOUT_S * 1000), NULL);

@@ -128,7 +128,7 @@ static int stop_paused(struct vm_ctx *vm, struct ferry_error *err)
 
 	if (vm->opts->stop_mode != VM_STOP_DESTROY && !vm->opts->force_stop &&
 	    (virt_paused_by_user(&vm->info) || virt_paused_without_meta(&vm->info))) {
-		vm->guest.deadline = deadline_reserve(vm->shutdown_deadline, 2, INT32_MAX);
+		vm->guest.deadline = deadline_half(vm->shutdown_deadline);
 		if (check_current(vm, &cause) == 0 && virt_resume(vm->dom, &cause) == 0)
 			return shut_down(vm, err);
 		log_warning("%s: cannot be resumed for a shutdown, destroying the domain: %s",
@@ -220,7 +220,7 @@ static void finish_claim(struct vm_ctx *vm)
 
 	if (vm->opts->stop_mode == VM_STOP_DESTROY)
 		return;
-	if (meta->state != RUN_META_HELD && meta->state != RUN_META_RESERVED)
+	if (!run_meta_is_waiting(meta))
 		return;
 	if (vm->info.state != VIRT_RUNNING &&
 	    !(vm->info.state == VIRT_PAUSED_USER && meta->nonce[0]))
@@ -253,7 +253,7 @@ static bool must_keep_memory(const struct vm_ctx *vm)
 /* A guest cannot shut down or be saved while it is paused for a job or suspended to RAM. */
 static void await_idle(struct vm_ctx *vm)
 {
-	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(vm->opts->deadline);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (vm->opts->stop_mode != VM_STOP_DESTROY &&
@@ -483,8 +483,8 @@ static int stop_inactive(const struct vm_ctx *vm, struct ferry_error *err)
 static void await_reboot(struct vm_ctx *vm)
 {
 	if (!hypervisor_has(HYPERVISOR_RESET) && vm_find_instance(vm) == 0)
-		vm_await_start(vm, deadline_min(deadline_reserve(vm->opts->deadline, 2, INT32_MAX),
-						REBOOT_TIMEOUT_MS));
+		vm_await_start(vm,
+			       deadline_min(deadline_half(vm->opts->deadline), REBOOT_TIMEOUT_MS));
 }
 
 /*
@@ -694,19 +694,10 @@ static int delete_checkpoints(const struct vm_ctx *vm, bool local, struct ferry_
 	return 0;
 }
 
-/* The volume may have grown since the guest was saved. */
-static int recover_owner(const struct vm_ctx *vm, struct ferry_error *err)
-{
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int n = 0;
-	int r = gate_list_configured(&vm->conf, gates, &n, err);
-
-	return r < 0 ? r : gate_recover_owner(vm->opts->gate, &gates[0], vm->opts->deadline, err);
-}
-
 static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	static const struct run_meta none = { .state = RUN_META_NONE };
+	struct gate_set gates = { .count = 0 };
 	struct owner_record owner;
 	struct drbd_state drbd;
 	bool found = false;
@@ -719,8 +710,13 @@ static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 			    vm->domain, vm->guest.resource);
 		return 0;
 	}
-	if (r == 0 && vm->opts->gate)
-		r = recover_owner(vm, err);
+	if (r == 0 && vm->opts->gate) {
+		/* The record must move if the volume has grown since the guest was saved. */
+		r = gate_list_configured(&vm->conf, gates.devices, &gates.count, err);
+		if (r < 0)
+			return r;
+		r = gate_recover_owner(vm->opts->gate, &gates.devices[0], vm->opts->deadline, err);
+	}
 	if (r < 0)
 		return r;
 	r = guest_read_owner(&vm->guest, &none, &found, &owner, err);

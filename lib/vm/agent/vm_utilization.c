@@ -45,7 +45,7 @@ static int set_attribute(const char *instance, const char *name, uint64_t value,
 static int update(const struct vm_opts *opts, xmlDoc *status, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline =
-		deadline_min(deadline_reserve(opts->deadline, 2, INT32_MAX), UPDATE_TIMEOUT_MS);
+		deadline_min(deadline_half(opts->deadline), UPDATE_TIMEOUT_MS);
 	const uint64_t mib = get_number(status, "domain/memory[@unit='KiB']") / 1024;
 	const uint64_t host_memory = opts->set_host_memory ? mib : 0;
 	const uint64_t hv_memory = opts->set_hv_memory ? mib : 0;

@@ -66,8 +66,7 @@ int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err)
 	struct migration_record record;
 	int r;
 
-	if (vm->info.state != VIRT_PAUSED_USER || vm->info.meta.state == RUN_META_HELD ||
-	    vm->info.meta.state == RUN_META_RESERVED ||
+	if (vm->info.state != VIRT_PAUSED_USER || run_meta_is_waiting(&vm->info.meta) ||
 	    migration_file_read(vm->domain, &record, NULL) < 0 ||
 	    record.phase != MIGRATION_SENDING || !record.paused)
 		return 0;

@@ -28,14 +28,9 @@
 
 static struct ferry_deadline precopy_deadline(struct ferry_deadline deadline)
 {
-	int64_t left = deadline.at == INT64_MAX ? INT64_MAX : deadline.at - now_ms();
-	int64_t keep = left / ROLLBACK_SHARE;
-
-	if (left == INT64_MAX)
+	if (deadline.at == INT64_MAX)
 		return deadline;
-	if (keep > ROLLBACK_MAX_MS)
-		keep = ROLLBACK_MAX_MS;
-	return (struct ferry_deadline){ deadline.at - keep };
+	return deadline_reserve(deadline, ROLLBACK_SHARE, ROLLBACK_MAX_MS);
 }
 
 static void trace_precopy_done(const struct virt_progress *last)
@@ -300,14 +295,12 @@ static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline
 			  struct ferry_error *err)
 {
 	struct ferry_error problem = FERRY_ERROR_INIT;
-	struct cluster_membership members;
 	int r;
 
 	do {
 		error_clear(&problem);
 		deadline_sleep(deadline, RETRY_POLL_MS);
-		if (cluster_get_membership(deadline, &members, NULL) == 0 &&
-		    !cluster_has_node(&members, worker->target))
+		if (cluster_node_has_left(worker->target, deadline))
 			return error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "%s has left the cluster",
 					 worker->target);
 		drbd_watch_close(worker->watch);

@@ -36,7 +36,7 @@ static int destroy_instance(struct migration_worker *worker, const char *id,
 	if (r < 0 || peer.info.state == VIRT_OFF || strcmp(peer.info.meta.migration, id) != 0)
 		return r;
 	/* ID may be "", as it is in an instance that has been resumed meanwhile. */
-	if (peer.info.meta.state != RUN_META_HELD && peer.info.meta.state != RUN_META_RESERVED)
+	if (!run_meta_is_waiting(&peer.info.meta))
 		return 0;
 	r = peer_check_leftover(&worker->vm, worker->target, &peer.info, err);
 	return r < 0 ? r : virt_destroy(peer.dom, err);
@@ -52,9 +52,7 @@ static int check_target(struct migration_worker *worker, struct ferry_error *err
 
 	if (r < 0 || target_info.state == VIRT_OFF)
 		return r;
-	if (target_info.state != VIRT_PAUSED_USER ||
-	    (target_info.meta.state != RUN_META_HELD &&
-	     target_info.meta.state != RUN_META_RESERVED) ||
+	if (target_info.state != VIRT_PAUSED_USER || !run_meta_is_waiting(&target_info.meta) ||
 	    worker->relay)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "cannot migrate: '%s' is already on %s, %s", worker->vm.domain,
@@ -96,7 +94,7 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 					 "'%s'",
 					 worker->vm.domain, hypervisor_get()->name,
 					 worker->vm.domain);
-		if (info->meta.state == RUN_META_HELD || info->meta.state == RUN_META_RESERVED)
+		if (run_meta_is_waiting(&info->meta))
 			worker->relay = true;
 		return 0;
 	default:
@@ -181,14 +179,12 @@ bool migration_target_died(const struct migration_worker *worker)
 {
 	const struct ferry_deadline deadline =
 		deadline_min(worker->vm.opts->deadline, NODE_LOSS_MS);
-	struct cluster_membership members;
 	struct virt_info target_info;
 
 	while (peer_query(worker->vm.opts, worker->target, worker->vm.domain,
 			  deadline_min(deadline, TARGET_CLEANUP_MS), &target_info, NULL,
 			  NULL) < 0) {
-		if (cluster_get_membership(deadline, &members, NULL) == 0 &&
-		    !cluster_has_node(&members, worker->target)) {
+		if (cluster_node_has_left(worker->target, deadline)) {
 			log_error("%s: the target %s has left the cluster; the memory is lost, and "
 				  "the guest will boot from its disk",
 				  worker->vm.domain, worker->target);
@@ -241,7 +237,7 @@ int migration_destroy_target(struct migration_worker *worker, const char *id,
 	return r;
 }
 
-static int migrate_back(struct migration_worker *worker, struct ferry_error *err)
+int migration_send_back(struct migration_worker *worker, struct ferry_error *err)
 {
 	struct vm_ctx *vm = &worker->vm;
 	ferry_cleanup(peer_close) struct peer peer;
@@ -269,16 +265,4 @@ static int migrate_back(struct migration_worker *worker, struct ferry_error *err
 	if (r < 0)
 		return r;
 	return migration_advance(&worker->record, MIGRATION_EV_ROLLED_BACK, err);
-}
-
-int migration_roll_back(struct migration_worker *worker, struct ferry_error *err)
-{
-	int r = migrate_back(worker, err);
-
-	if (r < 0)
-		error_context(err,
-			      "%s: held on %s, whose disk is out of date, and cannot be migrated "
-			      "back; it can resume there after the resync",
-			      worker->vm.domain, worker->target);
-	return r;
 }

@@ -143,9 +143,14 @@ static int complete_migration(struct migration_worker *worker, struct ferry_erro
 	r = migration_advance(&worker->record, MIGRATION_EV_NO_REPLICA, err);
 	if (r < 0 || migration_target_died(worker))
 		return r;
-	r = migration_roll_back(worker, err);
-	if (r < 0)
+	r = migration_send_back(worker, err);
+	if (r < 0) {
+		error_context(err,
+			      "%s: held on %s, whose disk is out of date, and cannot be migrated "
+			      "back; it can resume there after the resync",
+			      worker->vm.domain, worker->target);
 		return r;
+	}
 	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 			 "replication of '%s' was lost at the switchover (%s); the guest was "
 			 "migrated back to the source",
@@ -201,8 +206,7 @@ static int migrate_locked(struct migration_worker *worker, struct ferry_error *e
 	if (is_repeated(worker))
 		return 0;
 	/* libvirt runs one job at a time. Half of the time is kept for the migration. */
-	r = vm_await_idle(&worker->vm, false,
-			  deadline_reserve(worker->vm.opts->deadline, 2, INT32_MAX), err);
+	r = vm_await_idle(&worker->vm, false, deadline_half(worker->vm.opts->deadline), err);
 	if (r < 0)
 		return r;
 

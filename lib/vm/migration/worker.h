@@ -76,4 +76,4 @@ bool migration_hands_off_early(const struct vm_opts *opts);
 void migration_finish_early(struct migration_worker *worker);
 
 /* The guest has arrived, but its disk cannot follow: migrate it back and resume it. */
-int migration_roll_back(struct migration_worker *worker, struct ferry_error *err);
+int migration_send_back(struct migration_worker *worker, struct ferry_error *err);

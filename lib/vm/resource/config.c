@@ -106,7 +106,7 @@ static int read_in_child(void *arg, void *reply, struct ferry_error *err)
 
 bool vm_config_hangs(const struct vm_opts *opts)
 {
-	const struct ferry_deadline half = deadline_reserve(opts->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(opts->deadline);
 	const struct ferry_deadline deadline = deadline_min(half, READ_TIMEOUT_MS);
 	const char *path = opts->config;
 
@@ -278,26 +278,18 @@ static int format_file(const struct vm_ctx *vm, const char *live_xml, const stru
 	return 0;
 }
 
-static int write_with_parents(const char *path, const char *text, size_t len)
-{
-	ferry_autofree char *dir = g_path_get_dirname(path);
-	int r = io_make_dirs(dir, 0755);
-
-	if (r < 0)
-		return r;
-	return io_replace_file(path, text, len, 0600);
-}
-
 static int recreate_file(const struct vm_ctx *vm, const char *live_xml, const struct origin *origin,
 			 struct ferry_error *err)
 {
-	ferry_autofree char *text = NULL;
+	ferry_autofree char *dir = g_path_get_dirname(vm->opts->config), *text = NULL;
 	size_t len = 0;
 	int r = format_file(vm, live_xml, origin, &text, &len, err);
 
 	if (r < 0)
 		return r;
-	r = write_with_parents(vm->opts->config, text, len);
+	r = io_make_dirs(dir, 0755);
+	if (r == 0)
+		r = io_replace_file(vm->opts->config, text, len, 0600);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s", strerror(-r));
 	trace_event("config-recreated", "%s", vm->opts->config);

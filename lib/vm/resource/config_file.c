@@ -49,7 +49,7 @@ int config_file_keep(const char *config, struct ferry_error *err)
 	if (!path)
 		return 0;
 	if (link(path, kept) < 0 && errno != EEXIST && errno != ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", kept, strerror(errno));
+		return file_error(kept, -errno, err);
 	return virt_sync_definitions(err);
 }
 

@@ -36,9 +36,7 @@ int local_domain_load(struct local_domain *guest, const char *domain, struct fer
 
 int local_domain_resume(const struct local_domain *guest, struct ferry_error *err)
 {
-	const enum run_meta_state state = guest->info.meta.state;
-
-	if (state != RUN_META_HELD && state != RUN_META_RESERVED && !guest->def->incoming)
+	if (!run_meta_is_waiting(&guest->info.meta) && !guest->def->incoming)
 		return virt_resume(guest->dom, err);
 	log_warning("%s is held by the cluster, and stays paused; see: ferry status",
 		    guest->def->name);

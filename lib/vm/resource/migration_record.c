@@ -92,18 +92,6 @@ static bool nonce_valid_or_empty(const char *text)
 	return text[0] == '\0' || nonce_valid(text);
 }
 
-/* A record of Ferry 0.x may lack the log position; the log then proves nothing. */
-static int parse_log_position(struct json_object *obj, struct domlog_position *ret,
-			      struct ferry_error *err)
-{
-	int r;
-
-	if (!json_object_object_get_ex(obj, "log_size", NULL))
-		return 0;
-	r = json_read_u64(obj, "log_size", INT64_MAX, &ret->size, err);
-	return r < 0 ? r : json_read_u64(obj, "log_sum", INT64_MAX, &ret->sum, err);
-}
-
 static int parse_record(struct json_object *obj, struct migration_record *record,
 			struct ferry_error *err)
 {
@@ -117,49 +105,30 @@ static int parse_record(struct json_object *obj, struct migration_record *record
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "unsupported record version %llu (expected 1)",
 				 (unsigned long long)version);
-	r = json_read_string(obj, "phase", phase_valid, phase, sizeof phase, err);
-	if (r < 0)
-		return r;
-	r = json_read_string(obj, "id", nonce_valid, record->id, sizeof record->id, err);
-	if (r < 0)
-		return r;
-	r = json_read_string(obj, "domain", domain_name_valid, record->domain,
-			     sizeof record->domain, err);
-	if (r < 0)
-		return r;
-	r = json_read_string(obj, "uuid", uuid_valid, record->uuid, sizeof record->uuid, err);
-	if (r < 0)
-		return r;
-	r = json_read_string(obj, "source", name_valid, record->source, sizeof record->source, err);
-	if (r < 0)
-		return r;
-	r = json_read_string(obj, "target", name_valid, record->target, sizeof record->target, err);
-	if (r < 0)
-		return r;
-	r = json_read_u64(obj, "epoch", UINT64_MAX - 2, &record->epoch, err);
-	if (r < 0)
-		return r;
-	r = json_read_string(obj, "nonce", nonce_valid_or_empty, record->nonce,
-			     sizeof record->nonce, err);
-	if (r < 0)
-		return r;
-	r = json_read_u64(obj, "qemu_pid", INT_MAX, &pid, err);
-	if (r < 0)
-		return r;
-	r = json_read_u64(obj, "qemu_start", UINT64_MAX, &record->source_start_time, err);
-	if (r < 0)
-		return r;
-	r = json_read_i64(obj, "begun_ms", &record->begun_ms, err);
-	if (r < 0)
-		return r;
-	if (json_object_object_get_ex(obj, "paused", NULL)) {
-		r = json_read_u64(obj, "paused", 1, &paused, err);
-		if (r < 0)
-			return r;
-	}
-	r = parse_log_position(obj, &record->log, err);
-	if (r < 0)
-		return r;
+	if (json_read_string(obj, "phase", phase_valid, phase, sizeof phase, err) < 0 ||
+	    json_read_string(obj, "id", nonce_valid, record->id, sizeof record->id, err) < 0 ||
+	    json_read_string(obj, "domain", domain_name_valid, record->domain,
+			     sizeof record->domain, err) < 0 ||
+	    json_read_string(obj, "uuid", uuid_valid, record->uuid, sizeof record->uuid, err) < 0 ||
+	    json_read_string(obj, "source", name_valid, record->source, sizeof record->source,
+			     err) < 0 ||
+	    json_read_string(obj, "target", name_valid, record->target, sizeof record->target,
+			     err) < 0 ||
+	    json_read_u64(obj, "epoch", UINT64_MAX - 2, &record->epoch, err) < 0 ||
+	    json_read_string(obj, "nonce", nonce_valid_or_empty, record->nonce,
+			     sizeof record->nonce, err) < 0 ||
+	    json_read_u64(obj, "qemu_pid", INT_MAX, &pid, err) < 0 ||
+	    json_read_u64(obj, "qemu_start", UINT64_MAX, &record->source_start_time, err) < 0 ||
+	    json_read_i64(obj, "begun_ms", &record->begun_ms, err) < 0)
+		return -EINVAL;
+	if (json_object_object_get_ex(obj, "paused", NULL) &&
+	    json_read_u64(obj, "paused", 1, &paused, err) < 0)
+		return -EINVAL;
+	/* A record of Ferry 0.x may lack the log position; the log then proves nothing. */
+	if (json_object_object_get_ex(obj, "log_size", NULL) &&
+	    (json_read_u64(obj, "log_size", INT64_MAX, &record->log.size, err) < 0 ||
+	     json_read_u64(obj, "log_sum", INT64_MAX, &record->log.sum, err) < 0))
+		return -EINVAL;
 	record->source_pid = (pid_t)pid;
 	record->paused = paused != 0;
 	while (strcmp(phase, phase_names[record->phase]) != 0)

@@ -62,7 +62,7 @@ static int replace_definition(const struct vm_ctx *vm, struct ferry_error *err)
 				 vm->domain, (long long)wall_ms());
 	r = io_replace_file(backup, old, strlen(old), 0600);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", backup, strerror(-r));
+		return file_error(backup, r, err);
 	log_warning("%s: a reboot would use libvirt's definition, which has other disks; replacing "
 		    "it, with a copy in %s",
 		    vm->domain, backup);

@@ -291,14 +291,6 @@ bool remote_checkpoint_is_unusable(int r)
 	       r == -EROFS;
 }
 
-static bool node_has_left(const char *node, struct ferry_deadline deadline)
-{
-	struct cluster_membership members;
-
-	return cluster_get_membership(deadline, &members, NULL) == 0 &&
-	       !cluster_has_node(&members, node);
-}
-
 static struct ferry_deadline ferryd_deadline(const struct vm_ctx *vm)
 {
 	return deadline_reserve(vm->opts->deadline, FALLBACK_SHARE, FALLBACK_MAX_MS);
@@ -407,7 +399,7 @@ static int fetch_via_ferryd(const struct vm_ctx *vm, const struct remote_checkpo
 		deadline_min(ferryd_deadline(vm), FERRYD_RETRY_TIMEOUT_MS);
 
 	while (remote_checkpoint_fetch_id(vm, remote->manifest.id, err) < 0) {
-		if (node_has_left(remote->node, vm->opts->deadline))
+		if (cluster_node_has_left(remote->node, vm->opts->deadline))
 			return -EBADMSG; /* ERR has the cause */
 		if (deadline_passed(deadline))
 			return -EAGAIN;
@@ -499,7 +491,7 @@ static int fetch_via_libvirt(const struct vm_ctx *vm, const struct remote_checkp
 	if (r < 0)
 		return r;
 	while ((r = download(vm, remote, &endpoint, &cause)) < 0) {
-		if (node_has_left(remote->node, vm->opts->deadline)) {
+		if (cluster_node_has_left(remote->node, vm->opts->deadline)) {
 			log_warning("%s: cannot fetch checkpoint: %s has left the cluster",
 				    vm->domain, remote->node);
 			return 0;
@@ -527,7 +519,6 @@ int remote_checkpoint_fetch(struct vm_ctx *vm, const struct remote_checkpoint *r
 			    struct ferry_error *err)
 {
 	const struct manifest *manifest = &remote->manifest;
-	struct ferry_error ignored = FERRY_ERROR_INIT;
 	struct virt_host_info host;
 	int r = virt_get_host_info(vm->conn, &host, err);
 
@@ -547,7 +538,7 @@ int remote_checkpoint_fetch(struct vm_ctx *vm, const struct remote_checkpoint *r
 		*ret_fetched = r == 0;
 		return r;
 	}
-	if (remote->via_ferryd && remote_checkpoint_fetch_id(vm, manifest->id, &ignored) == 0) {
+	if (remote->via_ferryd && remote_checkpoint_fetch_id(vm, manifest->id, NULL) == 0) {
 		*ret_fetched = true;
 		return 0;
 	}

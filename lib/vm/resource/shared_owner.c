@@ -101,26 +101,19 @@ int vm_read_shared_owner(const struct vm_ctx *vm, bool *ret_found, struct owner_
 	return owner_cib_read(shared.uuid, vm->opts->deadline, ret_found, ret_owner, err);
 }
 
-static int delete_record(const struct vm_ctx *vm, struct ferry_error *err)
-{
-	struct owner_record owner;
-	bool found = false;
-	int r = vm_read_shared_owner(vm, &found, &owner, err);
-
-	if (r < 0 || !found)
-		return r;
-	r = owner_cib_remove(&owner, vm->opts->deadline, err);
-	if (r < 0)
-		return r;
-	trace_event("shared-owner-removed", "%s", vm->domain);
-	return 0;
-}
-
 void vm_delete_shared_owner(const struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
+	struct owner_record owner;
+	bool found = false;
+	int r = vm_read_shared_owner(vm, &found, &owner, &err);
 
-	if (delete_record(vm, &err) < 0)
+	if (r == 0 && found) {
+		r = owner_cib_remove(&owner, vm->opts->deadline, &err);
+		if (r == 0)
+			trace_event("shared-owner-removed", "%s", vm->domain);
+	}
+	if (r < 0)
 		log_warning("%s: an obsolete owner record may remain in the CIB: %s", vm->domain,
 			    err.text);
 }

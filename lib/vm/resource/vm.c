@@ -86,13 +86,11 @@ void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state)
 
 int vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err)
 {
-	struct ferry_error ignored = FERRY_ERROR_INIT;
-
 	virt_dom_free(take_ptr(vm->dom));
 	memset(&vm->info, 0, sizeof vm->info);
 
 	/* Reconnect if the lookup fails: libvirtd may have been restarted. */
-	if (vm->conn && virt_lookup(vm->conn, vm->domain, &vm->dom, &ignored) < 0)
+	if (vm->conn && virt_lookup(vm->conn, vm->domain, &vm->dom, NULL) < 0)
 		virt_close(take_ptr(vm->conn));
 	if (!vm->conn) {
 		int r;

@@ -110,7 +110,7 @@ static bool is_primary(const struct drbd_state *state, void *arg)
  */
 static void await_promotion(const struct vm_opts *opts)
 {
-	const struct ferry_deadline half = deadline_reserve(opts->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(opts->deadline);
 	struct drbd_state state;
 
 	drbd_wait(opts->gate, is_primary, NULL, deadline_min(half, PROMOTION_WAIT_MS), &state,

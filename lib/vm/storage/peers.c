@@ -236,9 +236,8 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 	const enum virt_state state = vm->info.state;
 	const bool paused = state == VIRT_PAUSED_MIGRATING || state == VIRT_PAUSED_USER;
 	/* Only a claim may resume a guest that was being relayed. */
-	const bool stays_paused = (state == VIRT_PAUSED_USER && user_paused) ||
-				  vm->info.meta.state == RUN_META_HELD ||
-				  vm->info.meta.state == RUN_META_RESERVED;
+	const bool stays_paused =
+		(state == VIRT_PAUSED_USER && user_paused) || run_meta_is_waiting(&vm->info.meta);
 	struct virt_info theirs;
 	int r;
 

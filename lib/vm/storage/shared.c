@@ -194,11 +194,10 @@ static bool has_same_paths(const struct vm_opts *opts, const struct domxml *def,
 int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *def,
 			       const xmlNode *records, struct ferry_error *err)
 {
-	g_autoptr(GArray) found = NULL;
 	g_autofree char *disks = vm_hash_disks(def);
+	g_autoptr(GArray) found = owner_cib_find_by_disks(records, disks);
 	int r = 0;
 
-	found = owner_cib_find_by_disks(records, disks);
 	for (unsigned int i = 0; r == 0 && i < found->len; i++) {
 		const struct owner_record *owner = &g_array_index(found, struct owner_record, i);
 
@@ -256,7 +255,7 @@ static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 		return r;
 	if (vm->info.state != VIRT_RUNNING) {
 		/* A paused guest is not shut down instead, so no time is reserved for that. */
-		vm->guest.deadline = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+		vm->guest.deadline = deadline_half(vm->opts->deadline);
 		/* This comes first, because another instance updates the record as it stops. */
 		r = storage_check_inactive_elsewhere(vm, vm->guest.deadline, err);
 		if (r < 0)

@@ -154,7 +154,7 @@ int storage_revoke_memory(struct vm_ctx *vm, const struct domxml *def, bool boot
 	if (!vm->guest.resource)
 		vm_ctx_set_shared_owner(vm, def);
 
-	vm->guest.deadline = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	vm->guest.deadline = deadline_half(vm->opts->deadline);
 	r = guest_revoke(&vm->guest, vm->domain, vm->uuid, booted, err);
 	if (r == 0 || !vm->guest.shared ||
 	    !owner_shared_advance_file(vm->guest.shared, vm->opts->deadline))
