@@ -10,8 +10,12 @@
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/migration_file.h"
 
-#define RECOVER_TIMEOUT_MS 5000 /* of a monitor's time */
+#define RECOVER_TIMEOUT_MS 5000 /* the most that a monitor spends on a recovery */
 
+/*
+ * Pause the guest, so that it dirties no more memory. The record is written first, because a
+ * recovery would otherwise take the pause for the user's.
+ */
 static void pause_guest(struct migration_worker *worker, const struct virt_progress *progress)
 {
 	struct ferry_error problem = FERRY_ERROR_INIT;
@@ -72,5 +76,7 @@ int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err)
 		return 0;
 	opts.deadline = deadline_min(opts.deadline, RECOVER_TIMEOUT_MS);
 	r = migration_recover(vm->domain, &opts, err);
-	return r < 0 ? r : vm_ctx_connect(vm, err);
+	if (r < 0)
+		return r;
+	return vm_ctx_connect(vm, err);
 }

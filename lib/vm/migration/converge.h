@@ -13,7 +13,10 @@
 
 struct migration_worker;
 
-/* Call for each progress report. Returns 0, or -ETIMEDOUT with figures and hints in ERR. */
+/*
+ * Call this for each progress report of the pre-copy. It logs throttling, and pauses the guest when
+ * that is due. Returns 0, or -ETIMEDOUT with figures and hints in ERR.
+ */
 int migration_converge(struct migration_worker *worker, const struct virt_progress *progress,
 		       struct ferry_error *err);
 

@@ -28,8 +28,9 @@ int migration_advance(struct migration_record *record, enum migration_event even
 				 migration_phase_name(record->phase), (int)event);
 	record->phase = next;
 	trace_event("migration-phase", "%s %s", record->domain, migration_phase_name(next));
-	return next == MIGRATION_NONE ? migration_file_remove(record->domain, err)
-				      : migration_file_write(record, err);
+	if (next == MIGRATION_NONE)
+		return migration_file_remove(record->domain, err);
+	return migration_file_write(record, err);
 }
 
 int migration_delete_record(const char *domain, struct ferry_error *err)
@@ -47,7 +48,7 @@ static bool libvirt_recorded_success(const struct migration_record *record)
 {
 	struct domstatus status;
 
-	/* In this order: libvirt writes into the log before it removes the file. */
+	/* Read the status file first: libvirt writes the log before it removes that file. */
 	return (virt_status_read(record->domain, &status) == 0 &&
 		status.pid == record->source_pid && status.migrated) ||
 	       virt_log_migrated(record->domain, &record->log);
@@ -62,8 +63,9 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 	while (virt_instance_wait_gone(record->source_pid, record->source_start_time,
 				       deadline_min(deadline, EXIT_POLL_MS), NULL) < 0) {
 		/*
-		 * What libvirt recorded while QEMU was alive counts: a restarted libvirtd also
-		 * destroys QEMU, but logs another reason.
+		 * A success that libvirt has withdrawn while QEMU is still alive proves nothing. If
+		 * QEMU has exited, the success stands, whatever the files say now: a restarted
+		 * libvirtd also destroys QEMU, but logs another reason.
 		 */
 		if (!libvirt_recorded_success(record) &&
 		    virt_instance_alive(record->source_pid, record->source_start_time))
@@ -89,37 +91,44 @@ static int commit_late(struct vm_ctx *vm, struct migration_record *record, struc
 {
 	const struct storage_handoff *handoff = storage_driver(vm->opts)->handoff;
 	struct ferry_error problem = FERRY_ERROR_INIT;
-	int r = handoff && record->nonce[0] ? handoff->commit_late(vm, record, &problem) : 0;
+	int r = 0;
 
+	if (handoff && record->nonce[0])
+		r = handoff->commit_late(vm, record, &problem);
 	if (r == -ESTALE) {
 		log_info("%s: too late for the handoff token of migration %.8s to %s: %s",
 			 vm->domain, record->id, record->target, problem.text);
 		return migration_advance(record, MIGRATION_EV_CLOSED, err);
 	}
-	return r < 0 ? error_set(err, problem.code, -r, "%s", problem.text)
-		     : migration_advance(record, MIGRATION_EV_COMMITTED, err);
+	if (r < 0)
+		return error_set(err, problem.code, -r, "%s", problem.text);
+	return migration_advance(record, MIGRATION_EV_COMMITTED, err);
 }
 
 /*
- * The worker has not recorded a success, but libvirt's files may prove one: then finish its work
- * and set *RET_COMPLETED. Once its gate has been closed, this node has no say over the disk.
+ * Commit the migration and set *RET_COMPLETED if libvirt's files prove a success that the worker
+ * did not record. A migration that needs a handoff token can be committed only while the gate is
+ * open; afterwards, another node may have used the disk.
  */
 static int commit_if_completed(struct vm_ctx *vm, struct migration_record *record,
 			       bool *ret_completed, struct ferry_error *err)
 {
+	const bool needs_token = storage_has_handoff(vm->opts) && record->nonce[0];
+	/* Query only device-mapper: the record may predate a crash, and DRBD may be down. */
+	const bool may_commit = !needs_token || storage_get_access(vm->opts) == STORAGE_OPEN;
 	int r;
 
-	/* Query only device-mapper: the record may predate a crash, and DRBD may be down. */
-	*ret_completed = (!storage_has_handoff(vm->opts) || !record->nonce[0] ||
-			  storage_get_access(vm->opts) == STORAGE_OPEN) &&
-			 migration_has_completed(record, vm->opts->deadline);
+	*ret_completed = may_commit && migration_has_completed(record, vm->opts->deadline);
 	if (!*ret_completed)
 		return 0;
 	trace_event("migration-completed", "%s", vm->domain);
 	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
-	return r < 0 ? r : commit_late(vm, record, err);
+	if (r < 0)
+		return r;
+	return commit_late(vm, record, err);
 }
 
+/* Abort libvirt's migration job, wait until it has ended, and refresh VM->info. */
 static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 {
 	int r = vm_ctx_connect(vm, err);
@@ -134,10 +143,15 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 					 "%s: cannot cancel the migration job", vm->domain);
 		deadline_sleep(vm->opts->deadline, CANCEL_RETRY_MS);
 	}
-	return r < 0 ? r : vm_ctx_connect(vm, err);
+	if (r < 0)
+		return r;
+	return vm_ctx_connect(vm, err);
 }
 
-/* The source instance exists and has no job: make any instance on the target provably stale. */
+/*
+ * Let the storage driver decide which instance survives, and record its decision. The source
+ * instance must still exist, and its job must have ended.
+ */
 static int recover_on_source(struct vm_ctx *vm, struct migration_record *record,
 			     struct ferry_error *err)
 {
@@ -152,9 +166,15 @@ static int recover_on_source(struct vm_ctx *vm, struct migration_record *record,
 	if (!migrated)
 		return migration_advance(record, MIGRATION_EV_FAILED, err);
 	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
-	return r < 0 ? r : migration_advance(record, MIGRATION_EV_COMMITTED, err);
+	if (r < 0)
+		return r;
+	return migration_advance(record, MIGRATION_EV_COMMITTED, err);
 }
 
+/*
+ * Recover a migration whose worker died during the pre-copy. libvirt's job runs on without the
+ * worker and may succeed at any moment, so this looks for a success again after each step.
+ */
 static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 			   struct ferry_error *err)
 {
@@ -176,9 +196,12 @@ static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 		return recover_on_source(vm, record, err);
 	/* QEMU may have exited since the last check: libvirt's files are complete only now. */
 	r = commit_if_completed(vm, record, &completed, err);
-	return r < 0 || completed ? r : migration_advance(record, MIGRATION_EV_WORKER_DIED, err);
+	if (r < 0 || completed)
+		return r;
+	return migration_advance(record, MIGRATION_EV_WORKER_DIED, err);
 }
 
+/* The caller holds the migration lock, so the worker of an unfinished record must have died. */
 static int recover_locked(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct migration_record record;

@@ -34,5 +34,8 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 int migration_advance(struct migration_record *record, enum migration_event event,
 		      struct ferry_error *err);
 
-/* After migration_recover(), once the guest is stopped or starts again: delete the record. */
+/*
+ * Delete the record when the guest is stopped or started again. Call migration_recover() first: a
+ * record that may still lead to a handoff token is kept.
+ */
 int migration_delete_record(const char *domain, struct ferry_error *err);

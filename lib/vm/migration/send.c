@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Sends the memory. A failed attempt is rolled back, and retried if that may help. */
+/*
+ * The second step of a live migration: send the memory with libvirt. A failed attempt is rolled
+ * back, and retried if that may help.
+ */
 #include <errno.h>
 #include <glib.h>
 #include <stdio.h>
@@ -39,6 +42,7 @@ static void trace_precopy_done(const struct virt_progress *last)
 		    (unsigned long long)(last->processed >> 20), (long long)last->elapsed_ms);
 }
 
+/* Called periodically during the pre-copy. An error makes virt_migrate() abort the job. */
 static int on_progress(void *arg, const struct virt_progress *progress, struct ferry_error *err)
 {
 	struct migration_worker *worker = arg;
@@ -46,7 +50,7 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 	char text[160];
 	int r;
 
-	/* Pacemaker considers the migration failed, and expects the guest on the source. */
+	/* If migrate_to was killed, Pacemaker expects the guest to stay on the source. */
 	if (detach_is_orphaned(worker->self))
 		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
 				 "migration cancelled: migrate_to was killed");
@@ -57,6 +61,7 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 	r = migration_converge(worker, progress, err);
 	if (r < 0 || !worker->watch)
 		return r;
+	/* The disk can follow the guest only as long as the target's replica is up to date. */
 	r = drbd_watch_poll(worker->watch, &state, err);
 	if (r < 0)
 		return r;
@@ -67,6 +72,7 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 			 text);
 }
 
+/* Called when the source QEMU has exited. Returns true after an early handoff. */
 static bool on_gone(void *arg, const struct virt_progress *last)
 {
 	struct migration_worker *worker = arg;
@@ -77,8 +83,9 @@ static bool on_gone(void *arg, const struct virt_progress *last)
 }
 
 /*
- * Reply now: Pacemaker fences a dead target only after migrate_to returns, and DRBD freezes this
- * Primary until then.
+ * Called when an aborted job does not end, as happens if the target has died. This lets migrate_to
+ * fail before the rollback: Pacemaker fences the target only after that action has returned, and
+ * DRBD freezes this Primary until then.
  */
 static void on_stuck(void *arg, const struct ferry_error *cause)
 {
@@ -93,7 +100,11 @@ static void on_stuck(void *arg, const struct ferry_error *cause)
 	detach_fail(worker->self, &problem);
 }
 
-/* The target's domain XML: held for this migration, with or without a takeover request. */
+/*
+ * Make the target's domain XML for a guest with a gate. Its run metadata says that the instance is
+ * held, and names this migration, as the handoff token will. For an early handoff, the XML also
+ * asks the target's libvirt hook to start a takeover. The caller frees *RET_XML.
+ */
 static int make_dest_xml(const struct migration_worker *worker, char **ret_xml,
 			 struct ferry_error *err)
 {
@@ -120,7 +131,9 @@ static int make_dest_xml(const struct migration_worker *worker, char **ret_xml,
 	r = drbd_watch_poll(worker->watch, &state, err);
 	if (r < 0)
 		return r;
-	/* With a failed disk the source does not release it, and migrate_from would wait in vain.
+	/*
+	 * Request no takeover if a replica has failed. The source then does not release the disk
+	 * early, and migrate_from would wait for the takeover in vain.
 	 */
 	if (opts->early_handoff && drbd_fully_redundant(state)) {
 		g_strlcpy(request.node, worker->target, sizeof request.node);
@@ -129,18 +142,23 @@ static int make_dest_xml(const struct migration_worker *worker, char **ret_xml,
 	return domxml_with_takeover(held_xml, strlen(held_xml), &request, ret_xml, err);
 }
 
-/* Without a handoff the guest is not held, so this flag tells the target's hook who sends it. */
+/*
+ * Make the target's domain XML for a guest without a gate. Such a guest is not held, so a flag
+ * tells the target's libvirt hook that Ferry sends it, and whether it is to be resumed.
+ */
 static int make_flagged_xml(const struct migration_worker *worker, char **ret_xml,
 			    struct ferry_error *err)
 {
 	ferry_autofree char *xml = NULL;
 	int r = virt_get_xml(worker->vm.dom, &xml, err);
 
-	return r < 0 ? r
-		     : domxml_with_incoming(xml, strlen(xml), worker->vm.info.state == VIRT_RUNNING,
-					    ret_xml, err);
+	if (r < 0)
+		return r;
+	return domxml_with_incoming(xml, strlen(xml), worker->vm.info.state == VIRT_RUNNING,
+				    ret_xml, err);
 }
 
+/* Run libvirt's migration job. After an early handoff, WORKER->finished is set on return. */
 static int send_memory(struct migration_worker *worker, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
@@ -148,21 +166,24 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	struct virt_migrated done;
 	struct virt_migration mig = {
 		.endpoint = &worker->endpoint,
-		/* libvirt resumes the source if the target's last reply is lost. */
+		/*
+		 * The guest always arrives paused. Otherwise it could run on both nodes, because
+		 * libvirt resumes the source if the target's last reply is lost.
+		 */
 		.paused = true,
 		.downtime_ms = worker->vm.opts->downtime_ms,
 		.bandwidth_mib = worker->vm.opts->bandwidth_mib,
 		.parallel = worker->vm.opts->parallel,
 		.convergence = worker->vm.opts->convergence,
 		.watch = on_progress,
-		.gone = worker->watch && migration_hands_off_early(worker->vm.opts) ? on_gone
-										    : NULL,
 		.pid = worker->record.source_pid,
 		.arg = worker,
 		.stuck = on_stuck,
 	};
 	int r = 0;
 
+	if (worker->watch && migration_hands_off_early(worker->vm.opts))
+		mig.gone = on_gone;
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
 	if (storage_has_handoff(worker->vm.opts) && !worker->relay)
 		r = make_dest_xml(worker, &dest_xml, err);
@@ -175,7 +196,10 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 		return r;
 	mig.dest_xml = mig.source_xml = dest_xml;
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
-	/* Other migrations, and Pacemaker's reaction to our reply, compete with the handoff. */
+	/*
+	 * Raise the priority for an early handoff, which is downtime. It competes for the CPU with
+	 * other migrations, and with Pacemaker's reaction to the result of migrate_to.
+	 */
 	proc_set_urgent(mig.gone != NULL);
 	r = virt_migrate(worker->vm.dom, &mig, deadline, &done, err);
 	proc_set_urgent(false);
@@ -184,6 +208,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	return r;
 }
 
+/* Write the record of a new attempt, with all that a recovery needs if this worker dies. */
 static int begin_record(struct migration_worker *worker, struct ferry_error *err)
 {
 	struct migration_record *record = &worker->record;
@@ -211,7 +236,10 @@ static int begin_record(struct migration_worker *worker, struct ferry_error *err
 	return migration_advance(record, MIGRATION_EV_BEGIN, err);
 }
 
-/* The migrate call has failed and the source instance is gone. Returns as roll_back() does. */
+/*
+ * Decide the outcome if libvirt reports a failure, but the source instance is gone. Returns 1 or
+ * -errno, as roll_back() does.
+ */
 static int handle_source_gone(struct migration_worker *worker, const struct ferry_error *cause,
 			      struct ferry_error *err)
 {
@@ -241,8 +269,11 @@ static int handle_source_gone(struct migration_worker *worker, const struct ferr
 }
 
 /*
- * The migrate call has failed: find out where the guest is. Returns 0 if it continues on the
- * source; 1 if it is on the target after all, or on neither node, as the record then says; or
+ * Find out where the guest is after libvirt has reported the failure CAUSE, and leave only one
+ * instance that may run.
+ *
+ * Returns 0 if the guest continues on the source. Returns 1 if it has reached the target after all,
+ * or is on neither node; in the latter case the record is MIGRATION_IN_DOUBT. Otherwise returns
  * -errno.
  */
 static int roll_back(struct migration_worker *worker, const struct ferry_error *cause,
@@ -287,9 +318,9 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 }
 
 /*
- * Before another try: what broke (a link, a restarted daemon, replication) may need a moment, so
- * repeat all checks until they pass. Do not wait for a target that has left the cluster: Pacemaker
- * recovers what ran there only when this action has ended.
+ * Repeat migration_check() until it passes, because a link, a restarted daemon or the replication
+ * may need a moment to recover. This gives up at once on a target that has left the cluster:
+ * Pacemaker recovers that node's resources only after this action has ended.
  */
 static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline deadline,
 			  struct ferry_error *err)
@@ -312,12 +343,15 @@ static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline
 	if ((r == 0 && deadline_passed(deadline)) ||
 	    (r == -ETIMEDOUT && deadline_passed(worker->vm.opts->deadline)))
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out");
-	return r < 0 ? error_set(err, problem.code, -r, "%s", problem.text) : 0;
+	if (r < 0)
+		return error_set(err, problem.code, -r, "%s", problem.text);
+	return 0;
 }
 
 /*
- * One attempt. Returns 1 if the memory was sent; 0 after a rollback, with CAUSE and whether a retry
- * may help; or -errno, which is final.
+ * Make one attempt to send the memory. Returns 1 if the guest has left the source, or -errno if no
+ * further attempt is possible. Returns 0 after a rollback; CAUSE then has the reason, and
+ * *RET_RETRY says whether another attempt may help.
  */
 static int try_once(struct migration_worker *worker, struct ferry_deadline deadline,
 		    bool *ret_retry, struct ferry_error *cause, struct ferry_error *err)
@@ -326,6 +360,7 @@ static int try_once(struct migration_worker *worker, struct ferry_deadline deadl
 
 	if (r < 0)
 		return r;
+	/* A relayed guest has not run on this node, so its block nodes may still be inactive. */
 	if (worker->relay)
 		r = virt_activate_blocks(worker->vm.dom, cause);
 	if (r == 0)

@@ -21,7 +21,7 @@ static const char *const eviction_names[] = {
 	[EVICTION_CHECKPOINT] = "checkpoint",
 };
 
-/* At a timeout, Pacemaker kills the action's process group. */
+/* Leave the action's process group, which Pacemaker kills at a timeout. */
 static void leave_session(void *arg)
 {
 	(void)arg;

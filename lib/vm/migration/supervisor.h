@@ -26,9 +26,9 @@ enum eviction {
 };
 
 /*
- * Start the supervisor. Returns a descriptor, or -1 after logging a warning. The supervisor takes
- * the migration for failed once the caller and its forked children have all closed that, unless it
- * has been passed to supervisor_dismiss().
+ * Start the supervisor. Returns a socket that is connected to it, or -1 after logging a warning. If
+ * the caller and its forked children all close the socket without calling supervisor_dismiss(), the
+ * supervisor concludes that the migration has failed.
  */
 int supervisor_start(const char *instance);
 
@@ -41,9 +41,13 @@ bool supervisor_is_dismissed(int fd);
 /* In the supervisor: take the lock, and drop an older request. Returns as statefile_lock(). */
 int supervisor_lock(const char *instance, struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Take the node's turn to save a guest, if that is free. Returns as statefile_lock(). */
+/*
+ * Try to take the lock that lets only one supervisor on this node save a guest at a time. Returns
+ * as statefile_lock().
+ */
 int supervisor_take_turn(struct ferry_error *err);
 
+/* Whether a supervisor holds the lock of INSTANCE. */
 bool supervisor_is_at_work(const char *instance);
 
 /*
@@ -52,4 +56,5 @@ bool supervisor_is_at_work(const char *instance);
  */
 int supervisor_set_eviction(const char *instance, enum eviction eviction, struct ferry_error *err);
 
+/* Return the eviction that a running supervisor has announced, or EVICTION_NONE. */
 enum eviction supervisor_get_eviction(const char *instance);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The checks before a migration, and what the source does on the target. */
+/*
+ * What the source of a live migration does through the target's libvirt: query, resume or destroy
+ * the instance there, or migrate it back. The checks before a migration are in check.c.
+ */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,14 +38,20 @@ static int destroy_instance(struct migration_worker *worker, const char *id,
 
 	if (r < 0 || peer.info.state == VIRT_OFF || strcmp(peer.info.meta.migration, id) != 0)
 		return r;
-	/* ID may be "", as it is in an instance that has been resumed meanwhile. */
+	/* ID may be "", which also matches an instance that has been resumed meanwhile. */
 	if (!run_meta_is_waiting(&peer.info.meta))
 		return 0;
 	r = peer_check_leftover(&worker->vm, worker->target, &peer.info, err);
-	return r < 0 ? r : virt_destroy(peer.dom, err);
+	if (r < 0)
+		return r;
+	return virt_destroy(peer.dom, err);
 }
 
-/* An instance that an uncommitted migration has left on the target would block this one. */
+/*
+ * Check that the target's libvirt answers, and does not have the guest. A held or reserved instance
+ * that an uncommitted migration has left there is destroyed, except in a dry run. Any other
+ * instance is -EBUSY.
+ */
 static int check_target(struct migration_worker *worker, struct ferry_error *err)
 {
 	struct virt_info target_info;
@@ -60,12 +69,16 @@ static int check_target(struct migration_worker *worker, struct ferry_error *err
 	r = peer_check_leftover(&worker->vm, worker->target, &target_info, err);
 	if (r < 0 || worker->vm.opts->dry_run)
 		return r;
-	/* This node is Primary and runs the owner, so that instance can never get a token. */
+	/* This node is Primary and runs the guest, so the leftover can never get a token. */
 	trace_event("leftover-discarded", "%s on %s, migration %.8s", worker->vm.domain,
 		    worker->target, target_info.meta.migration);
 	return destroy_instance(worker, target_info.meta.migration, err);
 }
 
+/*
+ * Check that the local guest is in a state to migrate. Returns -ESRCH if it is not active. Sets
+ * WORKER->relay if it is held or reserved.
+ */
 static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 {
 	const struct virt_info *info = &worker->vm.info;
@@ -103,7 +116,10 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 	}
 }
 
-/* libvirt makes such a check only for QEMU. See doc/design/xen.md. */
+/*
+ * Refuse a Xen guest with a disk that dom0 caches. libvirt makes such a check only for QEMU. See
+ * doc/design/xen.md.
+ */
 static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
@@ -155,7 +171,7 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, TARGET_CLEANUP_MS);
 	struct virt_info target_info;
 
-	if (virt_find_instance(domain, NULL) != 0) /* it exists, or that is unknown */
+	if (virt_find_instance(domain, NULL) != 0) /* an instance exists, or may exist */
 		return false;
 	do {
 		bool replied =
@@ -195,7 +211,7 @@ bool migration_target_died(const struct migration_worker *worker)
 			return false;
 		deadline_sleep(deadline, POLL_MS);
 	}
-	/* It may have been fenced, and be back already. */
+	/* The target answers, but it may have been fenced and have rebooted already. */
 	return target_info.state == VIRT_OFF &&
 	       migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target);
 }
@@ -207,7 +223,9 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 	int r = peer_open(worker->vm.opts, worker->target, worker->vm.domain, &peer, err);
 
 	(void)reply;
-	return r < 0 || !peer.dom ? r : virt_finish_incoming(peer.dom, err);
+	if (r < 0 || !peer.dom)
+		return r;
+	return virt_finish_incoming(peer.dom, err);
 }
 
 void migration_resume_target(struct migration_worker *worker)

@@ -1,5 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The migration worker: a detached process on the source that sees a migration through. */
+/*
+ * The migration worker: the process on the source that carries out a live migration. It is
+ * detached from migrate_to, so that it can finish or roll back even if Pacemaker kills that action.
+ *
+ * migrate_locked() runs the three steps:
+ *
+ *   check.c    check the guest, its storage and the target node
+ *   send.c     send the memory; roll back and retry after a failure
+ *   commit.c   prove that QEMU has exited, write the handoff token, and release the disk
+ *
+ * The worker keeps a record of its progress, from which recover.c continues if it dies. The
+ * target's part is lib/vm/storage/takeover.c.
+ */
 #include "lib/vm/migration/worker.h"
 
 #include <errno.h>
@@ -23,7 +35,10 @@
 #define CLOSE_S 5 /* for closing the connections to libvirt */
 #define COMMIT_MIN_MS 10000 /* for writing the handoff token */
 
-/* The source instance is gone: record that and write the token. *RET_STATE is DRBD's state then. */
+/*
+ * Record that the source instance is gone, and write the handoff token if the guest needs one. Only
+ * in that case, *RET_STATE gets DRBD's state after the write. This can be repeated.
+ */
 static int commit(struct migration_worker *worker, const struct drbd_state **ret_state,
 		  struct ferry_error *err)
 {
@@ -31,7 +46,10 @@ static int commit(struct migration_worker *worker, const struct drbd_state **ret
 	struct ferry_deadline deadline = worker->vm.opts->deadline;
 	int r = 0;
 
-	/* The worker outlives its action: without the token, a crash would cost the memory. */
+	/*
+	 * Allow time for the token even if the action's deadline has passed. The worker outlives
+	 * the action, and until the token is written, a crash would cost the guest's memory.
+	 */
 	if (deadline.at < deadline_in(COMMIT_MIN_MS).at)
 		deadline = deadline_in(COMMIT_MIN_MS);
 	if (worker->record.phase == MIGRATION_SENDING) {
@@ -49,10 +67,6 @@ static int commit(struct migration_worker *worker, const struct drbd_state **ret
 	return drbd_watch_poll(worker->watch, ret_state, err);
 }
 
-/*
- * The migration is decided, and only libvirt's connections are left to close. Nobody must wait for
- * that, and a libvirtd that hangs must not keep this process.
- */
 static void finish(struct migration_worker *worker)
 {
 	worker->finished = true;
@@ -63,6 +77,7 @@ static void finish(struct migration_worker *worker)
 	}
 	if (worker->takeover_lock >= 0)
 		close(take_fd(&worker->takeover_lock));
+	/* Only libvirt's connections are left to close, and that blocks if libvirtd hangs. */
 	detach_exit_after(CLOSE_S);
 }
 
@@ -73,9 +88,9 @@ bool migration_hands_off_early(const struct vm_opts *opts)
 }
 
 /*
- * The early handoff: report success now, and release the disk while Pacemaker schedules its next
- * action. Not if the agent was killed: Pacemaker then considers the migration failed, and nothing
- * would acquire the disk.
+ * Do the source's half of an early handoff: let migrate_to succeed, then close the gate and demote
+ * while Pacemaker schedules its next action. This does nothing if migrate_to was killed, because
+ * Pacemaker then considers the migration failed, and would never confirm the handoff.
  */
 static void release_early(struct migration_worker *worker, const struct drbd_state *state)
 {
@@ -84,8 +99,8 @@ static void release_early(struct migration_worker *worker, const struct drbd_sta
 	if (!migration_hands_off_early(worker->vm.opts) || !detach_succeed(worker->self))
 		return;
 	/*
-	 * After the reply this adds no downtime. A record left at "sent" is recovered from the
-	 * token on the disk.
+	 * The record is written after the reply, so as not to delay that. If the write fails, a
+	 * recovery finds the token on the disk.
 	 */
 	if (migration_advance(&worker->record, MIGRATION_EV_COMMITTED, &problem) < 0)
 		log_warning("%s", problem.text);
@@ -106,7 +121,6 @@ void migration_finish_early(struct migration_worker *worker)
 		 problem.code ? problem.text : "a replica is out of date");
 }
 
-/* The memory has been sent: make the target's instance the successor, or roll back. */
 static int complete_migration(struct migration_worker *worker, struct ferry_error *err)
 {
 	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
@@ -114,6 +128,7 @@ static int complete_migration(struct migration_worker *worker, struct ferry_erro
 	char text[160];
 	int r;
 
+	/* There is nothing to commit after an early handoff, or if the guest is lost. */
 	if (worker->finished || worker->record.phase == MIGRATION_IN_DOUBT)
 		return 0;
 	r = virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
@@ -130,15 +145,18 @@ static int complete_migration(struct migration_worker *worker, struct ferry_erro
 	r = commit(worker, &state, err);
 	if (r < 0)
 		return r;
-	/* If the local disk has failed, the token was written to the peer's, or not at all. */
-	if (!handoff || worker->relay || drbd_peers_current(state, text, sizeof text) ||
-	    !drbd_all_uptodate(state)) {
-		if (handoff && worker->watch && drbd_fully_redundant(state))
+	if (!handoff || worker->relay)
+		return migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
+	/* If the local disk has failed, a token that was written must be on the peer's disk. */
+	if (drbd_peers_current(state, text, sizeof text) || !drbd_all_uptodate(state)) {
+		if (worker->watch && drbd_fully_redundant(state))
 			release_early(worker, state);
-		return worker->finished
-			       ? 0
-			       : migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
+		if (worker->finished)
+			return 0;
+		return migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
 	}
+
+	/* The target has the memory, but its replica is out of date, so the guest must return. */
 	trace_event("replica-behind", "%s", text);
 	r = migration_advance(&worker->record, MIGRATION_EV_NO_REPLICA, err);
 	if (r < 0 || migration_target_died(worker))
@@ -157,7 +175,7 @@ static int complete_migration(struct migration_worker *worker, struct ferry_erro
 			 worker->vm.conf.resource, text);
 }
 
-/* An earlier worker has completed exactly this migration. */
+/* Whether an earlier worker has already migrated the guest to this target. */
 static bool is_repeated(struct migration_worker *worker)
 {
 	return worker->vm.info.state == VIRT_OFF && worker->record.phase == MIGRATION_COMMITTED &&
@@ -191,7 +209,9 @@ static int check_and_send(struct migration_worker *worker, struct ferry_error *e
 				 "time",
 				 vm->domain);
 	r = migration_check_cancel(vm->domain, err);
-	return r < 0 ? r : migration_send(worker, err);
+	if (r < 0)
+		return r;
+	return migration_send(worker, err);
 }
 
 static int migrate_locked(struct migration_worker *worker, struct ferry_error *err)
@@ -211,18 +231,21 @@ static int migrate_locked(struct migration_worker *worker, struct ferry_error *e
 		return r;
 
 	r = check_and_send(worker, err);
-	/* The guest has crashed, and no monitor has noticed yet. */
+	/* The guest may have crashed before any monitor noticed: see migration_is_lost(). */
 	if (r == -ESRCH && worker->record.phase == MIGRATION_NONE &&
 	    migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target)) {
 		error_clear(err);
 		return 0;
 	}
-	return r < 0 ? r : complete_migration(worker, err);
+	if (r < 0)
+		return r;
+	return complete_migration(worker, err);
 }
 
 /*
- * The guest has migrated back, or was relayed. If this node acquired the disk ahead of Pacemaker,
- * Pacemaker would never demote it, and the guest's new node is waiting for that.
+ * Close the gate and demote after the guest has left, if this node had acquired the disk ahead of
+ * Pacemaker. Pacemaker does not know of that promotion and would never demote the disk, which the
+ * guest's new node is waiting for.
  */
 static void undo_handoff(const struct vm_opts *opts)
 {
@@ -291,8 +314,9 @@ static int worker_main(void *arg, struct detached *self, struct ferry_error *err
 }
 
 /*
- * libvirt's job does not notice that the worker was killed, and would go on to create an instance
- * that never gets a token. So recover now, not in whichever action comes next.
+ * Recover the migration of a worker that was killed, and return the result for migrate_to. This
+ * cannot wait for the next action: libvirt's job runs on without the worker, and would create an
+ * instance that never gets a handoff token.
  */
 static int recover_from_dead_worker(const struct vm_opts *opts, const char *target,
 				    struct ferry_error *err)
@@ -338,8 +362,7 @@ static int recover_from_dead_worker(const struct vm_opts *opts, const char *targ
 	}
 	return error_set(err, OCF_ERR_GENERIC, EIO,
 			 "%s: the migration worker died; the source instance is gone and the "
-			 "migration "
-			 "is in doubt: an instance on %s will not be resumed",
+			 "migration is in doubt: an instance on %s will not be resumed",
 			 vm.domain, target);
 }
 
@@ -348,7 +371,7 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
 	struct job job = { opts, target };
 	int r = detach_run(worker_main, &job, err);
 
-	if (r != -ECHILD)
+	if (r != -ECHILD) /* -ECHILD means that the worker died without a reply */
 		return r;
 	error_clear(err);
 

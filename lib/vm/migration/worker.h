@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A live migration on its source. Other directories need only the first two functions. Those that
- * take ERR return 0 or -errno.
+ * A live migration on its source; worker.c gives an overview. Other directories need only the first
+ * two functions. Functions that take ERR return 0 or -errno.
  */
 #pragma once
 
@@ -16,17 +16,17 @@ struct migration_worker {
 	struct endpoint endpoint; /* to TARGET */
 	struct drbd_watch *watch; /* NULL without DRBD, or unless this node is Primary */
 	struct migration_record record;
-	struct detached *self;
+	struct detached *self; /* for the reply to migrate_to */
 	int lock; /* migration_lock(); -1: not held */
 	int takeover_lock; /* takeover_exclude(); negative: not held */
 	bool finished; /* the locks are released: nothing may be changed */
 	bool relay; /* passing on a held or reserved guest that has not run on this node */
-	int64_t span_ms; /* for the pre-copy, including retries */
+	int64_t span_ms; /* the time allowed for the pre-copy, including retries */
 	struct precopy_round round;
-	unsigned int throttle; /* the highest that was logged so far */
+	unsigned int throttle; /* the highest vCPU throttle logged so far, in percent */
 };
 
-/* Migrate the guest to TARGET in a detached worker, and recover at once if that is killed. */
+/* Migrate the guest to TARGET in a detached worker. If the worker dies, recover at once. */
 int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
 /* Fail where migration_run() would refuse to begin, or would have to wait. Changes nothing. */
@@ -55,7 +55,10 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 /* Whether the target has left the cluster, or has lost the guest. Waits up to 30 s to find out. */
 bool migration_target_died(const struct migration_worker *worker);
 
-/* Without a handoff, once the source instance is gone. If this fails, migrate_from does it. */
+/*
+ * Resume a guest without a gate on the target, once the source instance is gone. A failure is only
+ * logged, because migrate_from tries again.
+ */
 void migration_resume_target(struct migration_worker *worker);
 
 /* Destroy the instance that migration ID has left on the target, if there is one. */
@@ -63,17 +66,17 @@ int migration_destroy_target(struct migration_worker *worker, const char *id,
 			     struct ferry_error *err);
 
 /*
- * Whether the worker releases the disks ahead of Pacemaker. Not if this node acquired them that
- * way: that is undone before migrate_to returns, because nobody else would do it.
+ * Whether the worker is to release the disks ahead of Pacemaker, after its reply. It does not if
+ * this node's own takeover is still unconfirmed: that must be undone before migrate_to returns.
  */
 bool migration_hands_off_early(const struct vm_opts *opts);
 
 /*
- * The source QEMU has exited, but libvirt's call has not returned yet. For an early handoff, write
- * the token, report success, release the disk and set WORKER->finished. If that is not wanted or
- * fails, the migration continues normally.
+ * Attempt an early handoff when the source QEMU has exited, but libvirt's call has not returned
+ * yet: write the token, report success, release the disk and set WORKER->finished. If this is not
+ * possible, migration_complete() continues later.
  */
 void migration_finish_early(struct migration_worker *worker);
 
-/* The guest has arrived, but its disk cannot follow: migrate it back and resume it. */
+/* Migrate a held guest back from the target and resume it, because its disk cannot follow. */
 int migration_send_back(struct migration_worker *worker, struct ferry_error *err);
