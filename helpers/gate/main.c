@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry-gate and ocf:ferry:gate: parameters, verbs and actions. */
+/*
+ * ferry-gate and ocf:ferry:gate: parameters, verbs and actions. To add a parameter, add an entry to
+ * param_table[] below, and the member that it fills to struct gate_opts in lib/gate/gate.h.
+ */
 #include <errno.h>
 #include <inttypes.h>
 #include <json-c/json.h>
@@ -87,12 +90,14 @@ static int verb_open(const struct cli *cli, int *ret_code, struct ferry_error *e
 static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct gate_params params;
+	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (read_params(cli, &params, err) < 0 ||
-	    (cli_is_agent(cli) && cli_require(cli, "domain", err) < 0)) {
+	if (r == 0 && cli_is_agent(cli))
+		r = cli_require(cli, "domain", err);
+	if (r < 0) {
 		if (!params.gate.resource || !cli_is_agent(cli))
-			return -EINVAL;
+			return r;
 		/* A failed stop means fencing, and the resource is enough to identify the gate. */
 		log_warning("%s; closing the gate anyway", err->text);
 		error_clear(err);
@@ -326,7 +331,7 @@ static const struct cli_action actions[] = {
 	{ 0 },
 };
 
-/* No gate can have an invalid name. */
+/* The resource is certainly stopped if drbd_resource is invalid: no gate has such a name. */
 static bool is_stopped(const struct cli *cli)
 {
 	const char *resource = cli_get(cli, "drbd_resource");

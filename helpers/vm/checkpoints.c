@@ -189,7 +189,7 @@ static void inherit(const struct managed_guest *guest, const char *name, const c
 		*value = cib_param(guest->primitive, name);
 }
 
-/* The domain's resource supplies what was not given. PARAMS then points into VIEW. */
+/* Take the parameters that were not given from the CIB. PARAMS then points into VIEW. */
 static void complete_from_cib(struct vm_params *params, struct view *view)
 {
 	state_auto struct guest_state state = { 0 };

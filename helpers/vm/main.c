@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry-vm and ocf:ferry:vm: verbs and actions. */
+/*
+ * ferry-vm and ocf:ferry:vm: verbs and actions. Each verb reads the parameters, which params.c
+ * defines, and calls lib/vm/agent.
+ */
 #include <errno.h>
 #include <glib.h>
 #include <json-c/json.h>
@@ -38,7 +41,10 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 	return vm_start(&params.vm, err);
 }
 
-/* A search in the wrong hypervisor proves nothing. Selects the node's own if that has the guest. */
+/*
+ * Switch to the node's native hypervisor if the guest runs there and not in the configured one, and
+ * say so in INVALID. Otherwise a wrong parameter would make a running guest appear stopped.
+ */
 static void correct_hypervisor(const struct cli *cli, struct vm_opts *vm,
 			       struct ferry_error *invalid)
 {
@@ -132,7 +138,7 @@ static int verb_migrate_check(const struct cli *cli, int *ret_code, struct ferry
 
 static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	/* This comes first, because an invalid parameter blocks the guest as any failure does. */
+	/* Start the supervisor first: Pacemaker also blocks the guest after a bad parameter. */
 	ferry_autoclose int supervisor = supervisor_start(cli_get(cli, "instance"));
 	struct vm_params params;
 	int r = read_migration_params(cli, &params, err);
@@ -155,7 +161,7 @@ static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_
 	if (r < 0)
 		return r;
 	r = vm_migrate_from(&params.vm, params.source, err);
-	/* A rolling upgrade has no probes. */
+	/* A probe normally notes this, but there is none after a rolling upgrade. */
 	if (r == 0 && !params.vm.gate)
 		lineage_note_join(params.vm.deadline);
 	return r;

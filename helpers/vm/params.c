@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The parameter table of ocf:ferry:vm and ferry-vm. */
+/*
+ * The parameter table of ocf:ferry:vm and ferry-vm.
+ *
+ * To add a parameter, add an entry to vm_param_table[] below, and the member that it fills to
+ * struct vm_opts in lib/vm/resource/vm.h. Parsing, meta-data, --help and the manuals follow from
+ * the entry, whose fields helpers/common/param.h describes.
+ */
 #include "helpers/vm/params.h"
 
 #include <errno.h>
@@ -467,9 +473,8 @@ const struct param vm_param_table[] = {
 			    "Pacemaker's own actions confirm this later, or complete whatever did "
 			    "not succeed. It needs Ferry's libvirt hook: see ferry-host(7). With "
 			    "ordered, Pacemaker's actions do it all in sequence, so the downtime "
-			    "is "
-			    "longer, and includes any wait for other resources' actions. Neither "
-			    "mode ever has two Primaries.",
+			    "is longer, and includes any wait for other resources' actions. "
+			    "Neither mode ever has two Primaries.",
 	},
 
 	{ PARAM_NODE, .verbs = DOMAIN_VERBS | V_WATCH },

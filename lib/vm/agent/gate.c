@@ -89,9 +89,9 @@ static int hold_in_child(void *arg, void *reply, struct ferry_error *err)
 }
 
 /*
- * The gate is closed even if libvirtd or QEMU does not answer, since a failed stop gets the node
- * fenced. No write is lost: QEMU pauses at the first error (error_policy='stop'), and repeats the
- * request when the gate's start resumes it.
+ * Hold the guest, and only log a failure. The gate is closed even if libvirtd or QEMU does not
+ * answer, since a failed stop gets the node fenced. No write is lost: QEMU pauses at the first
+ * error (error_policy='stop'), and repeats the request when the gate's start resumes it.
  */
 static void try_hold_guest(const struct gate_opts *opts)
 {
@@ -106,7 +106,7 @@ static void try_hold_guest(const struct gate_opts *opts)
 		log_warning("%s; closing the gate of '%s' anyway", err.text, opts->resource);
 }
 
-/* The last chance to write the handoff token for a migration worker that has died. */
+/* Recover the migration of a dead worker. Once the gate is closed, no token can be written. */
 static int recover_migration(const struct gate_opts *opts, struct ferry_error *err)
 {
 	const struct vm_opts vm_opts = { .domain = opts->domain,
@@ -139,7 +139,10 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 		if (r == 0)
 			r = recover_migration(opts, err);
 		if (r < 0) {
-			/* A guest that is still on this node needs no token. */
+			/*
+			 * Keep the gate open while a worker is running (-EBUSY), or if the guest
+			 * may have left and need a token.
+			 */
 			if (r == -EBUSY || virt_find_instance(opts->domain, NULL) <= 0)
 				return r;
 			log_warning("%s; closing the gate of '%s' anyway",

@@ -31,6 +31,7 @@ static bool disk_was_repromoted(const struct gate_opts *opts)
 	       state.role == DRBD_PRIMARY;
 }
 
+/* Derive the OCF code from the tables of all gates. It is an error if only some are open. */
 static int query_tables(const struct gate_opts *opts, int *ret_code, bool *ret_needs_resize,
 			struct ferry_error *err)
 {
@@ -73,14 +74,20 @@ static void finish_probe(const struct gate_opts *opts, int *ret_code)
 {
 	enum handoff handoff = handoff_file_read(HANDOFF_GATE, opts->resource, NULL);
 
+	/* The gate is as this kind of early handoff would have left it. */
+	enum handoff seen = *ret_code == OCF_SUCCESS ? HANDOFF_ACQUIRED : HANDOFF_RELEASED;
+
 	if (handoff == HANDOFF_ACQUIRED && *ret_code == OCF_SUCCESS &&
 	    virt_find_instance(opts->domain, NULL) > 0)
 		*ret_code = OCF_NOT_RUNNING;
-	else if (handoff == (*ret_code == OCF_SUCCESS ? HANDOFF_ACQUIRED : HANDOFF_RELEASED))
+	else if (handoff == seen)
 		handoff_file_end(HANDOFF_GATE, opts->resource);
 }
 
-/* The volumes have grown. Without a resize the guest keeps running, but cannot migrate. */
+/*
+ * Resize the gates after their volumes have grown. A failure makes the gate degraded: the guest
+ * keeps running, but cannot migrate.
+ */
 static void resize_gates(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -108,9 +115,9 @@ static bool has_migration_record(const char *domain, struct migration_record *re
 }
 
 /*
- * If migrate_to fails after the guest has left, Pacemaker blocks the resource and the guest stays
- * paused. Only this monitor can report that: Pacemaker keeps no exit reason of a migrate_to, and
- * has cancelled the guest's monitor. It shows 128 characters of a reason.
+ * Report the gate as degraded if migrate_to has failed after the guest left. Pacemaker then blocks
+ * the resource, and the guest stays paused. Only this monitor can say so, because Pacemaker keeps
+ * no exit reason of a migrate_to, and has cancelled the guest's monitor.
  */
 static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
 				    struct ferry_error *err)
@@ -127,12 +134,14 @@ static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
 	if (!has_migration_record(opts->domain, &record))
 		return; /* the migration has just completed */
 	*ret_code = OCF_DEGRADED;
+	/* Pacemaker shows only the first 128 characters of an exit reason. */
 	error_set(err, OCF_DEGRADED, 0,
 		  "%s: not running, migration to %s failed after switchover; run: ferry recover "
 		  "'%s'",
 		  opts->domain, record.target, opts->domain);
 }
 
+/* Restart the replicator of the UEFI and TPM state if it has died, or report degraded. */
 static void check_replicator(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
 {
 	const struct ferry_deadline half = deadline_half(opts->deadline);
@@ -166,7 +175,7 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 			resize_gates(opts, ret_code, err);
 		if (opts->domain && *ret_code == OCF_SUCCESS)
 			check_blocked_migration(opts, ret_code, err);
-		/* A resize has stopped it, even if that has failed. */
+		/* A resize stops the replicator, even if the resize then fails. */
 		if (opts->domain)
 			check_replicator(opts, ret_code, err);
 		return 0;

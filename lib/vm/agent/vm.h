@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The actions of ocf:ferry:vm.
- * Each is idempotent, and returns 0 or -errno with the OCF code in ERR.
+ * The actions of ocf:ferry:vm, each in a file vm_ACTION.c. Each is idempotent, and returns 0 or
+ * -errno with the OCF code in ERR. The agent's parameters are defined in helpers/vm/params.c.
  */
 #pragma once
 

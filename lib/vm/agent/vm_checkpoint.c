@@ -70,8 +70,9 @@ static void select_rescue_store(const struct vm_ctx *vm, struct store_name *ret_
 }
 
 /*
- * A pause by the user is recorded in the run metadata, so that it is restored with the guest. So is
- * one by a failing disk, or else the guest might be restored into the same error for ever.
+ * Pause the guest and mark it as held, before it is saved. If the user had paused it, the run
+ * metadata says so, and the guest is restored paused. A pause after an I/O error is treated alike,
+ * or the guest might be restored into the same error for ever.
  */
 static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
 {
@@ -93,10 +94,10 @@ static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
 	guest_seal(vm->dom, &vm->guest);
 	if (hypervisor_has(HYPERVISOR_HOLD))
 		return 0;
-	return virt_resume(vm->dom, err); /* its kernel takes part in the save */
+	return virt_resume(vm->dom, err); /* a Xen guest's kernel takes part in the save */
 }
 
-/* For bounded(). With cache='unsafe', a paused QEMU leaves its writes in the page cache. */
+/* Flush the guest's disks: with cache='unsafe', a paused QEMU leaves writes in the page cache. */
 static int flush_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
 {
 	const struct domstatus *status = arg;
@@ -104,7 +105,7 @@ static int flush_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_err
 	for (unsigned int i = 0; i < status->ndisks; i++) {
 		const char *path = status->disks[i].source;
 
-		/* A network disk has no path, and root may be squashed. */
+		/* A network disk has no path. Only -EIO counts, since NFS may deny root access. */
 		if (path[0] == '/' && io_sync(path) == -EIO)
 			return error_set(err, OCF_ERR_GENERIC, EIO, "cannot flush %s", path);
 	}
@@ -118,7 +119,7 @@ struct save_job {
 	struct domstatus status; /* from before the save, if the disks need a flush; else zeroed */
 };
 
-/* A guest that cannot be held has gone on writing until the save suspended it. */
+/* Flush the disks again if the guest could not be held, and wrote until the save suspended it. */
 static int on_written(void *arg, struct ferry_error *err)
 {
 	struct save_job *job = arg;
@@ -150,7 +151,7 @@ static void on_committed(void *arg, const struct manifest *manifest)
 			manifest->id, err.text);
 }
 
-/* Older checkpoints can never be restored and only waste space. A newer replica is kept. */
+/* Delete the checkpoints that are older than SAVED, which can never be restored. */
 static void expire_older(const struct vm_ctx *vm, const struct store *store,
 			 const struct manifest *saved)
 {
@@ -170,6 +171,10 @@ static struct ferry_deadline reserve_time(const struct vm_opts *opts, int share,
 	return deadline_reserve(opts->deadline, share, max_ms);
 }
 
+/*
+ * Save the guest to the store NAME, and replicate the checkpoint while it is written. HELD says
+ * that the guest was held before this stop. After an error, the guest may be left held.
+ */
 static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool held,
 		      struct ferry_error *err)
 {
@@ -233,7 +238,7 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	return 0;
 }
 
-/* After a change of checkpoint_store, the next start may be unable to use a checkpoint. */
+/* Fail if the next start would refuse the checkpoint, as after a change of checkpoint_store. */
 static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -243,7 +248,7 @@ static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 	bool found = false;
 
 	ctx.deadline = deadline_min(ctx.deadline, RECORD_TIMEOUT_MS);
-	/* Whatever does not answer is no reason to give up the memory. */
+	/* Only a definite refusal counts. A failed query is no reason to give up the memory. */
 	if (ctx.shared && vm->xml &&
 	    storage_check_disks(vm, vm->xml, vm->xml_len, &cause) == -EINVAL)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s", cause.text);
@@ -258,7 +263,10 @@ static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 			 vm->domain, vm->opts->store);
 }
 
-/* Since the start, a disk may have been hot-plugged, or have become the store NAME. */
+/*
+ * Check the disks of the live domain before a save. Since the start, a shareable disk may have been
+ * hot-plugged, or checkpoint_store (NAME) may have been changed to one of the guest's disks.
+ */
 static int check_live_disks(const struct vm_ctx *vm, const struct store_name *name,
 			    struct ferry_error *err)
 {
@@ -315,6 +323,7 @@ static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 	return save_guest(vm, &name, false, err);
 }
 
+/* Resume a guest that a failed save has left held, and refresh VM->info. Failures are logged. */
 static void resume_after_failure(struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
@@ -333,7 +342,10 @@ static void resume_after_failure(struct vm_ctx *vm)
 	else
 		vm_ctx_connect(vm, NULL);
 
-	/* Only if the guest keeps running: a shutdown needs the time, and thaws it anyway. */
+	/*
+	 * Thaw the guest and set its clock only if it is to keep running. A shutdown needs the
+	 * time, and thaws the file systems itself.
+	 */
 	if (vm->dom && vm->opts->full_fails && !vm->opts->rescue)
 		qemu_ga_post_resume(vm->dom, held && !vm->guest.policy.keep_clock,
 				    vm->opts->deadline);

@@ -36,7 +36,10 @@ static bool matches(const char *xml, const char *xpath)
 	       xml_xpath_node(xmlDocGetRootElement(doc), xpath);
 }
 
-/* The caller frees the result, which is NULL unless the domain has such files. */
+/*
+ * Parse XML, filling in libvirt's default NVRAM path. Returns NULL unless the domain has UEFI
+ * variables or TPM state in files. The caller frees the result.
+ */
 static struct domxml *parse(const char *xml)
 {
 	g_autofree struct domxml *def = NULL;
@@ -118,7 +121,7 @@ int vm_firmware_check(const char *xml, struct ferry_error *err)
 	return 0;
 }
 
-/* For bounded(). */
+/* Copy the firmware files that are local. This runs in bounded(), as a file system may hang. */
 static int keep_in_child(void *arg, void *reply G_GNUC_UNUSED,
 			 struct ferry_error *err G_GNUC_UNUSED)
 {
@@ -182,11 +185,14 @@ int vm_firmware_before_boot(const struct vm_ctx *vm, struct ferry_error *err)
 	return 0;
 }
 
-/* Define the guest with XML, or undefine DOM. The resource's file may be at libvirt's own path. */
+/*
+ * Define the guest with XML or, if XML is NULL, undefine DOM. The resource's config file is
+ * preserved, because it may be the very file that libvirt replaces or deletes.
+ */
 static int set_definition(const struct vm_ctx *vm, struct virt_dom *dom, const char *xml,
 			  struct ferry_error *err)
 {
-	/* A file that hangs is not libvirt's. */
+	/* A config file that hangs is not libvirt's own, and must not be touched. */
 	const char *config =
 		vm->opts->config && !vm->opts->use_cached_config ? vm->opts->config : "";
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -194,7 +200,10 @@ static int set_definition(const struct vm_ctx *vm, struct virt_dom *dom, const c
 
 	if (r < 0)
 		return r;
-	r = xml ? virt_define(vm->conn, xml, err) : virt_undefine(dom, err);
+	if (xml)
+		r = virt_define(vm->conn, xml, err);
+	else
+		r = virt_undefine(dom, err);
 	if (config_file_put_back(config, &cause) < 0)
 		log_warning("%s", cause.text);
 	return r;
@@ -216,7 +225,7 @@ bool vm_firmware_define(const struct vm_ctx *vm)
 	return false;
 }
 
-/* For bounded(), because libvirtd may hang. The parent's connection is not the child's to use. */
+/* This runs in bounded(), because libvirtd may hang, and so needs a connection of its own. */
 static int define_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
 {
 	struct vm_ctx *vm = arg;
@@ -246,7 +255,7 @@ void vm_firmware_undefine(const struct vm_ctx *vm)
 	virt_autodom struct virt_dom *dom = NULL;
 	struct virt_info info;
 
-	/* libvirt may notice QEMU's exit after Ferry. A definition that is left does no harm. */
+	/* Wait until libvirt has noticed QEMU's exit. Giving up only leaves a definition. */
 	while (virt_find_instance(vm->domain, NULL) == 0 && !deadline_passed(vm->opts->deadline)) {
 		virt_dom_free(take_ptr(dom));
 		if (virt_lookup(vm->conn, vm->domain, &dom, NULL) < 0 || !dom ||

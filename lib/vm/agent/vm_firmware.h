@@ -23,35 +23,38 @@ struct firmware_location {
 	char path[512];
 };
 
-/* Where this node has FILE of the domain XML. Blocks if that file system does. */
+/* Find where this node stores FILE of the domain XML. Blocks if that file system hangs. */
 struct firmware_location vm_firmware_locate(const char *xml, enum firmware_file file);
 
 /* -EXDEV if a boot of the domain XML on another node would lack the state that this one has. */
 int vm_firmware_check(const char *xml, struct ferry_error *err);
 
 /*
- * The guest is not on this node. If it boots on another one and migrates back, QEMU overwrites the
- * local files with an unrelated state. So keep a copy of them. A guest that was put behind a gate
- * by hand needs that too, because it has no replica before its first boot. Failures are logged.
+ * Keep a copy of the local firmware files of a guest that is not on this node. If the guest boots
+ * on another node and migrates back, QEMU overwrites them with an unrelated state. A guest that was
+ * put behind a gate by hand needs the copy too, because it has no replica before its first boot.
+ * Failures are logged.
  */
 void vm_firmware_keep(const struct vm_ctx *vm);
 void vm_firmware_keep_files(const char *xml, struct ferry_deadline deadline);
 
-/* Behind a gate: do that if the first boot has failed, so that the next node can take the files. */
+/* Keep such a copy if the first boot behind a gate has failed, for the next node to fetch. */
 void vm_firmware_keep_unreplicated(struct vm_ctx *vm);
 
 /*
- * Before a boot: warn of state that is new or may be old, and drop the copy of what continues.
- * Behind a gate, this is vm_fetch_first_firmware().
+ * Before a boot, warn if the firmware state is missing or may be old, and delete the kept copy of a
+ * file that the guest is about to use again. Behind a gate, call vm_fetch_first_firmware() instead.
+ * Returns 0 or -errno.
  */
 int vm_firmware_before_boot(const struct vm_ctx *vm, struct ferry_error *err);
 
 /*
- * libvirt deletes the TPM state of a transient domain that Ferry has not started, when that ends.
- * So define it for its stop. If that returns true, call vm_firmware_undefine() afterwards.
+ * Define a transient domain with a TPM that Ferry has not started, because libvirt would delete its
+ * TPM state when it stops. Returns true if the domain was defined; then call vm_firmware_undefine()
+ * after the stop.
  */
 bool vm_firmware_define(const struct vm_ctx *vm);
 void vm_firmware_undefine(const struct vm_ctx *vm);
 
-/* QEMU may also crash or power off, so a monitor defines such a domain. That definition stays. */
+/* Define such a domain for good. A monitor does this, as QEMU may also crash or power off. */
 void vm_firmware_protect(struct vm_ctx *vm, const struct domstatus *status);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The migrate_from action of ocf:ferry:vm. */
+/*
+ * The migrate_from action of ocf:ferry:vm. It runs on the target after migrate_to has succeeded,
+ * verifies that the guest has arrived, and resumes it if nothing else will.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +25,7 @@
 
 #define POLL_MS 50
 
-/* This is downtime if the source could not release the disk, and the takeover waits in vain. */
+/* How long to wait for the takeover. This is downtime if the source cannot release the disk. */
 #define TAKEOVER_WAIT_MS 5000
 
 static bool has_been_resumed(const struct vm_ctx *vm)
@@ -31,6 +34,7 @@ static bool has_been_resumed(const struct vm_ctx *vm)
 						  storage_get_access(vm->opts) == STORAGE_OPEN);
 }
 
+/* Fail unless the guest is completely on this node: held, reserved or already resumed. */
 static int check_arrived(const struct vm_ctx *vm, const char *source, struct ferry_error *err)
 {
 	const struct virt_info *info = &vm->info;
@@ -57,8 +61,9 @@ static int check_arrived(const struct vm_ctx *vm, const char *source, struct fer
 }
 
 /*
- * Normally the takeover has resumed the guest, or the gate's start will. But after a reversed
- * migration, Pacemaker may believe that the gate was never closed, and schedules no such start.
+ * Resume a guest that has returned to a node whose gate Pacemaker believes to be open still.
+ * Normally the takeover has resumed the guest, or the gate's start will; but after a reversed
+ * migration, Pacemaker schedules no such start.
  */
 static int resume_if_reversed(struct vm_ctx *vm, struct ferry_error *err)
 {
@@ -68,13 +73,15 @@ static int resume_if_reversed(struct vm_ctx *vm, struct ferry_error *err)
 		return 0;
 	r = storage_driver(vm->opts)->handoff->reacquire(vm, err);
 	if (r == 0 && vm->info.meta.state != RUN_META_RUNNING)
-		r = vm_ctx_connect(vm, err); /* that may have resumed it */
+		r = vm_ctx_connect(vm, err); /* the guest may be running now */
 	if (r < 0 || vm->info.meta.state == RUN_META_RUNNING ||
 	    storage_get_access(vm->opts) != STORAGE_OPEN || storage_handoff_unconfirmed(vm->opts))
 		return r;
 	trace_event("gate-open-already", "%s", vm->domain);
 	r = storage_load(vm, err);
-	return r < 0 ? r : storage_resume_guest(vm, err);
+	if (r < 0)
+		return r;
+	return storage_resume_guest(vm, err);
 }
 
 /* Whether this migration paused the guest. A relayed guest was paused before, by another source. */
@@ -133,7 +140,10 @@ static int await_guest(struct vm_ctx *vm, const char *source, struct ferry_error
 	return 0;
 }
 
-/* Nothing later resumes it. A failure of this action would cost its memory, so that only warns. */
+/*
+ * Resume a guest without a gate, unless the source has done so. No later action would, so this
+ * retries. It only warns in the end, because a failed migrate_from costs the guest's memory.
+ */
 static void finish_incoming(struct vm_ctx *vm)
 {
 	const struct ferry_deadline half = deadline_half(vm->opts->deadline);
@@ -150,6 +160,7 @@ static void finish_incoming(struct vm_ctx *vm)
 	}
 }
 
+/* Set up the state that a start would have left on this node. Failures are only logged. */
 static void record_arrival(struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;

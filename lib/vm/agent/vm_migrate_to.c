@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The migrate_to action of ocf:ferry:vm. */
+/*
+ * The migrate_to action of ocf:ferry:vm. The work is done by lib/vm/migration/worker.c, and the
+ * target is checked in lib/vm/migration/check.c.
+ */
 #include <errno.h>
 #include <string.h>
 
@@ -11,7 +14,7 @@
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/storage/storage.h"
 
-/* In a standby of many guests the CIB may take long to answer. The guest runs meanwhile. */
+/* The CIB gets a quarter of the action's time, as it is slow during a standby of many guests. */
 #define CIB_SHARE 4
 
 int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err)
@@ -27,6 +30,10 @@ int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_e
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s is being stopped, because its last migration has failed",
 				 opts->instance);
+	/*
+	 * An early handoff is safe only if Pacemaker will know that the guest is on the target. An
+	 * old migrate_from in the target's history would hide that (doc/design/handoff.md).
+	 */
 	if (storage_has_handoff(opts) && opts->early_handoff &&
 	    history_prepare_target(opts->instance, target,
 				   deadline_min(opts->deadline,

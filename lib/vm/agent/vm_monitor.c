@@ -58,7 +58,10 @@ static bool is_paused_by_ferry(enum virt_state state, const struct run_meta *met
 	return state == VIRT_PAUSED_USER && run_meta_is_waiting(meta);
 }
 
-/* Does not query libvirt, because the action that opened the gate may be waiting for it too. */
+/*
+ * Whether the guest is held or reserved although its gate is open. This does not query libvirt,
+ * because the action that opened the gate may be waiting for libvirt too.
+ */
 static bool awaits_resume(const struct vm_ctx *vm)
 {
 	struct domstatus status;
@@ -69,8 +72,8 @@ static bool awaits_resume(const struct vm_ctx *vm)
 }
 
 /*
- * The action that opens or closes the gate handles the guest promptly, or a little later on a busy
- * node. If the guest is still held when the cluster is idle, that action has failed unnoticed.
+ * Whether the action that opened the gate has failed to resume the guest. On a busy node that
+ * action may take a while, so this is true only if the guest still waits when the cluster is idle.
  */
 static bool resume_was_missed(const struct vm_ctx *vm)
 {
@@ -81,12 +84,12 @@ static bool resume_was_missed(const struct vm_ctx *vm)
 			return false;
 		deadline_sleep(vm->opts->deadline, RESUME_POLL_MS);
 	}
-	return cluster_is_idle(deadline_min(vm->opts->deadline, CLUSTER_TIMEOUT_MS), &idle, NULL) ==
-		       0 &&
-	       idle && awaits_resume(vm);
+	if (cluster_is_idle(deadline_min(vm->opts->deadline, CLUSTER_TIMEOUT_MS), &idle, NULL) < 0)
+		return false;
+	return idle && awaits_resume(vm);
 }
 
-/* A save may have left the file systems frozen, so each monitor retries. Returns the OCF code. */
+/* Thaw the guest's file systems if a save has left them frozen. Returns the OCF code. */
 static int thaw_guest(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -120,6 +123,7 @@ static bool still_paused_for_migration(struct vm_ctx *vm, int *ret_code, struct 
 
 	if (r == 0)
 		return false;
+	/* -EBUSY means that the worker is alive, and the migration still in progress. */
 	*ret_code = r == -EBUSY ? OCF_SUCCESS : OCF_DEGRADED;
 	error_clear(err);
 	if (r != -EBUSY)
@@ -170,7 +174,10 @@ static int state_to_ocf(const struct vm_ctx *vm, enum virt_state state, const st
 	return code;
 }
 
-/* Fails only if libvirt does not answer. */
+/*
+ * Ask libvirt for the guest's state, and fill the struct monitor_result in REPLY. This runs in
+ * bounded(), and fails only if libvirt does not answer.
+ */
 static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
@@ -197,7 +204,10 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 		result->code = thaw_guest(vm, &result->reason);
 		return 0;
 	}
-	/* The status file also shows the job, but libvirt does not write every failure to it. */
+	/*
+	 * Prefer the state in the status file, which also reflects the domain's job. But libvirt
+	 * does not write every failure to that file, so it may say "running" wrongly.
+	 */
 	if (result->state != VIRT_OFF && virt_status_active(vm->domain, &status) &&
 	    (result->state == VIRT_PAUSED_MIGRATING || status.state != VIRT_RUNNING))
 		result->state = status.state;
@@ -207,7 +217,10 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 	return 0;
 }
 
-/* Guests outlive libvirtd, so a dead or hung libvirtd must not trigger recovery. */
+/*
+ * Query libvirt, and fall back to its status file if it does not answer. Guests outlive libvirtd,
+ * so a dead or hung libvirtd makes a healthy guest only degraded, and never "not running".
+ */
 static int query_libvirt(struct vm_ctx *vm, struct monitor_result *result, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -231,7 +244,7 @@ static int query_libvirt(struct vm_ctx *vm, struct monitor_result *result, struc
 	return 0;
 }
 
-/* True if the status file proves that the guest has not failed and needs no repair. */
+/* Fill RESULT and return true if the status file proves that the guest needs no repair. */
 static bool result_from_status(const struct vm_ctx *vm, const struct domstatus *status,
 			       struct monitor_result *result)
 {
@@ -273,13 +286,16 @@ static bool is_expected(const struct vm_ctx *vm)
 	       record.phase == MIGRATION_NONE;
 }
 
-/* STATUS is NULL if libvirt's status file does not show the guest as active. */
+/*
+ * Fill RESULT from the cheapest source that is conclusive; it is left as "not running" if there is
+ * no instance. STATUS is NULL if libvirt's status file does not show the guest as active.
+ */
 static int query_state(struct vm_ctx *vm, const struct domstatus *status, bool deep,
 		       struct monitor_result *result, struct ferry_error *err)
 {
 	if (!deep && status && result_from_status(vm, status, result))
 		return 0;
-	if (restore_is_locked(vm->domain)) { /* the gate's start restores it */
+	if (restore_is_locked(vm->domain)) { /* the gate's start is restoring the guest */
 		*result = (struct monitor_result){ .code = OCF_SUCCESS,
 						   .state = VIRT_PAUSED_MIGRATING };
 		return 0;
@@ -306,11 +322,11 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 
 		active = virt_status_active(vm->domain, &status);
 		if (!active && is_expected(vm)) {
-			const struct ferry_deadline half = deadline_half(vm->opts->deadline);
+			struct ferry_deadline deadline = deadline_half(vm->opts->deadline);
 
-			vm_await_start(vm, hypervisor_has(HYPERVISOR_RESET)
-						   ? deadline_min(half, REVERT_TIMEOUT_MS)
-						   : half);
+			if (hypervisor_has(HYPERVISOR_RESET))
+				deadline = deadline_min(deadline, REVERT_TIMEOUT_MS);
+			vm_await_start(vm, deadline);
 			active = virt_status_active(vm->domain, &status);
 		}
 		r = query_state(vm, active ? &status : NULL, deep, result, err);
@@ -351,13 +367,13 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 	vm_autoctx struct vm_ctx vm = { 0 };
 	int r;
 
-	/* Once the guest is recorded, the cluster's monitors do not depend on the file. */
+	/* Once the guest's identity is recorded, the monitor need not read the config file. */
 	effective.use_cached_config =
 		opts->instance && (vm_identity_recorded(opts) || vm_config_hangs(opts));
 	r = vm_identify_effective(&vm, &effective, &cause);
 	if (r == 0) {
 		r = monitor_guest(&vm, deep, &result, err);
-		/* No stop follows the loss of a node. */
+		/* A node that has crashed gets no stop, so its probe keeps the firmware files. */
 		if (r == 0 && opts->probe && result.code == OCF_NOT_RUNNING)
 			vm_firmware_keep(&vm);
 	} else if (r == -EEXIST || (vm.config_error.code && !vm.xml)) {

@@ -36,7 +36,10 @@
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".overlay", name_valid };
 
-/* The watcher's arguments, one a line. libvirt's hook replaces a dead one as QEMU ends. */
+/*
+ * The watcher's arguments, one per line. libvirt's hook uses them to replace a dead watcher when
+ * QEMU ends.
+ */
 static const struct statefile args_file = { STATEFILE_RUN "/watcher", "", domain_name_valid };
 
 /* The definition that the first watcher of a QEMU has seen, with the PID of that QEMU. */
@@ -64,7 +67,7 @@ char **vm_overlay_get_files(const char *note)
 	return g_strsplit(colon ? colon + 1 : note, SEPARATOR, 0);
 }
 
-/* The caller frees the result, which is NULL if the path is unknown. */
+/* Return DISK's path, resolving a storage pool, or NULL if it is unknown. The caller frees it. */
 static char *get_path(const struct domxml_disk *disk)
 {
 	g_autofree char *pool = g_strdup_printf(POOL_DIR "/%s.xml", disk->pool), *xml = NULL;
@@ -108,7 +111,10 @@ static bool has_disk(const struct domxml *def, const char *source)
 	return false;
 }
 
-/* What a boot from DEF would use instead of DISK. NULL if it is the same, or was hot-plugged. */
+/*
+ * Return the disk that a boot from DEF would use in place of the live DISK. Returns NULL if the
+ * boot would use the same source, or if DISK was hot-plugged.
+ */
 static const struct domxml_disk *find_substitute(const struct domxml *def,
 						 const struct domstatus_disk *disk)
 {
@@ -118,13 +124,14 @@ static const struct domxml_disk *find_substitute(const struct domxml *def,
 		if (strcmp(other->target, disk->target) != 0 || other->readonly ||
 		    strcmp(other->device, "floppy") == 0)
 			continue;
-		return has_source(other, disk->source) || has_disk(def, disk->source) ? NULL
-										      : other;
+		if (has_source(other, disk->source) || has_disk(def, disk->source))
+			return NULL;
+		return other;
 	}
 	return NULL;
 }
 
-/* True if QEMU is gone, and cannot tell. */
+/* Whether QEMU's command line names DISK. To be safe, this is also true if QEMU is gone. */
 static bool was_started_with(pid_t qemu, const struct domxml_disk *disk)
 {
 	g_autofree char *file = g_strdup_printf("/proc/%d/cmdline", (int)qemu), *args = NULL;
@@ -140,7 +147,7 @@ static bool was_started_with(pid_t qemu, const struct domxml_disk *disk)
 
 struct watcher {
 	const struct vm_opts *opts;
-	struct domxml *def; /* as it was at first, and may still be on other nodes */
+	struct domxml *def; /* the XML as first seen, which other nodes may still have */
 	int (*redirect)(struct ferry_error *err);
 	struct stat file; /* the status file, as it was last read */
 	struct domstatus status; /* its content */
@@ -149,7 +156,7 @@ struct watcher {
 	char **inherited; /* the files in the note of an earlier watcher; NULL until it is read */
 	char *note; /* "" without an overlay; NULL while that is unknown */
 	bool published; /* this watcher has put a note in the CIB, and has not deleted it */
-	bool followed; /* somebody else has, so the other nodes' definitions name its files */
+	bool followed; /* somebody else has deleted the note: all definitions name its files */
 	bool pending; /* the CIB may differ from the note */
 	struct ferry_deadline retry;
 };
@@ -175,8 +182,12 @@ static void add_pivot(struct watcher *watcher, const char *source)
 }
 
 /*
- * A conversion back to images knows which copy is the latest, and may return to the former. It lets
- * the guest run on an image only once that is in its journal; else somebody has gone ahead by hand.
+ * Whether PATH is the source or destination of a disk in a running "ferry convert --to-plain". The
+ * conversion tracks the latest copy itself, and may return to the former one, so its pivots need no
+ * note.
+ *
+ * *RET_AHEAD is set if PATH is a destination to which the journal has not switched yet. A guest
+ * that runs on such an image was pivoted by hand.
  */
 static bool is_in_journal(const char *domain, const char *path, bool *ret_ahead)
 {
@@ -198,7 +209,11 @@ static bool is_in_journal(const char *domain, const char *path, bool *ret_ahead)
 	return false;
 }
 
-/* A disk that only differs from the XML is no pivot: that may be edited for the next boot. */
+/*
+ * Add DISK's source to the pivots if a snapshot or block job has switched the disk to it. A mere
+ * difference from the XML does not prove that, because the XML may have been edited for the next
+ * boot.
+ */
 static void find_pivot(struct watcher *watcher, const struct domstatus *status,
 		       const struct domstatus_disk *disk)
 {
@@ -250,7 +265,10 @@ static struct domxml *read_def(const struct vm_opts *opts)
 	return parse(xml);
 }
 
-/* At a pivot, libvirt rewrites the definition, but only on this node. */
+/*
+ * Load the definition that the first watcher of this QEMU has stored, or store it now. At a pivot
+ * libvirt rewrites the definition on this node only, so the first one is what the other nodes have.
+ */
 static void recall_first_def(struct watcher *watcher)
 {
 	json_auto struct json_object *old = NULL, *first = json_object_new_object();
@@ -280,12 +298,13 @@ static bool has_target(const struct domxml *def, const char *target)
 	return false;
 }
 
+/* Whether a boot on some node might use another source for DISK, and lose its latest writes. */
 static bool needs_note(struct watcher *watcher, const struct domstatus_disk *disk)
 {
 	g_autofree struct domxml *current = NULL;
 	const struct domxml_disk *configured;
 
-	/* That this node's XML names the file says nothing of the other nodes'. */
+	/* A noted file stays noted even if this node's XML names it: other nodes' XML may not. */
 	for (char **file = watcher->inherited; file && *file; file++)
 		if (is_same_file(*file, disk->source))
 			return true;
@@ -299,7 +318,7 @@ static bool needs_note(struct watcher *watcher, const struct domstatus_disk *dis
 		return true;
 	/* The XML may have followed the disk to an image that it has left again. */
 	current = read_def(watcher->opts);
-	/* Of a disk that was added since the start, the other nodes have what was attached. */
+	/* For a disk added since the start, other nodes know only the source that was attached. */
 	if (!has_target(watcher->def, disk->target) && has_target(current, disk->target) &&
 	    g_strcmp0(g_datalist_get_data(&watcher->attached, disk->target), disk->source) != 0)
 		return true;
@@ -310,6 +329,7 @@ static bool needs_note(struct watcher *watcher, const struct domstatus_disk *dis
 	return false;
 }
 
+/* Compute the note from the last status, and mark it for publish() if it has changed. */
 static void update_note(struct watcher *watcher)
 {
 	const struct domstatus *status = &watcher->status;
@@ -324,7 +344,7 @@ static void update_note(struct watcher *watcher)
 			g_string_append(note, SEPARATOR);
 		g_string_append(note, status->disks[i].source);
 	}
-	/* A domain that is arriving or waiting need not be the guest that a note is about. */
+	/* An incoming or paused domain may not be the instance that the CIB's note describes. */
 	if (status->state == VIRT_PAUSED_MIGRATING ||
 	    (!watcher->note && note->len == 0 && status->state != VIRT_RUNNING))
 		return;
@@ -336,7 +356,10 @@ static void update_note(struct watcher *watcher)
 	watcher->retry = deadline_in(0);
 }
 
-/* Returns whether the domain has a status file. libvirt replaces that at each change. */
+/*
+ * Read the status file if libvirt has replaced it, as it does at each change, and update the note.
+ * Returns false if the domain has no status file.
+ */
 static bool observe(struct watcher *watcher)
 {
 	g_autofree char *path = virt_status_path(watcher->opts->domain);
@@ -359,7 +382,10 @@ static bool observe(struct watcher *watcher)
 	return true;
 }
 
-/* After a migration, only the note tells of a pivot. So it is never replaced unread. */
+/*
+ * Take over the note that is in the CIB, before it is first replaced. After a migration, it is the
+ * only evidence of an earlier pivot. Returns false if the CIB does not answer.
+ */
 static bool inherit(struct watcher *watcher, struct ferry_deadline deadline)
 {
 	g_autofree char *note = NULL;
@@ -373,7 +399,10 @@ static bool inherit(struct watcher *watcher, struct ferry_deadline deadline)
 	return true;
 }
 
-/* With config=, the local file tells that instead. Returns false if the CIB does not answer. */
+/*
+ * Set WATCHER->followed if somebody has deleted the published note. A guest with a config file does
+ * not need this, because the local file shows the change. Returns false if the CIB does not answer.
+ */
 static bool check_followed(struct watcher *watcher, struct ferry_deadline deadline)
 {
 	g_autofree char *note = NULL;
@@ -387,14 +416,20 @@ static bool check_followed(struct watcher *watcher, struct ferry_deadline deadli
 	return true;
 }
 
+/* Write a changed note to the CIB, or delete it there. After a failure it stays pending. */
 static void publish(struct watcher *watcher, struct ferry_deadline deadline)
 {
 	const char *rsc = watcher->opts->instance;
 	struct ferry_error err = FERRY_ERROR_INIT;
+	bool answered;
 
 	if (!watcher->pending)
 		return;
-	if (!(watcher->inherited ? check_followed(watcher, deadline) : inherit(watcher, deadline)))
+	if (watcher->inherited)
+		answered = check_followed(watcher, deadline);
+	else
+		answered = inherit(watcher, deadline);
+	if (!answered)
 		log_info("%s: cannot read the note of its overlays", rsc);
 	else if (!watcher->note[0])
 		watcher->pending = cluster_delete_overlay_note(rsc, deadline, NULL) < 0;
@@ -426,7 +461,7 @@ static int watcher_main(void *arg, struct detached *self, struct ferry_error *er
 	lock = statefile_lock_as_holder(&lock_file, watcher->opts->instance, err);
 	if (lock < 0)
 		return lock == -EBUSY ? 0 : lock;
-	/* This is not inotify, because all of root's processes share 128 instances of that. */
+	/* Use dnotify, because all of root's processes share a limit of 128 inotify instances. */
 	dir = open(hypervisor_get()->status_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (dir < 0 || fcntl(dir, F_NOTIFY, DN_RENAME | DN_MULTISHOT) < 0)
 		log_info("%s: polling its status file: %s", watcher->opts->domain, strerror(errno));
@@ -482,7 +517,7 @@ static int start_watcher(const struct vm_opts *opts, const char *xml, struct fer
 	return r;
 }
 
-/* For bounded(), because the disks' file system may hang. */
+/* Update the note once, without a watcher. This runs in bounded(), as a file system may hang. */
 static int watch_once(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err G_GNUC_UNUSED)
 {
 	struct watcher *watcher = arg;
@@ -544,6 +579,7 @@ int vm_overlay_check_note(const struct domxml *def, const char *note, struct fer
 	return 0;
 }
 
+/* Ban the guest and return -EXDEV unless the XML for its next boot uses each file in NOTE. */
 static int ban_unless_used(const struct vm_ctx *vm, const char *note, struct ferry_error *err)
 {
 	g_autofree char *xml = vm_xml_for_boot(vm);

@@ -14,7 +14,7 @@
 #define RETRY_MS 1000
 #define FAILED "failed"
 
-/* Has FAILED, or the time (now_ms()) until which a failure is tolerated. */
+/* The file contains FAILED, or the time (now_ms()) until which a failure is tolerated. */
 static const struct statefile state_file = { STATEFILE_RUN "/scripts", "", name_valid };
 
 static char **split_scripts(const struct vm_opts *opts)
@@ -31,7 +31,10 @@ static int check_executable(const char *path, struct ferry_error *err)
 			 strerror(errno));
 }
 
-/* -ENOEXEC says nothing about the guest. */
+/*
+ * Run each script in turn. Returns -EIO if one fails. Returns -ENOEXEC if one is not installed,
+ * which says nothing about the guest.
+ */
 static int run_scripts(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	const struct vm_opts *opts = vm->opts;
@@ -46,13 +49,15 @@ static int run_scripts(const struct vm_ctx *vm, struct ferry_error *err)
 	for (char **script = scripts; *script; script++) {
 		const char *const argv[] = { *script, NULL };
 		struct ferry_error cause = FERRY_ERROR_INIT;
+		int r;
 
 		if (!**script)
 			continue;
-		if (check_executable(*script, err) < 0)
-			return -ENOEXEC;
-		if (run_checked_env(argv, (const char *const *)env, opts->deadline, NULL, &cause) <
-		    0)
+		r = check_executable(*script, err);
+		if (r < 0)
+			return r;
+		r = run_checked_env(argv, (const char *const *)env, opts->deadline, NULL, &cause);
+		if (r < 0)
 			return error_set(err, OCF_ERR_GENERIC, EIO, "%s: monitor script %s",
 					 vm->domain, cause.text);
 	}
@@ -66,11 +71,10 @@ int vm_scripts_begin(const struct vm_ctx *vm, bool wait, struct ferry_error *err
 
 	if (!opts->monitor_scripts || wait)
 		statefile_remove(&state_file, opts->instance, NULL);
-	if (!opts->monitor_scripts)
+	if (!opts->monitor_scripts || (!wait && !opts->instance))
 		return 0;
 	if (!wait)
-		return opts->instance ? statefile_write(&state_file, opts->instance, until, err)
-				      : 0;
+		return statefile_write(&state_file, opts->instance, until, err);
 	for (;;) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 		int r = run_scripts(vm, &cause);
@@ -98,12 +102,16 @@ int vm_scripts_monitor(const struct vm_ctx *vm, struct ferry_error *err)
 	r = run_scripts(vm, &cause);
 	if (r == 0 && state)
 		statefile_remove(&state_file, instance, NULL);
-	if (r == 0 || (r != -ENOEXEC && state && now_ms() < g_ascii_strtoll(state, NULL, 10)))
+	if (r == -ENOEXEC) {
+		error_set(err, OCF_DEGRADED, -r, "%s", cause.text);
+		return OCF_DEGRADED;
+	}
+	/* A failure is tolerated while the guest may still be booting. */
+	if (r == 0 || (state && now_ms() < g_ascii_strtoll(state, NULL, 10)))
 		return OCF_SUCCESS;
-	if (r != -ENOEXEC)
-		statefile_write(&state_file, instance, FAILED, NULL);
-	error_set(err, r == -ENOEXEC ? OCF_DEGRADED : OCF_ERR_GENERIC, -r, "%s", cause.text);
-	return r == -ENOEXEC ? OCF_DEGRADED : OCF_ERR_GENERIC;
+	statefile_write(&state_file, instance, FAILED, NULL);
+	error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
+	return OCF_ERR_GENERIC;
 }
 
 bool vm_scripts_have_failed(const struct vm_opts *opts)

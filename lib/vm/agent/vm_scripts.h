@@ -10,16 +10,20 @@
 
 #include "lib/vm/resource/vm.h"
 
-/* At the end of a start or migrate_from. WAIT: for the scripts, instead of that. */
+/*
+ * Call this at the end of a start or migrate_from. With WAIT, run the scripts until they succeed or
+ * the action's deadline passes. Otherwise let the monitor tolerate failures until that deadline.
+ * Returns 0 or -errno.
+ */
 int vm_scripts_begin(const struct vm_ctx *vm, bool wait, struct ferry_error *err);
 
 /* For a monitor of a running guest. Returns the OCF code; ERR has the reason for any but 0. */
 int vm_scripts_monitor(const struct vm_ctx *vm, struct ferry_error *err);
 
-/* Whether they have failed since the last start. A checkpoint would bring that fault back. */
+/* Whether a script has failed since the last start. A checkpoint would bring that fault back. */
 bool vm_scripts_have_failed(const struct vm_opts *opts);
 
-/* After a stop. */
+/* Forget the scripts' state after a stop. */
 void vm_scripts_end(const struct vm_opts *opts);
 
 /* Add each script that this node cannot run. */

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The start action of ocf:ferry:vm. It boots only if it finds no held guest or valid checkpoint. */
+/*
+ * The start action of ocf:ferry:vm. In order of preference, it adopts a domain that is on this
+ * node, fetches a held one from a peer, restores a checkpoint, or boots the guest.
+ *
+ * A new domain is always created paused. It is resumed here if its disks are writable, and
+ * otherwise by the gate's start. Begin reading at vm_start(), at the end of the file.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -38,7 +44,10 @@
 static const struct statefile guard_lock = { STATEFILE_LOCK, ".guard", domain_name_valid };
 static const struct run_meta reserved_meta = { .state = RUN_META_RESERVED };
 
-/* libvirt must neither autostart a persistent domain nor restore it from a managed save. */
+/*
+ * Start a domain that is defined in libvirt, paused and marked as reserved. Autostart is refused,
+ * and a managed save is set aside, because both bypass the owner record.
+ */
 static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree char *xml = NULL;
@@ -74,8 +83,9 @@ static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
 }
 
 /*
- * The cached XML is as old as this node's last action for the guest, and its disks may have been
- * moved since. That is ruled out only if it has a gate, and uses each volume that can be a disk.
+ * Whether the guest may boot from the cached copy of its XML. The copy is as old as this node's
+ * last action for the guest, and the disks may have been moved since. That is ruled out only if the
+ * guest has a gate, and the copy uses each volume that can be a disk.
  */
 static bool cache_has_all_disks(const struct vm_ctx *vm)
 {
@@ -98,6 +108,7 @@ static bool cache_has_all_disks(const struct vm_ctx *vm)
 	return true;
 }
 
+/* Create a domain from the config file, paused and marked as reserved. */
 static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree char *with_origin = NULL, *xml = NULL;
@@ -123,8 +134,9 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	/*
-	 * A later virsh start would restore it on the disks that this boot changes. If it is a
-	 * namesake's, libvirt refuses the boot.
+	 * Set a managed save aside, or a later "virsh start" would restore it onto the disks that
+	 * this boot changes. If the UUID differs, the image belongs to another guest of the same
+	 * name, and libvirt refuses the boot.
 	 */
 	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r == 0 && strcmp(def->uuid, vm->info.uuid) == 0)
@@ -135,7 +147,7 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	return virt_create_paused(vm->conn, xml, &vm->dom, err);
 }
 
-/* From libvirt, else from the XML, else "". */
+/* Get the guest's UUID from libvirt, or else from its XML. It is "" if neither has one. */
 static int get_uuid(const struct vm_ctx *vm, char ret_uuid[UUID_SIZE], struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
@@ -152,7 +164,10 @@ static int get_uuid(const struct vm_ctx *vm, char ret_uuid[UUID_SIZE], struct fe
 	return r;
 }
 
-/* A gate's start would resume what is refused here. The checkpoint still has its memory. */
+/*
+ * Fail if the restored domain has other disks than the guest's XML. The domain is then destroyed,
+ * or the gate's start would resume it. Its memory is still in the checkpoint.
+ */
 static int check_restored(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -165,7 +180,10 @@ static int check_restored(struct vm_ctx *vm, struct ferry_error *err)
 	return r;
 }
 
-/* Fetch a held guest from a peer, or else restore a checkpoint. Either leaves a paused domain. */
+/*
+ * Fetch a held guest from a peer, or else restore a checkpoint. Either leaves a paused domain and
+ * sets *RET_CREATED. This fails if the guest is active on another node.
+ */
 static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_error *err)
 {
 	struct resume_policy policy = { .stale_fails = vm->opts->stale_fails };
@@ -179,7 +197,8 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 	if (r < 0)
 		return r;
 	*ret_created = fetched;
-	r = fetched ? 0 : vm_overlay_check_start(vm, err);
+	if (!fetched)
+		r = vm_overlay_check_start(vm, err);
 	if (r < 0)
 		return r;
 	/* Without an owner record, no checkpoint can be proven to match the disk. */
@@ -193,15 +212,17 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 		if (r < 0)
 			return r;
 	}
+	/* Without a gate the node is Primary already, so a checkpoint volume can be read now. */
 	if (!*ret_created && !storage_has_handoff(vm->opts) && vm->guest.owner_minor >= 0 &&
 	    !vm->info.autostart && vm->xml &&
 	    storage_check_disks(vm, vm->xml, vm->xml_len, NULL) == 0)
 		*ret_created = guest_restore_current(vm->conn, vm->domain, remote.uuid, &vm->guest,
 						     &policy);
-	r = *ret_created && !fetched ? check_restored(vm, err) : 0;
+	if (*ret_created && !fetched)
+		r = check_restored(vm, err);
 	if (r < 0)
 		return r;
-	/* For guest_activate(), which makes the final decision. */
+	/* Store the policy for guest_activate(), which decides whether this memory may run. */
 	policy.keep_clock = vm->opts->keep_clock;
 	policy.replicated = vm->opts->checkpoint_peers != NULL;
 	return resume_policy_write(vm->domain, &policy, err);
@@ -230,7 +251,10 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 		r = vm_firmware_before_boot(vm, err);
 		if (r < 0)
 			return r;
-		r = vm->opts->config ? reserve_from_config(vm, err) : reserve_persistent(vm, err);
+		if (vm->opts->config)
+			r = reserve_from_config(vm, err);
+		else
+			r = reserve_persistent(vm, err);
 		if (r < 0)
 			return r;
 		trace_event("reserved", "%s", vm->domain);
@@ -238,6 +262,7 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 	return vm_ctx_connect(vm, err);
 }
 
+/* Accept the active domain as the guest, and resume it if its disks are writable. */
 static int adopt(struct vm_ctx *vm, struct ferry_error *err)
 {
 	const enum virt_state state = vm->info.state;
@@ -287,9 +312,8 @@ static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
 }
 
 /*
- * An earlier start may have been killed or refused before it resumed the guest. On shared storage
- * the guest may have been started elsewhere since, so query the peers first. If two nodes start it
- * at once, the slower one's claim fails, and it destroys its domain.
+ * Adopt the domain, or destroy it if it is waiting and its owner record in the CIB proves it stale.
+ * That happens to the slower of two nodes that start the guest at once.
  */
 static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_error *err)
 {
@@ -298,10 +322,15 @@ static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = 0;
 
-	if (waiting && !peers_checked)
+	/*
+	 * An earlier start may have been killed or refused before it resumed this domain. On shared
+	 * storage, the guest may have been started elsewhere since.
+	 */
+	if (waiting && !peers_checked) {
 		r = storage_check_inactive_elsewhere(vm, vm->opts->deadline, err);
-	if (r == 0 && waiting && !peers_checked)
-		r = vm_overlay_check_leftover(vm, err);
+		if (r == 0)
+			r = vm_overlay_check_leftover(vm, err);
+	}
 	if (r == 0)
 		r = adopt(vm, err);
 	if (r != -ESTALE || !waiting || !vm->guest.shared)
@@ -315,8 +344,9 @@ static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_
 }
 
 /*
- * Without a gate, "virsh resume" of a domain that has not claimed an epoch would change the disk
- * under a valid checkpoint. So a process destroys it if its start fails or is killed.
+ * The guard is a process that destroys the paused domain if the start fails or is killed. Without a
+ * gate, "virsh resume" of a domain that has not claimed an epoch would change the disk under a
+ * valid checkpoint.
  */
 struct guard {
 	struct vm_ctx *vm;
@@ -336,6 +366,7 @@ static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
 
 	close(guard->pipe[1]);
 	detach_succeed(self);
+	/* The pipe is closed when the start ends, however it ends. */
 	while (TEMP_FAILURE_RETRY(read(guard->pipe[0], &armed, sizeof armed)) > 0)
 		;
 	if (!armed)
@@ -347,7 +378,10 @@ static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
 	if (await_stable_state(vm, err) < 0 || vm->info.state != VIRT_PAUSED_USER ||
 	    vm->info.meta.state == RUN_META_RUNNING)
 		return 0;
-	/* If its claim may have reached the record, it has the only valid copy of the memory. */
+	/*
+	 * Keep a domain whose claim may have reached the owner record. The checkpoint is then
+	 * stale, and the domain has the only valid copy of the memory.
+	 */
 	if (vm->info.meta.claim[0]) {
 		if (vm_ctx_load_shared_owner(vm, err) < 0 || !vm->guest.resource ||
 		    guest_read_owner(&vm->guest, &vm->info.meta, &found, &owner, err) < 0)
@@ -402,7 +436,10 @@ static int identify_for_start(struct vm_ctx *vm, const struct vm_opts *opts,
 	return vm_identify(vm, opts, err);
 }
 
-/* An owner record in the CIB is found by UUID, so unlike one on DRBD it misses a change of that. */
+/*
+ * Invalidate the memory that was saved with this guest's disks under another UUID. An owner record
+ * in the CIB is found by UUID, so this start would not advance the record of a former UUID.
+ */
 static int revoke_other_uuids(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
@@ -460,7 +497,7 @@ static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct fer
 	r = vm_reboot_prepare(vm, err);
 	if (r < 0)
 		return r;
-	/* Not any earlier, or a start that cannot succeed would cost that memory. */
+	/* Revoke only now, so that a start that fails earlier does not cost the saved memory. */
 	r = revoke_other_uuids(vm, err);
 	if (r < 0) {
 		guard_arm(guard, inactive);
@@ -470,7 +507,7 @@ static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct fer
 	vm_overlay_watch(vm);
 	vm_write_resume_policy(vm);
 	r = adopt_or_destroy(vm, inactive, err);
-	if (r == 0) /* that may have replaced the instance */
+	if (r == 0) /* a stale instance may have been replaced by a new one */
 		vm_identity_record(vm);
 	return r;
 }
@@ -497,14 +534,18 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 		return r;
 
 	vm_start_await_guard(&vm);
-	r = handoff ? 0 : guard_begin(&guard, err);
+	if (!handoff)
+		r = guard_begin(&guard, err);
 	if (r < 0)
 		return r;
 
 	r = migration_recover(vm.domain, opts, err);
 	if (r < 0)
 		return r;
-	/* A record left by a crash would pass for the next migration's if its worker died early. */
+	/*
+	 * Delete a migration record that a crash has left. If the next migration's worker died
+	 * early, the record would be mistaken for that worker's.
+	 */
 	r = migration_delete_record(vm.domain, err);
 	if (r < 0)
 		return r;

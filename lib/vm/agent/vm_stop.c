@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The stop action of ocf:ferry:vm, and discard.
+ * The stop action of ocf:ferry:vm, and "ferry-vm discard".
  *
  * A failed stop gets the node fenced, and any libvirt call can hang. So a child process stops the
- * guest through libvirt, and if it fails or times out, the parent kills it by itself.
+ * guest through libvirt (stop_domain()), and if the child fails or times out, the parent kills QEMU
+ * (stop_guest()). Begin reading at vm_stop().
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -61,6 +62,7 @@ static struct ferry_deadline get_replicator_deadline(const struct vm_opts *opts)
 	return deadline_min(opts->deadline, deadline_poll_ms(opts->deadline) / REPLICATOR_SHARE);
 }
 
+/* Shut a running guest down, and destroy it if it has not exited by VM->shutdown_deadline. */
 static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -86,7 +88,10 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 
-/* An instance that a failed migration has left behind would ruin the disk if it were resumed. */
+/*
+ * Fail unless this paused instance still owns its disks. An instance that a failed migration has
+ * left behind would corrupt them if it were resumed.
+ */
 static int check_current(struct vm_ctx *vm, struct ferry_error *err)
 {
 	const bool handoff = storage_has_handoff(vm->opts);
@@ -104,7 +109,7 @@ static int check_current(struct vm_ctx *vm, struct ferry_error *err)
 	if (!handoff && !vm_identity_proved(vm->opts))
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "the cluster has not seen this instance");
-	/* This comes first, because another instance updates the record as it stops. */
+	/* Ask the peers before reading the record, which another instance updates as it stops. */
 	r = storage_check_inactive_elsewhere(vm, vm->guest.deadline, err);
 	if (r < 0)
 		return r;
@@ -121,7 +126,10 @@ static int check_current(struct vm_ctx *vm, struct ferry_error *err)
 	return 0;
 }
 
-/* Stop a guest that is neither running nor held. If its user has paused it, it can shut down. */
+/*
+ * Stop a guest that is neither running nor held. If its user has paused it, try to resume it for a
+ * clean shutdown; otherwise destroy it.
+ */
 static int stop_paused(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -137,12 +145,15 @@ static int stop_paused(struct vm_ctx *vm, struct ferry_error *err)
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 
-/* If the save fails, destroy the guest: fencing would take down every guest on the node. */
+/*
+ * Save a held guest. If that fails, destroy it, unless on_full=fail or an explicit save forbids
+ * that: a failed stop gets the node fenced, with all of its guests.
+ */
 static int save_held(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	/* There, only a restore leaves a guest held, and the checkpoint is kept until it runs. */
+	/* With Xen, only a restore leaves a guest held, and its checkpoint still exists. */
 	if (!hypervisor_has(HYPERVISOR_HOLD))
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	/* Nothing could prove at the restore that a disk outside DRBD is unchanged. */
@@ -190,7 +201,10 @@ static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	return stop_paused(vm, err);
 }
 
-/* False on error, or with ERR empty if the disks are not writable or have no owner record. */
+/*
+ * Claim an epoch and resume the guest. Returns false after an error, or with ERR empty if the disks
+ * are not writable or have no owner record.
+ */
 static bool try_resume(struct vm_ctx *vm, struct ferry_error *err)
 {
 	bool writable = false;
@@ -210,8 +224,8 @@ static bool try_resume(struct vm_ctx *vm, struct ferry_error *err)
 }
 
 /*
- * A process may have died while resuming, holding or saving the guest. If possible, resume it
- * first, in a new epoch: QEMU cannot save a guest twice without running it in between.
+ * Resume a guest in a new epoch, if possible, after a process has died while resuming, holding or
+ * saving it. QEMU cannot save a guest twice without running it in between.
  */
 static void finish_claim(struct vm_ctx *vm)
 {
@@ -229,12 +243,13 @@ static void finish_claim(struct vm_ctx *vm)
 		log_info("%s: %s", vm->domain, err.code ? err.text : "its gate is closed");
 }
 
-/* on_full=fail prefers a failed stop to losing memory that should be saved. */
+/* Whether the stop must fail rather than end a running guest without a checkpoint. */
 static bool insists_on_checkpoint(const struct vm_opts *opts)
 {
 	return opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails && !opts->rescue;
 }
 
+/* Whether on_full=fail forbids destroying the guest in its present state. Needs no libvirtd. */
 static bool must_keep_memory(const struct vm_ctx *vm)
 {
 	const bool saving = insists_on_checkpoint(vm->opts);
@@ -250,7 +265,7 @@ static bool must_keep_memory(const struct vm_ctx *vm)
 	       (saving && status.meta.state != RUN_META_RESERVED);
 }
 
-/* A guest cannot shut down or be saved while it is paused for a job or suspended to RAM. */
+/* End the guest's libvirt job and wake it from suspend to RAM; both prevent a clean stop. */
 static void await_idle(struct vm_ctx *vm)
 {
 	const struct ferry_deadline half = deadline_half(vm->opts->deadline);
@@ -271,7 +286,7 @@ static bool is_live(const struct vm_ctx *vm)
 	return vm->info.meta.state != RUN_META_RESERVED;
 }
 
-/* For a live guest that has an I/O error, or whose epoch could not be claimed. */
+/* Apply on_full=fail to a live guest that has an I/O error, or could not claim an epoch. */
 static int save_or_fail(struct vm_ctx *vm, struct ferry_error *err)
 {
 	if (vm->info.meta.state == RUN_META_NONE || !hypervisor_has(HYPERVISOR_HOLD))
@@ -284,6 +299,7 @@ static int save_or_fail(struct vm_ctx *vm, struct ferry_error *err)
 	return save_or_shut_down(vm, err);
 }
 
+/* Save, shut down or destroy the domain through libvirt, as its state and stop_mode require. */
 static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 {
 	const int owner_timeout_ms = storage_driver(vm->opts)->stop_owner_timeout_ms;
@@ -343,8 +359,9 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 }
 
 /*
- * If QEMU exits by itself during the stop (a crash, or a cancelled incoming migration), some step
- * fails with R. But the guest is gone as requested, so do not get the node fenced.
+ * Return 0 instead of the error R if QEMU is gone. Some step of the stop fails if QEMU exits by
+ * itself, as after a crash or a cancelled incoming migration, but that must not get the node
+ * fenced.
  */
 static int ignore_error_if_gone(const struct vm_ctx *vm, int r, struct ferry_error *err)
 {
@@ -355,7 +372,7 @@ static int ignore_error_if_gone(const struct vm_ctx *vm, int r, struct ferry_err
 	return 0;
 }
 
-/* No instance of the guest may remain, whatever libvirt reports. */
+/* Kill each remaining instance of the guest, without libvirt. Fails if the search does. */
 static int kill_instances(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	pid_t pid;
@@ -377,15 +394,15 @@ static int kill_instances(const struct vm_ctx *vm, struct ferry_error *err)
 }
 
 /*
- * A dead worker's migration cannot be recovered yet, for example because the target does not
- * answer; stop_guest() retries once QEMU is gone. Without a handoff, a guest that is paused locally
- * may have run on the target, so it must not be saved.
+ * Let the stop continue although a dead worker's migration cannot be recovered yet, for example
+ * because the target does not answer. stop_guest() retries once QEMU is gone.
  */
 static void defer_recovery(const struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err)
 {
 	log_warning("%s: stopping anyway: %s", vm->domain,
 		    err ? err->text : "migration recovery failed");
 	error_clear(err);
+	/* Without a handoff, a paused guest may have run on the target, and must not be saved. */
 	if (!storage_has_handoff(opts) && vm->info.state != VIRT_RUNNING)
 		opts->stop_mode = VM_STOP_DESTROY;
 }
@@ -395,7 +412,10 @@ struct stop_job {
 	struct vm_opts *opts; /* VM->opts, but writable */
 };
 
-/* All supported URIs lead to the same daemon, so a mistyped one need not prevent a shutdown. */
+/*
+ * Connect to the default URI if the hypervisor parameter does not work. All supported URIs lead to
+ * the same daemon, so a mistyped one need not prevent a shutdown.
+ */
 static void connect_with_fallback(struct vm_ctx *vm, struct vm_opts *opts)
 {
 	const char *system_uri = hypervisor_get()->system_uri;
@@ -427,6 +447,7 @@ static int stop_via_libvirt(void *arg, void *reply, struct ferry_error *err)
 		error_clear(err);
 		return error_set(err, cause.code, cause.err, "%s", cause.text);
 	}
+	/* -EBUSY means that a migration worker is still running. */
 	if (r == -EBUSY || (r < 0 && job->opts->must_save))
 		return r;
 	if (r < 0)
@@ -440,8 +461,10 @@ static int stop_via_libvirt(void *arg, void *reply, struct ferry_error *err)
 	return ignore_error_if_gone(vm, r, err);
 }
 
-/* Stop a guest that has a QEMU. Also returns 0 if that is left to kill_instances(). OPTS is
- * VM->opts. */
+/*
+ * Stop an active guest through libvirt, in a child process. If the child fails, this still returns
+ * 0 and leaves the guest to kill_instances(), unless its memory must be kept. OPTS is VM->opts.
+ */
 static int stop_active(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_needs_recovery,
 		       struct ferry_error *err)
 {
@@ -479,7 +502,10 @@ static int stop_inactive(const struct vm_ctx *vm, struct ferry_error *err)
 	return migration_recover(vm->domain, vm->opts, err);
 }
 
-/* Where a reboot replaces the instance, there is a moment without one that proves nothing. */
+/*
+ * Wait for the new instance if a Xen guest is rebooting. A reboot replaces the instance, so the
+ * absence of one does not prove that the guest is stopped.
+ */
 static void await_reboot(struct vm_ctx *vm)
 {
 	if (!hypervisor_has(HYPERVISOR_RESET) && vm_find_instance(vm) == 0)
@@ -488,8 +514,8 @@ static void await_reboot(struct vm_ctx *vm)
 }
 
 /*
- * libvirt deletes the TPM state of a converted guest with its first QEMU, so a replicator that has
- * died or hangs must be replaced before that exits.
+ * Restart the replicator of the firmware state, in case it has died or hangs. This must precede
+ * QEMU's exit, because libvirt deletes the TPM state of a converted guest when its first QEMU ends.
  */
 static void renew_replicator(const struct vm_ctx *vm)
 {
@@ -511,7 +537,10 @@ static bool was_booted_by_hand(const struct vm_ctx *vm)
 	       status.job != VIRT_JOB_MIGRATION_IN;
 }
 
-/* Without libvirt, storage_register_run() has not run. */
+/*
+ * Make the checkpoints stale after killing a guest that was booted by hand. A stop through libvirt
+ * does that in storage_register_run().
+ */
 static void revoke_memory(struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
@@ -542,7 +571,10 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 		renew_replicator(vm);
 	}
 
-	r = pid != 0 ? stop_active(vm, opts, &needs_recovery, err) : stop_inactive(vm, err);
+	if (pid == 0)
+		r = stop_inactive(vm, err);
+	else /* also if the search has failed */
+		r = stop_active(vm, opts, &needs_recovery, err);
 	if (r < 0)
 		return r;
 	if (pid != 0)
@@ -551,7 +583,10 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	r = kill_instances(vm, err);
 	if (r < 0)
 		return r;
-	/* An exiting process has no arguments, and libvirt may have removed its pid file. */
+	/*
+	 * Wait for the original process too. The search misses a QEMU that is still exiting: it has
+	 * no arguments any more, and libvirt may have removed its pid file.
+	 */
 	if (start_time) {
 		r = virt_instance_wait_gone(pid, start_time, opts->deadline, err);
 		if (r < 0)
@@ -588,7 +623,7 @@ static bool follows_cleanup(const struct vm_opts *opts)
 					  deadline_min(opts->deadline, QUERY_TIMEOUT_MS));
 }
 
-/* By the administrator's command, which can reach the other nodes. */
+/* Apply save_config_on_stop by running "ferry save", which can reach the other nodes. */
 static void save_config(const struct vm_ctx *vm)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry";
@@ -662,9 +697,9 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 }
 
 /*
- * Delete the checkpoints in local directories, and their replicas, which a start would fetch. A
- * leftover has the epoch of the real guest, so LOCAL deletes only what this node has saved, or what
- * its domain was restored from.
+ * Delete the checkpoints in local directories, and their replicas, which a start would fetch. With
+ * LOCAL, delete only what this node has saved, or what its domain was restored from: the epoch does
+ * not distinguish a leftover instance from the real guest.
  */
 static int delete_checkpoints(const struct vm_ctx *vm, bool local, struct ferry_error *err)
 {
@@ -694,6 +729,7 @@ static int delete_checkpoints(const struct vm_ctx *vm, bool local, struct ferry_
 	return 0;
 }
 
+/* Revoke the guest's saved memory in its owner record on DRBD. A Secondary only warns. */
 static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	static const struct run_meta none = { .state = RUN_META_NONE };
@@ -701,6 +737,7 @@ static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 	struct owner_record owner;
 	struct drbd_state drbd;
 	bool found = false;
+	bool is_ours;
 	int r = drbd_get_state(vm->guest.resource, vm->opts->deadline, &drbd, err);
 
 	if (r == -ENOENT || (r == 0 && drbd.role != DRBD_PRIMARY)) {
@@ -722,12 +759,17 @@ static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 	r = guest_read_owner(&vm->guest, &none, &found, &owner, err);
 	if (r < 0 || !found || !(owner.saved || owner.held || owner.has_token))
 		return r;
-	if (vm->uuid[0] ? strcmp(owner.uuid, vm->uuid) != 0 : strcmp(owner.domain, vm->domain) != 0)
+	is_ours = vm->uuid[0] ? g_str_equal(owner.uuid, vm->uuid)
+			      : g_str_equal(owner.domain, vm->domain);
+	if (!is_ours)
 		return 0;
 	return owner_disk_revoke(vm->guest.owner_minor, vm->opts->deadline, err);
 }
 
-/* Files may be out of reach, on a node that is down, so only the owner record ends them all. */
+/*
+ * Make all of the guest's saved memory stale in its owner record. Deleting files is not enough,
+ * because some may be on a node that is down.
+ */
 static int revoke_saved(struct vm_ctx *vm, struct ferry_error *err)
 {
 	int r = storage_load(vm, err);
@@ -736,7 +778,8 @@ static int revoke_saved(struct vm_ctx *vm, struct ferry_error *err)
 		return r;
 	if (vm->dom && !vm->uuid[0])
 		memcpy(vm->uuid, vm->info.uuid, sizeof vm->uuid);
-	if (vm->guest.owner_in_store) /* it may have been saved before that was its store */
+	/* The guest may have been saved before checkpoint_store became a volume. */
+	if (vm->guest.owner_in_store)
 		vm_delete_shared_owner(vm);
 	if (vm->guest.resource)
 		return revoke_on_drbd(vm, err);
@@ -781,7 +824,7 @@ int vm_discard(const struct vm_opts *opts, bool local, struct ferry_error *err)
 			return r;
 	}
 	r = delete_checkpoints(&vm, local, err);
-	/* A domain may be a leftover, which is discarded so that the real guest can run. */
+	/* Revoke nothing if a domain was destroyed: it may have been only a leftover instance. */
 	if (r < 0 || local || vm.info.state != VIRT_OFF)
 		return r;
 	r = revoke_saved(&vm, err);

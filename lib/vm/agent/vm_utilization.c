@@ -24,7 +24,7 @@ static uint64_t get_number(xmlDoc *status, const char *xpath)
 	return text ? g_ascii_strtoull(text, NULL, 10) : 0;
 }
 
-/* A VALUE of 0 is left alone. */
+/* Set a utilization attribute of the resource, unless VALUE is 0. */
 static int set_attribute(const char *instance, const char *name, uint64_t value,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -56,14 +56,20 @@ static int update(const struct vm_opts *opts, xmlDoc *status, struct ferry_error
 	g_autofree char *values =
 		g_strdup_printf("%" PRIu64 " %" PRIu64 " %" PRIu64, cpu, host_memory, hv_memory);
 	g_autofree char *cached = NULL;
+	int r;
 
 	statefile_read(&cache_file, opts->instance, &cached, NULL, NULL);
 	if (g_strcmp0(cached, values) == 0)
 		return 0;
-	if (set_attribute(opts->instance, "cpu", cpu, deadline, err) < 0 ||
-	    set_attribute(opts->instance, "host_memory", host_memory, deadline, err) < 0 ||
-	    set_attribute(opts->instance, "hv_memory", hv_memory, deadline, err) < 0)
-		return -EIO;
+	r = set_attribute(opts->instance, "cpu", cpu, deadline, err);
+	if (r < 0)
+		return r;
+	r = set_attribute(opts->instance, "host_memory", host_memory, deadline, err);
+	if (r < 0)
+		return r;
+	r = set_attribute(opts->instance, "hv_memory", hv_memory, deadline, err);
+	if (r < 0)
+		return r;
 	return statefile_write(&cache_file, opts->instance, values, err);
 }
 

@@ -10,5 +10,5 @@
  */
 void vm_utilization_update(const struct vm_ctx *vm);
 
-/* After a stop: another node may change the attributes before the guest is back. */
+/* Forget those values after a stop, because another node may change the attributes. */
 void vm_utilization_forget(const struct vm_opts *opts);

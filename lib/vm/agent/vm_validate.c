@@ -16,7 +16,10 @@
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/validate.h"
 
-/* Reads the file itself into VM, never the cached copy. The caller frees the result. */
+/*
+ * Read the config file, never its cached copy, into VM and validate it. Returns the parsed XML,
+ * which the caller frees, or NULL.
+ */
 static struct domxml *check_config(struct vm_ctx *vm, bool must_exist, struct findings *findings)
 {
 	const struct vm_opts *opts = vm->opts;

@@ -52,7 +52,7 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def,
 	}
 }
 
-/* Nothing would open that gate, and the guest would hang at its first read. */
+/* Refuse a disk on a gate if the gate parameter is unset, since nothing would open the gate. */
 static void check_gate_unused(const struct domxml *def, struct findings *findings)
 {
 	char resource[NAME_SIZE];

@@ -19,7 +19,7 @@ struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t 
 void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def, bool writable,
 			   struct findings *findings);
 
-/* Both checks, for a start. */
+/* Run both checks for a start. Returns 0 or -errno. */
 int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 		    struct ferry_error *err);
 
