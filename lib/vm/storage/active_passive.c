@@ -17,7 +17,10 @@ static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 	vm_checkpoint_check_domain(opts, def, findings_next(findings));
 }
 
-/* The checkpoint and all disks must be promoted together. */
+/*
+ * Require a fixed UUID, and that each writable disk is another volume of the checkpoint's DRBD
+ * resource, so that all are promoted together.
+ */
 static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct ferry_error *err)
 {
 	if (def->uuid[0] == '\0')
@@ -68,6 +71,7 @@ static int check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline dea
 	return peers_check_inactive(vm, deadline, NULL, err);
 }
 
+/* Whether the checkpoint volume has an owner record in which this guest has claimed an epoch. */
 static bool has_run_with_volume(const struct vm_ctx *vm)
 {
 	static const struct run_meta none = { .state = RUN_META_NONE };
@@ -78,7 +82,10 @@ static bool has_run_with_volume(const struct vm_ctx *vm)
 	       owner.epoch > 0 && strcmp(owner.uuid, vm->uuid) == 0;
 }
 
-/* Only the record in the CIB can vouch for what was saved before the store became a volume. */
+/*
+ * Fail if the guest has a checkpoint from before checkpoint_store became a volume, which only its
+ * former owner record in the CIB can validate. Otherwise delete that record.
+ */
 static int check_former_record(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -114,7 +121,9 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 
 	(void)remote;
 	*ret_fetched = false;
-	return r < 0 ? r : check_former_record(vm, err);
+	if (r < 0)
+		return r;
+	return check_former_record(vm, err);
 }
 
 const struct storage_driver storage_active_passive = {

@@ -15,14 +15,19 @@
 #include "lib/vm/resource/config.h"
 #include "lib/vm/storage/storage_priv.h"
 
-/* So that the migration is cancelled if replication fails. One resource stands for the link. */
+/*
+ * Watch RESOURCE, so that the migration is cancelled if replication fails. Only the first of a
+ * guest's resources is watched, as a sign of the link's health.
+ */
 static int watch_replication(const struct vm_ctx *vm, struct drbd_watch **watch,
 			     const char *resource, struct ferry_error *err)
 {
 	struct drbd_state state;
 	int r = *watch ? 0 : drbd_watch_open(resource, watch, err);
 
-	return r < 0 ? r : drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &state, err);
+	if (r < 0)
+		return r;
+	return drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &state, err);
 }
 
 static int check_device(const struct vm_ctx *vm, const char *target, struct drbd_watch **watch,

@@ -104,9 +104,9 @@ static bool is_primary(const struct drbd_state *state, void *arg)
 }
 
 /*
- * Pacemaker connects to a guest node right after this start, and begins no other transition until
- * that succeeds. So let the promotion finish first: the gate's start then comes at the same time.
- * An order constraint would keep the guest from migrating.
+ * Wait a while for the promotion, so that the gate's start follows this start at once. Pacemaker
+ * connects to a guest node right after its start, and begins no other transition until that
+ * succeeds. An order constraint would keep the guest from migrating.
  */
 static void await_promotion(const struct vm_opts *opts)
 {
@@ -137,8 +137,9 @@ static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
 	if (vm->opts->remote_node)
 		await_promotion(vm->opts);
 	/*
-	 * A volume may have grown. A closed gate cannot follow once QEMU has opened it, and behind
-	 * an open one the guest must not claim an epoch before the owner record has moved.
+	 * Resize the gates now, in case a volume has grown. A closed gate cannot be resized once
+	 * QEMU has opened it, and behind an open one the guest must not claim an epoch before the
+	 * owner record has moved.
 	 */
 	return gate_resize(&vm->conf, gate_resource_state(vm->opts->gate) == GATE_OPEN,
 			   vm->opts->deadline, err);
@@ -177,7 +178,7 @@ static int is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry
 	return 0;
 }
 
-/* Devices may have been hot-plugged since the start. */
+/* Validate the live XML as a start would, because devices may have been hot-plugged. */
 static int check_live_domain(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
@@ -192,7 +193,10 @@ static int check_live_domain(const struct vm_ctx *vm, struct ferry_error *err)
 	return r;
 }
 
-/* The owner record must name this instance, and TARGET's replica must be up to date. */
+/*
+ * Check that the disk can be handed off: this node is Primary with an open gate, TARGET's replica
+ * is up to date, and the owner record names this instance.
+ */
 static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch **watch,
 		      struct ferry_error *err)
 {
@@ -203,7 +207,10 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 	bool open = false;
 	int r;
 
-	/* The worker polls these events at the switchover, and must not outrun their source. */
+	/*
+	 * Start the process that reports DRBD's events at the worker's raised priority. Otherwise
+	 * the worker could poll at the switchover before an event has been reported.
+	 */
 	proc_set_urgent(true);
 	r = drbd_watch_open(vm->opts->gate, watch, err);
 	proc_set_urgent(false);
@@ -269,10 +276,12 @@ static int adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
 	    vm->info.meta.state != RUN_META_RUNNING)
 		return 0;
 	trace_event("pause-adopted", "%s", vm->domain);
-	/* If a claim was interrupted, the record may have that instead of the nonce. */
+	/* Keep an interrupted claim, which the owner record may have in place of the nonce. */
 	memcpy(held.claim, vm->info.meta.claim, sizeof held.claim);
 	r = virt_set_run_meta(vm->dom, &held, err);
-	return r < 0 ? r : virt_get_info(vm->dom, &vm->info, err);
+	if (r < 0)
+		return r;
+	return virt_get_info(vm->dom, &vm->info, err);
 }
 
 /*
@@ -297,7 +306,7 @@ static int recover_migration(struct vm_ctx *vm, const struct migration_record *r
 		if (r < 0)
 			return r;
 	}
-	/* Not any earlier: once the guest is marked as held, no monitor retries this. */
+	/* Mark the guest as held only now, because no monitor retries the recovery afterwards. */
 	r = adopt_pause(vm, record, err);
 	if (r < 0 || gate != GATE_OPEN)
 		return r;
@@ -316,7 +325,10 @@ struct token_request {
 	const struct vm_opts *opts;
 };
 
-/* For owner_disk_update(). */
+/*
+ * Add the handoff token to OWNER, for owner_disk_update(). Returns 1 if OWNER must be written, 0 if
+ * it has the token already, or -errno.
+ */
 static int add_token(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
 	const struct token_request *request = arg;
@@ -353,7 +365,7 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 	return 1;
 }
 
-/* Refuses unless the owner record still has the epoch that was migrated. */
+/* Write the handoff token. Returns -ESTALE if the owner record has left the migrated epoch. */
 static int commit(struct vm_ctx *vm, const struct migration_record *record,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {

@@ -15,7 +15,7 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/storage/gate_start.h"
 
-/* This is downtime: whatever takes longer is left to Pacemaker's own actions. */
+/* Releasing the disk is downtime. After this time, the rest is left to Pacemaker's actions. */
 #define RELEASE_TIMEOUT_MS 10000
 #define BUSY_RETRY_MS 100
 
@@ -47,7 +47,10 @@ static int release_disk(const struct gate_opts *gate, const struct drbd_state *s
 		return r;
 	handoff_file_done(HANDOFF_GATE, gate->resource, HANDOFF_RELEASED);
 
-	/* Not earlier: the gate's flush may wait for a fence-peer handler that needs this lock. */
+	/*
+	 * Lock only after closing the gate, whose flush may wait for a fence-peer handler that
+	 * needs this lock.
+	 */
 	if (shares_ban) {
 		lock = fence_file_lock_ban(gate->resource, gate->deadline, err);
 		if (lock < 0)
@@ -55,7 +58,10 @@ static int release_disk(const struct gate_opts *gate, const struct drbd_state *s
 	}
 	r = drbd_secondary(state, gate->deadline, err);
 	if (r < 0) {
-		/* DRBD 8.4 demotes volume by volume, and a guest that returns needs them all. */
+		/*
+		 * Promote again: DRBD 8.4 may have demoted only some of the volumes, and a guest
+		 * that returns needs them all.
+		 */
 		if (state->nvolumes > 1)
 			drbd_primary(state, gate->deadline, NULL);
 		return r;

@@ -55,7 +55,10 @@ static int resume_guest(const struct gate_opts *opts, int owner_minor, struct fe
 	return guest_activate(conn, &dom, &ctx, err);
 }
 
-/* After an early demotion and a reversed migration, Pacemaker still believes this node promoted. */
+/*
+ * Promote a disk that an early handoff has demoted, and refresh STATE. After a reversed migration,
+ * Pacemaker believes that this node is still promoted, and schedules no promotion.
+ */
 static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 			 struct ferry_error *err)
 {
@@ -69,7 +72,9 @@ static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 	    handoff_file_read(HANDOFF_DISK, opts->resource, NULL) != HANDOFF_RELEASED)
 		return 0;
 	r = drbd_agent_promote(&disk, err);
-	return r < 0 ? r : drbd_get_state(opts->resource, opts->deadline, state, err);
+	if (r < 0)
+		return r;
+	return drbd_get_state(opts->resource, opts->deadline, state, err);
 }
 
 int gate_start(const struct gate_opts *opts, struct ferry_error *err)

@@ -39,7 +39,10 @@ static bool has_run(enum virt_state state)
 	       state == VIRT_SHUTTING_DOWN || state == VIRT_PAUSED_JOB || state == VIRT_PMSUSPENDED;
 }
 
-/* Only a complete instance can be paused by its user, whether before the migration or after it. */
+/*
+ * Whether the target's instance is complete: it has run, or libvirt reports it as paused by the
+ * user, which an incomplete instance never is.
+ */
 static bool has_arrived(const struct virt_info *info)
 {
 	return has_run(info->state) ||
@@ -53,6 +56,7 @@ static int check_peer(struct vm_ctx *vm, const char *node, struct ferry_deadline
 {
 	struct virt_info info;
 
+	/* No error of the query may pass for an answer, so each becomes -EAGAIN. */
 	if (peer_query(vm->opts, node, vm->domain, deadline, &info, remote, err) < 0)
 		return -EAGAIN;
 	if (info.state == VIRT_OFF ||
@@ -68,7 +72,7 @@ int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
 	struct cluster_membership members;
 	int r;
 
-	/* An error of this node alone: the guest may run on the others. */
+	/* This is OCF_ERR_INSTALLED, so that Pacemaker still tries the other nodes. */
 	if (!peers_allow_node(vm->opts, vm->opts->node))
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "peers='%s' does not name this node, %s; name every node that may "
@@ -130,9 +134,9 @@ static int destroy_on_target(struct vm_ctx *vm, const char *target, struct ferry
 
 static struct ferry_deadline query_deadline(struct ferry_deadline deadline)
 {
-	return deadline.at == INT64_MAX
-		       ? deadline
-		       : deadline_min(deadline, (deadline.at - now_ms()) / QUERY_SHARE);
+	if (deadline.at == INT64_MAX)
+		return deadline;
+	return deadline_min(deadline, (deadline.at - now_ms()) / QUERY_SHARE);
 }
 
 int peers_confirm_migration(const struct vm_opts *opts, const char *domain, const char *target,
@@ -153,7 +157,7 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 				 "memory is lost; crm resource refresh %s boots it from its disk",
 				 failure, target, virt_state_name(target_info.state),
 				 opts->instance ? opts->instance : domain);
-	/* libvirt may have resumed the source before that ended, which makes a paused one stale. */
+	/* A target that has not run may be stale: libvirt may have resumed the source meanwhile. */
 	if (!has_run(target_info.state))
 		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "%s; the source instance is gone, and on %s the guest is %s, with "
@@ -178,7 +182,7 @@ static void invalidate_other_instances(struct vm_ctx *vm)
 			    vm->domain, cause.text);
 }
 
-/* Another domain of the same name is not the guest, which is then VIRT_OFF. */
+/* Query the guest's state on TARGET. A domain with another UUID counts as VIRT_OFF. */
 static int query_target(struct vm_ctx *vm, const char *target, struct virt_info *ret_info,
 			struct ferry_error *err)
 {
@@ -194,7 +198,11 @@ static int query_target(struct vm_ctx *vm, const char *target, struct virt_info 
 	return 0;
 }
 
-/* The target may have changed the disk, whatever its state is now. The source never runs again. */
+/*
+ * Finish a failed migration that may have sent all of the memory. The target may have changed the
+ * disk, whatever its state is now, so the source instance must never run again. It is destroyed if
+ * the target has the guest; otherwise it stays paused, and this returns -EAGAIN.
+ */
 static int roll_forward(struct vm_ctx *vm, const char *target, bool *ret_migrated,
 			struct ferry_error *err)
 {
@@ -212,6 +220,7 @@ static int roll_forward(struct vm_ctx *vm, const char *target, bool *ret_migrate
 			 vm->opts->node, vm->domain, vm->domain);
 }
 
+/* Keep the source instance, and destroy the target's or, if it does not answer, make it stale. */
 static int roll_back(struct vm_ctx *vm, const char *target, bool resume, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -248,7 +257,7 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 	r = vm_undo_suspend(vm, err);
 	if (r < 0)
 		return r;
-	/* A restarted libvirtd may report a domain that was stopped to be sent in those states. */
+	/* A restarted libvirtd may report a sent domain as suspended, or in an unknown state. */
 	if (paused || state == VIRT_PMSUSPENDED || state == VIRT_UNKNOWN)
 		r = virt_was_sent(vm->dom, &vm->info, err);
 	if (r < 0)

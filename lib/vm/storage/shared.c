@@ -25,7 +25,9 @@ static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 		return;
 	if (opts->stop_mode != VM_STOP_CHECKPOINT)
 		return;
-	/* Its stop falls back to a shutdown, unless that is forbidden too. */
+	/*
+	 * With a shareable disk a stop falls back to a shutdown, so only on_full=fail refuses it.
+	 */
 	if (opts->full_fails)
 		vm_checkpoint_check_exclusive(def, findings_next(findings));
 	else if (vm_checkpoint_check_exclusive(def, &cause) < 0)
@@ -50,7 +52,10 @@ static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *d
 	for (unsigned int n = 0; n < conf->nvolumes; n++) {
 		const int r = store_has_owner(conf->minors[n], def->uuid, vm->opts->deadline);
 
-		/* A volume that is tiny has no record, and on a Secondary no guest can run. */
+		/*
+		 * Other errors are expected: a tiny volume has no room for a record, and a
+		 * Secondary cannot be read, but cannot run the guest either.
+		 */
 		if (r == -EIO || r == -ETIMEDOUT)
 			return error_set(err, OCF_ERR_GENERIC, -r,
 					 "cannot look for an owner record on volume %d of DRBD "
@@ -119,7 +124,7 @@ int shared_check_former_store(const struct vm_ctx *vm, const struct owner_record
 				 "%s: saved with checkpoint_store='%s'; start it once with that, "
 				 "or run: ferry-vm discard --domain '%s' --yes",
 				 vm->domain, opts.store, vm->domain);
-	/* As with the present store, the mere chance of a checkpoint does not keep it down. */
+	/* As with the present store, a failed search prevents the start only with on_stale=fail. */
 	if ((local < 0 || remote.unsearched) && opts.stale_fails)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "on_stale='fail': cannot search %s for a checkpoint of %s; repair "
@@ -128,7 +133,11 @@ int shared_check_former_store(const struct vm_ctx *vm, const struct owner_record
 	return 0;
 }
 
-/* Every start searches the default directory, and any checkpoint that the record names. */
+/*
+ * Fail if checkpoint_store has changed, and only the former store has the current checkpoint. This
+ * needs no check if the former store is the default directory, or if the record names the
+ * checkpoint, because every start looks for those.
+ */
 static int check_store_changed(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
 			       struct ferry_error *err)
 {
@@ -142,7 +151,7 @@ static int check_store_changed(const struct vm_ctx *vm, const struct remote_chec
 	if (r < 0 || !found || conflict[0] || owner.saved || !owner.store[0] ||
 	    strcmp(owner.store, vm->guest.shared->store) == 0)
 		return r;
-	/* The present store may have it, or a copy. */
+	/* The present store may have the current checkpoint, or a replica of it. */
 	if ((remote->found && vm_checkpoint_may_be_current(&remote->manifest, &owner)) ||
 	    vm_checkpoint_find_current(vm, &owner) > 0)
 		return 0;
@@ -156,7 +165,9 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 	int r = peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? remote : NULL, err);
 
 	*ret_fetched = false;
-	return r < 0 || !vm->guest.shared ? r : check_store_changed(vm, remote, err);
+	if (r < 0 || !vm->guest.shared)
+		return r;
+	return check_store_changed(vm, remote, err);
 }
 
 static int revoke_other_uuid(const struct vm_opts *opts, const struct domxml *def,
@@ -180,7 +191,10 @@ static int revoke_other_uuid(const struct vm_opts *opts, const struct domxml *de
 	return r;
 }
 
-/* On nodes that cannot run the guest, the same path may be another disk. */
+/*
+ * Whether a path means the same disk here as on the node that wrote OWNER. On a node that cannot
+ * run the guest, it may be another disk.
+ */
 static bool has_same_paths(const struct vm_opts *opts, const struct domxml *def,
 			   const struct owner_record *owner)
 {
@@ -212,12 +226,14 @@ static int check_live_disks(const struct vm_ctx *vm, struct ferry_error *err)
 	ferry_autofree char *xml = NULL;
 	int r = virt_get_live_xml(vm->dom, &xml, err);
 
-	return r < 0 ? r : storage_check_disks(vm, xml, strlen(xml), err);
+	if (r < 0)
+		return r;
+	return storage_check_disks(vm, xml, strlen(xml), err);
 }
 
 /*
- * Returns 1 if the guest has an owner record, 0 or -errno. The record may not know of this run:
- * checkpoint_store can be changed while the guest runs.
+ * Locate the guest's owner record. Returns 1 if it has one, 0 if not, or -errno. The record may not
+ * know of this run, because checkpoint_store can be changed while the guest runs.
  */
 static int load_record(struct vm_ctx *vm, struct ferry_error *err)
 {
@@ -244,7 +260,9 @@ static int invalidate_checkpoints(struct vm_ctx *vm, struct ferry_error *err)
 {
 	int r = load_record(vm, err);
 
-	return r <= 0 ? r : guest_invalidate(vm->dom, &vm->guest, err);
+	if (r <= 0)
+		return r;
+	return guest_invalidate(vm->dom, &vm->guest, err);
 }
 
 static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
@@ -256,7 +274,7 @@ static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 	if (vm->info.state != VIRT_RUNNING) {
 		/* A paused guest is not shut down instead, so no time is reserved for that. */
 		vm->guest.deadline = deadline_half(vm->opts->deadline);
-		/* This comes first, because another instance updates the record as it stops. */
+		/* Ask the peers first, because another instance updates the record as it stops. */
 		r = storage_check_inactive_elsewhere(vm, vm->guest.deadline, err);
 		if (r < 0)
 			return r;
@@ -269,7 +287,10 @@ static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 	return virt_get_info(vm->dom, &vm->info, err);
 }
 
-/* An instance that a failed migration has left on its target is not recorded as the guest. */
+/*
+ * Whether the guest is paused and has claimed no epoch. The proof of its identity excludes an
+ * instance that a failed migration has left on its target.
+ */
 static bool is_paused_without_epoch(const struct vm_ctx *vm)
 {
 	return (virt_paused_by_user(&vm->info) || virt_paused_without_meta(&vm->info) ||
@@ -277,7 +298,10 @@ static bool is_paused_without_epoch(const struct vm_ctx *vm)
 	       !vm->info.meta.nonce[0] && vm_identity_proved(vm->opts);
 }
 
-/* A domain that was booted by hand has no run metadata. One that is only arriving has not run. */
+/*
+ * Whether the domain may have written to its disks without the owner record showing it. That is so
+ * if it has no run metadata, as after a boot by hand, unless it is only arriving.
+ */
 static bool may_have_run_unrecorded(const struct vm_ctx *vm)
 {
 	const struct virt_info *info = &vm->info;
@@ -291,14 +315,14 @@ static bool may_have_run_unrecorded(const struct vm_ctx *vm)
 void shared_register_run(struct vm_ctx *vm)
 {
 	const bool running = vm->info.state == VIRT_RUNNING;
-	/* If it has lost its epoch in a reboot, it needs one even to be resumed for a shutdown. */
+	/* A Xen guest loses its epoch in a reboot, and needs one to be resumed for a shutdown. */
 	const bool needs_epoch = vm->opts->stop_mode == VM_STOP_CHECKPOINT ||
 				 vm->info.meta.nonce[0] ||
 				 (!running && !hypervisor_has(HYPERVISOR_RESET));
 	struct ferry_error err = FERRY_ERROR_INIT;
 	int r = 0;
 
-	/* Only a running guest is sure to get an epoch, which has the same effect. */
+	/* A new epoch invalidates checkpoints too, but only a running guest is sure to get one. */
 	if (may_have_run_unrecorded(vm) && !(running && needs_epoch))
 		r = invalidate_checkpoints(vm, &err);
 	if (r == 0 && needs_epoch && (running || is_paused_without_epoch(vm)))

@@ -93,7 +93,7 @@ int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
 		log_info("%s: paused until its gate opens", vm->domain);
 		return 0;
 	}
-	/* Without a handoff the guest may have arrived running: there is nothing to decide. */
+	/* Without a handoff, a guest that Ferry has already resumed needs no new claim. */
 	if (!storage_has_handoff(vm->opts) && vm->info.state == VIRT_RUNNING &&
 	    vm->info.meta.state == RUN_META_RUNNING)
 		return 0;
@@ -111,7 +111,9 @@ int storage_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
 	if (!driver->check_disks)
 		return 0;
 	r = domxml_new(xml, len, &def, err);
-	return r < 0 ? r : driver->check_disks(vm, def, err);
+	if (r < 0)
+		return r;
+	return driver->check_disks(vm, def, err);
 }
 
 bool storage_node_allowed(const struct vm_opts *opts, const char *node)
@@ -126,9 +128,9 @@ int storage_check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline de
 {
 	const struct storage_driver *driver = storage_driver(vm->opts);
 
-	return driver->check_inactive_elsewhere
-		       ? driver->check_inactive_elsewhere(vm, deadline, err)
-		       : 0;
+	if (!driver->check_inactive_elsewhere)
+		return 0;
+	return driver->check_inactive_elsewhere(vm, deadline, err);
 }
 
 void storage_register_run(struct vm_ctx *vm)
@@ -193,7 +195,10 @@ static int off_drbd_error(const char *domain, const struct domstatus_disk *disk,
 			 domain, disk->target, disk->source);
 }
 
-/* The owner record proves nothing about a disk outside its own DRBD resource. */
+/*
+ * Return -EXDEV if a writable disk is outside the DRBD resource that has the owner record. The
+ * record proves nothing about such a disk.
+ */
 static int check_same_resource(const struct vm_ctx *vm, const struct domstatus *status,
 			       struct ferry_error *err)
 {
@@ -233,13 +238,18 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
 		domxml_new(vm->xml, vm->xml_len, &def, NULL);
 	for (unsigned int i = 0; i < status->noff_drbd; i++) {
 		const struct domstatus_disk *disk = &status->off_drbd[i];
+		/* Without the XML, assume that an overlay hides a DRBD device. */
+		bool belongs_on_drbd = disk->overlay;
 
-		if (storage_driver(vm->opts)->drbd_only ||
-		    (def ? domstatus_is_drbd(configured_source(def, disk->target)) : disk->overlay))
+		if (def)
+			belongs_on_drbd = domstatus_is_drbd(configured_source(def, disk->target));
+		if (storage_driver(vm->opts)->drbd_only || belongs_on_drbd)
 			return off_drbd_error(vm->domain, disk, err);
 	}
-	/* This may run drbdadm, which is too slow for a monitor. */
-	return status == &current ? check_same_resource(vm, status, err) : 0;
+	/* The last check may run drbdadm, which is too slow for a monitor. */
+	if (status != &current)
+		return 0;
+	return check_same_resource(vm, status, err);
 }
 
 void storage_log_diverted(const struct vm_ctx *vm)
@@ -271,7 +281,7 @@ const struct drbd_peer *storage_find_peer(const struct drbd_state *state, const 
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (state->npeers == 1 || strcmp(state->peers[i].name, node) == 0)
 			return &state->peers[i];
-	/* This queries the CIB. */
+	/* A host's name may differ from its node's name. Comparing those queries the CIB. */
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (cluster_host_is(state->peers[i].name, node, deadline))
 			return &state->peers[i];

@@ -25,7 +25,7 @@
 
 /* Whether the guest's I/O reaches its disks on this node. */
 enum storage_access {
-	STORAGE_DIRECT, /* Ferry does not control that */
+	STORAGE_DIRECT, /* there is no gate, so Ferry does not control the access */
 	STORAGE_OPEN,
 	STORAGE_CLOSED,
 	STORAGE_UNKNOWN, /* the devices are missing, or cannot be queried */
@@ -53,8 +53,8 @@ struct storage_driver {
 
 	/*
 	 * Set if only one node can write during a migration. The guest then arrives held, and runs
-	 * only once it has claimed the disks. If NULL, libvirt resumes it on the target at the
-	 * switchover, and the owner record does not show that.
+	 * only once it has claimed the disks. If NULL, the guest is resumed on the target once the
+	 * source instance is gone, and the owner record does not show that.
 	 */
 	const struct storage_handoff *handoff;
 
@@ -72,8 +72,9 @@ struct storage_driver {
 			   struct findings *findings);
 
 	/*
-	 * Before the domain is created: fail if the guest is active on another node. *RET_FETCHED:
-	 * it was held there, and is on this node now. REMOTE gets the peers' newest checkpoint.
+	 * Fail if the guest is active on another node; called before the domain is created. Sets
+	 * *RET_FETCHED if the guest was held there, and has been migrated to this node. REMOTE gets
+	 * the peers' newest checkpoint.
 	 */
 	int (*locate)(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *remote,
 		      struct ferry_error *err);
@@ -86,15 +87,16 @@ struct storage_driver {
 			       struct drbd_watch **watch, struct ferry_error *err);
 
 	/*
-	 * The migration has failed and the source's QEMU still exists: leave only one copy that
-	 * may run. *RET_MIGRATED: that is the target's. USER_PAUSED: the user had paused the guest.
+	 * Leave only one instance that may run, after a migration has failed while the source's
+	 * QEMU still exists. Sets *RET_MIGRATED if that instance is the target's. USER_PAUSED says
+	 * that the user had paused the guest.
 	 */
 	int (*recover_migration)(struct vm_ctx *vm, const struct migration_record *record,
 				 bool user_paused, bool *ret_migrated, struct ferry_error *err);
 
 	/*
-	 * Only without handoff. The source's QEMU is gone, but no success was seen, for CAUSE. Fail
-	 * unless the guest runs, or has run, on TARGET.
+	 * Fail unless the guest runs, or has run, on TARGET. This is called only without a handoff,
+	 * if the source's QEMU is gone but no success was seen. CAUSE says why, for the messages.
 	 */
 	int (*confirm_migration)(const struct vm_opts *opts, const char *domain, const char *target,
 				 const char *cause, struct ferry_error *err);
@@ -120,7 +122,7 @@ const struct storage_driver *storage_driver(const struct vm_opts *opts);
 
 /*
  * Whether only one node can write during a migration, so that the guest arrives held and the disks
- * must be handed off. Otherwise libvirt resumes it on the target. Does no I/O.
+ * must be handed off. Does no I/O.
  */
 bool storage_has_handoff(const struct vm_opts *opts);
 
@@ -168,9 +170,10 @@ int storage_revoke_memory(struct vm_ctx *vm, const struct domxml *def, bool boot
 			  struct ferry_error *err);
 
 /*
- * The domain DEF is about to run. Make the memory stale that was saved with one of its disks under
- * another UUID, or with on_stale=fail, refuse. RECORDS is as for owner_cib_find_by_disks(). A path
- * counts only in a record from this node or one in peers, or without those, of the same name.
+ * Before the domain DEF runs, invalidate the memory that was saved with one of its disks under
+ * another UUID; with on_stale=fail, refuse instead. RECORDS is as for owner_cib_find_by_disks(). A
+ * record counts only if this node or one in peers wrote it or, if peers is unset, if it has the
+ * domain's name.
  */
 int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *def,
 			       const xmlNode *records, struct ferry_error *err);

@@ -11,7 +11,10 @@ extern const struct storage_driver storage_gate;
 extern const struct storage_driver storage_active_passive;
 extern const struct storage_driver storage_shared;
 
-/* load, for an owner record at the end of VOLUME. Errors name the parameter PARAM and its VALUE. */
+/*
+ * Implement storage_load() for an owner record at the end of VOLUME. Errors name the parameter
+ * PARAM and its VALUE.
+ */
 int storage_load_volume(struct vm_ctx *vm, const char *resource, int volume, const char *param,
 			const char *value, struct ferry_error *err);
 
@@ -57,9 +60,9 @@ int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
 			 struct remote_checkpoint *remote, struct ferry_error *err);
 
 /*
- * recover_migration: keep the target's instance if it has run and the source's is paused; otherwise
- * destroy it and resume the source's. If the target does not reply, a running source continues, and
- * a paused one stays paused, which is an error.
+ * recover_migration: if the source may have sent all of its memory, it never runs again, and this
+ * fails unless the target has the guest. Otherwise the target's instance is destroyed, and the
+ * source's continues.
  */
 int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *record,
 			    bool user_paused, bool *ret_migrated, struct ferry_error *err);

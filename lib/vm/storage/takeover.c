@@ -43,7 +43,10 @@ struct takeover {
 
 enum instance { INSTANCE_INCOMING, INSTANCE_ARRIVED, INSTANCE_GONE };
 
-/* Reads only libvirt's status file. An instance that has run counts as gone. */
+/*
+ * Get the state of this migration's instance from libvirt's status file. An instance that has run
+ * counts as gone, because it needs no takeover.
+ */
 static enum instance get_instance(struct takeover *takeover)
 {
 	const struct domstatus *status = &takeover->status;
@@ -65,8 +68,9 @@ static bool source_has_released(const struct drbd_state *state, void *arg)
 }
 
 /*
- * Returns the lock once the instance has arrived and the disk is free; -ESRCH if the instance is
- * gone, or Pacemaker has come first.
+ * Wait until the instance has arrived and the source has demoted. Returns the descriptor of the
+ * takeover lock, or -errno. -ESRCH means that there is nothing to do: the instance is gone, or
+ * Pacemaker's promote has cancelled the takeover.
  */
 static int await_release(struct takeover *takeover, struct ferry_error *err)
 {
@@ -78,7 +82,7 @@ static int await_release(struct takeover *takeover, struct ferry_error *err)
 		struct drbd_state state;
 		int r;
 
-		/* Not during the downtime. libvirtd may be restarting, so a failure is retried. */
+		/* Connect ahead of the downtime. libvirtd may be restarting, so keep trying. */
 		if (!takeover->vm.dom)
 			vm_ctx_connect(&takeover->vm, NULL);
 
@@ -129,7 +133,10 @@ static int promote(struct takeover *takeover, struct ferry_error *err)
 	return 0;
 }
 
-/* The source also demotes when it is stopped, perhaps long after this migration has failed. */
+/*
+ * Fail unless the disk has a handoff token for this instance. The demotion alone proves nothing:
+ * the source also demotes when it is stopped, perhaps long after this migration has failed.
+ */
 static int verify_token(struct takeover *takeover, struct owner_record *ret_owner,
 			struct ferry_error *err)
 {
@@ -168,17 +175,20 @@ static int open_gate(struct takeover *takeover, struct ferry_error *err)
 	return 0;
 }
 
+/* Claim an epoch and resume the guest. The first attempt reuses OWNER, to save downtime. */
 static int resume(struct takeover *takeover, const struct owner_record *owner,
 		  struct ferry_error *err)
 {
 	struct vm_ctx *vm = &takeover->vm;
 	int r;
 
-	vm->guest.owner = owner;
-	r = vm->dom ? guest_resume(vm->conn, vm->dom, &vm->guest, NULL, NULL) : -ENOTCONN;
-	vm->guest.owner = NULL;
-	if (r == 0)
-		return 0;
+	if (vm->dom) {
+		vm->guest.owner = owner;
+		r = guest_resume(vm->conn, vm->dom, &vm->guest, NULL, NULL);
+		vm->guest.owner = NULL;
+		if (r == 0)
+			return 0;
+	}
 
 	/* libvirtd may have been restarted since it was connected. A claim can be repeated. */
 	vm->connect_deadline = takeover->opts.deadline;
@@ -272,7 +282,10 @@ struct job {
 	int (*redirect)(struct ferry_error *err);
 };
 
-/* A held guest that is migrated on carries the request of its first migration. */
+/*
+ * Return 1 if NODE is this node, 0 if not, or -errno. A takeover request may be meant for another
+ * node, because a relayed guest still carries the request of its first migration.
+ */
 static int is_local_node(const char *node, const char *host, struct ferry_error *err)
 {
 	char local[NAME_SIZE];
@@ -281,7 +294,9 @@ static int is_local_node(const char *node, const char *host, struct ferry_error 
 	if (strcmp(node, host) == 0)
 		return 1;
 	r = pacemaker_local_node(deadline_in(CLUSTER_TIMEOUT_MS), local, err);
-	return r < 0 ? r : g_ascii_strcasecmp(node, local) == 0;
+	if (r < 0)
+		return r;
+	return g_ascii_strcasecmp(node, local) == 0;
 }
 
 static int takeover_main(void *arg, struct detached *self, struct ferry_error *err)
@@ -299,7 +314,7 @@ static int takeover_main(void *arg, struct detached *self, struct ferry_error *e
 		return r;
 	detach_succeed(self);
 	trace_set_domain(opts.domain);
-	/* This limits every call, so none needs a child process, which would add downtime. */
+	/* This timer limits every call, so bounded() need not fork, which would add downtime. */
 	detach_exit_after(request->timeout_s + 1);
 	bounded_inline_nested();
 

@@ -20,8 +20,8 @@ int takeover_start(const struct vm_opts *opts, const char *xml, size_t len,
 		   int (*redirect)(struct ferry_error *err), struct ferry_error *err);
 
 /*
- * The body of that process, for the instance of OPTS->domain that MIGRATION (its ID) creates.
- * Returns 0 once that runs or is gone, or Pacemaker promotes; -errno after a failure.
+ * Run the takeover for the instance of OPTS->domain that the migration with the ID MIGRATION
+ * creates. Returns 0 once the instance runs or is gone, or Pacemaker promotes; otherwise -errno.
  */
 int takeover_run(const struct vm_opts *opts, const char *migration, const char *source,
 		 struct ferry_error *err);
