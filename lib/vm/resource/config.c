@@ -124,7 +124,10 @@ static bool is_same_on_all_nodes(const struct domxml_disk *disk)
 	       g_regex_match_simple("^/dev/(drbd|disk/by-(id|uuid|partuuid)/)", disk->source, 0, 0);
 }
 
-/* A file in the place of a configured disk is an overlay or a copy, and has a note of its own. */
+/*
+ * Whether DEF has the live DISK. A file in the place of a configured disk counts too: it is an
+ * overlay or a copy, which lib/vm/agent/vm_overlay.c tracks.
+ */
 static bool is_configured(const struct domxml *def, const struct domxml_disk *disk)
 {
 	for (unsigned int i = 0; def && i < def->ndisks; i++) {
@@ -141,7 +144,10 @@ static bool is_configured(const struct domxml *def, const struct domxml_disk *di
 	return false;
 }
 
-/* A disk of LIVE that may be another one on a node with the XML DEF (NULL: none), or NULL. */
+/*
+ * Return a writable disk of LIVE that is neither in DEF, which may be NULL, nor known to be the
+ * same on all nodes. Returns NULL if there is none.
+ */
 static const struct domxml_disk *find_unshared(const struct domxml *live, const struct domxml *def)
 {
 	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
@@ -152,13 +158,18 @@ static const struct domxml_disk *find_unshared(const struct domxml *live, const 
 	return NULL;
 }
 
-/* *RET_XML stays NULL for a transient domain, whose inactive XML is that of the live one. */
+/*
+ * Get DOM's persistent definition. *RET_XML stays NULL if DOM is NULL or transient; libvirt would
+ * return a transient domain's live XML.
+ */
 static int get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
 {
 	struct virt_info info;
 	int r = dom ? virt_get_info(dom, &info, err) : 0;
 
-	return r < 0 || !dom || !info.persistent ? r : virt_get_definition(dom, ret_xml, err);
+	if (r < 0 || !dom || !info.persistent)
+		return r;
+	return virt_get_definition(dom, ret_xml, err);
 }
 
 struct definition_query {
@@ -177,12 +188,15 @@ static int query_definition(void *arg, int fd, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = get_definition(peer.dom, &xml, err);
-	return r < 0 || !xml ? r : io_write_all(fd, xml, strlen(xml));
+	if (r < 0 || !xml)
+		return r;
+	return io_write_all(fd, xml, strlen(xml));
 }
 
 /*
- * The XML that vouches for disks on TARGET; NULL or "" if there is none. The caller frees it.
- * "virsh attach-disk --persistent" changes the definition, but only on its own node.
+ * Get the XML whose disks are known to be right on TARGET, or on this node if TARGET is NULL.
+ * *RET_XML, which the caller frees, is NULL or "" if there is none. The source's definition would
+ * not do, because "virsh attach-disk --persistent" changes it only there.
  */
 static int get_vouching_xml(const struct vm_ctx *vm, struct virt_dom *dom, const char *target,
 			    char **ret_xml, struct ferry_error *err)
@@ -255,7 +269,10 @@ static char *format_header(const struct vm_ctx *vm, const struct origin *origin)
 			       vm->domain, vm->opts->config, origin->hash);
 }
 
-/* The cached copy if the guest was started from exactly that, else the XML that it runs with. */
+/*
+ * Make the text of a recreated config file. It is the cached copy if the guest was started from
+ * exactly that, and otherwise derived from LIVE_XML.
+ */
 static int format_file(const struct vm_ctx *vm, const char *live_xml, const struct origin *origin,
 		       char **ret_text, size_t *ret_len, struct ferry_error *err)
 {

@@ -16,7 +16,10 @@
 
 #define KEPT_SUFFIX ".ferry-kept"
 
-/* The name in libvirt's directory that CONFIG is or links to, even if it is gone; or NULL. */
+/*
+ * Return the path in libvirt's configuration directory that CONFIG is or links to, even if that
+ * file is gone. Returns NULL if there is none. The caller frees the result.
+ */
 static char *find_libvirt_name(const char *config)
 {
 	ferry_autofree char *libvirt_dir = realpath(hypervisor_get()->config_dir, NULL);

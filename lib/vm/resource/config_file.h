@@ -13,8 +13,8 @@
 /* Give the file its second name, unless an interrupted run has done so. */
 int config_file_keep(const char *config, struct ferry_error *err);
 
-/* Undo that. A different file that has taken its place is set aside. */
+/* Restore the file from its second name. A different file in its place is set aside. */
 int config_file_put_back(const char *config, struct ferry_error *err);
 
-/* Read it, by its second name if it has one. The caller frees *RET_XML. */
+/* Read the file, by its second name if it has one. The caller frees *RET_XML. */
 int config_file_read(const char *config, char **ret_xml, struct ferry_error *err);

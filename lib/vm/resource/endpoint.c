@@ -56,9 +56,12 @@ static int init_by_attribute(const struct vm_opts *opts, const char *node,
 int vm_endpoint(const struct vm_opts *opts, const char *node, struct endpoint *ret_endpoint,
 		struct ferry_error *err)
 {
-	int r = opts->address_attribute ? init_by_attribute(opts, node, ret_endpoint, err)
-					: init_by_name(opts, node, ret_endpoint, err);
+	int r;
 
+	if (opts->address_attribute)
+		r = init_by_attribute(opts, node, ret_endpoint, err);
+	else
+		r = init_by_name(opts, node, ret_endpoint, err);
 	if (r == 0)
 		endpoint_customize(ret_endpoint, opts->user, opts->port);
 	return r;

@@ -24,8 +24,9 @@ struct fetch {
 };
 
 /*
- * libvirt follows symbolic links, and QEMU's and swtpm's users own their directories. So trust the
- * file only if the node's probe, which follows none, has kept a copy with that content.
+ * Fail unless the peer's probe has kept a copy of the file with the content BYTES. The file alone
+ * cannot be trusted: libvirt follows symbolic links, and QEMU's and swtpm's users own its
+ * directory. The probe follows no links.
  */
 static int check_kept(const struct fetch *fetch, struct virt_conn *conn, enum firmware_file file,
 		      const char *path, GBytes *bytes, struct ferry_error *err)
@@ -60,7 +61,9 @@ static int fetch_file(const struct fetch *fetch, struct virt_conn *conn, enum fi
 				 "has not last run",
 				 path, fetch->vm->opts->node, fetch->node);
 	r = check_kept(fetch, conn, file, path, theirs, err);
-	return r < 0 ? r : firmware_write_file(path, theirs, err);
+	if (r < 0)
+		return r;
+	return firmware_write_file(path, theirs, err);
 }
 
 /* For bounded(). */
@@ -78,10 +81,12 @@ static int fetch_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_err
 	if (r < 0)
 		return r;
 	r = fetch_file(fetch, conn, FIRMWARE_NVRAM, files->nvram, err);
-	return r < 0 ? r : fetch_file(fetch, conn, FIRMWARE_TPM, files->tpm, err);
+	if (r < 0)
+		return r;
+	return fetch_file(fetch, conn, FIRMWARE_TPM, files->tpm, err);
 }
 
-/* *RET_SKIPPED is a node that cannot be searched, or stays "". */
+/* Fetch the files from each DRBD peer. RET_SKIPPED gets a node that cannot be searched. */
 static int fetch_from_peers(const struct vm_ctx *vm, const struct domxml *def,
 			    char ret_skipped[NAME_SIZE], struct ferry_error *err)
 {

@@ -6,9 +6,9 @@
 #include "lib/vm/resource/vm.h"
 
 /*
- * If the guest of DEF has neither run behind its gate nor a replica, copy the firmware files that
- * only another node has. -ENOTUNIQ if the nodes have different ones, and -EAGAIN if one cannot be
- * asked. Call after storage_load().
+ * Copy the firmware files that only another node has, if the guest of DEF has never run behind its
+ * gate and has no replica of them. Returns -ENOTUNIQ if the nodes have different files, and -EAGAIN
+ * if a node cannot be asked. Call after storage_load().
  */
 int vm_fetch_first_firmware(const struct vm_ctx *vm, const struct domxml *def,
 			    struct ferry_error *err);

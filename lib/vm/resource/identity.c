@@ -30,7 +30,7 @@ enum { BY_NAME = 1, BY_UUID = 2, BY_ORIGIN = 4 };
 
 struct identity {
 	char uuid[UUID_SIZE], name[NAME_SIZE];
-	bool bound; /* the following are known */
+	bool bound; /* the record has the second line, with PID and START */
 	int pid; /* 0 if there was no instance */
 	uint64_t start;
 };
@@ -193,7 +193,10 @@ static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *sta
 			continue;
 		if (domstatus_uses(status, def->disks[i].source))
 			return false;
-		/* Without a UUID the disks are the only evidence, and a mistake starts it twice. */
+		/*
+		 * Without a UUID the disks are the only evidence, and overlooking the guest would
+		 * get it started twice.
+		 */
 		if (!vm->uuid[0] && may_be_alias(status, def->disks[i].source))
 			return false;
 		has_writable = true;
@@ -201,7 +204,7 @@ static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *sta
 	return has_writable;
 }
 
-/* Whether the resource has a gate, and nothing but its name ties the domain to it. */
+/* Whether the resource has a gate, but the domain shows no sign of ever having used that disk. */
 static bool is_off_gate(const struct vm_ctx *vm, const struct domstatus *status)
 {
 	const char *gate = vm->opts->gate;
@@ -232,16 +235,19 @@ static bool is_foreign(const struct vm_ctx *vm, const struct domstatus *status, 
 		return other_file && other_resource;
 	if (other_file || other_resource)
 		return true;
-	/* An origin that is not bound to its domain may be a clone's. */
+	/* Origin metadata that does not name its domain may have been copied to a clone. */
 	if (match == BY_ORIGIN)
 		return !status->origin.domain[0] && has_other_disks(vm, status);
-	/* Ferry has started or adopted it, from a file that may have been moved and edited. */
+	/* Ferry has started or adopted this domain; its file may have been moved and edited. */
 	if (!vm->uuid[0] && (status->origin.path[0] || status->meta.state != RUN_META_NONE))
 		return false;
 	return has_other_disks(vm, status);
 }
 
-/* Returns 1 if the guest is in *RET, -EEXIST if only another with its name or UUID is, else 0. */
+/*
+ * Search the active domains for the guest. Returns 1 with its status in *RET, or 0 if it is absent.
+ * Returns -EEXIST with the status of another guest if only that has its name or UUID.
+ */
 static int find_best_match(const struct vm_ctx *vm, struct domstatus *ret)
 {
 	ferry_autoclosedir DIR *dir = NULL;
@@ -275,7 +281,7 @@ static int identify_from_status(struct vm_ctx *vm, const struct domstatus *statu
 
 	memcpy(vm->domain, status->name, sizeof vm->domain);
 	memcpy(vm->uuid, status->uuid, sizeof vm->uuid);
-	/* The name alone could also be that of a logical volume. */
+	/* Verify an unexpected gate, because a logical volume can have the same kind of name. */
 	if (status->gate[0] && (!vm->opts->gate || strcmp(vm->opts->gate, status->gate) != 0))
 		state = name_valid(status->gate) ? gate_resource_state(status->gate) : GATE_ABSENT;
 	if (state == GATE_OPEN || state == GATE_CLOSED)

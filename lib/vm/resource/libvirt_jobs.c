@@ -15,15 +15,19 @@
 #define POLL_MS 200
 #define START_POLL_MS 50
 
-/* Reads the status file: libvirt's API would wait for QEMU, which may be busy with the job. */
+/*
+ * Return the guest's job, ignoring a start and an incoming migration. This reads the status file
+ * where possible, because libvirt's API would wait for QEMU, which may be busy with the job.
+ */
 static enum virt_job current_job(const struct vm_ctx *vm)
 {
 	struct domstatus status;
 
-	if (!hypervisor_has(HYPERVISOR_JOB_STATUS))
-		return vm->info.state == VIRT_RUNNING && virt_job_active(vm->dom, NULL) == 1
-			       ? VIRT_JOB_UNKNOWN
-			       : VIRT_JOB_NONE;
+	if (!hypervisor_has(HYPERVISOR_JOB_STATUS)) {
+		if (vm->info.state == VIRT_RUNNING && virt_job_active(vm->dom, NULL) == 1)
+			return VIRT_JOB_UNKNOWN;
+		return VIRT_JOB_NONE;
+	}
 	if (!virt_status_active(vm->domain, &status) || status.job == VIRT_JOB_START ||
 	    status.job == VIRT_JOB_MIGRATION_IN)
 		return VIRT_JOB_NONE;
@@ -44,7 +48,9 @@ int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err)
 	if (vm->info.state != VIRT_STRANDED)
 		return 0;
 	r = virt_undo_suspend(vm->dom, err);
-	return r < 0 ? r : vm_ctx_connect(vm, err);
+	if (r < 0)
+		return r;
+	return vm_ctx_connect(vm, err);
 }
 
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
@@ -59,10 +65,11 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 			 virt_job_name(job));
 		if (cancel && vm->dom)
 			virt_abort_job(vm->dom, NULL);
+	} else if (vm->info.state == VIRT_PAUSED_JOB) {
+		/* The job has finished since VM->info was read. */
+		return vm_ctx_connect(vm, err);
 	} else if (!suspended) {
-		/* A job may have finished since VM->info was read. */
-		return vm->info.state == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err)
-							 : vm_undo_suspend(vm, err);
+		return vm_undo_suspend(vm, err);
 	}
 	while (!deadline_passed(deadline)) {
 		int r = cancel ? 0 : migration_check_cancel(vm->domain, err);
@@ -74,9 +81,11 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		deadline_sleep(deadline, POLL_MS);
 		job = current_job(vm);
 		r = vm_ctx_connect(vm, err);
+		if (r < 0)
+			return r;
 		suspended = vm->info.state == VIRT_PMSUSPENDED;
-		if (r < 0 || (job == VIRT_JOB_NONE && !suspended))
-			return r < 0 ? r : vm_undo_suspend(vm, err);
+		if (job == VIRT_JOB_NONE && !suspended)
+			return vm_undo_suspend(vm, err);
 	}
 	if (job == VIRT_JOB_NONE)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,

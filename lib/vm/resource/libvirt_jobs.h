@@ -16,7 +16,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 /* Fill ERR for a guest that has JOB. Returns -EBUSY. */
 int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err);
 
-/* virt_undo_suspend(), if VM->info calls for it; that is then refreshed. */
+/* If the guest is VIRT_STRANDED, let it run again and refresh VM->info. */
 int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err);
 
 /* Wait while libvirt is creating the domain, in a child process. VM must not be connected. */

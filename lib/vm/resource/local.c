@@ -45,6 +45,7 @@ int local_domain_resume(const struct local_domain *guest, struct ferry_error *er
 
 int local_domain_undefine(const struct local_domain *guest, struct ferry_error *err)
 {
+	/* As in local_domain_load(), libvirt's -ENOENT must not reach the callers. */
 	if (guest->info.persistent && virt_undefine(guest->dom, err) < 0)
 		return -EIO;
 	return virt_sync_definitions(err);

@@ -17,9 +17,9 @@ int local_domain_load(struct local_domain *guest, const char *domain, struct fer
 void local_domain_clear(struct local_domain *guest);
 
 /*
- * End a pause that a journal or a record claims as its own. That note may be left over, so a domain
- * that the vm agent holds, or has yet to accept from a migration, stays paused: only the agent can
- * say whether its memory may run.
+ * Resume a guest that a command has paused, according to its journal or record. That file may be
+ * out of date, so a domain that the vm agent holds, or has yet to accept from a migration, stays
+ * paused: only the agent can say whether its memory may run.
  */
 int local_domain_resume(const struct local_domain *guest, struct ferry_error *err);
 
@@ -27,7 +27,7 @@ int local_domain_resume(const struct local_domain *guest, struct ferry_error *er
 int local_domain_undefine_keeping(const struct local_domain *guest, const char *config,
 				  struct ferry_error *err);
 
-/* Durably; a transient guest is left alone. */
+/* Undefine GUEST durably. A transient guest is left alone. */
 int local_domain_undefine(const struct local_domain *guest, struct ferry_error *err);
 
 static inline bool local_domain_is_active(const struct local_domain *guest)

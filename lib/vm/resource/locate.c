@@ -32,7 +32,10 @@ int vm_migrate_held(struct virt_dom *dom, const struct endpoint *endpoint,
 	return r;
 }
 
-/* On this node, the path of a hot-plugged disk may name other data. */
+/*
+ * Refuse to fetch a guest with a writable disk outside its DRBD resource. On this node, the path of
+ * such a hot-plugged disk may name other data.
+ */
 static int check_replicated(const struct vm_ctx *vm, struct virt_dom *dom, const char *node,
 			    struct ferry_error *err)
 {
@@ -88,6 +91,7 @@ static int locate_once(const struct vm_ctx *vm, const struct vm_opts *peer_opts,
 
 	if (peer_opts->address_attribute || peer_opts->network_suffix)
 		deadline = deadline_min(deadline, MIGRATION_NETWORK_TIMEOUT_MS);
+	/* No error of the query may pass for an answer, so each becomes -EAGAIN. */
 	if (peer_query(peer_opts, node, vm->domain, deadline, &info, remote, err) < 0)
 		return -EAGAIN;
 

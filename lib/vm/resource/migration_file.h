@@ -30,11 +30,11 @@ int migration_file_remove(const char *domain, struct ferry_error *err);
 int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
 		   struct ferry_error *err);
 
-/* For the worker. PROGRESS is NULL until memory is sent. Errors are ignored. */
+/* Publish the worker's progress. PROGRESS is NULL until memory is sent. Errors are ignored. */
 void migration_progress_write(const char *domain, const char *target,
 			      const struct virt_progress *progress);
 
-/* For the worker, when it has got the lock and before it releases it. */
+/* Delete the progress and any request to cancel. The caller holds the lock. */
 void migration_progress_clear(const char *domain);
 
 /*
@@ -46,7 +46,7 @@ struct json_object *migration_progress_read(const char *domain);
 /* Ask the worker to cancel before the switchover. The request expires after some seconds. */
 int migration_request_cancel(const char *domain, struct ferry_error *err);
 
-/* -ECANCELED if that has been requested. */
+/* Return -ECANCELED if a cancellation has been requested, or else 0. */
 int migration_check_cancel(const char *domain, struct ferry_error *err);
 
 #define MIGRATION_CANCELLED "cancelled by the administrator"

@@ -53,7 +53,7 @@ struct migration_record {
 	char uuid[UUID_SIZE];
 	char source[NAME_SIZE], target[NAME_SIZE];
 	uint64_t epoch;
-	/* Of the source's copy. "" if no token is needed: no gate, or a held guest is relayed. */
+	/* The source instance's nonce; "" if it has none, or if a held guest is only relayed. */
 	char nonce[NONCE_SIZE];
 	pid_t source_pid; /* the process that runs the domain on the source; JSON: "qemu_pid" */
 	uint64_t source_start_time; /* in clock ticks since boot; JSON: "qemu_start" */

@@ -12,8 +12,10 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/endpoint.h"
 
-/* The checkpoint directory may be on a file server that hangs. */
-/* A scan gets a quarter of the remaining time, within these limits. */
+/*
+ * A scan for checkpoints gets a quarter of the remaining time, within these limits, because the
+ * directory may be on a file server that hangs.
+ */
 #define SCAN_MIN_S 5
 #define SCAN_MAX_S 20
 
@@ -87,6 +89,7 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0 || !query->scan || !has_no_memory(&peer.info))
 		return r;
 
+	/* If the scan hangs, the child exits, and the parent still gets the guest's state. */
 	bounded_exit_after(query->scan_s);
 	remote_checkpoint_scan(peer.conn, query->opts, query->node, query->domain, &remote);
 	bounded_exit_after(0);

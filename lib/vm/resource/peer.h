@@ -34,6 +34,9 @@ int peer_open(const struct vm_opts *opts, const char *node, const char *domain,
 
 void peer_close(struct peer *peer);
 
-/* -EBUSY unless THEIRS, which is active on NODE, is VM's guest, and of no later epoch. */
+/*
+ * Check that THEIRS, a domain that is active on NODE, can be a leftover instance of VM's guest.
+ * Returns -EBUSY if it has another UUID or a later epoch.
+ */
 int peer_check_leftover(const struct vm_ctx *vm, const char *node, const struct virt_info *theirs,
 			struct ferry_error *err);

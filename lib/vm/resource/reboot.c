@@ -13,7 +13,7 @@
 #include "lib/vm/resource/managed_save.h"
 #include "lib/vm/virt/hypervisor.h"
 
-/* agents/host/libxl-hook.in links it to the thread of libvirtd that may reboot the domain. */
+/* agents/host/libxl-hook.in makes this a link to the libvirtd thread that may do a reboot. */
 static const struct statefile ended = { STATEFILE_RUN "/ended", "", domain_name_valid };
 
 static bool has_disk(const struct domxml *def, const struct domxml_disk *disk)
@@ -43,7 +43,10 @@ static bool same_disks(const char *a, const char *b)
 	       has_writable_disks(def_b, def_a);
 }
 
-/* To undefine it would not do: libvirt still returns to it while the domain is active. */
+/*
+ * Replace libvirt's definition by the live XML if their writable disks differ, and keep a backup.
+ * Undefining the domain would not do, because a reboot would still use the old definition.
+ */
 static int replace_definition(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	g_autofree char *old = NULL, *live = NULL, *plain = NULL, *backup = NULL;
@@ -83,7 +86,9 @@ int vm_reboot_prepare(const struct vm_ctx *vm, struct ferry_error *err)
 	if (hypervisor_has(HYPERVISOR_RESET) || !vm->info.persistent)
 		return 0;
 	r = vm_managed_save_rename(vm->dom, &vm->info, err);
-	return r < 0 || !vm->opts->config ? r : replace_definition(vm, err);
+	if (r < 0 || !vm->opts->config)
+		return r;
+	return replace_definition(vm, err);
 }
 
 bool vm_reboot_is_possible(const char *domain)

@@ -100,6 +100,7 @@ static int query_catalog(const struct vm_ctx *vm, struct catalog_location **ret_
 	return 0;
 }
 
+/* Update REMOTE from one entry of the catalog, if that is a better candidate. */
 static void merge_location(struct remote_checkpoint *remote,
 			   const struct catalog_location *location)
 {
@@ -147,7 +148,10 @@ void remote_checkpoint_locate(const struct vm_ctx *vm, struct remote_checkpoint 
 			merge_location(remote, &locations[i]);
 }
 
-/* DRBD's backing device can be read on a Secondary too. *RET_BYTES is the DRBD device's size. */
+/*
+ * Find the backing device of the volume with the owner record, which can be read on a Secondary
+ * too. *RET_BYTES is the DRBD device's size.
+ */
 static int find_backing_disk(const struct vm_ctx *vm, char ret_disk[STORE_NAME_SIZE],
 			     uint64_t *ret_bytes, struct ferry_error *err)
 {
@@ -176,7 +180,7 @@ static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
 	return owner_disk_peek(disk, bytes, vm->opts->deadline, ret_state, ret_owner, err);
 }
 
-/* Then the owner record may still be at the former end of the device. */
+/* Whether volume 0 may have grown, so that the owner record may still be at its former end. */
 static bool has_grown(const struct vm_ctx *vm)
 {
 	struct gate_set gates = { .count = 0 };
@@ -311,7 +315,10 @@ static int move_file(const struct catalog_entry *entry, const char *suffix, cons
 	return 0;
 }
 
-/* The copy in LOCAL may become readable again, so it is kept until the replica has arrived. */
+/*
+ * Replace a damaged checkpoint in LOCAL by the replica at LOCATION. The local copy may become
+ * readable again, so it is kept until the replica has arrived.
+ */
 static int replace_local(const struct vm_ctx *vm, const struct catalog_location *location,
 			 const struct store *local, struct ferry_error *err)
 {
@@ -320,7 +327,10 @@ static int replace_local(const struct vm_ctx *vm, const struct catalog_location 
 	const struct store staging = { STORE_DIRECTORY, dir };
 	int r = 0;
 
-	/* If both do not fit, the alternative is a boot, which makes the local copy stale too. */
+	/*
+	 * Delete the local copy first if both do not fit. The alternative is a boot, which would
+	 * make that copy stale too.
+	 */
 	if (store_dir_free_space(dir) < entry->bytes + CHECKPOINT_OVERHEAD &&
 	    !vm->opts->stale_fails)
 		r = store_remove(local, vm->domain, entry->id, err);
@@ -391,7 +401,11 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
 	return error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
 }
 
-/* ferryd is the only source, so retry: its restart or a broken connection must not cause a boot. */
+/*
+ * Fetch a checkpoint that only ferryd offers, with retries: a restart of ferryd or a broken
+ * connection must not cause a boot. So the error is permanent (-EBADMSG) only if the source has
+ * left the cluster, and otherwise -EAGAIN.
+ */
 static int fetch_via_ferryd(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
 			    struct ferry_error *err)
 {

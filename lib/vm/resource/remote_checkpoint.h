@@ -20,10 +20,9 @@ struct remote_checkpoint {
 	char node[NAME_SIZE];
 	char dir[STORE_NAME_SIZE];
 	struct manifest manifest; /* without chunks, so there is nothing to free */
-	/* A bit for each of vm_checkpoint_dirs() that a peer could not list, and the last such
-	 * peer. */
+	/* A bit for each of vm_checkpoint_dirs() that a peer could not list. */
 	unsigned int unsearched;
-	char unsearched_node[NAME_SIZE];
+	char unsearched_node[NAME_SIZE]; /* the last such peer */
 	char silent_node[NAME_SIZE]; /* one whose ferryd has not answered, or "" */
 };
 
@@ -51,7 +50,7 @@ int remote_checkpoint_check(const struct vm_ctx *vm, const struct remote_checkpo
 int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *manifest,
 			      struct ferry_error *err);
 
-/* Behind a gate: owner_disk_peek_unused() for the local disk. */
+/* Call owner_disk_peek_unused() for the gate's local disk. A grown disk counts as used. */
 int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_error *err);
 
 /* Whether the owner record expects memory that may be in DIR. True if it cannot be read. */

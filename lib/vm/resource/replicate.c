@@ -23,10 +23,13 @@ static char **target_nodes(const struct vm_ctx *vm, const char *peers,
 	if (!on_drbd && vm->opts->peers)
 		return g_strsplit(vm->opts->peers, " ", 0);
 	nodes = g_new0(char *, n + 1);
-	for (unsigned int i = 0; i < n; i++)
-		nodes[i] = g_strdup(on_drbd ? cluster_node_of_host(members, vm->conf.hosts[i],
-								   vm->opts->deadline, buf)
-					    : members->nodes[i]);
+	for (unsigned int i = 0; i < n; i++) {
+		if (on_drbd)
+			nodes[i] = g_strdup(cluster_node_of_host(members, vm->conf.hosts[i],
+								 vm->opts->deadline, buf));
+		else
+			nodes[i] = g_strdup(members->nodes[i]);
+	}
 	return nodes;
 }
 
@@ -49,8 +52,9 @@ const char *vm_find_replica_node(const struct vm_ctx *vm, const struct cluster_m
 }
 
 /*
- * A peer that missed the start of this epoch still has older checkpoints, and would need twice the
- * space. Only a guest that has been resumed proves them stale.
+ * Have the peers delete the checkpoints of earlier epochs. A peer that missed the start of this
+ * epoch still has them, and would need twice the space. Only a guest that has been resumed proves
+ * them stale.
  */
 static void expire_old_replicas(const struct vm_ctx *vm)
 {

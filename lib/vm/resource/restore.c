@@ -28,6 +28,10 @@ static void candidate_clear(struct candidate *candidate)
 	manifest_clear(&candidate->manifest);
 }
 
+/*
+ * Update BEST from the directory NAME. Unless on_stale=fail, this skips an unusable checkpoint, and
+ * a dead directory in which the owner record expects none.
+ */
 static int scan_directory(const struct vm_ctx *vm, const struct store_name *name, const char *uuid,
 			  struct candidate *best, struct ferry_error *err)
 {
@@ -97,7 +101,7 @@ bool vm_checkpoint_exists(const struct vm_ctx *vm)
 
 bool vm_checkpoint_may_be_current(const struct manifest *manifest, const struct owner_record *owner)
 {
-	/* The record has the claim of a guest whose start was interrupted. */
+	/* After an interrupted start, the record's nonce is the claim in the manifest. */
 	return strcmp(manifest->uuid, owner->uuid) == 0 &&
 	       (manifest->epoch >= owner->epoch || strcmp(manifest->claim, owner->nonce) == 0);
 }
@@ -157,7 +161,8 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 }
 
 /*
- * Without a gate the node is Primary already, so the record can decide first. It must: a restore
+ * Check MANIFEST against the owner record on the checkpoint volume; -ESTALE if it is stale. Without
+ * a gate the node is Primary already, so this can precede the restore. It must, because a restore
  * overwrites the TPM state, of which there is no replica.
  */
 static int check_volume_owner(const struct vm_ctx *vm, const struct manifest *manifest,
@@ -233,13 +238,16 @@ static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *rem
 	return 0;
 }
 
-/* A stale checkpoint must not even be restored paused: it would bring back an old domain XML. */
+/*
+ * Restore BEST, paused, or return -ESTALE if the owner record rules it out. A stale checkpoint must
+ * not even be restored paused, because it would bring back an old domain XML.
+ */
 static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best, const char *uuid,
 				struct ferry_error *err)
 {
 	int r;
 
-	/* This guest's record says nothing about it, and what is stale gets deleted. */
+	/* Another guest's checkpoint must not be reported as stale, or it would be deleted. */
 	if (uuid[0] && strcmp(best->manifest.uuid, uuid) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "it belongs to another guest of that name, with UUID %s",
@@ -285,10 +293,15 @@ static int restore_replica(struct vm_ctx *vm, struct candidate *best, const char
 	if (r == 0)
 		r = restore_unless_stale(vm, best, uuid, &cause);
 	error_clear(err);
-	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+	if (r < 0)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	return 0;
 }
 
-/* The restored domain is paused, and has not yet written to the disks that it has opened. */
+/*
+ * Check the hot-plugged disks of a guest that another node has saved. It is not too late for that:
+ * the restored domain is paused, and has not written to them.
+ */
 static int check_saved_elsewhere(const struct vm_ctx *vm, const struct manifest *manifest,
 				 struct ferry_error *err)
 {
@@ -298,7 +311,9 @@ static int check_saved_elsewhere(const struct vm_ctx *vm, const struct manifest 
 	if (!vm->guest.shared || strcmp(manifest->node, vm->opts->node) == 0)
 		return 0;
 	r = virt_lookup(vm->conn, vm->domain, &dom, err);
-	return r < 0 || !dom ? r : vm_config_check_hot_plugged(vm, dom, NULL, err);
+	if (r < 0 || !dom)
+		return r;
+	return vm_config_check_hot_plugged(vm, dom, NULL, err);
 }
 
 static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remote,
@@ -328,7 +343,7 @@ static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remot
 	if (r == -EBADMSG && vm->opts->checkpoint_peers)
 		r = restore_replica(vm, &best, remote->uuid, &cause);
 	if (r == 0 || (r == -ESTALE && !configured.is_volume)) {
-		/* Have it deleted once the guest runs, unless POLICY must name the volume. */
+		/* Name the checkpoint in POLICY, so that it is deleted once the guest runs. */
 		g_strlcpy(policy->store, best.store_name, sizeof policy->store);
 		memcpy(policy->id, best.manifest.id, sizeof policy->id);
 	}
@@ -350,7 +365,10 @@ static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remot
 	return r;
 }
 
-/* A boot would make a checkpoint stale that a peer has, but could not list. */
+/*
+ * Return -EAGAIN if the owner record expects a checkpoint, and a peer could not be searched. A boot
+ * would make that checkpoint stale.
+ */
 static int check_peers_searched(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
 				struct ferry_error *err)
 {

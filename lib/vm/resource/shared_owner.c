@@ -39,7 +39,10 @@ char *vm_hash_disks(const struct domxml *def)
 	return g_string_free(disks, FALSE);
 }
 
-/* The record's file is next to the first writable disk, if that is a file. */
+/*
+ * Fill in SHARED's disks, and its file, which is beside the first writable disk if that is a file
+ * too.
+ */
 static void set_disks(const struct domxml *def, struct owner_shared *shared)
 {
 	g_autofree char *disks = vm_hash_disks(def);
@@ -56,8 +59,9 @@ static void set_disks(const struct domxml *def, struct owner_shared *shared)
 }
 
 /*
- * The UUID comes from the config file, because libvirt generates one if that has none. But a guest
- * that has claimed an epoch did so with its live UUID. The disk comes from the live domain, if any.
+ * Fill RET_SHARED with the UUID and disks by which the owner record is found. The UUID comes from
+ * the config file, because libvirt generates one if the file has none. But a guest that has claimed
+ * an epoch did so with its live UUID. The disks come from the live domain, if any.
  */
 static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_shared,
 			 struct ferry_error *err)

@@ -50,7 +50,10 @@ static bool are_implied(const char *options)
 				    options, G_REGEX_RAW, 0);
 }
 
-/* Whether VALUE needs no counterpart. Deleting a utilization attribute is done by now. */
+/*
+ * Whether the parameter can be dropped, because VALUE asks for nothing more. VirtualDomain has
+ * already deleted the attributes that unset_utilization_* names.
+ */
 static bool is_void(const char *name, const char *value)
 {
 	if (g_str_has_prefix(name, "unset_utilization_"))
@@ -67,7 +70,7 @@ static void add_param(GPtrArray *params, const char *name, const char *value)
 	g_ptr_array_add(params, g_strconcat(name, "=", value, NULL));
 }
 
-/* That is the default in VirtualDomain, unless the attribute is to be deleted. */
+/* Whether autoset_utilization_* NAME is in effect: by default it is, unless unset_* is true. */
 static bool sets_utilization(const xmlNode *primitive, const char *name)
 {
 	g_autofree char *unset = g_strconcat("un", name + strlen("auto"), NULL);

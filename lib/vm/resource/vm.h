@@ -15,6 +15,10 @@
 
 enum vm_stop_mode { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT, VM_STOP_DESTROY };
 
+/*
+ * The parameters of ocf:ferry:vm. To add one, add a member here, and an entry to the table in
+ * helpers/vm/params.c. Strings are borrowed.
+ */
 struct vm_opts {
 	const char *domain; /* name of the domain; NULL: read from CONFIG */
 	const char *config; /* path of its XML; NULL: the domain is defined in libvirt */
