@@ -39,7 +39,9 @@ static int set_attribute(const char *instance, const char *name, uint64_t value,
 				     text,
 				     NULL };
 
-	return value ? run_checked(argv, deadline, NULL, err) : 0;
+	if (value == 0)
+		return 0;
+	return run_checked(argv, deadline, NULL, err);
 }
 
 static int update(const struct vm_opts *opts, xmlDoc *status, struct ferry_error *err)

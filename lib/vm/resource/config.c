@@ -225,8 +225,9 @@ int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom, c
 
 	if (vm->opts->gate) /* it has no such disks */
 		return 0;
-	if (virt_get_live_def(dom, &live, err) < 0)
-		return -EIO;
+	r = virt_get_live_def(dom, &live, err);
+	if (r < 0)
+		return r;
 	if (!find_unshared(live, NULL))
 		return 0;
 	r = get_vouching_xml(vm, dom, target, &xml, err);

@@ -18,8 +18,10 @@ void local_domain_clear(struct local_domain *guest)
 
 int local_domain_load(struct local_domain *guest, const char *domain, struct ferry_error *err)
 {
-	int r = guest->conn ? 0 : virt_open(hypervisor_get()->system_uri, &guest->conn, err);
+	int r = 0;
 
+	if (!guest->conn)
+		r = virt_open(hypervisor_get()->system_uri, &guest->conn, err);
 	free(take_ptr(guest->def));
 	virt_dom_free(take_ptr(guest->dom));
 	guest->info = (struct virt_info){ .state = VIRT_OFF };
@@ -28,6 +30,7 @@ int local_domain_load(struct local_domain *guest, const char *domain, struct fer
 	r = virt_lookup(guest->conn, domain, &guest->dom, err);
 	if (r < 0 || !guest->dom)
 		return r;
+	/* A domain may vanish meanwhile. Callers must not take that -ENOENT for their own. */
 	if (virt_get_info(guest->dom, &guest->info, err) < 0 ||
 	    virt_get_live_def(guest->dom, &guest->def, err) < 0)
 		return -EIO;

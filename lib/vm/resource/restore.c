@@ -226,8 +226,10 @@ static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *rem
 
 	error_clear(&cause);
 	r = remote_checkpoint_fetch(vm, remote, &fetched, policy, &cause);
+	if (r == 0 && !fetched)
+		return 0;
 	if (r == 0)
-		return fetched ? scan_directories(vm, remote->uuid, best, err) : 0;
+		return scan_directories(vm, remote->uuid, best, err);
 	if (!remote_checkpoint_is_unusable(r) || vm->opts->stale_fails)
 		return error_set(err, cause.code, cause.err,
 				 "%s: cannot fetch checkpoint from %s:%s: %s; %s", vm->domain,

@@ -23,8 +23,10 @@ static int watch_replication(const struct vm_ctx *vm, struct drbd_watch **watch,
 			     const char *resource, struct ferry_error *err)
 {
 	struct drbd_state state;
-	int r = *watch ? 0 : drbd_watch_open(resource, watch, err);
+	int r = 0;
 
+	if (!*watch)
+		r = drbd_watch_open(resource, watch, err);
 	if (r < 0)
 		return r;
 	return drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &state, err);

@@ -236,7 +236,9 @@ static int roll_back(struct vm_ctx *vm, const char *target, bool resume, struct 
 		if (r < 0)
 			return r;
 	}
-	return resume ? virt_resume(vm->dom, err) : 0;
+	if (!resume)
+		return 0;
+	return virt_resume(vm->dom, err);
 }
 
 int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *record,

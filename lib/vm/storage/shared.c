@@ -110,13 +110,14 @@ int shared_check_former_store(const struct vm_ctx *vm, const struct owner_record
 	struct remote_checkpoint remote = { .found = false };
 	struct vm_opts opts = *vm->opts;
 	struct vm_ctx former = *vm;
-	int local, r;
+	int local, r = 0;
 
 	opts.store = owner->store[0] ? owner->store : STORE_DEFAULT;
 	former.opts = &opts;
 	memcpy(remote.uuid, owner->uuid, sizeof remote.uuid);
 	local = vm_checkpoint_find_current(&former, owner);
-	r = local > 0 ? 0 : peers_check_inactive(&former, opts.deadline, &remote, err);
+	if (local <= 0)
+		r = peers_check_inactive(&former, opts.deadline, &remote, err);
 	if (r < 0)
 		return r;
 	if (local > 0 || (remote.found && vm_checkpoint_may_be_current(&remote.manifest, owner)))
