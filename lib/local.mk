@@ -438,6 +438,8 @@ libferry_a_SOURCES += \
 	lib/vm/storage/takeover.h
 
 libferry_a_SOURCES += \
+	lib/vm/migration/check.c \
+	lib/vm/migration/commit.c \
 	lib/vm/migration/converge.c \
 	lib/vm/migration/converge.h \
 	lib/vm/migration/recover.c \

@@ -247,7 +247,7 @@ inline undo_handoff(n) {
 	}
 }
 
-/* --- The source: lib/vm/migration/worker.c and recover.c */
+/* --- The source: lib/vm/migration/worker.c, commit.c and recover.c */
 
 #if defined(NO_EXIT_WAIT)
 #define migrated (job == SWITCHOVER || succeeded)

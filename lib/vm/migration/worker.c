@@ -32,149 +32,6 @@
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/storage/storage.h"
 
-#define CLOSE_S 5 /* for closing the connections to libvirt */
-#define COMMIT_MIN_MS 10000 /* for writing the handoff token */
-
-/*
- * Record that the source instance is gone, and write the handoff token if the guest needs one. Only
- * in that case, *RET_STATE gets DRBD's state after the write. This can be repeated.
- */
-static int commit(struct migration_worker *worker, const struct drbd_state **ret_state,
-		  struct ferry_error *err)
-{
-	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
-	struct ferry_deadline deadline = worker->vm.opts->deadline;
-	int r = 0;
-
-	/*
-	 * Allow time for the token even if the action's deadline has passed. The worker outlives
-	 * the action, and until the token is written, a crash would cost the guest's memory.
-	 */
-	if (deadline.at < deadline_in(COMMIT_MIN_MS).at)
-		deadline = deadline_in(COMMIT_MIN_MS);
-	if (worker->record.phase == MIGRATION_SENDING) {
-		trace_event("source-gone", "%s", worker->vm.domain);
-		r = migration_advance(&worker->record, MIGRATION_EV_SUCCEEDED, err);
-	}
-	if (r < 0 || !handoff || worker->relay)
-		return r;
-	r = handoff->commit(&worker->vm, &worker->record, deadline, err);
-	if (r < 0) {
-		error_context(err, "%s: migrated to %s, but cannot write the handoff token",
-			      worker->vm.domain, worker->target);
-		return r;
-	}
-	return drbd_watch_poll(worker->watch, ret_state, err);
-}
-
-static void finish(struct migration_worker *worker)
-{
-	worker->finished = true;
-	drbd_watch_close(take_ptr(worker->watch));
-	if (worker->lock >= 0) {
-		migration_progress_clear(worker->vm.domain);
-		close(take_fd(&worker->lock));
-	}
-	if (worker->takeover_lock >= 0)
-		close(take_fd(&worker->takeover_lock));
-	/* Only libvirt's connections are left to close, and that blocks if libvirtd hangs. */
-	detach_exit_after(CLOSE_S);
-}
-
-bool migration_hands_off_early(const struct vm_opts *opts)
-{
-	return storage_has_handoff(opts) && opts->early_handoff &&
-	       !storage_handoff_unconfirmed(opts);
-}
-
-/*
- * Do the source's half of an early handoff: let migrate_to succeed, then close the gate and demote
- * while Pacemaker schedules its next action. This does nothing if migrate_to was killed, because
- * Pacemaker then considers the migration failed, and would never confirm the handoff.
- */
-static void release_early(struct migration_worker *worker, const struct drbd_state *state)
-{
-	struct ferry_error problem = FERRY_ERROR_INIT;
-
-	if (!migration_hands_off_early(worker->vm.opts) || !detach_succeed(worker->self))
-		return;
-	/*
-	 * The record is written after the reply, so as not to delay that. If the write fails, a
-	 * recovery finds the token on the disk.
-	 */
-	if (migration_advance(&worker->record, MIGRATION_EV_COMMITTED, &problem) < 0)
-		log_warning("%s", problem.text);
-	storage_driver(worker->vm.opts)->handoff->release(&worker->vm, state);
-	finish(worker);
-}
-
-void migration_finish_early(struct migration_worker *worker)
-{
-	struct ferry_error problem = FERRY_ERROR_INIT;
-	const struct drbd_state *state;
-
-	if (commit(worker, &state, &problem) == 0 && drbd_fully_redundant(state))
-		release_early(worker, state);
-	if (worker->finished)
-		return;
-	log_info("%s: no early handoff: %s", worker->vm.domain,
-		 problem.code ? problem.text : "a replica is out of date");
-}
-
-static int complete_migration(struct migration_worker *worker, struct ferry_error *err)
-{
-	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
-	const struct drbd_state *state;
-	char text[160];
-	int r;
-
-	/* There is nothing to commit after an early handoff, or if the guest is lost. */
-	if (worker->finished || worker->record.phase == MIGRATION_IN_DOUBT)
-		return 0;
-	r = virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
-				    deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS),
-				    err);
-	if (r < 0) {
-		error_context(err,
-			      "%s: libvirt reports success, but the source instance still exists",
-			      worker->vm.domain);
-		return r;
-	}
-	if (!handoff && !worker->relay)
-		migration_resume_target(worker);
-	r = commit(worker, &state, err);
-	if (r < 0)
-		return r;
-	if (!handoff || worker->relay)
-		return migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
-	/* If the local disk has failed, a token that was written must be on the peer's disk. */
-	if (drbd_peers_current(state, text, sizeof text) || !drbd_all_uptodate(state)) {
-		if (worker->watch && drbd_fully_redundant(state))
-			release_early(worker, state);
-		if (worker->finished)
-			return 0;
-		return migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
-	}
-
-	/* The target has the memory, but its replica is out of date, so the guest must return. */
-	trace_event("replica-behind", "%s", text);
-	r = migration_advance(&worker->record, MIGRATION_EV_NO_REPLICA, err);
-	if (r < 0 || migration_target_died(worker))
-		return r;
-	r = migration_send_back(worker, err);
-	if (r < 0) {
-		error_context(err,
-			      "%s: held on %s, whose disk is out of date, and cannot be migrated "
-			      "back; it can resume there after the resync",
-			      worker->vm.domain, worker->target);
-		return r;
-	}
-	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-			 "replication of '%s' was lost at the switchover (%s); the guest was "
-			 "migrated back to the source",
-			 worker->vm.conf.resource, text);
-}
-
 /* Whether an earlier worker has already migrated the guest to this target. */
 static bool is_repeated(struct migration_worker *worker)
 {
@@ -239,7 +96,7 @@ static int migrate_locked(struct migration_worker *worker, struct ferry_error *e
 	}
 	if (r < 0)
 		return r;
-	return complete_migration(worker, err);
+	return migration_complete(worker, err);
 }
 
 /*
@@ -304,7 +161,7 @@ static int worker_main(void *arg, struct detached *self, struct ferry_error *err
 	};
 	int r = run_worker(&worker, job->opts, err);
 
-	finish(&worker);
+	migration_finish(&worker);
 	if (r < 0)
 		detach_fail(self, err);
 	else

@@ -10,6 +10,9 @@
 #include "lib/vm/resource/endpoint.h"
 #include "lib/vm/resource/migration_record.h"
 
+/* For a reply from the target's libvirtd: enough to retransmit a lost packet a few times. */
+#define TARGET_QUERY_MS 30000
+
 struct migration_worker {
 	struct vm_ctx vm;
 	const char *target;
@@ -32,11 +35,15 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
 /* Fail where migration_run() would refuse to begin, or would have to wait. Changes nothing. */
 int migration_dry_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
+/* check.c */
+
 /*
  * Check the guest, its storage and the target before anything is sent. An instance that an earlier
  * migration has left on the target is destroyed, if it is provably not the successor.
  */
 int migration_check(struct migration_worker *worker, struct ferry_error *err);
+
+/* send.c */
 
 /*
  * After migration_check(): write the record and send the memory, retrying as migration_retries
@@ -44,6 +51,8 @@ int migration_check(struct migration_worker *worker, struct ferry_error *err);
  * error, ERR says where the guest is.
  */
 int migration_send(struct migration_worker *worker, struct ferry_error *err);
+
+/* target.c */
 
 /*
  * Whether the guest has no QEMU on either node, so that its memory is lost. Then migrate_to must
@@ -61,9 +70,18 @@ bool migration_target_died(const struct migration_worker *worker);
  */
 void migration_resume_target(struct migration_worker *worker);
 
-/* Destroy the instance that migration ID has left on the target, if there is one. */
+/* Destroy the held or reserved instance that migration ID left on the target. Has no timeout. */
+int migration_destroy_leftover(struct migration_worker *worker, const char *id,
+			       struct ferry_error *err);
+
+/* Likewise, but first make sure that the target's libvirt answers. */
 int migration_destroy_target(struct migration_worker *worker, const char *id,
 			     struct ferry_error *err);
+
+/* Migrate a held guest back from the target and resume it, because its disk cannot follow. */
+int migration_send_back(struct migration_worker *worker, struct ferry_error *err);
+
+/* commit.c */
 
 /*
  * Whether the worker is to release the disks ahead of Pacemaker, after its reply. It does not if
@@ -78,5 +96,11 @@ bool migration_hands_off_early(const struct vm_opts *opts);
  */
 void migration_finish_early(struct migration_worker *worker);
 
-/* Migrate a held guest back from the target and resume it, because its disk cannot follow. */
-int migration_send_back(struct migration_worker *worker, struct ferry_error *err);
+/*
+ * After migration_send(), wait for the source instance to exit and commit the migration. If the
+ * target's replica has fallen behind, migrate the guest back and return -ENOTCONN.
+ */
+int migration_complete(struct migration_worker *worker, struct ferry_error *err);
+
+/* Release the worker's locks, set WORKER->finished, and let the process live only briefly. */
+void migration_finish(struct migration_worker *worker);
