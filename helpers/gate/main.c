@@ -3,7 +3,6 @@
  * ferry-gate and ocf:ferry:gate: parameters, verbs and actions. To add a parameter, add an entry to
  * param_table[] below, and the member that it fills to struct gate_opts in lib/gate/gate.h.
  */
-#include <errno.h>
 #include <inttypes.h>
 #include <json-c/json.h>
 #include <stdio.h>

@@ -3,7 +3,6 @@
 #include "lib/vm/agent/gate.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/drbd/drbd.h"
@@ -15,7 +14,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/vm.h"
 #include "lib/vm/virt/hypervisor.h"

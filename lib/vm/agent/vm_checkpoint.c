@@ -4,11 +4,8 @@
 
 #include <errno.h>
 #include <glib.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "lib/owner/disk.h"
 #include "lib/owner/lineage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"

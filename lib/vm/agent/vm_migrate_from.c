@@ -4,12 +4,10 @@
  * verifies that the guest has arrived, and resumes it if nothing else will.
  */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/cluster/history.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/agent/vm.h"

@@ -4,15 +4,11 @@
  * /proc, which takes a few milliseconds and no fork. Otherwise a child process queries libvirt.
  */
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/agent/vm.h"

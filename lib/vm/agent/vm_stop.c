@@ -7,7 +7,6 @@
  * (stop_guest()). Begin reading at vm_stop().
  */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/catalog/command.h"

@@ -2,10 +2,8 @@
 /* Keeps a resource's utilization attributes equal to the size of its guest. */
 #include "lib/vm/agent/vm_utilization.h"
 
-#include <errno.h>
 #include <glib.h>
 #include <inttypes.h>
-#include <string.h>
 
 #include "lib/util/io.h"
 #include "lib/util/log.h"

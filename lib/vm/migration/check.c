@@ -7,19 +7,11 @@
  * memory and devices for the guest is checked by the ferry command, in lib/admin/preflight.
  */
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "lib/cluster/cluster.h"
-#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
-#include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/worker.h"
-#include "lib/vm/resource/locate.h"
 #include "lib/vm/resource/peer.h"
 #include "lib/vm/storage/storage.h"
 

@@ -6,21 +6,14 @@
  * the handoff token is written, and only then is the disk released. See doc/design/handoff.md.
  */
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/drbd_agent/takeover_lock.h"
-#include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/worker.h"
-#include "lib/vm/resource/identity.h"
-#include "lib/vm/resource/libvirt_jobs.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/storage/storage.h"
 

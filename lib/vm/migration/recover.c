@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"

@@ -4,8 +4,6 @@
  * the instance there, or migrate it back. The checks before a migration are in check.c.
  */
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
@@ -13,12 +11,10 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/locate.h"
 #include "lib/vm/resource/peer.h"
-#include "lib/vm/storage/storage.h"
 
 #define POLL_MS 500
 #define RESUME_TIMEOUT_MS 10000

@@ -15,14 +15,10 @@
 #include "lib/vm/migration/worker.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/owner/disk.h"
-#include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A guest's checkpoint stores, and validation of the checkpoint parameters. */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/util/io.h"

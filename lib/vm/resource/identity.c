@@ -13,7 +13,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/guest/resume_policy_file.h"
 #include "lib/vm/resource/migration_file.h"

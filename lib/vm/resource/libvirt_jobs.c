@@ -3,7 +3,6 @@
 #include "lib/vm/resource/libvirt_jobs.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"

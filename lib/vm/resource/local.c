@@ -3,8 +3,6 @@
 #include "lib/vm/resource/local.h"
 
 #include <errno.h>
-#include <glib.h>
-#include <string.h>
 
 #include "lib/util/log.h"
 #include "lib/vm/resource/config_file.h"

@@ -3,7 +3,6 @@
 #include "lib/vm/resource/locate.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/util/cleanup.h"

@@ -7,7 +7,6 @@
 
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/managed_save.h"

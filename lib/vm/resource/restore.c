@@ -2,8 +2,6 @@
 /* Selecting and restoring a checkpoint when a guest is started. */
 #include <errno.h>
 #include <glib.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/catalog/command.h"

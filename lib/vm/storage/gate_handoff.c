@@ -3,7 +3,6 @@
 #include "lib/vm/storage/gate_handoff.h"
 
 #include <errno.h>
-#include <glib.h>
 
 #include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
@@ -12,7 +11,6 @@
 #include "lib/gate/gate.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/storage/gate_start.h"
 
 /* Releasing the disk is downtime. After this time, the rest is left to Pacemaker's actions. */

@@ -3,7 +3,6 @@
 #include "lib/vm/storage/gate_start.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
