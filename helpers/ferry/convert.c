@@ -256,15 +256,18 @@ static int plan_drbd(const struct command *cmd, struct conversion *conv, struct 
 		     struct ferry_error *err)
 {
 	g_auto(GStrv) params = NULL;
+	int r;
 
 	conv->params = g_strdup(cmd->options.params ? cmd->options.params : "");
-	if (parse_vm_params(cmd->cli, conv->params, &params, err) < 0)
-		return -EINVAL;
+	r = parse_vm_params(cmd->cli, conv->params, &params, err);
+	if (r < 0)
+		return r;
 	opts.transport = layout_param(params, "migration_transport");
 	opts.transport = opts.transport ? opts.transport : "tls";
 	opts.address_attribute = layout_param(params, "migration_address_attribute");
-	if (convert_plan_drbd(conv, &opts, err) < 0)
-		return -EINVAL;
+	r = convert_plan_drbd(conv, &opts, err);
+	if (r < 0)
+		return r;
 	return configure_converted(cmd->cli, conv, true, err);
 }
 
@@ -294,7 +297,8 @@ static int load_or_plan(const struct command *cmd, struct conversion *conv,
 
 	/* The conversion to DRBD lacks at most its handover to Pacemaker. */
 	if (r == 0 && options->to_plain && !conv->to_plain && conv->configured) {
-		r = options->dry_run ? 0 : convert_run(conv, opts, err);
+		if (!options->dry_run)
+			r = convert_run(conv, opts, err);
 		if (r < 0)
 			return r;
 		conversion_clear(conv);
@@ -312,8 +316,9 @@ static int load_or_plan(const struct command *cmd, struct conversion *conv,
 				 "%s has no unfinished conversion on this node; see --to-plain",
 				 options->guest);
 	strcpy(conv->domain, options->guest);
-	return options->to_plain ? plan_plain(cmd, conv, opts, err)
-				 : plan_drbd(cmd, conv, *opts, err);
+	if (options->to_plain)
+		return plan_plain(cmd, conv, opts, err);
+	return plan_drbd(cmd, conv, *opts, err);
 }
 
 static void on_interrupt(int sig)
@@ -335,7 +340,10 @@ static int run(struct command *cmd, struct conversion *conv, const struct conver
 	if (conv->to_plain && !conv->has_replica)
 		drbd_conf_load(conv->resource, opts->deadline, &cmd->conf, NULL);
 	signal(SIGINT, on_interrupt);
-	r = cmd->options.abort ? convert_abort(conv, opts, err) : convert_run(conv, opts, err);
+	if (cmd->options.abort)
+		r = convert_abort(conv, opts, err);
+	else
+		r = convert_run(conv, opts, err);
 	if (cmd->phase && isatty(STDERR_FILENO))
 		fputc('\n', stderr);
 	if (r == -EALREADY)
@@ -370,8 +378,12 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	int r;
 
 	(void)ret_code;
-	if (cli_read_params(cli, &cmd.options, err) < 0 || check_options(&cmd, err) < 0)
-		return -EINVAL;
+	r = cli_read_params(cli, &cmd.options, err);
+	if (r < 0)
+		return r;
+	r = check_options(&cmd, err);
+	if (r < 0)
+		return r;
 	lock = journal_lock(options->guest, err);
 	if (lock < 0)
 		return lock;
@@ -397,12 +409,12 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		return r;
 	if (options->abort && !conv.configured)
 		show_abort(&cmd, &conv);
+	else if (options->dry_run)
+		show_plan(&cmd, &conv, "Would convert");
 	else
-		show_plan(&cmd, &conv,
-			  options->dry_run ? "Would convert"
-			  : r		   ? "Still converting"
-					   : "Converting");
-	r = options->dry_run ? 0 : run(&cmd, &conv, &opts, err);
+		show_plan(&cmd, &conv, r > 0 ? "Still converting" : "Converting");
+	if (!options->dry_run)
+		r = run(&cmd, &conv, &opts, err);
 	answer(cli, &conv);
-	return r;
+	return MIN(r, 0);
 }

@@ -26,6 +26,7 @@
 #include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/resource/migration_file.h"
 
+/* Run OP on each peer. A tiebreaker never runs the guest, and gets only DRBD's operations. */
 static int call_peers(const struct conversion *conv, const struct node_op *op,
 		      struct json_object *args, const struct convert_opts *opts,
 		      struct ferry_error *err)
@@ -39,7 +40,7 @@ static int call_peers(const struct conversion *conv, const struct node_op *op,
 	return r;
 }
 
-/* Takes ownership of ARGS. */
+/* Run OP on this node, and then on the peers. Releases ARGS. */
 static int call_all(const struct conversion *conv, const struct node_op *op,
 		    struct json_object *args, const struct convert_opts *opts,
 		    struct ferry_error *err)
@@ -47,7 +48,9 @@ static int call_all(const struct conversion *conv, const struct node_op *op,
 	json_auto struct json_object *owned = args;
 	int r = node_call(NULL, op, owned, opts->deadline, NULL, err);
 
-	return r < 0 ? r : call_peers(conv, op, owned, opts, err);
+	if (r < 0)
+		return r;
+	return call_peers(conv, op, owned, opts, err);
 }
 
 /* The guest's resources in the cluster. */
@@ -62,7 +65,10 @@ static void resources_clear(struct resources *resources)
 	xmlFreeDoc(resources->cib);
 }
 
-/* Another guest may have the same ID. The gate identifies one whose file has been moved. */
+/*
+ * Returns the primitive CONV->instance, or NULL if there is none or it is another guest's. The
+ * guest is identified by its XML file or, in case that has been moved, by its gate.
+ */
 static const xmlNode *find_own_resource(const struct conversion *conv, const xmlNode *cib)
 {
 	g_autofree char *xpath = g_strdup_printf("resources//primitive[@id='%s']", conv->instance);
@@ -73,7 +79,7 @@ static const xmlNode *find_own_resource(const struct conversion *conv, const xml
 	return conv->resource[0] && g_str_equal(cib_param(vm, "gate"), conv->resource) ? vm : NULL;
 }
 
-/* Returns 1, or 0 if the cluster has none. */
+/* Returns 1 with the guest's RESOURCES, 0 if the cluster has none, or -errno. */
 static int find_resources(const struct conversion *conv, const struct convert_opts *opts,
 			  struct resources *resources, struct ferry_error *err)
 {
@@ -100,7 +106,9 @@ int convert_has_resources(const struct conversion *conv, const struct convert_op
 	xml_autodoc xmlDoc *cib = NULL;
 	int r = resources_read_configuration(opts->deadline, &cib, err);
 
-	return r < 0 ? r : find_own_resource(conv, xmlDocGetRootElement(cib)) != NULL;
+	if (r < 0)
+		return r;
+	return find_own_resource(conv, xmlDocGetRootElement(cib)) != NULL;
 }
 
 int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
@@ -144,8 +152,9 @@ int convert_set_managed(const struct conversion *conv, bool managed,
 }
 
 /*
- * Returns 1 if a conversion to DRBD has added its resources. Until then DRBD is its own. Afterwards
- * nothing proves that Pacemaker has never moved or saved the guest, so it is too late for an abort.
+ * Find out whether a conversion to DRBD has added its resources, and note that in CONV. Returns 1
+ * if so, else 0 or -errno. If they have been removed since, deletes the journal and returns
+ * -EALREADY.
  */
 static int check_instance(struct conversion *conv, const struct convert_opts *opts,
 			  struct ferry_error *err)
@@ -160,11 +169,12 @@ static int check_instance(struct conversion *conv, const struct convert_opts *op
 	r = find_resources(conv, opts, &resources, err);
 	if (r == 0 && conv->configured) {
 		r = journal_delete(conv, err);
-		return r < 0 ? r
-			     : error_set(err, OCF_ERR_ARGS, EALREADY,
-					 "%s was converted, and has left the cluster since; see "
-					 "ferry configure",
-					 conv->domain);
+		if (r < 0)
+			return r;
+		return error_set(err, OCF_ERR_ARGS, EALREADY,
+				 "%s was converted, and has left the cluster since; see "
+				 "ferry configure",
+				 conv->domain);
 	}
 	if (r == 0)
 		conv->instance[0] = '\0';
@@ -206,9 +216,11 @@ static int synchronize(const struct conversion *conv, struct local_domain *guest
 
 	if (r < 0)
 		return r;
-	/* A peer may have been restarted. The synchronization may take hours. */
+	/* Bring DRBD up on the peers again, in case one has been rebooted. */
 	r = call_peers(conv, &replica_op_create, replica, opts, err);
-	return r < 0 ? r : await_replica(conv, opts, err);
+	if (r < 0)
+		return r;
+	return await_replica(conv, opts, err);
 }
 
 static int add_resources(struct conversion *conv, struct local_domain *guest,
@@ -230,17 +242,21 @@ static int add_resources(struct conversion *conv, struct local_domain *guest,
 		conv->was_running = true;
 		r = copy_adopt(conv, guest, err);
 	} else if (guest->info.state == VIRT_OFF) {
-		r = replica_is_gated(&conv->replica) ? gate_close(&gate, err) : 0;
+		if (replica_is_gated(&conv->replica))
+			r = gate_close(&gate, err);
 	} else {
-		r = error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
-			      virt_state_name(guest->info.state));
+		r = ask_to_resume(conv->domain, guest, err);
 	}
 	if (r < 0)
 		return r;
 
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
-	if (journal_write(conv, err) < 0 || opts->configure(opts->arg, conv, err) < 0)
-		return -EIO;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	r = opts->configure(opts->arg, conv, err);
+	if (r < 0)
+		return r;
 	conv->configured = true;
 	r = journal_write(conv, err);
 	trace_event("configured", "%s", conv->instance);
@@ -266,10 +282,7 @@ static bool is_handed_over(const struct conversion *conv, const struct convert_o
 	return true;
 }
 
-/*
- * drbd_up() restores the fencing policy, whose handler needs the resources. So this is due even if
- * the administrator has made Pacemaker manage them meanwhile.
- */
+/* Restore DRBD's fencing policy, whose handler needs the resources, and make them managed. */
 static int hand_to_pacemaker(const struct conversion *conv, const struct convert_opts *opts,
 			     struct ferry_error *err)
 {
@@ -277,31 +290,35 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 	const struct drbd_agent_opts disk = { .resource = conv->resource,
 					      .no_peer_wait = true,
 					      .deadline = opts->deadline };
-	int r = drbd_load_module(opts->deadline, err);
+	bool managed;
+	int r = load_drbd_state(conv, opts->deadline, &state, err);
 
-	if (r == 0)
-		r = drbd_get_state(conv->resource, opts->deadline, &state, err);
 	if (r < 0)
 		return r;
-	if (is_handed_over(conv, opts)) {
-		r = state.exists ? drbd_up(conv->resource, opts->deadline, err) : 0;
-		return r < 0 ? r : convert_set_managed(conv, true, opts, err);
+	managed = is_handed_over(conv, opts);
+	/* This restores the fencing policy, so it is due even if the resources are managed. */
+	if (state.exists)
+		r = drbd_up(conv->resource, opts->deadline, err);
+	else if (!managed)
+		r = drbd_agent_start(&disk, err);
+	if (r < 0)
+		return r;
+	if (managed)
+		return convert_set_managed(conv, true, opts, err);
+	if (state.exists && state.role == DRBD_PRIMARY) {
+		r = resources_await_probes(conv->instance, opts->deadline, err);
+		if (r < 0)
+			return r;
 	}
-	r = state.exists ? drbd_up(conv->resource, opts->deadline, err)
-			 : drbd_agent_start(&disk, err);
-	if (r < 0)
-		return r;
-	if (state.exists && state.role == DRBD_PRIMARY &&
-	    resources_await_probes(conv->instance, opts->deadline, err) < 0)
-		return -EIO;
 	/* A peer that was lost without that policy believes itself UpToDate until it connects. */
-	if (await_connection(conv, opts->deadline, &state, err) < 0) {
+	r = await_connection(conv, opts->deadline, &state, err);
+	if (r < 0) {
 		error_context(err,
 			      "a peer may be outdated (if DRBD is down there: drbdadm up %s; if it "
 			      "is lost for good: crm resource manage, for the guest, gate and "
 			      "disk)",
 			      conv->resource);
-		return -ENOTCONN;
+		return r;
 	}
 	return convert_set_managed(conv, true, opts, err);
 }
@@ -309,16 +326,21 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
 			    struct ferry_error *err)
 {
+	int r;
+
 	if (conv->step == CONVERT_PREPARE) {
-		if (call_all(conv, &replica_op_create, replica_to_json(&conv->replica), opts, err) <
-		    0)
-			return -EIO;
+		r = call_all(conv, &replica_op_create, replica_to_json(&conv->replica), opts, err);
+		if (r < 0)
+			return r;
 		trace_event("replica-created", "%s", conv->resource);
 	}
 	return attach_drbd(conv, opts, err);
 }
 
-/* Between two runs, virsh migrate may have left only its definition here, and outdated disks. */
+/*
+ * Fail if the guest has left this node before the switch. Between two runs, virsh migrate may have
+ * left only its definition and outdated disks here.
+ */
 static int check_not_moved(const struct conversion *conv, const struct local_domain *guest,
 			   const struct convert_opts *opts, struct ferry_error *err)
 {
@@ -338,11 +360,21 @@ static int check_not_moved(const struct conversion *conv, const struct local_dom
 static int copy_to_drbd(struct conversion *conv, struct local_domain *guest,
 			const struct convert_opts *opts, struct ferry_error *err)
 {
+	int r;
+
 	/* The guest may leave while DRBD connects. */
-	if (convert_prepare_replica(conv, opts, err) < 0 ||
-	    local_domain_load(guest, conv->domain, err) < 0 ||
-	    check_not_moved(conv, guest, opts, err) < 0 || begin_copy_step(conv, err) < 0)
-		return -EIO;
+	r = convert_prepare_replica(conv, opts, err);
+	if (r < 0)
+		return r;
+	r = local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	r = check_not_moved(conv, guest, opts, err);
+	if (r < 0)
+		return r;
+	r = begin_copy_step(conv, err);
+	if (r < 0)
+		return r;
 	return copy_disks(conv, guest, opts, err);
 }
 
@@ -371,12 +403,17 @@ static int to_drbd(struct conversion *conv, struct local_domain *guest,
 	if (r < 0 && conv->step == CONVERT_FINISH && !conv->configured)
 		copy_track_disks(conv, guest, NULL); /* until the next run */
 	sigprocmask(SIG_SETMASK, &old, NULL);
-	return r < 0 ? r : hand_to_pacemaker(conv, opts, err);
+	if (r < 0)
+		return r;
+	return hand_to_pacemaker(conv, opts, err);
 }
 
 /* To plain images */
 
-/* An abort may SKIP_LOST peers, because no resource of the cluster uses what stays there. */
+/*
+ * Run the cleanup OP on each peer. With SKIP_LOST, only warn about a peer that is unreachable. An
+ * abort can afford that, because no resource of the cluster uses what stays there.
+ */
 static int clean_peers(const struct conversion *conv, const struct node_op *op,
 		       struct json_object *args, bool skip_lost, const struct convert_opts *opts,
 		       struct ferry_error *err)
@@ -402,15 +439,21 @@ static int clean_peers(const struct conversion *conv, const struct node_op *op,
 	return 0;
 }
 
-/* Afterwards the vm agent cannot identify the guest, so the stop of its resource is harmless. */
+/*
+ * Remove all by which the vm agent identifies the guest, so that the stop of its resource leaves it
+ * running.
+ */
 static int release_guest(struct conversion *conv, const struct local_domain *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	json_auto struct json_object *args = NULL;
 	int r;
 
-	if (guest->info.state != VIRT_OFF && virt_clear_metadata(guest->dom, err) < 0)
-		return -EIO;
+	if (guest->info.state != VIRT_OFF) {
+		r = virt_clear_metadata(guest->dom, err);
+		if (r < 0)
+			return r;
+	}
 	args = json_object_new_object();
 	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "config", conv->config);
@@ -424,7 +467,9 @@ static int release_guest(struct conversion *conv, const struct local_domain *gue
 	r = clean_peers(conv, &definition_op_release, args, conv->has_replica, opts, err);
 	if (r == 0 && !conv->has_replica)
 		r = copy_record_definition(conv, guest, err);
-	return r < 0 ? r : node_call(NULL, &definition_op_release, args, opts->deadline, NULL, err);
+	if (r < 0)
+		return r;
+	return node_call(NULL, &definition_op_release, args, opts->deadline, NULL, err);
 }
 
 int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
@@ -435,9 +480,12 @@ int convert_remove_resources(const struct conversion *conv, const struct convert
 
 	if (r <= 0)
 		return r;
-	if (resources_disable(conv->instance, opts->deadline, err) < 0 ||
-	    resources_manage(&resources.removal, opts->deadline, err) < 0)
-		return -EIO;
+	r = resources_disable(conv->instance, opts->deadline, err);
+	if (r < 0)
+		return r;
+	r = resources_manage(&resources.removal, opts->deadline, err);
+	if (r < 0)
+		return r;
 	return removal_run(&resources.removal, opts->deadline, err);
 }
 
@@ -450,7 +498,9 @@ static int remove_replica(const struct conversion *conv, bool skip_lost,
 	json_add_string(args, "resource", conv->resource);
 	json_add_string(args, "id", conv->has_replica ? conv->replica.id : "");
 	r = node_call(NULL, &replica_op_remove, args, opts->deadline, NULL, err);
-	return r < 0 ? r : clean_peers(conv, &replica_op_remove, args, skip_lost, opts, err);
+	if (r < 0)
+		return r;
+	return clean_peers(conv, &replica_op_remove, args, skip_lost, opts, err);
 }
 
 int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
@@ -475,7 +525,10 @@ static bool is_switched_image(const struct conversion *conv, const char *file)
 	return false;
 }
 
-/* The vm agent notes a pivot by hand as it does an overlay. A note of any other file stays. */
+/*
+ * Delete the ban by which the vm agent has noted a manual pivot, which it takes for an overlay. The
+ * ban stays if it names any file other than this conversion's images.
+ */
 static int delete_pivot_note(const struct conversion *conv, const struct convert_opts *opts,
 			     struct ferry_error *err)
 {
@@ -496,7 +549,7 @@ static int delete_pivot_note(const struct conversion *conv, const struct convert
 	return pacemaker_remove(xpath, opts->deadline, err);
 }
 
-/* The administrator gives up whatever DRBD has, but the guest must not be running on it. */
+/* For --force: give up what DRBD has, provided that no peer has the guest. */
 static int prefer_images(struct conversion *conv, const struct convert_opts *opts,
 			 struct ferry_error *err)
 {
@@ -522,11 +575,16 @@ static int prefer_images(struct conversion *conv, const struct convert_opts *opt
 static int retire_replica(struct conversion *conv, const struct convert_opts *opts,
 			  struct ferry_error *err)
 {
-	const int r = opts->force && is_in_doubt(conv) ? prefer_images(conv, opts, err)
-						       : copy_retire_replica(conv, opts, err);
+	int r;
 
+	if (opts->force && is_in_doubt(conv))
+		r = prefer_images(conv, opts, err);
+	else
+		r = copy_retire_replica(conv, opts, err);
+	if (r < 0)
+		return r;
 	/* Until now the note may have been all that kept the cluster from booting DRBD. */
-	return r < 0 ? r : delete_pivot_note(conv, opts, err);
+	return delete_pivot_note(conv, opts, err);
 }
 
 static int copy_to_plain(struct conversion *conv, struct local_domain *guest,
@@ -546,9 +604,15 @@ static int copy_to_plain(struct conversion *conv, struct local_domain *guest,
 	if (conv->step != CONVERT_FINISH && !conv->has_replica && conversion_switched(conv) == 0 &&
 	    check_replica_complete(conv, opts, err) < 0)
 		return -EINVAL;
-	if (copy_record_epoch(conv, err) < 0 || copy_disks(conv, guest, opts, err) < 0 ||
-	    retire_replica(conv, opts, err) < 0)
-		return -EIO;
+	r = copy_record_epoch(conv, err);
+	if (r < 0)
+		return r;
+	r = copy_disks(conv, guest, opts, err);
+	if (r < 0)
+		return r;
+	r = retire_replica(conv, opts, err);
+	if (r < 0)
+		return r;
 	/* Even without a record. DRBD is taken apart next, so a later run could not look again. */
 	conv->bootable = false;
 	return journal_write(conv, err);
@@ -568,28 +632,36 @@ static int to_plain(struct conversion *conv, struct local_domain *guest,
 	    release_guest(conv, guest, opts, err) < 0)
 		return -EIO;
 	trace_event("released", "%s", conv->domain);
-	if (convert_remove_resources(conv, opts, err) < 0)
-		return -EIO;
+	r = convert_remove_resources(conv, opts, err);
+	if (r < 0)
+		return r;
 	/* The file that has been set aside may be libvirt's own, unless this is an abort. */
 	r = conv->has_replica ? 0 : copy_keep_definition(conv, guest, err);
-	return r < 0 ? r : remove_replica(conv, conv->has_replica, opts, err);
+	if (r < 0)
+		return r;
+	return remove_replica(conv, conv->has_replica, opts, err);
 }
 
 int convert_run(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
 {
 	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
-	int r;
+	int r = check_instance(conv, opts, err);
 
-	r = check_instance(conv, opts, err);
 	if (r < 0)
 		return r;
-	if (journal_write(conv, err) < 0 || copy_recover(conv, &guest, opts, err) < 0)
-		return -EIO;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	r = copy_recover(conv, &guest, opts, err);
+	if (r < 0)
+		return r;
 	if (conv->to_plain)
 		r = to_plain(conv, &guest, opts, err);
 	else
 		r = to_drbd(conv, &guest, opts, err);
-	return r < 0 ? r : journal_delete(conv, err);
+	if (r < 0)
+		return r;
+	return journal_delete(conv, err);
 }
 
 char *convert_describe_remainder(const struct conversion *conv, const struct convert_disk *disk)
@@ -597,7 +669,7 @@ char *convert_describe_remainder(const struct conversion *conv, const struct con
 	g_autofree char *xpath = g_strdup_printf("devices/disk[target/@dev='%s']", disk->target);
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *node = NULL;
-	int r;
+	int r = -ENOTSUP;
 
 	if (domxml_read_doc(conv->xml, strlen(conv->xml), &doc, NULL) == 0)
 		node = xml_xpath_node(xmlDocGetRootElement(doc), xpath);
@@ -608,7 +680,8 @@ char *convert_describe_remainder(const struct conversion *conv, const struct con
 	if (xml_prop_is(xml_child(node, "driver"), "type", "raw"))
 		return NULL;
 	/* A volume of a pool and a network disk have only a name. */
-	r = disk->source[0] == '/' ? image_has_snapshots(disk->source) : -ENOTSUP;
+	if (disk->source[0] == '/')
+		r = image_has_snapshots(disk->source);
 	if (r < 0)
 		return g_strdup_printf("%s is outdated, but Ferry cannot read it. It may have "
 				       "internal snapshots, which were not copied; see qemu-img "
@@ -644,7 +717,10 @@ static bool forbids_source(const struct conversion *conv, const struct convert_d
 
 	if (!conversion_in_place(conv))
 		return is_subject && disk->switched;
-	/* Only its own definition shows the next run that the guest may have used the new space. */
+	/*
+	 * The next run can tell that the guest has booted, and may have used the new space, only if
+	 * it boots from its own definition.
+	 */
 	return !conv->to_plain && !(is_subject && access(definition, F_OK) == 0);
 }
 
@@ -682,7 +758,10 @@ int convert_admit(const struct domxml *def, struct ferry_error *err)
 
 /* Abort */
 
-/* The originals are outdated and may be backing files of other images, so they are not reused. */
+/*
+ * Turn CONV into a conversion of its switched disks to new images. The originals are not reused:
+ * they are outdated, and may be backing files of other images.
+ */
 static int reverse(struct conversion *conv, const struct convert_opts *opts,
 		   struct ferry_error *err)
 {
@@ -728,7 +807,7 @@ static int abort_to_plain(struct conversion *conv, const struct local_domain *gu
 	return convert_set_managed(conv, true, opts, err);
 }
 
-/* The administrator gives up what was written to the images. They are kept nevertheless. */
+/* For --discard: go on with DRBD, without what was written to the images. Those are kept. */
 static int prefer_drbd(struct conversion *conv, struct local_domain *guest,
 		       const struct convert_opts *opts, struct ferry_error *err)
 {
@@ -775,7 +854,9 @@ static int finish_instead(const struct conversion *conv, const struct convert_op
 	if (r < 0)
 		return r;
 	r = journal_delete(conv, err);
-	return r < 0 ? r : -EALREADY;
+	if (r < 0)
+		return r;
+	return -EALREADY;
 }
 
 int convert_abort(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
@@ -786,13 +867,17 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	if (opts->discard)
 		return prefer_drbd(conv, &guest, opts, err);
 	r = check_instance(conv, opts, err);
-	if (r != 0)
-		return r < 0 ? r : finish_instead(conv, opts, err);
-	if (copy_recover(conv, &guest, opts, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	if (r > 0)
+		return finish_instead(conv, opts, err);
+	r = copy_recover(conv, &guest, opts, err);
+	if (r < 0)
+		return r;
 	if (conversion_in_place(conv) && !conv->to_plain) {
-		if (in_place_check_current(conv, &guest, opts, err) < 0)
-			return -EIO;
+		r = in_place_check_current(conv, &guest, opts, err);
+		if (r < 0)
+			return r;
 		conv->to_plain = true;
 	}
 	/* Either this is an abort already, or plain images are what the guest is left with. */
@@ -805,5 +890,7 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 		return reverse(conv, opts, err) < 0 ? -EINVAL : convert_run(conv, opts, err);
 	r = conv->to_plain ? abort_to_plain(conv, &guest, opts, err)
 			   : remove_replica(conv, true, opts, err);
-	return r < 0 ? r : journal_delete(conv, err);
+	if (r < 0)
+		return r;
+	return journal_delete(conv, err);
 }

@@ -18,14 +18,17 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
 /* copy.c */
 
 /*
- * Until the guest has its resources, only a definition records a snapshot beyond the end of QEMU.
- * The first function gives it one. The second copies it to the journal, with any edits, or fails if
- * the disks have changed. The third does that too, and then removes it.
+ * Define a guest that is active and transient. Until it has its resources, only a definition
+ * records a snapshot beyond the end of QEMU.
  */
 int copy_track_disks(const struct conversion *conv, struct local_domain *guest,
 		     struct ferry_error *err);
+
+/* After the switch, copy the definition to the journal. Fails if the disks have changed. */
 int copy_read_tracked(struct conversion *conv, const struct local_domain *guest,
 		      const struct convert_opts *opts, struct ferry_error *err);
+
+/* Copy the definition to the journal likewise, and undefine the guest. */
 int copy_end_tracking(struct conversion *conv, struct local_domain *guest, struct ferry_error *err);
 
 /*
@@ -50,12 +53,13 @@ int copy_recover(struct conversion *conv, struct local_domain *guest,
 int copy_disks(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 	       struct ferry_error *err);
 
-/*
- * The cluster boots from DRBD if the maintenance is ended between a pivot and the next run. So the
- * first function puts the owner record's epoch in the journal, until a disk is switched. From then
- * on the second prevents such a boot, and fails unless it can prove that there has been none.
- */
+/* Put the owner record's epoch in the journal, unless a disk is switched already. */
 int copy_record_epoch(struct conversion *conv, struct ferry_error *err);
+
+/*
+ * Once a disk is switched, keep the cluster from booting DRBD. Fails unless the epoch proves that
+ * there has been no such boot.
+ */
 int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts,
 			struct ferry_error *err);
 
@@ -64,20 +68,32 @@ int copy_adopt(const struct conversion *conv, const struct local_domain *guest,
 	       struct ferry_error *err);
 
 /*
- * Cancel the copy of those disks, and leave a stopped guest stopped. Success proves that their
- * destinations can be deleted.
+ * Cancel the copy of the disks that are not switched, and leave a stopped guest stopped. Success
+ * proves that their destinations can be deleted.
  */
 int copy_cancel(struct conversion *conv, struct local_domain *guest, struct ferry_error *err);
 
-/* Copy the definition to the journal; and define that again if libvirt's file was set aside. */
+/* Copy the definition, if there is one, to the journal, whatever its disks are. */
 int copy_record_definition(struct conversion *conv, const struct local_domain *guest,
 			   struct ferry_error *err);
+
+/* Define the guest from the journal if libvirt's file was set aside as the resource's XML. */
 int copy_keep_definition(const struct conversion *conv, const struct local_domain *guest,
 			 struct ferry_error *err);
 
 /* Check that the guest still has the disks of CONV, and read its definition again. */
 int refresh_definition(struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err);
+
+/* Returns -EBUSY, with an error that names the state of GUEST, which is not running. */
+int ask_to_resume(const char *domain, const struct local_domain *guest, struct ferry_error *err);
+
+/* Define XML, and flush libvirt's file. GUEST is not loaded again. */
+int define_durably(const struct local_domain *guest, const char *xml, struct ferry_error *err);
+
+/* Copy the UEFI variables and TPM state of GUEST, which is active or defined, to DRBD. */
+int save_guest_firmware(const char *resource, const struct local_domain *guest,
+			struct ferry_error *err);
 
 /* in_place.c */
 
@@ -96,11 +112,15 @@ int in_place_convert(struct conversion *conv, struct local_domain *guest,
 int in_place_check_current(struct conversion *conv, const struct local_domain *guest,
 			   const struct convert_opts *opts, struct ferry_error *err);
 
-/* Undo any part of that, but leave the DRBD resource, which is outdated then. */
+/* Put the guest back on its logical volumes. Leaves the DRBD resource, which is outdated then. */
 int in_place_revert(struct conversion *conv, struct local_domain *guest,
 		    const struct convert_opts *opts, struct ferry_error *err);
 
 /* drbd.c */
+
+/* Load DRBD's module if necessary, and get the state of the resource. */
+int load_drbd_state(const struct conversion *conv, struct ferry_deadline deadline,
+		    struct drbd_state *ret_state, struct ferry_error *err);
 
 /* Disconnect DRBD, and have the next connection send everything. */
 int forget_replica(const struct conversion *conv, const struct convert_opts *opts,

@@ -25,14 +25,43 @@
 
 #define POLL_MS 100
 #define DRAIN_POLL_MS 2
-/* The guest is paused meanwhile. After this it is resumed, and the switch is tried again. */
+/* The longest pause for the copies to catch up. After it the switch is tried again later. */
 #define DRAIN_TIMEOUT_MS 2000
 #define RETRY_MS 10000
 #define ADOPT_TIMEOUT_MS 60000
 /* A switch begins when this much is left to copy, or a quarter of a second at the limit. */
 #define BACKLOG_MIB 16
 
-/* Unless the administrator has resumed or restarted it. */
+enum copy_state {
+	COPY_RUNNING,
+	COPY_READY, /* libvirt would allow a pivot of every disk */
+	COPY_DRAINED, /* and nothing is left to copy */
+};
+
+int ask_to_resume(const char *domain, const struct local_domain *guest, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", domain,
+			 virt_state_name(guest->info.state));
+}
+
+int define_durably(const struct local_domain *guest, const char *xml, struct ferry_error *err)
+{
+	int r = virt_define(guest->conn, xml, err);
+
+	if (r < 0)
+		return r;
+	return virt_sync_definitions(err);
+}
+
+int save_guest_firmware(const char *resource, const struct local_domain *guest,
+			struct ferry_error *err)
+{
+	if (!local_domain_is_active(guest))
+		return save_inactive_firmware(resource, guest->def, err);
+	return firmware_save(resource, guest->def->uuid, &guest->def->firmware, err);
+}
+
+/* Whether the domain was created only to copy its disks, and nobody has let it run since. */
 static bool is_only_for_copy(const struct conversion *conv, const struct local_domain *guest)
 {
 	return conv->created_paused && guest->info.state == VIRT_PAUSED_USER &&
@@ -82,10 +111,13 @@ static int create_paused(struct conversion *conv, struct local_domain *guest,
 {
 	virt_autodom struct virt_dom *dom = NULL;
 	g_autofree char *xml = NULL;
+	int r = disk_xml_format(conv, false, &xml, err);
 
-	if (disk_xml_format(conv, false, &xml, err) < 0 ||
-	    virt_create_paused(guest->conn, xml, &dom, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = virt_create_paused(guest->conn, xml, &dom, err);
+	if (r < 0)
+		return r;
 	return local_domain_load(guest, conv->domain, err);
 }
 
@@ -93,7 +125,9 @@ static int destroy(struct conversion *conv, struct local_domain *guest, struct f
 {
 	int r = guest_destroy(guest->dom, &guest->info, deadline_never(), err);
 
-	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	return local_domain_load(guest, conv->domain, err);
 }
 
 int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err)
@@ -109,9 +143,9 @@ int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *
 }
 
 /*
- * Only QEMU reads every kind of image, so a stopped guest is created, and never resumed. Its
- * firmware state is on DRBD whenever a disk is. But until it has a resource it can only have run
- * here, perhaps without a replicator, so that the local files are at least as new.
+ * Give a stopped guest a paused QEMU, because only QEMU reads every kind of image. If the guest is
+ * on DRBD and has a resource, it may have run on another node, so its firmware state is installed
+ * from DRBD. Without a resource it can only have run here, and the local files are at least as new.
  */
 static int activate(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
 {
@@ -121,36 +155,43 @@ static int activate(struct conversion *conv, struct local_domain *guest, struct 
 	char uuid[UUID_SIZE];
 	int r;
 
-	/* An earlier run may have been killed before it installed that. */
-	if (may_have_moved && is_only_for_copy(conv, guest) && destroy(conv, guest, err) < 0)
-		return -EIO;
+	/* An earlier run may have been killed before it installed the firmware state. */
+	if (may_have_moved && is_only_for_copy(conv, guest)) {
+		r = destroy(conv, guest, err);
+		if (r < 0)
+			return r;
+	}
 	if (local_domain_is_active(guest))
 		return 0;
-	r = on_drbd ? rescue_tpm_state(conv->resource, conv->xml, err) : 0;
+	if (on_drbd) {
+		r = rescue_tpm_state(conv->resource, conv->xml, err);
+		if (r < 0)
+			return r;
+	}
+	conv->created_paused = true;
+	r = journal_write(conv, err);
 	if (r < 0)
 		return r;
-	conv->created_paused = true;
-	if (journal_write(conv, err) < 0 || create_paused(conv, guest, err) < 0)
-		return -EIO;
+	r = create_paused(conv, guest, err);
+	if (r < 0)
+		return r;
 	trace_event("created-paused", "%s", conv->domain);
+	if (!may_have_moved)
+		return 0;
+
+	/* The live XML names the firmware files, which are replaced while there is no QEMU. */
 	files = guest->def->firmware;
 	strcpy(uuid, guest->def->uuid);
-	r = may_have_moved ? firmware_has_replica(conv->resource, uuid, &files, err) : 0;
+	r = firmware_has_replica(conv->resource, uuid, &files, err);
 	if (r <= 0)
 		return r;
-	if (destroy(conv, guest, err) < 0 ||
-	    firmware_install(conv->resource, uuid, &files, err) < 0)
-		return -EIO;
+	r = destroy(conv, guest, err);
+	if (r < 0)
+		return r;
+	r = firmware_install(conv->resource, uuid, &files, err);
+	if (r < 0)
+		return r;
 	return create_paused(conv, guest, err);
-}
-
-/* In place of that of an earlier attempt, which libvirt would refuse. */
-static int create_image(const struct conversion *conv, const struct convert_disk *disk,
-			struct ferry_error *err)
-{
-	int r = image_delete(disk->dest, conv->image_id, err);
-
-	return r < 0 ? r : image_create(disk->dest, conv->image_id, err);
 }
 
 static int begin_copy(const struct conversion *conv, const struct local_domain *guest,
@@ -161,8 +202,13 @@ static int begin_copy(const struct conversion *conv, const struct local_domain *
 	const struct virt_block_copy copy = { .path = disk->dest,
 					      .is_device = !conv->to_plain,
 					      .bandwidth_mib = opts->bandwidth_mib ? share : 0 };
-	int r = conv->to_plain ? create_image(conv, disk, err) : 0;
+	int r = 0;
 
+	/* libvirt would refuse the image of an earlier attempt. */
+	if (conv->to_plain)
+		r = image_delete(disk->dest, conv->image_id, err);
+	if (r == 0 && conv->to_plain)
+		r = image_create(disk->dest, conv->image_id, err);
 	if (r == 0)
 		r = virt_block_copy(guest->dom, disk->target, &copy, err);
 	if (r < 0)
@@ -170,7 +216,7 @@ static int begin_copy(const struct conversion *conv, const struct local_domain *
 	return r;
 }
 
-/* Returns 1 if all copies are ready for a pivot, and 2 if nothing is left to copy either. */
+/* Returns the enum copy_state of the remaining disks, or -EIO if a copy has ended. */
 static int poll_copies(const struct conversion *conv, const struct local_domain *guest,
 		       uint64_t *ret_done, uint64_t *ret_total, struct ferry_error *err)
 {
@@ -196,7 +242,9 @@ static int poll_copies(const struct conversion *conv, const struct local_domain 
 		*ret_total += total;
 		ready = ready && live_disk(guest, disk)->mirror_ready;
 	}
-	return ready ? 1 + (*ret_done == *ret_total) : 0;
+	if (!ready)
+		return COPY_RUNNING;
+	return *ret_done == *ret_total ? COPY_DRAINED : COPY_READY;
 }
 
 static int await_ready(const struct conversion *conv, struct local_domain *guest,
@@ -214,10 +262,11 @@ static int await_ready(const struct conversion *conv, struct local_domain *guest
 		r = poll_copies(conv, guest, &done, &total, err);
 		if (r < 0)
 			return r;
-		r = r > 0 && total - done <= backlog;
-		opts->progress(opts->arg, "Copying", r ? total : done, total);
-		if (r > 0)
+		if (r != COPY_RUNNING && total - done <= backlog) {
+			opts->progress(opts->arg, "Copying", total, total);
 			return 0;
+		}
+		opts->progress(opts->arg, "Copying", done, total);
 		deadline_sleep(opts->deadline, POLL_MS);
 	}
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the copy has not finished in time");
@@ -239,7 +288,10 @@ static int flush_copies(const struct conversion *conv, struct ferry_error *err)
 	return 0;
 }
 
-/* The guest is paused. Returns 0 without a pivot if the copies do not catch up in time. */
+/*
+ * Pivot the disks of the paused guest. Returns 0 without a pivot if the copies do not catch up in
+ * time.
+ */
 static int pivot(const struct conversion *conv, const struct local_domain *guest,
 		 struct ferry_error *err)
 {
@@ -247,15 +299,18 @@ static int pivot(const struct conversion *conv, const struct local_domain *guest
 	uint64_t done, total;
 	int r;
 
-	while ((r = poll_copies(conv, guest, &done, &total, err)) == 1 &&
+	while ((r = poll_copies(conv, guest, &done, &total, err)) == COPY_READY &&
 	       !deadline_passed(deadline))
 		deadline_sleep(deadline, DRAIN_POLL_MS);
-	if (r != 2)
+	if (r != COPY_DRAINED)
 		return MIN(r, 0);
-	/* The backlog was copied after the pause had flushed. Only qcow2 has metadata. */
-	r = conv->to_plain ? virt_block_flush(guest->dom, err) : 0;
-	if (r == 0)
-		r = flush_copies(conv, err);
+	/* The backlog was copied after QEMU's flush at the pause, so flush qcow2's metadata. */
+	if (conv->to_plain) {
+		r = virt_block_flush(guest->dom, err);
+		if (r < 0)
+			return r;
+	}
+	r = flush_copies(conv, err);
 	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++) {
 		if (conv->disks[i].switched)
 			continue;
@@ -266,14 +321,16 @@ static int pivot(const struct conversion *conv, const struct local_domain *guest
 	return r;
 }
 
+/* Define the guest from the journal's XML, with the destination of each switched disk. */
 static int define(const struct conversion *conv, const struct local_domain *guest,
 		  struct ferry_error *err)
 {
 	g_autofree char *xml = NULL;
+	int r = disk_xml_format(conv, false, &xml, err);
 
-	if (disk_xml_format(conv, false, &xml, err) < 0 || virt_define(guest->conn, xml, err) < 0)
-		return -EIO;
-	return virt_sync_definitions(err);
+	if (r < 0)
+		return r;
+	return define_durably(guest, xml, err);
 }
 
 int copy_record_definition(struct conversion *conv, const struct local_domain *guest,
@@ -314,27 +371,34 @@ int copy_keep_definition(const struct conversion *conv, const struct local_domai
 
 	if (r < 0 || access(path, F_OK) == 0 || !was_same_file(conv->config, path))
 		return r;
-	/* Only XML from before the switch needs the images. Any later one may have overlays. */
+	/*
+	 * XML that still has the gate needs the images put in. Later XML is used as it is, because
+	 * it may name overlays.
+	 */
 	if (domxml_find_gate(def, gate))
 		return define(conv, guest, err);
-	r = virt_define(guest->conn, conv->xml, err);
-	return r < 0 ? r : virt_sync_definitions(err);
+	return define_durably(guest, conv->xml, err);
 }
 
 /*
- * Anybody can pivot a copy that is ready. libvirt records that in the definition, which outlasts
- * the domain and a crash, so a transient guest gets one before its disks are copied.
+ * Make sure that the guest has a definition during the copy. Anybody can pivot a copy that is
+ * ready, and only the definition records that beyond a shutdown or a crash.
  */
 static int track_pivots(struct conversion *conv, struct local_domain *guest,
 			struct ferry_error *err)
 {
-	int r = guest->info.persistent ? 0 : define(conv, guest, err);
+	int r;
 
-	if (r < 0)
-		return r;
+	if (!guest->info.persistent) {
+		r = define(conv, guest, err);
+		if (r < 0)
+			return r;
+	}
 	conv->tracked = true;
 	r = journal_write(conv, err);
-	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	return local_domain_load(guest, conv->domain, err);
 }
 
 static bool is_pivoted(const struct local_domain *guest, const struct convert_disk *disk)
@@ -378,7 +442,10 @@ int copy_record_epoch(struct conversion *conv, struct ferry_error *err)
 	return journal_write(conv, err);
 }
 
-/* For owner_disk_update(). No domain has this UUID, so every one is refused as foreign. */
+/*
+ * For owner_disk_update(): store a UUID that no domain has, so that the vm agent refuses to boot
+ * any. Returns -ESTALE if the epoch shows that the guest has been started on DRBD again.
+ */
 static int disown(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
 	static const char nobody[] = "00000000-0000-0000-0000-000000000000";
@@ -394,7 +461,10 @@ static int disown(void *arg, struct owner_record *owner, struct ferry_error *err
 	return 1;
 }
 
-/* In case the administrator ends the maintenance. A disk without a record stays bootable. */
+/*
+ * Keep the cluster from booting DRBD, even if the administrator ends the maintenance. A disk
+ * without an owner record stays bootable.
+ */
 static int disown_replica(struct conversion *conv, struct ferry_deadline deadline,
 			  struct ferry_error *err)
 {
@@ -423,12 +493,14 @@ int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts
 	if (!conv->bootable || conversion_switched(conv) == 0)
 		return 0;
 	/* DRBD is down after a crash. The gate stays closed, or it would prevent a demotion. */
-	if (drbd_load_module(disk.deadline, err) < 0 ||
-	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0)
-		return -EIO;
-	r = state.role == DRBD_PRIMARY ? 0 : drbd_agent_start(&disk, err);
-	if (r == 0 && state.role != DRBD_PRIMARY)
-		r = drbd_agent_promote(&disk, err);
+	r = load_drbd_state(conv, disk.deadline, &state, err);
+	if (r < 0)
+		return r;
+	if (state.role != DRBD_PRIMARY) {
+		r = drbd_agent_start(&disk, err);
+		if (r == 0)
+			r = drbd_agent_promote(&disk, err);
+	}
 	if (r == 0)
 		r = disown_replica(conv, disk.deadline, err);
 	if (r == 0)
@@ -444,7 +516,10 @@ int copy_retire_replica(struct conversion *conv, const struct convert_opts *opts
 	return r;
 }
 
-/* After a snapshot, for example. Only libvirt's definition has that. */
+/*
+ * Returns the path of a disk that is neither its source nor its destination, such as the overlay of
+ * a snapshot, or NULL. Only libvirt knows of such a disk.
+ */
 static const char *find_newer_disk(const struct conversion *conv, const struct local_domain *guest)
 {
 	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
@@ -457,7 +532,7 @@ static const char *find_newer_disk(const struct conversion *conv, const struct l
 	return NULL;
 }
 
-/* Keep what virsh edit has changed, before the definition is replaced or removed. */
+/* Copy libvirt's definition to CONV, to keep any edits. Fails if its disks have changed. */
 static int read_definition(struct conversion *conv, const struct local_domain *guest,
 			   struct ferry_error *err)
 {
@@ -478,13 +553,13 @@ static int read_definition(struct conversion *conv, const struct local_domain *g
 	return 0;
 }
 
-/* From now on nothing must boot the guest from the sources. */
+/* After a pivot, make sure that nothing boots the guest from the outdated sources. */
 static int retire_sources(struct conversion *conv, const struct local_domain *guest,
 			  struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	/* The guest must not stay paused for this, which copy_retire_replica() makes up for. */
+	/* The guest is paused, so do not wait long. copy_retire_replica() tries again. */
 	if (conv->to_plain && disown_replica(conv, deadline_in(DRAIN_TIMEOUT_MS), &cause) < 0)
 		log_warning("%s: its old disk %s can still be booted: %s", conv->domain,
 			    conv->resource, cause.text);
@@ -502,11 +577,13 @@ int copy_adopt(const struct conversion *conv, const struct local_domain *guest,
 		.node = conv->node,
 		.deadline = deadline_in(ADOPT_TIMEOUT_MS)
 	};
+	int r;
 
 	if (conv->to_plain || conversion_switched(conv) == 0 || guest->info.state != VIRT_RUNNING)
 		return 0;
-	if (guest_register(guest->dom, &ctx, err) < 0)
-		return -EIO;
+	r = guest_register(guest->dom, &ctx, err);
+	if (r < 0)
+		return r;
 	return firmware_start_replicator(conv->resource, conv->domain, ctx.deadline, err);
 }
 
@@ -520,12 +597,16 @@ static int end_switch(struct conversion *conv, struct local_domain *guest, struc
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched |= is_pivoted(guest, &conv->disks[i]);
 	if (conversion_switched(conv) > 0) {
-		/* A definition with other disks could boot from a source, and is replaced. */
+		/* If this fails, the definition may name a source, and is replaced below. */
 		if (guest->info.persistent)
 			read_definition(conv, guest, NULL);
 		conv->tracked = false;
-		if (journal_write(conv, err) < 0 || retire_sources(conv, guest, err) < 0)
-			return -EIO;
+		r = journal_write(conv, err);
+		if (r < 0)
+			return r;
+		r = retire_sources(conv, guest, err);
+		if (r < 0)
+			return r;
 		trace_event("switched", "%s", conv->domain);
 	}
 	if (conv->step == CONVERT_SWITCH && guest->info.state == VIRT_PAUSED_USER &&
@@ -536,8 +617,12 @@ static int end_switch(struct conversion *conv, struct local_domain *guest, struc
 		trace_event("resumed", "%s", conv->domain);
 	}
 	conv->step = conversion_switched(conv) == conv->ndisks ? CONVERT_FINISH : CONVERT_COPY;
-	if (journal_write(conv, err) < 0 || local_domain_load(guest, conv->domain, err) < 0)
-		return -EIO;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	r = local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
 	return copy_adopt(conv, guest, err);
 }
 
@@ -546,9 +631,7 @@ static int save_firmware(const struct conversion *conv, const struct local_domai
 {
 	if (conv->to_plain)
 		return 0;
-	if (!local_domain_is_active(guest))
-		return save_inactive_firmware(conv->resource, guest->def, err);
-	return firmware_save(conv->resource, guest->def->uuid, &guest->def->firmware, err);
+	return save_guest_firmware(conv->resource, guest, err);
 }
 
 static int switch_disks(struct conversion *conv, struct local_domain *guest,
@@ -559,8 +642,7 @@ static int switch_disks(struct conversion *conv, struct local_domain *guest,
 	/* The guest's state decides, in case it has been resumed or restarted meanwhile. */
 	conv->created_paused = is_only_for_copy(conv, guest);
 	if (guest->info.state != VIRT_RUNNING && !conv->created_paused)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
-				 virt_state_name(guest->info.state));
+		return ask_to_resume(conv->domain, guest, err);
 	conv->step = CONVERT_SWITCH;
 	r = journal_write(conv, err);
 	if (r < 0)
@@ -575,19 +657,6 @@ static int switch_disks(struct conversion *conv, struct local_domain *guest,
 	if (conv->step == CONVERT_SWITCH)
 		log_warning("%s may be left paused", conv->domain);
 	return r < 0 ? r : end_result;
-}
-
-/* Ctrl-C, the end of an ssh session or the timeout must not leave the guest paused. */
-static int switch_uninterrupted(struct conversion *conv, struct local_domain *guest,
-				struct ferry_error *err)
-{
-	sigset_t old;
-	int r;
-
-	block_interruptions(&old);
-	r = switch_disks(conv, guest, err);
-	sigprocmask(SIG_SETMASK, &old, NULL);
-	return r;
 }
 
 int copy_stopped_firmware(const struct conversion *conv, const struct local_domain *guest,
@@ -610,7 +679,9 @@ int copy_stopped_firmware(const struct conversion *conv, const struct local_doma
 	if (r < 0 || (!files.nvram[0] && !files.tpm[0]))
 		return r;
 	r = attach_drbd(conv, opts, err);
-	return r < 0 ? r : firmware_save(conv->resource, def->uuid, &files, err);
+	if (r < 0)
+		return r;
+	return firmware_save(conv->resource, def->uuid, &files, err);
 }
 
 static bool has_left_a_source(const struct conversion *conv, const struct local_domain *guest)
@@ -646,7 +717,9 @@ static int record_edits(struct conversion *conv, const struct local_domain *gues
 	if (r < 0 || !guest->info.persistent)
 		return r;
 	r = read_definition(conv, guest, err);
-	return r < 0 ? r : journal_write(conv, err);
+	if (r < 0)
+		return r;
+	return journal_write(conv, err);
 }
 
 int copy_end_tracking(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
@@ -659,10 +732,15 @@ int copy_end_tracking(struct conversion *conv, struct local_domain *guest, struc
 	if (r < 0)
 		return r;
 	r = local_domain_undefine(guest, err);
-	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	return local_domain_load(guest, conv->domain, err);
 }
 
-/* libvirt-guests may have saved it at a reboot, after which its gate must be opened again. */
+/*
+ * Fail because the guest has a managed save, which libvirt-guests makes when the node reboots. The
+ * gate is opened first, so that the administrator can restore the guest.
+ */
 static int ask_for_restore(const struct conversion *conv, const struct convert_opts *opts,
 			   struct ferry_error *err)
 {
@@ -688,23 +766,57 @@ int copy_read_tracked(struct conversion *conv, const struct local_domain *guest,
 	return record_edits(conv, guest, err);
 }
 
-/* A killed run may have left no definition, without which that disk is forgotten at a shutdown. */
+/*
+ * Fail if find_newer_disk() finds one. A killed run may have left the guest transient; it is
+ * defined then, or else libvirt would forget that disk at a shutdown.
+ */
 static int check_no_newer_disk(const struct conversion *conv, const struct local_domain *guest,
 			       struct ferry_error *err)
 {
 	const char *newer = find_newer_disk(conv, guest);
 	g_autofree char *xml = NULL;
+	int r;
 
 	if (!newer)
 		return 0;
-	if (!guest->info.persistent &&
-	    (virt_get_definition(guest->dom, &xml, err) < 0 ||
-	     virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
-		return -EIO;
+	if (!guest->info.persistent) {
+		r = virt_get_definition(guest->dom, &xml, err);
+		if (r < 0)
+			return r;
+		r = define_durably(guest, xml, err);
+		if (r < 0)
+			return r;
+	}
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "the disks of %s have changed, and its latest data is in %s; merge or "
 			 "copy that back, and run this again",
 			 conv->domain, newer);
+}
+
+/* Record the disks that the administrator has pivoted with virsh blockjob. */
+static int recover_manual_pivots(struct conversion *conv, struct local_domain *guest,
+				 const struct convert_opts *opts, struct ferry_error *err)
+{
+	bool pivoted = false;
+	int r;
+
+	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
+	     disk++) {
+		if (disk->switched || !is_pivoted(guest, disk))
+			continue;
+		log_warning("%s, disk %s: it has been pivoted to %s, so %s is outdated",
+			    conv->domain, disk->target, disk->dest, disk->source);
+		pivoted = true;
+	}
+	if (pivoted) {
+		r = copy_stopped_firmware(conv, guest, opts, err);
+		if (r < 0)
+			return r;
+	}
+	/* An earlier run may have been interrupted while it recorded such a pivot. */
+	if (pivoted || conversion_switched(conv) > 0)
+		return end_switch(conv, guest, err);
+	return 0;
 }
 
 int copy_recover(struct conversion *conv, struct local_domain *guest,
@@ -712,7 +824,6 @@ int copy_recover(struct conversion *conv, struct local_domain *guest,
 {
 	const bool awaits_resources =
 		conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0];
-	bool pivoted = false;
 	int r = local_domain_load(guest, conv->domain, err);
 
 	if (r < 0)
@@ -744,31 +855,25 @@ int copy_recover(struct conversion *conv, struct local_domain *guest,
 		return ask_for_restore(conv, opts, err);
 	if (conv->step != CONVERT_COPY || conversion_in_place(conv))
 		return 0;
-	/* The administrator may have pivoted a disk. Recording that can be interrupted too. */
-	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
-	     disk++) {
-		if (disk->switched || !is_pivoted(guest, disk))
-			continue;
-		log_warning("%s, disk %s: it has been pivoted to %s, so %s is outdated",
-			    conv->domain, disk->target, disk->dest, disk->source);
-		pivoted = true;
-	}
-	r = pivoted ? copy_stopped_firmware(conv, guest, opts, err) : 0;
-	if (r < 0)
-		return r;
-	return pivoted || conversion_switched(conv) > 0 ? end_switch(conv, guest, err) : 0;
+	return recover_manual_pivots(conv, guest, opts, err);
 }
 
-/* The administrator may have changed the guest during the copy, or during an interruption. */
 int refresh_definition(struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err)
 {
+	int r;
+
 	if (guest->info.managed_save)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s has a managed save; start it",
 				 conv->domain);
-	if (guest->dom && (virt_check_no_snapshots(guest->dom, err) < 0 ||
-			   copy_check_disks(conv, guest->def, err) < 0))
-		return -EINVAL;
+	if (guest->dom) {
+		r = virt_check_no_snapshots(guest->dom, err);
+		if (r < 0)
+			return r;
+		r = copy_check_disks(conv, guest->def, err);
+		if (r < 0)
+			return r;
+	}
 	if (conv->to_plain || conversion_switched(conv) > 0 || !conv->was_persistent)
 		return 0;
 	if (!guest->info.persistent)
@@ -780,11 +885,17 @@ int refresh_definition(struct conversion *conv, const struct local_domain *guest
 static int copy_remaining(struct conversion *conv, struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
-	int r = 0;
+	sigset_t old;
+	int r = refresh_definition(conv, guest, err);
 
-	if (refresh_definition(conv, guest, err) < 0 || activate(conv, guest, err) < 0 ||
-	    track_pivots(conv, guest, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = activate(conv, guest, err);
+	if (r < 0)
+		return r;
+	r = track_pivots(conv, guest, err);
+	if (r < 0)
+		return r;
 	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
 		if (!conv->disks[i].switched && !is_mirrored(guest, &conv->disks[i]))
 			r = begin_copy(conv, guest, i, opts, err);
@@ -793,12 +904,24 @@ static int copy_remaining(struct conversion *conv, struct local_domain *guest,
 	trace_event("copy-begin", "%s", conv->domain);
 
 	for (;;) {
-		/* The switch flushes and saves again, and then has little left to do. */
-		if (await_ready(conv, guest, opts, err) < 0 || flush_copies(conv, err) < 0 ||
-		    save_firmware(conv, guest, err) < 0 || refresh_definition(conv, guest, err) < 0)
-			return -EIO;
+		/* Flush and save ahead, to leave less to do while the guest is paused. */
+		r = await_ready(conv, guest, opts, err);
+		if (r < 0)
+			return r;
+		r = flush_copies(conv, err);
+		if (r < 0)
+			return r;
+		r = save_firmware(conv, guest, err);
+		if (r < 0)
+			return r;
+		r = refresh_definition(conv, guest, err);
+		if (r < 0)
+			return r;
 		trace_event("copy-ready", "%s", conv->domain);
-		r = switch_uninterrupted(conv, guest, err);
+		/* Ctrl-C, a lost ssh session or the timeout must not leave the guest paused. */
+		block_interruptions(&old);
+		r = switch_disks(conv, guest, err);
+		sigprocmask(SIG_SETMASK, &old, NULL);
 		if (r < 0)
 			return r;
 		if (conv->step == CONVERT_FINISH)
@@ -811,8 +934,8 @@ static int copy_remaining(struct conversion *conv, struct local_domain *guest,
 }
 
 /*
- * libvirt deletes the TPM state when the QEMU of a guest without a definition exits. So the
- * definition stays until the guest has stopped, or until copy_end_tracking().
+ * On the way to DRBD, undefine a stopped guest. A running one keeps its definition until
+ * copy_end_tracking(), because libvirt deletes a transient guest's TPM state when QEMU exits.
  */
 static int drop_definition(const struct conversion *conv, struct local_domain *guest,
 			   struct ferry_error *err)
@@ -821,24 +944,33 @@ static int drop_definition(const struct conversion *conv, struct local_domain *g
 
 	if (conv->to_plain || !guest->info.persistent)
 		return 0;
-	if (local_domain_load(guest, conv->domain, err) < 0 || copy_adopt(conv, guest, err) < 0 ||
-	    local_domain_load(guest, conv->domain, err) < 0)
-		return -EIO;
+	r = local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	r = copy_adopt(conv, guest, err);
+	if (r < 0)
+		return r;
+	r = local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
 	if (local_domain_is_active(guest) && guest->info.state != VIRT_RUNNING)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
-				 virt_state_name(guest->info.state));
+		return ask_to_resume(conv->domain, guest, err);
 	if (!guest->dom || local_domain_is_active(guest))
 		return 0;
-	/* It may have stopped just before it got the replicator. */
+	/* The guest may have stopped just before its firmware replicator started. */
 	r = save_firmware(conv, guest, err);
-	return r < 0 ? r : local_domain_undefine(guest, err);
+	if (r < 0)
+		return r;
+	return local_domain_undefine(guest, err);
 }
 
 int copy_disks(struct conversion *conv, struct local_domain *guest, const struct convert_opts *opts,
 	       struct ferry_error *err)
 {
-	int r = conv->step == CONVERT_FINISH ? 0 : copy_remaining(conv, guest, opts, err);
+	int r = 0;
 
+	if (conv->step != CONVERT_FINISH)
+		r = copy_remaining(conv, guest, opts, err);
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
@@ -847,7 +979,9 @@ int copy_disks(struct conversion *conv, struct local_domain *guest, const struct
 		r = destroy(conv, guest, err);
 	else if (guest->dom && (local_domain_is_active(guest) || !conv->to_plain))
 		r = copy_check_disks(conv, guest->def, err);
-	return r < 0 ? r : drop_definition(conv, guest, err);
+	if (r < 0)
+		return r;
+	return drop_definition(conv, guest, err);
 }
 
 static int end_jobs(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
@@ -859,10 +993,15 @@ static int end_jobs(struct conversion *conv, struct local_domain *guest, struct 
 	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
 		if (is_mirrored(guest, &conv->disks[i]))
 			r = virt_block_end(guest->dom, conv->disks[i].target, false, err);
-	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	return local_domain_load(guest, conv->domain, err);
 }
 
-/* Any other disk may be an overlay of the destination, or a later copy of it. */
+/*
+ * Fail unless each disk that is not switched is still its source. Any other file may be an overlay
+ * of the destination, or a later copy of it.
+ */
 static int check_on_sources(const struct conversion *conv, const struct local_domain *guest,
 			    struct ferry_error *err)
 {
@@ -923,5 +1062,7 @@ int save_inactive_firmware(const char *resource, const struct domxml *def, struc
 	struct domxml_firmware files;
 	int r = complete_firmware(def, &files, err);
 
-	return r < 0 ? r : firmware_save(resource, def->uuid, &files, err);
+	if (r < 0)
+		return r;
+	return firmware_save(resource, def->uuid, &files, err);
 }

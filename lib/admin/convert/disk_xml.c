@@ -23,7 +23,7 @@ const struct domxml_disk *disk_xml_find_disk(const struct domxml *def, const cha
 	return NULL;
 }
 
-/* With its indentation: the administrator will read this file. */
+/* Remove NODE together with its indentation, because the administrator will read this XML. */
 static void remove_element(xmlNode *node)
 {
 	xmlNode *indent = node->prev;
@@ -70,7 +70,7 @@ static void replace_storage(xmlNode *disk, const struct convert_disk *copy, bool
 		add_slice(source, copy->bytes);
 }
 
-/* Behind a gate the UUID may be implicit, but libvirt would generate another. */
+/* Spell out a UUID that is implicit behind a gate, or else libvirt would generate another. */
 static int add_uuid(const char *xml, xmlNode *domain, struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;

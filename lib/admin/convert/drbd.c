@@ -29,7 +29,7 @@ static int drbdadm(const char *command, const char *option, const char *object,
 	return run_checked(argv, deadline, NULL, err);
 }
 
-/* The handshake is over, so each side knows which has the data. */
+/* Whether the handshake with PEER is over, so that each side knows which one has the data. */
 static bool peer_is_connected(const struct drbd_state *state, const struct drbd_peer *peer)
 {
 	if (!peer->connected || peer->nvolumes != state->nvolumes)
@@ -51,7 +51,7 @@ static bool is_connected(const struct drbd_state *state, void *arg)
 	return state->npeers > 0;
 }
 
-/* In the peers of a conversion. DRBD 8.4 gives its only peer the ID 0. */
+/* Returns PEER's index in a conversion's peers. DRBD 8.4 gives its only peer the ID 0. */
 static unsigned int peer_index(const struct drbd_peer *peer)
 {
 	return (unsigned int)CLAMP(peer->node_id, 1, DRBD_PEER_SLOTS) - 1;
@@ -81,8 +81,8 @@ int await_connection(const struct conversion *conv, struct ferry_deadline deadli
 }
 
 /*
- * The copy writes every block through DRBD. So if the peer is connected, the initial resync can be
- * skipped, and the guest is redundant when the copy ends.
+ * Skip DRBD's initial resync, because the copy writes every block to all replicas. In place and
+ * with --no-wait, disconnect instead, so that the resync happens after the switch.
  */
 static int choose_first_sync(const struct conversion *conv, const struct convert_opts *opts,
 			     struct ferry_deadline deadline, struct ferry_error *err)
@@ -114,29 +114,37 @@ int zero_range(int fd, uint64_t offset, struct ferry_error *err)
 	return 0;
 }
 
+/* Zero the owner area and, if the volume is new, both ends of the guest's part of it. */
 static int clear_old_data(const struct replica *replica, struct ferry_error *err)
 {
 	const unsigned int volume = replica->owner_volume;
 	g_autofree char *device = g_strdup_printf("/dev/drbd%u", replica->minors[volume]);
 	ferry_autoclose int fd = open(device, O_WRONLY | O_CLOEXEC);
+	int r;
 
-	if (volume >= replica->nkept &&
-	    (zero_range(fd, 0, err) < 0 ||
-	     zero_range(fd, replica->bytes[volume] - OWNER_AREA, err) < 0))
-		return -EIO;
+	if (volume >= replica->nkept) {
+		r = zero_range(fd, 0, err);
+		if (r < 0)
+			return r;
+		r = zero_range(fd, replica->bytes[volume] - OWNER_AREA, err);
+		if (r < 0)
+			return r;
+	}
 	return zero_range(fd, replica->bytes[volume], err);
 }
 
-/* Before the copy, because the content of a disk that has a record is never probed. */
 int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
 	       struct ferry_error *err)
 {
 	struct owner_record owner = { .epoch = 0 };
 	g_autofree struct domxml *def = NULL;
+	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
 
-	if (domxml_new(conv->xml, strlen(conv->xml), &def, err) < 0 ||
-	    clear_old_data(&conv->replica, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = clear_old_data(&conv->replica, err);
+	if (r < 0)
+		return r;
 	strcpy(owner.resource, conv->resource);
 	strcpy(owner.domain, conv->domain);
 	strcpy(owner.uuid, def->uuid);
@@ -146,7 +154,10 @@ int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
 				deadline, err);
 }
 
-/* If the local disk has dropped out before a restart, only a peer knows that it is outdated. */
+/*
+ * Bring the peers up, and connect to them before a promotion. If DRBD has detached the local disk
+ * before a reboot, only a peer knows that this disk is outdated.
+ */
 static int consult_peers(const struct conversion *conv, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
@@ -167,8 +178,9 @@ static int consult_peers(const struct conversion *conv, struct ferry_deadline de
 }
 
 /*
- * No other node has ever been Primary, or can be before Pacemaker has the resource. So the fencing
- * policy and quorum are off until then: they would suspend the guest's I/O if a peer were lost.
+ * Promote a resource that Pacemaker does not have yet, so that no other node can be Primary. The
+ * fencing policy and quorum are off until then, because they would suspend the guest's I/O if a
+ * peer were lost.
  */
 static int promote_new(const struct conversion *conv, bool is_primary,
 		       const struct convert_opts *opts, struct ferry_deadline deadline,
@@ -176,14 +188,36 @@ static int promote_new(const struct conversion *conv, bool is_primary,
 {
 	const char *section = drbd_module_major() >= 9 ? "net-options" : "disk-options";
 	const bool is_empty = conv->step == CONVERT_PREPARE;
+	int r = drbdadm(section, "--fencing=dont-care", conv->resource, deadline, err);
 
-	if (drbdadm(section, "--fencing=dont-care", conv->resource, deadline, err) < 0 ||
-	    drbd_lift_quorum(conv->resource, deadline, err) < 0 ||
-	    (is_empty && !is_primary && choose_first_sync(conv, opts, deadline, err) < 0) ||
-	    (!is_empty && !is_primary && consult_peers(conv, deadline, err) < 0) ||
-	    drbdadm("primary", is_empty ? "--force" : NULL, conv->resource, deadline, err) < 0)
-		return -EIO;
-	return is_empty && !conversion_in_place(conv) ? init_owner(conv, deadline, err) : 0;
+	if (r < 0)
+		return r;
+	r = drbd_lift_quorum(conv->resource, deadline, err);
+	if (r < 0)
+		return r;
+	if (!is_primary && is_empty)
+		r = choose_first_sync(conv, opts, deadline, err);
+	else if (!is_primary)
+		r = consult_peers(conv, deadline, err);
+	if (r < 0)
+		return r;
+	r = drbdadm("primary", is_empty ? "--force" : NULL, conv->resource, deadline, err);
+	if (r < 0)
+		return r;
+	if (!is_empty || conversion_in_place(conv))
+		return 0;
+	/* The record precedes the copy: the content of a disk that has one is never probed. */
+	return init_owner(conv, deadline, err);
+}
+
+int load_drbd_state(const struct conversion *conv, struct ferry_deadline deadline,
+		    struct drbd_state *ret_state, struct ferry_error *err)
+{
+	int r = drbd_load_module(deadline, err);
+
+	if (r < 0)
+		return r;
+	return drbd_get_state(conv->resource, deadline, ret_state, err);
 }
 
 int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
@@ -194,19 +228,26 @@ int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 								       ACTION_TIMEOUT_MS) };
 	struct drbd_state state;
 	struct drbd_conf conf;
+	int r = load_drbd_state(conv, disk.deadline, &state, err);
 
-	if (drbd_load_module(disk.deadline, err) < 0 ||
-	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0 ||
-	    (state.role != DRBD_PRIMARY && drbd_agent_start(&disk, err) < 0))
-		return -EIO;
-	if (conv->instance[0]
-		    ? drbd_agent_promote(&disk, err) < 0
-		    : promote_new(conv, state.role == DRBD_PRIMARY, opts, disk.deadline, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	if (state.role != DRBD_PRIMARY) {
+		r = drbd_agent_start(&disk, err);
+		if (r < 0)
+			return r;
+	}
+	if (conv->instance[0])
+		r = drbd_agent_promote(&disk, err);
+	else
+		r = promote_new(conv, state.role == DRBD_PRIMARY, opts, disk.deadline, err);
+	if (r < 0)
+		return r;
 	if (!replica_is_gated(&conv->replica))
 		return 0;
-	if (drbd_conf_load(conv->resource, disk.deadline, &conf, err) < 0)
-		return -EIO;
+	r = drbd_conf_load(conv->resource, disk.deadline, &conf, err);
+	if (r < 0)
+		return r;
 	return gate_open(&conf, disk.deadline, err);
 }
 
@@ -218,7 +259,9 @@ int forget_replica(const struct conversion *conv, const struct convert_opts *opt
 
 	if (r == 0 && (state.npeers > 1 || !drbd_standalone(&state)))
 		r = drbdadm("disconnect", NULL, conv->resource, opts->deadline, err);
-	return r < 0 ? r : drbdadm("invalidate-remote", NULL, conv->resource, opts->deadline, err);
+	if (r < 0)
+		return r;
+	return drbdadm("invalidate-remote", NULL, conv->resource, opts->deadline, err);
 }
 
 int sum_statistic(const char *resource, const char *name, struct ferry_deadline deadline,
@@ -240,7 +283,7 @@ int sum_statistic(const char *resource, const char *name, struct ferry_deadline 
 	return 0;
 }
 
-/* In bytes; 0 if unknown. */
+/* Returns the bytes that are left to synchronize, or 0 if that is unknown. */
 static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline deadline)
 {
 	uint64_t kib;
@@ -282,12 +325,18 @@ int await_replica(const struct conversion *conv, const struct convert_opts *opts
 	struct drbd_state state;
 	g_autofree char *peers = conversion_join_peers(conv, " and ");
 	uint64_t total = 0;
+	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
 
-	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0 ||
-	    ((state.npeers == 0 || drbd_standalone(&state)) &&
-	     drbd_connect(&state, opts->deadline, err) < 0) ||
-	    await_connection(conv, opts->deadline, &state, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	if (state.npeers == 0 || drbd_standalone(&state)) {
+		r = drbd_connect(&state, opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	r = await_connection(conv, opts->deadline, &state, err);
+	if (r < 0)
+		return r;
 	trace_event("sync-begin", "%s", conv->resource);
 	while (!opts->no_wait && !drbd_fully_redundant(&state)) {
 		const uint64_t left = get_out_of_sync(conv->resource, opts->deadline);

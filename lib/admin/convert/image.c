@@ -13,6 +13,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
+/* Returns the second name of the image PATH, which the caller frees. */
 static char *get_tag(const char *path, const char *id)
 {
 	return g_strconcat(path, ".new-", id, NULL);
@@ -34,12 +35,13 @@ int image_create(const char *path, const char *id, struct ferry_error *err)
 		return file_error(tag, r, err);
 	if (link(tag, path) == 0)
 		return 0;
+	/* Either PATH exists, or the file system has no hard links. */
 	unlink(tag);
 	r = create_file(path);
 	if (r == -EEXIST)
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,
 				 "%s exists already; move it away, or delete it", path);
-	return r < 0 ? file_error(path, r, err) : 0;
+	return file_error(path, r, err);
 }
 
 int image_delete(const char *path, const char *id, struct ferry_error *err)
@@ -56,7 +58,7 @@ int image_delete(const char *path, const char *id, struct ferry_error *err)
 		log_warning("%s is kept, because nothing shows that Ferry has created it", path);
 	if (r == 0)
 		r = io_remove_file(tag);
-	return r < 0 ? file_error(path, r, err) : 0;
+	return file_error(path, r, err);
 }
 
 void image_keep(const char *path, const char *id)
@@ -71,7 +73,12 @@ int image_has_snapshots(const char *path)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	uint32_t header[16]; /* from magic to nb_snapshots */
-	const int r = fd < 0 ? -errno : io_pread_all(fd, header, sizeof header, 0);
+	int r;
 
-	return r < 0 ? r : memcmp(header, "QFI\xfb", 4) == 0 && header[15] != 0;
+	if (fd < 0)
+		return -errno;
+	r = io_pread_all(fd, header, sizeof header, 0);
+	if (r < 0)
+		return r;
+	return memcmp(header, "QFI\xfb", 4) == 0 && header[15] != 0;
 }

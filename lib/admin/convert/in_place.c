@@ -133,11 +133,14 @@ int in_place_plan(struct conversion *conv, const struct local_domain *guest,
 {
 	const uint64_t memory_mib = guest->def->memory_mib;
 	struct replica *replica = &conv->replica;
+	int r;
 
-	for (struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks; disk++)
-		if (plan_disk(conv, disk, disk_xml_find_disk(guest->def, disk->target),
-			      opts->deadline, err) < 0)
-			return -EINVAL;
+	for (struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks; disk++) {
+		r = plan_disk(conv, disk, disk_xml_find_disk(guest->def, disk->target),
+			      opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
 	if (opts->vg && strcmp(opts->vg, replica->vg) != 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "--vg \"%s\": in place, the disks stay in %s; leave it out",
@@ -181,7 +184,7 @@ static void names_clear(struct names *names)
 	g_free(names->link);
 }
 
-/* Two guests whose names are alike may have been planned with the same link. */
+/* Whether LINK points to DISK's volume. A guest with a similar name may want the same link. */
 static bool is_own_link(const char *link, const struct convert_disk *disk)
 {
 	g_autofree char *target = g_file_read_link(link, NULL);
@@ -189,13 +192,18 @@ static bool is_own_link(const char *link, const struct convert_disk *disk)
 	return g_strcmp0(target, disk->lv) == 0;
 }
 
-/* DRBD writes past a volume's page cache, and keeps that alive by holding the volume open. */
+/*
+ * Drop the page cache of volume I, which may be stale: DRBD writes past it, and keeps it alive by
+ * holding the volume open.
+ */
 static int drop_cache(const struct conversion *conv, unsigned int i, struct ferry_error *err)
 {
 	g_autofree char *path = g_strdup_printf("/dev/%s/%s", conv->replica.vg, conv->disks[i].lv);
 	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-	if (fd < 0 ? errno == ENOENT : ioctl(fd, BLKFLSBUF, 0) == 0)
+	if (fd < 0 && errno == ENOENT)
+		return 0;
+	if (fd >= 0 && ioctl(fd, BLKFLSBUF, 0) == 0)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, errno, "cannot drop the cache of %s: %s", path,
 			 strerror(errno));
@@ -209,7 +217,10 @@ static bool is_on_destinations(const void *arg, const struct domxml *def)
 	return live && strcmp(live->source, conv->disks[0].dest) == 0;
 }
 
-/* A snapshot or a block copy may have given the guest a disk that is newer than its volume. */
+/*
+ * Fail unless the disks in XML are the logical volumes, directly or through DRBD. A snapshot or a
+ * block copy may have given the guest a disk that is newer than its volume.
+ */
 static int check_on_volumes(const struct conversion *conv, const char *xml, struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
@@ -231,11 +242,13 @@ static int check_on_volumes(const struct conversion *conv, const char *xml, stru
 					 "again",
 					 conv->domain, disk->target, live->source);
 	}
+	if (conv->to_plain)
+		return 0;
 	/* A disk that has been hot-plugged would be neither replicated nor in the XML. */
-	return conv->to_plain ? 0 : copy_check_disks(conv, def, err);
+	return copy_check_disks(conv, def, err);
 }
 
-/* DRBD detaches a disk that fails, and then only the peer has the guest's data. */
+/* Fail if a local volume is outdated, as it is after DRBD has detached it for an I/O error. */
 static int check_up_to_date(const struct conversion *conv, struct ferry_error *err)
 {
 	struct drbd_state state;
@@ -258,7 +271,7 @@ static int format_destinations(const void *arg, const char *xml, char **ret_xml,
 	g_autofree struct conversion *live = g_memdup2(arg, sizeof *live);
 	int r = check_on_volumes(arg, xml, err);
 
-	/* The guest has been writing until it was saved. */
+	/* Check again, because the local disk may have failed before the guest was saved. */
 	if (r == 0 && live->to_plain && live->step == CONVERT_FINISH)
 		r = check_up_to_date(live, err);
 	if (r < 0)
@@ -267,7 +280,7 @@ static int format_destinations(const void *arg, const char *xml, char **ret_xml,
 	return disk_xml_format(live, true, ret_xml, err);
 }
 
-/* On the logical volumes, which all writes reach, whether they pass through DRBD or not. */
+/* Count the sectors written to the logical volumes, whether through DRBD or not. */
 static int count_writes(const void *arg, uint64_t *ret_sectors, struct ferry_error *err)
 {
 	const struct conversion *conv = arg;
@@ -318,9 +331,10 @@ static int record_undefined(struct conversion *conv, bool undefined, struct ferr
 }
 
 /*
- * A guest that boots sees the new space, and may grow its file system into the owner record. So
- * while it is defined or runs on the volume itself, it must keep the instance that it had, or have
- * written nothing since that was saved.
+ * Make sure that the guest never sees the space that is added for the owner record, because it
+ * might grow its file system into it. Before the volume grows, undefine a stopped guest, or note
+ * the instance of a running one. Once it HAS_GROWN, fail unless the guest still has that instance,
+ * or has written nothing since it was saved.
  */
 static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_error *err)
 {
@@ -333,13 +347,17 @@ static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_er
 
 	if (r != 0)
 		return MIN(r, 0);
-	if (local_domain_load(&guest, conv->domain, err) < 0)
-		return -EIO;
+	r = local_domain_load(&guest, conv->domain, err);
+	if (r < 0)
+		return r;
 	if (!guest.dom || is_on_destinations(conv, guest.def))
 		return virt_sync_definitions(err);
-	if (!has_grown && id == 0)
-		return record_undefined(conv, true, err) < 0 ? -EIO
-							     : local_domain_undefine(&guest, err);
+	if (!has_grown && id == 0) {
+		r = record_undefined(conv, true, err);
+		if (r < 0)
+			return r;
+		return local_domain_undefine(&guest, err);
+	}
 	if (id > 0)
 		virt_instance_start(id, &start);
 	instance = g_strdup_printf("%d %" PRIu64, (int)id, start);
@@ -378,11 +396,16 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "%s has been changed meanwhile; abort, and convert again",
 				 names.old);
-	if (conv->step != CONVERT_FINISH && needed > conv->disks[i].bytes &&
-	    guard_growth(conv, volume.bytes >= needed, err) < 0)
-		return -ESTALE;
-	if (volume.bytes < needed && run_checked(extend, deadline, NULL, err) < 0)
-		return -EIO;
+	if (conv->step != CONVERT_FINISH && needed > conv->disks[i].bytes) {
+		r = guard_growth(conv, volume.bytes >= needed, err);
+		if (r < 0)
+			return r;
+	}
+	if (volume.bytes < needed) {
+		r = run_checked(extend, deadline, NULL, err);
+		if (r < 0)
+			return r;
+	}
 	if (!is_own_link(names.link, &conv->disks[i]) && symlink(conv->disks[i].lv, names.link) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s; abort, and convert again",
 				 names.link, strerror(errno));
@@ -390,7 +413,7 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 	return 0;
 }
 
-/* Once the old name is gone, no old configuration can boot the guest and write past DRBD. */
+/* Give volume I its new name, so that no old definition can boot and write past DRBD. */
 static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
@@ -415,11 +438,15 @@ static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_d
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
 	const char *const argv[] = { "lvrename", names.new, names.old, NULL };
 	struct volume volume = { .bytes = 0 };
-	/* Before that step, a volume with the new name is somebody else's. */
-	int r = conv->step == CONVERT_FINISH ? find_by_name(names.new, deadline, &volume, err) : 0;
+	int r = 0;
 
-	if (r < 0 || (r > 0 && run_checked(argv, deadline, NULL, err) < 0))
-		return -EIO;
+	/* Volumes are renamed after the switch. Until then, the new name is somebody else's. */
+	if (conv->step == CONVERT_FINISH)
+		r = find_by_name(names.new, deadline, &volume, err);
+	if (r > 0)
+		r = run_checked(argv, deadline, NULL, err);
+	if (r < 0)
+		return r;
 	if (is_own_link(names.link, &conv->disks[i]))
 		unlink(names.link);
 	if (find_by_name(names.old, deadline, &volume, NULL) > 0 &&
@@ -455,37 +482,46 @@ static int switch_guest(const struct conversion *conv, struct local_domain *gues
 	/* Only a definition records a snapshot beyond the end of QEMU. */
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		after->disks[i].switched |= !conv->to_plain;
-	if (replica_is_gated(&conv->replica) && disk_xml_format(after, false, &definition, err) < 0)
-		return -EINVAL;
+	if (replica_is_gated(&conv->replica)) {
+		r = disk_xml_format(after, false, &definition, err);
+		if (r < 0)
+			return r;
+	}
 	relaunch.definition = definition;
 
-	/* It may have run since it was saved, and is about to lose its definition. */
+	/* The guest may have run since the save. Check its definition before that is removed. */
 	if (guest->info.persistent && relaunch_has_image(conv->domain) &&
-	    !is_on_destinations(conv, guest->def) &&
-	    (virt_get_definition(guest->dom, &xml, err) < 0 ||
-	     check_on_volumes(conv, xml, err) < 0))
-		return -EIO;
+	    !is_on_destinations(conv, guest->def)) {
+		r = virt_get_definition(guest->dom, &xml, err);
+		if (r < 0)
+			return r;
+		r = check_on_volumes(conv, xml, err);
+		if (r < 0)
+			return r;
+	}
 	r = relaunch_guest(&relaunch, guest, err);
 	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
 		r = drop_cache(conv, i, err);
-	return r < 0 ? r : statefile_remove(&grown_file, conv->domain, err);
+	if (r < 0)
+		return r;
+	return statefile_remove(&grown_file, conv->domain, err);
 }
 
-/* Not of a guest that has been saved: a write to its volume would outdate the image. */
+/* Copy the firmware state to DRBD, unless the guest is saved: a write would outdate its image. */
 static int save_firmware(const struct conversion *conv, const struct local_domain *guest,
 			 struct ferry_error *err)
 {
 	g_autofree struct domxml *stopped = NULL;
-	const struct domxml *def = guest->def;
+	int r;
 
-	if (relaunch_has_image(conv->domain))
+	if (!replica_is_gated(&conv->replica) || relaunch_has_image(conv->domain))
 		return 0;
-	if (!def && domxml_new(conv->xml, strlen(conv->xml), &stopped, err) < 0)
-		return -EINVAL;
-	def = def ? def : stopped;
-	if (!local_domain_is_active(guest))
-		return save_inactive_firmware(conv->resource, def, err);
-	return firmware_save(conv->resource, def->uuid, &def->firmware, err);
+	if (guest->def)
+		return save_guest_firmware(conv->resource, guest, err);
+	r = domxml_new(conv->xml, strlen(conv->xml), &stopped, err);
+	if (r < 0)
+		return r;
+	return save_inactive_firmware(conv->resource, stopped, err);
 }
 
 static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
@@ -498,35 +534,53 @@ static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
 		r = init_owner(conv, opts->deadline, err);
 	if (r < 0)
 		return r;
-	/* Without a definition, or with an image, it may have been switched already. */
-	if (local_domain_load(guest, conv->domain, err) < 0 ||
-	    (guest->info.persistent && !relaunch_has_image(conv->domain) &&
-	     !is_on_destinations(conv, guest->def) && refresh_definition(conv, guest, err) < 0))
-		return -EIO;
+	r = local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	/* A guest that is transient or saved may have been switched by an earlier run. */
+	if (guest->info.persistent && !relaunch_has_image(conv->domain) &&
+	    !is_on_destinations(conv, guest->def)) {
+		r = refresh_definition(conv, guest, err);
+		if (r < 0)
+			return r;
+	}
 	if (conv->step == CONVERT_PREPARE &&
 	    (in_place_guest_is_gone(conv, guest) || virt_migrated_away(&guest->info)))
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "%s has left this node meanwhile; --abort this", conv->domain);
 	conv->step = CONVERT_COPY;
 	conv->undefined = !local_domain_is_active(guest);
-	if (journal_write(conv, err) < 0 || forget_replica(conv, opts, err) < 0)
-		return -EIO;
-	if (replica_is_gated(&conv->replica) && save_firmware(conv, guest, err) < 0)
-		return -EIO;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	r = forget_replica(conv, opts, err);
+	if (r < 0)
+		return r;
+	r = save_firmware(conv, guest, err);
+	if (r < 0)
+		return r;
 	r = switch_guest(conv, guest, err);
-	if (r < 0 && relaunch_has_image(conv->domain)) /* which the administrator may delete */
+	/* The administrator may delete the image, which shows why libvirt lacks the guest. */
+	if (r < 0 && relaunch_has_image(conv->domain))
 		record_undefined(conv, true, NULL);
-	if (r < 0 || (guest->def && !is_on_destinations(conv, guest->def) &&
-		      local_domain_undefine(guest, err) < 0))
-		return -EIO;
+	if (r < 0)
+		return r;
+	if (guest->def && !is_on_destinations(conv, guest->def)) {
+		r = local_domain_undefine(guest, err);
+		if (r < 0)
+			return r;
+	}
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched = true;
 	conv->step = CONVERT_FINISH;
-	if (journal_write(conv, err) < 0)
-		return -EIO;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
 	trace_event("switched", "%s", conv->domain);
 	r = local_domain_load(guest, conv->domain, err);
-	return r < 0 ? r : copy_adopt(conv, guest, err);
+	if (r < 0)
+		return r;
+	return copy_adopt(conv, guest, err);
 }
 
 int in_place_convert(struct conversion *conv, struct local_domain *guest,
@@ -535,14 +589,26 @@ int in_place_convert(struct conversion *conv, struct local_domain *guest,
 	sigset_t old;
 	int r;
 
-	/* It may have changed since an earlier run, and a stopped guest is about to lose it. */
-	if (conv->step == CONVERT_PREPARE && guest->info.persistent &&
-	    (refresh_definition(conv, guest, err) < 0 || journal_write(conv, err) < 0))
-		return -EIO;
-	if ((conv->step == CONVERT_PREPARE && copy_track_disks(conv, guest, err) < 0) ||
-	    for_each_volume(conv, prepare_volume, opts, err) < 0 ||
-	    convert_prepare_replica(conv, opts, err) < 0)
-		return -EIO;
+	/* Keep any edits since an earlier run, because a stopped guest is undefined next. */
+	if (conv->step == CONVERT_PREPARE && guest->info.persistent) {
+		r = refresh_definition(conv, guest, err);
+		if (r < 0)
+			return r;
+		r = journal_write(conv, err);
+		if (r < 0)
+			return r;
+	}
+	if (conv->step == CONVERT_PREPARE) {
+		r = copy_track_disks(conv, guest, err);
+		if (r < 0)
+			return r;
+	}
+	r = for_each_volume(conv, prepare_volume, opts, err);
+	if (r < 0)
+		return r;
+	r = convert_prepare_replica(conv, opts, err);
+	if (r < 0)
+		return r;
 
 	/* The guest must not be left running without a definition. */
 	block_interruptions(&old);
@@ -574,17 +640,33 @@ int in_place_check_current(struct conversion *conv, const struct local_domain *g
 			   const struct convert_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
+	int r;
 
 	if (is_back(conv, guest))
 		return 0;
 	if (conv->step != CONVERT_FINISH && !(guest->def && is_on_destinations(conv, guest->def)))
 		return 0;
-	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0)
-		return -EIO;
-	if (state.role != DRBD_PRIMARY && (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
-					   attach_drbd(conv, opts, err) < 0))
-		return -EIO;
+	r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+	if (r < 0)
+		return r;
+	if (state.role != DRBD_PRIMARY) {
+		r = for_each_volume(conv, prepare_volume, opts, err);
+		if (r < 0)
+			return r;
+		r = attach_drbd(conv, opts, err);
+		if (r < 0)
+			return r;
+	}
 	return check_up_to_date(conv, err);
+}
+
+/* Whether the guest's definition, if any, has only served to track its disks. */
+static bool has_temporary_definition(const struct conversion *conv,
+				     const struct local_domain *guest)
+{
+	if (local_domain_is_active(guest))
+		return !conv->was_persistent;
+	return guest->def && is_on_destinations(conv, guest->def);
 }
 
 static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
@@ -606,17 +688,20 @@ static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
 			    conv->domain, xml_file.dir);
 		return statefile_write(&xml_file, conv->domain, conv->xml, err);
 	}
-	if (record_undefined(conv, !local_domain_is_active(guest) || !is_back(conv, guest), err) <
-		    0 ||
-	    switch_guest(back, guest, err) < 0)
-		return -EIO;
-	/* Such a definition has only served to track its disks. */
-	if (guest->def &&
-	    (local_domain_is_active(guest) ? !conv->was_persistent
-					   : is_on_destinations(conv, guest->def)) &&
-	    (local_domain_undefine(guest, err) < 0 ||
-	     local_domain_load(guest, conv->domain, err) < 0))
-		return -EIO;
+	r = record_undefined(conv, !local_domain_is_active(guest) || !is_back(conv, guest), err);
+	if (r < 0)
+		return r;
+	r = switch_guest(back, guest, err);
+	if (r < 0)
+		return r;
+	if (has_temporary_definition(conv, guest)) {
+		r = local_domain_undefine(guest, err);
+		if (r < 0)
+			return r;
+		r = local_domain_load(guest, conv->domain, err);
+		if (r < 0)
+			return r;
+	}
 	conv->step = CONVERT_PREPARE;
 	r = journal_write(conv, err);
 	if (r < 0)
@@ -624,11 +709,15 @@ static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
 	r = disk_xml_format(back, false, &xml, err);
 	if (r < 0)
 		return r;
-	if (conv->was_persistent && !guest->info.persistent &&
-	    (virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
-		return -EIO;
+	if (conv->was_persistent && !guest->info.persistent) {
+		r = define_durably(guest, xml, err);
+		if (r < 0)
+			return r;
+	}
 	r = record_undefined(conv, false, err);
-	return r < 0 ? r : local_domain_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	return local_domain_load(guest, conv->domain, err);
 }
 
 int in_place_revert(struct conversion *conv, struct local_domain *guest,

@@ -23,15 +23,17 @@ static bool is_name_or_empty(const char *text)
 	return !text[0] || name_valid(text);
 }
 
-/* A string if it has VALID, else a bool. The tables end with a NULL name. */
+/* A member of the journal: a string if it has VALID, else a bool. A NULL name ends a table. */
 struct field {
 	const char *name;
 	size_t offset, size;
 	bool (*valid)(const char *text);
+	bool optional; /* a bool that older journals lack */
 };
 
 #define FIELD(type, member, valid) \
-	{ #member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid }
+	{ #member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid, false }
+#define OPTIONAL(type, member) { #member, offsetof(struct type, member), .optional = true }
 
 static const struct field conversion_fields[] = {
 	FIELD(conversion, to_plain, NULL),
@@ -45,6 +47,10 @@ static const struct field conversion_fields[] = {
 	FIELD(conversion, autostart, NULL),
 	FIELD(conversion, created_paused, NULL),
 	FIELD(conversion, has_replica, NULL),
+	OPTIONAL(conversion, configured),
+	OPTIONAL(conversion, undefined),
+	OPTIONAL(conversion, tracked),
+	OPTIONAL(conversion, bootable),
 	{ 0 },
 };
 
@@ -53,6 +59,8 @@ static const struct field disk_fields[] = {
 	FIELD(convert_disk, source, is_any),
 	FIELD(convert_disk, dest, is_any),
 	FIELD(convert_disk, switched, NULL),
+	OPTIONAL(convert_disk, sliced),
+	OPTIONAL(convert_disk, no_direct_io),
 	{ 0 },
 };
 
@@ -81,7 +89,7 @@ static int parse_fields(const struct field *field, struct json_object *obj, void
 			if (json_read_string(obj, field->name, field->valid, value, field->size,
 					     err) < 0)
 				return -EINVAL;
-		} else if (json_object_is_type(member, json_type_boolean)) {
+		} else if (field->optional || json_object_is_type(member, json_type_boolean)) {
 			*(bool *)value = json_object_get_boolean(member);
 		} else {
 			return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid %s", field->name);
@@ -123,10 +131,6 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 	     replica_from_json(json_object_object_get(obj, "replica"), &conv->replica, err) < 0))
 		return -EINVAL;
 	conv->step = (enum convert_step)step;
-	conv->configured = json_get_bool(obj, "configured");
-	conv->undefined = json_get_bool(obj, "undefined");
-	conv->tracked = json_get_bool(obj, "tracked");
-	conv->bootable = json_get_bool(obj, "bootable");
 	if (conv->bootable && json_read_u64(obj, "epoch", UINT64_MAX, &conv->epoch, err) < 0)
 		return -EINVAL;
 	if (json_get_string(obj, "image_id")[0] &&
@@ -147,8 +151,6 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 			    0)
 			return -EINVAL;
 		disk->bytes = (uint64_t)json_get_number(member, "bytes");
-		disk->sliced = json_get_bool(member, "sliced");
-		disk->no_direct_io = json_get_bool(member, "no_direct_io");
 	}
 	return 0;
 }
@@ -200,10 +202,6 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 
 	json_add_string(obj, "peer", peers);
 	json_add(obj, "step", json_object_new_int((int)conv->step));
-	json_add(obj, "configured", json_object_new_boolean(conv->configured));
-	json_add(obj, "undefined", json_object_new_boolean(conv->undefined));
-	json_add(obj, "tracked", json_object_new_boolean(conv->tracked));
-	json_add(obj, "bootable", json_object_new_boolean(conv->bootable));
 	json_add(obj, "epoch", json_object_new_uint64(conv->epoch));
 	json_add_string(obj, "image_id", conv->image_id);
 	json_add(obj, "disks", disks);
@@ -212,9 +210,6 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 
 		json_add_string(disk, "lv", conv->disks[i].lv);
 		json_add(disk, "bytes", json_object_new_uint64(conv->disks[i].bytes));
-		json_add(disk, "sliced", json_object_new_boolean(conv->disks[i].sliced));
-		json_add(disk, "no_direct_io",
-			 json_object_new_boolean(conv->disks[i].no_direct_io));
 		json_object_array_add(disks, disk);
 	}
 	if (conv->has_replica)

@@ -56,7 +56,7 @@ static int record_writes(const struct relaunch *relaunch, const char *xml, struc
 	return statefile_write_json(&record_file, relaunch->domain, record, err);
 }
 
-/* Resume the guest if it is paused by our doing. Its image is obsolete then. */
+/* Resume the guest if a relaunch has paused it, and delete the image and the record. */
 static int finish(const struct relaunch *relaunch, struct local_domain *guest,
 		  struct ferry_error *err)
 {
@@ -73,7 +73,9 @@ static int finish(const struct relaunch *relaunch, struct local_domain *guest,
 	if (r < 0)
 		return r;
 	r = statefile_remove(&record_file, relaunch->domain, err);
-	return r < 0 ? r : local_domain_load(guest, relaunch->domain, err);
+	if (r < 0)
+		return r;
+	return local_domain_load(guest, relaunch->domain, err);
 }
 
 /* With cache='unsafe', QEMU leaves its writes in the page cache of the old path. */
@@ -94,9 +96,7 @@ static int save_firmware(const struct relaunch *relaunch, const struct local_dom
 {
 	if (!relaunch->to_gate || !guest->def)
 		return 0;
-	if (!local_domain_is_active(guest))
-		return save_inactive_firmware(relaunch->resource, guest->def, err);
-	return firmware_save(relaunch->resource, guest->def->uuid, &guest->def->firmware, err);
+	return save_guest_firmware(relaunch->resource, guest, err);
 }
 
 /* End all writes to the disks. A hypervisor that saves only running guests cannot do that yet. */
@@ -118,14 +118,14 @@ static int quiesce(const struct relaunch *relaunch, const struct local_domain *g
 }
 
 /*
- * libvirt deletes the TPM state when the QEMU of a guest without a definition exits, unless Ferry
- * has started that behind a gate.
+ * Give the guest a durable definition. Without one, libvirt deletes the TPM state when QEMU exits,
+ * unless Ferry has started that QEMU behind a gate.
  */
 static int protect_tpm(const struct local_domain *guest, const char *xml, struct ferry_error *err)
 {
-	int r = guest->info.persistent ? 0 : virt_define(guest->conn, xml, err);
-
-	return r < 0 ? r : virt_sync_definitions(err);
+	if (guest->info.persistent)
+		return virt_sync_definitions(err);
+	return define_durably(guest, xml, err);
 }
 
 static int pause_and_save(const struct relaunch *relaunch, const struct local_domain *guest,
@@ -143,27 +143,37 @@ static int pause_and_save(const struct relaunch *relaunch, const struct local_do
 	r = record_writes(relaunch, xml, err);
 	if (r < 0)
 		return r;
-	r = needs_definition ? protect_tpm(guest, xml, err) : 0;
-	if (r < 0)
-		return r;
+	if (needs_definition) {
+		r = protect_tpm(guest, xml, err);
+		if (r < 0)
+			return r;
+	}
 	trace_event("checkpoint-begin", "%s", relaunch->domain);
 	r = virt_save_file(guest->dom, image, err);
 	if (r < 0)
 		return r;
-	/* Nothing should boot it now. If this fails, it is repeated after the restore. */
+	/* Prevent a boot of the saved guest. If this fails, it is repeated after the restore. */
 	if (!needs_definition)
 		local_domain_undefine(guest, NULL);
 	trace_event("checkpoint-written", "%s", relaunch->domain);
-	return hypervisor_has(HYPERVISOR_HOLD) ? 0 : record_writes(relaunch, xml, err);
+	if (hypervisor_has(HYPERVISOR_HOLD))
+		return 0;
+	/* The guest could not be paused, so it has been writing until the save. */
+	return record_writes(relaunch, xml, err);
 }
 
-/* An error does not mean that the guest is still there: libvirtd may have died after the save. */
+/*
+ * After a failed save, let the guest run on if it is still active. Otherwise keep the image,
+ * because libvirtd may have died after a complete save.
+ */
 static void undo_save(const struct relaunch *relaunch, struct local_domain *guest)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = local_domain_load(guest, relaunch->domain, &cause);
 
-	if (local_domain_load(guest, relaunch->domain, &cause) < 0 ||
-	    (local_domain_is_active(guest) && finish(relaunch, guest, &cause) < 0))
+	if (r == 0 && local_domain_is_active(guest))
+		r = finish(relaunch, guest, &cause);
+	if (r < 0)
 		log_warning("%s may be left paused or saved: %s", relaunch->domain, cause.text);
 	else if (local_domain_is_active(guest) &&
 		 firmware_start_replicator(relaunch->resource, relaunch->domain,
@@ -175,13 +185,12 @@ static int save(const struct relaunch *relaunch, struct local_domain *guest,
 		struct ferry_error *err)
 {
 	g_autofree char *xml = NULL, *changed = NULL;
-	int r = finish(relaunch, guest, err); /* of an earlier attempt */
+	int r = finish(relaunch, guest, err); /* An earlier run may have left it paused. */
 
 	if (r < 0)
 		return r;
 	if (guest->info.state != VIRT_RUNNING)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it",
-				 relaunch->domain, virt_state_name(guest->info.state));
+		return ask_to_resume(relaunch->domain, guest, err);
 	r = virt_get_xml(guest->dom, &xml, err);
 	if (r < 0)
 		return r;
@@ -203,7 +212,7 @@ static int set_aside(const char *domain, const char *image, struct ferry_error *
 	int r = io_set_aside(image);
 
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", image, strerror(-r));
+		return file_error(image, r, err);
 	trace_event("checkpoint-refused", "%s", domain);
 	log_warning("%s: its saved memory may be older than its disks, and is not restored; it is "
 		    "kept in %s" IO_ASIDE_SUFFIX,
@@ -223,14 +232,18 @@ static int check_record(const struct relaunch *relaunch, struct json_object **re
 	if (json_read_u64(*ret_record, "writes", INT64_MAX, &recorded, NULL) < 0)
 		return 0;
 	r = relaunch->count_writes(relaunch->arg, &writes, err);
-	return r < 0 ? r : writes == recorded;
+	if (r < 0)
+		return r;
+	return writes == recorded;
 }
 
 int relaunch_is_current(const struct relaunch *relaunch, struct ferry_error *err)
 {
 	json_auto struct json_object *record = NULL;
 
-	return relaunch_has_image(relaunch->domain) ? check_record(relaunch, &record, err) : 0;
+	if (!relaunch_has_image(relaunch->domain))
+		return 0;
+	return check_record(relaunch, &record, err);
 }
 
 static int restore(const struct relaunch *relaunch, struct local_domain *guest,
@@ -243,9 +256,11 @@ static int restore(const struct relaunch *relaunch, struct local_domain *guest,
 	if (r < 0)
 		return r;
 	if (r == 0) {
-		/* It may have been booted from its definition, and have changed these files. */
+		/* The guest may have been booted since, and have changed its firmware state. */
 		r = save_firmware(relaunch, guest, err);
-		return r < 0 ? r : set_aside(relaunch->domain, image, err);
+		if (r < 0)
+			return r;
+		return set_aside(relaunch->domain, image, err);
 	}
 
 	r = relaunch->format(relaunch->arg, json_get_string(record, "xml"), &xml, err);
@@ -265,7 +280,7 @@ static int restore(const struct relaunch *relaunch, struct local_domain *guest,
 			 relaunch->domain, image);
 }
 
-/* The job may be the save or the restore of a run that was killed. */
+/* Fail if the guest runs outside libvirt, or has a job, such as the save of a killed run. */
 static int check_idle(const char *domain, const struct local_domain *guest, struct ferry_error *err)
 {
 	if (!local_domain_is_active(guest) && virt_find_instance(domain, NULL) != 0)
@@ -281,22 +296,31 @@ static int save_and_restore(const struct relaunch *relaunch, struct local_domain
 			    struct ferry_error *err)
 {
 	int r = check_idle(relaunch->domain, guest, err);
-	bool was_saved;
 
-	if (r == 0 && local_domain_is_active(guest) &&
-	    !relaunch->is_done(relaunch->arg, guest->def))
+	if (r < 0)
+		return r;
+	if (local_domain_is_active(guest) && !relaunch->is_done(relaunch->arg, guest->def)) {
 		r = save(relaunch, guest, err);
-	was_saved = relaunch_has_image(relaunch->domain);
-	if (r == 0 && !local_domain_is_active(guest) && was_saved)
+		if (r < 0)
+			return r;
+	}
+	if (!relaunch_has_image(relaunch->domain))
+		return finish(relaunch, guest, err);
+	if (!local_domain_is_active(guest)) {
 		r = restore(relaunch, guest, err);
-	/* Before it writes to the new paths, nothing must be able to boot it from the old ones. */
-	if (r == 0 && was_saved)
-		r = local_domain_undefine(guest, err);
-	if (r == 0 && was_saved && local_domain_is_active(guest) && relaunch->definition &&
-	    (virt_define(guest->conn, relaunch->definition, err) < 0 ||
-	     virt_sync_definitions(err) < 0))
-		return -EIO;
-	return r < 0 ? r : finish(relaunch, guest, err);
+		if (r < 0)
+			return r;
+	}
+	/* Before the guest writes to the new paths, remove the definition with the old ones. */
+	r = local_domain_undefine(guest, err);
+	if (r < 0)
+		return r;
+	if (local_domain_is_active(guest) && relaunch->definition) {
+		r = define_durably(guest, relaunch->definition, err);
+		if (r < 0)
+			return r;
+	}
+	return finish(relaunch, guest, err);
 }
 
 static int load(const char *domain, struct local_domain *guest, struct ferry_error *err)
@@ -306,7 +330,9 @@ static int load(const char *domain, struct local_domain *guest, struct ferry_err
 	if (r < 0 || guest->info.state != VIRT_STRANDED)
 		return r;
 	r = virt_undo_suspend(guest->dom, err);
-	return r < 0 ? r : local_domain_load(guest, domain, err);
+	if (r < 0)
+		return r;
+	return local_domain_load(guest, domain, err);
 }
 
 int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest,

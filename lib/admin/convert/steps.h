@@ -36,7 +36,7 @@ int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
 int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
 			    struct ferry_error *err);
 
-/* Take it down on both nodes. Its volumes are deleted only if CONV->has_replica. */
+/* Take DRBD down on all nodes. Its volumes are deleted only if CONV->has_replica. */
 int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
 			   struct ferry_error *err);
 
@@ -44,7 +44,7 @@ int convert_remove_replica(const struct conversion *conv, const struct convert_o
 int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,
 			  struct ferry_error *err);
 
-/* Hold or release CONV->instance and its parts, if the cluster has them (resources/manage.h). */
+/* Hold or release CONV->instance and its parts, if the cluster has them (cib/manage.h). */
 int convert_set_managed(const struct conversion *conv, bool managed,
 			const struct convert_opts *opts, struct ferry_error *err);
 
@@ -52,7 +52,7 @@ int convert_set_managed(const struct conversion *conv, bool managed,
 int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
 		       struct ferry_error *err);
 
-/* Stop and delete them, after definition_op_release on every node. */
+/* Stop and delete the guest's resources. definition_op_release must have run on every node. */
 int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
 			     struct ferry_error *err);
 
@@ -66,11 +66,11 @@ int convert_remove_resources(const struct conversion *conv, const struct convert
  */
 int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err);
 
-/* The FILES of an inactive DEF, which may lack the path that libvirt chooses for the variables. */
+/* Get the firmware FILES of an inactive DEF, with libvirt's default path for the variables. */
 int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
 		      struct ferry_error *err);
 
-/* Copy those files to DRBD. */
+/* Copy the firmware files of an inactive DEF to DRBD. */
 int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err);
 
 /* Sum up one of drbdsetup's statistics, such as "written", over the volumes of RESOURCE. */
