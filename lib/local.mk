@@ -588,6 +588,7 @@ libferry_a_SOURCES += \
 	lib/admin/move/supervisor.c
 
 libferry_a_SOURCES += \
+	lib/admin/convert/admit.c \
 	lib/admin/convert/convert.c \
 	lib/admin/convert/convert.h \
 	lib/admin/convert/convert_priv.h \
@@ -595,15 +596,23 @@ libferry_a_SOURCES += \
 	lib/admin/convert/disk_xml.c \
 	lib/admin/convert/disk_xml.h \
 	lib/admin/convert/drbd.c \
+	lib/admin/convert/firmware.c \
 	lib/admin/convert/image.c \
 	lib/admin/convert/image.h \
 	lib/admin/convert/in_place.c \
 	lib/admin/convert/journal.c \
 	lib/admin/convert/journal.h \
+	lib/admin/convert/nodes.c \
 	lib/admin/convert/plan.c \
 	lib/admin/convert/relaunch.c \
 	lib/admin/convert/relaunch.h \
-	lib/admin/convert/steps.h
+	lib/admin/convert/resources.c \
+	lib/admin/convert/retire.c \
+	lib/admin/convert/steps.h \
+	lib/admin/convert/to_drbd.c \
+	lib/admin/convert/to_plain.c \
+	lib/admin/convert/tracking.c \
+	lib/admin/convert/undo.c
 
 libferry_a_SOURCES += \
 	lib/admin/adopt/cib_edit.c \

@@ -67,6 +67,13 @@ static void show_progress(void *arg, const char *phase, uint64_t done, uint64_t 
 		cmd->phase = NULL;
 }
 
+static void show_step(void *arg, const struct job_step *step)
+{
+	const struct command *cmd = arg;
+
+	say(cmd->cli, "Step: %s\n", step->description);
+}
+
 static int configure(void *arg, const struct conversion *conv, struct ferry_error *err)
 {
 	const struct command *cmd = arg;
@@ -293,7 +300,7 @@ static int load_or_plan(const struct command *cmd, struct conversion *conv,
 {
 	const struct ferry_options *options = &cmd->options;
 	int r = journal_read(options->guest, conv, err);
-	const bool aborting = r == 0 && conv->to_plain && conv->has_replica;
+	const bool aborting = r == 0 && conversion_is_reversed(conv);
 
 	/* The conversion to DRBD lacks at most its handover to Pacemaker. */
 	if (r == 0 && options->to_plain && !conv->to_plain && conv->configured) {
@@ -401,6 +408,7 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 				      .force = options->force,
 				      .discard = options->discard,
 				      .deadline = cli_deadline(cli),
+				      .announce = show_step,
 				      .progress = show_progress,
 				      .configure = configure,
 				      .arg = &cmd };
@@ -415,6 +423,8 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		show_plan(&cmd, &conv, r > 0 ? "Still converting" : "Converting");
 	if (!options->dry_run)
 		r = run(&cmd, &conv, &opts, err);
+	else if (!options->abort)
+		r = convert_dry_run(&conv, &opts, err);
 	answer(cli, &conv);
 	return MIN(r, 0);
 }

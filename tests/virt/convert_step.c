@@ -303,8 +303,12 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	}
 	if (g_str_equal(step, "attach"))
 		return __real_attach_drbd(&conv, &opts, err);
-	if (g_str_equal(step, "volumes"))
-		return in_place_convert(&conv, &guest, &opts, err);
+	if (g_str_equal(step, "volumes")) {
+		r = in_place_prepare(&conv, &guest, &opts, err);
+		if (r < 0)
+			return r;
+		return in_place_switch(&conv, &guest, &opts, err);
+	}
 	if (g_str_equal(step, "plan-plain")) {
 		g_clear_pointer(&conv.xml, g_free);
 		r = convert_plan_plain(&conv, &opts, err);

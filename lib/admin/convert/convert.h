@@ -27,6 +27,8 @@ struct convert_opts {
 	bool discard; /* in an abort, go on with DRBD */
 	struct ferry_deadline deadline;
 
+	/* Optional. Called before each step. */
+	void (*announce)(void *arg, const struct job_step *step);
 	/* Called often while PHASE lasts. Units are bytes; TOTAL may grow. */
 	void (*progress)(void *arg, const char *phase, uint64_t done, uint64_t total);
 	/* Add the resources for CONV's guest, whose XML is on both nodes, with is-managed=false. */
@@ -40,14 +42,19 @@ struct convert_opts {
  */
 int convert_check_no_migration(const char *domain, struct ferry_error *err);
 
-/* CONV has only its domain and params so far. */
+/* Plan a conversion to DRBD: fill CONV, which has only its domain and params so far. */
 int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 		      struct ferry_error *err);
 
-/* CONV has only its domain and instance so far. */
+/* Plan a conversion to images: fill CONV, which has only its domain and instance so far. */
 int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 		       struct ferry_error *err);
 
+/* Announce the steps that convert_run() would take, and change nothing. */
+int convert_dry_run(struct conversion *conv, const struct convert_opts *opts,
+		    struct ferry_error *err);
+
+/* Begin or resume CONV. The caller holds the lock of the guest (job/lock.h). */
 int convert_run(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err);
 
 /*
@@ -59,8 +66,8 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts,
 		  struct ferry_error *err);
 
 /*
- * A copy has only what the guest sees. If the source of DISK has more, returns a sentence that says
- * so, which the caller frees; else NULL.
+ * If the source of DISK has data that was not copied, such as internal snapshots, returns a
+ * sentence that says so, which the caller frees; else NULL.
  */
 char *convert_describe_remainder(const struct conversion *conv, const struct convert_disk *disk);
 

@@ -583,10 +583,9 @@ static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
 	return copy_adopt(conv, guest, err);
 }
 
-int in_place_convert(struct conversion *conv, struct local_domain *guest,
+int in_place_prepare(struct conversion *conv, struct local_domain *guest,
 		     const struct convert_opts *opts, struct ferry_error *err)
 {
-	sigset_t old;
 	int r;
 
 	/* Keep any edits since an earlier run, because a stopped guest is undefined next. */
@@ -599,30 +598,37 @@ int in_place_convert(struct conversion *conv, struct local_domain *guest,
 			return r;
 	}
 	if (conv->step == CONVERT_PREPARE) {
-		r = copy_track_disks(conv, guest, err);
+		r = tracking_begin(conv, guest, err);
 		if (r < 0)
 			return r;
 	}
 	r = for_each_volume(conv, prepare_volume, opts, err);
 	if (r < 0)
 		return r;
-	r = convert_prepare_replica(conv, opts, err);
+	return convert_prepare_replica(conv, opts, err);
+}
+
+int in_place_switch(struct conversion *conv, struct local_domain *guest,
+		    const struct convert_opts *opts, struct ferry_error *err)
+{
+	int r;
+
+	if (conv->step != CONVERT_FINISH) {
+		r = move_onto_drbd(conv, guest, opts, err);
+		if (r < 0)
+			return r;
+	}
+	r = for_each_volume(conv, rename_volume, opts, err);
 	if (r < 0)
 		return r;
-
-	/* The guest must not be left running without a definition. */
-	block_interruptions(&old);
-	r = conv->step == CONVERT_FINISH ? 0 : move_onto_drbd(conv, guest, opts, err);
-	if (r == 0)
-		r = for_each_volume(conv, rename_volume, opts, err);
-	if (r == 0)
-		r = copy_read_tracked(conv, guest, opts, err);
-	if (r == 0)
-		r = copy_track_disks(conv, guest, err);
-	if (r == 0)
-		trace_event("disks-tracked", "%s", conv->domain);
-	sigprocmask(SIG_SETMASK, &old, NULL);
-	return r;
+	r = tracking_read(conv, guest, opts, err);
+	if (r < 0)
+		return r;
+	r = tracking_begin(conv, guest, err);
+	if (r < 0)
+		return r;
+	trace_event("disks-tracked", "%s", conv->domain);
+	return 0;
 }
 
 /* Reverting */
@@ -727,7 +733,7 @@ int in_place_revert(struct conversion *conv, struct local_domain *guest,
 	int r = in_place_check_current(conv, guest, opts, err);
 
 	if (r == 0 && !is_back(conv, guest))
-		r = copy_read_tracked(conv, guest, opts, err);
+		r = tracking_read(conv, guest, opts, err);
 	if (r < 0)
 		return r;
 	block_interruptions(&old);

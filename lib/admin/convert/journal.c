@@ -188,6 +188,7 @@ int journal_read(const char *domain, struct conversion *conv, struct ferry_error
 
 	if (r < 0)
 		return r;
+	g_strlcpy(conv->reached, json_get_string(obj, "reached"), sizeof conv->reached);
 	r = conversion_from_json(obj, conv, err);
 	if (r < 0)
 		statefile_error_context(&vm_conversion_journal, domain, err);
@@ -223,6 +224,8 @@ int journal_write(const struct conversion *conv, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = conversion_to_json(conv);
 
+	json_add_string(obj, "command", "convert");
+	json_add_string(obj, "reached", conv->reached);
 	return job_write_journal(&vm_conversion_journal, conv->domain, obj, err);
 }
 

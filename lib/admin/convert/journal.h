@@ -10,6 +10,7 @@
 #include "lib/admin/job/job.h"
 #include "lib/admin/replica/replica.h"
 
+/* Where the guest's data is. Unlike the steps of the job, this can go back. */
 enum convert_step {
 	CONVERT_PREPARE, /* the destinations have no data that the sources lack */
 	CONVERT_COPY,
@@ -30,6 +31,7 @@ struct convert_disk {
 struct conversion {
 	bool to_plain; /* from DRBD to qcow2 files, not from anything to DRBD */
 	enum convert_step step;
+	char reached[JOB_STEP_SIZE]; /* as in struct job */
 	char domain[NAME_SIZE];
 	/* DRBD's hosts by their names in the cluster; with a replica, in the order of its hosts */
 	char node[NAME_SIZE], peers[DRBD_MAX_PEERS][NAME_SIZE];
@@ -57,6 +59,12 @@ struct conversion {
 static inline bool conversion_in_place(const struct conversion *conv)
 {
 	return conv->has_replica && conv->replica.nkept > 0;
+}
+
+/* Whether an abort has turned a conversion to DRBD into the opposite job. */
+static inline bool conversion_is_reversed(const struct conversion *conv)
+{
+	return conv->to_plain && conv->has_replica;
 }
 
 static inline bool conversion_peer_has_disk(const struct conversion *conv, unsigned int peer)

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The starts that libvirt's hook refuses during a conversion. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/convert/relaunch.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/resource/migration_file.h"
+
+static bool writes_to(const struct domxml *def, const char *path)
+{
+	struct stat wanted, st;
+	const bool is_device = stat(path, &wanted) == 0 && S_ISBLK(wanted.st_mode);
+
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (!disk->readonly &&
+		    (strcmp(disk->source, path) == 0 ||
+		     (is_device && stat(disk->source, &st) == 0 && st.st_rdev == wanted.st_rdev)))
+			return true;
+	return false;
+}
+
+/* Whether the conversion keeps DEF off the source of DISK. */
+static bool forbids_source(const struct conversion *conv, const struct convert_disk *disk,
+			   const struct domxml *def)
+{
+	g_autofree char *definition =
+		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, def->name);
+	const bool is_subject = strcmp(conv->domain, def->name) == 0;
+
+	if (!conversion_in_place(conv))
+		return is_subject && disk->switched;
+	/*
+	 * The next run can tell that the guest has booted, and may have used the new space, only if
+	 * it boots from its own definition.
+	 */
+	return !conv->to_plain && !(is_subject && access(definition, F_OK) == 0);
+}
+
+int convert_admit(const struct domxml *def, struct ferry_error *err)
+{
+	g_autoptr(GDir) journals = g_dir_open(vm_conversion_journal.dir, 0, NULL);
+	const char *name;
+
+	if (virt_start_is_ours(def->name))
+		return 0;
+	if (relaunch_is_pending(def->name))
+		return error_set(err, OCF_ERR_PERM, EPERM,
+				 "%s is saved, and a boot would lose its memory; run the "
+				 "unfinished ferry convert or adopt again",
+				 def->name);
+	while (journals && (name = g_dir_read_name(journals))) {
+		ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
+		g_autofree char *domain = g_strdup(name);
+
+		if (!g_str_has_suffix(name, vm_conversion_journal.suffix))
+			continue;
+		domain[strlen(name) - strlen(vm_conversion_journal.suffix)] = '\0';
+		if (journal_read(domain, &conv, NULL) < 0)
+			continue;
+		for (unsigned int i = 0; i < conv.ndisks; i++)
+			if (forbids_source(&conv, &conv.disks[i], def) &&
+			    writes_to(def, conv.disks[i].source))
+				return error_set(err, OCF_ERR_PERM, EPERM,
+						 "%s is outdated or being converted; finish ferry "
+						 "convert %s, or --abort it",
+						 conv.disks[i].source, conv.domain);
+	}
+	return 0;
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a conversion creates, checks and removes on all of its nodes. */
+#include <errno.h>
+
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/preflight/validate.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+int call_peers(const struct conversion *conv, const struct node_op *op, struct json_object *args,
+	       const struct convert_opts *opts, struct ferry_error *err)
+{
+	const bool is_for_guest = op == &definition_op_create || op == &convert_op_absent;
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i) || !is_for_guest)
+			r = node_call(conv->peers[i], op, args, opts->deadline, NULL, err);
+	return r;
+}
+
+/* Run OP on this node, and then on the peers. Releases ARGS. */
+static int call_all(const struct conversion *conv, const struct node_op *op,
+		    struct json_object *args, const struct convert_opts *opts,
+		    struct ferry_error *err)
+{
+	json_auto struct json_object *owned = args;
+	int r = node_call(NULL, op, owned, opts->deadline, NULL, err);
+
+	if (r < 0)
+		return r;
+	return call_peers(conv, op, owned, opts, err);
+}
+
+int distribute_xml(const struct conversion *conv, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	g_autofree char *xml = NULL, *text = NULL;
+	struct json_object *args;
+	int r = disk_xml_format(conv, true, &xml, err);
+
+	if (r < 0)
+		return r;
+	text = g_strconcat(xml, "\n", NULL);
+	args = json_object_new_object();
+	json_add_string(args, "domain", conv->domain);
+	json_add_string(args, "xml", text);
+	return call_all(conv, &definition_op_create, args, opts, err);
+}
+
+int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
+			    struct ferry_error *err)
+{
+	int r;
+
+	if (conv->step == CONVERT_PREPARE) {
+		r = call_all(conv, &replica_op_create, replica_to_json(&conv->replica), opts, err);
+		if (r < 0)
+			return r;
+		trace_event("replica-created", "%s", conv->resource);
+	}
+	return attach_drbd(conv, opts, err);
+}
+
+int check_not_moved(const struct conversion *conv, const struct local_domain *guest,
+		    const struct convert_opts *opts, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+
+	if (local_domain_is_active(guest) || conversion_switched(conv) > 0)
+		return 0;
+	if (virt_migrated_away(&guest->info) || in_place_guest_is_gone(conv, guest))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s has been migrated away or undefined; --abort this, and "
+				 "convert it where it is now",
+				 conv->domain);
+	json_add_string(args, "domain", conv->domain);
+	return call_peers(conv, &convert_op_absent, args, opts, err);
+}
+
+/*
+ * Run the cleanup OP on each peer. With SKIP_LOST, only warn about a peer that is unreachable. An
+ * abort can afford that, because no resource of the cluster uses what stays there.
+ */
+static int clean_peers(const struct conversion *conv, const struct node_op *op,
+		       struct json_object *args, bool skip_lost, const struct convert_opts *opts,
+		       struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < conv->npeers; i++) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		int r = node_call(conv->peers[i], op, args, opts->deadline, NULL, &cause);
+
+		if (r == 0)
+			continue;
+		if (r != -EHOSTUNREACH || !skip_lost)
+			return error_set(err, cause.code, -r, "%s", cause.text);
+		log_warning("%s", cause.text);
+		if (op == &definition_op_release)
+			log_warning("if %s returns, delete %s there if it uses DRBD resource %s",
+				    conv->peers[i], conv->config, conv->resource);
+		else
+			log_warning("if %s returns, run there: echo "
+				    "'{\"version\":\"" PACKAGE_VERSION
+				    "\",\"operation\":\"%s\",\"arguments\":%s}' | ferry node",
+				    conv->peers[i], op->name, json_object_to_json_string(args));
+	}
+	return 0;
+}
+
+int release_guest(struct conversion *conv, const struct local_domain *guest,
+		  const struct convert_opts *opts, struct ferry_error *err)
+{
+	json_auto struct json_object *args = NULL;
+	int r;
+
+	if (guest->info.state != VIRT_OFF) {
+		r = virt_clear_metadata(guest->dom, err);
+		if (r < 0)
+			return r;
+	}
+	args = json_object_new_object();
+	json_add_string(args, "domain", conv->domain);
+	json_add_string(args, "config", conv->config);
+	json_add_string(args, "instance", conv->instance);
+	/* In an abort, a file that does not name the new disk is somebody else's. */
+	if (conv->has_replica)
+		json_add_string(args, "disk",
+				conversion_in_place(conv) ? conv->disks[0].dest
+							  : conv->disks[0].source);
+	/* This node is last, because its file may be libvirt's definition of the guest. */
+	r = clean_peers(conv, &definition_op_release, args, conv->has_replica, opts, err);
+	if (r == 0 && !conv->has_replica)
+		r = tracking_record_definition(conv, guest, err);
+	if (r < 0)
+		return r;
+	return node_call(NULL, &definition_op_release, args, opts->deadline, NULL, err);
+}
+
+int remove_replica(const struct conversion *conv, bool skip_lost, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	int r;
+
+	json_add_string(args, "resource", conv->resource);
+	json_add_string(args, "id", conv->has_replica ? conv->replica.id : "");
+	r = node_call(NULL, &replica_op_remove, args, opts->deadline, NULL, err);
+	if (r < 0)
+		return r;
+	return clean_peers(conv, &replica_op_remove, args, skip_lost, opts, err);
+}
+
+int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err)
+{
+	return remove_replica(conv, false, opts, err);
+}

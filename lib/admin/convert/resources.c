@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The guest's resources in the cluster, during a conversion. */
+#include <errno.h>
+
+#include "lib/admin/cib/layout.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/cib/remove.h"
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/util/ocf.h"
+
+struct resources {
+	xmlDoc *cib;
+	struct removal removal; /* without any if the guest has none */
+};
+
+static void resources_clear(struct resources *resources)
+{
+	removal_clear(&resources->removal);
+	xmlFreeDoc(resources->cib);
+}
+
+/*
+ * Returns the primitive CONV->instance, or NULL if there is none or it is another guest's. The
+ * guest is identified by its XML file or, in case that has been moved, by its gate.
+ */
+static const xmlNode *find_own_resource(const struct conversion *conv, const xmlNode *cib)
+{
+	g_autofree char *xpath = g_strdup_printf("resources//primitive[@id='%s']", conv->instance);
+	const xmlNode *vm = xml_xpath_node(cib, xpath);
+
+	if (!vm || g_str_equal(cib_param(vm, "config"), conv->config))
+		return vm;
+	return conv->resource[0] && g_str_equal(cib_param(vm, "gate"), conv->resource) ? vm : NULL;
+}
+
+/* Returns 1 with the guest's RESOURCES, 0 if the cluster has none, or -errno. */
+static int find_resources(const struct conversion *conv, const struct convert_opts *opts,
+			  struct resources *resources, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	if (!conv->instance[0])
+		return 0;
+	r = resources_read_configuration(opts->deadline, &resources->cib, err);
+	if (r < 0)
+		return r;
+	if (!find_own_resource(conv, xmlDocGetRootElement(resources->cib)))
+		return 0;
+	r = resources_plan_remove(xmlDocGetRootElement(resources->cib), conv->instance,
+				  &resources->removal, &cause);
+	if (r == -ENOENT)
+		return 0;
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 1;
+}
+
+int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	int r = resources_read_configuration(opts->deadline, &cib, err);
+
+	if (r < 0)
+		return r;
+	return find_own_resource(conv, xmlDocGetRootElement(cib)) != NULL;
+}
+
+int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	const xmlNode *vm;
+	int r;
+
+	if (!conv->instance[0])
+		return 0;
+	r = resources_read_configuration(deadline, &cib, err);
+	if (r < 0)
+		return r;
+	vm = find_own_resource(conv, xmlDocGetRootElement(cib));
+	return vm && !resources_is_held(vm);
+}
+
+int convert_set_managed(const struct conversion *conv, bool managed,
+			const struct convert_opts *opts, struct ferry_error *err)
+{
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+	int r = find_resources(conv, opts, &resources, err);
+
+	if (r <= 0)
+		return r;
+	if (managed)
+		return resources_release(&resources.removal, opts->deadline, err);
+	return resources_hold(xmlDocGetRootElement(resources.cib), &resources.removal,
+			      opts->deadline, err);
+}
+
+int check_instance(struct conversion *conv, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+	g_autofree char *id = layout_id(conv->domain);
+	int r;
+
+	if (conv->to_plain || conv->step != CONVERT_FINISH)
+		return 0;
+	g_strlcpy(conv->instance, id, sizeof conv->instance);
+	r = find_resources(conv, opts, &resources, err);
+	if (r == 0 && conv->configured) {
+		r = journal_delete(conv, err);
+		if (r < 0)
+			return r;
+		return error_set(err, OCF_ERR_ARGS, EALREADY,
+				 "%s was converted, and has left the cluster since; see "
+				 "ferry configure",
+				 conv->domain);
+	}
+	if (r == 0)
+		conv->instance[0] = '\0';
+	conv->configured |= r > 0;
+	return r;
+}
+
+bool is_handed_over(const struct conversion *conv, const struct convert_opts *opts)
+{
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+
+	if (find_resources(conv, opts, &resources, NULL) <= 0)
+		return false;
+	for (unsigned int i = 0; i < resources.removal.resources->len; i++) {
+		g_autofree char *xpath =
+			g_strdup_printf("resources/*[@id='%s']//"
+					"nvpair[@name='is-managed'][@value='false']",
+					(const char *)resources.removal.resources->pdata[i]);
+
+		if (xml_xpath_node(xmlDocGetRootElement(resources.cib), xpath))
+			return false;
+	}
+	return true;
+}
+
+int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
+			     struct ferry_error *err)
+{
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+	int r = find_resources(conv, opts, &resources, err);
+
+	if (r <= 0)
+		return r;
+	r = resources_disable(conv->instance, opts->deadline, err);
+	if (r < 0)
+		return r;
+	r = resources_manage(&resources.removal, opts->deadline, err);
+	if (r < 0)
+		return r;
+	return removal_run(&resources.removal, opts->deadline, err);
+}

@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The steps of a conversion to DRBD, by a copy or in place. Their tables are at the end. */
+#include "lib/admin/cib/layout.h"
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/replica/ops.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/gate/gate.h"
+#include "lib/util/log.h"
+
+/*
+ * Until the guest has its resources, a reboot takes DRBD down, and anybody may change the domain.
+ * So no step counts as done before that, and each finds out for itself what is left to do.
+ */
+static int is_configured(const void *data, struct ferry_error *err G_GNUC_UNUSED)
+{
+	const struct convert_job *job = data;
+
+	return job->conv->configured;
+}
+
+static int prepare(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+	int r = check_not_moved(job->conv, &job->guest, job->opts, err);
+
+	if (r < 0)
+		return r;
+	if (conversion_in_place(job->conv))
+		return in_place_prepare(job->conv, &job->guest, job->opts, err);
+	return convert_prepare_replica(job->conv, job->opts, err);
+}
+
+static int copy(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+	struct conversion *conv = job->conv;
+	int r = local_domain_load(&job->guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	/* The guest may have left while DRBD was connecting. */
+	r = check_not_moved(conv, &job->guest, job->opts, err);
+	if (r < 0)
+		return r;
+	r = begin_copy_step(conv, err);
+	if (r < 0)
+		return r;
+	return copy_disks(conv, &job->guest, job->opts, err);
+}
+
+static int switch_in_place(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+
+	return in_place_switch(job->conv, &job->guest, job->opts, err);
+}
+
+static int synchronize(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+	struct conversion *conv = job->conv;
+	struct local_domain *guest = &job->guest;
+	const struct convert_opts *opts = job->opts;
+	json_auto struct json_object *replica = replica_to_json(&conv->replica);
+	int r = tracking_begin(conv, guest, err);
+
+	if (r < 0)
+		return r;
+	/* Bring DRBD up on the peers again, in case one has been rebooted. */
+	r = call_peers(conv, &replica_op_create, replica, opts, err);
+	if (r < 0)
+		return r;
+	return await_replica(conv, opts, err);
+}
+
+/*
+ * Replace the definition by resources. This is uninterruptible, because nothing would record a
+ * snapshot while the guest has neither.
+ */
+static int add_resources(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+	struct conversion *conv = job->conv;
+	struct local_domain *guest = &job->guest;
+	const struct convert_opts *opts = job->opts;
+	const struct gate_opts gate = { .resource = conv->resource, .deadline = opts->deadline };
+	g_autofree char *id = layout_id(conv->domain);
+	int r = tracking_end(conv, guest, err);
+
+	if (r == 0 && replica_is_gated(&conv->replica))
+		r = save_stopped_firmware(conv, guest, opts, err);
+	if (r < 0)
+		return r;
+	r = distribute_xml(conv, opts, err);
+	if (r < 0)
+		return r;
+	trace_event("xml-distributed", "%s", conv->config);
+	if (guest->info.state == VIRT_RUNNING) {
+		conv->was_running = true;
+		r = copy_adopt(conv, guest, err);
+	} else if (guest->info.state == VIRT_OFF) {
+		if (replica_is_gated(&conv->replica))
+			r = gate_close(&gate, err);
+	} else {
+		r = ask_to_resume(conv->domain, guest, err);
+	}
+	if (r < 0)
+		return r;
+
+	g_strlcpy(conv->instance, id, sizeof conv->instance);
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	r = opts->configure(opts->arg, conv, err);
+	if (r < 0)
+		return r;
+	conv->configured = true;
+	r = journal_write(conv, err);
+	trace_event("configured", "%s", conv->instance);
+	return r;
+}
+
+/* Restore DRBD's fencing policy, whose handler needs the resources, and make them managed. */
+static int hand_to_pacemaker(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+	struct conversion *conv = job->conv;
+	const struct convert_opts *opts = job->opts;
+	struct drbd_state state;
+	const struct drbd_agent_opts disk = { .resource = conv->resource,
+					      .no_peer_wait = true,
+					      .deadline = opts->deadline };
+	bool managed;
+	int r = load_drbd_state(conv, opts->deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	managed = is_handed_over(conv, opts);
+	/* This restores the fencing policy, so it is due even if the resources are managed. */
+	if (state.exists)
+		r = drbd_up(conv->resource, opts->deadline, err);
+	else if (!managed)
+		r = drbd_agent_start(&disk, err);
+	if (r < 0)
+		return r;
+	if (managed)
+		return convert_set_managed(conv, true, opts, err);
+	if (state.exists && state.role == DRBD_PRIMARY) {
+		r = resources_await_probes(conv->instance, opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	/* A peer that was lost without that policy believes itself UpToDate until it connects. */
+	r = await_connection(conv, opts->deadline, &state, err);
+	if (r < 0) {
+		error_context(err,
+			      "a peer may be outdated (if DRBD is down there: drbdadm up %s; if it "
+			      "is lost for good: crm resource manage, for the guest, gate and "
+			      "disk)",
+			      conv->resource);
+		return r;
+	}
+	return convert_set_managed(conv, true, opts, err);
+}
+
+const struct job_step to_drbd_steps[] = {
+	{ "prepare", "create the DRBD resource", .verify = is_configured, .run = prepare,
+	  .undo = undo_replica },
+	{ "copy", "copy the disks, and switch to DRBD", .verify = is_configured, .run = copy,
+	  .undo = undo_copy },
+	{ "synchronize", "wait for the peers", .verify = is_configured, .run = synchronize },
+	{ "configure", "add the resources, unmanaged", .verify = is_configured,
+	  .run = add_resources, .uninterruptible = true },
+	{ "manage", "hand the guest to Pacemaker", .run = hand_to_pacemaker },
+	{ 0 },
+};
+
+/* The job in_place_revert_steps undoes these, because that may take a switch of its own. */
+const struct job_step in_place_steps[] = {
+	{ "prepare", "create DRBD on the logical volumes", .verify = is_configured,
+	  .run = prepare },
+	{ "switch", "switch to DRBD, and rename the volumes", .verify = is_configured,
+	  .run = switch_in_place, .uninterruptible = true },
+	{ "synchronize", "wait for the peers", .verify = is_configured, .run = synchronize },
+	{ "configure", "add the resources, unmanaged", .verify = is_configured,
+	  .run = add_resources, .uninterruptible = true },
+	{ "manage", "hand the guest to Pacemaker", .run = hand_to_pacemaker },
+	{ 0 },
+};
