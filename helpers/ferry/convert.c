@@ -10,6 +10,7 @@
 
 #include "helpers/ferry/ferry.h"
 #include "lib/admin/cib/manage.h"
+#include "lib/admin/job/lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -294,6 +295,19 @@ static int check_options(const struct command *cmd, struct ferry_error *err)
 	return 0;
 }
 
+/* The lock says how to finish the job, which a command that will be refused must not change. */
+static enum job_kind get_job_kind(const struct ferry_options *options)
+{
+	ferry_cleanup(conversion_clear) struct conversion old = { .xml = NULL };
+	bool to_plain = options->to_plain;
+
+	if (journal_read(options->guest, &old, NULL) == 0 && !old.configured)
+		to_plain = old.to_plain;
+	if (options->abort || conversion_is_reversed(&old))
+		return JOB_CONVERT_ABORT;
+	return to_plain ? JOB_CONVERT_TO_PLAIN : JOB_CONVERT;
+}
+
 /* Returns 1 if CONV is an unfinished conversion, 0 if it is a new plan, or -errno. */
 static int load_or_plan(const struct command *cmd, struct conversion *conv,
 			const struct convert_opts *opts, struct ferry_error *err)
@@ -381,7 +395,7 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	struct command cmd = { .cli = cli };
 	const struct ferry_options *options = &cmd.options;
 	struct convert_opts opts;
-	ferry_autoclose int lock = -1;
+	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	int r;
 
 	(void)ret_code;
@@ -391,9 +405,10 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = check_options(&cmd, err);
 	if (r < 0)
 		return r;
-	lock = journal_lock(options->guest, err);
-	if (lock < 0)
-		return lock;
+	r = job_lock_take(&lock, options->guest, get_job_kind(options), options->dry_run,
+			  cli_deadline(cli), err);
+	if (r < 0)
+		return r;
 	r = convert_check_no_migration(options->guest, err);
 	if (r < 0)
 		return r;

@@ -321,7 +321,8 @@ static const char convert_text[] =
 	"running guest is only paused for a moment, to switch to the copies. The original images "
 	"are kept. With --in-place, and on Xen, DRBD is put under its logical volumes instead.\n"
 	"If this is interrupted, run it again to continue, or with --abort to undo it. The choices "
-	"of the first run stay in force, except for --bandwidth and --no-wait.\n"
+	"of the first run stay in force, except for --bandwidth and --no-wait. Until then, "
+	"ferry status shows the job on every node, and other commands refuse the guest.\n"
 	"With --to-plain, copy the disks to new qcow2 images, take the guest out of the cluster, "
 	"and define it in libvirt. It keeps running. DRBD's backing devices are kept.";
 
@@ -353,7 +354,8 @@ static const char status_text[] =
 	"downtime of its last move; and what needs attention. A node or "
 	"daemon that does not answer is named in a warning, and the rest "
 	"is shown.\nA guest is redundant if its replica is up to date, and another node could "
-	"start it now. That is unknown if the node or its libvirt does not answer.";
+	"start it now. That is unknown if the node or its libvirt does not answer.\n"
+	"A warning names each unfinished job, such as a conversion, and how to finish it.";
 
 static const char check_text[] = "Say whether a move to TARGET would be live, by checkpoint or a "
 				 "reboot, or would fail. Pacemaker's scheduler is run on a copy of "

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
+#include "lib/admin/job/lock.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
@@ -131,6 +132,7 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 				  .arg = &meter,
 				  .interrupted = &interrupted };
 	view_auto struct view view = { 0 };
+	state_auto struct guest_state state = { 0 };
 	g_autofree char *outcome = NULL;
 	struct move_result result;
 	int r = view_load(&view, name, VIEW_LIVE, opts.deadline, err);
@@ -140,6 +142,10 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
 	meter.guest = opts.guest;
 	json_add_string(answer, "guest", opts.guest);
+	state_get(&view, view.guests->pdata[0], &state);
+	r = job_check_unlocked(view.configuration, state.name, opts.deadline, err);
+	if (r < 0)
+		return r;
 	r = predict_move(&view, view.guests->pdata[0], options->target, opts.deadline, &check, err);
 	if (r < 0)
 		return r;

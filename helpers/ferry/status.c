@@ -7,6 +7,8 @@
 
 #include "helpers/common/watchdog.h"
 #include "helpers/ferry/ferry.h"
+#include "lib/admin/job/lock.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
 #define WATCH_INTERVAL_MS 2000
@@ -265,6 +267,32 @@ static void print_metrics(const struct status *status)
 	printf("ferry_problems %u\n", status->view.problems->len);
 }
 
+/* Show the unfinished jobs of all guests, or only DOMAIN's. Returns their number. */
+static size_t show_jobs(const struct cli *cli, const struct view *view, const char *domain)
+{
+	g_autoptr(GArray) entries = job_list(view->configuration);
+	json_auto struct json_object *jobs = json_object_new_array();
+
+	for (unsigned int i = 0; i < entries->len; i++) {
+		const struct job_entry *entry = &g_array_index(entries, struct job_entry, i);
+		const struct view_node *node = view_find_node(view, entry->node);
+		enum job_state state = JOB_UNREACHABLE;
+		struct json_object *job;
+
+		if (domain && !g_str_equal(entry->domain, domain))
+			continue;
+		if (!node || (node->online && !node->silent))
+			state = job_get_state(entry, view->self, deadline_never());
+		if (state == JOB_STALE)
+			continue;
+		job = job_describe(entry, state);
+		log_warning("%s", json_get_string(job, "message"));
+		json_object_array_add(jobs, job);
+	}
+	cli_answer(cli, "jobs", json_object_get(jobs));
+	return json_array_length(jobs);
+}
+
 static int show(const struct cli *cli, const struct ferry_options *options, struct ferry_error *err)
 {
 	ferry_cleanup(status_clear) struct status status = { 0 };
@@ -273,6 +301,9 @@ static int show(const struct cli *cli, const struct ferry_options *options, stru
 				options->watch ? deadline_never() : cli_deadline(cli), &cause);
 	const unsigned int migrations = show_cross_migrations(options->guest);
 
+	/* A guest that is being converted has no resource yet. */
+	if (r == -ENOENT && show_jobs(cli, &status.view, options->guest) > 0)
+		return 0;
 	if (r < 0 && migrations > 0 && (r == -ENOENT || !cross_is_cluster_node()))
 		return 0;
 	if (r < 0 && r != -ENOENT && !cross_is_cluster_node())
@@ -293,6 +324,7 @@ static int show(const struct cli *cli, const struct ferry_options *options, stru
 		print_metrics(&status);
 	else
 		print_table(&status);
+	show_jobs(cli, &status.view, options->guest ? status.states[0].name : NULL);
 	return 0;
 }
 

@@ -575,6 +575,10 @@ cibadmin -M -X "<meta_attributes id='vm19-ferry-hold'>
 virsh -q start vm19 >/dev/null
 choose --abort --discard
 expect_output "DRBD is not chosen while the guest runs on its images" "shut it down first"
+"$builddir/ferry" status >"$tmp/output" 2>&1
+expect_output "ferry status says how to finish the job" "run on node1: ferry convert --abort vm19"
+"$builddir/ferry" migrate vm19 >"$tmp/output" 2>&1
+expect_output "ferry migrate refuses the guest" "has an unfinished ferry convert"
 virsh -q destroy vm19 >/dev/null
 choose --abort --discard
 expect_output "then it is" "stays in the cluster"
@@ -582,6 +586,16 @@ is "that leaves no journal, note, hold or definition" "$(
 	find /var/lib/ferry/convert /etc/libvirt/qemu -name 'vm19.*'
 	cibadmin -Q | grep 'vm19-ferry-hold\|overlay-vm19')" ""
 check "but the image" test -e "$tmp/image"
+is "the lock is gone" "$(cibadmin -Q | grep -c ferry-job-)" 0
+journal vm13 .step=0 >/var/lib/ferry/convert/vm13.json
+"$builddir/ferry" convert vm13 --dry-run >"$tmp/output" 2>&1
+expect_output "a dry run lists the steps" "Step: wait for the peers"
+"$builddir/ferry" convert vm13 --to-plain >"$tmp/output" 2>&1
+is "a guest without a resource has a status, which a refused command does not change" \
+	"$("$builddir/ferry" status --json vm13 2>/dev/null | jq -c '.jobs[]|[.state,.finish]')" \
+	'["unfinished","ferry convert vm13"]'
+rm /var/lib/ferry/convert/vm13.json
+is "a stale lock is not shown" "$("$builddir/ferry" status --json 2>/dev/null | jq -c .jobs)" "[]"
 virsh -q define "$tmp/vm19.xml" >/dev/null
 cp "$tmp/vm19.xml" /etc/ferry/vm19.xml
 add_note "$tmp/image"

@@ -18,6 +18,7 @@
 #include <cmocka.h>
 
 #include "lib/admin/cib/manage.h"
+#include "lib/admin/job/lock.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
@@ -413,9 +414,11 @@ static void test_hung_and_dead_daemons(void **state)
 	for (size_t i = 0; i < G_N_ELEMENTS(pids); i++)
 		kill(pids[i], SIGSTOP);
 	assert_queries_fail(200, -ETIMEDOUT);
+	assert_false(pacemaker_is_stopped());
 	for (size_t i = 0; i < G_N_ELEMENTS(pids); i++)
 		kill(pids[i], SIGKILL);
 	assert_queries_fail(60000, -EIO);
+	WAIT_UNTIL(pacemaker_is_stopped());
 	assert_int_equal(lineage_check_seen("other", DEADLINE, NULL), 0);
 }
 
@@ -540,6 +543,26 @@ static void test_old_cib_vouches_for_no_memory(void **state)
 	assert_int_equal(pacemaker_remove("//template", DEADLINE, NULL), 0);
 }
 
+static void test_job_lock(void **state)
+{
+	static const char domain[] = "1 gäst's \"<vm>\"";
+	struct job_lock killed = JOB_LOCK_INIT, next = JOB_LOCK_INIT;
+
+	(void)state;
+	assert_int_equal(pacemaker_create("nodes", "<node id='9' uname='node9'/>", DEADLINE, NULL),
+			 0);
+	assert_int_equal(job_lock_take(&killed, domain, JOB_CONVERT, false, DEADLINE, NULL), 0);
+	assert_true(CIB_HAS("//nvpair[@name='job-command'][@value='convert']"));
+	close(killed.fd);
+	assert_int_equal(job_lock_take(&next, domain, JOB_SAVE, false, DEADLINE, NULL), 0);
+	/* A job deletes only its own entry. */
+	job_unlock_cluster(&killed);
+	assert_true(CIB_HAS("//nvpair[@name='job-command'][@value='save']"));
+	job_unlock(&next);
+	assert_false(CIB_HAS("//nvpair[@name='job-command']"));
+	assert_int_equal(pacemaker_remove("//node[@id='9']", DEADLINE, NULL), 0);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -554,6 +577,7 @@ int main(void)
 		cmocka_unit_test(test_clock_of_the_target_is_ahead),
 		cmocka_unit_test(test_release_keeps_other_attributes),
 		cmocka_unit_test(test_replacement_undoes_no_change),
+		cmocka_unit_test(test_job_lock),
 		cmocka_unit_test(test_large_cib),
 		cmocka_unit_test(test_hung_and_dead_daemons),
 	};

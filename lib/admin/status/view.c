@@ -401,10 +401,10 @@ static int load_without_status(struct view *view, const char *guest, unsigned in
 
 	if (live < 0)
 		return live;
+	load_nodes(view, live, deadline);
 	r = load_guests(view, guest, flags, err);
 	if (r < 0)
 		return r;
-	load_nodes(view, live, deadline);
 	view->has_readiness = flags & VIEW_READINESS;
 	if (!(flags & VIEW_NO_REPORTS))
 		load_reports(view, flags, deadline);

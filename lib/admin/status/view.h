@@ -45,6 +45,7 @@ enum view_flags {
 /*
  * Load all of Ferry's guests, or only GUEST: a resource ID, or the name of a domain or container.
  * Returns 0, -ENOENT for an unknown guest, or -errno. The caller clears VIEW in any case.
+ * After -ENOENT, VIEW still has the configuration and the nodes.
  */
 int view_load(struct view *view, const char *guest, unsigned int flags,
 	      struct ferry_deadline deadline, struct ferry_error *err);

@@ -21,6 +21,10 @@ is_ordinary() {
 			! virsh dumpxml vm1 | grep "mirror\|urn:ferry"' &&
 		prints_nothing convert_leftovers vm1
 }
+jobs_on() {
+	on "$1" 'ferry status --json vm1 2>/dev/null' |
+		jq -r '.jobs[] | "\(.state) on \(.node): \(.finish)"'
+}
 
 pid=$(qemu_pid)
 on node1 'virsh -q autostart vm1' >/dev/null
@@ -28,6 +32,11 @@ for event in volume-created replica-created copy-begin suspended pivoted switche
 	xml-distributed; do
 	before=$(guest_disks node1 vm1)
 	ok "killed at $event" convert_killed node1 "$event" vm1
+	is "$event: the other node's status shows the job" "$(jobs_on node2)" \
+		"unfinished on node1: ferry convert vm1"
+	is "$event: a command there is refused" "$(convert_error node2 vm1 --abort)" \
+		"error: vm1 has an unfinished ferry convert; to finish it, run on node1:\
+ ferry convert vm1 (1)"
 	ok "$event: --abort" convert_guest node1 vm1 --abort
 	ok "$event: the guest is an ordinary one again" is_ordinary "$pid"
 	case $event in
@@ -70,6 +79,8 @@ pid=$(qemu_pid)
 on node1 'mkdir /tmp/small && mount -t tmpfs -o size=20m small /tmp/small'
 ok "--to-plain, killed before the copy" \
 	convert_killed node1 gate-opened vm1 --to-plain --directory /tmp/small
+ok "ferry migrate refuses the guest meanwhile" \
+	prints 'unfinished ferry convert --to-plain' on node2 'ferry migrate vm1 node2 2>&1; true'
 on node1 'fallocate -l 19M /tmp/small/filler'
 ok "it fails on a full file system" no convert_guest node1 vm1 --to-plain
 ok "the guest goes on writing" witness_ticks vg0 5
