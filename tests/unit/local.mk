@@ -6,6 +6,8 @@ WRAP_OPTION = -Wl,--wrap=
 wrap = $(AM_LDFLAGS) $(addprefix $(WRAP_OPTION),$(1))
 
 EXTRA_DIST += \
+	tests/unit/admin/convert/world_kit.h \
+	tests/unit/admin/job/files_kit.h \
 	tests/unit/checkpoint/checkpoints.h \
 	tests/unit/checkpoint/manifest_kit.h \
 	tests/unit/checkpoint/store_kit.h \
@@ -262,6 +264,36 @@ UNIT_TESTS += \
 tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all cluster_is_idle \
 	resources_refresh resources_await_idle history_prune)
+
+UNIT_TESTS += \
+	tests/unit/admin/job/test_job \
+	tests/unit/admin/job/test_lock \
+	tests/unit/admin/convert/test_disk_xml \
+	tests/unit/admin/convert/test_faults \
+	tests/unit/admin/convert/test_journal
+tests_unit_admin_job_test_job_LDFLAGS = $(call wrap, \
+	statefile_exists statefile_read statefile_read_json statefile_remove statefile_write \
+	statefile_write_json)
+tests_unit_admin_job_test_lock_LDFLAGS = $(call wrap, \
+	node_call pacemaker_create pacemaker_is_stopped pacemaker_local_node pacemaker_query \
+	pacemaker_remove pacemaker_replace statefile_exists statefile_is_locked statefile_lock)
+tests_unit_admin_convert_test_faults_LDFLAGS = $(call wrap, \
+	attach_drbd await_connection await_replica blockdev_written check_replica_complete \
+	cluster_get_overlay_note convert_plan_images drbd_get_state drbd_load_module drbd_up \
+	firmware_start_replicator forget_replica gate_close gate_replicator_stop guest_destroy \
+	guest_register hypervisor_has image_create image_delete init_owner io_make_dirs \
+	io_set_aside io_sync local_domain_clear local_domain_load lvm_report node_call \
+	owner_disk_read owner_disk_update removal_run resources_await_probes resources_disable \
+	resources_hold resources_manage resources_read_configuration resources_release \
+	run_checked statefile_exists statefile_read statefile_read_json statefile_remove \
+	statefile_write statefile_write_json symlink virt_block_copy virt_block_end \
+	virt_block_flush virt_block_progress virt_check_no_snapshots virt_check_same_disks \
+	virt_clear_metadata virt_create_paused virt_define virt_find_instance \
+	virt_get_definition virt_get_xml virt_has_never_run virt_job_active virt_restore_file \
+	virt_resume virt_save_file virt_suspend virt_sync_definitions virt_undefine)
+tests_unit_admin_convert_test_journal_LDFLAGS = $(call wrap, \
+	statefile_exists statefile_read statefile_read_json statefile_remove statefile_write \
+	statefile_write_json)
 
 UNIT_TESTS += \
 	tests/unit/admin/convert/test_image \
