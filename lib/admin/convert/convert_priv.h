@@ -228,7 +228,7 @@ int ask_for_restore(const struct conversion *conv, const struct convert_opts *op
 int tracking_read(struct conversion *conv, const struct local_domain *guest,
 		  const struct convert_opts *opts, struct ferry_error *err);
 
-/* Copy the definition to the journal likewise, and undefine the guest. */
+/* Copy the definition to the journal, and undefine the guest. Fails if the disks have changed. */
 int tracking_end(struct conversion *conv, struct local_domain *guest, struct ferry_error *err);
 
 /*

@@ -441,10 +441,10 @@ static int copy_remaining(struct conversion *conv, struct local_domain *guest,
 	trace_event("copy-begin", "%s", conv->domain);
 
 	for (;;) {
-		/* Flush and save ahead, to leave less to do while the guest is paused. */
 		r = await_ready(conv, guest, opts, err);
 		if (r < 0)
 			return r;
+		/* Flush and save ahead, to leave less to do while the guest is paused. */
 		r = flush_copies(conv, err);
 		if (r < 0)
 			return r;

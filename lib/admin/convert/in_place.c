@@ -560,7 +560,7 @@ static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
 	if (r < 0)
 		return r;
 	r = switch_guest(conv, guest, err);
-	/* The administrator may delete the image, which shows why libvirt lacks the guest. */
+	/* Record why libvirt lacks the guest, in case the administrator deletes the image. */
 	if (r < 0 && relaunch_has_image(conv->domain))
 		record_undefined(conv, true, NULL);
 	if (r < 0)

@@ -87,9 +87,7 @@ int disown_replica(struct conversion *conv, struct ferry_deadline deadline, stru
 	return 0;
 }
 
-/*
- * Disown DRBD once a disk is switched. Fails unless the epoch proves that DRBD has not run since.
- */
+/* Disown DRBD once a disk is switched. Fails if the guest may have run on DRBD since. */
 static int promote_and_disown(struct conversion *conv, const struct convert_opts *opts,
 			      struct ferry_error *err)
 {
