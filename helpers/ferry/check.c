@@ -5,22 +5,24 @@
 #include "helpers/ferry/ferry.h"
 #include "lib/util/ocf.h"
 
-struct json_object *show_findings(const struct cli *cli, const struct check_result *result,
+struct json_object *show_findings(const struct cli *cli, struct check_result *result,
 				  enum severity minimum)
 {
+	static const char *const names[] = { [SEVERITY_OK] = "ok",
+					     [SEVERITY_WARNING] = "warning",
+					     [SEVERITY_ERROR] = "error" };
 	struct json_object *array = json_object_new_array();
+	const struct finding *finding;
 
-	for (unsigned int i = 0; i < result->findings->len; i++) {
-		const struct check_finding *finding = result->findings->pdata[i];
-		g_autofree char *text = printable(finding->text);
+	for (size_t i = 0; (finding = findings_entry(&result->findings, i)); i++) {
+		g_autofree char *text = printable(finding->message.text);
 		struct json_object *obj = json_object_new_object();
 
 		if (finding->severity >= minimum)
-			say(cli, "%-8s %-10s %s\n", severity_name(finding->severity),
-			    finding->topic, text);
-		json_add_string(obj, "severity", severity_name(finding->severity));
+			say(cli, "%-8s %-10s %s\n", names[finding->severity], finding->topic, text);
+		json_add_string(obj, "severity", names[finding->severity]);
 		json_add_string(obj, "topic", finding->topic);
-		json_add_string(obj, "text", finding->text);
+		json_add_string(obj, "text", finding->message.text);
 		json_object_array_add(array, obj);
 	}
 	return array;
@@ -43,20 +45,25 @@ char *describe_outcome(const struct check_result *result)
 
 int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	ferry_cleanup(check_result_clear) struct check_result result = { 0 };
+	struct check_result result = { 0 };
 	struct ferry_options options = { 0 };
 	view_auto struct view view = { 0 };
 	const struct managed_guest *guest;
 	g_autofree char *outcome = NULL;
+	int r;
 
 	(void)ret_code;
-	if (cli_read_params(cli, &options, err) < 0 ||
-	    view_load(&view, options.guest, VIEW_LIVE, cli_deadline(cli), err) < 0)
-		return -EINVAL;
+	r = cli_read_params(cli, &options, err);
+	if (r < 0)
+		return r;
+	r = view_load(&view, options.guest, VIEW_LIVE, cli_deadline(cli), err);
+	if (r < 0)
+		return r;
 	warn_about_view(&view);
 	guest = view.guests->pdata[0];
-	if (predict_move(&view, guest, options.target, cli_deadline(cli), &result, err) < 0)
-		return -EINVAL;
+	r = predict_move(&view, guest, options.target, cli_deadline(cli), &result, err);
+	if (r < 0)
+		return r;
 	cli_answer(cli, "findings", show_findings(cli, &result, SEVERITY_OK));
 	cli_answer(cli, "source", json_object_new_string(result.source));
 	cli_answer(cli, "target", json_object_new_string(result.target));

@@ -92,7 +92,7 @@ char *printable(const char *text);
 char *format_duration(int64_t ms);
 
 /* Print the findings from MINIMUM on, and return them all as an array. */
-struct json_object *show_findings(const struct cli *cli, const struct check_result *result,
+struct json_object *show_findings(const struct cli *cli, struct check_result *result,
 				  enum severity minimum);
 
 /* What the outcome means, after "would". The caller frees it. */

@@ -125,7 +125,7 @@ static int report_arrival(const struct cli *cli, const char *id, const struct mo
 static int migrate(const struct cli *cli, const struct ferry_options *options, const char *name,
 		   struct json_object *answer, struct ferry_error *err)
 {
-	ferry_cleanup(check_result_clear) struct check_result check = { 0 };
+	struct check_result check = { 0 };
 	struct meter meter = { .target = check.target };
 	struct move_opts opts = { .deadline = cli_deadline(cli),
 				  .progress = show_progress,

@@ -2,20 +2,29 @@
 /* Collecting the errors of independent checks. */
 #include "lib/util/findings.h"
 
+#include <glib.h>
+#include <stdbool.h>
 #include <string.h>
 
 #include "lib/util/log.h"
 
-static void findings_add(struct findings *findings, const struct ferry_error *err)
+static void append(struct findings *findings, const struct finding *new)
 {
-	if (err->code > findings->worst.code)
-		findings->worst = *err;
-	for (size_t i = 0; i < findings->count && i < FINDINGS_MAX; i++)
-		if (!strcmp(findings->list[i].text, err->text))
+	const bool is_error = new->severity == SEVERITY_ERROR;
+	size_t *count = is_error ? &findings->nerrors : &findings->nothers;
+
+	if (is_error && new->message.code > findings->worst.code)
+		findings->worst = new->message;
+	for (size_t i = 0; i < findings->length; i++) {
+		const struct finding *old = &findings->list[i];
+
+		if (old->severity >= new->severity && g_strcmp0(old->topic, new->topic) == 0 &&
+		    strcmp(old->message.text, new->message.text) == 0)
 			return;
-	if (findings->count < FINDINGS_MAX)
-		findings->list[findings->count] = *err;
-	findings->count++;
+	}
+	if (*count < FINDINGS_MAX)
+		findings->list[findings->length++] = *new;
+	(*count)++;
 }
 
 struct ferry_error *findings_next(struct findings *findings)
@@ -23,15 +32,22 @@ struct ferry_error *findings_next(struct findings *findings)
 	if (findings->context)
 		error_context(&findings->next, "%s", findings->context);
 	if (findings->next.code)
-		findings_add(findings, &findings->next);
+		append(findings, &(struct finding){ SEVERITY_ERROR, NULL, findings->next });
 	error_clear(&findings->next);
 	return &findings->next;
+}
+
+void findings_add(struct findings *findings, enum severity severity, const char *topic,
+		  const struct ferry_error *message)
+{
+	findings_next(findings);
+	append(findings, &(struct finding){ severity, topic, *message });
 }
 
 size_t findings_count(struct findings *findings)
 {
 	findings_next(findings);
-	return findings->count;
+	return findings->nerrors;
 }
 
 void findings_context(struct findings *findings, const char *context)
@@ -44,21 +60,37 @@ int findings_report(struct findings *findings, struct ferry_error *err)
 {
 	size_t count = findings_count(findings);
 
+	for (size_t i = 0; i < findings->length; i++) {
+		const struct finding *finding = &findings->list[i];
+		struct ferry_error line = finding->message;
+
+		if (finding->topic)
+			error_context(&line, "%s", finding->topic);
+		if (finding->severity == SEVERITY_WARNING)
+			log_warning("%s", line.text);
+		else if (finding->severity == SEVERITY_ERROR && count > 1)
+			log_error("%s", line.text);
+	}
 	if (count == 0)
 		return 0;
 	if (count == 1)
 		return error_set(err, findings->worst.code, findings->worst.err, "%s",
 				 findings->worst.text);
-	for (size_t i = 0; i < count && i < FINDINGS_MAX; i++)
-		log_error("%s", findings->list[i].text);
 	if (count > FINDINGS_MAX)
 		log_error("and %zu more problems", count - FINDINGS_MAX);
 	return error_set(err, findings->worst.code, findings->worst.err, "1 of %zu problems: %s",
 			 count, findings->worst.text);
 }
 
+const struct finding *findings_entry(struct findings *findings, size_t index)
+{
+	findings_next(findings);
+	return index < findings->length ? &findings->list[index] : NULL;
+}
+
 const struct ferry_error *findings_get(struct findings *findings, size_t index)
 {
-	return index < findings_count(findings) && index < FINDINGS_MAX ? &findings->list[index]
-									: NULL;
+	const struct finding *finding = findings_entry(findings, index);
+
+	return finding ? &finding->message : NULL;
 }

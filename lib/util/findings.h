@@ -17,12 +17,22 @@
 
 #include "lib/util/error.h"
 
-#define FINDINGS_MAX 32 /* further ones are only counted */
+/* So many errors are kept, and as many other findings. Further errors are only counted. */
+#define FINDINGS_MAX 32
+
+enum severity { SEVERITY_OK, SEVERITY_WARNING, SEVERITY_ERROR };
+
+struct finding {
+	enum severity severity;
+	const char *topic; /* what was checked, or NULL */
+	struct ferry_error message;
+};
 
 struct findings { /* private: use the functions */
-	size_t count;
+	size_t nerrors, nothers, length;
 	const char *context;
-	struct ferry_error next, worst, list[FINDINGS_MAX];
+	struct ferry_error next, worst;
+	struct finding list[2 * FINDINGS_MAX];
 };
 
 #define FINDINGS_INIT { 0 }
@@ -33,21 +43,28 @@ struct findings { /* private: use the functions */
  */
 struct ferry_error *findings_next(struct findings *findings);
 
-/* The number of findings so far. */
+/* Add a copy of MESSAGE with any severity. TOPIC may be NULL, and is not copied. */
+void findings_add(struct findings *findings, enum severity severity, const char *topic,
+		  const struct ferry_error *message);
+
+/* The number of errors so far. */
 size_t findings_count(struct findings *findings);
 
 /* Finding number INDEX, from 0; NULL after the last one that is kept. */
+const struct finding *findings_entry(struct findings *findings, size_t index);
+
+/* Only the message of that finding. */
 const struct ferry_error *findings_get(struct findings *findings, size_t index);
 
-/* Prefix subsequent findings with "CONTEXT: ", or with nothing if NULL. CONTEXT is not copied. */
+/* Prefix later errors of findings_next() with "CONTEXT: ", unless it is NULL. It is not copied. */
 void findings_context(struct findings *findings, const char *context);
 
 /*
- * Returns 0 without findings. Otherwise fills ERR (may be NULL) from the first finding with the
- * highest code and returns its -errno. That is the order of OCF's errors, too: fatal (6) before
- * hard (5 to 2) before soft (1); see Pacemaker Administration, "OCF Return Codes".
+ * Logs the warnings, and returns 0 if there are no errors. Otherwise fills ERR (may be NULL) from
+ * the first error with the highest code, and returns its -errno. That is OCF's order too: fatal (6)
+ * before hard (5 to 2) before soft (1); see Pacemaker Administration, "OCF Return Codes".
  *
- * With several findings each is logged on a line of its own, and ERR's text begins with their
+ * With several errors each is logged on a line of its own, and ERR's text begins with their
  * number, because Pacemaker keeps only the first 128 characters of an exit reason.
  */
 int findings_report(struct findings *findings, struct ferry_error *err);

@@ -43,35 +43,17 @@ const char *outcome_name(enum outcome outcome)
 	return names[outcome];
 }
 
-const char *severity_name(enum severity severity)
-{
-	return severity == SEVERITY_OK ? "ok" : severity == SEVERITY_WARNING ? "warning" : "error";
-}
-
-static void finding_free(void *arg)
-{
-	struct check_finding *finding = arg;
-
-	g_free(finding->text);
-	g_free(finding);
-}
-
-void check_result_clear(struct check_result *result)
-{
-	g_clear_pointer(&result->findings, g_ptr_array_unref);
-}
-
 G_GNUC_PRINTF(4, 5)
 static void note(const struct check *check, enum severity severity, const char *topic,
 		 const char *fmt, ...)
 {
-	struct check_finding *finding = g_new(struct check_finding, 1);
+	struct ferry_error message = { OCF_ERR_GENERIC, EINVAL, "" };
 	va_list ap;
 
 	va_start(ap, fmt);
-	*finding = (struct check_finding){ severity, topic, g_strdup_vprintf(fmt, ap) };
+	g_vsnprintf(message.text, sizeof message.text, fmt, ap);
 	va_end(ap);
-	g_ptr_array_add(check->result->findings, finding);
+	findings_add(&check->result->findings, severity, topic, &message);
 }
 
 static void worsen(const struct check *check, enum outcome outcome)
@@ -597,8 +579,7 @@ int predict_move(const struct view *view, const struct managed_guest *guest, con
 	struct check check = { view, guest, &state, NULL, ret_result, deadline, false };
 	int r;
 
-	*ret_result =
-		(struct check_result){ .findings = g_ptr_array_new_with_free_func(finding_free) };
+	*ret_result = (struct check_result){ .findings = FINDINGS_INIT };
 	state_get(view, guest, &state);
 	if (target && !(check.target = view_require_node(view, target, err)))
 		return -ENOENT;

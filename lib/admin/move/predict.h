@@ -3,6 +3,7 @@
 #pragma once
 
 #include "lib/admin/status/state.h"
+#include "lib/util/findings.h"
 
 /* From good to bad. */
 enum outcome {
@@ -14,30 +15,19 @@ enum outcome {
 	OUTCOME_STAYS, /* Pacemaker would not move it there */
 };
 
-enum severity { SEVERITY_OK, SEVERITY_WARNING, SEVERITY_ERROR };
-
-struct check_finding {
-	enum severity severity;
-	const char *topic; /* a static word */
-	char *text; /* "problem; hint" */
-};
-
 struct check_result {
 	char source[NAME_SIZE], target[NAME_SIZE];
 	enum outcome outcome;
-	GPtrArray *findings; /* struct check_finding */
+	struct findings findings; /* each has a static word as its topic */
 };
 
 /*
  * Check a move of GUEST to TARGET, or with NULL to any other node. An obstacle is
  * a finding. It is an error if TARGET is unknown, or if the guest is stopped or there already.
- * The caller clears *RET_RESULT in any case.
  */
 int predict_move(const struct view *view, const struct managed_guest *guest, const char *target,
 		 struct ferry_deadline deadline, struct check_result *ret_result,
 		 struct ferry_error *err);
-
-void check_result_clear(struct check_result *result);
 
 enum acceptance {
 	ACCEPTS_NOTHING,
@@ -54,6 +44,5 @@ enum acceptance predict_acceptance(const struct view *view, const struct managed
 				   const struct guest_state *state, const char *target,
 				   struct ferry_deadline deadline);
 
-/* Static words. */
+/* Returns a static word. */
 const char *outcome_name(enum outcome outcome);
-const char *severity_name(enum severity severity);
