@@ -560,12 +560,14 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/admin/preflight/agent.c \
 	lib/admin/preflight/agent.h \
+	lib/admin/preflight/check_target.c \
+	lib/admin/preflight/check_target.h \
 	lib/admin/preflight/facts.c \
 	lib/admin/preflight/facts.h \
+	lib/admin/preflight/rules.c \
+	lib/admin/preflight/rules.h \
 	lib/admin/preflight/shared_disks.c \
-	lib/admin/preflight/shared_disks.h \
-	lib/admin/preflight/validate.c \
-	lib/admin/preflight/validate.h
+	lib/admin/preflight/shared_disks.h
 
 libferry_a_SOURCES += \
 	lib/admin/replica/lvm.c \

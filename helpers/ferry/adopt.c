@@ -13,7 +13,7 @@
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/definition/definition.h"
 #include "lib/admin/preflight/agent.h"
-#include "lib/admin/preflight/facts.h"
+#include "lib/admin/preflight/check_target.h"
 #include "lib/admin/preflight/shared_disks.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/history.h"
@@ -378,41 +378,35 @@ static int choose_params(struct adoption *adoption, struct ferry_error *err)
 	return 0;
 }
 
-static struct json_object *make_check_request(const struct adoption *adoption, const char *peer)
-{
-	struct json_object *args = json_object_new_object(), *params = json_object_new_array();
-
-	for (char **pair = (char **)adoption->params->pdata; *pair; pair++)
-		json_object_array_add(params, json_object_new_string(*pair));
-	json_add(args, "params", params);
-	json_add_string(args, "peer", peer);
-	return args;
-}
-
-/* Unlike VirtualDomain, even a start needs the other nodes' libvirt. */
+/*
+ * Validate the new parameters, and check that each node reaches libvirt on the next one. Unlike
+ * VirtualDomain, Ferry's agent needs that even for a start.
+ */
 static int check_params(const struct adoption *adoption, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) params = g_ptr_array_new();
+	int r;
 
-	/* The file does not fit a gate yet. */
+	/* Leave out the gate, because the domain XML does not use it yet. */
 	for (char **pair = (char **)adoption->params->pdata; *pair; pair++)
 		if (!g_str_has_prefix(*pair, "gate="))
 			g_ptr_array_add(params, *pair);
 	g_ptr_array_add(params, NULL);
-	if (agent_validate("vm", (char **)params->pdata, 0, adoption->deadline, err) < 0)
-		return -EINVAL;
-	for (unsigned int i = 0; i < adoption->nodes->len; i++) {
+	r = agent_validate("vm", (char **)params->pdata, 0, adoption->deadline, err);
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; r == 0 && i < adoption->nodes->len; i++) {
+		const char *node = adoption->nodes->pdata[i];
 		const char *peer = adoption->nodes->pdata[(i + 1) % adoption->nodes->len];
 
-		if (view_call(&adoption->view, adoption->nodes->pdata[i], &host_op_connect,
-			      make_check_request(adoption, peer), adoption->deadline, NULL,
-			      err) < 0) {
-			error_context(err, "run ferry setup, or give a migration_transport with "
-					   "--params");
-			return -EIO;
-		}
+		r = preflight_require_connection(g_str_equal(node, adoption->view.self) ? NULL
+											: node,
+						 peer, (char **)params->pdata, adoption->deadline,
+						 err);
 	}
-	return 0;
+	if (r < 0)
+		error_context(err, "run ferry setup, or give a migration_transport with --params");
+	return r;
 }
 
 /* The caller frees *RET_XML, the new <configuration>. */

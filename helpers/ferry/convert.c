@@ -260,8 +260,8 @@ static int plan_plain(const struct command *cmd, struct conversion *conv,
 	return convert_plan_plain(conv, opts, err);
 }
 
-static int plan_drbd(const struct command *cmd, struct conversion *conv, struct convert_opts opts,
-		     struct ferry_error *err)
+static int plan_drbd(const struct command *cmd, struct conversion *conv,
+		     const struct convert_opts *opts, struct ferry_error *err)
 {
 	g_auto(GStrv) params = NULL;
 	int r;
@@ -270,10 +270,7 @@ static int plan_drbd(const struct command *cmd, struct conversion *conv, struct 
 	r = parse_vm_params(cmd->cli, conv->params, &params, err);
 	if (r < 0)
 		return r;
-	opts.transport = layout_param(params, "migration_transport");
-	opts.transport = opts.transport ? opts.transport : "tls";
-	opts.address_attribute = layout_param(params, "migration_address_attribute");
-	r = convert_plan_drbd(conv, &opts, err);
+	r = convert_plan_drbd(conv, opts, err);
 	if (r < 0)
 		return r;
 	return configure_converted(cmd->cli, conv, true, err);
@@ -339,7 +336,7 @@ static int load_or_plan(const struct command *cmd, struct conversion *conv,
 	strcpy(conv->domain, options->guest);
 	if (options->to_plain)
 		return plan_plain(cmd, conv, opts, err);
-	return plan_drbd(cmd, conv, *opts, err);
+	return plan_drbd(cmd, conv, opts, err);
 }
 
 static void on_interrupt(int sig)

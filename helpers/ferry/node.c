@@ -14,7 +14,6 @@
 #include "lib/admin/job/lock.h"
 #include "lib/admin/preflight/facts.h"
 #include "lib/admin/preflight/shared_disks.h"
-#include "lib/admin/preflight/validate.h"
 #include "lib/admin/remote/call.h"
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/admin/setup/setup.h"
@@ -22,7 +21,6 @@
 #include "lib/admin/status/report.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/guest/sharing.h"
 
 static const struct cli *node_cli;
 
@@ -45,17 +43,16 @@ static const struct node_op *const operations[] = {
 	&replica_op_inspect,
 	&definition_op_release,
 	&replica_op_remove,
-	&convert_op_validate,
+
 	&convert_op_absent,
 	&definition_op_create,
-	&cross_op_check_node,
+
 	&cross_op_retire,
 	&cross_op_started,
 	&definition_op_read,
 	&definition_op_write,
-	&host_op_check_source,
-	&host_op_check_target,
-	&host_op_connect,
+
+	&preflight_op_facts,
 	&adopt_op_configure,
 	&adopt_op_extend,
 	&adopt_op_inspect,

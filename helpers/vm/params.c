@@ -14,6 +14,7 @@
 
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/virtualdomain.h"
+#include "lib/vm/virt/endpoint.h"
 
 #define DEFAULT_DOWNTIME_MS 300
 
@@ -335,7 +336,7 @@ const struct param vm_param_table[] = {
 		.name = "migration_transport",
 		PARAM_KEYWORD(vm.transport, { .name = "tls" }, { .name = "ssh" },
 			      { .name = "tcp" }),
-		.default_value = "tls",
+		.default_value = ENDPOINT_DEFAULT_TRANSPORT,
 		.flags = PARAM_RELOADABLE,
 		.verbs = DOMAIN_VERBS,
 		.shortdesc = "Transport to the remote libvirt",

@@ -23,7 +23,6 @@
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/definition/definition.h"
-#include "lib/admin/preflight/validate.h"
 #include "lib/admin/replica/ops.h"
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/drbd_agent/actions.h"

@@ -13,27 +13,26 @@ gated=$(domain_xml vm1 "<disk type='block'><source dev='/dev/mapper/ferry-r0-0'/
 	<target dev='vda'/></disk>")
 echo "$gated" >"$tmp/vm1.xml"
 version=$("$builddir/ferry" --version | awk '{ print $NF; exit }')
-# ask OPERATION: as ferry check and ferry convert ask a node
-ask() {
-	jq -nc --arg version "$version" --arg operation "$1" --arg xml "$gated" \
-		'{ $version, $operation, arguments: { $xml, live: true, params: ["gate=r0"],
-			gate: "r0", peer: "node1", transport: "tcp" } }' |
+# facts: as ferry check and ferry convert ask a node
+facts() {
+	jq -nc --arg version "$version" --arg xml "$gated" \
+		'{ $version, operation: "preflight-facts",
+			arguments: { $xml, params: ["gate=r0"], wanted: { domain: true } } }' |
 		"$builddir/ferry" node 2>&1
 }
-# hints: what the preflights of check and convert, and validate-all, advise about the filter
+# hints: what the preflight and validate-all advise about the filter
 hints() {
 	{
-		ask check-target | jq -r '.reply.warnings[]'
-		ask convert-validate | grep '^warning: '
+		facts | jq -r '.reply.domain[] | select(.severity == "warning") | .text'
 		agent validate-all OCF_CHECK_LEVEL=10 config="$tmp/vm1.xml" gate=r0
 		cat "$tmp/output"
 	} | sed -n "s/.*LVM's global_filter.*; //p" | uniq -c | sed 's/^ *//'
 }
 echo 'local { }' >/etc/lvm/lvmlocal.conf
-is "each warns without the filter" "$(hints)" "3 run: ferry setup"
+is "each warns without the filter" "$(hints)" "2 run: ferry setup"
 cp "$srcdir/agents/host/lvmlocal.conf" /etc/lvm/
 is "none does with it" "$(hints)" ""
 sed -i 's/ ]$/, "a|.*|"&/' /etc/lvm/lvmlocal.conf
-is "each warns of a pattern that undoes it" "$(hints)" '3 remove its pattern "a|.*|"'
+is "each warns of a pattern that undoes it" "$(hints)" '2 remove its pattern "a|.*|"'
 
 tap_end

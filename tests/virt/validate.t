@@ -165,10 +165,10 @@ node_op() {
 }
 # target_says [FEATURE]: what the target makes of the source's reply, if the guest also has that
 target_says() {
-	node_op check-target "$(jq -c --arg more "${1:+<feature policy='require' name='$1'/>}" \
-		'.live = true | .live_xml |= sub("</cpu>"; $more + "</cpu>")' "$tmp/source")" |
-		jq -r '(.errors[] | "error: " + .), (.warnings[] | "warning: " + .), "end"' \
-		>"$tmp/output"
+	node_op preflight-facts "$(jq -c --arg more "${1:+<feature policy='require' name='$1'/>}" \
+		'.guest | .wanted.domain = true | .live_xml |= sub("</cpu>"; $more + "</cpu>")' \
+		"$tmp/source")" |
+		jq -r '(.domain[] | .severity + ": " + .text), "end"' >"$tmp/output"
 }
 needs jq "the CPU checks of ferry check" || tap_end
 instance=web
@@ -177,14 +177,12 @@ agent start config=/lost.xml
 rm /lost.xml
 node_op report '{"guests": [{"id": "web", "kind": 0, "config": "/lost.xml"}]}' >"$tmp/output"
 expect_output "a guest is found without its XML file" '"state":"running"'
-for side in source target; do
-	node_op check-$side '{"name": "vm1", "live": true, "params": ["config=/lost.xml"]}' |
-		jq .warnings >"$tmp/output"
-	expect_output "ferry check misses the XML file on the $side" "put the domain's XML there"
-done
+node_op preflight-facts '{"wanted": {"config": true}, "params": ["config=/lost.xml"]}' |
+	jq .config >"$tmp/output"
+expect_output "ferry check misses the XML file" "put the domain's XML there"
 edit "s|<devices>|<cpu mode='host-model' check='none'/>&|"
 virsh -q create "$xml" >/dev/null
-node_op check-source '{"name": "vm1"}' >"$tmp/source"
+node_op preflight-facts '{"wanted": {"guest": true}, "name": "vm1"}' >"$tmp/source"
 target_says
 is "ferry check accepts host-model for a node with the same CPU" "$(cat "$tmp/output")" end
 target_says avx512f

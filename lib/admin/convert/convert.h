@@ -9,6 +9,7 @@
 #pragma once
 
 #include "lib/admin/convert/journal.h"
+#include "lib/admin/remote/call.h"
 #include "lib/util/deadline.h"
 #include "lib/vm/domain/domxml.h"
 
@@ -17,7 +18,6 @@ struct convert_opts {
 	const char *tiebreaker; /* may be NULL */
 	const char *vg; /* NULL: this node's only volume group */
 	const char *network; /* for replication, ADDRESS/PREFIX; NULL: that of the ssh connection */
-	const char *transport, *address_attribute; /* as in struct vm_opts */
 	const char *directory; /* for plain images */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 	bool in_place; /* put DRBD under the logical volumes; implied without a block copy */
@@ -70,6 +70,9 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts,
  * sentence that says so, which the caller frees; else NULL.
  */
 char *convert_describe_remainder(const struct conversion *conv, const struct convert_disk *disk);
+
+/* Fails if libvirt has the "domain"; or, given its "xml", one with the same firmware files. */
+extern const struct node_op convert_op_absent;
 
 /* For libvirt's hook: -EPERM if an unfinished conversion has newer disks or the memory of DEF. */
 int convert_admit(const struct domxml *def, struct ferry_error *err);

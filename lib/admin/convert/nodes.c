@@ -4,7 +4,6 @@
 
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/definition/definition.h"
-#include "lib/admin/preflight/validate.h"
 #include "lib/admin/replica/ops.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

@@ -9,7 +9,8 @@
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/cib/plan.h"
 #include "lib/admin/convert/convert_priv.h"
-#include "lib/admin/preflight/validate.h"
+#include "lib/admin/preflight/check_target.h"
+#include "lib/admin/preflight/facts.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/ops.h"
 #include "lib/cluster/cib_nodes.h"
@@ -423,30 +424,59 @@ static int allocate(struct conversion *conv, const struct inventory *inventory,
 	return r < 0 ? r : nonce_generate(replica->secret, err);
 }
 
-static int validate_nodes(const struct conversion *conv, const char *live_xml,
-			  const struct convert_opts *opts, struct ferry_error *err)
+/* Check that each node with a replica reaches libvirt on the next one. */
+static int check_connections(const struct conversion *conv, char *const *params,
+			     const struct convert_opts *opts, struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
 	const unsigned int count = conv->replica.nhosts - conv->replica.has_tiebreaker;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < count; i++)
+		r = preflight_require_connection(i ? node_name(conv, i) : NULL,
+						 node_name(conv, (i + 1) % count), params,
+						 opts->deadline, &cause);
+	if (r == 0)
+		return 0;
+	/* -ENODATA means that a node lacks its address attribute, which ferry setup does not set.
+	 */
+	if (r != -ENODATA && g_str_equal(preflight_transport(params), "tls"))
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s; run: ferry setup", cause.text);
+	return error_set(err, cause.code, -r, "%s", cause.text);
+}
+
+/* Check that each node with a replica could run the guest as it will be after the conversion. */
+static int check_nodes(const struct conversion *conv, const char *live_xml,
+		       const struct convert_opts *opts, struct ferry_error *err)
+{
+	const bool gated = replica_is_gated(&conv->replica);
+	struct preflight preflight = { RULE_XML | RULE_CONFIG_FREE | RULE_DOMAIN,
+				       .live_xml = live_xml };
+	g_autofree char *words = g_strdup_printf("gate=%s %s", gated ? conv->resource : "",
+						 conv->params ? conv->params : "");
 	g_autofree char *xml = NULL;
+	g_auto(GStrv) params = NULL;
 	int r = disk_xml_format(conv, true, &xml, err);
 
 	if (r < 0)
 		return r;
-	json_add_string(args, "xml", xml);
-	json_add_string(args, "live_xml", live_xml);
-	json_add_string(args, "gate", replica_is_gated(&conv->replica) ? conv->resource : "");
-	json_add_string(args, "transport", opts->transport);
-	json_add_string(args, "address_attribute",
-			opts->address_attribute ? opts->address_attribute : "");
-	/* Each node is checked, and connects to the next one. */
-	for (unsigned int i = 0; r == 0 && i < count; i++) {
-		json_add_string(args, "peer", node_name(conv, (i + 1) % count));
-		json_add(args, "is_source", json_object_new_boolean(i == 0));
-		r = node_call(i ? node_name(conv, i) : NULL, &convert_op_validate, args,
-			      opts->deadline, NULL, err);
-	}
-	return r;
+	if (!g_shell_parse_argv(words, NULL, &params, NULL))
+		return refuse(conv, err, "has parameters with invalid quoting");
+	preflight.xml = xml;
+	preflight.params = params;
+	r = preflight_require(NULL, &preflight, opts->deadline, NULL, err);
+	if (r < 0)
+		return r;
+
+	preflight.errors |= RULE_NAME_FREE;
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i))
+			r = preflight_require(conv->peers[i], &preflight, opts->deadline, NULL,
+					      err);
+	/* Without a gate the guest is active-passive, and has no live migration. */
+	if (r < 0 || !gated)
+		return r;
+	return check_connections(conv, params, opts, err);
 }
 
 int convert_check_devices(const struct domxml *live, struct ferry_error *err)
@@ -474,8 +504,25 @@ int convert_plan_replica(struct conversion *conv, const char *live_xml,
 	if (choose_peers(conv, opts, err) < 0 || inspect_nodes(conv, opts, &inventory, err) < 0 ||
 	    check_storage(conv, &inventory, err) < 0 || allocate(conv, &inventory, err) < 0)
 		return -EINVAL;
-	return validate_nodes(conv, live_xml, opts, err);
+	return check_nodes(conv, live_xml, opts, err);
 }
+
+static int require_absent(struct json_object *args, G_GNUC_UNUSED struct json_object *reply,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	char domain[NAME_SIZE];
+	struct preflight preflight = { RULE_NAME_FREE, .name = domain,
+				       .xml = json_get_string(args, "xml") };
+	int r = json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err);
+
+	if (r < 0)
+		return r;
+	if (preflight.xml[0])
+		preflight.errors |= RULE_FIRMWARE_FREE;
+	return preflight_require(NULL, &preflight, deadline, NULL, err);
+}
+
+const struct node_op convert_op_absent = { "convert-absent", require_absent };
 
 /* Unlike a migration from another cluster, a conversion cannot choose new paths. */
 static int check_firmware_paths(const struct conversion *conv, const struct domxml *def,

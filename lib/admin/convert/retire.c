@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "lib/admin/convert/convert_priv.h"
-#include "lib/admin/preflight/validate.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/drbd_agent/actions.h"

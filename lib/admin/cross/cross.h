@@ -91,9 +91,6 @@ int cross_recover(const char *domain, enum cross_override override, const struct
 int cross_serve(struct json_object *args, struct json_object *reply, const struct cross_opts *opts,
 		struct ferry_error *err);
 
-/* Whether this node could run the domain "xml", and has "disks" as well (sharing.h). */
-extern const struct node_op cross_op_check_node;
-
 /*
  * Undefine "domain" if it is inactive and has this "uuid". If "config" is given, also run
  * definition_op_release.

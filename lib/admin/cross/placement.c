@@ -11,7 +11,7 @@
 #include "lib/admin/convert/image.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/cross/networks.h"
-#include "lib/admin/preflight/facts.h"
+#include "lib/admin/preflight/check_target.h"
 #include "lib/admin/preflight/shared_disks.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/cluster/cib_nodes.h"
@@ -20,10 +20,8 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/units.h"
-#include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/guest/sharing.h"
 #include "lib/vm/virt/block.h"
-#include "lib/vm/virt/host_info.h"
 #include "lib/vm/virt/validate.h"
 
 #define NVRAM_NAMES 10
@@ -60,49 +58,19 @@ static const char *get_option(const struct plan *plan, const char *name)
 
 /* Any node */
 
-static void check_absent(struct virt_conn *conn, const char *domain, struct findings *findings)
+/* Check that NODE (NULL for this one) could run the domain XML, and shares DISKS (may be NULL). */
+static int check_node(const struct plan *plan, const char *node, const char *xml,
+		      struct json_object *disks, struct ferry_error *err)
 {
-	g_autofree char *config = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
-	virt_autodom struct virt_dom *dom = NULL;
+	const struct preflight preflight = {
+		.errors = RULE_NAME_FREE | RULE_CONFIG_FREE | RULE_SHARED_DISKS | RULE_DOMAIN,
+		.xml = xml,
+		.disks = disks,
+		.await_libvirt = true,
+	};
 
-	if (virt_lookup(conn, domain, &dom, findings_next(findings)) == 0 && dom)
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
-			  "a domain '%s' exists already; undefine or rename it", domain);
-	else if (access(config, F_OK) == 0)
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
-			  "%s exists; delete it if no guest needs it", config);
+	return preflight_require(node, &preflight, plan->opts.deadline, NULL, err);
 }
-
-static int check_node(struct json_object *args, struct json_object *reply,
-		      struct ferry_deadline deadline, struct ferry_error *err)
-{
-	struct json_object *disks = json_object_object_get(args, "disks");
-	const char *xml = json_get_string(args, "xml");
-	struct findings warnings = FINDINGS_INIT;
-	struct findings findings = FINDINGS_INIT;
-	virt_autoconn struct virt_conn *conn = NULL;
-	g_autofree struct domxml *def = NULL;
-
-	(void)reply;
-	if (virt_open_local(QEMU_SYSTEM_URI, deadline, &conn, err) < 0 ||
-	    domxml_new(xml, strlen(xml), &def, err) < 0)
-		return -EINVAL;
-	check_absent(conn, def->name, &findings);
-	if (findings_count(&findings) > 0)
-		return findings_report(&findings, err);
-	for (size_t i = 0; i < json_array_length(disks); i++)
-		if (sharing_check(json_object_array_get_idx(disks, i)) != SHARING_PROVED)
-			return error_set(err, OCF_ERR_INSTALLED, ENOENT, "it does not share %s",
-					 json_get_string(json_object_array_get_idx(disks, i),
-							 "path"));
-	vm_xml_preflight(&(struct vm_opts){ .deadline = deadline }, conn,
-			 &(struct vm_xml_guest){ def, xml, xml, false }, &findings, &warnings);
-	for (size_t i = 0; findings_get(&warnings, i); i++)
-		log_warning("%s", findings_get(&warnings, i)->text);
-	return findings_report(&findings, err);
-}
-
-const struct node_op cross_op_check_node = { "cross-check-node", check_node };
 
 /* swtpm overwrites whatever is at the path. */
 static int check_tpm(const struct plan *plan, const char *node, struct ferry_error *err)
@@ -157,29 +125,19 @@ static int check_kept_paths(const struct plan *plan, const char *node, struct fe
 
 static int check_host(const struct plan *plan, struct ferry_error *err)
 {
-	const uint64_t resident = (uint64_t)json_get_number(plan->request, "resident");
-	const char *cpu = json_get_string(plan->request, "cpu"), *mode = plan->live->cpu_mode;
-	const uint64_t available = host_available_memory();
-	struct virt_host_info host;
+	struct preflight preflight = { RULE_HOST_CPU | RULE_MEMORY, .def = plan->live,
+				       .suggest_force = true };
+	struct preflight_source *source = &preflight.source;
+	int r;
 
 	if (json_get_bool(plan->request, "force"))
 		return 0;
-	if (virt_get_host_info(plan->end->guest.conn, &host, err) < 0)
-		return -EIO;
-	/* QEMU does not check these modes, and the guest would crash later. */
-	if ((strcmp(mode, "host-passthrough") == 0 || strcmp(mode, "maximum") == 0) &&
-	    strcmp(plan->live->domain_type, "kvm") == 0 && strcmp(cpu, host.host_cpu) != 0)
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "%s has the CPU of its host, %s, and this host's is %s; restart "
-				 "it with a model that both have, or add --force if this one has "
-				 "all of its features",
-				 plan->conv->domain, cpu, host.host_cpu);
-	if (resident > available)
-		return error_set(err, OCF_ERR_INSTALLED, ENOMEM,
-				 "%s uses %" PRIu64 " MiB of memory, and only %" PRIu64
-				 " are available; free some, or add --force",
-				 plan->conv->domain, resident / MIB, available / MIB);
-	return 0;
+	r = json_read_u64(plan->request, "resident", INT64_MAX, &source->resident, err);
+	if (r < 0)
+		return r;
+	g_strlcpy(source->host.host_cpu, json_get_string(plan->request, "cpu"),
+		  sizeof source->host.host_cpu);
+	return preflight_require(NULL, &preflight, plan->opts.deadline, NULL, err);
 }
 
 /* A gate is in front of all disks or of none, so with --vg a cluster copies the shared ones too. */
@@ -313,9 +271,6 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 	opts->vg = get_option(plan, "vg");
 	opts->peer = get_option(plan, "peer");
 	opts->network = get_option(plan, "network");
-	opts->transport = layout_param(plan->params, "migration_transport");
-	opts->transport = opts->transport ? opts->transport : "tls";
-	opts->address_attribute = layout_param(plan->params, "migration_address_attribute");
 	if (convert_plan_replica(plan->conv, conv->xml, opts, err) < 0)
 		return -EINVAL;
 	for (unsigned int i = 0; i < conv->npeers; i++)
@@ -436,38 +391,20 @@ static int replace_nvram(const struct plan *plan, char **xml, struct ferry_error
 
 /* The other nodes */
 
-static int check_here(const struct plan *plan, const char *xml, struct ferry_error *err)
-{
-	json_auto struct json_object *args = json_object_new_object();
-	int r;
-
-	json_add_string(args, "xml", xml);
-	r = node_call(NULL, &cross_op_check_node, args, plan->opts.deadline, NULL, err);
-	if (r < 0 && err && (strstr(err->text, "<interface") || strstr(err->text, "network")))
-		g_strlcat(err->text, "; or use --map-network", sizeof err->text);
-	return r;
-}
-
 /* Even a start asks libvirt on the other nodes that may have the guest. */
 static int check_transport(const struct plan *plan, const char *node, struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
-	struct json_object *params = json_object_new_array();
+	int r = preflight_require_connection(NULL, node, plan->params, plan->opts.deadline, err);
 
-	for (char **pair = plan->params; *pair; pair++)
-		json_object_array_add(params, json_object_new_string(*pair));
-	json_add(args, "params", params);
-	json_add_string(args, "peer", node);
-	if (node_call(NULL, &host_op_connect, args, plan->opts.deadline, NULL, err) == 0)
-		return 0;
-	error_context(err, "run ferry setup there, or give a migration_transport with --params");
-	return -EIO;
+	if (r < 0)
+		error_context(err,
+			      "run ferry setup there, or give a migration_transport with --params");
+	return r;
 }
 
 /* Without DRBD, the guest may run on the nodes that have its disks, and all else that it needs. */
 static int choose_nodes(struct plan *plan, struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
 	g_autoptr(GString) nodes = g_string_new(NULL);
 	struct cross_record *record = &plan->end->record;
 	struct conversion *conv = plan->conv;
@@ -487,13 +424,11 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 		offer = sharing_begin(&disk, record->id, NULL);
 		json_object_array_add(plan->shared, offer);
 	}
-	json_add_string(args, "xml", conv->xml);
-	json_add(args, "disks", json_object_get(plan->shared));
 	g_string_append(nodes, conv->node);
 	for (char **node = others; r == 0 && *node; node++) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
-		r = node_call(*node, &cross_op_check_node, args, plan->opts.deadline, NULL, &cause);
+		r = check_node(plan, *node, conv->xml, plan->shared, &cause);
 		if (r == 0)
 			r = check_kept_paths(plan, *node, &cause);
 		if (r == 0) {
@@ -537,9 +472,17 @@ static int read_request(struct plan *plan, struct conversion *offered, struct fe
 /* For the live XML, and for the definition. */
 static int localize(const struct plan *plan, char **xml, struct ferry_error *err)
 {
-	if (replace_disks(plan, xml, err) < 0 || replace_nvram(plan, xml, err) < 0)
-		return -EINVAL;
-	return check_here(plan, *xml, err);
+	int r = replace_disks(plan, xml, err);
+
+	if (r < 0)
+		return r;
+	r = replace_nvram(plan, xml, err);
+	if (r < 0)
+		return r;
+	r = check_node(plan, NULL, *xml, NULL, err);
+	if (r < 0 && err && (strstr(err->text, "<interface") || strstr(err->text, "network")))
+		g_strlcat(err->text, "; or use --map-network", sizeof err->text);
+	return r;
 }
 
 static int check_options(const struct plan *plan, struct ferry_error *err)

@@ -9,7 +9,7 @@
 #include "lib/admin/convert/disk_xml.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/cross/networks.h"
-#include "lib/admin/preflight/facts.h"
+#include "lib/admin/preflight/check_target.h"
 #include "lib/admin/remote/session.h"
 #include "lib/admin/status/state.h"
 #include "lib/cluster/cib_nodes.h"
@@ -21,7 +21,6 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/guest/sharing.h"
 #include "lib/vm/virt/block.h"
-#include "lib/vm/virt/host_info.h"
 
 #define POLL_MS 200
 #define PROGRESS_MS 1000
@@ -322,14 +321,19 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	struct json_object *offer, *guest;
 	const char *live = sender->live_xml;
 	g_autofree char *mapped = NULL;
-	struct virt_host_info host;
+	const struct preflight preflight = { RULE_LIBVIRT | RULE_GUEST,
+					     .name = record->conv.domain };
+	json_auto struct json_object *facts = NULL;
+	struct preflight_source source;
 	char host_id[NONCE_SIZE];
 	int r = cross_host_id(sender->end.opts->deadline, host_id, err);
 
 	if (r < 0)
 		return r;
-	if (virt_get_host_info(sender->end.guest.conn, &host, err) < 0)
-		return -EIO;
+	r = preflight_require(NULL, &preflight, sender->end.opts->deadline, &facts, err);
+	if (r < 0)
+		return r;
+	preflight_read_source(facts, &source);
 	if (request->networks)
 		r = networks_map(live, request->networks, true, NULL, NULL, &mapped, err);
 	if (r < 0)
@@ -350,9 +354,8 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	json_add(offer, "disks", json_object_get(sender->disks));
 	if (sender->tpm)
 		json_add(offer, "tpm", json_object_get(sender->tpm));
-	json_add_string(offer, "cpu", host.host_cpu);
-	json_add(offer, "resident",
-		 json_object_new_uint64(host_resident_memory(record->conv.domain)));
+	json_add_string(offer, "cpu", source.host.host_cpu);
+	json_add(offer, "resident", json_object_new_uint64(source.resident));
 	json_add(offer, "force", json_object_new_boolean(request->force));
 	add_option(offer, "vg", request->vg);
 	add_option(offer, "pool", request->pool);

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/admin/move/scheduler.h"
-#include "lib/admin/preflight/facts.h"
+#include "lib/admin/preflight/check_target.h"
 #include "lib/admin/status/readiness.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/fence/cib.h"
@@ -15,7 +15,6 @@
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
 #include "lib/vm/domain/domxml.h"
-#include "lib/vm/guest/compat.h"
 #include "lib/vm/guest/definition.h"
 
 /* What a gigabit network and a plain disk can be expected to do, in MiB/s */
@@ -280,106 +279,119 @@ static void check_configuration(const struct check *check)
 
 /* The nodes */
 
-static struct json_object *make_request(const struct check *check, const char *node)
+/* Get NODE's facts for the rules in PREFLIGHT, with the parameters that Pacemaker would pass. */
+static int collect_facts(const struct check *check, const char *node, struct preflight preflight,
+			 struct json_object **ret_facts, struct ferry_error *err)
 {
 	g_autofree xmlNode **pairs =
 		xml_xpath_nodes(check->guest->primitive, "instance_attributes/nvpair");
-	g_autofree char *on_node = g_strconcat("CRM_meta_on_node=", node, NULL);
-	g_autofree char *target =
-		g_strconcat("CRM_meta_migrate_target=", check->target->name, NULL);
-	struct json_object *args = json_object_new_object(), *params = json_object_new_array();
+	g_autoptr(GPtrArray) params = g_ptr_array_new_with_free_func(g_free);
 
-	for (xmlNode **pair = pairs; *pair; pair++) {
-		g_autofree char *param =
-			g_strconcat(cib_attr(*pair, "name"), "=", cib_attr(*pair, "value"), NULL);
-
-		json_object_array_add(params, json_object_new_string(param));
-	}
-	json_object_array_add(params, json_object_new_string(on_node));
-	json_object_array_add(params, json_object_new_string(target));
-	json_add(args, "params", params);
-	json_add(args, "container", json_object_new_boolean(check->guest->kind == GUEST_CONTAINER));
-	json_add(args, "live", json_object_new_boolean(check->live));
-	json_add_string(args, "name", check->state->name);
-	return args;
+	for (xmlNode **pair = pairs; *pair; pair++)
+		g_ptr_array_add(params, g_strconcat(cib_attr(*pair, "name"), "=",
+						    cib_attr(*pair, "value"), NULL));
+	g_ptr_array_add(params, g_strconcat("CRM_meta_on_node=", node, NULL));
+	g_ptr_array_add(params, g_strconcat("CRM_meta_migrate_target=", check->target->name, NULL));
+	g_ptr_array_add(params, NULL);
+	preflight.params = (char **)params->pdata;
+	preflight.name = check->state->name;
+	preflight.peer = check->state->node;
+	preflight.is_container = check->guest->kind == GUEST_CONTAINER;
+	preflight.has_disks = !get_param(check, "gate")[0];
+	return preflight_collect(g_str_equal(node, check->view->self) ? NULL : node, &preflight,
+				 check->deadline, ret_facts, err);
 }
 
-static size_t note_all(const struct check *check, enum severity severity, const char *topic,
-		       struct json_object *texts)
+/* Add the findings of PREFLIGHT. An error leads to OUTCOME. Returns true if all is well. */
+static bool judge(const struct check *check, const struct preflight *preflight,
+		  struct json_object *facts, const char *topic, enum outcome outcome)
 {
-	for (size_t i = 0; i < json_array_length(texts); i++)
-		note(check, severity, topic, "%s",
-		     json_object_get_string(json_object_array_get_idx(texts, i)));
-	return json_array_length(texts);
+	const int r = preflight_judge(preflight, facts, topic, &check->result->findings);
+
+	if (r < 0 || r == SEVERITY_ERROR)
+		worsen(check, outcome);
+	return r == SEVERITY_OK;
 }
 
-/* Releases ARGS. Returns the reply, or NULL. */
-static struct json_object *ask_node(const struct check *check, const char *node,
-				    const struct node_op *op, struct json_object *args,
-				    const char *topic, const char *all_well)
+/*
+ * Apply PREFLIGHT to NODE, and report ALL_WELL (may be NULL) if there are no findings. Returns the
+ * facts, including those for compare_nodes(), or NULL if the node does not answer.
+ */
+static struct json_object *check_node(const struct check *check, const char *node,
+				      const struct preflight *preflight, const char *topic,
+				      const char *all_well)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
-	struct json_object *reply = NULL;
-	size_t warnings;
+	struct preflight wanted = *preflight;
+	struct json_object *facts = NULL;
 
-	if (view_call(check->view, node, op, args, check->deadline, &reply, &err) < 0) {
+	wanted.errors |= RULE_MEMORY;
+	/* Pacemaker can move a guest without ssh, and between different versions of Ferry. */
+	if (collect_facts(check, node, wanted, &facts, &err) < 0)
 		note(check, SEVERITY_WARNING, topic, "not checked: %s", err.text);
-		return NULL;
-	}
-	warnings =
-		note_all(check, SEVERITY_WARNING, topic, json_object_object_get(reply, "warnings"));
-	if (note_all(check, SEVERITY_ERROR, topic, json_object_object_get(reply, "errors")) > 0)
-		worsen(check, OUTCOME_FAILS);
-	else if (all_well && warnings == 0)
+	else if (judge(check, preflight, facts, topic, OUTCOME_FAILS) && all_well)
 		note(check, SEVERITY_OK, topic, "%s", all_well);
-	return reply;
+	return facts;
 }
 
-static struct virt_host_info read_host(struct json_object *reply)
+static struct json_object *check_source(const struct check *check)
 {
-	struct virt_host_info host = { (uint64_t)json_get_number(reply, "qemu"),
-				       (uint64_t)json_get_number(reply, "libvirt"), "" };
+	struct preflight preflight = { RULE_LIBVIRT | RULE_GUEST,
+				       .warnings = RULE_FIRMWARE_SHARED };
+	const char *all_well = "the agent accepts this node";
 
-	g_strlcpy(host.host_cpu, json_get_string(reply, "cpu"), sizeof host.host_cpu);
-	return host;
-}
-
-/* What a restore refuses, a live migration may survive. */
-static void check_compatibility(const struct check *check, const struct domxml *def,
-				struct json_object *source, struct json_object *target)
-{
-	const struct virt_host_info from = read_host(source), to = read_host(target);
-	struct manifest manifest = { .qemu = from.qemu, .libvirt = from.libvirt };
-	struct ferry_error err = FERRY_ERROR_INIT;
-
-	g_strlcpy(manifest.domain, def->name, sizeof manifest.domain);
-	g_strlcpy(manifest.uuid, def->uuid, sizeof manifest.uuid);
-	g_strlcpy(manifest.cpu, def->cpu_mode, sizeof manifest.cpu);
-	g_strlcpy(manifest.host_cpu, from.host_cpu, sizeof manifest.host_cpu);
-	if (!to.qemu || check->result->outcome == OUTCOME_REBOOT ||
-	    checkpoint_check_compatible(&manifest, def->name, def->uuid, &to, &err) == 0)
-		return;
-	note(check, check->live ? SEVERITY_WARNING : SEVERITY_ERROR, "versions", "%s", err.text);
-	if (!check->live)
-		worsen(check, OUTCOME_REBOOT);
-}
-
-static void check_memory(const struct check *check, uint64_t max_mib, uint64_t used_mib,
-			 uint64_t free_mib)
-{
-	const char *target = check->target->name;
-
-	if (used_mib > free_mib) {
-		note(check, SEVERITY_ERROR, "memory",
-		     "it uses %" PRIu64 " MiB, and %s has %" PRIu64
-		     " available; move another guest away",
-		     used_mib, target, free_mib);
-		worsen(check, OUTCOME_FAILS);
-	} else {
-		note(check, max_mib > free_mib ? SEVERITY_WARNING : SEVERITY_OK, "memory",
-		     "it may use %" PRIu64 " MiB, and %s has %" PRIu64 " available", max_mib,
-		     target, free_mib);
+	preflight.errors |= check->live ? RULE_CAN_SEND : RULE_AGENT;
+	if (check->live) {
+		preflight.warnings |= RULE_CONFIG;
+		all_well =
+			"no job is running; the devices can migrate; the target's libvirt answers";
 	}
+	return check_node(check, check->state->node, &preflight, "source", all_well);
+}
+
+static struct json_object *check_target(const struct check *check,
+					const struct preflight_source *source)
+{
+	struct preflight preflight = { .xml = source->xml, .live_xml = source->live_xml };
+	const char *all_well = NULL;
+
+	if (check->guest->kind != GUEST_CONTAINER)
+		preflight.errors = RULE_LIBVIRT;
+	if (!check->live) {
+		preflight.errors |= RULE_AGENT;
+		all_well = "the agent accepts this node";
+	} else {
+		/* A live migration uses the source's XML. Only the next start needs the file. */
+		preflight.warnings = RULE_CONFIG;
+		if (source->xml[0]) {
+			preflight.errors |= RULE_DOMAIN;
+			preflight.warnings |= RULE_IMAGES;
+			all_well = "has the machine type, networks and images";
+		}
+	}
+	return check_node(check, check->target->name, &preflight, "target", all_well);
+}
+
+/* Compare the target's FACTS with the source of the domain DEF. */
+static void compare_nodes(const struct check *check, const struct domxml *def,
+			  const struct preflight_source *source, struct json_object *facts)
+{
+	struct preflight preflight = { .source = *source,
+				       .def = def,
+				       .target = check->target->name };
+	struct virt_host_info host;
+
+	/* A live migration may succeed between versions for which a restore is refused. */
+	if (check->live)
+		preflight.warnings = RULE_VERSIONS;
+	else
+		preflight.errors = RULE_VERSIONS;
+	/* If the target's versions are unknown, check_target() has reported that. */
+	if (check->result->outcome != OUTCOME_REBOOT && preflight_read_host(facts, &host))
+		judge(check, &preflight, facts, "versions", OUTCOME_REBOOT);
+	preflight.errors = RULE_MEMORY;
+	preflight.warnings = RULE_MAX_MEMORY;
+	judge(check, &preflight, facts, "memory", OUTCOME_FAILS);
 }
 
 static void check_timeout(const struct check *check, uint64_t used_mib)
@@ -406,60 +418,34 @@ static void check_timeout(const struct check *check, uint64_t used_mib)
 
 static void check_nodes(const struct check *check)
 {
-	const char *source = check->state->node, *target = check->target->name;
-	const bool is_vm = check->guest->kind == GUEST_VM;
 	json_auto struct json_object *from = NULL, *to = NULL;
 	g_autofree struct domxml *def = NULL;
-	struct json_object *args = make_request(check, target);
-	uint64_t used_mib;
-	const char *xml;
+	struct preflight_source source;
+	bool has_source;
 
-	if (is_vm)
-		from = ask_node(check, source, &host_op_check_source, make_request(check, source),
-				"source",
-				check->live ? "no job is running; the devices can migrate; the "
-					      "target's libvirt answers"
-					    : "the agent accepts this node");
-	xml = json_get_string(from, "xml");
-	json_add_string(args, "xml", xml);
-	json_add_string(args, "live_xml", json_get_string(from, "live_xml"));
-	to = ask_node(check, target, &host_op_check_target, args, "target",
-		      !check->live ? "the agent accepts this node"
-		      : xml[0]	   ? "has the machine type, networks and images"
-				   : NULL);
-	if (!to || domxml_new(xml, strlen(xml), &def, NULL) < 0)
+	if (check->guest->kind == GUEST_VM)
+		from = check_source(check);
+	has_source = preflight_read_source(from, &source);
+	to = check_target(check, &source);
+	if (!has_source || !to || domxml_new(source.xml, strlen(source.xml), &def, NULL) < 0)
 		return;
-	used_mib = MIN((uint64_t)json_get_number(from, "resident") / MIB, def->memory_mib);
-	check_compatibility(check, def, from, to);
-	check_memory(check, def->memory_mib, used_mib,
-		     (uint64_t)json_get_number(to, "available") / MIB);
+	source.resident = MIN(source.resident / MIB, def->memory_mib) * MIB;
+	compare_nodes(check, def, &source, to);
 	if (check->result->outcome != OUTCOME_REBOOT)
-		check_timeout(check, used_mib);
+		check_timeout(check, source.resident / MIB);
 }
 
-/*
- * Run OP on the target, about the domain that SOURCE describes (NULL for the target's own file).
- * Returns the number of errors that it has found, or -errno.
- */
-static int ask_target(const struct check *check, const struct node_op *op,
-		      struct json_object *source)
+/* Returns 1 if the target passes PREFLIGHT, 0 if it does not, or -errno if that is unknown. */
+static int target_passes(const struct check *check, struct preflight preflight)
 {
-	struct json_object *args = make_request(check, check->target->name);
-	json_auto struct json_object *reply = NULL;
-	g_autofree char *saved = NULL;
-	const char *xml = json_get_string(source, "xml");
-	int r;
+	struct findings findings = FINDINGS_INIT;
+	json_auto struct json_object *facts = NULL;
+	int r = collect_facts(check, check->target->name, preflight, &facts, NULL);
 
-	/* This is the XML that a checkpoint would have. */
-	if (xml[0] && virt_complete_xml(xml, &saved, NULL) == 0 && saved)
-		xml = saved;
-	json_add_string(args, "xml", xml);
-	json_add_string(args, "live_xml", json_get_string(source, "live_xml"));
-	json_add_string(args, "peer", check->state->node);
-	r = view_call(check->view, check->target->name, op, args, check->deadline, &reply, NULL);
 	if (r < 0)
 		return r;
-	return (int)json_array_length(json_object_object_get(reply, "errors"));
+	r = preflight_judge(&preflight, facts, NULL, &findings);
+	return r < 0 ? r : r != SEVERITY_ERROR;
 }
 
 /* Whether QEMU starts on the target for XML, or for the target's own definition if that is "". */
@@ -489,28 +475,36 @@ enum acceptance predict_acceptance(const struct view *view, const struct managed
 			       .state = state,
 			       .target = view_find_node(view, target),
 			       .deadline = deadline };
-	json_auto struct json_object *source = NULL;
+	const struct preflight describe = { .errors = RULE_LIBVIRT | RULE_GUEST };
+	struct preflight restore = { .errors = RULE_LIBVIRT | RULE_DOMAIN };
+	json_auto struct json_object *facts = NULL;
+	struct preflight_source source;
+	g_autofree char *saved = NULL;
 	int r;
 
-	if (!check.target || state->repair == DRBD_REPAIR_MISMATCH ||
-	    definition_check_disks(state->name, NULL) < 0)
+	if (!check.target || guest->kind == GUEST_CONTAINER ||
+	    state->repair == DRBD_REPAIR_MISMATCH || definition_check_disks(state->name, NULL) < 0)
+		return ACCEPTS_NOTHING;
+	if (target_passes(&check, (struct preflight){ .errors = RULE_LIBVIRT | RULE_AGENT }) <= 0)
 		return ACCEPTS_NOTHING;
 	/* The start there asks this node's libvirt for the guest, and fails without an answer. */
-	if (ask_target(&check, &host_op_check_target, NULL) != 0 ||
-	    ask_target(&check, &host_op_connect, NULL) != 0)
+	if (target_passes(&check, (struct preflight){ .errors = RULE_CONNECTION }) <= 0)
 		return ACCEPTS_NOTHING;
-	view_call(view, state->node, &host_op_check_source, make_request(&check, state->node),
-		  deadline, &source, NULL);
-	if (!json_get_string(source, "xml")[0])
+	collect_facts(&check, state->node, describe, &facts, NULL);
+	if (!preflight_read_source(facts, &source) || !source.xml[0])
 		return ACCEPTS_NOTHING;
-	check.live = true;
-	r = ask_target(&check, &host_op_check_target, source);
+
+	restore.xml = source.xml;
+	restore.live_xml = source.live_xml;
+	/* A checkpoint would have the completed XML. */
+	if (virt_complete_xml(source.xml, &saved, NULL) == 0 && saved)
+		restore.xml = saved;
+	r = target_passes(&check, restore);
 	if (r < 0)
 		return ACCEPTS_NOTHING;
-	if (r > 0)
+	if (r == 0)
 		return starts_on_target(&check, "") ? ACCEPTS_BOOT : ACCEPTS_NOTHING;
-	return starts_on_target(&check, json_get_string(source, "xml")) ? ACCEPTS_MEMORY
-									: ACCEPTS_NOTHING;
+	return starts_on_target(&check, source.xml) ? ACCEPTS_MEMORY : ACCEPTS_NOTHING;
 }
 
 /* Of the nodes that would take the guest, that with the fewest resources; else the likeliest. */

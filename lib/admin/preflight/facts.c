@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Asks a node's agents and its libvirt whether a guest can leave or arrive. */
+/* Collects the facts about this node for a preflight. */
 #include "lib/admin/preflight/facts.h"
 
 #include <errno.h>
@@ -7,238 +7,378 @@
 
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/preflight/agent.h"
-#include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/agent/vm_firmware.h"
 #include "lib/vm/agent/vm_xml.h"
+#include "lib/vm/guest/sharing.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/peer.h"
+#include "lib/vm/virt/endpoint.h"
 #include "lib/vm/virt/host_info.h"
 
 #define CONNECT_TIMEOUT_MS 30000
+#define CHECK_LEVEL_HOST 10 /* the OCF_CHECK_LEVEL at which validate-all inspects the host */
 
-struct host_check {
-	struct json_object *args, *reply, *errors, *warnings;
+struct probe {
+	struct json_object *args, *facts;
 	char **params;
-	struct ferry_deadline deadline;
+	struct vm_opts opts; /* those of PARAMS that the checks use */
+	const char *name, *xml;
+	const struct domxml *def; /* NULL if XML cannot be parsed */
+	struct ferry_error xml_error; /* why not */
+	struct virt_conn *conn;
 };
 
-static void add_message(void *arg, enum log_level level, const char *text)
+/* The value of an agent's parameter; NULL if it is empty or not set. */
+static const char *get_param(char *const *params, const char *name)
 {
-	const struct host_check *check = arg;
+	const char *value = layout_param(params, name);
 
-	json_object_array_add(level == LOG_LEVEL_ERROR ? check->errors : check->warnings,
-			      json_object_new_string(text));
+	return value && value[0] ? value : NULL;
 }
 
-static void check_init(struct host_check *check, struct json_object *args,
-		       struct json_object *reply, struct ferry_deadline deadline)
+/* Likewise, but ignore an invalid name, which the agent's validation reports. */
+static const char *get_name_param(char *const *params, const char *name)
 {
-	struct json_object *params = json_object_object_get(args, "params");
+	const char *value = get_param(params, name);
+
+	return value && name_valid(value) ? value : NULL;
+}
+
+const char *preflight_transport(char *const *params)
+{
+	const char *transport = get_param(params, "migration_transport");
+
+	return transport ? transport : ENDPOINT_DEFAULT_TRANSPORT;
+}
+
+/* Facts that are values. These functions return NULL after an error. */
+
+static struct json_object *get_memory(G_GNUC_UNUSED struct probe *probe,
+				      G_GNUC_UNUSED struct ferry_error *err)
+{
+	return json_object_new_uint64(proc_read_size("/proc/meminfo", "MemAvailable:") +
+				      proc_read_size("/proc/meminfo", "SwapFree:") +
+				      virt_unassigned_memory());
+}
+
+static struct json_object *get_host(struct probe *probe, struct ferry_error *err)
+{
+	struct virt_host_info host;
+	struct json_object *fact;
+
+	if (virt_get_host_info(probe->conn, &host, err) < 0)
+		return NULL;
+	fact = json_object_new_object();
+	json_add(fact, "qemu", json_object_new_uint64(host.qemu));
+	json_add(fact, "libvirt", json_object_new_uint64(host.libvirt));
+	json_add_string(fact, "cpu", host.host_cpu);
+	return fact;
+}
+
+static struct json_object *get_guest(struct probe *probe, struct ferry_error *err)
+{
+	const uint64_t resident = virt_instance_memory(virt_find_instance(probe->name, NULL));
+	g_autofree char *xml = NULL, *live_xml = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	struct json_object *fact;
+
+	if (virt_lookup(probe->conn, probe->name, &dom, err) < 0)
+		return NULL;
+	if (dom && (virt_get_xml(dom, &xml, err) < 0 || virt_get_live_xml(dom, &live_xml, err) < 0))
+		return NULL;
+	fact = json_object_new_object();
+	json_add_string(fact, "xml", xml ? xml : "");
+	json_add_string(fact, "live_xml", live_xml ? live_xml : "");
+	json_add(fact, "resident", json_object_new_uint64(resident));
+	return fact;
+}
+
+static struct json_object *get_existing_domain(struct probe *probe, struct ferry_error *err)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+
+	if (virt_lookup(probe->conn, probe->name, &dom, err) < 0)
+		return NULL;
+	return json_object_new_string(dom ? probe->name : "");
+}
+
+static struct json_object *get_existing_config(struct probe *probe,
+					       G_GNUC_UNUSED struct ferry_error *err)
+{
+	g_autofree char *path = g_strdup_printf(CONFIG_DIR "/%s.xml", probe->name);
+
+	return json_object_new_string(access(path, F_OK) == 0 ? path : "");
+}
+
+static struct json_object *get_sharing(struct probe *probe, G_GNUC_UNUSED struct ferry_error *err)
+{
+	struct json_object *disks = json_object_object_get(probe->args, "disks");
+	struct json_object *fact = json_object_new_array();
+
+	for (size_t i = 0; i < json_array_length(disks); i++) {
+		const enum sharing sharing = sharing_check(json_object_array_get_idx(disks, i));
+
+		json_object_array_add(fact, json_object_new_int(sharing));
+	}
+	return fact;
+}
+
+/* Facts that are lists of problems */
+
+static void list_config(struct probe *probe, struct findings *problems)
+{
+	const char *config = get_param(probe->params, "config");
+	g_autofree char *xml = NULL;
+
+	if (config)
+		config_file_read(config, &xml, findings_next(problems));
+}
+
+static void add_agent_message(void *problems, enum log_level level, const char *text)
+{
+	struct ferry_error message = FERRY_ERROR_INIT;
+
+	error_set(&message, OCF_ERR_GENERIC, EINVAL, "%s", text);
+	findings_add(problems, level == LOG_LEVEL_ERROR ? SEVERITY_ERROR : SEVERITY_WARNING, NULL,
+		     &message);
+}
+
+static void ask_agent(struct probe *probe, const char *action, struct findings *problems)
+{
+	const char *type = json_get_bool(probe->args, "is_container") ? "container" : "vm";
+	struct ferry_error reason = FERRY_ERROR_INIT;
+	int r = agent_run(type, action, probe->params, CHECK_LEVEL_HOST, add_agent_message,
+			  problems, probe->opts.deadline, &reason);
+
+	/* If the agent has listed several errors, its exit reason only repeats one of them. */
+	if (r < 0 && findings_count(problems) == 0)
+		add_agent_message(problems, LOG_LEVEL_ERROR, reason.text);
+}
+
+static void list_agent(struct probe *probe, struct findings *problems)
+{
+	ask_agent(probe, "validate-all", problems);
+}
+
+static void list_migration(struct probe *probe, struct findings *problems)
+{
+	ask_agent(probe, "migrate_check", problems);
+}
+
+static void list_firmware(struct probe *probe, struct findings *problems)
+{
+	struct json_object *guest = json_object_object_get(probe->facts, "guest");
+
+	vm_firmware_check(json_get_string(guest, "live_xml"), findings_next(problems));
+}
+
+static void list_xml(struct probe *probe, struct findings *problems)
+{
+	free(vm_xml_parse(&probe->opts, probe->xml, strlen(probe->xml), problems));
+}
+
+/*
+ * Fail if the domain in XML uses one of DEF's firmware files. That domain need not be one that
+ * Ferry could run, so domxml_new() might refuse it.
+ */
+static int check_other_domain(const struct domxml *def, const char *xml, struct ferry_error *err)
+{
+	g_autofree char *name = NULL, *uuid = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	struct domxml_firmware files;
+	const char *path;
+
+	if (domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
+		return -EINVAL;
+	name = xml_xpath_string(xmlDocGetRootElement(doc), "name");
+	uuid = xml_xpath_string(xmlDocGetRootElement(doc), "uuid");
+	if (!name || !uuid)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt lists an invalid domain");
+	if (domxml_read_firmware(xmlDocGetRootElement(doc), uuid, &files, err) < 0)
+		return -EINVAL;
+	path = domxml_common_firmware(def->name, &def->firmware, name, &files);
+	if (!path)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "the domain '%s' here uses %s, which %s would overwrite; give one of them "
+			 "another path, or undefine it",
+			 name, path, def->name);
+}
+
+static void list_firmware_users(struct probe *probe, struct findings *problems)
+{
+	g_auto(GStrv) others = NULL;
+	int r;
+
+	if (!probe->def->firmware.has_variables && !probe->def->firmware.tpm[0])
+		return;
+	r = virt_list_xml(probe->conn, &others, findings_next(problems));
+	for (size_t i = 0; r == 0 && others[i]; i++)
+		r = check_other_domain(probe->def, others[i], findings_next(problems));
+}
+
+static void list_domain(struct probe *probe, struct findings *problems)
+{
+	const char *live_xml = json_get_string(probe->args, "live_xml");
+	const struct vm_xml_guest guest = { probe->def, probe->xml,
+					    live_xml[0] ? live_xml : probe->xml,
+					    json_get_bool(probe->args, "has_disks") };
+	struct findings warnings = FINDINGS_INIT;
+
+	vm_xml_preflight(&probe->opts, probe->conn, &guest, problems, &warnings);
+	for (size_t i = 0; findings_get(&warnings, i); i++)
+		findings_add(problems, SEVERITY_WARNING, NULL, findings_get(&warnings, i));
+}
+
+/* List the missing images that a migration would drop, or that only the next boot needs. */
+static void list_images(struct probe *probe, struct findings *problems)
+{
+	const char *config = get_param(probe->params, "config");
+	g_autofree struct domxml *next_boot = NULL;
+	g_autofree char *xml = NULL;
+
+	for (unsigned int i = 0; i < probe->def->ndisks; i++) {
+		const struct domxml_disk *disk = &probe->def->disks[i];
+		const bool may_drop = disk->droppable && (probe->opts.gate || disk->optional);
+
+		if (may_drop && disk->source[0] && access(disk->source, R_OK) < 0)
+			error_set(findings_next(problems), OCF_ERR_INSTALLED, ENOENT,
+				  "lacks %s, and would leave that drive empty", disk->source);
+	}
+	if (config && config_file_read(config, &xml, NULL) == 0 && xml &&
+	    domxml_new(xml, strlen(xml), &next_boot, NULL) == 0)
+		vm_xml_validate_files(&probe->opts, next_boot, false, problems);
+}
+
+static void list_connection(struct probe *probe, struct findings *problems)
+{
+	const struct ferry_deadline deadline =
+		deadline_min(probe->opts.deadline, CONNECT_TIMEOUT_MS);
+	struct ferry_error *err = findings_next(problems);
+	struct virt_info info;
+	char peer[NAME_SIZE];
+	int r;
+
+	if (json_read_string(probe->args, "peer", name_valid, peer, sizeof peer, err) < 0)
+		return;
+	/* Any answer will do, so the node's name also serves as the name of a domain. */
+	r = peer_query(&probe->opts, peer, peer, deadline, &info, NULL, err);
+	file_error(peer, r, err); /* A failure without a message must not look like a success. */
+}
+
+/* The facts are collected in this order. Each has either GET or LIST. */
+static const struct collector {
+	const char *fact;
+	struct json_object *(*get)(struct probe *probe, struct ferry_error *err);
+	void (*list)(struct probe *probe, struct findings *problems);
+	bool needs_libvirt;
+	bool needs_def; /* only with LIST */
+} collectors[] = {
+	{ "memory", .get = get_memory },
+	{ "config", .list = list_config },
+	{ "host", .get = get_host, .needs_libvirt = true },
+	{ "guest", .get = get_guest, .needs_libvirt = true },
+	{ "agent", .list = list_agent },
+	{ "migration", .list = list_migration },
+	{ "firmware", .list = list_firmware },
+	{ "xml", .list = list_xml },
+	{ "existing_domain", .get = get_existing_domain, .needs_libvirt = true },
+	{ "existing_config", .get = get_existing_config },
+	{ "firmware_users", .list = list_firmware_users, .needs_libvirt = true, .needs_def = true },
+	{ "sharing", .get = get_sharing },
+	{ "domain", .list = list_domain, .needs_libvirt = true, .needs_def = true },
+	{ "images", .list = list_images, .needs_def = true },
+	{ "connection", .list = list_connection },
+};
+
+static struct json_object *format_problem(enum severity severity, const struct ferry_error *message)
+{
+	struct json_object *obj = json_object_new_object();
+
+	json_add_string(obj, "severity", severity == SEVERITY_ERROR ? "error" : "warning");
+	json_add(obj, "code", json_object_new_int(message->code));
+	json_add(obj, "errno", json_object_new_int(message->err));
+	json_add_string(obj, "text", message->text);
+	return obj;
+}
+
+static int connect_libvirt(struct probe *probe, struct ferry_error *err)
+{
+	if (json_get_bool(probe->args, "await_libvirt"))
+		return virt_open_local(probe->opts.hypervisor, probe->opts.deadline, &probe->conn,
+				       err);
+	return virt_open(probe->opts.hypervisor, &probe->conn, err);
+}
+
+/* Returns the fact, or NULL after an error. */
+static struct json_object *collect(struct probe *probe, const struct collector *collector,
+				   struct ferry_error *err)
+{
+	struct findings problems = FINDINGS_INIT;
+	const struct finding *problem;
+	struct json_object *fact;
+
+	if (collector->needs_libvirt && !probe->conn && connect_libvirt(probe, err) < 0)
+		return NULL;
+	if (collector->get)
+		return collector->get(probe, err);
+	if (collector->needs_def && !probe->def)
+		findings_add(&problems, SEVERITY_ERROR, NULL, &probe->xml_error);
+	else
+		collector->list(probe, &problems);
+	fact = json_object_new_array();
+	for (size_t i = 0; (problem = findings_entry(&problems, i)); i++)
+		json_object_array_add(fact, format_problem(problem->severity, &problem->message));
+	return fact;
+}
+
+static char **read_params(struct json_object *array)
+{
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
 
-	for (size_t i = 0; i < json_array_length(params); i++) {
-		const char *param = json_object_get_string(json_object_array_get_idx(params, i));
+	for (size_t i = 0; i < json_array_length(array); i++) {
+		const char *param = json_object_get_string(json_object_array_get_idx(array, i));
 
 		if (param && strchr(param, '='))
 			g_strv_builder_add(builder, param);
 	}
-	*check = (struct host_check){ args,
-				      reply,
-				      json_object_new_array(),
-				      json_object_new_array(),
-				      g_strv_builder_end(builder),
-				      deadline };
-	json_add(reply, "errors", check->errors);
-	json_add(reply, "warnings", check->warnings);
+	return g_strv_builder_end(builder);
 }
 
-static void check_clear(struct host_check *check)
+static int collect_facts(struct json_object *args, struct json_object *reply,
+			 struct ferry_deadline deadline, G_GNUC_UNUSED struct ferry_error *err)
 {
-	g_strfreev(check->params);
-}
-
-/* If the agent has listed several errors, its exit reason only repeats one. */
-static void ask_agent(struct host_check *check, const char *action)
-{
-	const char *type = json_get_bool(check->args, "container") ? "container" : "vm";
-	const size_t known = json_array_length(check->errors);
-	struct ferry_error err = FERRY_ERROR_INIT;
-
-	if (agent_run(type, action, check->params, 10, add_message, check, check->deadline, &err) <
-		    0 &&
-	    json_array_length(check->errors) == known)
-		add_message(check, LOG_LEVEL_ERROR, err.text);
-}
-
-/* The value of "KEY N kB" in a file of /proc, in bytes; 0 if there is none. */
-uint64_t host_available_memory(void)
-{
-	return proc_read_size("/proc/meminfo", "MemAvailable:") +
-	       proc_read_size("/proc/meminfo", "SwapFree:") + virt_unassigned_memory();
-}
-
-uint64_t host_resident_memory(const char *domain)
-{
-	return virt_instance_memory(virt_find_instance(domain, NULL));
-}
-
-/* The caller closes *RET_CONN, also after an error. */
-static int describe_host(const struct host_check *check, struct virt_conn **ret_conn,
-			 struct ferry_error *err)
-{
-	struct virt_host_info host;
-
-	if (virt_open(hypervisor_get()->system_uri, ret_conn, err) < 0 ||
-	    virt_get_host_info(*ret_conn, &host, err) < 0)
-		return -EIO;
-	json_add(check->reply, "qemu", json_object_new_uint64(host.qemu));
-	json_add(check->reply, "libvirt", json_object_new_uint64(host.libvirt));
-	json_add_string(check->reply, "cpu", host.host_cpu);
-	return 0;
-}
-
-static int describe_domain(const struct host_check *check, struct ferry_error *err)
-{
-	const char *name = json_get_string(check->args, "name");
-	g_autofree char *xml = NULL, *live_xml = NULL;
-	virt_autoconn struct virt_conn *conn = NULL;
-	virt_autodom struct virt_dom *dom = NULL;
-
-	if (describe_host(check, &conn, err) < 0 || virt_lookup(conn, name, &dom, err) < 0 ||
-	    (dom &&
-	     (virt_get_xml(dom, &xml, err) < 0 || virt_get_live_xml(dom, &live_xml, err) < 0)))
-		return -EIO;
-	json_add_string(check->reply, "xml", xml ? xml : "");
-	json_add_string(check->reply, "live_xml", live_xml ? live_xml : "");
-	json_add(check->reply, "resident", json_object_new_uint64(host_resident_memory(name)));
-	return 0;
-}
-
-/* A live migration does not need the file, but the next start on this node does. */
-static void check_config(struct host_check *check)
-{
-	const char *config = layout_param(check->params, "config");
-	struct ferry_error err = FERRY_ERROR_INIT;
-	g_autofree char *xml = NULL;
-
-	if (config && config[0] && json_get_bool(check->args, "live") &&
-	    config_file_read(config, &xml, &err) < 0)
-		add_message(check, LOG_LEVEL_WARNING, err.text);
-}
-
-static int check_source(struct json_object *args, struct json_object *reply,
-			struct ferry_deadline deadline, struct ferry_error *err)
-{
-	ferry_cleanup(check_clear) struct host_check check;
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
-	(void)err;
-	check_init(&check, args, reply, deadline);
-	check_config(&check);
-	if (json_get_bool(args, "container"))
-		return 0;
-	if (describe_domain(&check, &cause) < 0)
-		add_message(&check, LOG_LEVEL_ERROR, cause.text);
-	else
-		ask_agent(&check, json_get_bool(args, "live") ? "migrate_check" : "validate-all");
-	error_clear(&cause);
-	if (vm_firmware_check(json_get_string(reply, "live_xml"), &cause) < 0)
-		add_message(&check, LOG_LEVEL_WARNING, cause.text);
-	return 0;
-}
-
-const struct node_op host_op_check_source = { "check-source", check_source };
-
-/* Neither prevents the migration, but the administrator should know before it. */
-static void warn_of_missing_images(struct host_check *check, const struct vm_opts *opts,
-				   const struct domxml *incoming)
-{
-	const char *config = layout_param(check->params, "config");
-	struct findings findings = FINDINGS_INIT;
+	g_auto(GStrv) params = read_params(json_object_object_get(args, "params"));
+	const struct vm_opts opts = {
+		.hypervisor = hypervisor_get()->system_uri,
+		.gate = get_param(params, "gate"),
+		.transport = preflight_transport(params),
+		.address_attribute = get_name_param(params, "migration_address_attribute"),
+		.network_suffix = get_param(params, "migration_network_suffix"),
+		.user = get_name_param(params, "migration_user"),
+		.deadline = deadline,
+	};
+	struct probe probe = { args, reply, params, opts, .xml = json_get_string(args, "xml") };
+	struct ferry_error failure = FERRY_ERROR_INIT;
 	g_autofree struct domxml *def = NULL;
-	g_autofree char *xml = NULL;
 
-	for (unsigned int i = 0; i < incoming->ndisks; i++) {
-		const struct domxml_disk *disk = &incoming->disks[i];
+	if (domxml_new(probe.xml, strlen(probe.xml), &def, &probe.xml_error) == 0)
+		probe.def = def;
+	probe.name = probe.def ? def->name : json_get_string(args, "name");
+	for (size_t i = 0; i < G_N_ELEMENTS(collectors); i++) {
+		const struct collector *collector = &collectors[i];
 
-		if (disk->droppable && (opts->gate || disk->optional) && disk->source[0] &&
-		    access(disk->source, R_OK) < 0)
-			error_set(findings_next(&findings), OCF_ERR_INSTALLED, ENOENT,
-				  "lacks %s, and would leave that drive empty", disk->source);
+		if (!json_get_bool(json_object_object_get(args, "wanted"), collector->fact))
+			continue;
+		if (!json_add(reply, collector->fact, collect(&probe, collector, &failure))) {
+			json_add(reply, "failure", format_problem(SEVERITY_ERROR, &failure));
+			break;
+		}
 	}
-	if (config && config[0] && config_file_read(config, &xml, NULL) == 0 && xml &&
-	    domxml_new(xml, strlen(xml), &def, NULL) == 0 && json_array_length(check->errors) == 0)
-		vm_xml_validate_files(opts, def, false, &findings);
-	for (size_t i = 0; findings_get(&findings, i); i++)
-		add_message(check, LOG_LEVEL_WARNING, findings_get(&findings, i)->text);
-}
-
-/* A live migration creates the domain from the source's XML, not from this node's file. */
-static void check_incoming(struct host_check *check, struct virt_conn *conn, const char *xml)
-{
-	const struct vm_opts opts = { .gate = layout_param(check->params, "gate"),
-				      .deadline = check->deadline };
-	const char *live_xml = json_get_string(check->args, "live_xml");
-	struct findings warnings = FINDINGS_INIT;
-	struct findings findings = FINDINGS_INIT;
-	g_autofree struct domxml *def = NULL;
-
-	if (domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0)
-		vm_xml_preflight(&opts, conn,
-				 &(struct vm_xml_guest){ def, xml, live_xml[0] ? live_xml : xml,
-							 !opts.gate },
-				 &findings, &warnings);
-	for (size_t i = 0; findings_get(&warnings, i); i++)
-		add_message(check, LOG_LEVEL_WARNING, findings_get(&warnings, i)->text);
-	for (size_t i = 0; findings_get(&findings, i); i++)
-		add_message(check, LOG_LEVEL_ERROR, findings_get(&findings, i)->text);
-	if (def)
-		warn_of_missing_images(check, &opts, def);
-}
-
-static int check_target(struct json_object *args, struct json_object *reply,
-			struct ferry_deadline deadline, struct ferry_error *err)
-{
-	const char *xml = json_get_string(args, "xml");
-	ferry_cleanup(check_clear) struct host_check check;
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	virt_autoconn struct virt_conn *conn = NULL;
-
-	(void)err;
-	check_init(&check, args, reply, deadline);
-	check_config(&check);
-	json_add(reply, "available", json_object_new_uint64(host_available_memory()));
-	if (!json_get_bool(args, "container") && describe_host(&check, &conn, &cause) < 0)
-		add_message(&check, LOG_LEVEL_ERROR, cause.text);
-	else if (!conn || !json_get_bool(args, "live"))
-		ask_agent(&check, "validate-all");
-	else if (xml[0])
-		check_incoming(&check, conn, xml);
+	virt_close(probe.conn);
 	return 0;
 }
 
-const struct node_op host_op_check_target = { "check-target", check_target };
-
-static int connect_to_peer(struct json_object *args, struct json_object *reply,
-			   struct ferry_deadline deadline, struct ferry_error *err)
-{
-	ferry_cleanup(check_clear) struct host_check check;
-	struct vm_opts opts = { .hypervisor = hypervisor_get()->system_uri, .deadline = deadline };
-	struct virt_info info;
-	char peer[NAME_SIZE];
-
-	check_init(&check, args, reply, deadline);
-	opts.transport = layout_param(check.params, "migration_transport");
-	opts.transport = opts.transport ? opts.transport : "tls";
-	opts.address_attribute = layout_param(check.params, "migration_address_attribute");
-	opts.network_suffix = layout_param(check.params, "migration_network_suffix");
-	opts.user = layout_param(check.params, "migration_user");
-	if (json_read_string(args, "peer", name_valid, peer, sizeof peer, err) < 0)
-		return -EINVAL;
-	return peer_query(&opts, peer, peer, deadline_min(deadline, CONNECT_TIMEOUT_MS), &info,
-			  NULL, err);
-}
-
-const struct node_op host_op_connect = { "check-connection", connect_to_peer };
+const struct node_op preflight_op_facts = { "preflight-facts", collect_facts };

@@ -1,24 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The checks of a move that run on its two nodes (lib/admin/remote/call.h). They change nothing. */
+/* The preflight's node operation, which collects the facts that rules.h judges. */
 #pragma once
 
 #include "lib/admin/remote/call.h"
 
 /*
- * Both take "container" (a boolean), "live", the domain's "name", and "params", the agent's
- * NAME=VALUE. Both reply with "errors" and "warnings", arrays of texts; and for a domain with
- * "qemu", "libvirt" and "cpu" as in struct virt_host_info.
+ * Takes the result of preflight_request(), and replies with a member for each wanted fact:
+ *
+ *	host		"qemu", "libvirt" and "cpu", as in struct virt_host_info
+ *	guest		"xml", "live_xml" and "resident", as in struct preflight_source
+ *	memory		the bytes that a guest could get, including swap
+ *	existing_domain	the guest's name if libvirt has such a domain, or ""
+ *	existing_config	the path of its file in CONFIG_DIR if that exists, or ""
+ *	sharing		an enum sharing for each disk
+ *	all others	an array of problems, each with "severity", "code", "errno" and "text"
+ *
+ * If a fact cannot be collected, it and the later ones are missing, and the problem "failure" says
+ * why. The operation still succeeds, so that a broken libvirt differs from an unreachable node.
+ * tests/fixtures/preflight has examples.
  */
+extern const struct node_op preflight_op_facts;
 
-/* For a domain, also replies with its "xml" and the bytes that are "resident". */
-extern const struct node_op host_op_check_source;
-
-/* Takes only "params", and "peer", a node. Fails unless this node can connect to libvirt there. */
-extern const struct node_op host_op_connect;
-
-/* Takes that "xml". Also replies with the bytes of memory and swap that are "available". */
-extern const struct node_op host_op_check_target;
-
-/* What this node could give to a guest, with swap; and what DOMAIN's QEMU uses. In bytes. */
-uint64_t host_available_memory(void);
-uint64_t host_resident_memory(const char *domain);
+/* The migration_transport of an agent with PARAMS, which are NAME=VALUE and end with NULL. */
+const char *preflight_transport(char *const *params);

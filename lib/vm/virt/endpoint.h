@@ -16,6 +16,8 @@
 #include "lib/util/error.h"
 #include "lib/util/ids.h"
 
+#define ENDPOINT_DEFAULT_TRANSPORT "tls"
+
 enum endpoint_transport { ENDPOINT_TLS, ENDPOINT_SSH, ENDPOINT_TCP, ENDPOINT_UNIX };
 
 struct endpoint {
