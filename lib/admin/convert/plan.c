@@ -450,12 +450,14 @@ static int check_nodes(const struct conversion *conv, const char *live_xml,
 		       const struct convert_opts *opts, struct ferry_error *err)
 {
 	const bool gated = replica_is_gated(&conv->replica);
-	struct preflight preflight = { RULE_XML | RULE_CONFIG_FREE | RULE_DOMAIN,
+	struct preflight preflight = { RULE_LIBVIRT | RULE_XML | RULE_CONFIG_FREE | RULE_DOMAIN,
 				       .live_xml = live_xml };
 	g_autofree char *words = g_strdup_printf("gate=%s %s", gated ? conv->resource : "",
 						 conv->params ? conv->params : "");
 	g_autofree char *xml = NULL;
 	g_auto(GStrv) params = NULL;
+	json_auto struct json_object *facts = NULL;
+	g_autofree struct domxml *live = NULL;
 	int r = disk_xml_format(conv, true, &xml, err);
 
 	if (r < 0)
@@ -464,11 +466,18 @@ static int check_nodes(const struct conversion *conv, const char *live_xml,
 		return refuse(conv, err, "has parameters with invalid quoting");
 	preflight.xml = xml;
 	preflight.params = params;
-	r = preflight_require(NULL, &preflight, opts->deadline, NULL, err);
+	r = preflight_require(NULL, &preflight, opts->deadline, &facts, err);
+	if (r < 0)
+		return r;
+	r = domxml_new(live_xml, strlen(live_xml), &live, err);
 	if (r < 0)
 		return r;
 
 	preflight.errors |= RULE_NAME_FREE;
+	/* A peer with another CPU could not take over the guest's memory, but could boot it. */
+	preflight.warnings = RULE_HOST_CPU;
+	preflight.def = live;
+	preflight_read_host(facts, &preflight.source.host);
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
 		if (conversion_peer_has_disk(conv, i))
 			r = preflight_require(conv->peers[i], &preflight, opts->deadline, NULL,
