@@ -570,6 +570,8 @@ libferry_a_SOURCES += \
 	lib/admin/preflight/shared_disks.h
 
 libferry_a_SOURCES += \
+	lib/admin/replica/allocate.c \
+	lib/admin/replica/allocate.h \
 	lib/admin/replica/lvm.c \
 	lib/admin/replica/lvm.h \
 	lib/admin/replica/ops.c \

@@ -11,6 +11,7 @@
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/preflight/check_target.h"
 #include "lib/admin/preflight/facts.h"
+#include "lib/admin/replica/allocate.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/ops.h"
 #include "lib/cluster/cib_nodes.h"
@@ -21,7 +22,6 @@
 #include "lib/owner/disk.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/util/units.h"
 #include "lib/vm/virt/block.h"
 
 static int refuse(const struct conversion *conv, struct ferry_error *err, const char *problem)
@@ -233,181 +233,56 @@ static const char *node_name(const struct conversion *conv, unsigned int host)
 	return host ? conv->peers[host - 1] : conv->node;
 }
 
-/* The replies of replica_op_inspect, for each of those hosts. */
-struct inventory {
-	struct json_object *nodes[DRBD_PEER_SLOTS + 1];
-};
-
-static void inventory_clear(struct inventory *inventory)
-{
-	for (size_t i = 0; i < G_N_ELEMENTS(inventory->nodes); i++)
-		json_object_put(inventory->nodes[i]);
-}
-
-static uint64_t get_number(const struct inventory *inventory, unsigned int node, const char *key)
-{
-	return json_object_get_uint64(json_object_object_get(inventory->nodes[node], key));
-}
-
-G_GNUC_PRINTF(2, 3)
-static bool is_used(const struct inventory *inventory, const char *fmt, ...)
-{
-	g_autofree char *key = NULL;
-	va_list ap;
-
-	va_start(ap, fmt);
-	key = g_strdup_vprintf(fmt, ap);
-	va_end(ap);
-	for (size_t i = 0; i < G_N_ELEMENTS(inventory->nodes); i++)
-		if (json_object_object_get(json_object_object_get(inventory->nodes[i], "used"),
-					   key))
-			return true;
-	return false;
-}
-
-static int read_host(struct json_object *own, struct json_object *other, struct replica_host *host,
-		     struct ferry_error *err)
-{
-	const bool has_address = json_get_string(own, "address")[0];
-
-	if (json_read_string(own, "host", name_valid, host->name, sizeof host->name, err) < 0)
-		return -EINVAL;
-	if (json_read_string(has_address ? own : other, has_address ? "address" : "caller",
-			     replica_address_valid, host->address, sizeof host->address, NULL) < 0)
-		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "cannot find an address of %s for replication; use --network",
-				 host->name);
-	return 0;
-}
-
+/* Inspect all hosts. This node comes first, because it decides on the volume group. */
 static int inspect_nodes(struct conversion *conv, const struct convert_opts *opts,
-			 struct inventory *inventory, struct ferry_error *err)
+			 struct replica_survey *survey, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object();
-	struct json_object **nodes = inventory->nodes;
 	struct replica *replica = &conv->replica;
+	int r;
 
 	json_add_string(args, "vg", opts->vg ? opts->vg : replica->vg);
 	json_add_string(args, "network", opts->network ? opts->network : "");
-	if (node_call(NULL, &replica_op_inspect, args, opts->deadline, &nodes[0], err) < 0 ||
-	    json_read_string(nodes[0], "vg", name_valid, replica->vg, NAME_SIZE, err) < 0)
-		return -EINVAL;
+	survey->nodes[0] = conv->node;
+	r = node_call(NULL, &replica_op_inspect, args, opts->deadline, &survey->replies[0], err);
+	if (r < 0)
+		return r;
+	r = json_read_string(survey->replies[0], "vg", name_valid, replica->vg, NAME_SIZE, err);
+	if (r < 0)
+		return r;
 	json_add_string(args, "vg", replica->vg);
-	for (unsigned int i = 1; i < replica->nhosts; i++) {
+	for (unsigned int i = 1; r == 0 && i < replica->nhosts; i++) {
 		json_add(args, "diskless",
 			 json_object_new_boolean(!replica_host_has_disk(replica, i)));
-		if (node_call(node_name(conv, i), &replica_op_inspect, args, opts->deadline,
-			      &nodes[i], err) < 0 ||
-		    read_host(nodes[i], nodes[0], &replica->hosts[i], err) < 0)
-			return -EINVAL;
+		survey->nodes[i] = node_name(conv, i);
+		r = node_call(survey->nodes[i], &replica_op_inspect, args, opts->deadline,
+			      &survey->replies[i], err);
 	}
-	return read_host(nodes[0], nodes[1], &replica->hosts[0], err);
-}
-
-static uint64_t round_up(uint64_t bytes, uint64_t unit)
-{
-	return (bytes + unit - 1) / unit * unit;
-}
-
-static int check_space(const struct conversion *conv, const struct inventory *inventory,
-		       unsigned int node, struct ferry_error *err)
-{
-	const struct replica *replica = &conv->replica;
-	const uint64_t extent = MAX(get_number(inventory, node, "extent"), 1);
-	const uint64_t available = get_number(inventory, node, "free");
-	uint64_t needed = 0;
-
-	for (unsigned int i = 0; i < replica->nvolumes; i++) {
-		uint64_t bytes = replica_backing_bytes(replica, i);
-
-		if (i < replica->nkept)
-			needed += round_up(replica_metadata_bytes(replica, i), extent);
-		if (i < replica->nkept && node == 0)
-			bytes = replica_device_bytes(replica, i) - replica->bytes[i];
-		needed += round_up(bytes, extent);
-	}
-	if (needed <= available)
-		return 0;
-	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
-			 "%s: volume group %s has %" PRIu64 " MiB free, and %s needs %" PRIu64
-			 "; extend it%s",
-			 node_name(conv, node), replica->vg, available / MIB, conv->domain,
-			 needed / MIB, replica->nkept ? "" : ", or use another --vg");
-}
-
-static int check_host(const struct conversion *conv, const struct inventory *inventory,
-		      unsigned int node, struct ferry_error *err)
-{
-	const uint64_t major = get_number(inventory, node, "drbd_major");
-
-	if (conv->npeers > 1 && major < 9)
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "%s has DRBD 8.4, which connects only two nodes; name one --peer "
-				 "and no --tiebreaker, or see doc/howto/drbd9.md",
-				 node_name(conv, node));
-	if (major != get_number(inventory, 0, "drbd_major"))
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "%s has another major version of DRBD; load the same on all nodes",
-				 node_name(conv, node));
-	if (!replica_host_has_disk(&conv->replica, node))
-		return 0;
-	if (get_number(inventory, node, "block_size") != get_number(inventory, 0, "block_size"))
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "volume group %s has another sector size on %s; DRBD needs the "
-				 "same",
-				 conv->replica.vg, node_name(conv, node));
-	return check_space(conv, inventory, node, err);
-}
-
-static int check_storage(const struct conversion *conv, const struct inventory *inventory,
-			 struct ferry_error *err)
-{
-	const uint64_t block = MAX(get_number(inventory, 0, "block_size"), 512);
-	int r = 0;
-
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (conv->replica.bytes[i] % block != 0)
-			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-					 "disk %s: grow it to a multiple of %" PRIu64 " bytes",
-					 conv->disks[i].target, block);
-	for (unsigned int i = 0; r == 0 && i < conv->replica.nhosts; i++)
-		r = check_host(conv, inventory, i, err);
 	return r;
 }
 
-static bool name_is_used(const struct replica *replica, const struct inventory *inventory)
-{
-	bool used = is_used(inventory, "resource:%s", replica->resource);
-
-	for (unsigned int i = 0; i < replica->nvolumes; i++) {
-		g_autofree char *lv = replica_lv(replica, i);
-		g_autofree char *meta_lv = replica_metadata_lv(replica, i);
-		g_autofree char *link = g_strconcat("/dev/", lv, NULL);
-
-		used |= g_file_test(link, G_FILE_TEST_IS_SYMLINK);
-		used |= is_used(inventory, "lv:%s", lv) || is_used(inventory, "lv:%s", meta_lv);
-	}
-	/* The latter is drbdadm's word for all resources. */
-	return used || strcmp(replica->resource, "all") == 0;
-}
-
-static int allocate(struct conversion *conv, const struct inventory *inventory,
+/* Complete CONV->replica, and give each disk its path on the new DRBD resource. */
+static int allocate(struct conversion *conv, const struct convert_opts *opts,
 		    struct ferry_error *err)
 {
+	ferry_cleanup(replica_survey_clear) struct replica_survey survey = { 0 };
 	g_autofree char *stem = lvm_name_for(conv->domain);
 	struct replica *replica = &conv->replica;
-	unsigned int minor = 0;
-	int r;
+	uint64_t block;
+	int r = inspect_nodes(conv, opts, &survey, err);
 
-	snprintf(replica->resource, NAME_SIZE, "%s", stem);
-	for (unsigned int n = 2; name_is_used(replica, inventory); n++)
-		snprintf(replica->resource, NAME_SIZE, "%s_%u", stem, n);
+	if (r < 0)
+		return r;
+	block = (uint64_t)MAX(json_get_number(survey.replies[0], "block_size"), 512);
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (replica->bytes[i] % block != 0)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "disk %s: grow it to a multiple of %" PRIu64 " bytes",
+					 conv->disks[i].target, block);
+	r = replica_allocate(replica, &survey, stem, conv->domain, err);
+	if (r < 0)
+		return r;
 	strcpy(conv->resource, replica->resource);
-	for (unsigned int i = 0; i < replica->nvolumes; i++) {
-		while (is_used(inventory, "minor:%u", minor))
-			minor++;
-		replica->minors[i] = minor++;
-	}
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		struct convert_disk *disk = &conv->disks[i];
 
@@ -417,11 +292,11 @@ static int allocate(struct conversion *conv, const struct inventory *inventory,
 		else
 			snprintf(disk->dest, sizeof disk->dest, "/dev/drbd%u", replica->minors[i]);
 	}
-	for (replica->port = CONVERT_PORT_FIRST; is_used(inventory, "port:%u", replica->port);)
-		replica->port++;
 	conv->has_replica = true;
 	r = nonce_generate(replica->id, err);
-	return r < 0 ? r : nonce_generate(replica->secret, err);
+	if (r < 0)
+		return r;
+	return nonce_generate(replica->secret, err);
 }
 
 /* Check that each node with a replica reaches libvirt on the next one. */
@@ -499,7 +374,7 @@ int convert_check_devices(const struct domxml *live, struct ferry_error *err)
 int convert_plan_replica(struct conversion *conv, const char *live_xml,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
-	ferry_cleanup(inventory_clear) struct inventory inventory = { 0 };
+	int r;
 
 	if (conv->disks[0].bytes < OWNER_AREA)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
@@ -510,9 +385,12 @@ int convert_plan_replica(struct conversion *conv, const char *live_xml,
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->replica.bytes[i] = conv->disks[i].bytes;
 	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
-	if (choose_peers(conv, opts, err) < 0 || inspect_nodes(conv, opts, &inventory, err) < 0 ||
-	    check_storage(conv, &inventory, err) < 0 || allocate(conv, &inventory, err) < 0)
-		return -EINVAL;
+	r = choose_peers(conv, opts, err);
+	if (r < 0)
+		return r;
+	r = allocate(conv, opts, err);
+	if (r < 0)
+		return r;
 	return check_nodes(conv, live_xml, opts, err);
 }
 
@@ -570,16 +448,8 @@ int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 	return r < 0 ? r : convert_check_devices(guest.def, err);
 }
 
-int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
-			const struct convert_opts *opts, struct ferry_error *err)
+int convert_name_images(struct conversion *conv, const char *directory, struct ferry_error *err)
 {
-	uint64_t needed = 0, available;
-	struct statvfs fs;
-
-	if (statvfs(opts->directory, &fs) < 0)
-		return error_set(err, OCF_ERR_INSTALLED, errno, "--directory \"%s\": %s",
-				 opts->directory, strerror(errno));
-	available = (uint64_t)fs.f_bavail * fs.f_frsize;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		struct convert_disk *disk = &conv->disks[i];
 		char suffix[16] = "";
@@ -587,20 +457,33 @@ int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
 		for (unsigned int n = 2; n == 2 || access(disk->dest, F_OK) == 0; n++) {
 			g_autofree char *name = g_strdup_printf("%s-%s%s.qcow2", conv->domain,
 								disk->target, suffix);
-			g_autofree char *path = g_build_filename(opts->directory, name, NULL);
+			g_autofree char *path = g_build_filename(directory, name, NULL);
 
 			if (g_strlcpy(disk->dest, path, sizeof disk->dest) >= sizeof disk->dest)
 				return refuse(conv, err, "needs a shorter --directory");
 			snprintf(suffix, sizeof suffix, "-%u", n);
 		}
-		needed += bytes[i];
 	}
-	if (needed <= available)
-		return nonce_generate(conv->image_id, err);
-	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
-			 "--directory \"%s\": has %" PRIu64 " MiB free, and %s needs %" PRIu64
-			 "; name another",
-			 opts->directory, available / MIB, conv->domain, needed / MIB);
+	return nonce_generate(conv->image_id, err);
+}
+
+int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
+			const struct convert_opts *opts, struct ferry_error *err)
+{
+	g_autofree char *place = g_strdup_printf("--directory \"%s\":", opts->directory);
+	uint64_t needed = 0;
+	struct statvfs fs;
+	int r;
+
+	if (statvfs(opts->directory, &fs) < 0)
+		return error_set(err, OCF_ERR_INSTALLED, errno, "%s %s", place, strerror(errno));
+	r = convert_name_images(conv, opts->directory, err);
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		needed += bytes[i];
+	return require_space(place, (uint64_t)fs.f_bavail * fs.f_frsize, conv->domain, needed,
+			     "name another", err);
 }
 
 static int check_no_overlay(const struct conversion *conv, const xmlNode *cib,

@@ -26,7 +26,10 @@ int convert_check_devices(const struct domxml *live, struct ferry_error *err);
 int convert_plan_replica(struct conversion *conv, const char *live_xml,
 			 const struct convert_opts *opts, struct ferry_error *err);
 
-/* Choose a new image in OPTS->directory for each disk, which needs so many BYTES. */
+/* Choose the path of a new image in DIRECTORY for each disk. */
+int convert_name_images(struct conversion *conv, const char *directory, struct ferry_error *err);
+
+/* Likewise in OPTS->directory, which must have space for the BYTES of each disk. */
 int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
 			const struct convert_opts *opts, struct ferry_error *err);
 

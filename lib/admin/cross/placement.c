@@ -13,13 +13,13 @@
 #include "lib/admin/cross/networks.h"
 #include "lib/admin/preflight/check_target.h"
 #include "lib/admin/preflight/shared_disks.h"
+#include "lib/admin/replica/allocate.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
-#include "lib/util/units.h"
 #include "lib/vm/guest/sharing.h"
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/validate.h"
@@ -193,18 +193,22 @@ static int plan_volumes(struct plan *plan, const char *vg, struct ferry_error *e
 	g_autofree char *selection = g_strdup_printf("vg_name=\"%s\"", vg);
 	struct conversion *conv = plan->conv;
 	g_autofree char *stem = lvm_name_for(conv->domain);
-	g_auto(GStrv) rows = NULL, lvs = NULL;
-	uint64_t available, extent, needed = 0;
+	g_autofree char *place = g_strconcat("volume group ", vg, NULL);
+	g_auto(GStrv) lvs = NULL;
+	struct lvm_group group;
+	uint64_t needed = 0;
+	int r = 0;
 
-	if (name_valid(vg) &&
-	    (lvm_report("vgs", "vg_free,vg_extent_size", selection, plan->opts.deadline, &rows,
-			err) < 0 ||
-	     lvm_report("lvs", "lv_name", selection, plan->opts.deadline, &lvs, err) < 0))
-		return -EIO;
-	if (!rows || !rows[0] ||
-	    sscanf(rows[0], "%" SCNu64 " %" SCNu64, &available, &extent) != 2 || extent == 0)
+	if (name_valid(vg))
+		r = lvm_find_group(vg, plan->opts.deadline, &group, NULL, err);
+	if (r < 0)
+		return r;
+	if (r == 0)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "--vg \"%s\": there is no such volume group; see vgs", vg);
+	r = lvm_report("lvs", "lv_name", selection, plan->opts.deadline, &lvs, err);
+	if (r < 0)
+		return r;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		struct convert_disk *disk = &conv->disks[i];
 		char name[NAME_SIZE];
@@ -213,16 +217,12 @@ static int plan_volumes(struct plan *plan, const char *vg, struct ferry_error *e
 		for (unsigned int n = 2; g_strv_contains((const char *const *)lvs, name); n++)
 			snprintf(name, sizeof name, "%s-%s-%u", stem, disk->target, n);
 		snprintf(disk->dest, sizeof disk->dest, "/dev/%s/%s", vg, name);
-		disk->sliced = disk->bytes % extent != 0;
-		needed += (disk->bytes + extent - 1) / extent * extent;
+		disk->sliced = disk->bytes % group.extent_bytes != 0;
+		needed += round_to_extents(disk->bytes, group.extent_bytes);
 	}
 	plan->storage = g_strconcat("logical volumes in ", vg, NULL);
-	if (needed <= available)
-		return 0;
-	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
-			 "volume group %s has %" PRIu64 " MiB free, and %s needs %" PRIu64
-			 "; extend it, or use another --vg",
-			 vg, available / MIB, conv->domain, needed / MIB);
+	return require_space(place, group.free_bytes, conv->domain, needed,
+			     "extend it, or use another --vg", err);
 }
 
 /* ZFS before 2.3 has none, and every disk behind a gate asks for it. */
@@ -240,21 +240,20 @@ static bool has_direct_io(const char *dir)
 static int plan_images(struct plan *plan, const char *dir, struct ferry_error *err)
 {
 	const bool direct = has_direct_io(dir);
-	uint64_t needed = 0;
+	uint64_t needed = 1; /* so that even empty disks need a writable directory */
+	int r;
 
 	for (unsigned int i = 0; i < plan->conv->ndisks; i++) {
 		needed += plan->needed[i];
 		plan->conv->disks[i].no_direct_io = !direct;
 	}
-	if (needed >= io_free_space(dir))
-		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
-				 "%s has %" PRIu64 " MiB free, and %s needs %" PRIu64
-				 "; name another --pool, or a --vg",
-				 dir, io_free_space(dir) / MIB, plan->conv->domain, needed / MIB);
+	r = require_space(dir, io_free_space(dir), plan->conv->domain, needed,
+			  "name another --pool, or a --vg", err);
+	if (r < 0)
+		return r;
 	plan->conv->to_plain = true;
-	plan->opts.directory = dir;
 	plan->storage = g_strconcat("images in ", dir, NULL);
-	return convert_plan_images(plan->conv, plan->needed, &plan->opts, err);
+	return convert_name_images(plan->conv, dir, err);
 }
 
 static int plan_drbd(struct plan *plan, struct ferry_error *err)

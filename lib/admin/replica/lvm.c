@@ -4,6 +4,7 @@
 
 #include <glib.h>
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "lib/admin/cib/layout.h"
 #include "lib/util/log.h"
@@ -27,6 +28,27 @@ int lvm_report(const char *program, const char *fields, const char *selection,
 	for (char **row = *ret_rows; *row; row++)
 		g_strstrip(*row);
 	return 0;
+}
+
+int lvm_find_group(const char *wanted, struct ferry_deadline deadline, struct lvm_group *ret_group,
+		   GString *names, struct ferry_error *err)
+{
+	g_auto(GStrv) rows = NULL;
+	int r = lvm_report("vgs", "vg_name,vg_free,vg_extent_size", "vg_name!=\"\"", deadline,
+			   &rows, err);
+
+	for (size_t i = 0; r == 0 && rows[i]; i++) {
+		const int count = sscanf(rows[i], "%127s %" SCNu64 " %" SCNu64, ret_group->name,
+					 &ret_group->free_bytes, &ret_group->extent_bytes);
+
+		if (count != 3 || ret_group->extent_bytes == 0)
+			continue;
+		if (g_str_equal(ret_group->name, wanted) || (!wanted[0] && !rows[1]))
+			return 1;
+		if (names)
+			g_string_append_printf(names, " %s", ret_group->name);
+	}
+	return r;
 }
 
 int lvm_list_tagged(const char *id, struct ferry_deadline deadline, char ***ret_lvs,

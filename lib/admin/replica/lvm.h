@@ -5,8 +5,11 @@
  */
 #pragma once
 
+#include <glib.h>
+
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/util/ids.h"
 
 /*
  * Run PROGRAM, such as lvs. Each row has the FIELDS separated by spaces, with sizes in bytes. The
@@ -14,6 +17,18 @@
  */
 int lvm_report(const char *program, const char *fields, const char *selection,
 	       struct ferry_deadline deadline, char ***ret_rows, struct ferry_error *err);
+
+struct lvm_group {
+	char name[NAME_SIZE];
+	uint64_t free_bytes, extent_bytes; /* the latter is never 0 */
+};
+
+/*
+ * Look up the volume group WANTED, or with "" the only one. Returns 1 if it is found, or -errno.
+ * Otherwise returns 0, and NAMES (may be NULL) has got " NAME" for each group that exists.
+ */
+int lvm_find_group(const char *wanted, struct ferry_deadline deadline, struct lvm_group *ret_group,
+		   GString *names, struct ferry_error *err);
 
 /* LVM rounds BYTES up to whole extents. */
 int lvm_create(const char *lv, uint64_t bytes, const char *id, struct ferry_deadline deadline,

@@ -7,14 +7,13 @@
 #include <fcntl.h>
 #include <glib.h>
 #include <ifaddrs.h>
-#include <inttypes.h>
 #include <linux/fs.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/utsname.h>
 
+#include "lib/admin/replica/allocate.h"
 #include "lib/admin/replica/lvm.h"
-#include "lib/admin/replica/replica.h"
 #include "lib/drbd/sections.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
@@ -94,7 +93,7 @@ static int list_drbd(struct json_object *used, struct ferry_deadline deadline,
 
 static void list_busy_ports(struct json_object *used)
 {
-	for (uint16_t port = CONVERT_PORT_FIRST; port <= CONVERT_PORT_LAST; port++) {
+	for (uint16_t port = REPLICA_PORT_FIRST; port <= REPLICA_PORT_LAST; port++) {
 		const struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(port) };
 		ferry_autoclose int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 		char text[8];
@@ -125,31 +124,33 @@ static int inspect_vg(const char *wanted, struct json_object *reply, struct ferr
 		      struct ferry_error *err)
 {
 	g_autoptr(GString) names = g_string_new(NULL);
-	g_auto(GStrv) rows = NULL;
-	int r = lvm_report("vgs", "vg_name,vg_free,vg_extent_size", "vg_name!=\"\"", deadline,
-			   &rows, err);
+	struct json_object *used = json_object_object_get(reply, "used");
+	g_autofree char *links = NULL;
+	g_auto(GStrv) lvs = NULL;
+	struct lvm_group group;
+	int r = lvm_find_group(wanted, deadline, &group, names, err);
 
-	for (size_t i = 0; r == 0 && rows[i]; i++) {
-		uint64_t free_bytes, extent;
-		char name[NAME_SIZE];
-
-		if (sscanf(rows[i], "%127s %" SCNu64 " %" SCNu64, name, &free_bytes, &extent) != 3)
-			continue;
-		g_string_append_printf(names, " %s", name);
-		if (wanted[0] ? strcmp(name, wanted) != 0 : rows[1] != NULL)
-			continue;
-		r = get_block_size(name, deadline, err);
-		json_add_string(reply, "vg", name);
-		json_add(reply, "free", json_object_new_uint64(free_bytes));
-		json_add(reply, "extent", json_object_new_uint64(extent));
-		json_add(reply, "block_size", json_object_new_int(r));
-		return MIN(r, 0);
-	}
 	if (r < 0)
 		return r;
-	return error_set(err, OCF_ERR_INSTALLED, ENOENT,
-			 "--vg \"%s\": name a volume group that both nodes have; this one has:%s",
-			 wanted, names->len ? names->str : " none (see vgcreate)");
+	if (r == 0)
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+				 "--vg \"%s\": name a volume group that both nodes have; this one "
+				 "has:%s",
+				 wanted, names->len ? names->str : " none (see vgcreate)");
+	r = get_block_size(group.name, deadline, err);
+	if (r < 0)
+		return r;
+	json_add(reply, "block_size", json_object_new_int(r));
+	json_add_string(reply, "vg", group.name);
+	json_add(reply, "free", json_object_new_uint64(group.free_bytes));
+	json_add(reply, "extent", json_object_new_uint64(group.extent_bytes));
+
+	links = g_strconcat("/dev/", group.name, NULL);
+	mark_directory(used, "link", "^(.+)$", links);
+	r = lvm_report("lvs", "lv_full_name", "lv_name!=\"\"", deadline, &lvs, err);
+	for (size_t i = 0; r == 0 && lvs[i]; i++)
+		mark_used(used, "lv", lvs[i]);
+	return r;
 }
 
 static bool is_in_network(const struct sockaddr *address, int family, const unsigned char *network,
@@ -201,21 +202,24 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	g_auto(GStrv) ends = g_strsplit(json_get_string(args, "ssh_connection"), " ", 0);
 	const char *network = json_get_string(args, "network");
 	struct json_object *used = json_object_new_object();
-	g_auto(GStrv) lvs = NULL;
 	struct utsname host;
+	int r;
 
 	uname(&host);
 	json_add_string(reply, "host", host.nodename);
 	json_add(reply, "used", used);
-	if (drbd_load_module(deadline, err) < 0 || list_drbd(used, deadline, err) < 0)
-		return -EINVAL;
-	if (!json_get_bool(args, "diskless") &&
-	    (inspect_vg(json_get_string(args, "vg"), reply, deadline, err) < 0 ||
-	     lvm_report("lvs", "lv_full_name", "lv_name!=\"\"", deadline, &lvs, err) < 0))
-		return -EINVAL;
+	r = drbd_load_module(deadline, err);
+	if (r < 0)
+		return r;
+	r = list_drbd(used, deadline, err);
+	if (r < 0)
+		return r;
+	if (!json_get_bool(args, "diskless")) {
+		r = inspect_vg(json_get_string(args, "vg"), reply, deadline, err);
+		if (r < 0)
+			return r;
+	}
 	json_add(reply, "drbd_major", json_object_new_int(drbd_module_major()));
-	for (char **lv = lvs; lv && *lv; lv++)
-		mark_used(used, "lv", *lv);
 	list_busy_ports(used);
 
 	if (network[0])
@@ -232,23 +236,16 @@ const struct node_op replica_op_inspect = { "convert-inspect", inspect };
 
 /* Creation */
 
-static bool is_used(struct json_object *used, const char *kind, unsigned int number)
-{
-	g_autofree char *key = g_strdup_printf("%s:%u", kind, number);
-
-	return json_object_object_get(used, key);
-}
-
 /* Another conversion may have come first. */
 static int check_still_free(const struct replica *replica, const char *path,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	json_auto struct json_object *used = json_object_new_object();
 	int r = list_drbd(used, deadline, err);
-	bool taken = access(path, F_OK) == 0 || is_used(used, "port", replica->port);
+	bool taken = access(path, F_OK) == 0 || replica_number_is_used(used, "port", replica->port);
 
 	for (unsigned int i = 0; i < replica->nvolumes; i++)
-		taken |= is_used(used, "minor", replica->minors[i]);
+		taken |= replica_number_is_used(used, "minor", replica->minors[i]);
 	if (r < 0 || !taken)
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, EEXIST,

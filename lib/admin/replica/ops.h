@@ -5,14 +5,12 @@
 
 #include "lib/admin/remote/call.h"
 
-#define CONVERT_PORT_FIRST 7789
-#define CONVERT_PORT_LAST 8788
-
 /*
  * "vg" (or "" for the only one) and "network" (ADDRESS/PREFIX, or ""). Replies with "host",
  * "drbd_major"; "address" in that network, or both ends of the ssh connection as "address" and
  * "caller"; "vg", "free", "extent" and "block_size" in bytes; and "used", an object whose members
  * are the names and numbers in use, such as "minor:0", "port:7789", "resource:r0" or "lv:vg0/a".
+ * "link:a" is an entry of /dev/VG. With "diskless", LVM is not inspected.
  */
 extern const struct node_op replica_op_inspect;
 
