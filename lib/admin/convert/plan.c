@@ -38,10 +38,12 @@ static int check_state(const struct conversion *conv, const struct local_domain 
 				 virt_state_name(guest->info.state));
 	if (guest->info.managed_save)
 		return refuse(conv, err, "has a managed save; start it first");
-	return guest->dom ? virt_check_no_snapshots(guest->dom, err) : 0;
+	if (!guest->dom)
+		return 0;
+	return virt_check_no_snapshots(guest->dom, err);
 }
 
-/* Even a read-only disk cannot stay on a gate that is about to go. */
+/* Whether DISK is copied. When the gate is removed, that includes its read-only disks. */
 static bool is_copied(const struct conversion *conv, const struct domxml_disk *disk)
 {
 	return disk_xml_is_copied(disk) ||
@@ -58,7 +60,10 @@ static int add_disk(struct conversion *conv, const struct domxml_disk *disk,
 	return 0;
 }
 
-/* The running guest is converted, and its definition is what boots later: they must agree. */
+/*
+ * Check that the running domain LIVE has the same disks as its definition. The former's disks are
+ * converted, but the next boot uses the latter's.
+ */
 static int check_same_disks(const struct conversion *conv, const struct domxml *live,
 			    struct ferry_error *err)
 {
@@ -96,7 +101,9 @@ static int list_disks(struct conversion *conv, const struct local_domain *guest,
 	conv->was_running = guest->info.state == VIRT_RUNNING;
 	conv->was_persistent = guest->info.persistent;
 	conv->autostart = guest->info.autostart;
-	return conv->was_running ? check_same_disks(conv, guest->def, err) : 0;
+	if (!conv->was_running)
+		return 0;
+	return check_same_disks(conv, guest->def, err);
 }
 
 int convert_check_copyable(const struct conversion *conv, const struct domxml *def,
@@ -116,22 +123,30 @@ int convert_check_copyable(const struct conversion *conv, const struct domxml *d
 static int read_definition(struct conversion *conv, const struct local_domain *guest,
 			   struct ferry_error *err)
 {
-	if (check_state(conv, guest, err) < 0 ||
-	    (!conv->xml && virt_get_definition(guest->dom, &conv->xml, err) < 0))
-		return -EINVAL;
+	int r = check_state(conv, guest, err);
+
+	if (r < 0)
+		return r;
+	if (!conv->xml) {
+		r = virt_get_definition(guest->dom, &conv->xml, err);
+		if (r < 0)
+			return r;
+	}
 	return list_disks(conv, guest, err);
 }
 
 int convert_read_disks(struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err)
 {
-	if (read_definition(conv, guest, err) < 0)
-		return -EINVAL;
+	int r = read_definition(conv, guest, err);
+
+	if (r < 0)
+		return r;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const char *target = conv->disks[i].target;
-		int r = virt_block_capacity(guest->dom, disk_xml_find_disk(guest->def, target),
-					    &conv->disks[i].bytes, err);
 
+		r = virt_block_capacity(guest->dom, disk_xml_find_disk(guest->def, target),
+					&conv->disks[i].bytes, err);
 		if (r < 0) {
 			error_context(err, "%s, disk %s", conv->domain, target);
 			return r;
@@ -153,13 +168,18 @@ static int read_guest(struct conversion *conv, struct local_domain *guest,
 		return refuse(conv, err, "is not a domain on this node; see virsh list --all");
 	if (domxml_find_gate(guest->def, resource))
 		return refuse(conv, err, "is on DRBD already; see ferry configure");
-	if ((in_place ? read_definition : convert_read_disks)(conv, guest, err) < 0)
-		return -EINVAL;
+	if (in_place)
+		r = read_definition(conv, guest, err);
+	else
+		r = convert_read_disks(conv, guest, err);
+	if (r < 0)
+		return r;
 	if (conv->ndisks == 0)
 		return refuse(conv, err, "has no writable disk");
-	if (convert_check_copyable(conv, guest->def, err) < 0)
-		return -EINVAL;
-	return in_place ? in_place_plan(conv, guest, opts, err) : 0;
+	r = convert_check_copyable(conv, guest->def, err);
+	if (r < 0 || !in_place)
+		return r;
+	return in_place_plan(conv, guest, opts, err);
 }
 
 static int add_peer(struct conversion *conv, const struct cluster_membership *members,
@@ -184,7 +204,7 @@ static int add_peer(struct conversion *conv, const struct cluster_membership *me
 	return 0;
 }
 
-/* "" unless exactly one node is neither this one nor the tiebreaker. */
+/* The only node that is neither this one nor the tiebreaker; "" if there is not exactly one. */
 static const char *find_only_peer(const struct conversion *conv,
 				  const struct cluster_membership *members, const char *tiebreaker)
 {
@@ -207,13 +227,19 @@ static int choose_peers(struct conversion *conv, const struct convert_opts *opts
 	g_auto(GStrv) named = g_strsplit(opts->peer ? opts->peer : "", " ", 0);
 	struct cluster_membership members;
 	xml_autodoc xmlDoc *cib = NULL;
-	int r = 0;
+	int r = resources_read_configuration(opts->deadline, &cib, err);
 
-	if (resources_read_configuration(opts->deadline, &cib, err) < 0 ||
-	    fence_cib_require_fencing(xmlDocGetRootElement(cib), err) < 0 ||
-	    pacemaker_local_node(opts->deadline, conv->node, err) < 0 ||
-	    cluster_get_membership(opts->deadline, &members, err) < 0)
-		return -EIO;
+	if (r < 0)
+		return r;
+	r = fence_cib_require_fencing(xmlDocGetRootElement(cib), err);
+	if (r < 0)
+		return r;
+	r = pacemaker_local_node(opts->deadline, conv->node, err);
+	if (r < 0)
+		return r;
+	r = cluster_get_membership(opts->deadline, &members, err);
+	if (r < 0)
+		return r;
 	conv->npeers = 0;
 	if (!named[0])
 		r = add_peer(conv, &members, "--peer",
@@ -411,7 +437,10 @@ static int require_absent(struct json_object *args, G_GNUC_UNUSED struct json_ob
 
 const struct node_op convert_op_absent = { "convert-absent", require_absent };
 
-/* Unlike a migration from another cluster, a conversion cannot choose new paths. */
+/*
+ * Check that no domain on a peer uses the paths of the guest's firmware state. Unlike a migration
+ * from another cluster, a conversion cannot choose new paths.
+ */
 static int check_firmware_paths(const struct conversion *conv, const struct domxml *def,
 				const struct convert_opts *opts, struct ferry_error *err)
 {
@@ -445,7 +474,9 @@ int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 	if (r < 0)
 		return r;
 	r = check_firmware_paths(conv, guest.def, opts, err);
-	return r < 0 ? r : convert_check_devices(guest.def, err);
+	if (r < 0)
+		return r;
+	return convert_check_devices(guest.def, err);
 }
 
 int convert_name_images(struct conversion *conv, const char *directory, struct ferry_error *err)
@@ -494,7 +525,7 @@ static int check_no_overlay(const struct conversion *conv, const xmlNode *cib,
 
 	if (r < 0)
 		return r;
-	/* For a stopped guest, nothing else shows that DRBD lacks its latest data. */
+	/* For a stopped guest, only this constraint shows that DRBD lacks its latest data. */
 	for (unsigned int i = 0; i < removal.constraints->len; i++)
 		if (g_str_has_prefix(removal.constraints->pdata[i], OVERLAY_BAN_PREFIX))
 			return refuse(conv, err,
@@ -518,7 +549,7 @@ static int read_resource(struct conversion *conv, const xmlNode *cib, struct fer
 		  sizeof conv->config);
 	if (!name_valid(conv->resource))
 		return refuse(conv, err, "is not behind a gate; ferry remove takes it out");
-	/* The agent would find the domain by that name, and stop it with the resource. */
+	/* With domain=, the agent would still find the guest, and stop it with the resource. */
 	if (conv->config[0] != '/' || cib_nvpair(vm, "instance_attributes", "domain")[0])
 		return refuse(conv, err, "must have the parameter config, and not domain");
 	r = io_read_file(conv->config, DOMXML_MAX, &conv->xml, NULL);
@@ -535,18 +566,21 @@ static int find_drbd_peers(struct conversion *conv, const xmlNode *cib,
 	for (unsigned int i = 0; i < conf->nhosts + conf->ntiebreakers; i++) {
 		const char *host =
 			i < conf->nhosts ? conf->hosts[i] : conf->tiebreakers[i - conf->nhosts];
+		int r = cib_require_node(xml_child(cib, "nodes"), conv->resource, host, node, err);
 
-		if (cib_require_node(xml_child(cib, "nodes"), conv->resource, host, node, err) < 0)
-			return -ENOENT;
+		if (r < 0)
+			return r;
 		if (conv->npeers == DRBD_MAX_PEERS)
 			return refuse(conv, err, "is on a DRBD resource with too many hosts");
 		if (strcmp(node, conv->node) != 0)
 			strcpy(conv->peers[conv->npeers++], node);
 	}
-	return conv->npeers > 0 ? 0
-				: refuse(conv, err, "is on a DRBD resource without a known peer");
+	if (conv->npeers == 0)
+		return refuse(conv, err, "is on a DRBD resource without a known peer");
+	return 0;
 }
 
+/* Check that this node's replica has the guest's latest data, and no saved memory needs it. */
 static int check_primary(const struct conversion *conv, const struct drbd_conf *conf,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
@@ -561,12 +595,15 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 		return error_set(err, OCF_ERR_GENERIC, EROFS,
 				 "DRBD resource %s is not Primary here; run this where %s runs",
 				 conv->resource, conv->domain);
-	/* The other replica may be the good one. StandAlone is also how a split brain looks. */
+	/* The other replica may have the good data, and StandAlone may be a split brain. */
 	if (drbd_repair_needed(&state) != DRBD_REPAIR_NONE)
 		return refuse(conv, err,
 			      "has replicas that differ or are StandAlone; first "
 			      "see " DRBD_REPAIR_GUIDE);
-	/* Only the peer may know of a split brain, and the conversion could not end without it. */
+	/*
+	 * A disconnected peer may know of a split brain that this node does not. The conversion
+	 * also needs every peer to remove the resource.
+	 */
 	for (unsigned int i = 0; i < state.npeers; i++)
 		if (!state.peers[i].connected)
 			return refuse(conv, err,
@@ -588,16 +625,19 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
 {
 	xml_autodoc xmlDoc *cib = NULL;
 	struct drbd_conf conf;
+	int r = resources_read_configuration(opts->deadline, &cib, err);
 
-	if (resources_read_configuration(opts->deadline, &cib, err) < 0 ||
-	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0)
-		return -EIO;
-	if (check_no_overlay(conv, xmlDocGetRootElement(cib), err) < 0 ||
-	    check_primary(conv, &conf, opts, err) < 0) {
+	if (r < 0)
+		return r;
+	r = drbd_conf_load(conv->resource, opts->deadline, &conf, err);
+	if (r < 0)
+		return r;
+	r = check_no_overlay(conv, xmlDocGetRootElement(cib), err);
+	if (r == 0)
+		r = check_primary(conv, &conf, opts, err);
+	if (r < 0)
 		error_context(err, "end this conversion with --abort");
-		return -EINVAL;
-	}
-	return 0;
+	return r;
 }
 
 static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf *conf,
@@ -620,18 +660,40 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	uint64_t bytes[DRBD_MAX_VOLUMES] = { 0 };
 	xml_autodoc xmlDoc *cib = NULL;
 	struct drbd_conf conf;
+	int r;
 
 	conv->to_plain = true;
-	if (pacemaker_local_node(opts->deadline, conv->node, err) < 0 ||
-	    resources_read_configuration(opts->deadline, &cib, err) < 0 ||
-	    read_resource(conv, xmlDocGetRootElement(cib), err) < 0 ||
-	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0 ||
-	    find_drbd_peers(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
-	    check_primary(conv, &conf, opts, err) < 0 ||
-	    local_domain_load(&guest, conv->domain, err) < 0 ||
-	    check_state(conv, &guest, err) < 0 || list_disks(conv, &guest, err) < 0 ||
-	    get_gate_sizes(conv, &conf, bytes, err) < 0)
-		return -EINVAL;
+	r = pacemaker_local_node(opts->deadline, conv->node, err);
+	if (r < 0)
+		return r;
+	r = resources_read_configuration(opts->deadline, &cib, err);
+	if (r < 0)
+		return r;
+	r = read_resource(conv, xmlDocGetRootElement(cib), err);
+	if (r < 0)
+		return r;
+	r = drbd_conf_load(conv->resource, opts->deadline, &conf, err);
+	if (r < 0)
+		return r;
+	r = find_drbd_peers(conv, xmlDocGetRootElement(cib), &conf, err);
+	if (r < 0)
+		return r;
+	r = check_primary(conv, &conf, opts, err);
+	if (r < 0)
+		return r;
+
+	r = local_domain_load(&guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	r = check_state(conv, &guest, err);
+	if (r < 0)
+		return r;
+	r = list_disks(conv, &guest, err);
+	if (r < 0)
+		return r;
+	r = get_gate_sizes(conv, &conf, bytes, err);
+	if (r < 0)
+		return r;
 	if (guest.dom && !local_domain_is_active(&guest) &&
 	    copy_check_disks(conv, guest.def, NULL) < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,

@@ -36,8 +36,8 @@ struct plan {
 	char **params;
 	struct domxml *live; /* at the source */
 	struct json_object *shared; /* the disks that stay, from sharing_begin() */
-	uint64_t needed[DRBD_MAX_VOLUMES]; /* bytes, by a sparse copy */
-	char *storage; /* in words */
+	uint64_t needed[DRBD_MAX_VOLUMES]; /* the bytes that a sparse copy of each disk takes */
+	char *storage; /* where the disks will be, for the administrator */
 };
 
 static void plan_clear(struct plan *plan)
@@ -72,7 +72,7 @@ static int check_node(const struct plan *plan, const char *node, const char *xml
 	return preflight_require(node, &preflight, plan->opts.deadline, NULL, err);
 }
 
-/* swtpm overwrites whatever is at the path. */
+/* Returns -EEXIST if NODE has unknown TPM state at the guest's path: swtpm would overwrite it. */
 static int check_tpm(const struct plan *plan, const char *node, struct ferry_error *err)
 {
 	struct json_object *tpm = json_object_object_get(plan->request, "tpm");
@@ -91,7 +91,10 @@ static int check_tpm(const struct plan *plan, const char *node, struct ferry_err
 			 json_get_string(tpm, "path"), node ? node : g_get_host_name());
 }
 
-/* NODE, which is NULL for this one, must share the read-only disks or have declared copies. */
+/*
+ * Check the paths that the guest keeps on NODE (NULL for this one): its TPM state, and its
+ * read-only disks, which must be shared or named in --assume-shared.
+ */
 static int check_kept_paths(const struct plan *plan, const char *node, struct ferry_error *err)
 {
 	struct json_object *disks = json_object_object_get(plan->request, "disks");
@@ -123,6 +126,7 @@ static int check_kept_paths(const struct plan *plan, const char *node, struct fe
 
 /* This node */
 
+/* Compare this node's CPU and free memory with what the source has reported. */
 static int check_host(const struct plan *plan, struct ferry_error *err)
 {
 	struct preflight preflight = { RULE_HOST_CPU | RULE_MEMORY, .def = plan->live,
@@ -140,7 +144,10 @@ static int check_host(const struct plan *plan, struct ferry_error *err)
 	return preflight_require(NULL, &preflight, plan->opts.deadline, NULL, err);
 }
 
-/* A gate is in front of all disks or of none, so with --vg a cluster copies the shared ones too. */
+/*
+ * Decide which writable disks stay shared, and which are copied. A gate is in front of all disks or
+ * of none, so with --vg a cluster copies the shared ones too.
+ */
 static int sort_disks(struct plan *plan, const struct conversion *offered, struct ferry_error *err)
 {
 	struct json_object *disks = json_object_object_get(plan->request, "disks");
@@ -225,7 +232,10 @@ static int plan_volumes(struct plan *plan, const char *vg, struct ferry_error *e
 			     "extend it, or use another --vg", err);
 }
 
-/* ZFS before 2.3 has none, and every disk behind a gate asks for it. */
+/*
+ * Whether files in DIR support O_DIRECT. The XML of every disk behind a gate asks for it, but ZFS
+ * before 2.3 does not have it.
+ */
 static bool has_direct_io(const char *dir)
 {
 	g_autofree char *path = g_build_filename(dir, ".ferry-XXXXXX", NULL);
@@ -261,6 +271,7 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 	g_autofree char *peers = NULL;
 	const struct conversion *conv = plan->conv;
 	struct convert_opts *opts = &plan->opts;
+	int r;
 
 	if (json_array_length(plan->shared) > 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
@@ -270,12 +281,12 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 	opts->vg = get_option(plan, "vg");
 	opts->peer = get_option(plan, "peer");
 	opts->network = get_option(plan, "network");
-	if (convert_plan_replica(plan->conv, conv->xml, opts, err) < 0)
-		return -EINVAL;
-	for (unsigned int i = 0; i < conv->npeers; i++)
-		if (conversion_peer_has_disk(conv, i) &&
-		    check_kept_paths(plan, conv->peers[i], err) < 0)
-			return -EINVAL;
+	r = convert_plan_replica(plan->conv, conv->xml, opts, err);
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i))
+			r = check_kept_paths(plan, conv->peers[i], err);
+	if (r < 0)
+		return r;
 	peers = conversion_join_peers(conv, " and ");
 	plan->storage = g_strdup_printf("DRBD resource %s in %s, on %s and %s", conv->resource,
 					conv->replica.vg, conv->node, peers);
@@ -293,9 +304,13 @@ static int plan_storage(struct plan *plan, struct ferry_error *err)
 	}
 	if (plan->cib && !name)
 		return plan_drbd(plan, err);
-	if (name && virt_get_pool(plan->end->guest.conn, name, &pool, err) < 0) {
-		error_context(err, "--pool \"%s\"", name);
-		return -EINVAL;
+	if (name) {
+		int r = virt_get_pool(plan->end->guest.conn, name, &pool, err);
+
+		if (r < 0) {
+			error_context(err, "--pool \"%s\"", name);
+			return r;
+		}
 	}
 	if (vg || pool.is_vg)
 		return plan_volumes(plan, vg ? vg : pool.location, err);
@@ -346,7 +361,10 @@ static int is_taken(const struct plan *plan, char **others, const char *path)
 	return 0;
 }
 
-/* A file that exists belongs to a renamed domain, or to the guest's own old disks. */
+/*
+ * Choose a path for the UEFI variables that is free on all nodes. An existing file must be kept: it
+ * belongs to a renamed domain, or to the guest's own old disks.
+ */
 static void choose_nvram(const struct plan *plan)
 {
 	const char *wanted = plan->live->firmware.nvram;
@@ -354,17 +372,21 @@ static void choose_nvram(const struct plan *plan)
 	char *path = plan->end->record.new_nvram;
 	g_auto(GStrv) others = NULL;
 	char self[NAME_SIZE];
-	int r;
+	int r = 0;
 
 	strcpy(path, wanted);
 	if (!path[0])
 		return;
-	r = plan->cib ? cross_list_nodes(plan->opts.deadline, self, &others, NULL) : 0;
-	for (unsigned int n = 2;
-	     r >= 0 && (r = is_taken(plan, others, path)) > 0 && n < NVRAM_NAMES; n++)
+	if (plan->cib)
+		r = cross_list_nodes(plan->opts.deadline, self, &others, NULL);
+	for (unsigned int n = 2; r >= 0; n++) {
+		r = is_taken(plan, others, path);
+		if (r <= 0 || n == NVRAM_NAMES)
+			break;
 		snprintf(path, sizeof plan->end->record.new_nvram, "%.*s-%u.fd", MIN(stem, 480),
 			 wanted, n);
-	/* No node has a file with the ID of this migration. */
+	}
+	/* If no name is known to be free, use this migration's ID, which no file can have yet. */
 	if (r != 0)
 		snprintf(path, sizeof plan->end->record.new_nvram, "%.*s-%s.fd", MIN(stem, 440),
 			 wanted, plan->end->record.id);
@@ -375,11 +397,13 @@ static int replace_nvram(const struct plan *plan, char **xml, struct ferry_error
 	const char *path = plan->end->record.new_nvram;
 	xml_autodoc xmlDoc *doc = NULL;
 	xmlNode *nvram;
+	int r;
 
 	if (!path[0])
 		return 0;
-	if (domxml_read_doc(*xml, strlen(*xml), &doc, err) < 0)
-		return -EINVAL;
+	r = domxml_read_doc(*xml, strlen(*xml), &doc, err);
+	if (r < 0)
+		return r;
 	nvram = xml_need_child(xml_need_child(xmlDocGetRootElement(doc), "os"), "nvram");
 	xmlUnsetProp(nvram, BAD_CAST "type");
 	xmlNodeSetContent(nvram, NULL);
@@ -390,7 +414,7 @@ static int replace_nvram(const struct plan *plan, char **xml, struct ferry_error
 
 /* The other nodes */
 
-/* Even a start asks libvirt on the other nodes that may have the guest. */
+/* Check that this node reaches libvirt on NODE. The agent needs that even for a start. */
 static int check_transport(const struct plan *plan, const char *node, struct ferry_error *err)
 {
 	int r = preflight_require_connection(NULL, node, plan->params, plan->opts.deadline, err);
@@ -401,7 +425,10 @@ static int check_transport(const struct plan *plan, const char *node, struct fer
 	return r;
 }
 
-/* Without DRBD, the guest may run on the nodes that have its disks, and all else that it needs. */
+/*
+ * For a guest without DRBD, list the nodes that share its disks and pass the preflight. It will be
+ * banned from the others.
+ */
 static int choose_nodes(struct plan *plan, struct ferry_error *err)
 {
 	g_autoptr(GString) nodes = g_string_new(NULL);
@@ -434,6 +461,7 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 			g_string_append_printf(nodes, " %s", *node);
 			r = check_transport(plan, *node, err);
 		} else if (r == -EEXIST) {
+			/* The guest's name, UUID or TPM path is in use there. */
 			error_set(err, cause.code, EEXIST, "%s", cause.text);
 		} else if (g_strv_contains((const char *const *)named, *node)) {
 			error_set(err, cause.code, -r,
@@ -468,7 +496,7 @@ static int read_request(struct plan *plan, struct conversion *offered, struct fe
 	return 0;
 }
 
-/* For the live XML, and for the definition. */
+/* Give *XML the disks and the NVRAM path of this host, and check that it can run here. */
 static int localize(const struct plan *plan, char **xml, struct ferry_error *err)
 {
 	int r = replace_disks(plan, xml, err);
@@ -508,23 +536,58 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 						       .opts = cross_convert_opts(end),
 						       .shared = json_object_new_array() };
 	struct conversion *conv = plan.conv;
+	int r = read_request(&plan, &offered, err);
 
-	if (read_request(&plan, &offered, err) < 0 ||
-	    cross_read_cluster(plan.opts.deadline, &plan.cib, err) < 0 ||
-	    local_domain_load(&end->guest, conv->domain, err) < 0 ||
-	    map_networks(&plan, json_get_string(request, "live_xml"), ret_live_xml, err) < 0 ||
-	    map_networks(&plan, offered.xml, &conv->xml, err) < 0 ||
-	    check_kept_paths(&plan, NULL, err) < 0 || sort_disks(&plan, &offered, err) < 0 ||
-	    check_host(&plan, err) < 0 || plan_storage(&plan, err) < 0 ||
-	    check_options(&plan, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
+	r = cross_read_cluster(plan.opts.deadline, &plan.cib, err);
+	if (r < 0)
+		return r;
+	r = local_domain_load(&end->guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	r = map_networks(&plan, json_get_string(request, "live_xml"), ret_live_xml, err);
+	if (r < 0)
+		return r;
+	r = map_networks(&plan, offered.xml, &conv->xml, err);
+	if (r < 0)
+		return r;
+
+	r = check_kept_paths(&plan, NULL, err);
+	if (r < 0)
+		return r;
+	r = sort_disks(&plan, &offered, err);
+	if (r < 0)
+		return r;
+	r = check_host(&plan, err);
+	if (r < 0)
+		return r;
+	r = plan_storage(&plan, err);
+	if (r < 0)
+		return r;
+	r = check_options(&plan, err);
+	if (r < 0)
+		return r;
+
 	choose_nvram(&plan);
-	if (localize(&plan, ret_live_xml, err) < 0 || localize(&plan, &conv->xml, err) < 0)
-		return -EINVAL;
+	r = localize(&plan, ret_live_xml, err);
+	if (r < 0)
+		return r;
+	r = localize(&plan, &conv->xml, err);
+	if (r < 0)
+		return r;
+
 	end->record.is_cluster = plan.cib != NULL;
-	if (plan.cib && ((!conv->has_replica && choose_nodes(&plan, err) < 0) ||
-			 end->opts->configure(end->opts->arg, conv, true, err) < 0))
-		return -EINVAL;
+	if (plan.cib && !conv->has_replica) {
+		r = choose_nodes(&plan, err);
+		if (r < 0)
+			return r;
+	}
+	if (plan.cib) {
+		r = end->opts->configure(end->opts->arg, conv, true, err);
+		if (r < 0)
+			return r;
+	}
 	json_add(reply, "guest", conversion_to_json(conv));
 	json_add(reply, "cluster", json_object_new_boolean(plan.cib != NULL));
 	json_add_string(reply, "storage", plan.storage);
@@ -533,7 +596,7 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 
 /* Creating and deleting */
 
-/* qemu-img alone would overwrite a file, and make a new one readable for all. */
+/* Create the file before qemu-img, which would overwrite one, or make it world-readable. */
 static int create_image(const struct cross_record *record, const struct convert_disk *disk,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -543,7 +606,9 @@ static int create_image(const struct cross_record *record, const struct convert_
 	};
 	int r = image_create(disk->dest, record->id, err);
 
-	return r < 0 ? r : run_checked(argv, deadline, NULL, err);
+	if (r < 0)
+		return r;
+	return run_checked(argv, deadline, NULL, err);
 }
 
 void cross_keep_storage(struct cross_end *end)
@@ -563,10 +628,13 @@ int cross_create_storage(struct cross_end *end, struct ferry_error *err)
 		return convert_prepare_replica(conv, &opts, err);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const struct convert_disk *disk = &conv->disks[i];
-		int r = conv->to_plain ? create_image(&end->record, disk, opts.deadline, err)
-				       : lvm_create(disk->dest + strlen("/dev/"), disk->bytes,
-						    end->record.id, opts.deadline, err);
+		int r;
 
+		if (conv->to_plain)
+			r = create_image(&end->record, disk, opts.deadline, err);
+		else
+			r = lvm_create(disk->dest + strlen("/dev/"), disk->bytes, end->record.id,
+				       opts.deadline, err);
 		if (r < 0)
 			return r;
 	}
@@ -582,8 +650,11 @@ int cross_delete_storage(struct cross_end *end, struct ferry_error *err)
 		return convert_remove_replica(conv, &opts, err);
 	if (conv->ndisks > 0 && !conv->to_plain)
 		return lvm_delete_tagged(end->record.id, opts.deadline, err);
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (image_delete(conv->disks[i].dest, end->record.id, err) < 0)
-			return -EIO;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		int r = image_delete(conv->disks[i].dest, end->record.id, err);
+
+		if (r < 0)
+			return r;
+	}
 	return 0;
 }

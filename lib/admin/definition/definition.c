@@ -17,7 +17,10 @@
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/virt/virt.h"
 
-/* libvirt may still have a definition from before the guest was adopted or converted. */
+/*
+ * Returns -ESTALE if the guest runs behind a gate, but XML has none. libvirt may still have a
+ * definition from before the guest was adopted or converted.
+ */
 static int check_gate(const char *name, const char *xml, struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
@@ -58,7 +61,10 @@ static const struct domxml_disk *find_extra(const struct domxml *def, const stru
 	return NULL;
 }
 
-/* An edit may add or remove disks. One in place of another may be an old copy of it. */
+/*
+ * Returns -ESTALE if XML has another disk in place of one that DOM writes to, because that may be
+ * an old copy. An edit that only adds or only removes disks is accepted.
+ */
 static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL, *live = NULL;
@@ -67,8 +73,9 @@ static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferr
 
 	if (r < 0)
 		return r;
-	if (domxml_new(xml, strlen(xml), &def, err) < 0)
-		return -EINVAL;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
 	defined = find_extra(def, live);
 	used = find_extra(live, def);
 	if (!defined || !used)
@@ -79,7 +86,10 @@ static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferr
 			 live->name, used->source, defined->source, live->name);
 }
 
-/* libvirt shows a definition that has been removed for as long as the guest runs. */
+/*
+ * Read the definition to save. libvirt shows an undefined domain's old definition for as long as
+ * the guest runs; if its disks have been replaced since, use the running domain's XML instead.
+ */
 static int read_current(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
 {
 	g_autofree char *xml = NULL;
@@ -93,7 +103,9 @@ static int read_current(struct virt_dom *dom, char **ret_text, struct ferry_erro
 		return r;
 	g_clear_pointer(ret_text, g_free);
 	r = virt_get_xml(dom, &xml, err);
-	return r < 0 ? r : definition_format(xml, ret_text, err);
+	if (r < 0)
+		return r;
+	return definition_format(xml, ret_text, err);
 }
 
 static int run_read(struct json_object *args, struct json_object *reply,
@@ -106,15 +118,23 @@ static int run_read(struct json_object *args, struct json_object *reply,
 	int r;
 
 	(void)deadline;
-	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
-	    definition_check_disks(name, err) < 0 ||
-	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0 ||
-	    virt_lookup(conn, name, &dom, err) < 0)
-		return -EIO;
+	r = json_read_string(args, "name", domain_name_valid, name, sizeof name, err);
+	if (r < 0)
+		return r;
+	r = definition_check_disks(name, err);
+	if (r < 0)
+		return r;
+	r = virt_open(hypervisor_get()->system_uri, &conn, err);
+	if (r < 0)
+		return r;
+	r = virt_lookup(conn, name, &dom, err);
+	if (r < 0)
+		return r;
 	if (!dom)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
-	if (read_current(dom, &text, err) < 0)
-		return -EIO;
+	r = read_current(dom, &text, err);
+	if (r < 0)
+		return r;
 	r = check_gate(name, text, err);
 	if (r < 0)
 		return r;
@@ -130,38 +150,51 @@ const struct node_op definition_op_read = { "definition-read", run_read };
 static int write_file(const char *path, const char *text, struct ferry_error *err)
 {
 	g_autofree char *dir = g_path_get_dirname(path);
-	int r;
 
 	io_make_dirs(dir, 0755);
-	r = io_replace_file(path, text, strlen(text), 0600); /* it may have a console's password */
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+	/* Only root may read the XML, because it can have the password of the console. */
+	return file_error(path, io_replace_file(path, text, strlen(text), 0600), err);
+}
+
+/* Whether a file with the LEN bytes of OLD (NULL if unreadable) is empty or defines NAME. */
+static bool may_replace(const char *old, size_t len, const char *name)
+{
+	g_autofree struct domxml *def = NULL;
+
+	if (!old)
+		return false;
+	return len == 0 || (domxml_new(old, len, &def, NULL) == 0 && g_str_equal(def->name, name));
 }
 
 static int run_write(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *given = json_get_string(args, "path"), *xml = json_get_string(args, "xml");
-	g_autofree struct domxml *def = NULL, *old_def = NULL;
+	g_autofree struct domxml *def = NULL;
 	g_autofree char *real = realpath(given, NULL), *old = NULL, *backup = NULL;
 	const char *path = real ? real : given;
 	size_t len = 0;
+	int r;
 
 	(void)deadline;
 	if (path[0] != '/')
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "config='%s': expected an absolute path", path);
-	if (domxml_new(xml, strlen(xml), &def, err) < 0)
-		return -EINVAL;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
 	io_read_file(path, DOMXML_MAX, &old, &len);
 	if (g_strcmp0(old, xml) == 0)
 		return 0;
-	if (real && (!old || (len > 0 && (domxml_new(old, len, &old_def, NULL) < 0 ||
-					  strcmp(old_def->name, def->name) != 0))))
+	if (real && !may_replace(old, len, def->name))
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,
 				 "%s is not a definition of %s; delete it first", path, def->name);
 	backup = g_strconcat(path, "~", NULL);
-	if (old && write_file(backup, old, err) < 0)
-		return -EIO;
+	if (old) {
+		r = write_file(backup, old, err);
+		if (r < 0)
+			return r;
+	}
 	json_add(reply, "changed", json_object_new_boolean(true));
 	return write_file(path, xml, err);
 }
@@ -178,6 +211,7 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 		const struct view_node *node = VIEW_NODE(view, i);
 		json_auto struct json_object *reply = NULL;
 		struct json_object *args;
+		int r;
 
 		if (!inventory_may_run(guest, node->name))
 			continue;
@@ -191,9 +225,9 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 		args = json_object_new_object();
 		json_add_string(args, "path", cib_param(guest->primitive, "config"));
 		json_add_string(args, "xml", xml);
-		if (view_call(view, node->name, &definition_op_write, args, deadline, &reply, err) <
-		    0)
-			result = -EIO;
+		r = view_call(view, node->name, &definition_op_write, args, deadline, &reply, err);
+		if (r < 0)
+			result = r;
 		else if (json_get_bool(reply, "changed"))
 			g_ptr_array_add(changed, (char *)node->name);
 	}
@@ -206,6 +240,7 @@ int definition_save(const struct view *view, const struct managed_guest *guest, 
 	state_auto struct guest_state state = { 0 };
 	json_auto struct json_object *reply = NULL;
 	struct json_object *args;
+	int r;
 
 	if (guest->kind != GUEST_VM || !cib_param(guest->primitive, "config")[0])
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
@@ -215,14 +250,15 @@ int definition_save(const struct view *view, const struct managed_guest *guest, 
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", guest->id);
 	args = json_object_new_object();
 	json_add_string(args, "name", state.name);
-	if (view_call(view, state.node, &definition_op_read, args, deadline, &reply, err) < 0)
-		return -EIO;
+	r = view_call(view, state.node, &definition_op_read, args, deadline, &reply, err);
+	if (r < 0)
+		return r;
 	return definition_distribute(view, guest, json_get_string(reply, "xml"), changed, deadline,
 				     err);
 }
 
-static int write_xml(struct json_object *args, struct json_object *reply,
-		     struct ferry_deadline deadline, struct ferry_error *err)
+static int run_create(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *xml = json_get_string(args, "xml");
 	g_autofree char *path = NULL, *old = NULL;
@@ -232,24 +268,24 @@ static int write_xml(struct json_object *args, struct json_object *reply,
 	(void)reply;
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
 		return -EINVAL;
-	/* The first migration to this node overwrites what an earlier domain has left. */
+	/* Keep copies of old firmware files, which the first migration here would overwrite. */
 	if (virt_find_instance(domain, NULL) == 0)
 		vm_firmware_keep_files(xml, deadline);
 	path = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
-	/* There was none when the conversion was planned, but that may be days ago. */
+	/* The file did not exist when the conversion was planned, but that may be days ago. */
 	io_read_file(path, DOMXML_MAX, &old, NULL);
-	r = g_strcmp0(old, xml) == 0 ? 0 : io_set_aside_if_present(path, err);
-	if (r < 0)
-		return r;
-	io_make_dirs(CONFIG_DIR, 0755);
-	/* It may have the password of the console. */
-	return file_error(path, io_replace_file(path, xml, strlen(xml), 0600), err);
+	if (g_strcmp0(old, xml) != 0) {
+		r = io_set_aside_if_present(path, err);
+		if (r < 0)
+			return r;
+	}
+	return write_file(path, xml, err);
 }
 
-const struct node_op definition_op_create = { "convert-write-xml", write_xml };
+const struct node_op definition_op_create = { "convert-write-xml", run_create };
 
-static int release(struct json_object *args, struct json_object *reply,
-		   struct ferry_deadline deadline, struct ferry_error *err)
+static int run_release(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const struct vm_opts opts = { .config = json_get_string(args, "config"),
 				      .instance = json_get_string(args, "instance"),
@@ -270,9 +306,12 @@ static int release(struct json_object *args, struct json_object *reply,
 		return r;
 	r = vm_config_delete_cache(opts.config, err);
 	vm_identity_delete(&opts);
-	/* The guest runs on, and its watcher would take the next conversion for a pivot. */
+	/*
+	 * The guest keeps running, and its overlay watcher would mistake the next conversion for a
+	 * pivot.
+	 */
 	vm_overlay_unwatch(&opts, json_get_string(args, "domain"));
 	return r;
 }
 
-const struct node_op definition_op_release = { "convert-release", release };
+const struct node_op definition_op_release = { "convert-release", run_release };

@@ -19,7 +19,7 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 			  const char *xml, GPtrArray *changed, struct ferry_deadline deadline,
 			  struct ferry_error *err);
 
-/* The same with the definition of the running guest. */
+/* Read the definition of the running GUEST on its node, and distribute it likewise. */
 int definition_save(const struct view *view, const struct managed_guest *guest, GPtrArray *changed,
 		    struct ferry_deadline deadline, struct ferry_error *err);
 
@@ -31,6 +31,6 @@ extern const struct node_op definition_op_create;
 
 /*
  * Make the vm agent forget "domain": its file "config", and the state of "instance".
- * With "disk", only if the file names that.
+ * If "disk" is given, nothing is done unless the file contains that path.
  */
 extern const struct node_op definition_op_release;

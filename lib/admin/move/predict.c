@@ -67,6 +67,7 @@ static const char *get_param(const struct check *check, const char *name)
 
 /* The scheduler */
 
+/* Whether the guest would get to the target, and by a migration if its resource allows that. */
 static bool arrives(const struct prediction *prediction, const void *arg)
 {
 	const struct check *check = arg;
@@ -75,7 +76,10 @@ static bool arrives(const struct prediction *prediction, const void *arg)
 	       (prediction->migrates || !inventory_migrates(check->guest));
 }
 
-/* The reason, if it is in the state of a node or of the guest. The caller frees it. */
+/*
+ * Why the guest would not arrive, if the state of a node or of the guest explains that; otherwise
+ * NULL. The caller frees the text.
+ */
 static char *explain_by_state(const struct check *check)
 {
 	const struct view_node *source = view_find_node(check->view, check->state->node);
@@ -85,12 +89,11 @@ static char *explain_by_state(const struct check *check)
 		return g_strdup_printf("%s is offline; start Pacemaker there", target);
 	if (view_node_is(check->target, "standby"))
 		return g_strdup_printf("%s is in standby; run: crm node online %s", target, target);
-	if (view_node_is(check->target, "maintenance") ||
-	    (source && view_node_is(source, "maintenance")))
+	if (view_node_is(check->target, "maintenance"))
+		return g_strdup_printf("a node is in maintenance; run: crm node ready %s", target);
+	if (view_node_is(source, "maintenance"))
 		return g_strdup_printf("a node is in maintenance; run: crm node ready %s",
-				       view_node_is(check->target, "maintenance")
-					       ? target
-					       : check->state->node);
+				       check->state->node);
 	if (check->guest->drbd[0] && !inventory_may_run(check->guest, target) &&
 	    !state_replica(check->target, check->guest))
 		return g_strdup_printf("a constraint keeps it off %s; to add a replica there, see "
@@ -110,6 +113,7 @@ static char *explain_by_state(const struct check *check)
 	return NULL;
 }
 
+/* Whether the guest would arrive if Pacemaker ignored the utilization attributes. */
 static bool would_fit_without_limits(const struct check *check, xmlDoc *cib)
 {
 	xml_autodoc xmlDoc *copy = xmlCopyDoc(cib, 1);
@@ -118,10 +122,11 @@ static bool would_fit_without_limits(const struct check *check, xmlDoc *cib)
 			       "configuration/crm_config//nvpair[@name='placement-strategy']");
 	struct prediction prediction;
 
-	return strategy && xmlSetProp(strategy, BAD_CAST "value", BAD_CAST "default") &&
-	       scheduler_predict(copy, check->guest, check->deadline, &prediction, NULL, NULL) ==
-		       0 &&
-	       arrives(&prediction, check);
+	if (!strategy || !xmlSetProp(strategy, BAD_CAST "value", BAD_CAST "default"))
+		return false;
+	if (scheduler_predict(copy, check->guest, check->deadline, &prediction, NULL, NULL) < 0)
+		return false;
+	return arrives(&prediction, check);
 }
 
 static char *explain(const struct check *check, xmlDoc *cib)
@@ -152,6 +157,7 @@ static bool stays(const struct prediction *prediction, const void *arg)
 	return !prediction->leaves;
 }
 
+/* Warn if the guest would leave the target again once the move's constraint is removed. */
 static void check_return(const struct check *check, xmlDoc *after)
 {
 	struct prediction prediction;
@@ -174,9 +180,18 @@ static enum outcome get_method(const struct check *check, bool migrates)
 {
 	if (check->guest->kind == GUEST_COLO || (migrates && check->guest->kind == GUEST_VM))
 		return OUTCOME_LIVE;
-	return migrates || strcmp(get_param(check, "stop_mode"), "checkpoint") == 0
-		       ? OUTCOME_CHECKPOINT
-		       : OUTCOME_REBOOT;
+	if (migrates || strcmp(get_param(check, "stop_mode"), "checkpoint") == 0)
+		return OUTCOME_CHECKPOINT;
+	return OUTCOME_REBOOT;
+}
+
+static const char *describe_refusal(const struct prediction *prediction, bool there)
+{
+	if (there)
+		return "Pacemaker would stop and start it";
+	if (prediction->leaves)
+		return "Pacemaker would not start it there";
+	return "Pacemaker would not move it";
 }
 
 static int check_scheduler(struct check *check, struct ferry_error *err)
@@ -191,37 +206,33 @@ static int check_scheduler(struct check *check, struct ferry_error *err)
 
 	scheduler_set_pin(cib, check->guest, target);
 	r = scheduler_predict(cib, check->guest, check->deadline, &prediction, &after, &cause);
+	/* -ELOOP means that Pacemaker cannot execute all of its plan, which is a finding. */
 	if (r < 0 && r != -ELOOP)
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	there = r == 0 && strcmp(prediction.node, target) == 0;
 	check->live = there && prediction.migrates && check->guest->kind == GUEST_VM;
 	if (there)
 		worsen(check, get_method(check, prediction.migrates));
+	else if (r == 0 && prediction.leaves && !prediction.node[0])
+		worsen(check, OUTCOME_STOPS);
 	else
-		worsen(check, r == 0 && prediction.leaves && !prediction.node[0] ? OUTCOME_STOPS
-										 : OUTCOME_STAYS);
+		worsen(check, OUTCOME_STAYS);
 
 	if (r < 0 || !arrives(&prediction, check)) {
+		const bool keeps_memory = check->result->outcome == OUTCOME_CHECKPOINT;
+
 		reason = explain(check, cib);
-		note(check,
-		     check->result->outcome == OUTCOME_CHECKPOINT ? SEVERITY_WARNING
-								  : SEVERITY_ERROR,
-		     "scheduler", "%s: %s",
-		     r < 0		 ? cause.text
-		     : there		 ? "Pacemaker would stop and start it"
-		     : prediction.leaves ? "Pacemaker would not start it there"
-					 : "Pacemaker would not move it",
-		     reason);
+		note(check, keeps_memory ? SEVERITY_WARNING : SEVERITY_ERROR, "scheduler", "%s: %s",
+		     r < 0 ? cause.text : describe_refusal(&prediction, there), reason);
 	} else if (check->result->outcome == OUTCOME_REBOOT) {
 		note(check, SEVERITY_ERROR, "scheduler",
 		     "Pacemaker would stop and start it; set the meta-attribute "
 		     "allow-migrate=true, or stop_mode=checkpoint");
+	} else if (prediction.migrates) {
+		note(check, SEVERITY_OK, "scheduler", "Pacemaker would migrate it to %s", target);
 	} else {
 		note(check, SEVERITY_OK, "scheduler", "Pacemaker would %s %s",
-		     prediction.migrates		? "migrate it to"
-		     : check->guest->kind == GUEST_COLO ? "promote"
-							: "start it on",
-		     target);
+		     check->guest->kind == GUEST_COLO ? "promote" : "start it on", target);
 	}
 	if (r == 0 && prediction.others[0])
 		note(check, SEVERITY_WARNING, "scheduler", "Pacemaker would also %s",
@@ -398,15 +409,16 @@ static void check_timeout(const struct check *check, uint64_t used_mib)
 {
 	const char *action = check->live ? "migrate_to" : "stop";
 	const uint64_t timeout_s = inventory_timeout(check->guest, action);
-	const uint64_t limit =
-		g_ascii_strtoull(get_param(check, check->live ? "migration_bandwidth"
-							      : "checkpoint_bandwidth"),
-				 NULL, 10);
+	const char *param = check->live ? "migration_bandwidth" : "checkpoint_bandwidth";
+	const uint64_t limit = g_ascii_strtoull(get_param(check, param), NULL, 10);
 	const uint64_t usual = check->live ? MIGRATION_MIB_S : CHECKPOINT_MIB_S;
 	const uint64_t rate = limit ? MIN(limit, usual) : usual;
 	const uint64_t needed_s = used_mib / rate + 1;
 
-	/* A quarter is kept for a rollback, and dirty memory is sent again. */
+	/*
+	 * Ask for twice the time: a quarter of the timeout is reserved for a rollback, and dirty
+	 * memory is sent again.
+	 */
 	if (2 * needed_s > timeout_s)
 		note(check, SEVERITY_WARNING, "timeout",
 		     "%s has %" PRIu64 " s, and its memory takes %" PRIu64 " s at %" PRIu64
@@ -507,7 +519,10 @@ enum acceptance predict_acceptance(const struct view *view, const struct managed
 	return starts_on_target(&check, source.xml) ? ACCEPTS_MEMORY : ACCEPTS_NOTHING;
 }
 
-/* Of the nodes that would take the guest, that with the fewest resources; else the likeliest. */
+/*
+ * Choose the node with the fewest resources among those that would take the guest. If none would,
+ * choose any allowed node, preferably an online one, so that the check can explain why.
+ */
 static const struct view_node *choose_target(const struct check *check, struct ferry_error *err)
 {
 	const struct view_node *best = NULL;

@@ -22,6 +22,7 @@ static char *helper_path(const char *type)
 	return g_strdup_printf("%s/ferry-%s", dir, type);
 }
 
+/* Refuse parameters that are not in the agent's meta-data. The agent itself ignores them. */
 static int check_names(const char *helper, const char *type, char *const *params,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -41,7 +42,7 @@ static int check_names(const char *helper, const char *type, char *const *params
 	return r;
 }
 
-/* The exit reason is the last line. Several findings are listed before it. */
+/* Pass the agent's errors and warnings to FN. If it has failed, fill ERR with its exit reason. */
 static int report(const struct run_result *result, agent_message_fn fn, void *arg,
 		  struct ferry_error *err)
 {
@@ -61,7 +62,9 @@ static int report(const struct run_result *result, agent_message_fn fn, void *ar
 	if (result->status > OCF_ERR_CONFIGURED && !strstr(result->err_lines, REASON_PREFIX))
 		return error_set(err, OCF_ERR_GENERIC, EIO, "the agent has died with status %d",
 				 result->status);
-	return result->status == 0 ? 0 : error_set(err, result->status, EINVAL, "%s", reason);
+	if (result->status == 0)
+		return 0;
+	return error_set(err, result->status, EINVAL, "%s", reason);
 }
 
 int agent_run(const char *type, const char *action, char *const *params, int level,
@@ -81,7 +84,9 @@ int agent_run(const char *type, const char *action, char *const *params, int lev
 		g_ptr_array_add(env, g_strconcat("OCF_RESKEY_", *params, NULL));
 	g_ptr_array_add(env, NULL);
 	r = run(argv, (const char *const *)env->pdata, deadline, &result, err);
-	return r < 0 ? r : report(&result, fn, arg, err);
+	if (r < 0)
+		return r;
+	return report(&result, fn, arg, err);
 }
 
 static void log_message(void *arg, enum log_level level, const char *text)
@@ -96,7 +101,7 @@ int agent_validate(const char *type, char *const *params, int level, struct ferr
 	g_autofree char *helper = helper_path(type);
 	int r = check_names(helper, type, params, deadline, err);
 
-	return r < 0 ? r
-		     : agent_run(type, "validate-all", params, level, log_message, NULL, deadline,
-				 err);
+	if (r < 0)
+		return r;
+	return agent_run(type, "validate-all", params, level, log_message, NULL, deadline, err);
 }

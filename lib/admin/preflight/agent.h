@@ -8,7 +8,10 @@
 
 typedef void (*agent_message_fn)(void *arg, enum log_level level, const char *text);
 
-/* Run any ACTION as agent_validate() does, but pass its messages to FN, and accept any name. */
+/*
+ * Run any ACTION as agent_validate() does, but pass its messages to FN, and do not check the names
+ * of the parameters.
+ */
 int agent_run(const char *type, const char *action, char *const *params, int level,
 	      agent_message_fn fn, void *arg, struct ferry_deadline deadline,
 	      struct ferry_error *err);

@@ -189,15 +189,17 @@ static int check_other_domain(const struct domxml *def, const char *xml, struct 
 	xml_autodoc xmlDoc *doc = NULL;
 	struct domxml_firmware files;
 	const char *path;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
-	if (domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
 	name = xml_xpath_string(xmlDocGetRootElement(doc), "name");
 	uuid = xml_xpath_string(xmlDocGetRootElement(doc), "uuid");
 	if (!name || !uuid)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt lists an invalid domain");
-	if (domxml_read_firmware(xmlDocGetRootElement(doc), uuid, &files, err) < 0)
-		return -EINVAL;
+	r = domxml_read_firmware(xmlDocGetRootElement(doc), uuid, &files, err);
+	if (r < 0)
+		return r;
 	path = domxml_common_firmware(def->name, &def->firmware, name, &files);
 	if (!path)
 		return 0;

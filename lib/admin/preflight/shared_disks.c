@@ -17,7 +17,7 @@ static int run_begin(struct json_object *args, struct json_object *reply,
 
 const struct node_op sharing_op_begin = { "sharing-begin", run_begin };
 
-/* ARGS is one offer. */
+/* ARGS is the result of sharing_begin() for one disk. */
 static int run_check(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -61,7 +61,10 @@ static int require_disk(const struct sharing_request *request, const char *node,
 
 	if (r < 0)
 		log_warning("%s", cause.text);
-	/* It may be only for quorum, but could boot the guest as soon as it gets Ferry. */
+	/*
+	 * A node without Ferry may be only for quorum. Ban the guest from it, because it could boot
+	 * the guest as soon as Ferry is installed there.
+	 */
 	if (r == -ENOPKG && !assumed && request->to_ban) {
 		g_hash_table_add(request->to_ban, (char *)node);
 		return 0;
@@ -89,7 +92,7 @@ static int require_disk(const struct sharing_request *request, const char *node,
 			    "resource provides it",
 			    target, path, node);
 		return 0;
-	default:
+	default: /* including a node that has not answered */
 		if (assumed)
 			return 0;
 		return error_set(err, OCF_ERR_CONFIGURED, ENODATA,

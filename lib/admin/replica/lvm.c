@@ -79,7 +79,7 @@ int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct fer
 		g_auto(GStrv) fields = g_strsplit(rows[i], " ", 2);
 		const char *const argv[] = { "lvremove", "--yes", fields[0], NULL };
 
-		/* lvremove takes an origin's snapshots along, and Ferry makes none. */
+		/* lvremove would also delete the volume's snapshots, which are not Ferry's. */
 		if (fields[0] && fields[1] && g_ascii_tolower(fields[1][0]) == 'o')
 			log_warning("%s is kept on %s, because it has snapshots; to delete all of "
 				    "them, run there: lvremove %s",

@@ -30,14 +30,15 @@ struct lvm_group {
 int lvm_find_group(const char *wanted, struct ferry_deadline deadline, struct lvm_group *ret_group,
 		   GString *names, struct ferry_error *err);
 
-/* LVM rounds BYTES up to whole extents. */
+/* Create LV with the tag of ID. LVM rounds BYTES up to whole extents. */
 int lvm_create(const char *lv, uint64_t bytes, const char *id, struct ferry_deadline deadline,
 	       struct ferry_error *err);
 
-/* The caller frees *RET_LVS. */
+/* List the volumes with the tag of ID. The caller frees *RET_LVS. */
 int lvm_list_tagged(const char *id, struct ferry_deadline deadline, char ***ret_lvs,
 		    struct ferry_error *err);
 
+/* Delete the volumes with the tag of ID. One that has snapshots is kept, with a warning. */
 int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
 
 /* The beginning of a name for DOMAIN's volumes that LVM and DRBD accept. The caller frees it. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The part of a conversion that runs on each node: LVM, DRBD's files, and the domain XML. */
+/* Inspects a node's storage, and creates or removes a DRBD resource and its volumes there. */
 #include "lib/admin/replica/ops.h"
 
 #include <arpa/inet.h>
@@ -10,7 +10,6 @@
 #include <linux/fs.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/utsname.h>
 
 #include "lib/admin/replica/allocate.h"
 #include "lib/admin/replica/lvm.h"
@@ -28,12 +27,6 @@
 #define DOWN_TIMEOUT_MS 60000
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".convert-node", name_valid };
-
-static int read_name(struct json_object *args, const char *key, char name[NAME_SIZE],
-		     struct ferry_error *err)
-{
-	return json_read_string(args, key, name_valid, name, NAME_SIZE, err);
-}
 
 static char *drbd_file(const char *resource)
 {
@@ -73,7 +66,10 @@ static void mark_directory(struct json_object *used, const char *kind, const cha
 		mark_matches(used, kind, pattern, name);
 }
 
-/* drbdadm refuses all work if two resources share a minor or a port, even with other hosts. */
+/*
+ * Add DRBD's resources, minors and ports to USED, including those of other hosts: drbdadm refuses
+ * all work if two resources share a minor or a port.
+ */
 static int list_drbd(struct json_object *used, struct ferry_deadline deadline,
 		     struct ferry_error *err)
 {
@@ -104,6 +100,7 @@ static void list_busy_ports(struct json_object *used)
 	}
 }
 
+/* Returns the largest logical sector size of VG's physical volumes in bytes, or -errno. */
 static int get_block_size(const char *vg, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *selection = g_strdup_printf("vg_name=\"%s\"", vg);
@@ -202,11 +199,9 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	g_auto(GStrv) ends = g_strsplit(json_get_string(args, "ssh_connection"), " ", 0);
 	const char *network = json_get_string(args, "network");
 	struct json_object *used = json_object_new_object();
-	struct utsname host;
 	int r;
 
-	uname(&host);
-	json_add_string(reply, "host", host.nodename);
+	json_add_string(reply, "host", g_get_host_name());
 	json_add(reply, "used", used);
 	r = drbd_load_module(deadline, err);
 	if (r < 0)
@@ -224,7 +219,7 @@ static int inspect(struct json_object *args, struct json_object *reply,
 
 	if (network[0])
 		return find_address(network, reply, err);
-	/* The node's own name may resolve to a loopback address here. */
+	/* Use the addresses of ssh, because the node's name may resolve to a loopback address. */
 	if (g_strv_length(ends) == 4) {
 		json_add_string(reply, "caller", ends[0]);
 		json_add_string(reply, "address", ends[2]);
@@ -236,7 +231,7 @@ const struct node_op replica_op_inspect = { "convert-inspect", inspect };
 
 /* Creation */
 
-/* Another conversion may have come first. */
+/* Returns -EEXIST if the name, the port or a minor has been taken since they were allocated. */
 static int check_still_free(const struct replica *replica, const char *path,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -254,6 +249,7 @@ static int check_still_free(const struct replica *replica, const char *path,
 			 replica->resource);
 }
 
+/* Create LV, or only activate it if an earlier attempt has created it. */
 static int provide_lv(const char *lv, uint64_t bytes, const char *id, char **existing,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -275,37 +271,39 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 	g_autofree char *meta_lv = replica_metadata_lv(replica, volume);
 	g_autofree char *device = g_strconcat("/dev/", kept ? meta_lv : lv, NULL);
 	g_autofree char *minor = g_strdup_printf("%u", replica->minors[volume]);
-	/* Not through drbdadm, which needs the file, and may report the new device to LINBIT. */
+	/* drbdadm would need the configuration file, and may report the new device to LINBIT. */
 	const char *const format[] = { "drbdmeta",  "--force",
 				       minor,	    drbd9 ? "v09" : "v08",
 				       device,	    kept ? "flex-external" : "internal",
 				       "create-md", drbd9 ? G_STRINGIFY(DRBD_PEER_SLOTS) : NULL,
 				       NULL };
-	struct utsname host;
 	int r = 0;
 
-	uname(&host);
-	if (!kept || strcmp(host.nodename, replica->hosts[0].name) != 0)
+	/* On the first host, a kept volume is the guest's own, and exists already. */
+	if (!kept || strcmp(g_get_host_name(), replica->hosts[0].name) != 0)
 		r = provide_lv(lv, replica_backing_bytes(replica, volume), replica->id, existing,
 			       deadline, err);
 	if (r == 0 && kept)
 		r = provide_lv(meta_lv, replica_metadata_bytes(replica, volume), replica->id,
 			       existing, deadline, err);
-	return r < 0 ? r : run_checked(format, deadline, NULL, err);
+	if (r < 0)
+		return r;
+	return run_checked(format, deadline, NULL, err);
 }
 
-/* LV has this conversion's tag. If the other node has created it, both see the same storage. */
+/*
+ * Fail if LV, which has this conversion's tag, was created by another node. Both nodes then see the
+ * same storage, and would not have a replica each.
+ */
 static int check_not_shared(const char *lv, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *selection = g_strdup_printf("lv_full_name=\"%s\"", lv);
 	g_auto(GStrv) creator = NULL;
-	struct utsname host;
 	int r = lvm_report("lvs", "lv_host", selection, deadline, &creator, err);
 
 	if (r < 0)
 		return r;
-	uname(&host);
-	if (!creator[0] || strcmp(creator[0], host.nodename) == 0)
+	if (!creator[0] || strcmp(creator[0], g_get_host_name()) == 0)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
 			 "the volume group of %s is shared with %s; abort, and convert with a --vg "
@@ -330,7 +328,10 @@ static int create_volumes(const struct replica *replica, struct ferry_deadline d
 	return r;
 }
 
-/* The file comes last: once it exists, the volumes may have data. */
+/*
+ * Create the volumes, and then DRBD's file at PATH. Once that file exists the volumes may have
+ * data, so a repeated call must not format them again.
+ */
 static int create_replica(const struct replica *replica, const char *path,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -365,18 +366,27 @@ static int create(struct json_object *args, struct json_object *reply,
 	int r;
 
 	(void)reply;
-	if (replica_from_json(args, &replica, err) < 0 || drbd_load_module(deadline, err) < 0)
-		return -EINVAL;
+	r = replica_from_json(args, &replica, err);
+	if (r < 0)
+		return r;
+	r = drbd_load_module(deadline, err);
+	if (r < 0)
+		return r;
 	path = drbd_file(replica.resource);
 	r = create_replica(&replica, path, deadline, err);
-	return r < 0 ? r : drbd_agent_start(&disk, err);
+	if (r < 0)
+		return r;
+	return drbd_agent_start(&disk, err);
 }
 
 const struct node_op replica_op_create = { "convert-create", create };
 
 /* Removal */
 
-/* A file that the administrator has written may define other resources, whatever its name. */
+/*
+ * Whether PATH defines RESOURCE and nothing else. A file that the administrator has written may
+ * define other resources, whatever its name.
+ */
 static bool defines_only(const char *path, const char *resource)
 {
 	struct drbd_section section;
@@ -401,7 +411,9 @@ static int take_down(const struct drbd_agent_opts *disk, struct ferry_error *err
 {
 	int r = drbd_agent_stop(disk, err);
 
-	return r < 0 ? r : gate_forget_sizes(disk->resource, err);
+	if (r < 0)
+		return r;
+	return gate_forget_sizes(disk->resource, err);
 }
 
 static int remove_replica(struct json_object *args, struct json_object *reply,
@@ -412,7 +424,7 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	const struct drbd_agent_opts disk = { .resource = resource,
 					      .deadline = deadline_min(deadline, DOWN_TIMEOUT_MS) };
 	g_autofree char *path = NULL;
-	int r = read_name(args, "resource", resource, err);
+	int r = json_read_string(args, "resource", name_valid, resource, sizeof resource, err);
 
 	(void)reply;
 	if (r < 0)
@@ -420,16 +432,25 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	path = drbd_file(resource);
 	if (!nonce_valid(id)) {
 		r = take_down(&disk, err);
-		if (r < 0 || defines_only(path, resource))
-			return r < 0 ? r : io_set_aside_if_present(path, err);
+		if (r < 0)
+			return r;
+		if (defines_only(path, resource))
+			return io_set_aside_if_present(path, err);
 		log_warning("delete resource %s from DRBD's files, if it is still there", resource);
 		return 0;
 	}
-	if (io_file_contains(path, RUN_OUTPUT_MAX, id) &&
-	    (take_down(&disk, err) < 0 || file_error(path, io_remove_file(path), err) < 0))
-		return -EIO;
-	/* A tiebreaker needs no LVM. */
-	return run_is_installed("lvs") ? lvm_delete_tagged(id, deadline, err) : 0;
+	if (io_file_contains(path, RUN_OUTPUT_MAX, id)) {
+		r = take_down(&disk, err);
+		if (r < 0)
+			return r;
+		r = file_error(path, io_remove_file(path), err);
+		if (r < 0)
+			return r;
+	}
+	/* A tiebreaker need not have LVM. */
+	if (!run_is_installed("lvs"))
+		return 0;
+	return lvm_delete_tagged(id, deadline, err);
 }
 
 const struct node_op replica_op_remove = { "convert-remove", remove_replica };

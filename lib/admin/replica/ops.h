@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a conversion does on each of its two nodes (lib/admin/remote/call.h). All can be repeated.
- */
+/* Node operations that create and remove a DRBD resource. All of them can be repeated. */
 #pragma once
 
 #include "lib/admin/remote/call.h"
@@ -17,5 +16,8 @@ extern const struct node_op replica_op_inspect;
 /* Create the logical volumes and the DRBD resource of a struct replica, and bring it up. */
 extern const struct node_op replica_op_create;
 
-/* Take "resource" down and disable its file. With "id", delete that and its tagged volumes. */
+/*
+ * Take "resource" down, and set its file aside. Given the "id" of a struct replica, delete the file
+ * and the volumes instead, but only those that have this ID.
+ */
 extern const struct node_op replica_op_remove;

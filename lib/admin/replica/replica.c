@@ -105,7 +105,7 @@ int replica_from_json(struct json_object *obj, struct replica *ret_replica, stru
 	if (json_get_string(obj, "secret")[0] &&
 	    json_read_string(obj, "secret", nonce_valid, new.secret, sizeof new.secret, err) < 0)
 		return -EINVAL;
-	/* The journal of an earlier version has neither. */
+	/* The journal of an earlier version lacks these two members. */
 	if (json_object_object_get(obj, "kept") &&
 	    (read_uint(obj, "kept", new.nvolumes, &new.nkept, err) < 0 ||
 	     read_uint(obj, "owner_volume", new.nvolumes - 1, &new.owner_volume, err) < 0))
@@ -193,7 +193,7 @@ static void format_host(GString *text, const struct replica *replica, unsigned i
 	const bool ipv6 = strchr(host->address, ':');
 
 	g_string_append_printf(text, "\ton %s {\n", host->name);
-	/* drbdadm would derive one from the address, which could then never change. */
+	/* Otherwise drbdadm derives the node ID from the address, which could then never change. */
 	if (drbd9)
 		g_string_append_printf(text, "\t\tnode-id %u;\n", id);
 	g_string_append_printf(text, "\t\taddress %s%s%s:%u;\n", ipv6 ? "ipv6 [" : "",
@@ -220,7 +220,9 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 	g_string_append_printf(text, "\tdisk {\n%s", drbd9 ? "" : fencing);
 	if (replica->bandwidth_mib)
 		g_string_append_printf(text, "\t\tc-max-rate %uM;\n", replica->bandwidth_mib);
-	/* The first resync competes with the guest, and by default would yield down to 250 KiB/s.
+	/*
+	 * The first resync competes with the guest's I/O, and by default DRBD would slow it down to
+	 * 250 KiB/s.
 	 */
 	if (replica->nkept)
 		g_string_append(text, "\t\tc-min-rate 20M;\n");

@@ -27,9 +27,9 @@ struct replica {
 	struct replica_host hosts[DRBD_PEER_SLOTS + 1]; /* the index is the node ID */
 	bool has_tiebreaker; /* the last host has no disk */
 	unsigned int nvolumes;
-	/* So many volumes, from 0, are the guest's own on hosts[0]. Their metadata is external. */
+	/* The first NKEPT volumes are the guest's own on hosts[0], and have external metadata. */
 	unsigned int nkept;
-	/* Has the owner record: 0 behind a gate; else the last, which is for checkpoints. */
+	/* The volume with the owner record: 0 behind a gate, or else the checkpoint volume. */
 	unsigned int owner_volume;
 	unsigned int minors[DRBD_MAX_VOLUMES];
 	uint64_t bytes[DRBD_MAX_VOLUMES]; /* as the guest sees them */
@@ -52,7 +52,7 @@ uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volum
 /* "VG/NAME" of a volume's logical volume. The caller frees it. */
 char *replica_lv(const struct replica *replica, unsigned int volume);
 
-/* Likewise for a volume's external metadata. */
+/* The size and the name of the logical volume for a volume's external metadata. */
 uint64_t replica_metadata_bytes(const struct replica *replica, unsigned int volume);
 char *replica_metadata_lv(const struct replica *replica, unsigned int volume);
 
@@ -66,6 +66,8 @@ static inline bool replica_is_gated(const struct replica *replica)
 	return replica->owner_volume == 0;
 }
 
-/* The configuration file, for a DRBD module of this major version. It has the secret. The caller
- * frees it. */
+/*
+ * The text of the configuration file for a DRBD module of this major version. It includes the
+ * shared secret. The caller frees it.
+ */
 char *replica_format_config(const struct replica *replica, int drbd_major);
