@@ -300,6 +300,11 @@ UNIT_TESTS += \
 	tests/unit/admin/replica/test_replica
 
 UNIT_TESTS += \
+	tests/unit/admin/preflight/test_rules \
+	tests/unit/admin/replica/test_allocate
+tests_unit_admin_preflight_test_rules_LDFLAGS = $(call wrap,node_call)
+
+UNIT_TESTS += \
 	tests/unit/admin/cross/test_networks \
 	tests/unit/admin/cross/test_protocol \
 	tests/unit/admin/cross/test_record
