@@ -38,6 +38,7 @@ nobase_dist_doc_DATA = \
 	doc/design/fencing.md \
 	doc/design/firmware.md \
 	doc/design/handoff.md \
+	doc/design/jobs.md \
 	doc/design/operation.md \
 	doc/design/storage.md \
 	doc/design/transfer.md \
