@@ -55,6 +55,7 @@ EXTRA_DIST += \
 	tests/check \
 	tests/cli/parameters.txt \
 	tests/cli/lib.sh \
+	tests/coverage \
 	tests/demo \
 	tests/distcheck \
 	tests/doc/meaning.py \

@@ -323,3 +323,33 @@ endif
 
 check_PROGRAMS += $(UNIT_TESTS)
 TESTS += $(UNIT_TESTS)
+
+# `make coverage` (tests/coverage) compiles lib/admin again in gcov/, and links its unit tests there
+# with that copy. Everything else comes from the ordinary build.
+GCOV_OBJS = $(addprefix gcov/,$(filter lib/admin/%,$(libferry_a_OBJECTS)))
+GCOV_TESTS = $(addprefix gcov/,$(filter tests/unit/admin/%,$(UNIT_TESTS)))
+test_variable = $($(subst /,_,$*)_$(1))
+
+# The ordinary object stands in for the headers that it depends on.
+$(GCOV_OBJS): gcov/%.o: %.c %.o
+	@$(MKDIR_P) $(@D)
+	$(AM_V_CC)$(COMPILE) -O0 -U_FORTIFY_SOURCE -fno-sanitize=all --coverage -c -o $@ $<
+
+gcov/libadmin.a: $(GCOV_OBJS)
+	$(AM_V_AR)rm -f $@ && $(AR) $(ARFLAGS) $@ $^
+
+$(GCOV_TESTS): gcov/%: % gcov/libadmin.a
+	@$(MKDIR_P) $(@D)
+	$(AM_V_CCLD)$(LINK) --coverage $(call test_variable,LDFLAGS) $(call test_variable,OBJECTS) \
+		gcov/libadmin.a $(call test_variable,LDADD) $(LIBS)
+
+.PHONY: coverage coverage-run
+coverage: $(GCOV_TESTS)
+	@$(AM_TESTS_ENVIRONMENT) MAKE='$(MAKE)' $(srcdir)/tests/coverage
+
+coverage-run: $(GCOV_TESTS)
+	rm -f $(GCOV_OBJS:.o=.gcda)
+	for t in $(GCOV_TESTS); do $$t || exit; done
+
+clean-local:
+	rm -rf gcov
