@@ -8,6 +8,7 @@ wrap = $(AM_LDFLAGS) $(addprefix $(WRAP_OPTION),$(1))
 EXTRA_DIST += \
 	tests/unit/admin/convert/world_kit.h \
 	tests/unit/admin/job/files_kit.h \
+	tests/unit/admin/cib/cib_kit.h \
 	tests/unit/checkpoint/checkpoints.h \
 	tests/unit/checkpoint/manifest_kit.h \
 	tests/unit/checkpoint/store_kit.h \
@@ -259,7 +260,11 @@ UNIT_TESTS += \
 
 UNIT_TESTS += \
 	tests/unit/admin/adopt/test_cib_edit \
+	tests/unit/admin/cib/test_inventory \
+	tests/unit/admin/cib/test_layout \
+	tests/unit/admin/cib/test_plan \
 	tests/unit/admin/move/test_recover \
+	tests/unit/admin/status/test_state \
 	tests/unit/admin/status/test_timeline
 tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all cluster_is_idle \

@@ -104,6 +104,21 @@ static void test_last_move(void **state)
 	assert_false(span[3].finished);
 }
 
+static void test_nodes_are_merged_by_time(void **state)
+{
+	json_auto struct json_object *source =
+		json_tokener_parse("[{'wall':100,'step':'dump-begin'}]");
+	json_auto struct json_object *target = json_tokener_parse(
+		"[{'wall':300,'step':'restored'},{'wall':350,'step':'resumed'}]");
+	g_autoptr(GArray) timeline = timeline_new();
+
+	(void)state;
+	timeline_add(timeline, "b", target);
+	timeline_add(timeline, "silent", NULL);
+	timeline_add(timeline, "a", source);
+	assert_int_equal(timeline_summarize(timeline).downtime_ms, 250);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -112,6 +127,7 @@ int main(void)
 		cmocka_unit_test(test_boot_ends_the_downtime_of_a_move),
 		cmocka_unit_test(test_stale_checkpoint_is_a_boot),
 		cmocka_unit_test(test_last_move),
+		cmocka_unit_test(test_nodes_are_merged_by_time),
 	};
 
 	return cmocka_run_group_tests_name("timeline", tests, NULL, NULL);

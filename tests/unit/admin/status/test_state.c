@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What ferry status says about a guest, given Pacemaker's view and the nodes' reports. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "lib/admin/status/state.h"
+#include "lib/colo/rules.h"
+#include "tests/unit/admin/cib/cib_kit.h"
+
+enum { NODE1, NODE2 };
+
+static struct view view;
+static struct guest_state vm;
+
+/* Set members of vm1's object in a SECTION of NODE's report. json-c accepts single quotes. */
+static void set_members(int node, const char *section, const char *json)
+{
+	struct json_object *all = json_object_object_get(VIEW_NODE(&view, node)->report, section);
+	json_auto struct json_object *members = json_tokener_parse(json);
+
+	assert_non_null(members);
+	json_object_object_foreach(members, key, value)
+	{
+		json_add(json_object_object_get(all, "vm1"), key, json_object_get(value));
+	}
+}
+
+static void report(int node, const char *json)
+{
+	set_members(node, "guests", json);
+}
+
+static void add_node(const char *name, const char *xpath)
+{
+	const struct view_node node = {
+		.name = name,
+		.online = true,
+		.status = select_node(view.mon, xpath),
+		.report = json_tokener_parse("{'guests':{'vm1':{}},'readiness':{'vm1':{}}}"),
+	};
+
+	g_array_append_val(view.nodes, node);
+}
+
+static void silence(int node)
+{
+	g_clear_pointer(&VIEW_NODE(&view, node)->report, json_object_put);
+	VIEW_NODE(&view, node)->silent = true;
+}
+
+/* The guest runs on node1, and is redundant. */
+static int set_up(void **state)
+{
+	GPtrArray *instances = g_ptr_array_new();
+
+	(void)state;
+	view.cib = make_cib(LAYOUT_SINGLE_PRIMARY);
+	view.configuration = select_node(view.cib, "configuration");
+	view.guests = inventory_list(view.configuration);
+	view.mon = parse_xml("<result><nodes><node/><node/></nodes><failures/>"
+			     "<resource role='Started' managed='true'>"
+			     "<node name='node1' cached='true'/></resource></result>");
+	view.instances = g_hash_table_new_full(g_str_hash, g_str_equal, NULL,
+					       (GDestroyNotify)g_ptr_array_unref);
+	g_ptr_array_add(instances, select_node(view.mon, "resource"));
+	g_hash_table_insert(view.instances, "vm1", instances);
+	view.nodes = g_array_new(FALSE, FALSE, sizeof(struct view_node));
+	view.has_readiness = true;
+	add_node("node1", "nodes/node[1]");
+	add_node("node2", "nodes/node[2]");
+	report(NODE1, "{'state':'running','drbd':{'primary':true}}");
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	state_clear(&vm);
+	view_clear(&view);
+	return 0;
+}
+
+/* ROW is "NODE STATE REDUNDANCY". ATTENTION is a part of the messages, or NULL for none. */
+static void expect(const char *row, const char *attention)
+{
+	g_autofree char *got = NULL, *messages = NULL;
+
+	state_get(&view, view.guests->pdata[0], &vm);
+	got = g_strjoin(" ", vm.node[0] ? vm.node : "-", state_name(vm.state),
+			redundancy_name(vm.redundancy), NULL);
+	messages = join(vm.attention);
+	assert_string_equal(got, row);
+	if (attention)
+		assert_contains(messages, attention);
+	else
+		assert_string_equal(messages, "");
+}
+
+static void test_nodes_override_pacemaker(void **state)
+{
+	(void)state;
+	expect("node1 running redundant", NULL);
+	assert_true(vm.placed);
+	report(NODE1, "{'state':''}");
+	expect("- stopped redundant", "it should be running");
+	report(NODE2, "{'state':'running'}");
+	expect("node2 running redundant", NULL);
+	assert_false(vm.placed);
+}
+
+static void test_silence_is_not_a_stop(void **state)
+{
+	(void)state;
+	silence(NODE1);
+	expect("node1 running none", "it is unknown");
+	assert_true(vm.incomplete);
+}
+
+static void test_silent_peer_is_not_redundancy(void **state)
+{
+	(void)state;
+	silence(NODE2);
+	expect("node1 running unknown", "it is unknown whether it could start on node2");
+}
+
+static void test_pending_actions(void **state)
+{
+	(void)state;
+	set_attribute(view.mon, "resource", "role", "Stopping");
+	expect("node1 stopping redundant", NULL);
+	set_attribute(view.mon, "resource", "role", "Starting");
+	report(NODE1, "{'state':'held'}");
+	expect("node1 starting redundant", NULL);
+	assert_true(vm.pending);
+}
+
+static void test_second_domain(void **state)
+{
+	(void)state;
+	report(NODE2, "{'state':'held'}");
+	expect("node1 running redundant", NULL);
+	assert_string_equal(vm.stale_node, "node2");
+	report(NODE2, "{'state':'paused'}");
+	expect("node1 running redundant", "it has a domain on 2 nodes");
+	assert_string_equal(vm.stale_node, "");
+	report(NODE1, "{'migration':{'target':'node2','total':400,'remaining':100}}");
+	expect("node1 migrating redundant", NULL);
+	assert_int_equal(state_percent(&vm), 75);
+}
+
+static void test_unproved_domain_is_in_doubt(void **state)
+{
+	(void)state;
+	report(NODE1, "{'state':'paused'}");
+	expect("node1 paused redundant", NULL);
+	assert_false(vm.in_doubt);
+	report(NODE1, "{'unproved':true}");
+	expect("node1 held redundant", NULL);
+	assert_true(vm.in_doubt);
+}
+
+static void test_failed_migration(void **state)
+{
+	(void)state;
+	add_xml(view.mon, "failures",
+		"<failure op_key='vm10_migrate_to_0' task='migrate_to' node='node1' "
+		"status='Timed Out'/>");
+	expect("node1 running redundant", NULL);
+	set_attribute(view.mon, "//failure", "op_key", "vm1_migrate_to_0");
+	set_attribute(view.mon, "resource", "blocked", "true");
+	set_attribute(view.mon, "resource", "managed", "false");
+	expect("node1 running redundant", "on node1: Timed Out run: ferry recover vm1");
+	set_attribute(view.mon, "//failure", "exitreason", "short");
+	expect("node1 running redundant", "on node1: short");
+	report(NODE1, "{'failure':'traced'}");
+	expect("node1 running redundant", "on node1: traced");
+	set_attribute(view.mon, "nodes/node[1]", "standby", "true");
+	expect("node1 running redundant", "crm node online node1");
+	set_attribute(view.mon, "nodes/node[1]", "maintenance", "true");
+	expect("node1 running degraded", "Pacemaker does not manage it");
+}
+
+static void test_failure_outlasts_its_cleanup(void **state)
+{
+	(void)state;
+	add_xml(view.cib, "configuration",
+		"<nodes><node uname='node1'><instance_attributes>"
+		"<nvpair name='ferry-failed-migration-vm1' value='no route'/>"
+		"</instance_attributes></node></nodes>");
+	expect("node1 running redundant", "a migration from node1 has failed: no route");
+}
+
+static void test_forgotten_constraints(void **state)
+{
+	(void)state;
+	add_xml(view.cib, "//constraints", "<rsc_location id='cli-prefer-vm1'/>");
+	expect("node1 running redundant", "run: crm resource clear vm1");
+	add_xml(view.cib, "//constraints", "<rsc_location id='cli-ban-vm1-on-node2'/>");
+	expect("node1 running degraded", "cli-ban-vm1-on-node2 keeps it off");
+}
+
+static void test_replicas(void **state)
+{
+	(void)state;
+	report(NODE2, "{'drbd':{'peers':2,'current':true,'problem':'node3 is away'}}");
+	expect("node1 running degraded", "less redundant: on node2, node3 is away");
+	report(NODE1, "{'drbd':{'primary':true,'problem':'behind','percent':40}}");
+	expect("node1 running syncing", NULL);
+	assert_int_equal(vm.sync_percent, 40);
+}
+
+static void test_unreplicated_disk(void **state)
+{
+	(void)state;
+	report(NODE1, "{'off_drbd':'vdb is local'}");
+	expect("node1 running degraded", "not redundant: vdb is local");
+}
+
+static void test_definitions_differ(void **state)
+{
+	(void)state;
+	set_members(NODE1, "readiness", "{'digest':'a'}");
+	set_members(NODE2, "readiness", "{'digest':'a'}");
+	expect("node1 running redundant", NULL);
+	set_members(NODE2, "readiness", "{'digest':'b'}");
+	expect("node1 running redundant", "its XML file differs between node1 and node2");
+}
+
+static void test_peer_lacks_firmware_state(void **state)
+{
+	(void)state;
+	set_members(NODE2, "readiness", "{'firmware_missing':'/srv/vars'}");
+	expect("node1 running redundant", NULL);
+	set_members(NODE1, "readiness", "{'firmware_shared':true}");
+	expect("node1 running degraded", "node2 lacks /srv/vars");
+}
+
+static void test_newest_checkpoint(void **state)
+{
+	(void)state;
+	report(NODE1, "{'checkpoint':2000}");
+	report(NODE2, "{'checkpoint':1000}");
+	expect("node1 running redundant", NULL);
+	assert_string_equal(vm.checkpoint_node, "node1");
+}
+
+static void report_colo(int node, enum colo_phase phase, const char *problem)
+{
+	g_autofree char *json =
+		g_strdup_printf("{'state':'','colo':{'phase':%d,'problem':'%s'}}", phase, problem);
+
+	report(node, json);
+}
+
+static void test_colo(void **state)
+{
+	struct managed_guest *guest = view.guests->pdata[0];
+
+	(void)state;
+	guest->kind = GUEST_COLO;
+	report_colo(NODE1, COLO_COPYING_DISKS, "");
+	expect("node1 running syncing", NULL);
+	report_colo(NODE1, COLO_PRIMARY, "");
+	report_colo(NODE2, COLO_SECONDARY, "");
+	expect("node1 running redundant", NULL);
+	silence(NODE1);
+	report_colo(NODE2, COLO_TAKING_OVER, "no quorum");
+	expect("node2 held degraded", "not redundant: no quorum");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(test_nodes_override_pacemaker, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_silence_is_not_a_stop, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_silent_peer_is_not_redundancy, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(test_pending_actions, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_second_domain, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_unproved_domain_is_in_doubt, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(test_failed_migration, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_failure_outlasts_its_cleanup, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(test_forgotten_constraints, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_replicas, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_unreplicated_disk, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_definitions_differ, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_peer_lacks_firmware_state, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_newest_checkpoint, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_colo, set_up, tear_down),
+	};
+
+	return cmocka_run_group_tests_name("state", tests, NULL, NULL);
+}
