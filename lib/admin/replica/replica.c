@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The description of a new DRBD resource. Source: drbd.conf(5). */
+/* Pure: no I/O, no clock. */
 #include "lib/admin/replica/replica.h"
 
 #include <arpa/inet.h>

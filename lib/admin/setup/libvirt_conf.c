@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pure: no I/O, no clock. Reading and editing libvirt's configuration files. */
+/* Reading and editing libvirt's configuration files. */
+/* Pure: no I/O, no clock. */
 #include "lib/admin/setup/libvirt_conf.h"
 
 #include <glib.h>
