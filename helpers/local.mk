@@ -33,6 +33,8 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/main.c \
 	helpers/ferry/migrate.c \
 	helpers/ferry/node.c \
+	helpers/ferry/progress.c \
+	helpers/ferry/progress.h \
 	helpers/ferry/recover.c \
 	helpers/ferry/remove.c \
 	helpers/ferry/save.c \

@@ -3,12 +3,12 @@
 #include "lib/admin/convert/convert.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
+#include "helpers/ferry/progress.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/job/lock.h"
 #include "lib/drbd/drbd.h"
@@ -20,7 +20,6 @@
 #include "lib/util/xml.h"
 
 #define TERMINAL_INTERVAL_MS 500
-#define LOG_INTERVAL_MS 5000
 
 struct command {
 	const struct cli *cli;
@@ -39,6 +38,7 @@ static void show_progress(void *arg, const char *phase, uint64_t done, uint64_t 
 	struct command *cmd = arg;
 	const bool terminal = isatty(STDERR_FILENO), last = done == total;
 	const int64_t now = now_ms();
+	g_autoptr(GString) text = g_string_new(NULL);
 	double rate;
 
 	if (total == 0)
@@ -48,22 +48,18 @@ static void show_progress(void *arg, const char *phase, uint64_t done, uint64_t 
 		cmd->start_ms = cmd->shown_ms = now;
 		cmd->start_bytes = done;
 	}
-	if (!last && now - cmd->shown_ms < (terminal ? TERMINAL_INTERVAL_MS : LOG_INTERVAL_MS))
+	if (!last &&
+	    now - cmd->shown_ms < (terminal ? TERMINAL_INTERVAL_MS : PROGRESS_LOG_INTERVAL_MS))
 		return;
 	cmd->shown_ms = now;
 	rate = ((double)done - (double)cmd->start_bytes) * 1000 / (double)(now - cmd->start_ms + 1);
-	fprintf(stderr, "%s%s: %d%%", terminal ? "\r\033[K" : "", phase,
-		(int)(100.0 * (double)done / (double)total));
 	if (!last)
-		fprintf(stderr, " of %.0f MiB, %.1f MiB/s", (double)total / MIB,
-			MAX(rate, 0) / MIB);
-	if (rate > 0 && !last) {
-		const uint64_t left = (uint64_t)((double)(total - done) / rate);
-
-		fprintf(stderr, ", %" PRIu64 ":%02" PRIu64 " left", left / 60, left % 60);
-	}
-	if (last || !terminal)
-		fputc('\n', stderr);
+		g_string_printf(text, " of %.0f MiB", (double)total / MIB);
+	if (!last && rate > 0)
+		progress_append_rate(text, rate, (double)(total - done) / rate);
+	fprintf(stderr, "%s%s: %d%%%s%s", terminal ? "\r\033[K" : "", phase,
+		(int)(100.0 * (double)done / (double)total), text->str,
+		last || !terminal ? "\n" : "");
 	if (last)
 		cmd->phase = NULL;
 }

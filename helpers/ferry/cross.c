@@ -9,13 +9,13 @@
 #include <sys/mman.h>
 
 #include "helpers/ferry/ferry.h"
+#include "helpers/ferry/progress.h"
 #include "lib/util/detach.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
-#define LOG_INTERVAL_MS 5000
 #define REPORT_MAX 65536
 
 /*
@@ -66,7 +66,6 @@ static void say_line(const struct cli *cli, const char *fmt, ...)
 	va_end(ap);
 	text = printable(line);
 	say(cli, "%s\n", text);
-	fflush(stdout);
 }
 
 static void show_plan(void *arg, struct json_object *report)
@@ -112,7 +111,7 @@ static struct meter *get_meter(struct command *cmd, const char *name, uint64_t d
 	return meter;
 }
 
-/* One line for all, with the rate and the time that are those of the slowest. */
+/* Format all meters as one line, with the sum of their rates and the longest time left. */
 static char *format_meters(const struct command *cmd)
 {
 	GString *text = g_string_new(NULL);
@@ -123,7 +122,7 @@ static char *format_meters(const struct command *cmd)
 		const double rate = ((double)meter->done - (double)meter->start_bytes) * 1000 /
 				    (double)(now_ms() - meter->start_ms + 1);
 
-		g_string_append_printf(text, "%s %d%%, ", meter->name,
+		g_string_append_printf(text, "%s%s %d%%", i > 0 ? ", " : "", meter->name,
 				       (int)(100.0 * (double)meter->done / (double)meter->total));
 		if (rate > 0 && meter->done < meter->total) {
 			rates += rate;
@@ -131,35 +130,31 @@ static char *format_meters(const struct command *cmd)
 		}
 	}
 	if (rates > 0)
-		g_string_append_printf(text, "%.1f MiB/s, %u:%02u left, ", rates / MIB,
-				       (unsigned int)MIN(seconds, 1e9) / 60,
-				       (unsigned int)MIN(seconds, 1e9) % 60);
-	g_string_truncate(text, text->len - 2);
+		progress_append_rate(text, rates, seconds);
 	return g_string_free(text, FALSE);
 }
 
-/* On a terminal, one line is updated in place. */
+/* Update the meter of DISK, or that of the memory if DISK is NULL. */
 static void show_progress(void *arg, const char *disk, uint64_t done, uint64_t total)
 {
 	struct command *cmd = arg;
-	const bool terminal = isatty(STDERR_FILENO);
 	g_autofree char *text = NULL;
 	struct meter *meter;
 
 	if (total == 0)
 		return;
 	meter = get_meter(cmd, disk ? disk : "memory", done);
-	if (!disk && meter->total == 0) /* libvirt sends it once the disks are in step */
+	if (!disk && meter->total == 0) /* libvirt sends the memory once all disks are copied. */
 		for (unsigned int i = 0; i < cmd->meters->len; i++)
 			((struct meter *)cmd->meters->pdata[i])->done =
 				((struct meter *)cmd->meters->pdata[i])->total;
 	meter->done = done;
 	meter->total = total;
-	if (!terminal && now_ms() - cmd->shown_ms < LOG_INTERVAL_MS)
+	if (!isatty(STDERR_FILENO) && now_ms() - cmd->shown_ms < PROGRESS_LOG_INTERVAL_MS)
 		return;
 	cmd->shown_ms = now_ms();
 	text = format_meters(cmd);
-	fprintf(stderr, terminal ? "\033[K  %s: %s\r" : "  %s: %s\n", cmd->options->guest, text);
+	progress_show(cmd->options->guest, text);
 }
 
 static bool is_cancelled(void *arg)
@@ -182,12 +177,6 @@ static int work(void *arg, struct detached *self, struct ferry_error *err)
 	text = json_write_line(report);
 	g_strlcpy(shared->report, text, sizeof shared->report);
 	return r;
-}
-
-static void on_interrupt(int sig)
-{
-	(void)sig;
-	shared->interrupted = 1;
 }
 
 static void show_result(const struct cli *cli, struct json_object *report)
@@ -226,8 +215,6 @@ static void show_result(const struct cli *cli, struct json_object *report)
 
 static int run_worker(struct command *cmd, struct ferry_error *err)
 {
-	const struct sigaction once = { .sa_handler = on_interrupt,
-					.sa_flags = (int)(SA_RESTART | SA_RESETHAND) };
 	json_auto struct json_object *report = NULL;
 	int r;
 
@@ -235,11 +222,9 @@ static int run_worker(struct command *cmd, struct ferry_error *err)
 		      0);
 	if (shared == MAP_FAILED)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
-	sigaction(SIGINT, &once, NULL);
-	signal(SIGHUP, SIG_IGN); /* a copy may take longer than the terminal lasts */
+	progress_catch_signals(&shared->interrupted);
 	r = detach_run(work, cmd, err);
-	if (isatty(STDERR_FILENO))
-		fputs("\033[K", stderr);
+	progress_end();
 	if (r == -ECHILD)
 		log_warning("run: ferry recover %s", cmd->options->guest);
 	report = json_read_object(shared->report, strlen(shared->report), NULL);

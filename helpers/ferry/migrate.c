@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry migrate, evacuate and cancel: the output of lib/admin/move/move.h. */
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
+#include "helpers/ferry/progress.h"
 #include "lib/admin/job/lock.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
 #define BAR_WIDTH 20
-#define LOG_INTERVAL_MS 5000
 
 static volatile sig_atomic_t interrupted;
 
@@ -22,25 +21,6 @@ struct meter {
 	int64_t shown_ms;
 };
 
-static void on_interrupt(int sig)
-{
-	(void)sig;
-	interrupted = 1;
-}
-
-/*
- * Make the first Ctrl-C cancel the move, and the second end the command. The loss of the terminal
- * is ignored, so that the constraint is still cleared.
- */
-static void catch_signals(void)
-{
-	const struct sigaction once = { .sa_handler = on_interrupt,
-					.sa_flags = (int)(SA_RESTART | SA_RESETHAND) };
-
-	sigaction(SIGINT, &once, NULL);
-	signal(SIGHUP, SIG_IGN);
-}
-
 static char *format_precopy(const struct guest_state *state)
 {
 	const int percent = state_percent(state), filled = percent * BAR_WIDTH / 100;
@@ -49,12 +29,9 @@ static char *format_precopy(const struct guest_state *state)
 	for (int i = 0; i < BAR_WIDTH; i++)
 		g_string_append_c(text, i < filled ? '#' : '.');
 	g_string_append_printf(text, "] %d%% of %.0f MiB", percent, (double)state->total / MIB);
-	if (state->rate > 0) {
-		const uint64_t left = state->remaining / state->rate;
-
-		g_string_append_printf(text, ", %.1f MiB/s, %" PRIu64 ":%02" PRIu64 " left",
-				       (double)state->rate / MIB, left / 60, left % 60);
-	}
+	if (state->rate > 0)
+		progress_append_rate(text, (double)state->rate,
+				     (double)state->remaining / (double)state->rate);
 	if (state->iteration > 1)
 		g_string_append_printf(text, ", iteration %u", state->iteration);
 	return g_string_free(text, FALSE);
@@ -82,22 +59,14 @@ static void show_progress(void *arg, const struct guest_state *state)
 	struct meter *meter = arg;
 	const char *phase = get_phase(state, meter->target);
 	g_autofree char *bar = state->total > 0 ? format_precopy(state) : NULL;
-	const bool terminal = isatty(STDERR_FILENO);
+	g_autofree char *text = g_strjoin(" ", phase, bar, NULL);
 
-	if (!terminal && phase == meter->phase &&
-	    (!bar || now_ms() - meter->shown_ms < LOG_INTERVAL_MS))
+	if (!isatty(STDERR_FILENO) && phase == meter->phase &&
+	    (!bar || now_ms() - meter->shown_ms < PROGRESS_LOG_INTERVAL_MS))
 		return;
 	meter->phase = phase;
 	meter->shown_ms = now_ms();
-	/* The cursor returns, so that any other message overwrites the line. */
-	fprintf(stderr, "%s  %s: %s%s%s%s", terminal ? "\033[K" : "", meter->guest, phase,
-		bar ? " " : "", bar ? bar : "", terminal ? "\r" : "\n");
-}
-
-static void end_progress(void)
-{
-	if (isatty(STDERR_FILENO))
-		fputs("\033[K", stderr);
+	progress_show(meter->guest, text);
 }
 
 static int report_arrival(const struct cli *cli, const char *id, const struct move_result *result,
@@ -164,7 +133,7 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 		return 0;
 
 	r = move_run(&opts, check.target, &result, err);
-	end_progress();
+	progress_end();
 	json_add_string(answer, "node", result.node);
 	if (r < 0) {
 		show_pin(cli, opts.guest, &result);
@@ -191,7 +160,7 @@ int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	for (size_t i = 0; i < G_N_ELEMENTS(only_to_cluster); i++)
 		if (cli_get(cli, only_to_cluster[i]))
 			return cli_refuse(cli, only_to_cluster[i], err, "only with --to-cluster");
-	catch_signals();
+	progress_catch_signals(&interrupted);
 	r = migrate(cli, &options, options.guest, answer, err);
 	json_object_object_foreach(answer, key, value) cli_answer(cli, key, json_object_get(value));
 	return r;
@@ -237,7 +206,7 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = list_guests(&options, cli_deadline(cli), ids, err);
 	if (r < 0)
 		return r;
-	catch_signals();
+	progress_catch_signals(&interrupted);
 	for (unsigned int i = 0; i < ids->len && !interrupted;) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 		struct json_object *answer;
