@@ -619,6 +619,8 @@ libferry_a_SOURCES += \
 	lib/admin/convert/undo.c
 
 libferry_a_SOURCES += \
+	lib/admin/adopt/adopt.c \
+	lib/admin/adopt/adopt.h \
 	lib/admin/adopt/cib_edit.c \
 	lib/admin/adopt/cib_edit.h \
 	lib/admin/adopt/ops.c \

@@ -12,7 +12,7 @@
 /* Returns the number of steps that have begun according to the journal, or -EINVAL. */
 static int count_begun(const struct job *job, struct ferry_error *err)
 {
-	if (!job->reached[0])
+	if (!job->journal || !job->reached[0])
 		return 0;
 	for (int i = 0; job->steps[i].name; i++)
 		if (g_str_equal(job->steps[i].name, job->reached))
@@ -34,7 +34,7 @@ static int run_step(const struct job *job, const struct job_step *step, bool is_
 {
 	int r;
 
-	if (is_new) {
+	if (is_new && job->journal) {
 		g_strlcpy(job->reached, step->name, JOB_STEP_SIZE);
 		r = job->save(job->data, err);
 		if (r < 0)
@@ -75,6 +75,8 @@ int job_run(const struct job *job, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
+	if (!job->journal)
+		return 0;
 	return statefile_remove(job->journal, job->domain, err);
 }
 

@@ -40,6 +40,7 @@ struct job {
 	void *data;
 	char *reached; /* JOB_STEP_SIZE bytes in DATA: the furthest step that has begun, or "" */
 
+	/* If NULL, the job has no journal, needs no REACHED or SAVE, and cannot be undone. */
 	const struct statefile *journal;
 	const char *domain;
 	/* Store DATA by job_write_journal(). Steps do that too, whenever they need to. */

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Replacing VirtualDomain by ocf:ferry:vm under a running guest. Nothing disturbs the old agents
+ * until the CIB is changed. From then on the CIB has all that is needed to continue on any node, so
+ * this job has no journal. See doc/design/operation.md. Functions return 0 or -errno.
+ */
+#pragma once
+
+#include "lib/admin/job/job.h"
+#include "lib/admin/status/state.h"
+
+struct adoption {
+	/* Set by the caller. The strings are borrowed options of ferry adopt. */
+	const char *name;
+	const char *firmware_from, *assume_shared; /* may be NULL */
+	bool dry_run;
+	struct ferry_deadline deadline;
+	void (*announce)(void *arg, const struct job_step *step); /* as in struct job */
+	void *arg;
+
+	/* Set by adoption_open() */
+	struct view view;
+	const struct managed_guest *guest;
+
+	/* Set by adoption_plan(), even if it fails: a line for each change and each lost setting */
+	GPtrArray *changes, *lost;
+
+	/* Private */
+	struct guest_state state;
+	GPtrArray *nodes; /* that may run the guest: first its own, or else DRBD's Primary */
+	GStrv disk_nodes; /* DRBD's other nodes, such as a tiebreaker, which run only the disk */
+	GPtrArray *params; /* NAME=VALUE, then NULL */
+	char *configuration; /* the XML of the CIB's new <configuration> */
+	struct json_object *home; /* the reply of adopt_op_inspect from the first node */
+	struct json_object *reservation; /* that of adopt_op_reserve, if this run has one */
+	bool gated;
+};
+
+void adoption_clear(struct adoption *adoption);
+
+/* Find the guest. After -EHOSTUNREACH, the view's problems say why a node has not answered. */
+int adoption_open(struct adoption *adoption, struct ferry_error *err);
+
+/* Check a VirtualDomain, and plan its adoption with the extra PARAMS (NAME=VALUE, then NULL). */
+int adoption_plan(struct adoption *adoption, char *const *params, struct ferry_error *err);
+
+/* Carry out the plan up to the change of the CIB, which puts the resources into maintenance. */
+int adoption_begin(struct adoption *adoption, struct ferry_error *err);
+
+/* Run the remaining steps, or in a dry run only announce them. This can be repeated. */
+int adoption_finish(struct adoption *adoption, struct ferry_error *err);
