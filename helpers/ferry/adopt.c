@@ -102,6 +102,7 @@ int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		.deadline = cli_deadline(cli),
 		.announce = show_step,
 		.arg = (void *)cli,
+		.lock = JOB_LOCK_INIT,
 	};
 
 	(void)ret_code;

@@ -106,7 +106,7 @@ adopt vm3 BEFORE_RESTORE="touch $tmp/saved; until [ -e $tmp/go ]; do sleep 0.1; 
 first=$!
 until_true 120 test -e "$tmp/saved"
 adopt vm3
-expect_output "a second adoption keeps out of the first one's switch" "or adopt is running"
+expect_output "a second adoption keeps out of the first one's switch" "command is running"
 touch "$tmp/go"
 wait $first
 is "which succeeds" "$? $(state vm3)" "0 running"

@@ -37,6 +37,7 @@ void adoption_clear(struct adoption *adoption)
 	g_strfreev(adoption->disk_nodes);
 	state_clear(&adoption->state);
 	view_clear(&adoption->view);
+	job_unlock(&adoption->lock);
 }
 
 static const char *find_primary(const struct adoption *adoption)
@@ -87,6 +88,18 @@ static int load(struct adoption *adoption, struct ferry_error *err)
 
 int adoption_open(struct adoption *adoption, struct ferry_error *err)
 {
+	int r = load(adoption, err);
+
+	if (r < 0)
+		return r;
+	if (adoption->guest->kind != GUEST_VIRTUALDOMAIN &&
+	    !adoption_is_unfinished(adoption->guest))
+		return 0;
+	r = job_lock_take(&adoption->lock, adoption->state.name, JOB_ADOPT, adoption->dry_run,
+			  adoption->deadline, err);
+	if (r < 0 || adoption->dry_run)
+		return r;
+	/* The plan replaces the whole configuration, so it must be based on one with the lock. */
 	return load(adoption, err);
 }
 
@@ -103,6 +116,7 @@ static int call_node(const struct adoption *adoption, const char *node, const st
 	json_add_string(args, "gated_xml", json_get_string(adoption->home, "gated_xml"));
 	json_add_string(args, "stamp", json_get_string(adoption->reservation, "stamp"));
 	json_add(args, "primary", json_object_new_boolean(node == adoption->nodes->pdata[0]));
+	json_add(args, "locked", json_object_new_boolean(g_str_equal(node, adoption->view.self)));
 	return view_call(&adoption->view, node, op, args, adoption->deadline, ret_reply, err);
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "lib/admin/job/job.h"
+#include "lib/admin/job/lock.h"
 #include "lib/admin/status/state.h"
 
 struct adoption {
@@ -17,6 +18,7 @@ struct adoption {
 	struct ferry_deadline deadline;
 	void (*announce)(void *arg, const struct job_step *step); /* as in struct job */
 	void *arg;
+	struct job_lock lock; /* JOB_LOCK_INIT */
 
 	/* Set by adoption_open() */
 	struct view view;
@@ -38,7 +40,10 @@ struct adoption {
 
 void adoption_clear(struct adoption *adoption);
 
-/* Find the guest. After -EHOSTUNREACH, the view's problems say why a node has not answered. */
+/*
+ * Find the guest, and take its lock unless there is nothing to do. After -EHOSTUNREACH, the view's
+ * problems say why a node has not answered.
+ */
 int adoption_open(struct adoption *adoption, struct ferry_error *err);
 
 /* Check a VirtualDomain, and plan its adoption with the extra PARAMS (NAME=VALUE, then NULL). */

@@ -12,6 +12,7 @@
 
 #include "lib/admin/convert/disk_xml.h"
 #include "lib/admin/convert/relaunch.h"
+#include "lib/admin/job/lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/sections.h"
@@ -718,7 +719,7 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 {
 	const char *config = json_get_string(args, "config");
 	g_autofree char *xml = NULL;
-	ferry_autoclose int lock = -1;
+	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	char name[NAME_SIZE], node[NAME_SIZE];
 	struct drbd_conf conf;
 	const struct drbd_agent_opts disk = { .resource = conf.resource, .deadline = deadline };
@@ -735,9 +736,10 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	 * If the command is interrupted on another node, this operation keeps running. The lock
 	 * keeps the repeated command from starting a second one.
 	 */
-	lock = journal_lock(name, err);
-	if (lock < 0)
-		return lock;
+	if (!json_get_bool(args, "locked"))
+		r = job_lock_node(&lock, name, deadline_in(0), err);
+	if (r < 0)
+		return r;
 	r = config_file_read(config, &xml, err);
 	if (r < 0)
 		return r;

@@ -43,7 +43,8 @@ extern const struct node_op adopt_op_configure;
 
 /*
  * On the guest's "node": open the gate. Save the domain "name", and restore it behind the gate.
- * That undefines it, but its file "config" is kept.
+ * That undefines it, but its file "config" is kept. "locked" says that the calling process has the
+ * guest's lock on this node already.
  *
  * Replies with "needs_space" instead if the guest may have booted on the enlarged device, and so
  * may use the space of the owner record. Then the three operations above are due again. The "stamp"

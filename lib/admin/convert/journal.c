@@ -10,8 +10,6 @@
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/migration_file.h"
 
-static const struct statefile lock_file = { STATEFILE_LOCK, ".convert", domain_name_valid };
-
 static bool is_any(const char *text)
 {
 	(void)text;
@@ -168,17 +166,6 @@ unsigned int conversion_switched(const struct conversion *conv)
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		count += conv->disks[i].switched;
 	return count;
-}
-
-int journal_lock(const char *domain, struct ferry_error *err)
-{
-	int fd = statefile_lock(&lock_file, domain, LOCK_EX, deadline_in(0), err);
-
-	if (fd == -EWOULDBLOCK)
-		error_set(err, OCF_ERR_GENERIC, EBUSY,
-			  "%s: another ferry convert or adopt is running; wait for it, or end it",
-			  domain);
-	return fd;
 }
 
 int journal_read(const char *domain, struct conversion *conv, struct ferry_error *err)

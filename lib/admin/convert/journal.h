@@ -86,9 +86,6 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 /* The number of disks that are switched. */
 unsigned int conversion_switched(const struct conversion *conv);
 
-/* Returns a descriptor that keeps other commands away from DOMAIN, or -errno. */
-int journal_lock(const char *domain, struct ferry_error *err);
-
 /* -ENOENT, with ERR untouched, if there is none. The caller clears CONV in any case. */
 int journal_read(const char *domain, struct conversion *conv, struct ferry_error *err);
 

@@ -17,7 +17,6 @@
 #include "lib/vm/resource/migration_file.h"
 
 #define HOST_ID "host-id"
-#define MIN_WAIT_MS 200 /* job_is_running() takes the lock for a moment */
 #define CIB_TIMEOUT_MS 30000
 
 static const struct statefile cancel_file = { STATEFILE_RUN "/cross", ".cancel", nonce_valid };
@@ -107,9 +106,7 @@ void cross_end_clear(struct cross_end *end)
 int cross_end_open(struct cross_end *end, const char *domain, int64_t wait_ms,
 		   struct ferry_error *err)
 {
-	const struct ferry_deadline deadline =
-		deadline_min(end->opts->deadline, MAX(wait_ms, MIN_WAIT_MS));
-	int r = job_lock_node(&end->lock, domain, deadline, err);
+	int r = job_lock_node(&end->lock, domain, deadline_min(end->opts->deadline, wait_ms), err);
 
 	if (r == -EBUSY && statefile_exists(&vm_cross_record, domain)) {
 		error_clear(err);

@@ -255,7 +255,8 @@ int job_check_unlocked(const xmlNode *configuration, const char *domain,
 int job_lock_node(struct job_lock *lock, const char *domain, struct ferry_deadline deadline,
 		  struct ferry_error *err)
 {
-	const int fd = statefile_lock(&lock_file, domain, LOCK_EX, deadline, err);
+	const struct ferry_deadline until = { MAX(deadline.at, now_ms() + PROBE_WAIT_MS) };
+	const int fd = statefile_lock(&lock_file, domain, LOCK_EX, until, err);
 
 	if (fd == -EWOULDBLOCK)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
@@ -348,7 +349,7 @@ int job_lock_cluster(struct job_lock *lock, enum job_kind kind, bool dry_run,
 int job_lock_take(struct job_lock *lock, const char *domain, enum job_kind kind, bool dry_run,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = job_lock_node(lock, domain, deadline_in(PROBE_WAIT_MS), err);
+	int r = job_lock_node(lock, domain, deadline_in(0), err);
 
 	if (r < 0)
 		return r;
