@@ -406,10 +406,10 @@ static int check_params(const struct adoption *adoption, struct ferry_error *err
 		const char *node = adoption->nodes->pdata[i];
 		const char *peer = adoption->nodes->pdata[(i + 1) % adoption->nodes->len];
 
-		r = preflight_require_connection(g_str_equal(node, adoption->view.self) ? NULL
-											: node,
-						 peer, (char **)params->pdata, adoption->deadline,
-						 err);
+		if (g_str_equal(node, adoption->view.self))
+			node = NULL;
+		r = preflight_require_connection(node, peer, (char **)params->pdata,
+						 adoption->deadline, err);
 	}
 	if (r < 0)
 		error_context(err, "run ferry setup, or give a migration_transport with --params");

@@ -369,13 +369,10 @@ static int install(struct cross_end *end, struct ferry_error *err)
 		left = has_left_cluster(end, err);
 	if (left < 0)
 		return left;
-	/*
-	 * A guest that has its resources was resumed already, so somebody else has paused it if it
-	 * is paused now.
-	 */
 	r = local_domain_load(&end->guest, conv->domain, err);
 	if (r < 0)
 		return r;
+	/* The guest is resumed before it gets its resources, so a later pause is not ours. */
 	if (!conv->configured) {
 		r = resume(end, err);
 		if (r < 0)
