@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# One directory per subject. A directory may use only those listed before it; tests/layout reads
-# that order from this file.
+# One directory per subject. doc/architecture.md shows which may use which.
 
 noinst_LIBRARIES += libferry.a
 libferry_a_SOURCES =
