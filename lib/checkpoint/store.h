@@ -222,6 +222,7 @@ int store_track_owner(int minor, const char *resource, struct ferry_deadline dea
 
 /*
  * Returns 1 if /dev/drbdMINOR has an owner record of the guest UUID, at its end or where
- * store_track_owner() has noted it; 0 if not; or -errno.
+ * store_track_owner() has noted it. Returns 0 if it has none, is not configured, or refuses to be
+ * read because it is Secondary. Returns -errno if the answer is unknown.
  */
 int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline);

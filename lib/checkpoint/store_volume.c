@@ -19,6 +19,8 @@
 #include "lib/util/ocf.h"
 
 #define OWNER_NOTE "Ferry: the owner record is at "
+#define OPEN_RETRY_MS 100
+#define OPEN_TIMEOUT_MS 5000
 #define MANIFEST_OVERHEAD 65536 /* upper bound for a manifest without its chunk list */
 
 struct volume {
@@ -518,6 +520,21 @@ static int find_owner_child(void *arg, void *reply, struct ferry_error *err)
 	return read_owner_note(path, fd, reply, err);
 }
 
+/* DRBD 9 refuses a nonblocking open with -EAGAIN while a peer changes the resource's state. */
+static int find_owner(char *path, struct ferry_deadline deadline, uint64_t *ret_offset)
+{
+	const struct ferry_deadline retry_deadline = deadline_min(deadline, OPEN_TIMEOUT_MS);
+
+	for (;;) {
+		int r = bounded("locating the owner record", find_owner_child, path, ret_offset,
+				sizeof *ret_offset, deadline, NULL);
+
+		if (r != -EAGAIN || deadline_passed(retry_deadline))
+			return r;
+		deadline_sleep(retry_deadline, OPEN_RETRY_MS);
+	}
+}
+
 int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline)
 {
 	g_autofree char *path = g_strdup_printf("/dev/drbd%d", minor);
@@ -527,10 +544,15 @@ int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline)
 	int r = owner_disk_read(minor, deadline, &state, &owner, NULL, 0, NULL);
 
 	if (r == 0 && state != OWNER_VALID)
-		r = bounded("locating the owner record", find_owner_child, path, &noted,
-			    sizeof noted, deadline, NULL);
+		r = find_owner(path, deadline, &noted);
 	if (r == 0 && noted > 0)
 		r = owner_disk_peek(path, noted + OWNER_AREA, deadline, &state, &owner, NULL);
+	if (r == -ENOSPC) /* too small for a record */
+		return 0;
+	if (r == -ENOENT || r == -ENXIO || r == -ENODEV) /* not configured */
+		return 0;
+	if (r == -EMEDIUMTYPE) /* a Secondary */
+		return 0;
 	if (r < 0)
 		return r;
 	return state == OWNER_VALID && strcmp(owner.uuid, uuid) == 0;

@@ -195,6 +195,7 @@ UNIT_TESTS += \
 	tests/unit/vm/storage/test_handoff_interrupted \
 	tests/unit/vm/storage/test_lvm_filter \
 	tests/unit/vm/storage/test_peers \
+	tests/unit/vm/storage/test_shared \
 	tests/unit/vm/storage/test_storage \
 	tests/unit/vm/storage/test_takeover
 tests_unit_vm_storage_test_storage_LDFLAGS = $(call wrap, \
@@ -220,6 +221,8 @@ tests_unit_vm_storage_test_takeover_LDFLAGS = $(call wrap, \
 	gate_resource_state gate_open virt_status_active vm_ctx_connect virt_dom_free \
 	guest_resume pacemaker_local_node detach_run detach_succeed \
 	detach_exit_after proc_set_urgent drbd_watch_all_peers)
+tests_unit_vm_storage_test_shared_LDFLAGS = $(call wrap, \
+	stat drbd_resource_of drbd_conf_load drbd_get_state owner_disk_read bounded)
 
 UNIT_TESTS += \
 	tests/unit/vm/migration/test_target \

@@ -268,8 +268,7 @@ static int revoke_former_records(const struct guest_ctx *ctx, const struct virt_
 		if (volume->minor == ctx->owner_minor)
 			continue;
 		found = store_has_owner(volume->minor, info->uuid, ctx->deadline);
-		/* Other errors mean that the volume cannot have a record. */
-		if (found == -EIO || found == -ETIMEDOUT)
+		if (found < 0)
 			return error_set(err, OCF_ERR_GENERIC, -found,
 					 "cannot look for an owner record on volume %d of DRBD "
 					 "resource '%s': %s; see drbdadm status",

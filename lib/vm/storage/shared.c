@@ -45,6 +45,14 @@ void shared_check_host(const struct vm_ctx *vm, const struct domxml *def, struct
 		storage_check_disks(vm, vm->xml, vm->xml_len, findings_next(findings));
 }
 
+static bool is_secondary(const struct vm_ctx *vm, const struct drbd_conf *conf)
+{
+	struct drbd_state state;
+
+	return drbd_get_state(conf->resource, vm->opts->deadline, &state, NULL) == 0 &&
+	       state.role == DRBD_SECONDARY;
+}
+
 /* Fail if a volume of CONF has the guest's owner record, which this start would not advance. */
 static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *def,
 				 const struct drbd_conf *conf, struct ferry_error *err)
@@ -52,12 +60,11 @@ static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *d
 	for (unsigned int n = 0; n < conf->nvolumes; n++) {
 		const int r = store_has_owner(conf->minors[n], def->uuid, vm->opts->deadline);
 
-		/*
-		 * Other errors are expected: a tiny volume has no room for a record, and a
-		 * Secondary cannot be read, but cannot run the guest either.
-		 */
-		if (r == -EIO || r == -ETIMEDOUT)
-			return error_set(err, OCF_ERR_GENERIC, -r,
+		/* A Secondary of DRBD 9 without quorum or current data cannot run the guest. */
+		if ((r == -EAGAIN || r == -ENODATA) && is_secondary(vm, conf))
+			continue;
+		if (r < 0) /* -EINVAL would mean that there is a record */
+			return error_set(err, OCF_ERR_GENERIC, EIO,
 					 "cannot look for an owner record on volume %d of DRBD "
 					 "resource '%s': %s; see drbdadm status",
 					 conf->volumes[n], conf->resource, strerror(-r));

@@ -89,6 +89,7 @@ static void test_former_record(void **state)
 	saved = true;
 	assert_int_equal(boot(0, false), 0); /* another guest's */
 	assert_int_equal(boot(-EIO, false), -EIO);
+	assert_int_equal(boot(-ECHILD, false), -ECHILD);
 	assert_int_equal(boot(1, true), -EKEYREJECTED);
 	assert_true(saved);
 	assert_int_equal(boot(1, false), 0);
