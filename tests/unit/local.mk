@@ -141,6 +141,7 @@ UNIT_TESTS += \
 	tests/unit/vm/guest/test_activate \
 	tests/unit/vm/guest/test_checkpoint \
 	tests/unit/vm/guest/test_compat \
+	tests/unit/vm/guest/test_host_errors \
 	tests/unit/vm/guest/test_owner \
 	tests/unit/vm/guest/test_resume_policy
 tests_unit_vm_guest_test_activate_LDFLAGS = $(call wrap, \
@@ -152,6 +153,8 @@ tests_unit_vm_guest_test_checkpoint_LDFLAGS = $(call wrap, \
 	virt_get_info virt_find_instance virt_instance_start virt_instance_alive \
 	virt_instance_wait_gone virt_save_begin virt_save_end image_pack signature_sign \
 	store_prepare store_commit store_remove virt_save_guard)
+tests_unit_vm_guest_test_host_errors_LDFLAGS = $(call wrap, \
+	drbd_conf_load)
 
 UNIT_TESTS += \
 	tests/unit/vm/resource/test_migration_record \

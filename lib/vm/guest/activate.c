@@ -310,9 +310,8 @@ static int restore_if_needed(struct virt_conn *conn, struct virt_dom **dom, stru
 	if (r == 0)
 		return 0;
 	if (ctx->policy.stale_fails || !checkpoint_is_unusable(r))
-		return error_set(err, cause.code, cause.err,
-				 "%s: checkpoint in %s cannot be used: %s", info.name,
-				 checkpoint_location(ctx, &owner), cause.text);
+		return error_set(err, cause.code, -r, "%s: checkpoint in %s cannot be used: %s",
+				 info.name, checkpoint_location(ctx, &owner), cause.text);
 	log_warning("%s: checkpoint in %s cannot be used: %s", info.name,
 		    checkpoint_location(ctx, &owner), cause.text);
 	return 0;

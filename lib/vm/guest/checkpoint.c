@@ -31,8 +31,8 @@ int checkpoint_store(const struct store_name *name, struct ferry_deadline deadli
 
 	ret_store->kind = STORE_VOLUME;
 	r = drbd_conf_load(name->resource, deadline, &conf, err);
-	if (r < 0)
-		return r;
+	if (r < 0) /* DRBD's state or configuration says nothing about the checkpoint */
+		return checkpoint_is_unusable(r) ? -EIO : r;
 	for (unsigned int i = 0; i < conf.nvolumes; i++) {
 		if (conf.volumes[i] == name->volume) {
 			snprintf(path, STORE_NAME_SIZE, "/dev/drbd%d", conf.minors[i]);

@@ -2,6 +2,7 @@
 /* Host and domain properties for checkpoint manifests. */
 #include "lib/vm/virt/host_info.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,10 +31,11 @@ int virt_get_host_info(struct virt_conn *conn, struct virt_host_info *ret_host,
 	ret_host->qemu = qemu;
 	ret_host->libvirt = libvirt;
 	r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "host capabilities", &doc, err);
-	if (r < 0)
-		return r;
-	return xml_text(xml_xpath_node(xmlDocGetRootElement(doc), "host/cpu/model"),
-			ret_host->host_cpu, sizeof ret_host->host_cpu, err);
+	if (r == 0)
+		r = xml_text(xml_xpath_node(xmlDocGetRootElement(doc), "host/cpu/model"),
+			     ret_host->host_cpu, sizeof ret_host->host_cpu, err);
+	/* A restore would take the parser's -EINVAL for an unusable checkpoint. */
+	return r < 0 ? -EIO : 0;
 }
 
 int virt_ram_kib(struct virt_dom *dom, uint64_t *ret_kib, struct ferry_error *err)
