@@ -143,6 +143,7 @@ UNIT_TESTS += \
 	tests/unit/vm/guest/test_compat \
 	tests/unit/vm/guest/test_host_errors \
 	tests/unit/vm/guest/test_owner \
+	tests/unit/vm/guest/test_shutdown \
 	tests/unit/vm/guest/test_resume_policy
 tests_unit_vm_guest_test_activate_LDFLAGS = $(call wrap, \
 	virt_get_info guest_read_owner drbd_get_state store_has_owner owner_disk_read \
@@ -155,6 +156,8 @@ tests_unit_vm_guest_test_checkpoint_LDFLAGS = $(call wrap, \
 	store_prepare store_commit store_remove virt_save_guard)
 tests_unit_vm_guest_test_host_errors_LDFLAGS = $(call wrap, \
 	drbd_conf_load)
+tests_unit_vm_guest_test_shutdown_LDFLAGS = $(call wrap, \
+	virt_find_instance virt_instance_start virt_shutdown deadline_sleep)
 
 UNIT_TESTS += \
 	tests/unit/vm/resource/test_migration_record \

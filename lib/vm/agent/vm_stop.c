@@ -66,7 +66,7 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (virt_find_instance(vm->domain, vm->info.uuid) <= 0)
+	if (virt_find_instance(vm->domain, vm->info.uuid) == 0)
 		return 0;
 	if (vm->opts->force_stop)
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);

@@ -34,15 +34,37 @@ struct instance {
 
 static int instance_load(struct instance *inst, struct virt_dom *dom, struct ferry_error *err);
 
+/* Like virt_find_instance(), and also get the instance's start value. */
+static pid_t find_instance(const struct virt_info *info, uint64_t *ret_start)
+{
+	const pid_t pid = virt_find_instance(info->name, info->uuid);
+	int r;
+
+	if (pid <= 0)
+		return pid;
+	r = virt_instance_start(pid, ret_start);
+	if (r == -ESRCH)
+		return 0;
+	return r < 0 ? r : pid;
+}
+
 int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 		    enum virt_shutdown_mode mode, struct ferry_deadline deadline,
 		    struct ferry_error *err)
 {
-	const pid_t pid = virt_find_instance(info->name, info->uuid);
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	uint64_t start_time;
+	uint64_t start_time = 0;
+	pid_t pid = find_instance(info, &start_time);
 
-	if (pid <= 0 || virt_instance_start(pid, &start_time) < 0)
+	/* Callers destroy the guest after a failure, so ask it to shut down and search again. */
+	while (pid < 0 && !deadline_passed(deadline)) {
+		virt_shutdown(dom, mode, &cause);
+		deadline_sleep(deadline, SHUTDOWN_REPEAT_MS);
+		pid = find_instance(info, &start_time);
+	}
+	if (pid < 0)
+		return virt_find_error(pid, err);
+	if (pid == 0)
 		return 0;
 	trace_event("shutdown-requested", "%s", info->name);
 	do {

@@ -67,7 +67,10 @@ int guest_revoke(const struct guest_ctx *ctx, const char *name, const char *uuid
  */
 int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
-/* Ask the guest to shut down until its process has exited. -ETIMEDOUT at DEADLINE. */
+/*
+ * Ask the guest to shut down until its process has exited. At DEADLINE, returns -ETIMEDOUT, or the
+ * error that has prevented the search for the process.
+ */
 int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 		    enum virt_shutdown_mode mode, struct ferry_deadline deadline,
 		    struct ferry_error *err);
