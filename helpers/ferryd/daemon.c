@@ -76,12 +76,9 @@ static struct catalog_message build_announce(const struct daemon *daemon,
 {
 	struct catalog_message msg = daemon->self;
 
-	msg.first = offset == 0;
+	catalog_fill_announce(&msg, entries, n, offset);
 	if (msg.first)
 		listen_local_addresses(&msg.sources);
-	msg.n = MIN(n - offset, CATALOG_MESSAGE_ENTRIES);
-	for (size_t i = 0; i < msg.n; i++)
-		msg.entries[i] = entries[offset + i];
 	return msg;
 }
 

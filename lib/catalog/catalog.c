@@ -43,6 +43,16 @@ static void remove_member(struct catalog *catalog, const struct catalog_event *e
 	catalog->members[catalog->n] = (struct catalog_member){ .entries = NULL };
 }
 
+void catalog_fill_announce(struct catalog_message *msg, const struct catalog_entry *entries,
+			   size_t n, size_t offset)
+{
+	msg->first = offset == 0;
+	msg->n = MIN(n - offset, CATALOG_MESSAGE_ENTRIES);
+	for (size_t i = 0; i < msg->n; i++)
+		msg->entries[i] = entries[offset + i];
+	msg->partial |= offset + msg->n < n;
+}
+
 static int apply_announce(struct catalog_member *member, const struct catalog_message *msg,
 			  struct ferry_error *err)
 {

@@ -7,7 +7,8 @@
  *   "node"             the sender
  *   "address", "port"  where its ferryd listens; an empty address means the node name
  *   "first"            true replaces its earlier announcements, false extends them
- *   "partial"          optional: true if it may have checkpoints that it could not list
+ *   "partial"          optional: true if it may have checkpoints that it could not list, or that
+ *                      the next message lists; the latest message counts
  *   "from"             optional, only with "first": its numeric source addresses
  *   "held"             [{"domain", "id", "epoch", "made_ms", "bytes", "store", optional "uuid"}]
  *
@@ -66,6 +67,10 @@ struct catalog_message {
 	char uuid[UUID_SIZE]; /* "" for any */
 	uint64_t epoch;
 };
+
+/* Put as many of the N ENTRIES as fit into MSG, from OFFSET on. Mark it partial if more remain. */
+void catalog_fill_announce(struct catalog_message *msg, const struct catalog_entry *entries,
+			   size_t n, size_t offset);
 
 struct json_object;
 

@@ -348,9 +348,29 @@ static void test_locate_reply(void **state)
 	assert_int_equal(n, 9);
 }
 
+static void test_long_list(void **state)
+{
+	static const struct catalog_entry entries[2 * CATALOG_MESSAGE_ENTRIES];
+	const size_t n = sizeof entries / sizeof *entries;
+	struct catalog catalog = { 0 };
+
+	(void)state;
+	assert_int_equal(apply(&catalog, CATALOG_JOIN, 1, NULL), 0);
+	for (size_t offset = 0; offset < n; offset += CATALOG_MESSAGE_ENTRIES) {
+		struct catalog_message msg = make_announce("node1", 0, 0, false);
+
+		catalog_fill_announce(&msg, entries, n, offset);
+		assert_int_equal(apply(&catalog, CATALOG_MESSAGE, 1, &msg), 0);
+		assert_int_equal(catalog.members[0].partial, offset == 0);
+	}
+	assert_int_equal(catalog.members[0].n, n);
+	catalog_clear(&catalog);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_long_list),
 		cmocka_unit_test(test_members),
 		cmocka_unit_test(test_announce_replaces),
 		cmocka_unit_test(test_expire),
