@@ -900,7 +900,8 @@ int fence_outdate_peer(const struct fence_opts *opts,
 	int r;
 
 	if (override < 0)
-		return override;
+		return error_set(err, OCF_ERR_GENERIC, -override, "cannot lock: %s",
+				 strerror(-override));
 	r = drbd_get_state(opts->resource, opts->deadline, &state, err);
 	if (r < 0)
 		return r;

@@ -53,9 +53,12 @@ UNIT_TESTS += \
 
 UNIT_TESTS += \
 	tests/unit/fence/test_fence \
+	tests/unit/fence/test_outdate \
 	tests/unit/fence/test_peer
 tests_unit_fence_test_peer_LDFLAGS = $(call wrap, \
 	pacemaker_query quorum_query fencer_get_history)
+tests_unit_fence_test_outdate_LDFLAGS = $(call wrap, \
+	fence_file_lock)
 
 UNIT_TESTS += \
 	tests/unit/owner/test_by_disk \
