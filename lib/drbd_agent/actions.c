@@ -138,7 +138,10 @@ static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
 	if (drbd_snapshot_read(opts->resource, conf) < 0) {
 		if (r < 0)
 			return error_set(err, cause.code, -r, "%s", cause.text);
-		return -EIO; /* -ENOENT would mean that the resource is not configured */
+		/* -ENOENT would mean that the resource is not configured. */
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s: cannot read the snapshot of its configuration",
+				 opts->resource);
 	}
 	if (r < 0) {
 		log_warning("%s keeps its last valid configuration: %s", opts->resource,

@@ -87,6 +87,7 @@ tests_unit_gate_test_firmware_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/drbd_agent/test_handoff_file \
 	tests/unit/drbd_agent/test_score \
+	tests/unit/drbd_agent/test_start \
 	tests/unit/drbd_agent/test_takeover_lock
 tests_unit_drbd_agent_test_handoff_file_LDFLAGS = $(call wrap, \
 	io_read_file io_replace_file io_remove_file io_make_dirs now_ms \
@@ -94,6 +95,9 @@ tests_unit_drbd_agent_test_handoff_file_LDFLAGS = $(call wrap, \
 tests_unit_drbd_agent_test_takeover_lock_LDFLAGS = $(call wrap, \
 	statefile_read_json statefile_write_json statefile_remove statefile_lock \
 	clock_gettime deadline_sleep)
+tests_unit_drbd_agent_test_start_LDFLAGS = $(call wrap, \
+	drbd_load_module drbd_upgrade_exclude drbd_upgrade_explain drbd_get_state \
+	drbd_snapshot_update drbd_snapshot_read)
 
 UNIT_TESTS += \
 	tests/unit/checkpoint/test_archive \
