@@ -124,6 +124,12 @@ int vm_checkpoint_find_current(const struct vm_ctx *vm, const struct owner_recor
 	return unknown ? -EIO : 0;
 }
 
+/* Filter the error R of reading the owner record, so that it is not blamed on the checkpoint. */
+static int record_error(int r)
+{
+	return checkpoint_is_unusable(r) ? -EIO : r;
+}
+
 /*
  * On shared storage: -ESTALE if the owner record rules the checkpoint out. This is only an early
  * check; the claim, when the guest is resumed, ensures that a single node uses it.
@@ -139,11 +145,11 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 	int r = owner_shared_check_current(vm->guest.shared, vm->opts->deadline, err);
 
 	if (r < 0)
-		return r;
+		return record_error(r);
 	r = owner_shared_read(vm->guest.shared, &meta, vm->opts->deadline, &found, &owner, reason,
 			      sizeof reason, err);
 	if (r < 0)
-		return r;
+		return record_error(r);
 	if (epoch_only && (!found || owner.epoch <= manifest->epoch))
 		return 0;
 
@@ -173,7 +179,7 @@ static int check_volume_owner(const struct vm_ctx *vm, const struct manifest *ma
 	int r = guest_read_owner(&vm->guest, &meta, &found, &owner, err);
 
 	if (r < 0)
-		return r;
+		return record_error(r);
 	if (!found || owner.epoch == 0)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "checkpoint_store='%s' has no owner record that vouches for it",

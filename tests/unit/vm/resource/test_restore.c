@@ -36,6 +36,7 @@
 static const char *authkey;
 static struct owner_record on_disk;
 static size_t received; /* by libvirt */
+static int owner_error; /* of guest_read_owner() */
 static int read_error; /* of the next read only */
 
 /* Nothing is cached. */
@@ -210,7 +211,7 @@ WRAP(int, guest_read_owner, const struct guest_ctx *ctx, const struct run_meta *
 {
 	*ret_found = on_disk.epoch > 0;
 	*ret_owner = on_disk;
-	return 0;
+	return owner_error;
 }
 
 /* Returns the number of bytes that libvirt has seen. */
@@ -232,6 +233,9 @@ static void test_no_restore_without_proof(void **state)
 {
 	given_checkpoint(AUTHKEY, NULL);
 	assert_int_equal(start_without_gate(0), IMAGE_BYTES);
+	owner_error = -EINVAL; /* which must not lead to a boot either */
+	assert_int_equal(start_without_gate(-EIO), 0);
+	owner_error = 0;
 	strcpy(on_disk.nonce, ID_C);
 	assert_int_equal(start_without_gate(-EKEYREJECTED), 0);
 	on_disk.epoch = 0;
