@@ -29,8 +29,12 @@ static void failed(void *data)
 	struct convert_job *job = data;
 	const struct conversion *conv = job->conv;
 
-	if (!conv->to_plain && conv->step == CONVERT_FINISH && !conv->configured)
-		tracking_begin(conv, &job->guest, NULL);
+	if (conv->to_plain || conv->step != CONVERT_FINISH || conv->configured)
+		return;
+	/* The cluster may have added the resources, and only its reply be lost. */
+	if (conv->instance[0] && convert_has_resources(conv, job->opts, NULL) > 0)
+		return;
+	tracking_begin(conv, &job->guest, NULL);
 }
 
 static struct job make_job(struct convert_job *data)

@@ -162,6 +162,10 @@ int remove_replica(const struct conversion *conv, bool skip_lost, const struct c
 int check_instance(struct conversion *conv, const struct convert_opts *opts,
 		   struct ferry_error *err);
 
+/* Returns 1 if the XML file of the guest's resource is still CONV->config, else 0 or -errno. */
+int resource_uses_config(const struct conversion *conv, const struct convert_opts *opts,
+			 struct ferry_error *err);
+
 /* Whether Pacemaker is known to manage all of the guest's resources already. */
 bool is_handed_over(const struct conversion *conv, const struct convert_opts *opts);
 

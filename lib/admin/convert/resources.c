@@ -66,6 +66,19 @@ int convert_has_resources(const struct conversion *conv, const struct convert_op
 	return find_own_resource(conv, xmlDocGetRootElement(cib)) != NULL;
 }
 
+int resource_uses_config(const struct conversion *conv, const struct convert_opts *opts,
+			 struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	const xmlNode *vm;
+	int r = resources_read_configuration(opts->deadline, &cib, err);
+
+	if (r < 0)
+		return r;
+	vm = find_own_resource(conv, xmlDocGetRootElement(cib));
+	return vm && g_str_equal(cib_param(vm, "config"), conv->config);
+}
+
 int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {

@@ -121,6 +121,32 @@ static int add_resources(void *data, struct ferry_error *err)
 	return r;
 }
 
+/*
+ * A run that could not find out whether it had added the resources has defined the guest again.
+ * Undefine it, but keep any edits. Fails if the definition has recorded a change of the disks.
+ */
+static int drop_late_definition(struct conversion *conv, struct local_domain *guest,
+				const struct convert_opts *opts, struct ferry_error *err)
+{
+	g_autofree char *distributed = g_strdup(conv->xml);
+	int r = local_domain_load(guest, conv->domain, err);
+
+	if (r < 0 || !guest->info.persistent)
+		return r;
+	/* The administrator may have given the resource libvirt's own file instead. */
+	r = resource_uses_config(conv, opts, err);
+	if (r <= 0)
+		return r;
+	if (guest->info.managed_save)
+		return ask_for_restore(conv, opts, err);
+	r = keep_edits(conv, guest, err);
+	if (r == 0 && !g_str_equal(conv->xml, distributed))
+		r = distribute_xml(conv, opts, err);
+	if (r < 0)
+		return r;
+	return local_domain_undefine_keeping(guest, conv->config, err);
+}
+
 /* Restore DRBD's fencing policy, whose handler needs the resources, and make them managed. */
 static int hand_to_pacemaker(void *data, struct ferry_error *err)
 {
@@ -161,6 +187,9 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 			      conv->resource);
 		return r;
 	}
+	r = drop_late_definition(conv, &job->guest, opts, err);
+	if (r < 0)
+		return r;
 	return convert_set_managed(conv, true, opts, err);
 }
 

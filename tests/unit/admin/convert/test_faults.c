@@ -22,9 +22,7 @@ static int configure(void *arg, const struct conversion *conv, struct ferry_erro
 	if (fault() < 0)
 		return -EIO;
 	world.has_resources = true;
-	/* The command takes this for a failure, and leaves the guest defined on its gate. */
-	world.lost_reply = fault() < 0;
-	return world.lost_reply ? -EIO : 0;
+	return fault();
 }
 
 static void progress(void *arg, const char *phase, uint64_t done, uint64_t total)
@@ -132,7 +130,7 @@ static void finish(unsigned int flags, bool aborting, bool crashed)
 	else
 		assert_true(world.live[0] && !world.paused);
 	if (in_cluster)
-		assert_true(world.managed && (!world.defined[0] || world.lost_reply));
+		assert_true(world.managed && !world.defined[0]);
 	else
 		assert_true(world.defined[0] || flags & TRANSIENT);
 	for (int node = 0; node < 2; node++) {
@@ -218,6 +216,59 @@ static void test_killed_abort(void **state)
 	try_killed_abort(IN_PLACE, &world.defined[0], GATE);
 }
 
+static int configure_unanswered(void *arg, const struct conversion *conv, struct ferry_error *err)
+{
+	world.has_resources = true;
+	world.cib_silent = *(bool *)arg;
+	return -ETIMEDOUT;
+}
+
+/* Run the command with a CIB that adds the resources without a reply, and may STAY_SILENT. */
+static int run_unanswered(bool stay_silent)
+{
+	const struct convert_opts opts = { .deadline = deadline_never(),
+					   .progress = progress,
+					   .configure = configure_unanswered,
+					   .arg = &stay_silent };
+	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
+	int r;
+
+	assert_int_equal(journal_read("vm1", &conv, NULL), 0);
+	r = convert_run(&conv, &opts, NULL);
+	world.cib_silent = false;
+	return r;
+}
+
+static void test_lost_reply(void **state)
+{
+	for (int silent = 0; silent < 2; silent++) {
+		for (int aborting = 0; aborting < 2; aborting++) {
+			plan(0);
+			assert_int_equal(run_unanswered(silent), -ETIMEDOUT);
+			assert_int_equal(world.defined[0], silent ? GATE : NOWHERE);
+			finish(0, aborting, false);
+		}
+	}
+}
+
+static void test_late_definition_is_needed(void **state)
+{
+	/* Only the definition shows that the guest has moved on to an overlay. */
+	plan(0);
+	run_unanswered(true);
+	end_qemu();
+	world.defined[0] = IMAGE;
+	world.data[IMAGE][0] = world.latest;
+	assert_int_equal(run_unanswered(false), -ESTALE);
+	assert_true(world.defined[0] == IMAGE && !world.managed);
+
+	plan(0);
+	run_unanswered(true);
+	world.config_moved = true;
+	assert_int_equal(run_unanswered(false), 0);
+	assert_true(world.defined[0] == GATE && world.managed);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -225,6 +276,8 @@ int main(void)
 		cmocka_unit_test_teardown(test_in_place, show_situation),
 		cmocka_unit_test_teardown(test_to_plain, show_situation),
 		cmocka_unit_test_teardown(test_killed_abort, show_situation),
+		cmocka_unit_test(test_lost_reply),
+		cmocka_unit_test(test_late_definition_is_needed),
 	};
 
 	return cmocka_run_group_tests_name("faults", tests, NULL, NULL);

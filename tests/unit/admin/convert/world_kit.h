@@ -47,6 +47,7 @@ static struct world {
 	unsigned int latest, data[PLACES][DISKS];
 	enum place live[DISKS], defined[DISKS], mirror[DISKS];
 	bool paused, has_run;
+	bool config_moved; /* the resource names another XML file */
 	unsigned int saved_at; /* LATEST when the memory was saved */
 	bool in_place, grown, renamed[DISKS];
 	bool replica[2], config[2]; /* on this node, and on the peer */
@@ -54,7 +55,7 @@ static struct world {
 
 	enum fault fault;
 	int countdown; /* to the fault */
-	bool lost_reply; /* to the addition of the resources */
+	bool cib_silent;
 	bool dead; /* a killed command changes nothing any more */
 } world;
 
@@ -382,11 +383,15 @@ WRAP(int, resources_read_configuration, struct ferry_deadline deadline, xmlDoc *
 	g_autofree char *xml = g_strdup_printf(
 		"<configuration><resources>"
 		"<primitive id='%s' class='ocf' provider='ferry' type='vm'>"
-		"<instance_attributes><nvpair name='gate' value='r0'/></instance_attributes>"
+		"<instance_attributes><nvpair name='gate' value='r0'/>"
+		"<nvpair name='config' value='/nonexistent/%s.xml'/></instance_attributes>"
 		"<meta_attributes><nvpair name='is-managed' value='%s'/></meta_attributes>"
 		"</primitive></resources></configuration>",
-		world.has_resources ? "vm1" : "other", world.managed ? "true" : "false");
+		world.has_resources ? "vm1" : "other", world.config_moved ? "moved" : "vm1",
+		world.managed ? "true" : "false");
 
+	if (world.cib_silent)
+		return -ETIMEDOUT;
 	return xml_read_doc(xml, strlen(xml), 4096, "CIB", ret_doc, err);
 }
 
