@@ -22,7 +22,10 @@ static int await_cleanup(struct move *move, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	/* Otherwise a parameter change before the next monitor would restart the guest. */
+	/*
+	 * A probe that finds the guest running leaves an entry in the operation history with which
+	 * any change of a parameter restarts the guest. Delete it (lib/cluster/history.h).
+	 */
 	r = history_prune(move->guest->id, deadline, err);
 	if (r < 0)
 		return r;

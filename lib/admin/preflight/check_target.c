@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Checks a node for a guest: asks the node for its facts (facts.c), and applies rules.c. */
+/*
+ * Checks the target of a migration, a conversion or an adoption for the ferry command: asks the
+ * node for its facts (facts.c), and applies rules.c. The agent's own check, just before it
+ * migrates, is in lib/vm/migration/check.c.
+ */
 #include "lib/admin/preflight/check_target.h"
 
 #include "lib/admin/preflight/facts.h"

@@ -275,7 +275,10 @@ static void await_idle(struct vm_ctx *vm)
 		log_warning("%s", err.text);
 }
 
-/* Whether the guest runs, or would but for an I/O error, and has memory of its own. */
+/*
+ * Whether the domain has memory to save, and is running or paused by an I/O error. A reserved
+ * domain has not booted yet, and behind a gate, one without run metadata cannot be restored.
+ */
 static bool is_live(const struct vm_ctx *vm)
 {
 	if (vm->info.state != VIRT_RUNNING && vm->info.state != VIRT_PAUSED_IOERROR)
@@ -332,10 +335,13 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 	case VIRT_OFF:
 		return 0;
 	case VIRT_PAUSED_USER:
-	case VIRT_PAUSED_IOERROR: /* caused by a closed gate, whose stop then held the guest */
+	case VIRT_PAUSED_IOERROR: /* the gate may have been closed under the guest */
 		if (vm->info.meta.state == RUN_META_HELD)
 			return save_held(vm, err);
-		/* Behind a gate, a domain without run metadata is not the guest. */
+		/*
+		 * Without a gate, a paused domain that lacks run metadata may still have valid
+		 * memory. Behind a gate, it can never own the disk, so it may be destroyed.
+		 */
 		if (virt_paused_without_meta(&vm->info) && !storage_has_handoff(vm->opts) &&
 		    must_keep_memory(vm))
 			return error_set(err, OCF_ERR_GENERIC, EINVAL,
@@ -597,7 +603,10 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	/* A guest that was gone already may have migrated with its overlay. */
 	if (pid != 0)
 		vm_overlay_after_stop(vm);
-	/* The guest may be booted again without a stop of its gate. */
+	/*
+	 * The stop of the gate also ends the firmware replicator, but Pacemaker can restart the
+	 * guest alone, and the replicator must not outlive its domain.
+	 */
 	if (opts->gate) {
 		gate_replicator_stop(opts->gate, opts->deadline);
 		vm_firmware_keep_unreplicated(vm);

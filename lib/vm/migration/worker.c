@@ -40,7 +40,10 @@ static int check_and_send(struct migration_worker *worker, struct ferry_error *e
 	struct vm_ctx *vm = &worker->vm;
 	int r;
 
-	/* Complete the claim of a gate start that was killed after resuming the guest. */
+	/*
+	 * If the start of the gate was killed after it had resumed the guest, the run metadata does
+	 * not show the new epoch yet. Finish that claim first (lib/owner/claim.h).
+	 */
 	if (storage_has_handoff(vm->opts) && vm->info.state == VIRT_RUNNING &&
 	    vm->info.meta.state != RUN_META_RUNNING) {
 		r = storage_resume_guest(vm, err);
