@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A cross-cluster migration: the table in lib/admin/cross/protocol.c, libvirt's migration, lost and late
- * messages, and crashes of both ends. The guest writes only a few times, and its disk is the number
- * of the last write. Records are durable. The administrator's --force and --discard are left out.
+ * A cross-cluster migration: the table in lib/admin/cross/protocol.c, libvirt's migration, lost and
+ * late messages, and crashes of both ends. The guest writes only a few times, and its disk is the
+ * number of the last write. Records are durable. The administrator's --force and --discard are left
+ * out.
  *
  * Each NO_... removes a safeguard; REACH_... asserts that the good outcome is never reached.
  */

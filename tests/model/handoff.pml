@@ -329,7 +329,7 @@ end:	do
 #define has_arrived (G.state == PAUSED && G.meta == HELD && G.migration == takeover[n])
 #define source_released (primary[n] || (connected && !primary[peer]))
 
-/* lib/drbd_agent/takeover_lock.h. An action that kills the takeover for its lock is one of the faults. */
+/* lib/drbd_agent/takeover_lock.h. An action that kills the takeover for its lock is a fault. */
 #ifdef NO_LOCK
 #define may_lock true
 #define locked_out false

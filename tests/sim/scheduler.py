@@ -73,7 +73,7 @@ class State:
 
 
 def uptodate_score(state, disk, node):
-    """The promotion score of an UpToDate disk (DRBD_AGENT_SCORE_UPTODATE in lib/drbd_agent/actions.h)."""
+    """The promotion score of an UpToDate disk (DRBD_AGENT_SCORE_UPTODATE)."""
     return "10000" if node in state.roles[disk] and node in state.online else None
 
 
