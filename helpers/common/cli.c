@@ -177,7 +177,7 @@ static int read_param(const struct cli *cli, const struct param *param, void *de
 	/* Validation continues after an error, and a choice has no value that means "unset". */
 	if (param->choices)
 		parse_value(cli, param, fallback, dest, NULL);
-	return error_set(err, cause.code, cause.err, "%s", cause.text);
+	return error_copy(err, &cause);
 }
 
 int cli_read_params(const struct cli *cli, void *dest, struct ferry_error *err)
@@ -320,8 +320,7 @@ static int run_traced(const struct cli *cli, int *ret_code, struct ferry_error *
 	r = cli->verb->run(cli, ret_code, err);
 	watchdog_disarm();
 	if (r < 0) {
-		error_set(err, OCF_ERR_GENERIC, -r, "%s %s: %s", cli->program->name,
-			  cli->verb->name, strerror(-r));
+		error_errno(err, -r, "%s %s", cli->program->name, cli->verb->name);
 		*ret_code = err->code;
 	}
 	if (!quiet || r < 0)

@@ -97,7 +97,7 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 	if (r < 0 || !invalid.code)
 		return r;
 	if (*ret_code == OCF_NOT_RUNNING)
-		return error_set(err, invalid.code, invalid.err, "%s", invalid.text);
+		return error_copy(err, &invalid);
 	*ret_code = OCF_DEGRADED;
 	error_set(err, OCF_DEGRADED, 0, "%s", invalid.text);
 	return 0;

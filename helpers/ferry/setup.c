@@ -86,7 +86,7 @@ static int add_host(struct setup *setup, const char *node, struct ferry_error *e
 	if (r == -ENOPKG)
 		skip(setup, node, "Ferry is not installed");
 	else if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	else if (!json_get_bool(reply, "hypervisor"))
 		skip(setup, node, "libvirt is not installed");
 	else

@@ -311,7 +311,7 @@ static int show(const struct cli *cli, const struct ferry_options *options, stru
 				 "this host is in no cluster, and no guest is migrating to or from "
 				 "it; see virsh list");
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	status.count = status.view.guests->len;
 	status.states = g_new0(struct guest_state, status.count);
 	for (unsigned int i = 0; i < status.count; i++)

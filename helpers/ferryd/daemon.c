@@ -450,8 +450,7 @@ static int init_loop(struct daemon *daemon, struct ferry_error *err)
 	if (daemon->loop)
 		r = add_loop_sources(daemon);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot set up the main loop: %s",
-				 strerror(-r));
+		return error_errno(err, -r, "cannot set up the main loop");
 
 	update_catalog(daemon, CATALOG_JOIN, 0, 0, NULL);
 	r = stores_open(daemon->loop, &daemon->serve, on_stores_changed, daemon, &daemon->stores,

@@ -84,8 +84,7 @@ static int find_local_address(struct listen_spec *spec, struct ferry_error *err)
 	const void *bytes = address_bytes((const struct sockaddr *)&spec->address, &n);
 
 	if (getifaddrs(&list) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list local addresses: %s",
-				 strerror(errno));
+		return error_errno(err, errno, "cannot list local addresses");
 	for (ifa = list; ifa && !in_network(ifa->ifa_addr, spec); ifa = ifa->ifa_next)
 		;
 	if (!ifa) {

@@ -224,7 +224,7 @@ static int run_detached(void *arg, struct detached *self, struct ferry_error *er
 		return r;
 	openlog("ferryd", LOG_PID, LOG_DAEMON);
 	if (chdir("/") < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "/: %s", strerror(errno));
+		return error_errno(err, errno, "/");
 	r = daemon_run(arg, notify_parent, self, err);
 	log_info("exiting%s%s", r < 0 ? ": " : "", r < 0 ? err->text : "");
 	return r;

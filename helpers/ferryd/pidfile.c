@@ -50,8 +50,7 @@ int pidfile_lock(int *ret_fd, struct ferry_error *err)
 				 "ferryd is already running; see \"ferry-xfer status\" or \"ferryd "
 				 "stop\"");
 	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, -fd, PIDFILE ": cannot write: %s",
-				 strerror(-fd));
+		return error_errno(err, -fd, PIDFILE ": cannot write");
 	*ret_fd = fd;
 	return 0;
 }
@@ -68,9 +67,7 @@ int pidfile_query(pid_t *ret_pid, struct ferry_error *err)
 		return 0;
 	}
 	if (fd < 0 || fcntl(fd, F_OFD_GETLK, &lock) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 PIDFILE ": cannot test whether ferryd is running: %s",
-				 strerror(errno));
+		return error_errno(err, errno, PIDFILE ": cannot test whether ferryd is running");
 	if (lock.l_type == F_UNLCK) {
 		*ret_pid = 0;
 		return 0;
@@ -90,8 +87,7 @@ static int wait_for_lock(void *arg, void *reply, struct ferry_error *err)
 	if (fd < 0 && errno == ENOENT)
 		return 0;
 	if (fd < 0 || fcntl(fd, F_OFD_SETLKW, &lock) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, PIDFILE ": cannot wait for lock: %s",
-				 strerror(errno));
+		return error_errno(err, errno, PIDFILE ": cannot wait for lock");
 	return 0;
 }
 

@@ -8,7 +8,6 @@
 #include <grp.h>
 #include <linux/securebits.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -40,8 +39,7 @@ static int drop_capabilities(struct ferry_error *err)
 	if (capng_apply(CAPNG_SELECT_CAPS) < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) {
 		int errnum = errno ? errno : EPERM; /* libcap-ng does not always set errno */
 
-		return error_set(err, OCF_ERR_GENERIC, errnum, "cannot drop capabilities: %s",
-				 strerror(errnum));
+		return error_errno(err, errnum, "cannot drop capabilities");
 	}
 	return 0;
 }

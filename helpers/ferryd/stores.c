@@ -282,8 +282,7 @@ int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_f
 	stores->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	if (stores->inotify_fd < 0 || qb_loop_poll_add(loop, QB_LOOP_LOW, stores->inotify_fd,
 						       POLLIN, stores, on_inotify) < 0) {
-		int r = error_set(err, OCF_ERR_GENERIC, errno,
-				  "cannot watch the checkpoint stores: %s", strerror(errno));
+		int r = error_errno(err, errno, "cannot watch the checkpoint stores");
 
 		stores_close(stores);
 		return r;

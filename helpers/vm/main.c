@@ -73,7 +73,7 @@ static int read_params_if_active(const struct cli *cli, struct vm_params *params
 
 	correct_hypervisor(cli, &params->vm, invalid);
 	if (r < 0 && vm_is_absent(&params->vm))
-		return error_set(err, invalid->code, invalid->err, "%s", invalid->text);
+		return error_copy(err, invalid);
 	if (!params->vm.hypervisor)
 		params->vm.hypervisor = hypervisor_get()->system_uri;
 	return 0;

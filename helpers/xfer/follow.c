@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 /* Returns false after the last line. */
 static bool handle_line(struct source *source, const char *line)
@@ -64,8 +63,7 @@ int follow_begin(struct source *source, pthread_t *ret_thread, struct ferry_erro
 	int r = pthread_create(ret_thread, NULL, follow_thread, source);
 
 	if (r != 0)
-		return error_set(err, OCF_ERR_GENERIC, r, "cannot create a thread for --follow: %s",
-				 strerror(r));
+		return error_errno(err, r, "cannot create a thread for --follow");
 	return 0;
 }
 

@@ -144,7 +144,7 @@ static int send_checkpoint(struct job *job, const char *path, struct ferry_error
 	/* The manifest gives -EEXIST too if it is sent again after a lost acknowledgement. */
 	if (r == 0 || r == -EEXIST)
 		return 0;
-	return error_set(err, cause.code, -r, "%s", cause.text);
+	return error_copy_as(err, -r, &cause);
 }
 
 int job_send(struct job *job, const char *path, const char *target, struct ferry_error *err)

@@ -154,9 +154,7 @@ int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct fer
 	r = qb_ipcs_run(ipc->service); /* frees the service if it fails */
 	if (r < 0) {
 		g_free(ipc);
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "cannot start IPC service \"" FERRYD_IPC_NAME "\": %s",
-				 strerror(-r));
+		return error_errno(err, -r, "cannot start IPC service \"" FERRYD_IPC_NAME "\"");
 	}
 	*ret_ipc = ipc;
 	return 0;

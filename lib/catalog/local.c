@@ -23,7 +23,7 @@ static int add_entry(void *arg, const char *id, const struct manifest *manifest,
 
 	/* A damaged manifest is skipped, but one that cannot be read makes the list partial. */
 	if (!manifest && (cause->err == EIO || cause->err == ESTALE || cause->err == ENOMEM))
-		error_set(&list->error, cause->code, cause->err, "%s", cause->text);
+		error_copy(&list->error, cause);
 	if (!manifest)
 		return 0;
 	if (list->n == list->max)
@@ -53,7 +53,7 @@ int catalog_list_local(const char *const *stores, struct catalog_entry *ret, siz
 	}
 	*ret_n = list.n;
 	if (list.error.code)
-		return error_set(err, list.error.code, list.error.err, "%s", list.error.text);
+		return error_copy(err, &list.error);
 	return 0;
 }
 

@@ -48,8 +48,7 @@ static int open_next(struct archive *archive, struct ferry_error *err)
 		errno = 0;
 		name = g_dir_read_name(archive->listing);
 		if (!name && errno)
-			return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot list: %s",
-					 archive->path, strerror(errno));
+			return error_errno(err, errno, "%s: cannot list", archive->path);
 		if (!name)
 			return 0;
 		archive->file =
@@ -57,8 +56,7 @@ static int open_next(struct archive *archive, struct ferry_error *err)
 	} while (archive->file < 0 && errno == ELOOP);
 
 	if (archive->file < 0 || fstat(archive->file, &st) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: %s", archive->path, name,
-				 strerror(errno));
+		return error_errno(err, errno, "%s/%s", archive->path, name);
 	if (!S_ISREG(st.st_mode) || !name_valid(name))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s/%s: not a regular file with a plain name", archive->path,

@@ -46,7 +46,7 @@ static int load_file(const char *path, struct signing_key *ret_key, struct ferry
 	if (r == -ENOENT)
 		return 0;
 	if (r < 0)
-		return error_set(err, cause.code, ENOKEY, "%s", cause.text);
+		return error_copy_as(err, ENOKEY, &cause);
 	r = signature_derive(secret.bytes, secret.len, ret_key, err);
 	return r < 0 ? r : 1;
 }

@@ -9,7 +9,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "lib/checkpoint/store_io.h"
@@ -198,7 +197,7 @@ static int start_threads(struct pipeline_state *state, struct worker *worker,
 	pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
 	if (state->nthreads >= 2)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, r, "cannot create thread: %s", strerror(r));
+	return error_errno(err, r, "cannot create thread");
 }
 
 int pipeline_run(const struct pipeline *pipeline, struct ferry_error *err)

@@ -105,8 +105,7 @@ static int write_data(struct store_writer *writer, const void *buf, size_t len,
 				 "%s: not enough space for checkpoint after %" PRIu64 " bytes",
 				 writer->path, writer->written);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot write checkpoint: %s",
-				 writer->path, strerror(-r));
+		return error_errno(err, -r, "%s: cannot write checkpoint", writer->path);
 	writer->written += len;
 	if (writer->on_append)
 		writer->on_append(writer->on_append_arg, buf, len, writer->written);
@@ -265,7 +264,7 @@ int store_pick_end(struct store_pick *pick, int scan_result, const char *path, c
 		return 0;
 	}
 	if (pick->cause.code != 0)
-		return error_set(err, pick->cause.code, pick->cause.err, "%s", pick->cause.text);
+		return error_copy(err, &pick->cause);
 	return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has no checkpoint%s%s of %s", path,
 			 pick->id ? " " : "", pick->id ? pick->id : "", domain);
 }

@@ -30,14 +30,12 @@ int store_dir_open(const char *path, bool create, int *ret_fd, struct ferry_erro
 	if (create)
 		r = io_make_dirs(path, 0700);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "%s: cannot create checkpoint directory: %s", path, strerror(-r));
+		return error_errno(err, -r, "%s: cannot create checkpoint directory", path);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0 && errno == ENOENT && !create)
 		return -ENOENT;
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "%s: cannot open checkpoint directory: %s", path, strerror(errno));
+		return error_errno(err, errno, "%s: cannot open checkpoint directory", path);
 	/* Write access to the directory is enough to delete a checkpoint. */
 	if ((st.st_mode & (S_IWGRP | S_IWOTH)) || (st.st_uid != 0 && st.st_uid != geteuid()))
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
@@ -92,8 +90,7 @@ static int reserve_space(struct store_writer *writer, uint64_t bytes, struct fer
 		return 0;
 	if (r == ENOSPC || r == EDQUOT || r == EFBIG)
 		return no_space_error(writer, bytes, err);
-	return error_set(err, OCF_ERR_GENERIC, r, "%s: cannot reserve space for checkpoint: %s",
-			 writer->path, strerror(r));
+	return error_errno(err, r, "%s: cannot reserve space for checkpoint", writer->path);
 }
 
 /*
@@ -108,11 +105,9 @@ static int create_locked(struct store_writer *writer, const char *name, struct f
 		writer->fd = openat(writer->dir, name,
 				    O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 		if (writer->fd < 0)
-			return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: cannot create: %s",
-					 writer->path, name, strerror(errno));
+			return error_errno(err, errno, "%s/%s: cannot create", writer->path, name);
 		if (flock(writer->fd, LOCK_EX) < 0)
-			return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: cannot lock: %s",
-					 writer->path, name, strerror(errno));
+			return error_errno(err, errno, "%s/%s: cannot lock", writer->path, name);
 		if (fstat(writer->fd, &fd_stat) == 0 &&
 		    fstatat(writer->dir, name, &name_stat, AT_SYMLINK_NOFOLLOW) == 0 &&
 		    fd_stat.st_dev == name_stat.st_dev && fd_stat.st_ino == name_stat.st_ino)
@@ -188,8 +183,7 @@ static int dir_prepare(struct store_writer *writer, const char *json, size_t len
 
 	store_dir_name(tmp_name, writer->domain, writer->id, STORE_SUFFIX_TMP);
 	if (ftruncate(writer->fd, (off_t)writer->written) < 0 || fsync(writer->fd) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot sync checkpoint: %s",
-				 writer->path, strerror(errno));
+		return error_errno(err, errno, "%s: cannot sync checkpoint", writer->path);
 	r = write_manifest(writer, tmp_name, json, len);
 	if (r == 0)
 		return 0;
@@ -205,8 +199,7 @@ static int dir_commit(struct store_writer *writer, struct ferry_error *err)
 	store_dir_name(manifest_name, writer->domain, writer->id, STORE_SUFFIX_MANIFEST);
 	if (renameat(writer->dir, tmp_name, writer->dir, manifest_name) < 0 ||
 	    fsync(writer->dir) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot rename manifest: %s",
-				 writer->path, strerror(errno));
+		return error_errno(err, errno, "%s: cannot rename manifest", writer->path);
 	return 0;
 }
 
@@ -244,8 +237,7 @@ static int open_regular(int dir, const char *path, const char *name, int *ret_fd
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s/%s: refusing to follow symbolic link", path, name);
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: cannot open: %s", path, name,
-				 strerror(errno));
+		return error_errno(err, errno, "%s/%s: cannot open", path, name);
 	if (!S_ISREG(st.st_mode))
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s/%s: not a regular file", path,
 				 name);
@@ -298,8 +290,7 @@ static int load_manifest(int dir, const char *path, const char *domain, const ch
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s/%s: out of memory", path, name);
 	r = io_pread_all(fd, json, size, 0);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s/%s: cannot read: %s", path, name,
-				 strerror(-r));
+		return error_errno(err, -r, "%s/%s: cannot read", path, name);
 	return store_dir_manifest(path, domain, id, json, size, manifest_from_json, ret_manifest,
 				  err);
 }
@@ -330,8 +321,7 @@ static int open_stream(const char *path, DIR **ret_stream, struct ferry_error *e
 		return r;
 	*ret_stream = fdopendir(fd);
 	if (!*ret_stream)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot list: %s", path,
-				 strerror(errno));
+		return error_errno(err, errno, "%s: cannot list", path);
 	take_fd(&fd);
 	return 0;
 }
@@ -357,7 +347,7 @@ static int each_file(const char *path, const char *domain, file_fn fn, const voi
 	}
 	if (r == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot list: %s", path, strerror(-r));
+	return error_errno(err, -r, "%s: cannot list", path);
 }
 
 struct scan_ctx {
@@ -428,8 +418,7 @@ static int unlink_file(int dir, const char *path, const char *domain, const char
 	if (unlinkat(dir, name, 0) < 0) {
 		if (errno == ENOENT)
 			return 0;
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: cannot remove: %s", path,
-				 name, strerror(errno));
+		return error_errno(err, errno, "%s/%s: cannot remove", path, name);
 	}
 	if (ret_removed)
 		*ret_removed = true;
@@ -467,8 +456,7 @@ static int remove_checkpoint(int dir, const char *path, const char *domain, cons
 	if (r < 0)
 		return r;
 	if (had_manifest && fsync(dir) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot sync: %s", path,
-				 strerror(errno));
+		return error_errno(err, errno, "%s: cannot sync", path);
 	return unlink_uncommitted(dir, path, domain, id, err);
 }
 

@@ -110,11 +110,10 @@ static int read_at(const struct image_reader *reader, void *buf, size_t len, uin
 		r = store_io_read(reader->fd, buf, len, reader->base + offset);
 	}
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "%s: cannot read chunk %zu of checkpoint %s at offset %" PRIu64
-				 ": %s",
-				 reader->store->path, chunk, reader->manifest->id,
-				 reader->base + offset, strerror(-r));
+		return error_errno(err, -r,
+				   "%s: cannot read chunk %zu of checkpoint %s at offset %" PRIu64,
+				   reader->store->path, chunk, reader->manifest->id,
+				   reader->base + offset);
 	return 0;
 }
 
@@ -195,9 +194,8 @@ static int deliver_chunk(void *arg, struct pipeline_slot *slot, struct ferry_err
 		return 0;
 	r = reader->write(reader->arg, slot->data, slot->len);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "checkpoint %s: cannot deliver image: %s", reader->manifest->id,
-				 strerror(-r));
+		return error_errno(err, -r, "checkpoint %s: cannot deliver image",
+				   reader->manifest->id);
 	return 0;
 }
 

@@ -85,8 +85,7 @@ static int read_header(const char *path, int fd, struct volume *volume, struct f
 	if (r == 0 && volume->state == VOLUME_ABSENT)
 		r = store_io_read(fd, buf, VOLUME_DATA, 0);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read header: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "%s: cannot read header", path);
 	if (volume->state == VOLUME_ABSENT && memcmp(buf, buf + 1, VOLUME_DATA - 1) != 0) {
 		volume->state = VOLUME_FOREIGN;
 		snprintf(volume->detail, sizeof volume->detail, "first MiB is not zero");
@@ -142,8 +141,7 @@ static int write_header(const char *path, int fd, struct volume_header *header,
 	offset = volume_header_encode(header, slot);
 	r = write_sync(fd, slot, STORE_BLOCK, offset);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot write header: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "%s: cannot write header", path);
 	return 0;
 }
 
@@ -176,8 +174,7 @@ static int load_manifest(const char *path, int fd, const struct volume *volume,
 				 path);
 	r = store_io_read(fd, json, store_align(header->manifest_len), header->manifest_offset);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read manifest: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "%s: cannot read manifest", path);
 	if (XXH3_64bits(json, header->manifest_len) != header->manifest_xxh3)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s: manifest is damaged: checksum differs from header", path);
@@ -278,8 +275,7 @@ static int volume_prepare(struct store_writer *writer, const char *json, size_t 
 	memcpy(padded, json, len);
 	r = write_sync(writer->fd, padded, store_align(len), offset);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot write checkpoint: %s",
-				 writer->path, strerror(-r));
+		return error_errno(err, -r, "%s: cannot write checkpoint", writer->path);
 	writer->manifest_len = len;
 	writer->manifest_xxh3 = XXH3_64bits(json, len);
 	return 0;
@@ -413,7 +409,7 @@ static int volume_prune(const char *path, const char *domain, const char *keep,
 
 	if (r == 0 || r == -EBUSY) /* skip a checkpoint that is being written */
 		return 0;
-	return error_set(err, cause.code, cause.err, "%s", cause.text);
+	return error_copy(err, &cause);
 }
 
 /* ---- the owner record of a guest without a gate ---- */
@@ -434,8 +430,7 @@ static int read_owner_note(const char *path, int fd, uint64_t *ret_offset, struc
 		r = store_io_read(fd, block, STORE_BLOCK, VOLUME_HEADERS);
 	*ret_offset = 0;
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read header: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "%s: cannot read header", path);
 	block[STORE_BLOCK - 1] = '\0';
 	if (g_str_has_prefix(block, OWNER_NOTE))
 		*ret_offset = g_ascii_strtoull(block + strlen(OWNER_NOTE), NULL, 10);
@@ -465,8 +460,7 @@ static int write_owner_note(const char *path, struct volume *volume, uint64_t of
 	snprintf(block, STORE_BLOCK, OWNER_NOTE "%" PRIu64 "\n", offset);
 	r = write_sync(fd, block, STORE_BLOCK, VOLUME_HEADERS);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot write header: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "%s: cannot write header", path);
 	return 0;
 }
 

@@ -248,8 +248,7 @@ int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline d
 	/* A CIB has no size limit, so it does not fit the fixed reply of bounded(). */
 	fd = request.output_fd = memfd_create("cib", MFD_CLOEXEC);
 	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot read the CIB: %s",
-				 strerror(errno));
+		return error_errno(err, errno, "cannot read the CIB");
 	r = call_cib(&request, deadline, err);
 	if (r <= 0)
 		return r;

@@ -583,8 +583,7 @@ int colo_images_keep_nvram(const char *domain, struct ferry_error *err)
 		return r;
 	r = firmware_keep_copy(domain, FIRMWARE_NVRAM, path, NULL);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot copy %s to %s: %s", path,
-				 STATEFILE_LIB, strerror(-r));
+		return error_errno(err, -r, "cannot copy %s to %s", path, STATEFILE_LIB);
 	return 0;
 }
 

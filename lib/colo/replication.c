@@ -95,7 +95,7 @@ static void qmp_if_needed(struct script *s, const char *command, const char *arg
 	r = monitor_call(s->qemu->monitor, command, arguments, stall_deadline(s->qemu), NULL,
 			 &cause);
 	if (r < 0 && r != -EIO)
-		s->r = error_set(s->err, cause.code, -r, "%s", cause.text);
+		s->r = error_copy_as(s->err, -r, &cause);
 }
 
 G_GNUC_PRINTF(3, 4)

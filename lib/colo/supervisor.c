@@ -517,7 +517,7 @@ static int destroy(struct supervisor *sv, const char *reason, struct ferry_error
 	int r = colo_kill(sv->opts, deadline_in(KILL_TIMEOUT_MS), &cause);
 
 	if (r < 0 && r != -ETIMEDOUT)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	if (r < 0)
 		set_problem(sv, cause.text);
 	release_qemu(sv);

@@ -264,8 +264,7 @@ static int make_directories(const struct container_opts *opts, struct ferry_erro
 
 		umask(mask);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "mount_points: %s: %s", *dir,
-					 strerror(-r));
+			return error_errno(err, -r, "mount_points: %s", *dir);
 	}
 	/* The store must exist before a claim writes the sidecar file into it. */
 	return store_dir_open(opts->store, true, &store, err);
@@ -292,7 +291,7 @@ static int load(struct container *ct, bool migrating, struct ferry_error *err)
 			    " %s --checkpoint-store %s --yes",
 			    ct->opts->name, ct->opts->name, ct->opts->store);
 	if (!container_is_unusable(r) || migrating)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	if (ct->opts->stale_fails)
 		return error_set(err, cause.code, -r, "on_stale='fail': %s; set on_stale=boot",
 				 cause.text);

@@ -460,7 +460,7 @@ static int try_pre_dump(struct save *save, struct ferry_error *err)
 	if (r == 0)
 		r = store_pre_dump(save, &cause);
 	if (r == -ETIMEDOUT || r == -EREMOTEIO)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	if (r < 0)
 		log_info("%s: no pre-dump: %s", ct->opts->name, cause.text);
 	return 0;
@@ -571,8 +571,7 @@ static int flush_mounts(const struct container *ct, struct ferry_error *err)
 		r = container_sync(ct, mount->dir);
 		/* NFS may deny root access, but it flushes each file when the file is closed. */
 		if (r < 0 && r != -ENOTDIR && r != -ENOENT && r != -EACCES)
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s",
-					 mount->dir, strerror(-r));
+			return error_errno(err, -r, "cannot flush %s", mount->dir);
 	}
 	return 0;
 }
@@ -892,7 +891,7 @@ static int extract_pre_dump(const struct container *ct, const char *signature,
 			   err);
 
 	if (r == 0 && !search.id[0] && search.fault.code)
-		r = error_set(err, search.fault.code, search.fault.err, "%s", search.fault.text);
+		r = error_copy(err, &search.fault);
 	if (r < 0)
 		return r == -ESTALE ? -EIO : r; /* NFS's -ESTALE is no stale checkpoint */
 	if (!search.id[0])
@@ -933,7 +932,7 @@ static int check_shares(const struct container *ct, const struct manifest *manif
 				 "%s on %s; start it there, or discard its checkpoint", cause.text,
 				 manifest->node);
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	return 0;
 }
 
@@ -1057,8 +1056,7 @@ static int fetch_over(const struct container *ct, const struct catalog_location 
 
 		store_dir_name(name, location->entry.domain, location->entry.id, suffixes[i]);
 		if (renameat(from, name, to, name) < 0)
-			r = error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: %s", tmp, name,
-				      strerror(errno));
+			r = error_errno(err, errno, "%s/%s", tmp, name);
 	}
 	io_remove_tree(tmp);
 	return r;

@@ -250,7 +250,7 @@ int container_refresh(struct container *ct, struct ferry_error *err)
 		r = ct->driver->query(ct, &info, &cause);
 	while (container_should_retry(ct, r, ct->deadline, &cause));
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	ct->info = info;
 	/* A container with another start time than the recorded one was started by hand. */
 	if (info.status == CONTAINER_STOPPED && info.started_ms &&
@@ -297,7 +297,7 @@ int container_destroy(struct container *ct, struct ferry_error *err)
 		r = ct->driver->destroy(ct, &cause);
 	while (container_should_retry(ct, r, ct->deadline, &cause));
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	ct->info.status = CONTAINER_ABSENT;
 	ct->info.pid = 0;
 	return 0;

@@ -223,7 +223,7 @@ static int open_syslog(const struct container *ct, struct ferry_error *err)
 	int fds[2], r;
 
 	if (pipe2(fds, O_CLOEXEC) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
+		return error_errno(err, errno, "pipe");
 	read_end = fds[0];
 	write_end = fds[1];
 	r = run_with_stdio(argv, NULL, (const int[]){ read_end, -1, -1 }, ct->deadline, err);
@@ -423,8 +423,7 @@ static int remove_directory(const char *dir, struct ferry_error *err)
 	if (access(root, F_OK) < 0)
 		r = io_remove_tree(dir);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot remove %s: %s", dir,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot remove %s", dir);
 	return 0;
 }
 

@@ -295,7 +295,7 @@ int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 			break;
 		/* Pass on no other code, because -ENOENT would mean that the resource is down. */
 		if (code != KERNEL_TWO_PRIMARIES)
-			return error_set(err, cause.code, EIO, "%s", cause.text);
+			return error_copy_as(err, EIO, &cause);
 		if (deadline_passed(retry_deadline))
 			return error_set(err, cause.code, EBUSY,
 					 "%s; demote it on the other node first", cause.text);
@@ -333,7 +333,7 @@ int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_dead
 		deadline_sleep(retry_deadline, RETRY_MS);
 		error_clear(&cause);
 	}
-	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+	return r < 0 ? error_copy_as(err, -r, &cause) : 0;
 }
 
 int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadline,
@@ -351,7 +351,7 @@ int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadlin
 	}
 	/* Pass on no other code, because callers take -ENOENT for a resource that is down. */
 	if (r < 0)
-		return error_set(err, cause.code, EIO, "%s", cause.text);
+		return error_copy_as(err, EIO, &cause);
 	trace_event("demoted", "%s", state->resource);
 	return 0;
 }

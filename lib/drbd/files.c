@@ -296,7 +296,7 @@ static int drbdadm_error(char *message, const char *temp, const char *text, stru
 
 static int snapshot_error(int r, struct ferry_error *err)
 {
-	error_set(err, OCF_ERR_GENERIC, -r, "cannot write to " SNAPSHOT_DIR ": %s", strerror(-r));
+	error_errno(err, -r, "cannot write to " SNAPSHOT_DIR);
 	return r;
 }
 
@@ -351,7 +351,7 @@ int drbd_files_dump(const char *text, const char *resource, const char *const en
 	if (r == -EINVAL) /* It cannot be brought up on this host. */
 		return 0;
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	*end = '\0';
 	head = *ret_xml;
 	tail = g_markup_printf_escaped("<up>%s</up></config>\n", commands);

@@ -2,7 +2,6 @@
 /* Following DRBD's event stream, which avoids a process for each state query. */
 #include <errno.h>
 #include <glib.h>
-#include <string.h>
 
 #include "lib/drbd/drbd.h"
 #include "lib/util/ocf.h"
@@ -53,7 +52,7 @@ static int process_event(struct drbd_watch *watch, struct ferry_deadline deadlin
 				 "drbdsetup events2 exited unexpectedly");
 	if (r == -ETIMEDOUT)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, -r, "drbdsetup events2: %s", strerror(-r));
+	return error_errno(err, -r, "drbdsetup events2");
 }
 
 int drbd_watch_until(struct drbd_watch *watch,

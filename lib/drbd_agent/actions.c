@@ -137,7 +137,7 @@ static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
 	r = drbd_snapshot_update(opts->resource, opts->deadline, &cause);
 	if (drbd_snapshot_read(opts->resource, conf) < 0) {
 		if (r < 0)
-			return error_set(err, cause.code, -r, "%s", cause.text);
+			return error_copy_as(err, -r, &cause);
 		/* -ENOENT would mean that the resource is not configured. */
 		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "%s: cannot read the snapshot of its configuration",
@@ -295,7 +295,7 @@ int drbd_agent_stop(const struct drbd_agent_opts *opts, struct ferry_error *err)
 	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, &cause);
 	/* A kernel without device-mapper has no gate. */
 	if (r < 0 && !(r == -ENODEV && cause.code == OCF_ERR_INSTALLED))
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	for (unsigned int i = 0; i < count; i++) {
 		r = remove_gate(opts, &gates[i], err);
 		if (r < 0)

@@ -73,7 +73,7 @@ static int take_lock(const struct view *view, enum fence_file kind, struct ferry
 {
 	const int r = fence_file_lock(view->opts->resource, kind);
 
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "cannot lock: %s", strerror(-r)) : 0;
+	return r < 0 ? error_errno(err, -r, "cannot lock") : 0;
 }
 
 /* Take the lock FENCE_FILE_UPDATE, and read DRBD's state into VIEW. */
@@ -730,7 +730,7 @@ int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
 	 */
 	others = fence_exclude(opts, &cause);
 	if (others < 0)
-		return error_set(err, cause.code, -others, "%s", cause.text);
+		return error_copy_as(err, -others, &cause);
 	return r;
 }
 
@@ -900,8 +900,7 @@ int fence_outdate_peer(const struct fence_opts *opts,
 	int r;
 
 	if (override < 0)
-		return error_set(err, OCF_ERR_GENERIC, -override, "cannot lock: %s",
-				 strerror(-override));
+		return error_errno(err, -override, "cannot lock");
 	r = drbd_get_state(opts->resource, opts->deadline, &state, err);
 	if (r < 0)
 		return r;

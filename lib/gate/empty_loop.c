@@ -69,8 +69,7 @@ int empty_loop_create(unsigned int block_size, dev_t *ret_dev, struct ferry_erro
 	int r = -EBUSY;
 
 	if (file < 0)
-		return error_set(err, OCF_ERR_GENERIC, -file, "cannot create a memfd: %s",
-				 strerror(-file));
+		return error_errno(err, -file, "cannot create a memfd");
 	control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
 	if (control < 0)
 		return error_set(err, OCF_ERR_INSTALLED, errno,
@@ -79,8 +78,7 @@ int empty_loop_create(unsigned int block_size, dev_t *ret_dev, struct ferry_erro
 	for (int i = 0; i < ATTEMPTS_MAX && (r == -EBUSY || r == -ENXIO); i++)
 		r = configure_free_device(control, &config, ret_dev);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot set up a loop device: %s",
-				 strerror(-r));
+		return error_errno(err, -r, "cannot set up a loop device");
 	return r;
 }
 

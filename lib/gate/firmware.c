@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "lib/gate/device.h"
@@ -51,8 +50,7 @@ static void replica_close(struct replica *replica)
 
 static int io_error(const char *resource, int r, struct ferry_error *err)
 {
-	error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot access the firmware state: %s", resource,
-		  strerror(-r));
+	error_errno(err, -r, "%s: cannot access the firmware state", resource);
 	return r;
 }
 
@@ -161,8 +159,7 @@ static int read_file(const char *path, GBytes **ret_bytes, struct ferry_error *e
 	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
 
 	if (r < 0 && r != -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot read %s", path);
 	if (len > 0)
 		*ret_bytes = g_bytes_new_take(take_ptr(data), len);
 	return 0;
@@ -227,8 +224,7 @@ static int flush_files(const struct firmware_source *source, const struct firmwa
 		else
 			r = io_sync(dir);
 		if (r < 0 && r != -ENOENT) /* libvirt may have deleted it since */
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s",
-					 source->paths[i], strerror(-r));
+			return error_errno(err, -r, "cannot flush %s", source->paths[i]);
 	}
 	return 0;
 }

@@ -59,8 +59,7 @@ static int drop_caches(const char *path, struct ferry_error *err)
 	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0 || ioctl(fd, BLKFLSBUF, 0) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot drop the caches of %s: %s",
-				 path, strerror(errno));
+		return error_errno(err, errno, "cannot drop the caches of %s", path);
 	return 0;
 }
 
@@ -269,9 +268,8 @@ static int check_lower_device(const struct gate_device *gate, struct ferry_error
 				 "%s: cannot open without a device and a size", gate->name);
 	r = blockdev_sectors(gate->major, gate->minor, &sectors);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "%s: cannot read the size of device %u:%u: %s", gate->name,
-				 gate->major, gate->minor, strerror(-r));
+		return error_errno(err, -r, "%s: cannot read the size of device %u:%u", gate->name,
+				   gate->major, gate->minor);
 	if (sectors < gate->sectors)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: device %u:%u has only %" PRIu64 " of %" PRIu64 " sectors",

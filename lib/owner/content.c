@@ -12,7 +12,6 @@
 #include "lib/owner/content_size.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 /* Note that data of TYPE reaches up to the offset END. */
 static void extend(struct content *content, const char *type, uint64_t end)
@@ -121,7 +120,6 @@ int content_probe(const char *path, struct content *ret_content, struct ferry_er
 	*ret_content = (struct content){ .end = 0 };
 	r = fd < 0 ? -errno : probe_fd(fd, ret_content);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot probe %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot probe %s", path);
 	return 0;
 }

@@ -100,8 +100,7 @@ static int area_open(struct area *area, const struct request *req, struct ferry_
 
 static int record_io_error(const char *operation, int r, struct ferry_error *err)
 {
-	error_set(err, OCF_ERR_GENERIC, -r, "cannot %s the owner record: %s", operation,
-		  strerror(-r));
+	error_errno(err, -r, "cannot %s the owner record", operation);
 	return r;
 }
 

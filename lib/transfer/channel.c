@@ -244,7 +244,7 @@ static int recover_remote_error(struct channel *channel, int r, struct ferry_err
 	if (!channel->remote_error)
 		return r;
 	error_clear(err);
-	return error_set(err, cause.code, cause.err, "%s", cause.text);
+	return error_copy(err, &cause);
 }
 
 int channel_send_frame(struct channel *channel, const unsigned char *frame, size_t len,
@@ -257,7 +257,7 @@ int channel_send_frame(struct channel *channel, const unsigned char *frame, size
 	r = send_all(channel, frame, len, &cause);
 	if (r < 0) {
 		r = recover_remote_error(channel, r, &cause);
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	}
 	/* Byte 5 of the header is the low byte of the frame's type. */
 	channel->counts.frames_out[frame[5] < FRAME_TYPES ? frame[5] : 0]++;
@@ -307,7 +307,7 @@ int channel_recv_header(struct channel *channel, struct frame_header *ret_header
 		return error_set(err, OCF_ERR_GENERIC, EPROTO,
 				 "peer requires TLS; use --plain on both ends or neither");
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	r = frame_decode_header(raw, &header, err);
 	if (r < 0)
 		return r;

@@ -44,12 +44,10 @@ static int open_parent(const char *root, const char *name, bool create, int *ret
 	if (create)
 		r = io_make_dirs(root, 0700);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot create directory %s: %s", root,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot create directory %s", root);
 	dir = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (dir < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot open directory %s: %s", root,
-				 strerror(errno));
+		return error_errno(err, errno, "cannot open directory %s", root);
 
 	for (; (slash = strchr(name, '/')); name = slash + 1) {
 		char component[NAME_MAX + 1];
@@ -58,9 +56,8 @@ static int open_parent(const char *root, const char *name, bool create, int *ret
 		snprintf(component, sizeof component, "%.*s", (int)(slash - name), name);
 		next = open_dir(dir, component, create);
 		if (next < 0)
-			return error_set(err, OCF_ERR_GENERIC, -next,
-					 "cannot open directory %s below %s: %s", component, root,
-					 strerror(-next));
+			return error_errno(err, -next, "cannot open directory %s below %s",
+					   component, root);
 		close(dir);
 		dir = next;
 	}
@@ -158,8 +155,7 @@ int destination_local(const char *path, struct destination *ret_dest, struct fer
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid file name \"%s\"", path);
 	dest.dir = open(dest.dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (dest.dir < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot open directory %s: %s",
-				 dest.dir_path, strerror(errno));
+		return error_errno(err, errno, "cannot open directory %s", dest.dir_path);
 	snprintf(dest.name, sizeof dest.name, "%s", leaf);
 	snprintf(dest.part, sizeof dest.part, ".%.240s.part", leaf);
 	*ret_dest = dest;
@@ -175,8 +171,7 @@ void destination_close(struct destination *dest)
 static int destination_error(const struct destination *dest, const char *name, const char *action,
 			     int errnum, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, errnum, "cannot %s %s/%s: %s", action,
-			 dest->dir_path, name, strerror(errnum));
+	return error_errno(err, errnum, "cannot %s %s/%s", action, dest->dir_path, name);
 }
 
 /* Open and lock the partial file. Retry if it was pruned before the lock was taken. */
@@ -263,8 +258,7 @@ static int reserve_space(const struct destination *dest, int fd, uint64_t alloca
 	if (r == 0 || r == EOPNOTSUPP || r == ENOSYS)
 		return 0;
 	release_reserved(fd); /* fallocate() may have succeeded in part */
-	return error_set(err, OCF_ERR_GENERIC, r, "cannot reserve space for %s in %s: %s",
-			 dest->name, dest->dir_path, strerror(r));
+	return error_errno(err, r, "cannot reserve space for %s in %s", dest->name, dest->dir_path);
 }
 
 /* Once the manifest exists the checkpoint is complete, and both of its files are immutable. */

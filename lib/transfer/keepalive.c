@@ -82,6 +82,6 @@ int keepalive_run(struct channel *channel, int (*fn)(void *arg, struct ferry_err
 	if (task.result < 0)
 		return task.result;
 	if (r < 0)
-		return error_set(err, cause.code, cause.err, "%s", cause.text);
+		return error_copy(err, &cause);
 	return 0;
 }

@@ -13,7 +13,6 @@
 #include "lib/transfer/serve.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
-#include "lib/util/ocf.h"
 
 /* Selects the files that may be removed once they are old enough. */
 typedef bool (*name_filter_fn)(const char *name);
@@ -81,8 +80,7 @@ static void prune(const char *path, name_filter_fn matches, int64_t age_ms, int 
 	else if (errno != ENOENT)
 		r = -errno;
 	if (r < 0)
-		error_set(err, OCF_ERR_GENERIC, -r, "cannot prune unfinished transfers in %s: %s",
-			  path, strerror(-r));
+		error_errno(err, -r, "cannot prune unfinished transfers in %s", path);
 }
 
 int transfer_prune(const struct serve_opts *opts, int64_t age_ms, struct ferry_error *err)
@@ -95,6 +93,6 @@ int transfer_prune(const struct serve_opts *opts, int64_t age_ms, struct ferry_e
 		store_dir_remove_partial(*store, NULL, age_ms, &cause);
 	prune(opts->run, is_table, 0, 1, &cause);
 	if (cause.code)
-		return error_set(err, cause.code, cause.err, "%s", cause.text);
+		return error_copy(err, &cause);
 	return 0;
 }

@@ -371,7 +371,7 @@ static int session_run(struct session *session, struct ferry_error *err)
 		if (r == -ECONNRESET)
 			return 0;
 		if (r < 0)
-			return error_set(err, cause.code, -r, "%s", cause.text);
+			return error_copy_as(err, -r, &cause);
 		r = dispatch_request(session, &header, err);
 		session->status->name[0] = '\0';
 		if (r < 0)
@@ -425,5 +425,5 @@ int transfer_serve(int fd, const struct serve_opts *opts, struct ferry_error *er
 		channel_abort(session.channel, stop_errno ? FRAME_CANCEL : FRAME_REFUSED, &cause);
 	if (session.peer[0])
 		error_context(&cause, "%s", session.peer);
-	return error_set(err, cause.code, -r, "%s", cause.text);
+	return error_copy_as(err, -r, &cause);
 }

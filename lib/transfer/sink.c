@@ -18,8 +18,7 @@ static int write_error(int r, uint64_t offset, struct ferry_error *err)
 	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
 				 "no space left after %" PRIu64 " bytes", offset);
-	return error_set(err, OCF_ERR_GENERIC, -r, "write failed at offset %" PRIu64 ": %s", offset,
-			 strerror(-r));
+	return error_errno(err, -r, "write failed at offset %" PRIu64, offset);
 }
 
 /*

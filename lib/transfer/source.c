@@ -21,8 +21,7 @@ int source_open(const char *path, bool growing, struct source *ret_source, struc
 	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 
 	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot open %s: %s", path,
-				 strerror(errno));
+		return error_errno(err, errno, "cannot open %s", path);
 	return source_from_fd(fd, path, growing, ret_source, err);
 }
 
@@ -34,15 +33,13 @@ int source_from_fd(int fd, const char *path, bool growing, struct source *ret_so
 	off_t size;
 
 	if (fstat(fd, &st) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot stat %s: %s", path,
-				 strerror(errno));
+		return error_errno(err, errno, "cannot stat %s", path);
 	if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s is not a regular file or block device", path);
 	size = lseek(fd, 0, SEEK_END);
 	if (size < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot get the size of %s: %s", path,
-				 strerror(errno));
+		return error_errno(err, errno, "cannot get the size of %s", path);
 	if ((uint64_t)size > FRAME_SIZE_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG,
 				 "%s exceeds the limit of 4 TiB; send it in parts", path);

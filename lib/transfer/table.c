@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/random.h>
@@ -34,8 +33,7 @@ static int map_table(struct table *table, int fd, uint64_t chunks, struct ferry_
 			     MAP_SHARED | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
 
 	if (mapping == MAP_FAILED)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot map digest table: %s",
-				 strerror(errno));
+		return error_errno(err, errno, "cannot map digest table");
 	table->header = mapping;
 	table->digests = (_Atomic uint64_t *)((unsigned char *)mapping + HEADER_SIZE);
 	table->chunks = chunks;
@@ -101,9 +99,7 @@ int table_create(const char *run_dir, const struct frame_request *request, uint6
 		snprintf(table.path, sizeof table.path, "%s/%s", run_dir, ret_token);
 		fd = create_file(run_dir, table.path, size);
 		if (fd < 0)
-			return error_set(err, OCF_ERR_GENERIC, -fd,
-					 "cannot create digest table in %s: %s", run_dir,
-					 strerror(-fd));
+			return error_errno(err, -fd, "cannot create digest table in %s", run_dir);
 	}
 	r = map_table(&table, fd, capacity_for(size), err);
 	if (r < 0) {

@@ -218,7 +218,7 @@ int streams_run(struct xfer *xfer, int count, stream_fn fn, void *arg, struct fe
 			failed = &streams[i];
 	if (!failed)
 		return 0;
-	return error_set(err, failed->error.code, -failed->result, "%s", failed->error.text);
+	return error_copy_as(err, -failed->result, &failed->error);
 }
 
 /*
@@ -319,5 +319,5 @@ int xfer_retry(struct xfer *xfer, xfer_attempt_fn attempt, void *arg,
 		cancel_all(xfer, &cause);
 	disconnect_all(xfer);
 	error_context(&cause, "%s", opts->node);
-	return error_set(err, cause.code, -r, "%s", cause.text);
+	return error_copy_as(err, -r, &cause);
 }

@@ -60,14 +60,13 @@ int bounded_begin(const char *what, bounded_fn fn, void *arg, const void *reply,
 	shared = mmap(NULL, sizeof *shared + size, PROT_READ | PROT_WRITE,
 		      MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (shared == MAP_FAILED)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", what, strerror(errno));
+		return error_errno(err, errno, "%s", what);
 	if (size > 0)
 		memcpy(shared->reply, reply, size);
 
 	pid = fork();
 	if (pid < 0) {
-		int r = error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot fork: %s", what,
-				  strerror(errno));
+		int r = error_errno(err, errno, "%s: cannot fork", what);
 
 		munmap(shared, sizeof *shared + size);
 		return r;
@@ -95,7 +94,7 @@ static int propagate(int result, const struct ferry_error *cause, struct ferry_e
 		return result;
 	if (!cause->code)
 		return error_set(err, OCF_ERR_GENERIC, -result, "%s", strerror(-result));
-	return error_set(err, cause->code, -result, "%s", cause->text);
+	return error_copy_as(err, -result, cause);
 }
 
 static int wait_for_result(const struct bounded *call, void *reply, struct ferry_deadline deadline,
@@ -177,7 +176,6 @@ int bounded_output_end(struct bounded_output *output, size_t max, struct ferry_d
 		return r;
 	r = lseek(fd, 0, SEEK_SET) < 0 ? -errno : io_read_fd(fd, max, ret_text, NULL);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read a child's reply: %s",
-				 strerror(-r));
+		return error_errno(err, -r, "cannot read a child's reply");
 	return 0;
 }

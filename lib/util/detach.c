@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -86,12 +85,12 @@ int detach_run(detach_fn fn, void *arg, struct ferry_error *err)
 	pid_t pid;
 
 	if (pipe2(fds, O_CLOEXEC) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
+		return error_errno(err, errno, "pipe");
 	read_end = fds[0];
 	write_end = fds[1];
 	pid = fork();
 	if (pid < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "fork: %s", strerror(errno));
+		return error_errno(err, errno, "fork");
 	if (pid == 0) {
 		close(read_end);
 		worker_main(fn, arg, write_end);

@@ -29,6 +29,27 @@ int error_set(struct ferry_error *err, int code, int errnum, const char *fmt, ..
 	return -errnum;
 }
 
+int error_errno(struct ferry_error *err, int errnum, const char *fmt, ...)
+{
+	char text[sizeof err->text];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof text, fmt, ap);
+	va_end(ap);
+	return error_set(err, OCF_ERR_GENERIC, errnum, "%s: %s", text, strerror(errnum));
+}
+
+int error_copy(struct ferry_error *err, const struct ferry_error *cause)
+{
+	return error_copy_as(err, cause->err, cause);
+}
+
+int error_copy_as(struct ferry_error *err, int errnum, const struct ferry_error *cause)
+{
+	return error_set(err, cause->code, errnum, "%s", cause->text);
+}
+
 void error_context(struct ferry_error *err, const char *fmt, ...)
 {
 	char prefix[256], cause[sizeof err->text];
@@ -55,5 +76,5 @@ int file_error(const char *path, int result, struct ferry_error *err)
 {
 	if (result >= 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, -result, "%s: %s", path, strerror(-result));
+	return error_errno(err, -result, "%s", path);
 }

@@ -74,8 +74,7 @@ int findings_report(struct findings *findings, struct ferry_error *err)
 	if (count == 0)
 		return 0;
 	if (count == 1)
-		return error_set(err, findings->worst.code, findings->worst.err, "%s",
-				 findings->worst.text);
+		return error_copy(err, &findings->worst);
 	if (count > FINDINGS_MAX)
 		log_error("and %zu more problems", count - FINDINGS_MAX);
 	return error_set(err, findings->worst.code, findings->worst.err, "1 of %zu problems: %s",

@@ -105,15 +105,13 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 	int r;
 
 	if (pidfd < 0 && pidfd != -ESRCH)
-		return error_set(err, OCF_ERR_GENERIC, -pidfd, "cannot watch process %ld: %s",
-				 (long)pid, strerror(-pidfd));
+		return error_errno(err, -pidfd, "cannot watch process %ld", (long)pid);
 	/* Check after opening the pidfd: the PID may have been reused. */
 	if (pidfd < 0 || !proc_alive(pid, start))
 		return 0;
 	r = wait_for_exit(pidfd, deadline);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot watch process %ld: %s",
-				 (long)pid, strerror(-r));
+		return error_errno(err, -r, "cannot watch process %ld", (long)pid);
 	if (r == 0 && proc_alive(pid, start))
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 				 "process %ld did not exit in time", (long)pid);
@@ -128,8 +126,7 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
 	if (pidfd == -ESRCH)
 		return 0;
 	if (pidfd < 0)
-		return error_set(err, OCF_ERR_GENERIC, -pidfd, "cannot watch process %ld: %s",
-				 (long)pid, strerror(-pidfd));
+		return error_errno(err, -pidfd, "cannot watch process %ld", (long)pid);
 	syscall(SYS_pidfd_send_signal, pidfd, SIGTERM, NULL, 0);
 	if (wait_for_exit(pidfd, deadline_in(remaining_ms / 3)) > 0)
 		return 0;

@@ -54,8 +54,7 @@ int ringbuf_create(size_t capacity, struct ringbuf **ret_ring, struct ferry_erro
 
 	/* With ftruncate(), a lack of memory would raise SIGBUS in the middle of a stop. */
 	if (fd < 0 || fallocate(fd, 0, 0, (off_t)(HEADER_SIZE + capacity)) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot allocate a ring buffer: %s",
-				 strerror(errno));
+		return error_errno(err, errno, "cannot allocate a ring buffer");
 	ring = ringbuf_map(fd, capacity, PROT_READ | PROT_WRITE, err);
 	if (!ring)
 		return -ENOMEM;

@@ -208,7 +208,7 @@ static int child_spawn(const char *const argv[], const char *const extra_env[], 
 				 strerror(-r));
 	r = fork_exec(path, argv, env, stdio, ret_child);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot run %s: %s", path, strerror(-r));
+		return error_errno(err, -r, "cannot run %s", path);
 	return 0;
 }
 
@@ -311,8 +311,7 @@ static int child_finish(struct child *child, const char *name, struct ferry_dead
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s printed more than %d bytes", name,
 				 RUN_OUTPUT_MAX);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read from %s: %s", name,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot read from %s", name);
 
 	close_fd(&child->pidfd); /* the PID may be reused now, and must not be killed */
 	ret_result->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
@@ -347,8 +346,7 @@ int run_with_input(const char *const argv[], const char *input, struct ferry_dea
 	else
 		r = io_pwrite_all(fd, input, strlen(input), 0);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot create stdin: %s", argv[0],
-				 strerror(-r));
+		return error_errno(err, -r, "%s: cannot create stdin", argv[0]);
 	r = child_spawn(argv, NULL, (const int[]){ fd, CAPTURE, CAPTURE }, &child, err);
 	if (r < 0)
 		return r;
@@ -481,8 +479,7 @@ int run_feed_open(const char *const argv[], struct run_feed **ret_feed, struct f
 	int fds[2], r;
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot create stdin: %s",
-				 argv[0], strerror(errno));
+		return error_errno(err, errno, "%s: cannot create stdin", argv[0]);
 	parent_end = fds[0];
 	child_end = fds[1];
 	r = child_spawn(argv, NULL, (const int[]){ child_end, CAPTURE, CAPTURE }, &feed->child,

@@ -43,8 +43,7 @@ int secret_read(const char *path, struct secret *ret_secret, struct ferry_error 
 	secret = g_malloc((size_t)st.st_size);
 	r = io_pread_all(fd, secret, (size_t)st.st_size, 0);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "key %s: cannot read: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "key %s: cannot read", path);
 	ret_secret->bytes = take_ptr(secret);
 	ret_secret->len = (size_t)st.st_size;
 	return 0;

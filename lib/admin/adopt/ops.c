@@ -136,8 +136,7 @@ static int add_digest(struct json_object *reply, const char *key, const char *pa
 	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
 
 	if (r < 0 && r != -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot read %s", path);
 	if (len == 0)
 		return 0;
 	digest = g_compute_checksum_for_data(G_CHECKSUM_SHA256, (const guchar *)data, len);

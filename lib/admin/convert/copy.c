@@ -209,8 +209,7 @@ static int flush_copies(const struct conversion *conv, struct ferry_error *err)
 		if (r == 0 && conv->to_plain)
 			r = io_sync(dir);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", path,
-					 strerror(-r));
+			return error_errno(err, -r, "cannot flush %s", path);
 	}
 	return 0;
 }

@@ -109,8 +109,7 @@ int zero_range(int fd, uint64_t offset, struct ferry_error *err)
 	uint64_t range[] = { offset, OWNER_AREA };
 
 	if (fd < 0 || ioctl(fd, BLKZEROOUT, range) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot clear the new volume: %s",
-				 strerror(errno));
+		return error_errno(err, errno, "cannot clear the new volume");
 	return 0;
 }
 

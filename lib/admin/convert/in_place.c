@@ -205,8 +205,7 @@ static int drop_cache(const struct conversion *conv, unsigned int i, struct ferr
 		return 0;
 	if (fd >= 0 && ioctl(fd, BLKFLSBUF, 0) == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, errno, "cannot drop the cache of %s: %s", path,
-			 strerror(errno));
+	return error_errno(err, errno, "cannot drop the cache of %s", path);
 }
 
 static bool is_on_destinations(const void *arg, const struct domxml *def)

@@ -94,7 +94,7 @@ static int clean_peers(const struct conversion *conv, const struct node_op *op,
 		if (r == 0)
 			continue;
 		if (r != -EHOSTUNREACH || !skip_lost)
-			return error_set(err, cause.code, -r, "%s", cause.text);
+			return error_copy_as(err, -r, &cause);
 		log_warning("%s", cause.text);
 		if (op == &definition_op_release)
 			log_warning("if %s returns, delete %s there if it uses DRBD resource %s",

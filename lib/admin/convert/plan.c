@@ -343,7 +343,7 @@ static int check_connections(const struct conversion *conv, char *const *params,
 	 */
 	if (r != -ENODATA && g_str_equal(preflight_transport(params), "tls"))
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s; run: ferry setup", cause.text);
-	return error_set(err, cause.code, -r, "%s", cause.text);
+	return error_copy_as(err, -r, &cause);
 }
 
 /* Check that each node with a replica could run the guest as it will be after the conversion. */

@@ -3,7 +3,6 @@
 #include "lib/admin/convert/relaunch.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/gate/firmware.h"
@@ -85,8 +84,7 @@ static int flush_disks(const struct domxml *def, struct ferry_error *err)
 		int r = disk_xml_is_copied(disk) ? io_sync(disk->source) : 0;
 
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s",
-					 disk->source, strerror(-r));
+			return error_errno(err, -r, "cannot flush %s", disk->source);
 	}
 	return 0;
 }

@@ -52,7 +52,7 @@ static int find_resources(const struct conversion *conv, const struct convert_op
 				  &resources->removal, &cause);
 	if (r == -ENOENT)
 		return 0;
-	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 1;
+	return r < 0 ? error_copy_as(err, -r, &cause) : 1;
 }
 
 int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,

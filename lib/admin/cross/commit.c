@@ -371,7 +371,7 @@ int cross_recover(const char *domain, enum cross_override override, const struct
 	if (overridden)
 		r = override_state(&end, override, err);
 	else if (r < 0)
-		error_set(err, cause.code, -r, "%s", cause.text);
+		error_copy_as(err, -r, &cause);
 	*ret_outcome = cross_get_outcome(&end);
 	ret_outcome->overridden = overridden;
 	return r;

@@ -462,7 +462,7 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 			r = check_transport(plan, *node, err);
 		} else if (r == -EEXIST) {
 			/* The guest's name, UUID or TPM path is in use there. */
-			error_set(err, cause.code, EEXIST, "%s", cause.text);
+			error_copy_as(err, EEXIST, &cause);
 		} else if (g_strv_contains((const char *const *)named, *node)) {
 			error_set(err, cause.code, -r,
 				  "peers names a node that cannot run the guest: %s", cause.text);

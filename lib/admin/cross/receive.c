@@ -38,8 +38,7 @@ static int flush(const char *path, struct ferry_error *err)
 	if (r == 0 && !g_str_has_prefix(path, "/dev/"))
 		r = io_sync(dir);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot flush %s", path);
 	return 0;
 }
 

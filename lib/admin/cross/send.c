@@ -167,7 +167,7 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 			      &cause);
 	/* -ENOENT means that the guest has no resource, which read_guest() verifies. */
 	if (r < 0 && r != -ENOENT)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	if (cib && r == 0) {
 		guest = view.guests->pdata[0];
 		state_get(&view, guest, &state);
@@ -811,7 +811,7 @@ int cross_send(const struct cross_request *request, const struct cross_opts *opt
 	if (r == 0 && !request->dry_run) {
 		r = transfer(&sender, &failure);
 		if (sender.end.record.state == CROSS_NONE)
-			error_set(err, failure.code, -r, "%s", failure.text);
+			error_copy_as(err, -r, &failure);
 		else
 			r = conclude(&sender, &failure, err);
 	}

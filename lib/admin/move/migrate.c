@@ -242,7 +242,7 @@ static int await_move(struct move *move, const char *source, const char *target,
 						 "cancelled; %s is still running on %s",
 						 move->guest->id, source);
 			if (r != -EALREADY)
-				return error_set(err, cause.code, -r, "%s", cause.text);
+				return error_copy_as(err, -r, &cause);
 			log_warning("%s", cause.text);
 			may_cancel = false;
 		}

@@ -208,7 +208,7 @@ static int check_scheduler(struct check *check, struct ferry_error *err)
 	r = scheduler_predict(cib, check->guest, check->deadline, &prediction, &after, &cause);
 	/* -ELOOP means that Pacemaker cannot execute all of its plan, which is a finding. */
 	if (r < 0 && r != -ELOOP)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	there = r == 0 && strcmp(prediction.node, target) == 0;
 	check->live = there && prediction.migrates && check->guest->kind == GUEST_VM;
 	if (there)

@@ -95,8 +95,7 @@ int session_open(const char *host, const char *verb, const char *const *sockets,
 	if (!name_valid(host))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "not a valid host name");
 	if (log_fd < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot run ssh: %s",
-				 strerror(errno));
+		return error_errno(err, errno, "cannot run ssh");
 	own = fds[0];
 	other = fds[1];
 	r = run_process_start((const char *const *)argv, (int[]){ other, other, log_fd }, &ssh,

@@ -84,7 +84,7 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	if (r == -ENOENT)
 		return 0;
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	r = kernel_is_stale(&conf, deadline, err);
 	if (r < 0)
 		return r;

@@ -111,8 +111,7 @@ static int read_config(const char *path, char **ret_text, struct ferry_error *er
 	if (r == -ENOENT)
 		*ret_text = g_strdup("");
 	else if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot read %s", path);
 	return 0;
 }
 
@@ -125,8 +124,7 @@ static int write_config(const char *path, const char *text, struct ferry_error *
 	int r = io_replace_file(target ? target : path, text, strlen(text), mode);
 
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot write %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot write %s", path);
 	return 0;
 }
 

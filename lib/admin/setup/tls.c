@@ -152,8 +152,7 @@ static int list_names(enum tls_identity identity, const char *node, char ***ret_
 	GPtrArray *names;
 
 	if (getifaddrs(&list) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list the addresses: %s",
-				 strerror(errno));
+		return error_errno(err, errno, "cannot list the addresses");
 	names = g_ptr_array_new();
 	g_ptr_array_add(names, g_strdup(node));
 	add_name(names, g_get_host_name());
@@ -264,8 +263,8 @@ int tls_install(enum tls_identity identity, const char *peers, bool dry_run,
 	if (r < 0 && dry_run)
 		return 1;
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s's credentials in %s: %s",
-				 id->name, issued.dir, strerror(-r));
+		return error_errno(err, -r, "cannot read %s's credentials in %s", id->name,
+				   issued.dir);
 
 	for (const struct identity_file *f = id->files; f < id->files + IDENTITY_FILES; f++) {
 		g_autofree char *text = format_file(record, f->content, peers);
@@ -280,8 +279,7 @@ int tls_install(enum tls_identity identity, const char *peers, bool dry_run,
 			break;
 		r = write_file(f->path, text, mode, owner.st_gid);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot write %s: %s", f->path,
-					 strerror(-r));
+			return error_errno(err, -r, "cannot write %s", f->path);
 	}
 	return changed;
 }

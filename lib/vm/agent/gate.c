@@ -130,7 +130,7 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 	if (r == -ENODEV && cause.code == OCF_ERR_INSTALLED)
 		return 0; /* a kernel without device-mapper has no gates */
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 
 	r = gate_find_unclosed(&gates, &open, &leftover, err);
 	if (open && opts->domain) {

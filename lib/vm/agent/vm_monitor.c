@@ -227,11 +227,11 @@ static int query_libvirt(struct vm_ctx *vm, struct monitor_result *result, struc
 	if (r == 0)
 		return 0;
 	if (!virt_status_active(vm->domain, &status))
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	result->state = status.state;
 	result->code = state_to_ocf(vm, status.state, &status.meta, &result->reason);
 	if (result->code == OCF_NOT_RUNNING)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	if (result->code == OCF_SUCCESS) {
 		result->code = OCF_DEGRADED;
 		error_set(&result->reason, OCF_DEGRADED, 0, "%s: %s, but: %s", vm->domain,
@@ -376,7 +376,7 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 		log_warning("%s", cause.text); /* not running; a start will report the error */
 		r = 0;
 	} else {
-		error_set(err, cause.code, -r, "%s", cause.text);
+		error_copy_as(err, -r, &cause);
 	}
 	*ret_code = result.code;
 	if (ret_state)

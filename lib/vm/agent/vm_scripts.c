@@ -84,7 +84,7 @@ int vm_scripts_begin(const struct vm_ctx *vm, bool wait, struct ferry_error *err
 		deadline_sleep(opts->deadline, RETRY_MS);
 		if (r == -ENOEXEC || deadline_passed(opts->deadline)) {
 			statefile_write(&state_file, opts->instance, FAILED, NULL);
-			return error_set(err, cause.code, -r, "%s", cause.text);
+			return error_copy_as(err, -r, &cause);
 		}
 	}
 }

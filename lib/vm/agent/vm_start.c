@@ -116,8 +116,7 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	int r;
 
 	if (vm->config_error.code && !cache_has_all_disks(vm))
-		return error_set(err, vm->config_error.code, vm->config_error.err, "%s",
-				 vm->config_error.text);
+		return error_copy(err, &vm->config_error);
 	r = vm_xml_validate(vm->opts, vm->xml, vm->xml_len, err);
 	if (r < 0) {
 		error_context(err, "config='%s'", vm->opts->config);
@@ -396,7 +395,7 @@ static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
 static int guard_begin(struct guard *guard, struct ferry_error *err)
 {
 	if (pipe2(guard->pipe, O_CLOEXEC) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
+		return error_errno(err, errno, "pipe");
 	return detach_run(guard_main, guard, err);
 }
 

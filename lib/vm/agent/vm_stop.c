@@ -159,7 +159,7 @@ static int save_held(struct vm_ctx *vm, struct ferry_error *err)
 	if (storage_check_replicated(vm, NULL, &cause) == 0 && vm_checkpoint_held(vm, &cause) == 0)
 		return 0;
 	if (vm->opts->full_fails || vm->opts->must_save)
-		return error_set(err, cause.code, cause.err, "%s", cause.text);
+		return error_copy(err, &cause);
 	log_error("%s: cannot save the held guest, discarding its memory: %s", vm->domain,
 		  cause.text);
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
@@ -450,7 +450,7 @@ static int stop_via_libvirt(void *arg, void *reply, struct ferry_error *err)
 	*ret_needs_recovery = r < 0;
 	if (vm_ctx_connect(vm, &cause) < 0) {
 		error_clear(err);
-		return error_set(err, cause.code, cause.err, "%s", cause.text);
+		return error_copy(err, &cause);
 	}
 	/* -EBUSY means that a migration worker is still running. */
 	if (r == -EBUSY || (r < 0 && job->opts->must_save))
@@ -493,7 +493,7 @@ static int stop_active(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_needs_
 	if (r == 0)
 		return 0;
 	if (must_keep_memory(vm))
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	log_warning("%s: %s", vm->domain, cause.text);
 	return 0;
 }
@@ -688,7 +688,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		/* A namesake, or a missing or invalid file, must not get the node fenced. */
 		log_warning("%s; its guest is not on this node, nothing to stop", cause.text);
 	} else {
-		return error_set(err, cause.code, cause.err, "%s", cause.text);
+		return error_copy(err, &cause);
 	}
 
 	if (unconfirmed) {

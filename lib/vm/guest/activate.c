@@ -67,7 +67,7 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 	    store_is_dead(ret_store, domain, ctx->deadline))
 		return -ENOENT;
 	if (r < 0)
-		return error_set(err, cause.code, cause.err, "%s", cause.text);
+		return error_copy(err, &cause);
 	/* If owner_seal() has failed half-way, the record's nonce is still the manifest's claim. */
 	if (ret_manifest->epoch != owner->epoch ||
 	    (strcmp(ret_manifest->nonce, owner->nonce) != 0 &&

@@ -16,7 +16,6 @@
 #include "lib/util/detach.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
@@ -91,8 +90,7 @@ int firmware_read_file(const char *path, GBytes **ret_bytes, struct ferry_error 
 
 	*ret_bytes = r < 0 || len == 0 ? NULL : g_bytes_new_take(take_ptr(data), len);
 	if (r < 0 && r != -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot read %s", path);
 	return 0;
 }
 
@@ -169,8 +167,7 @@ int firmware_write_file(const char *path, GBytes *bytes, struct ferry_error *err
 	if (r == 0 && (ftruncate(fd, (off_t)len) < 0 || fsync(fd) < 0))
 		r = -errno;
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot write %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot write %s", path);
 	trace_event("firmware-installed", "%s", path);
 	return 0;
 }
@@ -190,8 +187,7 @@ int firmware_install(const char *resource, const char *uuid, const struct domxml
 		if (firmware_keep_copy(uuid, i, path, replica.files[i]) < 0)
 			r = io_set_aside(path);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot rename %s: %s", path,
-					 strerror(-r));
+			return error_errno(err, -r, "cannot rename %s", path);
 		r = firmware_write_file(path, replica.files[i], err);
 	}
 	return r;
@@ -264,8 +260,7 @@ static int open_events(struct replicator *rep, struct ferry_error *err)
 	    (files->nvram[0] &&
 	     inotify_add_watch(changes, files->nvram, IN_MODIFY | IN_ATTRIB) < 0) ||
 	    (files->tpm[0] && inotify_add_watch(changes, tpm_dir, IN_MODIFY | IN_MOVED_TO) < 0))
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot watch the firmware files: %s",
-				 strerror(errno));
+		return error_errno(err, errno, "cannot watch the firmware files");
 	return 0;
 }
 
@@ -319,8 +314,7 @@ static int rescue_nvram(const struct replicator *rep, struct ferry_error *err)
 	lseek(rep->nvram, 0, SEEK_SET);
 	r = io_read_fd(rep->nvram, FIRMWARE_FILE_MAX, &data, &len);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read the deleted %s: %s", path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot read the deleted %s", path);
 	bytes = g_bytes_new_take(data, len);
 	return firmware_write_file(path, bytes, err);
 }

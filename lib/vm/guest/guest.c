@@ -249,7 +249,7 @@ static int volume_read(const struct owner_store *store, const struct run_meta *m
 	int r = owner_backend_drbd.read(store, meta, ret_found, ret_owner, err);
 
 	if (r == 0 && !*ret_found && tracked < 0)
-		return error_set(err, cause.code, -tracked, "%s", cause.text);
+		return error_copy_as(err, -tracked, &cause);
 	return r;
 }
 

@@ -100,7 +100,7 @@ static int commit_late(struct vm_ctx *vm, struct migration_record *record, struc
 		return migration_advance(record, MIGRATION_EV_CLOSED, err);
 	}
 	if (r < 0)
-		return error_set(err, problem.code, -r, "%s", problem.text);
+		return error_copy_as(err, -r, &problem);
 	return migration_advance(record, MIGRATION_EV_COMMITTED, err);
 }
 

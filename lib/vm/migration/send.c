@@ -344,7 +344,7 @@ static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline
 	    (r == -ETIMEDOUT && deadline_passed(worker->vm.opts->deadline)))
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out");
 	if (r < 0)
-		return error_set(err, problem.code, -r, "%s", problem.text);
+		return error_copy_as(err, -r, &problem);
 	return 0;
 }
 
@@ -393,7 +393,7 @@ int migration_send(struct migration_worker *worker, struct ferry_error *err)
 		log_warning("%s: %s; retrying", worker->vm.domain, cause.text);
 		r = wait_for_retry(worker, deadline_min(deadline, RETRY_WAIT_MS), &problem);
 		if (r == -ESRCH) /* the guest has crashed meanwhile: see migrate_locked() */
-			return error_set(err, problem.code, ESRCH, "%s", problem.text);
+			return error_copy_as(err, ESRCH, &problem);
 		if (r < 0)
 			return error_set(err, OCF_ERR_GENERIC, EIO,
 					 "%.450s; the guest continues on the source; not retried: "

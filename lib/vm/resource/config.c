@@ -87,7 +87,7 @@ int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_erro
 	}
 
 	if (!cache_path || load_file(vm, cache_path, ret_def, NULL) < 0)
-		return error_set(err, cause->code, cause->err, "%s", cause->text);
+		return error_copy(err, cause);
 	if (!vm->opts->use_cached_config)
 		log_warning("%s; using the cached copy", cause->text);
 	return 0;

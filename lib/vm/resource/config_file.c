@@ -80,8 +80,7 @@ int config_file_put_back(const char *config, struct ferry_error *err)
 		return 0;
 	r = move_back(kept, path);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot rename %s to %s: %s", kept, path,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot rename %s to %s", kept, path);
 	return virt_sync_definitions(err);
 }
 

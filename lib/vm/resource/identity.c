@@ -324,7 +324,7 @@ int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 		return 0;
 	}
 	if (r < 0 && (found < 0 || !vm->domain[0] || vm_find_instance(vm) == 0))
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	if (found < 0 && !vm->xml)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
 				 "domain='%s': the guest of that name here has no disk on "

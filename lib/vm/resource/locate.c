@@ -139,7 +139,7 @@ static int locate_with_fallback(struct vm_ctx *vm, const char *node,
 		r = locate_once(vm, &by_name, node, remote, &cause);
 	}
 	if (r < 0)
-		error_set(err, cause.code, -r, "%s", cause.text);
+		error_copy_as(err, -r, &cause);
 	return r;
 }
 

@@ -309,8 +309,7 @@ static int move_file(const struct catalog_entry *entry, const char *suffix, cons
 	from = g_build_filename(from_dir, name, NULL);
 	to = g_build_filename(to_dir, name, NULL);
 	if (rename(from, to) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot replace: %s", to,
-				 strerror(errno));
+		return error_errno(err, errno, "%s: cannot replace", to);
 	return 0;
 }
 
@@ -511,7 +510,7 @@ static int fetch_via_libvirt(const struct vm_ctx *vm, const struct remote_checkp
 		}
 		/* -EIO stands for any libvirt error, such as a broken connection. */
 		if (r != -EIO || deadline_passed(vm->opts->deadline))
-			return error_set(err, cause.code, -r, "%s", cause.text);
+			return error_copy_as(err, -r, &cause);
 		if (!logged) {
 			log_info("%s: %s; retrying", vm->domain, cause.text);
 			trace_event("fetch-retry", "%s from %s", vm->domain, remote->node);

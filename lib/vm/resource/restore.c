@@ -57,7 +57,7 @@ static int scan_directory(const struct vm_ctx *vm, const struct store_name *name
 		return 0;
 	}
 	if (r < 0)
-		return error_set(err, cause.code, cause.err, "%s", cause.text);
+		return error_copy(err, &cause);
 	if (best->found && !manifest_preferred(&manifest, &best->manifest, uuid)) {
 		manifest_clear(&manifest);
 		return 0;
@@ -226,7 +226,7 @@ static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *rem
 		return 0;
 	}
 	if (r < 0 && vm->guest.shared)
-		return error_set(err, cause.code, cause.err, "%s", cause.text);
+		return error_copy(err, &cause);
 
 	error_clear(&cause);
 	r = remote_checkpoint_fetch(vm, remote, &fetched, policy, &cause);
@@ -300,7 +300,7 @@ static int restore_replica(struct vm_ctx *vm, struct candidate *best, const char
 		r = restore_unless_stale(vm, best, uuid, &cause);
 	error_clear(err);
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	return 0;
 }
 

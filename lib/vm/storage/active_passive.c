@@ -108,7 +108,7 @@ static int check_former_record(const struct vm_ctx *vm, struct ferry_error *err)
 					 "checkpoint_store: %s",
 					 vm->domain, cause.text);
 		if (shared_check_former_store(vm, &owner, &cause) < 0)
-			return error_set(err, cause.code, cause.err, "%s", cause.text);
+			return error_copy(err, &cause);
 	}
 	vm_delete_shared_owner(vm);
 	return 0;

@@ -299,8 +299,7 @@ static int recover_migration(struct vm_ctx *vm, const struct migration_record *r
 	(void)user_paused;
 	*ret_migrated = false;
 	if (gate < 0)
-		return error_set(err, OCF_ERR_GENERIC, -gate, "cannot query the gate of '%s': %s",
-				 vm->opts->gate, strerror(-gate));
+		return error_errno(err, -gate, "cannot query the gate of '%s'", vm->opts->gate);
 	if (gate == GATE_OPEN) {
 		r = storage_load(vm, err);
 		if (r < 0)
@@ -316,7 +315,7 @@ static int recover_migration(struct vm_ctx *vm, const struct migration_record *r
 			 cause.text);
 		return 0;
 	}
-	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+	return r < 0 ? error_copy_as(err, -r, &cause) : 0;
 }
 
 struct token_request {

@@ -116,7 +116,7 @@ int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
 	 * stop demotes the disk as well. -ENOENT: the disk has been stopped.
 	 */
 	if (r < 0 && r != -EBUSY && r != -ENOENT)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	if (r == 0)
 		trace_event("handoff-returned", "%s", opts->gate);
 	return 0;

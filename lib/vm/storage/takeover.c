@@ -93,7 +93,7 @@ static int await_release(struct takeover *takeover, struct ferry_error *err)
 		if (r == -ECANCELED)
 			return -ESRCH;
 		if (r < 0 && r != -ETIMEDOUT && r != -EWOULDBLOCK)
-			return error_set(err, cause.code, -r, "%s", cause.text);
+			return error_copy_as(err, -r, &cause);
 
 		switch (get_instance(takeover)) {
 		case INSTANCE_GONE:

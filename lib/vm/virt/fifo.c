@@ -19,7 +19,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 #define FIFO_DIR "/run/ferry/memory"
 #define PIPE_SIZE (16 * 1024 * 1024)
@@ -126,14 +125,14 @@ static int guard_start(struct virt_fifo *fifo, int latch_fd, struct ferry_error 
 	int fds[2];
 
 	if (pipe2(fds, O_CLOEXEC) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
+		return error_errno(err, errno, "pipe");
 	fifo->guard = fork();
 	if (fifo->guard == 0)
 		guard_main(fifo, fds[0], latch_fd);
 	close(fds[0]);
 	fifo->guard_fd = fds[1];
 	if (fifo->guard < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "fork: %s", strerror(errno));
+		return error_errno(err, errno, "fork");
 	return 0;
 }
 
@@ -155,8 +154,7 @@ int fifo_create(char ret_path[FIFO_PATH_SIZE], struct ferry_error *err)
 	snprintf(ret_path, FIFO_PATH_SIZE, FIFO_DIR "/%d.%u", (int)getpid(), serial++);
 	rmdir(ret_path); /* left by an earlier process with this pid */
 	if (mkfifo(ret_path, 0600) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "cannot create %s: %s", ret_path,
-				 strerror(errno));
+		return error_errno(err, errno, "cannot create %s", ret_path);
 	return 0;
 }
 
@@ -172,7 +170,7 @@ int fifo_init(struct virt_fifo *fifo, struct ferry_deadline deadline, struct fer
 	remove_stale_directories();
 	fifo->done_fd = eventfd(0, EFD_CLOEXEC);
 	if (fifo->done_fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
+		return error_errno(err, errno, "eventfd");
 	r = fifo_create(fifo->path, err);
 	if (r < 0) {
 		fifo->path[0] = '\0';
@@ -217,7 +215,7 @@ int fifo_begin(struct virt_fifo *fifo, int (*call)(struct virt_fifo *fifo), stru
 	fifo->call = call;
 	r = pthread_create(&fifo->thread, NULL, call_thread, fifo);
 	if (r != 0)
-		return error_set(err, OCF_ERR_GENERIC, r, "cannot start a thread: %s", strerror(r));
+		return error_errno(err, r, "cannot start a thread");
 	fifo->started = true;
 	return 0;
 }
@@ -254,7 +252,7 @@ int fifo_join(struct virt_fifo *fifo, struct ferry_error *err)
 		fifo->joined = true;
 	}
 	if (fifo->result < 0)
-		return error_set(err, fifo->error.code, fifo->error.err, "%s", fifo->error.text);
+		return error_copy(err, &fifo->error);
 	return 0;
 }
 

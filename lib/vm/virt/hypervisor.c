@@ -9,7 +9,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/domain/domxml.h"
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt.h"
@@ -68,8 +67,7 @@ pid_t virt_find_instance(const char *domain, const char *uuid)
 
 int virt_find_error(int r, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", hypervisor_get()->search_error,
-			 strerror(-r));
+	return error_errno(err, -r, "%s", hypervisor_get()->search_error);
 }
 
 int virt_instance_start(pid_t id, uint64_t *ret_start)

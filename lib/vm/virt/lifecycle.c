@@ -91,7 +91,7 @@ int virt_resume(struct virt_dom *dom, struct ferry_error *err)
 	/* libvirt refuses if it has just resumed the domain itself, as after a failed migration. */
 	if (virt_get_info(dom, &info, NULL) == 0 && info.state == VIRT_RUNNING)
 		return 0;
-	return error_set(err, cause.code, -r, "%s", cause.text);
+	return error_copy_as(err, -r, &cause);
 }
 
 /* Unit tests wrap virt_get_live_xml(), which works only for calls from another file. */
@@ -249,8 +249,7 @@ int virt_sync_definitions(struct ferry_error *err)
 	int r = io_sync(dir);
 
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", dir,
-				 strerror(-r));
+		return error_errno(err, -r, "cannot flush %s", dir);
 	return 0;
 }
 

@@ -269,7 +269,7 @@ static bool check_disks(struct migration_job *job, struct ferry_error *cause)
 		return false;
 	r = virt_check_same_disks(job->dom, job->migration->source_xml, &problem);
 	if (r == -ESTALE)
-		error_set(cause, problem.code, ESTALE, "%s", problem.text);
+		error_copy_as(cause, ESTALE, &problem);
 	job->disks_checked = r == 0 || r == -ESTALE;
 	return job->disks_checked;
 }
@@ -411,7 +411,7 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 	char hint[600] = "";
 
 	if (cause->code) /* more specific than libvirt's "operation aborted" */
-		return error_set(err, cause->code, cause->err, "%s", cause->text);
+		return error_copy(err, cause);
 	if (!job->sent && is_connection_error(job->error_code) &&
 	    may_be_transport(job->error.text) && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		endpoint_migration_hint(job->migration->endpoint, hint, sizeof hint);
@@ -462,13 +462,13 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	}
 	job.done_fd = eventfd(0, EFD_CLOEXEC);
 	if (job.done_fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
+		return error_errno(err, errno, "eventfd");
 	if (migration->downtime_ms && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		dom->api->virDomainMigrateSetMaxDowntime(dom->dom, migration->downtime_ms, 0);
 
 	r = pthread_create(&thread, NULL, migrate_thread, &job);
 	if (r != 0)
-		return error_set(err, OCF_ERR_GENERIC, r, "cannot start a thread: %s", strerror(r));
+		return error_errno(err, r, "cannot start a thread");
 	monitor_job(&job, deadline, &last, &cause);
 	pthread_join(thread, NULL);
 	if (job.watchdog_started)

@@ -191,8 +191,7 @@ static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct
 					 "libvirt reported a successful save but wrote no image");
 		}
 		if (r != -ETIMEDOUT)
-			return error_set(err, OCF_ERR_GENERIC, -r, "cannot read the save image: %s",
-					 strerror(-r));
+			return error_errno(err, -r, "cannot read the save image");
 	}
 }
 
@@ -298,8 +297,7 @@ int virt_save_release(struct virt_save *save, struct ferry_error *err)
 		if (n > 0)
 			save->latch_bytes -= (size_t)n;
 		else if (errno != EINTR)
-			return error_set(err, OCF_ERR_GENERIC, errno,
-					 "cannot drain the save FIFO: %s", strerror(errno));
+			return error_errno(err, errno, "cannot drain the save FIFO");
 	}
 	return 0;
 }

@@ -185,7 +185,7 @@ static int consider_volume(struct virt_store *store, const char *name, const cha
 	r = download(store, name, manifest_sink, &text, &cause);
 	if (r == -EIO) {
 		free(text.buf);
-		return error_set(err, cause.code, EIO, "%s", cause.text);
+		return error_copy_as(err, EIO, &cause);
 	}
 	if (r == 0)
 		r = store_dir_manifest(store->dir, domain, id, text.buf ? text.buf : "", text.len,

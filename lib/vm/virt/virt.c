@@ -61,7 +61,7 @@ int virt_open_local(const char *uri, struct ferry_deadline deadline, struct virt
 		r = virt_open(uri, ret_conn, &cause);
 	}
 	if (r < 0)
-		return error_set(err, cause.code, -r, "%s", cause.text);
+		return error_copy_as(err, -r, &cause);
 	return 0;
 }
 
