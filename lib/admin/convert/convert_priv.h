@@ -191,9 +191,6 @@ const char *find_newer_disk(const struct conversion *conv, const struct local_do
 int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 		     struct ferry_error *err);
 
-/* Define XML, and flush libvirt's file. GUEST is not loaded again. */
-int define_durably(const struct local_domain *guest, const char *xml, struct ferry_error *err);
-
 /* Define the guest from the journal's XML, with the destination of each switched disk. */
 int define_from_journal(const struct conversion *conv, const struct local_domain *guest,
 			struct ferry_error *err);

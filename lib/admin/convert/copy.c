@@ -199,19 +199,25 @@ static int await_ready(const struct conversion *conv, struct local_domain *guest
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the copy has not finished in time");
 }
 
-static int flush_copies(const struct conversion *conv, struct ferry_error *err)
+int flush_path(const char *path, bool with_directory, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const char *path = conv->disks[i].dest;
-		g_autofree char *dir = g_path_get_dirname(path);
-		int r = io_sync(path);
+	g_autofree char *dir = g_path_get_dirname(path);
+	int r = io_sync(path);
 
-		if (r == 0 && conv->to_plain)
-			r = io_sync(dir);
-		if (r < 0)
-			return error_errno(err, -r, "cannot flush %s", path);
-	}
+	if (r == 0 && with_directory)
+		r = io_sync(dir);
+	if (r < 0)
+		return error_errno(err, -r, "cannot flush %s", path);
 	return 0;
+}
+
+int flush_copies(const struct conversion *conv, struct ferry_error *err)
+{
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		r = flush_path(conv->disks[i].dest, conv->to_plain, err);
+	return r;
 }
 
 /*

@@ -635,8 +635,7 @@ int in_place_switch(struct conversion *conv, struct local_domain *guest,
 /* Whether an abort has taken the guest off DRBD. */
 static bool is_back(const struct conversion *conv, const struct local_domain *guest)
 {
-	const struct domxml_disk *live =
-		guest->def ? disk_xml_find_disk(guest->def, conv->disks[0].target) : NULL;
+	const struct domxml_disk *live = live_disk(guest, &conv->disks[0]);
 
 	return conv->to_plain && live && strcmp(live->source, conv->disks[0].source) == 0;
 }
@@ -678,7 +677,6 @@ static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
 			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	g_autofree struct conversion *back = g_memdup2(conv, sizeof *conv);
-	g_autofree char *xml = NULL;
 	int r;
 
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
@@ -711,11 +709,8 @@ static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
 	r = journal_write(conv, err);
 	if (r < 0)
 		return r;
-	r = disk_xml_format(back, false, &xml, err);
-	if (r < 0)
-		return r;
 	if (conv->was_persistent && !guest->info.persistent) {
-		r = define_durably(guest, xml, err);
+		r = define_from_journal(back, guest, err);
 		if (r < 0)
 			return r;
 	}

@@ -80,13 +80,12 @@ static int finish(const struct relaunch *relaunch, struct local_domain *guest,
 /* With cache='unsafe', QEMU leaves its writes in the page cache of the old path. */
 static int flush_disks(const struct domxml *def, struct ferry_error *err)
 {
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
-		int r = disk_xml_is_copied(disk) ? io_sync(disk->source) : 0;
+	int r = 0;
 
-		if (r < 0)
-			return error_errno(err, -r, "cannot flush %s", disk->source);
-	}
-	return 0;
+	for (unsigned int i = 0; r == 0 && i < def->ndisks; i++)
+		if (disk_xml_is_copied(&def->disks[i]))
+			r = flush_path(def->disks[i].source, false, err);
+	return r;
 }
 
 static int save_firmware(const struct relaunch *relaunch, const struct local_domain *guest,
@@ -123,7 +122,7 @@ static int protect_tpm(const struct local_domain *guest, const char *xml, struct
 {
 	if (guest->info.persistent)
 		return virt_sync_definitions(err);
-	return define_durably(guest, xml, err);
+	return local_domain_define(guest, xml, err);
 }
 
 static int pause_and_save(const struct relaunch *relaunch, const struct local_domain *guest,
@@ -314,7 +313,7 @@ static int save_and_restore(const struct relaunch *relaunch, struct local_domain
 	if (r < 0)
 		return r;
 	if (local_domain_is_active(guest) && relaunch->definition) {
-		r = define_durably(guest, relaunch->definition, err);
+		r = local_domain_define(guest, relaunch->definition, err);
 		if (r < 0)
 			return r;
 	}

@@ -35,6 +35,12 @@ int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
 
 /* These can be repeated. */
 
+/* Flush a device or a file. A new file needs WITH_DIRECTORY. */
+int flush_path(const char *path, bool with_directory, struct ferry_error *err);
+
+/* Flush the destination of each disk. */
+int flush_copies(const struct conversion *conv, struct ferry_error *err);
+
 /* At CONVERT_PREPARE, create the DRBD resource. Then promote it here, and open its gate. */
 int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
 			    struct ferry_error *err);

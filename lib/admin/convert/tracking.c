@@ -71,15 +71,6 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 			 conv->domain);
 }
 
-int define_durably(const struct local_domain *guest, const char *xml, struct ferry_error *err)
-{
-	int r = virt_define(guest->conn, xml, err);
-
-	if (r < 0)
-		return r;
-	return virt_sync_definitions(err);
-}
-
 int define_from_journal(const struct conversion *conv, const struct local_domain *guest,
 			struct ferry_error *err)
 {
@@ -88,7 +79,7 @@ int define_from_journal(const struct conversion *conv, const struct local_domain
 
 	if (r < 0)
 		return r;
-	return define_durably(guest, xml, err);
+	return local_domain_define(guest, xml, err);
 }
 
 int keep_edits(struct conversion *conv, const struct local_domain *guest, struct ferry_error *err)
@@ -239,7 +230,7 @@ int check_no_newer_disk(const struct conversion *conv, const struct local_domain
 		r = virt_get_definition(guest->dom, &xml, err);
 		if (r < 0)
 			return r;
-		r = define_durably(guest, xml, err);
+		r = local_domain_define(guest, xml, err);
 		if (r < 0)
 			return r;
 	}
@@ -293,5 +284,5 @@ int tracking_keep_definition(const struct conversion *conv, const struct local_d
 	 */
 	if (domxml_find_gate(def, gate))
 		return define_from_journal(conv, guest, err);
-	return define_durably(guest, conv->xml, err);
+	return local_domain_define(guest, conv->xml, err);
 }

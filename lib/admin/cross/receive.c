@@ -29,19 +29,6 @@ static bool is_active(const struct cross_end *end)
 	       strcmp(end->guest.info.uuid, end->record.uuid) == 0;
 }
 
-/* Flush a block device, or a file and its directory. */
-static int flush(const char *path, struct ferry_error *err)
-{
-	g_autofree char *dir = g_path_get_dirname(path);
-	int r = io_sync(path);
-
-	if (r == 0 && !g_str_has_prefix(path, "/dev/"))
-		r = io_sync(dir);
-	if (r < 0)
-		return error_errno(err, -r, "cannot flush %s", path);
-	return 0;
-}
-
 /*
  * The start time of the guest's QEMU, which identifies the process within one boot of the host.
  * Returns 0 if there is no QEMU, or on error.
@@ -68,11 +55,10 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	if (r < 0 || !is_active(end) ||
 	    (end->guest.info.state != VIRT_PAUSED_USER && end->guest.info.state != VIRT_RUNNING))
 		return r;
-	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
-		r = flush(conv->disks[i].dest, err);
+	r = flush_copies(conv, err);
 	tpm = end->guest.def->firmware.tpm;
 	if (r == 0 && tpm[0] && access(tpm, F_OK) == 0)
-		r = flush(tpm, err);
+		r = flush_path(tpm, true, err);
 	end->record.since_ms = wall_ms();
 	end->record.log = qemu_log_flush(conv->domain);
 	/* A recovery may find a later QEMU, whose counters lack the writes of the first one. */
@@ -130,10 +116,7 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 		r = vm_managed_save_rename(end->guest.dom, &end->guest.info, err);
 		if (r < 0)
 			return r;
-		r = virt_undefine(end->guest.dom, err);
-		if (r < 0)
-			return r;
-		r = virt_sync_definitions(err);
+		r = local_domain_undefine(&end->guest, err);
 		if (r < 0)
 			return r;
 	}
@@ -446,7 +429,7 @@ static int write_nvram(struct cross_end *end, GBytes *bytes, struct ferry_error 
 	if (r < 0)
 		return file_error(path, r, err);
 	record->nvram_sum = sum;
-	r = flush(path, err);
+	r = flush_path(path, true, err);
 	if (r < 0)
 		return r;
 	return cross_end_write(end, record->state, err);

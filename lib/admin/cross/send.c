@@ -138,8 +138,7 @@ static bool disk_leaves_too(const struct managed_guest *guest, const struct remo
 	g_autofree char *filesystem = layout_filesystem_id(guest->id);
 
 	return guest->drbd[0] && !inventory_is_part(guest, filesystem) &&
-	       g_ptr_array_find_with_equal_func(removal->resources, cib_attr(guest->disk, "id"),
-						g_str_equal, NULL);
+	       id_list_has(removal->resources, cib_attr(guest->disk, "id"));
 }
 
 /* Take the lock, and find out whether Pacemaker manages the guest. */

@@ -84,10 +84,7 @@ int cross_bar_definition(struct cross_end *end, struct ferry_error *err)
 	r = with_kernel(xml, MISSING_KERNEL, &barred, err);
 	if (r < 0)
 		return r;
-	r = virt_define(end->guest.conn, barred, err);
-	if (r < 0)
-		return r;
-	return virt_sync_definitions(err);
+	return local_domain_define(&end->guest, barred, err);
 }
 
 /*
@@ -132,10 +129,7 @@ int cross_drop_definition(const struct cross_end *end, struct ferry_error *err)
 		r = virt_define(end->guest.conn, end->record.conv.xml, err);
 		if (r < 0)
 			return r;
-		r = virt_undefine(end->guest.dom, err);
-		if (r < 0)
-			return r;
-		r = virt_sync_definitions(err);
+		r = local_domain_undefine(&end->guest, err);
 		if (r < 0)
 			return r;
 	}
@@ -422,10 +416,7 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (conv->was_persistent && end->guest.info.persistent) {
-		r = virt_define(end->guest.conn, conv->xml, err);
-		if (r < 0)
-			return r;
-		r = virt_sync_definitions(err);
+		r = local_domain_define(&end->guest, conv->xml, err);
 		if (r < 0)
 			return r;
 	}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Looking up, resuming and undefining a domain on this host. */
+/* Looking up, resuming, defining and undefining a domain on this host. */
 #include "lib/vm/resource/local.h"
 
 #include <errno.h>
@@ -42,6 +42,15 @@ int local_domain_resume(const struct local_domain *guest, struct ferry_error *er
 	log_warning("%s is held by the cluster, and stays paused; see: ferry status",
 		    guest->def->name);
 	return 0;
+}
+
+int local_domain_define(const struct local_domain *guest, const char *xml, struct ferry_error *err)
+{
+	int r = virt_define(guest->conn, xml, err);
+
+	if (r < 0)
+		return r;
+	return virt_sync_definitions(err);
 }
 
 int local_domain_undefine(const struct local_domain *guest, struct ferry_error *err)

@@ -23,6 +23,9 @@ void local_domain_clear(struct local_domain *guest);
  */
 int local_domain_resume(const struct local_domain *guest, struct ferry_error *err);
 
+/* Define XML durably. GUEST is not loaded again. */
+int local_domain_define(const struct local_domain *guest, const char *xml, struct ferry_error *err);
+
 /* Undefine GUEST durably. Its resource's file CONFIG, if any, stays even if it is libvirt's own. */
 int local_domain_undefine_keeping(const struct local_domain *guest, const char *config,
 				  struct ferry_error *err);
