@@ -126,9 +126,13 @@ int retire_replica(struct conversion *conv, const struct convert_opts *opts,
 
 /* nodes.c */
 
-/* Run OP on each peer. A tiebreaker never runs the guest, and gets only DRBD's operations. */
-int call_peers(const struct conversion *conv, const struct node_op *op, struct json_object *args,
-	       const struct convert_opts *opts, struct ferry_error *err);
+/* Create the DRBD resource on each peer that lacks it, and bring it up there. */
+int create_on_peers(const struct conversion *conv, struct ferry_deadline deadline,
+		    struct ferry_error *err);
+
+/* Run convert_op_absent on each peer that may run the guest. XML may be NULL. */
+int check_absent_on_peers(const struct conversion *conv, const char *xml,
+			  struct ferry_deadline deadline, struct ferry_error *err);
 
 /* Write the XML file of the guest's resource on each node that may run it. */
 int distribute_xml(const struct conversion *conv, const struct convert_opts *opts,
@@ -147,10 +151,6 @@ int check_not_moved(const struct conversion *conv, const struct local_domain *gu
  */
 int release_guest(struct conversion *conv, const struct local_domain *guest,
 		  const struct convert_opts *opts, struct ferry_error *err);
-
-/* Like convert_remove_replica(). With SKIP_LOST, an unreachable peer gives only a warning. */
-int remove_replica(const struct conversion *conv, bool skip_lost, const struct convert_opts *opts,
-		   struct ferry_error *err);
 
 /* resources.c */
 

@@ -7,7 +7,6 @@
 #include <sys/ioctl.h>
 
 #include "lib/admin/convert/convert_priv.h"
-#include "lib/admin/replica/ops.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
@@ -160,12 +159,9 @@ int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
 static int consult_peers(const struct conversion *conv, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
-	json_auto struct json_object *replica = replica_to_json(&conv->replica);
 	struct drbd_state state;
-	int r = 0;
+	int r = create_on_peers(conv, deadline, err);
 
-	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
-		r = node_call(conv->peers[i], &replica_op_create, replica, deadline, NULL, err);
 	if (r == 0)
 		r = await_connection(conv, deadline, &state, err);
 	if (r < 0)

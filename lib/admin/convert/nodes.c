@@ -8,54 +8,69 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-int call_peers(const struct conversion *conv, const struct node_op *op, struct json_object *args,
-	       const struct convert_opts *opts, struct ferry_error *err)
+/* Run OP on each peer that may run the guest, which a tiebreaker never does. */
+static int call_peers(const struct conversion *conv, const struct node_op *op,
+		      struct json_object *args, struct ferry_deadline deadline,
+		      struct ferry_error *err)
 {
-	const bool is_for_guest = op == &definition_op_create || op == &convert_op_absent;
 	int r = 0;
 
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
-		if (conversion_peer_has_disk(conv, i) || !is_for_guest)
-			r = node_call(conv->peers[i], op, args, opts->deadline, NULL, err);
+		if (conversion_peer_has_disk(conv, i))
+			r = node_call(conv->peers[i], op, args, deadline, NULL, err);
 	return r;
 }
 
-/* Run OP on this node, and then on the peers. Releases ARGS. */
-static int call_all(const struct conversion *conv, const struct node_op *op,
-		    struct json_object *args, const struct convert_opts *opts,
+int create_on_peers(const struct conversion *conv, struct ferry_deadline deadline,
 		    struct ferry_error *err)
 {
-	json_auto struct json_object *owned = args;
-	int r = node_call(NULL, op, owned, opts->deadline, NULL, err);
+	json_auto struct json_object *replica = replica_to_json(&conv->replica);
+	int r = 0;
 
-	if (r < 0)
-		return r;
-	return call_peers(conv, op, owned, opts, err);
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		r = node_call(conv->peers[i], &replica_op_create, replica, deadline, NULL, err);
+	return r;
+}
+
+int check_absent_on_peers(const struct conversion *conv, const char *xml,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+
+	json_add_string(args, "domain", conv->domain);
+	if (xml)
+		json_add_string(args, "xml", xml);
+	return call_peers(conv, &convert_op_absent, args, deadline, err);
 }
 
 int distribute_xml(const struct conversion *conv, const struct convert_opts *opts,
 		   struct ferry_error *err)
 {
 	g_autofree char *xml = NULL, *text = NULL;
-	struct json_object *args;
+	json_auto struct json_object *args = json_object_new_object();
 	int r = disk_xml_format(conv, true, &xml, err);
 
 	if (r < 0)
 		return r;
 	text = g_strconcat(xml, "\n", NULL);
-	args = json_object_new_object();
 	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "xml", text);
-	return call_all(conv, &definition_op_create, args, opts, err);
+	r = node_call(NULL, &definition_op_create, args, opts->deadline, NULL, err);
+	if (r < 0)
+		return r;
+	return call_peers(conv, &definition_op_create, args, opts->deadline, err);
 }
 
 int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
 			    struct ferry_error *err)
 {
-	int r;
-
 	if (conv->step == CONVERT_PREPARE) {
-		r = call_all(conv, &replica_op_create, replica_to_json(&conv->replica), opts, err);
+		json_auto struct json_object *replica = replica_to_json(&conv->replica);
+		int r = node_call(NULL, &replica_op_create, replica, opts->deadline, NULL, err);
+
+		if (r < 0)
+			return r;
+		r = create_on_peers(conv, opts->deadline, err);
 		if (r < 0)
 			return r;
 		trace_event("replica-created", "%s", conv->resource);
@@ -66,8 +81,6 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
 int check_not_moved(const struct conversion *conv, const struct local_domain *guest,
 		    const struct convert_opts *opts, struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
-
 	if (local_domain_is_active(guest) || conversion_switched(conv) > 0)
 		return 0;
 	if (virt_migrated_away(&guest->info) || in_place_guest_is_gone(conv, guest))
@@ -75,8 +88,7 @@ int check_not_moved(const struct conversion *conv, const struct local_domain *gu
 				 "%s has been migrated away or undefined; --abort this, and "
 				 "convert it where it is now",
 				 conv->domain);
-	json_add_string(args, "domain", conv->domain);
-	return call_peers(conv, &convert_op_absent, args, opts, err);
+	return check_absent_on_peers(conv, NULL, opts->deadline, err);
 }
 
 /*
@@ -111,7 +123,7 @@ static int clean_peers(const struct conversion *conv, const struct node_op *op,
 int release_guest(struct conversion *conv, const struct local_domain *guest,
 		  const struct convert_opts *opts, struct ferry_error *err)
 {
-	json_auto struct json_object *args = NULL;
+	json_auto struct json_object *args = json_object_new_object();
 	int r;
 
 	if (guest->info.state != VIRT_OFF) {
@@ -119,7 +131,6 @@ int release_guest(struct conversion *conv, const struct local_domain *guest,
 		if (r < 0)
 			return r;
 	}
-	args = json_object_new_object();
 	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "config", conv->config);
 	json_add_string(args, "instance", conv->instance);
@@ -137,8 +148,8 @@ int release_guest(struct conversion *conv, const struct local_domain *guest,
 	return node_call(NULL, &definition_op_release, args, opts->deadline, NULL, err);
 }
 
-int remove_replica(const struct conversion *conv, bool skip_lost, const struct convert_opts *opts,
-		   struct ferry_error *err)
+int convert_remove_replica(const struct conversion *conv, bool skip_lost,
+			   const struct convert_opts *opts, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object();
 	int r;
@@ -149,10 +160,4 @@ int remove_replica(const struct conversion *conv, bool skip_lost, const struct c
 	if (r < 0)
 		return r;
 	return clean_peers(conv, &replica_op_remove, args, skip_lost, opts, err);
-}
-
-int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
-			   struct ferry_error *err)
-{
-	return remove_replica(conv, false, opts, err);
 }

@@ -437,27 +437,6 @@ static int require_absent(struct json_object *args, G_GNUC_UNUSED struct json_ob
 
 const struct node_op convert_op_absent = { "convert-absent", require_absent };
 
-/*
- * Check that no domain on a peer uses the paths of the guest's firmware state. Unlike a migration
- * from another cluster, a conversion cannot choose new paths.
- */
-static int check_firmware_paths(const struct conversion *conv, const struct domxml *def,
-				const struct convert_opts *opts, struct ferry_error *err)
-{
-	json_auto struct json_object *args = json_object_new_object();
-	int r = 0;
-
-	if (!def->firmware.has_variables && !def->firmware.tpm[0])
-		return 0;
-	json_add_string(args, "domain", conv->domain);
-	json_add_string(args, "xml", conv->xml);
-	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
-		if (conversion_peer_has_disk(conv, i))
-			r = node_call(conv->peers[i], &convert_op_absent, args, opts->deadline,
-				      NULL, err);
-	return r;
-}
-
 int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 		      struct ferry_error *err)
 {
@@ -473,9 +452,12 @@ int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 	r = convert_plan_replica(conv, xml, opts, err);
 	if (r < 0)
 		return r;
-	r = check_firmware_paths(conv, guest.def, opts, err);
-	if (r < 0)
-		return r;
+	/* Unlike a migration from another cluster, this cannot choose new firmware paths. */
+	if (guest.def->firmware.has_variables || guest.def->firmware.tpm[0]) {
+		r = check_absent_on_peers(conv, conv->xml, opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
 	return convert_check_devices(guest.def, err);
 }
 

@@ -161,7 +161,6 @@ int delete_pivot_note(const struct conversion *conv, const struct convert_opts *
 static int prefer_images(struct conversion *conv, const struct convert_opts *opts,
 			 struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
 	int r;
 
 	if (conv->step != CONVERT_FINISH)
@@ -170,12 +169,9 @@ static int prefer_images(struct conversion *conv, const struct convert_opts *opt
 	r = convert_set_managed(conv, false, opts, err);
 	if (r < 0)
 		return r;
-	json_add_string(args, "domain", conv->domain);
-	for (unsigned int i = 0; i < conv->npeers; i++) {
-		r = node_call(conv->peers[i], &convert_op_absent, args, opts->deadline, NULL, err);
-		if (r < 0)
-			return r;
-	}
+	r = check_absent_on_peers(conv, NULL, opts->deadline, err);
+	if (r < 0)
+		return r;
 	conv->bootable = false;
 	return 0;
 }

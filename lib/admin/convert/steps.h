@@ -45,9 +45,12 @@ int flush_copies(const struct conversion *conv, struct ferry_error *err);
 int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
 			    struct ferry_error *err);
 
-/* Take DRBD down on all nodes. Its volumes are deleted only if CONV->has_replica. */
-int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
-			   struct ferry_error *err);
+/*
+ * Take DRBD down on all nodes. Its volumes are deleted only if CONV->has_replica. With SKIP_LOST,
+ * an unreachable peer gives only a warning.
+ */
+int convert_remove_replica(const struct conversion *conv, bool skip_lost,
+			   const struct convert_opts *opts, struct ferry_error *err);
 
 /* Returns 1 if the cluster has CONV->instance, and that is this guest's; else 0 or -errno. */
 int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,

@@ -3,7 +3,6 @@
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/convert/convert_priv.h"
-#include "lib/admin/replica/ops.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
@@ -59,19 +58,15 @@ static int switch_in_place(void *data, struct ferry_error *err)
 static int synchronize(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
-	struct conversion *conv = job->conv;
-	struct local_domain *guest = &job->guest;
-	const struct convert_opts *opts = job->opts;
-	json_auto struct json_object *replica = replica_to_json(&conv->replica);
-	int r = tracking_begin(conv, guest, err);
+	int r = tracking_begin(job->conv, &job->guest, err);
 
 	if (r < 0)
 		return r;
 	/* Bring DRBD up on the peers again, in case one has been rebooted. */
-	r = call_peers(conv, &replica_op_create, replica, opts, err);
+	r = create_on_peers(job->conv, job->opts->deadline, err);
 	if (r < 0)
 		return r;
-	return await_replica(conv, opts, err);
+	return await_replica(job->conv, job->opts, err);
 }
 
 /*

@@ -117,7 +117,7 @@ static int remove_drbd(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
 
-	return remove_replica(job->conv, job->conv->has_replica, job->opts, err);
+	return convert_remove_replica(job->conv, job->conv->has_replica, job->opts, err);
 }
 
 const struct job_step to_plain_steps[] = {

@@ -28,7 +28,7 @@ int undo_replica(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
 
-	return remove_replica(job->conv, true, job->opts, err);
+	return convert_remove_replica(job->conv, true, job->opts, err);
 }
 
 /* Close the gate of a stopped guest, and delete the new images. */

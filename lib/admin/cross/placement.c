@@ -647,7 +647,7 @@ int cross_delete_storage(struct cross_end *end, struct ferry_error *err)
 	const struct conversion *conv = &end->record.conv;
 
 	if (conv->has_replica)
-		return convert_remove_replica(conv, &opts, err);
+		return convert_remove_replica(conv, false, &opts, err);
 	if (conv->ndisks > 0 && !conv->to_plain)
 		return lvm_delete_tagged(end->record.id, opts.deadline, err);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
