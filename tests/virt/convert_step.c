@@ -303,10 +303,13 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	if (g_str_equal(step, "attach"))
 		return __real_attach_drbd(&conv, &opts, err);
 	if (g_str_equal(step, "volumes")) {
-		r = in_place_prepare(&conv, &guest, &opts, err);
-		if (r < 0)
-			return r;
-		return in_place_switch(&conv, &guest, &opts, err);
+		struct convert_job job = { .conv = &conv, .opts = &opts };
+
+		r = in_place_prepare(&conv, &job.guest, &opts, err);
+		if (r == 0)
+			r = in_place_switch(&job, err);
+		local_domain_clear(&job.guest);
+		return r;
 	}
 	if (g_str_equal(step, "plan-plain")) {
 		g_clear_pointer(&conv.xml, g_free);

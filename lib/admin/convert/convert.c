@@ -32,7 +32,7 @@ static void failed(void *data)
 	if (conv->to_plain || conv->step != CONVERT_FINISH || conv->configured)
 		return;
 	/* The cluster may have added the resources, and only its reply be lost. */
-	if (conv->instance[0] && convert_has_resources(conv, job->opts, NULL) > 0)
+	if (conv->instance[0] && convert_has_resources(conv, job->opts->deadline, NULL) > 0)
 		return;
 	tracking_begin(conv, &job->guest, NULL);
 }
@@ -88,7 +88,7 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	int r;
 
 	if (opts->discard)
-		return undo_by_discarding(conv, &data.guest, opts, err);
+		return undo_by_discarding(&data, err);
 	r = check_instance(conv, opts, err);
 	if (r < 0)
 		return r;
@@ -107,7 +107,7 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	}
 	/* A conversion that is taking the guest off DRBD already is simply finished. */
 	if (!conv->to_plain) {
-		r = undo_by_opposite(conv, &data.guest, opts, err);
+		r = undo_by_opposite(&data, err);
 		if (r < 0)
 			return r;
 	}

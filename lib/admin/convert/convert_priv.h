@@ -27,10 +27,8 @@ int undo_copy(void *data, struct ferry_error *err);
 int undo_replica(void *data, struct ferry_error *err);
 int undo_images(void *data, struct ferry_error *err);
 int undo_hold(void *data, struct ferry_error *err);
-int undo_by_opposite(struct conversion *conv, struct local_domain *guest,
-		     const struct convert_opts *opts, struct ferry_error *err);
-int undo_by_discarding(struct conversion *conv, struct local_domain *guest,
-		       const struct convert_opts *opts, struct ferry_error *err);
+int undo_by_opposite(struct convert_job *job, struct ferry_error *err);
+int undo_by_discarding(struct convert_job *job, struct ferry_error *err);
 
 /* plan.c */
 
@@ -55,16 +53,14 @@ int in_place_prepare(struct conversion *conv, struct local_domain *guest,
  * Move the guest onto DRBD, and rename the volumes. The caller blocks interruptions, because the
  * guest must not be left running without a definition.
  */
-int in_place_switch(struct conversion *conv, struct local_domain *guest,
-		    const struct convert_opts *opts, struct ferry_error *err);
+int in_place_switch(void *data, struct ferry_error *err);
 
 /* Fail unless the local volumes have all that the guest has written. */
 int in_place_check_current(struct conversion *conv, const struct local_domain *guest,
 			   const struct convert_opts *opts, struct ferry_error *err);
 
 /* Put the guest back on its logical volumes. Leaves the DRBD resource, which is outdated then. */
-int in_place_revert(struct conversion *conv, struct local_domain *guest,
-		    const struct convert_opts *opts, struct ferry_error *err);
+int in_place_revert(void *data, struct ferry_error *err);
 
 /* copy.c */
 

@@ -607,26 +607,26 @@ int in_place_prepare(struct conversion *conv, struct local_domain *guest,
 	return convert_prepare_replica(conv, opts, err);
 }
 
-int in_place_switch(struct conversion *conv, struct local_domain *guest,
-		    const struct convert_opts *opts, struct ferry_error *err)
+int in_place_switch(void *data, struct ferry_error *err)
 {
+	struct convert_job *job = data;
 	int r;
 
-	if (conv->step != CONVERT_FINISH) {
-		r = move_onto_drbd(conv, guest, opts, err);
+	if (job->conv->step != CONVERT_FINISH) {
+		r = move_onto_drbd(job->conv, &job->guest, job->opts, err);
 		if (r < 0)
 			return r;
 	}
-	r = for_each_volume(conv, rename_volume, opts, err);
+	r = for_each_volume(job->conv, rename_volume, job->opts, err);
 	if (r < 0)
 		return r;
-	r = tracking_read(conv, guest, opts, err);
+	r = tracking_read(job->conv, &job->guest, job->opts, err);
 	if (r < 0)
 		return r;
-	r = tracking_begin(conv, guest, err);
+	r = tracking_begin(job->conv, &job->guest, err);
 	if (r < 0)
 		return r;
-	trace_event("disks-tracked", "%s", conv->domain);
+	trace_event("disks-tracked", "%s", job->conv->domain);
 	return 0;
 }
 
@@ -720,18 +720,18 @@ static int move_off_drbd(struct conversion *conv, struct local_domain *guest,
 	return local_domain_load(guest, conv->domain, err);
 }
 
-int in_place_revert(struct conversion *conv, struct local_domain *guest,
-		    const struct convert_opts *opts, struct ferry_error *err)
+int in_place_revert(void *data, struct ferry_error *err)
 {
+	struct convert_job *job = data;
 	sigset_t old;
-	int r = in_place_check_current(conv, guest, opts, err);
+	int r = in_place_check_current(job->conv, &job->guest, job->opts, err);
 
-	if (r == 0 && !is_back(conv, guest))
-		r = tracking_read(conv, guest, opts, err);
+	if (r == 0 && !is_back(job->conv, &job->guest))
+		r = tracking_read(job->conv, &job->guest, job->opts, err);
 	if (r < 0)
 		return r;
 	block_interruptions(&old);
-	r = move_off_drbd(conv, guest, opts, err);
+	r = move_off_drbd(job->conv, &job->guest, job->opts, err);
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return r;
 }

@@ -96,12 +96,12 @@ int check_not_moved(const struct conversion *conv, const struct local_domain *gu
  * abort can afford that, because no resource of the cluster uses what stays there.
  */
 static int clean_peers(const struct conversion *conv, const struct node_op *op,
-		       struct json_object *args, bool skip_lost, const struct convert_opts *opts,
+		       struct json_object *args, bool skip_lost, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
 	for (unsigned int i = 0; i < conv->npeers; i++) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
-		int r = node_call(conv->peers[i], op, args, opts->deadline, NULL, &cause);
+		int r = node_call(conv->peers[i], op, args, deadline, NULL, &cause);
 
 		if (r == 0)
 			continue;
@@ -140,7 +140,7 @@ int release_guest(struct conversion *conv, const struct local_domain *guest,
 				conversion_in_place(conv) ? conv->disks[0].dest
 							  : conv->disks[0].source);
 	/* This node is last, because its file may be libvirt's definition of the guest. */
-	r = clean_peers(conv, &definition_op_release, args, conv->has_replica, opts, err);
+	r = clean_peers(conv, &definition_op_release, args, conv->has_replica, opts->deadline, err);
 	if (r == 0 && !conv->has_replica)
 		r = tracking_record_definition(conv, guest, err);
 	if (r < 0)
@@ -149,15 +149,15 @@ int release_guest(struct conversion *conv, const struct local_domain *guest,
 }
 
 int convert_remove_replica(const struct conversion *conv, bool skip_lost,
-			   const struct convert_opts *opts, struct ferry_error *err)
+			   struct ferry_deadline deadline, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object();
 	int r;
 
 	json_add_string(args, "resource", conv->resource);
 	json_add_string(args, "id", conv->has_replica ? conv->replica.id : "");
-	r = node_call(NULL, &replica_op_remove, args, opts->deadline, NULL, err);
+	r = node_call(NULL, &replica_op_remove, args, deadline, NULL, err);
 	if (r < 0)
 		return r;
-	return clean_peers(conv, &replica_op_remove, args, skip_lost, opts, err);
+	return clean_peers(conv, &replica_op_remove, args, skip_lost, deadline, err);
 }

@@ -35,7 +35,7 @@ static const xmlNode *find_own_resource(const struct conversion *conv, const xml
 }
 
 /* Returns 1 with the guest's RESOURCES, 0 if the cluster has none, or -errno. */
-static int find_resources(const struct conversion *conv, const struct convert_opts *opts,
+static int find_resources(const struct conversion *conv, struct ferry_deadline deadline,
 			  struct resources *resources, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -43,7 +43,7 @@ static int find_resources(const struct conversion *conv, const struct convert_op
 
 	if (!conv->instance[0])
 		return 0;
-	r = resources_read_configuration(opts->deadline, &resources->cib, err);
+	r = resources_read_configuration(deadline, &resources->cib, err);
 	if (r < 0)
 		return r;
 	if (!find_own_resource(conv, xmlDocGetRootElement(resources->cib)))
@@ -55,11 +55,11 @@ static int find_resources(const struct conversion *conv, const struct convert_op
 	return r < 0 ? error_copy_as(err, -r, &cause) : 1;
 }
 
-int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,
+int convert_has_resources(const struct conversion *conv, struct ferry_deadline deadline,
 			  struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *cib = NULL;
-	int r = resources_read_configuration(opts->deadline, &cib, err);
+	int r = resources_read_configuration(deadline, &cib, err);
 
 	if (r < 0)
 		return r;
@@ -95,18 +95,18 @@ int convert_is_managed(const struct conversion *conv, struct ferry_deadline dead
 	return vm && !resources_is_held(vm);
 }
 
-int convert_set_managed(const struct conversion *conv, bool managed,
-			const struct convert_opts *opts, struct ferry_error *err)
+int convert_set_managed(const struct conversion *conv, bool managed, struct ferry_deadline deadline,
+			struct ferry_error *err)
 {
 	ferry_cleanup(resources_clear) struct resources resources = { 0 };
-	int r = find_resources(conv, opts, &resources, err);
+	int r = find_resources(conv, deadline, &resources, err);
 
 	if (r <= 0)
 		return r;
 	if (managed)
-		return resources_release(&resources.removal, opts->deadline, err);
-	return resources_hold(xmlDocGetRootElement(resources.cib), &resources.removal,
-			      opts->deadline, err);
+		return resources_release(&resources.removal, deadline, err);
+	return resources_hold(xmlDocGetRootElement(resources.cib), &resources.removal, deadline,
+			      err);
 }
 
 int check_instance(struct conversion *conv, const struct convert_opts *opts,
@@ -119,7 +119,7 @@ int check_instance(struct conversion *conv, const struct convert_opts *opts,
 	if (conv->to_plain || conv->step != CONVERT_FINISH)
 		return 0;
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
-	r = find_resources(conv, opts, &resources, err);
+	r = find_resources(conv, opts->deadline, &resources, err);
 	if (r == 0 && conv->configured) {
 		r = journal_delete(conv, err);
 		if (r < 0)
@@ -139,7 +139,7 @@ bool is_handed_over(const struct conversion *conv, const struct convert_opts *op
 {
 	ferry_cleanup(resources_clear) struct resources resources = { 0 };
 
-	if (find_resources(conv, opts, &resources, NULL) <= 0)
+	if (find_resources(conv, opts->deadline, &resources, NULL) <= 0)
 		return false;
 	for (unsigned int i = 0; i < resources.removal.resources->len; i++) {
 		g_autofree char *xpath =
@@ -153,19 +153,19 @@ bool is_handed_over(const struct conversion *conv, const struct convert_opts *op
 	return true;
 }
 
-int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
+int convert_remove_resources(const struct conversion *conv, struct ferry_deadline deadline,
 			     struct ferry_error *err)
 {
 	ferry_cleanup(resources_clear) struct resources resources = { 0 };
-	int r = find_resources(conv, opts, &resources, err);
+	int r = find_resources(conv, deadline, &resources, err);
 
 	if (r <= 0)
 		return r;
-	r = resources_disable(conv->instance, opts->deadline, err);
+	r = resources_disable(conv->instance, deadline, err);
 	if (r < 0)
 		return r;
-	r = resources_manage(&resources.removal, opts->deadline, err);
+	r = resources_manage(&resources.removal, deadline, err);
 	if (r < 0)
 		return r;
-	return removal_run(&resources.removal, opts->deadline, err);
+	return removal_run(&resources.removal, deadline, err);
 }

@@ -166,7 +166,7 @@ static int prefer_images(struct conversion *conv, const struct convert_opts *opt
 	if (conv->step != CONVERT_FINISH)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "--force: some disks of %s have no complete image", conv->domain);
-	r = convert_set_managed(conv, false, opts, err);
+	r = convert_set_managed(conv, false, opts->deadline, err);
 	if (r < 0)
 		return r;
 	r = check_absent_on_peers(conv, NULL, opts->deadline, err);

@@ -50,22 +50,22 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
  * an unreachable peer gives only a warning.
  */
 int convert_remove_replica(const struct conversion *conv, bool skip_lost,
-			   const struct convert_opts *opts, struct ferry_error *err);
+			   struct ferry_deadline deadline, struct ferry_error *err);
 
 /* Returns 1 if the cluster has CONV->instance, and that is this guest's; else 0 or -errno. */
-int convert_has_resources(const struct conversion *conv, const struct convert_opts *opts,
+int convert_has_resources(const struct conversion *conv, struct ferry_deadline deadline,
 			  struct ferry_error *err);
 
 /* Hold or release CONV->instance and its parts, if the cluster has them (cib/manage.h). */
-int convert_set_managed(const struct conversion *conv, bool managed,
-			const struct convert_opts *opts, struct ferry_error *err);
+int convert_set_managed(const struct conversion *conv, bool managed, struct ferry_deadline deadline,
+			struct ferry_error *err);
 
 /* Returns 1 if the cluster has CONV->instance, and no hold is in force for it; else 0 or -errno. */
 int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
 		       struct ferry_error *err);
 
 /* Stop and delete the guest's resources. definition_op_release must have run on every node. */
-int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
+int convert_remove_resources(const struct conversion *conv, struct ferry_deadline deadline,
 			     struct ferry_error *err);
 
 /* Shared with lib/admin/adopt */

@@ -48,13 +48,6 @@ static int copy(void *data, struct ferry_error *err)
 	return copy_disks(conv, &job->guest, job->opts, err);
 }
 
-static int switch_in_place(void *data, struct ferry_error *err)
-{
-	struct convert_job *job = data;
-
-	return in_place_switch(job->conv, &job->guest, job->opts, err);
-}
-
 static int synchronize(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
@@ -166,7 +159,7 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (managed)
-		return convert_set_managed(conv, true, opts, err);
+		return convert_set_managed(conv, true, opts->deadline, err);
 	if (state.exists && state.role == DRBD_PRIMARY) {
 		r = resources_await_probes(conv->instance, opts->deadline, err);
 		if (r < 0)
@@ -185,7 +178,7 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 	r = drop_late_definition(conv, &job->guest, opts, err);
 	if (r < 0)
 		return r;
-	return convert_set_managed(conv, true, opts, err);
+	return convert_set_managed(conv, true, opts->deadline, err);
 }
 
 const struct job_step to_drbd_steps[] = {
@@ -205,7 +198,7 @@ const struct job_step in_place_steps[] = {
 	{ "prepare", "create DRBD on the logical volumes", .verify = is_configured,
 	  .run = prepare },
 	{ "switch", "switch to DRBD, and rename the volumes", .verify = is_configured,
-	  .run = switch_in_place, .uninterruptible = true },
+	  .run = in_place_switch, .uninterruptible = true },
 	{ "synchronize", "wait for the peers", .verify = is_configured, .run = synchronize },
 	{ "configure", "add the resources, unmanaged", .verify = is_configured,
 	  .run = add_resources, .uninterruptible = true },

@@ -25,7 +25,7 @@ static int hold(void *data, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	return convert_set_managed(job->conv, false, job->opts, err);
+	return convert_set_managed(job->conv, false, job->opts->deadline, err);
 }
 
 static int prepare(void *data, struct ferry_error *err)
@@ -74,13 +74,6 @@ static int copy(void *data, struct ferry_error *err)
 	return journal_write(conv, err);
 }
 
-static int revert(void *data, struct ferry_error *err)
-{
-	struct convert_job *job = data;
-
-	return in_place_revert(job->conv, &job->guest, job->opts, err);
-}
-
 static int release(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
@@ -103,7 +96,7 @@ static int release(void *data, struct ferry_error *err)
 static int unconfigure(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
-	int r = convert_remove_resources(job->conv, job->opts, err);
+	int r = convert_remove_resources(job->conv, job->opts->deadline, err);
 
 	if (r < 0)
 		return r;
@@ -117,7 +110,7 @@ static int remove_drbd(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
 
-	return convert_remove_replica(job->conv, job->conv->has_replica, job->opts, err);
+	return convert_remove_replica(job->conv, job->conv->has_replica, job->opts->deadline, err);
 }
 
 const struct job_step to_plain_steps[] = {
@@ -132,7 +125,7 @@ const struct job_step to_plain_steps[] = {
 };
 
 const struct job_step in_place_revert_steps[] = {
-	{ "revert", "switch back to the logical volumes", .run = revert },
+	{ "revert", "switch back to the logical volumes", .run = in_place_revert },
 	{ "release", "hand the guest to libvirt", .run = release },
 	{ "unconfigure", "remove any resources", .run = unconfigure },
 	{ "remove", "take DRBD down", .run = remove_drbd },

@@ -28,7 +28,7 @@ int undo_replica(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
 
-	return convert_remove_replica(job->conv, true, job->opts, err);
+	return convert_remove_replica(job->conv, true, job->opts->deadline, err);
 }
 
 /* Close the gate of a stopped guest, and delete the new images. */
@@ -58,7 +58,7 @@ int undo_hold(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
 
-	return convert_set_managed(job->conv, true, job->opts, err);
+	return convert_set_managed(job->conv, true, job->opts->deadline, err);
 }
 
 /*
@@ -96,18 +96,18 @@ static int reverse_copy(struct conversion *conv, const struct convert_opts *opts
 }
 
 /* Turn a conversion to DRBD into the opposite job. This does not write the journal of that job. */
-int undo_by_opposite(struct conversion *conv, struct local_domain *guest,
-		     const struct convert_opts *opts, struct ferry_error *err)
+int undo_by_opposite(struct convert_job *job, struct ferry_error *err)
 {
+	struct conversion *conv = job->conv;
 	int r;
 
 	if (!conversion_in_place(conv)) {
-		r = copy_cancel(conv, guest, err);
+		r = copy_cancel(conv, &job->guest, err);
 		if (r < 0)
 			return r;
-		return reverse_copy(conv, opts, err);
+		return reverse_copy(conv, job->opts, err);
 	}
-	r = in_place_check_current(conv, guest, opts, err);
+	r = in_place_check_current(conv, &job->guest, job->opts, err);
 	if (r < 0)
 		return r;
 	conv->to_plain = true;
@@ -116,9 +116,9 @@ int undo_by_opposite(struct conversion *conv, struct local_domain *guest,
 }
 
 /* For --discard: go on with DRBD, without what was written to the images. Those are kept. */
-int undo_by_discarding(struct conversion *conv, struct local_domain *guest,
-		       const struct convert_opts *opts, struct ferry_error *err)
+int undo_by_discarding(struct convert_job *job, struct ferry_error *err)
 {
+	struct conversion *conv = job->conv;
 	char gate[NAME_SIZE];
 	int r;
 
@@ -126,16 +126,17 @@ int undo_by_discarding(struct conversion *conv, struct local_domain *guest,
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "--discard: %s has no two copies to choose from; omit it",
 				 conv->domain);
-	r = local_domain_load(guest, conv->domain, err);
+	r = local_domain_load(&job->guest, conv->domain, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; local_domain_is_active(guest) && i < guest->def->ndisks; i++)
-		if (is_switched_image(conv, guest->def->disks[i].source) ||
-		    !domxml_find_gate(guest->def, gate))
+	for (unsigned int i = 0; local_domain_is_active(&job->guest) && i < job->guest.def->ndisks;
+	     i++)
+		if (is_switched_image(conv, job->guest.def->disks[i].source) ||
+		    !domxml_find_gate(job->guest.def, gate))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "%s is running on its images; shut it down first",
 					 conv->domain);
-	r = local_domain_undefine_keeping(guest, conv->config, err);
+	r = local_domain_undefine_keeping(&job->guest, conv->config, err);
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
@@ -143,10 +144,10 @@ int undo_by_discarding(struct conversion *conv, struct local_domain *guest,
 		log_warning("%s: %s is kept, but no longer used", conv->domain,
 			    conv->disks[i].dest);
 	}
-	r = delete_pivot_note(conv, opts, err);
+	r = delete_pivot_note(conv, job->opts, err);
 	if (r < 0)
 		return r;
-	r = convert_set_managed(conv, true, opts, err);
+	r = convert_set_managed(conv, true, job->opts->deadline, err);
 	if (r < 0)
 		return r;
 	conv->step = CONVERT_PREPARE;

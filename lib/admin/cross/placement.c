@@ -643,13 +643,12 @@ int cross_create_storage(struct cross_end *end, struct ferry_error *err)
 
 int cross_delete_storage(struct cross_end *end, struct ferry_error *err)
 {
-	const struct convert_opts opts = cross_convert_opts(end);
 	const struct conversion *conv = &end->record.conv;
 
 	if (conv->has_replica)
-		return convert_remove_replica(conv, false, &opts, err);
+		return convert_remove_replica(conv, false, end->opts->deadline, err);
 	if (conv->ndisks > 0 && !conv->to_plain)
-		return lvm_delete_tagged(end->record.id, opts.deadline, err);
+		return lvm_delete_tagged(end->record.id, end->opts->deadline, err);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		int r = image_delete(conv->disks[i].dest, end->record.id, err);
 

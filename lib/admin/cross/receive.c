@@ -286,18 +286,17 @@ static int drop_definition(struct cross_end *end, struct ferry_error *err)
 
 static int install_on_shared(struct cross_end *end, struct ferry_error *err)
 {
-	const struct convert_opts opts = cross_convert_opts(end);
 	int r = 0;
 
 	if (!end->record.conv.configured)
 		r = configure_on_shared(end, err);
 	if (r == 0)
-		r = resources_await_idle(opts.deadline, err);
+		r = resources_await_idle(end->opts->deadline, err);
 	if (r == 0)
 		r = drop_definition(end, err);
 	if (r < 0)
 		return r;
-	return convert_set_managed(&end->record.conv, true, &opts, err);
+	return convert_set_managed(&end->record.conv, true, end->opts->deadline, err);
 }
 
 /*
@@ -306,7 +305,6 @@ static int install_on_shared(struct cross_end *end, struct ferry_error *err)
  */
 static int has_left_cluster(struct cross_end *end, struct ferry_error *err)
 {
-	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
 	g_autofree char *id = layout_id(conv->domain);
 	int r;
@@ -314,7 +312,7 @@ static int has_left_cluster(struct cross_end *end, struct ferry_error *err)
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
 	if (!conv->has_replica)
 		snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
-	r = convert_has_resources(conv, &opts, err);
+	r = convert_has_resources(conv, end->opts->deadline, err);
 	if (r < 0)
 		return r;
 	if (r == 0) {

@@ -138,8 +138,7 @@ int cross_drop_definition(const struct cross_end *end, struct ferry_error *err)
 
 int cross_bar_source(struct cross_end *end, struct ferry_error *err)
 {
-	const struct convert_opts opts = cross_convert_opts(end);
-	int r = convert_set_managed(&end->record.conv, false, &opts, err);
+	int r = convert_set_managed(&end->record.conv, false, end->opts->deadline, err);
 
 	if (r < 0)
 		return r;
@@ -169,7 +168,6 @@ int cross_check_hold(struct cross_end *end, struct ferry_error *err)
 
 int cross_renew_hold(struct cross_end *end, struct ferry_error *err)
 {
-	const struct convert_opts opts = cross_convert_opts(end);
 	const struct conversion *conv = &end->record.conv;
 	int r = cross_check_hold(end, err);
 
@@ -177,7 +175,7 @@ int cross_renew_hold(struct cross_end *end, struct ferry_error *err)
 		return r;
 	log_warning("%s was taken out of maintenance during its migration, and is put back",
 		    conv->instance);
-	r = convert_set_managed(conv, false, &opts, err);
+	r = convert_set_managed(conv, false, end->opts->deadline, err);
 	if (r == 0)
 		r = cross_check_hold(end, err);
 	if (r <= 0)
@@ -406,7 +404,6 @@ static bool is_safe_to_boot(const struct cross_end *end)
 /* Abort at the source: lift the bar, make the guest run, and end the maintenance. */
 static int take_back(struct cross_end *end, struct ferry_error *err)
 {
-	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
 	int r = await_job(end, err);
 
@@ -440,11 +437,11 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 	}
 	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
 	if (conv->instance[0] && end->guest.info.state == VIRT_OFF) {
-		r = resources_refresh(conv->instance, false, opts.deadline, err);
+		r = resources_refresh(conv->instance, false, end->opts->deadline, err);
 		if (r < 0)
 			return r;
 	}
-	return convert_set_managed(conv, true, &opts, err);
+	return convert_set_managed(conv, true, end->opts->deadline, err);
 }
 
 static int retire(struct json_object *args, struct json_object *reply,
@@ -498,7 +495,6 @@ static int has_successor(const struct cross_end *end, struct ferry_error *err)
 /* Commit at the source: delete the guest's definitions and resources. Its disks are kept. */
 static int give_up(struct cross_end *end, struct ferry_error *err)
 {
-	const struct convert_opts opts = cross_convert_opts(end);
 	const struct conversion *conv = &end->record.conv;
 	json_auto struct json_object *args = json_object_new_object();
 	g_auto(GStrv) others = NULL;
@@ -526,13 +522,13 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	r = node_call(NULL, &cross_op_retire, args, opts.deadline, NULL, err);
+	r = node_call(NULL, &cross_op_retire, args, end->opts->deadline, NULL, err);
 	if (r < 0)
 		return r;
 	trace_event("cross-retired", "%s", conv->domain);
 	if (!conv->instance[0])
 		return 0;
-	r = resources_list_other_nodes(opts.deadline, &others, err);
+	r = resources_list_other_nodes(end->opts->deadline, &others, err);
 	if (r < 0)
 		return r;
 	/*
@@ -542,11 +538,11 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 	for (char **node = others; *node; node++) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
-		if (node_call(*node, &cross_op_retire, args, opts.deadline, NULL, &cause) < 0)
+		if (node_call(*node, &cross_op_retire, args, end->opts->deadline, NULL, &cause) < 0)
 			log_warning("%s; delete the definition of %s there, if it has one",
 				    cause.text, conv->domain);
 	}
-	return convert_remove_resources(conv, &opts, err);
+	return convert_remove_resources(conv, end->opts->deadline, err);
 }
 
 const struct cross_role cross_source = { observe, give_up, take_back };
