@@ -128,8 +128,6 @@ static int read_params(const struct cli *cli, struct guest *guest, struct ferry_
 
 	if (r < 0)
 		return r;
-	if (guest->options.colo && layout_param(words, "domain"))
-		implied = "domain";
 	if (layout_param(words, implied))
 		return cli_refuse(cli, "params", err, "%s is given twice, or follows from GUEST",
 				  implied);

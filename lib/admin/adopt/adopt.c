@@ -339,16 +339,14 @@ static int find_home(const struct adoption *adoption, struct ferry_error *err)
 static int check_sharing(const struct adoption *adoption, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) nodes = g_ptr_array_copy(adoption->nodes, NULL, NULL);
+	struct sharing_request request = { .xml = json_get_string(adoption->home, "xml"),
+					   .self = adoption->view.self,
+					   .assumed = adoption->assume_shared,
+					   .may_be_absent = true };
 
 	g_ptr_array_add(nodes, NULL);
-	return sharing_require(&(struct sharing_request){ .xml = json_get_string(adoption->home,
-										 "xml"),
-							  .nodes =
-								  (const char *const *)nodes->pdata,
-							  .self = adoption->view.self,
-							  .assumed = adoption->assume_shared,
-							  .may_be_absent = true },
-			       adoption->deadline, err);
+	request.nodes = (const char *const *)nodes->pdata;
+	return sharing_require(&request, adoption->deadline, err);
 }
 
 static void set_param(GPtrArray *params, const char *pair)

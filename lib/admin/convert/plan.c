@@ -518,21 +518,18 @@ static int check_no_overlay(const struct conversion *conv, const xmlNode *cib,
 
 static int read_resource(struct conversion *conv, const xmlNode *cib, struct ferry_error *err)
 {
-	g_autofree char *xpath = NULL;
-	const xmlNode *vm;
+	const xmlNode *vm =
+		cib_child(xml_child(cib, "resources"), "primitive", "id", conv->instance);
 	int r = check_no_overlay(conv, cib, err);
 
 	if (r < 0)
 		return r;
-	xpath = g_strdup_printf("resources/primitive[@id='%s']", conv->instance);
-	vm = xml_xpath_node(cib, xpath);
-	g_strlcpy(conv->resource, cib_nvpair(vm, "instance_attributes", "gate"), NAME_SIZE);
-	g_strlcpy(conv->config, cib_nvpair(vm, "instance_attributes", "config"),
-		  sizeof conv->config);
+	g_strlcpy(conv->resource, cib_param(vm, "gate"), NAME_SIZE);
+	g_strlcpy(conv->config, cib_param(vm, "config"), sizeof conv->config);
 	if (!name_valid(conv->resource))
 		return refuse(conv, err, "is not behind a gate; ferry remove takes it out");
 	/* With domain=, the agent would still find the guest, and stop it with the resource. */
-	if (conv->config[0] != '/' || cib_nvpair(vm, "instance_attributes", "domain")[0])
+	if (conv->config[0] != '/' || cib_param(vm, "domain")[0])
 		return refuse(conv, err, "must have the parameter config, and not domain");
 	r = io_read_file(conv->config, DOMXML_MAX, &conv->xml, NULL);
 	if (r < 0)

@@ -220,12 +220,10 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 	struct cross_end *end = &sender->end;
 	struct cross_record *record = &end->record;
 	const char *domain = record->conv.domain;
-	struct conversion unfinished = { .xml = NULL };
-	const bool converting = journal_read(domain, &unfinished, NULL) != -ENOENT;
+	ferry_cleanup(conversion_clear) struct conversion unfinished = { .xml = NULL };
 	int r;
 
-	conversion_clear(&unfinished);
-	if (converting)
+	if (journal_read(domain, &unfinished, NULL) != -ENOENT)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has an unfinished conversion; see ferry convert", domain);
 	r = local_domain_load(&end->guest, domain, err);
