@@ -257,8 +257,9 @@ static int find_peer(const struct cli *cli, struct colo_params *p, struct ferry_
 }
 
 /* The strings that are derived here last until the process exits, like the others. */
-static int read_params(const struct cli *cli, struct colo_params *p, struct ferry_error *err)
+static int read_params(const struct cli *cli, void *dest, struct ferry_error *err)
 {
+	struct colo_params *p = dest;
 	struct colo_action *action = &p->action;
 	struct colo_opts *opts = &action->opts;
 	g_autofree char *config = NULL, *instance = NULL;
@@ -372,19 +373,13 @@ static void print_member(const struct colo_message *member, const char *summary)
 
 static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct colo_params *p = cli_params(cli);
 	struct colo_status status;
-	struct colo_params p;
-	const char *domain;
-	bool supervised;
-	int r;
+	const char *domain = p->action.opts.domain;
+	const bool supervised = colo_supervisor_pid(domain);
+	int r = colo_status_read(domain, &status, err);
 
 	(void)ret_code;
-	r = read_params(cli, &p, err);
-	if (r < 0)
-		return r;
-	domain = p.action.opts.domain;
-	supervised = colo_supervisor_pid(domain);
-	r = colo_status_read(domain, &status, err);
 	if (r < 0)
 		return r;
 	r = colo_disk_read(domain, &status.self.member.disk, err);
@@ -414,21 +409,17 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 
 static int verb_claim(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct colo_params p;
+	const struct colo_params *p = cli_params(cli);
 	enum colo_disk disk;
-	int r;
 
 	(void)ret_code;
-	r = read_params(cli, &p, err);
-	if (r < 0)
-		return r;
 	/* A mistyped name must not leave a record behind. */
-	if (colo_disk_read(p.action.opts.domain, &disk, NULL) == 0 && !disk && !p.force &&
-	    !colo_supervisor_pid(p.action.opts.domain) && access(p.action.opts.config, F_OK) < 0)
+	if (colo_disk_read(p->action.opts.domain, &disk, NULL) == 0 && !disk && !p->force &&
+	    !colo_supervisor_pid(p->action.opts.domain) && access(p->action.opts.config, F_OK) < 0)
 		return cli_refuse(cli, "domain", err,
 				  "this node has neither %s nor such a resource",
-				  p.action.opts.config);
-	return colo_claim(p.action.opts.domain, p.force, err);
+				  p->action.opts.config);
+	return colo_claim(p->action.opts.domain, p->force, err);
 }
 
 static int check_not_shared(const struct colo_params *p, const char *node,
@@ -487,19 +478,15 @@ static int discard_disk(const struct colo_params *p, struct ferry_error *err)
 
 static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct colo_params p;
-	int r;
+	const struct colo_params *p = cli_params(cli);
 
 	(void)ret_code;
-	r = read_params(cli, &p, err);
-	if (r < 0)
-		return r;
-	if (!p.yes)
+	if (!p->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the local disks will be overwritten; confirm with --yes");
-	if (p.disk)
-		return discard_disk(&p, err);
-	return colo_discard(p.action.opts.domain, err);
+	if (p->disk)
+		return discard_disk(p, err);
+	return colo_discard(p->action.opts.domain, err);
 }
 
 static const struct cli_verb verbs[] = {
@@ -662,6 +649,9 @@ static const struct cli_program program = {
 	.shortdesc = "Run a guest on two nodes with QEMU's COLO",
 	.params = params,
 	.verbs = verbs,
+	.strict_verbs = V_STATUS | V_CLAIM | V_DISCARD,
+	.params_size = sizeof(struct colo_params),
+	.read_params = read_params,
 	.agent = &agent,
 };
 

@@ -30,6 +30,8 @@ struct cli {
 	const struct cli_action *action;
 	/* Indexed like program->params; NULL if unset or empty */
 	const char *values[MAX_PARAMS];
+	/* See cli_params(). */
+	void *params;
 	const char *timeout;
 	bool help, version, json;
 	int64_t timeout_ms;
@@ -196,6 +198,11 @@ void cli_collect_params(const struct cli *cli, void *dest, struct findings *find
 		read_param(cli, param, dest, findings_next(findings));
 }
 
+void *cli_params(const struct cli *cli)
+{
+	return cli->params;
+}
+
 unsigned int cli_verb_id(const struct cli *cli)
 {
 	return cli->verb->id;
@@ -308,16 +315,22 @@ static void start_watchdog(const struct cli *cli)
 		       error_prefix(cli), cli->json);
 }
 
-static int run_traced(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int run_traced(struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	bool quiet = cli->verb->flags & VERB_QUIET;
 	int64_t start_ms = now_ms();
-	int r;
+	int r = 0;
 
 	start_watchdog(cli);
 	if (!quiet)
 		trace_event("begin", "%s", "");
-	r = cli->verb->run(cli, ret_code, err);
+	if (cli->program->strict_verbs & cli->verb->id) {
+		cli->params = g_malloc0(cli->program->params_size);
+		r = cli->program->read_params(cli, cli->params, err);
+	}
+	if (r == 0)
+		r = cli->verb->run(cli, ret_code, err);
+	g_clear_pointer(&cli->params, g_free);
 	watchdog_disarm();
 	if (r < 0) {
 		error_errno(err, -r, "%s %s", cli->program->name, cli->verb->name);

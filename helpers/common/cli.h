@@ -86,6 +86,16 @@ struct cli_program {
 	const char *shortdesc;
 	const struct param *params;
 	const struct cli_verb *verbs;
+	/*
+	 * Mask of the verbs that are run only if read_params() succeeds, and get its result from
+	 * cli_params(). A verb that has work to do in spite of invalid values is left out, and
+	 * reads the parameters itself.
+	 */
+	unsigned int strict_verbs;
+	/* The size of the table's PARAM_STRUCT */
+	size_t params_size;
+	/* Fills that struct, which is zeroed: cli_read_params(), or a function that adds to it. */
+	int (*read_params)(const struct cli *cli, void *dest, struct ferry_error *err);
 	/* NULL if the program implements no resource agent */
 	const struct cli_agent *agent;
 	/* Run by people only: errors begin with "error: ", and an option cannot be repeated. */
@@ -94,6 +104,9 @@ struct cli_program {
 
 /* Parse the arguments, run the verb under the watchdog, and return the exit code. */
 int cli_main(const struct cli_program *program, int argc, char **argv);
+
+/* The table's PARAM_STRUCT, valid until the verb returns. NULL unless it is in strict_verbs. */
+void *cli_params(const struct cli *cli);
 
 /*
  * Store every parameter in DEST, which is the table's PARAM_STRUCT, initialized by the caller.

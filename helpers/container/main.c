@@ -20,19 +20,12 @@ static void collect_all(const struct cli *cli, struct container_params *params,
 	container_check_params(&params->container, findings);
 }
 
-static int run_strict(const struct cli *cli,
-		      int (*action)(const struct container_opts *, struct ferry_error *),
-		      struct ferry_error *err)
+static int read_strict(const struct cli *cli, void *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	struct container_params params;
-	int r;
 
-	collect_all(cli, &params, &findings);
-	r = findings_report(&findings, err);
-	if (r < 0)
-		return r;
-	return action(&params.container, err);
+	collect_all(cli, params, &findings);
+	return findings_report(&findings, err);
 }
 
 /*
@@ -53,20 +46,26 @@ static int read_lenient(const struct cli *cli, struct container_params *params,
 
 static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct container_params *params = cli_params(cli);
+
 	(void)ret_code;
-	return run_strict(cli, container_start, err);
+	return container_start(&params->container, err);
 }
 
 static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct container_params *params = cli_params(cli);
+
 	(void)ret_code;
-	return run_strict(cli, container_migrate_to, err);
+	return container_migrate_to(&params->container, err);
 }
 
 static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct container_params *params = cli_params(cli);
+
 	(void)ret_code;
-	return run_strict(cli, container_migrate_from, err);
+	return container_migrate_from(&params->container, err);
 }
 
 static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -272,6 +271,9 @@ static const struct cli_program program = {
 	.shortdesc = "Start, stop, migrate and checkpoint a container",
 	.params = container_param_table,
 	.verbs = verbs,
+	.strict_verbs = V_START | V_MIGRATE_TO | V_MIGRATE_FROM,
+	.params_size = sizeof(struct container_params),
+	.read_params = read_strict,
 	.agent = &agent,
 };
 

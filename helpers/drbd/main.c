@@ -123,48 +123,46 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-static int read_params(const struct cli *cli, struct drbd_params *params, struct ferry_error *err)
+static int read_params(const struct cli *cli, void *dest, struct ferry_error *err)
 {
+	struct drbd_params *params = dest;
+
 	*params = (struct drbd_params){ .disk.deadline = cli_deadline(cli), .event = "" };
 	if (cli_is_agent(cli))
 		params->disk.daemonize = background_redirect;
 	return cli_read_params(cli, params, err);
 }
 
-static int run_action(const struct cli *cli,
-		      int (*action)(const struct drbd_agent_opts *opts, struct ferry_error *err),
-		      struct ferry_error *err)
-{
-	struct drbd_params params;
-	int r = read_params(cli, &params, err);
-
-	if (r < 0)
-		return r;
-	return action(&params.disk, err);
-}
-
 static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct drbd_params *params = cli_params(cli);
+
 	(void)ret_code;
-	return run_action(cli, drbd_agent_start, err);
+	return drbd_agent_start(&params->disk, err);
 }
 
 static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct drbd_params *params = cli_params(cli);
+
 	(void)ret_code;
-	return run_action(cli, drbd_agent_stop, err);
+	return drbd_agent_stop(&params->disk, err);
 }
 
 static int verb_promote(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct drbd_params *params = cli_params(cli);
+
 	(void)ret_code;
-	return run_action(cli, drbd_agent_promote, err);
+	return drbd_agent_promote(&params->disk, err);
 }
 
 static int verb_demote(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct drbd_params *params = cli_params(cli);
+
 	(void)ret_code;
-	return run_action(cli, drbd_agent_demote, err);
+	return drbd_agent_demote(&params->disk, err);
 }
 
 static json_object *volumes_json(const struct drbd_state *state)
@@ -225,13 +223,10 @@ static void print_state(const struct cli *cli, const struct drbd_state *state)
 
 static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct drbd_params params;
+	const struct drbd_params *params = cli_params(cli);
 	struct drbd_state state;
-	int r = read_params(cli, &params, err);
+	int r = drbd_agent_monitor(&params->disk, ret_code, &state, err);
 
-	if (r < 0)
-		return r;
-	r = drbd_agent_monitor(&params.disk, ret_code, &state, err);
 	if (r < 0)
 		return r;
 	print_state(cli, &state);
@@ -240,24 +235,18 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 
 static int verb_notify(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct drbd_params params;
-	int r = read_params(cli, &params, err);
+	const struct drbd_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	return drbd_agent_notify(&params.disk, params.event, err);
+	return drbd_agent_notify(&params->disk, params->event, err);
 }
 
 static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct drbd_params params;
-	int r = read_params(cli, &params, err);
+	const struct drbd_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	return drbd_agent_validate(&params.disk, params.level, err);
+	return drbd_agent_validate(&params->disk, params->level, err);
 }
 
 /* Returns the minor of the volume with the owner record, or -errno. */
@@ -276,20 +265,18 @@ static int get_owner_minor(const struct drbd_agent_opts *opts, struct ferry_erro
 
 static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct drbd_params *params = cli_params(cli);
 	ferry_autofree char *json = NULL;
-	struct drbd_params params;
 	struct owner_record owner;
 	enum owner_state state;
 	char reason[OWNER_REASON_SIZE];
-	int minor, r = read_params(cli, &params, err);
+	int minor, r;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	minor = get_owner_minor(&params.disk, err);
+	minor = get_owner_minor(&params->disk, err);
 	if (minor < 0)
 		return minor;
-	r = owner_disk_read(minor, params.disk.deadline, &state, &owner, reason, sizeof reason,
+	r = owner_disk_read(minor, params->disk.deadline, &state, &owner, reason, sizeof reason,
 			    err);
 	if (r < 0)
 		return r;
@@ -297,11 +284,11 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s: the owner record is of a newer release (%s); upgrade Ferry "
 				 "on this node",
-				 params.disk.resource, reason);
+				 params->disk.resource, reason);
 	if (state == OWNER_FOREIGN)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s: the last MiB of volume 0 is not an owner record: %s",
-				 params.disk.resource, reason);
+				 params->disk.resource, reason);
 	if (state == OWNER_ABSENT) {
 		cli_answer(cli, "owner", NULL);
 		if (!cli_json(cli))
@@ -319,20 +306,18 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 
 static int verb_owner_init(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct drbd_params params;
-	int minor, r = read_params(cli, &params, err);
+	const struct drbd_params *params = cli_params(cli);
+	int minor;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	if (!params.yes)
+	if (!params->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "this overwrites the first 12 KiB of the last MiB of volume 0; "
 				 "confirm with --yes if the guest's data ends before that");
-	minor = get_owner_minor(&params.disk, err);
+	minor = get_owner_minor(&params->disk, err);
 	if (minor < 0)
 		return minor;
-	return owner_disk_clear(minor, params.data_size, params.disk.deadline, err);
+	return owner_disk_clear(minor, params->data_size, params->disk.deadline, err);
 }
 
 static const struct cli_verb verbs[] = {
@@ -518,6 +503,9 @@ static const struct cli_program program = {
 	.shortdesc = "Manage a guest's DRBD resource and its owner record",
 	.params = param_table,
 	.verbs = verbs,
+	.strict_verbs = ~0u,
+	.params_size = sizeof(struct drbd_params),
+	.read_params = read_params,
 	.agent = &agent,
 };
 

@@ -71,12 +71,12 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-static int read_params(const struct cli *cli, struct fence_params *params, struct ferry_error *err)
+static int read_params(const struct cli *cli, void *dest, struct ferry_error *err)
 {
+	struct fence_params *params = dest;
 	struct fence_opts *opts = &params->fence;
 	int r;
 
-	*params = (struct fence_params){ 0 };
 	*opts = (struct fence_opts){
 		.resource = getenv("DRBD_RESOURCE"),
 		.host = cli_node(cli),
@@ -152,27 +152,21 @@ static int run_job(void *arg, struct detached *self, struct ferry_error *err)
 
 static int run_in_background(action_fn *action, const struct cli *cli, struct ferry_error *err)
 {
-	struct fence_params params;
-	int r = read_params(cli, &params, err);
+	const struct fence_params *params = cli_params(cli);
 
-	if (r < 0)
-		return r;
-	return detach_run(run_job, &(struct job){ action, params.fence }, err);
+	return detach_run(run_job, &(struct job){ action, params->fence }, err);
 }
 
 static int verb_fence_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct fence_params params;
-	int r = read_params(cli, &params, err);
+	struct fence_params *params = cli_params(cli);
+	int r = read_peer(&params->fence, err);
 
 	if (r < 0)
 		return r;
-	r = read_peer(&params.fence, err);
-	if (r < 0)
-		return r;
-	params.fence.deadline = deadline_in(params.promotion_timeout_s * 1000);
-	fence_file_lock(params.fence.resource, FENCE_FILE_ACTIVE); /* until exit */
-	r = run_handler(fence_peer, &params.fence, err);
+	params->fence.deadline = deadline_in(params->promotion_timeout_s * 1000);
+	fence_file_lock(params->fence.resource, FENCE_FILE_ACTIVE); /* until exit */
+	r = run_handler(fence_peer, &params->fence, err);
 	if (r < 0)
 		return r;
 	peer_excluded = true;
@@ -192,16 +186,13 @@ static int verb_unfence_peer(const struct cli *cli, int *ret_code, struct ferry_
 
 static int verb_before_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct fence_params params;
-	int r = read_params(cli, &params, err);
+	struct fence_params *params = cli_params(cli);
+	int r = read_peer(&params->fence, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = read_peer(&params.fence, err);
-	if (r < 0)
-		return r;
-	return run_handler(fence_before_resync, &params.fence, err);
+	return run_handler(fence_before_resync, &params->fence, err);
 }
 
 static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -216,13 +207,10 @@ static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_
  */
 static int verb_quorum_lost(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct fence_params params;
-	int r = read_params(cli, &params, err);
+	const struct fence_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	return run_handler(fence_exclude, &params.fence, err);
+	return run_handler(fence_exclude, &params->fence, err);
 }
 
 static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -233,13 +221,10 @@ static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_err
 
 static int verb_exclude(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct fence_params params;
-	int r = read_params(cli, &params, err);
+	const struct fence_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	return fence_exclude(&params.fence, err);
+	return fence_exclude(&params->fence, err);
 }
 
 /*
@@ -262,19 +247,17 @@ static int revoke_memory(const struct fence_opts *opts, struct ferry_error *err)
 
 static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct fence_params params;
-	int r = read_params(cli, &params, err);
+	const struct fence_params *params = cli_params(cli);
+	int r;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	if (!params.yes)
+	if (!params->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "%s: writes that only the peer has will be lost; confirm with "
 				 "--yes",
-				 params.fence.resource);
-	r = fence_outdate_peer(&params.fence, revoke_memory, err);
-	error_context(err, "%s", params.fence.resource);
+				 params->fence.resource);
+	r = fence_outdate_peer(&params->fence, revoke_memory, err);
+	error_context(err, "%s", params->fence.resource);
 	return r;
 }
 
@@ -395,6 +378,9 @@ static const struct cli_program program = {
 	.shortdesc = "Keep a disconnected DRBD peer from being promoted with outdated data",
 	.params = param_table,
 	.verbs = verbs,
+	.strict_verbs = ~V_OUTDATE_CIB,
+	.params_size = sizeof(struct fence_params),
+	.read_params = read_params,
 };
 
 int main(int argc, char **argv)

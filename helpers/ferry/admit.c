@@ -16,15 +16,13 @@
 
 int cmd_admit(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferry_options options = { 0 };
+	const struct ferry_options *options = cli_params(cli);
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *xml = NULL;
 	size_t len;
-	int r = cli_read_params(cli, &options, err);
+	int r;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
 	if (isatty(STDIN_FILENO))
 		return error_set(err, OCF_ERR_ARGS, ENOTTY, "this verb is only for libvirt's hook");
 	r = io_read_fd(STDIN_FILENO, DOMXML_MAX, &xml, &len);
@@ -36,5 +34,5 @@ int cmd_admit(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = convert_admit(def, err);
 	if (r < 0)
 		return r;
-	return admit_domain(def, options.incoming, deadline_in(ADMIT_TIMEOUT_MS), err);
+	return admit_domain(def, options->incoming, deadline_in(ADMIT_TIMEOUT_MS), err);
 }

@@ -92,23 +92,20 @@ static int adopt(const struct cli *cli, const struct ferry_options *options,
 
 int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferry_options options = { 0 };
-	int r = cli_read_params(cli, &options, err);
+	const struct ferry_options *options = cli_params(cli);
 	ferry_cleanup(adoption_clear) struct adoption adoption = {
-		.name = options.guest,
-		.firmware_from = options.firmware_from,
-		.assume_shared = options.assume_shared,
-		.dry_run = options.dry_run,
+		.name = options->guest,
+		.firmware_from = options->firmware_from,
+		.assume_shared = options->assume_shared,
+		.dry_run = options->dry_run,
 		.deadline = cli_deadline(cli),
 		.announce = show_step,
 		.arg = (void *)cli,
 		.lock = JOB_LOCK_INIT,
 	};
+	int r = adopt(cli, options, &adoption, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	r = adopt(cli, &options, &adoption, err);
 	if (r == -EHOSTUNREACH)
 		warn_about_view(&adoption.view);
 	return r;

@@ -45,23 +45,19 @@ char *describe_outcome(const struct check_result *result)
 
 int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferry_options *options = cli_params(cli);
 	struct check_result result = { 0 };
-	struct ferry_options options = { 0 };
 	view_auto struct view view = { 0 };
 	const struct managed_guest *guest;
 	g_autofree char *outcome = NULL;
-	int r;
+	int r = view_load(&view, options->guest, VIEW_LIVE, cli_deadline(cli), err);
 
 	(void)ret_code;
-	r = cli_read_params(cli, &options, err);
-	if (r < 0)
-		return r;
-	r = view_load(&view, options.guest, VIEW_LIVE, cli_deadline(cli), err);
 	if (r < 0)
 		return r;
 	warn_about_view(&view);
 	guest = view.guests->pdata[0];
-	r = predict_move(&view, guest, options.target, cli_deadline(cli), &result, err);
+	r = predict_move(&view, guest, options->target, cli_deadline(cli), &result, err);
 	if (r < 0)
 		return r;
 	cli_answer(cli, "findings", show_findings(cli, &result, SEVERITY_OK));

@@ -737,15 +737,14 @@ static int check_options(const struct ferry_options *options, struct ferry_error
 
 int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	ferry_cleanup(guest_clear) struct guest guest = { .params = list_new(),
+	const struct ferry_options *options = cli_params(cli);
+	ferry_cleanup(guest_clear) struct guest guest = { .options = *options,
+							  .params = list_new(),
 							  .banned = list_new() };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
-	int r = cli_read_params(cli, &guest.options, err);
+	int r = check_options(&guest.options, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	r = check_options(&guest.options, err);
 	if (r < 0)
 		return r;
 	r = describe_guest(cli, &guest, err);

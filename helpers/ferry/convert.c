@@ -384,18 +384,14 @@ static int run(struct command *cmd, struct conversion *conv, const struct conver
 
 int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferry_options *options = cli_params(cli);
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
-	struct command cmd = { .cli = cli };
-	const struct ferry_options *options = &cmd.options;
+	struct command cmd = { .cli = cli, .options = *options };
 	struct convert_opts opts;
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
-	int r;
+	int r = check_options(&cmd, err);
 
 	(void)ret_code;
-	r = cli_read_params(cli, &cmd.options, err);
-	if (r < 0)
-		return r;
-	r = check_options(&cmd, err);
 	if (r < 0)
 		return r;
 	r = job_lock_take(&lock, options->guest, get_job_kind(options), options->dry_run,

@@ -99,18 +99,15 @@ static void show_title(const struct cli *cli, const char *id, int64_t wall)
 
 int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferry_options *options = cli_params(cli);
 	g_autoptr(GArray) timeline = NULL, spans = NULL;
-	struct ferry_options options = { 0 };
 	view_auto struct view view = { 0 };
 	const struct managed_guest *guest;
 	struct timeline_summary summary;
 	int node_width = 0;
-	int r = cli_read_params(cli, &options, err);
+	int r = view_load(&view, options->guest, VIEW_LOG, cli_deadline(cli), err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	r = view_load(&view, options.guest, VIEW_LOG, cli_deadline(cli), err);
 	if (r < 0)
 		return r;
 	warn_about_view(&view);
@@ -133,7 +130,7 @@ int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		say(cli, "Downtime: %s\n", downtime);
 		cli_answer(cli, "downtime_ms", json_object_new_int64(summary.downtime_ms));
 	}
-	if (options.verbose)
+	if (options->verbose)
 		show_events(cli, timeline, node_width);
 	return 0;
 }

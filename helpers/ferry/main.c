@@ -598,6 +598,10 @@ static const struct cli_program program = {
 	.shortdesc = "Manage Ferry's guests in a Pacemaker cluster",
 	.params = param_table,
 	.verbs = verbs,
+	/* The JSON output of evacuate has a list of guests even after an invalid option. */
+	.strict_verbs = ~V_EVACUATE,
+	.params_size = sizeof(struct ferry_options),
+	.read_params = cli_read_params,
 	.interactive = true,
 };
 

@@ -145,23 +145,21 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 
 int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferry_options *options = cli_params(cli);
 	static const char *const only_to_cluster[] = { "vg",	 "pool",	 "map_network",
 						       "peer",	 "network",	 "bandwidth",
 						       "params", "assume_shared" };
 	json_auto struct json_object *answer = json_object_new_object();
-	struct ferry_options options = { 0 };
-	int r = cli_read_params(cli, &options, err);
+	int r;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	if (options.to_cluster)
-		return migrate_to_cluster(cli, &options, err);
+	if (options->to_cluster)
+		return migrate_to_cluster(cli, options, err);
 	for (size_t i = 0; i < G_N_ELEMENTS(only_to_cluster); i++)
 		if (cli_get(cli, only_to_cluster[i]))
 			return cli_refuse(cli, only_to_cluster[i], err, "only with --to-cluster");
 	progress_catch_signals(&interrupted);
-	r = migrate(cli, &options, options.guest, answer, err);
+	r = migrate(cli, options, options->guest, answer, err);
 	json_object_object_foreach(answer, key, value) cli_answer(cli, key, json_object_get(value));
 	return r;
 }
@@ -245,32 +243,31 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 
 int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferry_options options = { 0 };
+	const struct ferry_options *options = cli_params(cli);
 	g_autofree char *leaving = NULL;
 	struct move_opts opts = { .deadline = cli_deadline(cli) };
 	struct move_result result;
-	int r = cli_read_params(cli, &options, err);
+	int r;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
 	signal(SIGHUP, SIG_IGN);
-	leaving = find_cross_migration(options.guest);
+	leaving = find_cross_migration(options->guest);
 	if (leaving) {
 		r = cross_cancel(leaving, opts.deadline, err);
 		if (r < 0)
 			return r;
-		say(cli, "Cancelled. %s stays on this host.\n", options.guest);
+		say(cli, "Cancelled. %s stays on this host.\n", options->guest);
 		return 0;
 	}
 	if (!cross_is_cluster_node())
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not migrating", options.guest);
-	opts.guest = options.guest;
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not migrating",
+				 options->guest);
+	opts.guest = options->guest;
 	r = move_cancel(&opts, &result, err);
 	if (r < 0)
 		return r;
 	cli_answer(cli, "node", json_object_new_string(result.node));
-	say(cli, "Cancelled. %s is running on %s.\n", options.guest, result.node);
-	show_pin(cli, options.guest, &result);
+	say(cli, "Cancelled. %s is running on %s.\n", options->guest, result.node);
+	show_pin(cli, options->guest, &result);
 	return 0;
 }

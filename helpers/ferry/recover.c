@@ -117,36 +117,34 @@ static int recover_all(const struct cli *cli, const struct ferry_options *option
 
 int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferry_options options = { 0 };
+	const struct ferry_options *options = cli_params(cli);
 	g_auto(GStrv) unfinished = NULL;
-	int r = cli_read_params(cli, &options, err);
+	int r;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	unfinished = cross_list(options.guest);
-	if (!options.guest && unfinished[0] && !options.discard && !options.force)
-		return recover_all(cli, &options, unfinished, err);
+	unfinished = cross_list(options->guest);
+	if (!options->guest && unfinished[0] && !options->discard && !options->force)
+		return recover_all(cli, options, unfinished, err);
 	r = cli_require(cli, "guest", err);
 	if (r < 0)
 		return r;
 	if (unfinished[0]) {
-		g_autofree char *migrating = find_cross_migration(options.guest);
+		g_autofree char *migrating = find_cross_migration(options->guest);
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
-		if (migrating || options.discard || !cross_is_cluster_node())
-			return recover_cross_cluster(cli, &options, unfinished[0], err);
+		if (migrating || options->discard || !cross_is_cluster_node())
+			return recover_cross_cluster(cli, options, unfinished[0], err);
 		/* This cluster manages the guest again, so go on to look for other failures. */
-		if (recover_cross_cluster(cli, &options, unfinished[0], &cause) < 0)
+		if (recover_cross_cluster(cli, options, unfinished[0], &cause) < 0)
 			log_warning("%s", cause.text);
 	}
-	if (options.force)
+	if (options->force)
 		return cli_refuse(cli, "force", err,
 				  "%s has no unfinished cross-cluster migration here",
-				  options.guest);
+				  options->guest);
 	if (!cross_is_cluster_node()) {
-		say(cli, "%s has no unfinished migration on this host.\n", options.guest);
+		say(cli, "%s has no unfinished migration on this host.\n", options->guest);
 		return 0;
 	}
-	return recover_in_cluster(cli, &options, err);
+	return recover_in_cluster(cli, options, err);
 }

@@ -129,23 +129,20 @@ static int stop_and_remove(const struct cli *cli, const struct removal *removal,
 
 int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferry_options *options = cli_params(cli);
 	xml_autodoc xmlDoc *cib = NULL;
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
-	struct ferry_options options = { 0 };
 	const xmlNode *container, *vm;
 	const char *id;
 	bool active = false;
-	int r = cli_read_params(cli, &options, err);
+	int r = resources_read_configuration(cli_deadline(cli), &cib, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = resources_read_configuration(cli_deadline(cli), &cib, err);
-	if (r < 0)
-		return r;
-	id = find_guest_by_name(cib, options.guest);
-	r = resources_plan_remove(xmlDocGetRootElement(cib), id ? id : options.guest, &removal,
+	id = find_guest_by_name(cib, options->guest);
+	r = resources_plan_remove(xmlDocGetRootElement(cib), id ? id : options->guest, &removal,
 				  err);
 	if (r < 0)
 		return r;
@@ -158,8 +155,8 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 
 	container = find_primitive(xmlDocGetRootElement(cib), removal.vm, "container");
 	vm = find_primitive(xmlDocGetRootElement(cib), removal.vm, "vm");
-	if (!options.dry_run) {
-		if (active && !options.yes)
+	if (!options->dry_run) {
+		if (active && !options->yes)
 			return error_set(err, OCF_ERR_ARGS, EBUSY,
 					 "%s is running; add --yes to stop it", removal.vm);
 		/* This comes after all checks, so that a refusal leaves the CIB unchanged. */
@@ -170,11 +167,11 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	report_ids(cli, options.dry_run ? "Would stop and remove" : "Removed resources",
+	report_ids(cli, options->dry_run ? "Would stop and remove" : "Removed resources",
 		   "resources", removal.resources);
-	report_ids(cli, options.dry_run ? "Would remove constraints" : "Removed constraints",
+	report_ids(cli, options->dry_run ? "Would remove constraints" : "Removed constraints",
 		   "constraints", removal.constraints);
-	if (options.dry_run)
+	if (options->dry_run)
 		return 0;
 	if (container)
 		report_checkpoint(cli, container);

@@ -7,29 +7,25 @@
 
 int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferry_options *options = cli_params(cli);
 	g_autoptr(GPtrArray) changed = g_ptr_array_new();
-	struct ferry_options options = { 0 };
 	view_auto struct view view = { 0 };
 	state_auto struct guest_state state = { 0 };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
-	int r;
+	int r = view_load(&view, options->guest, 0, cli_deadline(cli), err);
 
 	(void)ret_code;
-	r = cli_read_params(cli, &options, err);
-	if (r < 0)
-		return r;
-	r = view_load(&view, options.guest, 0, cli_deadline(cli), err);
 	if (r < 0)
 		return r;
 	state_get(&view, view.guests->pdata[0], &state);
 	/* The name is unknown only if no node has answered, and then nothing can be saved. */
-	if (!options.force && state.name[0])
+	if (!options->force && state.name[0])
 		r = job_lock_take(&lock, state.name, JOB_SAVE, false, cli_deadline(cli), err);
 	if (r < 0)
 		return r;
 	r = definition_save(&view, view.guests->pdata[0], changed, cli_deadline(cli), err);
 	report_ids(cli, "Saved the definition on", "nodes", changed);
 	if (r == 0 && changed->len == 0)
-		say(cli, "All nodes have the definition of %s already.\n", options.guest);
+		say(cli, "All nodes have the definition of %s already.\n", options->guest);
 	return r;
 }

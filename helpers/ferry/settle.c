@@ -16,22 +16,20 @@ static void log_step(void *arg, const char *command)
 
 int cmd_settle(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferry_options options = { 0 };
+	const struct ferry_options *options = cli_params(cli);
 	struct move_opts opts = { .deadline = deadline_never(), .step = log_step };
-	int r = cli_read_params(cli, &options, err);
+	int r;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
 	if (isatty(STDIN_FILENO))
 		return error_set(err, OCF_ERR_ARGS, ENOTTY,
 				 "this verb is only for the vm agent; use ferry recover");
 	watchdog_disarm();
 	log_set_sink(log_to_syslog, NULL);
-	opts.guest = options.guest;
-	opts.arg = (void *)options.guest;
+	opts.guest = options->guest;
+	opts.arg = (void *)options->guest;
 	r = move_settle(&opts, STDIN_FILENO, err);
 	if (r < 0)
-		log_warning("%s: %s", options.guest, err->text);
+		log_warning("%s: %s", options->guest, err->text);
 	return r;
 }

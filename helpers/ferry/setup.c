@@ -501,6 +501,7 @@ static int run_setup(struct setup *setup, const struct ferry_options *options,
 
 int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferry_options *options = cli_params(cli);
 	ferry_cleanup(setup_clear) struct setup setup = {
 		.deadline = cli_deadline(cli),
 		.out = cli_json(cli) ? stderr : stdout,
@@ -508,17 +509,15 @@ int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		.report = json_object_new_object(),
 		.open_resources = g_array_new(false, false, sizeof(struct open_resource)),
 	};
-	struct ferry_options options = { 0 };
 	xml_autodoc xmlDoc *cib = NULL;
-	int r = cli_read_params(cli, &options, err);
+	int r;
 
 	(void)ret_code;
 	setlinebuf(stdout);
-	if (r == 0)
-		r = resources_read_configuration(setup.deadline, &cib, err);
+	r = resources_read_configuration(setup.deadline, &cib, err);
 	if (r < 0)
 		return r;
-	r = run_setup(&setup, &options, xmlDocGetRootElement(cib), err);
+	r = run_setup(&setup, options, xmlDocGetRootElement(cib), err);
 	cli_answer(cli, "nodes", json_object_get(setup.report));
 	return r;
 }

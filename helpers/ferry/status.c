@@ -330,20 +330,18 @@ static int show(const struct cli *cli, const struct ferry_options *options, stru
 
 int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferry_options options = { 0 };
-	int r = cli_read_params(cli, &options, err);
+	const struct ferry_options *options = cli_params(cli);
+	int r;
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	if (options.watch + options.prometheus + cli_json(cli) > 1)
+	if (options->watch + options->prometheus + cli_json(cli) > 1)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "use only one of --watch, --json and --prometheus");
-	if (options.watch) {
+	if (options->watch) {
 		watchdog_disarm();
 		node_keep_connections();
 	}
-	while ((r = show(cli, &options, err)) == 0 && options.watch && !ferror(stdout))
+	while ((r = show(cli, options, err)) == 0 && options->watch && !ferror(stdout))
 		deadline_sleep(deadline_never(), WATCH_INTERVAL_MS);
 	return r;
 }

@@ -89,27 +89,24 @@ static int upgrade_all(struct drbd_upgrade_opts *opts, struct ferry_error *err)
 
 int cmd_upgrade_drbd(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferry_options *options = cli_params(cli);
 	struct drbd_upgrade_opts opts = { .deadline = cli_deadline(cli),
 					  .announce = announce,
 					  .arg = (void *)cli };
-	struct ferry_options options = { 0 };
-	int r = cli_read_params(cli, &options, err);
+	int r = load_drbd9(opts.deadline, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = load_drbd9(opts.deadline, err);
-	if (r < 0)
-		return r;
-	opts.resource = options.resource;
-	opts.dry_run = options.dry_run;
-	if (options.resource)
+	opts.resource = options->resource;
+	opts.dry_run = options->dry_run;
+	if (options->resource)
 		r = drbd_upgrade(&opts, err);
 	else
 		r = upgrade_all(&opts, err);
-	if (r < 0 && options.resource)
-		error_context(err, "%s", options.resource);
-	if (r == 0 && !options.dry_run)
+	if (r < 0 && options->resource)
+		error_context(err, "%s", options->resource);
+	if (r == 0 && !options->dry_run)
 		say(cli, "Done. If a start has failed here, run crm resource cleanup. Then run: "
 			 "crm node online\n");
 	return r;

@@ -167,7 +167,7 @@ static void collect_params(const struct cli *cli, struct ferryd_params *params,
 	cli_collect_params(cli, params, findings);
 }
 
-static int read_params(const struct cli *cli, struct ferryd_params *params, struct ferry_error *err)
+static int read_params(const struct cli *cli, void *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 
@@ -192,15 +192,12 @@ static void notify_systemd(void *socket_name)
 
 static int verb_run(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct ferryd_params *params = cli_params(cli);
 	g_autofree char *socket_name = g_strdup(getenv("NOTIFY_SOCKET"));
-	struct ferryd_params params;
-	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
 	watchdog_disarm();
-	return daemon_run(&params.daemon, notify_systemd, socket_name, err);
+	return daemon_run(&params->daemon, notify_systemd, socket_name, err);
 }
 
 static int ping(const struct cli *cli, struct ferry_error *err)
@@ -232,20 +229,17 @@ static int run_detached(void *arg, struct detached *self, struct ferry_error *er
 
 static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferryd_params params;
+	struct ferryd_params *params = cli_params(cli);
 	pid_t pid = 0;
-	int r = read_params(cli, &params, err);
+	int r = pidfile_query(&pid, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	r = pidfile_query(&pid, err);
 	if (r < 0)
 		return r;
 	if (pid != 0)
 		return ping(cli, err);
 	privilege_close_files(-1, -1);
-	return detach_run(run_detached, &params.daemon, err);
+	return detach_run(run_detached, &params->daemon, err);
 }
 
 static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -277,13 +271,9 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 
 static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferryd_params params;
 	pid_t pid = 0;
-	int r = read_params(cli, &params, err);
+	int r = pidfile_query(&pid, err);
 
-	if (r < 0)
-		return r;
-	r = pidfile_query(&pid, err);
 	if (r < 0)
 		return r;
 	if (pid == 0) {
@@ -413,6 +403,9 @@ static const struct cli_program program = {
 	.shortdesc = "Receive and serve checkpoints and other files",
 	.params = param_table,
 	.verbs = verbs,
+	.strict_verbs = ~(V_STOP | V_VALIDATE),
+	.params_size = sizeof(struct ferryd_params),
+	.read_params = read_params,
 	.agent = &agent,
 };
 

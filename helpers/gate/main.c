@@ -64,9 +64,11 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-/* PARAMS is filled even after an error; invalid values are NULL. */
-static int read_params(const struct cli *cli, struct gate_params *params, struct ferry_error *err)
+/* DEST is filled even after an error; invalid values are NULL. */
+static int read_params(const struct cli *cli, void *dest, struct ferry_error *err)
 {
+	struct gate_params *params = dest;
+
 	*params = (struct gate_params){
 		.gate.node = cli_node(cli),
 		.gate.deadline = cli_deadline(cli),
@@ -76,14 +78,11 @@ static int read_params(const struct cli *cli, struct gate_params *params, struct
 
 static int verb_open(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct gate_params params;
-	int r = read_params(cli, &params, err);
+	struct gate_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	gate_find_guest(&params.gate);
-	return gate_start(&params.gate, err);
+	gate_find_guest(&params->gate);
+	return gate_start(&params->gate, err);
 }
 
 static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -185,27 +184,24 @@ static void print_volume(const struct gate_volume *vol)
 
 static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct gate_params *params = cli_params(cli);
 	struct gate_volume volumes[DRBD_MAX_VOLUMES];
-	struct gate_params params;
 	json_object *list;
 	unsigned int n = 0;
-	int r = read_params(cli, &params, err);
+	int r = gate_status(&params->gate, volumes, &n, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	r = gate_status(&params.gate, volumes, &n, err);
 	if (r < 0)
 		return r;
 	list = json_object_new_array();
 	for (unsigned int i = 0; i < n; i++)
 		json_object_array_add(list, volume_json(&volumes[i]));
-	cli_answer(cli, "resource", json_object_new_string(params.gate.resource));
+	cli_answer(cli, "resource", json_object_new_string(params->gate.resource));
 	cli_answer(cli, "volumes", list);
 	if (cli_json(cli))
 		return 0;
 	if (n == 0)
-		printf("%s: no gate on this node\n", params.gate.resource);
+		printf("%s: no gate on this node\n", params->gate.resource);
 	for (unsigned int i = 0; i < n; i++)
 		print_volume(&volumes[i]);
 	return 0;
@@ -213,24 +209,18 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 
 static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct gate_params params;
-	int r = read_params(cli, &params, err);
+	const struct gate_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	return gate_validate(&params.gate, params.level, err);
+	return gate_validate(&params->gate, params->level, err);
 }
 
 static int verb_replicate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct gate_params params;
-	int r = read_params(cli, &params, err);
+	const struct gate_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	return firmware_fork_replicator(params.gate.resource, params.gate.domain,
+	return firmware_fork_replicator(params->gate.resource, params->gate.domain,
 					background_redirect, err);
 }
 
@@ -358,6 +348,9 @@ static const struct cli_program program = {
 	.shortdesc = "Open and close a guest's access to its DRBD disks",
 	.params = param_table,
 	.verbs = verbs,
+	.strict_verbs = ~(V_CLOSE | V_MONITOR),
+	.params_size = sizeof(struct gate_params),
+	.read_params = read_params,
 	.agent = &agent,
 };
 

@@ -25,7 +25,7 @@ struct listing {
 
 /* The parameters, and the store that they name */
 struct request {
-	struct vm_params params;
+	const struct vm_params *params;
 	struct store store;
 	char store_path[STORE_NAME_SIZE];
 };
@@ -33,11 +33,10 @@ struct request {
 static int read_request(const struct cli *cli, struct request *req, struct ferry_error *err)
 {
 	struct store_name name;
-	int r = vm_params_read(cli, &req->params, err);
+	int r;
 
-	if (r < 0)
-		return r;
-	r = store_name_parse(req->params.vm.store, &name, err);
+	req->params = cli_params(cli);
+	r = store_name_parse(req->params->vm.store, &name, err);
 	if (r < 0)
 		return r;
 	return checkpoint_store(&name, cli_deadline(cli), req->store_path, &req->store, err);
@@ -104,7 +103,7 @@ int verb_checkpoint_list(const struct cli *cli, int *ret_code, struct ferry_erro
 	if (r < 0)
 		return r;
 	listing.list = json_object_new_array();
-	r = store_each(&req.store, req.params.vm.domain, list_one, &listing, err);
+	r = store_each(&req.store, req.params->vm.domain, list_one, &listing, err);
 	cli_answer(cli, "checkpoints", listing.list);
 	cli_answer(cli, "broken", json_object_new_int((int)listing.broken));
 	return r;
@@ -117,7 +116,7 @@ static int find_checkpoint(const struct cli *cli, struct request *req, struct ma
 
 	if (r < 0)
 		return r;
-	return store_find(&req->store, req->params.vm.domain, req->params.checkpoint_id, manifest,
+	return store_find(&req->store, req->params->vm.domain, req->params->checkpoint_id, manifest,
 			  err);
 }
 
@@ -170,7 +169,7 @@ static int not_confirmed(struct ferry_error *err)
 int verb_checkpoint_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct request req;
-	const struct vm_params *params = &req.params;
+	const struct vm_params *params = cli_params(cli);
 	int r = read_request(cli, &req, err);
 
 	(void)ret_code;
@@ -223,45 +222,36 @@ static void complete_from_cib(struct vm_params *params, struct view *view)
 
 int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	struct vm_params *params = cli_params(cli);
 	view_auto struct view view = { 0 };
-	struct vm_params params;
-	int r = vm_params_read(cli, &params, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	if (!params.yes)
+	if (!params->yes)
 		return not_confirmed(err);
-	complete_from_cib(&params, &view);
+	complete_from_cib(params, &view);
 	/* A checkpoint has the node's name in the cluster, which need not be its host name. */
 	if (!cli_get(cli, "node") && view.self[0])
-		params.vm.node = view.self;
-	return vm_discard(&params.vm, params.local, err);
+		params->vm.node = view.self;
+	return vm_discard(&params->vm, params->local, err);
 }
 
 /* Save and restore are the agent's stop and start without their fallbacks. */
 int verb_checkpoint_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct vm_params params;
-	int r = vm_params_read(cli, &params, err);
+	struct vm_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	params.vm.stop_mode = VM_STOP_CHECKPOINT;
-	params.vm.full_fails = true;
-	params.vm.must_save = true;
-	return vm_stop(&params.vm, err);
+	params->vm.stop_mode = VM_STOP_CHECKPOINT;
+	params->vm.full_fails = true;
+	params->vm.must_save = true;
+	return vm_stop(&params->vm, err);
 }
 
 int verb_checkpoint_restore(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct vm_params params;
-	int r = vm_params_read(cli, &params, err);
+	struct vm_params *params = cli_params(cli);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	params.vm.stale_fails = true;
-	return vm_start(&params.vm, err);
+	params->vm.stale_fails = true;
+	return vm_start(&params->vm, err);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * ferry-vm and ocf:ferry:vm: verbs and actions. Each verb reads the parameters, which params.c
- * defines, and calls lib/vm/agent.
+ * ferry-vm and ocf:ferry:vm: verbs and actions. Each verb passes the parameters, which params.c
+ * defines, to lib/vm/agent.
  */
 #include <errno.h>
 #include <glib.h>
@@ -115,25 +115,15 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 	return 0;
 }
 
-static int read_migration_params(const struct cli *cli, struct vm_params *params,
-				 struct ferry_error *err)
-{
-	int r = vm_params_read(cli, params, err);
-
-	if (r < 0)
-		return r;
-	return vm_params_check_migration(cli, params, err);
-}
-
 static int verb_migrate_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct vm_params params;
-	int r = read_migration_params(cli, &params, err);
+	const struct vm_params *params = cli_params(cli);
+	int r = vm_params_check_migration(cli, params, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	return migration_dry_run(&params.vm, params.target, err);
+	return migration_dry_run(&params->vm, params->target, err);
 }
 
 static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -141,9 +131,12 @@ static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_er
 	/* Start the supervisor first: Pacemaker also blocks the guest after a bad parameter. */
 	ferry_autoclose int supervisor = supervisor_start(cli_get(cli, "instance"));
 	struct vm_params params;
-	int r = read_migration_params(cli, &params, err);
+	int r = vm_params_read(cli, &params, err);
 
 	(void)ret_code;
+	if (r < 0)
+		return r;
+	r = vm_params_check_migration(cli, &params, err);
 	if (r < 0)
 		return r;
 	r = vm_migrate_to(&params.vm, params.target, err);
@@ -154,28 +147,21 @@ static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_er
 
 static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct vm_params params;
-	int r = vm_params_read(cli, &params, err);
+	const struct vm_params *params = cli_params(cli);
+	int r = vm_migrate_from(&params->vm, params->source, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	r = vm_migrate_from(&params.vm, params.source, err);
 	/* A probe normally notes this, but there is none after a rolling upgrade. */
-	if (r == 0 && !params.vm.gate)
-		lineage_note_join(params.vm.deadline);
+	if (r == 0 && !params->vm.gate)
+		lineage_note_join(params->vm.deadline);
 	return r;
 }
 
 /* The caller frees *RET_XML. */
-static int read_params_and_xml(const struct cli *cli, struct vm_params *params, char **ret_xml,
-			       size_t *ret_len, struct ferry_error *err)
+static int read_xml(char **ret_xml, size_t *ret_len, struct ferry_error *err)
 {
-	int r = vm_params_read(cli, params, err);
+	int r = io_read_fd(STDIN_FILENO, DOMXML_MAX, ret_xml, ret_len);
 
-	if (r < 0)
-		return r;
-	r = io_read_fd(STDIN_FILENO, DOMXML_MAX, ret_xml, ret_len);
 	if (r < 0)
 		return error_set(err, OCF_ERR_ARGS, -r, "cannot read the domain XML from stdin: %s",
 				 strerror(-r));
@@ -184,45 +170,43 @@ static int read_params_and_xml(const struct cli *cli, struct vm_params *params, 
 
 static int verb_takeover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct vm_params *params = cli_params(cli);
 	ferry_autofree char *xml = NULL;
-	struct vm_params params;
 	size_t len = 0;
-	int r = read_params_and_xml(cli, &params, &xml, &len, err);
+	int r = read_xml(&xml, &len, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	return takeover_start(&params.vm, xml, len, background_redirect, err);
+	return takeover_start(&params->vm, xml, len, background_redirect, err);
 }
 
 static int verb_watch(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct vm_params *params = cli_params(cli);
 	ferry_autofree char *xml = NULL;
-	struct vm_params params;
-	int r = read_params_and_xml(cli, &params, &xml, NULL, err);
+	int r = read_xml(&xml, NULL, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	return vm_overlay_fork_watcher(&params.vm, xml, background_redirect, err);
+	return vm_overlay_fork_watcher(&params->vm, xml, background_redirect, err);
 }
 
 /* Must not fail for a reloadable parameter: Pacemaker would restart the guest. */
 static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct vm_params *params = cli_params(cli);
 	struct ferry_error conflict = FERRY_ERROR_INIT;
 	ferry_autofree char *domain = NULL;
-	struct vm_params params;
-	int r = vm_params_read(cli, &params, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	if (vm_params_check_migration(cli, &params, &conflict) < 0)
+	(void)err;
+	if (vm_params_check_migration(cli, params, &conflict) < 0)
 		log_warning("%s", conflict.text);
-	domain = vm_identity_name(params.vm.instance);
+	domain = vm_identity_name(params->vm.instance);
 	if (domain) {
-		struct vm_ctx vm = { .opts = &params.vm };
+		struct vm_ctx vm = { .opts = &params->vm };
 
 		g_strlcpy(vm.domain, domain, sizeof vm.domain);
 		vm_write_resume_policy(&vm);
@@ -531,6 +515,9 @@ static const struct cli_program program = {
 	.shortdesc = "Start, stop, migrate and checkpoint a libvirt domain",
 	.params = vm_param_table,
 	.verbs = verbs,
+	.strict_verbs = ~(V_START | V_STOP | V_MONITOR | V_MIGRATE_TO | V_VALIDATE),
+	.params_size = sizeof(struct vm_params),
+	.read_params = vm_params_read,
 	.agent = &agent,
 };
 

@@ -597,7 +597,7 @@ void vm_params_collect(const struct cli *cli, struct vm_params *params, struct f
 		params->vm.downtime_ms = DEFAULT_DOWNTIME_MS;
 }
 
-int vm_params_read(const struct cli *cli, struct vm_params *params, struct ferry_error *err)
+int vm_params_read(const struct cli *cli, void *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 

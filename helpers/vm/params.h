@@ -41,7 +41,7 @@ extern const struct param vm_param_table[];
 void vm_params_collect(const struct cli *cli, struct vm_params *params, struct findings *findings);
 
 /* The same, returning the findings as an error. PARAMS is filled even then. */
-int vm_params_read(const struct cli *cli, struct vm_params *params, struct ferry_error *err);
+int vm_params_read(const struct cli *cli, void *params, struct ferry_error *err);
 
 /* -EINVAL if the migration parameters contradict each other. */
 int vm_params_check_migration(const struct cli *cli, const struct vm_params *params,

@@ -40,16 +40,13 @@ static void print_time(int64_t ms)
 
 int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	const struct xfer_params *params = cli_params(cli);
 	static struct catalog_location found[128];
 	json_auto struct json_object *reply = NULL;
-	struct xfer_params params = { 0 };
 	size_t n = 0;
-	int r = cli_read_params(cli, &params, err);
+	int r = ferryd_locate(params->domain, cli_deadline(cli), &reply, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	r = ferryd_locate(params.domain, cli_deadline(cli), &reply, err);
 	if (r < 0)
 		return r;
 	r = catalog_locations_read(reply, found, sizeof found / sizeof *found, &n, err);
@@ -59,7 +56,7 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (cli_json(cli))
 		return 0;
 	if (n == 0)
-		printf("no node has a checkpoint of %s\n", params.domain);
+		printf("no node has a checkpoint of %s\n", params->domain);
 	for (size_t i = 0; i < n; i++) {
 		const struct catalog_entry *entry = &found[i].entry;
 
@@ -72,22 +69,19 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 
 int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct xfer_params params = { 0 };
+	const struct xfer_params *params = cli_params(cli);
 	uint64_t members = 0;
-	int r = cli_read_params(cli, &params, err);
+	int r = ferryd_expire(params->domain, params->uuid ? params->uuid : "", params->epoch,
+			      cli_deadline(cli), &members, err);
 
 	(void)ret_code;
-	if (r < 0)
-		return r;
-	r = ferryd_expire(params.domain, params.uuid ? params.uuid : "", params.epoch,
-			  cli_deadline(cli), &members, err);
 	if (r < 0)
 		return r;
 	cli_answer(cli, "members", json_object_new_uint64(members));
 	if (!cli_json(cli))
 		printf("%" PRIu64 " node%s notified to delete checkpoints of %s up to epoch "
 		       "%" PRIu64 "\n",
-		       members, members == 1 ? "" : "s", params.domain, params.epoch);
+		       members, members == 1 ? "" : "s", params->domain, params->epoch);
 	return 0;
 }
 

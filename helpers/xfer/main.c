@@ -240,16 +240,13 @@ static void catch_signals(void)
 }
 
 /* PARAMS points into ENDPOINT and KEY afterwards. */
-static int read_transfer_params(const struct cli *cli, struct xfer_params *params,
-				struct xfer_endpoint *endpoint, struct transfer_key *key,
-				struct ferry_error *err)
+static int complete_params(const struct cli *cli, struct xfer_params *params,
+			   struct xfer_endpoint *endpoint, struct transfer_key *key,
+			   struct ferry_error *err)
 {
 	struct xfer_opts *opts = &params->xfer;
-	int r = cli_read_params(cli, params, err);
+	int r = xfer_endpoint_resolve(cli, params, endpoint, err);
 
-	if (r < 0)
-		return r;
-	r = xfer_endpoint_resolve(cli, params, endpoint, err);
 	if (r < 0)
 		return r;
 	if (!endpoint->plain) {
@@ -304,23 +301,23 @@ static void report_totals(const struct cli *cli, const struct job *job, const ch
 
 static int verb_transfer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	struct xfer_params *params = cli_params(cli);
 	bool sending = cli_verb_id(cli) == V_SEND;
 	int64_t start_ms = now_ms();
-	struct xfer_params params = { 0 };
-	struct job *job = &params.job;
+	struct job *job = &params->job;
 	struct xfer_endpoint endpoint;
 	struct transfer_key key;
-	int r = read_transfer_params(cli, &params, &endpoint, &key, err);
+	int r = complete_params(cli, params, &endpoint, &key, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	job->xfer = xfer_new(&params.xfer);
+	job->xfer = xfer_new(&params->xfer);
 	catch_signals();
 	if (sending)
-		r = job_send(job, params.file, params.as, err);
+		r = job_send(job, params->file, params->as, err);
 	else
-		r = job_fetch(job, params.name, params.as, err);
+		r = job_fetch(job, params->name, params->as, err);
 	report_totals(cli, job, sending ? "sent" : "fetched", start_ms, r == 0);
 	xfer_close(job->xfer);
 	return r;
@@ -397,6 +394,9 @@ static const struct cli_program program = {
 	.shortdesc = "Transfer checkpoints and other files to and from a remote ferryd",
 	.params = param_table,
 	.verbs = verbs,
+	.strict_verbs = ~0u,
+	.params_size = sizeof(struct xfer_params),
+	.read_params = cli_read_params,
 };
 
 int main(int argc, char **argv)
