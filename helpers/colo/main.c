@@ -165,14 +165,7 @@ static const struct param params[] = {
 		.longdesc = "A guest that has not powered off this many seconds after a shutdown "
 			    "request is destroyed, or sooner if the action's timeout requires it.",
 	},
-	{
-		.name = "instance",
-		PARAM_STRING(instance, param_text),
-		.flags = PARAM_OPTION,
-		.verbs = AGENT_VERBS,
-		.env = "OCF_RESOURCE_INSTANCE",
-		.shortdesc = "Pacemaker resource ID; without it no promotion score is set",
-	},
+	{ PARAM_CLONE_INSTANCE(instance), .verbs = AGENT_VERBS },
 	{
 		.name = "promoting",
 		PARAM_STRING(promoting, param_text),

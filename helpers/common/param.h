@@ -151,6 +151,22 @@ extern const struct param_type param_qemu; /* the same, for QEMU only */
 	.flags = PARAM_OPTION, \
 	.from_env = param_probe_from_env, \
 	.shortdesc = "This monitor is a probe"
+
+#define PARAM_TARGET(member) \
+	.name = "target", \
+	PARAM_STRING(member, param_name), \
+	.flags = PARAM_OPTION | PARAM_REQUIRED, \
+	.env = "OCF_RESKEY_CRM_meta_migrate_target", \
+	.metavar = "NODE", \
+	.shortdesc = "Migration target"
+
+/* The ID of a clone's instance may end in ":N", so it is not a param_name. */
+#define PARAM_CLONE_INSTANCE(member) \
+	.name = "instance", \
+	PARAM_STRING(member, param_text), \
+	.flags = PARAM_OPTION, \
+	.env = "OCF_RESOURCE_INSTANCE", \
+	.shortdesc = "Pacemaker resource ID; without it no promotion score is set"
 /* clang-format on */
 
 /* For parse functions: fill ERR with OCF_ERR_CONFIGURED and return -EINVAL. */

@@ -337,15 +337,7 @@ const struct param container_param_table[] = {
 		.shortdesc = "Pacemaker resource ID",
 	},
 	{ PARAM_PROBE(container.probe), .verbs = V_MONITOR },
-	{
-		.name = "target",
-		PARAM_STRING(container.target, param_name),
-		.flags = PARAM_OPTION | PARAM_REQUIRED,
-		.verbs = V_MIGRATE_TO,
-		.env = "OCF_RESKEY_CRM_meta_migrate_target",
-		.metavar = "NODE",
-		.shortdesc = "Migration target",
-	},
+	{ PARAM_TARGET(container.target), .verbs = V_MIGRATE_TO },
 	{ PARAM_LEVEL(level), .verbs = V_VALIDATE },
 	{
 		.name = "yes",

@@ -73,14 +73,7 @@ static const struct param param_table[] = {
 			    "This avoids the downtime of the disk handoff, but for some seconds "
 			    "both nodes could write to the disk. Use it only with working fencing.",
 	},
-	{
-		.name = "instance",
-		PARAM_STRING(disk.instance, param_text),
-		.flags = PARAM_OPTION,
-		.verbs = AGENT_VERBS,
-		.env = "OCF_RESOURCE_INSTANCE",
-		.shortdesc = "Pacemaker resource ID; without it no promotion score is set",
-	},
+	{ PARAM_CLONE_INSTANCE(disk.instance), .verbs = AGENT_VERBS },
 	{
 		.name = "event",
 		PARAM_STRING(event, param_text),

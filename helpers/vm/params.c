@@ -508,15 +508,7 @@ const struct param vm_param_table[] = {
 		.env = "OCF_RESKEY_CRM_meta_remote_node",
 		.shortdesc = "The guest's name as a Pacemaker guest node",
 	},
-	{
-		.name = "target",
-		PARAM_STRING(target, param_name),
-		.flags = PARAM_OPTION | PARAM_REQUIRED,
-		.verbs = SOURCE_VERBS,
-		.env = "OCF_RESKEY_CRM_meta_migrate_target",
-		.metavar = "NODE",
-		.shortdesc = "Migration target",
-	},
+	{ PARAM_TARGET(target), .verbs = SOURCE_VERBS },
 	{
 		.name = "source",
 		PARAM_STRING(source, param_name),
