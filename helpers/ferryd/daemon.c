@@ -514,10 +514,8 @@ static void daemon_free(struct daemon *daemon)
 		qb_loop_destroy(daemon->loop);
 	sessions_close(&daemon->sessions);
 	catalog_clear(&daemon->catalog);
-	if (daemon->listen_fd >= 0)
-		close(daemon->listen_fd);
-	if (daemon->pidfile_fd >= 0)
-		close(daemon->pidfile_fd);
+	cleanup_close(&daemon->listen_fd);
+	cleanup_close(&daemon->pidfile_fd);
 	g_free(daemon);
 }
 

@@ -32,16 +32,12 @@ static void *address_bytes(const struct sockaddr *addr, size_t *ret_n)
 
 int listen_parse(const char *text, struct listen_spec *ret_spec, struct ferry_error *err)
 {
-	struct listen_spec spec = { .prefix_len = -1 };
+	struct listen_spec spec = { 0 };
 	char host[ADDRESS_SIZE] = "";
-	const char *slash = text ? strchr(text, '/') : NULL;
-	size_t size, len = text ? strcspn(text, "/") : 0;
+	const char *slash = strchr(text, '/');
+	size_t size, len = strcspn(text, "/");
 	enum address_kind kind;
 
-	if (!text) {
-		*ret_spec = spec;
-		return 0;
-	}
 	if (len < sizeof host)
 		memcpy(host, text, len);
 	kind = address_kind(host);

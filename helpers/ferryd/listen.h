@@ -15,12 +15,12 @@
 
 struct listen_spec {
 	struct sockaddr_storage address; /* AF_UNSPEC: all addresses */
-	int prefix_len; /* -1: a single address */
+	int prefix_len; /* 0: a single address */
 };
 
 /*
- * Parse "10.1.0.7", "fd00::7" or "10.1.0.0/24"; NULL means all addresses. Does not inspect the
- * host. Fails with -EINVAL and a hint.
+ * Parse "10.1.0.7", "fd00::7" or "10.1.0.0/24". Does not inspect the host. Fails with -EINVAL and
+ * a hint.
  */
 int listen_parse(const char *text, struct listen_spec *ret_spec, struct ferry_error *err);
 

@@ -163,7 +163,6 @@ static void collect_params(const struct cli *cli, struct ferryd_params *params,
 			   struct findings *findings)
 {
 	*params = (struct ferryd_params){ .daemon.node = cli_node(cli) };
-	listen_parse(NULL, &params->daemon.listen, NULL);
 	cli_collect_params(cli, params, findings);
 }
 
