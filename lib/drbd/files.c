@@ -30,7 +30,7 @@
 
 struct extraction {
 	const char *resource;
-	FILE *out;
+	GString *out;
 	GHashTable *seen; /* real paths: like drbdadm, read each file only once */
 	bool has_global, has_resource, is_stacked;
 	char **ret_path; /* of the resource; may be NULL */
@@ -68,19 +68,22 @@ static void copy_section(struct extraction *ctx, const char *path, const char *t
 
 	for (const char *p = text; p < from; p++)
 		line += *p == '\n';
-	fprintf(ctx->out, ORIGIN "%u of %.*s\n", line, (int)strcspn(path, "\n"), path);
+	g_string_append_printf(ctx->out, ORIGIN "%u of %.*s\n", line, (int)strcspn(path, "\n"),
+			       path);
 	if (section->kind == DRBD_SECTION_GLOBAL && section->body) {
-		fprintf(ctx->out, "%.*s" NO_IP_CHECK, (int)(section->body - from), from);
+		g_string_append_printf(ctx->out, "%.*s" NO_IP_CHECK, (int)(section->body - from),
+				       from);
 		from = section->body;
 	} else if (section->kind == DRBD_SECTION_RESOURCE && section->template.begin) {
 		const struct drbd_span name = section->template;
 
 		snprintf(ctx->template, sizeof ctx->template, "%.*s%.*s", prefix_length(path, name),
 			 path, (int)(name.end - name.begin), name.begin);
-		fprintf(ctx->out, "%.*s", (int)(section->template_text.begin - from), from);
+		g_string_append_printf(ctx->out, "%.*s", (int)(section->template_text.begin - from),
+				       from);
 		from = section->template_text.end;
 	}
-	fprintf(ctx->out, "%.*s\n", (int)(section->text.end - from), from);
+	g_string_append_printf(ctx->out, "%.*s\n", (int)(section->text.end - from), from);
 	ctx->has_global |= section->kind == DRBD_SECTION_GLOBAL;
 	if (section->kind == DRBD_SECTION_RESOURCE && ctx->ret_path && !*ctx->ret_path)
 		*ctx->ret_path = g_strdup(path);
@@ -140,26 +143,22 @@ static int extract_file(struct extraction *ctx, const char *path)
 char *drbd_files_find(const char *resource)
 {
 	g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
+	g_autoptr(GString) out = g_string_new(NULL);
 	char *path = NULL;
-	struct extraction ctx = { resource, fopen("/dev/null", "we"), seen, .ret_path = &path };
+	struct extraction ctx = { resource, out, seen, .ret_path = &path };
 
-	if (!ctx.out)
-		return NULL;
 	extract_file(&ctx, default_config_file());
-	fclose(ctx.out);
 	return path;
 }
 
 char **drbd_files_list(void)
 {
 	g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
-	struct extraction ctx = { "", fopen("/dev/null", "we"), .seen = seen };
+	g_autoptr(GString) out = g_string_new(NULL);
+	struct extraction ctx = { "", out, .seen = seen };
 	g_autofree char **paths = NULL;
 
-	if (ctx.out) {
-		extract_file(&ctx, default_config_file());
-		fclose(ctx.out);
-	}
+	extract_file(&ctx, default_config_file());
 	paths = (char **)g_hash_table_get_keys_as_array(seen, NULL);
 	return g_strdupv(paths);
 }
@@ -201,31 +200,22 @@ int drbd_files_lock(struct ferry_deadline deadline, struct ferry_error *err)
 	return fd;
 }
 
-static int oom_error(struct ferry_error *err)
-{
-	error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory reading DRBD configuration");
-	return -ENOMEM;
-}
-
 int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 		       struct ferry_error *err)
 {
-	ferry_autofree char *sections = NULL;
-	size_t len;
-	struct extraction ctx = { .resource = resource, .out = open_memstream(&sections, &len) };
+	g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
+	g_autoptr(GString) out = g_string_new(NULL);
+	struct extraction ctx = { resource, out, .seen = seen };
 	int r;
 
-	if (!ctx.out)
-		return oom_error(err);
 	path = path ? path : default_config_file();
-	ctx.seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
 	r = extract_file(&ctx, path);
 	if (r == 0 && ctx.template[0]) {
 		/*
 		 * A template takes the place of the common section, so start again without that.
 		 * With template-file, dump-xml is malformed and lacks the template's options.
 		 */
-		rewind(ctx.out);
+		g_string_truncate(out, 0);
 		g_hash_table_remove_all(ctx.seen);
 		r = extract_file(&ctx, path);
 		if (r == 0) {
@@ -234,9 +224,6 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 			r = extract_file(&ctx, path);
 		}
 	}
-	g_hash_table_destroy(ctx.seen);
-	if (fclose(ctx.out) != 0)
-		return oom_error(err);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s%s", path, strerror(-r),
 				 ctx.template[0] ? "" : "; install drbd-utils");
@@ -254,12 +241,12 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 				 "one DRBD 9 resource with three replicas",
 				 resource);
 	*ret_text =
-		g_strconcat(ctx.has_global ? "" : "global {" NO_IP_CHECK " }\n", sections, NULL);
+		g_strconcat(ctx.has_global ? "" : "global {" NO_IP_CHECK " }\n", out->str, NULL);
 	return 0;
 }
 
 /* Print the original "FILE:LINE" of a line of the snapshot TEXT. */
-static void print_origin(FILE *out, const char *text, unsigned long snapshot_line)
+static void print_origin(GString *out, const char *text, unsigned long snapshot_line)
 {
 	char file[256] = "";
 	unsigned int line = 0, first;
@@ -272,26 +259,19 @@ static void print_origin(FILE *out, const char *text, unsigned long snapshot_lin
 		text += strcspn(text, "\n");
 		text += *text == '\n';
 	}
-	fprintf(out, "%s:%u", file, line);
+	g_string_append_printf(out, "%s:%u", file, line);
 }
 
 /* Report MESSAGE, mapping positions in TEMP, which contains TEXT, to the original files. */
 static int drbdadm_error(char *message, const char *temp, const char *text, struct ferry_error *err)
 {
-	ferry_autofree char *translated = NULL;
-	size_t len;
-	FILE *out = open_memstream(&translated, &len);
+	g_autoptr(GString) out = g_string_new(NULL);
 
-	if (!out)
-		return oom_error(err);
 	for (char *p; (p = strstr(message, temp)) && p[strlen(temp)] == ':';) {
-		fprintf(out, "%.*s", (int)(p - message), message);
+		g_string_append_printf(out, "%.*s", (int)(p - message), message);
 		print_origin(out, text, strtoul(p + strlen(temp) + 1, &message, 10));
 	}
-	fputs(message, out);
-	if (fclose(out) != 0)
-		return oom_error(err);
-	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "drbdadm: %s", translated);
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "drbdadm: %s%s", out->str, message);
 }
 
 static int snapshot_error(int r, struct ferry_error *err)
