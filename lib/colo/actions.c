@@ -40,12 +40,8 @@ static int supervise(void *arg, struct detached *self, struct ferry_error *err)
 static int kill_supervisor(const struct colo_action *action, struct ferry_error *err)
 {
 	const pid_t pid = colo_supervisor_pid(action->opts.domain);
-	uint64_t start_time;
 
-	if (pid <= 0 || proc_start_time(pid, &start_time, NULL) < 0)
-		return 0;
-	kill(pid, SIGKILL);
-	return proc_wait_gone(pid, start_time, action->deadline, err);
+	return proc_signal_and_wait(pid, SIGKILL, action->deadline, err);
 }
 
 static int need_supervisor(const struct colo_action *action, struct ferry_error *err)

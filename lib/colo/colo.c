@@ -219,29 +219,17 @@ int colo_remove_files(const char *domain, struct ferry_error *err)
 /* A POSIX lock, unlike statefile_lock(), names its holder and is not inherited by children. */
 int colo_supervisor_lock(const char *domain, struct ferry_error *err)
 {
-	g_autofree char *path = statefile_path(&lock_file, domain, err);
-	struct flock lock = { .l_type = F_WRLCK };
-	ferry_autoclose int fd = -1;
+	const int fd = statefile_lock_as_holder(&lock_file, domain, err);
 
-	if (!path)
-		return -EINVAL;
-	io_make_dirs(STATEFILE_LOCK, 0700);
-	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return file_error(path, -errno, err);
-	if (fcntl(fd, F_SETLK, &lock) < 0)
+	if (fd == -EBUSY)
 		return error_set(err, OCF_ERR_GENERIC, EWOULDBLOCK, "%s has a supervisor already",
 				 domain);
-	return take_fd(&fd);
+	return fd;
 }
 
 pid_t colo_supervisor_pid(const char *domain)
 {
-	g_autofree char *path = statefile_path(&lock_file, domain, NULL);
-	ferry_autoclose int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-	struct flock lock = { .l_type = F_WRLCK };
-
-	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK ? lock.l_pid : 0;
+	return statefile_find_holder(&lock_file, domain);
 }
 
 void colo_supervisor_wake(const char *domain)

@@ -475,12 +475,8 @@ pid_t colo_find_guest(const struct colo_opts *opts)
 int colo_kill(const struct colo_opts *opts, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const pid_t pid = colo_find_guest(opts);
-	uint64_t start_time;
 
 	if (pid < 0)
 		return virt_find_error(pid, err);
-	if (pid == 0 || proc_start_time(pid, &start_time, NULL) < 0)
-		return 0;
-	kill(pid, SIGKILL);
-	return proc_wait_gone(pid, start_time, deadline, err);
+	return proc_signal_and_wait(pid, SIGKILL, deadline, err);
 }

@@ -118,12 +118,10 @@ static int await_exit(const char *name, int signum, struct ferry_deadline deadli
 		      struct ferry_error *err)
 {
 	const pid_t pid = (pid_t)g_ascii_strtoll(name, NULL, 10);
-	uint64_t start_time;
 
-	if (pid <= 1 || proc_start_time(pid, &start_time, NULL) < 0)
+	if (pid <= 1)
 		return 0;
-	kill(pid, signum);
-	return proc_wait_gone(pid, start_time, deadline, err);
+	return proc_signal_and_wait(pid, signum, deadline, err);
 }
 
 /* Kill PID and its descendants, which include the processes that are partly restored. */

@@ -118,6 +118,17 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 	return 0;
 }
 
+int proc_signal_and_wait(pid_t pid, int signum, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	uint64_t start;
+
+	if (pid <= 0 || proc_start_time(pid, &start, NULL) < 0)
+		return 0;
+	kill(pid, signum);
+	return proc_wait_gone(pid, start, deadline, err);
+}
+
 int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	ferry_autoclose int pidfd = proc_open(pid);

@@ -36,6 +36,10 @@ bool proc_alive(pid_t pid, uint64_t start);
 int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 		   struct ferry_error *err);
 
+/* Send SIGNUM (0 for none) and wait as proc_wait_gone() does. Returns 0 if PID is not found. */
+int proc_signal_and_wait(pid_t pid, int signum, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+
 /* Send SIGTERM, then SIGKILL, and wait for the exit. Returns as proc_wait_gone() does. */
 int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
 

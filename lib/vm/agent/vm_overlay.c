@@ -555,14 +555,10 @@ static struct ferry_deadline get_cib_deadline(const struct vm_opts *opts)
 void vm_overlay_unwatch(const struct vm_opts *opts, const char *domain)
 {
 	const pid_t pid = statefile_find_holder(&lock_file, opts->instance);
-	uint64_t start;
 
 	statefile_remove(&args_file, domain, NULL);
 	statefile_remove(&first_def_file, domain, NULL);
-	if (pid <= 0 || proc_start_time(pid, &start, NULL) < 0)
-		return;
-	kill(pid, SIGTERM);
-	if (proc_wait_gone(pid, start, get_cib_deadline(opts), NULL) == -ETIMEDOUT)
+	if (proc_signal_and_wait(pid, SIGTERM, get_cib_deadline(opts), NULL) == -ETIMEDOUT)
 		kill(pid, SIGKILL);
 }
 
