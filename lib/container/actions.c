@@ -122,7 +122,7 @@ static void adopt_or_warn(struct container *ct)
 	struct ferry_error err = FERRY_ERROR_INIT;
 	const struct ferry_deadline deadline = ct->deadline;
 
-	ct->deadline = deadline_reserve(deadline, 2, INT32_MAX);
+	ct->deadline = deadline_half(deadline);
 	if (ct->state.meta.state != RUN_META_RUNNING && container_adopt(ct, &err) < 0)
 		log_warning("%s: cannot begin a new epoch: %s", ct->opts->name, err.text);
 	ct->deadline = deadline;
@@ -176,7 +176,7 @@ static int check_namesake(struct container *ct, bool starting, struct ferry_erro
 	const struct ferry_deadline deadline = ct->deadline;
 	int r = 0;
 
-	ct->deadline = deadline_reserve(deadline, 2, INT32_MAX);
+	ct->deadline = deadline_half(deadline);
 	if (may_have_run_outside(ct))
 		r = container_note_namesake(ct, starting || container_has_checkpoint(ct), err);
 	ct->deadline = deadline;
@@ -415,9 +415,8 @@ static int reload(struct container *ct, struct ferry_error *err)
 		return r;
 	/* CRIU outlives a worker that is killed, and then completes or undoes its work. */
 	r = criu_terminate(ct->info.criu_dir,
-			   deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX),
-					ORPHAN_GRACE_MS),
-			   ct->deadline, err);
+			   deadline_min(deadline_half(ct->deadline), ORPHAN_GRACE_MS), ct->deadline,
+			   err);
 	if (r == 0)
 		r = container_refresh(ct, err);
 	/*

@@ -221,7 +221,7 @@ bool container_predates_checkpoint(struct container *ct, int64_t finished_ms)
 
 	return finished_ms &&
 	       bounded("reading the checkpoint", read_dump_time, ct, &made_ms, sizeof made_ms,
-		       deadline_reserve(ct->deadline, 2, INT32_MAX), &err) == 0 &&
+		       deadline_half(ct->deadline), &err) == 0 &&
 	       finished_ms + AGE_MARGIN_MS < made_ms;
 }
 
@@ -247,7 +247,7 @@ static int find_current(void *arg, void *reply, struct ferry_error *err)
 bool container_has_checkpoint(struct container *ct)
 {
 	return bounded("reading the checkpoint", find_current, ct, NULL, 0,
-		       deadline_reserve(ct->deadline, 2, INT32_MAX), NULL) == 0;
+		       deadline_half(ct->deadline), NULL) == 0;
 }
 
 /* ---- saving ---- */
@@ -360,7 +360,7 @@ static void describe(const struct save *save, struct manifest *manifest)
 static struct ferry_deadline replication_deadline(const struct save *save, enum part part)
 {
 	if (part == PART_PRE_DUMP)
-		return deadline_reserve(save->ct->deadline, 2, INT32_MAX);
+		return deadline_half(save->ct->deadline);
 	return deadline_reserve(save->ct->deadline, FINISH_SHARE, FINISH_MAX_MS);
 }
 
@@ -804,8 +804,7 @@ static int record_in_child(void *arg, void *reply, struct ferry_error *err)
 void container_record_checkpoint(struct container *ct)
 {
 	bounded("recording the checkpoint", record_in_child, ct, NULL, 0,
-		deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX), EXPIRE_TIMEOUT_MS),
-		NULL);
+		deadline_min(deadline_half(ct->deadline), EXPIRE_TIMEOUT_MS), NULL);
 }
 
 /*

@@ -374,5 +374,5 @@ int container_flush_volumes(struct container *ct, struct ferry_error *err)
 	if (!ct->info.volume_dir[0] || !ct->state.restored)
 		return 0;
 	return bounded("flushing its volumes", flush_volumes, ct, NULL, 0,
-		       deadline_reserve(ct->deadline, 2, INT32_MAX), err);
+		       deadline_half(ct->deadline), err);
 }

@@ -300,8 +300,7 @@ void shares_remember(struct container *ct)
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (bounded("looking for its shares", remember, ct, NULL, 0,
-		    deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX), REMEMBER_TIMEOUT_MS),
-		    &err) < 0)
+		    deadline_min(deadline_half(ct->deadline), REMEMBER_TIMEOUT_MS), &err) < 0)
 		log_warning("%s: cannot record its shares: %s", ct->opts->name, err.text);
 }
 
@@ -497,7 +496,7 @@ static int find_drbd(void *arg, void *reply, struct ferry_error *err)
 void shares_note_drbd(struct container *ct)
 {
 	const struct ferry_deadline deadline =
-		deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX), FIND_DRBD_TIMEOUT_MS);
+		deadline_min(deadline_half(ct->deadline), FIND_DRBD_TIMEOUT_MS);
 	struct ferry_error err = FERRY_ERROR_INIT;
 	g_autoptr(GString) unknown = g_string_new(NULL);
 

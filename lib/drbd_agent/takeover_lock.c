@@ -83,7 +83,7 @@ static int lock_shared(const char *resource, struct ferry_deadline deadline)
 
 int takeover_exclude(const char *resource, struct ferry_deadline deadline)
 {
-	const struct ferry_deadline half = deadline_reserve(deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(deadline);
 	struct process process;
 	int fd = lock_shared(resource, deadline_in(0));
 

@@ -150,18 +150,16 @@ int firmware_file_open(const char *path, int flags)
 	return S_ISREG(st.st_mode) && st.st_nlink <= 1 ? take_fd(&fd) : -EINVAL;
 }
 
-/* Read PATH. If it is missing or empty, *RET_BYTES stays unset, so that the replica is kept. */
-static int read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
+int firmware_read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
 {
 	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
 	g_autofree char *data = NULL;
 	size_t len = 0;
 	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
 
+	*ret_bytes = r < 0 || len == 0 ? NULL : g_bytes_new_take(take_ptr(data), len);
 	if (r < 0 && r != -ENOENT)
 		return error_errno(err, -r, "cannot read %s", path);
-	if (len > 0)
-		*ret_bytes = g_bytes_new_take(take_ptr(data), len);
 	return 0;
 }
 
@@ -173,7 +171,7 @@ static int read_files(const struct firmware_source *source, struct firmware_stat
 	firmware_state_clear(state);
 	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++)
 		if (source->paths[i][0])
-			r = read_file(source->paths[i], &state->files[i], err);
+			r = firmware_read_file(source->paths[i], &state->files[i], err);
 	return r;
 }
 
@@ -349,7 +347,7 @@ void gate_replicator_stop(const char *resource, struct ferry_deadline deadline)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	const pid_t pid = statefile_find_holder(&lock_file, resource);
 
-	if (pid > 0 && proc_terminate(pid, deadline_reserve(deadline, 2, INT32_MAX), &cause) < 0)
+	if (pid > 0 && proc_terminate(pid, deadline_half(deadline), &cause) < 0)
 		log_warning("%s: cannot stop the firmware replicator: %s", resource, cause.text);
-	make_last_copy(resource, deadline_reserve(deadline, 2, INT32_MAX));
+	make_last_copy(resource, deadline_half(deadline));
 }

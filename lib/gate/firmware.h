@@ -33,6 +33,9 @@ struct firmware_source {
  */
 int firmware_file_open(const char *path, int flags);
 
+/* The caller releases *RET_BYTES, which is NULL if the file is missing or empty. */
+int firmware_read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err);
+
 /* The caller clears *RET_STATE. */
 int gate_firmware_read(const char *resource, const char *uuid, struct firmware_state *ret_state,
 		       struct ferry_error *err);

@@ -104,7 +104,7 @@ void lineage_note_join(struct ferry_deadline deadline)
 {
 	const char *xpath =
 		NODES IS_JOINED IS_UNMARKED IS_CURRENT "|" NODES IS_JOINED HAS_OLD_CONSENT;
-	const struct ferry_deadline half = deadline_reserve(deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_half(deadline);
 	struct ferry_error err = FERRY_ERROR_INIT;
 	int r = mark_nodes(xpath, PLAIN, half, &err);
 
@@ -148,8 +148,7 @@ static bool has_changes_of(const char *node, struct ferry_deadline deadline)
  */
 static int ask_members(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const struct ferry_deadline end =
-		deadline_min(deadline_reserve(deadline, 2, INT32_MAX), STARTUP_TIMEOUT_MS);
+	const struct ferry_deadline end = deadline_min(deadline_half(deadline), STARTUP_TIMEOUT_MS);
 
 	for (;; deadline_sleep(end, POLL_INTERVAL_MS)) {
 		struct cluster_membership members;

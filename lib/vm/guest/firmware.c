@@ -81,19 +81,6 @@ int firmware_has_replica(const char *resource, const char *uuid,
 	return replica.files[FIRMWARE_NVRAM] || replica.files[FIRMWARE_TPM];
 }
 
-int firmware_read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
-{
-	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
-	g_autofree char *data = NULL;
-	size_t len = 0;
-	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
-
-	*ret_bytes = r < 0 || len == 0 ? NULL : g_bytes_new_take(take_ptr(data), len);
-	if (r < 0 && r != -ENOENT)
-		return error_errno(err, -r, "cannot read %s", path);
-	return 0;
-}
-
 /* NULL if the file is missing, empty or unreadable. */
 static GBytes *read_local(const char *path)
 {

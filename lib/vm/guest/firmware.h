@@ -35,9 +35,6 @@ int firmware_keep_copy(const char *guest, enum firmware_file file, const char *p
 /* The path of such a copy with the content BYTES. The caller frees it. */
 char *firmware_copy_path(const char *guest, enum firmware_file file, GBytes *bytes);
 
-/* The caller releases *RET_BYTES, which is NULL if the file is missing or empty. */
-int firmware_read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err);
-
 /* Create or overwrite a file of an inactive domain. */
 int firmware_write_file(const char *path, GBytes *bytes, struct ferry_error *err);
 

@@ -6,6 +6,7 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/gate/firmware.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
