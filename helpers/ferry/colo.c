@@ -16,7 +16,6 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
-#include "lib/vm/guest/sharing.h"
 
 #define COLO_XPATH "resources/clone/primitive[@provider='ferry'][@type='colo']"
 #define MEMBERS_XPATH "nodes/node[not(@type='remote')]"

@@ -29,7 +29,6 @@
 #include "lib/util/xml.h"
 #include "lib/vm/domain/domstatus.h"
 #include "lib/vm/domain/domxml.h"
-#include "lib/vm/guest/sharing.h"
 
 #define VALIDATED_XPATH "resources//primitive[@type='vm' or @type='container' or @type='drbd']"
 #define PARAMS_XPATH "instance_attributes/nvpair"

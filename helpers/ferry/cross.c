@@ -4,14 +4,12 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 
 #include "helpers/ferry/ferry.h"
 #include "helpers/ferry/progress.h"
 #include "lib/util/detach.h"
-#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"

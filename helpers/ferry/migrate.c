@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry migrate, evacuate and cancel: the output of lib/admin/move/move.h. */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"

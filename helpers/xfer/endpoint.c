@@ -2,7 +2,6 @@
 /* Determines how to connect to the peer's ferryd. */
 #include "helpers/xfer/endpoint.h"
 
-#include <errno.h>
 #include <json-c/json.h>
 #include <stdio.h>
 #include <string.h>

@@ -13,7 +13,6 @@
 #include "helpers/xfer/job.h"
 #include "helpers/xfer/params.h"
 #include "lib/transfer/serve.h"
-#include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
 /* cli_verb.id */

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <glib.h>
 #include <signal.h>
-#include <string.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/colo/host.h"

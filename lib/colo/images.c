@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <glib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "lib/colo/host.h"
 #include "lib/util/blockdev.h"

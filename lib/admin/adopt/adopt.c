@@ -19,7 +19,6 @@
 #include "lib/fence/cib.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/guest/sharing.h"
 #include "lib/vm/resource/virtualdomain.h"
 
 #define PROBE_TIMEOUT_MS 120000

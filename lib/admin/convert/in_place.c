@@ -22,7 +22,6 @@
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
 #include "lib/util/units.h"
-#include "lib/vm/guest/firmware.h"
 
 #define QUERY_TIMEOUT_MS 30000
 

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "lib/admin/cib/layout.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/cib/plan.h"
 #include "lib/admin/convert/convert_priv.h"

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/convert/disk_xml.h"
@@ -15,7 +14,6 @@
 #include "lib/admin/preflight/shared_disks.h"
 #include "lib/admin/replica/allocate.h"
 #include "lib/admin/replica/lvm.h"
-#include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

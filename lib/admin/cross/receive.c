@@ -12,7 +12,6 @@
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/definition/definition.h"
 #include "lib/admin/remote/session.h"
-#include "lib/admin/replica/ops.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

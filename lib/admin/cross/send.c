@@ -6,7 +6,6 @@
 
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/cib/plan.h"
-#include "lib/admin/convert/disk_xml.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/cross/networks.h"
 #include "lib/admin/preflight/check_target.h"

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <glib.h>
 #include <inttypes.h>
-#include <string.h>
 
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"

@@ -3,7 +3,6 @@
 #include "lib/vm/virt/host_info.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/util/cleanup.h"

@@ -2,7 +2,6 @@
 /* Domain lifecycle and metadata operations. */
 #include <errno.h>
 #include <glib.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>

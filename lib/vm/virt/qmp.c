@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <glib.h>
 #include <json-c/json.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/util/cleanup.h"
