@@ -105,10 +105,8 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 				 guest->config, strerror(-r),
 				 options->colo ? "the node that has the disks" : "every node");
 	r = domxml_new(xml, len ? len : strlen(xml), &guest->def, err);
-	if (r < 0) {
-		error_context(err, "%s", guest->config);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s", guest->config);
 	if (strcmp(guest->def->name, options->guest) != 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "%s defines the domain '%s', not '%s'; correct its <name>",

@@ -253,10 +253,8 @@ int store_dir_manifest(const char *path, const char *domain, const char *id, con
 	struct manifest manifest;
 	int r = parse(json, len, &manifest, err);
 
-	if (r < 0) {
-		error_context(err, "%s/%s.%s.%s", path, domain, id, STORE_SUFFIX_MANIFEST);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s/%s.%s.%s", path, domain, id, STORE_SUFFIX_MANIFEST);
 	if (strcmp(manifest.domain, domain) != 0 || strcmp(manifest.id, id) != 0) {
 		error_set(err, OCF_ERR_GENERIC, EBADMSG,
 			  "%s/%s.%s.%s: manifest belongs to %s.%s; it was renamed or copied", path,

@@ -172,10 +172,8 @@ static int unpack_chunk(void *arg, struct chunk_codec *codec, struct pipeline_sl
 	if (r < 0)
 		return r;
 	r = chunk_unpack(codec, slot->in, &slot->chunk, slot->len, slot->out, &slot->data, err);
-	if (r < 0)
-		error_context(err, "chunk %zu of checkpoint %s in %s is damaged", slot->index,
-			      reader->manifest->id, reader->store->path);
-	return r;
+	return error_wrap(err, r, "chunk %zu of checkpoint %s in %s is damaged", slot->index,
+			  reader->manifest->id, reader->store->path);
 }
 
 static int deliver_chunk(void *arg, struct pipeline_slot *slot, struct ferry_error *err)

@@ -179,10 +179,8 @@ static int load_manifest(const char *path, int fd, const struct volume *volume,
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s: manifest is damaged: checksum differs from header", path);
 	r = manifest_from_json(json, header->manifest_len, &manifest, err);
-	if (r < 0) {
-		error_context(err, "%s", path);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s", path);
 	if (strcmp(manifest.id, header->id) != 0 ||
 	    VOLUME_DATA + manifest.stored_bytes != header->manifest_offset) {
 		manifest_clear(&manifest);

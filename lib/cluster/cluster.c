@@ -192,10 +192,8 @@ int cluster_node_attribute(const char *node, const char *name, struct ferry_dead
 		g_autofree char *value = NULL;
 		int r = get_attribute(node, name, lifetime, deadline, &value, err);
 
-		if (r < 0) {
-			error_context(err, "attribute %s of node %s", name, node);
-			return r;
-		}
+		if (r < 0)
+			return error_wrap(err, r, "attribute %s of node %s", name, node);
 		if (strlen(value) >= size)
 			return error_set(err, OCF_ERR_GENERIC, EMSGSIZE,
 					 "attribute %s of node %s is longer than %zu bytes", name,

@@ -41,10 +41,8 @@ int colo_config_load(const struct colo_opts *opts, char **ret_xml, struct domxml
 		return error_set(err, OCF_ERR_INSTALLED, -r, "config='%s': %s", opts->config,
 				 strerror(-r));
 	r = domxml_new(xml, len, &def, err);
-	if (r < 0) {
-		error_context(err, "%s", opts->config);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s", opts->config);
 	if (strcmp(def->name, opts->domain) != 0)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "%s defines the domain '%s', not '%s'; correct its <name>",

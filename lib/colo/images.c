@@ -368,10 +368,8 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		r = get_path(opts, disk, deadline, &path, err);
 		if (r == 0)
 			r = check_disk(opts, &proof, disk, path, deadline, err);
-		if (r < 0) {
-			error_context(err, "disk %s", disk->target);
-			return r;
-		}
+		if (r < 0)
+			return error_wrap(err, r, "disk %s", disk->target);
 	}
 	return check_read_only(opts, def, record, deadline, err);
 }

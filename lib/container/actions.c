@@ -69,10 +69,8 @@ static int check_health(struct container *ct, bool starting, struct ferry_error 
 				 "monitor_cmd='%s': the container has no such program",
 				 ct->opts->monitor_cmd);
 	}
-	if (r < 0) {
-		error_context(err, "monitor_cmd");
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "monitor_cmd");
 	if (!ct->state.has_healthcheck)
 		return 0;
 	r = ct->driver->healthcheck(ct, err);
@@ -81,9 +79,7 @@ static int check_health(struct container *ct, bool starting, struct ferry_error 
 		error_clear(err);
 		return 0;
 	}
-	if (r < 0)
-		error_context(err, "health check");
-	return r;
+	return error_wrap(err, r, "health check");
 }
 
 static int wait_healthy(struct container *ct, struct ferry_error *err)
@@ -246,9 +242,7 @@ int container_monitor(const struct container_opts *opts, int *ret_code, struct f
 	}
 	if (r == 0)
 		r = monitor(&ct, ret_code, err);
-	if (r < 0)
-		error_context(err, "%s", opts->name);
-	return r;
+	return error_wrap(err, r, "%s", opts->name);
 }
 
 /* ---- start and migrate_from ---- */
@@ -671,9 +665,7 @@ static int run_action(struct action action, struct ferry_error *err)
 {
 	int r = detach_run(run_locked, &action, err);
 
-	if (r < 0)
-		error_context(err, "%s", action.opts->name);
-	return r;
+	return error_wrap(err, r, "%s", action.opts->name);
 }
 
 int container_start(const struct container_opts *opts, struct ferry_error *err)

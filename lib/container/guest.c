@@ -201,10 +201,8 @@ int container_restore(struct container *ct, struct ferry_error *err)
 	ct->deadline = deadline;
 	if (r < 0)
 		r = restore_failed(ct, err);
-	if (r < 0) {
-		error_context(err, "cannot restore");
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "cannot restore");
 	log_info("%s: restored", ct->opts->name);
 	trace_event("restored", "%s", ct->opts->name);
 	return 0;

@@ -78,9 +78,7 @@ static int load_bundle(const struct container *ct, struct json_object **ret_conf
 	if (r == 0 && ct->opts->ip && !has_own_network(ct, *ret_config))
 		r = error_set(err, OCF_ERR_INSTALLED, EINVAL,
 			      "ip needs a network entry without a path in linux.namespaces");
-	if (r < 0)
-		error_context(err, "bundle='%s'", bundle);
-	return r;
+	return error_wrap(err, r, "bundle='%s'", bundle);
 }
 
 static int oci_prepare(const struct container *ct, GChecksum *fingerprint, struct ferry_error *err)

@@ -254,10 +254,8 @@ int podman_disable_restart(struct container *ct, struct ferry_error *err)
 	if (!ct->info.restarts)
 		return 0;
 	r = run_checked(argv, ct->deadline, NULL, err);
-	if (r < 0) {
-		error_context(err, "cannot remove its restart policy");
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "cannot remove its restart policy");
 	ct->info.restarts = false;
 	return 0;
 }

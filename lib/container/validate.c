@@ -212,10 +212,8 @@ static int run_trial(struct container *ct, bool pre_dump, struct ferry_error *er
 		r = ct->driver->start(ct, err);
 	if (r == 0)
 		r = wait_connected(ct, err);
-	if (r < 0) {
-		error_context(err, "cannot run a trial container");
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "cannot run a trial container");
 	r = dump_and_restore(ct, pre_dump, err);
 	if (r < 0)
 		blame_criu(ct, err);

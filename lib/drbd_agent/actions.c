@@ -175,10 +175,8 @@ static int bring_up(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
 		return r;
 	}
 	r = drbd_wait(opts->resource, is_attached, conf, opts->deadline, &state, err);
-	if (r < 0) {
-		error_context(err, "attaching the disks of '%s'", opts->resource);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "attaching the disks of '%s'", opts->resource);
 	r = drbd_agent_check_attached(&state, err);
 	if (r < 0)
 		return r;

@@ -118,10 +118,9 @@ static int make_closed_table(const struct gate_device *gate, struct devmapper_ta
 	if (gate->block_size <= 512)
 		return 0;
 	r = empty_loop_create(gate->block_size, &dev, err);
-	if (r < 0) {
-		error_context(err, "%s, with blocks of %u bytes", gate->name, gate->block_size);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s, with blocks of %u bytes", gate->name,
+				  gate->block_size);
 	*ret_loop = r;
 	g_strlcpy(ret_table->target, "linear", sizeof ret_table->target);
 	snprintf(ret_table->params, sizeof ret_table->params, "%u:%u 0", major(dev), minor(dev));

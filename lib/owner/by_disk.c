@@ -86,11 +86,9 @@ static int revoke_on_volume(const struct drbd_conf *conf, unsigned int n,
 		if (r < 0)
 			return r;
 		r = owner_shared_revoke(owner, self, deadline, err);
-		if (r < 0) {
-			error_context(err, "cannot mark the checkpoints of %s as stale",
-				      owner->domain);
-			return r;
-		}
+		if (r < 0)
+			return error_wrap(err, r, "cannot mark the checkpoints of %s as stale",
+					  owner->domain);
 		if (owner->saved)
 			log_warning("%s: its saved memory may be newer than this replica, and is "
 				    "now stale",

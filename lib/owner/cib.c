@@ -71,20 +71,16 @@ int owner_cib_read(const char *uuid, struct ferry_deadline deadline, bool *ret_f
 	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
 
 	*ret_found = doc != NULL;
-	if (r < 0) {
-		error_context(err, "template " TEMPLATE_ID, uuid);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "template " TEMPLATE_ID, uuid);
 	if (!doc)
 		return 0;
 	r = parse_template(xmlDocGetRootElement(doc), uuid, ret_owner, err);
-	if (r < 0)
-		error_context(err,
-			      "invalid owner record in the CIB; if the guest has no checkpoint to "
-			      "keep, run: cibadmin --delete --xpath "
-			      "\"//template[@id='" TEMPLATE_ID "']\"",
-			      uuid);
-	return r;
+	return error_wrap(err, r,
+			  "invalid owner record in the CIB; if the guest has no checkpoint to "
+			  "keep, run: cibadmin --delete --xpath "
+			  "\"//template[@id='" TEMPLATE_ID "']\"",
+			  uuid);
 }
 
 int owner_cib_replace(const struct owner_record *old, const struct owner_record *owner,

@@ -68,13 +68,11 @@ static int sidecar_read_child(void *arg, void *reply, struct ferry_error *err)
 		error_set(err, OCF_ERR_GENERIC, -r, "%s", strerror(-r));
 	else
 		r = owner_from_json(text, len, &sidecar->owner, err);
-	if (r < 0) {
-		error_context(err,
-			      "%s: unreadable owner record; remove it if the guest has no "
-			      "checkpoint worth keeping",
-			      req->path);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r,
+				  "%s: unreadable owner record; remove it if the guest has no "
+				  "checkpoint worth keeping",
+				  req->path);
 	sidecar->found = true;
 	return 0;
 }

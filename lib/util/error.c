@@ -7,6 +7,8 @@
 
 #include "lib/util/ocf.h"
 
+#define CONTEXT_SIZE 256
+
 static void replace_control_chars(char *text)
 {
 	for (; *text; text++)
@@ -52,7 +54,7 @@ int error_copy_as(struct ferry_error *err, int errnum, const struct ferry_error 
 
 void error_context(struct ferry_error *err, const char *fmt, ...)
 {
-	char prefix[256], cause[sizeof err->text];
+	char prefix[CONTEXT_SIZE], cause[sizeof err->text];
 	va_list ap;
 
 	if (!err || err->code == 0)
@@ -64,6 +66,20 @@ void error_context(struct ferry_error *err, const char *fmt, ...)
 	memcpy(cause, err->text, sizeof cause);
 	snprintf(err->text, sizeof err->text, "%s: %.*s", prefix,
 		 (int)(sizeof err->text - strlen(prefix) - 3), cause);
+}
+
+int error_wrap(struct ferry_error *err, int result, const char *fmt, ...)
+{
+	char prefix[CONTEXT_SIZE];
+	va_list ap;
+
+	if (result >= 0)
+		return result;
+	va_start(ap, fmt);
+	vsnprintf(prefix, sizeof prefix, fmt, ap);
+	va_end(ap);
+	error_context(err, "%s", prefix);
+	return result;
 }
 
 void error_clear(struct ferry_error *err)

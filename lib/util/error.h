@@ -39,5 +39,9 @@ int file_error(const char *path, int result, struct ferry_error *err);
 void error_context(struct ferry_error *err, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 
+/* Return RESULT, after error_context() if it is negative. */
+int error_wrap(struct ferry_error *err, int result, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+
 /* Empty ERR after handling it. */
 void error_clear(struct ferry_error *err);

@@ -408,9 +408,7 @@ static int check_params(const struct adoption *adoption, struct ferry_error *err
 		r = preflight_require_connection(node, peer, (char **)params->pdata,
 						 adoption->deadline, err);
 	}
-	if (r < 0)
-		error_context(err, "run ferry setup, or give a migration_transport with --params");
-	return r;
+	return error_wrap(err, r, "run ferry setup, or give a migration_transport with --params");
 }
 
 /* Make ADOPTION->configuration from a copy of the CIB's, and list the changes. */

@@ -138,9 +138,7 @@ static int begin_copy(const struct conversion *conv, const struct local_domain *
 		r = image_create(disk->dest, conv->image_id, err);
 	if (r == 0)
 		r = virt_block_copy(guest->dom, disk->target, &copy, err);
-	if (r < 0)
-		error_context(err, "%s, disk %s", conv->domain, disk->target);
-	return r;
+	return error_wrap(err, r, "%s, disk %s", conv->domain, disk->target);
 }
 
 /* Returns the enum copy_state of the remaining disks, or -EIO if a copy has ended. */

@@ -164,12 +164,10 @@ static int consult_peers(const struct conversion *conv, struct ferry_deadline de
 
 	if (r == 0)
 		r = await_connection(conv, deadline, &state, err);
-	if (r < 0)
-		error_context(err,
-			      "a peer may have newer data (if it is lost for good: drbdadm primary "
-			      "--force %s, then --abort)",
-			      conv->resource);
-	return r;
+	return error_wrap(err, r,
+			  "a peer may have newer data (if it is lost for good: drbdadm primary "
+			  "--force %s, then --abort)",
+			  conv->resource);
 }
 
 /*

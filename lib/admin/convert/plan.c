@@ -146,10 +146,8 @@ int convert_read_disks(struct conversion *conv, const struct local_domain *guest
 
 		r = virt_block_capacity(guest->dom, disk_xml_find_disk(guest->def, target),
 					&conv->disks[i].bytes, err);
-		if (r < 0) {
-			error_context(err, "%s, disk %s", conv->domain, target);
-			return r;
-		}
+		if (r < 0)
+			return error_wrap(err, r, "%s, disk %s", conv->domain, target);
 	}
 	return 0;
 }
@@ -613,9 +611,7 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
 	r = check_no_overlay(conv, xmlDocGetRootElement(cib), err);
 	if (r == 0)
 		r = check_primary(conv, &conf, opts, err);
-	if (r < 0)
-		error_context(err, "end this conversion with --abort");
-	return r;
+	return error_wrap(err, r, "end this conversion with --abort");
 }
 
 static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf *conf,

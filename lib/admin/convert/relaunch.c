@@ -263,11 +263,9 @@ static int restore(const struct relaunch *relaunch, struct local_domain *guest,
 	r = relaunch->format(relaunch->arg, json_get_string(record, "xml"), &xml, err);
 	if (r == 0)
 		r = virt_restore_file(guest->conn, image, xml, err);
-	if (r < 0) {
-		error_context(err, "%s is saved; to give up its memory, delete %s",
-			      relaunch->domain, image);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s is saved; to give up its memory, delete %s",
+				  relaunch->domain, image);
 	trace_event("restored", "%s", relaunch->domain);
 	r = local_domain_load(guest, relaunch->domain, err);
 	if (r < 0 || local_domain_is_active(guest))

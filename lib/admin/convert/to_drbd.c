@@ -167,14 +167,13 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 	}
 	/* A peer that was lost without that policy believes itself UpToDate until it connects. */
 	r = await_connection(conv, opts->deadline, &state, err);
-	if (r < 0) {
-		error_context(err,
-			      "a peer may be outdated (if DRBD is down there: drbdadm up %s; if it "
-			      "is lost for good: crm resource manage, for the guest, gate and "
-			      "disk)",
-			      conv->resource);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r,
+				  "a peer may be outdated (if DRBD is down there: drbdadm up %s; "
+				  "if it "
+				  "is lost for good: crm resource manage, for the guest, gate and "
+				  "disk)",
+				  conv->resource);
 	r = drop_late_definition(conv, &job->guest, opts, err);
 	if (r < 0)
 		return r;

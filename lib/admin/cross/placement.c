@@ -305,10 +305,8 @@ static int plan_storage(struct plan *plan, struct ferry_error *err)
 	if (name) {
 		int r = virt_get_pool(plan->end->guest.conn, name, &pool, err);
 
-		if (r < 0) {
-			error_context(err, "--pool \"%s\"", name);
-			return r;
-		}
+		if (r < 0)
+			return error_wrap(err, r, "--pool \"%s\"", name);
 	}
 	if (vg || pool.is_vg)
 		return plan_volumes(plan, vg ? vg : pool.location, err);
@@ -417,10 +415,8 @@ static int check_transport(const struct plan *plan, const char *node, struct fer
 {
 	int r = preflight_require_connection(NULL, node, plan->params, plan->opts.deadline, err);
 
-	if (r < 0)
-		error_context(err,
-			      "run ferry setup there, or give a migration_transport with --params");
-	return r;
+	return error_wrap(err, r,
+			  "run ferry setup there, or give a migration_transport with --params");
 }
 
 /*

@@ -103,9 +103,7 @@ int tls_client_dn(char **ret_dn, struct ferry_error *err)
 		return error_set(err, OCF_ERR_CONFIGURED, -r, "cannot read %s: %s",
 				 CLIENT_CERTIFICATE, strerror(-r));
 	r = certificate_dn(pem, ret_dn, err);
-	if (r < 0)
-		error_context(err, "%s", CLIENT_CERTIFICATE);
-	return r;
+	return error_wrap(err, r, "%s", CLIENT_CERTIFICATE);
 }
 
 static void add_name(GPtrArray *names, const char *name)

@@ -81,9 +81,7 @@ static int hold_in_child(void *arg, void *reply, struct ferry_error *err)
 	if (pid < 0)
 		return virt_find_error(pid, err);
 	r = hold_guest(opts, err);
-	if (r < 0)
-		error_context(err, "%s: cannot pause QEMU process %d", opts->domain, (int)pid);
-	return r;
+	return error_wrap(err, r, "%s: cannot pause QEMU process %d", opts->domain, (int)pid);
 }
 
 /*

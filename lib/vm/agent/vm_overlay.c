@@ -626,9 +626,7 @@ int vm_overlay_check_start(const struct vm_ctx *vm, struct ferry_error *err)
 	r = cluster_get_overlay_note(vm->opts->instance, vm->opts->deadline, &note, err);
 	if (r == 0 && note)
 		r = ban_unless_used(vm, note, err);
-	if (r < 0)
-		error_context(err, "%s", vm->domain);
-	return r;
+	return error_wrap(err, r, "%s", vm->domain);
 }
 
 int vm_overlay_check_leftover(const struct vm_ctx *vm, struct ferry_error *err)

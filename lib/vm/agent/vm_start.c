@@ -118,10 +118,8 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	if (vm->config_error.code && !cache_has_all_disks(vm))
 		return error_copy(err, &vm->config_error);
 	r = vm_xml_validate(vm->opts, vm->xml, vm->xml_len, err);
-	if (r < 0) {
-		error_context(err, "config='%s'", vm->opts->config);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "config='%s'", vm->opts->config);
 	r = storage_check_disks(vm, vm->xml, vm->xml_len, err);
 	if (r < 0)
 		return r;

@@ -388,10 +388,8 @@ static int kill_instances(const struct vm_ctx *vm, struct ferry_error *err)
 		log_warning("%s: terminating %s %d without libvirt", vm->domain,
 			    hypervisor_get()->instance_name, (int)pid);
 		r = virt_instance_kill(pid, vm->opts->deadline, err);
-		if (r < 0) {
-			error_context(err, "%s: %s", vm->domain, hypervisor_get()->name);
-			return r;
-		}
+		if (r < 0)
+			return error_wrap(err, r, "%s: %s", vm->domain, hypervisor_get()->name);
 	}
 	if (pid < 0)
 		return virt_find_error(pid, err);
@@ -836,8 +834,5 @@ int vm_discard(const struct vm_opts *opts, bool local, struct ferry_error *err)
 	if (r < 0 || local || vm.info.state != VIRT_OFF)
 		return r;
 	r = revoke_saved(&vm, err);
-	if (r < 0)
-		error_context(err, "%s: deleted on this node, but still valid elsewhere",
-			      vm.domain);
-	return r;
+	return error_wrap(err, r, "%s: deleted on this node, but still valid elsewhere", vm.domain);
 }

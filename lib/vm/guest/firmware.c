@@ -212,9 +212,7 @@ int firmware_start_replicator(const char *resource, const char *domain,
 	if (status.state == VIRT_RUNNING)
 		set_pending(resource, &status);
 	r = run_checked(argv, deadline, NULL, err);
-	if (r < 0)
-		error_context(err, "%s: UEFI variables or TPM state are not replicated", domain);
-	return r;
+	return error_wrap(err, r, "%s: UEFI variables or TPM state are not replicated", domain);
 }
 
 enum { FD_CHANGES, FD_QEMU, FD_SIGNAL, FDS };

@@ -44,11 +44,9 @@ static int commit(struct migration_worker *worker, const struct drbd_state **ret
 	if (r < 0 || !handoff || worker->relay)
 		return r;
 	r = handoff->commit(&worker->vm, &worker->record, deadline, err);
-	if (r < 0) {
-		error_context(err, "%s: migrated to %s, but cannot write the handoff token",
-			      worker->vm.domain, worker->target);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s: migrated to %s, but cannot write the handoff token",
+				  worker->vm.domain, worker->target);
 	return drbd_watch_poll(worker->watch, ret_state, err);
 }
 
@@ -119,12 +117,11 @@ int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 	r = virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
 				    deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS),
 				    err);
-	if (r < 0) {
-		error_context(err,
-			      "%s: libvirt reports success, but the source instance still exists",
-			      worker->vm.domain);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r,
+				  "%s: libvirt reports success, but the source instance still "
+				  "exists",
+				  worker->vm.domain);
 	if (!handoff && !worker->relay)
 		migration_resume_target(worker);
 	r = commit(worker, &state, err);
@@ -147,13 +144,12 @@ int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 	if (r < 0 || migration_target_died(worker))
 		return r;
 	r = migration_send_back(worker, err);
-	if (r < 0) {
-		error_context(err,
-			      "%s: held on %s, whose disk is out of date, and cannot be migrated "
-			      "back; it can resume there after the resync",
-			      worker->vm.domain, worker->target);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r,
+				  "%s: held on %s, whose disk is out of date, and cannot be "
+				  "migrated "
+				  "back; it can resume there after the resync",
+				  worker->vm.domain, worker->target);
 	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 			 "replication of '%s' was lost at the switchover (%s); the guest was "
 			 "migrated back to the source",

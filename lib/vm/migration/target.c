@@ -121,12 +121,10 @@ int migration_destroy_target(struct migration_worker *worker, const char *id,
 
 	if (r == 0 && target_info.state != VIRT_OFF)
 		r = migration_destroy_leftover(worker, id, err);
-	if (r < 0)
-		error_context(err,
-			      "%s: cannot destroy the stale instance that the failed migration "
-			      "left on %s",
-			      worker->vm.domain, worker->target);
-	return r;
+	return error_wrap(err, r,
+			  "%s: cannot destroy the stale instance that the failed migration "
+			  "left on %s",
+			  worker->vm.domain, worker->target);
 }
 
 int migration_send_back(struct migration_worker *worker, struct ferry_error *err)

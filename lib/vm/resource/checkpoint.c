@@ -14,9 +14,7 @@ int vm_checkpoint_name(const struct vm_opts *opts, struct store_name *ret_name,
 {
 	int r = store_name_parse(opts->store ? opts->store : STORE_DEFAULT, ret_name, err);
 
-	if (r < 0)
-		error_context(err, "checkpoint_store='%s'", opts->store);
-	return r;
+	return error_wrap(err, r, "checkpoint_store='%s'", opts->store);
 }
 
 int vm_checkpoint_dirs(const struct vm_opts *opts, struct store_name ret_names[CHECKPOINT_DIRS],
@@ -89,9 +87,7 @@ int vm_checkpoint_check_host(const struct vm_opts *opts, struct ferry_error *err
 		return r;
 	if (name.is_volume) {
 		r = checkpoint_store(&name, opts->deadline, path, &store, err);
-		if (r < 0)
-			error_context(err, "checkpoint_store='%s'", opts->store);
-		return r;
+		return error_wrap(err, r, "checkpoint_store='%s'", opts->store);
 	}
 	r = io_can_make_dirs(name.dir);
 	if (r < 0)

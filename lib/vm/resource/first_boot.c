@@ -121,17 +121,13 @@ int vm_fetch_first_firmware(const struct vm_ctx *vm, const struct domxml *def,
 	bool unused = false;
 	int r = vm_disk_is_unused(vm, &unused, err);
 
-	if (r < 0) {
-		error_context(err, "%s: cannot look for its UEFI or TPM state", vm->domain);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s: cannot look for its UEFI or TPM state", vm->domain);
 	if (!unused)
 		return 0;
 	r = fetch_from_peers(vm, def, skipped, err);
-	if (r < 0) {
-		error_context(err, "%s: first boot", vm->domain);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "%s: first boot", vm->domain);
 	/* Files on this node prove nothing: the guest may have run on the other one since. */
 	if (skipped[0] && !statefile_exists(&consent, vm->domain))
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,

@@ -75,9 +75,7 @@ static int fetch_held(const struct vm_ctx *vm, const struct vm_opts *peer_opts, 
 
 	log_info("%s: held on %s; migrating it to this node", vm->domain, node);
 	r = vm_migrate_held(peer.dom, &local, vm->opts->deadline, err);
-	if (r < 0)
-		error_context(err, "%s: cannot migrate the held guest from %s", vm->domain, node);
-	return r;
+	return error_wrap(err, r, "%s: cannot migrate the held guest from %s", vm->domain, node);
 }
 
 /* Returns 1 if the guest was fetched, 0 if NODE does not have it, -EAGAIN to retry, or -errno. */

@@ -44,10 +44,8 @@ static int check_device(const struct vm_ctx *vm, const char *target, struct drbd
 		r = drbd_get_state(name, vm->opts->deadline, &state, err);
 	if (r == 0)
 		r = drbd_check_migration(&state, err);
-	if (r < 0) {
-		error_context(err, "disk %s of '%s'", path, vm->domain);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "disk %s of '%s'", path, vm->domain);
 	if (vm->opts->dry_run) /* the target is promoted only for a real migration */
 		return 0;
 	peer = storage_find_peer(&state, target, vm->opts->deadline);

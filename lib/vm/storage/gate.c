@@ -188,9 +188,7 @@ static int check_live_domain(const struct vm_ctx *vm, struct ferry_error *err)
 	if (virt_get_live_def(vm->dom, &def, findings_next(&findings)) == 0)
 		domxml_check_gated(def, vm->opts->gate, &findings);
 	r = findings_report(&findings, err);
-	if (r < 0)
-		error_context(err, "the live domain cannot be migrated");
-	return r;
+	return error_wrap(err, r, "the live domain cannot be migrated");
 }
 
 /*

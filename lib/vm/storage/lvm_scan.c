@@ -56,10 +56,8 @@ int lvm_scan_check(const struct domxml *def, struct ferry_deadline deadline,
 	if (!is_on_drbd(def))
 		return 0;
 	r = lvm_scan_read(deadline, &scan, warning);
-	if (r < 0) {
-		error_context(warning, "LVM's filter is unknown");
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(warning, r, "LVM's filter is unknown");
 	if (!scan.lacks_filter && !scan.accepts_all)
 		return 0;
 	return error_set(warning, OCF_ERR_INSTALLED, EINVAL,

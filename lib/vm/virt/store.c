@@ -250,11 +250,9 @@ static int verify_and_store_chunk(struct fetch_state *fetch, struct ferry_error 
 			     manifest_chunk_len(fetch->manifest, fetch->chunk),
 			     fetch->buf + CHUNK_BYTES, &unpacked, err);
 
-	if (r < 0) {
-		error_context(err, "chunk %zu of checkpoint %s is damaged", fetch->chunk,
-			      fetch->manifest->id);
-		return r;
-	}
+	if (r < 0)
+		return error_wrap(err, r, "chunk %zu of checkpoint %s is damaged", fetch->chunk,
+				  fetch->manifest->id);
 	return store_put(fetch->writer, fetch->buf, fetch->buffered, err);
 }
 
