@@ -43,10 +43,26 @@ static void test_first_cause_wins(void **state)
 	error_clear(NULL);
 }
 
+static void test_passing_on(void **state)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT, err = FERRY_ERROR_INIT;
+
+	(void)state;
+	assert_int_equal(error_errno(&cause, ENOENT, "cannot read %s", "x"), -ENOENT);
+	assert_int_equal(error_copy(NULL, &cause), -ENOENT);
+	assert_int_equal(error_copy_as(&err, EIO, &cause), -EIO);
+	assert_int_equal(error_wrap(&err, 1, "ignored"), 1);
+	assert_int_equal(error_wrap(&err, -EBUSY, "vm%d", 1), -EBUSY);
+	assert_string_equal(err.text, "vm1: cannot read x: No such file or directory");
+	assert_int_equal(err.code, 1);
+	assert_int_equal(err.err, EIO);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_first_cause_wins),
+		cmocka_unit_test(test_passing_on),
 	};
 
 	return cmocka_run_group_tests_name("error", tests, NULL, NULL);
