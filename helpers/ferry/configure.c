@@ -607,16 +607,6 @@ static int check(const struct cli *cli, const struct guest *guest, xmlNode *want
 	return check_sharing(cli, guest, wanted, err);
 }
 
-static int merge(const struct cli *cli, xmlDoc *doc, struct ferry_error *err)
-{
-	g_autofree char *xml = NULL;
-	int r = xml_print(doc, &xml, err);
-
-	if (r < 0)
-		return r;
-	return pacemaker_merge("configuration", xml, cli_deadline(cli), err);
-}
-
 static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 		 struct ferry_error *err)
 {
@@ -637,7 +627,7 @@ static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 			if (r < 0)
 				return r;
 		}
-		r = merge(cli, doc, err);
+		r = resources_merge(doc, cli_deadline(cli), err);
 		if (r < 0)
 			return r;
 	}
@@ -706,7 +696,7 @@ int configure_converted(const struct cli *cli, const struct conversion *conv, bo
 	r = plan(&guest, xmlDocGetRootElement(doc), err);
 	if (r < 0 || check)
 		return r;
-	return merge(cli, doc, err);
+	return resources_merge(doc, cli_deadline(cli), err);
 }
 
 static int check_options(const struct ferry_options *options, struct ferry_error *err)

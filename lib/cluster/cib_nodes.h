@@ -41,6 +41,11 @@ int cib_require_node(const xmlNode *nodes, const char *resource, const char *hos
 /* An attribute's value, owned by the document; "" if NODE is NULL or has none. */
 const char *cib_attr(const xmlNode *node, const char *name);
 
+static inline const char *cib_id(const xmlNode *node)
+{
+	return cib_attr(node, "id");
+}
+
 /* The first child ELEMENT of PARENT (may be NULL) whose attribute NAME is VALUE, or NULL. */
 const xmlNode *cib_child(const xmlNode *parent, const char *element, const char *name,
 			 const char *value);

@@ -231,3 +231,25 @@ void xml_remove_all(const xmlNode *node, const char *xpath)
 		xmlFreeNode(*match);
 	}
 }
+
+void xml_set(xmlNode *node, const char *name, const char *value)
+{
+	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
+}
+
+xmlNode *xml_add(xmlNode *parent, const char *element, ...)
+{
+	xmlNode *node = xmlNewChild(parent, NULL, BAD_CAST element, NULL);
+	const char *name;
+	va_list ap;
+
+	va_start(ap, element);
+	while ((name = va_arg(ap, const char *))) {
+		const char *value = va_arg(ap, const char *);
+
+		if (value)
+			xml_set(node, name, value);
+	}
+	va_end(ap);
+	return node;
+}

@@ -25,6 +25,12 @@ xmlNode *xml_child(const xmlNode *parent, const char *name);
 /* Likewise, adding an empty element if there is none. */
 xmlNode *xml_need_child(xmlNode *parent, const char *name);
 
+/* Add an ELEMENT with the given pairs of attribute and value. A NULL value is left out. */
+xmlNode *xml_add(xmlNode *parent, const char *element, ...) __attribute__((sentinel));
+
+/* Set the attribute NAME of NODE. */
+void xml_set(xmlNode *node, const char *name, const char *value);
+
 /* The next sibling element NAME without a namespace, or NULL. */
 xmlNode *xml_next(const xmlNode *prev, const char *name);
 

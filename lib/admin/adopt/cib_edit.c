@@ -30,23 +30,13 @@ static void list_change(const struct edit *edit, const char *fmt, ...)
 	va_end(ap);
 }
 
-static const char *id_of(const xmlNode *node)
-{
-	return cib_attr(node, "id");
-}
-
 /* List the change of a setting from OLD, which is "" if it was not set, to VALUE. */
 static void list_setting(const struct edit *edit, const xmlNode *resource, const char *kind,
 			 const char *name, const char *old, const char *value)
 {
 	if (strcmp(old, value) != 0)
-		list_change(edit, "%s: %s %s=%s%s%s", id_of(resource), kind, name, value,
+		list_change(edit, "%s: %s %s=%s%s%s", cib_id(resource), kind, name, value,
 			    old[0] ? ", instead of " : "", old);
-}
-
-static void set(xmlNode *node, const char *name, const char *value)
-{
-	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
 }
 
 static xmlNode *add_copy(xmlNode *parent, const xmlNode *node)
@@ -56,21 +46,16 @@ static xmlNode *add_copy(xmlNode *parent, const xmlNode *node)
 
 static xmlNode *add_meta_set(xmlNode *resource, const char *suffix)
 {
-	g_autofree char *id = g_strconcat(id_of(resource), suffix, NULL);
-	xmlNode *meta = xmlNewChild(resource, NULL, BAD_CAST "meta_attributes", NULL);
+	g_autofree char *id = g_strconcat(cib_id(resource), suffix, NULL);
 
-	set(meta, "id", id);
-	return meta;
+	return xml_add(resource, "meta_attributes", "id", id, NULL);
 }
 
 static void add_pair(xmlNode *meta, const char *name, const char *value)
 {
-	g_autofree char *id = g_strconcat(id_of(meta), "-", name, NULL);
-	xmlNode *pair = xmlNewChild(meta, NULL, BAD_CAST "nvpair", NULL);
+	g_autofree char *id = g_strconcat(cib_id(meta), "-", name, NULL);
 
-	set(pair, "id", id);
-	set(pair, "name", name);
-	set(pair, "value", value);
+	xml_add(meta, "nvpair", "id", id, "name", name, "value", value, NULL);
 }
 
 /* Put RESOURCE into maintenance. The ID of the new set marks the adoption as unfinished. */
@@ -78,7 +63,7 @@ static void set_maintenance(xmlNode *resource)
 {
 	xmlNode *meta = add_meta_set(resource, ADOPTION_SUFFIX);
 
-	set(meta, "score", "INFINITY");
+	xml_set(meta, "score", "INFINITY");
 	add_pair(meta, "maintenance", "true");
 }
 
@@ -99,7 +84,7 @@ static void set_meta(const struct edit *edit, xmlNode *resource, const char *nam
 
 	list_setting(edit, resource, "meta", name, cib_attr(old, "value"), value);
 	if (old)
-		set(old, "value", value);
+		xml_set(old, "value", value);
 	else
 		add_pair(meta ? meta : add_meta_set(resource, "-meta_attributes"), name, value);
 }
@@ -134,14 +119,14 @@ static void merge_operation(const struct edit *edit, xmlNode *primitive, const x
 	if (missing)
 		op = add_copy(operations, wanted);
 	if (missing || timeout != old) {
-		list_change(edit, "%s: op %s timeout=%s%s%s", id_of(primitive), name, timeout,
+		list_change(edit, "%s: op %s timeout=%s%s%s", cib_id(primitive), name, timeout,
 			    old[0] && timeout != old ? ", instead of " : "",
 			    timeout != old ? old : "");
-		set(op, "timeout", timeout);
+		xml_set(op, "timeout", timeout);
 	}
 	if (on_fail[0] && (missing || strcmp(cib_attr(op, "on-fail"), on_fail) != 0)) {
-		set(op, "on-fail", on_fail);
-		list_change(edit, "%s: op %s on-fail=%s", id_of(primitive), name, on_fail);
+		xml_set(op, "on-fail", on_fail);
+		list_change(edit, "%s: op %s on-fail=%s", cib_id(primitive), name, on_fail);
 	}
 }
 
@@ -153,7 +138,7 @@ static void list_params(const struct edit *edit, const xmlNode *primitive, const
 
 	for (xmlNode **pair = before; *pair; pair++)
 		if (!cib_param(wanted, cib_attr(*pair, "name"))[0])
-			list_change(edit, "%s: delete params %s=%s", id_of(primitive),
+			list_change(edit, "%s: delete params %s=%s", cib_id(primitive),
 				    cib_attr(*pair, "name"), cib_attr(*pair, "value"));
 	for (xmlNode **pair = after; *pair; pair++) {
 		const char *name = cib_attr(*pair, "name");
@@ -165,12 +150,12 @@ static void list_params(const struct edit *edit, const xmlNode *primitive, const
 
 static void replace_agent(const struct edit *edit, xmlNode *primitive, const xmlNode *wanted)
 {
-	list_change(edit, "%s: ocf:%s:%s becomes ocf:ferry:%s", id_of(primitive),
+	list_change(edit, "%s: ocf:%s:%s becomes ocf:ferry:%s", cib_id(primitive),
 		    cib_attr(primitive, "provider"), cib_attr(primitive, "type"),
 		    cib_attr(wanted, "type"));
 	list_params(edit, primitive, wanted);
-	set(primitive, "provider", "ferry");
-	set(primitive, "type", cib_attr(wanted, "type"));
+	xml_set(primitive, "provider", "ferry");
+	xml_set(primitive, "type", cib_attr(wanted, "type"));
 	xml_remove_all(primitive, "instance_attributes");
 	add_copy(primitive, xml_child(wanted, "instance_attributes"));
 }
@@ -199,7 +184,7 @@ static void edit_disk(const struct edit *edit, xmlNode *clone, const xmlNode *wa
 
 	replace_agent(edit, primitive, wanted_primitive);
 	list_change(edit, "%s: the operations of ocf:ferry:drbd, without notifications",
-		    id_of(primitive));
+		    cib_id(primitive));
 	xml_remove_all(primitive, "operations");
 	add_copy(primitive, xml_child(wanted_primitive, "operations"));
 	xmlNodeSetName(clone, BAD_CAST "clone"); /* it may be a <master> */
@@ -230,7 +215,7 @@ static void delete_ties(const struct edit *edit)
 							  (const char *)(*name)->name));
 		if (!own)
 			continue;
-		list_change(edit, "delete the constraint %s", id_of(*tie));
+		list_change(edit, "delete the constraint %s", cib_id(*tie));
 		xml_remove_all(*tie, ".");
 	}
 }
@@ -242,11 +227,11 @@ static void add_section(const struct edit *edit, const xmlNode *wanted, const ch
 
 	for (xmlNode *node = xmlFirstElementChild(xml_child(wanted, section)); node;
 	     node = xmlNextElementSibling(node)) {
-		if (inventory_is_part(edit->guest, id_of(node)) ||
-		    cib_child(parent, (const char *)node->name, "id", id_of(node)))
+		if (inventory_is_part(edit->guest, cib_id(node)) ||
+		    cib_child(parent, (const char *)node->name, "id", cib_id(node)))
 			continue;
 		list_change(edit, "add the %.*s %s", (int)strlen(section) - 1, section,
-			    id_of(node));
+			    cib_id(node));
 		if (xml_is(node, "primitive"))
 			set_maintenance(add_copy(parent, node));
 		else
@@ -264,8 +249,8 @@ void adoption_edit(xmlNode *configuration, const struct managed_guest *guest, st
 
 	layout->id = guest->id;
 	if (edit.gated) {
-		layout->clone_id = id_of(guest->disk);
-		layout->disk_id = id_of(xml_child(guest->disk, "primitive"));
+		layout->clone_id = cib_id(guest->disk);
+		layout->disk_id = cib_id(xml_child(guest->disk, "primitive"));
 		layout->drbd_resource = guest->drbd;
 	}
 	layout->has_remote_nodes = layout_has_remote_nodes(configuration);

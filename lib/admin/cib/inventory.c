@@ -12,11 +12,6 @@ struct index {
 	xmlNode **colocations, **bans;
 };
 
-static const char *id_of(const xmlNode *node)
-{
-	return cib_attr(node, "id");
-}
-
 bool inventory_has_agent(const xmlNode *resource, const char *provider, const char *type)
 {
 	const xmlNode *primitive = resource && xml_is(resource, "primitive")
@@ -58,8 +53,8 @@ bool inventory_may_have(const struct managed_guest *guest, const char *node)
 static void add_part(struct managed_guest *guest, const xmlNode *resource)
 {
 	for (; !xml_is(resource, "resources"); resource = resource->parent)
-		if (!inventory_is_part(guest, id_of(resource)))
-			g_ptr_array_add(guest->parts, (char *)id_of(resource));
+		if (!inventory_is_part(guest, cib_id(resource)))
+			g_ptr_array_add(guest->parts, (char *)cib_id(resource));
 }
 
 /* Add LEADER, with which a part is colocated, if it is a disk, placeholder or file system. */
@@ -78,8 +73,8 @@ static void add_leader(struct managed_guest *guest, const xmlNode *leader)
 			guest->drbd = cib_param(primitive, "drbd_resource");
 		}
 		add_part(guest, primitive);
-	} else if (g_str_equal(id_of(leader), placeholder)) {
-		guest->placed = id_of(leader);
+	} else if (g_str_equal(cib_id(leader), placeholder)) {
+		guest->placed = cib_id(leader);
 		guest->has_placeholder = true;
 		add_part(guest, leader);
 	} else if (inventory_has_agent(leader, "heartbeat", "Filesystem")) {
@@ -96,7 +91,7 @@ static void add_colocated(struct managed_guest *guest, const struct index *index
 			const xmlNode *follower = g_hash_table_lookup(index->resources, rsc);
 
 			if (inventory_has_agent(follower, "ferry", "gate")) {
-				guest->gate = id_of(follower);
+				guest->gate = cib_id(follower);
 				add_part(guest, follower);
 			}
 		} else if (inventory_is_part(guest, rsc)) {
@@ -125,10 +120,10 @@ static struct managed_guest *guest_new(const xmlNode *primitive, enum guest_kind
 	unsigned int known;
 
 	*guest = (struct managed_guest){
-		.id = id_of(primitive),
+		.id = cib_id(primitive),
 		.kind = kind,
 		.primitive = primitive,
-		.placed = id_of(is_top ? primitive : primitive->parent),
+		.placed = cib_id(is_top ? primitive : primitive->parent),
 		.gate = "",
 		.drbd = "",
 		.parts = g_ptr_array_new(),
@@ -169,11 +164,11 @@ GPtrArray *inventory_list(const xmlNode *configuration)
 	GPtrArray *guests = g_ptr_array_new_with_free_func(guest_free);
 
 	for (xmlNode **node = resources; *node; node++)
-		if (name_valid(id_of(*node)))
-			g_hash_table_insert(by_id, (char *)id_of(*node), *node);
+		if (name_valid(cib_id(*node)))
+			g_hash_table_insert(by_id, (char *)cib_id(*node), *node);
 	for (xmlNode **node = resources; *node; node++) {
-		if (!xml_is(*node, "primitive") || !name_valid(id_of(*node)) ||
-		    !(xml_is((*node)->parent, "resources") || name_valid(id_of((*node)->parent))))
+		if (!xml_is(*node, "primitive") || !name_valid(cib_id(*node)) ||
+		    !(xml_is((*node)->parent, "resources") || name_valid(cib_id((*node)->parent))))
 			continue;
 		for (size_t kind = 0; kind < G_N_ELEMENTS(agents); kind++)
 			if (inventory_has_agent(*node, agents[kind][0], agents[kind][1]))

@@ -73,35 +73,16 @@ static const char *text(struct builder *b, const char *fmt, ...)
 	return result;
 }
 
-/* Add an ELEMENT with the given pairs of attribute and value. A NULL value is left out. */
-G_GNUC_NULL_TERMINATED
-static xmlNode *add(xmlNode *parent, const char *element, ...)
-{
-	xmlNode *node = xmlNewChild(parent, NULL, BAD_CAST element, NULL);
-	const char *name;
-	va_list ap;
-
-	va_start(ap, element);
-	while ((name = va_arg(ap, const char *))) {
-		const char *value = va_arg(ap, const char *);
-
-		if (value)
-			xmlSetProp(node, BAD_CAST name, BAD_CAST value);
-	}
-	va_end(ap);
-	return node;
-}
-
 static void add_nvpairs(struct builder *b, xmlNode *resource, const char *kind, char *const *pairs)
 {
 	const char *id = text(b, "%s-%s", cib_attr(resource, "id"), kind);
-	xmlNode *set = add(resource, kind, "id", id, NULL);
+	xmlNode *set = xml_add(resource, kind, "id", id, NULL);
 
 	for (; *pairs; pairs++) {
 		const char *name = text(b, "%.*s", (int)strcspn(*pairs, "="), *pairs);
 
-		add(set, "nvpair", "id", text(b, "%s-%s", id, name), "name", name, "value",
-		    *pairs + strlen(name) + 1, NULL);
+		xml_add(set, "nvpair", "id", text(b, "%s-%s", id, name), "name", name, "value",
+			*pairs + strlen(name) + 1, NULL);
 	}
 }
 
@@ -121,38 +102,35 @@ static void add_meta(struct builder *b, xmlNode *resource, const char *words)
 static xmlNode *add_primitive(struct builder *b, xmlNode *parent, const char *id,
 			      const char *provider, const char *type, char *const *params)
 {
-	xmlNode *primitive = add(parent, "primitive", "id", id, "class", "ocf", "provider",
-				 provider, "type", type, NULL);
+	xmlNode *primitive = xml_add(parent, "primitive", "id", id, "class", "ocf", "provider",
+				     provider, "type", type, NULL);
 
 	if (params)
 		add_nvpairs(b, primitive, "instance_attributes", params);
-	add(primitive, "operations", NULL);
+	xml_add(primitive, "operations", NULL);
 	return primitive;
 }
 
 static xmlNode *add_op(struct builder *b, xmlNode *primitive, const char *name,
 		       const char *interval, uint64_t timeout_s)
 {
-	return add(xml_child(primitive, "operations"), "op", "id",
-		   text(b, "%s-%s-%s", cib_attr(primitive, "id"), name, interval), "name", name,
-		   "interval", interval, "timeout", text(b, "%" G_GUINT64_FORMAT "s", timeout_s),
-		   NULL);
-}
-
-static void set(xmlNode *node, const char *name, const char *value)
-{
-	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
+	return xml_add(xml_child(primitive, "operations"), "op", "id",
+		       text(b, "%s-%s-%s", cib_attr(primitive, "id"), name, interval), "name", name,
+		       "interval", interval, "timeout",
+		       text(b, "%" G_GUINT64_FORMAT "s", timeout_s), NULL);
 }
 
 /* Add a location constraint whose rule has one expression. Returns the <rule>. */
 static xmlNode *add_rule(struct builder *b, const char *id, const char *resource, const char *score,
 			 const char *attribute, const char *operation, const char *value)
 {
-	xmlNode *location = add(b->constraints, "rsc_location", "id", id, "rsc", resource, NULL);
-	xmlNode *rule = add(location, "rule", "id", text(b, "%s-rule", id), "score", score, NULL);
+	xmlNode *location =
+		xml_add(b->constraints, "rsc_location", "id", id, "rsc", resource, NULL);
+	xmlNode *rule =
+		xml_add(location, "rule", "id", text(b, "%s-rule", id), "score", score, NULL);
 
-	add(rule, "expression", "id", text(b, "%s-rule-expression", id), "attribute", attribute,
-	    "operation", operation, "value", value, NULL);
+	xml_add(rule, "expression", "id", text(b, "%s-rule-expression", id), "attribute", attribute,
+		"operation", operation, "value", value, NULL);
 	return rule;
 }
 
@@ -165,37 +143,37 @@ static void add_bans(struct builder *b, const char *name, const char *resource)
 		if (resource == b->clone && b->layout->tiebreakers &&
 		    g_strv_contains((const char *const *)b->layout->tiebreakers, *node))
 			continue;
-		add(b->constraints, "rsc_location", "id", g_strcanon(id, NAME_CHARS, '-'), "rsc",
-		    resource, "score", "-INFINITY", "node", *node, NULL);
+		xml_add(b->constraints, "rsc_location", "id", g_strcanon(id, NAME_CHARS, '-'),
+			"rsc", resource, "score", "-INFINITY", "node", *node, NULL);
 	}
 	if (b->layout->has_remote_nodes) {
 		xmlNode *rule = add_rule(b, text(b, "%s-not-remote", name), resource, "-INFINITY",
 					 "#kind", "ne", "cluster");
 
-		set(rule->parent, "resource-discovery", "never");
+		xml_set(rule->parent, "resource-discovery", "never");
 	}
 }
 
 static xmlNode *add_colocation(struct builder *b, const char *id, const char *score,
 			       const char *resource, const char *with)
 {
-	return add(b->constraints, "rsc_colocation", "id", id, "score", score, "rsc", resource,
-		   "with-rsc", with, NULL);
+	return xml_add(b->constraints, "rsc_colocation", "id", id, "score", score, "rsc", resource,
+		       "with-rsc", with, NULL);
 }
 
 static xmlNode *add_order(struct builder *b, const char *id, const char *kind, const char *first,
 			  const char *first_action, const char *then, const char *then_action)
 {
-	return add(b->constraints, "rsc_order", "id", id, "kind", kind, "first", first,
-		   "first-action", first_action, "then", then, "then-action", then_action,
-		   "symmetrical", "false", NULL);
+	return xml_add(b->constraints, "rsc_order", "id", id, "kind", kind, "first", first,
+		       "first-action", first_action, "then", then, "then-action", then_action,
+		       "symmetrical", "false", NULL);
 }
 
 /* Add the promotable DRBD clone, and colocate the resource USER with its Promoted instance. */
 static void add_disk(struct builder *b, const char *user)
 {
 	const bool dual = b->layout->storage == LAYOUT_DUAL_PRIMARY;
-	xmlNode *clone = add(b->resources, "clone", "id", b->clone, NULL);
+	xmlNode *clone = xml_add(b->resources, "clone", "id", b->clone, NULL);
 	xmlNode *disk = add_primitive(b, clone, b->disk, "ferry", "drbd",
 				      PAIRS(text(b, "drbd_resource=%s", b->layout->drbd_resource),
 					    dual ? "dual_primary=during_migration" : NULL));
@@ -206,8 +184,8 @@ static void add_disk(struct builder *b, const char *user)
 	add_op(b, disk, "demote", "0", 90);
 	if (dual)
 		add_op(b, disk, "notify", "0", 90);
-	set(add_op(b, disk, "monitor", dual ? "5s" : "10s", 20), "role", "Promoted");
-	set(add_op(b, disk, "monitor", "20s", 20), "role", "Unpromoted");
+	xml_set(add_op(b, disk, "monitor", dual ? "5s" : "10s", 20), "role", "Promoted");
+	xml_set(add_op(b, disk, "monitor", "20s", 20), "role", "Unpromoted");
 	add_meta(b, clone,
 		 text(b,
 		      "promotable=true promoted-max=%d promoted-node-max=1 clone-max=%u "
@@ -218,11 +196,11 @@ static void add_disk(struct builder *b, const char *user)
 
 	add_bans(b, b->disk, b->clone);
 	if (!dual)
-		set(add_rule(b, text(b, "%s-fit", b->disk), b->clone, "100000",
-			     text(b, CIB_PROMOTION_PREFIX "%s", b->disk), "gte", "10000"),
-		    "role", "Promoted");
-	set(add_colocation(b, text(b, "%s-with-disk", user), "INFINITY", user, b->clone),
-	    "with-rsc-role", "Promoted");
+		xml_set(add_rule(b, text(b, "%s-fit", b->disk), b->clone, "100000",
+				 text(b, CIB_PROMOTION_PREFIX "%s", b->disk), "gte", "10000"),
+			"role", "Promoted");
+	xml_set(add_colocation(b, text(b, "%s-with-disk", user), "INFINITY", user, b->clone),
+		"with-rsc-role", "Promoted");
 }
 
 static void add_vm(struct builder *b, int stickiness)
@@ -237,7 +215,7 @@ static void add_vm(struct builder *b, int stickiness)
 	add_op(b, vm, "stop", "0", (live ? 180 : 300) + b->checkpoint_s);
 	add_op(b, vm, "monitor", "10s", 30);
 	if (live) {
-		set(add_op(b, vm, "migrate_to", "0", 600 + b->migration_s), "on-fail", "block");
+		xml_set(add_op(b, vm, "migrate_to", "0", 600 + b->migration_s), "on-fail", "block");
 		add_op(b, vm, "migrate_from", "0", 120);
 	}
 	add_bans(b, b->vm, b->vm);
@@ -295,8 +273,8 @@ static void add_dual_primary(struct builder *b)
 	add_bans(b, id, id);
 	add_vm(b, 1000);
 
-	set(add_colocation(b, text(b, "%s-with-placeholder", b->disk), "-20", b->clone, id),
-	    "rsc-role", "Unpromoted");
+	xml_set(add_colocation(b, text(b, "%s-with-placeholder", b->disk), "-20", b->clone, id),
+		"rsc-role", "Unpromoted");
 	add_colocation(b, text(b, "%s-with-placeholder", b->vm), "100000", b->vm, id);
 	xmlUnsetProp(add_promote_then(b, b->vm), BAD_CAST "symmetrical");
 	add_rule(b, text(b, "%s-evacuate", id), id, "-INFINITY", "evacuate", "eq", "1");
@@ -353,7 +331,7 @@ static void add_container_on_drbd(struct builder *b)
 
 static void add_colo(struct builder *b)
 {
-	xmlNode *clone = add(b->resources, "clone", "id", text(b, "c-%s", b->vm), NULL);
+	xmlNode *clone = xml_add(b->resources, "clone", "id", text(b, "c-%s", b->vm), NULL);
 	xmlNode *colo = add_primitive(b, clone, b->vm, "ferry", "colo", b->layout->params);
 
 	add_op(b, colo, "start", "0", 60);
@@ -361,8 +339,8 @@ static void add_colo(struct builder *b)
 	add_op(b, colo, "promote", "0", 180);
 	/* A demote may have to wait for a synchronization. */
 	add_op(b, colo, "demote", "0", 900 + b->migration_s);
-	set(add_op(b, colo, "monitor", "5s", 30), "role", "Promoted");
-	set(add_op(b, colo, "monitor", "6s", 30), "role", "Unpromoted");
+	xml_set(add_op(b, colo, "monitor", "5s", 30), "role", "Promoted");
+	xml_set(add_op(b, colo, "monitor", "6s", 30), "role", "Unpromoted");
 	add_meta(b, clone,
 		 "promotable=true promoted-max=1 clone-max=2 clone-node-max=1 notify=true "
 		 "migration-threshold=3 failure-timeout=300s");
@@ -372,11 +350,11 @@ static void add_colo(struct builder *b)
 /* Add the clone of ocf:ferry:receiver, which serves all guests. Returns its ID. */
 static const char *add_receiver(struct builder *b)
 {
-	xmlNode *clone = add(b->resources, "clone", "id", "c-receiver", NULL);
+	xmlNode *clone = xml_add(b->resources, "clone", "id", "c-receiver", NULL);
 	xmlNode *receiver = add_primitive(b, clone, "receiver", "ferry", "receiver", NULL);
 
 	add_op(b, receiver, "start", "0", 20);
-	set(add_op(b, receiver, "stop", "0", 40), "on-fail", "block");
+	xml_set(add_op(b, receiver, "stop", "0", 40), "on-fail", "block");
 	add_op(b, receiver, "monitor", "30s", 20);
 	add_nvpairs(b, clone, "meta_attributes", PAIRS("interleave=true", "failure-timeout=300s"));
 	return cib_attr(clone, "id");
@@ -424,8 +402,8 @@ xmlDoc *layout_build(const struct layout *layout)
 	};
 
 	xmlDocSetRootElement(doc, root);
-	b.resources = add(root, "resources", NULL);
-	b.constraints = add(root, "constraints", NULL);
+	b.resources = xml_add(root, "resources", NULL);
+	b.constraints = xml_add(root, "constraints", NULL);
 	b.disk = layout->disk_id ? layout->disk_id : text(&b, "disk-%s", b.vm);
 	b.clone = layout->clone_id ? layout->clone_id : text(&b, "c-%s", b.disk);
 

@@ -29,6 +29,16 @@ int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_do
 	return 0;
 }
 
+int resources_merge(xmlDoc *doc, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = xml_print(doc, &xml, err);
+
+	if (r < 0)
+		return r;
+	return pacemaker_merge((const char *)xmlDocGetRootElement(doc)->name, xml, deadline, err);
+}
+
 static bool has_attribute(const char *name, struct ferry_deadline deadline)
 {
 	char node[NAME_SIZE], value[32];
@@ -113,14 +123,10 @@ void resources_add_hold(xmlNode *resource, const char *name, const char *value)
 {
 	g_autofree char *set_id = g_strconcat(cib_attr(resource, "id"), HOLD_SUFFIX, NULL);
 	g_autofree char *pair_id = g_strconcat(set_id, "-", name, PAIR_SUFFIX, NULL);
-	xmlNode *set = xmlNewChild(resource, NULL, BAD_CAST "meta_attributes", NULL);
-	xmlNode *pair = xmlNewChild(set, NULL, BAD_CAST "nvpair", NULL);
+	xmlNode *set =
+		xml_add(resource, "meta_attributes", "id", set_id, "score", "INFINITY", NULL);
 
-	xmlSetProp(set, BAD_CAST "id", BAD_CAST set_id);
-	xmlSetProp(set, BAD_CAST "score", BAD_CAST "INFINITY");
-	xmlSetProp(pair, BAD_CAST "id", BAD_CAST pair_id);
-	xmlSetProp(pair, BAD_CAST "name", BAD_CAST name);
-	xmlSetProp(pair, BAD_CAST "value", BAD_CAST value);
+	xml_add(set, "nvpair", "id", pair_id, "name", name, "value", value, NULL);
 }
 
 int resources_hold(const xmlNode *cib, const struct removal *resources,
@@ -128,7 +134,6 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 {
 	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
 	xmlNode *section = xmlNewDocNode(doc, NULL, BAD_CAST "resources", NULL);
-	g_autofree char *xml = NULL;
 	int r;
 
 	xmlDocSetRootElement(doc, section);
@@ -136,15 +141,11 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 		const char *id = resources->resources->pdata[i];
 		g_autofree char *xpath = g_strdup_printf("resources/*[@id='%s']", id);
 		const xmlNode *present = xml_xpath_node(cib, xpath);
-		xmlNode *resource = xmlNewChild(section, NULL, present->name, NULL);
+		xmlNode *resource = xml_add(section, (const char *)present->name, "id", id, NULL);
 
-		xmlSetProp(resource, BAD_CAST "id", BAD_CAST id);
 		resources_add_hold(resource, "maintenance", "true");
 	}
-	r = xml_print(doc, &xml, err);
-	if (r < 0)
-		return r;
-	r = pacemaker_merge("resources", xml, deadline, err);
+	r = resources_merge(doc, deadline, err);
 	if (r < 0)
 		return r;
 	return await_idle(NULL, deadline, err);

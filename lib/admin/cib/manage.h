@@ -9,6 +9,9 @@
 int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
 				 struct ferry_error *err);
 
+/* Merge DOC into the section of the CIB that its root element names. */
+int resources_merge(xmlDoc *doc, struct ferry_deadline deadline, struct ferry_error *err);
+
 /* Wait, for at most ten minutes, until Pacemaker has acted on all changes so far. */
 int resources_await_idle(struct ferry_deadline deadline, struct ferry_error *err);
 

@@ -15,11 +15,6 @@
 /* In these elements, id refers to another element. */
 #define REFERENCES "self::resource_ref or self::obj_ref or self::role"
 
-static const char *id_of(const xmlNode *node)
-{
-	return cib_attr(node, "id");
-}
-
 /* The first match of XPATH whose attribute NAME is VALUE. VALUE need not be safe in an XPath. */
 static const xmlNode *find(const xmlNode *root, const char *xpath, const char *name,
 			   const char *value)
@@ -52,7 +47,7 @@ static int check_unmanaged(const xmlNode *cib, const xmlNode *primitive, struct 
 			return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
 					 "resource %s has drbd_resource=%s already; remove it "
 					 "first",
-					 id_of(others[i]), resource);
+					 cib_id(others[i]), resource);
 	return 0;
 }
 
@@ -66,7 +61,7 @@ static int check_same_resource(const xmlNode *present, const xmlNode *wanted,
 				 cib_attr(primitive, "type")))
 		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
 				 "resource %s exists, and is no ocf:%s:%s; remove or rename it",
-				 id_of(present), cib_attr(primitive, "provider"),
+				 cib_id(present), cib_attr(primitive, "provider"),
 				 cib_attr(primitive, "type"));
 	for (size_t i = 0; pairs[i]; i++) {
 		const char *name = cib_attr(pairs[i], "name"), *value = cib_attr(pairs[i], "value");
@@ -76,7 +71,7 @@ static int check_same_resource(const xmlNode *present, const xmlNode *wanted,
 			return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
 					 "resource %s exists with %s='%s', not '%s'; change that "
 					 "with crm or pcs",
-					 id_of(primitive_of(present)), name, old, value);
+					 cib_id(primitive_of(present)), name, old, value);
 	}
 	return 0;
 }
@@ -96,7 +91,7 @@ static int report_taken(const xmlNode *present, struct ferry_error *err)
 {
 	return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
 			 "the ID %s is used by a <%s> in the CIB; remove or rename that",
-			 id_of(present), (const char *)present->name);
+			 cib_id(present), (const char *)present->name);
 }
 
 static const xmlNode *find_id(const xmlNode *cib, const char *id)
@@ -108,14 +103,14 @@ static const xmlNode *find_id(const xmlNode *cib, const char *id)
 static int is_present(const xmlNode *cib, const xmlNode *wanted, struct ferry_error *err)
 {
 	const bool is_resource = xml_is(wanted->parent, "resources");
-	const xmlNode *present = find_id(cib, id_of(wanted));
+	const xmlNode *present = find_id(cib, cib_id(wanted));
 	int r;
 
 	if (!present && !is_resource)
 		return 0;
 	if (!present) {
 		/* A new clone also needs the ID of its primitive. */
-		present = find_id(cib, id_of(primitive_of(wanted)));
+		present = find_id(cib, cib_id(primitive_of(wanted)));
 		if (present)
 			return report_taken(present, err);
 		return check_unmanaged(cib, primitive_of(wanted), err);
@@ -161,8 +156,8 @@ static const xmlNode *find_resource(const xmlNode *cib, const char *id)
 
 static void add_once(GPtrArray *ids, const xmlNode *node)
 {
-	if (!id_list_has(ids, id_of(node)))
-		g_ptr_array_add(ids, (char *)id_of(node));
+	if (!id_list_has(ids, cib_id(node)))
+		g_ptr_array_add(ids, (char *)cib_id(node));
 }
 
 /* Add the resources that ID is colocated with, if they are the guest's own. */
@@ -177,13 +172,13 @@ static void find_parts(const xmlNode *cib, const char *id, struct removal *remov
 		const xmlNode *leader = find_resource(cib, cib_attr(colocations[i], "with-rsc"));
 
 		/* The gate must stop right after the guest, and before the disk. */
-		if (strcmp(id_of(leader), id) == 0 &&
+		if (strcmp(cib_id(leader), id) == 0 &&
 		    inventory_has_agent(follower, "ferry", "gate"))
-			g_ptr_array_insert(removal->resources, 1, (char *)id_of(follower));
-		if (strcmp(id_of(follower), id) == 0 &&
+			g_ptr_array_insert(removal->resources, 1, (char *)cib_id(follower));
+		if (strcmp(cib_id(follower), id) == 0 &&
 		    (inventory_has_agent(leader, "ferry", "drbd") ||
-		     strcmp(id_of(leader), placeholder) == 0 ||
-		     strcmp(id_of(leader), filesystem) == 0))
+		     strcmp(cib_id(leader), placeholder) == 0 ||
+		     strcmp(cib_id(leader), filesystem) == 0))
 			add_once(removal->resources, leader);
 	}
 }
@@ -191,9 +186,9 @@ static void find_parts(const xmlNode *cib, const char *id, struct removal *remov
 /* A resource set, tag or ACL that names RESOURCE, or NULL. */
 static const xmlNode *find_reference(const xmlNode *cib, const xmlNode *resource)
 {
-	const xmlNode *user = find(cib, ".//*[" REFERENCES "]", "id", id_of(resource));
+	const xmlNode *user = find(cib, ".//*[" REFERENCES "]", "id", cib_id(resource));
 
-	return user ? user : find(cib, "acls//*", "reference", id_of(resource));
+	return user ? user : find(cib, "acls//*", "reference", cib_id(resource));
 }
 
 /* Returns -EBUSY if the resource ID is in a group, resource set, tag or ACL. */
@@ -214,7 +209,7 @@ static int check_removable(const xmlNode *cib, const char *id, struct ferry_erro
 	while (user->parent->parent != cib)
 		user = user->parent;
 	return error_set(err, OCF_ERR_CONFIGURED, EBUSY, "%s is part of <%s> %s; take it out first",
-			 id, (const char *)user->name, id_of(user));
+			 id, (const char *)user->name, cib_id(user));
 }
 
 /* Whether ID is one of the resources to remove, or is the primitive of such a clone. */
@@ -223,7 +218,7 @@ static bool is_part(const xmlNode *cib, const struct removal *removal, const cha
 	const xmlNode *resource = find_resource(cib, id);
 
 	return resource && (id_list_has(removal->resources, id) ||
-			    id_list_has(removal->resources, id_of(resource->parent)));
+			    id_list_has(removal->resources, cib_id(resource->parent)));
 }
 
 /* Whether the constraint NODE keeps its dependent resource from running without the other. */
@@ -253,9 +248,9 @@ static int add_constraint(const xmlNode *cib, const xmlNode *node, struct remova
 		if (is_mandatory(node))
 			return error_set(err, OCF_ERR_CONFIGURED, EBUSY,
 					 "%s would stop with %s; first delete the constraint %s",
-					 dependent, needed, id_of(node));
+					 dependent, needed, cib_id(node));
 	}
-	if (strchr(id_of(node), '\''))
+	if (strchr(cib_id(node), '\''))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid constraint ID in the CIB");
 	add_once(removal->constraints, node);
 	return 0;
@@ -271,7 +266,7 @@ int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *re
 
 	if (inventory_has_agent(vm, "ferry", "colo") && xml_is(vm->parent, "clone"))
 		vm = vm->parent;
-	*ret_removal = (struct removal){ id_of(vm), g_ptr_array_new(), g_ptr_array_new() };
+	*ret_removal = (struct removal){ cib_id(vm), g_ptr_array_new(), g_ptr_array_new() };
 	if (vm && !inventory_has_agent(vm, "ferry", "vm") &&
 	    !inventory_has_agent(vm, "ferry", "container") &&
 	    !inventory_has_agent(vm, "ferry", "colo"))

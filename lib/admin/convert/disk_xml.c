@@ -36,16 +36,6 @@ static void remove_element(xmlNode *node)
 	xmlFreeNode(node);
 }
 
-static void add_slice(xmlNode *source, uint64_t bytes)
-{
-	xmlNode *slice = xml_need_child(xml_need_child(source, "slices"), "slice");
-	g_autofree char *size = g_strdup_printf("%" PRIu64, bytes);
-
-	xmlSetProp(slice, BAD_CAST "type", BAD_CAST "storage");
-	xmlSetProp(slice, BAD_CAST "offset", BAD_CAST "0");
-	xmlSetProp(slice, BAD_CAST "size", BAD_CAST size);
-}
-
 static void replace_storage(xmlNode *disk, const struct convert_disk *copy, bool is_device)
 {
 	g_autofree xmlNode **old = xml_xpath_nodes(disk, STORAGE_XPATH);
@@ -58,16 +48,20 @@ static void replace_storage(xmlNode *disk, const struct convert_disk *copy, bool
 		remove_element(old[i]);
 	if (!driver)
 		driver = xmlNewChild(disk, NULL, BAD_CAST "driver", NULL);
-	xmlSetProp(disk, BAD_CAST "type", BAD_CAST(is_device ? "block" : "file"));
-	xmlSetProp(driver, BAD_CAST "type", BAD_CAST(is_device ? "raw" : "qcow2"));
-	xmlSetProp(source, BAD_CAST(is_device ? "dev" : "file"), BAD_CAST copy->dest);
+	xml_set(disk, "type", is_device ? "block" : "file");
+	xml_set(driver, "type", is_device ? "raw" : "qcow2");
+	xml_set(source, is_device ? "dev" : "file", copy->dest);
 	if (copy->no_direct_io &&
 	    (xml_prop_is(driver, "cache", "none") || xml_prop_is(driver, "cache", "directsync"))) {
-		xmlSetProp(driver, BAD_CAST "cache", BAD_CAST "writethrough");
+		xml_set(driver, "cache", "writethrough");
 		xmlUnsetProp(driver, BAD_CAST "io");
 	}
-	if (copy->sliced)
-		add_slice(source, copy->bytes);
+	if (copy->sliced) {
+		g_autofree char *size = g_strdup_printf("%" PRIu64, copy->bytes);
+
+		xml_add(xml_need_child(source, "slices"), "slice", "type", "storage", "offset", "0",
+			"size", size, NULL);
+	}
 }
 
 /* Spell out a UUID that is implicit behind a gate, or else libvirt would generate another. */
@@ -109,6 +103,6 @@ int disk_xml_format(const struct conversion *conv, bool all, char **ret_xml,
 	/* If the guest is booted from this, its TPM state must outlast the definition. */
 	tpm = xml_xpath_node(xmlDocGetRootElement(doc), "devices/tpm/backend[@type='emulator']");
 	if (tpm && !conv->to_plain && conv->disks[0].switched)
-		xmlSetProp(tpm, BAD_CAST "persistent_state", BAD_CAST "yes");
+		xml_set(tpm, "persistent_state", "yes");
 	return xml_print(doc, ret_xml, err);
 }

@@ -22,13 +22,13 @@ static void replace_source(const xmlNode *attribute, const char *name, bool is_n
 	const char *type = is_network ? "network" : "bridge";
 
 	if (!is_network && xmlStrEqual(attribute->name, BAD_CAST "dev")) {
-		xmlSetProp(source, BAD_CAST "dev", BAD_CAST name);
+		xml_set(source, "dev", name);
 		return;
 	}
 	while (source->properties)
 		xmlRemoveProp(source->properties);
-	xmlSetProp(source, BAD_CAST type, BAD_CAST name);
-	xmlSetProp(source->parent, BAD_CAST "type", BAD_CAST type);
+	xml_set(source, type, name);
+	xml_set(source->parent, "type", type);
 }
 
 static int parse_map(const char *map, GHashTable *names, struct ferry_error *err)

@@ -470,7 +470,7 @@ static int keep_tpm_state(const char *xml, char **ret_xml, struct ferry_error *e
 		return r;
 	tpm = xml_xpath_node(xmlDocGetRootElement(doc), DOMXML_TRANSIENT_TPM);
 	if (tpm)
-		xmlSetProp(tpm, BAD_CAST "persistent_state", BAD_CAST "yes");
+		xml_set(tpm, "persistent_state", "yes");
 	return xml_print(doc, ret_xml, err);
 }
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/manage.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/io.h"
@@ -31,14 +32,10 @@ static xmlNode *find_pin(xmlDoc *cib, const struct managed_guest *guest)
 
 static void add_pin(xmlNode *constraints, const struct managed_guest *guest, const char *node)
 {
-	xmlNode *pin = xmlNewChild(constraints, NULL, BAD_CAST "rsc_location", NULL);
 	g_autofree char *id = g_strconcat(PIN_PREFIX, guest->placed, NULL);
 
-	xmlSetProp(pin, BAD_CAST "id", BAD_CAST id);
-	xmlSetProp(pin, BAD_CAST "rsc", BAD_CAST guest->placed);
-	xmlSetProp(pin, BAD_CAST "role", BAD_CAST "Started");
-	xmlSetProp(pin, BAD_CAST "node", BAD_CAST node);
-	xmlSetProp(pin, BAD_CAST "score", BAD_CAST "INFINITY");
+	xml_add(constraints, "rsc_location", "id", id, "rsc", guest->placed, "role", "Started",
+		"node", node, "score", "INFINITY", NULL);
 }
 
 void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const char *node)
@@ -66,7 +63,6 @@ int scheduler_pin(const struct view *view, const struct managed_guest *guest, co
 		g_strdup_printf("/cib/configuration/constraints/*[@id='" PIN_PREFIX "%s']",
 				guest->placed);
 	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
-	g_autofree char *xml = NULL;
 	int r;
 
 	/* The pin of a move with a lifetime has a rule, which a merge would keep. */
@@ -79,10 +75,7 @@ int scheduler_pin(const struct view *view, const struct managed_guest *guest, co
 		return 0;
 	xmlDocSetRootElement(doc, xmlNewNode(NULL, BAD_CAST "constraints"));
 	add_pin(xmlDocGetRootElement(doc), guest, node);
-	r = xml_print(doc, &xml, err);
-	if (r < 0)
-		return r;
-	return pacemaker_merge("constraints", xml, deadline, err);
+	return resources_merge(doc, deadline, err);
 }
 
 static int read_doc(const char *path, xmlDoc **ret_doc, struct ferry_error *err)

@@ -246,7 +246,7 @@ static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *e
 	/* The running guest may write to the same log files, so they must not be truncated. */
 	logs = xml_xpath_nodes(root, "devices//log | devices//*[@type='file']/source");
 	for (xmlNode **log = logs; *log; log++)
-		xmlSetProp(*log, BAD_CAST "append", BAD_CAST "on");
+		xml_set(*log, "append", "on");
 	xmlUnsetProp(xml_child(root, "os"), BAD_CAST "firmware");
 	xmlNodeSetContent(xml_need_child(root, "name"), BAD_CAST TRIAL_DOMAIN);
 	return xml_print(doc, ret_xml, err);

@@ -346,7 +346,7 @@ static void unescape_reason(xmlNode *failure)
 	g_string_replace(reason, "&gt;", ">", 0);
 	/* This one comes last, so that its result cannot begin another entity. */
 	g_string_replace(reason, "&amp;", "&", 0);
-	xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST reason->str);
+	xml_set(failure, "exitreason", reason->str);
 }
 
 /* Replace an exit reason that was shortened for Pacemaker by the node's full text. */
@@ -358,7 +358,7 @@ static void complete_reason(const struct view *view, xmlNode *failure)
 	const char *whole = exit_reason_complete(list, cib_attr(failure, "op_key"), reason);
 
 	if (whole != reason)
-		xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST whole);
+		xml_set(failure, "exitreason", whole);
 }
 
 static void index_status(struct view *view)
