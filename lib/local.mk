@@ -31,6 +31,8 @@ libferry_a_SOURCES += \
 	lib/util/io.h \
 	lib/util/json.c \
 	lib/util/json.h \
+	lib/util/json_fields.c \
+	lib/util/json_fields.h \
 	lib/util/log.c \
 	lib/util/log.h \
 	lib/util/mountinfo.c \

@@ -289,8 +289,6 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 		return 0;
 	}
 	json = owner_to_json(&owner);
-	if (!json)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "owner record: out of memory");
 	cli_answer(cli, "owner", json_tokener_parse(json));
 	if (!cli_json(cli))
 		puts(json);

@@ -78,7 +78,10 @@ struct json_object;
 int catalog_entry_from_json(struct json_object *obj, struct catalog_entry *entry,
 			    struct ferry_error *err);
 
-/* The caller frees *ret_text. Fails with -EINVAL if the result would not parse, or -ENOMEM. */
+/* Add the members of ENTRY to OBJ. */
+void catalog_entry_to_json(const struct catalog_entry *entry, struct json_object *obj);
+
+/* The caller frees *ret_text. Fails with -EINVAL if the result would not parse. */
 int catalog_to_json(const struct catalog_message *msg, char **ret_text, struct ferry_error *err);
 
 /*

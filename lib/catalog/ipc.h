@@ -46,7 +46,7 @@ struct json_object *ferryd_error_reply(const char *message);
 
 /* Client */
 
-/* Create a request for OP. Returns NULL if out of memory, which ferryd_request() reports. */
+/* Create a request for OP. */
 struct json_object *ferryd_request_new(const char *op);
 
 /*

@@ -66,14 +66,12 @@ static int exchange(void *arg, void *result, struct ferry_error *err)
 int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
 		   struct json_object **ret_reply, struct ferry_error *err)
 {
-	ferry_autofree char *text = request ? json_write_line(request) : NULL;
-	ferry_autofree struct response *response = calloc(1, sizeof *response);
+	ferry_autofree char *text = json_write_line(request);
+	ferry_autofree struct response *response = g_new0(struct response, 1);
 	json_auto struct json_object *reply = NULL;
 	struct json_object *message;
 	int r;
 
-	if (!text || !response)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate IPC request");
 	r = bounded("request to ferryd", exchange, text, response, sizeof *response, deadline, err);
 	if (r < 0)
 		return r;
@@ -90,20 +88,18 @@ int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
 
 struct json_object *ferryd_request_new(const char *op)
 {
-	json_auto struct json_object *request = json_object_new_object();
+	struct json_object *request = json_object_new_object();
 
-	if (!request || !json_add_string(request, "op", op))
-		return NULL;
-	return take_ptr(request);
+	json_add_string(request, "op", op);
+	return request;
 }
 
 static struct json_object *domain_request_new(const char *op, const char *domain)
 {
-	json_auto struct json_object *request = ferryd_request_new(op);
+	struct json_object *request = ferryd_request_new(op);
 
-	if (!request || !json_add_string(request, "domain", domain))
-		return NULL;
-	return take_ptr(request);
+	json_add_string(request, "domain", domain);
+	return request;
 }
 
 int ferryd_locate(const char *domain, struct ferry_deadline deadline,
@@ -119,11 +115,9 @@ int ferryd_expire(const char *domain, const char *uuid, uint64_t epoch,
 	json_auto struct json_object *reply = NULL;
 	int r;
 
-	if (request && (!json_add(request, "epoch", json_object_new_uint64(epoch)) ||
-			(uuid[0] && !json_add_string(request, "uuid", uuid)))) {
-		json_object_put(request);
-		request = NULL;
-	}
+	json_add_u64(request, "epoch", epoch);
+	if (uuid[0])
+		json_add_string(request, "uuid", uuid);
 	r = ferryd_request(request, deadline, &reply, err);
 	if (r < 0)
 		return r;

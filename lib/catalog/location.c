@@ -57,13 +57,6 @@ struct json_object *catalog_location_to_json(const char *node, const char *addre
 	json_add_string(obj, "node", node);
 	json_add_string(obj, "address", address);
 	json_add(obj, "port", json_object_new_int(port));
-	json_add_string(obj, "domain", entry->domain);
-	if (entry->uuid[0])
-		json_add_string(obj, "uuid", entry->uuid);
-	json_add_string(obj, "id", entry->id);
-	json_add(obj, "epoch", json_object_new_uint64(entry->epoch));
-	json_add(obj, "made_ms", json_object_new_int64(entry->made_ms));
-	json_add(obj, "bytes", json_object_new_uint64(entry->bytes));
-	json_add_string(obj, "store", entry->store);
+	catalog_entry_to_json(entry, obj);
 	return obj;
 }

@@ -7,13 +7,8 @@
 
 #include "lib/catalog/catalog.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/json.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/ocf.h"
-
-static bool kind_valid(const char *text)
-{
-	return strlen(text) < 16;
-}
 
 static bool address_valid(const char *text)
 {
@@ -25,83 +20,64 @@ static bool directory_valid(const char *text)
 	return text[0] == '/' && store_name_valid(text);
 }
 
-static struct json_object *entry_to_json(const struct catalog_entry *entry)
-{
-	struct json_object *obj = json_object_new_object();
+static const struct json_field entry_fields[] = {
+	{ "domain", JSON_MEMBER(catalog_entry, domain), .valid = domain_name_valid },
+	{ "id", JSON_MEMBER(catalog_entry, id), .valid = nonce_valid },
+	{ "uuid", JSON_MEMBER(catalog_entry, uuid), .valid = uuid_valid, .sparse = true },
+	{ "epoch", JSON_MEMBER(catalog_entry, epoch) },
+	{ "made_ms", JSON_MEMBER(catalog_entry, made_ms) },
+	{ "bytes", JSON_MEMBER(catalog_entry, bytes) },
+	{ "store", JSON_MEMBER(catalog_entry, store), .valid = directory_valid },
+	{ 0 },
+};
 
-	if (obj && json_add_string(obj, "domain", entry->domain) &&
-	    json_add_string(obj, "id", entry->id) &&
-	    (!entry->uuid[0] || json_add_string(obj, "uuid", entry->uuid)) &&
-	    json_add(obj, "epoch", json_object_new_uint64(entry->epoch)) &&
-	    json_add(obj, "made_ms", json_object_new_int64(entry->made_ms)) &&
-	    json_add(obj, "bytes", json_object_new_uint64(entry->bytes)) &&
-	    json_add_string(obj, "store", entry->store))
-		return obj;
-	json_object_put(obj);
-	return NULL;
+static const struct json_field expire_fields[] = {
+	{ "domain", JSON_MEMBER(catalog_message, domain), .valid = domain_name_valid },
+	{ "uuid", JSON_MEMBER(catalog_message, uuid), .valid = uuid_valid, .sparse = true },
+	{ "epoch", JSON_MEMBER(catalog_message, epoch) },
+	{ 0 },
+};
+
+void catalog_entry_to_json(const struct catalog_entry *entry, struct json_object *obj)
+{
+	json_add_fields(obj, entry_fields, entry);
 }
 
-static bool add_sources(struct json_object *obj, const struct catalog_sources *sources)
+static void add_announce(struct json_object *obj, const struct catalog_message *msg)
 {
 	struct json_object *list;
 
-	if (sources->n == 0)
-		return true;
-	list = json_object_new_array();
-	for (size_t i = 0; list && i < sources->n; i++)
-		json_object_array_add(list, json_object_new_string(sources->address[i]));
-	return json_add(obj, "from", list);
-}
-
-static bool add_announce(struct json_object *obj, const struct catalog_message *msg)
-{
-	struct json_object *list = json_object_new_array();
-
-	if (!json_add_string(obj, "kind", "holds") || !json_add_string(obj, "node", msg->node) ||
-	    !json_add_string(obj, "address", msg->address) ||
-	    !json_add(obj, "port", json_object_new_int(msg->port)) ||
-	    (msg->partial && !json_add(obj, "partial", json_object_new_boolean(true))) ||
-	    !json_add(obj, "first", json_object_new_boolean(msg->first))) {
-		json_object_put(list);
-		return false;
-	}
-	if (!json_add(obj, "held", list) || !add_sources(obj, &msg->sources))
-		return false;
-	for (size_t i = 0; i < msg->n; i++) {
-		struct json_object *item = entry_to_json(&msg->entries[i]);
-
-		if (!item || json_object_array_add(list, item) < 0) {
-			json_object_put(item);
-			return false;
-		}
-	}
-	return true;
-}
-
-static bool add_expire(struct json_object *obj, const struct catalog_message *msg)
-{
-	return json_add_string(obj, "kind", "forget") &&
-	       json_add_string(obj, "domain", msg->domain) &&
-	       (!msg->uuid[0] || json_add_string(obj, "uuid", msg->uuid)) &&
-	       json_add(obj, "epoch", json_object_new_uint64(msg->epoch));
+	json_add_string(obj, "kind", "holds");
+	json_add_string(obj, "node", msg->node);
+	json_add_string(obj, "address", msg->address);
+	json_add_int(obj, "port", msg->port);
+	if (msg->partial)
+		json_add_bool(obj, "partial", true);
+	json_add_bool(obj, "first", msg->first);
+	list = json_add_array(obj, "held");
+	for (size_t i = 0; i < msg->n; i++)
+		catalog_entry_to_json(&msg->entries[i], json_append_object(list));
+	if (msg->sources.n == 0)
+		return;
+	list = json_add_array(obj, "from");
+	for (size_t i = 0; i < msg->sources.n; i++)
+		json_append(list, json_object_new_string(msg->sources.address[i]));
 }
 
 int catalog_to_json(const struct catalog_message *msg, char **ret_text, struct ferry_error *err)
 {
-	json_auto struct json_object *obj = json_object_new_object();
+	struct json_object *obj = json_object_new_object();
 	ferry_autofree char *text = NULL;
 	struct catalog_message parsed;
-	bool filled = false;
 	int r;
 
-	if (obj && msg->kind == CATALOG_ANNOUNCE)
-		filled = add_announce(obj, msg);
-	else if (obj)
-		filled = add_expire(obj, msg);
-	if (filled)
-		text = json_write_line(take_ptr(obj));
-	if (!text)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate catalog message");
+	if (msg->kind == CATALOG_ANNOUNCE) {
+		add_announce(obj, msg);
+	} else {
+		json_add_string(obj, "kind", "forget");
+		json_add_fields(obj, expire_fields, msg);
+	}
+	text = json_write_line(obj);
 
 	/* Never send a message that the other members would reject. */
 	r = catalog_from_json(text, strlen(text), &parsed, err);
@@ -111,32 +87,13 @@ int catalog_to_json(const struct catalog_message *msg, char **ret_text, struct f
 	return 0;
 }
 
-/* Read "domain", and "uuid", which is optional. */
-static int parse_guest(struct json_object *obj, char ret_domain[NAME_SIZE],
-		       char ret_uuid[UUID_SIZE], struct ferry_error *err)
-{
-	int r = json_read_string(obj, "domain", domain_name_valid, ret_domain, NAME_SIZE, err);
-
-	ret_uuid[0] = '\0';
-	if (r < 0 || !json_object_object_get_ex(obj, "uuid", NULL))
-		return r;
-	return json_read_string(obj, "uuid", uuid_valid, ret_uuid, UUID_SIZE, err);
-}
-
 int catalog_entry_from_json(struct json_object *obj, struct catalog_entry *entry,
 			    struct ferry_error *err)
 {
 	if (!json_object_is_type(obj, json_type_object))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "element of \"held\" is not an object");
-	if (parse_guest(obj, entry->domain, entry->uuid, err) < 0 ||
-	    json_read_string(obj, "id", nonce_valid, entry->id, sizeof entry->id, err) < 0 ||
-	    json_read_u64(obj, "epoch", UINT64_MAX, &entry->epoch, err) < 0 ||
-	    json_read_u64(obj, "bytes", UINT64_MAX, &entry->bytes, err) < 0 ||
-	    json_read_i64(obj, "made_ms", &entry->made_ms, err) < 0)
-		return -EINVAL;
-	return json_read_string(obj, "store", directory_valid, entry->store, sizeof entry->store,
-				err);
+	return json_read_fields(obj, entry_fields, entry, err);
 }
 
 static int parse_sources(struct json_object *obj, struct catalog_sources *sources,
@@ -222,7 +179,7 @@ int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_
 	if (!obj)
 		return -EINVAL;
 	memset(&msg, 0, sizeof msg);
-	r = json_read_string(obj, "kind", kind_valid, kind, sizeof kind, err);
+	r = json_read_string(obj, "kind", NULL, kind, sizeof kind, err);
 	if (r < 0)
 		return r;
 	if (strcmp(kind, "holds") == 0) {
@@ -230,10 +187,7 @@ int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_
 		r = parse_announce(obj, &msg, err);
 	} else if (strcmp(kind, "forget") == 0) {
 		msg.kind = CATALOG_EXPIRE;
-		r = parse_guest(obj, msg.domain, msg.uuid, err);
-		if (r < 0)
-			return r;
-		r = json_read_u64(obj, "epoch", UINT64_MAX, &msg.epoch, err);
+		r = json_read_fields(obj, expire_fields, &msg, err);
 	} else {
 		r = error_set(err, OCF_ERR_GENERIC, ENOTSUP, "unknown message kind \"%s\"", kind);
 	}

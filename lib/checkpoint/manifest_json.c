@@ -11,7 +11,7 @@
 
 #include "lib/checkpoint/manifest.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/json.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/ocf.h"
 
 #define CHUNK_HEX 24
@@ -20,6 +20,35 @@
 #define CHECK_LEN (sizeof ",\"check\":\"0123456789abcdef\"}" - 1)
 /* Bounds json-c's allocations, one per member. Far above what a real manifest has. */
 #define COMMAS_MAX 4096
+
+/* The values are validated later, by manifest_check_head(). */
+static const struct json_field head_fields[] = {
+	{ "id", JSON_MEMBER(manifest, id) },
+	{ "domain", JSON_MEMBER(manifest, domain) },
+	{ "uuid", JSON_MEMBER(manifest, uuid) },
+	{ "node", JSON_MEMBER(manifest, node) },
+	{ "made_ms", JSON_MEMBER(manifest, made_ms) },
+	{ "how", JSON_MEMBER(manifest, how) },
+	{ "resource", JSON_MEMBER(manifest, resource) },
+	{ "epoch", JSON_MEMBER(manifest, epoch) },
+	{ "nonce", JSON_MEMBER(manifest, nonce) },
+	{ "claim", JSON_MEMBER(manifest, claim), .valid = nonce_valid, .sparse = true },
+	{ "qemu", JSON_MEMBER(manifest, qemu) },
+	{ "libvirt", JSON_MEMBER(manifest, libvirt) },
+	{ "machine", JSON_MEMBER(manifest, machine) },
+	{ "cpu", JSON_MEMBER(manifest, cpu) },
+	{ "host_cpu", JSON_MEMBER(manifest, host_cpu) },
+	{ "ram_kib", JSON_MEMBER(manifest, ram_kib) },
+	{ "image_bytes", JSON_MEMBER(manifest, image_bytes) },
+	{ "chunk_bytes", JSON_MEMBER(manifest, chunk_bytes) },
+	{ 0 },
+};
+
+static const struct json_field signature_fields[] = {
+	{ "key", JSON_MEMBER(manifest, key), .valid = name_valid },
+	{ "signature", JSON_MEMBER(manifest, signature), .valid = name_valid },
+	{ 0 },
+};
 
 static void format_checksum(char out[CHECK_LEN + 1], const char *text, size_t len)
 {
@@ -52,41 +81,19 @@ static struct json_object *format_chunks(const struct manifest *manifest)
 	return json_object_new_string_len(hex, (int)len);
 }
 
-static bool add_u64(struct json_object *obj, const char *key, uint64_t n)
-{
-	return json_add(obj, key, json_object_new_uint64(n));
-}
-
 static bool add_members(struct json_object *obj, const struct manifest *manifest)
 {
 	char whole[HASH_HEX + 1] = "";
 
 	put_hex(whole, manifest->whole, HASH_HEX);
-	return add_u64(obj, "format",
-		       manifest->signature[0] ? MANIFEST_FORMAT : MANIFEST_FORMAT_UNSIGNED) &&
-	       json_add_string(obj, "id", manifest->id) &&
-	       json_add_string(obj, "domain", manifest->domain) &&
-	       json_add_string(obj, "uuid", manifest->uuid) &&
-	       json_add_string(obj, "node", manifest->node) &&
-	       json_add(obj, "made_ms", json_object_new_int64(manifest->made_ms)) &&
-	       json_add_string(obj, "how", manifest->how) &&
-	       json_add_string(obj, "resource", manifest->resource) &&
-	       add_u64(obj, "epoch", manifest->epoch) &&
-	       json_add_string(obj, "nonce", manifest->nonce) &&
-	       (!manifest->claim[0] || json_add_string(obj, "claim", manifest->claim)) &&
-	       add_u64(obj, "qemu", manifest->qemu) && add_u64(obj, "libvirt", manifest->libvirt) &&
-	       json_add_string(obj, "machine", manifest->machine) &&
-	       json_add_string(obj, "cpu", manifest->cpu) &&
-	       json_add_string(obj, "host_cpu", manifest->host_cpu) &&
-	       add_u64(obj, "ram_kib", manifest->ram_kib) &&
-	       add_u64(obj, "image_bytes", manifest->image_bytes) &&
-	       add_u64(obj, "chunk_bytes", manifest->chunk_bytes) &&
-	       json_add_string(obj, "whole", whole) &&
-	       add_u64(obj, "stored_bytes", manifest->stored_bytes) &&
-	       (!manifest->signature[0] ||
-		(json_add_string(obj, "key", manifest->key) &&
-		 json_add_string(obj, "signature", manifest->signature))) &&
-	       json_add(obj, "chunks", format_chunks(manifest));
+	json_add_u64(obj, "format",
+		     manifest->signature[0] ? MANIFEST_FORMAT : MANIFEST_FORMAT_UNSIGNED);
+	json_add_fields(obj, head_fields, manifest);
+	json_add_string(obj, "whole", whole);
+	json_add_u64(obj, "stored_bytes", manifest->stored_bytes);
+	if (manifest->signature[0])
+		json_add_fields(obj, signature_fields, manifest);
+	return json_add(obj, "chunks", format_chunks(manifest));
 }
 
 int manifest_to_json(const struct manifest *manifest, char **ret_text, size_t *ret_len,
@@ -136,12 +143,6 @@ static bool get_hex(const char *p, int digits, uint64_t *ret)
 		value = value << 4 | (uint64_t)digit;
 	}
 	*ret = value;
-	return true;
-}
-
-static bool accept_any(const char *str)
-{
-	(void)str; /* validated later, by manifest_check_head() */
 	return true;
 }
 
@@ -225,84 +226,20 @@ static int read_chunks(struct json_object *obj, const struct chunk_list *list, b
 	return manifest_check_sum(manifest, sum, err);
 }
 
-static int read_numbers(struct json_object *obj, struct manifest *manifest, struct ferry_error *err)
+static int read_head(struct json_object *obj, struct manifest *manifest, struct ferry_error *err)
 {
-	const struct {
-		const char *key;
-		uint64_t *dest;
-	} members[] = {
-		{ "epoch", &manifest->epoch },
-		{ "qemu", &manifest->qemu },
-		{ "libvirt", &manifest->libvirt },
-		{ "ram_kib", &manifest->ram_kib },
-		{ "image_bytes", &manifest->image_bytes },
-		{ "stored_bytes", &manifest->stored_bytes },
-	};
-	uint64_t chunk_bytes = 0;
-	int r = json_read_i64(obj, "made_ms", &manifest->made_ms, err);
-
-	if (r < 0)
-		return r;
-	for (size_t i = 0; i < G_N_ELEMENTS(members); i++) {
-		r = json_read_u64(obj, members[i].key, UINT64_MAX, members[i].dest, err);
-		if (r < 0)
-			return r;
-	}
-	r = json_read_u64(obj, "chunk_bytes", UINT32_MAX, &chunk_bytes, err);
-	manifest->chunk_bytes = (uint32_t)chunk_bytes;
-	return r;
-}
-
-static int read_strings(struct json_object *obj, struct manifest *manifest, struct ferry_error *err)
-{
-	const struct {
-		const char *key;
-		char *dest;
-		size_t size;
-	} members[] = {
-		{ "id", manifest->id, sizeof manifest->id },
-		{ "domain", manifest->domain, sizeof manifest->domain },
-		{ "uuid", manifest->uuid, sizeof manifest->uuid },
-		{ "node", manifest->node, sizeof manifest->node },
-		{ "how", manifest->how, sizeof manifest->how },
-		{ "resource", manifest->resource, sizeof manifest->resource },
-		{ "nonce", manifest->nonce, sizeof manifest->nonce },
-		{ "machine", manifest->machine, sizeof manifest->machine },
-		{ "cpu", manifest->cpu, sizeof manifest->cpu },
-		{ "host_cpu", manifest->host_cpu, sizeof manifest->host_cpu },
-	};
 	char whole[HASH_HEX + 1] = "";
-	int r;
+	uint64_t format;
 
-	for (size_t i = 0; i < G_N_ELEMENTS(members); i++) {
-		r = json_read_string(obj, members[i].key, accept_any, members[i].dest,
-				     members[i].size, err);
-		if (r < 0)
-			return r;
-	}
-	r = json_read_string(obj, "whole", hash_valid, whole, sizeof whole, err);
-	if (r < 0)
-		return r;
+	if (json_read_fields(obj, head_fields, manifest, err) < 0 ||
+	    json_read_string(obj, "whole", hash_valid, whole, sizeof whole, err) < 0 ||
+	    json_read_u64(obj, "stored_bytes", UINT64_MAX, &manifest->stored_bytes, err) < 0 ||
+	    json_read_u64(obj, "format", MANIFEST_FORMAT, &format, err) < 0)
+		return -EINVAL;
 	get_hex(whole, HASH_HEX, &manifest->whole);
-	if (!json_object_object_get_ex(obj, "claim", NULL))
+	if (format == MANIFEST_FORMAT_UNSIGNED)
 		return 0;
-	return json_read_string(obj, "claim", nonce_valid, manifest->claim, sizeof manifest->claim,
-				err);
-}
-
-static int read_signature(struct json_object *obj, struct manifest *manifest,
-			  struct ferry_error *err)
-{
-	uint64_t format = 0;
-	int r = json_read_u64(obj, "format", MANIFEST_FORMAT, &format, err);
-
-	if (r < 0 || format == MANIFEST_FORMAT_UNSIGNED)
-		return r;
-	r = json_read_string(obj, "key", name_valid, manifest->key, sizeof manifest->key, err);
-	if (r < 0)
-		return r;
-	return json_read_string(obj, "signature", name_valid, manifest->signature,
-				sizeof manifest->signature, err);
+	return json_read_fields(obj, signature_fields, manifest, err);
 }
 
 /* Check format, checksum and size limits before json-c sees the text. */
@@ -355,13 +292,7 @@ static int parse_manifest(const char *text, size_t len, bool keep_chunks,
 	if (r < 0)
 		return r;
 	memset(&manifest, 0, sizeof manifest);
-	r = read_strings(obj, &manifest, err);
-	if (r < 0)
-		return r;
-	r = read_numbers(obj, &manifest, err);
-	if (r < 0)
-		return r;
-	r = read_signature(obj, &manifest, err);
+	r = read_head(obj, &manifest, err);
 	if (r < 0)
 		return r;
 	r = read_chunks(obj, &list, keep_chunks, &manifest, err);

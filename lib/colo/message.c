@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/util/address.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/ocf.h"
 
 static const char *const phase_names[COLO_PHASES] = {
@@ -79,12 +80,6 @@ int colo_goal_parse(struct json_object *obj, enum colo_goal *ret_goal, struct fe
 	return MIN(r, 0);
 }
 
-static bool any_text(const char *text)
-{
-	(void)text;
-	return true;
-}
-
 static bool line_valid(const char *text)
 {
 	while (*text && !g_ascii_iscntrl(*text))
@@ -92,48 +87,57 @@ static bool line_valid(const char *text)
 	return !*text;
 }
 
-static bool optional_name(const char *text)
+static bool ip_valid(const char *text)
 {
-	return !*text || name_valid(text);
+	return address_kind(text) == ADDRESS_IPV4 || address_kind(text) == ADDRESS_IPV6;
 }
 
-static bool optional_nonce(const char *text)
-{
-	return !*text || nonce_valid(text);
-}
+static const struct json_field message_fields[] = {
+	{ "node", JSON_MEMBER(colo_message, node), .valid = name_valid, .or_empty = true },
+	{ "session", JSON_MEMBER(colo_message, member.session), .valid = nonce_valid,
+	  .or_empty = true },
+	{ "other_peer", JSON_MEMBER(colo_message, member.other_peer), .lenient = true },
+	{ "handed_over", JSON_MEMBER(colo_message, member.handed_over), .lenient = true },
+	{ "handed_over_held", JSON_MEMBER(colo_message, member.handed_over_held), .lenient = true },
+	{ "challenge", JSON_MEMBER(colo_message, challenge), .max = INT64_MAX },
+	{ "response", JSON_MEMBER(colo_message, response), .max = INT64_MAX },
+	{ "address", JSON_MEMBER(colo_message, address), .valid = ip_valid, .or_empty = true },
+	{ "percent", JSON_MEMBER(colo_message, percent), .max = 100 },
+	{ "problem", JSON_MEMBER(colo_message, problem), .valid = line_valid },
+	{ 0 },
+};
 
-static bool optional_address(const char *text)
-{
-	return !*text || address_kind(text) == ADDRESS_IPV4 || address_kind(text) == ADDRESS_IPV6;
-}
+static const struct json_field offer_fields[] = {
+	{ "xml", JSON_MEMBER(colo_offer, xml) },
+	{ "sharing", JSON_MEMBER(colo_offer, sharing), .lenient = true },
+	{ "qemu", JSON_MEMBER(colo_offer, qemu_version), .max = UINT32_MAX },
+	{ 0 },
+};
 
-#define READ_STRING(obj, key, valid, buf) json_read_string(obj, key, valid, buf, sizeof buf, err)
+static const struct json_field status_fields[] = {
+	{ "peer_present", JSON_MEMBER(colo_status, peer_present), .lenient = true },
+	{ "confirmed", JSON_MEMBER(colo_status, confirmed), .max = INT64_MAX },
+	{ "summary", JSON_MEMBER(colo_status, summary), .valid = line_valid },
+	{ "serial", JSON_MEMBER(colo_status, serial), .max = INT64_MAX },
+	{ "goal_served", JSON_MEMBER(colo_status, goal_served), .lenient = true },
+	{ "refusal", JSON_MEMBER(colo_status, refusal), .valid = line_valid },
+	{ "pid", JSON_MEMBER(colo_status, pid), .max = INT32_MAX },
+	{ "start_time", JSON_MEMBER(colo_status, start_time), .max = INT64_MAX },
+	{ "nvram_stamp", JSON_MEMBER(colo_status, nvram_stamp), .lenient = true },
+	{ "port", JSON_MEMBER(colo_status, port), .max = UINT16_MAX },
+	{ "interval", JSON_MEMBER(colo_status, checkpoint_interval_ms), .max = INT32_MAX },
+	{ "dir", JSON_MEMBER(colo_status, dir), .valid = line_valid },
+	{ "broken", JSON_MEMBER(colo_status, broken), .lenient = true },
+	{ "hold", JSON_MEMBER(colo_status, hold), .lenient = true },
+	{ 0 },
+};
 
-static void add_u64(struct json_object *obj, const char *key, uint64_t value)
-{
-	json_add(obj, key, json_object_new_uint64(value));
-}
-
-static void add_bool(struct json_object *obj, const char *key, bool value)
-{
-	json_add(obj, key, json_object_new_boolean(value));
-}
-
-static struct json_object *add_array(struct json_object *obj, const char *key)
-{
-	struct json_object *array = json_object_new_array();
-
-	json_add(obj, key, array);
-	return array;
-}
-
-static struct json_object *append_object(struct json_object *array)
-{
-	struct json_object *obj = json_object_new_object();
-
-	json_object_array_add(array, obj);
-	return obj;
-}
+static const struct json_field disk_fields[] = {
+	{ "alias", JSON_MEMBER(colo_device_disk, alias), .valid = name_valid },
+	{ "virtio", JSON_MEMBER(colo_device_disk, is_virtio), .lenient = true },
+	{ "node", JSON_MEMBER(colo_device_disk, node), .valid = name_valid, .or_empty = true },
+	{ 0 },
+};
 
 static int read_array(struct json_object *obj, const char *key, size_t max,
 		      struct json_object **ret_array, unsigned int *ret_count,
@@ -153,29 +157,18 @@ struct json_object *colo_message_format(const struct colo_message *message,
 	const struct colo_member *member = &message->member;
 	struct json_object *obj = json_object_new_object(), *disks;
 
-	add_u64(obj, "format", COLO_FORMAT);
-	json_add_string(obj, "node", message->node);
+	json_add_u64(obj, "format", COLO_FORMAT);
 	json_add_string(obj, "phase", phase_names[member->phase]);
 	json_add_string(obj, "disk", disk_names[member->disk]);
 	json_add_string(obj, "goal", goal_names[member->goal]);
-	json_add_string(obj, "session", member->session);
-	add_bool(obj, "other_peer", member->other_peer);
-	add_bool(obj, "handed_over", member->handed_over);
-	add_bool(obj, "handed_over_held", member->handed_over_held);
-	add_u64(obj, "challenge", message->challenge);
-	add_u64(obj, "response", message->response);
-	json_add_string(obj, "address", message->address);
-	add_u64(obj, "percent", message->percent);
-	json_add_string(obj, "problem", message->problem);
+	json_add_fields(obj, message_fields, message);
 	if (!offer)
 		return obj;
 
-	json_add_string(obj, "xml", offer->xml);
-	json_add_string(obj, "sharing", offer->sharing);
-	add_u64(obj, "qemu", offer->qemu_version);
-	disks = add_array(obj, "disks");
+	json_add_fields(obj, offer_fields, offer);
+	disks = json_add_array(obj, "disks");
 	for (unsigned int i = 0; i < offer->ndisks; i++)
-		add_u64(append_object(disks), "size", offer->sizes[i]);
+		json_add_u64(json_append_object(disks), "size", offer->sizes[i]);
 	return obj;
 }
 
@@ -183,9 +176,7 @@ static int parse_offer(struct json_object *obj, struct colo_offer *offer, struct
 {
 	struct json_object *disks;
 
-	g_strlcpy(offer->sharing, json_get_string(obj, "sharing"), sizeof offer->sharing);
-	if (READ_STRING(obj, "xml", any_text, offer->xml) < 0 ||
-	    json_read_u64(obj, "qemu", UINT32_MAX, &offer->qemu_version, err) < 0 ||
+	if (json_read_fields(obj, offer_fields, offer, err) < 0 ||
 	    read_array(obj, "disks", COLO_MAX_DISKS, &disks, &offer->ndisks, err) < 0)
 		return -EINVAL;
 	for (unsigned int i = 0; i < offer->ndisks; i++)
@@ -199,7 +190,7 @@ int colo_message_parse(struct json_object *obj, struct colo_message *ret_message
 		       struct colo_offer *ret_offer, struct ferry_error *err)
 {
 	struct colo_member *member = &ret_message->member;
-	uint64_t format, percent;
+	uint64_t format;
 	int phase;
 
 	*ret_message = (struct colo_message){ 0 };
@@ -212,19 +203,9 @@ int colo_message_parse(struct json_object *obj, struct colo_message *ret_message
 	phase = read_choice(obj, "phase", phase_names, COLO_PHASES, err);
 	if (phase < 0 || colo_disk_parse(obj, &member->disk, err) < 0 ||
 	    colo_goal_parse(obj, &member->goal, err) < 0 ||
-	    READ_STRING(obj, "node", optional_name, ret_message->node) < 0 ||
-	    READ_STRING(obj, "session", optional_nonce, member->session) < 0 ||
-	    READ_STRING(obj, "address", optional_address, ret_message->address) < 0 ||
-	    READ_STRING(obj, "problem", line_valid, ret_message->problem) < 0 ||
-	    json_read_u64(obj, "challenge", INT64_MAX, &ret_message->challenge, err) < 0 ||
-	    json_read_u64(obj, "response", INT64_MAX, &ret_message->response, err) < 0 ||
-	    json_read_u64(obj, "percent", 100, &percent, err) < 0)
+	    json_read_fields(obj, message_fields, ret_message, err) < 0)
 		return -EINVAL;
 	member->phase = (enum colo_phase)phase;
-	member->other_peer = json_get_bool(obj, "other_peer");
-	member->handed_over = json_get_bool(obj, "handed_over");
-	member->handed_over_held = json_get_bool(obj, "handed_over_held");
-	ret_message->percent = (unsigned int)percent;
 	if (ret_offer && phase == COLO_OFFERING)
 		return parse_offer(obj, ret_offer, err);
 	return 0;
@@ -234,34 +215,16 @@ struct json_object *colo_status_format(const struct colo_status *status)
 {
 	const struct colo_devices *devices = &status->devices;
 	struct json_object *obj = json_object_new_object();
-	struct json_object *disks = add_array(obj, "disks");
-	struct json_object *interfaces = add_array(obj, "interfaces");
+	struct json_object *disks = json_add_array(obj, "disks");
+	struct json_object *interfaces = json_add_array(obj, "interfaces");
 
 	json_add(obj, "self", colo_message_format(&status->self, NULL));
 	json_add(obj, "peer", colo_message_format(&status->peer, NULL));
-	add_bool(obj, "peer_present", status->peer_present);
-	add_u64(obj, "confirmed", status->confirmed);
-	json_add_string(obj, "summary", status->summary);
-	add_u64(obj, "serial", status->serial);
-	add_bool(obj, "goal_served", status->goal_served);
-	json_add_string(obj, "refusal", status->refusal);
-	add_u64(obj, "pid", status->pid);
-	add_u64(obj, "start_time", status->start_time);
-	add_u64(obj, "nvram_stamp", status->nvram_stamp);
-	add_u64(obj, "port", status->port);
-	add_u64(obj, "interval", status->checkpoint_interval_ms);
-	json_add_string(obj, "dir", status->dir);
-	add_bool(obj, "broken", status->broken);
-	add_bool(obj, "hold", status->hold);
-	for (unsigned int i = 0; i < devices->ndisks; i++) {
-		struct json_object *disk = append_object(disks);
-
-		json_add_string(disk, "alias", devices->disks[i].alias);
-		add_bool(disk, "virtio", devices->disks[i].is_virtio);
-		json_add_string(disk, "node", devices->disks[i].node);
-	}
+	json_add_fields(obj, status_fields, status);
+	for (unsigned int i = 0; i < devices->ndisks; i++)
+		json_add_fields(json_append_object(disks), disk_fields, &devices->disks[i]);
 	for (unsigned int i = 0; i < devices->ninterfaces; i++)
-		json_add_string(append_object(interfaces), "alias", devices->interfaces[i]);
+		json_add_string(json_append_object(interfaces), "alias", devices->interfaces[i]);
 	return obj;
 }
 
@@ -277,15 +240,14 @@ static int parse_devices(struct json_object *obj, struct colo_devices *devices,
 	for (unsigned int i = 0; i < devices->ndisks; i++) {
 		struct json_object *disk = json_object_array_get_idx(disks, i);
 
-		devices->disks[i].is_virtio = json_get_bool(disk, "virtio");
-		if (READ_STRING(disk, "alias", name_valid, devices->disks[i].alias) < 0 ||
-		    READ_STRING(disk, "node", optional_name, devices->disks[i].node) < 0)
+		if (json_read_fields(disk, disk_fields, &devices->disks[i], err) < 0)
 			return -EINVAL;
 	}
 	for (unsigned int i = 0; i < devices->ninterfaces; i++) {
 		struct json_object *nic = json_object_array_get_idx(nics, i);
 
-		if (READ_STRING(nic, "alias", name_valid, devices->interfaces[i]) < 0)
+		if (json_read_string(nic, "alias", name_valid, devices->interfaces[i],
+				     sizeof devices->interfaces[i], err) < 0)
 			return -EINVAL;
 	}
 	return 0;
@@ -297,25 +259,10 @@ int colo_status_parse(struct json_object *obj, struct colo_status *ret_status,
 	struct json_object *self = json_object_object_get(obj, "self");
 	struct json_object *peer = json_object_object_get(obj, "peer");
 
-	*ret_status = (struct colo_status){
-		.peer_present = json_get_bool(obj, "peer_present"),
-		.goal_served = json_get_bool(obj, "goal_served"),
-		.nvram_stamp = (uint64_t)json_get_number(obj, "nvram_stamp"),
-		.broken = json_get_bool(obj, "broken"),
-		.hold = json_get_bool(obj, "hold"),
-	};
+	*ret_status = (struct colo_status){ 0 };
 	if (colo_message_parse(self, &ret_status->self, NULL, err) < 0 ||
 	    colo_message_parse(peer, &ret_status->peer, NULL, err) < 0 ||
-	    READ_STRING(obj, "summary", line_valid, ret_status->summary) < 0 ||
-	    READ_STRING(obj, "refusal", line_valid, ret_status->refusal) < 0 ||
-	    READ_STRING(obj, "dir", line_valid, ret_status->dir) < 0 ||
-	    json_read_u64(obj, "serial", INT64_MAX, &ret_status->serial, err) < 0 ||
-	    json_read_u64(obj, "confirmed", INT64_MAX, &ret_status->confirmed, err) < 0 ||
-	    json_read_u64(obj, "port", UINT16_MAX, &ret_status->port, err) < 0 ||
-	    json_read_u64(obj, "interval", INT32_MAX, &ret_status->checkpoint_interval_ms, err) <
-		    0 ||
-	    json_read_u64(obj, "pid", INT32_MAX, &ret_status->pid, err) < 0 ||
-	    json_read_u64(obj, "start_time", INT64_MAX, &ret_status->start_time, err) < 0)
+	    json_read_fields(obj, status_fields, ret_status, err) < 0)
 		return -EINVAL;
 	return parse_devices(obj, &ret_status->devices, err);
 }

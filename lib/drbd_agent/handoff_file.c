@@ -59,13 +59,12 @@ int handoff_file_begin(enum handoff_object object, const char *resource, enum ha
 {
 	const enum handoff recorded = handoff_file_read(object, resource, NULL);
 	json_auto struct json_object *record = NULL;
-	bool complete;
 
 	if (recorded != HANDOFF_NONE && recorded != change)
 		return 0;
 	record = json_object_new_object();
-	complete = record && json_add(record, members[change], json_object_new_int64(now_ms()));
-	return statefile_write_json(&record_files[object], resource, complete ? record : NULL, err);
+	json_add_int(record, members[change], now_ms());
+	return statefile_write_json(&record_files[object], resource, record, err);
 }
 
 void handoff_file_done(enum handoff_object object, const char *resource, enum handoff change)

@@ -27,14 +27,13 @@ int takeover_register(const char *resource, struct ferry_error *err)
 {
 	json_auto struct json_object *record = json_object_new_object();
 	uint64_t start_time;
-	bool complete;
 	int r = proc_start_time(getpid(), &start_time, NULL);
 
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read /proc/self/stat");
-	complete = record && json_add(record, "pid", json_object_new_int(getpid())) &&
-		   json_add(record, "start_time", json_object_new_uint64(start_time));
-	return statefile_write_json(&process_file, resource, complete ? record : NULL, err);
+	json_add_int(record, "pid", getpid());
+	json_add_u64(record, "start_time", start_time);
+	return statefile_write_json(&process_file, resource, record, err);
 }
 
 /* Get the registered takeover of RESOURCE. Returns false if there is none, or if it has exited. */

@@ -90,8 +90,6 @@ int owner_cib_replace(const struct owner_record *old, const struct owner_record 
 	g_autofree char *xpath = NULL;
 	g_autofree char *xml = NULL;
 
-	if (!json)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "owner record: out of memory");
 	xml = format_template(owner->uuid, json);
 	if (!old)
 		return pacemaker_create("resources", xml, deadline, err);

@@ -9,7 +9,7 @@
 #include <xxhash.h>
 
 #include "lib/util/bytes.h"
-#include "lib/util/json.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/ocf.h"
 
 #define MAGIC "FERRYSTP"
@@ -18,6 +18,43 @@
 #define HASH_OFFSET 24
 
 static const char zero_nonce[NONCE_SIZE] = "00000000000000000000000000000000";
+
+static bool disks_valid(const char *disks)
+{
+	return disks[strspn(disks, "0123456789abcdef ")] == '\0';
+}
+
+/* On shared storage the resource is named after the domain. */
+static const struct json_field owner_fields[] = {
+	{ "resource", JSON_MEMBER(owner_record, resource), .valid = domain_name_valid },
+	{ "domain", JSON_MEMBER(owner_record, domain), .valid = domain_name_valid },
+	{ "uuid", JSON_MEMBER(owner_record, uuid), .valid = uuid_valid },
+	{ "epoch", JSON_MEMBER(owner_record, epoch) },
+	{ "nonce", JSON_MEMBER(owner_record, nonce), .valid = nonce_valid },
+	{ "node", JSON_MEMBER(owner_record, node), .valid = name_valid },
+	{ 0 },
+};
+
+static const struct json_field token_fields[] = {
+	{ "move", JSON_MEMBER(handoff_token, migration), .valid = nonce_valid },
+	{ "epoch", JSON_MEMBER(handoff_token, epoch) },
+	{ "from", JSON_MEMBER(handoff_token, from), .valid = name_valid },
+	{ "to", JSON_MEMBER(handoff_token, to), .valid = name_valid },
+	{ 0 },
+};
+
+static const struct json_field checkpoint_fields[] = {
+	{ "id", JSON_MEMBER(owner_checkpoint, id), .valid = nonce_valid },
+	{ "store", JSON_MEMBER(owner_checkpoint, store), .valid = store_name_valid },
+	{ 0 },
+};
+
+static const struct json_field storage_fields[] = {
+	{ "disks", JSON_MEMBER(owner_record, disks), .valid = disks_valid, .sparse = true },
+	{ "store", JSON_MEMBER(owner_record, store), .valid = store_name_valid, .sparse = true },
+	{ "beside", JSON_MEMBER(owner_record, has_sidecar), .sparse = true, .lenient = true },
+	{ 0 },
+};
 
 /* Hashes the header and the payload, but not the hash field that lies between them. */
 static uint64_t slot_hash(const unsigned char *slot, uint32_t len)
@@ -72,11 +109,7 @@ static int parse_token(struct json_object *obj, struct handoff_token *token,
 	if (!json_object_is_type(obj, json_type_object))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "member \"certificate\" is not an object");
-	if (json_read_string(obj, "move", nonce_valid, token->migration, sizeof token->migration,
-			     err) < 0 ||
-	    json_read_u64(obj, "epoch", UINT64_MAX, &token->epoch, err) < 0 ||
-	    json_read_string(obj, "from", name_valid, token->from, sizeof token->from, err) < 0 ||
-	    json_read_string(obj, "to", name_valid, token->to, sizeof token->to, err) < 0)
+	if (json_read_fields(obj, token_fields, token, err) < 0)
 		return -EINVAL;
 
 	if (!json_object_object_get_ex(obj, "volume_bytes", &sizes) ||
@@ -102,16 +135,7 @@ static int parse_checkpoint(struct json_object *obj, struct owner_checkpoint *ch
 	if (!json_object_is_type(obj, json_type_object))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "member \"checkpoint\" is not an object");
-	if (json_read_string(obj, "id", nonce_valid, checkpoint->id, sizeof checkpoint->id, err) <
-	    0)
-		return -EINVAL;
-	return json_read_string(obj, "store", store_name_valid, checkpoint->store,
-				sizeof checkpoint->store, err);
-}
-
-static bool disks_valid(const char *disks)
-{
-	return disks[strspn(disks, "0123456789abcdef ")] == '\0';
+	return json_read_fields(obj, checkpoint_fields, checkpoint, err);
 }
 
 static int parse_payload(struct json_object *obj, struct owner_record *owner,
@@ -119,31 +143,14 @@ static int parse_payload(struct json_object *obj, struct owner_record *owner,
 {
 	struct json_object *member;
 
-	/* On shared storage the resource is named after the domain. */
-	if (json_read_string(obj, "resource", domain_name_valid, owner->resource,
-			     sizeof owner->resource, err) < 0 ||
-	    json_read_string(obj, "domain", domain_name_valid, owner->domain, sizeof owner->domain,
-			     err) < 0 ||
-	    json_read_string(obj, "uuid", uuid_valid, owner->uuid, sizeof owner->uuid, err) < 0 ||
-	    json_read_u64(obj, "epoch", UINT64_MAX, &owner->epoch, err) < 0 ||
-	    json_read_string(obj, "nonce", nonce_valid, owner->nonce, sizeof owner->nonce, err) <
-		    0 ||
-	    json_read_string(obj, "node", name_valid, owner->node, sizeof owner->node, err) < 0)
+	if (json_read_fields(obj, owner_fields, owner, err) < 0)
 		return -EINVAL;
-
-	owner->has_sidecar = json_object_object_get_ex(obj, "beside", &member) &&
-			     json_object_get_boolean(member);
 
 	/* An invalid optional member invalidates the record: it must not pass for absent. */
 	owner->has_token = json_object_object_get_ex(obj, "certificate", &member);
 	if (owner->has_token && parse_token(member, &owner->token, err) < 0)
 		return -EINVAL;
-	if (json_object_object_get_ex(obj, "disks", NULL) &&
-	    json_read_string(obj, "disks", disks_valid, owner->disks, sizeof owner->disks, err) < 0)
-		return -EINVAL;
-	if (json_object_object_get_ex(obj, "store", NULL) &&
-	    json_read_string(obj, "store", store_name_valid, owner->store, sizeof owner->store,
-			     err) < 0)
+	if (json_read_fields(obj, storage_fields, owner, err) < 0)
 		return -EINVAL;
 	owner->held = json_get_bool(obj, "held");
 	owner->saved = json_object_object_get_ex(obj, "checkpoint", &member);
@@ -236,56 +243,30 @@ enum owner_state owner_decode(const void *buf, struct owner_record *ret_owner, c
 	return OWNER_VALID;
 }
 
-static bool add_token(struct json_object *obj, const struct handoff_token *token)
+static void add_token(struct json_object *obj, const struct handoff_token *token)
 {
-	struct json_object *member = json_object_new_object(), *sizes;
+	struct json_object *member = json_add_object(obj, "certificate"), *sizes;
 
-	if (!json_add(obj, "certificate", member))
-		return false;
-	sizes = json_object_new_array();
-	if (!json_add_string(member, "move", token->migration) ||
-	    !json_add(member, "epoch", json_object_new_uint64(token->epoch)) ||
-	    !json_add_string(member, "from", token->from) ||
-	    !json_add_string(member, "to", token->to) || !json_add(member, "volume_bytes", sizes))
-		return false;
-	for (unsigned int i = 0; i < token->volumes && i < OWNER_MAX_VOLUMES; i++) {
-		struct json_object *size = json_object_new_uint64(token->volume_bytes[i]);
-
-		if (!size || json_object_array_add(sizes, size) < 0) {
-			json_object_put(size);
-			return false;
-		}
-	}
-	return true;
-}
-
-static bool add_checkpoint(struct json_object *obj, const struct owner_checkpoint *checkpoint)
-{
-	struct json_object *saved = json_object_new_object();
-
-	return json_add(obj, "checkpoint", saved) && json_add_string(saved, "id", checkpoint->id) &&
-	       json_add_string(saved, "store", checkpoint->store);
+	json_add_fields(member, token_fields, token);
+	sizes = json_add_array(member, "volume_bytes");
+	for (unsigned int i = 0; i < token->volumes && i < OWNER_MAX_VOLUMES; i++)
+		json_append(sizes, json_object_new_uint64(token->volume_bytes[i]));
 }
 
 static struct json_object *build_payload(const struct owner_record *owner)
 {
 	struct json_object *obj = json_object_new_object();
 
-	if (obj && json_add_string(obj, "resource", owner->resource) &&
-	    json_add_string(obj, "domain", owner->domain) &&
-	    json_add_string(obj, "uuid", owner->uuid) &&
-	    json_add(obj, "epoch", json_object_new_uint64(owner->epoch)) &&
-	    json_add_string(obj, "nonce", owner->nonce) &&
-	    json_add_string(obj, "node", owner->node) &&
-	    (!owner->has_token || add_token(obj, &owner->token)) &&
-	    (!owner->held || json_add(obj, "held", json_object_new_boolean(true))) &&
-	    (!owner->saved || add_checkpoint(obj, &owner->checkpoint)) &&
-	    (!owner->disks[0] || json_add_string(obj, "disks", owner->disks)) &&
-	    (!owner->store[0] || json_add_string(obj, "store", owner->store)) &&
-	    (!owner->has_sidecar || json_add(obj, "beside", json_object_new_boolean(true))))
-		return obj;
-	json_object_put(obj);
-	return NULL;
+	json_add_fields(obj, owner_fields, owner);
+	if (owner->has_token)
+		add_token(obj, &owner->token);
+	if (owner->held)
+		json_add_bool(obj, "held", true);
+	if (owner->saved)
+		json_add_fields(json_add_object(obj, "checkpoint"), checkpoint_fields,
+				&owner->checkpoint);
+	json_add_fields(obj, storage_fields, owner);
+	return obj;
 }
 
 int owner_encode(const struct owner_record *owner, void *slot, size_t *ret_offset,
@@ -300,7 +281,7 @@ int owner_encode(const struct owner_record *owner, void *slot, size_t *ret_offse
 	if (r < 0)
 		return r;
 	obj = build_payload(owner);
-	text = obj ? json_object_to_json_string_ext(obj, JSON_C_TO_STRING_PLAIN) : NULL;
+	text = json_object_to_json_string_ext(obj, JSON_C_TO_STRING_PLAIN);
 	if (!text)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	len = strlen(text);
@@ -322,9 +303,6 @@ char *owner_to_json(const struct owner_record *owner)
 {
 	struct json_object *obj = build_payload(owner);
 
-	if (obj && !json_add(obj, "seq", json_object_new_uint64(owner->seq))) {
-		json_object_put(obj);
-		obj = NULL;
-	}
-	return obj ? json_write_line(obj) : NULL;
+	json_add_u64(obj, "seq", owner->seq);
+	return json_write_line(obj);
 }

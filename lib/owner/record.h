@@ -102,7 +102,7 @@ enum owner_state owner_decode(const void *buf, struct owner_record *ret_owner, c
 int owner_encode(const struct owner_record *owner, void *slot, size_t *ret_offset,
 		 struct ferry_error *err);
 
-/* Format as one line of JSON, which the caller frees. NULL if out of memory. */
+/* Format as one line of JSON, which the caller frees. */
 char *owner_to_json(const struct owner_record *owner);
 
 /* The reverse, with the same validation as for a slot. -EINVAL on failure. */

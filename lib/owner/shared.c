@@ -94,8 +94,6 @@ static int sidecar_write_child(void *arg, void *reply, struct ferry_error *err)
 	int r;
 
 	(void)reply;
-	if (!text)
-		return file_error(req->path, -ENOMEM, err);
 	r = mask_estale(io_replace_file(req->path, text, strlen(text), 0600));
 	/* A full disk must not prevent a start. The record fits into the old file's block. */
 	if ((r == -ENOSPC || r == -EDQUOT) && overwrite_file(req->path, text))

@@ -12,6 +12,12 @@
 
 #define DEPTH_MAX 8
 
+static void require_memory(bool allocated)
+{
+	if (!allocated)
+		g_error("out of memory for JSON");
+}
+
 GString *json_escape_utf8(const char *text, size_t len)
 {
 	GString *ascii = g_string_sized_new(len);
@@ -47,10 +53,7 @@ static struct json_object *parse_object(const char *text, size_t len, struct fer
 		return NULL;
 	}
 	tokener = json_tokener_new_ex(DEPTH_MAX);
-	if (!tokener) {
-		error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
-		return NULL;
-	}
+	require_memory(tokener);
 	json_tokener_set_flags(tokener, JSON_TOKENER_STRICT);
 	obj = json_tokener_parse_ex(tokener, text, (int)len);
 	parse_error = json_tokener_get_error(tokener);
@@ -93,7 +96,7 @@ int json_read_string(struct json_object *obj, const char *key, bool (*valid)(con
 	text = json_object_get_string(value);
 	len = (size_t)json_object_get_string_len(value);
 	/* An embedded NUL would hide the rest of the string from VALID. */
-	if (len >= size || strlen(text) != len || !valid(text))
+	if (len >= size || strlen(text) != len || (valid && !valid(text)))
 		return bad_member(err, key);
 	memcpy(buf, text, len + 1);
 	return 0;
@@ -117,6 +120,16 @@ int json_read_u64(struct json_object *obj, const char *key, uint64_t max, uint64
 	return 0;
 }
 
+int json_read_uint(struct json_object *obj, const char *key, uint64_t max, unsigned int *ret,
+		   struct ferry_error *err)
+{
+	uint64_t value = 0;
+	int r = json_read_u64(obj, key, MIN(max, UINT_MAX), &value, err);
+
+	*ret = (unsigned int)value;
+	return r;
+}
+
 int json_read_i64(struct json_object *obj, const char *key, int64_t *ret, struct ferry_error *err)
 {
 	struct json_object *value = json_object_object_get(obj, key);
@@ -134,25 +147,67 @@ char *json_write_line(struct json_object *obj)
 	const char *text =
 		json_object_to_json_string_ext(obj, JSON_C_TO_STRING_PLAIN |
 							    JSON_C_TO_STRING_NOSLASHESCAPE);
-	char *copy = text ? strdup(text) : NULL;
+	char *copy = g_strdup(text);
 
+	require_memory(text);
 	json_object_put(obj);
 	return copy;
 }
 
 bool json_add(struct json_object *obj, const char *key, struct json_object *value)
 {
-	if (!value)
-		return false;
-	if (json_object_object_add(obj, key, value) == 0)
-		return true;
-	json_object_put(value);
-	return false;
+	if (value)
+		require_memory(json_object_object_add(obj, key, value) == 0);
+	return value;
 }
 
-bool json_add_string(struct json_object *obj, const char *key, const char *value)
+void json_add_string(struct json_object *obj, const char *key, const char *value)
 {
-	return json_add(obj, key, json_object_new_string(value));
+	require_memory(json_add(obj, key, json_object_new_string(value)));
+}
+
+void json_add_bool(struct json_object *obj, const char *key, bool value)
+{
+	require_memory(json_add(obj, key, json_object_new_boolean(value)));
+}
+
+void json_add_int(struct json_object *obj, const char *key, int64_t value)
+{
+	require_memory(json_add(obj, key, json_object_new_int64(value)));
+}
+
+void json_add_u64(struct json_object *obj, const char *key, uint64_t value)
+{
+	require_memory(json_add(obj, key, json_object_new_uint64(value)));
+}
+
+struct json_object *json_add_object(struct json_object *obj, const char *key)
+{
+	struct json_object *member = json_object_new_object();
+
+	require_memory(json_add(obj, key, member));
+	return member;
+}
+
+struct json_object *json_add_array(struct json_object *obj, const char *key)
+{
+	struct json_object *member = json_object_new_array();
+
+	require_memory(json_add(obj, key, member));
+	return member;
+}
+
+void json_append(struct json_object *array, struct json_object *value)
+{
+	require_memory(value && json_object_array_add(array, value) == 0);
+}
+
+struct json_object *json_append_object(struct json_object *array)
+{
+	struct json_object *element = json_object_new_object();
+
+	json_append(array, element);
+	return element;
 }
 
 const char *json_get_string(struct json_object *obj, const char *key)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Type-checked access to json-c objects. Reading a member that is missing, has the wrong type or
- * is out of range gives -EINVAL and a message that names it.
+ * is out of range gives -EINVAL and a message that names it. Like GLib, the functions that write
+ * abort if memory runs out, so a record never silently lacks a member.
  */
 #pragma once
 
@@ -22,7 +23,7 @@ GString *json_escape_utf8(const char *text, size_t len);
 /* Parse LEN bytes as exactly one JSON object, which the caller releases. Returns NULL on error. */
 struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *err);
 
-/* Copy a string that satisfies VALID and fits into SIZE bytes, including the NUL. */
+/* Copy a string that satisfies VALID, if given, and fits into SIZE bytes, including the NUL. */
 int json_read_string(struct json_object *obj, const char *key, bool (*valid)(const char *),
 		     char *buf, size_t size, struct ferry_error *err);
 
@@ -30,15 +31,29 @@ int json_read_string(struct json_object *obj, const char *key, bool (*valid)(con
 int json_read_u64(struct json_object *obj, const char *key, uint64_t max, uint64_t *ret,
 		  struct ferry_error *err);
 
+int json_read_uint(struct json_object *obj, const char *key, uint64_t max, unsigned int *ret,
+		   struct ferry_error *err);
+
 int json_read_i64(struct json_object *obj, const char *key, int64_t *ret, struct ferry_error *err);
 
-/* Format OBJ on one line, and release it. The caller frees the text; NULL if out of memory. */
+/* Format OBJ on one line, and release it. The caller frees the text. */
 char *json_write_line(struct json_object *obj);
 
-/* Add a member, taking ownership of VALUE. Returns false if VALUE is NULL or memory runs out. */
+/* Add a member, taking ownership of VALUE. Returns false, and adds nothing, if VALUE is NULL. */
 bool json_add(struct json_object *obj, const char *key, struct json_object *value);
 
-bool json_add_string(struct json_object *obj, const char *key, const char *value);
+void json_add_string(struct json_object *obj, const char *key, const char *value);
+void json_add_bool(struct json_object *obj, const char *key, bool value);
+void json_add_int(struct json_object *obj, const char *key, int64_t value);
+void json_add_u64(struct json_object *obj, const char *key, uint64_t value);
+
+/* Add an empty object or array, and return it. Its parent owns it. */
+struct json_object *json_add_object(struct json_object *obj, const char *key);
+struct json_object *json_add_array(struct json_object *obj, const char *key);
+struct json_object *json_append_object(struct json_object *array);
+
+/* Append VALUE to ARRAY, which takes ownership. */
+void json_append(struct json_object *array, struct json_object *value);
 
 /* The string KEY, owned by OBJ, and not validated; "" if there is none. */
 const char *json_get_string(struct json_object *obj, const char *key);

@@ -6,95 +6,40 @@
 #include <glib.h>
 
 #include "lib/admin/replica/lvm.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/migration_file.h"
 
-static bool is_any(const char *text)
-{
-	(void)text;
-	return true;
-}
-
-static bool is_name_or_empty(const char *text)
-{
-	return !text[0] || name_valid(text);
-}
-
-/* A member of the journal: a string if it has VALID, else a bool. A NULL name ends a table. */
-struct field {
-	const char *name;
-	size_t offset, size;
-	bool (*valid)(const char *text);
-	bool optional; /* a bool that older journals lack */
-};
-
-#define FIELD(type, member, valid) \
-	{ #member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid, false }
-#define OPTIONAL(type, member) { #member, offsetof(struct type, member), .optional = true }
-
-static const struct field conversion_fields[] = {
-	FIELD(conversion, to_plain, NULL),
-	FIELD(conversion, domain, domain_name_valid),
-	FIELD(conversion, node, is_name_or_empty),
-	FIELD(conversion, resource, is_name_or_empty),
-	FIELD(conversion, instance, is_name_or_empty),
-	FIELD(conversion, config, is_any),
-	FIELD(conversion, was_running, NULL),
-	FIELD(conversion, was_persistent, NULL),
-	FIELD(conversion, autostart, NULL),
-	FIELD(conversion, created_paused, NULL),
-	FIELD(conversion, has_replica, NULL),
-	OPTIONAL(conversion, configured),
-	OPTIONAL(conversion, undefined),
-	OPTIONAL(conversion, tracked),
-	OPTIONAL(conversion, bootable),
+/* Older journals lack the lenient members. */
+static const struct json_field conversion_fields[] = {
+	{ "to_plain", JSON_MEMBER(conversion, to_plain) },
+	{ "domain", JSON_MEMBER(conversion, domain), .valid = domain_name_valid },
+	{ "node", JSON_MEMBER(conversion, node), .valid = name_valid, .or_empty = true },
+	{ "resource", JSON_MEMBER(conversion, resource), .valid = name_valid, .or_empty = true },
+	{ "instance", JSON_MEMBER(conversion, instance), .valid = name_valid, .or_empty = true },
+	{ "config", JSON_MEMBER(conversion, config) },
+	{ "was_running", JSON_MEMBER(conversion, was_running) },
+	{ "was_persistent", JSON_MEMBER(conversion, was_persistent) },
+	{ "autostart", JSON_MEMBER(conversion, autostart) },
+	{ "created_paused", JSON_MEMBER(conversion, created_paused) },
+	{ "has_replica", JSON_MEMBER(conversion, has_replica) },
+	{ "configured", JSON_MEMBER(conversion, configured), .lenient = true },
+	{ "undefined", JSON_MEMBER(conversion, undefined), .lenient = true },
+	{ "tracked", JSON_MEMBER(conversion, tracked), .lenient = true },
+	{ "bootable", JSON_MEMBER(conversion, bootable), .lenient = true },
 	{ 0 },
 };
 
-static const struct field disk_fields[] = {
-	FIELD(convert_disk, target, name_valid),
-	FIELD(convert_disk, source, is_any),
-	FIELD(convert_disk, dest, is_any),
-	FIELD(convert_disk, switched, NULL),
-	OPTIONAL(convert_disk, sliced),
-	OPTIONAL(convert_disk, no_direct_io),
+static const struct json_field disk_fields[] = {
+	{ "target", JSON_MEMBER(convert_disk, target), .valid = name_valid },
+	{ "source", JSON_MEMBER(convert_disk, source) },
+	{ "dest", JSON_MEMBER(convert_disk, dest) },
+	{ "switched", JSON_MEMBER(convert_disk, switched) },
+	{ "sliced", JSON_MEMBER(convert_disk, sliced), .lenient = true },
+	{ "no_direct_io", JSON_MEMBER(convert_disk, no_direct_io), .lenient = true },
 	{ 0 },
 };
-
-static struct json_object *format_fields(const struct field *field, const void *base)
-{
-	struct json_object *obj = json_object_new_object();
-
-	for (; field->name; field++) {
-		const void *value = (const char *)base + field->offset;
-
-		json_add(obj, field->name,
-			 field->valid ? json_object_new_string(value)
-				      : json_object_new_boolean(*(const bool *)value));
-	}
-	return obj;
-}
-
-static int parse_fields(const struct field *field, struct json_object *obj, void *base,
-			struct ferry_error *err)
-{
-	for (; field->name; field++) {
-		struct json_object *member = json_object_object_get(obj, field->name);
-		void *value = (char *)base + field->offset;
-
-		if (field->valid) {
-			if (json_read_string(obj, field->name, field->valid, value, field->size,
-					     err) < 0)
-				return -EINVAL;
-		} else if (field->optional || json_object_is_type(member, json_type_boolean)) {
-			*(bool *)value = json_object_get_boolean(member);
-		} else {
-			return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid %s", field->name);
-		}
-	}
-	return 0;
-}
 
 static int parse_peers(const char *text, struct conversion *conv, struct ferry_error *err)
 {
@@ -122,7 +67,7 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 	struct json_object *disks = json_object_object_get(obj, "disks");
 	uint64_t step;
 
-	if (parse_fields(conversion_fields, obj, conv, err) < 0 ||
+	if (json_read_fields(obj, conversion_fields, conv, err) < 0 ||
 	    parse_peers(json_get_string(obj, "peer"), conv, err) < 0 ||
 	    json_read_u64(obj, "step", CONVERT_FINISH, &step, err) < 0 ||
 	    (conv->has_replica &&
@@ -142,7 +87,7 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 		struct json_object *member = json_object_array_get_idx(disks, conv->ndisks);
 		struct convert_disk *disk = &conv->disks[conv->ndisks];
 
-		if (parse_fields(disk_fields, member, disk, err) < 0)
+		if (json_read_fields(member, disk_fields, disk, err) < 0)
 			return -EINVAL;
 		if (conversion_in_place(conv) &&
 		    json_read_string(member, "lv", lvm_name_valid, disk->lv, sizeof disk->lv, err) <
@@ -184,21 +129,22 @@ int journal_read(const char *domain, struct conversion *conv, struct ferry_error
 
 struct json_object *conversion_to_json(const struct conversion *conv)
 {
-	struct json_object *obj = format_fields(conversion_fields, conv);
+	struct json_object *obj = json_object_new_object();
 	struct json_object *disks = json_object_new_array();
 	g_autofree char *peers = conversion_join_peers(conv, " ");
 
+	json_add_fields(obj, conversion_fields, conv);
 	json_add_string(obj, "peer", peers);
 	json_add(obj, "step", json_object_new_int((int)conv->step));
 	json_add(obj, "epoch", json_object_new_uint64(conv->epoch));
 	json_add_string(obj, "image_id", conv->image_id);
 	json_add(obj, "disks", disks);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		struct json_object *disk = format_fields(disk_fields, &conv->disks[i]);
+		struct json_object *disk = json_append_object(disks);
 
+		json_add_fields(disk, disk_fields, &conv->disks[i]);
 		json_add_string(disk, "lv", conv->disks[i].lv);
 		json_add(disk, "bytes", json_object_new_uint64(conv->disks[i].bytes));
-		json_object_array_add(disks, disk);
 	}
 	if (conv->has_replica)
 		json_add(obj, "replica", replica_to_json(&conv->replica));

@@ -10,6 +10,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/disk.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
@@ -27,29 +28,33 @@ static bool is_path_or_empty(const char *text)
 	return !text[0] || text[0] == '/';
 }
 
+static const struct json_field record_fields[] = {
+	{ "id", JSON_MEMBER(cross_record, id), .valid = nonce_valid },
+	{ "host", JSON_MEMBER(cross_record, host), .valid = name_valid },
+	{ "host_id", JSON_MEMBER(cross_record, host_id), .lenient = true },
+	{ "boot_id", JSON_MEMBER(cross_record, boot_id), .lenient = true },
+	{ "uuid", JSON_MEMBER(cross_record, uuid), .valid = uuid_valid },
+	{ "is_source", JSON_MEMBER(cross_record, is_source), .lenient = true },
+	{ "applied", JSON_MEMBER(cross_record, applied), .lenient = true },
+	{ "sent", JSON_MEMBER(cross_record, sent), .lenient = true },
+	{ "is_cluster", JSON_MEMBER(cross_record, is_cluster), .lenient = true },
+	{ "since_ms", JSON_MEMBER(cross_record, since_ms), .lenient = true },
+	{ "absent_ms", JSON_MEMBER(cross_record, absent_ms), .lenient = true },
+	{ "qemu_start", JSON_MEMBER(cross_record, qemu_start), .lenient = true },
+	{ "nvram_sum", JSON_MEMBER(cross_record, nvram_sum), .lenient = true },
+	{ "log_size", JSON_MEMBER(cross_record, log.size), .lenient = true },
+	{ "log_sum", JSON_MEMBER(cross_record, log.sum), .lenient = true },
+	{ "nodes", JSON_MEMBER(cross_record, nodes), .lenient = true },
+	{ "new_nvram", JSON_MEMBER(cross_record, new_nvram), .valid = is_path_or_empty },
+	{ 0 },
+};
+
 static int parse(struct json_object *obj, struct cross_record *record, struct ferry_error *err)
 {
 	record->state = cross_state_parse(json_get_string(obj, "state"));
-	record->is_source = json_get_bool(obj, "is_source");
-	record->applied = json_get_bool(obj, "applied");
-	record->sent = json_get_bool(obj, "sent");
-	record->is_cluster = json_get_bool(obj, "is_cluster");
-	g_strlcpy(record->nodes, json_get_string(obj, "nodes"), sizeof record->nodes);
-	g_strlcpy(record->host_id, json_get_string(obj, "host_id"), sizeof record->host_id);
-	g_strlcpy(record->boot_id, json_get_string(obj, "boot_id"), sizeof record->boot_id);
-	record->since_ms = json_get_number(obj, "since_ms");
-	record->absent_ms = json_get_number(obj, "absent_ms");
-	record->qemu_start = (uint64_t)json_get_number(obj, "qemu_start");
-	record->nvram_sum = (uint64_t)json_get_number(obj, "nvram_sum");
-	record->log.size = (uint64_t)json_get_number(obj, "log_size");
-	record->log.sum = (uint64_t)json_get_number(obj, "log_sum");
 	if (record->state < CROSS_SENDING)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid state");
-	if (json_read_string(obj, "id", nonce_valid, record->id, NONCE_SIZE, err) < 0 ||
-	    json_read_string(obj, "host", name_valid, record->host, NAME_SIZE, err) < 0 ||
-	    json_read_string(obj, "uuid", uuid_valid, record->uuid, UUID_SIZE, err) < 0 ||
-	    json_read_string(obj, "new_nvram", is_path_or_empty, record->new_nvram,
-			     sizeof record->new_nvram, err) < 0)
+	if (json_read_fields(obj, record_fields, record, err) < 0)
 		return -EINVAL;
 	return conversion_from_json(json_object_object_get(obj, "guest"), &record->conv, err);
 }
@@ -74,23 +79,7 @@ static int write_record(const struct cross_record *record, enum cross_state stat
 	json_auto struct json_object *obj = json_object_new_object();
 
 	json_add_string(obj, "state", cross_state_name(state));
-	json_add_string(obj, "id", record->id);
-	json_add_string(obj, "host", record->host);
-	json_add_string(obj, "host_id", record->host_id);
-	json_add_string(obj, "boot_id", record->boot_id);
-	json_add_string(obj, "uuid", record->uuid);
-	json_add(obj, "is_source", json_object_new_boolean(record->is_source));
-	json_add(obj, "applied", json_object_new_boolean(record->applied));
-	json_add(obj, "sent", json_object_new_boolean(record->sent));
-	json_add(obj, "is_cluster", json_object_new_boolean(record->is_cluster));
-	json_add(obj, "since_ms", json_object_new_int64(record->since_ms));
-	json_add(obj, "absent_ms", json_object_new_int64(record->absent_ms));
-	json_add(obj, "qemu_start", json_object_new_uint64(record->qemu_start));
-	json_add(obj, "nvram_sum", json_object_new_uint64(record->nvram_sum));
-	json_add(obj, "log_size", json_object_new_uint64(record->log.size));
-	json_add(obj, "log_sum", json_object_new_uint64(record->log.sum));
-	json_add_string(obj, "nodes", record->nodes);
-	json_add_string(obj, "new_nvram", record->new_nvram);
+	json_add_fields(obj, record_fields, record);
 	json_add(obj, "guest", conversion_to_json(&record->conv));
 	return job_write_journal(&vm_cross_record, record->conv.domain, obj, err);
 }

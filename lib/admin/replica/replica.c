@@ -11,6 +11,7 @@
 
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/owner/record.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
@@ -32,6 +33,12 @@ bool replica_address_valid(const char *address)
 	       inet_pton(AF_INET6, address, &binary) == 1;
 }
 
+static const struct json_field host_fields[] = {
+	{ "name", JSON_MEMBER(replica_host, name), .valid = name_valid },
+	{ "address", JSON_MEMBER(replica_host, address), .valid = replica_address_valid },
+	{ 0 },
+};
+
 struct json_object *replica_to_json(const struct replica *replica)
 {
 	struct json_object *obj = json_object_new_object();
@@ -48,13 +55,8 @@ struct json_object *replica_to_json(const struct replica *replica)
 	json_add(obj, "has_tiebreaker", json_object_new_boolean(replica->has_tiebreaker));
 	json_add(obj, "hosts", hosts);
 	json_add(obj, "volumes", volumes);
-	for (unsigned int i = 0; i < replica->nhosts; i++) {
-		struct json_object *host = json_object_new_object();
-
-		json_add_string(host, "name", replica->hosts[i].name);
-		json_add_string(host, "address", replica->hosts[i].address);
-		json_object_array_add(hosts, host);
-	}
+	for (unsigned int i = 0; i < replica->nhosts; i++)
+		json_add_fields(json_append_object(hosts), host_fields, &replica->hosts[i]);
 	for (unsigned int i = 0; i < replica->nvolumes; i++) {
 		struct json_object *volume = json_object_new_object();
 
@@ -63,24 +65,6 @@ struct json_object *replica_to_json(const struct replica *replica)
 		json_object_array_add(volumes, volume);
 	}
 	return obj;
-}
-
-static int read_uint(struct json_object *obj, const char *key, unsigned int max, unsigned int *ret,
-		     struct ferry_error *err)
-{
-	uint64_t value = 0;
-	int r = json_read_u64(obj, key, max, &value, err);
-
-	*ret = (unsigned int)value;
-	return r;
-}
-
-static int read_host(struct json_object *obj, struct replica_host *host, struct ferry_error *err)
-{
-	if (json_read_string(obj, "name", name_valid, host->name, sizeof host->name, err) < 0)
-		return -EINVAL;
-	return json_read_string(obj, "address", replica_address_valid, host->address,
-				sizeof host->address, err);
 }
 
 int replica_from_json(struct json_object *obj, struct replica *ret_replica, struct ferry_error *err)
@@ -97,24 +81,25 @@ int replica_from_json(struct json_object *obj, struct replica *ret_replica, stru
 	if (json_read_string(obj, "id", nonce_valid, new.id, sizeof new.id, err) < 0 ||
 	    json_read_string(obj, "resource", name_valid, new.resource, NAME_SIZE, err) < 0 ||
 	    json_read_string(obj, "vg", name_valid, new.vg, sizeof new.vg, err) < 0 ||
-	    read_uint(obj, "port", UINT16_MAX, &new.port, err) < 0 ||
-	    read_uint(obj, "bandwidth", REPLICA_BANDWIDTH_MAX, &new.bandwidth_mib, err) < 0)
+	    json_read_uint(obj, "port", UINT16_MAX, &new.port, err) < 0 ||
+	    json_read_uint(obj, "bandwidth", REPLICA_BANDWIDTH_MAX, &new.bandwidth_mib, err) < 0)
 		return -EINVAL;
 	for (unsigned int i = 0; i < new.nhosts; i++)
-		if (read_host(json_object_array_get_idx(hosts, i), &new.hosts[i], err) < 0)
+		if (json_read_fields(json_object_array_get_idx(hosts, i), host_fields,
+				     &new.hosts[i], err) < 0)
 			return -EINVAL;
 	if (json_get_string(obj, "secret")[0] &&
 	    json_read_string(obj, "secret", nonce_valid, new.secret, sizeof new.secret, err) < 0)
 		return -EINVAL;
 	/* The journal of an earlier version lacks these two members. */
 	if (json_object_object_get(obj, "kept") &&
-	    (read_uint(obj, "kept", new.nvolumes, &new.nkept, err) < 0 ||
-	     read_uint(obj, "owner_volume", new.nvolumes - 1, &new.owner_volume, err) < 0))
+	    (json_read_uint(obj, "kept", new.nvolumes, &new.nkept, err) < 0 ||
+	     json_read_uint(obj, "owner_volume", new.nvolumes - 1, &new.owner_volume, err) < 0))
 		return -EINVAL;
 	for (unsigned int i = 0; i < new.nvolumes; i++) {
 		struct json_object *volume = json_object_array_get_idx(volumes, i);
 
-		if (read_uint(volume, "minor", MINOR_MAX, &new.minors[i], err) < 0 ||
+		if (json_read_uint(volume, "minor", MINOR_MAX, &new.minors[i], err) < 0 ||
 		    json_read_u64(volume, "bytes", BYTES_MAX, &new.bytes[i], err) < 0)
 			return -EINVAL;
 	}

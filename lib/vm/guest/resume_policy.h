@@ -32,7 +32,7 @@ struct resume_policy {
 	char from_id[NONCE_SIZE];
 };
 
-/* The caller frees the result. NULL if out of memory. */
+/* The caller frees the result. */
 char *resume_policy_to_json(const struct resume_policy *policy);
 
 /* -EINVAL on failure, leaving *RET_POLICY unchanged. */

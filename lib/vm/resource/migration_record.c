@@ -6,7 +6,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "lib/util/json.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/ocf.h"
 
 /*
@@ -54,28 +54,32 @@ const char *migration_phase_name(enum migration_phase phase)
 	return (unsigned int)phase < MIGRATION_STATES ? phase_names[phase] : "unknown";
 }
 
+/* The nonce is empty if no token is needed. */
+static const struct json_field record_fields[] = {
+	{ "id", JSON_MEMBER(migration_record, id), .valid = nonce_valid },
+	{ "domain", JSON_MEMBER(migration_record, domain), .valid = domain_name_valid },
+	{ "uuid", JSON_MEMBER(migration_record, uuid), .valid = uuid_valid },
+	{ "source", JSON_MEMBER(migration_record, source), .valid = name_valid },
+	{ "target", JSON_MEMBER(migration_record, target), .valid = name_valid },
+	{ "epoch", JSON_MEMBER(migration_record, epoch), .max = UINT64_MAX - 2 },
+	{ "nonce", JSON_MEMBER(migration_record, nonce), .valid = nonce_valid, .or_empty = true },
+	{ "qemu_start", JSON_MEMBER(migration_record, source_start_time) },
+	{ "begun_ms", JSON_MEMBER(migration_record, begun_ms) },
+	{ "paused", JSON_MEMBER(migration_record, paused), .as_number = true, .sparse = true },
+	{ 0 },
+};
+
 char *migration_to_json(const struct migration_record *record)
 {
 	struct json_object *obj = json_object_new_object();
 
-	if (obj && json_add(obj, "version", json_object_new_int(1)) &&
-	    json_add(obj, "phase", json_object_new_string(migration_phase_name(record->phase))) &&
-	    json_add(obj, "id", json_object_new_string(record->id)) &&
-	    json_add(obj, "domain", json_object_new_string(record->domain)) &&
-	    json_add(obj, "uuid", json_object_new_string(record->uuid)) &&
-	    json_add(obj, "source", json_object_new_string(record->source)) &&
-	    json_add(obj, "target", json_object_new_string(record->target)) &&
-	    json_add(obj, "epoch", json_object_new_uint64(record->epoch)) &&
-	    json_add(obj, "nonce", json_object_new_string(record->nonce)) &&
-	    json_add(obj, "qemu_pid", json_object_new_int64(record->source_pid)) &&
-	    json_add(obj, "qemu_start", json_object_new_uint64(record->source_start_time)) &&
-	    json_add(obj, "begun_ms", json_object_new_int64(record->begun_ms)) &&
-	    (!record->paused || json_add(obj, "paused", json_object_new_int(1))) &&
-	    json_add(obj, "log_size", json_object_new_uint64(record->log.size)) &&
-	    json_add(obj, "log_sum", json_object_new_uint64(record->log.sum)))
-		return json_write_line(obj);
-	json_object_put(obj);
-	return NULL;
+	json_add_int(obj, "version", 1);
+	json_add_string(obj, "phase", migration_phase_name(record->phase));
+	json_add_fields(obj, record_fields, record);
+	json_add_int(obj, "qemu_pid", record->source_pid);
+	json_add_u64(obj, "log_size", record->log.size);
+	json_add_u64(obj, "log_sum", record->log.sum);
+	return json_write_line(obj);
 }
 
 static bool phase_valid(const char *text)
@@ -86,17 +90,11 @@ static bool phase_valid(const char *text)
 	return false;
 }
 
-/* The nonce is empty if no token is needed. */
-static bool nonce_valid_or_empty(const char *text)
-{
-	return text[0] == '\0' || nonce_valid(text);
-}
-
 static int parse_record(struct json_object *obj, struct migration_record *record,
 			struct ferry_error *err)
 {
 	char phase[16];
-	uint64_t version, pid, paused = 0;
+	uint64_t version, pid;
 	int r = json_read_u64(obj, "version", UINT64_MAX, &version, err);
 
 	if (r < 0)
@@ -106,23 +104,8 @@ static int parse_record(struct json_object *obj, struct migration_record *record
 				 "unsupported record version %llu (expected 1)",
 				 (unsigned long long)version);
 	if (json_read_string(obj, "phase", phase_valid, phase, sizeof phase, err) < 0 ||
-	    json_read_string(obj, "id", nonce_valid, record->id, sizeof record->id, err) < 0 ||
-	    json_read_string(obj, "domain", domain_name_valid, record->domain,
-			     sizeof record->domain, err) < 0 ||
-	    json_read_string(obj, "uuid", uuid_valid, record->uuid, sizeof record->uuid, err) < 0 ||
-	    json_read_string(obj, "source", name_valid, record->source, sizeof record->source,
-			     err) < 0 ||
-	    json_read_string(obj, "target", name_valid, record->target, sizeof record->target,
-			     err) < 0 ||
-	    json_read_u64(obj, "epoch", UINT64_MAX - 2, &record->epoch, err) < 0 ||
-	    json_read_string(obj, "nonce", nonce_valid_or_empty, record->nonce,
-			     sizeof record->nonce, err) < 0 ||
-	    json_read_u64(obj, "qemu_pid", INT_MAX, &pid, err) < 0 ||
-	    json_read_u64(obj, "qemu_start", UINT64_MAX, &record->source_start_time, err) < 0 ||
-	    json_read_i64(obj, "begun_ms", &record->begun_ms, err) < 0)
-		return -EINVAL;
-	if (json_object_object_get_ex(obj, "paused", NULL) &&
-	    json_read_u64(obj, "paused", 1, &paused, err) < 0)
+	    json_read_fields(obj, record_fields, record, err) < 0 ||
+	    json_read_u64(obj, "qemu_pid", INT_MAX, &pid, err) < 0)
 		return -EINVAL;
 	/* A record of Ferry 0.x may lack the log position; the log then proves nothing. */
 	if (json_object_object_get_ex(obj, "log_size", NULL) &&
@@ -130,7 +113,6 @@ static int parse_record(struct json_object *obj, struct migration_record *record
 	     json_read_u64(obj, "log_sum", INT64_MAX, &record->log.sum, err) < 0))
 		return -EINVAL;
 	record->source_pid = (pid_t)pid;
-	record->paused = paused != 0;
 	while (strcmp(phase, phase_names[record->phase]) != 0)
 		record->phase++;
 	return 0;

@@ -69,7 +69,7 @@ enum migration_phase migration_next(enum migration_phase phase, enum migration_e
 /* The name under which PHASE is stored. */
 const char *migration_phase_name(enum migration_phase phase);
 
-/* Returns one line, which the caller frees, or NULL if out of memory. */
+/* Returns one line, which the caller frees. */
 char *migration_to_json(const struct migration_record *record);
 
 /* Leaves *RET_RECORD untouched on error. */
