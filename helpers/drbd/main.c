@@ -163,12 +163,11 @@ static json_object *volumes_json(const struct drbd_state *state)
 	json_object *list = json_object_new_array();
 
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		json_object *volume = json_object_new_object();
+		json_object *volume = json_append_object(list);
 
-		json_add(volume, "volume", json_object_new_int(state->volumes[i].volume));
-		json_add(volume, "minor", json_object_new_int(state->volumes[i].minor));
+		json_add_int(volume, "volume", state->volumes[i].volume);
+		json_add_int(volume, "minor", state->volumes[i].minor);
 		json_add_string(volume, "disk", drbd_disk_name(state->volumes[i].disk));
-		json_object_array_add(list, volume);
 	}
 	return list;
 }
@@ -178,12 +177,11 @@ static json_object *peers_json(const struct drbd_state *state)
 	json_object *list = json_object_new_array();
 
 	for (unsigned int i = 0; i < state->npeers; i++) {
-		json_object *peer = json_object_new_object();
+		json_object *peer = json_append_object(list);
 
 		json_add_string(peer, "name", state->peers[i].name);
 		json_add_string(peer, "connection", state->peers[i].connection);
 		json_add_string(peer, "role", drbd_role_name(state->peers[i].role));
-		json_object_array_add(list, peer);
 	}
 	return list;
 }

@@ -16,14 +16,13 @@ struct json_object *show_findings(const struct cli *cli, struct check_result *re
 
 	for (size_t i = 0; (finding = findings_entry(&result->findings, i)); i++) {
 		g_autofree char *text = printable(finding->message.text);
-		struct json_object *obj = json_object_new_object();
+		struct json_object *obj = json_append_object(array);
 
 		if (finding->severity >= minimum)
 			say(cli, "%-8s %-10s %s\n", names[finding->severity], finding->topic, text);
 		json_add_string(obj, "severity", names[finding->severity]);
 		json_add_string(obj, "topic", finding->topic);
 		json_add_string(obj, "text", finding->message.text);
-		json_object_array_add(array, obj);
 	}
 	return array;
 }

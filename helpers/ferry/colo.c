@@ -47,7 +47,7 @@ static int check_node(struct json_object *args, struct json_object *reply,
 	if (json_get_bool(args, "secondary") && domxml_new(xml, strlen(xml), &def, NULL) == 0)
 		colo_images_check(&opts, def, json_object_object_get(args, "disks"), deadline,
 				  findings_next(&findings));
-	json_add(reply, "qemu", json_object_new_uint64(version));
+	json_add_u64(reply, "qemu", version);
 	return findings_report(&findings, err);
 }
 
@@ -152,7 +152,7 @@ static int call_check(const struct cli *cli, struct json_object *args, const cha
 
 	json_add_string(args, "node", node);
 	json_add_string(args, "peer", peer);
-	json_add(args, "secondary", json_object_new_boolean(!local));
+	json_add_bool(args, "secondary", !local);
 	r = node_call(local ? NULL : node, &colo_op_check, args, cli_deadline(cli), &reply, err);
 	if (r < 0)
 		return r;
@@ -185,7 +185,7 @@ static int check_nodes(const struct cli *cli, char *const *params, const char *x
 	json_add_string(args, "xml", xml);
 	json_add_string(args, "hypervisor", uri ? uri : "");
 	json_add_string(args, "address_attribute", attribute ? attribute : "");
-	json_add(args, "tls", json_object_new_boolean(tls));
+	json_add_bool(args, "tls", tls);
 	r = call_check(cli, args, self, peer, true, &local_version, err);
 	if (r < 0)
 		return r;

@@ -46,9 +46,9 @@ static struct json_object *span_to_json(const struct span *span)
 	json_add_string(obj, span->program ? "action" : "phase", span->name);
 	if (span->program)
 		json_add_string(obj, "program", span->program);
-	json_add(obj, "begin", json_object_new_int64(span->begin));
+	json_add_int(obj, "begin", span->begin);
 	if (span->finished)
-		json_add(obj, "end", json_object_new_int64(span->end));
+		json_add_int(obj, "end", span->end);
 	if (span->failure)
 		json_add_string(obj, "failure", span->failure);
 	return obj;

@@ -73,9 +73,9 @@ static int report_arrival(const struct cli *cli, const char *id, const struct mo
 {
 	g_autofree char *downtime = format_duration(result->downtime_ms);
 
-	json_add(answer, "rebooted", json_object_new_boolean(result->rebooted));
+	json_add_bool(answer, "rebooted", result->rebooted);
 	if (result->downtime_ms >= 0)
-		json_add(answer, "downtime_ms", json_object_new_int64(result->downtime_ms));
+		json_add_int(answer, "downtime_ms", result->downtime_ms);
 	if (result->rebooted)
 		say(cli, "%s is running on %s, after a reboot.\n", id, result->node);
 	else if (result->downtime_ms >= 0)
@@ -213,8 +213,7 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 			continue;
 		}
 		g_ptr_array_add(tried, g_strdup(ids->pdata[i]));
-		answer = json_object_new_object();
-		json_object_array_add(answers, answer);
+		answer = json_append_object(answers);
 		if (migrate(cli, &options, ids->pdata[i], answer, &cause) < 0) {
 			log_error("%s", cause.text);
 			json_add_string(answer, "reason", cause.text);

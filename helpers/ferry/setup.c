@@ -70,10 +70,9 @@ static int call(struct setup *setup, const char *node, const struct node_op *op,
 
 static void skip(struct setup *setup, const char *node, const char *reason)
 {
-	struct json_object *entry = json_object_new_object();
+	struct json_object *entry = json_add_object(setup->report, node);
 
 	json_add_string(entry, "skipped", reason);
-	json_add(setup->report, node, entry);
 	fprintf(setup->out, "%s: skipped, because %s\n", node, reason);
 }
 
@@ -99,7 +98,7 @@ static void gather_own_migration(struct setup *setup)
 {
 	for (unsigned int i = 0; i < setup->nhosts; i++)
 		if (json_get_bool(setup->hosts[i].credentials, "own_migration"))
-			json_add(setup->args, "own_migration", json_object_new_boolean(true));
+			json_add_bool(setup->args, "own_migration", true);
 }
 
 static int find_hosts(struct setup *setup, const xmlNode *configuration, struct ferry_error *err)
@@ -193,7 +192,7 @@ static struct json_object *read_lines(struct json_object *reply, const char *key
 		const char *text = json_object_get_string(json_object_array_get_idx(array, i));
 		g_autofree char *line = g_strescape(text ? text : "", "\"");
 
-		json_object_array_add(lines, json_object_new_string(line));
+		json_append(lines, json_object_new_string(line));
 	}
 	return lines;
 }
@@ -208,7 +207,7 @@ static bool show_plan(struct setup *setup, const char *node, struct json_object 
 {
 	struct json_object *changes = read_lines(reply, "changes");
 	struct json_object *warnings = read_lines(reply, "warnings");
-	struct json_object *entry = json_object_new_object();
+	struct json_object *entry = json_add_object(setup->report, node);
 	size_t n = json_object_array_length(changes);
 
 	fprintf(setup->out, "%s:%s\n", node, n ? "" : " no changes");
@@ -218,7 +217,6 @@ static bool show_plan(struct setup *setup, const char *node, struct json_object 
 		log_warning("%s: %s", node, line_at(warnings, i));
 	json_add(entry, "changes", changes);
 	json_add(entry, "warnings", warnings);
-	json_add(setup->report, node, entry);
 	return n > 0;
 }
 
@@ -251,7 +249,7 @@ static int apply(struct setup *setup, struct ferry_error *err)
 {
 	int r = 0;
 
-	json_add(setup->args, "apply", json_object_new_boolean(true));
+	json_add_bool(setup->args, "apply", true);
 	for (unsigned int i = 0; r >= 0 && i < setup->nhosts; i++) {
 		struct host *host = &setup->hosts[i];
 
@@ -387,7 +385,7 @@ static int write_options(struct setup *setup, const struct open_resource *resour
 		if (resource->options[i].is_missing[host])
 			json_add_string(setup->args, drbd_secret_keys[i],
 					resource->options[i].value);
-	json_add(setup->args, "withdraw", json_object_new_boolean(withdraw));
+	json_add_bool(setup->args, "withdraw", withdraw);
 	r = call(setup, setup->hosts[host].name, &drbd_secret_op_write, NULL, err);
 	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
 		json_object_object_del(setup->args, drbd_secret_keys[i]);

@@ -139,7 +139,7 @@ static struct json_object *replicas_to_json(const struct view *view,
 		obj = json_object_new_object();
 		json_add_string(obj, "role",
 				json_get_bool(drbd, "tiebreaker") ? "tiebreaker" : role);
-		json_add(obj, "current", json_object_new_boolean(json_get_bool(drbd, "current")));
+		json_add_bool(obj, "current", json_get_bool(drbd, "current"));
 		json_add_string(obj, "problem", json_get_string(drbd, "problem"));
 		json_add(replicas, VIEW_NODE(view, i)->name, obj);
 	}
@@ -155,22 +155,21 @@ static struct json_object *guest_to_json(const struct view *view, const struct m
 	json_add_string(obj, "kind", kind_name(guest));
 	json_add_string(obj, "node", state->node);
 	json_add_string(obj, "state", state_name(state->state));
-	json_add(obj, "failed", json_object_new_boolean(state->failed));
+	json_add_bool(obj, "failed", state->failed);
 	json_add_string(obj, "redundancy", redundancy_name(state->redundancy));
 	json_add(obj, "replicas", replicas_to_json(view, guest));
 	if (state->redundancy == REDUNDANCY_SYNCING)
-		json_add(obj, "sync_percent", json_object_new_int(state->sync_percent));
+		json_add_int(obj, "sync_percent", state->sync_percent);
 	if (state->target[0]) {
 		json_add_string(obj, "migration_target", state->target);
-		json_add(obj, "migration_percent", json_object_new_int(state_percent(state)));
+		json_add_int(obj, "migration_percent", state_percent(state));
 	}
 	if (state->checkpoint_ms) {
-		json_add(obj, "checkpoint_time",
-			 json_object_new_int64(state->checkpoint_ms / 1000));
+		json_add_int(obj, "checkpoint_time", state->checkpoint_ms / 1000);
 		json_add_string(obj, "checkpoint_node", state->checkpoint_node);
 	}
 	if (state->history.downtime_ms >= 0)
-		json_add(obj, "downtime_ms", json_object_new_int64(state->history.downtime_ms));
+		json_add_int(obj, "downtime_ms", state->history.downtime_ms);
 	json_add(obj, "attention", strings_to_json(state->attention));
 	return obj;
 }

@@ -185,14 +185,13 @@ static struct json_object *members_json(const struct daemon *daemon)
 
 	for (size_t i = 0; i < daemon->catalog.n; i++) {
 		const struct catalog_member *member = &daemon->catalog.members[i];
-		struct json_object *obj = json_object_new_object();
+		struct json_object *obj = json_append_object(list);
 
 		json_add_string(obj, "node", member->node);
 		json_add_string(obj, "address", member_address(member));
-		json_add(obj, "port", json_object_new_int(member->port));
-		json_add(obj, "partial", json_object_new_boolean(member->partial));
-		json_add(obj, "checkpoints", json_object_new_int64((int64_t)member->n));
-		json_object_array_add(list, obj);
+		json_add_int(obj, "port", member->port);
+		json_add_bool(obj, "partial", member->partial);
+		json_add_int(obj, "checkpoints", (int64_t)member->n);
 	}
 	return list;
 }
@@ -244,7 +243,7 @@ static struct json_object *handle_expire(struct daemon *daemon, struct json_obje
 		 group_send(daemon->group, text, strlen(text), &err) < 0)
 		return ferryd_error_reply(err.text);
 	obj = json_object_new_object();
-	json_add(obj, "members", json_object_new_int64((int64_t)daemon->catalog.n));
+	json_add_int(obj, "members", (int64_t)daemon->catalog.n);
 	return obj;
 }
 
@@ -257,7 +256,7 @@ static struct json_object *handle_cancel(struct daemon *daemon, struct json_obje
 	if (json_read_string(request, "name", frame_path_valid, name, sizeof name, &err) < 0)
 		return ferryd_error_reply(err.text);
 	obj = json_object_new_object();
-	json_add(obj, "sessions", json_object_new_uint64(sessions_cancel(&daemon->sessions, name)));
+	json_add_u64(obj, "sessions", sessions_cancel(&daemon->sessions, name));
 	return obj;
 }
 
@@ -277,8 +276,8 @@ static struct json_object *stores_json(const struct daemon *daemon)
 			bytes += local->entries[i].bytes;
 		}
 		json_add_string(obj, "store", *dir);
-		json_add(obj, "checkpoints", json_object_new_uint64(n));
-		json_add(obj, "bytes", json_object_new_uint64(bytes));
+		json_add_u64(obj, "checkpoints", n);
+		json_add_u64(obj, "bytes", bytes);
 		json_object_array_add(list, obj);
 	}
 	return list;
@@ -289,19 +288,19 @@ static struct json_object *handle_status(struct daemon *daemon)
 	struct json_object *obj = json_object_new_object();
 
 	json_add_string(obj, "version", PACKAGE_VERSION);
-	json_add(obj, "pid", json_object_new_int(getpid()));
+	json_add_int(obj, "pid", getpid());
 	json_add_string(obj, "node", daemon->self.node);
 	json_add_string(obj, "address", daemon->self.address);
-	json_add(obj, "port", json_object_new_int(daemon->self.port));
+	json_add_int(obj, "port", daemon->self.port);
 	json_add_string(obj, "key", daemon->opts->key);
-	json_add(obj, "plain", json_object_new_boolean(daemon->serve.plain));
-	json_add(obj, "landlock", json_object_new_boolean(sandbox_landlock_abi() > 0));
-	json_add(obj, "seconds", json_object_new_int64((now_ms() - daemon->start_ms) / 1000));
-	json_add(obj, "group", json_object_new_boolean(group_joined(daemon->group)));
+	json_add_bool(obj, "plain", daemon->serve.plain);
+	json_add_bool(obj, "landlock", sandbox_landlock_abi() > 0);
+	json_add_int(obj, "seconds", (now_ms() - daemon->start_ms) / 1000);
+	json_add_bool(obj, "group", group_joined(daemon->group));
 	json_add(obj, "members", members_json(daemon));
-	json_add(obj, "max_sessions", json_object_new_int64((int64_t)daemon->sessions.max));
-	json_add(obj, "served", json_object_new_uint64(daemon->sessions.served));
-	json_add(obj, "refused", json_object_new_uint64(daemon->sessions.refused));
+	json_add_int(obj, "max_sessions", (int64_t)daemon->sessions.max);
+	json_add_u64(obj, "served", daemon->sessions.served);
+	json_add_u64(obj, "refused", daemon->sessions.refused);
 	json_add(obj, "sessions", sessions_json(&daemon->sessions));
 	json_add(obj, "stores", stores_json(daemon));
 	return obj;

@@ -221,14 +221,14 @@ static struct json_object *session_json(const struct sessions *sessions, size_t 
 	int64_t start_ms = status->start_ms ? status->start_ms : sessions->peers[slot].start_ms;
 	struct json_object *obj = json_object_new_object();
 
-	json_add(obj, "pid", json_object_new_int(sessions->pids[slot]));
-	json_add(obj, "proved", json_object_new_boolean(status->authenticated != 0));
+	json_add_int(obj, "pid", sessions->pids[slot]);
+	json_add_bool(obj, "proved", status->authenticated != 0);
 	json_add(obj, "node", sanitized_string(status->node, sizeof status->node));
 	json_add_string(obj, "direction", direction_name(status));
 	json_add(obj, "name", sanitized_string(status->name, sizeof status->name));
-	json_add(obj, "size", json_object_new_uint64(status->size));
-	json_add(obj, "done", json_object_new_uint64(status->done));
-	json_add(obj, "seconds", json_object_new_int64((now_ms() - start_ms) / 1000));
+	json_add_u64(obj, "size", status->size);
+	json_add_u64(obj, "done", status->done);
+	json_add_int(obj, "seconds", (now_ms() - start_ms) / 1000);
 	return obj;
 }
 

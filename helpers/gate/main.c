@@ -4,12 +4,12 @@
  * param_table[] below, and the member that it fills to struct gate_opts in lib/gate/gate.h.
  */
 #include <inttypes.h>
-#include <json-c/json.h>
 #include <stdio.h>
 
 #include "helpers/common/background.h"
 #include "helpers/common/cli.h"
 #include "lib/gate/status.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/agent/gate.h"
@@ -134,10 +134,10 @@ static json_object *backing_device_json(const struct gate_volume *vol)
 {
 	json_object *obj = json_object_new_object();
 
-	json_object_object_add(obj, "device", json_object_new_string(vol->lower));
-	json_object_object_add(obj, "major", json_object_new_int64(vol->info.major));
-	json_object_object_add(obj, "minor", json_object_new_int64(vol->info.minor));
-	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->lower_sectors));
+	json_add_string(obj, "device", vol->lower);
+	json_add_int(obj, "major", vol->info.major);
+	json_add_int(obj, "minor", vol->info.minor);
+	json_add_int(obj, "sectors", (int64_t)vol->lower_sectors);
 	return obj;
 }
 
@@ -147,16 +147,15 @@ static json_object *volume_json(const struct gate_volume *vol)
 	json_object *obj = json_object_new_object();
 
 	snprintf(device, sizeof device, "/dev/mapper/%s", vol->gate.name);
-	json_object_object_add(obj, "volume", json_object_new_int(vol->gate.volume));
-	json_object_object_add(obj, "device", json_object_new_string(device));
-	json_object_object_add(obj, "state",
-			       json_object_new_string(gate_status_name(vol->info.state)));
+	json_add_int(obj, "volume", vol->gate.volume);
+	json_add_string(obj, "device", device);
+	json_add_string(obj, "state", gate_status_name(vol->info.state));
 	json_object_object_add(obj, "detail", text_or_null(gate_status_detail(&vol->info)));
-	json_object_object_add(obj, "suspended", json_object_new_boolean(vol->info.suspended));
-	json_object_object_add(obj, "loaded", json_object_new_boolean(vol->info.loaded));
-	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->info.sectors));
+	json_add_bool(obj, "suspended", vol->info.suspended);
+	json_add_bool(obj, "loaded", vol->info.loaded);
+	json_add_int(obj, "sectors", (int64_t)vol->info.sectors);
 	json_object_object_add(obj, "maps_to", vol->lower[0] ? backing_device_json(vol) : NULL);
-	json_object_object_add(obj, "openers", json_object_new_int(vol->info.open_count));
+	json_add_int(obj, "openers", vol->info.open_count);
 	json_object_object_add(obj, "holder", text_or_null(vol->holder));
 	return obj;
 }

@@ -3,7 +3,6 @@
 #include "helpers/vm/checkpoints.h"
 
 #include <errno.h>
-#include <json-c/json.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -12,6 +11,7 @@
 #include "lib/admin/status/view.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/agent/vm.h"
@@ -46,23 +46,23 @@ static struct json_object *manifest_summary(const struct manifest *manifest)
 {
 	struct json_object *obj = json_object_new_object();
 
-	json_object_object_add(obj, "id", json_object_new_string(manifest->id));
-	json_object_object_add(obj, "domain", json_object_new_string(manifest->domain));
-	json_object_object_add(obj, "uuid", json_object_new_string(manifest->uuid));
-	json_object_object_add(obj, "node", json_object_new_string(manifest->node));
-	json_object_object_add(obj, "how", json_object_new_string(manifest->how));
-	json_object_object_add(obj, "made_ms", json_object_new_int64(manifest->made_ms));
-	json_object_object_add(obj, "resource", json_object_new_string(manifest->resource));
-	json_object_object_add(obj, "epoch", json_object_new_uint64(manifest->epoch));
-	json_object_object_add(obj, "qemu", json_object_new_uint64(manifest->qemu));
-	json_object_object_add(obj, "libvirt", json_object_new_uint64(manifest->libvirt));
-	json_object_object_add(obj, "machine", json_object_new_string(manifest->machine));
-	json_object_object_add(obj, "cpu", json_object_new_string(manifest->cpu));
-	json_object_object_add(obj, "host_cpu", json_object_new_string(manifest->host_cpu));
-	json_object_object_add(obj, "ram_kib", json_object_new_uint64(manifest->ram_kib));
-	json_object_object_add(obj, "image_bytes", json_object_new_uint64(manifest->image_bytes));
-	json_object_object_add(obj, "stored_bytes", json_object_new_uint64(manifest->stored_bytes));
-	json_object_object_add(obj, "chunks", json_object_new_uint64(manifest->nchunks));
+	json_add_string(obj, "id", manifest->id);
+	json_add_string(obj, "domain", manifest->domain);
+	json_add_string(obj, "uuid", manifest->uuid);
+	json_add_string(obj, "node", manifest->node);
+	json_add_string(obj, "how", manifest->how);
+	json_add_int(obj, "made_ms", manifest->made_ms);
+	json_add_string(obj, "resource", manifest->resource);
+	json_add_u64(obj, "epoch", manifest->epoch);
+	json_add_u64(obj, "qemu", manifest->qemu);
+	json_add_u64(obj, "libvirt", manifest->libvirt);
+	json_add_string(obj, "machine", manifest->machine);
+	json_add_string(obj, "cpu", manifest->cpu);
+	json_add_string(obj, "host_cpu", manifest->host_cpu);
+	json_add_u64(obj, "ram_kib", manifest->ram_kib);
+	json_add_u64(obj, "image_bytes", manifest->image_bytes);
+	json_add_u64(obj, "stored_bytes", manifest->stored_bytes);
+	json_add_u64(obj, "chunks", manifest->nchunks);
 	return obj;
 }
 

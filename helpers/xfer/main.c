@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <glib.h>
 #include <inttypes.h>
-#include <json-c/json.h>
 #include <signal.h>
 #include <stdio.h>
 
@@ -13,6 +12,7 @@
 #include "helpers/xfer/job.h"
 #include "helpers/xfer/params.h"
 #include "lib/transfer/serve.h"
+#include "lib/util/json.h"
 #include "lib/util/units.h"
 
 /* cli_verb.id */
@@ -271,8 +271,7 @@ static json_object *frames_json(const uint64_t *frames)
 
 	for (int i = 1; i < FRAME_TYPES; i++)
 		if (frames[i] > 0)
-			json_object_object_add(obj, frame_name(i),
-					       json_object_new_int64((int64_t)frames[i]));
+			json_add_int(obj, frame_name(i), (int64_t)frames[i]);
 	return obj;
 }
 

@@ -56,7 +56,7 @@ struct json_object *catalog_location_to_json(const char *node, const char *addre
 
 	json_add_string(obj, "node", node);
 	json_add_string(obj, "address", address);
-	json_add(obj, "port", json_object_new_int(port));
+	json_add_int(obj, "port", port);
 	catalog_entry_to_json(entry, obj);
 	return obj;
 }

@@ -139,7 +139,7 @@ int colo_goal_write(const char *domain, enum colo_goal goal, uint64_t *ret_seria
 
 	*ret_serial = (uint64_t)g_get_monotonic_time();
 	json_add_string(obj, "goal", colo_goal_name(goal));
-	json_add(obj, "serial", json_object_new_uint64(*ret_serial));
+	json_add_u64(obj, "serial", *ret_serial);
 	return write_reserved(&goal_file, domain, obj, err);
 }
 
@@ -162,7 +162,7 @@ int colo_status_write(const char *domain, const struct colo_status *status, stru
 	json_auto struct json_object *obj = colo_status_format(status);
 
 	/* monotonic: the wall clock may jump */
-	json_add(obj, "written", json_object_new_int64(now_ms()));
+	json_add_int(obj, "written", now_ms());
 	return write_reserved(&status_file, domain, obj, err);
 }
 

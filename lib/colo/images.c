@@ -47,7 +47,7 @@ static struct json_object *new_record(void)
 {
 	struct json_object *record = json_object_new_object();
 
-	json_add(record, "format", json_object_new_int(IMAGES_FORMAT));
+	json_add_int(record, "format", IMAGES_FORMAT);
 	return record;
 }
 
@@ -524,10 +524,9 @@ static bool add_omitted_file(struct json_object *outdated, const char *known, co
 /* Carry the "copies" (see colo_images_mark_copies()) over from OLD to RECORD, and return them. */
 static struct json_object *keep_copies(struct json_object *record, struct json_object *old)
 {
-	struct json_object *copies = json_object_new_object();
+	struct json_object *copies = json_add_object(record, "copies");
 
 	add_omitted(copies, json_object_object_get(old, "copies"), NULL);
-	json_add(record, "copies", copies);
 	return copies;
 }
 
@@ -637,7 +636,7 @@ int colo_images_forget(const char *domain, struct ferry_error *err)
 	keep_copies(record, old);
 	/* Without this empty list, the disks in the config file would count as the guest's. */
 	json_add(record, "images", json_object_new_object());
-	json_add(record, "forgotten", json_object_new_boolean(true));
+	json_add_bool(record, "forgotten", true);
 	return statefile_write_json(&images_file, domain, record, err);
 }
 
@@ -650,7 +649,7 @@ int colo_images_give_up(const char *domain, struct ferry_error *err)
 		json_object_put(record);
 		record = new_record();
 	}
-	json_add(record, "given_up", json_object_new_boolean(true));
+	json_add_bool(record, "given_up", true);
 	return statefile_write_json(&images_file, domain, record, err);
 }
 

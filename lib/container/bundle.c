@@ -88,7 +88,7 @@ int bundle_adapt(struct json_object *config, const char *bundle, const char *cgr
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "linux.namespaces lacks pid or mount; a restore needs both");
 
-	json_add(process, "terminal", json_object_new_boolean(false));
+	json_add_bool(process, "terminal", false);
 	json_add_string(json_object_object_get(config, "linux"), "cgroupsPath", cgroup);
 	if (g_strcmp0(bundle_network(config), "") == 0)
 		json_add_string(find_namespace(config, "network"), "path", netns);

@@ -30,10 +30,10 @@ bool container_name_valid(const char *name)
 
 void dump_format_to_json(const struct dump_format *format, struct json_object *obj)
 {
-	json_add(obj, "incremental", json_object_new_boolean(format->incremental));
-	json_add(obj, "tcp_established", json_object_new_boolean(format->tcp_established));
+	json_add_bool(obj, "incremental", format->incremental);
+	json_add_bool(obj, "tcp_established", format->tcp_established);
 	json_add_string(obj, "parameters", format->parameters);
-	json_add(obj, "written", json_object_new_int64(format->written_ms));
+	json_add_int(obj, "written", format->written_ms);
 	json_add_string(obj, "writable_paths", format->writable_paths);
 	json_add_string(obj, "shared_paths", format->shared_paths);
 	json_add_string(obj, "local_paths", format->local_paths);
@@ -127,15 +127,15 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 	json_add_string(obj, "meta", meta ? meta : "");
 	json_add_string(obj, "store", state->store);
 	json_add_string(obj, "fingerprint", state->fingerprint);
-	json_add(obj, "dumped", json_object_new_boolean(state->dumped));
-	json_add(obj, "dumping", json_object_new_boolean(state->dumping));
-	json_add(obj, "restore_failed", json_object_new_boolean(state->restore_failed));
-	json_add(obj, "restored", json_object_new_boolean(state->restored));
+	json_add_bool(obj, "dumped", state->dumped);
+	json_add_bool(obj, "dumping", state->dumping);
+	json_add_bool(obj, "restore_failed", state->restore_failed);
+	json_add_bool(obj, "restored", state->restored);
 	dump_format_to_json(&state->format, obj);
 	json_add_string(obj, "id", state->id);
-	json_add(obj, "pid", json_object_new_int(state->pid));
-	json_add(obj, "start_time", json_object_new_uint64(state->start_time));
-	json_add(obj, "healthcheck", json_object_new_boolean(state->has_healthcheck));
+	json_add_int(obj, "pid", state->pid);
+	json_add_u64(obj, "start_time", state->start_time);
+	json_add_bool(obj, "healthcheck", state->has_healthcheck);
 	return statefile_write_json(&state_file, ct->opts->name, obj, err);
 }
 

@@ -35,9 +35,9 @@ static char *format_line(const struct trace *trace, const char *event, const cha
 
 	if (!obj)
 		return NULL;
-	json_add(obj, "wall", json_object_new_int64(wall_ms()));
-	json_add(obj, "mono", json_object_new_int64(now_ms()));
-	json_add(obj, "pid", json_object_new_int64(getpid()));
+	json_add_int(obj, "wall", wall_ms());
+	json_add_int(obj, "mono", now_ms());
+	json_add_int(obj, "pid", getpid());
 	add_string(obj, "program", trace->program);
 	add_string(obj, "verb", trace->verb);
 	add_string(obj, "instance", trace->instance);

@@ -114,8 +114,8 @@ static int call_node(const struct adoption *adoption, const char *node, const st
 	json_add_string(args, "node", node);
 	json_add_string(args, "gated_xml", json_get_string(adoption->home, "gated_xml"));
 	json_add_string(args, "stamp", json_get_string(adoption->reservation, "stamp"));
-	json_add(args, "primary", json_object_new_boolean(node == adoption->nodes->pdata[0]));
-	json_add(args, "locked", json_object_new_boolean(g_str_equal(node, adoption->view.self)));
+	json_add_bool(args, "primary", node == adoption->nodes->pdata[0]);
+	json_add_bool(args, "locked", g_str_equal(node, adoption->view.self));
 	return view_call(&adoption->view, node, op, args, adoption->deadline, ret_reply, err);
 }
 

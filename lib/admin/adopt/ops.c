@@ -213,14 +213,13 @@ static int check_live(const struct local_domain *guest, const struct drbd_conf *
 
 static void add_hosts(struct json_object *reply, const struct drbd_conf *conf)
 {
-	struct json_object *hosts = json_object_new_array();
+	struct json_object *hosts = json_add_array(reply, "hosts");
 
 	for (unsigned int i = 0; i < conf->nhosts; i++)
-		json_object_array_add(hosts, json_object_new_string(conf->hosts[i]));
+		json_append(hosts, json_object_new_string(conf->hosts[i]));
 	for (unsigned int i = 0; i < conf->ntiebreakers; i++)
-		json_object_array_add(hosts, json_object_new_string(conf->tiebreakers[i]));
-	json_add(reply, "hosts", hosts);
-	json_add(reply, "replicas", json_object_new_int64(conf->nhosts));
+		json_append(hosts, json_object_new_string(conf->tiebreakers[i]));
+	json_add_int(reply, "replicas", conf->nhosts);
 }
 
 static int inspect_drbd(struct json_object *args, const struct local_domain *guest, const char *xml,
@@ -754,7 +753,7 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	r = is_space_unseen(name, node, json_get_string(args, "stamp"), &conf, deadline, err);
 	if (r < 0)
 		return r;
-	json_add(reply, "needs_space", json_object_new_boolean(r == 0));
+	json_add_bool(reply, "needs_space", r == 0);
 	if (r == 0) /* The old owner area may have the only copy of the TPM state. */
 		return rescue_tpm_state(conf.resource, xml, err);
 	r = config_file_keep(config, err);
@@ -790,10 +789,9 @@ static int run_survey(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	relaunch = get_relaunch(def->name, &conf);
-	json_add(reply, "has_image", json_object_new_boolean(relaunch_has_image(def->name)));
+	json_add_bool(reply, "has_image", relaunch_has_image(def->name));
 	/* An error counts as "not saved": if DRBD is down, nothing proves the image current. */
-	json_add(reply, "is_saved",
-		 json_object_new_boolean(relaunch_is_current(&relaunch, NULL) > 0));
+	json_add_bool(reply, "is_saved", relaunch_is_current(&relaunch, NULL) > 0);
 	r = add_digest(reply, "nvram", def->firmware.nvram, err);
 	if (r < 0)
 		return r;

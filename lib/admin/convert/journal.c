@@ -135,8 +135,8 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 
 	json_add_fields(obj, conversion_fields, conv);
 	json_add_string(obj, "peer", peers);
-	json_add(obj, "step", json_object_new_int((int)conv->step));
-	json_add(obj, "epoch", json_object_new_uint64(conv->epoch));
+	json_add_int(obj, "step", conv->step);
+	json_add_u64(obj, "epoch", conv->epoch);
 	json_add_string(obj, "image_id", conv->image_id);
 	json_add(obj, "disks", disks);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
@@ -144,7 +144,7 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 
 		json_add_fields(disk, disk_fields, &conv->disks[i]);
 		json_add_string(disk, "lv", conv->disks[i].lv);
-		json_add(disk, "bytes", json_object_new_uint64(conv->disks[i].bytes));
+		json_add_u64(disk, "bytes", conv->disks[i].bytes);
 	}
 	if (conv->has_replica)
 		json_add(obj, "replica", replica_to_json(&conv->replica));

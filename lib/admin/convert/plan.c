@@ -275,8 +275,7 @@ static int inspect_nodes(struct conversion *conv, const struct convert_opts *opt
 		return r;
 	json_add_string(args, "vg", replica->vg);
 	for (unsigned int i = 1; r == 0 && i < replica->nhosts; i++) {
-		json_add(args, "diskless",
-			 json_object_new_boolean(!replica_host_has_disk(replica, i)));
+		json_add_bool(args, "diskless", !replica_host_has_disk(replica, i));
 		survey->nodes[i] = node_name(conv, i);
 		r = node_call(survey->nodes[i], &replica_op_inspect, args, opts->deadline,
 			      &survey->replies[i], err);

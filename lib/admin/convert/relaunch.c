@@ -51,7 +51,7 @@ static int record_writes(const struct relaunch *relaunch, const char *xml, struc
 	if (r < 0)
 		return r;
 	json_add_string(record, "xml", xml);
-	json_add(record, "writes", json_object_new_uint64(writes));
+	json_add_u64(record, "writes", writes);
 	return statefile_write_json(&record_file, relaunch->domain, record, err);
 }
 

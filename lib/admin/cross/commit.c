@@ -165,7 +165,7 @@ static enum cross_state exchange(struct cross_end *end, struct ferry_error *err)
 	json_add_string(args, "domain", end->record.conv.domain);
 	json_add_string(args, "id", end->record.id);
 	json_add_string(args, "state", cross_state_name(end->record.state));
-	json_add(args, "from_source", json_object_new_boolean(end->record.is_source));
+	json_add_bool(args, "from_source", end->record.is_source);
 	cross_add_nvram(&end->record, args);
 	if (node_call(end->record.host, &settle_op, args, end->opts->deadline, &reply, err) < 0)
 		return CROSS_UNKNOWN;
@@ -197,7 +197,7 @@ static int answer_from_override(const char *id, const char *domain, enum cross_s
 		return r;
 	if (r == 0)
 		state = cross_state_parse(word);
-	json_add(reply, "knows_id", json_object_new_boolean(state != CROSS_NONE));
+	json_add_bool(reply, "knows_id", state != CROSS_NONE);
 	if (state != CROSS_NONE && is_decided(peer) && peer != state)
 		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
 				 "an administrator has declared the migration %s here; %s may be "
@@ -233,7 +233,7 @@ int cross_serve(struct json_object *args, struct json_object *reply, const struc
 		return r;
 	if (strcmp(record->id, id) != 0 || record->is_source == from_source)
 		return answer_from_override(id, domain, peer, reply, err);
-	json_add(reply, "knows_id", json_object_new_boolean(true));
+	json_add_bool(reply, "knows_id", true);
 	end.may_boot = true;
 	r = cross_take_nvram(&end, args, err);
 	if (r < 0)

@@ -583,7 +583,7 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 			return r;
 	}
 	json_add(reply, "guest", conversion_to_json(conv));
-	json_add(reply, "cluster", json_object_new_boolean(plan.cib != NULL));
+	json_add_bool(reply, "cluster", plan.cib != NULL);
 	json_add_string(reply, "storage", plan.storage);
 	return 0;
 }

@@ -528,9 +528,9 @@ static void send_state(const struct cross_end *end, struct session *session, int
 
 	json_add_string(message, "state", cross_state_name(end->record.state));
 	if (end->record.state == CROSS_NONE && virt_status_active(end->record.conv.domain, &status))
-		json_add(message, "running", json_object_new_boolean(status.state == VIRT_RUNNING));
+		json_add_bool(message, "running", status.state == VIRT_RUNNING);
 	if (downtime_ms >= 0)
-		json_add(message, "downtime_ms", json_object_new_int64(downtime_ms));
+		json_add_int(message, "downtime_ms", downtime_ms);
 	session_send(session, message);
 }
 

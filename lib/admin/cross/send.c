@@ -300,7 +300,7 @@ static void begin_proofs(struct sender *sender, const char *xml)
 			continue;
 		obj = sharing_begin(disk, sender->end.record.id, sender->request->assume_shared);
 		sharing_add_backing(obj, disk, xml, sender->end.opts->deadline);
-		json_add(obj, "allocated", json_object_new_uint64(get_allocation(disk)));
+		json_add_u64(obj, "allocated", get_allocation(disk));
 		json_object_array_add(sender->disks, obj);
 	}
 }
@@ -338,7 +338,7 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	guest = conversion_to_json(&record->conv);
 	json_add_string(guest, "params", sender->params);
 	if (record->conv.instance[0]) /* on a single host, nothing else would start it */
-		json_add(guest, "autostart", json_object_new_boolean(true));
+		json_add_bool(guest, "autostart", true);
 	offer = json_object_new_object();
 	json_add_string(offer, "version", PACKAGE_VERSION);
 	json_add_string(offer, "id", record->id);
@@ -351,8 +351,8 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	if (sender->tpm)
 		json_add(offer, "tpm", json_object_get(sender->tpm));
 	json_add_string(offer, "cpu", source.host.host_cpu);
-	json_add(offer, "resident", json_object_new_uint64(source.resident));
-	json_add(offer, "force", json_object_new_boolean(request->force));
+	json_add_u64(offer, "resident", source.resident);
+	json_add_bool(offer, "force", request->force);
 	add_option(offer, "vg", request->vg);
 	add_option(offer, "pool", request->pool);
 	add_option(offer, "peer", request->peer);
@@ -416,10 +416,10 @@ static bool is_copied(const struct sender *sender, int volume, int minor)
  */
 static void list_backing_devices(const struct sender *sender)
 {
-	struct json_object *outdated = json_object_new_array(), *others = json_object_new_array();
+	struct json_object *outdated = json_add_array(sender->report, "outdated"),
+			   *others = json_object_new_array();
 	struct drbd_conf conf;
 
-	json_add(sender->report, "outdated", outdated);
 	json_add(sender->report, "not_copied", others);
 	if (drbd_conf_load(sender->drbd, sender->end.opts->deadline, &conf, NULL) < 0)
 		return;
@@ -435,10 +435,10 @@ static void list_backing_devices(const struct sender *sender)
 
 static void list_sources(const struct sender *sender)
 {
-	struct json_object *outdated = json_object_new_array(), *notes = json_object_new_array();
+	struct json_object *outdated = json_add_array(sender->report, "outdated"),
+			   *notes = json_object_new_array();
 	const struct conversion *conv = &sender->end.record.conv;
 
-	json_add(sender->report, "outdated", outdated);
 	json_add(sender->report, "remainders", notes);
 	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
 		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
@@ -464,19 +464,18 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 		const char *path = json_get_string(offered, "path");
 		const struct convert_disk *copy =
 			find_copy(sender->plan, json_get_string(offered, "target"));
-		struct json_object *disk = json_object_new_object();
+		struct json_object *disk = json_append_object(disks);
 
 		json_add_string(disk, "target", json_get_string(offered, "target"));
 		json_add_string(disk, "source", path);
-		json_object_array_add(disks, disk);
 		if (!copy)
 			continue;
 		json_add_string(disk, "destination", copy->dest);
-		json_add(disk, "bytes", json_object_new_uint64(copy->bytes));
+		json_add_u64(disk, "bytes", copy->bytes);
 	}
 	json_add_string(report, "guest", sender->end.record.conv.domain);
 	json_add_string(report, "host", sender->request->host);
-	json_add(report, "cluster", json_object_new_boolean(json_get_bool(reply, "cluster")));
+	json_add_bool(report, "cluster", json_get_bool(reply, "cluster"));
 	json_add_string(report, "storage", json_get_string(reply, "storage"));
 	json_add_string(report, "parameters", sender->plan->params);
 	json_add(report, "disks", disks);
@@ -570,11 +569,10 @@ static int read_state(struct sender *sender, struct ferry_deadline deadline)
 	if (r <= 0)
 		return r;
 	sender->peer_state = cross_state_parse(json_get_string(message, "state"));
-	json_add(sender->report, "running",
-		 json_object_new_boolean(json_get_bool(message, "running")));
+	json_add_bool(sender->report, "running", json_get_bool(message, "running"));
 	if (json_object_object_get(message, "downtime_ms"))
-		json_add(sender->report, "downtime_ms",
-			 json_object_new_int64(json_get_number(message, "downtime_ms")));
+		json_add_int(sender->report, "downtime_ms",
+			     json_get_number(message, "downtime_ms"));
 	return 1;
 }
 

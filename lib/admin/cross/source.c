@@ -268,7 +268,7 @@ static int was_started(struct json_object *args, struct json_object *reply,
 	/* A changed log is no proof of a start: a refused start or a rotation changes it too. */
 	if (!started && qemu_log_changed(domain, since_ms))
 		return error_set(err, OCF_ERR_GENERIC, ENODATA, "libvirt's log of it has changed");
-	json_add(reply, "started", json_object_new_boolean(started));
+	json_add_bool(reply, "started", started);
 	return 0;
 }
 
@@ -293,7 +293,7 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 
 		json_add_string(args, "domain", domain);
 		json_add_string(args, "uuid", record->uuid);
-		json_add(args, "age_ms", json_object_new_int64(record->since_ms > 0 ? age_ms : 0));
+		json_add_int(args, "age_ms", record->since_ms > 0 ? age_ms : 0);
 		r = node_call(*node, &cross_op_started, args, end->opts->deadline, &reply, &cause);
 		if (r == -ENOPKG) /* A node without Ferry may serve only for quorum. */
 			continue;

@@ -195,7 +195,7 @@ static int run_write(struct json_object *args, struct json_object *reply,
 		if (r < 0)
 			return r;
 	}
-	json_add(reply, "changed", json_object_new_boolean(true));
+	json_add_bool(reply, "changed", true);
 	return write_file(path, xml, err);
 }
 

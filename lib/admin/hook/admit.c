@@ -164,7 +164,7 @@ static int report_absence(struct json_object *args, struct json_object *reply,
 	pid = virt_find_instance(domain, NULL);
 	if (pid < 0)
 		return virt_find_error(pid, err);
-	json_add(reply, "absent", json_object_new_boolean(!announced && pid == 0));
+	json_add_bool(reply, "absent", !announced && pid == 0);
 	return 0;
 }
 

@@ -141,7 +141,7 @@ int job_read_journal(const struct statefile *file, const char *domain, struct js
 int job_write_journal(const struct statefile *file, const char *domain, struct json_object *obj,
 		      struct ferry_error *err)
 {
-	json_add(obj, "format", json_object_new_int(JOB_FORMAT));
+	json_add_int(obj, "format", JOB_FORMAT);
 	return statefile_write_json(file, domain, obj, err);
 }
 

@@ -71,8 +71,8 @@ static struct json_object *get_host(struct probe *probe, struct ferry_error *err
 	if (virt_get_host_info(probe->conn, &host, err) < 0)
 		return NULL;
 	fact = json_object_new_object();
-	json_add(fact, "qemu", json_object_new_uint64(host.qemu));
-	json_add(fact, "libvirt", json_object_new_uint64(host.libvirt));
+	json_add_u64(fact, "qemu", host.qemu);
+	json_add_u64(fact, "libvirt", host.libvirt);
 	json_add_string(fact, "cpu", host.host_cpu);
 	return fact;
 }
@@ -91,7 +91,7 @@ static struct json_object *get_guest(struct probe *probe, struct ferry_error *er
 	fact = json_object_new_object();
 	json_add_string(fact, "xml", xml ? xml : "");
 	json_add_string(fact, "live_xml", live_xml ? live_xml : "");
-	json_add(fact, "resident", json_object_new_uint64(resident));
+	json_add_u64(fact, "resident", resident);
 	return fact;
 }
 
@@ -300,8 +300,8 @@ static struct json_object *format_problem(enum severity severity, const struct f
 	struct json_object *obj = json_object_new_object();
 
 	json_add_string(obj, "severity", severity == SEVERITY_ERROR ? "error" : "warning");
-	json_add(obj, "code", json_object_new_int(message->code));
-	json_add(obj, "errno", json_object_new_int(message->err));
+	json_add_int(obj, "code", message->code);
+	json_add_int(obj, "errno", message->err);
 	json_add_string(obj, "text", message->text);
 	return obj;
 }

@@ -236,23 +236,23 @@ static const struct rule {
 struct json_object *preflight_request(const struct preflight *preflight)
 {
 	struct json_object *args = json_object_new_object();
-	struct json_object *wanted = json_object_new_object(), *params = json_object_new_array();
+	struct json_object *wanted = json_add_object(args, "wanted"),
+			   *params = json_object_new_array();
 
 	for (size_t i = 0; i < G_N_ELEMENTS(rules); i++)
 		if (rules[i].id & (preflight->errors | preflight->warnings))
-			json_add(wanted, rules[i].fact, json_object_new_boolean(true));
+			json_add_bool(wanted, rules[i].fact, true);
 	for (char *const *pair = preflight->params; pair && *pair; pair++)
-		json_object_array_add(params, json_object_new_string(*pair));
-	json_add(args, "wanted", wanted);
+		json_append(params, json_object_new_string(*pair));
 	json_add(args, "params", params);
 	json_add_string(args, "name", preflight->name ? preflight->name : "");
 	json_add_string(args, "xml", preflight->xml ? preflight->xml : "");
 	json_add_string(args, "live_xml", preflight->live_xml ? preflight->live_xml : "");
 	json_add_string(args, "peer", preflight->peer ? preflight->peer : "");
 	json_add(args, "disks", json_object_get(preflight->disks));
-	json_add(args, "is_container", json_object_new_boolean(preflight->is_container));
-	json_add(args, "has_disks", json_object_new_boolean(preflight->has_disks));
-	json_add(args, "await_libvirt", json_object_new_boolean(preflight->await_libvirt));
+	json_add_bool(args, "is_container", preflight->is_container);
+	json_add_bool(args, "has_disks", preflight->has_disks);
+	json_add_bool(args, "await_libvirt", preflight->await_libvirt);
 	return args;
 }
 

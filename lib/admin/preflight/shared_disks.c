@@ -23,7 +23,7 @@ static int run_check(struct json_object *args, struct json_object *reply,
 {
 	(void)deadline;
 	(void)err;
-	json_add(reply, "sharing", json_object_new_int(sharing_check(args)));
+	json_add_int(reply, "sharing", sharing_check(args));
 	return 0;
 }
 

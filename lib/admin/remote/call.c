@@ -228,12 +228,11 @@ char *node_format_answer(int r, struct json_object *reply, const struct ferry_er
 
 	json_add(answer, "reply", reply);
 	if (r < 0) {
-		struct json_object *error = json_object_new_object();
+		struct json_object *error = json_add_object(answer, "error");
 
-		json_add(error, "code", json_object_new_int(err->code));
-		json_add(error, "errno", json_object_new_int(-r));
+		json_add_int(error, "code", err->code);
+		json_add_int(error, "errno", -r);
 		json_add_string(error, "text", err->code ? err->text : strerror(-r));
-		json_add(answer, "error", error);
 	}
 	return json_write_line(answer);
 }

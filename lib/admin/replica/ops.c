@@ -39,7 +39,7 @@ static void mark_used(struct json_object *used, const char *kind, const char *va
 {
 	g_autofree char *key = g_strconcat(kind, ":", value, NULL);
 
-	json_add(used, key, json_object_new_boolean(true));
+	json_add_bool(used, key, true);
 }
 
 static void mark_matches(struct json_object *used, const char *kind, const char *pattern,
@@ -137,10 +137,10 @@ static int inspect_vg(const char *wanted, struct json_object *reply, struct ferr
 	r = get_block_size(group.name, deadline, err);
 	if (r < 0)
 		return r;
-	json_add(reply, "block_size", json_object_new_int(r));
+	json_add_int(reply, "block_size", r);
 	json_add_string(reply, "vg", group.name);
-	json_add(reply, "free", json_object_new_uint64(group.free_bytes));
-	json_add(reply, "extent", json_object_new_uint64(group.extent_bytes));
+	json_add_u64(reply, "free", group.free_bytes);
+	json_add_u64(reply, "extent", group.extent_bytes);
 
 	links = g_strconcat("/dev/", group.name, NULL);
 	mark_directory(used, "link", "^(.+)$", links);
@@ -214,7 +214,7 @@ static int inspect(struct json_object *args, struct json_object *reply,
 		if (r < 0)
 			return r;
 	}
-	json_add(reply, "drbd_major", json_object_new_int(drbd_module_major()));
+	json_add_int(reply, "drbd_major", drbd_module_major());
 	list_busy_ports(used);
 
 	if (network[0])

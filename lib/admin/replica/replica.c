@@ -48,21 +48,20 @@ struct json_object *replica_to_json(const struct replica *replica)
 	json_add_string(obj, "secret", replica->secret);
 	json_add_string(obj, "resource", replica->resource);
 	json_add_string(obj, "vg", replica->vg);
-	json_add(obj, "port", json_object_new_uint64(replica->port));
-	json_add(obj, "bandwidth", json_object_new_uint64(replica->bandwidth_mib));
-	json_add(obj, "kept", json_object_new_uint64(replica->nkept));
-	json_add(obj, "owner_volume", json_object_new_uint64(replica->owner_volume));
-	json_add(obj, "has_tiebreaker", json_object_new_boolean(replica->has_tiebreaker));
+	json_add_u64(obj, "port", replica->port);
+	json_add_u64(obj, "bandwidth", replica->bandwidth_mib);
+	json_add_u64(obj, "kept", replica->nkept);
+	json_add_u64(obj, "owner_volume", replica->owner_volume);
+	json_add_bool(obj, "has_tiebreaker", replica->has_tiebreaker);
 	json_add(obj, "hosts", hosts);
 	json_add(obj, "volumes", volumes);
 	for (unsigned int i = 0; i < replica->nhosts; i++)
 		json_add_fields(json_append_object(hosts), host_fields, &replica->hosts[i]);
 	for (unsigned int i = 0; i < replica->nvolumes; i++) {
-		struct json_object *volume = json_object_new_object();
+		struct json_object *volume = json_append_object(volumes);
 
-		json_add(volume, "minor", json_object_new_uint64(replica->minors[i]));
-		json_add(volume, "bytes", json_object_new_uint64(replica->bytes[i]));
-		json_object_array_add(volumes, volume);
+		json_add_u64(volume, "minor", replica->minors[i]);
+		json_add_u64(volume, "bytes", replica->bytes[i]);
 	}
 	return obj;
 }

@@ -88,10 +88,10 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	r = kernel_is_stale(&conf, deadline, err);
 	if (r < 0)
 		return r;
-	json_add(reply, "hosts", json_object_new_uint64(conf.nhosts + conf.ntiebreakers));
+	json_add_u64(reply, "hosts", conf.nhosts + conf.ntiebreakers);
 	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
 		json_add_string(reply, drbd_secret_keys[i], get_option(&conf, i));
-	json_add(reply, "stale", json_object_new_boolean(r > 0));
+	json_add_bool(reply, "stale", r > 0);
 	return 0;
 }
 

@@ -788,10 +788,9 @@ static int run_steps(struct json_object *args, struct json_object *reply,
 		.warnings = json_object_new_array(),
 		.deadline = deadline,
 	};
-	struct json_object *changes = json_object_new_array();
+	struct json_object *changes = json_add_array(reply, "changes");
 	int r = json_read_string(args, "node", name_valid, node, sizeof node, err);
 
-	json_add(reply, "changes", changes);
 	json_add(reply, "warnings", host.warnings);
 	if (exists("/run/systemd/system")) {
 		bool modular = unit_is_active(&host, "virtqemud.socket") ||
@@ -805,7 +804,7 @@ static int run_steps(struct json_object *args, struct json_object *reply,
 		r = steps[i].check(&host, err);
 		if (r <= 0)
 			continue;
-		json_object_array_add(changes, json_object_new_string(host.change));
+		json_append(changes, json_object_new_string(host.change));
 		if (json_get_bool(args, "apply"))
 			r = steps[i].apply(&host, err);
 	}
@@ -835,8 +834,7 @@ static int add_own_migration(struct json_object *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	theirs = without_qemu_settings(config);
-	json_add(reply, "own_migration",
-		 json_object_new_boolean(has_own_migration_certificates(theirs)));
+	json_add_bool(reply, "own_migration", has_own_migration_certificates(theirs));
 	return 0;
 }
 
@@ -848,7 +846,7 @@ static int get_credentials(struct json_object *args, struct json_object *reply,
 	int r = json_read_string(args, "node", name_valid, node, sizeof node, err);
 
 	(void)deadline;
-	json_add(reply, "hypervisor", json_object_new_boolean(hypervisor));
+	json_add_bool(reply, "hypervisor", hypervisor);
 	for (enum tls_identity i = 0; r == 0 && hypervisor && i < TLS_IDENTITIES; i++) {
 		struct json_object *identity = json_object_new_object();
 		const char *foreign = tls_foreign_file(i);

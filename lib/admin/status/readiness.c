@@ -59,7 +59,7 @@ static void note_firmware(const char *xml, struct json_object *result)
 		if (found.place == FIRMWARE_MISSING)
 			json_add_string(result, "firmware_missing", found.path);
 		if (found.place == FIRMWARE_SHARED)
-			json_add(result, "firmware_shared", json_object_new_boolean(true));
+			json_add_bool(result, "firmware_shared", true);
 	}
 }
 
@@ -177,7 +177,7 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 	else
 		digest = digest_definition(def);
 	json_add_string(result, "digest", digest);
-	json_add(result, "defined", json_object_new_boolean(!opts.config));
+	json_add_bool(result, "defined", !opts.config);
 	if (opts.config && virt_lookup(conn, def->name, &dom, NULL) == 0)
 		note_edit(dom, id, xml, result);
 	note_hot_plugged(dom, def, result);

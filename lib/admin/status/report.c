@@ -92,20 +92,19 @@ static void report_domain(const struct entry *entry)
 	if (virt_status_active(entry->name, &status)) {
 		json_add_string(entry->reply, "state", describe_state(&status));
 		if (vm_is_unproved(json_get_string(entry->request, "id"), entry->name))
-			json_add(entry->reply, "unproved", json_object_new_boolean(true));
+			json_add_bool(entry->reply, "unproved", true);
 		json_add_string(entry->reply, "uuid", status.uuid);
-		json_add(entry->reply, "epoch", json_object_new_int64((int64_t)status.meta.epoch));
-		json_add(entry->reply, "original",
-			 json_object_new_boolean(status.meta.nonce[0] != '\0'));
+		json_add_int(entry->reply, "epoch", (int64_t)status.meta.epoch);
+		json_add_bool(entry->reply, "original", status.meta.nonce[0] != '\0');
 		if (status.noff_drbd > 0 && definition_check_disks(entry->name, &cause) == -EXDEV)
 			json_add_string(entry->reply, "off_drbd", cause.text);
 	}
 	json_add(entry->reply, "migration", migration_progress_read(entry->name));
 	if (supervisor_is_at_work(json_get_string(entry->request, "id")))
-		json_add(entry->reply, "settling", json_object_new_boolean(true));
+		json_add_bool(entry->reply, "settling", true);
 	if (migration_file_read(entry->name, &record, NULL) == 0 &&
 	    record.phase == MIGRATION_IN_DOUBT)
-		json_add(entry->reply, "in_doubt", json_object_new_boolean(true));
+		json_add_bool(entry->reply, "in_doubt", true);
 }
 
 static void report_colo(const struct entry *entry)
@@ -115,14 +114,12 @@ static void report_colo(const struct entry *entry)
 
 	if (!colo_supervisor_pid(entry->name) || colo_status_read(entry->name, &status, NULL) < 0)
 		return;
-	obj = json_object_new_object();
-	json_add(obj, "phase",
-		 json_object_new_int(
-			 (int)colo_reported_phase(status.self.member.phase, status.peer_present)));
-	json_add(obj, "percent", json_object_new_int((int)status.self.percent));
+	obj = json_add_object(entry->reply, "colo");
+	json_add_int(obj, "phase",
+		     (int)colo_reported_phase(status.self.member.phase, status.peer_present));
+	json_add_int(obj, "percent", status.self.percent);
 	json_add_string(obj, "summary", status.summary);
 	json_add_string(obj, "problem", status.self.problem);
-	json_add(entry->reply, "colo", obj);
 }
 
 static int ping_libvirt(void *arg, void *reply, struct ferry_error *err)
@@ -180,29 +177,27 @@ static int64_t get_resync_left(const struct drbd_state *state)
 /* Add "drbd" to ENTRY's reply. OWNER has the state; it differs if guests share a resource. */
 static void report_drbd(const struct entry *entry, struct entry *owner)
 {
-	struct json_object *obj = json_object_new_object();
+	struct json_object *obj = json_add_object(entry->reply, "drbd");
 	char problem[200];
 
 	owner->drbd.initial_done = true;
 	drbd_read_last_attempt(&owner->drbd);
 	drbd_redundancy_text(&owner->drbd, problem, sizeof problem);
-	json_add(obj, "primary", json_object_new_boolean(owner->drbd.role == DRBD_PRIMARY));
-	json_add(obj, "verifying", json_object_new_boolean(drbd_is_verifying(&owner->drbd)));
-	json_add(obj, "peers", json_object_new_uint64(owner->drbd.npeers));
-	json_add(obj, "tiebreaker", json_object_new_boolean(drbd_is_tiebreaker(&owner->drbd)));
-	json_add(obj, "current", json_object_new_boolean(drbd_follows_primary(&owner->drbd)));
+	json_add_bool(obj, "primary", owner->drbd.role == DRBD_PRIMARY);
+	json_add_bool(obj, "verifying", drbd_is_verifying(&owner->drbd));
+	json_add_u64(obj, "peers", owner->drbd.npeers);
+	json_add_bool(obj, "tiebreaker", drbd_is_tiebreaker(&owner->drbd));
+	json_add_bool(obj, "current", drbd_follows_primary(&owner->drbd));
 	json_add_string(obj, "problem", problem);
-	json_add(obj, "repair", json_object_new_int((int)drbd_repair_needed(&owner->drbd)));
+	json_add_int(obj, "repair", drbd_repair_needed(&owner->drbd));
 	for (unsigned int i = 0; owner->drbd.npeers > 1 && i < owner->drbd.npeers; i++)
 		if (g_str_equal(owner->drbd.peers[i].connection, "StandAlone"))
 			json_add_string(obj, "standalone", owner->drbd.peers[i].name);
 	if (get_resync_left(&owner->drbd) >= 0 && owner->size_kib > 0) {
 		const uint64_t left = MIN((uint64_t)get_resync_left(&owner->drbd), owner->size_kib);
 
-		json_add(obj, "percent",
-			 json_object_new_uint64((owner->size_kib - left) * 100 / owner->size_kib));
+		json_add_u64(obj, "percent", (owner->size_kib - left) * 100 / owner->size_kib);
 	}
-	json_add(entry->reply, "drbd", obj);
 }
 
 static void report_disks(struct report *report)
@@ -244,7 +239,7 @@ static int note_checkpoint(void *arg, const char *id, const struct manifest *man
 	(void)id;
 	(void)cause;
 	if (entry && manifest->made_ms > json_get_number(entry->reply, "checkpoint"))
-		json_add(entry->reply, "checkpoint", json_object_new_int64(manifest->made_ms));
+		json_add_int(entry->reply, "checkpoint", manifest->made_ms);
 	return 0;
 }
 
@@ -457,7 +452,7 @@ static int run_report(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct json_object *requests = json_object_object_get(args, "guests");
-	struct json_object *guests = json_object_new_object();
+	struct json_object *guests = json_add_object(reply, "guests");
 	g_autofree struct entry *entries = g_new0(struct entry, json_array_length(requests) + 1);
 	g_autoptr(GHashTable) by_id = g_hash_table_new(g_str_hash, g_str_equal);
 	g_autoptr(GHashTable) by_name = g_hash_table_new(g_str_hash, g_str_equal);
@@ -473,11 +468,10 @@ static int run_report(struct json_object *args, struct json_object *reply,
 	};
 
 	(void)err;
-	json_add(reply, "guests", guests);
 	json_add(reply, "problems", report.problems);
 	for (size_t i = 0; i < json_array_length(requests); i++)
 		add_entry(&report, json_object_array_get_idx(requests, i), guests);
-	json_add(reply, "time", json_object_new_int64(wall_ms()));
+	json_add_int(reply, "time", wall_ms());
 	collect(&report);
 	if (!report.log)
 		json_add(reply, "reasons", exit_reason_list());

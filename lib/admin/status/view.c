@@ -219,14 +219,15 @@ const xmlNode *view_overlay_note(const struct view *view, const struct managed_g
 
 static struct json_object *make_request(const struct view *view, bool log)
 {
-	struct json_object *args = json_object_new_object(), *guests = json_object_new_array();
+	struct json_object *args = json_object_new_object(),
+			   *guests = json_add_array(args, "guests");
 
 	for (unsigned int i = 0; i < view->guests->len; i++) {
 		const struct managed_guest *guest = view->guests->pdata[i];
-		struct json_object *obj = json_object_new_object();
+		struct json_object *obj = json_append_object(guests);
 
 		json_add_string(obj, "id", guest->id);
-		json_add(obj, "kind", json_object_new_int((int)guest->kind));
+		json_add_int(obj, "kind", guest->kind);
 		json_add_string(obj, "name", inventory_name(guest));
 		json_add_string(obj, "config", cib_param(guest->primitive, "config"));
 		json_add_string(obj, "store", cib_param(guest->primitive, "checkpoint_store"));
@@ -237,12 +238,10 @@ static struct json_object *make_request(const struct view *view, bool log)
 		 * If the guest has other resources, those may provide its disks, and only on the
 		 * node where it runs. The disks then cannot be checked.
 		 */
-		json_add(obj, "has_disks", json_object_new_boolean(guest->parts->len == 1));
-		json_object_array_add(guests, obj);
+		json_add_bool(obj, "has_disks", guest->parts->len == 1);
 	}
-	json_add(args, "guests", guests);
-	json_add(args, "log", json_object_new_boolean(log));
-	json_add(args, "readiness", json_object_new_boolean(view->has_readiness));
+	json_add_bool(args, "log", log);
+	json_add_bool(args, "readiness", view->has_readiness);
 	return args;
 }
 

@@ -285,7 +285,7 @@ static void recall_first_def(struct watcher *watcher)
 		return;
 	}
 	xml = read_xml(opts);
-	json_add(first, "pid", json_object_new_int(status.pid));
+	json_add_int(first, "pid", status.pid);
 	json_add_string(first, "xml", xml ? xml : "");
 	statefile_write_json(&first_def_file, opts->domain, first, NULL);
 }

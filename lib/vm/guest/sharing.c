@@ -211,7 +211,7 @@ static void offer_path(struct json_object *offer, const char *id)
 	if (!path)
 		return;
 	json_add_string(offer, "path", path);
-	json_add(offer, "is_absent", json_object_new_boolean(is_absent(path)));
+	json_add_bool(offer, "is_absent", is_absent(path));
 	if (device)
 		json_add_string(offer, "device", device);
 	else if (change_marker(create_marker, path, id))
@@ -308,7 +308,7 @@ static void offer_server(struct json_object *offer, const struct domxml_disk *di
 	json_add_string(offer, "protocol", disk->protocol);
 	json_add_string(offer, "server", disk->server);
 	json_add_string(offer, "addresses", addresses);
-	json_add(offer, "is_own", json_object_new_boolean(is_own));
+	json_add_bool(offer, "is_own", is_own);
 }
 
 static enum sharing check_server(struct json_object *offer)
@@ -346,10 +346,9 @@ struct json_object *sharing_begin(const struct domxml_disk *disk, const char *id
 	json_add_string(offer, "source", disk->source);
 	json_add_string(offer, "pool", disk->pool);
 	json_add_string(offer, "path", disk->source[0] ? disk->source : disk->type);
-	json_add(offer, "is_network", json_object_new_boolean(is_network));
-	json_add(offer, "is_assumed",
-		 json_object_new_boolean(
-			 g_strv_contains((const char *const *)targets, disk->target)));
+	json_add_bool(offer, "is_network", is_network);
+	json_add_bool(offer, "is_assumed",
+		      g_strv_contains((const char *const *)targets, disk->target));
 	if (is_network)
 		offer_server(offer, disk);
 	else
@@ -363,13 +362,12 @@ struct json_object *sharing_begin(const struct domxml_disk *disk, const char *id
  */
 static void offer_layer(struct json_object *layers, const char *path)
 {
-	struct json_object *layer = json_object_new_object();
+	struct json_object *layer = json_append_object(layers);
 	char id[NONCE_SIZE];
 
 	json_add_string(layer, "source", path);
 	if (nonce_generate(id, NULL) == 0)
 		offer_path(layer, id);
-	json_object_array_add(layers, layer);
 }
 
 /* Add the backing chain that the header of the image PATH names to LAYERS. */
@@ -401,11 +399,10 @@ void sharing_add_backing(struct json_object *offer, const struct domxml_disk *di
 	g_autofree char *xpath =
 		g_strdup_printf("devices/disk[target/@dev='%s']//backingStore[source]",
 				disk->target);
-	struct json_object *layers = json_object_new_array();
+	struct json_object *layers = json_add_array(offer, "backing");
 	g_autofree xmlNode **nodes = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 
-	json_add(offer, "backing", layers);
 	/* The XML's <backingStore> overrides the image headers, which apply where it ends. */
 	if (name_valid(disk->target) && domxml_read_doc(xml, strlen(xml), &doc, NULL) == 0)
 		nodes = xml_xpath_nodes(xmlDocGetRootElement(doc), xpath);

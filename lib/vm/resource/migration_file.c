@@ -89,10 +89,10 @@ void migration_progress_write(const char *domain, const char *target,
 
 	json_add_string(obj, "target", target);
 	if (progress) {
-		json_add(obj, "total", json_object_new_uint64(progress->total));
-		json_add(obj, "remaining", json_object_new_uint64(progress->remaining));
-		json_add(obj, "rate", json_object_new_uint64(progress->transfer_rate));
-		json_add(obj, "iteration", json_object_new_uint64(progress->iteration));
+		json_add_u64(obj, "total", progress->total);
+		json_add_u64(obj, "remaining", progress->remaining);
+		json_add_u64(obj, "rate", progress->transfer_rate);
+		json_add_u64(obj, "iteration", progress->iteration);
 	}
 	statefile_write_json(&progress_file, domain, obj, NULL);
 }

@@ -28,7 +28,7 @@ int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
 	json_object *member = NULL;
 	ferry_autofree char *text = NULL;
 
-	json_object_object_add(cmd, "execute", json_object_new_string(command));
+	json_add_string(cmd, "execute", command);
 	if (args)
 		json_object_object_add(cmd, "arguments", args);
 	if (dom->api->virDomainQemuMonitorCommand(dom->dom, json_object_to_json_string(cmd), &text,
@@ -84,16 +84,13 @@ static int activate_nodes(struct virt_dom *dom, json_object *blocks, struct ferr
 /* The socket goes in libvirt's per-domain directory, which QEMU can write to. */
 static int nbd_server_start(struct virt_dom *dom, struct ferry_error *err)
 {
-	json_object *addr = json_object_new_object(), *data = json_object_new_object();
-	json_object *args = json_object_new_object();
+	json_object *args = json_object_new_object(), *addr = json_add_object(args, "addr");
 	char path[108];
 
 	snprintf(path, sizeof path, QEMU_LIB_DIR "/domain-%u-%.20s/ferry-nbd.sock",
 		 dom->api->virDomainGetID(dom->dom), dom->api->virDomainGetName(dom->dom));
-	json_object_object_add(data, "path", json_object_new_string(path));
-	json_object_object_add(addr, "type", json_object_new_string("unix"));
-	json_object_object_add(addr, "data", data);
-	json_object_object_add(args, "addr", addr);
+	json_add_string(addr, "type", "unix");
+	json_add_string(json_add_object(addr, "data"), "path", path);
 	return qmp_execute(dom, "nbd-server-start", args, NULL, err);
 }
 
