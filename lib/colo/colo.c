@@ -94,13 +94,12 @@ static int write_reserved(const struct statefile *file, const char *domain, stru
 {
 	g_autofree char *path = statefile_path(file, domain, NULL);
 	g_autofree char *json = json_write_line(json_object_get(obj));
-	g_autofree char *text =
-		json ? g_strdup_printf("%-*s\n", RESERVED_SIZE - 1, g_strchomp(json)) : NULL;
+	g_autofree char *text = g_strdup_printf("%-*s\n", RESERVED_SIZE - 1, g_strchomp(json));
 	ferry_autoclose int fd = -1;
 
 	if (statefile_write(file, domain, text, NULL) == 0)
 		return 0;
-	fd = path && text ? open(path, O_WRONLY | O_CLOEXEC) : -1;
+	fd = path ? open(path, O_WRONLY | O_CLOEXEC) : -1;
 	if (fd >= 0 && lseek(fd, 0, SEEK_END) == (off_t)strlen(text) && flock(fd, LOCK_EX) == 0 &&
 	    io_pwrite_all(fd, text, strlen(text), 0) == 0)
 		return 0;

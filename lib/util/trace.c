@@ -33,8 +33,6 @@ static char *format_line(const struct trace *trace, const char *event, const cha
 	struct json_object *obj = json_object_new_object();
 	ferry_autofree char *json = NULL;
 
-	if (!obj)
-		return NULL;
 	json_add_int(obj, "wall", wall_ms());
 	json_add_int(obj, "mono", now_ms());
 	json_add_int(obj, "pid", getpid());
@@ -46,7 +44,7 @@ static char *format_line(const struct trace *trace, const char *event, const cha
 	add_string(obj, "step", event);
 	add_string(obj, "detail", detail);
 	json = json_write_line(obj);
-	return json ? g_strconcat(prefix, json, "\n", NULL) : NULL;
+	return g_strconcat(prefix, json, "\n", NULL);
 }
 
 static int open_file(const char *program)

@@ -312,12 +312,10 @@ int domxml_parse(const char *xml, size_t len, struct domxml *ret_def, struct fer
 
 int domxml_new(const char *xml, size_t len, struct domxml **ret_def, struct ferry_error *err)
 {
-	ferry_autofree struct domxml *def = malloc(sizeof *def);
+	ferry_autofree struct domxml *def = g_new(struct domxml, 1);
 	int r;
 
 	*ret_def = NULL;
-	if (!def)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	r = domxml_parse(xml, len, def, err);
 	if (r < 0)
 		return r;
