@@ -633,6 +633,7 @@ libferry_a_SOURCES += \
 	lib/admin/cross/cross_priv.h \
 	lib/admin/cross/networks.c \
 	lib/admin/cross/networks.h \
+	lib/admin/cross/nvram.c \
 	lib/admin/cross/placement.c \
 	lib/admin/cross/protocol.c \
 	lib/admin/cross/protocol.h \

@@ -161,10 +161,15 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err);
 
 /*
- * send.c and receive.c. QEMU brings the UEFI variables along, but writes them only when the guest
- * resumes. For a crash before that, they are also sent at the beginning and with the commit.
+ * nvram.c. QEMU brings the UEFI variables along, but writes them only when the guest resumes. For a
+ * crash before that, they are also sent at the beginning and with the commit.
  */
 void cross_add_nvram(const struct cross_record *record, struct json_object *message);
+
+/* Store the variables in MESSAGE, if it has any. */
+int cross_unpack_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err);
+
+/* Likewise, but only if MESSAGE is the commit of a guest that has arrived at this end. */
 int cross_take_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err);
 
 /* placement.c */

@@ -16,7 +16,6 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/util/xxh3.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/managed_save.h"
@@ -389,73 +388,6 @@ static int await_message(struct session *session, struct json_object **ret_messa
 	return r;
 }
 
-/* A checksum that is never 0, and fits a signed JSON integer. */
-static uint64_t get_sum(const void *data, size_t len)
-{
-	return XXH3_64bits(data, len) >> 1 | 1;
-}
-
-/* Write the UEFI variables. The file is overwritten in place, because QEMU may have it open. */
-static int write_nvram(struct cross_end *end, GBytes *bytes, struct ferry_error *err)
-{
-	struct cross_record *record = &end->record;
-	const char *path = record->new_nvram;
-	g_autofree char *dir = g_path_get_dirname(path), *old = NULL;
-	size_t len, old_len;
-	const void *data = g_bytes_get_data(bytes, &len);
-	const uint64_t sum = get_sum(data, len);
-	ferry_autoclose int fd = -1;
-	int r;
-
-	if (sum == record->nvram_sum)
-		return 0;
-	/* If the file has changed, the guest was resumed by hand and has newer variables. */
-	if (record->nvram_sum && io_read_file(path, FIRMWARE_FILE_MAX, &old, &old_len) == 0 &&
-	    get_sum(old, old_len) != record->nvram_sum)
-		return 0;
-	record->nvram_sum = 0;
-	io_make_dirs(dir, 0755);
-	if (record->state == CROSS_RECEIVING)
-		r = image_create(path, record->id, err);
-	else
-		r = cross_end_write(end, record->state, err);
-	if (r < 0)
-		return r;
-	fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	r = fd < 0 ? -errno : io_pwrite_all(fd, data, len, 0);
-	if (r < 0)
-		return file_error(path, r, err);
-	record->nvram_sum = sum;
-	r = flush_path(path, true, err);
-	if (r < 0)
-		return r;
-	return cross_end_write(end, record->state, err);
-}
-
-static int unpack_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err)
-{
-	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
-	size_t len = 0;
-	g_autofree unsigned char *slot = g_base64_decode(json_get_string(message, "nvram"), &len);
-	g_autofree unsigned char *slots = NULL;
-
-	if (!end->record.new_nvram[0] || len == 0)
-		return 0;
-	slots = memcpy(g_malloc0(FIRMWARE_SLOTS), slot, MIN(len, FIRMWARE_SLOT));
-	state = firmware_decode(slots, end->record.uuid);
-	if (!state.files[FIRMWARE_NVRAM])
-		return 0;
-	return write_nvram(end, state.files[FIRMWARE_NVRAM], err);
-}
-
-int cross_take_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err)
-{
-	if (end->record.state != CROSS_ARRIVED ||
-	    cross_state_parse(json_get_string(message, "state")) != CROSS_COMMITTED)
-		return 0;
-	return unpack_nvram(end, message, err);
-}
-
 /*
  * Mark the TPM state in XML as persistent. Otherwise libvirt would delete it in an abort, and both
  * ends may have the same directory for it. The caller frees *RET_XML.
@@ -494,7 +426,7 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	r = cross_create_storage(end, err);
 	if (r < 0)
 		return r;
-	r = unpack_nvram(end, message, err);
+	r = cross_unpack_nvram(end, message, err);
 	if (r < 0)
 		return r;
 	if (!record->conv.has_replica) {

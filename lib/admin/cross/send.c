@@ -14,7 +14,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
-#include "lib/owner/firmware_slot.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -517,31 +516,6 @@ static int agree(struct sender *sender, struct ferry_error *err)
 }
 
 /* The migration */
-
-void cross_add_nvram(const struct cross_record *record, struct json_object *message)
-{
-	ferry_cleanup(firmware_state_clear) struct firmware_state state = { .seq = 1 };
-	g_autofree unsigned char *slot = NULL;
-	g_autofree char *data = NULL, *text = NULL;
-	size_t len;
-	int r;
-
-	if (!record->is_source || !record->new_nvram[0] || record->state == CROSS_ABORTED)
-		return;
-	r = io_read_file(record->new_nvram, FIRMWARE_FILE_MAX, &data, &len);
-	if (r == 0) {
-		slot = g_malloc(FIRMWARE_SLOT);
-		state.files[FIRMWARE_NVRAM] = g_bytes_new_take(take_ptr(data), len);
-		r = firmware_encode(&state, record->uuid, slot, NULL);
-	}
-	if (r < 0) {
-		log_warning("cannot send %s: %s; copy it to %s if the guest loses its memory",
-			    record->new_nvram, strerror(-r), record->host);
-		return;
-	}
-	text = g_base64_encode(slot, (size_t)r);
-	json_add_string(message, "nvram", text);
-}
 
 static void send_state(struct sender *sender)
 {
