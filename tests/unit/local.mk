@@ -284,7 +284,8 @@ UNIT_TESTS += \
 	tests/unit/admin/status/test_timeline
 tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all cluster_is_idle \
-	resources_refresh resources_await_idle history_prune)
+	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \
+	migration_file_read scheduler_predict scheduler_pin)
 
 UNIT_TESTS += \
 	tests/unit/admin/job/test_job \

@@ -21,6 +21,7 @@ struct move {
 	bool noted; /* the supervisor has recorded the reason of the failure */
 	bool stranded; /* the supervisor has found that the guest can neither stay nor leave */
 	bool replica_tried; /* the supervisor has tried to start the missing replica */
+	bool final; /* the last error needs an administrator, or the resource has been deleted */
 	bool was_busy; /* some poll has found the guest busy */
 };
 

@@ -190,11 +190,13 @@ int move_discard_stale(struct move *move, struct ferry_error *err)
 	move->state.stale_node = "";
 	if (!node[0])
 		return 0;
-	if (!is_superseded(move, node))
+	if (!is_superseded(move, node)) {
+		move->final = true;
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,
 				 "%s is held on %s, and nothing proves that the domain on %s is "
 				 "its successor; destroy the wrong one with virsh",
 				 move->guest->id, node, move->state.node);
+	}
 	return discard(move, node, err);
 }
 
@@ -256,21 +258,25 @@ int move_recover_guest(struct move *move, struct ferry_error *err)
 				 "the state of %s is unknown on a node that does not answer; "
 				 "repair ssh, or see \"A failed migration\" in " DRBD_REPAIR_GUIDE,
 				 id);
-	if (state->copies > 1)
+	if (state->copies > 1) {
+		move->final = true;
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,
 				 "%s has a domain on %u nodes; keep the one that is in use, which "
 				 "with DRBD is on the Primary, and destroy the others with virsh",
 				 id, state->copies);
+	}
 	if (move_has_nowhere_to_go(move))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "Pacemaker would stop %s, because no node can run it; first run: "
 				 "crm node online %s",
 				 id, state->node);
-	if (in_doubt && !move->opts->discard)
+	if (in_doubt && !move->opts->discard) {
+		move->final = true;
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "nothing proves that the memory of %s on %s matches its disk; to "
 				 "give it up and boot the guest, add --discard",
 				 id, state->node);
+	}
 	r = move_discard_stale(move, err);
 	if (r < 0)
 		return r;

@@ -241,10 +241,12 @@ static int unblock(struct move *move, struct ferry_error *err)
 	char node[NAME_SIZE];
 	int r;
 
-	if (!outcome_is_known(move))
+	if (!outcome_is_known(move)) {
+		move->final = true;
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "the outcome of the migration is unknown; see ferry recover %s",
 				 move->guest->id);
+	}
 	if (move->state.incomplete && !move_has_stayed(move))
 		return -EAGAIN;
 	if (!move_is_on(move, self) || !move_is_active(move) || move->state.copies > 1)
@@ -281,6 +283,7 @@ static int settle_once(struct move *move, struct ferry_error *err)
 {
 	int r = move_poll(move, err);
 
+	move->final = r == -ENOENT;
 	if (r < 0 || !is_blocked(move))
 		return r;
 	if (move_is_busy(move) || move->state.unmanaged)
@@ -292,15 +295,6 @@ static int settle_once(struct move *move, struct ferry_error *err)
 	if (r == 0)
 		trace_event("settled", "%s", move->opts->guest);
 	return r;
-}
-
-/*
- * Whether a retry after the error R is useless: the migration is in doubt (-EPERM), the guest has
- * several domains (-EEXIST), or its resource has been deleted (-ENOENT).
- */
-static bool is_final(int r)
-{
-	return r == -EPERM || r == -EEXIST || r == -ENOENT;
 }
 
 int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
@@ -325,7 +319,7 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 			return r;
 		r = settle_once(&move, err);
 		errors = r == -EAGAIN ? 0 : errors + 1;
-		if (r == 0 || is_final(r) || errors == SUPERVISOR_ERRORS_MAX)
+		if (r == 0 || move.final || errors == SUPERVISOR_ERRORS_MAX)
 			return r;
 		if (r != -EAGAIN)
 			log_warning("%s: %s; trying again", opts->guest, err->text);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What ferry status and ferry recover make of the answers of Pacemaker and of the nodes. */
 #include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,12 +13,15 @@
 
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/move/move.h"
+#include "lib/admin/move/scheduler.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
+#include "lib/vm/migration/supervisor.h"
+#include "lib/vm/resource/migration_file.h"
 #include "tests/unit/wrap.h"
 
 static const char cib[] =
@@ -27,7 +31,8 @@ static const char cib[] =
 	"type='drbd'>"
 	"<instance_attributes><nvpair name='drbd_resource' value='r0'/></instance_attributes>"
 	"</primitive></clone><primitive id='vm1' class='ocf' provider='ferry' "
-	"type='vm'/></resources>"
+	"type='vm'><operations><op name='migrate_to' on-fail='block'/></operations>"
+	"</primitive></resources>"
 	"<constraints><rsc_colocation rsc='vm1' with-rsc='c-disk' score='INFINITY'/></constraints>"
 	"</configuration><status><node_state uname='node1' crmd='online'/>"
 	"<node_state uname='node2' crmd='online'><transient_attributes><instance_attributes>%s"
@@ -48,6 +53,9 @@ static struct cluster {
 	int64_t skew_ms; /* of its clock */
 	const char *held_uuid; /* of a domain that is held there, or NULL */
 	int held_epoch;
+	bool blocked; /* by a failed migrate_to */
+	int pin_error;
+	unsigned int rounds; /* of the supervisor */
 } cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
@@ -72,8 +80,13 @@ WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[
 	dprintf(stdio[1],
 		"<pacemaker-result><summary><current_dc with_quorum='true'/></summary>"
 		"<nodes><node name='node2' %s/></nodes><resources>"
-		"<resource id='vm1' managed='true'>%s</resource></resources><failures>",
-		cluster.flags, cluster.stopped ? "" : "<node name='node1' cached='true'/>");
+		"<resource id='vm1' managed='true' failed='%s'>%s</resource></resources><failures>",
+		cluster.flags, cluster.blocked ? "true" : "false",
+		cluster.stopped ? "" : "<node name='node1' cached='true'/>");
+	if (cluster.blocked)
+		dprintf(stdio[1],
+			"<failure op_key='vm1_migrate_to_0' task='migrate_to' "
+			"node='node1' exitcode='1' exitreason='" MIGRATION_CANCELLED "'/>");
 	if (cluster.failure)
 		dprintf(stdio[1],
 			"<failure op_key='disk_start_0' task='start' node='node2' exitcode='1' "
@@ -145,6 +158,38 @@ WRAP(int, history_prune, const char *instance, struct ferry_deadline deadline,
      struct ferry_error *err)
 {
 	return 0;
+}
+
+WRAP(void, deadline_sleep, struct ferry_deadline deadline, int64_t ms)
+{
+}
+
+WRAP(int, supervisor_lock, const char *instance, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	cluster.rounds++;
+	return open("/dev/null", O_RDONLY | O_CLOEXEC);
+}
+
+WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_record,
+     struct ferry_error *err)
+{
+	*ret_record = (struct migration_record){ .phase = MIGRATION_NONE };
+	return 0;
+}
+
+WRAP(int, scheduler_predict, xmlDoc *doc, const struct managed_guest *guest,
+     struct ferry_deadline deadline, struct prediction *ret_prediction, xmlDoc **ret_after,
+     struct ferry_error *err)
+{
+	*ret_prediction = (struct prediction){ .node = "node1" };
+	return 0;
+}
+
+WRAP(int, scheduler_pin, const struct view *view, const struct managed_guest *guest,
+     const char *node, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return file_error("pin", cluster.pin_error, err);
 }
 
 static struct ferry_error error;
@@ -326,6 +371,34 @@ static void test_discard_needs_proof(void **state)
 	assert_int_equal(move_recover(&opts, &result, NULL), -EEXIST);
 }
 
+static void expect_supervisor(const char *guest, int result, unsigned int rounds)
+{
+	const struct move_opts opts = { .guest = guest, .deadline = deadline_in(60000) };
+
+	cluster.blocked = true;
+	cluster.rounds = 0;
+	error_clear(&error);
+	assert_int_equal(move_settle(&opts, -1, &error), result);
+	assert_int_equal(cluster.rounds, rounds);
+}
+
+static void test_supervisor_retries(void **state)
+{
+	static const int errors[] = { -EIO, -ENOENT, -EPERM, -EEXIST };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(errors); i++) {
+		cluster.pin_error = errors[i];
+		expect_supervisor("vm1", errors[i], 5);
+	}
+}
+
+static void test_supervisor_gives_up(void **state)
+{
+	expect_supervisor("deleted", -ENOENT, 1);
+	cluster.held_uuid = "other";
+	expect_supervisor("vm1", -EEXIST, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -344,6 +417,8 @@ int main(void)
 		cmocka_unit_test_setup(test_obstacle_outlasts_cleanup, reset),
 		cmocka_unit_test_setup(test_clocks, reset),
 		cmocka_unit_test_setup(test_discard_needs_proof, reset),
+		cmocka_unit_test_setup(test_supervisor_retries, reset),
+		cmocka_unit_test_setup(test_supervisor_gives_up, reset),
 	};
 
 	return cmocka_run_group_tests_name("recover", tests, NULL, NULL);
