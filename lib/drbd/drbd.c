@@ -169,8 +169,8 @@ int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resour
 	else
 		r = drbd_find_minor(res.out, minor, ret_resource, size);
 	if (r == -ENOENT || r == -ENAMETOOLONG)
-		error_set(err, OCF_ERR_GENERIC, -r,
-			  "/dev/drbd%d: no local DRBD resource has this device", minor);
+		r = error_set(err, OCF_ERR_GENERIC, r == -ENOENT ? ENXIO : -r,
+			      "/dev/drbd%d: no local DRBD resource has this device", minor);
 	run_result_clear(&res);
 	return r;
 }

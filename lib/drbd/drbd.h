@@ -196,7 +196,10 @@ int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline,
 int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_deadline deadline,
 			   struct ferry_error *err);
 
-/* Get the name of the resource that owns /dev/drbdMINOR; -ENOENT if none that is up does. */
+/*
+ * Get the name of the resource that owns /dev/drbdMINOR. Returns -ENXIO if none that is up does;
+ * -ENOENT means that drbdsetup is missing.
+ */
 int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resource, size_t size,
 		     struct ferry_error *err);
 

@@ -44,12 +44,14 @@ tests_unit_util_test_trace_LDFLAGS = $(call wrap, \
 
 UNIT_TESTS += \
 	tests/unit/drbd/test_conf \
+	tests/unit/drbd/test_drbd \
 	tests/unit/drbd/test_drbd9 \
 	tests/unit/drbd/test_dual \
 	tests/unit/drbd/test_events \
 	tests/unit/drbd/test_files \
 	tests/unit/drbd/test_sections \
 	tests/unit/drbd/test_upgrade
+tests_unit_drbd_test_drbd_LDFLAGS = $(call wrap,run)
 
 UNIT_TESTS += \
 	tests/unit/fence/test_fence \

@@ -358,7 +358,7 @@ static int revoke_on_drbd(const struct domxml_disk *disk, bool ours, struct ferr
 	if (r == 0)
 		r = drbd_get_state(resource, deadline, &drbd, &cause);
 	/* The resource is down, or exceeds the limits of one that Ferry could have used. */
-	if (r == -ENOENT || r == -ENAMETOOLONG || r == -EINVAL)
+	if (r == -ENXIO || r == -ENAMETOOLONG || r == -EINVAL)
 		return 0;
 	for (unsigned int i = 0; r == 0 && i < drbd.nvolumes; i++)
 		if (!ours || drbd.volumes[i].minor == (int)minor(st.st_rdev))
