@@ -87,6 +87,7 @@ static int load(struct adoption *adoption, struct ferry_error *err)
 
 int adoption_open(struct adoption *adoption, struct ferry_error *err)
 {
+	const char *name;
 	int r = load(adoption, err);
 
 	if (r < 0)
@@ -94,8 +95,10 @@ int adoption_open(struct adoption *adoption, struct ferry_error *err)
 	if (adoption->guest->kind != GUEST_VIRTUALDOMAIN &&
 	    !adoption_is_unfinished(adoption->guest))
 		return 0;
-	r = job_lock_take(&adoption->lock, adoption->state.name, JOB_ADOPT, adoption->dry_run,
-			  adoption->deadline, err);
+	/* The name is unknown if no node can read the domain XML, which the plan will report. */
+	name = adoption->state.name[0] ? adoption->state.name : adoption->guest->id;
+	r = job_lock_take(&adoption->lock, name, JOB_ADOPT, adoption->dry_run, adoption->deadline,
+			  err);
 	if (r < 0 || adoption->dry_run)
 		return r;
 	/* The plan replaces the whole configuration, so it must be based on one with the lock. */
@@ -369,7 +372,6 @@ static char *format_peers(const struct adoption *adoption)
 
 static void choose_params(struct adoption *adoption, char *const *given)
 {
-
 	adoption->params = g_ptr_array_new_with_free_func(g_free);
 	virtualdomain_translate(adoption->guest->primitive, adoption->params, adoption->lost);
 	if (adoption->gated)
