@@ -135,13 +135,6 @@ int distribute_xml(const struct conversion *conv, const struct convert_opts *opt
 		   struct ferry_error *err);
 
 /*
- * Fail if the guest has left this node before the switch. Between two runs, virsh migrate may have
- * left only its definition and outdated disks here.
- */
-int check_not_moved(const struct conversion *conv, const struct local_domain *guest,
-		    const struct convert_opts *opts, struct ferry_error *err);
-
-/*
  * Remove all by which the vm agent identifies the guest, so that the stop of its resource leaves it
  * running.
  */

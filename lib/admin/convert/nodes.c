@@ -78,19 +78,6 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
 	return attach_drbd(conv, opts, err);
 }
 
-int check_not_moved(const struct conversion *conv, const struct local_domain *guest,
-		    const struct convert_opts *opts, struct ferry_error *err)
-{
-	if (local_domain_is_active(guest) || conversion_switched(conv) > 0)
-		return 0;
-	if (virt_migrated_away(&guest->info) || in_place_guest_is_gone(conv, guest))
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s has been migrated away or undefined; --abort this, and "
-				 "convert it where it is now",
-				 conv->domain);
-	return check_absent_on_peers(conv, NULL, opts->deadline, err);
-}
-
 /*
  * Run the cleanup OP on each peer. With SKIP_LOST, only warn about a peer that is unreachable. An
  * abort can afford that, because no resource of the cluster uses what stays there.

@@ -1,11 +1,31 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The steps of a conversion to DRBD, by a copy or in place. Their tables are at the end. */
+#include <errno.h>
+
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+/*
+ * Fail if the guest has left this node before the switch. Between two runs, virsh migrate may have
+ * left only its definition and outdated disks here.
+ */
+static int check_not_moved(const struct conversion *conv, const struct local_domain *guest,
+			   const struct convert_opts *opts, struct ferry_error *err)
+{
+	if (local_domain_is_active(guest) || conversion_switched(conv) > 0)
+		return 0;
+	if (virt_migrated_away(&guest->info) || in_place_guest_is_gone(conv, guest))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s has been migrated away or undefined; --abort this, and "
+				 "convert it where it is now",
+				 conv->domain);
+	return check_absent_on_peers(conv, NULL, opts->deadline, err);
+}
 
 /*
  * Until the guest has its resources, a reboot takes DRBD down, and anybody may change the domain.
