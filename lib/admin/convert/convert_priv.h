@@ -122,10 +122,6 @@ int retire_replica(struct conversion *conv, const struct convert_opts *opts,
 
 /* nodes.c */
 
-/* Create the DRBD resource on each peer that lacks it, and bring it up there. */
-int create_on_peers(const struct conversion *conv, struct ferry_deadline deadline,
-		    struct ferry_error *err);
-
 /* Run convert_op_absent on each peer that may run the guest. XML may be NULL. */
 int check_absent_on_peers(const struct conversion *conv, const char *xml,
 			  struct ferry_deadline deadline, struct ferry_error *err);
@@ -250,6 +246,10 @@ int save_stopped_firmware(const struct conversion *conv, const struct local_doma
 			  const struct convert_opts *opts, struct ferry_error *err);
 
 /* drbd.c */
+
+/* Create the DRBD resource on each peer that lacks it, and bring it up there. */
+int create_on_peers(const struct conversion *conv, struct ferry_deadline deadline,
+		    struct ferry_error *err);
 
 /* Wait for the end of DRBD's handshake. */
 int await_connection(const struct conversion *conv, struct ferry_deadline deadline,

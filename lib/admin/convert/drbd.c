@@ -7,6 +7,7 @@
 #include <sys/ioctl.h>
 
 #include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/replica/ops.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
@@ -353,4 +354,15 @@ int await_replica(const struct conversion *conv, const struct convert_opts *opts
 	if (total > 0)
 		opts->progress(opts->arg, "Synchronizing", total, total);
 	return 0;
+}
+
+int create_on_peers(const struct conversion *conv, struct ferry_deadline deadline,
+		    struct ferry_error *err)
+{
+	json_auto struct json_object *replica = replica_to_json(&conv->replica);
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		r = node_call(conv->peers[i], &replica_op_create, replica, deadline, NULL, err);
+	return r;
 }

@@ -21,17 +21,6 @@ static int call_peers(const struct conversion *conv, const struct node_op *op,
 	return r;
 }
 
-int create_on_peers(const struct conversion *conv, struct ferry_deadline deadline,
-		    struct ferry_error *err)
-{
-	json_auto struct json_object *replica = replica_to_json(&conv->replica);
-	int r = 0;
-
-	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
-		r = node_call(conv->peers[i], &replica_op_create, replica, deadline, NULL, err);
-	return r;
-}
-
 int check_absent_on_peers(const struct conversion *conv, const char *xml,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
