@@ -190,9 +190,8 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 	if (r < 0)
 		return error_wrap(err, r,
 				  "a peer may be outdated (if DRBD is down there: drbdadm up %s; "
-				  "if it "
-				  "is lost for good: crm resource manage, for the guest, gate and "
-				  "disk)",
+				  "if it is lost for good: crm resource manage, for the guest, "
+				  "gate and disk)",
 				  conv->resource);
 	r = drop_late_definition(conv, &job->guest, opts, err);
 	if (r < 0)

@@ -147,8 +147,7 @@ int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 	if (r < 0)
 		return error_wrap(err, r,
 				  "%s: held on %s, whose disk is out of date, and cannot be "
-				  "migrated "
-				  "back; it can resume there after the resync",
+				  "migrated back; it can resume there after the resync",
 				  worker->vm.domain, worker->target);
 	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 			 "replication of '%s' was lost at the switchover (%s); the guest was "
