@@ -28,6 +28,8 @@ static const struct json_field conversion_fields[] = {
 	{ "undefined", JSON_MEMBER(conversion, undefined), .lenient = true },
 	{ "tracked", JSON_MEMBER(conversion, tracked), .lenient = true },
 	{ "bootable", JSON_MEMBER(conversion, bootable), .lenient = true },
+	{ "tiebreakers", JSON_MEMBER(conversion, ntiebreakers), .max = DRBD_MAX_PEERS,
+	  .sparse = true },
 	{ 0 },
 };
 

@@ -36,6 +36,7 @@ struct conversion {
 	/* DRBD's hosts by their names in the cluster; with a replica, in the order of its hosts */
 	char node[NAME_SIZE], peers[DRBD_MAX_PEERS][NAME_SIZE];
 	unsigned int npeers;
+	unsigned int ntiebreakers; /* without a replica: how many of the last PEERS have no disk */
 	char resource[NAME_SIZE]; /* of DRBD */
 	char instance[NAME_SIZE]; /* the guest's resource, once it has one; else "" */
 	char config[512]; /* the path of that resource's domain XML */
@@ -69,6 +70,8 @@ static inline bool conversion_is_reversed(const struct conversion *conv)
 
 static inline bool conversion_peer_has_disk(const struct conversion *conv, unsigned int peer)
 {
+	if (conv->ntiebreakers > 0)
+		return peer + conv->ntiebreakers < conv->npeers;
 	return replica_host_has_disk(&conv->replica, peer + 1);
 }
 

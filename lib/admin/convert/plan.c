@@ -547,8 +547,11 @@ static int find_drbd_peers(struct conversion *conv, const xmlNode *cib,
 			return r;
 		if (conv->npeers == DRBD_MAX_PEERS)
 			return refuse(conv, err, "is on a DRBD resource with too many hosts");
-		if (strcmp(node, conv->node) != 0)
-			strcpy(conv->peers[conv->npeers++], node);
+		if (strcmp(node, conv->node) == 0)
+			continue;
+		strcpy(conv->peers[conv->npeers++], node);
+		if (i >= conf->nhosts)
+			conv->ntiebreakers++;
 	}
 	if (conv->npeers == 0)
 		return refuse(conv, err, "is on a DRBD resource without a known peer");

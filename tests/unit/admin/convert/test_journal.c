@@ -56,6 +56,19 @@ static void test_format_0_is_upgraded(void **state)
 	assert_int_equal(journal_read("vm1", &conv, NULL), -ENOENT);
 }
 
+static void test_tiebreaker(void **state)
+{
+	ferry_cleanup(conversion_clear) struct conversion old = { 0 }, conv = { 0 };
+
+	assert_int_equal(read_changed("{", "{", &old), 0);
+	assert_true(conversion_peer_has_disk(&old, 1));
+	old.ntiebreakers = 1;
+	assert_int_equal(journal_write(&old, NULL), 0);
+	assert_int_equal(journal_read("vm1", &conv, NULL), 0);
+	assert_true(conversion_peer_has_disk(&conv, 0));
+	assert_false(conversion_peer_has_disk(&conv, 1));
+}
+
 static void test_newer_format(void **state)
 {
 	struct conversion conv = { 0 };
@@ -81,6 +94,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_format_0_is_upgraded),
+		cmocka_unit_test(test_tiebreaker),
 		cmocka_unit_test(test_newer_format),
 		cmocka_unit_test(test_invalid),
 	};
