@@ -37,7 +37,7 @@ bool hypervisor_select(const char *uri)
 
 const struct hypervisor_driver *hypervisor_native(void)
 {
-	return xen_is_dom0() != 0 ? &xen_driver : &qemu_driver;
+	return xen_driver.runs_this_host() != 0 ? &xen_driver : &qemu_driver;
 }
 
 const struct hypervisor_driver *hypervisor_get(void)

@@ -61,6 +61,9 @@ struct hypervisor_driver {
 	const char *native_format; /* for virConnectDomainXMLToNative() */
 	const char *inert_interface; /* an <interface type=> for which that creates no device */
 
+	/* Xen only. Returns 1 if this kernel is its dom0, 0 if not, or -errno. */
+	int (*runs_this_host)(void);
+
 	/*
 	 * Bytes that libvirt rewrites at the end of a save, at most HYPERVISOR_SAVE_HEADER_MAX; or
 	 * 0. finish_save_header() turns the first version into the final one (save.h).

@@ -46,7 +46,7 @@ static int read_number(const char *path, int base, unsigned long long *ret_value
 	return r;
 }
 
-int xen_is_dom0(void)
+static int xen_is_dom0(void)
 {
 	unsigned long long features;
 	int r = read_number(SYSFS "/properties/features", 16, &features);
@@ -378,6 +378,7 @@ const struct hypervisor_driver xen_driver = {
 	.managed_save_dir = "/var/lib/libvirt/libxl/save",
 	.native_format = "xen-xl",
 	.inert_interface = "ethernet",
+	.runs_this_host = xen_is_dom0,
 	.replace_save_xml = xen_replace_save_xml,
 	.is_alive = xen_is_alive,
 	.amend_info = xen_amend_info,
