@@ -152,8 +152,8 @@ static void try_every_point(unsigned int flags, enum fault worst)
 			bool hit = true;
 
 			for (int point = 1; hit; point++) {
-				sprintf(situation, "flags %u, fault %u at %d, abort %d", flags,
-					kind, point, aborting);
+				sprintf(situation, "flags %u, fault %d at %d, abort %d", flags,
+					(int)kind, point, aborting);
 				plan(flags);
 				hit = command(false, kind, point);
 				assert_true(hit || point > 20);
