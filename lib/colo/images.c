@@ -57,6 +57,14 @@ static int count_images(struct json_object *images)
 							     : 0;
 }
 
+/* The IDs by path that RECORD has under KEY. An empty object is added if there are none. */
+static struct json_object *need_images(struct json_object *record, const char *key)
+{
+	struct json_object *images = json_object_object_get(record, key);
+
+	return count_images(images) ? images : json_add_object(record, key);
+}
+
 /* The caller frees *RET_PATH. */
 static int get_path(const struct colo_opts *opts, const struct domxml_disk *disk,
 		    struct ferry_deadline deadline, char **ret_path, struct ferry_error *err)
@@ -521,13 +529,10 @@ static bool add_omitted_file(struct json_object *outdated, const char *known, co
 	return true;
 }
 
-/* Carry the "copies" (see colo_images_mark_copies()) over from OLD to RECORD, and return them. */
-static struct json_object *keep_copies(struct json_object *record, struct json_object *old)
+/* Carry the "copies" (see colo_images_mark_copies()) over from OLD to the new RECORD. */
+static void keep_copies(struct json_object *record, struct json_object *old)
 {
-	struct json_object *copies = json_add_object(record, "copies");
-
-	add_omitted(copies, json_object_object_get(old, "copies"), NULL);
-	return copies;
+	add_omitted(json_add_object(record, "copies"), json_object_object_get(old, "copies"), NULL);
 }
 
 int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
@@ -589,7 +594,7 @@ void colo_images_mark_copies(const char *domain)
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (read_record(domain, &record, &err) == 0 && record) {
-		add_omitted(keep_copies(record, record), json_object_object_get(record, "images"),
+		add_omitted(need_images(record, "copies"), json_object_object_get(record, "images"),
 			    NULL);
 		statefile_write_json(&images_file, domain, record, &err);
 	}
@@ -666,8 +671,6 @@ int colo_images_give_up_disk(const char *domain, const char *path, struct ferry_
 		return r;
 	if (!record)
 		record = new_record();
-	if (!json_object_is_type(json_object_object_get(record, "discarded"), json_type_object))
-		json_add(record, "discarded", json_object_new_object());
-	json_add_string(json_object_object_get(record, "discarded"), path, id);
+	json_add_string(need_images(record, "discarded"), path, id);
 	return statefile_write_json(&images_file, domain, record, err);
 }

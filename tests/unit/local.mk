@@ -203,6 +203,7 @@ tests_unit_container_test_shares_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/colo/test_domain \
 	tests/unit/colo/test_rules
+tests_unit_colo_test_domain_LDFLAGS = $(call wrap, statefile_read_json statefile_write_json)
 tests_unit_colo_test_rules_LDFLAGS = $(call wrap, monitor_call)
 
 UNIT_TESTS += \

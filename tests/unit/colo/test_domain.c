@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The XML of a COLO guest. */
+/* The XML of a COLO guest, and the record of its disks. */
 #include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,6 +11,9 @@
 
 #include "lib/colo/domain.h"
 #include "lib/colo/host.h"
+#include "lib/colo/images.h"
+#include "lib/util/statefile.h"
+#include "tests/unit/wrap.h"
 
 #define DOMAIN(devices) "<domain type='kvm'><name>vm1</name><devices>" devices "</devices></domain>"
 #define DISK(type, source, more) \
@@ -115,6 +118,36 @@ static void versions_and_memory(void **state)
 	assert_true(colo_check_memory(def, false, NULL) < 0);
 }
 
+WRAP(int, statefile_read_json, const struct statefile *file, const char *key,
+     struct json_object **ret_obj, struct ferry_error *err)
+{
+	*ret_obj = json_tokener_parse(mock_ptr_type(const char *));
+	return 0;
+}
+
+WRAP(int, statefile_write_json, const struct statefile *file, const char *key,
+     struct json_object *obj, struct ferry_error *err)
+{
+	const char *copies =
+		json_object_to_json_string_ext(json_object_object_get(obj, "copies"), 0);
+
+	check_expected_ptr(copies);
+	return 0;
+}
+
+/* If the disk "a" is attached again, it must still not get the XML's <backingStore>. */
+static void a_detached_disk_remains_a_copy(void **state)
+{
+	will_return(__wrap_statefile_read_json, "{'format':1,'images':{'a':'1'}}");
+	expect_string(__wrap_statefile_write_json, copies, "{\"a\":\"1\"}");
+	colo_images_mark_copies("vm1");
+
+	will_return(__wrap_statefile_read_json,
+		    "{'format':1,'images':{'b':'2'},'copies':{'a':'1'}}");
+	expect_string(__wrap_statefile_write_json, copies, "{\"a\":\"1\",\"b\":\"2\"}");
+	colo_images_mark_copies("vm1");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -123,6 +156,7 @@ int main(void)
 		cmocka_unit_test(devices),
 		cmocka_unit_test(what_cannot_be_replicated),
 		cmocka_unit_test(versions_and_memory),
+		cmocka_unit_test(a_detached_disk_remains_a_copy),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
