@@ -616,7 +616,7 @@ static int write_format(const struct save *save, struct ferry_error *err)
 	g_autoptr(GError) error = NULL;
 
 	json_add_string(obj, "pre_dump", save->pre_dump);
-	dump_format_to_json(&ct->state.format, obj);
+	json_add_fields(obj, dump_format_fields, &ct->state.format);
 	/* Do not sync the file, because that could write the whole dump to the local disk. */
 	if (!g_file_set_contents_full(path, json_object_to_json_string(obj), -1,
 				      G_FILE_SET_CONTENTS_NONE, 0600, &error))
@@ -975,7 +975,7 @@ static int extract_all(struct container *ct, const struct manifest *manifest, bo
 	if (!format)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
-	ct->state.format = dump_format_from_json(format);
+	json_read_fields(format, dump_format_fields, &ct->state.format, NULL);
 	if (differs)
 		return explain_difference(ct, manifest, err);
 	r = check_shares(ct, manifest, err);

@@ -10,7 +10,6 @@
 #include "lib/owner/cib.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
-#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
@@ -28,37 +27,28 @@ bool container_name_valid(const char *name)
 	       strlen(name) <= CONTAINER_NAME_MAX;
 }
 
-void dump_format_to_json(const struct dump_format *format, struct json_object *obj)
-{
-	json_add_bool(obj, "incremental", format->incremental);
-	json_add_bool(obj, "tcp_established", format->tcp_established);
-	json_add_string(obj, "parameters", format->parameters);
-	json_add_int(obj, "written", format->written_ms);
-	json_add_string(obj, "writable_paths", format->writable_paths);
-	json_add_string(obj, "shared_paths", format->shared_paths);
-	json_add_string(obj, "local_paths", format->local_paths);
-	json_add_string(obj, "disks", format->disks);
-	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
-}
+const struct json_field dump_format_fields[] = {
+	{ "incremental", JSON_MEMBER(dump_format, incremental), .lenient = true },
+	{ "tcp_established", JSON_MEMBER(dump_format, tcp_established), .lenient = true },
+	{ "parameters", JSON_MEMBER(dump_format, parameters), .lenient = true },
+	{ "written", JSON_MEMBER(dump_format, written_ms), .lenient = true },
+	{ "writable_paths", JSON_MEMBER(dump_format, writable_paths), .lenient = true },
+	{ "shared_paths", JSON_MEMBER(dump_format, shared_paths), .lenient = true },
+	{ "local_paths", JSON_MEMBER(dump_format, local_paths), .lenient = true },
+	{ "disks", JSON_MEMBER(dump_format, disks), .lenient = true },
+	{ "apparmor_profile", JSON_MEMBER(dump_format, apparmor_profile), .lenient = true },
+	{ 0 },
+};
 
-struct dump_format dump_format_from_json(struct json_object *obj)
-{
-	struct dump_format format = { .incremental = json_get_bool(obj, "incremental"),
-				      .tcp_established = json_get_bool(obj, "tcp_established") };
-
-	g_strlcpy(format.apparmor_profile, json_get_string(obj, "apparmor_profile"),
-		  sizeof format.apparmor_profile);
-	g_strlcpy(format.parameters, json_get_string(obj, "parameters"), sizeof format.parameters);
-	format.written_ms = json_object_get_int64(json_object_object_get(obj, "written"));
-	g_strlcpy(format.writable_paths, json_get_string(obj, "writable_paths"),
-		  sizeof format.writable_paths);
-	g_strlcpy(format.shared_paths, json_get_string(obj, "shared_paths"),
-		  sizeof format.shared_paths);
-	g_strlcpy(format.disks, json_get_string(obj, "disks"), sizeof format.disks);
-	g_strlcpy(format.local_paths, json_get_string(obj, "local_paths"),
-		  sizeof format.local_paths);
-	return format;
-}
+static const struct json_field state_fields[] = {
+	{ "store", JSON_MEMBER(container_state, store), .lenient = true },
+	{ "fingerprint", JSON_MEMBER(container_state, fingerprint), .lenient = true },
+	{ "dumped", JSON_MEMBER(container_state, dumped), .lenient = true },
+	{ "dumping", JSON_MEMBER(container_state, dumping), .lenient = true },
+	{ "restore_failed", JSON_MEMBER(container_state, restore_failed), .lenient = true },
+	{ "restored", JSON_MEMBER(container_state, restored), .lenient = true },
+	{ 0 },
+};
 
 static bool runtime_valid(const char *name)
 {
@@ -74,16 +64,10 @@ static int parse_state(struct json_object *obj, struct container_state *state,
 			     err) < 0 ||
 	    (meta[0] && run_meta_from_xml(meta, &state->meta, err) < 0))
 		return -EINVAL;
-	g_strlcpy(state->fingerprint, json_get_string(obj, "fingerprint"),
-		  sizeof state->fingerprint);
 	g_strlcpy(state->instance, json_get_string(obj, "instance"), sizeof state->instance);
-	g_strlcpy(state->store, json_get_string(obj, "store"), sizeof state->store);
 	g_strlcpy(state->id, json_get_string(obj, "id"), sizeof state->id);
-	state->dumped = json_get_bool(obj, "dumped");
-	state->dumping = json_get_bool(obj, "dumping");
-	state->restore_failed = json_get_bool(obj, "restore_failed");
-	state->restored = json_get_bool(obj, "restored");
-	state->format = dump_format_from_json(obj);
+	json_read_fields(obj, state_fields, state, NULL);
+	json_read_fields(obj, dump_format_fields, &state->format, NULL);
 	state->pid = json_object_get_int(json_object_object_get(obj, "pid"));
 	state->start_time = json_object_get_uint64(json_object_object_get(obj, "start_time"));
 	state->has_healthcheck = json_get_bool(obj, "healthcheck");
@@ -125,13 +109,8 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 	json_add_string(obj, "runtime", state->runtime);
 	json_add_string(obj, "instance", ct->opts->instance ? ct->opts->instance : state->instance);
 	json_add_string(obj, "meta", meta ? meta : "");
-	json_add_string(obj, "store", state->store);
-	json_add_string(obj, "fingerprint", state->fingerprint);
-	json_add_bool(obj, "dumped", state->dumped);
-	json_add_bool(obj, "dumping", state->dumping);
-	json_add_bool(obj, "restore_failed", state->restore_failed);
-	json_add_bool(obj, "restored", state->restored);
-	dump_format_to_json(&state->format, obj);
+	json_add_fields(obj, state_fields, state);
+	json_add_fields(obj, dump_format_fields, &state->format);
 	json_add_string(obj, "id", state->id);
 	json_add_int(obj, "pid", state->pid);
 	json_add_u64(obj, "start_time", state->start_time);

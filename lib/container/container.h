@@ -14,6 +14,7 @@
 #include "lib/owner/claim.h"
 #include "lib/owner/shared.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/json_fields.h"
 #include "lib/util/statefile.h"
 
 #define CONTAINER_NAME_MAX 96
@@ -136,9 +137,8 @@ struct container {
 	struct owner_shared shared;
 };
 
-/* Add FORMAT's members to OBJ, and read them from there. */
-void dump_format_to_json(const struct dump_format *format, struct json_object *obj);
-struct dump_format dump_format_from_json(struct json_object *obj);
+/* The members of struct dump_format. Reading them cannot fail. */
+extern const struct json_field dump_format_fields[];
 
 bool container_name_valid(const char *name);
 

@@ -196,7 +196,7 @@ UNIT_TESTS += \
 	tests/unit/container/test_parsers \
 	tests/unit/container/test_shares
 tests_unit_container_test_load_LDFLAGS = $(call wrap, \
-	owner_cib_read store_find_for)
+	owner_cib_read store_find_for statefile_read_json statefile_write_json)
 tests_unit_container_test_shares_LDFLAGS = $(call wrap, \
 	g_file_get_contents statx)
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* An owner record that cannot be read says nothing about a container's checkpoint. */
+/* Loading a container's state and its checkpoint. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -27,6 +27,7 @@ WRAP(int, store_find_for, const struct store *store, const char *domain, const c
 	return 0;
 }
 
+/* An owner record that cannot be read says nothing about the checkpoint. */
 static void test_unreadable_record(void **state)
 {
 	static const int results[] = { -ENOENT, -EINVAL, -EBADMSG, -ESTALE, -EPROTONOSUPPORT };
@@ -44,10 +45,43 @@ static void test_unreadable_record(void **state)
 	}
 }
 
+static const char state_text[] =
+	"{'runtime':'crun','instance':'db','meta':'','store':'/s','fingerprint':'f','dumped':true,"
+	"'dumping':false,'restore_failed':true,'restored':false,'incremental':true,"
+	"'tcp_established':false,'parameters':'p','written':1798500000000,'writable_paths':'/w',"
+	"'shared_paths':'/n','local_paths':'/l','disks':'d','apparmor_profile':'a','id':'i',"
+	"'pid':7,'start_time':8,'healthcheck':true}";
+
+WRAP(int, statefile_read_json, const struct statefile *file, const char *key,
+     struct json_object **ret_obj, struct ferry_error *err)
+{
+	*ret_obj = json_tokener_parse(state_text);
+	return 0;
+}
+
+WRAP(int, statefile_write_json, const struct statefile *file, const char *key,
+     struct json_object *obj, struct ferry_error *err)
+{
+	g_autofree char *text = json_write_line(json_object_get(obj));
+
+	assert_string_equal(g_strdelimit(text, "\"", '\''), state_text);
+	return 0;
+}
+
+static void test_state_format(void **state)
+{
+	struct container ct = { .opts = &(struct container_opts){ .name = "redis" } };
+
+	assert_int_equal(container_read_state(&ct, NULL), 0);
+	assert_true(ct.state.dumped && ct.state.format.incremental);
+	assert_int_equal(container_write_state(&ct, NULL), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_unreadable_record),
+		cmocka_unit_test(test_state_format),
 	};
 
 	return cmocka_run_group_tests_name("container_load", tests, NULL, NULL);
