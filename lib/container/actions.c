@@ -227,7 +227,7 @@ static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 
 int container_monitor(const struct container_opts *opts, int *ret_code, struct ferry_error *err)
 {
-	container_auto struct container ct;
+	struct container ct;
 	int r = container_init(&ct, opts, err);
 
 	if (opts->probe)
@@ -633,7 +633,7 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	const struct container_opts *opts = action->opts;
 	ferry_autoclose int lock =
 		statefile_lock(&lock_file, opts->name, LOCK_EX, opts->deadline, err);
-	container_auto struct container ct = { 0 };
+	struct container ct;
 	int r;
 
 	(void)self;

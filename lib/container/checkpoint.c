@@ -49,24 +49,9 @@
 /* When times are compared, allow for clock skew and for the delay between dump and manifest. */
 #define AGE_MARGIN_MS (24 * 3600 * 1000)
 
-/* The pre-dump and the dump are stored as two checkpoints, under different domain names. */
-enum part { PART_PRE_DUMP, PART_DUMP, PART_COUNT };
-
-static const char *part_domain(const struct container *ct, enum part part, char buf[NAME_SIZE])
-{
-	snprintf(buf, NAME_SIZE, "%s@%s", ct->opts->name,
-		 part == PART_DUMP ? "container" : "pre-dump");
-	return buf;
-}
-
 static const char *part_dir(const struct container *ct, enum part part)
 {
 	return part == PART_DUMP ? ct->dump_dir : ct->pre_dump_dir;
-}
-
-static struct store get_store(const struct container *ct)
-{
-	return (struct store){ STORE_DIRECTORY, ct->opts->store };
 }
 
 /*
@@ -104,12 +89,11 @@ static int find_dump(struct container *ct, struct manifest *ret_manifest, struct
 	const struct dump_search search = { owner.nonce, ct->deadline };
 	const struct store_filter authentic = { keyring_accepts, &ct->deadline };
 	const struct store_filter current = { accept_current, &search };
-	const struct store store = get_store(ct);
-	char domain[NAME_SIZE], conflict[OWNER_REASON_SIZE];
+	const char *domain = ct->domains[PART_DUMP];
+	char conflict[OWNER_REASON_SIZE];
 	struct manifest named;
 	bool found;
-	int r = store_find_for(&store, part_domain(ct, PART_DUMP, domain), ct->uuid, &authentic,
-			       ret_manifest, err);
+	int r = store_find_for(&ct->store, domain, ct->uuid, &authentic, ret_manifest, err);
 
 	if (r < 0)
 		return r;
@@ -119,7 +103,7 @@ static int find_dump(struct container *ct, struct manifest *ret_manifest, struct
 		return record_result(r);
 	if (ret_manifest->epoch < owner.epoch || strcmp(ret_manifest->nonce, owner.nonce) == 0)
 		return 0;
-	if (store_find_for(&store, domain, ct->uuid, &current, &named, NULL) == 0) {
+	if (store_find_for(&ct->store, domain, ct->uuid, &current, &named, NULL) == 0) {
 		manifest_clear(ret_manifest);
 		*ret_manifest = named;
 	}
@@ -128,15 +112,12 @@ static int find_dump(struct container *ct, struct manifest *ret_manifest, struct
 
 static int expire_local(const struct container *ct, uint64_t epoch, struct ferry_error *err)
 {
-	const struct store store = get_store(ct);
-	char domain[NAME_SIZE];
-	int r = store_expire(&store, part_domain(ct, PART_DUMP, domain), ct->uuid, epoch, NULL,
-			     NULL, err);
+	int r = store_expire(&ct->store, ct->domains[PART_DUMP], ct->uuid, epoch, NULL, NULL, err);
 
 	if (r < 0)
 		return r;
-	return store_expire(&store, part_domain(ct, PART_PRE_DUMP, domain), ct->uuid, epoch, NULL,
-			    NULL, err);
+	return store_expire(&ct->store, ct->domains[PART_PRE_DUMP], ct->uuid, epoch, NULL, NULL,
+			    err);
 }
 
 static int expire_in_child(void *arg, void *reply, struct ferry_error *err)
@@ -153,11 +134,9 @@ static int expire_in_child(void *arg, void *reply, struct ferry_error *err)
  */
 static void expire_replicas(const struct container *ct, uint64_t epoch)
 {
-	char domain[NAME_SIZE];
-
 	/* A failure is harmless: a node then keeps a checkpoint that the owner record refuses. */
 	for (enum part part = 0; part < PART_COUNT && container_store_is_local(ct->opts); part++)
-		if (ferryd_run_expire(part_domain(ct, part, domain), ct->uuid, epoch,
+		if (ferryd_run_expire(ct->domains[part], ct->uuid, epoch,
 				      deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), NULL) < 0)
 			break;
 }
@@ -179,11 +158,10 @@ static struct catalog_entry newest_replica(const struct container *ct)
 {
 	struct catalog_location newest = { 0 };
 	struct cluster_membership silent;
-	char domain[NAME_SIZE];
 	size_t n;
 
 	if (container_store_is_local(ct->opts))
-		ferryd_run_locate(part_domain(ct, PART_DUMP, domain),
+		ferryd_run_locate(ct->domains[PART_DUMP],
 				  deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), &newest, 1, &n,
 				  &silent, NULL);
 	return newest.entry;
@@ -191,17 +169,15 @@ static struct catalog_entry newest_replica(const struct container *ct)
 
 int container_delete_checkpoints(const struct container *ct, struct ferry_error *err)
 {
-	const struct store store = get_store(ct);
-	char domain[NAME_SIZE];
 	struct store_discard guest = { .epoch = newest_replica(ct).epoch };
 	int r;
 
 	memcpy(guest.uuid, ct->uuid, sizeof guest.uuid);
-	r = store_discard(&store, 1, part_domain(ct, PART_DUMP, domain), &guest, err);
+	r = store_discard(&ct->store, 1, ct->domains[PART_DUMP], &guest, err);
 	if (r < 0)
 		return r;
 	expire_replicas(ct, guest.epoch); /* a dump ends its epoch, but a pre-dump does not */
-	return store_discard(&store, 1, part_domain(ct, PART_PRE_DUMP, domain), &guest, err);
+	return store_discard(&ct->store, 1, ct->domains[PART_PRE_DUMP], &guest, err);
 }
 
 static int read_dump_time(void *arg, void *reply, struct ferry_error *err)
@@ -309,22 +285,21 @@ static int choose_replica_nodes(struct save *save, struct ferry_error *err)
 static int part_begin(const struct save *save, struct part_writer *writer, struct ferry_error *err)
 {
 	const struct container *ct = save->ct;
-	const struct store store = get_store(ct);
 	struct manifest *manifest = &writer->manifest;
 	int r = nonce_generate(manifest->id, err);
 
 	if (r < 0)
 		return r;
-	part_domain(ct, writer->part, manifest->domain);
+	g_strlcpy(manifest->domain, ct->domains[writer->part], sizeof manifest->domain);
 	r = keyring_choose(manifest, ct->deadline, &writer->key, err);
 	if (r < 0)
 		return r;
-	r = store_begin(&store, manifest->domain, manifest->id, save->size, &writer->data, err);
+	r = store_begin(&ct->store, manifest->domain, manifest->id, save->size, &writer->data, err);
 	if (r < 0 || !save->replica_nodes)
 		return r;
 
 	writer->replication = replicate_begin(&(struct replicate_opts){
-		.dir = store.path,
+		.dir = ct->store.path,
 		.domain = manifest->domain,
 		.id = manifest->id,
 		.max_size = save->size,
@@ -835,7 +810,6 @@ static int extract(const struct container *ct, enum part part, const struct mani
 		   struct ferry_error *err)
 {
 	ferry_cleanup(archive_close) struct archive archive = ARCHIVE_INIT;
-	const struct store store = get_store(ct);
 	const char *dir = part_dir(ct, part);
 	struct signing_key key;
 	int r = keyring_verify(manifest, ct->deadline, &key, err);
@@ -848,7 +822,7 @@ static int extract(const struct container *ct, enum part part, const struct mani
 	r = archive_open(&archive, dir, err);
 	if (r < 0)
 		return r;
-	r = store_read(&store, manifest, &key.chunks, archive_extract, &archive, err);
+	r = store_read(&ct->store, manifest, &key.chunks, archive_extract, &archive, err);
 	if (r == -ENOSPC)
 		error_context(err, "%s", dir);
 	if (r < 0)
@@ -884,10 +858,7 @@ static int extract_pre_dump(const struct container *ct, const char *signature,
 {
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
 	struct pre_dump_search search = { .signature = signature };
-	const struct store store = get_store(ct);
-	char domain[NAME_SIZE];
-	int r = store_each(&store, part_domain(ct, PART_PRE_DUMP, domain), match_pre_dump, &search,
-			   err);
+	int r = store_each(&ct->store, ct->domains[PART_PRE_DUMP], match_pre_dump, &search, err);
 
 	if (r == 0 && !search.id[0] && search.fault.code)
 		r = error_copy(err, &search.fault);
@@ -896,8 +867,8 @@ static int extract_pre_dump(const struct container *ct, const char *signature,
 	if (!search.id[0])
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "the checkpoint's pre-dump is missing from %s, or damaged",
-				 store.path);
-	r = store_find(&store, domain, search.id, &manifest, err);
+				 ct->store.path);
+	r = store_find(&ct->store, ct->domains[PART_PRE_DUMP], search.id, &manifest, err);
 	if (r < 0)
 		return r;
 	return extract(ct, PART_PRE_DUMP, &manifest, err);
@@ -1119,13 +1090,11 @@ static bool fetch_part(const struct container *ct, enum part part, const struct 
 	g_autofree struct catalog_location *locations =
 		g_new0(struct catalog_location, LOCATIONS_MAX);
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	const struct store store = get_store(ct);
-	char domain[NAME_SIZE];
+	const char *domain = ct->domains[part];
 	struct cluster_membership silent = { .nnodes = 0 };
 	bool fetched = false;
 	size_t n = 0;
-	int r = ferryd_run_locate(part_domain(ct, part, domain),
-				  deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), locations,
+	int r = ferryd_run_locate(domain, deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), locations,
 				  LOCATIONS_MAX, &n, &silent, &cause);
 
 	if ((r == -ETIMEDOUT && owner->saved) || (r < 0 && expects_replica(ct, owner)))
@@ -1146,8 +1115,8 @@ static bool fetch_part(const struct container *ct, enum part part, const struct 
 			continue;
 		if (replace && !fetched)
 			r = fetch_over(ct, &locations[i], deadline, &err);
-		else if (store_find(&store, domain, entry->id, &local, NULL) < 0)
-			r = ferryd_run_fetch(&locations[i], store.path, deadline, &err);
+		else if (store_find(&ct->store, domain, entry->id, &local, NULL) < 0)
+			r = ferryd_run_fetch(&locations[i], ct->store.path, deadline, &err);
 		else
 			continue;
 		if (r < 0) {

@@ -152,9 +152,12 @@ bool container_store_is_local(const struct container_opts *opts)
 int container_init(struct container *ct, const struct container_opts *opts, struct ferry_error *err)
 {
 	*ct = (struct container){ .opts = opts, .deadline = opts->deadline };
-	ct->staging = g_build_filename(CONTAINER_STAGING, opts->name, NULL);
-	ct->pre_dump_dir = g_build_filename(ct->staging, "pre-dump", NULL);
-	ct->dump_dir = g_build_filename(ct->staging, "dump", NULL);
+	g_snprintf(ct->staging, PATH_MAX, CONTAINER_STAGING "/%s", opts->name);
+	g_snprintf(ct->pre_dump_dir, PATH_MAX, "%s/" PRE_DUMP_SUBDIR, ct->staging);
+	g_snprintf(ct->dump_dir, PATH_MAX, "%s/dump", ct->staging);
+	ct->store = (struct store){ STORE_DIRECTORY, opts->store };
+	g_snprintf(ct->domains[PART_PRE_DUMP], NAME_SIZE, "%s@pre-dump", opts->name);
+	g_snprintf(ct->domains[PART_DUMP], NAME_SIZE, "%s@container", opts->name);
 
 	derive_uuid(opts->name, ct->uuid);
 	memcpy(ct->shared.uuid, ct->uuid, sizeof ct->shared.uuid);
@@ -162,13 +165,6 @@ int container_init(struct container *ct, const struct container_opts *opts, stru
 		snprintf(ct->shared.file, sizeof ct->shared.file, "%s/%s" OWNER_FILE_SUFFIX,
 			 opts->store, opts->name);
 	return container_read_state(ct, err);
-}
-
-void container_clear(struct container *ct)
-{
-	g_free(ct->staging);
-	g_free(ct->pre_dump_dir);
-	g_free(ct->dump_dir);
 }
 
 void container_set_failed(const struct container *ct, bool failed)

@@ -11,6 +11,7 @@
 #include <limits.h>
 #include <sys/types.h>
 
+#include "lib/checkpoint/store.h"
 #include "lib/owner/claim.h"
 #include "lib/owner/shared.h"
 #include "lib/util/cleanup.h"
@@ -24,6 +25,7 @@
 
 /* Each container has a staging directory here, for dumps on their way to and from the store. */
 #define CONTAINER_STAGING STATEFILE_LIB "/container"
+#define PRE_DUMP_SUBDIR "pre-dump"
 
 #define DISCARD_COMMAND "ferry-container discard --name"
 
@@ -124,6 +126,9 @@ struct container_info {
 	int64_t started_ms, finished_ms; /* by the wall clock; 0 if unknown */
 };
 
+/* The pre-dump and the dump are stored as two checkpoints, under different domain names. */
+enum part { PART_PRE_DUMP, PART_DUMP, PART_COUNT };
+
 struct container {
 	const struct container_opts *opts;
 	const struct container_driver *driver;
@@ -133,7 +138,9 @@ struct container {
 	bool retries; /* see container_should_retry() */
 
 	char uuid[UUID_SIZE]; /* derived from the name */
-	char *staging, *pre_dump_dir, *dump_dir;
+	char staging[PATH_MAX], pre_dump_dir[PATH_MAX], dump_dir[PATH_MAX];
+	struct store store; /* checkpoint_store */
+	char domains[PART_COUNT][NAME_SIZE]; /* of its checkpoints */
 	struct owner_shared shared;
 };
 
@@ -144,13 +151,10 @@ bool container_name_valid(const char *name);
 
 /*
  * Read the state of the container that OPTS names. OPTS must outlive CT. A container that was
- * started with other parameters keeps its runtime. Release CT even after an error.
+ * started with other parameters keeps its runtime.
  */
 int container_init(struct container *ct, const struct container_opts *opts,
 		   struct ferry_error *err);
-
-void container_clear(struct container *ct);
-#define container_auto ferry_cleanup(container_clear)
 
 /* Read CT->state again, after another process has changed it. */
 int container_read_state(struct container *ct, struct ferry_error *err);

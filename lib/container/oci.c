@@ -309,19 +309,13 @@ static int oci_create(const struct container *ct, struct ferry_error *err)
 	return launch(ct, false, err);
 }
 
-/* Returns the path of the pre-dump relative to the dump. The caller frees it. */
-static char *parent_path(const struct container *ct)
-{
-	return g_strconcat("..", strrchr(ct->pre_dump_dir, '/'), NULL);
-}
-
 static int oci_restore(const struct container *ct, struct ferry_error *err)
 {
 	g_autofree char *link = g_build_filename(ct->dump_dir, "parent", NULL);
-	g_autofree char *parent = parent_path(ct);
 
 	/* CRIU finds the pre-dump by this link, and a checkpoint's archive has no links. */
-	if (ct->state.format.incremental && symlink(parent, link) < 0 && errno != EEXIST)
+	if (ct->state.format.incremental && symlink("../" PRE_DUMP_SUBDIR, link) < 0 &&
+	    errno != EEXIST)
 		return file_error(link, -errno, err);
 	return launch(ct, true, err);
 }
@@ -338,13 +332,12 @@ static int oci_pre_dump(const struct container *ct, struct ferry_error *err)
 static int oci_dump(const struct container *ct, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) command = command_new(ct->state.runtime);
-	g_autofree char *parent = parent_path(ct);
 	const char *const env[] = { criu_path_variable(ct->state.format.tcp_established), NULL };
 
 	command_add(command, "checkpoint", NULL);
 	add_criu_options(ct, command, ct->dump_dir);
 	if (ct->state.format.incremental)
-		command_add(command, "--parent-path", parent, NULL);
+		command_add(command, "--parent-path", ("../" PRE_DUMP_SUBDIR), NULL);
 	command_add(command, ct->info.id, NULL);
 	return command_run(command, env, ct->deadline, err);
 }

@@ -232,7 +232,7 @@ static int try_criu(const struct container_opts *user, const char *runtime, stru
 					     .store = STORE_DEFAULT,
 					     .deadline = user->deadline };
 	ferry_autoclose int lock = statefile_lock(&trial_lock, "criu", LOCK_EX, opts.deadline, err);
-	container_auto struct container ct = { 0 };
+	struct container ct;
 	int r;
 
 	if (lock < 0)
@@ -282,7 +282,7 @@ static bool check_installed(const char *program, const char *package, struct fin
 
 void container_check_host(const struct container_opts *opts, struct findings *findings)
 {
-	container_auto struct container ct = { 0 };
+	struct container ct;
 	char fingerprint[FINGERPRINT_SIZE];
 	bool complete;
 	int r;
