@@ -553,3 +553,8 @@ int store_discard(const struct store *stores, int n, const char *domain,
 		r = discard_from(&stores[i], domain, guest, err);
 	return r;
 }
+
+bool checkpoint_is_unusable(int r)
+{
+	return r == -EINVAL || r == -EBADMSG || r == -ESTALE || r == -EPROTONOSUPPORT;
+}

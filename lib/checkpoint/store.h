@@ -121,6 +121,13 @@ int store_read(const struct store *store, const struct manifest *manifest,
 	       const struct chunk_mac *mac, int (*write)(void *arg, const void *buf, size_t len),
 	       void *arg, struct ferry_error *err);
 
+/*
+ * Whether the error R is the checkpoint's own, so that a retry is pointless: -EINVAL, -EBADMSG,
+ * -ESTALE (older than its disk) or -EPROTONOSUPPORT (newer format). Errors of libvirt are not,
+ * because they may be transient.
+ */
+bool checkpoint_is_unusable(int r);
+
 /* Remove checkpoint ID of DOMAIN if it exists. Returns -EBUSY while it is being written. */
 int store_remove(const struct store *store, const char *domain, const char *id,
 		 struct ferry_error *err);

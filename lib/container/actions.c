@@ -280,11 +280,11 @@ static int load(struct container *ct, bool migrating, struct ferry_error *err)
 	memcpy(ct->state.fingerprint, fingerprint, sizeof fingerprint);
 	if (r == 0 || (r == -ENOENT && !migrating))
 		return 0;
-	if (!container_is_unusable(r) && !migrating)
+	if (!checkpoint_is_unusable(r) && !migrating)
 		log_warning("%s: its checkpoint is kept; to do without, run: " DISCARD_COMMAND
 			    " %s --checkpoint-store %s --yes",
 			    ct->opts->name, ct->opts->name, ct->opts->store);
-	if (!container_is_unusable(r) || migrating)
+	if (!checkpoint_is_unusable(r) || migrating)
 		return error_copy_as(err, -r, &cause);
 	if (ct->opts->stale_fails)
 		return error_set(err, cause.code, -r, "on_stale='fail': %s; set on_stale=boot",

@@ -60,7 +60,7 @@ static const char *part_dir(const struct container *ct, enum part part)
  */
 static int record_result(int r)
 {
-	return r == -ENOENT || container_is_unusable(r) ? -EREMOTEIO : r;
+	return r == -ENOENT || checkpoint_is_unusable(r) ? -EREMOTEIO : r;
 }
 
 struct dump_search {
@@ -738,11 +738,6 @@ int container_save(struct container *ct, const char *target, struct ferry_error 
 
 /* ---- loading ---- */
 
-bool container_is_unusable(int r)
-{
-	return r == -ESTALE || r == -EBADMSG || r == -EINVAL || r == -EPROTONOSUPPORT;
-}
-
 /* Read the owner record, which needs quorum. *RET_OWNER is zeroed if there is no record. */
 static int read_owner(struct container *ct, const struct run_meta *meta,
 		      struct owner_record *ret_owner, char conflict[OWNER_REASON_SIZE],
@@ -845,7 +840,7 @@ static int match_pre_dump(void *arg, const char *id, const struct manifest *mani
 	struct pre_dump_search *search = arg;
 
 	if (!manifest && !search->fault.code &&
-	    (cause->err == ESTALE || !container_is_unusable(-cause->err)))
+	    (cause->err == ESTALE || !checkpoint_is_unusable(-cause->err)))
 		search->fault = *cause;
 	if (!manifest || strcmp(manifest->signature, search->signature) != 0)
 		return 0;

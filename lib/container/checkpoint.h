@@ -24,12 +24,10 @@ void container_record_checkpoint(struct container *ct);
 
 /*
  * Verify the current checkpoint and extract it, so that the container is held. FINGERPRINT is from
- * container_prepare(). Returns -ENOENT if there is no checkpoint.
+ * container_prepare(). Returns -ENOENT if there is no checkpoint. on_stale applies to the errors
+ * of checkpoint_is_unusable().
  */
 int container_load(struct container *ct, const char *fingerprint, struct ferry_error *err);
-
-/* Whether container_load()'s error R blames the checkpoint, so that on_stale applies. */
-bool container_is_unusable(int r);
 
 /* Whether a dump of the present epoch is known, even if the owner record does not mention it. */
 bool container_has_checkpoint(struct container *ct);

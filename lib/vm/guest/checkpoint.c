@@ -313,8 +313,3 @@ int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 	trace_event("restored", "%s %s", domain, manifest->id);
 	return 0;
 }
-
-bool checkpoint_is_unusable(int r)
-{
-	return r == -EINVAL || r == -EBADMSG || r == -ESTALE || r == -EPROTONOSUPPORT;
-}

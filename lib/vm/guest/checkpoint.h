@@ -71,10 +71,3 @@ int checkpoint_save(struct virt_dom *dom, const struct guest_ctx *ctx,
 int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 		       const struct manifest *manifest, const char *domain, const char *uuid,
 		       struct ferry_deadline deadline, struct ferry_error *err);
-
-/*
- * Whether the error R is the checkpoint's own, so that a retry is pointless: -EINVAL, -EBADMSG,
- * -ESTALE (older than its disk) or -EPROTONOSUPPORT (newer format). Errors of libvirt are not,
- * because they may be transient.
- */
-bool checkpoint_is_unusable(int r);
