@@ -49,7 +49,7 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 	const struct container_params *params = cli_params(cli);
 
 	(void)ret_code;
-	return container_start(&params->container, err);
+	return container_run(CONTAINER_START, &params->container, err);
 }
 
 static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -57,7 +57,7 @@ static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_er
 	const struct container_params *params = cli_params(cli);
 
 	(void)ret_code;
-	return container_migrate_to(&params->container, err);
+	return container_run(CONTAINER_MIGRATE_TO, &params->container, err);
 }
 
 static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -65,7 +65,7 @@ static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_
 	const struct container_params *params = cli_params(cli);
 
 	(void)ret_code;
-	return container_migrate_from(&params->container, err);
+	return container_run(CONTAINER_MIGRATE_FROM, &params->container, err);
 }
 
 static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -79,7 +79,7 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 		return r;
 	if (invalid.code)
 		log_warning("%s; stopping the container anyway", invalid.text);
-	return container_stop(&params.container, err);
+	return container_run(CONTAINER_STOP, &params.container, err);
 }
 
 static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -137,7 +137,7 @@ static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error
 	if (!params.yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the container's memory will be lost; confirm with --yes");
-	return container_discard(&params.container, err);
+	return container_run(CONTAINER_DISCARD, &params.container, err);
 }
 
 static const struct cli_verb verbs[] = {

@@ -365,16 +365,6 @@ static int activate(struct container *ct, bool migrating, struct ferry_error *er
 	return wait_healthy(ct, err);
 }
 
-static int start(struct container *ct, struct ferry_error *err)
-{
-	return activate(ct, false, err);
-}
-
-static int migrate_from(struct container *ct, struct ferry_error *err)
-{
-	return activate(ct, true, err);
-}
-
 /* ---- stop and migrate_to ---- */
 
 struct save_call {
@@ -622,8 +612,19 @@ static int discard(struct container *ct, struct ferry_error *err)
 
 /* ---- running an action ---- */
 
+static int dispatch(struct container *ct, enum container_action action, struct ferry_error *err)
+{
+	if (action == CONTAINER_STOP)
+		return stop(ct, err);
+	if (action == CONTAINER_MIGRATE_TO)
+		return migrate_to(ct, err);
+	if (action == CONTAINER_DISCARD)
+		return discard(ct, err);
+	return activate(ct, action == CONTAINER_MIGRATE_FROM, err);
+}
+
 struct action {
-	int (*fn)(struct container *ct, struct ferry_error *err);
+	enum container_action id;
 	const struct container_opts *opts;
 };
 
@@ -643,52 +644,27 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, -lock, "another action is still running");
 	r = container_init(&ct, opts, err);
 	if (r == 0)
-		r = container_check_resource(&ct, action->fn == start, err);
+		r = container_check_resource(&ct, action->id == CONTAINER_START, err);
 	/* The container belongs to another resource of the same name, so this one is stopped. */
-	if (r == -EEXIST && action->fn == stop) {
+	if (r == -EEXIST && action->id == CONTAINER_STOP) {
 		error_clear(err);
 		return 0;
 	}
 	/* Pacemaker fences the node if a stop fails. */
-	ct.retries = action->fn == stop;
+	ct.retries = action->id == CONTAINER_STOP;
 	owner_shared_set_caching(&ct.shared, true);
 	if (r == 0)
 		r = reload(&ct, err);
 	if (r == 0)
-		r = action->fn(&ct, err);
+		r = dispatch(&ct, action->id, err);
 	flock(lock, LOCK_UN); /* a child that hangs on the store has inherited the lock */
 	return r;
 }
 
-/* Run ACTION in a detached worker, so that killing the helper does not interrupt CRIU. */
-static int run_action(struct action action, struct ferry_error *err)
+int container_run(enum container_action action, const struct container_opts *opts,
+		  struct ferry_error *err)
 {
-	int r = detach_run(run_locked, &action, err);
+	int r = detach_run(run_locked, &(struct action){ action, opts }, err);
 
-	return error_wrap(err, r, "%s", action.opts->name);
-}
-
-int container_start(const struct container_opts *opts, struct ferry_error *err)
-{
-	return run_action((struct action){ start, opts }, err);
-}
-
-int container_stop(const struct container_opts *opts, struct ferry_error *err)
-{
-	return run_action((struct action){ stop, opts }, err);
-}
-
-int container_migrate_to(const struct container_opts *opts, struct ferry_error *err)
-{
-	return run_action((struct action){ migrate_to, opts }, err);
-}
-
-int container_migrate_from(const struct container_opts *opts, struct ferry_error *err)
-{
-	return run_action((struct action){ migrate_from, opts }, err);
-}
-
-int container_discard(const struct container_opts *opts, struct ferry_error *err)
-{
-	return run_action((struct action){ discard, opts }, err);
+	return error_wrap(err, r, "%s", opts->name);
 }

@@ -5,19 +5,20 @@
 #include "lib/container/container.h"
 #include "lib/util/findings.h"
 
-int container_start(const struct container_opts *opts, struct ferry_error *err);
+enum container_action {
+	CONTAINER_START,
+	CONTAINER_STOP,
+	CONTAINER_MIGRATE_TO,
+	CONTAINER_MIGRATE_FROM,
+	CONTAINER_DISCARD, /* delete the checkpoints and the held dump, unless it is running */
+};
 
-int container_stop(const struct container_opts *opts, struct ferry_error *err);
+/* Run ACTION in a detached worker, so that killing the helper does not interrupt CRIU. */
+int container_run(enum container_action action, const struct container_opts *opts,
+		  struct ferry_error *err);
 
 /* Sets *RET_CODE to an OCF code, and ERR to the reason for a degraded one. */
 int container_monitor(const struct container_opts *opts, int *ret_code, struct ferry_error *err);
-
-int container_migrate_to(const struct container_opts *opts, struct ferry_error *err);
-
-int container_migrate_from(const struct container_opts *opts, struct ferry_error *err);
-
-/* Delete the checkpoints of a container that is not running, and its held dump. */
-int container_discard(const struct container_opts *opts, struct ferry_error *err);
 
 /* validate.c */
 

@@ -9,13 +9,6 @@
 
 #include "lib/util/ocf.h"
 
-static struct json_object *get_object(struct json_object *parent, const char *key)
-{
-	struct json_object *value = json_object_object_get(parent, key);
-
-	return json_object_is_type(value, json_type_object) ? value : NULL;
-}
-
 static struct json_object *find_namespace(struct json_object *config, const char *type)
 {
 	struct json_object *list =
@@ -78,10 +71,10 @@ bool bundle_is_writable_bind(struct json_object *mount)
 int bundle_adapt(struct json_object *config, const char *bundle, const char *cgroup,
 		 const char *netns, struct ferry_error *err)
 {
-	struct json_object *process = get_object(config, "process");
+	struct json_object *process = json_object_object_get(config, "process");
 	struct json_object *mounts = json_object_object_get(config, "mounts");
 
-	if (!process || !bundle_root(config)[0])
+	if (!json_object_is_type(process, json_type_object) || !bundle_root(config)[0])
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "process or root.path is missing; see runc-spec(8)");
 	if (!find_namespace(config, "pid") || !find_namespace(config, "mount"))

@@ -6,24 +6,19 @@
 #include "lib/container/driver.h"
 #include "lib/util/ocf.h"
 
-static void add_word(GPtrArray *command, const char *word)
-{
-	g_ptr_array_insert(command, (int)command->len - 1, g_strdup(word));
-}
-
 GPtrArray *command_new(const char *program)
 {
 	GPtrArray *command = g_ptr_array_new_with_free_func(g_free);
 
 	g_ptr_array_add(command, NULL);
-	add_word(command, program);
+	command_add(command, program, NULL);
 	return command;
 }
 
 void command_add_all(GPtrArray *command, const char *const words[])
 {
 	for (; *words; words++)
-		add_word(command, *words);
+		g_ptr_array_insert(command, (int)command->len - 1, g_strdup(*words));
 }
 
 char **command_split(const char *text)

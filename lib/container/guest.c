@@ -235,8 +235,7 @@ static int undo_dump(struct container *ct, struct ferry_error *err)
 		container_write_state(ct, NULL);
 	}
 	criu_explain(ct->info.criu_dir, CRIU_RESTORE_LOG, err);
-	error_context(err, "cannot restore it after the failed export");
-	return r;
+	return error_wrap(err, r, "cannot restore it after the failed export");
 }
 
 static int restore_or_start(const struct owner_guest *guest, struct ferry_error *err)

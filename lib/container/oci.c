@@ -46,10 +46,9 @@ static int read_config(const char *dir, struct json_object **ret_config, struct 
 	*ret_config = json_read_object(text, len, err);
 	if (*ret_config)
 		return 0;
-	error_context(err, "config.json");
 	if (err)
 		err->code = OCF_ERR_INSTALLED;
-	return -EINVAL;
+	return error_wrap(err, -EINVAL, "config.json");
 }
 
 static bool has_own_network(const struct container *ct, struct json_object *config)
