@@ -85,21 +85,11 @@ static int await(const struct colo_action *action, uint64_t serial, status_test 
 	}
 }
 
-static int set_goal(const char *domain, enum colo_goal goal, uint64_t *ret_serial,
-		    struct ferry_error *err)
-{
-	int r = colo_goal_write(domain, goal, ret_serial, err);
-
-	if (r == 0)
-		colo_supervisor_wake(domain);
-	return r;
-}
-
 static int reach(const struct colo_action *action, enum colo_goal goal, status_test test,
 		 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	uint64_t serial;
-	int r = set_goal(action->opts.domain, goal, &serial, err);
+	int r = colo_goal_write(action->opts.domain, goal, &serial, err);
 
 	if (r < 0)
 		return r;
@@ -170,13 +160,6 @@ static int check_name_is_free(const struct colo_opts *opts, struct ferry_error *
 	return r;
 }
 
-static int set_standby(const struct colo_action *action, struct ferry_error *err)
-{
-	uint64_t serial;
-
-	return set_goal(action->opts.domain, COLO_GOAL_STANDBY, &serial, err);
-}
-
 int colo_start(const struct colo_action *action, struct ferry_error *err)
 {
 	const struct colo_opts *opts = &action->opts;
@@ -206,24 +189,19 @@ int colo_promote(const struct colo_action *action, struct ferry_error *err)
 	return reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
 }
 
-struct shutdown {
-	const struct colo_opts *opts;
-	struct ferry_deadline deadline;
-};
-
 static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
 {
-	const struct shutdown *shutdown = arg;
+	const struct colo_action *shutdown = arg;
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
 	struct virt_info info;
 	int r;
 
 	(void)reply;
-	r = virt_open_local(shutdown->opts->hypervisor, shutdown->deadline, &conn, err);
+	r = virt_open_local(shutdown->opts.hypervisor, shutdown->deadline, &conn, err);
 	if (r < 0)
 		return r;
-	r = virt_lookup(conn, shutdown->opts->domain, &dom, err);
+	r = virt_lookup(conn, shutdown->opts.domain, &dom, err);
 	if (r < 0)
 		return r;
 	if (!dom)
@@ -246,12 +224,12 @@ static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
 static int shut_down(const struct colo_action *action, bool started, struct ferry_error *err)
 {
 	const char *domain = action->opts.domain;
-	struct shutdown shutdown = { &action->opts,
-				     deadline_reserve(action->deadline, KILL_SHARE, KILL_MAX_MS) };
+	struct colo_action shutdown = *action;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	enum colo_disk disk;
 	int r = 0;
 
+	shutdown.deadline = deadline_reserve(action->deadline, KILL_SHARE, KILL_MAX_MS);
 	if (started)
 		r = reach(action, COLO_GOAL_SHUT_DOWN, is_alone, shutdown.deadline, &cause);
 	shutdown.deadline = deadline_min(shutdown.deadline, action->shutdown_timeout_s * 1000LL);
@@ -283,7 +261,7 @@ static int hand_over(const struct colo_action *action, struct ferry_error *err)
 	uint64_t serial;
 	int r;
 
-	r = set_goal(action->opts.domain, goal, &serial, err);
+	r = colo_goal_write(action->opts.domain, goal, &serial, err);
 	if (r < 0)
 		return r;
 	r = await(action, serial, has_no_guest, deadline, err);
@@ -314,16 +292,15 @@ int colo_demote(const struct colo_action *action, struct ferry_error *err)
 	/* A node that is about to stop is not synchronized again. */
 	if (r < 0 || action->self_stops)
 		return r;
-	return set_standby(action, err);
+	return colo_goal_write(domain, COLO_GOAL_STANDBY, NULL, err);
 }
 
 static int end_supervisor(const struct colo_action *action, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_min(action->deadline, EXIT_TIMEOUT_MS);
-	uint64_t serial;
 
 	if (colo_supervisor_pid(action->opts.domain) &&
-	    set_goal(action->opts.domain, COLO_GOAL_EXIT, &serial, NULL) == 0)
+	    colo_goal_write(action->opts.domain, COLO_GOAL_EXIT, NULL, NULL) == 0)
 		while (colo_supervisor_pid(action->opts.domain) && !deadline_passed(deadline))
 			deadline_sleep(deadline, POLL_MS);
 	return kill_supervisor(action, err);
@@ -431,7 +408,7 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 		return 0;
 	/* A demote leaves its goal in place if it expects a stop, but that stop has not come. */
 	if (goal != COLO_GOAL_STANDBY) {
-		r = set_standby(action, err);
+		r = colo_goal_write(domain, COLO_GOAL_STANDBY, NULL, err);
 		if (r < 0)
 			return r;
 	}

@@ -135,11 +135,17 @@ int colo_goal_write(const char *domain, enum colo_goal goal, uint64_t *ret_seria
 		    struct ferry_error *err)
 {
 	json_auto struct json_object *obj = json_object_new_object();
+	const uint64_t serial = (uint64_t)g_get_monotonic_time();
+	int r;
 
-	*ret_serial = (uint64_t)g_get_monotonic_time();
+	if (ret_serial)
+		*ret_serial = serial;
 	json_add_string(obj, "goal", colo_goal_name(goal));
-	json_add_u64(obj, "serial", *ret_serial);
-	return write_reserved(&goal_file, domain, obj, err);
+	json_add_u64(obj, "serial", serial);
+	r = write_reserved(&goal_file, domain, obj, err);
+	if (r == 0)
+		colo_supervisor_wake(domain);
+	return r;
 }
 
 int colo_status_read(const char *domain, struct colo_status *ret_status, struct ferry_error *err)

@@ -40,8 +40,8 @@ int colo_disk_write(const char *domain, enum colo_disk disk, const char *peer,
 bool colo_disk_has_other_peer(const char *domain, const char *peer);
 
 /*
- * Read and write the goal. Each write has a new serial. While the resource is stopped, reading
- * returns -ENOENT and leaves ERR untouched.
+ * Read and write the goal. Each write has a new serial (RET_SERIAL may be NULL there), and wakes
+ * the supervisor. While the resource is stopped, reading returns -ENOENT and leaves ERR untouched.
  */
 int colo_goal_read(const char *domain, enum colo_goal *ret_goal, uint64_t *ret_serial,
 		   struct ferry_error *err);
