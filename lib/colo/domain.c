@@ -84,11 +84,6 @@ void colo_domain_check(const struct domxml *def, const char *xml, struct finding
 			  def->name, COLO_MAX_INTERFACES);
 }
 
-static void set(xmlNode *node, const char *name, const char *value)
-{
-	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
-}
-
 /*
  * Let QEMU serve the interface, with one queue and no offloads. filter-rewriter computes whole
  * checksums, which the host would otherwise complete a second time.
@@ -98,10 +93,10 @@ static void derive_interface(xmlNode *interface)
 	static const char *const offloads[] = { "csum", "gso", "tso4", "tso6", "ecn", "ufo" };
 	xmlNode *driver = xml_need_child(interface, "driver");
 
-	set(driver, "name", "qemu");
+	xml_set(driver, "name", "qemu");
 	xmlUnsetProp(driver, BAD_CAST "queues");
 	for (size_t i = 0; i < G_N_ELEMENTS(offloads); i++)
-		set(xml_need_child(driver, "host"), offloads[i], "off");
+		xml_set(xml_need_child(driver, "host"), offloads[i], "off");
 }
 
 static void add_incoming(xmlNode *root)
@@ -112,8 +107,8 @@ static void add_incoming(xmlNode *root)
 		commandline = xmlNewChild(root, NULL, BAD_CAST "commandline", NULL);
 		xmlSetNs(commandline, xmlNewNs(commandline, BAD_CAST QEMU_URI, BAD_CAST "qemu"));
 	}
-	set(xmlNewChild(commandline, NULL, BAD_CAST "arg", NULL), "value", "-incoming");
-	set(xmlNewChild(commandline, NULL, BAD_CAST "arg", NULL), "value", "defer");
+	xml_add(commandline, "arg", "value", "-incoming", NULL);
+	xml_add(commandline, "arg", "value", "defer", NULL);
 }
 
 int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struct ferry_error *err)
@@ -128,7 +123,7 @@ int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struc
 	root = xmlDocGetRootElement(doc);
 	disks = xml_xpath_nodes(root, DISKS);
 	for (size_t i = 0; disks[i]; i++) {
-		set(xml_need_child(disks[i], "driver"), "error_policy", "stop");
+		xml_set(xml_need_child(disks[i], "driver"), "error_policy", "stop");
 		xmlUnsetProp(xml_child(disks[i], "driver"), BAD_CAST "rerror_policy");
 	}
 	interfaces = xml_xpath_nodes(root, INTERFACES "[starts-with(model/@type, 'virtio')]");
@@ -136,7 +131,7 @@ int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struc
 		derive_interface(interfaces[i]);
 	tpms = xml_xpath_nodes(root, "devices/tpm/backend[@type='emulator']");
 	for (size_t i = 0; tpms[i]; i++)
-		set(tpms[i], "persistent_state", "yes");
+		xml_set(tpms[i], "persistent_state", "yes");
 
 	xml_remove_all(root, INCOMING);
 	xml_remove_all(root, COMMANDLINE "[not(*)]");

@@ -539,8 +539,7 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 		       enum colo_images_use use, struct ferry_deadline deadline)
 {
 	json_auto struct json_object *record = new_record(), *old = NULL;
-	struct json_object *images = json_object_new_object(), *known = NULL;
-	struct json_object *outdated = json_object_new_object();
+	struct json_object *images, *outdated, *known = NULL;
 	struct ferry_error err = FERRY_ERROR_INIT;
 	bool omits = false;
 	int r;
@@ -550,8 +549,8 @@ int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 	json_add_string(record, "uuid", def->uuid);
 	json_add_string(record, "nvram", def->firmware.nvram);
 	json_add_string(record, "tpm", def->firmware.tpm);
-	json_add(record, "images", images);
-	json_add(record, "outdated", outdated);
+	images = json_add_object(record, "images");
+	outdated = json_add_object(record, "outdated");
 	keep_copies(record, old);
 	r = list_images(opts, def, use == COLO_IMAGES_RUNNING ? known : NULL, images, deadline,
 			&err);
@@ -640,7 +639,7 @@ int colo_images_forget(const char *domain, struct ferry_error *err)
 	json_add_string(record, "uuid", json_get_string(old, "uuid"));
 	keep_copies(record, old);
 	/* Without this empty list, the disks in the config file would count as the guest's. */
-	json_add(record, "images", json_object_new_object());
+	json_add_object(record, "images");
 	json_add_bool(record, "forgotten", true);
 	return statefile_write_json(&images_file, domain, record, err);
 }

@@ -262,28 +262,17 @@ int colo_qemu_inspect(struct colo_qemu *qemu, uint64_t *ret_version, struct ferr
 
 /* Yank */
 
-static bool has_replication_port(const struct colo_opts *opts, int fd,
-				 int (*get_name)(int, struct sockaddr *, socklen_t *))
+static bool has_replication_port(const struct colo_opts *opts, int fd, bool remote)
 {
-	struct sockaddr_storage address = { 0 };
-	socklen_t len = sizeof address;
+	struct sockaddr_storage storage = { 0 };
+	struct sockaddr *address = (struct sockaddr *)&storage;
+	socklen_t len = sizeof storage;
+	const int r = remote ? getpeername(fd, address, &len) : getsockname(fd, address, &len);
 	char port[NI_MAXSERV];
 
-	return get_name(fd, (struct sockaddr *)&address, &len) == 0 &&
-	       address.ss_family != AF_UNIX &&
-	       getnameinfo((struct sockaddr *)&address, len, NULL, 0, port, sizeof port,
-			   NI_NUMERICSERV) == 0 &&
+	return r == 0 && storage.ss_family != AF_UNIX &&
+	       getnameinfo(address, len, NULL, 0, port, sizeof port, NI_NUMERICSERV) == 0 &&
 	       g_ascii_strtoull(port, NULL, 10) - opts->port < COLO_PORTS;
-}
-
-static int get_local_name(int fd, struct sockaddr *address, socklen_t *len)
-{
-	return getsockname(fd, address, len);
-}
-
-static int get_peer_name(int fd, struct sockaddr *address, socklen_t *len)
-{
-	return getpeername(fd, address, len);
 }
 
 /*
@@ -301,8 +290,8 @@ static void shut_down_sockets(const struct colo_qemu *qemu)
 		ferry_autoclose int fd =
 			(int)syscall(SYS_pidfd_getfd, pidfd, atoi(entry->d_name), 0);
 
-		if (fd >= 0 && (has_replication_port(qemu->opts, fd, get_local_name) ||
-				has_replication_port(qemu->opts, fd, get_peer_name)))
+		if (fd >= 0 && (has_replication_port(qemu->opts, fd, false) ||
+				has_replication_port(qemu->opts, fd, true)))
 			shutdown(fd, SHUT_RDWR);
 	}
 }
@@ -606,23 +595,18 @@ int colo_primary_listen(struct colo_qemu *qemu, const char *self, struct ferry_e
 	return s.r;
 }
 
-int colo_secondary_connect(struct colo_qemu *qemu, const char *peer, struct ferry_error *err)
+static void connect_interfaces(struct script *s, const char *peer)
 {
-	SCRIPT(s);
-
-	add_tls(&s);
-	add_tcp_chardevs(&s, peer, false);
-	await(&s, chardevs_are_connected, "the TLS handshake");
-	for (unsigned int i = 0; i < s.devices->ninterfaces; i++) {
-		qmp(&s, "chardev-add", "'id':'" ID "null%u','backend':{'type':'null','data':{}}",
-		    i);
-		add_filter(&s, i, "redirector", ID "filter-input",
+	add_tcp_chardevs(s, peer, false);
+	await(s, chardevs_are_connected, "the TLS handshake");
+	for (unsigned int i = 0; i < s->devices->ninterfaces; i++) {
+		qmp(s, "chardev-add", "'id':'" ID "null%u','backend':{'type':'null','data':{}}", i);
+		add_filter(s, i, "redirector", ID "filter-input",
 			   "'queue':'tx','indev':'" ID "input%u','outdev':'" ID "null%u'", i, i);
-		add_filter(&s, i, "redirector", ID "filter-output",
+		add_filter(s, i, "redirector", ID "filter-output",
 			   "'queue':'rx','outdev':'" ID "secondary%u'", i);
-		add_filter(&s, i, "rewriter", REWRITER, "'queue':'all'");
+		add_filter(s, i, "rewriter", REWRITER, "'queue':'all'");
 	}
-	return s.r;
 }
 
 /*
@@ -663,10 +647,13 @@ static void add_secondary_disk(struct script *s, unsigned int i)
 	    i, i, i, active, i, hidden, node);
 }
 
-int colo_secondary_listen(struct colo_qemu *qemu, const char *self, struct ferry_error *err)
+int colo_secondary_prepare(struct colo_qemu *qemu, const char *self, const char *peer,
+			   struct ferry_error *err)
 {
 	SCRIPT(s);
 
+	add_tls(&s);
+	connect_interfaces(&s, peer);
 	qmp(&s, "nbd-server-start", "'addr':{'type':'inet','data':{'host':'%s','port':'%u'}}%s",
 	    self, s.opts->port + PORT_NBD, tls_creds(&s, true));
 	for (unsigned int i = 0; i < s.devices->ndisks; i++) {

@@ -59,8 +59,8 @@ void colo_qemu_yank(struct colo_qemu *qemu);
 
 /* Synchronization, in this order. SELF and PEER are numeric addresses. */
 int colo_primary_listen(struct colo_qemu *qemu, const char *self, struct ferry_error *err);
-int colo_secondary_connect(struct colo_qemu *qemu, const char *peer, struct ferry_error *err);
-int colo_secondary_listen(struct colo_qemu *qemu, const char *self, struct ferry_error *err);
+int colo_secondary_prepare(struct colo_qemu *qemu, const char *self, const char *peer,
+			   struct ferry_error *err);
 int colo_primary_copy_disks(struct colo_qemu *qemu, const char *peer, struct ferry_error *err);
 int colo_primary_copy_memory(struct colo_qemu *qemu, const char *peer, struct ferry_error *err);
 int colo_primary_switch_over(struct colo_qemu *qemu, struct ferry_error *err);

@@ -425,7 +425,7 @@ static void send_message(struct supervisor *sv)
 
 	if (!group_joined(sv->group))
 		g_clear_pointer(&sv->sent, g_free);
-	if (!text || g_strcmp0(text, sv->sent) == 0)
+	if (g_strcmp0(text, sv->sent) == 0)
 		return;
 	g_clear_pointer(&sv->sent, g_free);
 	if (group_send(sv->group, text, strlen(text), NULL) == 0) {
@@ -609,10 +609,7 @@ static int receive(struct supervisor *sv, struct ferry_error *err)
 	r = check_sizes(sv, err);
 	if (r < 0)
 		return r;
-	r = colo_secondary_connect(&sv->qemu, status->peer.address, err);
-	if (r < 0)
-		return r;
-	r = colo_secondary_listen(&sv->qemu, status->self.address, err);
+	r = colo_secondary_prepare(&sv->qemu, status->self.address, status->peer.address, err);
 	if (r < 0)
 		return r;
 	r = set_disk(sv, COLO_DISK_INCONSISTENT, err);
@@ -883,14 +880,12 @@ static int hand_over(struct supervisor *sv, struct ferry_error *err)
 	r = attach_qemu(sv, err);
 	if (r == 0)
 		r = colo_primary_checkpoint(&sv->qemu, err);
+	if (r == 0 && get_nvram_stamp(sv) != sv->status.nvram_stamp)
+		r = error_set(err, OCF_ERR_GENERIC, EAGAIN,
+			      "the guest has changed its UEFI variables");
 	if (r < 0) {
 		sv->status.broken = true;
 		return r;
-	}
-	if (get_nvram_stamp(sv) != sv->status.nvram_stamp) {
-		sv->status.broken = true;
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "the guest has changed its UEFI variables");
 	}
 	r = destroy(sv, "handing the guest over", err);
 	if (r < 0)
