@@ -323,11 +323,22 @@ with_xml() {
 	witness_ticks r0 5
 	admin "crm resource clear vm1" >/dev/null 2>&1
 }
-restore_xml() { on "$to" 'cat /etc/ferry/vm1.xml' | on -i "$at" 'cat >/etc/ferry/vm1.xml'; }
+restore_xml() {
+	for node in "$at" "$to"; do
+		guest_xml vm1 r0 | on -i "$node" 'cat >/etc/ferry/vm1.xml'
+	done
+}
 on "$at" 'truncate -s 1M /srv/tools.iso'
 with_xml "s|</devices>|<disk type='file' device='disk'><source file='/srv/tools.iso'/>\
 <target dev='vdb' bus='virtio'/><readonly/></disk>&|"
-predicts "an image that only one node has" fails "tools.iso is not on this node" restore_xml
+share_image() {
+	on "$to" 'truncate -s 1M /srv/tools.iso'
+	on "$at" 'cat /etc/ferry/vm1.xml' | on -i "$to" 'cat >/etc/ferry/vm1.xml'
+}
+predicts "an image that only one node has" fails "tools.iso is not on this node" share_image
+restore_xml
+ok "status reports a disk that the XML no longer has" \
+	status_is vm1 '.attention | any(test("runs it with vdb .*which its XML lacks"))'
 
 on "$at" 'ln -s /usr/bin/qemu-system-x86_64 /usr/local/bin/qemu-system-x86_64'
 with_xml "/<emulator/d; s|</devices>|<emulator>/usr/local/bin/qemu-system-x86_64</emulator>&|"
