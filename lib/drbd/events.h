@@ -155,7 +155,6 @@ enum drbd_repair {
 	DRBD_REPAIR_MISMATCH, /* a verification has found blocks that differ */
 	DRBD_REPAIR_STANDALONE,
 	DRBD_REPAIR_SPLIT_BRAIN,
-	DRBD_REPAIR_STALLED, /* the only peer is connected and Outdated, and no resync begins */
 };
 
 enum drbd_repair drbd_repair_needed(const struct drbd_state *state);

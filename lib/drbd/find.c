@@ -134,19 +134,26 @@ const struct drbd_peer *drbd_find_unfollowed_primary(const struct drbd_state *st
 	return NULL;
 }
 
+/* The first peer in that ROLE for one of whose volumes MATCHES is true, or NULL. */
+static const struct drbd_peer *find_peer(const struct drbd_state *state, enum drbd_role role,
+					 bool (*matches)(const struct drbd_peer_volume *))
+{
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		const struct drbd_peer *peer = &state->peers[i];
+
+		for (unsigned int j = 0; j < peer->nvolumes; j++)
+			if (peer->role == role && matches(&peer->volumes[j]))
+				return peer;
+	}
+	return NULL;
+}
+
 static const struct drbd_peer *find_secondary(const struct drbd_state *state,
 					      bool (*matches)(const struct drbd_peer_volume *))
 {
 	if (state->role != DRBD_SECONDARY || state->npeers < 2)
 		return NULL;
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		const struct drbd_peer *peer = &state->peers[i];
-
-		for (unsigned int j = 0; j < peer->nvolumes; j++)
-			if (peer->role == DRBD_SECONDARY && matches(&peer->volumes[j]))
-				return peer;
-	}
-	return NULL;
+	return find_peer(state, DRBD_SECONDARY, matches);
 }
 
 static bool exchanges_bitmaps(const struct drbd_peer_volume *volume)
@@ -167,6 +174,13 @@ static bool stays_outdated(const struct drbd_peer_volume *volume)
 const struct drbd_peer *drbd_find_outdated_peer(const struct drbd_state *state)
 {
 	return find_secondary(state, stays_outdated);
+}
+
+bool drbd_resync_seems_cancelled(const struct drbd_state *state)
+{
+	if (state->role == DRBD_PRIMARY)
+		return find_peer(state, DRBD_SECONDARY, stays_outdated) != NULL;
+	return find_peer(state, DRBD_PRIMARY, exchanges_bitmaps) != NULL;
 }
 
 static bool keeps_marks(const struct drbd_peer_volume *volume)

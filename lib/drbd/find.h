@@ -22,6 +22,13 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 bool drbd_volume_is_left_behind(const struct drbd_volume *volume, const struct drbd_peer *peer);
 
 /*
+ * Whether this Primary leaves a connected peer Outdated, or this Secondary waits for its Primary's
+ * bitmap. Either alone is normal for a while. If both are true, DRBD has cancelled the resync on
+ * the Primary only: see "Stalled resyncs" in doc/design/drbd9.md.
+ */
+bool drbd_resync_seems_cancelled(const struct drbd_state *state);
+
+/*
  * The following functions find a peer of a Secondary that has several. They return a pointer into
  * STATE, or NULL. See "Stalled resyncs" in doc/design/drbd9.md.
  */

@@ -328,23 +328,6 @@ bool drbd_standalone(const struct drbd_state *state)
 	return state->exists && state->npeers == 0; /* 8.4 announces it as "destroy connection" */
 }
 
-/*
- * Whether this Primary's only peer is connected and Outdated, and gets no resync. With more peers,
- * the monitor ends such a stall: see "Stalled resyncs" in doc/design/drbd9.md.
- */
-static bool resync_is_stalled(const struct drbd_state *state)
-{
-	const struct drbd_peer *peer = &state->peers[0];
-
-	if (state->role != DRBD_PRIMARY || state->npeers != 1 || !peer->connected)
-		return false;
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (peer->volumes[i].disk == DRBD_OUTDATED &&
-		    strcmp(peer->volumes[i].replication, "Established") == 0)
-			return true;
-	return false;
-}
-
 enum drbd_repair drbd_repair_needed(const struct drbd_state *state)
 {
 	if (state->last_attempt == DRBD_ATTEMPT_SPLIT_BRAIN)
@@ -353,8 +336,6 @@ enum drbd_repair drbd_repair_needed(const struct drbd_state *state)
 	if (drbd_standalone(state) && state->last_attempt != DRBD_ATTEMPT_NO_ADDRESS &&
 	    state->last_attempt != DRBD_ATTEMPT_PROTOCOL_ERROR)
 		return DRBD_REPAIR_STANDALONE;
-	if (resync_is_stalled(state))
-		return DRBD_REPAIR_STALLED;
 	return mismatch_kib(state) > 0 ? DRBD_REPAIR_MISMATCH : DRBD_REPAIR_NONE;
 }
 

@@ -11,6 +11,7 @@
 #include "lib/checkpoint/store.h"
 #include "lib/colo/colo.h"
 #include "lib/drbd/drbd.h"
+#include "lib/drbd/find.h"
 #include "lib/util/bounded.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/io.h"
@@ -190,6 +191,7 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	json_add_bool(obj, "current", drbd_follows_primary(&owner->drbd));
 	json_add_string(obj, "problem", problem);
 	json_add_int(obj, "repair", drbd_repair_needed(&owner->drbd));
+	json_add_bool(obj, "cancelled", drbd_resync_seems_cancelled(&owner->drbd));
 	for (unsigned int i = 0; owner->drbd.npeers > 1 && i < owner->drbd.npeers; i++)
 		if (g_str_equal(owner->drbd.peers[i].connection, "StandAlone"))
 			json_add_string(obj, "standalone", owner->drbd.peers[i].name);

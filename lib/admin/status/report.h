@@ -18,7 +18,7 @@
  * failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970
  *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
- *               and during a resync "percent"
+ *               "cancelled" (drbd_resync_seems_cancelled()), and during a resync "percent"
  *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
  *   off_drbd    a message, if the domain writes to a disk that DRBD does not replicate
  *   events      the latest milestones (timeline.h) or, with the argument "log", trace events

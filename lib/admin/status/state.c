@@ -401,7 +401,24 @@ static void locate(const struct view *view, const struct managed_guest *guest,
 	state->placed &= believed && strcmp(believed->name, state->node) == 0;
 }
 
-static void describe_repair(const struct managed_guest *guest, struct guest_state *state)
+/* Whether both the Primary and a Secondary report drbd_resync_seems_cancelled(). */
+static bool resync_is_cancelled(const struct view *view, const struct managed_guest *guest)
+{
+	bool primary = false, secondary = false;
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		struct json_object *drbd = state_replica(VIEW_NODE(view, i), guest);
+
+		if (json_get_bool(drbd, "primary"))
+			primary |= json_get_bool(drbd, "cancelled");
+		else
+			secondary |= json_get_bool(drbd, "cancelled");
+	}
+	return primary && secondary;
+}
+
+static void describe_repair(const struct view *view, const struct managed_guest *guest,
+			    struct guest_state *state)
 {
 	char *hint = state->repair_hint;
 	const size_t size = sizeof state->repair_hint;
@@ -419,7 +436,7 @@ static void describe_repair(const struct managed_guest *guest, struct guest_stat
 		snprintf(hint, size,
 			 "DRBD has detected a split brain: see \"A split brain\" "
 			 "in " DRBD_REPAIR_GUIDE);
-	else if (state->repair == DRBD_REPAIR_STALLED)
+	else if (resync_is_cancelled(view, guest))
 		snprintf(hint, size, "see \"A resync that does not begin\" in " DRBD_REPAIR_GUIDE);
 }
 
@@ -460,7 +477,7 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 	}
 	locate(view, guest, &domains, state);
 	read_other_links(view, guest, state);
-	describe_repair(guest, state);
+	describe_repair(view, guest, state);
 	state->history = timeline_summarize(timeline);
 }
 

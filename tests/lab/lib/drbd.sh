@@ -162,3 +162,44 @@ repair_split_brain() {
 	documented "$1" 'drbdadm connect --discard-my-data r0' || return
 	if cstate_is "$2" StandAlone; then documented "$2" 'drbdadm connect r0'; fi
 }
+
+# cancel_resync RESOURCE VICTIM PRIMARY: make a split brain, and repair it so that DRBD 9 cancels
+# the resync. The kernel now and then runs a starved thread after all, hence the loop.
+cancel_resync() {
+	for _ in 1 2 3 4 5 6; do
+		on "$2" "$FERRY_LAB/node/split-brain diverge $1 $3" &&
+			on "$3" "drbdadm disconnect $1:$2" &&
+			on "$2" "$FERRY_LAB/node/split-brain discard $1 $3" &&
+			on "$3" "$FERRY_LAB/node/split-brain connect-slowly $1 $2" || return
+		wait_until "the resync" 10 redundant "$1" && continue
+		prints replication:WFBitMapT on "$2" "drbdsetup status $1"
+		return
+	done
+	return 1
+}
+
+# resync_is_cancelled NODE: true if ferry status there says so
+resync_is_cancelled() { prints "A resync that does not begin" on "$1" 'ferry status; true'; }
+
+# restart_resync RESOURCE VICTIM PRIMARY: follow that section of recover.md
+restart_resync() {
+	restart_command=$(sed -n "s/^    \(drbdadm invalidate-remote .*\) r0:node2/\1 $1:$2/p" \
+		"$FERRY_LAB/../../doc/howto/recover.md")
+	on "$3" "${restart_command:-false}" && wait_until "the resync" 60 redundant "$1"
+}
+
+# test_cancelled_resync RESOURCE VICTIM PRIMARY: vm1 runs on PRIMARY
+test_cancelled_resync() {
+	cancelled_block="$FERRY_LAB/node/split-brain read $1"
+	admin 'crm_attribute --name maintenance-mode --update true'
+	wait_dc_idle 60
+	ok "cancelled resync: the victim waits for a bitmap" cancel_resync "$@"
+	admin 'crm_attribute --name maintenance-mode --delete' >/dev/null
+	wait_dc_idle 60
+	ok "cancelled resync: ferry status names the procedure" resync_is_cancelled "$3"
+	ferry "$2" recover vm1
+	expect_result "cancelled resync: so does ferry recover" 1 "A resync that does not begin"
+	is "cancelled resync: the victim still has its write" "$(on "$2" "$cancelled_block")" 1
+	ok "cancelled resync: the procedure ends it" restart_resync "$@"
+	is "cancelled resync: that write is discarded" "$(on "$2" "$cancelled_block")" 0
+}

@@ -53,19 +53,16 @@ ok "the cluster settles" wait_dc_idle 30
 ok "its CIB does not bring its ban back" ban_exempts "$at" r0 "$peer"
 is "the guest stays on the data that was chosen" "$(locate_resource vm1)" "$peer"
 ok "the split brain is reported" wait_until "the attribute" 60 split_is_published
-is_stalled() { prints "A resync that does not begin" on "$peer" 'ferry status 2>/dev/null'; }
+repaired_or_cancelled() { redundant r0 || resync_is_cancelled "$peer"; }
 repair() {
-	for _ in 1 2 3 4 5; do
-		repair_split_brain "$at" "$peer" || return
-		wait_until "the resync" 20 redundant r0 && return
-		is_stalled || return
-		documented "$at" 'drbdadm disconnect r0' || return
-		documented "$at" 'drbdadm connect r0' || return
-		wait_until "the split brain" 30 cstate_is "$at" StandAlone || return
-	done
-	return 1
+	repair_split_brain "$at" "$peer" || return
+	wait_until "the resync" 60 repaired_or_cancelled || return
+	redundant r0 || restart_resync r0 "$at" "$peer"
 }
 ok "the procedures that ferry status names repair it" repair
+if [ "$FERRY_LAB_DRBD" = 9 ]; then
+	test_cancelled_resync r0 "$at" "$peer"
+fi
 ok "the guest continues to write" witness_ticks r0 5
 ok "it has kept running: $(witness_since r0 "$since")" witness_since r0 "$since"
 test_end

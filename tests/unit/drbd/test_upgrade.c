@@ -179,9 +179,18 @@ static void test_resync_that_does_not_begin(void **state)
 	feed(&drbd, "connection peer-node-id:0 conn-name:n1 connection:Connected role:Secondary");
 	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:WFBitMapS peer-disk:Outdated");
 	feed(&drbd, "-");
-	assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_NONE);
+	assert_false(drbd_resync_seems_cancelled(&drbd));
 	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Established out-of-sync:5120");
-	assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_STALLED);
+	assert_true(drbd_resync_seems_cancelled(&drbd));
+
+	/* The other end. A replica that is merely left behind waits for no bitmap. */
+	feed(&drbd, "resource role:Secondary");
+	feed(&drbd, "device volume:0 disk:Outdated");
+	feed(&drbd, "connection peer-node-id:0 role:Primary");
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 peer-disk:UpToDate");
+	assert_false(drbd_resync_seems_cancelled(&drbd));
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:WFBitMapT");
+	assert_true(drbd_resync_seems_cancelled(&drbd));
 }
 
 int main(void)
