@@ -166,7 +166,8 @@ tests_unit_vm_guest_test_checkpoint_LDFLAGS = $(call wrap, \
 tests_unit_vm_guest_test_host_errors_LDFLAGS = $(call wrap, \
 	drbd_conf_load)
 tests_unit_vm_guest_test_shutdown_LDFLAGS = $(call wrap, \
-	virt_find_instance virt_instance_start virt_shutdown deadline_sleep)
+	virt_find_instance virt_instance_start virt_shutdown deadline_sleep virt_destroy \
+	virt_instance_wait_gone)
 
 UNIT_TESTS += \
 	tests/unit/vm/resource/test_migration_record \

@@ -16,6 +16,7 @@
 #include "lib/vm/guest/resume_policy_file.h"
 
 #define SHUTDOWN_REPEAT_MS 3000 /* a booting guest misses shutdown requests */
+#define SEARCH_RETRY_MS 200
 #define SEAL_TIMEOUT_MS 10000
 
 /* The context of domain_ops. */
@@ -80,15 +81,19 @@ int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	pid_t pid = virt_find_instance(info->name, info->uuid);
 	uint64_t start_time = 0;
-	int r;
+	pid_t pid = find_instance(info, &start_time);
+	int r = virt_destroy(dom, err);
 
-	if (pid > 0 && virt_instance_start(pid, &start_time) < 0)
-		pid = 0;
-	r = virt_destroy(dom, err);
 	if (r < 0)
 		return r;
+	/* A failed search does not prove that the instance is gone. */
+	while (pid < 0 && !deadline_passed(deadline)) {
+		deadline_sleep(deadline, SEARCH_RETRY_MS);
+		pid = find_instance(info, &start_time);
+	}
+	if (pid < 0)
+		return virt_find_error(pid, err);
 	if (pid > 0) {
 		r = virt_instance_wait_gone(pid, start_time, deadline, err);
 		if (r < 0)
