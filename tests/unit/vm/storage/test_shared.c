@@ -15,7 +15,7 @@
 #include "lib/vm/storage/storage_priv.h"
 #include "tests/unit/wrap.h"
 
-static int read_result, refusals;
+static int read_result, refusals, resource_result, conf_result;
 static enum drbd_role role;
 
 WRAP(int, stat, const char *path, struct stat *st)
@@ -27,14 +27,14 @@ WRAP(int, stat, const char *path, struct stat *st)
 WRAP(int, drbd_resource_of, int minor, struct ferry_deadline deadline, char *ret_resource,
      size_t size, struct ferry_error *err)
 {
-	return 0;
+	return resource_result;
 }
 
 WRAP(int, drbd_conf_load, const char *resource, struct ferry_deadline deadline,
      struct drbd_conf *ret, struct ferry_error *err)
 {
 	*ret = (struct drbd_conf){ .nvolumes = 2 };
-	return 0;
+	return conf_result;
 }
 
 WRAP(int, drbd_get_state, const char *resource, struct ferry_deadline deadline,
@@ -92,11 +92,24 @@ static void test_no_answer(void **state)
 	assert_int_equal(check(-EINVAL, DRBD_PRIMARY), -EIO);
 }
 
+static void test_unknown_volumes(void **state)
+{
+	conf_result = -EINVAL;
+	assert_int_equal(check(0, DRBD_PRIMARY), -EIO);
+	conf_result = 0;
+	resource_result = -ETIMEDOUT;
+	assert_int_equal(check(0, DRBD_PRIMARY), -EIO);
+	resource_result = -ENXIO; /* an answer: the resource is down */
+	assert_int_equal(check(0, DRBD_ROLE_UNKNOWN), 0);
+	resource_result = 0;
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_no_record),
 		cmocka_unit_test(test_no_answer),
+		cmocka_unit_test(test_unknown_volumes),
 	};
 
 	return cmocka_run_group_tests_name("shared", tests, NULL, NULL);
