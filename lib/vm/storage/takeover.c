@@ -239,7 +239,6 @@ int takeover_run(const struct vm_opts *opts, const char *migration, const char *
 		.create_deadline = deadline_in(CREATE_TIMEOUT_MS),
 	};
 	ferry_autoclose int lock = -1;
-	const struct virt_api *libvirt;
 	struct drbd_state state;
 	bool quorate;
 	int r = vm_ctx_init(&takeover.vm, &takeover.opts, err);
@@ -252,7 +251,7 @@ int takeover_run(const struct vm_opts *opts, const char *migration, const char *
 	/* Load the libraries before the downtime, and at the normal priority. */
 	quorum_query(&quorate, NULL);
 	gate_resource_state(opts->gate);
-	virt_api_get(&libvirt, NULL);
+	virt_api_load(NULL);
 	proc_set_urgent(true);
 	r = drbd_watch_open(opts->gate, &takeover.watch, err);
 	if (r < 0)

@@ -9,6 +9,7 @@
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
 
+#include "lib/util/dynlib.h"
 #include "lib/util/error.h"
 
 /* clang-format off */
@@ -106,20 +107,21 @@
 #define VIRT_API_QEMU(X) X(virDomainQemuMonitorCommand)
 
 struct virt_api {
-#define VIRT_API_MEMBER(name) __typeof__(&name) name;
-	VIRT_API_CORE(VIRT_API_MEMBER)
-	VIRT_API_QEMU(VIRT_API_MEMBER)
-#undef VIRT_API_MEMBER
+	VIRT_API_CORE(DYNLIB_MEMBER)
+	VIRT_API_QEMU(DYNLIB_MEMBER)
 };
 
-/* Load libvirt on the first call. The table lives as long as the process. Returns 0 or -errno. */
-int virt_api_get(const struct virt_api **ret_api, struct ferry_error *err);
+/* Filled by virt_api_load(). virt_open() calls that, so whoever has a handle can use the table. */
+extern struct virt_api libvirt;
+
+/* Load libvirt, unless that has been done. Returns 0 or -errno. */
+int virt_api_load(struct ferry_error *err);
 
 /*
  * Set ERR to "CONTEXT: message" from this thread's last libvirt error. Returns -ENOENT for
  * VIR_ERR_NO_DOMAIN, otherwise -EIO.
  */
-int virt_api_error(const struct virt_api *libvirt, struct ferry_error *err, const char *context);
+int virt_api_error(struct ferry_error *err, const char *context);
 
 /* The virErrorNumber of this thread's last error, or 0. */
-int virt_api_errno(const struct virt_api *libvirt);
+int virt_api_errno(void);

@@ -20,21 +20,22 @@
 static int volume_capacity(struct virt_dom *dom, const struct domxml_disk *disk,
 			   uint64_t *ret_bytes, struct ferry_error *err)
 {
-	const struct virt_api *api = dom->api;
 	virStoragePoolPtr pool =
-		api->virStoragePoolLookupByName(api->virDomainGetConnect(dom->dom), disk->pool);
-	virStorageVolPtr volume = pool ? api->virStorageVolLookupByName(pool, disk->source) : NULL;
+		libvirt.virStoragePoolLookupByName(libvirt.virDomainGetConnect(dom->dom),
+						   disk->pool);
+	virStorageVolPtr volume =
+		pool ? libvirt.virStorageVolLookupByName(pool, disk->source) : NULL;
 	virStorageVolInfo info;
 	int r = 0;
 
-	if (!volume || api->virStorageVolGetInfo(volume, &info) < 0)
-		r = virt_api_error(api, err, "cannot get the size");
+	if (!volume || libvirt.virStorageVolGetInfo(volume, &info) < 0)
+		r = virt_api_error(err, "cannot get the size");
 	else
 		*ret_bytes = info.capacity;
 	if (volume)
-		api->virStorageVolFree(volume);
+		libvirt.virStorageVolFree(volume);
 	if (pool)
-		api->virStoragePoolFree(pool);
+		libvirt.virStoragePoolFree(pool);
 	return r;
 }
 
@@ -43,10 +44,10 @@ int virt_block_capacity(struct virt_dom *dom, const struct domxml_disk *disk, ui
 {
 	virDomainBlockInfo info;
 
-	if (disk->pool[0] && dom->api->virDomainGetID(dom->dom) == (unsigned int)-1)
+	if (disk->pool[0] && libvirt.virDomainGetID(dom->dom) == (unsigned int)-1)
 		return volume_capacity(dom, disk, ret_bytes, err);
-	if (dom->api->virDomainGetBlockInfo(dom->dom, disk->target, &info, 0) < 0)
-		return virt_api_error(dom->api, err, "cannot get the size");
+	if (libvirt.virDomainGetBlockInfo(dom->dom, disk->target, &info, 0) < 0)
+		return virt_api_error(err, "cannot get the size");
 	*ret_bytes = info.capacity;
 	return 0;
 }
@@ -62,8 +63,8 @@ int virt_block_copy(struct virt_dom *dom, const char *target, const struct virt_
 					.type = VIR_TYPED_PARAM_ULLONG,
 					.value.ul = (unsigned long long)copy->bandwidth_mib << 20 };
 
-	if (dom->api->virDomainBlockCopy(dom->dom, target, xml, &bandwidth, 1, flags) < 0)
-		return virt_api_error(dom->api, err, "cannot begin the copy");
+	if (libvirt.virDomainBlockCopy(dom->dom, target, xml, &bandwidth, 1, flags) < 0)
+		return virt_api_error(err, "cannot begin the copy");
 	return 0;
 }
 
@@ -71,10 +72,10 @@ int virt_block_progress(struct virt_dom *dom, const char *target, uint64_t *ret_
 			uint64_t *ret_total, struct ferry_error *err)
 {
 	virDomainBlockJobInfo info;
-	int r = dom->api->virDomainGetBlockJobInfo(dom->dom, target, &info, 0);
+	int r = libvirt.virDomainGetBlockJobInfo(dom->dom, target, &info, 0);
 
 	if (r < 0)
-		return virt_api_error(dom->api, err, "cannot query the copy");
+		return virt_api_error(err, "cannot query the copy");
 	*ret_done = r ? info.cur : 0;
 	*ret_total = r ? info.end : 0;
 	return r;
@@ -91,9 +92,9 @@ int virt_block_flush(struct virt_dom *dom, struct ferry_error *err)
 
 int virt_block_end(struct virt_dom *dom, const char *target, bool pivot, struct ferry_error *err)
 {
-	if (dom->api->virDomainBlockJobAbort(dom->dom, target,
-					     pivot ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0) < 0)
-		return virt_api_error(dom->api, err, pivot ? "cannot pivot" : "cannot cancel");
+	if (libvirt.virDomainBlockJobAbort(dom->dom, target,
+					   pivot ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0) < 0)
+		return virt_api_error(err, pivot ? "cannot pivot" : "cannot cancel");
 	return 0;
 }
 
@@ -103,16 +104,16 @@ int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *re
 	static const char location[] =
 		"self::*[@type='logical']/source/name | "
 		"self::*[@type='dir' or @type='fs' or @type='netfs']/target/path";
-	virStoragePoolPtr pool = conn->api->virStoragePoolLookupByName(conn->conn, name);
+	virStoragePoolPtr pool = libvirt.virStoragePoolLookupByName(conn->conn, name);
 	ferry_autofree char *xml = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *node;
 	int r;
 
-	if (pool && conn->api->virStoragePoolIsActive(pool) == 1)
-		xml = conn->api->virStoragePoolGetXMLDesc(pool, 0);
+	if (pool && libvirt.virStoragePoolIsActive(pool) == 1)
+		xml = libvirt.virStoragePoolGetXMLDesc(pool, 0);
 	if (pool)
-		conn->api->virStoragePoolFree(pool);
+		libvirt.virStoragePoolFree(pool);
 	if (!xml)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "no such storage pool is active; see virsh pool-list");
@@ -130,16 +131,15 @@ int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *re
 int virt_get_volume_path(struct virt_conn *conn, const char *pool, const char *name,
 			 char **ret_path, struct ferry_error *err)
 {
-	const struct virt_api *api = conn->api;
-	virStoragePoolPtr handle = api->virStoragePoolLookupByName(conn->conn, pool);
-	virStorageVolPtr volume = handle ? api->virStorageVolLookupByName(handle, name) : NULL;
+	virStoragePoolPtr handle = libvirt.virStoragePoolLookupByName(conn->conn, pool);
+	virStorageVolPtr volume = handle ? libvirt.virStorageVolLookupByName(handle, name) : NULL;
 	int r;
 
-	*ret_path = volume ? api->virStorageVolGetPath(volume) : NULL;
-	r = *ret_path ? 0 : virt_api_error(api, err, name);
+	*ret_path = volume ? libvirt.virStorageVolGetPath(volume) : NULL;
+	r = *ret_path ? 0 : virt_api_error(err, name);
 	if (volume)
-		api->virStorageVolFree(volume);
+		libvirt.virStorageVolFree(volume);
 	if (handle)
-		api->virStoragePoolFree(handle);
+		libvirt.virStoragePoolFree(handle);
 	return r;
 }

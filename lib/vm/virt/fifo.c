@@ -203,7 +203,7 @@ static void *call_thread(void *arg)
 
 	/* libvirt's last error is thread-local. */
 	if (fifo->call(fifo) < 0)
-		fifo->result = virt_api_error(fifo->api, &fifo->error, "libvirt");
+		fifo->result = virt_api_error(&fifo->error, "libvirt");
 	io_write_all(fifo->done_fd, &one, sizeof one);
 	return NULL;
 }

@@ -10,7 +10,6 @@
 #define FIFO_PATH_SIZE 128
 
 struct virt_fifo {
-	const struct virt_api *api;
 	virDomainPtr dom; /* save */
 	char *dxml; /* save: replaces the XML in the image; may be NULL */
 	virConnectPtr conn; /* restore */

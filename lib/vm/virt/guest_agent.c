@@ -44,9 +44,9 @@ static int send_command(const struct virt_dom *dom, enum virt_agent_command comm
 
 	switch (command) {
 	case VIRT_AGENT_FREEZE:
-		return dom->api->virDomainFSFreeze(dom->dom, NULL, 0, 0);
+		return libvirt.virDomainFSFreeze(dom->dom, NULL, 0, 0);
 	case VIRT_AGENT_THAW:
-		return dom->api->virDomainFSThaw(dom->dom, NULL, 0, 0);
+		return libvirt.virDomainFSThaw(dom->dom, NULL, 0, 0);
 	case VIRT_AGENT_SET_TIME:
 		break;
 	}
@@ -54,15 +54,15 @@ static int send_command(const struct virt_dom *dom, enum virt_agent_command comm
 	 * A starting or busy agent would receive an outdated time. Wait for it with a harmless
 	 * command before reading the clock.
 	 */
-	if (dom->api->virDomainGetTime(dom->dom, &seconds, &ns, 0) < 0)
+	if (libvirt.virDomainGetTime(dom->dom, &seconds, &ns, 0) < 0)
 		return -1;
 	/*
 	 * Do not use VIR_DOMAIN_TIME_SYNC: it reads the guest's RTC, which was also stopped if its
 	 * <timer> has track='guest'.
 	 */
 	now = wall_ms();
-	return dom->api->virDomainSetTime(dom->dom, now / 1000,
-					  (unsigned int)(now % 1000) * 1000000, 0);
+	return libvirt.virDomainSetTime(dom->dom, now / 1000, (unsigned int)(now % 1000) * 1000000,
+					0);
 }
 
 int virt_agent_wait_s(int left_ms)
@@ -78,7 +78,7 @@ int virt_agent_wait_s(int left_ms)
  */
 static int channel_state(const struct virt_dom *dom)
 {
-	ferry_autofree char *xml = dom->api->virDomainGetXMLDesc(dom->dom, 0);
+	ferry_autofree char *xml = libvirt.virDomainGetXMLDesc(dom->dom, 0);
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *target;
 
@@ -123,16 +123,16 @@ static int send_with_retry(const struct virt_dom *dom, const struct agent_reques
 		bool waited, unanswered, may_be_freezing, no_agent;
 		int code;
 
-		dom->api->virDomainAgentSetResponseTimeout(dom->dom, seconds, 0);
+		libvirt.virDomainAgentSetResponseTimeout(dom->dom, seconds, 0);
 		if (send_command(dom, request->command) >= 0)
 			return 0;
-		code = virt_api_errno(dom->api);
+		code = virt_api_errno();
 		waited = now_ms() - start >= IMMEDIATE_ERROR_MS;
 		unanswered = code == VIR_ERR_AGENT_UNRESPONSIVE || code == AGENT_COMMAND_TIMEOUT;
 		may_be_freezing = waited && request->command == VIRT_AGENT_FREEZE;
 		no_agent = !waited && deadline_passed(connect_deadline);
 		if (!unanswered || may_be_freezing || no_agent)
-			return virt_api_error(dom->api, err, "guest agent");
+			return virt_api_error(err, "guest agent");
 		deadline_sleep(request->deadline, RETRY_MS);
 	}
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "guest agent did not respond in time");
@@ -161,25 +161,23 @@ static int agent_child(void *arg, void *reply, struct ferry_error *err)
 	 * The timeout is per domain and would affect other clients. The previous value cannot be
 	 * queried, so restore the default.
 	 */
-	dom->api->virDomainAgentSetResponseTimeout(dom->dom,
-						   VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK, 0);
+	libvirt.virDomainAgentSetResponseTimeout(dom->dom, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK,
+						 0);
 	return r;
 }
 
 int virt_agent(struct virt_dom *dom, enum virt_agent_command command,
 	       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	ferry_autofree char *uri =
-		dom->api->virConnectGetURI(dom->api->virDomainGetConnect(dom->dom));
+	ferry_autofree char *uri = libvirt.virConnectGetURI(libvirt.virDomainGetConnect(dom->dom));
 	struct agent_request request = { .uri = uri,
-					 .name = dom->api->virDomainGetName(dom->dom),
+					 .name = libvirt.virDomainGetName(dom->dom),
 					 .command = command,
 					 .deadline = deadline };
 	int r;
 
 	if (!request.uri || !request.name)
-		return virt_api_error(dom->api, err,
-				      "cannot get the connection URI or domain name");
+		return virt_api_error(err, "cannot get the connection URI or domain name");
 	r = bounded("guest agent command", agent_child, &request, NULL, 0, deadline, err);
 	if (r == -ETIMEDOUT) { /* the child may have been killed before it reset the timeout */
 		request.reset_only = true;
@@ -191,19 +189,14 @@ int virt_agent(struct virt_dom *dom, enum virt_agent_command command,
 
 bool virt_is_frozen(struct virt_dom *dom)
 {
-	ferry_autofree char *xml =
-		dom->api->virDomainGetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, FROZEN_URI,
-					       VIR_DOMAIN_AFFECT_LIVE);
+	ferry_autofree char *xml = virt_get_metadata(dom->dom, FROZEN_URI);
 
 	return xml;
 }
 
 int virt_set_frozen(struct virt_dom *dom, bool frozen, struct ferry_error *err)
 {
-	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT,
-					   frozen ? FROZEN_XML : NULL, FROZEN_KEY, FROZEN_URI,
-					   VIR_DOMAIN_AFFECT_LIVE) < 0)
-		return virt_api_error(dom->api, err,
-				      "cannot update the frozen flag in the domain metadata");
+	if (virt_set_metadata(dom->dom, frozen ? FROZEN_XML : NULL, FROZEN_KEY, FROZEN_URI) < 0)
+		return virt_api_error(err, "cannot update the frozen flag in the domain metadata");
 	return 0;
 }

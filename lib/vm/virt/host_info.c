@@ -16,19 +16,18 @@ int virt_get_host_info(struct virt_conn *conn, struct virt_host_info *ret_host,
 {
 	ferry_autofree char *xml = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
-	unsigned long qemu, libvirt;
+	unsigned long qemu, version;
 	int r;
 
 	memset(ret_host, 0, sizeof *ret_host);
-	if (conn->api->virConnectGetVersion(conn->conn, &qemu) < 0 ||
-	    conn->api->virConnectGetLibVersion(conn->conn, &libvirt) < 0)
-		return virt_api_error(conn->api, err,
-				      "cannot get the hypervisor's and libvirt's versions");
-	xml = conn->api->virConnectGetCapabilities(conn->conn);
+	if (libvirt.virConnectGetVersion(conn->conn, &qemu) < 0 ||
+	    libvirt.virConnectGetLibVersion(conn->conn, &version) < 0)
+		return virt_api_error(err, "cannot get the hypervisor's and libvirt's versions");
+	xml = libvirt.virConnectGetCapabilities(conn->conn);
 	if (!xml)
-		return virt_api_error(conn->api, err, "cannot get the host capabilities");
+		return virt_api_error(err, "cannot get the host capabilities");
 	ret_host->qemu = qemu;
-	ret_host->libvirt = libvirt;
+	ret_host->libvirt = version;
 	r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "host capabilities", &doc, err);
 	if (r == 0)
 		r = xml_text(xml_xpath_node(xmlDocGetRootElement(doc), "host/cpu/model"),
@@ -41,8 +40,8 @@ int virt_ram_kib(struct virt_dom *dom, uint64_t *ret_kib, struct ferry_error *er
 {
 	virDomainInfo info;
 
-	if (dom->api->virDomainGetInfo(dom->dom, &info) < 0)
-		return virt_api_error(dom->api, err, "cannot get the domain's memory size");
+	if (libvirt.virDomainGetInfo(dom->dom, &info) < 0)
+		return virt_api_error(err, "cannot get the domain's memory size");
 	*ret_kib = info.maxMem;
 	return 0;
 }

@@ -24,9 +24,8 @@ int virt_set_run_meta(struct virt_dom *dom, const struct run_meta *meta, struct 
 
 	if (!xml)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot format the run metadata");
-	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, RUN_META_KEY,
-					   RUN_META_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
-		return virt_api_error(dom->api, err, "cannot set the run metadata");
+	if (virt_set_metadata(dom->dom, xml, RUN_META_KEY, RUN_META_URI) < 0)
+		return virt_api_error(err, "cannot set the run metadata");
 	return 0;
 }
 
@@ -36,45 +35,41 @@ int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct fe
 
 	if (!xml)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
-	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, ORIGIN_KEY,
-					   ORIGIN_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
-		return virt_api_error(dom->api, err, "cannot set the origin metadata");
+	if (virt_set_metadata(dom->dom, xml, ORIGIN_KEY, ORIGIN_URI) < 0)
+		return virt_api_error(err, "cannot set the origin metadata");
 	return 0;
 }
 
 int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err)
 {
-	ferry_autofree char *flag =
-		dom->api->virDomainGetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, INCOMING_URI,
-					       VIR_DOMAIN_AFFECT_LIVE);
+	ferry_autofree char *flag = virt_get_metadata(dom->dom, INCOMING_URI);
 	int r;
 
-	if (!flag && virt_api_errno(dom->api) == VIR_ERR_NO_DOMAIN_METADATA)
+	if (!flag && virt_api_errno() == VIR_ERR_NO_DOMAIN_METADATA)
 		return 0;
 	if (!flag)
-		return virt_api_error(dom->api, err, "cannot read the incoming flag");
+		return virt_api_error(err, "cannot read the incoming flag");
 	if (strstr(flag, INCOMING_RESUME)) {
 		r = virt_resume(dom, err);
 		if (r < 0)
 			return r;
 	}
-	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL, NULL,
-					   INCOMING_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
-		return virt_api_error(dom->api, err, "cannot remove the incoming flag");
+	if (virt_set_metadata(dom->dom, NULL, NULL, INCOMING_URI) < 0)
+		return virt_api_error(err, "cannot remove the incoming flag");
 	return 0;
 }
 
 int virt_wake_up(struct virt_dom *dom, struct ferry_error *err)
 {
-	if (dom->api->virDomainPMWakeup(dom->dom, 0) < 0)
-		return virt_api_error(dom->api, err, "cannot wake up the domain");
+	if (libvirt.virDomainPMWakeup(dom->dom, 0) < 0)
+		return virt_api_error(err, "cannot wake up the domain");
 	return 0;
 }
 
 int virt_suspend(struct virt_dom *dom, struct ferry_error *err)
 {
-	if (dom->api->virDomainSuspend(dom->dom) < 0)
-		return virt_api_error(dom->api, err, "cannot pause the domain");
+	if (libvirt.virDomainSuspend(dom->dom) < 0)
+		return virt_api_error(err, "cannot pause the domain");
 	return 0;
 }
 
@@ -84,9 +79,9 @@ int virt_resume(struct virt_dom *dom, struct ferry_error *err)
 	struct virt_info info;
 	int r;
 
-	if (dom->api->virDomainResume(dom->dom) == 0)
+	if (libvirt.virDomainResume(dom->dom) == 0)
 		return 0;
-	r = virt_api_error(dom->api, &cause, "cannot resume the domain");
+	r = virt_api_error(&cause, "cannot resume the domain");
 	/* libvirt refuses if it has just resumed the domain itself, as after a failed migration. */
 	if (virt_get_info(dom, &info, NULL) == 0 && info.state == VIRT_RUNNING)
 		return 0;
@@ -170,23 +165,23 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 
 	if (r < 0)
 		return r;
-	dom = conn->api->virDomainCreateXML(conn->conn, completed ? completed : xml,
-					    VIR_DOMAIN_START_PAUSED);
+	dom = libvirt.virDomainCreateXML(conn->conn, completed ? completed : xml,
+					 VIR_DOMAIN_START_PAUSED);
 	if (!dom)
-		return virt_api_error(conn->api, err, "cannot create the domain");
-	*ret_dom = virt_dom_wrap(conn->api, dom);
+		return virt_api_error(err, "cannot create the domain");
+	*ret_dom = virt_dom_wrap(dom);
 	return 0;
 }
 
 int virt_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err)
 {
 	const unsigned int flags = VIR_DOMAIN_START_PAUSED | VIR_DOMAIN_START_AUTODESTROY;
-	virDomainPtr created = conn->api->virDomainCreateXML(conn->conn, xml, flags);
+	virDomainPtr created = libvirt.virDomainCreateXML(conn->conn, xml, flags);
 	virt_autodom struct virt_dom *dom = NULL;
 
 	if (!created)
-		return virt_api_error(conn->api, err, "cannot create the domain");
-	dom = virt_dom_wrap(conn->api, created);
+		return virt_api_error(err, "cannot create the domain");
+	dom = virt_dom_wrap(created);
 	return virt_destroy(dom, err);
 }
 
@@ -196,8 +191,8 @@ int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 		VIR_DOMAIN_START_PAUSED |
 		(hypervisor_has(HYPERVISOR_FORCE_BOOT) ? VIR_DOMAIN_START_FORCE_BOOT : 0);
 	G_GNUC_UNUSED ferry_autoclose int lock =
-		virt_lock_start_by_name(dom->api->virDomainGetName(dom->dom));
-	struct virt_conn conn = { dom->api, dom->api->virDomainGetConnect(dom->dom) };
+		virt_lock_start_by_name(libvirt.virDomainGetName(dom->dom));
+	struct virt_conn conn = { libvirt.virDomainGetConnect(dom->dom) };
 	virt_autodom struct virt_dom *active = NULL;
 	ferry_autofree char *xml = NULL, *completed = NULL;
 	int r = virt_get_xml(dom, &xml, err);
@@ -210,25 +205,25 @@ int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 	/* Creating the domain from XML overrides its definition only while it is active. */
 	if (completed)
 		return virt_create_paused(&conn, completed, &active, err);
-	if (dom->api->virDomainCreateWithFlags(dom->dom, flags) < 0)
-		return virt_api_error(dom->api, err, "cannot start the persistent domain");
+	if (libvirt.virDomainCreateWithFlags(dom->dom, flags) < 0)
+		return virt_api_error(err, "cannot start the persistent domain");
 	return 0;
 }
 
 int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err)
 {
-	if (dom->api->virDomainManagedSaveRemove(dom->dom, 0) < 0)
-		return virt_api_error(dom->api, err, "cannot remove the managed save image");
+	if (libvirt.virDomainManagedSaveRemove(dom->dom, 0) < 0)
+		return virt_api_error(err, "cannot remove the managed save image");
 	return 0;
 }
 
 int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err)
 {
-	virDomainPtr dom = conn->api->virDomainDefineXML(conn->conn, xml);
+	virDomainPtr dom = libvirt.virDomainDefineXML(conn->conn, xml);
 
 	if (!dom)
-		return virt_api_error(conn->api, err, "cannot define the domain");
-	conn->api->virDomainFree(dom);
+		return virt_api_error(err, "cannot define the domain");
+	libvirt.virDomainFree(dom);
 	return 0;
 }
 
@@ -237,8 +232,8 @@ int virt_undefine(struct virt_dom *dom, struct ferry_error *err)
 	const unsigned int keep = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM;
 	const unsigned int flags = hypervisor_has(HYPERVISOR_FIRMWARE_STATE) ? keep : 0;
 
-	if (dom->api->virDomainUndefineFlags(dom->dom, flags) < 0)
-		return virt_api_error(dom->api, err, "cannot undefine the domain");
+	if (libvirt.virDomainUndefineFlags(dom->dom, flags) < 0)
+		return virt_api_error(err, "cannot undefine the domain");
 	return 0;
 }
 
@@ -254,23 +249,23 @@ int virt_sync_definitions(struct ferry_error *err)
 
 int virt_set_autostart(struct virt_dom *dom, struct ferry_error *err)
 {
-	if (dom->api->virDomainSetAutostart(dom->dom, 1) < 0)
-		return virt_api_error(dom->api, err, "cannot enable autostart");
+	if (libvirt.virDomainSetAutostart(dom->dom, 1) < 0)
+		return virt_api_error(err, "cannot enable autostart");
 	return 0;
 }
 
 int virt_check_no_snapshots(struct virt_dom *dom, struct ferry_error *err)
 {
-	const bool snapshots = dom->api->virDomainSnapshotNum(dom->dom, 0) > 0;
+	const bool snapshots = libvirt.virDomainSnapshotNum(dom->dom, 0) > 0;
 	const char *kind = snapshots ? "snapshot" : "checkpoint";
 
-	if (!snapshots && dom->api->virDomainListAllCheckpoints(dom->dom, NULL, 0) <= 0)
+	if (!snapshots && libvirt.virDomainListAllCheckpoints(dom->dom, NULL, 0) <= 0)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, EBUSY,
 			 "%s has %ss, which libvirt cannot take to other disks or nodes; run virsh "
 			 "%s-delete --metadata DOMAIN NAME for each, which leaves their data in "
 			 "the image",
-			 dom->api->virDomainGetName(dom->dom), kind, kind);
+			 libvirt.virDomainGetName(dom->dom), kind, kind);
 }
 
 int virt_clear_metadata(struct virt_dom *dom, struct ferry_error *err)
@@ -278,24 +273,22 @@ int virt_clear_metadata(struct virt_dom *dom, struct ferry_error *err)
 	static const char *const uris[] = { RUN_META_URI, ORIGIN_URI, TAKEOVER_URI, INCOMING_URI };
 
 	for (size_t i = 0; i < sizeof uris / sizeof *uris; i++)
-		if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL,
-						   NULL, uris[i], VIR_DOMAIN_AFFECT_LIVE) < 0)
-			return virt_api_error(dom->api, err, "cannot delete Ferry's metadata");
+		if (virt_set_metadata(dom->dom, NULL, NULL, uris[i]) < 0)
+			return virt_api_error(err, "cannot delete Ferry's metadata");
 	return 0;
 }
 
 /* Stopping a domain that is already inactive or undefined succeeds. */
-static int check_stop_result(struct virt_dom *dom, int r, const char *context,
-			     struct ferry_error *err)
+static int check_stop_result(int r, const char *context, struct ferry_error *err)
 {
 	if (r == 0)
 		return 0;
-	switch (virt_api_errno(dom->api)) {
+	switch (virt_api_errno()) {
 	case VIR_ERR_NO_DOMAIN:
 	case VIR_ERR_OPERATION_INVALID:
 		return 0;
 	}
-	return virt_api_error(dom->api, err, context);
+	return virt_api_error(err, context);
 }
 
 int virt_shutdown(struct virt_dom *dom, enum virt_shutdown_mode mode, struct ferry_error *err)
@@ -306,13 +299,13 @@ int virt_shutdown(struct virt_dom *dom, enum virt_shutdown_mode mode, struct fer
 		[VIRT_SHUTDOWN_AGENT] = VIR_DOMAIN_SHUTDOWN_GUEST_AGENT,
 	};
 
-	return check_stop_result(dom, dom->api->virDomainShutdownFlags(dom->dom, flags[mode]),
+	return check_stop_result(libvirt.virDomainShutdownFlags(dom->dom, flags[mode]),
 				 "cannot shut down the domain", err);
 }
 
 int virt_destroy(struct virt_dom *dom, struct ferry_error *err)
 {
 	/* Flags 0: SIGTERM, then SIGKILL after libvirt's own wait. */
-	return check_stop_result(dom, dom->api->virDomainDestroyFlags(dom->dom, 0),
+	return check_stop_result(libvirt.virDomainDestroyFlags(dom->dom, 0),
 				 "cannot destroy the domain", err);
 }

@@ -37,7 +37,7 @@ struct migration_job {
 	virDomainPtr thread_dom;
 	const struct virt_migration *migration;
 	virTypedParameterPtr params;
-	int nparams;
+	int nparams, maxparams;
 	unsigned int flags;
 	int done_fd;
 	int result, error_code; /* of libvirt's call */
@@ -54,13 +54,13 @@ static void *migrate_thread(void *arg)
 	struct migration_job *job = arg;
 	const uint64_t one = 1;
 
-	job->result = job->dom->api->virDomainMigrateToURI3(job->thread_dom,
-							    job->migration->endpoint->libvirt_uri,
-							    job->params, (unsigned int)job->nparams,
-							    job->flags);
+	job->result =
+		libvirt.virDomainMigrateToURI3(job->thread_dom,
+					       job->migration->endpoint->libvirt_uri, job->params,
+					       (unsigned int)job->nparams, job->flags);
 	if (job->result < 0) { /* libvirt keeps its last error per thread */
-		job->error_code = virt_api_errno(job->dom->api);
-		virt_api_error(job->dom->api, &job->error, "migration");
+		job->error_code = virt_api_errno();
+		virt_api_error(&job->error, "migration");
 	}
 	if (write(job->done_fd, &one, sizeof one) < 0)
 		abort(); /* cannot happen with an eventfd */
@@ -73,16 +73,17 @@ static void *migrate_thread(void *arg)
  */
 static int job_connect(struct migration_job *job, struct ferry_error *err)
 {
-	const struct virt_api *api = job->dom->api;
-	ferry_autofree char *uri = api->virConnectGetURI(api->virDomainGetConnect(job->dom->dom));
+	ferry_autofree char *uri =
+		libvirt.virConnectGetURI(libvirt.virDomainGetConnect(job->dom->dom));
 
 	if (uri)
-		job->thread_conn = api->virConnectOpen(uri);
+		job->thread_conn = libvirt.virConnectOpen(uri);
 	if (job->thread_conn)
-		job->thread_dom = api->virDomainLookupByName(job->thread_conn,
-							     api->virDomainGetName(job->dom->dom));
+		job->thread_dom =
+			libvirt.virDomainLookupByName(job->thread_conn,
+						      libvirt.virDomainGetName(job->dom->dom));
 	if (!job->thread_dom)
-		return virt_api_error(api, err, "cannot connect for the migration");
+		return virt_api_error(err, "cannot connect for the migration");
 	return 0;
 }
 
@@ -109,59 +110,55 @@ static unsigned int get_flags(const struct virt_migration *migration)
 	return flags | VIR_MIGRATE_ABORT_ON_ERROR;
 }
 
+static int add_string(struct migration_job *job, const char *name, const char *value)
+{
+	return libvirt.virTypedParamsAddString(&job->params, &job->nparams, &job->maxparams, name,
+					       value);
+}
+
 static int job_build_params(struct migration_job *job, struct ferry_error *err)
 {
-	const struct virt_api *api = job->dom->api;
 	const struct virt_migration *migration = job->migration;
-	int max = 0, r = 0;
+	int r = 0;
 
 	job->flags = get_flags(migration);
 	if (!(job->flags & VIR_MIGRATE_TUNNELLED) && migration->endpoint->migrate_uri[0])
-		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
-						  VIR_MIGRATE_PARAM_URI,
-						  migration->endpoint->migrate_uri);
+		r |= add_string(job, VIR_MIGRATE_PARAM_URI, migration->endpoint->migrate_uri);
 	if (migration->endpoint->listen[0] && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
-		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
-						  VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
-						  migration->endpoint->listen);
+		r |= add_string(job, VIR_MIGRATE_PARAM_LISTEN_ADDRESS, migration->endpoint->listen);
 	if (job->flags & VIR_MIGRATE_PARALLEL)
-		r |= api->virTypedParamsAddInt(&job->params, &job->nparams, &max,
-					       VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
-					       (int)migration->parallel);
+		r |= libvirt.virTypedParamsAddInt(&job->params, &job->nparams, &job->maxparams,
+						  VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
+						  (int)migration->parallel);
 	for (const char *const *disk = migration->disks; disk && *disk; disk++) {
 		job->flags |= VIR_MIGRATE_NON_SHARED_DISK;
-		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
-						  VIR_MIGRATE_PARAM_MIGRATE_DISKS, *disk);
+		r |= add_string(job, VIR_MIGRATE_PARAM_MIGRATE_DISKS, *disk);
 	}
 	if (job->flags & VIR_MIGRATE_NON_SHARED_DISK)
-		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
-						  VIR_MIGRATE_PARAM_DISKS_URI,
-						  migration->disks_uri);
+		r |= add_string(job, VIR_MIGRATE_PARAM_DISKS_URI, migration->disks_uri);
 	if (migration->dest_xml) {
 		ferry_autofree char *completed = NULL;
 		const int result = virt_complete_xml(migration->dest_xml, &completed, err);
 
 		if (result < 0)
 			return result;
-		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
-						  VIR_MIGRATE_PARAM_DEST_XML,
-						  completed ? completed : migration->dest_xml);
+		r |= add_string(job, VIR_MIGRATE_PARAM_DEST_XML,
+				completed ? completed : migration->dest_xml);
 	}
 	if (migration->bandwidth_mib && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
-		r |= api->virTypedParamsAddULLong(&job->params, &job->nparams, &max,
-						  VIR_MIGRATE_PARAM_BANDWIDTH,
-						  migration->bandwidth_mib);
+		r |= libvirt.virTypedParamsAddULLong(&job->params, &job->nparams, &job->maxparams,
+						     VIR_MIGRATE_PARAM_BANDWIDTH,
+						     migration->bandwidth_mib);
 	if (r < 0)
-		return virt_api_error(api, err, "migration parameters");
+		return virt_api_error(err, "migration parameters");
 	return 0;
 }
 
-static uint64_t get_stat(struct virt_dom *dom, virTypedParameterPtr params, int nparams,
-			 const char *name)
+static uint64_t get_stat(virTypedParameterPtr params, int nparams, const char *name)
 {
 	unsigned long long value = 0;
 
-	dom->api->virTypedParamsGetULLong(params, nparams, name, &value);
+	libvirt.virTypedParamsGetULLong(params, nparams, name, &value);
 	return value;
 }
 
@@ -171,25 +168,24 @@ static int get_progress(struct virt_dom *dom, struct virt_progress *ret)
 	virTypedParameterPtr params = NULL;
 	int nparams = 0, type = VIR_DOMAIN_JOB_NONE, throttle = 0;
 
-	if (dom->api->virDomainGetJobStats(dom->dom, &type, &params, &nparams, 0) < 0)
+	if (libvirt.virDomainGetJobStats(dom->dom, &type, &params, &nparams, 0) < 0)
 		return -EIO;
 	if (type != VIR_DOMAIN_JOB_NONE) {
 		memset(ret, 0, sizeof *ret);
-		ret->elapsed_ms =
-			(int64_t)get_stat(dom, params, nparams, VIR_DOMAIN_JOB_TIME_ELAPSED);
-		ret->total = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_TOTAL);
-		ret->processed = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
-		ret->remaining = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_REMAINING);
-		ret->dirty_rate = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
-				  get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
-		ret->transfer_rate = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_BPS);
-		ret->iteration = (unsigned int)get_stat(dom, params, nparams,
-							VIR_DOMAIN_JOB_MEMORY_ITERATION);
-		dom->api->virTypedParamsGetInt(params, nparams,
-					       VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE, &throttle);
+		ret->elapsed_ms = (int64_t)get_stat(params, nparams, VIR_DOMAIN_JOB_TIME_ELAPSED);
+		ret->total = get_stat(params, nparams, VIR_DOMAIN_JOB_MEMORY_TOTAL);
+		ret->processed = get_stat(params, nparams, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
+		ret->remaining = get_stat(params, nparams, VIR_DOMAIN_JOB_MEMORY_REMAINING);
+		ret->dirty_rate = get_stat(params, nparams, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
+				  get_stat(params, nparams, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
+		ret->transfer_rate = get_stat(params, nparams, VIR_DOMAIN_JOB_MEMORY_BPS);
+		ret->iteration =
+			(unsigned int)get_stat(params, nparams, VIR_DOMAIN_JOB_MEMORY_ITERATION);
+		libvirt.virTypedParamsGetInt(params, nparams, VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE,
+					     &throttle);
 		ret->throttle = throttle > 0 ? (unsigned int)throttle : 0;
 	}
-	dom->api->virTypedParamsFree(params, nparams);
+	libvirt.virTypedParamsFree(params, nparams);
 	return type != VIR_DOMAIN_JOB_NONE;
 }
 
@@ -199,7 +195,7 @@ static int get_progress(struct virt_dom *dom, struct virt_progress *ret)
  */
 static bool migration_confirmed(const struct migration_job *job)
 {
-	const char *name = job->dom->api->virDomainGetName(job->dom->dom);
+	const char *name = libvirt.virDomainGetName(job->dom->dom);
 	struct domstatus status;
 
 	return name && virt_status_read(name, &status) == 0 && status.pid == job->migration->pid &&
@@ -264,7 +260,7 @@ static bool check_disks(struct migration_job *job, struct ferry_error *cause)
 	if (job->disks_checked || !job->migration->source_xml ||
 	    !hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		return true;
-	if (virt_status_read(job->dom->api->virDomainGetName(job->dom->dom), &status) < 0 ||
+	if (virt_status_read(libvirt.virDomainGetName(job->dom->dom), &status) < 0 ||
 	    status.job != VIRT_JOB_MIGRATION_OUT)
 		return false;
 	r = virt_check_same_disks(job->dom, job->migration->source_xml, &problem);
@@ -341,10 +337,9 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 			*last = progress;
 		if (active == 1 && !downtime_set && job->migration->downtime_ms) {
 			/* The limit can be changed while the job is running. */
-			if (job->dom->api
-				    ->virDomainMigrateSetMaxDowntime(job->dom->dom,
-								     job->migration->downtime_ms,
-								     0) < 0)
+			if (libvirt.virDomainMigrateSetMaxDowntime(job->dom->dom,
+								   job->migration->downtime_ms,
+								   0) < 0)
 				log_warning(
 					"cannot set the maximum downtime; using QEMU's default");
 			downtime_set = true;
@@ -424,15 +419,13 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 
 static void job_clear(struct migration_job *job)
 {
-	const struct virt_api *api = job->dom->api;
-
 	if (job->done_fd >= 0)
 		close(job->done_fd);
-	api->virTypedParamsFree(job->params, job->nparams);
+	libvirt.virTypedParamsFree(job->params, job->nparams);
 	if (job->thread_dom)
-		api->virDomainFree(job->thread_dom);
+		libvirt.virDomainFree(job->thread_dom);
 	if (job->thread_conn)
-		api->virConnectClose(job->thread_conn);
+		libvirt.virConnectClose(job->thread_conn);
 }
 
 int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
@@ -464,7 +457,7 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	if (job.done_fd < 0)
 		return error_errno(err, errno, "eventfd");
 	if (migration->downtime_ms && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
-		dom->api->virDomainMigrateSetMaxDowntime(dom->dom, migration->downtime_ms, 0);
+		libvirt.virDomainMigrateSetMaxDowntime(dom->dom, migration->downtime_ms, 0);
 
 	r = pthread_create(&thread, NULL, migrate_thread, &job);
 	if (r != 0)
@@ -484,11 +477,11 @@ int virt_job_active(struct virt_dom *dom, struct ferry_error *err)
 {
 	virDomainJobInfo info;
 
-	if (dom->api->virDomainGetJobInfo(dom->dom, &info) < 0) {
-		if (virt_api_errno(dom->api) == VIR_ERR_NO_DOMAIN ||
-		    virt_api_errno(dom->api) == VIR_ERR_OPERATION_INVALID)
+	if (libvirt.virDomainGetJobInfo(dom->dom, &info) < 0) {
+		if (virt_api_errno() == VIR_ERR_NO_DOMAIN ||
+		    virt_api_errno() == VIR_ERR_OPERATION_INVALID)
 			return 0;
-		return virt_api_error(dom->api, err, "cannot query the domain's job");
+		return virt_api_error(err, "cannot query the domain's job");
 	}
 	return virt_job_type_active(info.type);
 }
@@ -499,15 +492,13 @@ int virt_abort_job(struct virt_dom *dom, struct ferry_error *err)
 
 	if (active <= 0)
 		return active;
-	if (hypervisor_get()->abort_job(dom) < 0 &&
-	    virt_api_errno(dom->api) != VIR_ERR_OPERATION_INVALID)
-		return virt_api_error(dom->api, err, "cannot abort the domain's job");
+	if (hypervisor_get()->abort_job(dom) < 0 && virt_api_errno() != VIR_ERR_OPERATION_INVALID)
+		return virt_api_error(err, "cannot abort the domain's job");
 	return 0;
 }
 
 int64_t virt_get_downtime(struct virt_dom *dom)
 {
-	const struct virt_api *api = dom->api;
 	virTypedParameterPtr params = NULL;
 	unsigned long long ms = 0;
 	int nparams = 0, type = VIR_DOMAIN_JOB_NONE;
@@ -516,15 +507,16 @@ int64_t virt_get_downtime(struct virt_dom *dom)
 	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		return -1;
 	/* The source has sent these statistics. Keep them for virsh domjobinfo --completed. */
-	if (api->virDomainGetJobStats(dom->dom, &type, &params, &nparams,
-				      VIR_DOMAIN_JOB_STATS_COMPLETED |
-					      VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0)
+	if (libvirt.virDomainGetJobStats(dom->dom, &type, &params, &nparams,
+					 VIR_DOMAIN_JOB_STATS_COMPLETED |
+						 VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0)
 		return -1;
 	/* Prefer the net downtime, which does not depend on the nodes' clocks agreeing. */
 	found = type == VIR_DOMAIN_JOB_COMPLETED &&
-		(api->virTypedParamsGetULLong(params, nparams, VIR_DOMAIN_JOB_DOWNTIME_NET, &ms) ==
-			 1 ||
-		 api->virTypedParamsGetULLong(params, nparams, VIR_DOMAIN_JOB_DOWNTIME, &ms) == 1);
-	api->virTypedParamsFree(params, nparams);
+		(libvirt.virTypedParamsGetULLong(params, nparams, VIR_DOMAIN_JOB_DOWNTIME_NET,
+						 &ms) == 1 ||
+		 libvirt.virTypedParamsGetULLong(params, nparams, VIR_DOMAIN_JOB_DOWNTIME, &ms) ==
+			 1);
+	libvirt.virTypedParamsFree(params, nparams);
 	return found ? (int64_t)ms : -1;
 }

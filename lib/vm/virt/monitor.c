@@ -46,9 +46,9 @@ int monitor_add(struct virt_dom *dom, char ret_dir[MONITOR_DIR_SIZE], struct fer
 	static const char object[] = "{'qom-type':'monitor-qmp','id':'qmp-ferry',"
 				     "'chardev':'qmp-ferry'}";
 	g_autofree char *pattern =
-		g_strdup_printf(QEMU_LIB_DIR "/domain-%u-*", dom->api->virDomainGetID(dom->dom));
+		g_strdup_printf(QEMU_LIB_DIR "/domain-%u-*", libvirt.virDomainGetID(dom->dom));
 	ferry_cleanup(globfree) glob_t found = { 0 };
-	g_autofree char *name = g_strdup(dom->api->virDomainGetName(dom->dom));
+	g_autofree char *name = g_strdup(libvirt.virDomainGetName(dom->dom));
 	int r;
 
 	/*

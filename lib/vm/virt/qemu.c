@@ -268,7 +268,7 @@ static int qemu_finish_save_header(void *header, struct ferry_error *err)
 
 static int qemu_abort_job(struct virt_dom *dom)
 {
-	return dom->api->virDomainAbortJob(dom->dom);
+	return libvirt.virDomainAbortJob(dom->dom);
 }
 
 static int qemu_start_time(pid_t pid, uint64_t *ret_start)

@@ -31,9 +31,9 @@ int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
 	json_add_string(cmd, "execute", command);
 	if (args)
 		json_object_object_add(cmd, "arguments", args);
-	if (dom->api->virDomainQemuMonitorCommand(dom->dom, json_object_to_json_string(cmd), &text,
-						  0) < 0)
-		return virt_api_error(dom->api, err, command);
+	if (libvirt.virDomainQemuMonitorCommand(dom->dom, json_object_to_json_string(cmd), &text,
+						0) < 0)
+		return virt_api_error(err, command);
 	reply = json_tokener_parse(text);
 	if (!reply)
 		return error_set(err, OCF_ERR_GENERIC, EPROTO, "%s: QMP reply is not JSON",
@@ -88,7 +88,7 @@ static int nbd_server_start(struct virt_dom *dom, struct ferry_error *err)
 	char path[108];
 
 	snprintf(path, sizeof path, QEMU_LIB_DIR "/domain-%u-%.20s/ferry-nbd.sock",
-		 dom->api->virDomainGetID(dom->dom), dom->api->virDomainGetName(dom->dom));
+		 libvirt.virDomainGetID(dom->dom), libvirt.virDomainGetName(dom->dom));
 	json_add_string(addr, "type", "unix");
 	json_add_string(json_add_object(addr, "data"), "path", path);
 	return qmp_execute(dom, "nbd-server-start", args, NULL, err);
@@ -99,7 +99,7 @@ int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
 	json_auto json_object *blocks = NULL;
 	int r, stop_result;
 
-	trace_event("blocks-activate", "%s", dom->api->virDomainGetName(dom->dom));
+	trace_event("blocks-activate", "%s", libvirt.virDomainGetName(dom->dom));
 	r = qmp_execute(dom, "query-block", NULL, &blocks, err);
 	if (r == 0 && !json_object_is_type(blocks, json_type_array))
 		r = error_set(err, OCF_ERR_GENERIC, EPROTO,

@@ -31,8 +31,7 @@ struct virt_restore {
 
 static int restore_call(struct virt_fifo *fifo)
 {
-	return fifo->api->virDomainRestoreFlags(fifo->conn, fifo->path, NULL,
-						VIR_DOMAIN_SAVE_PAUSED);
+	return libvirt.virDomainRestoreFlags(fifo->conn, fifo->path, NULL, VIR_DOMAIN_SAVE_PAUSED);
 }
 
 int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
@@ -42,7 +41,6 @@ int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
 	int r;
 
 	restore->fd = -1;
-	restore->fifo.api = conn->api;
 	restore->fifo.conn = conn->conn;
 	restore->replay = g_malloc(REPLAY_MAX);
 	r = fifo_init(&restore->fifo, deadline, err);
@@ -261,9 +259,9 @@ int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
 	}
 	xml = completed ? completed : xml;
 	if (!xml || hypervisor_has(HYPERVISOR_SAVE_OPTIONS)) {
-		if (conn->api->virDomainRestoreFlags(conn->conn, path, xml,
-						     VIR_DOMAIN_SAVE_PAUSED) < 0)
-			return virt_api_error(conn->api, err, "cannot restore the domain");
+		if (libvirt.virDomainRestoreFlags(conn->conn, path, xml, VIR_DOMAIN_SAVE_PAUSED) <
+		    0)
+			return virt_api_error(err, "cannot restore the domain");
 		return 0;
 	}
 	fd = open(path, O_RDONLY | O_CLOEXEC);

@@ -41,18 +41,18 @@ static int save_call(struct virt_fifo *fifo)
 	int n = 0, size = 0, r = -1;
 
 	if (!hypervisor_has(HYPERVISOR_SAVE_OPTIONS))
-		return fifo->api->virDomainSaveFlags(fifo->dom, fifo->path, NULL, 0);
-	if (fifo->api->virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE,
-					       fifo->path) == 0 &&
+		return libvirt.virDomainSaveFlags(fifo->dom, fifo->path, NULL, 0);
+	if (libvirt.virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE,
+					    fifo->path) == 0 &&
 	    (!fifo->dxml ||
-	     fifo->api->virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_DXML,
-						fifo->dxml) == 0) &&
-	    fifo->api->virTypedParamsAddString(&params, &n, &size, IMAGE_FORMAT, "raw") == 0)
-		r = fifo->api->virDomainSaveParams(fifo->dom, params, n, VIR_DOMAIN_SAVE_PAUSED);
-	fifo->api->virTypedParamsFree(params, n);
-	if (r < 0 && virt_api_errno(fifo->api) == VIR_ERR_ARGUMENT_UNSUPPORTED)
-		r = fifo->api->virDomainSaveFlags(fifo->dom, fifo->path, fifo->dxml,
-						  VIR_DOMAIN_SAVE_PAUSED);
+	     libvirt.virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_DXML,
+					     fifo->dxml) == 0) &&
+	    libvirt.virTypedParamsAddString(&params, &n, &size, IMAGE_FORMAT, "raw") == 0)
+		r = libvirt.virDomainSaveParams(fifo->dom, params, n, VIR_DOMAIN_SAVE_PAUSED);
+	libvirt.virTypedParamsFree(params, n);
+	if (r < 0 && virt_api_errno() == VIR_ERR_ARGUMENT_UNSUPPORTED)
+		r = libvirt.virDomainSaveFlags(fifo->dom, fifo->path, fifo->dxml,
+					       VIR_DOMAIN_SAVE_PAUSED);
 	return r;
 }
 
@@ -89,7 +89,6 @@ int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
 	save->stream_fd = save->latch_fd = -1;
 	save->header_size = hypervisor_get()->save_header_size;
 	save->dom = dom;
-	save->fifo.api = dom->api;
 	save->fifo.dom = dom->dom;
 	r = start_save(save, deadline, err);
 	if (r < 0) {
@@ -379,9 +378,9 @@ int virt_save_file(struct virt_dom *dom, const char *path, struct ferry_error *e
 {
 	int r;
 
-	if (dom->api->virDomainSaveFlags(dom->dom, path, NULL, 0) == 0)
+	if (libvirt.virDomainSaveFlags(dom->dom, path, NULL, 0) == 0)
 		return 0;
-	r = virt_api_error(dom->api, err, "cannot save the domain");
+	r = virt_api_error(err, "cannot save the domain");
 	undo_suspend(dom);
 	return r;
 }

@@ -21,7 +21,6 @@
 #define RECV_SIZE (256 * 1024) /* about as much as libvirt sends at once */
 
 struct virt_store {
-	const struct virt_api *api;
 	virConnectPtr conn;
 	virStoragePoolPtr pool;
 	char dir[STORE_NAME_SIZE];
@@ -47,16 +46,16 @@ static int format_pool_xml(const char *dir, char **ret_xml, struct ferry_error *
 	return 0;
 }
 
-static int report_pool_error(const struct virt_api *api, const char *dir, struct ferry_error *err)
+static int report_pool_error(const char *dir, struct ferry_error *err)
 {
-	virErrorPtr error = api->virGetLastError();
+	virErrorPtr error = libvirt.virGetLastError();
 
 	if (error && error->code == VIR_ERR_SYSTEM_ERROR && error->int1 == ENOENT)
 		return -ENOENT;
 	if (error && error->code == VIR_ERR_NO_SUPPORT)
 		return error_set(err, OCF_ERR_GENERIC, EOPNOTSUPP,
 				 "cannot read %s: remote libvirt has no storage driver", dir);
-	virt_api_error(api, err, "remote libvirt cannot read the directory");
+	virt_api_error(err, "remote libvirt cannot read the directory");
 	error_context(err, "%s", dir);
 	return -EIO;
 }
@@ -66,7 +65,6 @@ int virt_store_open(struct virt_conn *conn, const char *dir, struct virt_store *
 {
 	ferry_autofree struct virt_store *store = g_new0(struct virt_store, 1);
 
-	store->api = conn->api;
 	store->conn = conn->conn;
 	snprintf(store->dir, sizeof store->dir, "%s", dir);
 	for (int i = 0;; i++) {
@@ -75,11 +73,11 @@ int virt_store_open(struct virt_conn *conn, const char *dir, struct virt_store *
 
 		if (r < 0)
 			return r;
-		store->pool = store->api->virStoragePoolCreateXML(store->conn, xml, 0);
+		store->pool = libvirt.virStoragePoolCreateXML(store->conn, xml, 0);
 		if (store->pool)
 			break;
-		if (i == POOL_RETRIES || virt_api_errno(store->api) != VIR_ERR_OPERATION_FAILED)
-			return report_pool_error(store->api, dir, err);
+		if (i == POOL_RETRIES || virt_api_errno() != VIR_ERR_OPERATION_FAILED)
+			return report_pool_error(dir, err);
 	}
 	*ret_store = take_ptr(store);
 	return 0;
@@ -89,49 +87,49 @@ void virt_store_close(struct virt_store *store)
 {
 	if (!store)
 		return;
-	store->api->virStoragePoolDestroy(store->pool);
-	store->api->virStoragePoolFree(store->pool);
+	libvirt.virStoragePoolDestroy(store->pool);
+	libvirt.virStoragePoolFree(store->pool);
 	free(store);
 }
 
 typedef int (*sink_fn)(void *arg, const void *buf, size_t len, struct ferry_error *err);
 
-static int receive_stream(struct virt_store *store, virStreamPtr stream, const char *name,
-			  sink_fn sink, void *arg, struct ferry_error *err)
+static int receive_stream(virStreamPtr stream, const char *name, sink_fn sink, void *arg,
+			  struct ferry_error *err)
 {
 	ferry_autofree char *buf = g_malloc(RECV_SIZE);
 	int n, r = 0;
 
 	while (r == 0) {
-		n = store->api->virStreamRecv(stream, buf, RECV_SIZE);
-		if (n == 0 && store->api->virStreamFinish(stream) == 0)
+		n = libvirt.virStreamRecv(stream, buf, RECV_SIZE);
+		if (n == 0 && libvirt.virStreamFinish(stream) == 0)
 			return 0;
 		if (n > 0)
 			r = sink(arg, buf, (size_t)n, err);
 		else
-			r = virt_api_error(store->api, err, name);
+			r = virt_api_error(err, name);
 	}
-	store->api->virStreamAbort(stream);
+	libvirt.virStreamAbort(stream);
 	return r;
 }
 
 static int download(struct virt_store *store, const char *name, sink_fn sink, void *arg,
 		    struct ferry_error *err)
 {
-	virStorageVolPtr vol = store->api->virStorageVolLookupByName(store->pool, name);
-	virStreamPtr stream = vol ? store->api->virStreamNew(store->conn, 0) : NULL;
+	virStorageVolPtr vol = libvirt.virStorageVolLookupByName(store->pool, name);
+	virStreamPtr stream = vol ? libvirt.virStreamNew(store->conn, 0) : NULL;
 	int r;
 
-	if (stream && store->api->virStorageVolDownload(vol, stream, 0, 0, 0) == 0)
-		r = receive_stream(store, stream, name, sink, arg, err);
+	if (stream && libvirt.virStorageVolDownload(vol, stream, 0, 0, 0) == 0)
+		r = receive_stream(stream, name, sink, arg, err);
 	else
-		r = virt_api_error(store->api, err, name);
+		r = virt_api_error(err, name);
 	if (r < 0)
 		error_context(err, "%s", store->dir);
 	if (stream)
-		store->api->virStreamFree(stream);
+		libvirt.virStreamFree(stream);
 	if (vol)
-		store->api->virStorageVolFree(vol);
+		libvirt.virStorageVolFree(vol);
 	return r;
 }
 
@@ -200,16 +198,16 @@ static int find_manifest(struct virt_store *store, const char *domain, struct st
 			 struct manifest *ret_manifest, struct ferry_error *err)
 {
 	virStorageVolPtr *vols = NULL;
-	int n = store->api->virStoragePoolListAllVolumes(store->pool, &vols, 0), r = 0;
+	int n = libvirt.virStoragePoolListAllVolumes(store->pool, &vols, 0), r = 0;
 
 	if (n < 0)
-		r = virt_api_error(store->api, err, store->dir);
+		r = virt_api_error(err, store->dir);
 	for (int i = 0; i < n; i++) {
-		const char *name = store->api->virStorageVolGetName(vols[i]);
+		const char *name = libvirt.virStorageVolGetName(vols[i]);
 
 		if (name && r == 0)
 			r = consider_volume(store, name, domain, &pick, err);
-		store->api->virStorageVolFree(vols[i]);
+		libvirt.virStorageVolFree(vols[i]);
 	}
 	free(vols);
 	return store_pick_end(&pick, r, store->dir, domain, ret_manifest, err);
@@ -324,15 +322,15 @@ static int delete_volume(struct virt_store *store, const char *domain, const cha
 	int r = 0;
 
 	store_dir_name(name, domain, id, suffix);
-	vol = store->api->virStorageVolLookupByName(store->pool, name);
-	if (!vol && virt_api_errno(store->api) == VIR_ERR_NO_STORAGE_VOL)
+	vol = libvirt.virStorageVolLookupByName(store->pool, name);
+	if (!vol && virt_api_errno() == VIR_ERR_NO_STORAGE_VOL)
 		return 0;
-	if (!vol || store->api->virStorageVolDelete(vol, 0) < 0) {
-		r = virt_api_error(store->api, err, name);
+	if (!vol || libvirt.virStorageVolDelete(vol, 0) < 0) {
+		r = virt_api_error(err, name);
 		error_context(err, "%s", store->dir);
 	}
 	if (vol)
-		store->api->virStorageVolFree(vol);
+		libvirt.virStorageVolFree(vol);
 	return r;
 }
 
@@ -365,14 +363,14 @@ static int file_sink(void *arg, const void *buf, size_t len, struct ferry_error 
 static int read_file(struct virt_store *store, const char *name, size_t max, GBytes **ret_bytes,
 		     struct ferry_error *err)
 {
-	virStorageVolPtr vol = store->api->virStorageVolLookupByName(store->pool, name);
+	virStorageVolPtr vol = libvirt.virStorageVolLookupByName(store->pool, name);
 	g_autoptr(GByteArray) bytes = g_byte_array_new();
 	int r;
 
-	if (!vol && virt_api_errno(store->api) == VIR_ERR_NO_STORAGE_VOL)
+	if (!vol && virt_api_errno() == VIR_ERR_NO_STORAGE_VOL)
 		return 0;
 	if (vol)
-		store->api->virStorageVolFree(vol);
+		libvirt.virStorageVolFree(vol);
 	r = download(store, name, file_sink, &(struct file_buffer){ bytes, max }, err);
 	if (r == 0)
 		*ret_bytes = g_byte_array_free_to_bytes(take_ptr(bytes));

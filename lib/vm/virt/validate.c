@@ -17,11 +17,11 @@
 
 #define VALUE_SIZE 256
 
-static void add_libvirt_error(const struct virt_conn *conn, struct findings *findings)
+static void add_libvirt_error(struct findings *findings)
 {
 	struct ferry_error *err = findings_next(findings);
 
-	virt_api_error(conn->api, err, "libvirt");
+	virt_api_error(err, "libvirt");
 	err->code = OCF_ERR_INSTALLED;
 }
 
@@ -35,59 +35,58 @@ static const char *get_attr(const xmlNode *node, const char *name, char buf[VALU
 static void check_identity(const struct virt_conn *conn, const struct domxml *def,
 			   struct findings *findings)
 {
-	const struct virt_api *api = conn->api;
-	virDomainPtr dom = api->virDomainLookupByName(conn->conn, def->name);
+	virDomainPtr dom = libvirt.virDomainLookupByName(conn->conn, def->name);
 	char uuid[VIR_UUID_STRING_BUFLEN];
 	bool same_uuid;
 
 	if (!dom && def->uuid[0])
-		dom = api->virDomainLookupByUUIDString(conn->conn, def->uuid);
+		dom = libvirt.virDomainLookupByUUIDString(conn->conn, def->uuid);
 	if (!dom)
 		return;
-	api->virDomainGetUUIDString(dom, uuid);
+	libvirt.virDomainGetUUIDString(dom, uuid);
 	/* XML without a UUID gets a new one at each start, which no definition has. */
-	same_uuid =
-		def->uuid[0] ? strcmp(uuid, def->uuid) == 0 : api->virDomainIsPersistent(dom) == 0;
-	if (!same_uuid || strcmp(api->virDomainGetName(dom), def->name) != 0)
+	same_uuid = def->uuid[0] ? strcmp(uuid, def->uuid) == 0
+				 : libvirt.virDomainIsPersistent(dom) == 0;
+	if (!same_uuid || strcmp(libvirt.virDomainGetName(dom), def->name) != 0)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
 			  "libvirt already has '%s' with UUID %s; use both or neither",
-			  api->virDomainGetName(dom), uuid);
-	api->virDomainFree(dom);
+			  libvirt.virDomainGetName(dom), uuid);
+	libvirt.virDomainFree(dom);
 }
 
 static void check_network(const struct virt_conn *conn, const char *name, struct findings *findings)
 {
-	virNetworkPtr network = conn->api->virNetworkLookupByName(conn->conn, name);
+	virNetworkPtr network = libvirt.virNetworkLookupByName(conn->conn, name);
 
 	if (!network) {
-		add_libvirt_error(conn, findings);
+		add_libvirt_error(findings);
 		return;
 	}
-	if (conn->api->virNetworkIsActive(network) != 1)
+	if (libvirt.virNetworkIsActive(network) != 1)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENETDOWN,
 			  "network '%s' is not active; run: virsh net-start '%s' && virsh "
 			  "net-autostart '%s'",
 			  name, name, name);
-	conn->api->virNetworkFree(network);
+	libvirt.virNetworkFree(network);
 }
 
 bool virt_has_network(struct virt_conn *conn, const char *name)
 {
-	virNetworkPtr network = conn->api->virNetworkLookupByName(conn->conn, name);
+	virNetworkPtr network = libvirt.virNetworkLookupByName(conn->conn, name);
 
 	if (network)
-		conn->api->virNetworkFree(network);
+		libvirt.virNetworkFree(network);
 	return network != NULL;
 }
 
 static void check_filter(const struct virt_conn *conn, const char *name, struct findings *findings)
 {
-	virNWFilterPtr filter = conn->api->virNWFilterLookupByName(conn->conn, name);
+	virNWFilterPtr filter = libvirt.virNWFilterLookupByName(conn->conn, name);
 
 	if (filter)
-		conn->api->virNWFilterFree(filter);
+		libvirt.virNWFilterFree(filter);
 	else
-		add_libvirt_error(conn, findings);
+		add_libvirt_error(findings);
 }
 
 static void check_interface(const struct virt_conn *conn, const xmlNode *node,
@@ -193,13 +192,12 @@ static bool check_machine(const struct virt_conn *conn, const xmlNode *domain,
 
 	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
 	capabilities =
-		conn->api->virConnectGetDomainCapabilities(conn->conn,
-							   emulator[0] ? emulator : NULL,
-							   get_attr(os_type, "arch", arch),
-							   get_attr(os_type, "machine", machine),
-							   get_attr(domain, "type", type), 0);
+		libvirt.virConnectGetDomainCapabilities(conn->conn, emulator[0] ? emulator : NULL,
+							get_attr(os_type, "arch", arch),
+							get_attr(os_type, "machine", machine),
+							get_attr(domain, "type", type), 0);
 	if (!capabilities)
-		add_libvirt_error(conn, findings);
+		add_libvirt_error(findings);
 	else if (xml_xpath_node(domain, "devices/tpm/backend[@type='emulator']"))
 		check_tpm(capabilities, findings);
 	return capabilities != NULL;
@@ -228,10 +226,10 @@ static void check_command_line(const struct virt_conn *conn, xmlDoc *doc, struct
 
 	if (xml_print(doc, &xml, findings_next(findings)) < 0)
 		return;
-	argv = conn->api->virConnectDomainXMLToNative(conn->conn, hypervisor_get()->native_format,
-						      xml, 0);
+	argv = libvirt.virConnectDomainXMLToNative(conn->conn, hypervisor_get()->native_format, xml,
+						   0);
 	if (!argv)
-		add_libvirt_error(conn, findings);
+		add_libvirt_error(findings);
 }
 
 void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
@@ -285,15 +283,15 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 	if (r < 0)
 		return r;
 	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
-	r = conn->api->virConnectCompareHypervisorCPU(conn->conn, emulator[0] ? emulator : NULL,
-						      get_attr(os_type, "arch", arch),
-						      get_attr(os_type, "machine", machine),
-						      get_attr(domain, "type", type), cpu_xml,
-						      VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
+	r = libvirt.virConnectCompareHypervisorCPU(conn->conn, emulator[0] ? emulator : NULL,
+						   get_attr(os_type, "arch", arch),
+						   get_attr(os_type, "machine", machine),
+						   get_attr(domain, "type", type), cpu_xml,
+						   VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
 	if (r != VIR_CPU_COMPARE_ERROR)
 		return 0;
-	incompatible = virt_api_errno(conn->api) == VIR_ERR_CPU_INCOMPATIBLE;
-	virt_api_error(conn->api, &cause, "<cpu>");
+	incompatible = virt_api_errno() == VIR_ERR_CPU_INCOMPATIBLE;
+	virt_api_error(&cause, "<cpu>");
 	if (incompatible)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "%s; give the guest a CPU model that both nodes have", cause.text);

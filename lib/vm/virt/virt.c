@@ -19,24 +19,22 @@
 
 int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *err)
 {
-	const struct virt_api *api;
 	struct virt_conn *conn;
-	int r = virt_api_get(&api, err);
+	int r = virt_api_load(err);
 
 	if (r < 0)
 		return r;
 	conn = g_new0(struct virt_conn, 1);
-	conn->api = api;
-	conn->conn = api->virConnectOpen(uri);
+	conn->conn = libvirt.virConnectOpen(uri);
 	if (!conn->conn) {
 		free(conn);
 		/* Distinguish a missing driver from an unreachable daemon. */
-		if (virt_api_errno(api) == VIR_ERR_NO_CONNECT)
+		if (virt_api_errno() == VIR_ERR_NO_CONNECT)
 			return error_set(err, OCF_ERR_GENERIC, EPROTONOSUPPORT,
 					 "hypervisor='%s': libvirt has no driver for it; use a URI "
 					 "that virsh -c accepts on this node",
 					 uri);
-		r = virt_api_error(api, err, "cannot reach libvirt");
+		r = virt_api_error(err, "cannot reach libvirt");
 		error_context(err, "hypervisor='%s'", uri);
 		return r;
 	}
@@ -69,15 +67,14 @@ void virt_close(struct virt_conn *conn)
 {
 	if (!conn)
 		return;
-	conn->api->virConnectClose(conn->conn);
+	libvirt.virConnectClose(conn->conn);
 	free(conn);
 }
 
-struct virt_dom *virt_dom_wrap(const struct virt_api *api, virDomainPtr dom)
+struct virt_dom *virt_dom_wrap(virDomainPtr dom)
 {
 	struct virt_dom *handle = g_new0(struct virt_dom, 1);
 
-	handle->api = api;
 	handle->dom = dom;
 	return handle;
 }
@@ -85,33 +82,31 @@ struct virt_dom *virt_dom_wrap(const struct virt_api *api, virDomainPtr dom)
 int virt_lookup(struct virt_conn *conn, const char *name, struct virt_dom **ret_dom,
 		struct ferry_error *err)
 {
-	virDomainPtr dom = conn->api->virDomainLookupByName(conn->conn, name);
+	virDomainPtr dom = libvirt.virDomainLookupByName(conn->conn, name);
 
 	if (!dom) {
-		if (virt_api_errno(conn->api) == VIR_ERR_NO_DOMAIN) {
+		if (virt_api_errno() == VIR_ERR_NO_DOMAIN) {
 			*ret_dom = NULL;
 			return 0;
 		}
-		return virt_api_error(conn->api, err, "cannot look up the domain");
+		return virt_api_error(err, "cannot look up the domain");
 	}
-	*ret_dom = virt_dom_wrap(conn->api, dom);
+	*ret_dom = virt_dom_wrap(dom);
 	return 0;
 }
 
-static bool domain_matches(const struct virt_api *api, virDomainPtr dom, const char *uuid,
-			   const char *config)
+static bool domain_matches(virDomainPtr dom, const char *uuid, const char *config)
 {
 	ferry_autofree char *xml = NULL;
 	char dom_uuid[UUID_SIZE] = "";
 	struct origin origin;
 
-	if (api->virDomainGetUUIDString(dom, dom_uuid) == 0 && strcmp(dom_uuid, uuid) == 0)
+	if (libvirt.virDomainGetUUIDString(dom, dom_uuid) == 0 && strcmp(dom_uuid, uuid) == 0)
 		return true;
 	if (!config)
 		return false;
-	xml = api->virDomainGetMetadata(dom, VIR_DOMAIN_METADATA_ELEMENT, ORIGIN_URI,
-					VIR_DOMAIN_AFFECT_LIVE);
-	return xml && origin_from_xml(xml, api->virDomainGetName(dom), dom_uuid, &origin) &&
+	xml = virt_get_metadata(dom, ORIGIN_URI);
+	return xml && origin_from_xml(xml, libvirt.virDomainGetName(dom), dom_uuid, &origin) &&
 	       strcmp(origin.path, config) == 0;
 }
 
@@ -119,33 +114,33 @@ int virt_lookup_active(struct virt_conn *conn, const char *uuid, const char *con
 		       struct virt_dom **ret_dom, struct ferry_error *err)
 {
 	virDomainPtr *domains = NULL, found = NULL;
-	int n = conn->api->virConnectListAllDomains(conn->conn, &domains,
-						    VIR_CONNECT_LIST_DOMAINS_ACTIVE);
+	int n = libvirt.virConnectListAllDomains(conn->conn, &domains,
+						 VIR_CONNECT_LIST_DOMAINS_ACTIVE);
 
 	*ret_dom = NULL;
 	if (n < 0)
-		return virt_api_error(conn->api, err, "cannot list the domains");
+		return virt_api_error(err, "cannot list the domains");
 	for (int i = 0; i < n; i++) {
-		if (!found && domain_matches(conn->api, domains[i], uuid, config))
+		if (!found && domain_matches(domains[i], uuid, config))
 			found = domains[i];
 		else
-			conn->api->virDomainFree(domains[i]);
+			libvirt.virDomainFree(domains[i]);
 	}
 	free(domains);
 	if (found)
-		*ret_dom = virt_dom_wrap(conn->api, found);
+		*ret_dom = virt_dom_wrap(found);
 	return 0;
 }
 
-static int add_xml(const struct virt_api *api, virDomainPtr dom, unsigned int flags,
-		   GStrvBuilder *xmls, struct ferry_error *err)
+static int add_xml(virDomainPtr dom, unsigned int flags, GStrvBuilder *xmls,
+		   struct ferry_error *err)
 {
-	ferry_autofree char *xml = api->virDomainGetXMLDesc(dom, flags);
+	ferry_autofree char *xml = libvirt.virDomainGetXMLDesc(dom, flags);
 
 	if (xml)
 		g_strv_builder_add(xmls, xml);
-	else if (virt_api_errno(api) != VIR_ERR_NO_DOMAIN)
-		return virt_api_error(api, err, "cannot get the domain XML");
+	else if (virt_api_errno() != VIR_ERR_NO_DOMAIN)
+		return virt_api_error(err, "cannot get the domain XML");
 	return 0;
 }
 
@@ -153,17 +148,17 @@ int virt_list_xml(struct virt_conn *conn, char ***ret_xmls, struct ferry_error *
 {
 	g_autoptr(GStrvBuilder) xmls = g_strv_builder_new();
 	ferry_autofree virDomainPtr *domains = NULL;
-	const int n = conn->api->virConnectListAllDomains(conn->conn, &domains, 0);
+	const int n = libvirt.virConnectListAllDomains(conn->conn, &domains, 0);
 	int r = 0;
 
 	if (n < 0)
-		return virt_api_error(conn->api, err, "cannot list the domains");
+		return virt_api_error(err, "cannot list the domains");
 	for (int i = 0; i < n; i++) {
 		if (r == 0)
-			r = add_xml(conn->api, domains[i], 0, xmls, err);
+			r = add_xml(domains[i], 0, xmls, err);
 		if (r == 0)
-			r = add_xml(conn->api, domains[i], VIR_DOMAIN_XML_INACTIVE, xmls, err);
-		conn->api->virDomainFree(domains[i]);
+			r = add_xml(domains[i], VIR_DOMAIN_XML_INACTIVE, xmls, err);
+		libvirt.virDomainFree(domains[i]);
 	}
 	if (r == 0)
 		*ret_xmls = g_strv_builder_end(xmls);
@@ -174,17 +169,17 @@ void virt_dom_free(struct virt_dom *dom)
 {
 	if (!dom)
 		return;
-	dom->api->virDomainFree(dom->dom);
+	libvirt.virDomainFree(dom->dom);
 	free(dom);
 }
 
 static int get_xml(struct virt_dom *dom, unsigned int flags, char **ret_xml,
 		   struct ferry_error *err)
 {
-	char *xml = dom->api->virDomainGetXMLDesc(dom->dom, flags);
+	char *xml = libvirt.virDomainGetXMLDesc(dom->dom, flags);
 
 	if (!xml)
-		return virt_api_error(dom->api, err, "cannot get the domain XML");
+		return virt_api_error(err, "cannot get the domain XML");
 	*ret_xml = xml;
 	return 0;
 }
@@ -226,21 +221,19 @@ bool virt_migrated_away(const struct virt_info *info)
 static int get_run_meta(struct virt_dom *dom, struct run_meta *ret_run_meta,
 			struct ferry_error *err)
 {
-	ferry_autofree char *xml =
-		dom->api->virDomainGetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, RUN_META_URI,
-					       VIR_DOMAIN_AFFECT_LIVE);
+	ferry_autofree char *xml = virt_get_metadata(dom->dom, RUN_META_URI);
 
 	memset(ret_run_meta, 0, sizeof *ret_run_meta);
 	if (xml)
 		return run_meta_from_xml(xml, ret_run_meta, err);
-	switch (virt_api_errno(dom->api)) {
+	switch (virt_api_errno()) {
 	case VIR_ERR_NO_DOMAIN_METADATA:
 	case VIR_ERR_OPERATION_INVALID: /* the domain is not active any more */
 		return 0;
 	case VIR_ERR_NO_DOMAIN: /* a transient domain has stopped meanwhile */
 		return -ENOENT;
 	}
-	return virt_api_error(dom->api, err, "cannot read the domain's metadata");
+	return virt_api_error(err, "cannot read the domain's metadata");
 }
 
 /*
@@ -254,40 +247,38 @@ static bool is_restored_paused(struct virt_dom *dom, const struct virt_info *inf
 	return info->state == VIRT_PAUSED_MIGRATING &&
 	       info->raw_reason == VIR_DOMAIN_PAUSED_MIGRATION &&
 	       (info->meta.state == RUN_META_HELD || info->meta.user_paused) &&
-	       dom->api->virDomainGetJobInfo(dom->dom, &job) == 0 &&
-	       !virt_job_type_active(job.type);
+	       libvirt.virDomainGetJobInfo(dom->dom, &job) == 0 && !virt_job_type_active(job.type);
 }
 
 int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry_error *err)
 {
 	struct virt_info info = { .state = VIRT_OFF };
-	const char *name = dom->api->virDomainGetName(dom->dom);
+	const char *name = libvirt.virDomainGetName(dom->dom);
 	int r;
 
 	if (!name || strlen(name) >= sizeof info.name)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "domain name is missing or too long");
 	strcpy(info.name, name);
-	if (dom->api->virDomainGetUUIDString(dom->dom, info.uuid) < 0)
-		return virt_api_error(dom->api, err, "cannot read the domain's UUID");
-	if (dom->api->virDomainGetState(dom->dom, &info.raw_state, &info.raw_reason, 0) < 0) {
-		if (virt_api_errno(dom->api) != VIR_ERR_NO_DOMAIN)
-			return virt_api_error(dom->api, err, "cannot read the domain's state");
+	if (libvirt.virDomainGetUUIDString(dom->dom, info.uuid) < 0)
+		return virt_api_error(err, "cannot read the domain's UUID");
+	if (libvirt.virDomainGetState(dom->dom, &info.raw_state, &info.raw_reason, 0) < 0) {
+		if (virt_api_errno() != VIR_ERR_NO_DOMAIN)
+			return virt_api_error(err, "cannot read the domain's state");
 		*ret_info = info;
 		return 0;
 	}
 	info.state = domstate_from_api(info.raw_state, info.raw_reason);
 	if (hypervisor_get()->amend_info)
 		hypervisor_get()->amend_info(dom, &info);
-	info.persistent = dom->api->virDomainIsPersistent(dom->dom) == 1;
+	info.persistent = libvirt.virDomainIsPersistent(dom->dom) == 1;
 	if (info.persistent) {
 		int autostart = 0;
 
-		if (dom->api->virDomainGetAutostart(dom->dom, &autostart) < 0)
-			return virt_api_error(dom->api, err,
-					      "cannot read the domain's autostart flag");
+		if (libvirt.virDomainGetAutostart(dom->dom, &autostart) < 0)
+			return virt_api_error(err, "cannot read the domain's autostart flag");
 		info.autostart = autostart != 0;
-		info.managed_save = dom->api->virDomainHasManagedSaveImage(dom->dom, 0) == 1;
+		info.managed_save = libvirt.virDomainHasManagedSaveImage(dom->dom, 0) == 1;
 	}
 	if (info.state != VIRT_OFF) {
 		r = get_run_meta(dom, &info.meta, err);

@@ -179,13 +179,12 @@ static bool xen_is_alive(struct domstatus *status)
 
 static pid_t get_id(struct virt_dom *dom)
 {
-	return (pid_t)dom->api->virDomainGetID(dom->dom);
+	return (pid_t)libvirt.virDomainGetID(dom->dom);
 }
 
 static bool is_local(struct virt_dom *dom)
 {
-	ferry_autofree char *uri =
-		dom->api->virConnectGetURI(dom->api->virDomainGetConnect(dom->dom));
+	ferry_autofree char *uri = libvirt.virConnectGetURI(libvirt.virDomainGetConnect(dom->dom));
 
 	return uri && strstr(uri, ":///");
 }
@@ -202,7 +201,7 @@ static bool is_abandoned(struct virt_dom *dom, enum xl_state *ret_state)
 	/* Query the state after the job: if a job has just succeeded, the state has changed. */
 	if (find_by_id(get_id(dom), &domain) <= 0 || domain.state < XL_SUSPENDED ||
 	    virt_job_active(dom, NULL) != 0 ||
-	    dom->api->virDomainGetState(dom->dom, &raw_state, &raw_reason, 0) < 0 ||
+	    libvirt.virDomainGetState(dom->dom, &raw_state, &raw_reason, 0) < 0 ||
 	    raw_state != VIR_DOMAIN_RUNNING)
 		return false;
 	*ret_state = domain.state;
@@ -335,7 +334,7 @@ static int xen_undo_suspend(struct virt_dom *dom, struct ferry_error *err)
 		return 0;
 	r = bounded("libxl", resume_in_child, &id, NULL, 0, deadline_in(RESUME_TIMEOUT_MS), err);
 	if (r == 0)
-		trace_event("suspend-undone", "%s", dom->api->virDomainGetName(dom->dom));
+		trace_event("suspend-undone", "%s", libvirt.virDomainGetName(dom->dom));
 	return r;
 }
 

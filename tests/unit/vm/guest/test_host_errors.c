@@ -39,9 +39,10 @@ static void test_capabilities(void **state)
 	const struct virt_api api = { .virConnectGetVersion = get_version,
 				      .virConnectGetLibVersion = get_version,
 				      .virConnectGetCapabilities = get_capabilities };
-	struct virt_conn conn = { .api = &api };
+	struct virt_conn conn = { NULL };
 	struct virt_host_info host;
 
+	libvirt = api;
 	capabilities = "<capabilities><host><cpu><model>EPYC</model></cpu></host></capabilities>";
 	assert_int_equal(virt_get_host_info(&conn, &host, NULL), 0);
 	assert_string_equal(host.host_cpu, "EPYC");

@@ -20,7 +20,7 @@
 #define TIMEOUT_MS 20000
 
 static pid_t qemu;
-static enum { SUCCEEDS, FAILS, HANGS } libvirt;
+static enum { SUCCEEDS, FAILS, HANGS } scenario;
 static atomic_bool confirmed, locked, gone, cancelled; /* confirmed: in the status file */
 
 static void wait_for(const atomic_bool *flag)
@@ -48,17 +48,17 @@ static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr params
 	(void)params;
 	(void)n;
 	(void)flags;
-	locked = confirmed = libvirt != FAILS;
+	locked = confirmed = scenario != FAILS;
 	deadline_sleep(deadline_never(), 500); /* several polling intervals */
-	if (libvirt == HANGS)
+	if (scenario == HANGS)
 		wait_for(&cancelled);
 	kill(qemu, SIGKILL);
-	if (libvirt == SUCCEEDS)
+	if (scenario == SUCCEEDS)
 		wait_for(&gone);
 	else
 		deadline_sleep(deadline_never(), 100);
 	locked = false;
-	return libvirt == SUCCEEDS ? 0 : -1;
+	return scenario == SUCCEEDS ? 0 : -1;
 }
 
 static int job_stats(virDomainPtr dom, int *type, virTypedParameterPtr *params, int *n,
@@ -69,7 +69,7 @@ static int job_stats(virDomainPtr dom, int *type, virTypedParameterPtr *params, 
 	(void)n;
 	(void)flags;
 	*type = VIR_DOMAIN_JOB_NONE;
-	while (locked && libvirt == SUCCEEDS)
+	while (locked && scenario == SUCCEEDS)
 		deadline_sleep(deadline_never(), 5);
 	return 0;
 }
@@ -167,7 +167,7 @@ static int run_migration(int behavior, int64_t ms)
 	const struct virt_migration migration = { .endpoint = &endpoint,
 						  .gone = on_gone,
 						  .pid = qemu = fork() };
-	struct virt_dom d = { &api, (virDomainPtr)&qemu };
+	struct virt_dom d = { (virDomainPtr)&qemu };
 	struct virt_migrated result;
 	int r;
 
@@ -177,7 +177,7 @@ static int run_migration(int behavior, int64_t ms)
 			pause();
 	}
 	assert_true(qemu > 0);
-	libvirt = behavior;
+	scenario = behavior;
 	error_clear(&err);
 	confirmed = locked = gone = cancelled = false;
 	r = virt_migrate(&d, &migration, deadline_in(ms), &result, &err);
@@ -233,5 +233,6 @@ int main(void)
 		cmocka_unit_test(test_known_cause_gets_no_guess),
 	};
 
+	libvirt = api;
 	return cmocka_run_group_tests_name("virt_migrate", tests, NULL, NULL);
 }

@@ -25,7 +25,7 @@
 #define IMAGE_SIZE 200000
 #define CHUNK 50000
 
-static struct libvirt {
+static struct fake {
 	int opens; /* how often it opens an image to restore */
 	bool refuses; /* rejects the image's XML */
 	bool has_format; /* supports the image_format parameter */
@@ -33,7 +33,7 @@ static struct libvirt {
 	int saves;
 	atomic_bool at_last_write; /* of a save; if that succeeds, libvirt destroys the domain */
 	bool blocked; /* in that write */
-} libvirt;
+} fake;
 static virError last_error;
 
 static unsigned char pattern_byte(size_t i)
@@ -67,11 +67,11 @@ static int restore(virConnectPtr conn, const char *path, const char *xml, unsign
 	(void)flags;
 	last_error =
 		(virError){ .code = VIR_ERR_OPERATION_FAILED, .message = (char *)"no such image" };
-	for (int i = 1; i < libvirt.opens; i++)
-		if (read_image(path, HEADER) < HEADER || libvirt.refuses)
+	for (int i = 1; i < fake.opens; i++)
+		if (read_image(path, HEADER) < HEADER || fake.refuses)
 			return -1;
-	libvirt.received = read_image(path, SIZE_MAX);
-	return libvirt.received > HEADER ? 0 : -1;
+	fake.received = read_image(path, SIZE_MAX);
+	return fake.received > HEADER ? 0 : -1;
 }
 
 static int save(virDomainPtr d, const char *path, const char *xml, unsigned int flags)
@@ -86,11 +86,11 @@ static int save(virDomainPtr d, const char *path, const char *xml, unsigned int 
 	(void)flags;
 	close(fd);
 	fd = open(path, O_WRONLY | O_CLOEXEC);
-	libvirt.blocked = poll(&(struct pollfd){ .fd = fd, .events = POLLOUT }, 1, 0) == 0;
-	libvirt.at_last_write = true;
+	fake.blocked = poll(&(struct pollfd){ .fd = fd, .events = POLLOUT }, 1, 0) == 0;
+	fake.at_last_write = true;
 	ok = ok && write(fd, complete, sizeof complete) == sizeof complete;
 	close(fd);
-	libvirt.saves++;
+	fake.saves++;
 	return ok ? 0 : -1;
 }
 
@@ -99,7 +99,7 @@ static int save_params(virDomainPtr d, virTypedParameterPtr params, int n, unsig
 	last_error = (virError){
 		.code = VIR_ERR_ARGUMENT_UNSUPPORTED
 	}; /* libvirt 9.0's error for an unknown parameter */
-	if (!libvirt.has_format || n != 2 || strcmp(params[0].field, "file") != 0 ||
+	if (!fake.has_format || n != 2 || strcmp(params[0].field, "file") != 0 ||
 	    strcmp(params[1].field, "image_format") != 0 || strcmp(params[1].value.s, "raw") != 0)
 		return -1;
 	return save(d, params[0].value.s, NULL, flags);
@@ -110,9 +110,8 @@ static virErrorPtr get_last_error(void)
 	return &last_error;
 }
 
-static struct virt_api api;
-static struct virt_conn conn = { &api, NULL };
-static struct virt_dom dom = { &api, NULL };
+static struct virt_conn conn = { NULL };
+static struct virt_dom dom = { NULL };
 
 /* Restore from SIZE bytes of an image. */
 static int restore_image(size_t size, bool complete)
@@ -121,7 +120,7 @@ static int restore_image(size_t size, bool complete)
 	struct virt_restore *r = NULL;
 	int written = 0;
 
-	libvirt.received = 0;
+	fake.received = 0;
 	assert_int_equal(virt_restore_begin(&conn, deadline_in(20000), &r, NULL), 0);
 	for (size_t done = 0; done < size && written == 0; done += CHUNK) {
 		size_t len = size - done < CHUNK ? size - done : CHUNK;
@@ -140,10 +139,10 @@ static void test_restore(void **state)
 
 	(void)state;
 	for (int opens = 1; opens <= 3; opens++) {
-		libvirt = (struct libvirt){ .opens = opens };
+		fake = (struct fake){ .opens = opens };
 		for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
 			assert_int_equal(restore_image(sizes[i], true), 0);
-			assert_int_equal(libvirt.received, sizes[i]);
+			assert_int_equal(fake.received, sizes[i]);
 		}
 	}
 }
@@ -152,7 +151,7 @@ static void test_restore_aborted(void **state)
 {
 	(void)state;
 	for (int opens = 1; opens <= 2; opens++) {
-		libvirt = (struct libvirt){ .opens = opens };
+		fake = (struct fake){ .opens = opens };
 		assert_true(restore_image(0, false) < 0);
 		assert_true(restore_image(HEADER / 2, false) < 0);
 		assert_true(restore_image(HEADER + 1, false) < 0);
@@ -163,7 +162,7 @@ static void test_restore_aborted(void **state)
 static void test_restore_refused(void **state)
 {
 	(void)state;
-	libvirt = (struct libvirt){ .opens = 2, .refuses = true };
+	fake = (struct fake){ .opens = 2, .refuses = true };
 	assert_true(restore_image(HEADER + 1, true) < 0);
 	assert_true(restore_image(9000000, true) < 0);
 }
@@ -184,7 +183,7 @@ static void test_save(void **state)
 		size_t received = 0;
 		ssize_t n;
 
-		libvirt = (struct libvirt){ .has_format = has_format };
+		fake = (struct fake){ .has_format = has_format };
 		assert_int_equal(virt_save_begin(&dom, deadline_in(20000), &s, NULL), 0);
 		while ((n = virt_save_read(s, image + received, sizeof image - received, NULL)) > 0)
 			received += (size_t)n;
@@ -192,7 +191,7 @@ static void test_save(void **state)
 		assert_int_equal(virt_save_end(s, true, NULL), 0);
 		assert_int_equal(received, IMAGE_SIZE);
 		assert_memory_equal(image, "LibvirtQemudSave", 16);
-		assert_int_equal(libvirt.saves, 1);
+		assert_int_equal(fake.saves, 1);
 	}
 }
 
@@ -204,14 +203,14 @@ static void test_save_waits_for_commit(void **state)
 	static char buf[CHUNK];
 
 	(void)state;
-	libvirt = (struct libvirt){ .has_format = true };
+	fake = (struct fake){ .has_format = true };
 	assert_int_equal(virt_save_begin(&dom, deadline, &s, NULL), 0);
 	while (virt_save_read(s, buf, sizeof buf, NULL) > 0)
 		continue;
-	while (!libvirt.at_last_write && !deadline_passed(deadline))
+	while (!fake.at_last_write && !deadline_passed(deadline))
 		deadline_sleep(deadline, 1);
 	assert_int_equal(virt_save_end(s, false, NULL), -ECANCELED);
-	assert_true(libvirt.blocked);
+	assert_true(fake.blocked);
 }
 
 /* A header of 64 bytes with the XML's size at 20, the XML, and Xen's stream. */
@@ -257,8 +256,8 @@ static void test_xen_image_has_the_password(void **state)
 
 	(void)state;
 	assert_true(hypervisor_select("xen:///system"));
-	api.virDomainGetXMLDesc = xen_get_xml;
-	api.virDomainSaveFlags = xen_save;
+	libvirt.virDomainGetXMLDesc = xen_get_xml;
+	libvirt.virDomainSaveFlags = xen_save;
 	assert_int_equal(virt_save_begin(&dom, deadline_in(20000), &s, NULL), 0);
 	while ((n = virt_save_read(s, buf, sizeof buf, NULL)) > 0)
 		g_string_append_len(image, buf, n);
@@ -277,20 +276,18 @@ int main(void)
 		cmocka_unit_test(test_save_waits_for_commit),
 		cmocka_unit_test(test_xen_image_has_the_password), /* last: it selects Xen */
 	};
-	const struct virt_api *real;
 
 	if (geteuid() != 0) {
 		puts("1..0 # SKIP needs root");
 		return 0;
 	}
 	signal(SIGPIPE, SIG_IGN);
-	if (virt_api_get(&real, NULL) < 0)
+	if (virt_api_load(NULL) < 0)
 		return 1;
-	api = *real;
-	api.virGetLastError = get_last_error;
-	api.virDomainGetXMLDesc = get_xml;
-	api.virDomainRestoreFlags = restore;
-	api.virDomainSaveFlags = save;
-	api.virDomainSaveParams = save_params;
+	libvirt.virGetLastError = get_last_error;
+	libvirt.virDomainGetXMLDesc = get_xml;
+	libvirt.virDomainRestoreFlags = restore;
+	libvirt.virDomainSaveFlags = save;
+	libvirt.virDomainSaveParams = save_params;
 	return cmocka_run_group_tests_name("virt_save", tests, NULL, NULL);
 }

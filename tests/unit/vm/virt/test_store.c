@@ -150,7 +150,7 @@ static const struct virt_api api = {
 	.virStreamAbort = finish_stream,
 	.virStreamFree = free_stream,
 };
-static struct virt_conn conn = { &api, NULL };
+static struct virt_conn conn = { NULL };
 
 static struct virt_store *open_store(void)
 {
@@ -328,5 +328,6 @@ int main(void)
 		cmocka_unit_test(test_remove),
 	};
 
+	libvirt = api;
 	return cmocka_run_group_tests_name("virt_store", tests, ck_setup, ck_teardown);
 }
