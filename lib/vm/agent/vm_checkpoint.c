@@ -246,8 +246,7 @@ static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 
 	ctx.deadline = deadline_min(ctx.deadline, RECORD_TIMEOUT_MS);
 	/* Only a definite refusal counts. A failed query is no reason to give up the memory. */
-	if (ctx.shared && vm->xml &&
-	    storage_check_disks(vm, vm->xml, vm->xml_len, &cause) == -EINVAL)
+	if (ctx.shared && vm->def && storage_check_disks(vm, vm->def, &cause) == -EINVAL)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s", cause.text);
 	if (!ctx.owner_in_store || guest_read_owner(&ctx, &vm->info.meta, &found, &owner, NULL) < 0)
 		return 0;

@@ -51,6 +51,7 @@ static const struct run_meta reserved_meta = { .state = RUN_META_RESERVED };
 static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree char *xml = NULL;
+	ferry_autofree struct domxml *def = NULL;
 	int r;
 
 	if (!vm->dom)
@@ -69,7 +70,10 @@ static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
 	r = vm_xml_validate(vm->opts, xml, strlen(xml), err);
 	if (r < 0)
 		return r;
-	r = storage_check_disks(vm, xml, strlen(xml), err);
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	r = storage_check_disks(vm, def, err);
 	if (r < 0)
 		return r;
 
@@ -89,10 +93,9 @@ static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
  */
 static bool cache_has_all_disks(const struct vm_ctx *vm)
 {
-	ferry_autofree struct domxml *def = NULL;
 	struct store_name store = { .is_volume = false };
 
-	if (!vm->xml || !vm->opts->gate || domxml_new(vm->xml, vm->xml_len, &def, NULL) < 0)
+	if (!vm->def || !vm->opts->gate)
 		return false;
 	if (vm->opts->store && store_name_parse(vm->opts->store, &store, NULL) < 0)
 		return false;
@@ -100,8 +103,8 @@ static bool cache_has_all_disks(const struct vm_ctx *vm)
 		const int volume = vm->conf.volumes[n];
 		bool used = store.is_volume && store.volume == volume;
 
-		for (unsigned int i = 0; i < def->ndisks; i++)
-			used |= domxml_gate_volume(&def->disks[i], vm->opts->gate) == volume;
+		for (unsigned int i = 0; i < vm->def->ndisks; i++)
+			used |= domxml_gate_volume(&vm->def->disks[i], vm->opts->gate) == volume;
 		if (!used)
 			return false;
 	}
@@ -112,7 +115,6 @@ static bool cache_has_all_disks(const struct vm_ctx *vm)
 static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree char *with_origin = NULL, *xml = NULL;
-	ferry_autofree struct domxml *def = NULL;
 	int r;
 
 	if (vm->config_error.code && !cache_has_all_disks(vm))
@@ -120,7 +122,7 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	r = vm_xml_validate(vm->opts, vm->xml, vm->xml_len, err);
 	if (r < 0)
 		return error_wrap(err, r, "config='%s'", vm->opts->config);
-	r = storage_check_disks(vm, vm->xml, vm->xml_len, err);
+	r = storage_check_disks(vm, vm->def, err);
 	if (r < 0)
 		return r;
 
@@ -135,30 +137,12 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	 * this boot changes. If the UUID differs, the image belongs to another guest of the same
 	 * name, and libvirt refuses the boot.
 	 */
-	r = domxml_new(xml, strlen(xml), &def, err);
-	if (r == 0 && strcmp(def->uuid, vm->info.uuid) == 0)
+	if (strcmp(vm->def->uuid, vm->info.uuid) == 0)
 		r = vm_managed_save_rename(vm->dom, &vm->info, err);
 	if (r < 0)
 		return r;
 	virt_dom_free(take_ptr(vm->dom)); /* libvirt may have an inactive domain of this name */
 	return virt_create_paused(vm->conn, xml, &vm->dom, err);
-}
-
-/* Get the guest's UUID from libvirt, or else from its XML. It is "" if neither has one. */
-static int get_uuid(const struct vm_ctx *vm, char ret_uuid[UUID_SIZE], struct ferry_error *err)
-{
-	ferry_autofree struct domxml *def = NULL;
-	int r;
-
-	ret_uuid[0] = '\0';
-	if (vm->dom)
-		memcpy(ret_uuid, vm->info.uuid, UUID_SIZE);
-	if (vm->dom || !vm->xml)
-		return 0;
-	r = domxml_new(vm->xml, vm->xml_len, &def, err);
-	if (r == 0)
-		memcpy(ret_uuid, def->uuid, UUID_SIZE);
-	return r;
 }
 
 /*
@@ -186,10 +170,12 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 	struct resume_policy policy = { .stale_fails = vm->opts->stale_fails };
 	struct remote_checkpoint remote = { .found = false };
 	bool fetched = false;
-	int r = get_uuid(vm, remote.uuid, err);
+	int r;
 
-	if (r < 0)
-		return r;
+	if (vm->dom)
+		memcpy(remote.uuid, vm->info.uuid, sizeof remote.uuid);
+	else if (vm->def)
+		memcpy(remote.uuid, vm->def->uuid, sizeof remote.uuid);
 	r = storage_driver(vm->opts)->locate(vm, &fetched, &remote, err);
 	if (r < 0)
 		return r;
@@ -211,8 +197,7 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 	}
 	/* Without a gate the node is Primary already, so a checkpoint volume can be read now. */
 	if (!*ret_created && !storage_has_handoff(vm->opts) && vm->guest.owner_minor >= 0 &&
-	    !vm->info.autostart && vm->xml &&
-	    storage_check_disks(vm, vm->xml, vm->xml_len, NULL) == 0)
+	    !vm->info.autostart && vm->def && storage_check_disks(vm, vm->def, NULL) == 0)
 		*ret_created = guest_restore_current(vm->conn, vm->domain, remote.uuid, &vm->guest,
 						     &policy);
 	if (*ret_created && !fetched)

@@ -547,11 +547,8 @@ static bool was_booted_by_hand(const struct vm_ctx *vm)
 static void revoke_memory(struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
-	ferry_autofree struct domxml *def = NULL;
 
-	if (vm->xml)
-		domxml_new(vm->xml, vm->xml_len, &def, NULL);
-	if (storage_revoke_memory(vm, def, true, &err) < 0)
+	if (storage_revoke_memory(vm, vm->def, true, &err) < 0)
 		log_warning("%s: cannot update the owner record: %s", vm->domain, err.text);
 }
 

@@ -16,29 +16,24 @@
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/validate.h"
 
-/*
- * Read the config file, never its cached copy, into VM and validate it. Returns the parsed XML,
- * which the caller frees, or NULL.
- */
-static struct domxml *check_config(struct vm_ctx *vm, bool must_exist, struct findings *findings)
+/* Read the config file, never its cached copy, into VM and validate it. */
+static void check_config(struct vm_ctx *vm, bool must_exist, struct findings *findings)
 {
 	const struct vm_opts *opts = vm->opts;
-	struct domxml *def = NULL;
 	char context[300];
 	int r = io_read_file(opts->config, DOMXML_MAX, &vm->xml, &vm->xml_len);
 
 	snprintf(context, sizeof context, "config='%s'", opts->config);
 	findings_context(findings, context);
 	if (r == 0)
-		def = vm_xml_parse(opts, vm->xml, vm->xml_len, findings);
+		vm->def = vm_xml_parse(opts, vm->xml, vm->xml_len, findings);
 	else if (must_exist)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, -r,
 			  "%s; put the domain's XML there on every node that may run it",
 			  strerror(-r));
 	findings_context(findings, NULL);
-	if (def)
-		vm_check_domain_param(opts, def->name, findings_next(findings));
-	return def;
+	if (vm->def)
+		vm_check_domain_param(opts, vm->def->name, findings_next(findings));
 }
 
 /* Connects VM to libvirt, and checks the domain of this name if libvirt has one. */
@@ -71,34 +66,33 @@ void vm_validate(const struct vm_opts *opts, int level, struct findings *finding
 {
 	const struct storage_driver *storage = storage_driver(opts);
 	vm_autoctx struct vm_ctx vm = { .opts = opts, .guest.owner_minor = -1 };
-	ferry_autofree struct domxml *def = NULL;
 	struct ferry_error warning = FERRY_ERROR_INIT;
 	struct endpoint local;
 
 	storage->check_params(opts, findings);
 	if (opts->config)
-		def = check_config(&vm, level >= 10, findings);
+		check_config(&vm, level >= 10, findings);
 	if (level < 10)
 		return;
 
-	if (def || opts->domain)
-		snprintf(vm.domain, sizeof vm.domain, "%s", def ? def->name : opts->domain);
+	if (vm.def || opts->domain)
+		snprintf(vm.domain, sizeof vm.domain, "%s", vm.def ? vm.def->name : opts->domain);
 	check_defined(&vm, findings);
 	if (!opts->config && vm.dom &&
 	    virt_get_xml(vm.dom, &vm.xml, findings_next(findings)) == 0) {
 		vm.xml_len = strlen(vm.xml);
-		def = vm_xml_parse(opts, vm.xml, vm.xml_len, findings);
+		vm.def = vm_xml_parse(opts, vm.xml, vm.xml_len, findings);
 	}
 	if (storage_load(&vm, findings_next(findings)) == 0)
-		storage->check_host(&vm, def, findings);
+		storage->check_host(&vm, findings);
 	vm_scripts_validate(opts, findings);
 	keyring_check(findings_next(findings));
-	if (def)
-		vm_xml_validate_files(opts, def, !storage->drbd_only, findings);
-	if (def && lvm_scan_check(def, opts->deadline, &warning) < 0)
+	if (vm.def)
+		vm_xml_validate_files(opts, vm.def, !storage->drbd_only, findings);
+	if (vm.def && lvm_scan_check(vm.def, opts->deadline, &warning) < 0)
 		log_warning("%s", warning.text);
-	if (def && vm.conn)
-		virt_validate(vm.conn, def, vm.xml, vm.xml_len, findings);
+	if (vm.def && vm.conn)
+		virt_validate(vm.conn, vm.def, vm.xml, vm.xml_len, findings);
 	if (opts->hypervisor) /* the address to which other nodes would migrate the guest */
 		vm_endpoint(opts, opts->node, &local, findings_next(findings));
 }

@@ -51,8 +51,7 @@ char *vm_config_cache_path(const char *config)
 	return statefile_path(&cache_file, key, NULL);
 }
 
-static int load_file(struct vm_ctx *vm, const char *path, struct domxml **ret_def,
-		     struct ferry_error *err)
+static int load_file(struct vm_ctx *vm, const char *path, struct ferry_error *err)
 {
 	int r = io_read_file(path, DOMXML_MAX, &vm->xml, &vm->xml_len);
 
@@ -61,7 +60,7 @@ static int load_file(struct vm_ctx *vm, const char *path, struct domxml **ret_de
 				 "config='%s': %s; put the domain's XML there on every node that "
 				 "may run it",
 				 path, strerror(-r));
-	r = domxml_new(vm->xml, vm->xml_len, ret_def, err);
+	r = domxml_new(vm->xml, vm->xml_len, &vm->def, err);
 	if (r < 0) {
 		free(take_ptr(vm->xml));
 		vm->xml_len = 0;
@@ -73,7 +72,7 @@ static int load_file(struct vm_ctx *vm, const char *path, struct domxml **ret_de
 	return r;
 }
 
-int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_error *err)
+int vm_config_load(struct vm_ctx *vm, struct ferry_error *err)
 {
 	const char *config = vm->opts->config;
 	struct ferry_error *cause = &vm->config_error;
@@ -81,12 +80,12 @@ int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_erro
 
 	if (vm->opts->use_cached_config) {
 		error_set(cause, OCF_ERR_INSTALLED, EAGAIN, "config='%s': not read", config);
-	} else if (load_file(vm, config, ret_def, cause) == 0) {
+	} else if (load_file(vm, config, cause) == 0) {
 		cache_update(config, vm->xml, vm->xml_len);
 		return 0;
 	}
 
-	if (!cache_path || load_file(vm, cache_path, ret_def, NULL) < 0)
+	if (!cache_path || load_file(vm, cache_path, NULL) < 0)
 		return error_copy(err, cause);
 	if (!vm->opts->use_cached_config)
 		log_warning("%s; using the cached copy", cause->text);
@@ -251,14 +250,11 @@ int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom, c
 
 int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_error *err)
 {
-	ferry_autofree struct domxml *def = NULL;
 	struct origin origin = { .path = "" };
-	int r = domxml_new(vm->xml, vm->xml_len, &def, err);
 
-	if (r < 0)
-		return r;
 	origin_of(vm->opts->config, vm->xml, vm->xml_len, &origin);
-	g_strlcpy(origin.domain, def->uuid[0] ? def->uuid : def->name, sizeof origin.domain);
+	g_strlcpy(origin.domain, vm->def->uuid[0] ? vm->def->uuid : vm->def->name,
+		  sizeof origin.domain);
 	return domxml_with_origin(vm->xml, vm->xml_len, &origin, ret_xml, err);
 }
 

@@ -12,10 +12,10 @@
 #include "lib/vm/resource/vm.h"
 
 /*
- * Load the file, or else the cached copy, into VM->xml and *RET_DEF, which the caller frees.
+ * Load the file, or else the cached copy, into VM->xml and VM->def.
  * VM->config_error gets the reason why the file itself was not used.
  */
-int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_error *err);
+int vm_config_load(struct vm_ctx *vm, struct ferry_error *err);
 
 /* The path of the cached copy of the file CONFIG, or NULL. The caller frees it. */
 char *vm_config_cache_path(const char *config);

@@ -182,11 +182,9 @@ static bool may_be_alias(const struct domstatus *status, const char *source)
 /* Whether the XML has writable disks, and the domain uses none of them. */
 static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *status)
 {
-	ferry_autofree struct domxml *def = NULL;
+	const struct domxml *def = vm->def;
 	bool has_writable = false;
 
-	if (domxml_new(vm->xml, vm->xml_len, &def, NULL) < 0)
-		return false;
 	for (unsigned int i = 0; i < def->ndisks; i++) {
 		if (def->disks[i].readonly || !def->disks[i].source[0])
 			continue;
@@ -225,7 +223,7 @@ static bool is_foreign(const struct vm_ctx *vm, const struct domstatus *status, 
 	const bool multiple = match & (match - 1);
 	bool other_file, other_resource;
 
-	if (!vm->xml)
+	if (!vm->def)
 		return match == BY_NAME && is_off_gate(vm, status);
 	other_file = !(match & BY_ORIGIN) && status->origin.path[0] &&
 		     access(status->origin.path, F_OK) == 0;
@@ -349,11 +347,8 @@ int vm_identify_effective(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_
 
 int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	ferry_autofree struct domxml *def = NULL;
-
-	if (!vm->xml || domxml_new(vm->xml, vm->xml_len, &def, NULL) < 0 ||
-	    (strcmp(def->name, vm->domain) == 0 &&
-	     (!def->uuid[0] || strcmp(def->uuid, vm->uuid) == 0)))
+	if (!vm->def || (strcmp(vm->def->name, vm->domain) == 0 &&
+			 (!vm->def->uuid[0] || strcmp(vm->def->uuid, vm->uuid) == 0)))
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "%s: <name> or <uuid> was changed in %s, so a checkpoint could not be "

@@ -66,17 +66,14 @@ static void set_disks(const struct domxml *def, struct owner_shared *shared)
 static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_shared,
 			 struct ferry_error *err)
 {
-	const bool use_live_uuid = !vm->xml || vm->info.meta.nonce[0] != '\0';
-	ferry_autofree struct domxml *config = NULL, *live = NULL;
+	const bool use_live_uuid = !vm->def || vm->info.meta.nonce[0] != '\0';
+	ferry_autofree struct domxml *live = NULL;
 	int r;
 
 	memset(ret_shared, 0, sizeof *ret_shared);
 	if (!use_live_uuid) {
-		r = domxml_new(vm->xml, vm->xml_len, &config, err);
-		if (r < 0)
-			return r;
-		memcpy(ret_shared->uuid, config->uuid, sizeof ret_shared->uuid);
-		set_disks(config, ret_shared);
+		memcpy(ret_shared->uuid, vm->def->uuid, sizeof ret_shared->uuid);
+		set_disks(vm->def, ret_shared);
 		if (vm->info.state == VIRT_OFF)
 			return 0;
 	}
@@ -97,7 +94,7 @@ int vm_read_shared_owner(const struct vm_ctx *vm, bool *ret_found, struct owner_
 	int r;
 
 	*ret_found = false;
-	if (!vm->dom && !vm->xml)
+	if (!vm->dom && !vm->def)
 		return 0;
 	r = locate_record(vm, &shared, err);
 	if (r < 0 || !shared.uuid[0])
@@ -142,7 +139,7 @@ int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 
 	if (vm->guest.resource)
 		return 0;
-	if (!vm->dom && !vm->xml)
+	if (!vm->dom && !vm->def)
 		return 0; /* a start reports this */
 	r = locate_record(vm, &vm->shared, err);
 	if (r < 0)

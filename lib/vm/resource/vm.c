@@ -37,7 +37,6 @@ struct guest_ctx vm_guest_ctx(const struct vm_opts *opts)
 
 int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err)
 {
-	ferry_autofree struct domxml *def = NULL;
 	int r;
 
 	memset(vm, 0, sizeof *vm);
@@ -51,7 +50,7 @@ int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 		snprintf(vm->domain, sizeof vm->domain, "%s", opts->domain);
 		return 0;
 	}
-	r = vm_config_load(vm, &def, err);
+	r = vm_config_load(vm, err);
 	if (r < 0 && opts->domain) {
 		/* The name is enough to monitor and stop the guest. */
 		error_clear(err);
@@ -62,13 +61,13 @@ int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 	}
 	if (r < 0)
 		return r;
-	memcpy(vm->domain, def->name, sizeof vm->domain);
-	memcpy(vm->uuid, def->uuid, sizeof vm->uuid);
-	if (!domain_name_valid(def->name))
+	memcpy(vm->domain, vm->def->name, sizeof vm->domain);
+	memcpy(vm->uuid, vm->def->uuid, sizeof vm->uuid);
+	if (!domain_name_valid(vm->def->name))
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "config='%s': <name>%s</name>: " DOMAIN_NAME_RULE, opts->config,
-				 def->name);
-	return vm_check_domain_param(opts, def->name, err);
+				 vm->def->name);
+	return vm_check_domain_param(opts, vm->def->name, err);
 }
 
 struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts)
@@ -115,6 +114,7 @@ void vm_ctx_disconnect(struct vm_ctx **vm)
 void vm_ctx_clear(struct vm_ctx *vm)
 {
 	free(vm->xml);
+	free(vm->def);
 	vm_ctx_disconnect(&vm);
 	memset(vm, 0, sizeof *vm);
 }

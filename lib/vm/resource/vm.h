@@ -69,6 +69,7 @@ struct vm_ctx {
 
 	char *xml; /* the config file or its cached copy; NULL if there is neither */
 	size_t xml_len;
+	struct domxml *def; /* parsed from XML; NULL without it */
 	struct ferry_error config_error; /* why the file itself was not used; else empty */
 
 	struct drbd_conf conf; /* set by storage_load() if the owner record is on DRBD */

@@ -55,8 +55,10 @@ static bool has_volume(const struct drbd_conf *conf, int volume)
 	return false;
 }
 
-static void check_host(const struct vm_ctx *vm, const struct domxml *def, struct findings *findings)
+static void check_host(const struct vm_ctx *vm, struct findings *findings)
 {
+	const struct domxml *def = vm->def;
+
 	drbd_conf_check_local(&vm->conf, findings_next(findings));
 	vm_checkpoint_check_host(vm->opts, findings_next(findings));
 	if (!def)

@@ -38,11 +38,11 @@ static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			  def->name);
 }
 
-void shared_check_host(const struct vm_ctx *vm, const struct domxml *def, struct findings *findings)
+void shared_check_host(const struct vm_ctx *vm, struct findings *findings)
 {
 	vm_checkpoint_check_host(vm->opts, findings_next(findings));
-	if (def)
-		storage_check_disks(vm, vm->xml, vm->xml_len, findings_next(findings));
+	if (vm->def)
+		storage_check_disks(vm, vm->def, findings_next(findings));
 }
 
 static bool is_secondary(const struct vm_ctx *vm, const struct drbd_conf *conf)
@@ -240,12 +240,12 @@ int storage_revoke_other_uuids(const struct vm_opts *opts, const struct domxml *
 
 static int check_live_disks(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	ferry_autofree char *xml = NULL;
-	int r = virt_get_live_xml(vm->dom, &xml, err);
+	ferry_autofree struct domxml *def = NULL;
+	int r = virt_get_live_def(vm->dom, &def, err);
 
 	if (r < 0)
 		return r;
-	return storage_check_disks(vm, xml, strlen(xml), err);
+	return storage_check_disks(vm, def, err);
 }
 
 /*
@@ -268,8 +268,8 @@ static int load_record(struct vm_ctx *vm, struct ferry_error *err)
 	/* Perhaps no start has checked that the record's volume is not one of the disks. */
 	if (vm->info.meta.state != RUN_META_NONE)
 		r = check_live_disks(vm, err);
-	else if (vm->xml)
-		r = storage_check_disks(vm, vm->xml, vm->xml_len, err);
+	else if (vm->def)
+		r = storage_check_disks(vm, vm->def, err);
 	return r < 0 ? r : 1;
 }
 

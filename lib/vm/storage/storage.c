@@ -101,19 +101,11 @@ int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
 	return guest_activate(vm->conn, &vm->dom, &vm->guest, err);
 }
 
-int storage_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
-			struct ferry_error *err)
+int storage_check_disks(const struct vm_ctx *vm, const struct domxml *def, struct ferry_error *err)
 {
 	const struct storage_driver *driver = storage_driver(vm->opts);
-	ferry_autofree struct domxml *def = NULL;
-	int r;
 
-	if (!driver->check_disks)
-		return 0;
-	r = domxml_new(xml, len, &def, err);
-	if (r < 0)
-		return r;
-	return driver->check_disks(vm, def, err);
+	return driver->check_disks ? driver->check_disks(vm, def, err) : 0;
 }
 
 bool storage_node_allowed(const struct vm_opts *opts, const char *node)
@@ -226,7 +218,6 @@ static int check_same_resource(const struct vm_ctx *vm, const struct domstatus *
 int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *status,
 			     struct ferry_error *err)
 {
-	ferry_autofree struct domxml *def = NULL;
 	struct domstatus current;
 
 	if (!status) {
@@ -234,15 +225,14 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
 			return 0;
 		status = &current;
 	}
-	if (status->noff_drbd > 0 && vm->xml)
-		domxml_new(vm->xml, vm->xml_len, &def, NULL);
 	for (unsigned int i = 0; i < status->noff_drbd; i++) {
 		const struct domstatus_disk *disk = &status->off_drbd[i];
 		/* Without the XML, assume that an overlay hides a DRBD device. */
 		bool belongs_on_drbd = disk->overlay;
 
-		if (def)
-			belongs_on_drbd = domstatus_is_drbd(configured_source(def, disk->target));
+		if (vm->def)
+			belongs_on_drbd =
+				domstatus_is_drbd(configured_source(vm->def, disk->target));
 		if (storage_driver(vm->opts)->drbd_only || belongs_on_drbd)
 			return off_drbd_error(vm->domain, disk, err);
 	}
@@ -254,19 +244,16 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
 
 void storage_log_diverted(const struct vm_ctx *vm)
 {
-	ferry_autofree struct domxml *def = NULL;
 	struct domstatus status;
 
 	if (!virt_status_active(vm->domain, &status) || status.noff_drbd == 0)
 		return;
-	if (vm->xml)
-		domxml_new(vm->xml, vm->xml_len, &def, NULL);
 	for (unsigned int i = 0; i < status.noff_drbd; i++) {
 		const struct domstatus_disk *disk = &status.off_drbd[i];
 		bool diverted = storage_driver(vm->opts)->drbd_only || disk->overlay;
 
-		if (def)
-			diverted = strncmp(configured_source(def, disk->target), disk->source,
+		if (vm->def)
+			diverted = strncmp(configured_source(vm->def, disk->target), disk->source,
 					   sizeof disk->source - 1) != 0;
 		if (diverted)
 			log_warning("%s: the latest writes to %s are only in %s on this node, and "

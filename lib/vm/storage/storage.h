@@ -64,12 +64,11 @@ struct storage_driver {
 	/* How long a stop may wait for the owner record. 0: until the action's deadline. */
 	int stop_owner_timeout_ms;
 
-	/* Validate the parameters, the domain XML against them, and this node (DEF is optional). */
+	/* Validate the parameters, the XML against them, and this node (VM->def is optional). */
 	void (*check_params)(const struct vm_opts *opts, struct findings *findings);
 	void (*check_domain)(const struct vm_opts *opts, const struct domxml *def,
 			     struct findings *findings);
-	void (*check_host)(const struct vm_ctx *vm, const struct domxml *def,
-			   struct findings *findings);
+	void (*check_host)(const struct vm_ctx *vm, struct findings *findings);
 
 	/*
 	 * Fail if the guest is active on another node; called before the domain is created. Sets
@@ -142,8 +141,7 @@ int storage_is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferr
 int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err);
 
 /* After storage_load(): fail if the owner record would not cover the disks of this domain XML. */
-int storage_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
-			struct ferry_error *err);
+int storage_check_disks(const struct vm_ctx *vm, const struct domxml *def, struct ferry_error *err);
 
 /* Whether the parameters allow the guest on NODE. */
 bool storage_node_allowed(const struct vm_opts *opts, const char *node);

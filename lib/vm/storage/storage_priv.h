@@ -33,8 +33,7 @@ void storage_select_peer(struct drbd_watch *watch, struct drbd_state *state, con
 int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool relay,
 				 struct drbd_watch **watch, struct ferry_error *err);
 
-void shared_check_host(const struct vm_ctx *vm, const struct domxml *def,
-		       struct findings *findings);
+void shared_check_host(const struct vm_ctx *vm, struct findings *findings);
 
 /*
  * After a change of checkpoint_store: fail if the store in OWNER, the CIB's record, has a

@@ -160,8 +160,7 @@ static void test_volume_set_while_saved(void **state)
 	struct vm_ctx vm = { .opts = &opts, .domain = "vm1" };
 	bool fetched;
 
-	__wrap_virt_get_live_xml(NULL, &vm.xml, NULL);
-	vm.xml_len = strlen(vm.xml);
+	assert_int_equal(virt_get_live_def(NULL, &vm.def, NULL), 0);
 	saved = true;
 	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), -EINVAL);
 	assert_false(removed);
@@ -180,7 +179,7 @@ static void test_volume_set_while_saved(void **state)
 	cib_result = 0;
 	assert_int_equal(storage_driver(&opts)->locate(&vm, &fetched, NULL, NULL), 0);
 	assert_true(removed);
-	free(vm.xml);
+	free(vm.def);
 }
 
 WRAP(int, vm_ctx_connect, struct vm_ctx *vm, struct ferry_error *err)
