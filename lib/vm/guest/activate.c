@@ -379,7 +379,7 @@ static int delete_remote_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct delete_request *req = arg;
 	virt_autoconn struct virt_conn *conn = NULL;
-	struct virt_store *store = NULL;
+	virt_autostore struct virt_store *store = NULL;
 	int r;
 
 	(void)reply;
@@ -389,9 +389,7 @@ static int delete_remote_child(void *arg, void *reply, struct ferry_error *err)
 	r = virt_store_open(conn, req->policy->store, &store, err);
 	if (r < 0)
 		return r;
-	r = virt_store_remove(store, req->domain, req->policy->from_id, err);
-	virt_store_close(store);
-	return r;
+	return virt_store_remove(store, req->domain, req->policy->from_id, err);
 }
 
 /* Delete a fetched checkpoint on its source node. If that fails, it is merely stale. */

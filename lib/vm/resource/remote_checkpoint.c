@@ -43,14 +43,12 @@ static int scan_directory(struct virt_conn *conn, const char *dir, const char *d
 			  struct manifest *ret_manifest, struct ferry_error *err)
 {
 	const struct store_filter authentic = { keyring_accepts, &deadline };
-	struct virt_store *store;
+	virt_autostore struct virt_store *store = NULL;
 	int r = virt_store_open(conn, dir, &store, err);
 
 	if (r < 0)
 		return r;
-	r = virt_store_find_for(store, domain, uuid, &authentic, ret_manifest, err);
-	virt_store_close(store);
-	return r;
+	return virt_store_find_for(store, domain, uuid, &authentic, ret_manifest, err);
 }
 
 void remote_checkpoint_scan(struct virt_conn *conn, const struct vm_opts *opts, const char *node,
@@ -437,40 +435,30 @@ static int source_error(const struct remote_checkpoint *remote, int r, struct fe
 	return error_set(err, OCF_ERR_GENERIC, EBADMSG, "it is no longer in %s", remote->dir);
 }
 
-static int download_from_store(struct virt_store *source, const struct download *job,
-			       struct ferry_error *err)
+static int download_in_child(void *arg, void *reply, struct ferry_error *err)
 {
+	const struct download *job = arg;
 	const struct remote_checkpoint *remote = job->remote;
 	const struct store local = { STORE_DIRECTORY, remote->dir };
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autostore struct virt_store *source = NULL;
 	struct signing_key key;
-	int r = virt_store_find(source, remote->manifest.domain, remote->manifest.id, &manifest,
-				err);
+	int r = vm_endpoint_open(job->endpoint, &conn, err);
 
+	(void)reply;
+	if (r < 0)
+		return source_error(remote, r, err);
+	r = virt_store_open(conn, remote->dir, &source, err);
+	if (r < 0)
+		return source_error(remote, r, err);
+	r = virt_store_find(source, remote->manifest.domain, remote->manifest.id, &manifest, err);
 	if (r < 0)
 		return source_error(remote, r, err);
 	r = keyring_verify(&manifest, job->deadline, &key, err);
 	if (r < 0)
 		return r;
 	return virt_store_fetch(source, &manifest, &key.chunks, job->local_id, &local, err);
-}
-
-static int download_in_child(void *arg, void *reply, struct ferry_error *err)
-{
-	const struct download *job = arg;
-	virt_autoconn struct virt_conn *conn = NULL;
-	struct virt_store *source;
-	int r = vm_endpoint_open(job->endpoint, &conn, err);
-
-	(void)reply;
-	if (r < 0)
-		return source_error(job->remote, r, err);
-	r = virt_store_open(conn, job->remote->dir, &source, err);
-	if (r < 0)
-		return source_error(job->remote, r, err);
-	r = download_from_store(source, job, err);
-	virt_store_close(source);
-	return r;
 }
 
 static int download(const struct vm_ctx *vm, const struct remote_checkpoint *remote,

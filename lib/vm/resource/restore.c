@@ -16,9 +16,7 @@
 struct candidate {
 	bool found;
 	struct manifest manifest;
-	struct store store; /* points to PATH */
-	char path[STORE_NAME_SIZE];
-	char store_name[STORE_NAME_SIZE]; /* as in checkpoint_store */
+	char dir[STORE_NAME_SIZE];
 };
 
 static void candidate_clear(struct candidate *candidate)
@@ -36,12 +34,9 @@ static int scan_directory(const struct vm_ctx *vm, const struct store_name *name
 	const struct store_filter authentic = { keyring_accepts, &vm->opts->deadline };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct manifest manifest = { 0 };
-	char path[STORE_NAME_SIZE];
-	struct store store;
-	int r = checkpoint_store(name, vm->opts->deadline, path, &store, err);
+	const struct store store = { STORE_DIRECTORY, name->dir };
+	int r;
 
-	if (r < 0)
-		return r;
 	if (!vm->opts->stale_fails && store_is_dead(&store, vm->domain, vm->opts->deadline)) {
 		/* vm_checkpoint_exists() asks before the guest has a record. */
 		if (!vm->guest.resource)
@@ -66,9 +61,7 @@ static int scan_directory(const struct vm_ctx *vm, const struct store_name *name
 	candidate_clear(best);
 	best->found = true;
 	best->manifest = manifest;
-	memcpy(best->path, path, sizeof best->path);
-	best->store = (struct store){ store.kind, best->path };
-	g_strlcpy(best->store_name, name->dir, sizeof best->store_name);
+	g_strlcpy(best->dir, name->dir, sizeof best->dir);
 	return 0;
 }
 
@@ -251,6 +244,7 @@ static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *rem
 static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best, const char *uuid,
 				struct ferry_error *err)
 {
+	const struct store store = { STORE_DIRECTORY, best->dir };
 	int r;
 
 	/* Another guest's checkpoint must not be reported as stale, or it would be deleted. */
@@ -268,7 +262,7 @@ static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best,
 		trace_event("checkpoint-refused", "%s %s", vm->domain, best->manifest.id);
 	if (r < 0)
 		return r;
-	return checkpoint_restore(vm->conn, &best->store, &best->manifest, vm->domain, uuid,
+	return checkpoint_restore(vm->conn, &store, &best->manifest, vm->domain, uuid,
 				  vm->opts->deadline, err);
 }
 
@@ -350,7 +344,7 @@ static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remot
 		r = restore_replica(vm, &best, remote->uuid, &cause);
 	if (r == 0 || (r == -ESTALE && !configured.is_volume)) {
 		/* Name the checkpoint in POLICY, so that it is deleted once the guest runs. */
-		g_strlcpy(policy->store, best.store_name, sizeof policy->store);
+		g_strlcpy(policy->store, best.dir, sizeof policy->store);
 		memcpy(policy->id, best.manifest.id, sizeof policy->id);
 	}
 	if (r == 0) {
@@ -363,11 +357,11 @@ static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remot
 	if ((checkpoint_is_unusable(r) && !vm->opts->stale_fails) ||
 	    (r == -ESTALE && configured.is_volume)) {
 		log_warning("%s: checkpoint %s in %s cannot be used: %s", vm->domain,
-			    best.manifest.id, best.store_name, cause.text);
+			    best.manifest.id, best.dir, cause.text);
 		return 0;
 	}
 	error_set(err, cause.code, cause.err, "%s: checkpoint %s in %s cannot be used: %s",
-		  vm->domain, best.manifest.id, best.store_name, cause.text);
+		  vm->domain, best.manifest.id, best.dir, cause.text);
 	return r;
 }
 

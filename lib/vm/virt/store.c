@@ -360,13 +360,19 @@ static int file_sink(void *arg, const void *buf, size_t len, struct ferry_error 
 	return 0;
 }
 
-static int read_file(struct virt_store *store, const char *name, size_t max, GBytes **ret_bytes,
-		     struct ferry_error *err)
+int virt_read_file(struct virt_conn *conn, const char *path, size_t max, GBytes **ret_bytes,
+		   struct ferry_error *err)
 {
-	virStorageVolPtr vol = libvirt.virStorageVolLookupByName(store->pool, name);
+	g_autofree char *dir = g_path_get_dirname(path), *name = g_path_get_basename(path);
 	g_autoptr(GByteArray) bytes = g_byte_array_new();
-	int r;
+	virt_autostore struct virt_store *store = NULL;
+	virStorageVolPtr vol;
+	int r = virt_store_open(conn, dir, &store, err);
 
+	*ret_bytes = NULL;
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	vol = libvirt.virStorageVolLookupByName(store->pool, name);
 	if (!vol && virt_api_errno() == VIR_ERR_NO_STORAGE_VOL)
 		return 0;
 	if (vol)
@@ -374,20 +380,5 @@ static int read_file(struct virt_store *store, const char *name, size_t max, GBy
 	r = download(store, name, file_sink, &(struct file_buffer){ bytes, max }, err);
 	if (r == 0)
 		*ret_bytes = g_byte_array_free_to_bytes(take_ptr(bytes));
-	return r;
-}
-
-int virt_read_file(struct virt_conn *conn, const char *path, size_t max, GBytes **ret_bytes,
-		   struct ferry_error *err)
-{
-	g_autofree char *dir = g_path_get_dirname(path), *name = g_path_get_basename(path);
-	struct virt_store *store = NULL;
-	int r = virt_store_open(conn, dir, &store, err);
-
-	*ret_bytes = NULL;
-	if (r < 0)
-		return r == -ENOENT ? 0 : r;
-	r = read_file(store, name, max, ret_bytes, err);
-	virt_store_close(store);
 	return r;
 }

@@ -22,6 +22,14 @@ int virt_store_open(struct virt_conn *conn, const char *dir, struct virt_store *
 		    struct ferry_error *err);
 void virt_store_close(struct virt_store *store); /* accepts NULL */
 
+static inline void virt_cleanup_store(struct virt_store **store)
+{
+	virt_store_close(*store);
+}
+
+/* Declare a store after its connection: variables are released in reverse order. */
+#define virt_autostore ferry_cleanup(virt_cleanup_store)
+
 /* As store_find(). */
 int virt_store_find(struct virt_store *store, const char *domain, const char *id,
 		    struct manifest *ret_manifest, struct ferry_error *err);
