@@ -667,15 +667,13 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 		.pid = virt_find_instance(record->conv.domain, record->uuid),
 		.arg = sender,
 	};
-	struct virt_migrated result;
 	int r;
 
 	g_strlcpy(endpoint.libvirt_uri, libvirt_uri, sizeof endpoint.libvirt_uri);
 	g_strlcpy(endpoint.migrate_uri, memory_uri, sizeof endpoint.migrate_uri);
 	for (unsigned int i = 0; i < ndisks; i++)
 		disks[i] = sender->plan->disks[i].target;
-	r = virt_migrate(sender->end.guest.dom, &migration, sender->end.opts->deadline, &result,
-			 err);
+	r = virt_migrate(sender->end.guest.dom, &migration, sender->end.opts->deadline, NULL, err);
 	if (r == 0 && !record->sent) {
 		/* If its QEMU is slow to exit, cross_settle() waits for that. */
 		sender->end.record.sent = true;

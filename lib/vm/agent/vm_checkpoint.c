@@ -160,14 +160,6 @@ static void expire_older(const struct vm_ctx *vm, const struct store *store,
 		log_warning("%s: cannot delete older checkpoints: %s", vm->domain, err.text);
 }
 
-/* The action's deadline, if it has one, less a reserve. */
-static struct ferry_deadline reserve_time(const struct vm_opts *opts, int share, int max_ms)
-{
-	if (opts->deadline.at == INT64_MAX)
-		return opts->deadline;
-	return deadline_reserve(opts->deadline, share, max_ms);
-}
-
 /*
  * Save the guest to the store NAME, and replicate the checkpoint while it is written. HELD says
  * that the guest was held before this stop. After an error, the guest may be left held.
@@ -216,7 +208,7 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	    storage_get_access(opts) != STORAGE_CLOSED &&
 	    virt_status_active(vm->domain, &job.status))
 		r = bounded("flushing the disks", flush_in_child, &job.status, NULL, 0,
-			    reserve_time(opts, FALLBACK_SHARE, SHUTDOWN_MAX_MS), err);
+			    vm_reserve_time(opts, FALLBACK_SHARE, SHUTDOWN_MAX_MS), err);
 	if (r < 0) {
 		replicate_end(job.replication, false, deadline_in(0));
 		checkpoint_abort(&writer);
@@ -224,10 +216,10 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	}
 
 	if (opts->deadline.at != INT64_MAX)
-		ctx.deadline =
-			reserve_time(opts, FALLBACK_SHARE, held ? DESTROY_MAX_MS : SHUTDOWN_MAX_MS);
+		ctx.deadline = vm_reserve_time(opts, FALLBACK_SHARE,
+					       held ? DESTROY_MAX_MS : SHUTDOWN_MAX_MS);
 	r = checkpoint_save(vm->dom, &ctx, &save_opts, &writer, err);
-	replicate_end(job.replication, r == 0, reserve_time(opts, FINISH_SHARE, FINISH_MAX_MS));
+	replicate_end(job.replication, r == 0, vm_reserve_time(opts, FINISH_SHARE, FINISH_MAX_MS));
 	if (r < 0)
 		return r;
 	expire_older(vm, &store, &writer.manifest);

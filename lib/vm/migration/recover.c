@@ -136,7 +136,7 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 		return r;
 	while (vm->dom && (r = virt_job_active(vm->dom, err)) == 1) {
 		trace_event("recovery-cancel", "%s", vm->domain);
-		virt_abort_job(vm->dom, NULL);
+		virt_abort_job(vm->dom);
 		if (deadline_passed(vm->opts->deadline))
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 					 "%s: cannot cancel the migration job", vm->domain);

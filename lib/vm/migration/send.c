@@ -28,13 +28,6 @@
 #define RETRY_WAIT_MS 60000
 #define RETRY_POLL_MS 500
 
-static struct ferry_deadline precopy_deadline(struct ferry_deadline deadline)
-{
-	if (deadline.at == INT64_MAX)
-		return deadline;
-	return deadline_reserve(deadline, ROLLBACK_SHARE, ROLLBACK_MAX_MS);
-}
-
 static void trace_precopy_done(const struct virt_progress *last)
 {
 	trace_event("precopy-done", "%llu MiB in %lld ms",
@@ -162,7 +155,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 		       struct ferry_error *err)
 {
 	ferry_autofree char *dest_xml = NULL;
-	struct virt_migrated done;
+	struct virt_progress last;
 	struct virt_migration mig = {
 		.endpoint = &worker->endpoint,
 		/*
@@ -200,10 +193,10 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	 * other migrations, and with Pacemaker's reaction to the result of migrate_to.
 	 */
 	proc_set_urgent(mig.gone != NULL);
-	r = virt_migrate(worker->vm.dom, &mig, deadline, &done, err);
+	r = virt_migrate(worker->vm.dom, &mig, deadline, &last, err);
 	proc_set_urgent(false);
 	if (r == 0 && !worker->finished)
-		trace_precopy_done(&done.last);
+		trace_precopy_done(&last);
 	return r;
 }
 
@@ -333,8 +326,7 @@ static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline
 		if (cluster_node_has_left(worker->target, deadline))
 			return error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "%s has left the cluster",
 					 worker->target);
-		drbd_watch_close(worker->watch);
-		worker->watch = NULL;
+		drbd_watch_close(take_ptr(worker->watch));
 		r = vm_ctx_connect(&worker->vm, &problem);
 		if (r == 0)
 			r = migration_check(worker, &problem);
@@ -376,7 +368,8 @@ static int try_once(struct migration_worker *worker, struct ferry_deadline deadl
 
 int migration_send(struct migration_worker *worker, struct ferry_error *err)
 {
-	struct ferry_deadline deadline = precopy_deadline(worker->vm.opts->deadline);
+	struct ferry_deadline deadline =
+		vm_reserve_time(worker->vm.opts, ROLLBACK_SHARE, ROLLBACK_MAX_MS);
 
 	worker->span_ms = deadline.at - now_ms();
 	for (unsigned int left = worker->vm.opts->retries;; left--) {

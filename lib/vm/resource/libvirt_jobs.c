@@ -63,7 +63,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		log_info("%s: %s its %s job", vm->domain, cancel ? "aborting" : "waiting for",
 			 virt_job_name(job));
 		if (cancel && vm->dom)
-			virt_abort_job(vm->dom, NULL);
+			virt_abort_job(vm->dom);
 	} else if (vm->info.state == VIRT_PAUSED_JOB) {
 		/* The job has finished since VM->info was read. */
 		return vm_ctx_connect(vm, err);

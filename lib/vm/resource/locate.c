@@ -19,13 +19,12 @@ int vm_migrate_held(struct virt_dom *dom, const struct endpoint *endpoint,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct virt_migration params = { .endpoint = endpoint, .paused = true };
-	struct virt_migrated result;
 	int r = virt_activate_blocks(dom, err);
 
 	if (r < 0)
 		return r;
 	trace_event("relay-begin", "to %s", endpoint->node);
-	r = virt_migrate(dom, &params, deadline, &result, err);
+	r = virt_migrate(dom, &params, deadline, NULL, err);
 	if (r == 0)
 		trace_event("relay-done", "to %s", endpoint->node);
 	return r;
@@ -127,17 +126,14 @@ static int locate_with_fallback(struct vm_ctx *vm, const char *node,
 				struct remote_checkpoint *remote, struct ferry_error *err)
 {
 	struct vm_opts by_name = *vm->opts;
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = locate_once(vm, vm->opts, node, remote, &cause);
+	int r = locate_once(vm, vm->opts, node, remote, err);
 
 	if (r == -EAGAIN && (vm->opts->address_attribute || vm->opts->network_suffix)) {
-		log_info("%s: %s; querying %s by its node name", vm->domain, cause.text, node);
-		error_clear(&cause);
+		log_info("%s: %s; querying %s by its node name", vm->domain, err->text, node);
+		error_clear(err);
 		by_name.address_attribute = by_name.network_suffix = NULL;
-		r = locate_once(vm, &by_name, node, remote, &cause);
+		r = locate_once(vm, &by_name, node, remote, err);
 	}
-	if (r < 0)
-		error_copy_as(err, -r, &cause);
 	return r;
 }
 

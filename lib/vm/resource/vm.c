@@ -70,6 +70,13 @@ int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 	return vm_check_domain_param(opts, vm->def->name, err);
 }
 
+struct ferry_deadline vm_reserve_time(const struct vm_opts *opts, int share, int64_t max_ms)
+{
+	if (opts->deadline.at == INT64_MAX)
+		return opts->deadline;
+	return deadline_reserve(opts->deadline, share, max_ms);
+}
+
 struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts)
 {
 	return deadline_reserve(opts->deadline, ACTION_SHARE, ACTION_MAX_MS);

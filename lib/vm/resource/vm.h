@@ -106,6 +106,9 @@ int vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err);
 /* For ferry_cleanup() in a child process: libvirtd logs an error if a client just exits. */
 void vm_ctx_disconnect(struct vm_ctx **vm);
 
+/* The action's deadline, if it has one, less a reserve: see deadline_reserve(). */
+struct ferry_deadline vm_reserve_time(const struct vm_opts *opts, int share, int64_t max_ms);
+
 /* A connect_deadline that leaves time to save or destroy the guest afterwards. */
 struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts);
 

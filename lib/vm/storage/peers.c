@@ -132,21 +132,14 @@ static int destroy_on_target(struct vm_ctx *vm, const char *target, struct ferry
 	return 0;
 }
 
-static struct ferry_deadline query_deadline(struct ferry_deadline deadline)
-{
-	if (deadline.at == INT64_MAX)
-		return deadline;
-	return deadline_min(deadline, (deadline.at - now_ms()) / QUERY_SHARE);
-}
-
 int peers_confirm_migration(const struct vm_opts *opts, const char *domain, const char *target,
 			    const char *failure, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct virt_info target_info;
 
-	if (peer_query(opts, target, domain, query_deadline(opts->deadline), &target_info, NULL,
-		       &cause) < 0)
+	if (peer_query(opts, target, domain, vm_reserve_time(opts, QUERY_SHARE, INT64_MAX),
+		       &target_info, NULL, &cause) < 0)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "%s; the source instance is gone, and the guest's state on %s is "
 				 "unknown (%s)",
@@ -186,8 +179,8 @@ static void invalidate_other_instances(struct vm_ctx *vm)
 static int query_target(struct vm_ctx *vm, const char *target, struct virt_info *ret_info,
 			struct ferry_error *err)
 {
-	int r = peer_query(vm->opts, target, vm->domain, query_deadline(vm->opts->deadline),
-			   ret_info, NULL, err);
+	int r = peer_query(vm->opts, target, vm->domain,
+			   vm_reserve_time(vm->opts, QUERY_SHARE, INT64_MAX), ret_info, NULL, err);
 
 	if (r < 0)
 		return r;

@@ -429,7 +429,7 @@ static void job_clear(struct migration_job *job)
 }
 
 int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
-		 struct ferry_deadline deadline, struct virt_migrated *ret_result,
+		 struct ferry_deadline deadline, struct virt_progress *ret_last,
 		 struct ferry_error *err)
 {
 	ferry_cleanup(job_clear) struct migration_job job = {
@@ -469,7 +469,8 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	if (job.result < 0)
 		return report_failure(&job, &cause, err);
 
-	ret_result->last = last;
+	if (ret_last)
+		*ret_last = last;
 	return 0;
 }
 
@@ -486,15 +487,10 @@ int virt_job_active(struct virt_dom *dom, struct ferry_error *err)
 	return virt_job_type_active(info.type);
 }
 
-int virt_abort_job(struct virt_dom *dom, struct ferry_error *err)
+void virt_abort_job(struct virt_dom *dom)
 {
-	int active = virt_job_active(dom, err);
-
-	if (active <= 0)
-		return active;
-	if (hypervisor_get()->abort_job(dom) < 0 && virt_api_errno() != VIR_ERR_OPERATION_INVALID)
-		return virt_api_error(err, "cannot abort the domain's job");
-	return 0;
+	if (virt_job_active(dom, NULL) > 0)
+		hypervisor_get()->abort_job(dom);
 }
 
 int64_t virt_get_downtime(struct virt_dom *dom)

@@ -208,22 +208,18 @@ struct virt_migration {
 	void *arg;
 };
 
-struct virt_migrated {
-	struct virt_progress last;
-};
-
 /*
  * Run a live, peer-to-peer migration that aborts on I/O errors. Returns 0 if libvirt reports
  * success; the caller must still verify that the source QEMU has exited. After an error the domain
  * may be on either node. -ECONNRESET means that the connection or the target failed and a retry may
- * succeed; other errors (rejected, aborted, timed out) are final.
+ * succeed; other errors (rejected, aborted, timed out) are final. RET_LAST may be NULL.
  */
 int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
-		 struct ferry_deadline deadline, struct virt_migrated *ret_result,
+		 struct ferry_deadline deadline, struct virt_progress *ret_last,
 		 struct ferry_error *err);
 
-/* Abort the domain's job, if it has one. */
-int virt_abort_job(struct virt_dom *dom, struct ferry_error *err);
+/* Ask the domain's job to end, if it has one. The caller waits to see whether it does. */
+void virt_abort_job(struct virt_dom *dom);
 
 /* Returns 1 if a job is active, 0 if not, or -errno. */
 int virt_job_active(struct virt_dom *dom, struct ferry_error *err);

@@ -168,7 +168,6 @@ static int run_migration(int behavior, int64_t ms)
 						  .gone = on_gone,
 						  .pid = qemu = fork() };
 	struct virt_dom d = { (virDomainPtr)&qemu };
-	struct virt_migrated result;
 	int r;
 
 	if (qemu == 0) {
@@ -180,7 +179,7 @@ static int run_migration(int behavior, int64_t ms)
 	scenario = behavior;
 	error_clear(&err);
 	confirmed = locked = gone = cancelled = false;
-	r = virt_migrate(&d, &migration, deadline_in(ms), &result, &err);
+	r = virt_migrate(&d, &migration, deadline_in(ms), NULL, &err);
 	assert_int_equal(waitpid(qemu, NULL, 0), qemu);
 	return r;
 }
