@@ -15,7 +15,7 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/guest/firmware.h"
-#include "lib/vm/resource/config_file.h"
+#include "lib/vm/resource/config.h"
 #include "lib/vm/resource/first_boot.h"
 #include "lib/vm/resource/remote_checkpoint.h"
 #include "lib/vm/storage/storage.h"
@@ -185,30 +185,6 @@ int vm_firmware_before_boot(const struct vm_ctx *vm, struct ferry_error *err)
 	return 0;
 }
 
-/*
- * Define the guest with XML or, if XML is NULL, undefine DOM. The resource's config file is
- * preserved, because it may be the very file that libvirt replaces or deletes.
- */
-static int set_definition(const struct vm_ctx *vm, struct virt_dom *dom, const char *xml,
-			  struct ferry_error *err)
-{
-	/* A config file that hangs is not libvirt's own, and must not be touched. */
-	const char *config =
-		vm->opts->config && !vm->opts->use_cached_config ? vm->opts->config : "";
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = config_file_keep(config, err);
-
-	if (r < 0)
-		return r;
-	if (xml)
-		r = virt_define(vm->conn, xml, err);
-	else
-		r = virt_undefine(dom, err);
-	if (config_file_put_back(config, &cause) < 0)
-		log_warning("%s", cause.text);
-	return r;
-}
-
 bool vm_firmware_define(const struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
@@ -218,7 +194,8 @@ bool vm_firmware_define(const struct vm_ctx *vm)
 	if (vm->opts->gate || vm->info.persistent || !virt_status_active(vm->domain, &status) ||
 	    !status.transient_tpm)
 		return false;
-	if (virt_get_xml(vm->dom, &xml, &err) == 0 && set_definition(vm, NULL, xml, &err) == 0)
+	if (virt_get_xml(vm->dom, &xml, &err) == 0 &&
+	    vm_config_set_definition(vm, NULL, xml, &err) == 0)
 		return true;
 	if (err.code)
 		log_warning("%s: cannot keep its TPM state: %s", vm->domain, err.text);
@@ -262,7 +239,7 @@ void vm_firmware_undefine(const struct vm_ctx *vm)
 		    virt_get_info(dom, &info, NULL) < 0)
 			return;
 		if (info.state == VIRT_OFF) {
-			set_definition(vm, dom, NULL, NULL);
+			vm_config_set_definition(vm, dom, NULL, NULL);
 			return;
 		}
 		deadline_sleep(vm->opts->deadline, POLL_MS);

@@ -247,20 +247,9 @@ static void remember_attached(struct watcher *watcher, const struct domstatus_di
 	g_datalist_set_data_full(&watcher->attached, disk->target, g_strdup(disk->source), g_free);
 }
 
-/* The XML as it is now, or NULL. The caller frees it. */
-static char *read_xml(const struct vm_opts *opts)
-{
-	g_autofree char *defined =
-		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, opts->domain);
-	char *xml = NULL;
-
-	io_read_file(opts->config ? opts->config : defined, DOMXML_MAX, &xml, NULL);
-	return xml;
-}
-
 static struct domxml *read_def(const struct vm_opts *opts)
 {
-	g_autofree char *xml = read_xml(opts);
+	g_autofree char *xml = vm_xml_read(opts->config, opts->domain);
 
 	return parse(xml);
 }
@@ -284,7 +273,7 @@ static void recall_first_def(struct watcher *watcher)
 		watcher->def = parse(json_get_string(old, "xml"));
 		return;
 	}
-	xml = read_xml(opts);
+	xml = vm_xml_read(opts->config, opts->domain);
 	json_add_int(first, "pid", status.pid);
 	json_add_string(first, "xml", xml ? xml : "");
 	statefile_write_json(&first_def_file, opts->domain, first, NULL);

@@ -735,7 +735,6 @@ static int delete_checkpoints(const struct vm_ctx *vm, bool local, struct ferry_
 /* Revoke the guest's saved memory in its owner record on DRBD. A Secondary only warns. */
 static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	static const struct run_meta none = { .state = RUN_META_NONE };
 	struct gate_set gates = { .count = 0 };
 	struct owner_record owner;
 	struct drbd_state drbd;
@@ -759,7 +758,7 @@ static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 	}
 	if (r < 0)
 		return r;
-	r = guest_read_owner(&vm->guest, &none, &found, &owner, err);
+	r = guest_read_owner(&vm->guest, NULL, &found, &owner, err);
 	if (r < 0 || !found || !(owner.saved || owner.held || owner.has_token))
 		return r;
 	is_ours = vm->uuid[0] ? g_str_equal(owner.uuid, vm->uuid)

@@ -133,14 +133,18 @@ void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 	lvm_scan_check(guest->def, opts->deadline, findings_next(warnings));
 }
 
-char *vm_xml_for_boot(const struct vm_ctx *vm)
+char *vm_xml_read(const char *config, const char *domain)
 {
-	g_autofree char *path = NULL;
+	g_autofree char *defined =
+		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, domain);
 	char *xml = NULL;
 
+	return io_read_file(config ? config : defined, DOMXML_MAX, &xml, NULL) == 0 ? xml : NULL;
+}
+
+char *vm_xml_for_boot(const struct vm_ctx *vm)
+{
 	if (vm->opts->config)
 		return g_strdup(vm->xml);
-	/* libvirtd may hang. */
-	path = g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, vm->domain);
-	return io_read_file(path, DOMXML_MAX, &xml, NULL) == 0 ? xml : NULL;
+	return vm_xml_read(NULL, vm->domain);
 }

@@ -39,5 +39,11 @@ void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 		      const struct vm_xml_guest *guest, struct findings *findings,
 		      struct findings *warnings);
 
+/*
+ * Read the file CONFIG or, if that is NULL, DOMAIN's definition; without libvirtd, which may hang.
+ * The caller frees the result, which is NULL after an error.
+ */
+char *vm_xml_read(const char *config, const char *domain);
+
 /* The XML from which this node would boot the guest, or NULL. The caller frees it. */
 char *vm_xml_for_boot(const struct vm_ctx *vm);

@@ -320,7 +320,6 @@ static int restore_if_needed(struct virt_conn *conn, struct virt_dom **dom, stru
 bool guest_restore_current(struct virt_conn *conn, const char *domain, const char *uuid,
 			   const struct guest_ctx *ctx, struct resume_policy *policy)
 {
-	static const struct run_meta none = { .state = RUN_META_NONE };
 	ferry_cleanup(manifest_clear) struct manifest manifest = { .chunks = NULL };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	char path[STORE_NAME_SIZE];
@@ -328,7 +327,7 @@ bool guest_restore_current(struct virt_conn *conn, const char *domain, const cha
 	struct store store;
 	bool found = false;
 
-	if (guest_read_owner(ctx, &none, &found, &owner, &cause) < 0 || !found || !owner.saved)
+	if (guest_read_owner(ctx, NULL, &found, &owner, &cause) < 0 || !found || !owner.saved)
 		return false;
 	if (find_checkpoint(ctx, domain, &owner, path, &store, &manifest, &cause) < 0 ||
 	    store.kind != STORE_VOLUME)

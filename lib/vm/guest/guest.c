@@ -305,9 +305,10 @@ static struct owner_store get_store(const struct guest_ctx *ctx)
 int guest_read_owner(const struct guest_ctx *ctx, const struct run_meta *meta, bool *ret_found,
 		     struct owner_record *ret_owner, struct ferry_error *err)
 {
+	static const struct run_meta none = { .state = RUN_META_NONE };
 	const struct owner_store store = get_store(ctx);
 
-	return store.backend->read(&store, meta, ret_found, ret_owner, err);
+	return store.backend->read(&store, meta ? meta : &none, ret_found, ret_owner, err);
 }
 
 int guest_add_checkpoint(const struct guest_ctx *ctx, const struct run_meta *meta, const char *id,

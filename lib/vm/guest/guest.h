@@ -30,7 +30,7 @@ struct guest_ctx {
 	struct resume_policy policy;
 };
 
-/* The read() of CTX's backend: see lib/owner/store.h. */
+/* The read() of CTX's backend: see lib/owner/store.h. META is NULL if there is no instance. */
 int guest_read_owner(const struct guest_ctx *ctx, const struct run_meta *meta, bool *ret_found,
 		     struct owner_record *ret_owner, struct ferry_error *err);
 

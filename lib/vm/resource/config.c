@@ -13,6 +13,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/peer.h"
 
 #define READ_TIMEOUT_MS 5000
@@ -375,4 +376,24 @@ void vm_config_recreate(struct vm_ctx *vm)
 		log_warning("%s: cannot recreate %s: %s", vm->domain,
 			    vm->opts->config ? vm->opts->config : "the domain definition",
 			    err.text);
+}
+
+int vm_config_set_definition(const struct vm_ctx *vm, struct virt_dom *dom, const char *xml,
+			     struct ferry_error *err)
+{
+	/* A config file that hangs is not libvirt's own, and must not be touched. */
+	const char *config =
+		vm->opts->config && !vm->opts->use_cached_config ? vm->opts->config : "";
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = config_file_keep(config, err);
+
+	if (r < 0)
+		return r;
+	if (xml)
+		r = virt_define(vm->conn, xml, err);
+	else
+		r = virt_undefine(dom, err);
+	if (config_file_put_back(config, &cause) < 0)
+		log_warning("%s", cause.text);
+	return r;
 }

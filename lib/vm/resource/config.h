@@ -43,3 +43,10 @@ int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_
  * logged.
  */
 void vm_config_recreate(struct vm_ctx *vm);
+
+/*
+ * Define the guest with XML or, if XML is NULL, undefine DOM. The resource's config file is
+ * preserved, because it may be the very file that libvirt replaces or deletes.
+ */
+int vm_config_set_definition(const struct vm_ctx *vm, struct virt_dom *dom, const char *xml,
+			     struct ferry_error *err);

@@ -8,7 +8,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/resource/config_file.h"
+#include "lib/vm/resource/config.h"
 #include "lib/vm/resource/managed_save.h"
 #include "lib/vm/virt/hypervisor.h"
 
@@ -49,7 +49,6 @@ static bool same_disks(const char *a, const char *b)
 static int replace_definition(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	g_autofree char *old = NULL, *live = NULL, *plain = NULL, *backup = NULL;
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = virt_get_definition(vm->dom, &old, err);
 
 	if (r < 0)
@@ -68,14 +67,7 @@ static int replace_definition(const struct vm_ctx *vm, struct ferry_error *err)
 	log_warning("%s: a reboot would use libvirt's definition, which has other disks; replacing "
 		    "it, with a copy in %s",
 		    vm->domain, backup);
-	/* The resource's file may be at libvirt's own path. */
-	r = config_file_keep(vm->opts->config, err);
-	if (r < 0)
-		return r;
-	r = virt_define(vm->conn, plain, err);
-	if (config_file_put_back(vm->opts->config, &cause) < 0)
-		log_warning("%s", cause.text);
-	return r;
+	return vm_config_set_definition(vm, NULL, plain, err);
 }
 
 int vm_reboot_prepare(const struct vm_ctx *vm, struct ferry_error *err)

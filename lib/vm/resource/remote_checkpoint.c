@@ -203,13 +203,12 @@ int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_er
 
 bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir)
 {
-	static const struct run_meta none = { .state = RUN_META_NONE };
 	enum owner_state state;
 	struct owner_record owner;
 	bool found = false;
 
 	if (vm->guest.shared) {
-		if (guest_read_owner(&vm->guest, &none, &found, &owner, NULL) < 0)
+		if (guest_read_owner(&vm->guest, NULL, &found, &owner, NULL) < 0)
 			return true;
 	} else {
 		if (peek_owner(vm, &state, &owner, NULL) < 0)

@@ -74,11 +74,10 @@ static int check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline dea
 /* Whether the checkpoint volume has an owner record in which this guest has claimed an epoch. */
 static bool has_run_with_volume(const struct vm_ctx *vm)
 {
-	static const struct run_meta none = { .state = RUN_META_NONE };
 	struct owner_record owner;
 	bool found = false;
 
-	return guest_read_owner(&vm->guest, &none, &found, &owner, NULL) == 0 && found &&
+	return guest_read_owner(&vm->guest, NULL, &found, &owner, NULL) == 0 && found &&
 	       owner.epoch > 0 && strcmp(owner.uuid, vm->uuid) == 0;
 }
 

@@ -125,14 +125,11 @@ static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	while (!all_gates_exist(vm, &cause)) {
-		if (deadline_passed(vm->opts->deadline)) {
-			error_set(err, OCF_ERR_GENERIC, ENODEV, "%s", cause.text);
-			error_context(err,
-				      "the gate of '%s' is missing; is the ocf:ferry:drbd resource "
-				      "started on this node?",
-				      vm->opts->gate);
-			return -ENODEV;
-		}
+		if (deadline_passed(vm->opts->deadline))
+			return error_set(err, OCF_ERR_GENERIC, ENODEV,
+					 "the gate of '%s' is missing; is the ocf:ferry:drbd "
+					 "resource started on this node?: %s",
+					 vm->opts->gate, cause.text);
 		error_clear(&cause);
 		deadline_sleep(vm->opts->deadline, GATE_RETRY_MS);
 	}

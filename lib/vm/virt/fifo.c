@@ -60,12 +60,10 @@ static void remove_stale_directories(void)
 
 	while (dir && (entry = readdir(dir))) {
 		long pid = strtol(entry->d_name, NULL, 10);
-		char path[sizeof FIFO_DIR + 260];
 
 		if (pid <= 0 || kill((pid_t)pid, 0) == 0 || errno != ESRCH)
 			continue;
-		snprintf(path, sizeof path, FIFO_DIR "/%s", entry->d_name);
-		rmdir(path);
+		unlinkat(dirfd(dir), entry->d_name, AT_REMOVEDIR);
 	}
 }
 
@@ -101,9 +99,7 @@ static void __attribute__((noreturn)) guard_main(const struct virt_fifo *fifo, i
 	if (dup2(pipe_fd, 0) < 0 || dup2(latch_fd < 0 ? 0 : latch_fd, 1) < 0 ||
 	    close_range(2, ~0U, 0) < 0)
 		_exit(1);
-	do
-		n = read(0, &c, 1);
-	while (n < 0 && errno == EINTR);
+	n = TEMP_FAILURE_RETRY(read(0, &c, 1));
 	/* End of file means that the parent has died without dismissing the guard. */
 	if (n == 0 && latch_fd >= 0)
 		release_if_stored(fifo, 1);
@@ -230,11 +226,8 @@ int fifo_wait(const struct virt_fifo *fifo, int fd, short events)
 {
 	struct pollfd fds[2] = { { .fd = fd, .events = events },
 				 { .fd = fifo->done_fd, .events = POLLIN } };
-	int n;
+	const int n = TEMP_FAILURE_RETRY(poll(fds, 2, deadline_poll_ms(fifo->deadline)));
 
-	do
-		n = poll(fds, 2, deadline_poll_ms(fifo->deadline));
-	while (n < 0 && errno == EINTR);
 	if (n < 0)
 		return -errno;
 	if (n == 0)

@@ -68,11 +68,10 @@ static int activate_nodes(struct virt_dom *dom, json_object *blocks, struct ferr
 {
 	for (size_t i = 0; i < json_object_array_length(blocks); i++) {
 		json_object *block = json_object_array_get_idx(blocks, i);
-		json_object *inserted = NULL, *node = NULL;
+		json_object *node;
 		int r;
 
-		if (!json_object_object_get_ex(block, "inserted", &inserted) ||
-		    !json_object_object_get_ex(inserted, "node-name", &node))
+		if (json_pointer_get(block, "/inserted/node-name", &node) < 0)
 			continue;
 		r = activate_node(dom, json_object_get_string(node), err);
 		if (r < 0)

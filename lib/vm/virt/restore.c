@@ -136,8 +136,7 @@ static int write_buffered(struct virt_restore *restore, const char *data, size_t
 	if (r == -EPIPE)
 		r = replay_image(restore);
 	if (r == 0 && restore->replay_len == REPLAY_MAX) {
-		free(restore->replay);
-		restore->replay = NULL;
+		free(take_ptr(restore->replay));
 		fifo_enlarge(restore->fd);
 	}
 	return r;
@@ -187,10 +186,8 @@ static void wait_until_drained(struct virt_restore *restore)
 
 int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_error *err)
 {
-	int r = 0;
+	int r;
 
-	if (!restore)
-		return 0;
 	if (complete && restore->replay && restore->fd >= 0)
 		wait_until_drained(restore);
 	/*
@@ -203,8 +200,7 @@ int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_e
 	}
 	if (restore->fd >= 0)
 		close(restore->fd);
-	if (restore->fifo.started)
-		r = fifo_join(&restore->fifo, err);
+	r = fifo_join(&restore->fifo, err);
 	if (r == 0 && !complete)
 		r = error_set(err, OCF_ERR_GENERIC, ECANCELED, "restore aborted");
 	fifo_clear(&restore->fifo);

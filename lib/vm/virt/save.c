@@ -304,7 +304,6 @@ int virt_save_release(struct virt_save *save, struct ferry_error *err)
 /* Close the stream, and make libvirt's final write fail. */
 static void abort_save(struct virt_save *save)
 {
-	struct ferry_error ignored = FERRY_ERROR_INIT;
 	char buf[4096];
 
 	if (save->latch_fd < 0 && save->stream_fd >= 0 && save->header_size > 0) {
@@ -313,9 +312,9 @@ static void abort_save(struct virt_save *save)
 		 * write, then install the latch so that the save cannot complete.
 		 */
 		while (save->latch_fd < 0) {
-			ssize_t n = read_stream(save, buf, sizeof buf, &ignored);
+			ssize_t n = read_stream(save, buf, sizeof buf, NULL);
 
-			if (n <= 0 || set_latch(save, &ignored) < 0)
+			if (n <= 0 || set_latch(save, NULL) < 0)
 				break;
 		}
 	}
@@ -344,11 +343,8 @@ static void undo_suspend(struct virt_dom *dom)
 
 int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 {
-	struct ferry_error ignored = FERRY_ERROR_INIT;
 	int r = -ECANCELED;
 
-	if (!save)
-		return 0;
 	if (durable)
 		r = virt_save_release(save, err);
 	if (r == 0)
@@ -356,7 +352,7 @@ int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 	if (r < 0 && save->fifo.started) {
 		if (!save->fifo.joined)
 			abort_save(save);
-		if (fifo_join(&save->fifo, &ignored) == 0)
+		if (fifo_join(&save->fifo, NULL) == 0)
 			r = error_set(err, OCF_ERR_GENERIC, ENODATA,
 				      "libvirt saved and destroyed the domain, but the image was "
 				      "not stored");

@@ -42,8 +42,8 @@ int virt_save_guard(struct virt_save *save, bool (*is_stored)(void *arg), void *
 int virt_save_release(struct virt_save *save, struct ferry_error *err);
 
 /*
- * Finish the save and free SAVE, which may be NULL. DURABLE: the entire image was read and is
- * crash-safe; otherwise the save is aborted with -ECANCELED and ERR is not set.
+ * Finish the save and free SAVE. DURABLE: the entire image was read and is crash-safe; otherwise
+ * the save is aborted with -ECANCELED and ERR is not set.
  *
  * On success the domain is destroyed. On error it still exists, paused or, if it ran before,
  * possibly running. The exception is -ENODATA: libvirt destroyed it although the image was not
@@ -62,8 +62,8 @@ int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
 int virt_restore_write(void *arg, const void *buf, size_t len);
 
 /*
- * Finish the restore and free RESTORE, which may be NULL. Unless COMPLETE, libvirt sees a truncated
- * image and creates no domain. On success the domain is paused.
+ * Finish the restore and free RESTORE. Unless COMPLETE, libvirt sees a truncated image and creates
+ * no domain. On success the domain is paused.
  */
 int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_error *err);
 
