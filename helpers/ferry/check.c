@@ -15,14 +15,15 @@ struct json_object *show_findings(const struct cli *cli, struct check_result *re
 	const struct finding *finding;
 
 	for (size_t i = 0; (finding = findings_entry(&result->findings, i)); i++) {
-		g_autofree char *text = printable(finding->message.text);
+		const char *text = finding->message.text;
 		struct json_object *obj = json_append_object(array);
 
 		if (finding->severity >= minimum)
-			say(cli, "%-8s %-10s %s\n", names[finding->severity], finding->topic, text);
+			say_line(cli, "%-8s %-10s %s", names[finding->severity], finding->topic,
+				 text);
 		json_add_string(obj, "severity", names[finding->severity]);
 		json_add_string(obj, "topic", finding->topic);
-		json_add_string(obj, "text", finding->message.text);
+		json_add_string(obj, "text", text);
 	}
 	return array;
 }

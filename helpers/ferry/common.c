@@ -114,6 +114,18 @@ void say(const struct cli *cli, const char *fmt, ...)
 	fflush(stdout);
 }
 
+void say_line(const struct cli *cli, const char *fmt, ...)
+{
+	g_autofree char *line = NULL, *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	line = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	text = printable(line);
+	say(cli, "%s\n", text);
+}
+
 char *printable(const char *text)
 {
 	char *copy = g_strdup(text);

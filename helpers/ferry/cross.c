@@ -52,20 +52,6 @@ struct cross_opts cross_opts_for(const struct cli *cli)
 	return (struct cross_opts){ cli_deadline(cli), configure, cli };
 }
 
-/* Print one line, made safe for a terminal: parts of it come from the other host. */
-G_GNUC_PRINTF(2, 3)
-static void say_line(const struct cli *cli, const char *fmt, ...)
-{
-	g_autofree char *line = NULL, *text = NULL;
-	va_list ap;
-
-	va_start(ap, fmt);
-	line = g_strdup_vprintf(fmt, ap);
-	va_end(ap);
-	text = printable(line);
-	say(cli, "%s\n", text);
-}
-
 static void show_plan(void *arg, struct json_object *report)
 {
 	const struct command *cmd = arg;

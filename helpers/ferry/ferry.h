@@ -82,6 +82,9 @@ unsigned int show_cross_migrations(const char *guest);
 /* Print to stdout, unless --json was given. */
 void say(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
 
+/* Like say(), for one line with text from the CIB or another host: see printable(). */
+void say_line(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
+
 /* Ask on the terminal. Returns 0 or -ECANCELED. */
 int ask_to_continue(struct ferry_error *err);
 

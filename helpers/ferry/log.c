@@ -28,14 +28,13 @@ static void show_span(const struct cli *cli, const struct span *span, int64_t st
 	const int to = CLAMP((int)((double)(span->end - start) * scale + 0.5), from + 1, BAR_WIDTH);
 	const char *agent = span->program ? span->program + strcspn(span->program, "-") : "";
 	g_autofree char *label = g_strdup_printf("%s %s", agent[0] ? agent + 1 : " ", span->name);
-	g_autofree char *name = printable(label),
-			*duration = format_duration(span->end - span->begin);
+	g_autofree char *duration = format_duration(span->end - span->begin);
 	char bar[BAR_WIDTH + 1] = "";
 
 	memset(bar, ' ', BAR_WIDTH);
 	memset(bar + from, span->program ? '=' : '#', (size_t)(to - from));
-	say(cli, "%-*s  %-22s |%s| %8s%s\n", node_width, span->node, name, bar, duration,
-	    describe_end(span));
+	say_line(cli, "%-*s  %-22s |%s| %8s%s", node_width, span->node, label, bar, duration,
+		 describe_end(span));
 }
 
 static struct json_object *span_to_json(const struct span *span)
@@ -67,26 +66,19 @@ static void show_spans(const struct cli *cli, const GArray *spans, int node_widt
 		json_object_array_add(array, span_to_json(span));
 	}
 	cli_answer(cli, "spans", array);
-	for (const struct span *span = first; span < first + spans->len; span++) {
-		g_autofree char *reason = span->failure ? printable(span->failure) : NULL;
-
-		if (reason && !is_cancelled(span))
-			say(cli, "Failed on %s: %s\n", span->node, reason);
-	}
+	for (const struct span *span = first; span < first + spans->len; span++)
+		if (span->failure && !is_cancelled(span))
+			say_line(cli, "Failed on %s: %s", span->node, span->failure);
 }
 
 static void show_events(const struct cli *cli, const GArray *timeline, int node_width)
 {
 	const struct event *first = (const struct event *)timeline->data;
 
-	for (const struct event *event = first; event < first + timeline->len; event++) {
-		g_autofree char *line = g_strdup_printf("%s %s: %s %s", event->program, event->verb,
-							event->step, event->detail);
-		g_autofree char *text = printable(line);
-
-		say(cli, "%8.3f  %-*s  %s\n", (double)(event->wall - first->wall) / 1000,
-		    node_width, event->node, text);
-	}
+	for (const struct event *event = first; event < first + timeline->len; event++)
+		say_line(cli, "%8.3f  %-*s  %s %s: %s %s",
+			 (double)(event->wall - first->wall) / 1000, node_width, event->node,
+			 event->program, event->verb, event->step, event->detail);
 }
 
 static void show_title(const struct cli *cli, const char *id, int64_t wall)

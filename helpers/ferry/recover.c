@@ -15,20 +15,19 @@ struct recovery {
 static void show_step(void *arg, const char *command)
 {
 	const struct recovery *recovery = arg;
-	g_autofree char *text = printable(command);
 
-	say(recovery->cli, "%s: %s\n", recovery->dry_run ? "Would do" : "Doing", text);
+	say_line(recovery->cli, "%s: %s", recovery->dry_run ? "Would do" : "Doing", command);
 	json_object_array_add(recovery->steps, json_object_new_string(command));
 }
 
 static void explain(const struct cli *cli, const char *id, const struct guest_state *state)
 {
 	for (unsigned int i = 0; i < state->attention->len; i++) {
-		g_autofree char *text = printable(state->attention->pdata[i]);
+		const char *text = state->attention->pdata[i];
 
 		/* Leave out the advice to run this very command. */
 		if (!g_str_has_prefix(text, "run: "))
-			say(cli, "%s\n", text);
+			say_line(cli, "%s", text);
 	}
 	if (state->state == STATE_HELD)
 		say(cli, "%s is paused on %s, with its memory.\n", id, state->node);

@@ -12,16 +12,9 @@
 
 #define WATCH_INTERVAL_MS 2000
 
-enum {
-	COL_GUEST,
-	COL_NODE,
-	COL_STATE,
-	COL_REDUNDANCY,
-	COL_CHECKPOINT,
-	COL_DOWNTIME,
-	COL_ATTENTION,
-	COLUMNS
-};
+static const char *const headings[] = { "GUEST",      "NODE",	  "STATE",    "REDUNDANCY",
+					"CHECKPOINT", "DOWNTIME", "ATTENTION" };
+#define COLUMNS G_N_ELEMENTS(headings)
 
 struct status {
 	struct view view;
@@ -76,47 +69,42 @@ static char *format_checkpoint(const struct guest_state *state)
 	return g_strdup_printf("%s old, on %s", age, state->checkpoint_node);
 }
 
-static char **format_row(const char *id, const struct guest_state *state)
+/* Append a cell for each of the headings. */
+static void add_row(GPtrArray *cells, const char *id, const struct guest_state *state)
 {
-	char **row = g_new0(char *, COLUMNS + 1);
+	const int64_t downtime_ms = state->history.downtime_ms;
 	g_autoptr(GString) attention = g_string_new(NULL);
 
 	for (unsigned int i = 0; i < state->attention->len; i++)
 		g_string_append_printf(attention, "%s%s", i ? "; " : "",
 				       (const char *)state->attention->pdata[i]);
-	row[COL_GUEST] = g_strdup(id);
-	row[COL_NODE] = g_strdup(state->node[0] ? state->node : "-");
-	row[COL_STATE] = format_state(state);
-	row[COL_REDUNDANCY] = format_redundancy(state);
-	row[COL_CHECKPOINT] = format_checkpoint(state);
-	row[COL_DOWNTIME] = state->history.downtime_ms < 0
-				    ? g_strdup("-")
-				    : format_duration(state->history.downtime_ms);
-	row[COL_ATTENTION] = g_strdup(attention->len ? attention->str : "-");
-	return row;
+	g_ptr_array_add(cells, g_strdup(id));
+	g_ptr_array_add(cells, g_strdup(state->node[0] ? state->node : "-"));
+	g_ptr_array_add(cells, format_state(state));
+	g_ptr_array_add(cells, format_redundancy(state));
+	g_ptr_array_add(cells, format_checkpoint(state));
+	g_ptr_array_add(cells, downtime_ms < 0 ? g_strdup("-") : format_duration(downtime_ms));
+	g_ptr_array_add(cells, g_strdup(attention->len ? attention->str : "-"));
 }
 
 static void print_table(const struct status *status)
 {
-	g_autoptr(GPtrArray) rows = g_ptr_array_new_with_free_func((GDestroyNotify)g_strfreev);
+	g_autoptr(GPtrArray) cells = g_ptr_array_new_with_free_func(g_free);
 	int widths[COLUMNS] = { 0 };
 
-	g_ptr_array_add(rows,
-			g_strsplit("GUEST NODE STATE REDUNDANCY CHECKPOINT DOWNTIME ATTENTION", " ",
-				   0));
+	for (size_t i = 0; i < COLUMNS; i++)
+		g_ptr_array_add(cells, g_strdup(headings[i]));
 	for (unsigned int i = 0; i < status->count; i++)
-		g_ptr_array_add(rows, format_row(guest_at(status, i)->id, &status->states[i]));
-	for (unsigned int i = 0; i < rows->len; i++)
-		for (int column = 0; column < COL_ATTENTION; column++)
-			widths[column] = MAX(widths[column],
-					     (int)strlen(((char **)rows->pdata[i])[column]) + 2);
-	for (unsigned int i = 0; i < rows->len; i++) {
-		for (int column = 0; column < COLUMNS; column++) {
-			g_autofree char *cell = printable(((char **)rows->pdata[i])[column]);
+		add_row(cells, guest_at(status, i)->id, &status->states[i]);
+	for (unsigned int i = 0; i < cells->len; i++)
+		widths[i % COLUMNS] = MAX(widths[i % COLUMNS], (int)strlen(cells->pdata[i]));
+	for (unsigned int i = 0; i < cells->len; i++) {
+		g_autofree char *cell = printable(cells->pdata[i]);
 
-			printf("%-*s", widths[column], cell);
-		}
-		putchar('\n');
+		if (i % COLUMNS == COLUMNS - 1)
+			puts(cell);
+		else
+			printf("%-*s  ", widths[i % COLUMNS], cell);
 	}
 	fflush(stdout);
 	warn_about_view(&status->view);
