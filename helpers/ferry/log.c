@@ -37,10 +37,8 @@ static void show_span(const struct cli *cli, const struct span *span, int64_t st
 		 describe_end(span));
 }
 
-static struct json_object *span_to_json(const struct span *span)
+static void describe_span(struct json_object *obj, const struct span *span)
 {
-	struct json_object *obj = json_object_new_object();
-
 	json_add_string(obj, "node", span->node);
 	json_add_string(obj, span->program ? "action" : "phase", span->name);
 	if (span->program)
@@ -50,7 +48,6 @@ static struct json_object *span_to_json(const struct span *span)
 		json_add_int(obj, "end", span->end);
 	if (span->failure)
 		json_add_string(obj, "failure", span->failure);
-	return obj;
 }
 
 static void show_spans(const struct cli *cli, const GArray *spans, int node_width)
@@ -63,7 +60,7 @@ static void show_spans(const struct cli *cli, const GArray *spans, int node_widt
 		end = MAX(end, span->end);
 	for (const struct span *span = first; span < first + spans->len; span++) {
 		show_span(cli, span, first->begin, end - first->begin, node_width);
-		json_object_array_add(array, span_to_json(span));
+		describe_span(json_append_object(array), span);
 	}
 	cli_answer(cli, "spans", array);
 	for (const struct span *span = first; span < first + spans->len; span++)

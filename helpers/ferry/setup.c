@@ -130,7 +130,7 @@ static const char *credential(const struct host *host, enum tls_identity identit
 /* Put the DN of every node's client certificate for libvirt into the arguments. */
 static int gather_clients(struct setup *setup, struct ferry_error *err)
 {
-	json_auto struct json_object *clients = json_object_new_object();
+	struct json_object *clients = json_add_object(setup->args, "clients");
 
 	for (const struct host *host = setup->hosts; host < setup->hosts + setup->nhosts; host++) {
 		const char *dn = credential(host, TLS_LIBVIRT, "dn");
@@ -142,7 +142,6 @@ static int gather_clients(struct setup *setup, struct ferry_error *err)
 					 host->name, cause[0] ? cause : "upgrade Ferry there");
 		json_add_string(clients, host->name, dn);
 	}
-	json_add(setup->args, "clients", take_ptr(clients));
 	return 0;
 }
 
@@ -182,11 +181,12 @@ static int gather_authorities(struct setup *setup, enum tls_identity identity,
 	return 1;
 }
 
-/* The array KEY of another node's REPLY, made safe for a terminal. */
-static struct json_object *read_lines(struct json_object *reply, const char *key)
+/* Copy the array KEY of a node's REPLY to ENTRY, made safe for a terminal. Returns the copy. */
+static struct json_object *copy_lines(struct json_object *entry, struct json_object *reply,
+				      const char *key)
 {
 	struct json_object *array = json_object_object_get(reply, key);
-	struct json_object *lines = json_object_new_array();
+	struct json_object *lines = json_add_array(entry, key);
 
 	for (size_t i = 0; i < json_array_length(array); i++) {
 		const char *text = json_object_get_string(json_object_array_get_idx(array, i));
@@ -205,9 +205,9 @@ static const char *line_at(struct json_object *lines, size_t i)
 /* Print the changes and warnings in NODE's REPLY. Returns whether there are changes. */
 static bool show_plan(struct setup *setup, const char *node, struct json_object *reply)
 {
-	struct json_object *changes = read_lines(reply, "changes");
-	struct json_object *warnings = read_lines(reply, "warnings");
 	struct json_object *entry = json_add_object(setup->report, node);
+	struct json_object *changes = copy_lines(entry, reply, "changes");
+	struct json_object *warnings = copy_lines(entry, reply, "warnings");
 	size_t n = json_object_array_length(changes);
 
 	fprintf(setup->out, "%s:%s\n", node, n ? "" : " no changes");
@@ -215,8 +215,6 @@ static bool show_plan(struct setup *setup, const char *node, struct json_object 
 		fprintf(setup->out, "  %s\n", line_at(changes, i));
 	for (size_t i = 0; i < json_object_array_length(warnings); i++)
 		log_warning("%s: %s", node, line_at(warnings, i));
-	json_add(entry, "changes", changes);
-	json_add(entry, "warnings", warnings);
 	return n > 0;
 }
 

@@ -112,40 +112,34 @@ static void print_table(const struct status *status)
 
 /* JSON */
 
-/* Returns an object with the DRBD state that each node reports for the guest's resource. */
-static struct json_object *replicas_to_json(const struct view *view,
-					    const struct managed_guest *guest)
+/* Add to REPLICAS the DRBD state that each node reports for the guest's resource. */
+static void add_replicas(struct json_object *replicas, const struct view *view,
+			 const struct managed_guest *guest)
 {
-	struct json_object *replicas = json_object_new_object();
-
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
 		struct json_object *drbd = state_replica(VIEW_NODE(view, i), guest), *obj;
 		const char *role = json_get_bool(drbd, "primary") ? "primary" : "secondary";
 
 		if (!drbd)
 			continue;
-		obj = json_object_new_object();
+		obj = json_add_object(replicas, VIEW_NODE(view, i)->name);
 		json_add_string(obj, "role",
 				json_get_bool(drbd, "tiebreaker") ? "tiebreaker" : role);
 		json_add_bool(obj, "current", json_get_bool(drbd, "current"));
 		json_add_string(obj, "problem", json_get_string(drbd, "problem"));
-		json_add(replicas, VIEW_NODE(view, i)->name, obj);
 	}
-	return replicas;
 }
 
-static struct json_object *guest_to_json(const struct view *view, const struct managed_guest *guest,
-					 const struct guest_state *state)
+static void describe_guest(struct json_object *obj, const struct view *view,
+			   const struct managed_guest *guest, const struct guest_state *state)
 {
-	struct json_object *obj = json_object_new_object();
-
 	json_add_string(obj, "guest", guest->id);
 	json_add_string(obj, "kind", kind_name(guest));
 	json_add_string(obj, "node", state->node);
 	json_add_string(obj, "state", state_name(state->state));
 	json_add_bool(obj, "failed", state->failed);
 	json_add_string(obj, "redundancy", redundancy_name(state->redundancy));
-	json_add(obj, "replicas", replicas_to_json(view, guest));
+	add_replicas(json_add_object(obj, "replicas"), view, guest);
 	if (state->redundancy == REDUNDANCY_SYNCING)
 		json_add_int(obj, "sync_percent", state->sync_percent);
 	if (state->target[0]) {
@@ -159,7 +153,6 @@ static struct json_object *guest_to_json(const struct view *view, const struct m
 	if (state->history.downtime_ms >= 0)
 		json_add_int(obj, "downtime_ms", state->history.downtime_ms);
 	json_add(obj, "attention", strings_to_json(state->attention));
-	return obj;
 }
 
 static void answer(const struct cli *cli, const struct status *status)
@@ -167,8 +160,8 @@ static void answer(const struct cli *cli, const struct status *status)
 	struct json_object *guests = json_object_new_array();
 
 	for (unsigned int i = 0; i < status->count; i++)
-		json_object_array_add(guests, guest_to_json(&status->view, guest_at(status, i),
-							    &status->states[i]));
+		describe_guest(json_append_object(guests), &status->view, guest_at(status, i),
+			       &status->states[i]);
 	cli_answer(cli, "guests", guests);
 	cli_answer(cli, "problems", strings_to_json(status->view.problems));
 }

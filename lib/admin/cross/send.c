@@ -347,8 +347,7 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	json_add(offer, "guest", guest);
 	json_add_string(offer, "live_xml", live);
 	json_add(offer, "disks", json_object_get(sender->disks));
-	if (sender->tpm)
-		json_add(offer, "tpm", json_object_get(sender->tpm));
+	json_add(offer, "tpm", json_object_get(sender->tpm));
 	json_add_string(offer, "cpu", source.host.host_cpu);
 	json_add_u64(offer, "resident", source.resident);
 	json_add_bool(offer, "force", request->force);
@@ -415,11 +414,10 @@ static bool is_copied(const struct sender *sender, int volume, int minor)
  */
 static void list_backing_devices(const struct sender *sender)
 {
-	struct json_object *outdated = json_add_array(sender->report, "outdated"),
-			   *others = json_object_new_array();
+	struct json_object *outdated = json_add_array(sender->report, "outdated");
+	struct json_object *others = json_add_array(sender->report, "not_copied");
 	struct drbd_conf conf;
 
-	json_add(sender->report, "not_copied", others);
 	if (drbd_conf_load(sender->drbd, sender->end.opts->deadline, &conf, NULL) < 0)
 		return;
 	for (unsigned int i = 0; i < conf.nvolumes; i++) {
@@ -434,11 +432,10 @@ static void list_backing_devices(const struct sender *sender)
 
 static void list_sources(const struct sender *sender)
 {
-	struct json_object *outdated = json_add_array(sender->report, "outdated"),
-			   *notes = json_object_new_array();
+	struct json_object *outdated = json_add_array(sender->report, "outdated");
+	struct json_object *notes = json_add_array(sender->report, "remainders");
 	const struct conversion *conv = &sender->end.record.conv;
 
-	json_add(sender->report, "remainders", notes);
 	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
 		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
 		struct convert_disk disk = { .bytes = 0 };

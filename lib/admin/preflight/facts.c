@@ -295,15 +295,13 @@ static const struct collector {
 	{ "connection", .list = list_connection },
 };
 
-static struct json_object *format_problem(enum severity severity, const struct ferry_error *message)
+static void describe_problem(struct json_object *obj, enum severity severity,
+			     const struct ferry_error *message)
 {
-	struct json_object *obj = json_object_new_object();
-
 	json_add_string(obj, "severity", severity == SEVERITY_ERROR ? "error" : "warning");
 	json_add_int(obj, "code", message->code);
 	json_add_int(obj, "errno", message->err);
 	json_add_string(obj, "text", message->text);
-	return obj;
 }
 
 static int connect_libvirt(struct probe *probe, struct ferry_error *err)
@@ -332,7 +330,7 @@ static struct json_object *collect(struct probe *probe, const struct collector *
 		collector->list(probe, &problems);
 	fact = json_object_new_array();
 	for (size_t i = 0; (problem = findings_entry(&problems, i)); i++)
-		json_object_array_add(fact, format_problem(problem->severity, &problem->message));
+		describe_problem(json_append_object(fact), problem->severity, &problem->message);
 	return fact;
 }
 
@@ -375,7 +373,8 @@ static int collect_facts(struct json_object *args, struct json_object *reply,
 		if (!json_get_bool(json_object_object_get(args, "wanted"), collector->fact))
 			continue;
 		if (!json_add(reply, collector->fact, collect(&probe, collector, &failure))) {
-			json_add(reply, "failure", format_problem(SEVERITY_ERROR, &failure));
+			describe_problem(json_add_object(reply, "failure"), SEVERITY_ERROR,
+					 &failure);
 			break;
 		}
 	}

@@ -236,15 +236,14 @@ static const struct rule {
 struct json_object *preflight_request(const struct preflight *preflight)
 {
 	struct json_object *args = json_object_new_object();
-	struct json_object *wanted = json_add_object(args, "wanted"),
-			   *params = json_object_new_array();
+	struct json_object *wanted = json_add_object(args, "wanted");
+	struct json_object *params = json_add_array(args, "params");
 
 	for (size_t i = 0; i < G_N_ELEMENTS(rules); i++)
 		if (rules[i].id & (preflight->errors | preflight->warnings))
 			json_add_bool(wanted, rules[i].fact, true);
 	for (char *const *pair = preflight->params; pair && *pair; pair++)
 		json_append(params, json_object_new_string(*pair));
-	json_add(args, "params", params);
 	json_add_string(args, "name", preflight->name ? preflight->name : "");
 	json_add_string(args, "xml", preflight->xml ? preflight->xml : "");
 	json_add_string(args, "live_xml", preflight->live_xml ? preflight->live_xml : "");

@@ -782,16 +782,15 @@ static int run_steps(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char node[NAME_SIZE];
+	struct json_object *changes = json_add_array(reply, "changes");
 	ferry_cleanup(host_clear) struct host host = {
 		.node = node,
 		.args = args,
-		.warnings = json_object_new_array(),
+		.warnings = json_add_array(reply, "warnings"),
 		.deadline = deadline,
 	};
-	struct json_object *changes = json_add_array(reply, "changes");
 	int r = json_read_string(args, "node", name_valid, node, sizeof node, err);
 
-	json_add(reply, "warnings", host.warnings);
 	if (exists("/run/systemd/system")) {
 		bool modular = unit_is_active(&host, "virtqemud.socket") ||
 			       unit_is_active(&host, virtqemud.service) ||
@@ -848,11 +847,10 @@ static int get_credentials(struct json_object *args, struct json_object *reply,
 	(void)deadline;
 	json_add_bool(reply, "hypervisor", hypervisor);
 	for (enum tls_identity i = 0; r == 0 && hypervisor && i < TLS_IDENTITIES; i++) {
-		struct json_object *identity = json_object_new_object();
+		struct json_object *identity = json_add_object(reply, tls_name(i));
 		const char *foreign = tls_foreign_file(i);
 		g_autofree char *authority = NULL;
 
-		json_add(reply, tls_name(i), identity);
 		if (foreign)
 			json_add_string(identity, "foreign", foreign);
 		else

@@ -202,11 +202,10 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 
 		if (json_get_number(request, "kind") != GUEST_VM || deadline_passed(last))
 			continue;
-		result = json_object_new_object();
+		result = json_add_object(results, json_get_string(request, "id"));
 		examine_guest(conn, request, result, &findings);
 		if (findings_get(&findings, 0))
 			json_add_string(result, "obstacle", findings_get(&findings, 0)->text);
-		json_add(results, json_get_string(request, "id"), result);
 	}
 	text = json_object_to_json_string(results);
 	return io_write_all(fd, text, strlen(text));

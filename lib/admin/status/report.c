@@ -404,7 +404,7 @@ static void add_entry(struct report *report, struct json_object *request,
 		return;
 	report->count++;
 	entry->request = request;
-	entry->reply = json_object_new_object();
+	entry->reply = json_add_object(guests, id);
 	entry->kind = (enum guest_kind)json_get_number(request, "kind");
 	entry->name = name[0] ? g_strdup(name)
 			      : report_read_name(id, json_get_string(request, "config"), false);
@@ -412,9 +412,8 @@ static void add_entry(struct report *report, struct json_object *request,
 		g_free(entry->name);
 		entry->name = g_strdup(id); /* as ferry configure names it */
 	}
-	json_add(guests, id, entry->reply);
 	json_add_string(entry->reply, "name", entry->name);
-	json_add(entry->reply, "events", json_object_new_array());
+	json_add_array(entry->reply, "events");
 
 	g_hash_table_insert(report->by_id, (char *)id, entry);
 	g_hash_table_insert(report->by_name, entry->name, entry);
@@ -464,13 +463,12 @@ static int run_report(struct json_object *args, struct json_object *reply,
 		.by_id = by_id,
 		.by_name = by_name,
 		.by_drbd = by_drbd,
-		.problems = json_object_new_array(),
+		.problems = json_add_array(reply, "problems"),
 		.log = json_get_bool(args, "log"),
 		.deadline = deadline_min(deadline, QUERY_TIMEOUT_MS),
 	};
 
 	(void)err;
-	json_add(reply, "problems", report.problems);
 	for (size_t i = 0; i < json_array_length(requests); i++)
 		add_entry(&report, json_object_array_get_idx(requests, i), guests);
 	json_add_int(reply, "time", wall_ms());
