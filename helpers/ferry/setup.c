@@ -28,6 +28,9 @@ struct host {
 struct open_resource {
 	const char *name; /* owned by the CIB */
 	bool needs_options; /* otherwise all files have them, and only a kernel lacks them */
+	bool differs; /* the hosts have different values for an option */
+	bool stale; /* a kernel lacks the secret of its files */
+	unsigned int configured, answered; /* numbers of hosts */
 	bool is_on[CLUSTER_MAX_NODES]; /* by the index of the host */
 	struct secret_option {
 		char value[256]; /* "" if no host has one */
@@ -43,7 +46,7 @@ struct setup {
 	unsigned int nhosts;
 	struct json_object *args; /* for every operation */
 	struct json_object *report; /* "nodes" of --json */
-	GArray *open_resources; /* of struct open_resource */
+	GPtrArray *open_resources; /* of struct open_resource */
 };
 
 static void setup_clear(struct setup *setup)
@@ -52,7 +55,7 @@ static void setup_clear(struct setup *setup)
 		json_object_put(setup->hosts[i].credentials);
 	json_object_put(setup->args);
 	json_object_put(setup->report);
-	g_array_unref(setup->open_resources);
+	g_ptr_array_unref(setup->open_resources);
 }
 
 static int call(struct setup *setup, const char *node, const struct node_op *op,
@@ -265,14 +268,8 @@ static int apply(struct setup *setup, struct ferry_error *err)
 	return r;
 }
 
-/* What the nodes have said about one DRBD resource. */
-struct secret_survey {
-	unsigned int configured, answered; /* numbers of hosts */
-	bool differs, stale;
-};
-
 static void survey_options(struct json_object *reply, unsigned int host,
-			   struct open_resource *resource, struct secret_survey *survey)
+			   struct open_resource *resource)
 {
 	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++) {
 		const char *value = json_get_string(reply, drbd_secret_keys[i]);
@@ -284,7 +281,7 @@ static void survey_options(struct json_object *reply, unsigned int host,
 		else if (!option->value[0])
 			g_strlcpy(option->value, value, sizeof option->value);
 		else if (strcmp(option->value, value) != 0)
-			survey->differs = true;
+			resource->differs = true;
 	}
 }
 
@@ -292,18 +289,18 @@ static void survey_options(struct json_object *reply, unsigned int host,
  * Whether all hosts can be given the same options. An existing value is never replaced, so the
  * hosts must agree on it, and it must be one that can be written to the other files.
  */
-static bool can_complete(const struct open_resource *resource, const struct secret_survey *survey)
+static bool can_complete(const struct open_resource *resource)
 {
 	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
 		for (unsigned int host = 0; host < CLUSTER_MAX_NODES; host++)
 			if (resource->options[i].is_missing[host] &&
 			    !drbd_secret_can_write(resource->options[i].value))
 				return false;
-	return !survey->differs && survey->answered == survey->configured;
+	return !resource->differs && resource->answered == resource->configured;
 }
 
 static int survey_secret(struct setup *setup, struct open_resource *resource,
-			 struct secret_survey *survey, struct ferry_error *err)
+			 struct ferry_error *err)
 {
 	json_add_string(setup->args, "resource", resource->name);
 	for (unsigned int i = 0; i < setup->nhosts; i++) {
@@ -315,11 +312,11 @@ static int survey_secret(struct setup *setup, struct open_resource *resource,
 		resource->is_on[i] = json_get_number(reply, "hosts") > 0;
 		if (!resource->is_on[i])
 			continue;
-		survey->answered++;
-		survey->configured =
-			MAX(survey->configured, (unsigned int)json_get_number(reply, "hosts"));
-		survey_options(reply, i, resource, survey);
-		survey->stale |= json_get_bool(reply, "stale");
+		resource->answered++;
+		resource->configured =
+			MAX(resource->configured, (unsigned int)json_get_number(reply, "hosts"));
+		survey_options(reply, i, resource);
+		resource->stale |= json_get_bool(reply, "stale");
 	}
 	return 0;
 }
@@ -340,14 +337,14 @@ static const char *describe_change(const struct open_resource *resource)
 static int plan_secret(struct setup *setup, const char *name, struct ferry_error *err)
 {
 	struct open_resource resource = { .name = name };
-	struct secret_survey survey = { 0 };
-	int r = survey_secret(setup, &resource, &survey, err);
+	int r = survey_secret(setup, &resource, err);
 
 	if (r < 0)
 		return r;
-	if (survey.answered > 0 && !resource.needs_options && !survey.differs && !survey.stale)
+	if (resource.answered > 0 && !resource.needs_options && !resource.differs &&
+	    !resource.stale)
 		return 0;
-	if (survey.answered == 0 || !can_complete(&resource, &survey)) {
+	if (resource.answered == 0 || !can_complete(&resource)) {
 		log_warning("DRBD resource %s may admit any host, or refuse its own; set the same "
 			    "cram-hmac-alg and "
 			    "shared-secret on all of its hosts, and run: drbdadm adjust %s",
@@ -356,7 +353,7 @@ static int plan_secret(struct setup *setup, const char *name, struct ferry_error
 	}
 	fprintf(setup->out, "DRBD resource %s:\n  %s (it stays connected)\n", name,
 		describe_change(&resource));
-	g_array_append_val(setup->open_resources, resource);
+	g_ptr_array_add(setup->open_resources, g_memdup2(&resource, sizeof resource));
 	return 0;
 }
 
@@ -423,24 +420,11 @@ static int apply_secret(struct setup *setup, struct open_resource *resource,
 	for (unsigned int i = 0; r == 0 && i < setup->nhosts; i++)
 		if (resource->is_on[i])
 			r = call(setup, setup->hosts[i].name, &drbd_secret_op_apply, NULL, err);
+	if (r < 0)
+		log_warning("the nodes of DRBD resource %s may be unable to reconnect; run "
+			    "ferry setup again",
+			    resource->name);
 	return r;
-}
-
-static int apply_secrets(struct setup *setup, struct ferry_error *err)
-{
-	for (unsigned int i = 0; i < setup->open_resources->len; i++) {
-		struct open_resource *resource =
-			&g_array_index(setup->open_resources, struct open_resource, i);
-		int r = apply_secret(setup, resource, err);
-
-		if (r < 0) {
-			log_warning("the nodes of DRBD resource %s may be unable to reconnect; run "
-				    "ferry setup again",
-				    resource->name);
-			return r;
-		}
-	}
-	return 0;
 }
 
 static int test_connections(struct setup *setup, struct ferry_error *err)
@@ -486,8 +470,8 @@ static int run_setup(struct setup *setup, const struct ferry_options *options,
 		return -ECANCELED;
 	if (hosts_need_changes)
 		r = apply(setup, err);
-	if (r == 0)
-		r = apply_secrets(setup, err);
+	for (unsigned int i = 0; r == 0 && i < setup->open_resources->len; i++)
+		r = apply_secret(setup, setup->open_resources->pdata[i], err);
 	if (r == 0)
 		r = test_connections(setup, err);
 	if (r == 0)
@@ -503,7 +487,7 @@ int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		.out = cli_json(cli) ? stderr : stdout,
 		.args = json_object_new_object(),
 		.report = json_object_new_object(),
-		.open_resources = g_array_new(false, false, sizeof(struct open_resource)),
+		.open_resources = g_ptr_array_new_with_free_func(g_free),
 	};
 	xml_autodoc xmlDoc *cib = NULL;
 	int r;

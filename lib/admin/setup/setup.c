@@ -403,26 +403,12 @@ static bool has_setting(const char *config, const char *name)
 	return value;
 }
 
-/* CONFIG without what Ferry has put into qemu.conf. The caller frees it. */
-static char *without_qemu_settings(const char *config)
+/* CONFIG with Ferry's two settings for qemu.conf; NULL removes one. The caller frees it. */
+static char *set_qemu_settings(const char *config, const char *dir, const char *verify)
 {
-	g_autofree char *half = libvirt_conf_set(config, MIGRATE_CERT_DIR, NULL);
+	g_autofree char *half = libvirt_conf_set(config, MIGRATE_CERT_DIR, dir);
 
-	return libvirt_conf_set(half, MIGRATE_VERIFY, NULL);
-}
-
-/* Whether the administrator's settings in qemu.conf name certificates just for migration. */
-static bool has_own_migration_certificates(const char *theirs)
-{
-	return setting_differs(theirs, MIGRATE_CERT_DIR, tls_qemu_dir()) ||
-	       has_setting(theirs, "migrate_tls_x509_secret_uuid");
-}
-
-static void set_qemu_setting(char **config, const char *name, const char *value)
-{
-	g_autofree char *old = *config;
-
-	*config = libvirt_conf_set(old, name, value);
+	return libvirt_conf_set(half, MIGRATE_VERIFY, verify);
 }
 
 /* The value that MIGRATE_CERT_DIR needs beside the administrator's settings, or NULL. */
@@ -465,7 +451,7 @@ static int check_qemu_clients(struct host *host, struct ferry_error *err)
 	r = read_config(QEMU_CONF, &config, err);
 	if (r < 0)
 		return r;
-	theirs = without_qemu_settings(config);
+	theirs = set_qemu_settings(config, NULL, NULL);
 	if (setting_differs(theirs, MIGRATE_VERIFY, "1"))
 		add_warning(host, unverified);
 	verify = !has_setting(theirs, MIGRATE_VERIFY) &&
@@ -475,9 +461,7 @@ static int check_qemu_clients(struct host *host, struct ferry_error *err)
 		add_warning(host, first);
 	host->has_qemu_settings = dir || verify;
 
-	edited = g_strdup(config);
-	set_qemu_setting(&edited, MIGRATE_CERT_DIR, dir);
-	set_qemu_setting(&edited, MIGRATE_VERIFY, verify ? "1" : NULL);
+	edited = set_qemu_settings(config, dir, verify ? "1" : NULL);
 	if (strcmp(edited, config) == 0)
 		return 0;
 	host->new_qemu_config = take_ptr(edited);
@@ -825,6 +809,7 @@ static void add_client_dn(struct json_object *identity)
 		json_add_string(identity, "dn", dn);
 }
 
+/* Say whether the administrator's settings in qemu.conf name certificates just for migration. */
 static int add_own_migration(struct json_object *reply, struct ferry_error *err)
 {
 	g_autofree char *config = NULL, *theirs = NULL;
@@ -832,8 +817,10 @@ static int add_own_migration(struct json_object *reply, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	theirs = without_qemu_settings(config);
-	json_add_bool(reply, "own_migration", has_own_migration_certificates(theirs));
+	theirs = set_qemu_settings(config, NULL, NULL);
+	json_add_bool(reply, "own_migration",
+		      setting_differs(theirs, MIGRATE_CERT_DIR, tls_qemu_dir()) ||
+			      has_setting(theirs, "migrate_tls_x509_secret_uuid"));
 	return 0;
 }
 
@@ -865,13 +852,12 @@ static int get_credentials(struct json_object *args, struct json_object *reply,
 	return add_own_migration(reply, err);
 }
 
-static int open_endpoint(void *arg, void *reply, struct ferry_error *err)
+static int open_uri(void *uri, void *reply, struct ferry_error *err)
 {
-	const struct endpoint *endpoint = arg;
 	virt_autoconn struct virt_conn *conn = NULL;
 
 	(void)reply;
-	return virt_open(endpoint->libvirt_uri, &conn, err);
+	return virt_open(uri, &conn, err);
 }
 
 static int connect_to_peer(struct json_object *args, struct json_object *reply,
@@ -888,7 +874,7 @@ static int connect_to_peer(struct json_object *args, struct json_object *reply,
 				  &endpoint, err);
 	if (r < 0)
 		return r;
-	r = bounded(endpoint.libvirt_uri, open_endpoint, &endpoint, NULL, 0,
+	r = bounded(endpoint.libvirt_uri, open_uri, endpoint.libvirt_uri, NULL, 0,
 		    deadline_min(deadline, CONNECT_TIMEOUT_MS), &cause);
 	if (r < 0)
 		return error_set(err, cause.code, -r,
