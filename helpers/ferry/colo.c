@@ -279,7 +279,7 @@ static bool is_newer(enum colo_disk disk, enum colo_disk other)
 	return disk == COLO_DISK_NEWEST && other != COLO_DISK_NEWEST;
 }
 
-static void release_guest(const struct cli *cli, const xmlNode *guest)
+void colo_release(const struct cli *cli, const xmlNode *guest)
 {
 	const char *domain = cib_param(guest, "domain");
 	char nodes[2][NAME_SIZE];
@@ -297,14 +297,4 @@ static void release_guest(const struct cli *cli, const xmlNode *guest)
 	}
 	log_warning("%s: the disks are %s on %s and %s on %s; keep both, as either may be newer",
 		    domain, colo_disk_name(disks[0]), nodes[0], colo_disk_name(disks[1]), nodes[1]);
-}
-
-void colo_release(const struct cli *cli, const xmlNode *cib, const char *id)
-{
-	g_autofree xmlNode **guests = xml_xpath_nodes(cib, COLO_XPATH);
-
-	for (size_t i = 0; guests[i]; i++)
-		if (strcmp(cib_attr(guests[i], "id"), id) == 0 ||
-		    strcmp(cib_attr(guests[i]->parent, "id"), id) == 0)
-			release_guest(cli, guests[i]);
 }

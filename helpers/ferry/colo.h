@@ -29,5 +29,5 @@ int colo_check_new(const struct cli *cli, const xmlNode *cib, char *const *param
 /* Forget which disks "domain" had on this node. Replies with "disk", their state. */
 extern const struct node_op colo_op_release;
 
-/* If the removed resource ID was a COLO guest in CIB, release its disks, and name the newest. */
-void colo_release(const struct cli *cli, const xmlNode *cib, const char *id);
+/* Release the disks of GUEST, a COLO primitive that has been removed, and name the newest. */
+void colo_release(const struct cli *cli, const xmlNode *guest);

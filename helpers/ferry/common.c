@@ -13,8 +13,6 @@
 #include "lib/util/xml.h"
 #include "lib/vm/domain/domxml.h"
 
-#define GUESTS_XPATH "resources//primitive[@type='vm' or @type='colo' or @type='VirtualDomain']"
-
 int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 		    struct ferry_error *err)
 {
@@ -78,28 +76,17 @@ struct domxml *read_guest_definition(const xmlNode *primitive)
 	return def;
 }
 
-const char *find_guest(xmlDoc *cib, const char *except,
-		       bool (*matches)(const struct domxml *def, void *arg), void *arg)
+const char *find_guest_by_name(xmlDoc *cib, const char *domain)
 {
-	g_autofree xmlNode **guests = xml_xpath_nodes(xmlDocGetRootElement(cib), GUESTS_XPATH);
+	g_autofree xmlNode **guests = xml_xpath_nodes(xmlDocGetRootElement(cib), DOMAINS_XPATH);
 
 	for (size_t i = 0; guests[i]; i++) {
 		g_autofree struct domxml *def = read_guest_definition(guests[i]);
 
-		if (g_strcmp0(cib_attr(guests[i], "id"), except) != 0 && matches(def, arg))
-			return cib_attr(guests[i], "id");
+		if (g_str_equal(def->name, domain))
+			return cib_id(guests[i]);
 	}
 	return NULL;
-}
-
-static bool has_name(const struct domxml *def, void *name)
-{
-	return g_str_equal(def->name, name);
-}
-
-const char *find_guest_by_name(xmlDoc *cib, const char *domain)
-{
-	return find_guest(cib, NULL, has_name, (void *)domain);
 }
 
 void say(const struct cli *cli, const char *fmt, ...)

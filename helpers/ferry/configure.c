@@ -86,7 +86,24 @@ static void default_param(struct guest *guest, const char *name, const char *val
 		list_add(guest->params, g_strconcat(name, "=", value, NULL));
 }
 
-static int read_domain(struct guest *guest, struct ferry_error *err)
+static int read_params(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	const char *implied = guest->options.container ? "name" : "config";
+	g_auto(GStrv) words = NULL;
+	int r = parse_vm_params(cli, guest->options.params, &words, err);
+
+	if (r < 0)
+		return r;
+	if (layout_param(words, implied))
+		return cli_refuse(cli, "params", err, "%s is given twice, or follows from GUEST",
+				  implied);
+	for (char **word = words; *word; word++)
+		list_add(guest->params, g_strdup(*word));
+	return 0;
+}
+
+/* Read the domain XML, and then --params. */
+static int read_domain(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
 	const struct ferry_options *options = &guest->options;
 	g_autofree char *xml = NULL;
@@ -114,23 +131,7 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 	guest->xml = take_ptr(xml);
 	guest->id = layout_id(guest->def->name);
 	default_param(guest, "config", guest->config);
-	return 0;
-}
-
-static int read_params(const struct cli *cli, struct guest *guest, struct ferry_error *err)
-{
-	const char *implied = guest->options.container ? "name" : "config";
-	g_auto(GStrv) words = NULL;
-	int r = parse_vm_params(cli, guest->options.params, &words, err);
-
-	if (r < 0)
-		return r;
-	if (layout_param(words, implied))
-		return cli_refuse(cli, "params", err, "%s is given twice, or follows from GUEST",
-				  implied);
-	for (char **word = words; *word; word++)
-		list_add(guest->params, g_strdup(*word));
-	return 0;
+	return read_params(cli, guest, err);
 }
 
 /*
@@ -306,11 +307,8 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 
 static int describe_domain(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
-	int r = read_domain(guest, err);
+	int r = read_domain(cli, guest, err);
 
-	if (r < 0)
-		return r;
-	r = read_params(cli, guest, err);
 	if (r < 0)
 		return r;
 	if (guest->conv && guest->conv->has_replica && !replica_is_gated(&guest->conv->replica)) {
@@ -375,15 +373,11 @@ static int describe_container(const struct cli *cli, struct guest *guest, struct
 static int describe_colo(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
 	g_autofree char *nodes = NULL, *port = NULL;
-	int r;
+	int r = read_domain(cli, guest, err);
 
+	if (r < 0)
+		return r;
 	guest->storage = LAYOUT_COLO;
-	r = read_domain(guest, err);
-	if (r < 0)
-		return r;
-	r = read_params(cli, guest, err);
-	if (r < 0)
-		return r;
 	r = resources_read_configuration(cli_deadline(cli), &guest->cib, err);
 	if (r < 0)
 		return r;
@@ -458,53 +452,52 @@ static void report_section(const struct cli *cli, const xmlNode *wanted, const c
 	report_ids(cli, label, section, ids);
 }
 
-struct clash {
-	const struct domxml *def;
-	char text[600];
-};
-
 static bool is_exclusive(const struct domxml_disk *disk)
 {
 	return disk->source[0] && !disk->readonly && !disk->shareable;
 }
 
 /*
- * Whether the guest has the name, UUID, firmware state or a disk of OTHER, as often happens with a
- * copied XML file. ARG is a struct clash, which gets a description.
+ * Describe the name, UUID, firmware state or disk that DEF has in common with OTHER, as often
+ * happens with a copied XML file. Returns NULL if there is none. The caller frees the text.
  */
-static bool clashes(const struct domxml *other, void *arg)
+static char *describe_clash(const struct domxml *def, const struct domxml *other)
 {
-	struct clash *clash = arg;
-	const struct domxml *def = clash->def;
 	const char *file =
 		domxml_common_firmware(def->name, &def->firmware, other->name, &other->firmware);
 
 	if (strcmp(other->name, def->name) == 0)
-		snprintf(clash->text, sizeof clash->text, "the domain '%s'", def->name);
-	else if (def->uuid[0] && strcmp(other->uuid, def->uuid) == 0)
-		snprintf(clash->text, sizeof clash->text, "the UUID %s", def->uuid);
-	else if (file)
-		snprintf(clash->text, sizeof clash->text, "the %s %s",
-			 file == def->firmware.tpm ? "TPM state" : "UEFI variables", file);
-	for (unsigned int i = 0; !clash->text[0] && i < def->ndisks; i++)
+		return g_strdup_printf("the domain '%s'", def->name);
+	if (def->uuid[0] && strcmp(other->uuid, def->uuid) == 0)
+		return g_strdup_printf("the UUID %s", def->uuid);
+	if (file)
+		return g_strdup_printf("the %s %s",
+				       file == def->firmware.tpm ? "TPM state" : "UEFI variables",
+				       file);
+	for (unsigned int i = 0; i < def->ndisks; i++)
 		for (unsigned int j = 0; j < other->ndisks; j++)
 			if (is_exclusive(&def->disks[i]) &&
 			    strcmp(def->disks[i].source, other->disks[j].source) == 0)
-				snprintf(clash->text, sizeof clash->text, "the disk %s",
-					 def->disks[i].source);
-	return clash->text[0];
+				return g_strdup_printf("the disk %s", def->disks[i].source);
+	return NULL;
 }
 
 /* Reduce WANTED to what the cluster lacks. */
 static int plan(const struct guest *guest, xmlNode *wanted, struct ferry_error *err)
 {
-	struct clash clash = { .def = guest->def };
-	const char *other = guest->def ? find_guest(guest->cib, guest->id, clashes, &clash) : NULL;
+	g_autofree xmlNode **others =
+		xml_xpath_nodes(xmlDocGetRootElement(guest->cib), DOMAINS_XPATH);
 
-	if (other)
-		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
-				 "resource %s has %s already; change %s, or remove that resource",
-				 other, clash.text, guest->config);
+	for (size_t i = 0; guest->def && others[i]; i++) {
+		g_autofree struct domxml *other = read_guest_definition(others[i]);
+		g_autofree char *clash = describe_clash(guest->def, other);
+
+		if (clash && !g_str_equal(cib_id(others[i]), guest->id))
+			return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+					 "resource %s has %s already; change %s, or remove that "
+					 "resource",
+					 cib_id(others[i]), clash, guest->config);
+	}
 	return resources_plan_add(xmlDocGetRootElement(guest->cib), wanted, err);
 }
 

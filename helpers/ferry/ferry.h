@@ -127,12 +127,8 @@ void report_ids(const struct cli *cli, const char *label, const char *member, co
  */
 struct domxml *read_guest_definition(const xmlNode *primitive);
 
-/*
- * The ID, owned by CIB, of the first ocf:ferry:vm, colo or VirtualDomain resource whose domain
- * MATCHES, or NULL. The resource EXCEPT (may be NULL) is skipped.
- */
-const char *find_guest(xmlDoc *cib, const char *except,
-		       bool (*matches)(const struct domxml *def, void *arg), void *arg);
+/* The resources in a <configuration> that run a domain */
+#define DOMAINS_XPATH "resources//primitive[@type='vm' or @type='colo' or @type='VirtualDomain']"
 
-/* Likewise, by the name of the domain. */
+/* The ID, owned by CIB, of the first of those whose domain has this name; or NULL. */
 const char *find_guest_by_name(xmlDoc *cib, const char *domain);

@@ -17,15 +17,6 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-/* The primitive with this ID, or NULL if its agent is not TYPE. */
-static const xmlNode *find_primitive(const xmlNode *cib, const char *id, const char *type)
-{
-	g_autofree char *xpath =
-		g_strdup_printf("resources//primitive[@id='%s'][@type='%s']", id, type);
-
-	return xml_xpath_node(cib, xpath);
-}
-
 /*
  * Make the container's next stop a shutdown. Whoever uses its files afterwards needs the data that
  * it has only in memory, and by changing the files would make a checkpoint unsafe to restore.
@@ -42,18 +33,14 @@ static int prevent_checkpoint(const struct cli *cli, const xmlNode *container,
 	return resources_await_idle(cli_deadline(cli), err);
 }
 
-/* Lock the guest of the resource ID on this node, and check that no other node has a job for it. */
-static int lock_guest(const struct cli *cli, const xmlNode *cib, const char *id,
-		      struct job_lock *lock, struct ferry_error *err)
+/* Lock the guest on this node, and check that no other node has a job for it. */
+static int lock_guest(const struct cli *cli, const struct removal *removal, struct job_lock *lock,
+		      struct ferry_error *err)
 {
-	/* The ID of a COLO guest is that of its clone. */
-	g_autofree char *xpath =
-		g_strdup_printf("resources//primitive[@id='%s' or ../@id='%s']", id, id);
-	const xmlNode *primitive = xml_xpath_node(cib, xpath);
-	g_autofree struct domxml *def = read_guest_definition(primitive);
-	const char *name = def->name[0] ? def->name : cib_param(primitive, "name");
+	g_autofree struct domxml *def = read_guest_definition(removal->primitive);
+	const char *name = def->name[0] ? def->name : cib_param(removal->primitive, "name");
 
-	return job_lock_take(lock, domain_name_valid(name) ? name : id, JOB_REMOVE, true,
+	return job_lock_take(lock, domain_name_valid(name) ? name : removal->vm, JOB_REMOVE, true,
 			     cli_deadline(cli), err);
 }
 
@@ -104,16 +91,17 @@ static void report_vm(const struct cli *cli, const xmlNode *vm)
 	report_owner_record(cli, vm);
 }
 
-/* Stop the guest, and delete its resources. CONTAINER is set only for a running container. */
-static int stop_and_remove(const struct cli *cli, const struct removal *removal,
-			   const xmlNode *container, struct ferry_error *err)
+/* Stop the guest, and delete its resources. ACTIVE says whether it is running. */
+static int stop_and_remove(const struct cli *cli, const struct removal *removal, bool active,
+			   struct ferry_error *err)
 {
 	const bool would_save =
-		container && strcmp(cib_param(container, "stop_mode"), "checkpoint") == 0;
+		active && xml_prop_is(removal->primitive, "type", "container") &&
+		strcmp(cib_param(removal->primitive, "stop_mode"), "checkpoint") == 0;
 	int r = 0;
 
 	if (would_save)
-		r = prevent_checkpoint(cli, container, err);
+		r = prevent_checkpoint(cli, removal->primitive, err);
 	if (r == 0)
 		r = removal_run(removal, cli_deadline(cli), err);
 	if (r < 0)
@@ -133,7 +121,6 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	xml_autodoc xmlDoc *cib = NULL;
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
-	const xmlNode *container, *vm;
 	const char *id;
 	bool active = false;
 	int r = resources_read_configuration(cli_deadline(cli), &cib, err);
@@ -146,15 +133,13 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 				  err);
 	if (r < 0)
 		return r;
-	r = lock_guest(cli, xmlDocGetRootElement(cib), removal.vm, &lock, err);
+	r = lock_guest(cli, &removal, &lock, err);
 	if (r < 0)
 		return r;
 	r = removal_check(&removal, cli_deadline(cli), &active, err);
 	if (r < 0)
 		return r;
 
-	container = find_primitive(xmlDocGetRootElement(cib), removal.vm, "container");
-	vm = find_primitive(xmlDocGetRootElement(cib), removal.vm, "vm");
 	if (!options->dry_run) {
 		if (active && !options->yes)
 			return error_set(err, OCF_ERR_ARGS, EBUSY,
@@ -163,7 +148,7 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		r = job_lock_cluster(&lock, JOB_REMOVE, false, cli_deadline(cli), err);
 		if (r < 0)
 			return r;
-		r = stop_and_remove(cli, &removal, active ? container : NULL, err);
+		r = stop_and_remove(cli, &removal, active, err);
 		if (r < 0)
 			return r;
 	}
@@ -173,10 +158,11 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		   "constraints", removal.constraints);
 	if (options->dry_run)
 		return 0;
-	if (container)
-		report_checkpoint(cli, container);
-	if (vm)
-		report_vm(cli, vm);
-	colo_release(cli, xmlDocGetRootElement(cib), removal.vm);
+	if (xml_prop_is(removal.primitive, "type", "container"))
+		report_checkpoint(cli, removal.primitive);
+	else if (xml_prop_is(removal.primitive, "type", "vm"))
+		report_vm(cli, removal.primitive);
+	else if (xml_is(removal.primitive->parent, "clone"))
+		colo_release(cli, removal.primitive);
 	return 0;
 }

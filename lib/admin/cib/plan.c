@@ -266,7 +266,8 @@ int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *re
 
 	if (inventory_has_agent(vm, "ferry", "colo") && xml_is(vm->parent, "clone"))
 		vm = vm->parent;
-	*ret_removal = (struct removal){ cib_id(vm), g_ptr_array_new(), g_ptr_array_new() };
+	*ret_removal = (struct removal){ cib_id(vm), g_ptr_array_new(), g_ptr_array_new(),
+					 vm ? primitive_of(vm) : NULL };
 	if (vm && !inventory_has_agent(vm, "ferry", "vm") &&
 	    !inventory_has_agent(vm, "ferry", "container") &&
 	    !inventory_has_agent(vm, "ferry", "colo"))

@@ -22,6 +22,7 @@ struct removal {
 	const char *vm;
 	GPtrArray *resources; /* the guest, then the others: the order in which they stop */
 	GPtrArray *constraints; /* all that name one of RESOURCES, also the administrator's */
+	const xmlNode *primitive; /* VM itself, or the primitive in that clone */
 };
 
 /*
