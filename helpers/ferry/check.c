@@ -48,7 +48,6 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	const struct ferry_options *options = cli_params(cli);
 	struct check_result result = { 0 };
 	view_auto struct view view = { 0 };
-	const struct managed_guest *guest;
 	g_autofree char *outcome = NULL;
 	int r = view_load(&view, options->guest, VIEW_LIVE, cli_deadline(cli), err);
 
@@ -56,8 +55,7 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	warn_about_view(&view);
-	guest = view.guests->pdata[0];
-	r = predict_move(&view, guest, options->target, cli_deadline(cli), &result, err);
+	r = predict_move(&view, options->target, cli_deadline(cli), &result, err);
 	if (r < 0)
 		return r;
 	cli_answer(cli, "findings", show_findings(cli, &result, SEVERITY_OK));
@@ -66,7 +64,8 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	cli_answer(cli, "outcome", json_object_new_string(outcome_name(result.outcome)));
 	outcome = describe_outcome(&result);
 	if (result.outcome > OUTCOME_CHECKPOINT)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s would %s", guest->id, outcome);
-	say(cli, "%s would %s.\n", guest->id, outcome);
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s would %s", view.guest->id,
+				 outcome);
+	say(cli, "%s would %s.\n", view.guest->id, outcome);
 	return 0;
 }

@@ -91,7 +91,6 @@ int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	const struct ferry_options *options = cli_params(cli);
 	g_autoptr(GArray) timeline = NULL, spans = NULL;
 	view_auto struct view view = { 0 };
-	const struct managed_guest *guest;
 	struct timeline_summary summary;
 	int node_width = 0;
 	int r = view_load(&view, options->guest, VIEW_LOG, cli_deadline(cli), err);
@@ -100,17 +99,16 @@ int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	warn_about_view(&view);
-	guest = view.guests->pdata[0];
-	timeline = state_timeline(&view, guest);
+	timeline = state_timeline(&view, view.guest);
 	timeline_keep_last_move(timeline);
 	spans = timeline_spans(timeline);
 	if (spans->len == 0) {
-		say(cli, "No node has a trace of %s.\n", guest->id);
+		say(cli, "No node has a trace of %s.\n", view.guest->id);
 		return 0;
 	}
 	for (unsigned int i = 0; i < view.nodes->len; i++)
 		node_width = MAX(node_width, (int)strlen(VIEW_NODE(&view, i)->name));
-	show_title(cli, guest->id, g_array_index(spans, struct span, 0).begin);
+	show_title(cli, view.guest->id, g_array_index(spans, struct span, 0).begin);
 	show_spans(cli, spans, node_width);
 	summary = timeline_summarize(timeline);
 	if (summary.downtime_ms >= 0) {

@@ -107,14 +107,14 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 
 	if (r < 0)
 		return r;
-	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
+	opts.guest = view.guest->id;
 	meter.guest = opts.guest;
 	json_add_string(answer, "guest", opts.guest);
-	state_get(&view, view.guests->pdata[0], &state);
+	state_get(&view, view.guest, &state);
 	r = job_check_unlocked(view.configuration, state.name, opts.deadline, err);
 	if (r < 0)
 		return r;
-	r = predict_move(&view, view.guests->pdata[0], options->target, opts.deadline, &check, err);
+	r = predict_move(&view, options->target, opts.deadline, &check, err);
 	if (r < 0)
 		return r;
 	json_add(answer, "findings", show_findings(cli, &check, SEVERITY_WARNING));

@@ -56,10 +56,10 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 
 	if (r < 0)
 		return r;
-	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
+	opts.guest = view.guest->id;
 	opts.dry_run = recovery.dry_run = options->dry_run;
 	opts.discard = options->discard;
-	state_get(&view, view.guests->pdata[0], &state);
+	state_get(&view, view.guest, &state);
 	warn_about_view(&view);
 	explain(cli, opts.guest, &state);
 	in_doubt = state.state == STATE_HELD && state.in_doubt;
@@ -71,7 +71,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	has_failure = state.failed_parts->len > 0 || state.failed || state.noted_node[0];
 	has_extra_domain = state.stale_node[0] || state.copies > 1;
 	if (!has_failure && !has_extra_domain && !in_doubt && !state.settling) {
-		r = move_check_recovered(view.guests->pdata[0], &state, err);
+		r = move_check_recovered(view.guest, &state, err);
 		if (r < 0)
 			return r;
 		say(cli, "%s\n",

@@ -17,13 +17,13 @@ int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	state_get(&view, view.guests->pdata[0], &state);
+	state_get(&view, view.guest, &state);
 	/* The name is unknown only if no node has answered, and then nothing can be saved. */
 	if (!options->force && state.name[0])
 		r = job_lock_take(&lock, state.name, JOB_SAVE, false, cli_deadline(cli), err);
 	if (r < 0)
 		return r;
-	r = definition_save(&view, view.guests->pdata[0], changed, cli_deadline(cli), err);
+	r = definition_save(&view, view.guest, changed, cli_deadline(cli), err);
 	report_ids(cli, "Saved the definition on", "nodes", changed);
 	if (r == 0 && changed->len == 0)
 		say(cli, "All nodes have the definition of %s already.\n", options->guest);

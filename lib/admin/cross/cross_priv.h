@@ -90,8 +90,8 @@ void cross_acknowledge_cancel(const struct cross_record *record);
 /* The options for the steps of a conversion. */
 struct convert_opts cross_convert_opts(struct cross_end *end);
 
-/* Returns 1 and Pacemaker's <configuration>, which the caller frees; or 0 on a single host. */
-int cross_read_cluster(struct ferry_deadline deadline, xmlDoc **ret_cib, struct ferry_error *err);
+/* Returns 1 in a cluster, 0 on a single host, or -EIO if Pacemaker does not answer. */
+int cross_check_cluster(struct ferry_deadline deadline, struct ferry_error *err);
 
 /* The other nodes of the cluster that are online, and the local one's name. */
 int cross_list_nodes(struct ferry_deadline deadline, char ret_self[NAME_SIZE], char ***ret_others,

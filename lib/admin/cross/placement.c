@@ -30,7 +30,6 @@ struct plan {
 	struct conversion *conv; /* in END */
 	struct json_object *request;
 	struct convert_opts opts;
-	xmlDoc *cib; /* NULL on a single host */
 	char **params;
 	struct domxml *live; /* at the source */
 	struct json_object *shared; /* the disks that stay, from sharing_begin() */
@@ -40,7 +39,6 @@ struct plan {
 
 static void plan_clear(struct plan *plan)
 {
-	xmlFreeDoc(plan->cib);
 	g_strfreev(plan->params);
 	free(plan->live);
 	json_object_put(plan->shared);
@@ -149,7 +147,7 @@ static int check_host(const struct plan *plan, struct ferry_error *err)
 static int sort_disks(struct plan *plan, const struct conversion *offered, struct ferry_error *err)
 {
 	struct json_object *disks = json_object_object_get(plan->request, "disks");
-	const bool copy_all = plan->cib && get_option(plan, "vg");
+	const bool copy_all = plan->end->record.is_cluster && get_option(plan, "vg");
 	const bool has_storage = get_option(plan, "vg") || get_option(plan, "pool");
 	struct conversion *conv = plan->conv;
 	unsigned int next = 0;
@@ -300,7 +298,7 @@ static int plan_storage(struct plan *plan, struct ferry_error *err)
 		plan->storage = g_strdup("shared storage");
 		return 0;
 	}
-	if (plan->cib && !name)
+	if (plan->end->record.is_cluster && !name)
 		return plan_drbd(plan, err);
 	if (name) {
 		int r = virt_get_pool(plan->end->guest.conn, name, &pool, err);
@@ -373,7 +371,7 @@ static void choose_nvram(const struct plan *plan)
 	strcpy(path, wanted);
 	if (!path[0])
 		return;
-	if (plan->cib)
+	if (plan->end->record.is_cluster)
 		r = cross_list_nodes(plan->opts.deadline, self, &others, NULL);
 	for (unsigned int n = 2; r >= 0; n++) {
 		r = is_taken(plan, others, path);
@@ -534,9 +532,10 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 
 	if (r < 0)
 		return r;
-	r = cross_read_cluster(plan.opts.deadline, &plan.cib, err);
+	r = cross_check_cluster(plan.opts.deadline, err);
 	if (r < 0)
 		return r;
+	end->record.is_cluster = r > 0;
 	r = local_domain_load(&end->guest, conv->domain, err);
 	if (r < 0)
 		return r;
@@ -571,19 +570,18 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 	if (r < 0)
 		return r;
 
-	end->record.is_cluster = plan.cib != NULL;
-	if (plan.cib && !conv->has_replica) {
+	if (end->record.is_cluster && !conv->has_replica) {
 		r = choose_nodes(&plan, err);
 		if (r < 0)
 			return r;
 	}
-	if (plan.cib) {
+	if (end->record.is_cluster) {
 		r = end->opts->configure(end->opts->arg, conv, true, err);
 		if (r < 0)
 			return r;
 	}
 	json_add(reply, "guest", conversion_to_json(conv));
-	json_add_bool(reply, "cluster", plan.cib != NULL);
+	json_add_bool(reply, "cluster", end->record.is_cluster);
 	json_add_string(reply, "storage", plan.storage);
 	return 0;
 }

@@ -308,14 +308,15 @@ bool cross_is_cluster_node(void)
 			      "configuration[nodes/node[2] or resources//primitive]");
 }
 
-int cross_read_cluster(struct ferry_deadline deadline, xmlDoc **ret_cib, struct ferry_error *err)
+int cross_check_cluster(struct ferry_deadline deadline, struct ferry_error *err)
 {
+	xml_autodoc xmlDoc *cib = NULL;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (!cross_is_cluster_node())
 		return 0;
 	/* The result is always -EIO, because a caller takes -ENOENT for "no such guest". */
-	if (resources_read_configuration(deadline, ret_cib, &cause) < 0)
+	if (resources_read_configuration(deadline, &cib, &cause) < 0)
 		return error_set(err, cause.code, EIO, "this host is a node of a cluster: %s",
 				 cause.text);
 	return 1;

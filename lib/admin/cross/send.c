@@ -33,7 +33,7 @@ struct sender {
 	char *params; /* for the destination, quoted as in the shell */
 	struct json_object *disks; /* all that are writable, with their proofs (sharing.h) */
 	struct json_object *tpm; /* likewise its TPM state, unless the path has its UUID */
-	struct conversion *plan; /* the destination's */
+	struct conversion plan; /* the destination's */
 	char drbd[NAME_SIZE]; /* the DRBD resource that only this guest uses, or "" */
 
 	struct session *session;
@@ -54,9 +54,7 @@ static void sender_clear(struct sender *sender)
 {
 	session_close(&sender->session);
 	cross_end_clear(&sender->end);
-	if (sender->plan)
-		conversion_clear(sender->plan);
-	g_free(sender->plan);
+	conversion_clear(&sender->plan);
 	g_free(sender->params);
 	g_free(sender->live_xml);
 	json_object_put(sender->disks);
@@ -147,29 +145,26 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 	const struct ferry_deadline deadline = sender->end.opts->deadline;
 	g_auto(GStrv) unfinished = cross_list(request->guest);
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	const struct managed_guest *guest = NULL;
 	state_auto struct guest_state state = { 0 };
 	view_auto struct view view = { 0 };
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
-	xml_autodoc xmlDoc *cib = NULL;
 	const char *domain = request->guest;
 	int r = 0;
 
 	if (unfinished[0])
 		domain = unfinished[0];
 	else
-		r = cross_read_cluster(deadline, &cib, err);
+		r = cross_check_cluster(deadline, err);
 	if (r > 0)
 		r = view_load(&view, request->guest, VIEW_LIVE | VIEW_VIRTUALDOMAIN, deadline,
 			      &cause);
 	/* -ENOENT means that the guest has no resource, which read_guest() verifies. */
 	if (r < 0 && r != -ENOENT)
 		return error_copy_as(err, -r, &cause);
-	if (cib && r == 0) {
-		guest = view.guests->pdata[0];
-		state_get(&view, guest, &state);
+	if (view.guest) {
+		state_get(&view, view.guest, &state);
 		domain = state.name;
-		r = check_resource(&view, guest, &state, &removal, err);
+		r = check_resource(&view, view.guest, &state, &removal, err);
 		if (r < 0)
 			return r;
 	}
@@ -180,13 +175,13 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has an unfinished migration; run: ferry recover %s",
 				 conv->domain, conv->domain);
-	sender->params = format_params(guest ? guest->primitive : NULL, request->params);
-	if (!guest)
+	sender->params = format_params(view.guest ? view.guest->primitive : NULL, request->params);
+	if (!view.guest)
 		return 0;
-	g_strlcpy(conv->instance, guest->id, sizeof conv->instance);
-	g_strlcpy(conv->config, cib_param(guest->primitive, "config"), sizeof conv->config);
-	if (disk_leaves_too(guest, &removal))
-		g_strlcpy(sender->drbd, guest->drbd, sizeof sender->drbd);
+	g_strlcpy(conv->instance, view.guest->id, sizeof conv->instance);
+	g_strlcpy(conv->config, cib_param(view.guest->primitive, "config"), sizeof conv->config);
+	if (disk_leaves_too(view.guest, &removal))
+		g_strlcpy(sender->drbd, view.guest->drbd, sizeof sender->drbd);
 	return 0;
 }
 
@@ -400,7 +395,7 @@ static bool is_copied(const struct sender *sender, int volume, int minor)
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
 		ferry_autofree char *real = realpath(disk->source, NULL);
 
-		if (find_copy(sender->plan, disk->target) &&
+		if (find_copy(&sender->plan, disk->target) &&
 		    (domxml_gate_volume(disk, sender->drbd) == volume ||
 		     g_strcmp0(real, device) == 0))
 			return true;
@@ -443,7 +438,7 @@ static void list_sources(const struct sender *sender)
 
 		g_strlcpy(disk.target, json_get_string(offered, "target"), sizeof disk.target);
 		g_strlcpy(disk.source, json_get_string(offered, "path"), sizeof disk.source);
-		if (!find_copy(sender->plan, disk.target))
+		if (!find_copy(&sender->plan, disk.target))
 			continue;
 		remainder = convert_describe_remainder(conv, &disk);
 		json_object_array_add(remainder ? notes : outdated,
@@ -459,7 +454,7 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
 		const char *path = json_get_string(offered, "path");
 		const struct convert_disk *copy =
-			find_copy(sender->plan, json_get_string(offered, "target"));
+			find_copy(&sender->plan, json_get_string(offered, "target"));
 		struct json_object *disk = json_append_object(disks);
 
 		json_add_string(disk, "target", json_get_string(offered, "target"));
@@ -473,7 +468,7 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 	json_add_string(report, "host", sender->request->host);
 	json_add_bool(report, "cluster", json_get_bool(reply, "cluster"));
 	json_add_string(report, "storage", json_get_string(reply, "storage"));
-	json_add_string(report, "parameters", sender->plan->params);
+	json_add_string(report, "parameters", sender->plan.params);
 	json_add(report, "disks", disks);
 	if (sender->drbd[0])
 		list_backing_devices(sender);
@@ -505,8 +500,7 @@ static int agree(struct sender *sender, struct ferry_error *err)
 			     err);
 	if (r < 0)
 		return r;
-	sender->plan = g_new0(struct conversion, 1);
-	r = conversion_from_json(json_object_object_get(reply, "guest"), sender->plan, err);
+	r = conversion_from_json(json_object_object_get(reply, "guest"), &sender->plan, err);
 	if (r == 0)
 		report_plan(sender, reply);
 	return r;
@@ -565,8 +559,8 @@ static void show_progress(struct sender *sender, const struct virt_progress *mem
 	if (memory->total > 0)
 		request->progress(request->arg, NULL, memory->total - memory->remaining,
 				  memory->total);
-	for (unsigned int i = 0; memory->total == 0 && i < sender->plan->ndisks; i++) {
-		const char *target = sender->plan->disks[i].target;
+	for (unsigned int i = 0; memory->total == 0 && i < sender->plan.ndisks; i++) {
+		const char *target = sender->plan.disks[i].target;
 		uint64_t done, total;
 
 		if (virt_block_progress(sender->end.guest.dom, target, &done, &total, NULL) <= 0)
@@ -642,7 +636,7 @@ static bool on_gone(void *arg, const struct virt_progress *last)
 static int migrate(struct sender *sender, const char *dest_xml, struct ferry_error *err)
 {
 	const struct cross_record *record = &sender->end.record;
-	const unsigned int limit = sender->request->bandwidth_mib, ndisks = sender->plan->ndisks;
+	const unsigned int limit = sender->request->bandwidth_mib, ndisks = sender->plan.ndisks;
 	g_autofree char *libvirt_uri = cross_socket_uri(record, SOCKET_LIBVIRT);
 	g_autofree char *memory_uri = cross_socket_uri(record, SOCKET_MEMORY);
 	g_autofree char *disks_uri = cross_socket_uri(record, SOCKET_DISKS);
@@ -669,7 +663,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	g_strlcpy(endpoint.libvirt_uri, libvirt_uri, sizeof endpoint.libvirt_uri);
 	g_strlcpy(endpoint.migrate_uri, memory_uri, sizeof endpoint.migrate_uri);
 	for (unsigned int i = 0; i < ndisks; i++)
-		disks[i] = sender->plan->disks[i].target;
+		disks[i] = sender->plan.disks[i].target;
 	r = virt_migrate(sender->end.guest.dom, &migration, sender->end.opts->deadline, NULL, err);
 	if (r == 0 && !record->sent) {
 		/* If its QEMU is slow to exit, cross_settle() waits for that. */

@@ -398,7 +398,7 @@ static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 
 	r = view_load(&view, def->name, VIEW_NO_REPORTS | VIEW_BY_NAME, deadline, NULL);
 	if (r == 0) {
-		guest = view.guests->pdata[0];
+		guest = view.guest;
 		note_tpm(def);
 	}
 	if (guest && guest->kind == GUEST_COLO)

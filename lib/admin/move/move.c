@@ -36,7 +36,7 @@ int move_load(struct move *move, struct ferry_error *err)
 	r = view_load(&move->view, opts->guest, VIEW_LIVE | move->view_flags, opts->deadline, err);
 	if (r < 0)
 		return r;
-	move->guest = move->view.guests->pdata[0];
+	move->guest = move->view.guest;
 	state_get(&move->view, move->guest, &move->state);
 	g_strlcpy(move->result->node, move->state.node, sizeof move->result->node);
 	move->was_busy |= move_is_busy(move);

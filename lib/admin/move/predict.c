@@ -467,8 +467,7 @@ static bool starts_on_target(const struct check *check, const char *xml)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	json_add_string(args, "name", check->state->name);
-	json_add_string(args, "config",
-			cib_nvpair(check->guest->primitive, "instance_attributes", "config"));
+	json_add_string(args, "config", get_param(check, "config"));
 	json_add_string(args, "xml", xml);
 	if (view_call(check->view, check->target->name, &readiness_op_try_start, args,
 		      check->deadline, NULL, &cause) == 0)
@@ -478,12 +477,11 @@ static bool starts_on_target(const struct check *check, const char *xml)
 	return false;
 }
 
-enum acceptance predict_acceptance(const struct view *view, const struct managed_guest *guest,
-				   const struct guest_state *state, const char *target,
-				   struct ferry_deadline deadline)
+enum acceptance predict_acceptance(const struct view *view, const struct guest_state *state,
+				   const char *target, struct ferry_deadline deadline)
 {
 	struct check check = { .view = view,
-			       .guest = guest,
+			       .guest = view->guest,
 			       .state = state,
 			       .target = view_find_node(view, target),
 			       .deadline = deadline };
@@ -494,7 +492,7 @@ enum acceptance predict_acceptance(const struct view *view, const struct managed
 	g_autofree char *saved = NULL;
 	int r;
 
-	if (!check.target || guest->kind == GUEST_CONTAINER ||
+	if (!check.target || view->guest->kind == GUEST_CONTAINER ||
 	    state->repair == DRBD_REPAIR_MISMATCH || definition_check_disks(state->name, NULL) < 0)
 		return ACCEPTS_NOTHING;
 	if (target_passes(&check, (struct preflight){ .errors = RULE_LIBVIRT | RULE_AGENT }) <= 0)
@@ -580,16 +578,15 @@ static int check_movable(const struct check *check, struct ferry_error *err)
 	return 0;
 }
 
-int predict_move(const struct view *view, const struct managed_guest *guest, const char *target,
-		 struct ferry_deadline deadline, struct check_result *ret_result,
-		 struct ferry_error *err)
+int predict_move(const struct view *view, const char *target, struct ferry_deadline deadline,
+		 struct check_result *ret_result, struct ferry_error *err)
 {
 	state_auto struct guest_state state = { 0 };
-	struct check check = { view, guest, &state, NULL, ret_result, deadline, false };
+	struct check check = { view, view->guest, &state, NULL, ret_result, deadline, false };
 	int r;
 
 	*ret_result = (struct check_result){ .findings = FINDINGS_INIT };
-	state_get(view, guest, &state);
+	state_get(view, view->guest, &state);
 	if (target && !(check.target = view_require_node(view, target, err)))
 		return -ENOENT;
 	r = check_movable(&check, err);
@@ -605,7 +602,7 @@ int predict_move(const struct view *view, const struct managed_guest *guest, con
 		return r;
 	check_redundancy(&check);
 	check_configuration(&check);
-	if (ret_result->outcome < OUTCOME_FAILS && guest->kind != GUEST_COLO)
+	if (ret_result->outcome < OUTCOME_FAILS && view->guest->kind != GUEST_COLO)
 		check_nodes(&check);
 	return 0;
 }

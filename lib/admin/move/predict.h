@@ -22,12 +22,11 @@ struct check_result {
 };
 
 /*
- * Check a move of GUEST to TARGET, or with NULL to any other node. An obstacle is
+ * Check a move of VIEW's guest to TARGET, or with NULL to any other node. An obstacle is
  * a finding. It is an error if TARGET is unknown, or if the guest is stopped or there already.
  */
-int predict_move(const struct view *view, const struct managed_guest *guest, const char *target,
-		 struct ferry_deadline deadline, struct check_result *ret_result,
-		 struct ferry_error *err);
+int predict_move(const struct view *view, const char *target, struct ferry_deadline deadline,
+		 struct check_result *ret_result, struct ferry_error *err);
 
 enum acceptance {
 	ACCEPTS_NOTHING,
@@ -36,13 +35,12 @@ enum acceptance {
 };
 
 /*
- * How TARGET could start GUEST, whose domain is active on this node, after a stop. The answer is
- * ACCEPTS_NOTHING if a node does not answer, or if TARGET's disks may lack some of the guest's
- * data.
+ * How TARGET could start VIEW's guest, whose domain is active on this node, after a stop. The
+ * answer is ACCEPTS_NOTHING if a node does not answer, or if TARGET's disks may lack some of the
+ * guest's data.
  */
-enum acceptance predict_acceptance(const struct view *view, const struct managed_guest *guest,
-				   const struct guest_state *state, const char *target,
-				   struct ferry_deadline deadline);
+enum acceptance predict_acceptance(const struct view *view, const struct guest_state *state,
+				   const char *target, struct ferry_deadline deadline);
 
 /* Returns a static word. */
 const char *outcome_name(enum outcome outcome);

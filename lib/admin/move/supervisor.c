@@ -269,7 +269,7 @@ static int unblock(struct move *move, struct ferry_error *err)
 	turn = supervisor_take_turn(err);
 	if (turn < 0)
 		return turn; /* -EWOULDBLOCK is -EAGAIN */
-	acceptance = predict_acceptance(&move->view, move->guest, &move->state, node,
+	acceptance = predict_acceptance(&move->view, &move->state, node,
 					deadline_in(SUPERVISOR_QUERY_MS));
 	if (acceptance == ACCEPTS_NOTHING)
 		return strand(move, err);

@@ -200,6 +200,7 @@ static int load_guests(struct view *view, const char *wanted, unsigned int flags
 		if (found ? guest != found : guest->kind == GUEST_VIRTUALDOMAIN)
 			g_ptr_array_remove_index(view->guests, i);
 	}
+	view->guest = found;
 	return 0;
 }
 

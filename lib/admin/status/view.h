@@ -28,6 +28,7 @@ struct view {
 	GHashTable *instances; /* by resource ID, an array of its <resource> elements in MON */
 	char self[NAME_SIZE]; /* the local node */
 	GPtrArray *guests; /* struct managed_guest */
+	const struct managed_guest *guest; /* the only one, if view_load() was given a GUEST */
 	GArray *nodes; /* struct view_node; only cluster nodes */
 	GPtrArray *problems; /* texts about nodes and daemons */
 	bool has_readiness; /* VIEW_READINESS */
