@@ -101,11 +101,9 @@ int cmd_upgrade_drbd(const struct cli *cli, int *ret_code, struct ferry_error *e
 	opts.resource = options->resource;
 	opts.dry_run = options->dry_run;
 	if (options->resource)
-		r = drbd_upgrade(&opts, err);
+		r = error_wrap(err, drbd_upgrade(&opts, err), "%s", options->resource);
 	else
 		r = upgrade_all(&opts, err);
-	if (r < 0 && options->resource)
-		error_context(err, "%s", options->resource);
 	if (r == 0 && !options->dry_run)
 		say(cli, "Done. If a start has failed here, run crm resource cleanup. Then run: "
 			 "crm node online\n");

@@ -23,11 +23,10 @@
 enum state { STATE_ACTIVE, STATE_STOPPED, STATE_UNKNOWN };
 
 /*
- * Ask crm_mon for the state of a resource. "Stopped" counts only in an idle cluster, because a
- * running resource is shown as stopped until it has been probed, as after a refresh.
+ * Ask crm_mon for the enum state of a resource, or return -errno. "Stopped" counts only in an idle
+ * cluster: a running resource is shown as stopped until it has been probed, as after a refresh.
  */
-static int get_state(const char *id, struct ferry_deadline deadline, enum state *ret_state,
-		     struct ferry_error *err)
+static int get_state(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *const argv[] = {
 		"crm_mon", "--output-as=xml", "--include=none,resources", "--resource", id, NULL
@@ -50,10 +49,8 @@ static int get_state(const char *id, struct ferry_deadline deadline, enum state 
 				 "or clean up its failure",
 				 id);
 	if (xml_xpath_node(xmlDocGetRootElement(doc), ACTIVE))
-		*ret_state = STATE_ACTIVE;
-	else
-		*ret_state = idle ? STATE_STOPPED : STATE_UNKNOWN;
-	return 0;
+		return STATE_ACTIVE;
+	return idle ? STATE_STOPPED : STATE_UNKNOWN;
 }
 
 /* Wait until the state is known or, without RET_ACTIVE, until the resource has stopped. */
@@ -61,15 +58,14 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 		       struct ferry_error *err)
 {
 	for (unsigned int polls = 1;; polls++) {
-		enum state state = STATE_UNKNOWN;
-		int r = get_state(id, deadline, &state, err);
+		const int state = get_state(id, deadline, err);
 
 		if (ret_active)
 			*ret_active = state == STATE_ACTIVE;
-		if (r == -ETIMEDOUT && polls > 1 && deadline_passed(deadline))
+		if (state == -ETIMEDOUT && polls > 1 && deadline_passed(deadline))
 			error_clear(err); /* it was the wait that took too long, not this query */
-		else if (r < 0 || state == STATE_STOPPED || (ret_active && *ret_active))
-			return r;
+		else if (state < 0 || state == STATE_STOPPED || (ret_active && *ret_active))
+			return MIN(state, 0);
 		if (polls == QUIET_POLLS)
 			log_info("%s: waiting for the cluster to finish its actions", id);
 		deadline_sleep(deadline, POLL_MS);

@@ -181,9 +181,8 @@ int cross_take_nvram(struct cross_end *end, struct json_object *message, struct 
 int cross_plan(struct cross_end *end, struct json_object *request, struct json_object *reply,
 	       char **ret_live_xml, struct ferry_error *err);
 
-/* Create that storage; and keep it for good, or delete it. */
+/* Create that storage, or delete it. */
 int cross_create_storage(struct cross_end *end, struct ferry_error *err);
-void cross_keep_storage(struct cross_end *end);
 int cross_delete_storage(struct cross_end *end, struct ferry_error *err);
 
 /* sockets.c: the UNIX sockets that ssh forwards. Each has the same path at both ends. */

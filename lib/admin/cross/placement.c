@@ -603,14 +603,6 @@ static int create_image(const struct cross_record *record, const struct convert_
 	return run_checked(argv, deadline, NULL, err);
 }
 
-void cross_keep_storage(struct cross_end *end)
-{
-	const struct conversion *conv = &end->record.conv;
-
-	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
-		image_keep(conv->disks[i].dest, end->record.id);
-}
-
 int cross_create_storage(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);

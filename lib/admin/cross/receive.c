@@ -356,7 +356,8 @@ static int install(struct cross_end *end, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	cross_keep_storage(end);
+	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
+		image_keep(conv->disks[i].dest, end->record.id);
 	if (end->record.new_nvram[0])
 		image_keep(end->record.new_nvram, end->record.id);
 	if (left) {

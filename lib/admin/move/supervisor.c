@@ -169,11 +169,10 @@ static const char *find_missing_replica(const struct move *move)
 {
 	for (unsigned int i = 0; i < move->view.nodes->len; i++) {
 		const struct view_node *node = VIEW_NODE(&move->view, i);
-		struct json_object *report = state_report(node, move->guest);
 
 		if (node->online && !state_describe_unavailable(node) &&
-		    inventory_may_run(move->guest, node->name) && report &&
-		    !json_object_object_get(report, "drbd"))
+		    inventory_may_run(move->guest, node->name) && state_report(node, move->guest) &&
+		    !state_replica(node, move->guest))
 			return node->name;
 	}
 	return NULL;

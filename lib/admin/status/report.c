@@ -31,7 +31,6 @@
 
 struct entry {
 	struct json_object *request, *reply;
-	enum guest_kind kind;
 	char *name;
 	struct drbd_state drbd;
 	uint64_t size_kib;
@@ -405,7 +404,6 @@ static void add_entry(struct report *report, struct json_object *request,
 	report->count++;
 	entry->request = request;
 	entry->reply = json_add_object(guests, id);
-	entry->kind = (enum guest_kind)json_get_number(request, "kind");
 	entry->name = name[0] ? g_strdup(name)
 			      : report_read_name(id, json_get_string(request, "config"), false);
 	if (!entry->name || !domain_name_valid(entry->name)) {
@@ -430,12 +428,13 @@ static void collect(struct report *report)
 
 	for (size_t i = 0; i < report->count; i++) {
 		const struct entry *entry = &report->entries[i];
+		const int64_t kind = json_get_number(entry->request, "kind");
 
-		if (entry->kind == GUEST_CONTAINER)
+		if (kind == GUEST_CONTAINER)
 			continue;
 		if (!ping)
 			bounded_begin("connecting", ping_libvirt, NULL, NULL, 0, &ping, NULL);
-		if (entry->kind == GUEST_COLO)
+		if (kind == GUEST_COLO)
 			report_colo(entry);
 		else
 			report_domain(entry);
