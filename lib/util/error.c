@@ -2,6 +2,7 @@
 /* Error reporting. */
 #include "lib/util/error.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -44,7 +45,9 @@ int error_errno(struct ferry_error *err, int errnum, const char *fmt, ...)
 
 int error_copy(struct ferry_error *err, const struct ferry_error *cause)
 {
-	return error_copy_as(err, cause->err, cause);
+	if (cause->code == 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "failed for an unknown reason");
+	return error_copy_as(err, cause->err ? cause->err : EIO, cause);
 }
 
 int error_copy_as(struct ferry_error *err, int errnum, const struct ferry_error *cause)

@@ -26,7 +26,7 @@ int error_set(struct ferry_error *err, int code, int errnum, const char *fmt, ..
 int error_errno(struct ferry_error *err, int errnum, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/* Like error_set(), with the code, errno and text of CAUSE. */
+/* Like error_set(), with the code, errno and text of CAUSE. Returns -EIO if it has no errno. */
 int error_copy(struct ferry_error *err, const struct ferry_error *cause);
 
 /* Like error_copy(), with ERRNUM instead of the errno of CAUSE. */

@@ -58,11 +58,24 @@ static void test_passing_on(void **state)
 	assert_int_equal(err.err, EIO);
 }
 
+static void test_copy_never_succeeds(void **state)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT, err = FERRY_ERROR_INIT;
+
+	(void)state;
+	assert_int_equal(error_copy(&err, &cause), -EIO);
+	assert_int_equal(err.code, 1);
+	assert_string_not_equal(err.text, "");
+	error_set(&cause, 1, 0, "without an errno");
+	assert_int_equal(error_copy(NULL, &cause), -EIO);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_first_cause_wins),
 		cmocka_unit_test(test_passing_on),
+		cmocka_unit_test(test_copy_never_succeeds),
 	};
 
 	return cmocka_run_group_tests_name("error", tests, NULL, NULL);
