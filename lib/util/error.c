@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/util/ocf.h"
@@ -40,6 +41,7 @@ int error_errno(struct ferry_error *err, int errnum, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof text, fmt, ap);
 	va_end(ap);
+	errnum = errnum ? abs(errnum) : EIO;
 	return error_set(err, OCF_ERR_GENERIC, errnum, "%s: %s", text, strerror(errnum));
 }
 
@@ -93,7 +95,7 @@ void error_clear(struct ferry_error *err)
 
 int file_error(const char *path, int result, struct ferry_error *err)
 {
-	if (result >= 0)
+	if (result == 0)
 		return 0;
-	return error_errno(err, -result, "%s", path);
+	return error_errno(err, result, "%s", path);
 }

@@ -22,7 +22,10 @@ struct ferry_error {
 int error_set(struct ferry_error *err, int code, int errnum, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
 
-/* Like error_set() for a generic error, and append ": " and the description of ERRNUM. */
+/*
+ * Like error_set() for a generic error, and append ": " and the description of ERRNUM. The result
+ * is always negative: ERRNUM may have either sign, and 0 counts as EIO.
+ */
 int error_errno(struct ferry_error *err, int errnum, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 
@@ -32,7 +35,7 @@ int error_copy(struct ferry_error *err, const struct ferry_error *cause);
 /* Like error_copy(), with ERRNUM instead of the errno of CAUSE. */
 int error_copy_as(struct ferry_error *err, int errnum, const struct ferry_error *cause);
 
-/* If RESULT is -errno, fill ERR with "PATH: reason" as a generic error. Returns that, or else 0. */
+/* Return 0 if RESULT is 0. Otherwise like error_errno(), with the text "PATH: reason". */
 int file_error(const char *path, int result, struct ferry_error *err);
 
 /* Prefix ERR's text with "CONTEXT: ", unless ERR is empty. */

@@ -70,11 +70,26 @@ static void test_copy_never_succeeds(void **state)
 	assert_int_equal(error_copy(NULL, &cause), -EIO);
 }
 
+static void test_errno_of_any_sign_fails(void **state)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	(void)state;
+	assert_int_equal(error_errno(&err, -ENOENT, "x"), -ENOENT);
+	assert_int_equal(err.err, ENOENT);
+	assert_string_equal(err.text, "x: No such file or directory");
+	assert_int_equal(error_errno(NULL, 0, "x"), -EIO);
+	assert_int_equal(file_error("x", ENOENT, NULL), -ENOENT);
+	assert_int_equal(file_error("x", -ENOENT, NULL), -ENOENT);
+	assert_int_equal(file_error("x", 0, NULL), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_first_cause_wins),
 		cmocka_unit_test(test_passing_on),
+		cmocka_unit_test(test_errno_of_any_sign_fails),
 		cmocka_unit_test(test_copy_never_succeeds),
 	};
 
