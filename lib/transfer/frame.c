@@ -100,6 +100,10 @@ int frame_decode_header(const unsigned char in[FRAME_HEADER_SIZE], struct frame_
 	uint64_t len = get_be(in, 4), type = get_be(in + 4, 2), flags = get_be(in + 6, 2);
 	size_t max = type == FRAME_DATA ? FRAME_BODY_MAX : FRAME_CONTROL_MAX;
 
+	if (type == FRAME_OBSOLETE_LIST && flags == 0)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "ferryd no longer supports LIST; upgrade ferry-xfer to fetch "
+				 "files other than checkpoints");
 	if (len < FRAME_HEADER_SIZE - 4 || len - (FRAME_HEADER_SIZE - 4) > max || type == 0 ||
 	    type >= FRAME_TYPES || flags != 0)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,

@@ -56,6 +56,8 @@ enum frame_type {
 	FRAME_TYPES
 };
 
+#define FRAME_OBSOLETE_LIST 19
+
 /* For example "HELLO"; "?" if TYPE is invalid. */
 const char *frame_name(int type);
 

@@ -31,7 +31,7 @@ static void test_header(void **state)
 	assert_true(frame_decode_header(raw, &header, NULL) < 0);
 	frame_encode_header(raw, FRAME_ASK, 0, FRAME_CONTROL_MAX + 1);
 	assert_true(frame_decode_header(raw, &header, NULL) < 0);
-	frame_encode_header(raw, FRAME_TYPES, 0, 0);
+	frame_encode_header(raw, FRAME_OBSOLETE_LIST + 1, 0, 0);
 	assert_true(frame_decode_header(raw, &header, NULL) < 0);
 	frame_encode_header(raw, FRAME_ALIVE, 0, 0);
 	raw[7] = 1; /* the reserved field */

@@ -179,6 +179,30 @@ static void test_cancel_with_busy_peer(void **state)
 	close(fds[0]);
 }
 
+static void test_old_client_is_told_to_upgrade(void **state)
+{
+	const struct frame_hello hello = { FRAME_VERSION, FRAME_VERSION, "node2" };
+	const struct frame_request request = { .stripes = 1, .name = "file" };
+	unsigned char buf[2 * FRAME_CONTROL_MAX], body[FRAME_CONTROL_MAX];
+	size_t len = encode_frame(buf, FRAME_HELLO, 0, body, frame_encode_hello(body, &hello));
+	const char advice[] = "upgrade ferry-xfer";
+	ssize_t received;
+	int fds[2];
+	pid_t pid;
+
+	(void)state;
+	len += encode_frame(buf + len, FRAME_OBSOLETE_LIST, 0, body,
+			    frame_encode_request(body, &request));
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
+	assert_int_equal(write(fds[0], buf, len), len);
+	pid = fork_session(fds[1], fds[0], false);
+	received = recv(fds[0], buf, sizeof buf, MSG_WAITALL);
+	close(fds[0]);
+	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_true(received > 0);
+	assert_non_null(memmem(buf, (size_t)received, advice, strlen(advice)));
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -200,6 +224,7 @@ static int teardown(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = { cmocka_unit_test(test_slow_peers_time_out),
+					    cmocka_unit_test(test_old_client_is_told_to_upgrade),
 					    cmocka_unit_test(test_cancel_with_busy_peer) };
 
 	return cmocka_run_group_tests_name("session", tests, setup, teardown);
