@@ -39,10 +39,8 @@ static void *follow_thread(void *arg)
 	size_t len = 0;
 
 	for (;;) {
-		ssize_t n = read(STDIN_FILENO, line + len, 1);
+		ssize_t n = TEMP_FAILURE_RETRY(read(STDIN_FILENO, line + len, 1));
 
-		if (n < 0 && errno == EINTR)
-			continue;
 		if (n <= 0 || (line[len] != '\n' && len + 1 == sizeof line)) {
 			source_end(source, false);
 			return NULL;

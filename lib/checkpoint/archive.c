@@ -23,17 +23,10 @@ int archive_open(struct archive *archive, const char *path, struct ferry_error *
 	return 0;
 }
 
-static void close_file(struct archive *archive)
-{
-	if (archive->file >= 0)
-		close(take_fd(&archive->file));
-}
-
 void archive_close(struct archive *archive)
 {
-	close_file(archive);
-	if (archive->dir >= 0)
-		close(take_fd(&archive->dir));
+	cleanup_close(&archive->file);
+	cleanup_close(&archive->dir);
 	g_clear_pointer(&archive->listing, g_dir_close);
 }
 
@@ -43,7 +36,7 @@ static int open_next(struct archive *archive, struct ferry_error *err)
 	const char *name;
 	struct stat st;
 
-	close_file(archive);
+	cleanup_close(&archive->file);
 	do {
 		errno = 0;
 		name = g_dir_read_name(archive->listing);
@@ -121,7 +114,7 @@ static int add_to_header(struct archive *archive, char c)
 	name = archive_parse_header(archive->header, &archive->remaining);
 	if (!name)
 		return -EBADMSG;
-	close_file(archive);
+	cleanup_close(&archive->file);
 	archive->file = openat(archive->dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (archive->file < 0)
 		return errno == EEXIST ? -EBADMSG : -errno;

@@ -164,8 +164,7 @@ int destination_local(const char *path, struct destination *ret_dest, struct fer
 
 void destination_close(struct destination *dest)
 {
-	if (dest->dir >= 0)
-		close(take_fd(&dest->dir));
+	cleanup_close(&dest->dir);
 }
 
 static int destination_error(const struct destination *dest, const char *name, const char *action,

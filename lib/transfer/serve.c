@@ -87,12 +87,6 @@ static void status_begin_file(struct session_status *status, const char *name, u
 	snprintf(status->name, sizeof status->name, "%.255s", name);
 }
 
-static void release_data_lock(struct session *session)
-{
-	if (session->data_lock_fd >= 0)
-		close(take_fd(&session->data_lock_fd));
-}
-
 /* Runs under keepalive_run(): reserving space can take as long as writing the file. */
 static int upload_begin(void *arg, struct ferry_error *err)
 {
@@ -106,7 +100,7 @@ static int upload_begin(void *arg, struct ferry_error *err)
 		return r;
 	/* If the same checkpoint data is sent again, our own lock would conflict. */
 	if (upload->dest.kind == DESTINATION_RAM)
-		release_data_lock(session);
+		cleanup_close(&session->data_lock_fd);
 	r = destination_begin(&upload->dest, request->resume, request->amount, upload->size,
 			      &upload->sink.fd, &upload->existing, &preallocated, err);
 	if (r < 0)
@@ -163,7 +157,7 @@ static void upload_close(struct upload *upload, int result)
 	if (result == 0 && upload->dest.kind == DESTINATION_RAM)
 		upload->session->data_lock_fd = take_fd(&upload->sink.fd);
 	if (result == 0 && upload->dest.kind == DESTINATION_MANIFEST)
-		release_data_lock(upload->session);
+		cleanup_close(&upload->session->data_lock_fd);
 	sink_close(&upload->sink);
 	destination_close(&upload->dest);
 }
@@ -383,7 +377,7 @@ static void session_close(struct session *session)
 {
 	channel_close(session->channel);
 	buffer_free(&session->buffer);
-	release_data_lock(session);
+	cleanup_close(&session->data_lock_fd);
 }
 
 int transfer_serve(int fd, const struct serve_opts *opts, struct ferry_error *err)

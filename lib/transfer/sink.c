@@ -182,8 +182,7 @@ int sink_match_chunks(const struct sink *sink, uint64_t first, size_t count,
 
 void sink_close(struct sink *sink)
 {
-	if (sink->fd >= 0)
-		close(take_fd(&sink->fd));
+	cleanup_close(&sink->fd);
 }
 
 int sink_flush(const struct sink *sink, struct ferry_error *err)

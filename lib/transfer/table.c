@@ -150,8 +150,7 @@ void table_close(struct table *table)
 	if (!table->header)
 		return;
 	munmap(table->header, table->length);
-	if (table->fd >= 0)
-		close(table->fd);
+	cleanup_close(&table->fd);
 	table->header = NULL;
 }
 

@@ -25,17 +25,20 @@
 #define PARTITION_AT ", partition at sector "
 #define ZFS_TIMEOUT_MS 60000
 
+static int read_sysfs(unsigned int major, unsigned int minor, const char *name, char **ret_text)
+{
+	g_autofree char *path = g_strdup_printf("/sys/dev/block/%u:%u/%s", major, minor, name);
+
+	return io_read_file(path, 4096, ret_text, NULL);
+}
+
 /* Uses the kernel's name for the device: links in /dev/block exist only where udev runs. */
 int blockdev_path(unsigned int major, unsigned int minor, char *ret_path, size_t size)
 {
 	ferry_autofree char *text = NULL;
-	char path[64];
-	char *name;
-	int r;
+	const int r = read_sysfs(major, minor, "uevent", &text);
+	const char *name = r == 0 ? strstr(text, "DEVNAME=") : NULL;
 
-	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/uevent", major, minor);
-	r = io_read_file(path, 4096, &text, NULL);
-	name = r == 0 ? strstr(text, "DEVNAME=") : NULL;
 	if (!name)
 		return -ENODEV;
 	name += strlen("DEVNAME=");
@@ -46,11 +49,8 @@ int blockdev_path(unsigned int major, unsigned int minor, char *ret_path, size_t
 static int read_number(unsigned int major, unsigned int minor, const char *name, uint64_t *ret)
 {
 	ferry_autofree char *text = NULL;
-	char path[96];
-	int r;
+	int r = read_sysfs(major, minor, name, &text);
 
-	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/%s", major, minor, name);
-	r = io_read_file(path, 64, &text, NULL);
 	if (r < 0)
 		return r;
 	return sscanf(text, "%" SCNu64, ret) == 1 ? 0 : -EINVAL;
@@ -65,11 +65,8 @@ int blockdev_written(unsigned int major, unsigned int minor, uint64_t *ret_secto
 {
 	ferry_autofree char *text = NULL;
 	uint64_t written, discarded;
-	char path[64];
-	int r;
+	int r = read_sysfs(major, minor, "stat", &text);
 
-	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major, minor);
-	r = io_read_file(path, 4096, &text, NULL);
 	if (r < 0)
 		return r;
 	if (sscanf(text, "%*s %*s %*s %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %" SCNu64,

@@ -15,10 +15,12 @@ static inline void cleanup_free(void *p)
 	free(*(void **)p);
 }
 
+/* May also be called directly, and more than once. */
 static inline void cleanup_close(int *fd)
 {
 	if (*fd >= 0)
 		close(*fd);
+	*fd = -1;
 }
 
 static inline void cleanup_fclose(FILE **f)

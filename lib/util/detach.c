@@ -97,17 +97,15 @@ int detach_run(detach_fn fn, void *arg, struct ferry_error *err)
 	}
 	close(take_fd(&write_end));
 	while (received < sizeof reply) {
-		ssize_t n = read(read_end, (char *)&reply + received, sizeof reply - received);
+		ssize_t n = TEMP_FAILURE_RETRY(
+			read(read_end, (char *)&reply + received, sizeof reply - received));
 
-		if (n < 0 && errno == EINTR)
-			continue;
 		if (n <= 0)
 			break;
 		received += (size_t)n;
 	}
 	/* A worker that has replied may still be running; init will reap it. */
-	while (waitpid(pid, &status, received < sizeof reply ? 0 : WNOHANG) < 0 && errno == EINTR)
-		;
+	TEMP_FAILURE_RETRY(waitpid(pid, &status, received < sizeof reply ? 0 : WNOHANG));
 	if (received < sizeof reply)
 		return error_set(err, OCF_ERR_GENERIC, ECHILD,
 				 "the worker process died without a result");

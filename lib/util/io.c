@@ -29,9 +29,7 @@ int io_read_fd(int fd, size_t max, char **ret_buf, size_t *ret_len)
 		if (!grown)
 			return -ENOMEM;
 		buf = grown;
-		n = read(fd, buf + len, size - len);
-		if (n < 0 && errno == EINTR)
-			continue;
+		n = TEMP_FAILURE_RETRY(read(fd, buf + len, size - len));
 		if (n < 0)
 			return -errno;
 		if (n == 0)
@@ -63,10 +61,8 @@ int io_write_all(int fd, const void *buf, size_t len)
 	const char *p = buf;
 
 	while (len > 0) {
-		ssize_t n = write(fd, p, len);
+		ssize_t n = TEMP_FAILURE_RETRY(write(fd, p, len));
 
-		if (n < 0 && errno == EINTR)
-			continue;
 		if (n < 0)
 			return -errno;
 		p += n;
@@ -80,10 +76,9 @@ ssize_t io_pread_upto(int fd, void *buf, size_t len, off_t off)
 	size_t done = 0;
 
 	while (done < len) {
-		ssize_t n = pread(fd, (char *)buf + done, len - done, off + (off_t)done);
+		ssize_t n = TEMP_FAILURE_RETRY(
+			pread(fd, (char *)buf + done, len - done, off + (off_t)done));
 
-		if (n < 0 && errno == EINTR)
-			continue;
 		if (n < 0)
 			return -errno;
 		if (n == 0)
@@ -107,10 +102,8 @@ int io_pwrite_all(int fd, const void *buf, size_t len, off_t off)
 	const char *p = buf;
 
 	while (len > 0) {
-		ssize_t n = pwrite(fd, p, len, off);
+		ssize_t n = TEMP_FAILURE_RETRY(pwrite(fd, p, len, off));
 
-		if (n < 0 && errno == EINTR)
-			continue;
 		if (n < 0)
 			return -errno;
 		if (n == 0)

@@ -41,41 +41,35 @@ GString *json_escape_utf8(const char *text, size_t len)
 	return ascii;
 }
 
-static struct json_object *parse_object(const char *text, size_t len, struct ferry_error *err)
+struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *err)
 {
+	/* In strict mode, json-c 0.18 takes the bytes of UTF-8 for control characters. */
+	g_autoptr(GString) ascii = json_escape_utf8(text, len);
 	struct json_tokener *tokener;
 	struct json_object *obj;
 	enum json_tokener_error parse_error;
 	size_t used;
 
-	if (len > INT_MAX) {
+	if (ascii->len > INT_MAX) {
 		error_set(err, OCF_ERR_GENERIC, EINVAL, "not JSON: too long");
 		return NULL;
 	}
 	tokener = json_tokener_new_ex(DEPTH_MAX);
 	require_memory(tokener);
 	json_tokener_set_flags(tokener, JSON_TOKENER_STRICT);
-	obj = json_tokener_parse_ex(tokener, text, (int)len);
+	obj = json_tokener_parse_ex(tokener, ascii->str, (int)ascii->len);
 	parse_error = json_tokener_get_error(tokener);
 	used = json_tokener_get_parse_end(tokener);
 	json_tokener_free(tokener);
-	while (used < len && memchr(" \t\r\n", text[used], 4))
+	while (used < ascii->len && memchr(" \t\r\n", ascii->str[used], 4))
 		used++;
-	if (obj && used == len && json_object_is_type(obj, json_type_object))
+	if (obj && used == ascii->len && json_object_is_type(obj, json_type_object))
 		return obj;
 	json_object_put(obj);
 	error_set(err, OCF_ERR_GENERIC, EINVAL, "not one JSON object: %s",
 		  parse_error == json_tokener_success ? "wrong type or trailing bytes"
 						      : json_tokener_error_desc(parse_error));
 	return NULL;
-}
-
-struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *err)
-{
-	/* In strict mode, json-c 0.18 takes the bytes of UTF-8 for control characters. */
-	g_autoptr(GString) ascii = json_escape_utf8(text, len);
-
-	return parse_object(ascii->str, ascii->len, err);
 }
 
 static int bad_member(struct ferry_error *err, const char *key)

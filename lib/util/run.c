@@ -54,19 +54,13 @@ struct run_process {
 	struct child child;
 };
 
-static void close_fd(int *fd)
-{
-	if (*fd >= 0)
-		close(take_fd(fd));
-}
-
 static void child_clear(struct child *child)
 {
 	if (child->pidfd >= 0)
 		proc_kill(child->pid, child->pidfd, true);
-	close_fd(&child->pidfd);
-	close_fd(&child->stdout_fd);
-	close_fd(&child->stderr_fd);
+	cleanup_close(&child->pidfd);
+	cleanup_close(&child->stdout_fd);
+	cleanup_close(&child->stderr_fd);
 }
 
 static int find_program(const char *name, char *path, size_t size)
@@ -170,7 +164,7 @@ static int fork_exec(const char *path, const char *const argv[], const char *con
 		_exit(write(errno_write, &errnum, sizeof errnum) < 0 ? 126 : 127);
 	}
 	setpgid(pid, pid); /* the child may not have done it yet */
-	close_fd(&errno_write);
+	cleanup_close(&errno_write);
 
 	pidfd = proc_open(pid);
 	if (pidfd < 0)
@@ -313,7 +307,7 @@ static int child_finish(struct child *child, const char *name, struct ferry_dead
 	if (r < 0)
 		return error_errno(err, -r, "cannot read from %s", name);
 
-	close_fd(&child->pidfd); /* the PID may be reused now, and must not be killed */
+	cleanup_close(&child->pidfd); /* the PID may be reused now, and must not be killed */
 	ret_result->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 	ret_result->out_len = out->len;
 	ret_result->out = g_string_free(take_ptr(out), FALSE);
@@ -507,7 +501,7 @@ void run_feed_last(struct run_feed *feed, const char *line)
 
 	while (!run_feed_send(feed, line) && errno == EAGAIN && !deadline_passed(deadline))
 		poll(&pfd, 1, deadline_poll_ms(deadline));
-	close_fd(&feed->stdin_fd);
+	cleanup_close(&feed->stdin_fd);
 }
 
 int run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
@@ -515,7 +509,7 @@ int run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
 {
 	int r;
 
-	close_fd(&feed->stdin_fd);
+	cleanup_close(&feed->stdin_fd);
 	r = child_finish(&feed->child, feed->name, deadline, ret_result, err);
 	child_clear(&feed->child);
 	g_free(feed);
