@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "lib/util/deadline.h"
 #include "lib/util/units.h"
@@ -33,36 +34,29 @@ static void *meter_thread(void *arg)
 {
 	struct progress_meter *meter = arg;
 	struct timespec next_tick;
+	int r;
 
 	clock_gettime(CLOCK_MONOTONIC, &next_tick);
-	pthread_mutex_lock(&meter->lock);
-	while (!meter->finished) {
+	do {
 		next_tick.tv_sec++;
-		while (!meter->finished &&
-		       pthread_cond_clockwait(&meter->changed, &meter->lock, CLOCK_MONOTONIC,
-					      &next_tick) != ETIMEDOUT)
-			;
+		r = TEMP_FAILURE_RETRY(
+			sem_clockwait(&meter->finished, CLOCK_MONOTONIC, &next_tick));
 		print_progress(meter);
-	}
-	pthread_mutex_unlock(&meter->lock);
+	} while (r < 0);
 	return NULL;
 }
 
 bool progress_begin(struct progress_meter *meter, const char *name, struct xfer_progress *progress)
 {
-	*meter = (struct progress_meter){ .progress = progress,
-					  .start_ms = now_ms(),
-					  .lock = PTHREAD_MUTEX_INITIALIZER,
-					  .changed = PTHREAD_COND_INITIALIZER };
+	*meter = (struct progress_meter){ .progress = progress, .start_ms = now_ms() };
+	sem_init(&meter->finished, 0, 0);
 	snprintf(meter->name, sizeof meter->name, "%s", name);
 	return pthread_create(&meter->thread, NULL, meter_thread, meter) == 0;
 }
 
 void progress_end(struct progress_meter *meter)
 {
-	pthread_mutex_lock(&meter->lock);
-	meter->finished = true;
-	pthread_cond_signal(&meter->changed);
-	pthread_mutex_unlock(&meter->lock);
+	sem_post(&meter->finished);
 	pthread_join(meter->thread, NULL);
+	sem_destroy(&meter->finished);
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdbool.h>
 
 #include "lib/transfer/xfer.h"
@@ -11,10 +12,8 @@ struct progress_meter {
 	struct xfer_progress *progress;
 	char name[80];
 	int64_t start_ms;
-	_Atomic bool finished;
+	sem_t finished;
 	pthread_t thread;
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
 };
 
 /*

@@ -17,6 +17,11 @@
 #define SPARE_SLOTS 4 /* for filling and draining while all workers are busy */
 #define MAX_SLOTS (PIPELINE_MAX_WORKERS + SPARE_SLOTS)
 
+struct worker {
+	struct pipeline_state *state;
+	struct chunk_codec *codec;
+};
+
 struct pipeline_state {
 	const struct pipeline *pipeline;
 	pthread_mutex_t lock;
@@ -29,14 +34,9 @@ struct pipeline_state {
 	bool eof; /* fill() has returned 0 */
 	int result; /* the first failure, which stops all threads */
 	struct ferry_error err;
-	struct chunk_codec *codec[PIPELINE_MAX_WORKERS];
+	struct worker worker[PIPELINE_MAX_WORKERS];
 	pthread_t thread[1 + PIPELINE_MAX_WORKERS];
 	unsigned int nthreads, workers;
-};
-
-struct worker {
-	struct pipeline_state *state;
-	struct chunk_codec *codec;
 };
 
 static void wake_all(struct pipeline_state *state)
@@ -164,8 +164,8 @@ static int alloc_buffers(struct pipeline_state *state, struct ferry_error *err)
 					 "out of memory for chunk buffers");
 	}
 	for (unsigned int i = 0; i < state->workers; i++) {
-		state->codec[i] = chunk_codec_new(state->pipeline->mac);
-		if (!state->codec[i])
+		state->worker[i] = (struct worker){ state, chunk_codec_new(state->pipeline->mac) };
+		if (!state->worker[i].codec)
 			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
 					 "out of memory for compression");
 	}
@@ -176,8 +176,7 @@ static int alloc_buffers(struct pipeline_state *state, struct ferry_error *err)
  * The reader and one worker suffice; fewer workers are only slower. The threads block all signals,
  * leaving them to the caller.
  */
-static int start_threads(struct pipeline_state *state, struct worker *worker,
-			 struct ferry_error *err)
+static int start_threads(struct pipeline_state *state, struct ferry_error *err)
 {
 	sigset_t all, old_mask;
 	int r;
@@ -188,9 +187,8 @@ static int start_threads(struct pipeline_state *state, struct worker *worker,
 	if (r == 0)
 		state->nthreads = 1;
 	for (unsigned int i = 0; r == 0 && i < state->workers; i++) {
-		worker[i] = (struct worker){ state, state->codec[i] };
 		r = pthread_create(&state->thread[state->nthreads], NULL, worker_thread,
-				   &worker[i]);
+				   &state->worker[i]);
 		if (r == 0)
 			state->nthreads++;
 	}
@@ -203,7 +201,6 @@ static int start_threads(struct pipeline_state *state, struct worker *worker,
 int pipeline_run(const struct pipeline *pipeline, struct ferry_error *err)
 {
 	struct pipeline_state *state = g_new0(struct pipeline_state, 1);
-	struct worker worker[PIPELINE_MAX_WORKERS];
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
@@ -214,7 +211,7 @@ int pipeline_run(const struct pipeline *pipeline, struct ferry_error *err)
 	pthread_cond_init(&state->slot_done, NULL);
 	r = alloc_buffers(state, &cause);
 	if (r == 0)
-		r = start_threads(state, worker, &cause);
+		r = start_threads(state, &cause);
 	if (r == 0) {
 		drain_all(state);
 	} else {
@@ -233,7 +230,7 @@ int pipeline_run(const struct pipeline *pipeline, struct ferry_error *err)
 		free(state->slot[i].out);
 	}
 	for (unsigned int i = 0; i < PIPELINE_MAX_WORKERS; i++)
-		chunk_codec_free(state->codec[i]);
+		chunk_codec_free(state->worker[i].codec);
 	pthread_cond_destroy(&state->slot_free);
 	pthread_cond_destroy(&state->slot_filled);
 	pthread_cond_destroy(&state->slot_done);

@@ -16,56 +16,38 @@ struct task {
 	int (*fn)(void *arg, struct ferry_error *err);
 	void *arg;
 	struct ferry_error *err;
-	pthread_mutex_t lock;
-	pthread_cond_t finished;
-	bool done;
 	int result;
 };
 
 static void *task_thread(void *arg)
 {
 	struct task *task = arg;
-	int r = task->fn(task->arg, task->err);
 
-	pthread_mutex_lock(&task->lock);
-	task->result = r;
-	task->done = true;
-	pthread_cond_signal(&task->finished);
-	pthread_mutex_unlock(&task->lock);
+	task->result = task->fn(task->arg, task->err);
 	return NULL;
 }
 
-static int wait_for_task(struct task *task, struct channel *channel, struct ferry_error *err)
+/* Join THREAD, even if sending fails. */
+static int wait_for_task(pthread_t thread, struct channel *channel, struct ferry_error *err)
 {
 	struct timespec next_alive;
 	int r = 0;
 
 	clock_gettime(CLOCK_MONOTONIC, &next_alive);
-	pthread_mutex_lock(&task->lock);
-	while (!task->done) {
+	while (r == 0) {
 		next_alive.tv_sec += INTERVAL_S;
-		while (!task->done &&
-		       pthread_cond_clockwait(&task->finished, &task->lock, CLOCK_MONOTONIC,
-					      &next_alive) != ETIMEDOUT)
-			;
-		if (task->done || r < 0)
-			continue;
-		pthread_mutex_unlock(&task->lock);
+		if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &next_alive) == 0)
+			return 0;
 		r = channel_send(channel, FRAME_ALIVE, 0, NULL, 0, err);
-		pthread_mutex_lock(&task->lock);
 	}
-	pthread_mutex_unlock(&task->lock);
+	pthread_join(thread, NULL);
 	return r;
 }
 
 int keepalive_run(struct channel *channel, int (*fn)(void *arg, struct ferry_error *err), void *arg,
 		  struct ferry_error *err)
 {
-	struct task task = { .fn = fn,
-			     .arg = arg,
-			     .err = err,
-			     .lock = PTHREAD_MUTEX_INITIALIZER,
-			     .finished = PTHREAD_COND_INITIALIZER };
+	struct task task = { .fn = fn, .arg = arg, .err = err };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	pthread_attr_t attr;
 	pthread_t thread;
@@ -77,8 +59,7 @@ int keepalive_run(struct channel *channel, int (*fn)(void *arg, struct ferry_err
 	pthread_attr_destroy(&attr);
 	if (r != 0)
 		return fn(arg, err);
-	r = wait_for_task(&task, channel, &cause);
-	pthread_join(thread, NULL);
+	r = wait_for_task(thread, channel, &cause);
 	if (task.result < 0)
 		return task.result;
 	if (r < 0)

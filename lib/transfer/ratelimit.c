@@ -10,7 +10,6 @@
 
 void ratelimit_wait(struct ratelimit *limit, size_t len)
 {
-	struct timespec ts;
 	int64_t now, next, start;
 
 	if (limit->rate == 0)
@@ -22,9 +21,6 @@ void ratelimit_wait(struct ratelimit *limit, size_t len)
 	while (!atomic_compare_exchange_weak(&limit->next_us, &next,
 					     start + (int64_t)(len * 1000000.0 /
 							       (double)limit->rate)));
-	if (start <= now)
-		return;
-	ts = (struct timespec){ start / 1000000, start % 1000000 * 1000 };
-	while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &ts, NULL) == EINTR)
-		;
+	if (start > now)
+		g_usleep((gulong)(start - now));
 }

@@ -163,22 +163,16 @@ int stream_connect(struct stream *stream, struct ferry_error *err)
 	return r;
 }
 
-struct stream_task {
-	struct stream *stream;
-	int index;
-	stream_fn fn;
-	void *arg;
-};
-
 static void *run_task(void *arg)
 {
-	const struct stream_task *task = arg;
-	struct stream *stream = task->stream;
+	struct stream *stream = arg;
+	struct xfer *xfer = stream->xfer;
+	const int index = (int)(stream - xfer->streams);
 
 	error_clear(&stream->error);
-	stream->result = task->fn(stream, task->index, task->arg, &stream->error);
+	stream->result = xfer->task(stream, index, xfer->task_arg, &stream->error);
 	if (stream->result < 0)
-		stream->xfer->failed = true;
+		xfer->failed = true;
 	return NULL;
 }
 
@@ -191,23 +185,23 @@ int streams_for_size(const struct xfer *xfer, uint64_t size)
 
 int streams_run(struct xfer *xfer, int count, stream_fn fn, void *arg, struct ferry_error *err)
 {
-	struct stream_task tasks[XFER_STREAMS_MAX];
 	struct stream *streams = xfer->streams;
 	const struct stream *failed = NULL;
 	int started = 1;
 
 	xfer->failed = false;
-	for (int i = 0; i < count; i++)
-		tasks[i] = (struct stream_task){ &streams[i], i, fn, arg };
+	xfer->task = fn;
+	xfer->task_arg = arg;
 	for (; started < count; started++)
-		if (pthread_create(&streams[started].thread, NULL, run_task, &tasks[started]) != 0)
+		if (pthread_create(&streams[started].thread, NULL, run_task, &streams[started]) !=
+		    0)
 			break;
 	if (started < count) {
 		xfer->failed = true;
 		streams[0].result = error_set(&streams[0].error, OCF_ERR_GENERIC, EAGAIN,
 					      "cannot create a thread for another stream");
 	} else {
-		run_task(&tasks[0]);
+		run_task(&streams[0]);
 	}
 	for (int i = 1; i < started; i++)
 		pthread_join(streams[i].thread, NULL);

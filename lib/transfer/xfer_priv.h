@@ -19,14 +19,17 @@ struct stream {
 	bool rejected; /* closed during the handshake, as by a ferryd at its session limit */
 };
 
+typedef int (*stream_fn)(struct stream *stream, int index, void *arg, struct ferry_error *err);
+
 struct xfer {
 	struct xfer_opts opts;
 	struct stream streams[XFER_STREAMS_MAX];
+	stream_fn task; /* of streams_run() */
+	void *task_arg;
 	_Atomic bool failed; /* one stream failed, so the others must stop */
 	bool peer_seen; /* ferryd has accepted or rejected at least one connection */
 };
 
-typedef int (*stream_fn)(struct stream *stream, int index, void *arg, struct ferry_error *err);
 typedef int (*xfer_attempt_fn)(struct xfer *xfer, void *arg, struct ferry_error *err);
 
 /* Allocate buffers, connect and perform the handshake, unless already connected. */
