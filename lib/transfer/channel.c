@@ -196,9 +196,9 @@ static int send_all(struct channel *channel, const unsigned char *buf, size_t le
 	return 0;
 }
 
-static int recv_all(struct channel *channel, unsigned char *buf, size_t len,
-		    struct ferry_error *err)
+int channel_recv_body(struct channel *channel, void *dest, size_t len, struct ferry_error *err)
 {
+	unsigned char *buf = dest;
 	int r;
 
 	while (len > 0) {
@@ -301,7 +301,7 @@ int channel_recv_header(struct channel *channel, struct frame_header *ret_header
 	int r;
 
 	restart_idle_timer(channel);
-	r = recv_all(channel, raw, sizeof raw, &cause);
+	r = channel_recv_body(channel, raw, sizeof raw, &cause);
 	/* A TLS alert record (RFC 8446, 5.1) is shorter than a frame header. */
 	if (r < 0 && !channel->tls && raw[0] == 21 && raw[1] == 3)
 		return error_set(err, OCF_ERR_GENERIC, EPROTO,
@@ -316,11 +316,6 @@ int channel_recv_header(struct channel *channel, struct frame_header *ret_header
 		return recv_remote_error(channel, &header, err);
 	*ret_header = header;
 	return 0;
-}
-
-int channel_recv_body(struct channel *channel, void *buf, size_t len, struct ferry_error *err)
-{
-	return recv_all(channel, buf, len, err);
 }
 
 bool channel_has_input(struct channel *channel)

@@ -102,13 +102,12 @@ static int find_checkpoint(const struct destination_roots *roots,
 			   struct destination *dest, struct ferry_error *err)
 {
 	const char *store = find_store(roots, request->store), *suffix;
-	char domain[NAME_SIZE], id[NONCE_SIZE];
 	int r;
 
 	if (!store)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
 				 "%.200s is not one of ferryd's checkpoint stores", request->store);
-	if (!store_dir_parse(request->name, domain, id, &suffix) ||
+	if (!store_dir_parse(request->name, dest->domain, dest->id, &suffix) ||
 	    strcmp(suffix, STORE_SUFFIX_TMP) == 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "invalid checkpoint file name \"%.200s\"; expected DOMAIN.ID.ram "
@@ -120,8 +119,8 @@ static int find_checkpoint(const struct destination_roots *roots,
 	dest->kind =
 		strcmp(suffix, STORE_SUFFIX_DATA) == 0 ? DESTINATION_RAM : DESTINATION_MANIFEST;
 	snprintf(dest->dir_path, sizeof dest->dir_path, "%s", store);
-	store_dir_name(dest->name, domain, id, suffix);
-	store_dir_name(dest->part, domain, id,
+	store_dir_name(dest->name, dest->domain, dest->id, suffix);
+	store_dir_name(dest->part, dest->domain, dest->id,
 		       dest->kind == DESTINATION_RAM ? STORE_SUFFIX_DATA : STORE_SUFFIX_TMP);
 	return 0;
 }
@@ -129,17 +128,10 @@ static int find_checkpoint(const struct destination_roots *roots,
 int destination_find(const struct destination_roots *roots, const struct frame_request *request,
 		     bool create, struct destination *ret_dest, struct ferry_error *err)
 {
-	struct destination dest = { .kind = DESTINATION_FILE, .dir = -1 };
-	int r;
-
+	*ret_dest = (struct destination){ .kind = DESTINATION_FILE, .dir = -1 };
 	if (request->area == AREA_FILES)
-		r = find_file(roots, request, create, &dest, err);
-	else
-		r = find_checkpoint(roots, request, create, &dest, err);
-	if (r < 0)
-		return r;
-	*ret_dest = dest;
-	return 0;
+		return find_file(roots, request, create, ret_dest, err);
+	return find_checkpoint(roots, request, create, ret_dest, err);
 }
 
 int destination_local(const char *path, struct destination *ret_dest, struct ferry_error *err)
@@ -263,13 +255,12 @@ static int reserve_space(const struct destination *dest, int fd, uint64_t alloca
 /* Once the manifest exists the checkpoint is complete, and both of its files are immutable. */
 static int check_not_committed(const struct destination *dest, struct ferry_error *err)
 {
-	char domain[NAME_SIZE], id[NONCE_SIZE], manifest[STORE_FILENAME_SIZE];
-	const char *suffix;
+	char manifest[STORE_FILENAME_SIZE];
 	struct stat st;
 
-	if (dest->kind == DESTINATION_FILE || !store_dir_parse(dest->name, domain, id, &suffix))
+	if (dest->kind == DESTINATION_FILE)
 		return 0;
-	store_dir_name(manifest, domain, id, STORE_SUFFIX_MANIFEST);
+	store_dir_name(manifest, dest->domain, dest->id, STORE_SUFFIX_MANIFEST);
 	if (fstatat(dest->dir, manifest, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s/%s already exists", dest->dir_path,
@@ -375,22 +366,19 @@ static int lock_data_file(const struct destination *dest, const struct manifest 
 static int check_manifest(const struct destination *dest, int fd, uint64_t size, int *ret_data_fd,
 			  struct ferry_error *err)
 {
-	char domain[NAME_SIZE], id[NONCE_SIZE];
 	ferry_cleanup(manifest_clear) struct manifest manifest = { .chunks = NULL };
-	const char *suffix;
 	void *text;
 	int r;
 
-	if (size == 0 || size > MANIFEST_TEXT_MAX ||
-	    !store_dir_parse(dest->name, domain, id, &suffix))
+	if (size == 0 || size > MANIFEST_TEXT_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s: invalid manifest of %" PRIu64 " bytes", dest->name, size);
 	text = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0);
 	if (text == MAP_FAILED)
 		return destination_error(dest, dest->part, "read", errno, err);
 
-	r = store_dir_manifest(dest->dir_path, domain, id, text, size, manifest_head_from_json,
-			       &manifest, err);
+	r = store_dir_manifest(dest->dir_path, dest->domain, dest->id, text, size,
+			       manifest_head_from_json, &manifest, err);
 	munmap(text, size);
 	if (r < 0)
 		return r;

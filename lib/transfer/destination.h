@@ -17,6 +17,7 @@
 
 #include "lib/transfer/frame.h"
 #include "lib/util/error.h"
+#include "lib/util/ids.h"
 
 struct destination_roots {
 	const char *const *stores; /* NULL-terminated; the first is the default */
@@ -29,6 +30,7 @@ struct destination {
 	enum destination_kind kind;
 	int dir; /* -1: not open */
 	char part[256], name[256]; /* partial and final name in dir; equal for DESTINATION_RAM */
+	char domain[NAME_SIZE], id[NONCE_SIZE]; /* of a checkpoint */
 	char dir_path[FRAME_NAME_SIZE]; /* for messages */
 };
 

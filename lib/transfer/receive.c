@@ -193,17 +193,19 @@ int receive_chunks(struct channel *channel, int *state, const struct sink *sink,
 	}
 }
 
-int receive_finish(struct channel *channel, int *state, uint64_t *ret_size, uint64_t *ret_digest,
+int receive_finish(struct channel *channel, int *state, const struct sink *sink,
+		   unsigned int stripe, unsigned int stripes, uint64_t *ret_size,
 		   struct ferry_error *err)
 {
 	struct frame_header header;
+	uint64_t digest = 0;
 	int r = receive_next(channel, state, &header, err);
 
 	if (r < 0)
 		return r;
-	r = receive_u64_body(channel, &header, ret_digest, err);
+	r = receive_u64_body(channel, &header, &digest, err);
 	if (r < 0)
 		return r;
 	*ret_size = header.arg;
-	return 0;
+	return sink_verify(sink, header.arg, digest, stripe, stripes, err);
 }

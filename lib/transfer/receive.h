@@ -23,6 +23,7 @@ int receive_next(struct channel *channel, int *state, struct frame_header *ret_h
 int receive_chunks(struct channel *channel, int *state, const struct sink *sink,
 		   struct buffer *buffer, _Atomic uint64_t *done, struct ferry_error *err);
 
-/* Wait for FINISH, and return its size and digest. */
-int receive_finish(struct channel *channel, int *state, uint64_t *ret_size, uint64_t *ret_digest,
+/* Wait for FINISH, check it with sink_verify(), and return the size of the file in *RET_SIZE. */
+int receive_finish(struct channel *channel, int *state, const struct sink *sink,
+		   unsigned int stripe, unsigned int stripes, uint64_t *ret_size,
 		   struct ferry_error *err);

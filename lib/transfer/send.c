@@ -94,11 +94,6 @@ static int64_t clock_ns(clockid_t id)
 	return (int64_t)ts.tv_sec * 1000000000 + ts.tv_nsec;
 }
 
-static int64_t now_ns(void)
-{
-	return clock_ns(CLOCK_MONOTONIC);
-}
-
 static int send_pending_zeros(struct sender *sender, struct ferry_error *err)
 {
 	unsigned char body[8];
@@ -138,10 +133,10 @@ static int send_data(struct sender *sender, uint64_t offset, struct frame_data *
 	frame_encode_data(frame + FRAME_HEADER_SIZE, data);
 	if (sender->job->ratelimit)
 		ratelimit_wait(sender->job->ratelimit, len);
-	send_start = now_ns();
+	send_start = clock_ns(CLOCK_MONOTONIC);
 	r = channel_send_frame(sender->channel, frame,
 			       FRAME_HEADER_SIZE + FRAME_DATA_HEADER_SIZE + len, err);
-	compress_record_send(&sender->compressor, len, now_ns() - send_start);
+	compress_record_send(&sender->compressor, len, clock_ns(CLOCK_MONOTONIC) - send_start);
 	return r;
 }
 
@@ -202,7 +197,7 @@ static int send_chunk(struct sender *sender, uint64_t index, size_t len, struct 
 static int64_t wait_for_chunk(struct sender *sender, uint64_t index, struct ferry_error *err)
 {
 	struct source *source = sender->job->source;
-	int64_t last_alive = now_ns();
+	struct ferry_deadline next_alive = deadline_in(ALIVE_INTERVAL_MS);
 
 	for (;;) {
 		int64_t len =
@@ -218,12 +213,12 @@ static int64_t wait_for_chunk(struct sender *sender, uint64_t index, struct ferr
 		r = send_pending_zeros(sender, err);
 		if (r < 0)
 			return r;
-		if (now_ns() - last_alive > ALIVE_INTERVAL_MS * 1000000LL) {
+		if (deadline_passed(next_alive)) {
 			r = send_frame(sender->channel, sender->state, FRAME_ALIVE, 0, NULL, 0,
 				       err);
 			if (r < 0)
 				return r;
-			last_alive = now_ns();
+			next_alive = deadline_in(ALIVE_INTERVAL_MS);
 		}
 		r = poll_peer(sender, err);
 		if (r < 0)
@@ -359,12 +354,21 @@ int send_chunks(struct channel *channel, int *state, struct send_job *job, struc
 	return send_await(channel, state, FRAME_FLUSHED, &header, err);
 }
 
-int send_finish(struct channel *channel, int *state, uint64_t size, uint64_t digest,
-		struct ferry_error *err)
+int send_finish(struct channel *channel, int *state, const struct send_job *job,
+		unsigned int stripe, struct ferry_error *err)
 {
+	const uint64_t size = source_size(job->source);
 	unsigned char body[8];
 	struct frame_header header;
-	int r;
+	uint64_t digest;
+	int r = source_check_unchanged(job->source, err);
+
+	if (r < 0)
+		return r;
+	/* The code goes to the peer, which deletes its partial file after -EIO. */
+	if (table_digest(job->table, size, stripe, job->stripes, &digest) < 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: some chunks were not sent",
+				 job->source->path);
 
 	frame_encode_u64(body, digest);
 	r = send_frame(channel, state, FRAME_FINISH, size, body, sizeof body, err);

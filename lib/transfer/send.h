@@ -40,6 +40,6 @@ int send_frame(struct channel *channel, int *state, int type, uint64_t arg, cons
 int send_chunks(struct channel *channel, int *state, struct send_job *job, struct buffer *buffer,
 		struct ferry_error *err);
 
-/* Send FINISH and wait for DONE. */
-int send_finish(struct channel *channel, int *state, uint64_t size, uint64_t digest,
-		struct ferry_error *err);
+/* Check that the source is unchanged and STRIPE was sent, then send FINISH and wait for DONE. */
+int send_finish(struct channel *channel, int *state, const struct send_job *job,
+		unsigned int stripe, struct ferry_error *err);

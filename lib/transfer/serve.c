@@ -127,7 +127,6 @@ static int upload_run(struct upload *upload, struct ferry_error *err)
 {
 	struct session *session = upload->session;
 	struct channel *channel = session->channel;
-	uint64_t digest;
 	int r = keepalive_run(channel, upload_begin, upload, err);
 
 	if (r < 0)
@@ -140,10 +139,7 @@ static int upload_run(struct upload *upload, struct ferry_error *err)
 			   &session->status->done, err);
 	if (r < 0)
 		return r;
-	r = receive_finish(channel, &session->state, &upload->size, &digest, err);
-	if (r < 0)
-		return r;
-	r = sink_verify(&upload->sink, upload->size, digest, 0, 1, err);
+	r = receive_finish(channel, &session->state, &upload->sink, 0, 1, &upload->size, err);
 	if (r < 0)
 		return r;
 	return keepalive_run(channel, upload_commit, upload, err);
@@ -244,7 +240,7 @@ static int send_stripe(struct session *session, const struct frame_request *requ
 		.done = &session->status->done,
 		.kept = &kept,
 	};
-	uint64_t size = source_size(source), digest;
+	uint64_t size = source_size(source);
 	unsigned char body[8];
 	int state = SENDER_IDLE;
 	int r = table_create(NULL, request, size, &table, NULL, err);
@@ -260,14 +256,7 @@ static int send_stripe(struct session *session, const struct frame_request *requ
 	r = send_chunks(session->channel, &state, &job, &session->buffer, err);
 	if (r < 0)
 		return r;
-	r = source_check_unchanged(source, err);
-	if (r < 0)
-		return r;
-	/* The code goes to the peer, which deletes its partial file after -EIO. */
-	if (table_digest(&table, size, request->stripe, request->stripes, &digest) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: some chunks were not sent",
-				 request->name);
-	return send_finish(session->channel, &state, size, digest, err);
+	return send_finish(session->channel, &state, &job, request->stripe, err);
 }
 
 static int handle_get(struct session *session, const struct frame_header *header,

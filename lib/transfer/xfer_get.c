@@ -83,7 +83,7 @@ static int receive_stripe(struct stream *stream, int stripe, void *arg, struct f
 {
 	struct download *download = arg;
 	int state = download->state;
-	uint64_t size, digest;
+	uint64_t size;
 	int r;
 
 	if (stripe > 0) {
@@ -95,11 +95,8 @@ static int receive_stripe(struct stream *stream, int stripe, void *arg, struct f
 			   &download->progress->done, err);
 	if (r < 0)
 		return r;
-	r = receive_finish(stream->channel, &state, &size, &digest, err);
-	if (r < 0)
-		return r;
-	r = sink_verify(&download->sink, size, digest, (unsigned int)stripe,
-			(unsigned int)download->stripes, err);
+	r = receive_finish(stream->channel, &state, &download->sink, (unsigned int)stripe,
+			   (unsigned int)download->stripes, &size, err);
 	if (r < 0)
 		return r;
 	return channel_send(stream->channel, FRAME_DONE, size, NULL, 0, err);

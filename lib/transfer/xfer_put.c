@@ -72,7 +72,7 @@ static int send_on_stream(struct stream *stream, int index, void *arg, struct fe
 static int attempt_put(struct xfer *xfer, void *arg, struct ferry_error *err)
 {
 	struct upload *upload = arg;
-	uint64_t size = source_size(upload->source), digest;
+	uint64_t size = source_size(upload->source);
 	int r;
 
 	upload->job = (struct send_job){
@@ -92,16 +92,8 @@ static int attempt_put(struct xfer *xfer, void *arg, struct ferry_error *err)
 	r = streams_run(xfer, streams_for_size(xfer, size), send_on_stream, upload, err);
 	if (r < 0)
 		return r;
-	r = source_check_unchanged(upload->source, err);
-	if (r < 0)
-		return r;
-	size = source_size(upload->source);
-	upload->progress->size = size;
-	/* The code goes to the peer, which deletes its partial file after -EIO. */
-	if (table_digest(&upload->table, size, 0, 1, &digest) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: some chunks were not sent",
-				 upload->source->path);
-	return send_finish(xfer->streams[0].channel, &upload->state, size, digest, err);
+	upload->progress->size = source_size(upload->source);
+	return send_finish(xfer->streams[0].channel, &upload->state, &upload->job, 0, err);
 }
 
 int xfer_put(struct xfer *xfer, struct source *source, const struct frame_request *request,

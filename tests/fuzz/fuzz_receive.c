@@ -26,7 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct buffer buffer = { .chunk = NULL };
 	struct channel *channel = NULL;
 	int fds[2], state = RECEIVER_RECEIVING, r;
-	uint64_t file_size, digest;
+	uint64_t file_size;
 	struct stat st;
 
 	if (size < 1 || size > INPUT_MAX) {
@@ -44,8 +44,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(r == 0 ? state == RECEIVER_FLUSHED : r < 0 && err.code != 0);
 	must(fstat(sink.fd, &st) == 0 &&
 	     (file_size == FRAME_SIZE_UNKNOWN || (uint64_t)st.st_size <= file_size));
-	if (r == 0 && receive_finish(channel, &state, &file_size, &digest, &err) == 0)
-		sink_verify(&sink, file_size, digest, 0, 1, &err);
+	if (r == 0)
+		receive_finish(channel, &state, &sink, 0, 1, &file_size, &err);
 	channel_close(channel);
 	close(fds[0]);
 	close(sink.fd);
