@@ -21,6 +21,13 @@
 
 #define LOCK_TRIES 10
 
+/* The files of one checkpoint. */
+struct entry {
+	int dir; /* the open store */
+	const char *path; /* of the store, for messages */
+	const char *domain, *id;
+};
+
 int store_dir_open(const char *path, bool create, int *ret_fd, struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
@@ -266,8 +273,8 @@ int store_dir_manifest(const char *path, const char *domain, const char *id, con
 	return 0;
 }
 
-static int load_manifest(int dir, const char *path, const char *domain, const char *id,
-			 struct manifest *ret_manifest, struct ferry_error *err)
+static int load_manifest(const struct entry *entry, struct manifest *ret_manifest,
+			 struct ferry_error *err)
 {
 	char name[STORE_FILENAME_SIZE];
 	ferry_autofree char *json = NULL;
@@ -275,77 +282,58 @@ static int load_manifest(int dir, const char *path, const char *domain, const ch
 	uint64_t size;
 	int r;
 
-	store_dir_name(name, domain, id, STORE_SUFFIX_MANIFEST);
-	r = open_regular(dir, path, name, &fd, &size, err);
+	store_dir_name(name, entry->domain, entry->id, STORE_SUFFIX_MANIFEST);
+	r = open_regular(entry->dir, entry->path, name, &fd, &size, err);
 	if (r < 0)
 		return r;
 	if (size == 0 || size > MANIFEST_TEXT_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s/%s: invalid manifest size of %" PRIu64 " bytes", path, name,
-				 size);
+				 "%s/%s: invalid manifest size of %" PRIu64 " bytes", entry->path,
+				 name, size);
 	json = malloc(size);
 	if (!json)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s/%s: out of memory", path, name);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s/%s: out of memory", entry->path,
+				 name);
 	r = io_pread_all(fd, json, size, 0);
 	if (r < 0)
-		return error_errno(err, -r, "%s/%s: cannot read", path, name);
-	return store_dir_manifest(path, domain, id, json, size, manifest_from_json, ret_manifest,
-				  err);
+		return error_errno(err, -r, "%s/%s: cannot read", entry->path, name);
+	return store_dir_manifest(entry->path, entry->domain, entry->id, json, size,
+				  manifest_from_json, ret_manifest, err);
 }
 
-/* Get the next file of DOMAIN (NULL: all domains). Returns 1, 0 at the end, or -errno. */
-static int next_file(DIR *stream, const char *domain, char file_domain[NAME_SIZE],
-		     char id[NONCE_SIZE], const char **ret_suffix)
-{
-	struct dirent *entry;
-
-	for (;;) {
-		errno = 0;
-		entry = readdir(stream);
-		if (!entry)
-			return -errno;
-		if (store_dir_parse(entry->d_name, file_domain, id, ret_suffix) &&
-		    (!domain || strcmp(file_domain, domain) == 0))
-			return 1;
-	}
-}
-
-static int open_stream(const char *path, DIR **ret_stream, struct ferry_error *err)
-{
-	ferry_autoclose int fd = -1;
-	int r = store_dir_open(path, false, &fd, err);
-
-	if (r < 0)
-		return r;
-	*ret_stream = fdopendir(fd);
-	if (!*ret_stream)
-		return error_errno(err, errno, "%s: cannot list", path);
-	take_fd(&fd);
-	return 0;
-}
-
-typedef int (*file_fn)(int dir, const char *path, const char *domain, const char *id,
-		       const char *suffix, const void *arg, struct ferry_error *err);
+typedef int (*file_fn)(const struct entry *entry, const char *suffix, const void *arg,
+		       struct ferry_error *err);
 
 /* Call FN for each file of DOMAIN until it returns nonzero. A missing directory is empty. */
 static int each_file(const char *path, const char *domain, file_fn fn, const void *arg,
 		     struct ferry_error *err)
 {
 	ferry_autoclosedir DIR *stream = NULL;
-	char file_domain[NAME_SIZE], id[NONCE_SIZE];
-	const char *suffix;
-	int r = open_stream(path, &stream, err);
+	ferry_autoclose int fd = -1;
+	const struct dirent *file;
+	int r = store_dir_open(path, false, &fd, err);
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
-	while ((r = next_file(stream, domain, file_domain, id, &suffix)) > 0) {
-		r = fn(dirfd(stream), path, file_domain, id, suffix, arg, err);
+	stream = fdopendir(fd);
+	if (!stream)
+		return error_errno(err, errno, "%s: cannot list", path);
+	take_fd(&fd);
+
+	for (errno = 0; (file = readdir(stream)); errno = 0) {
+		char file_domain[NAME_SIZE], id[NONCE_SIZE];
+		const char *suffix;
+
+		if (!store_dir_parse(file->d_name, file_domain, id, &suffix) ||
+		    (domain && strcmp(file_domain, domain) != 0))
+			continue;
+		r = fn(&(struct entry){ dirfd(stream), path, file_domain, id }, suffix, arg, err);
 		if (r != 0)
 			return r;
 	}
-	if (r == 0)
-		return 0;
-	return error_errno(err, -r, "%s: cannot list", path);
+	if (errno != 0)
+		return error_errno(err, errno, "%s: cannot list", path);
+	return 0;
 }
 
 struct scan_ctx {
@@ -353,8 +341,8 @@ struct scan_ctx {
 	void *arg;
 };
 
-static int scan_one(int dir, const char *path, const char *domain, const char *id,
-		    const char *suffix, const void *arg, struct ferry_error *err)
+static int scan_one(const struct entry *entry, const char *suffix, const void *arg,
+		    struct ferry_error *err)
 {
 	const struct scan_ctx *ctx = arg;
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -364,10 +352,10 @@ static int scan_one(int dir, const char *path, const char *domain, const char *i
 	(void)err;
 	if (strcmp(suffix, STORE_SUFFIX_MANIFEST) != 0)
 		return 0;
-	r = load_manifest(dir, path, domain, id, &manifest, &cause);
+	r = load_manifest(entry, &manifest, &cause);
 	if (r == -ENOENT) /* removed concurrently */
 		return 0;
-	return ctx->fn(ctx->arg, id, r == 0 ? &manifest : NULL, &cause);
+	return ctx->fn(ctx->arg, entry->id, r == 0 ? &manifest : NULL, &cause);
 }
 
 static int dir_scan(const char *path, const char *domain, store_scan_fn fn, void *arg,
@@ -407,30 +395,27 @@ static int dir_open_data(const char *path, const struct manifest *manifest, int 
 
 /* ---- removing ---- */
 
-static int unlink_file(int dir, const char *path, const char *domain, const char *id,
-		       const char *suffix, bool *ret_removed, struct ferry_error *err)
+/* Returns 1, 0 if there is no such file, or -errno. */
+static int unlink_file(const struct entry *entry, const char *suffix, struct ferry_error *err)
 {
 	char name[STORE_FILENAME_SIZE];
 
-	store_dir_name(name, domain, id, suffix);
-	if (unlinkat(dir, name, 0) < 0) {
-		if (errno == ENOENT)
-			return 0;
-		return error_errno(err, errno, "%s/%s: cannot remove", path, name);
-	}
-	if (ret_removed)
-		*ret_removed = true;
-	return 0;
+	store_dir_name(name, entry->domain, entry->id, suffix);
+	if (unlinkat(entry->dir, name, 0) == 0)
+		return 1;
+	if (errno == ENOENT)
+		return 0;
+	return error_errno(err, errno, "%s/%s: cannot remove", entry->path, name);
 }
 
-static int unlink_uncommitted(int dir, const char *path, const char *domain, const char *id,
-			      struct ferry_error *err)
+static int unlink_uncommitted(const struct entry *entry, struct ferry_error *err)
 {
-	int r = unlink_file(dir, path, domain, id, STORE_SUFFIX_TMP, NULL, err);
+	int r = unlink_file(entry, STORE_SUFFIX_TMP, err);
 
 	if (r < 0)
 		return r;
-	return unlink_file(dir, path, domain, id, STORE_SUFFIX_DATA, NULL, err);
+	r = unlink_file(entry, STORE_SUFFIX_DATA, err);
+	return MIN(r, 0);
 }
 
 /*
@@ -438,24 +423,22 @@ static int unlink_uncommitted(int dir, const char *path, const char *domain, con
  * is synced before the data is removed. The latter needs no sync: if a crash undoes it, a later
  * prune removes the orphan.
  */
-static int remove_checkpoint(int dir, const char *path, const char *domain, const char *id,
-			     struct ferry_error *err)
+static int remove_checkpoint(const struct entry *entry, struct ferry_error *err)
 {
 	char name[STORE_FILENAME_SIZE];
 	ferry_autoclose int fd = -1;
-	bool had_manifest = false;
 	int r;
 
-	store_dir_name(name, domain, id, STORE_SUFFIX_DATA);
-	fd = openat(dir, name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	store_dir_name(name, entry->domain, entry->id, STORE_SUFFIX_DATA);
+	fd = openat(entry->dir, name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)
 		return -EBUSY;
-	r = unlink_file(dir, path, domain, id, STORE_SUFFIX_MANIFEST, &had_manifest, err);
+	r = unlink_file(entry, STORE_SUFFIX_MANIFEST, err);
 	if (r < 0)
 		return r;
-	if (had_manifest && fsync(dir) < 0)
-		return error_errno(err, errno, "%s: cannot sync", path);
-	return unlink_uncommitted(dir, path, domain, id, err);
+	if (r > 0 && fsync(entry->dir) < 0)
+		return error_errno(err, errno, "%s: cannot sync", entry->path);
+	return unlink_uncommitted(entry, err);
 }
 
 static int dir_remove(const char *path, const char *domain, const char *id, struct ferry_error *err)
@@ -465,7 +448,7 @@ static int dir_remove(const char *path, const char *domain, const char *id, stru
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
-	r = remove_checkpoint(dir, path, domain, id, err);
+	r = remove_checkpoint(&(struct entry){ dir, path, domain, id }, err);
 	if (r == -EBUSY)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "cannot remove checkpoint %s of %s from %s: it is being written",
@@ -477,43 +460,46 @@ static int dir_remove(const char *path, const char *domain, const char *id, stru
  * A writer or receiver keeps the data locked until the manifest exists. So data that can be locked
  * and has no manifest is an orphan.
  */
-static int remove_if_orphaned(int dir, const char *path, const char *domain, const char *id,
-			      int64_t age_ms, struct ferry_error *err)
+static int remove_if_orphaned(const struct entry *entry, const char *suffix, const void *arg,
+			      struct ferry_error *err)
 {
+	const int64_t age_ms = *(const int64_t *)arg;
 	char data_name[STORE_FILENAME_SIZE], manifest_name[STORE_FILENAME_SIZE],
 		tmp_name[STORE_FILENAME_SIZE];
 	ferry_autoclose int fd = -1;
 	struct stat st;
 	int r;
 
-	store_dir_name(data_name, domain, id, STORE_SUFFIX_DATA);
-	store_dir_name(manifest_name, domain, id, STORE_SUFFIX_MANIFEST);
-	store_dir_name(tmp_name, domain, id, STORE_SUFFIX_TMP);
-	fd = openat(dir, data_name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (strcmp(suffix, STORE_SUFFIX_MANIFEST) == 0)
+		return 0;
+	store_dir_name(data_name, entry->domain, entry->id, STORE_SUFFIX_DATA);
+	store_dir_name(manifest_name, entry->domain, entry->id, STORE_SUFFIX_MANIFEST);
+	store_dir_name(tmp_name, entry->domain, entry->id, STORE_SUFFIX_TMP);
+	fd = openat(entry->dir, data_name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0 && errno != ENOENT)
 		return 0;
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0)
 		return 0;
-	if (fstatat(dir, manifest_name, &st, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
+	if (fstatat(entry->dir, manifest_name, &st, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
 		return 0;
 	if (fd >= 0)
 		r = fstat(fd, &st);
 	else
-		r = fstatat(dir, tmp_name, &st, AT_SYMLINK_NOFOLLOW);
+		r = fstatat(entry->dir, tmp_name, &st, AT_SYMLINK_NOFOLLOW);
 	if (r < 0 || wall_ms() - (int64_t)st.st_mtim.tv_sec * 1000 < age_ms)
 		return 0;
-	return unlink_uncommitted(dir, path, domain, id, err);
+	return unlink_uncommitted(entry, err);
 }
 
-static int prune_one(int dir, const char *path, const char *domain, const char *id,
-		     const char *suffix, const void *keep, struct ferry_error *err)
+static int prune_one(const struct entry *entry, const char *suffix, const void *keep,
+		     struct ferry_error *err)
 {
 	int r;
 
 	(void)suffix;
-	if (keep && strcmp(id, keep) == 0)
+	if (keep && strcmp(entry->id, keep) == 0)
 		return 0;
-	r = remove_checkpoint(dir, path, domain, id, err);
+	r = remove_checkpoint(entry, err);
 	return r == -EBUSY ? 0 : r;
 }
 
@@ -523,18 +509,10 @@ static int dir_prune(const char *path, const char *domain, const char *keep,
 	return each_file(path, domain, prune_one, keep, err);
 }
 
-static int remove_partial_one(int dir, const char *path, const char *domain, const char *id,
-			      const char *suffix, const void *age_ms, struct ferry_error *err)
-{
-	if (strcmp(suffix, STORE_SUFFIX_MANIFEST) == 0)
-		return 0;
-	return remove_if_orphaned(dir, path, domain, id, *(const int64_t *)age_ms, err);
-}
-
 int store_dir_remove_partial(const char *path, const char *domain, int64_t age_ms,
 			     struct ferry_error *err)
 {
-	return each_file(path, domain, remove_partial_one, &age_ms, err);
+	return each_file(path, domain, remove_if_orphaned, &age_ms, err);
 }
 
 const struct store_ops store_dir_ops = {

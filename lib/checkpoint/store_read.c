@@ -39,14 +39,12 @@ struct image_reader {
 	uint64_t base;
 	struct page_cache cache;
 	/* Used by the reading thread. */
-	size_t next;
 	uint64_t offset; /* of the next chunk, relative to base */
 	unsigned char *window; /* read-ahead buffer for small chunks */
 	uint64_t window_offset;
 	size_t window_len;
 	/* Used by the caller's thread. */
 	XXH3_state_t *image_hash;
-	size_t delivered;
 	int (*write)(void *arg, const void *buf, size_t len);
 	void *arg;
 };
@@ -118,7 +116,8 @@ static int read_at(const struct image_reader *reader, void *buf, size_t len, uin
 }
 
 /* Small chunks are read in batches, through the window. */
-static int read_small(struct image_reader *reader, void *buf, size_t len, struct ferry_error *err)
+static int read_small(struct image_reader *reader, struct pipeline_slot *slot, size_t len,
+		      struct ferry_error *err)
 {
 	uint64_t remaining = reader->manifest->stored_bytes - reader->offset;
 
@@ -128,13 +127,13 @@ static int read_small(struct image_reader *reader, void *buf, size_t len, struct
 		int r;
 
 		reader->window_len = 0;
-		r = read_at(reader, reader->window, window_len, reader->offset, reader->next, err);
+		r = read_at(reader, reader->window, window_len, reader->offset, slot->index, err);
 		if (r < 0)
 			return r;
 		reader->window_offset = reader->offset;
 		reader->window_len = window_len;
 	}
-	memcpy(buf, reader->window + (reader->offset - reader->window_offset), len);
+	memcpy(slot->in, reader->window + (reader->offset - reader->window_offset), len);
 	return 0;
 }
 
@@ -144,18 +143,17 @@ static int next_chunk(void *arg, struct pipeline_slot *slot, struct ferry_error 
 	size_t padded;
 	int r = 0;
 
-	if (reader->next == reader->manifest->nchunks)
+	if (slot->index == reader->manifest->nchunks)
 		return 0;
-	slot->chunk = reader->manifest->chunks[reader->next];
-	slot->len = manifest_chunk_len(reader->manifest, reader->next);
+	slot->chunk = reader->manifest->chunks[slot->index];
+	slot->len = manifest_chunk_len(reader->manifest, slot->index);
 	slot->offset = reader->offset;
 	padded = manifest_padded(slot->chunk.stored);
 	if (padded > 0 && padded <= SMALL_CHUNK_MAX)
-		r = read_small(reader, slot->in, padded, err);
+		r = read_small(reader, slot, padded, err);
 	if (r < 0)
 		return r;
 	reader->offset += padded;
-	reader->next++;
 	return 1;
 }
 
@@ -182,7 +180,7 @@ static int deliver_chunk(void *arg, struct pipeline_slot *slot, struct ferry_err
 	int r;
 
 	XXH3_64bits_update(reader->image_hash, slot->data, slot->len);
-	if (++reader->delivered == reader->manifest->nchunks &&
+	if (slot->index + 1 == reader->manifest->nchunks &&
 	    XXH3_64bits_digest(reader->image_hash) != reader->manifest->whole)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s in %s: image checksum mismatch, although all "

@@ -131,13 +131,11 @@ static int write_sync(int fd, const void *buf, size_t len, uint64_t offset)
 static int write_header(const char *path, int fd, struct volume_header *header,
 			struct ferry_error *err)
 {
-	ferry_autofree void *slot = store_io_alloc(STORE_BLOCK);
+	_Alignas(STORE_BLOCK) char slot[STORE_BLOCK];
 	size_t offset;
 	int r;
 
 	header->seq++;
-	if (!slot)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s: out of memory", path);
 	offset = volume_header_encode(header, slot);
 	r = write_sync(fd, slot, STORE_BLOCK, offset);
 	if (r < 0)
@@ -421,11 +419,9 @@ struct track_request {
 /* Read where the owner record was last seen. *RET_OFFSET is in bytes, or 0 without a note. */
 static int read_owner_note(const char *path, int fd, uint64_t *ret_offset, struct ferry_error *err)
 {
-	ferry_autofree char *block = store_io_alloc(STORE_BLOCK);
-	int r = -ENOMEM;
+	_Alignas(STORE_BLOCK) char block[STORE_BLOCK];
+	int r = store_io_read(fd, block, STORE_BLOCK, VOLUME_HEADERS);
 
-	if (block)
-		r = store_io_read(fd, block, STORE_BLOCK, VOLUME_HEADERS);
 	*ret_offset = 0;
 	if (r < 0)
 		return error_errno(err, -r, "%s: cannot read header", path);
@@ -439,14 +435,12 @@ static int read_owner_note(const char *path, int fd, uint64_t *ret_offset, struc
 static int write_owner_note(const char *path, struct volume *volume, uint64_t offset,
 			    struct ferry_error *err)
 {
-	ferry_autofree char *block = store_io_alloc(STORE_BLOCK);
+	_Alignas(STORE_BLOCK) char block[STORE_BLOCK] = "";
 	ferry_autoclose int fd = open(path, O_RDWR | O_CLOEXEC);
 	int r;
 
 	if (fd < 0)
 		return file_error(path, -errno, err);
-	if (!block)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s: out of memory", path);
 	store_io_direct(fd);
 	/* Without a header, the note would count as foreign data. */
 	if (volume->state == VOLUME_ABSENT) {
@@ -454,7 +448,6 @@ static int write_owner_note(const char *path, struct volume *volume, uint64_t of
 		if (r < 0)
 			return r;
 	}
-	memset(block, 0, STORE_BLOCK);
 	snprintf(block, STORE_BLOCK, OWNER_NOTE "%" PRIu64 "\n", offset);
 	r = write_sync(fd, block, STORE_BLOCK, VOLUME_HEADERS);
 	if (r < 0)
