@@ -45,7 +45,6 @@ struct daemon {
 	qb_loop_timer_handle announce_timer;
 	struct sessions sessions;
 	struct stores *stores;
-	struct ferryd_ipc *ipc;
 	struct group *group;
 	struct catalog catalog; /* member 0 is this process, with node id 0, even without CPG */
 	struct catalog_message self; /* template for announcements */
@@ -53,17 +52,15 @@ struct daemon {
 
 /* Catalog */
 
-static int broadcast(struct daemon *daemon, struct catalog_message *msg)
+static int broadcast(struct daemon *daemon, const struct catalog_message *msg,
+		     struct ferry_error *err)
 {
 	ferry_autofree char *text = NULL;
-	struct ferry_error err = FERRY_ERROR_INIT;
-	int r = catalog_to_json(msg, &text, &err);
+	int r = catalog_to_json(msg, &text, err);
 
-	if (r == 0)
-		r = group_send(daemon->group, text, strlen(text), &err);
-	if (r < 0 && r != -ENOTCONN && r != -EAGAIN)
-		log_warning("cannot announce checkpoints: %s", err.text);
-	return r;
+	if (r < 0)
+		return r;
+	return group_send(daemon->group, text, strlen(text), err);
 }
 
 static void schedule_announce(struct daemon *daemon, uint64_t delay_ns);
@@ -86,6 +83,7 @@ static void announce(void *arg)
 {
 	struct daemon *daemon = arg;
 	const struct catalog_member *local = &daemon->catalog.members[0];
+	struct ferry_error err = FERRY_ERROR_INIT;
 	size_t offset = 0;
 	int r = 0;
 
@@ -100,11 +98,13 @@ static void announce(void *arg)
 		struct catalog_message msg =
 			build_announce(daemon, local->entries, local->n, offset);
 
-		r = broadcast(daemon, &msg);
+		r = broadcast(daemon, &msg, &err);
 		offset += msg.n;
 	} while (r == 0 && offset < local->n);
 	if (r == -EAGAIN)
 		schedule_announce(daemon, ANNOUNCE_RETRY_NS);
+	else if (r < 0 && r != -ENOTCONN)
+		log_warning("cannot announce checkpoints: %s", err.text);
 }
 
 static void schedule_announce(struct daemon *daemon, uint64_t delay_ns)
@@ -174,9 +174,16 @@ static void on_stores_changed(void *arg, const struct catalog_entry *entries, si
 
 /* IPC requests */
 
-static const char *member_address(const struct catalog_member *member)
+/* Append an object that says how to reach MEMBER, and return it. LIST owns it. */
+static struct json_object *append_member(struct json_object *list,
+					 const struct catalog_member *member)
 {
-	return member->address[0] ? member->address : member->node;
+	struct json_object *obj = json_append_object(list);
+
+	json_add_string(obj, "node", member->node);
+	json_add_string(obj, "address", member->address[0] ? member->address : member->node);
+	json_add_int(obj, "port", member->port);
+	return obj;
 }
 
 static struct json_object *members_json(const struct daemon *daemon)
@@ -185,79 +192,60 @@ static struct json_object *members_json(const struct daemon *daemon)
 
 	for (size_t i = 0; i < daemon->catalog.n; i++) {
 		const struct catalog_member *member = &daemon->catalog.members[i];
-		struct json_object *obj = json_append_object(list);
+		struct json_object *obj = append_member(list, member);
 
-		json_add_string(obj, "node", member->node);
-		json_add_string(obj, "address", member_address(member));
-		json_add_int(obj, "port", member->port);
 		json_add_bool(obj, "partial", member->partial);
 		json_add_int(obj, "checkpoints", (int64_t)member->n);
 	}
 	return list;
 }
 
-static struct json_object *handle_locate(struct daemon *daemon, struct json_object *request)
+static int handle_locate(struct daemon *daemon, struct json_object *request,
+			 struct json_object *reply, struct ferry_error *err)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
 	struct catalog_match matches[LOCATE_MAX];
-	struct json_object *reply, *list;
+	struct json_object *list;
 	char domain[NAME_SIZE];
 	size_t n;
 
-	if (json_read_string(request, "domain", domain_name_valid, domain, sizeof domain, &err) < 0)
-		return ferryd_error_reply(err.text);
-
+	if (json_read_string(request, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
+		return -EINVAL;
 	n = catalog_locate(&daemon->catalog, domain, matches, LOCATE_MAX);
-	list = json_object_new_array();
-	for (size_t i = 0; i < n; i++) {
-		const struct catalog_member *member = matches[i].member;
-
-		json_object_array_add(list,
-				      catalog_location_to_json(member->node, member_address(member),
-							       member->port, matches[i].entry));
-	}
-	reply = json_object_new_object();
-	json_add(reply, "held", list);
+	list = json_add_array(reply, "held");
+	for (size_t i = 0; i < n; i++)
+		catalog_entry_to_json(matches[i].entry, append_member(list, matches[i].member));
 	json_add(reply, "members", members_json(daemon));
-	return reply;
+	return 0;
 }
 
 /* CPG delivers the message to its sender too. Without CPG, handle it directly. */
-static struct json_object *handle_expire(struct daemon *daemon, struct json_object *request)
+static int handle_expire(struct daemon *daemon, struct json_object *request,
+			 struct json_object *reply, struct ferry_error *err)
 {
-	struct catalog_message msg = { .kind = CATALOG_EXPIRE };
-	struct ferry_error err = FERRY_ERROR_INIT;
-	ferry_autofree char *text = NULL;
-	struct json_object *obj;
+	struct catalog_message msg = { 0 };
+	int r = catalog_expiry_from_json(request, &msg, err);
 
-	if (json_read_string(request, "domain", domain_name_valid, msg.domain, sizeof msg.domain,
-			     &err) < 0 ||
-	    json_read_u64(request, "epoch", UINT64_MAX, &msg.epoch, &err) < 0)
-		return ferryd_error_reply(err.text);
-	if (json_object_object_get_ex(request, "uuid", NULL) &&
-	    json_read_string(request, "uuid", uuid_valid, msg.uuid, sizeof msg.uuid, &err) < 0)
-		return ferryd_error_reply(err.text);
-	if (!group_joined(daemon->group))
+	if (r < 0)
+		return r;
+	if (group_joined(daemon->group))
+		r = broadcast(daemon, &msg, err);
+	else
 		handle_message(daemon, 0, 0, &msg);
-	else if (catalog_to_json(&msg, &text, &err) < 0 ||
-		 group_send(daemon->group, text, strlen(text), &err) < 0)
-		return ferryd_error_reply(err.text);
-	obj = json_object_new_object();
-	json_add_int(obj, "members", (int64_t)daemon->catalog.n);
-	return obj;
+	if (r < 0)
+		return r;
+	json_add_int(reply, "members", (int64_t)daemon->catalog.n);
+	return 0;
 }
 
-static struct json_object *handle_cancel(struct daemon *daemon, struct json_object *request)
+static int handle_cancel(struct daemon *daemon, struct json_object *request,
+			 struct json_object *reply, struct ferry_error *err)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
 	char name[FRAME_NAME_SIZE];
-	struct json_object *obj;
 
-	if (json_read_string(request, "name", frame_path_valid, name, sizeof name, &err) < 0)
-		return ferryd_error_reply(err.text);
-	obj = json_object_new_object();
-	json_add_u64(obj, "sessions", sessions_cancel(&daemon->sessions, name));
-	return obj;
+	if (json_read_string(request, "name", frame_path_valid, name, sizeof name, err) < 0)
+		return -EINVAL;
+	json_add_u64(reply, "sessions", sessions_cancel(&daemon->sessions, name));
+	return 0;
 }
 
 static struct json_object *stores_json(const struct daemon *daemon)
@@ -266,7 +254,7 @@ static struct json_object *stores_json(const struct daemon *daemon)
 	struct json_object *list = json_object_new_array();
 
 	for (const char *const *dir = daemon->opts->stores; *dir; dir++) {
-		struct json_object *obj = json_object_new_object();
+		struct json_object *obj = json_append_object(list);
 		uint64_t n = 0, bytes = 0;
 
 		for (size_t i = 0; i < local->n; i++) {
@@ -278,15 +266,12 @@ static struct json_object *stores_json(const struct daemon *daemon)
 		json_add_string(obj, "store", *dir);
 		json_add_u64(obj, "checkpoints", n);
 		json_add_u64(obj, "bytes", bytes);
-		json_object_array_add(list, obj);
 	}
 	return list;
 }
 
-static struct json_object *handle_status(struct daemon *daemon)
+static int handle_status(struct daemon *daemon, struct json_object *obj)
 {
-	struct json_object *obj = json_object_new_object();
-
 	json_add_string(obj, "version", PACKAGE_VERSION);
 	json_add_int(obj, "pid", getpid());
 	json_add_string(obj, "node", daemon->self.node);
@@ -303,37 +288,29 @@ static struct json_object *handle_status(struct daemon *daemon)
 	json_add_u64(obj, "refused", daemon->sessions.refused);
 	json_add(obj, "sessions", sessions_json(&daemon->sessions));
 	json_add(obj, "stores", stores_json(daemon));
-	return obj;
+	return 0;
 }
 
-static struct json_object *on_request(void *arg, const char *op, struct json_object *request)
+static int on_request(void *arg, const char *op, struct json_object *request,
+		      struct json_object *reply, struct ferry_error *err)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
 	struct daemon *daemon = arg;
 
 	if (strcmp(op, "ping") == 0)
-		return json_object_new_object();
+		return 0;
 	if (strcmp(op, "who") == 0)
-		return handle_locate(daemon, request);
+		return handle_locate(daemon, request, reply, err);
 	if (strcmp(op, "expire") == 0)
-		return handle_expire(daemon, request);
+		return handle_expire(daemon, request, reply, err);
 	if (strcmp(op, "cancel") == 0)
-		return handle_cancel(daemon, request);
+		return handle_cancel(daemon, request, reply, err);
 	if (strcmp(op, "status") == 0)
-		return handle_status(daemon);
-	error_set(&err, OCF_ERR_GENERIC, ENOTSUP,
-		  "unknown request \"%s\"; ferryd is older than its client", op);
-	return ferryd_error_reply(err.text);
+		return handle_status(daemon, reply);
+	return error_set(err, OCF_ERR_GENERIC, ENOTSUP,
+			 "unknown request \"%s\"; ferryd is older than its client", op);
 }
 
 /* Connections and signals */
-
-static bool is_cluster_address(void *arg, const char *address)
-{
-	const struct daemon *daemon = arg;
-
-	return catalog_has_address(&daemon->catalog, address);
-}
 
 static int32_t on_connection(int32_t fd, int32_t events, void *arg)
 {
@@ -341,8 +318,7 @@ static int32_t on_connection(int32_t fd, int32_t events, void *arg)
 
 	(void)events;
 	for (int i = 0; i < ACCEPT_BATCH; i++)
-		if (!sessions_accept(&daemon->sessions, fd, &daemon->serve, is_cluster_address,
-				     daemon))
+		if (!sessions_accept(&daemon->sessions, fd, &daemon->serve, &daemon->catalog))
 			break;
 	return 0;
 }
@@ -455,7 +431,7 @@ static int init_loop(struct daemon *daemon, struct ferry_error *err)
 			err);
 	if (r < 0)
 		return r;
-	r = ferryd_ipc_open(daemon->loop, on_request, daemon, &daemon->ipc, err);
+	r = ferryd_ipc_open(daemon->loop, on_request, daemon, err);
 	if (r < 0)
 		return r;
 	return group_join(daemon->loop, "ferry-transfer", &events, daemon, &daemon->group, err);
@@ -504,7 +480,7 @@ static int daemon_init(struct daemon *daemon, struct ferry_error *err)
 static void daemon_free(struct daemon *daemon)
 {
 	group_leave(daemon->group);
-	ferryd_ipc_close(daemon->ipc);
+	ferryd_ipc_close();
 	stores_close(daemon->stores);
 	if (daemon->announce_timer)
 		qb_loop_timer_del(daemon->loop, daemon->announce_timer);

@@ -62,16 +62,13 @@ int pidfile_query(pid_t *ret_pid, struct ferry_error *err)
 	char text[24] = "";
 	long pid;
 
-	if (fd < 0 && errno == ENOENT) {
-		*ret_pid = 0;
+	*ret_pid = 0;
+	if (fd < 0 && errno == ENOENT)
 		return 0;
-	}
 	if (fd < 0 || fcntl(fd, F_OFD_GETLK, &lock) < 0)
 		return error_errno(err, errno, PIDFILE ": cannot test whether ferryd is running");
-	if (lock.l_type == F_UNLCK) {
-		*ret_pid = 0;
+	if (lock.l_type == F_UNLCK)
 		return 0;
-	}
 	pid = pread(fd, text, sizeof text - 1, 0) > 0 ? strtol(text, NULL, 10) : 0;
 	*ret_pid = pid > 1 ? (pid_t)pid : -1;
 	return 0;

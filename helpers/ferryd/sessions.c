@@ -115,7 +115,7 @@ static int assign_slot(struct sessions *sessions, const struct admit_session *pe
 }
 
 bool sessions_accept(struct sessions *sessions, int listen_fd, const struct serve_opts *opts,
-		     bool (*is_cluster_address)(void *arg, const char *address), void *arg)
+		     const struct catalog *catalog)
 {
 	struct sockaddr_storage from = { .ss_family = AF_UNSPEC };
 	socklen_t len = sizeof from;
@@ -134,7 +134,7 @@ bool sessions_accept(struct sessions *sessions, int listen_fd, const struct serv
 	 * ports. The port is at the same offset for IPv4 and IPv6.
 	 */
 	peer.cluster = ntohs(((struct sockaddr_in *)&from)->sin_port) < IPPORT_RESERVED &&
-		       is_cluster_address(arg, address);
+		       catalog_has_address(catalog, address);
 	slot = assign_slot(sessions, &peer);
 	if (slot < 0)
 		return true;

@@ -8,6 +8,7 @@
 #include <sys/types.h>
 
 #include "helpers/ferryd/admit.h"
+#include "lib/catalog/catalog.h"
 #include "lib/transfer/serve.h"
 #include "lib/util/error.h"
 
@@ -29,10 +30,10 @@ void sessions_close(struct sessions *sessions);
 
 /*
  * Accept one connection, and fork a session for it if admit() allows. Returns false if no
- * connection could be accepted.
+ * connection could be accepted. CATALOG has the addresses of the cluster's nodes.
  */
 bool sessions_accept(struct sessions *sessions, int listen_fd, const struct serve_opts *opts,
-		     bool (*is_cluster_address)(void *arg, const char *address), void *arg);
+		     const struct catalog *catalog);
 
 /* Release the slot of a reaped child. Returns false if PID was not a session. */
 bool sessions_child_exited(struct sessions *sessions, pid_t pid, int status);

@@ -36,11 +36,10 @@ struct expiry {
 	uint64_t epoch;
 };
 
-/* Input and result of the scan process, in shared memory. */
+/* The result of the scan process, in shared memory. */
 struct scan {
-	bool prune, done, partial;
-	size_t n_expiries, n;
-	struct expiry expiries[EXPIRIES_MAX];
+	bool done, partial;
+	size_t n;
 	struct ferry_error error;
 	struct catalog_entry entries[CATALOG_MEMBER_ENTRIES];
 };
@@ -74,11 +73,12 @@ static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid
 	/* Use the same mode as when saving a checkpoint. */
 	for (const char *const *dir = stores->opts->stores; *dir; dir++)
 		io_make_dirs(*dir, 0700);
-	if (scan->prune)
+	if (stores->prune)
 		transfer_prune(stores->opts, PRUNE_AGE_MS, &scan->error);
-	for (size_t i = 0; i < scan->n_expiries; i++)
-		catalog_expire_local(stores->opts->stores, scan->expiries[i].domain,
-				     scan->expiries[i].uuid, scan->expiries[i].epoch, &scan->error);
+	for (size_t i = 0; i < stores->n_expiries; i++)
+		catalog_expire_local(stores->opts->stores, stores->expiries[i].domain,
+				     stores->expiries[i].uuid, stores->expiries[i].epoch,
+				     &scan->error);
 	scan->partial = catalog_list_local(stores->opts->stores, scan->entries,
 					   CATALOG_MEMBER_ENTRIES, &scan->n, &scan->error) < 0;
 	scan->done = true;
@@ -108,10 +108,6 @@ static void start_scan(void *arg)
 		return;
 	}
 	stores->rescan = false;
-	stores->scan->prune = stores->prune;
-	stores->scan->n_expiries = stores->n_expiries;
-	memcpy(stores->scan->expiries, stores->expiries,
-	       stores->n_expiries * sizeof *stores->expiries);
 	stores->scan->n = 0;
 	stores->scan->done = false;
 	error_clear(&stores->scan->error);

@@ -44,9 +44,12 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	static struct catalog_location found[128];
 	json_auto struct json_object *reply = NULL;
 	size_t n = 0;
-	int r = ferryd_locate(params->domain, cli_deadline(cli), &reply, err);
+	struct json_object *request = ferryd_request_new("who");
+	int r;
 
 	(void)ret_code;
+	json_add_string(request, "domain", params->domain);
+	r = ferryd_request(request, cli_deadline(cli), &reply, err);
 	if (r < 0)
 		return r;
 	r = catalog_locations_read(reply, found, sizeof found / sizeof *found, &n, err);
@@ -70,11 +73,20 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	const struct xfer_params *params = cli_params(cli);
+	struct json_object *request = ferryd_request_new("expire");
+	json_auto struct json_object *reply = NULL;
 	uint64_t members = 0;
-	int r = ferryd_expire(params->domain, params->uuid ? params->uuid : "", params->epoch,
-			      cli_deadline(cli), &members, err);
+	int r;
 
 	(void)ret_code;
+	json_add_string(request, "domain", params->domain);
+	json_add_u64(request, "epoch", params->epoch);
+	if (params->uuid)
+		json_add_string(request, "uuid", params->uuid);
+	r = ferryd_request(request, cli_deadline(cli), &reply, err);
+	if (r < 0)
+		return r;
+	r = json_read_u64(reply, "members", UINT32_MAX, &members, err);
 	if (r < 0)
 		return r;
 	cli_answer(cli, "members", json_object_new_uint64(members));
@@ -93,8 +105,7 @@ int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	int r;
 
 	(void)ret_code;
-	if (request)
-		json_add_string(request, "name", name);
+	json_add_string(request, "name", name);
 	r = ferryd_request(request, cli_deadline(cli), &obj, err);
 	if (r < 0)
 		return r;

@@ -56,7 +56,7 @@ struct catalog_message {
 
 	/* CATALOG_ANNOUNCE */
 	char node[NAME_SIZE], address[ADDRESS_SIZE];
-	uint16_t port;
+	unsigned int port;
 	bool first, partial;
 	struct catalog_sources sources;
 	size_t n;
@@ -78,6 +78,10 @@ struct json_object;
 int catalog_entry_from_json(struct json_object *obj, struct catalog_entry *entry,
 			    struct ferry_error *err);
 
+/* Parse the members of a "forget" message, which the request "expire" has too. -EINVAL. */
+int catalog_expiry_from_json(struct json_object *obj, struct catalog_message *msg,
+			     struct ferry_error *err);
+
 /* Add the members of ENTRY to OBJ. */
 void catalog_entry_to_json(const struct catalog_entry *entry, struct json_object *obj);
 
@@ -95,7 +99,7 @@ int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_
 struct catalog_member {
 	uint32_t nodeid, pid;
 	char node[NAME_SIZE], address[ADDRESS_SIZE]; /* "" until its first announcement */
-	uint16_t port;
+	unsigned int port;
 	bool partial;
 	struct catalog_sources sources;
 	size_t n;

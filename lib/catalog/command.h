@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * ferryd_locate() and ferryd_expire() (lib/catalog/ipc.h) by running ferry-xfer(8), so that
+ * The requests "who" and "expire" (lib/catalog/ipc.h) by running ferry-xfer(8), so that
  * ferry-vm need not load the IPC libraries for every monitor. Both return -ENOTCONN if ferry-xfer
  * fails, for example because ferryd is not running.
  */

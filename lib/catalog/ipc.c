@@ -14,59 +14,55 @@
 
 #define CLIENTS_MAX 16 /* each client costs buffers */
 
-struct ferryd_ipc {
+static struct {
+	qb_loop_t *loop;
 	qb_ipcs_service_t *service;
 	ferryd_request_fn fn;
 	void *arg;
 	int clients;
-};
-
-static qb_loop_t *ipc_loop;
+} server;
 
 static int32_t add_job(enum qb_loop_priority priority, void *data, qb_loop_job_dispatch_fn fn)
 {
-	return qb_loop_job_add(ipc_loop, priority, data, fn);
+	return qb_loop_job_add(server.loop, priority, data, fn);
 }
 
 static int32_t add_fd(enum qb_loop_priority priority, int32_t fd, int32_t events, void *data,
 		      qb_ipcs_dispatch_fn_t fn)
 {
-	return qb_loop_poll_add(ipc_loop, priority, fd, events, data, fn);
+	return qb_loop_poll_add(server.loop, priority, fd, events, data, fn);
 }
 
 static int32_t mod_fd(enum qb_loop_priority priority, int32_t fd, int32_t events, void *data,
 		      qb_ipcs_dispatch_fn_t fn)
 {
-	return qb_loop_poll_mod(ipc_loop, priority, fd, events, data, fn);
+	return qb_loop_poll_mod(server.loop, priority, fd, events, data, fn);
 }
 
 static int32_t del_fd(int32_t fd)
 {
-	return qb_loop_poll_del(ipc_loop, fd);
+	return qb_loop_poll_del(server.loop, fd);
 }
 
 static int32_t on_accept(qb_ipcs_connection_t *conn, uid_t uid, gid_t gid)
 {
-	const struct ferryd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
-
+	(void)conn;
 	(void)gid;
 	if (uid != 0 && uid != geteuid())
 		return -EACCES;
-	return ipc->clients < CLIENTS_MAX ? 0 : -EAGAIN;
+	return server.clients < CLIENTS_MAX ? 0 : -EAGAIN;
 }
 
 static void on_created(qb_ipcs_connection_t *conn)
 {
-	struct ferryd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
-
-	ipc->clients++;
+	(void)conn;
+	server.clients++;
 }
 
 static int32_t on_closed(qb_ipcs_connection_t *conn)
 {
-	struct ferryd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
-
-	ipc->clients--;
+	(void)conn;
+	server.clients--;
 	return 0;
 }
 
@@ -75,28 +71,17 @@ static void on_destroyed(qb_ipcs_connection_t *conn)
 	(void)conn;
 }
 
-static bool op_valid(const char *op)
-{
-	return strlen(op) < 16;
-}
-
-struct json_object *ferryd_error_reply(const char *message)
-{
-	struct json_object *reply = json_object_new_object();
-
-	json_add_string(reply, "error", message);
-	return reply;
-}
-
-static struct json_object *dispatch(const struct ferryd_ipc *ipc, const char *text, size_t len)
+static struct json_object *dispatch(const char *text, size_t len)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 	json_auto struct json_object *request = json_read_object(text, len, &err);
+	struct json_object *reply = json_object_new_object();
 	char op[16];
 
-	if (!request || json_read_string(request, "op", op_valid, op, sizeof op, &err) < 0)
-		return ferryd_error_reply(err.text);
-	return ipc->fn(ipc->arg, op, request);
+	if (!request || json_read_string(request, "op", NULL, op, sizeof op, &err) < 0 ||
+	    server.fn(server.arg, op, request, reply, &err) < 0)
+		json_add_string(reply, "error", err.text);
+	return reply;
 }
 
 static void send_reply(qb_ipcs_connection_t *conn, struct json_object *reply)
@@ -119,51 +104,41 @@ static void send_reply(qb_ipcs_connection_t *conn, struct json_object *reply)
 
 static int32_t on_request(qb_ipcs_connection_t *conn, void *data, size_t size)
 {
-	const struct ferryd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
 	const struct qb_ipc_request_header *header = data;
 	json_auto struct json_object *reply = NULL;
 
 	if (size < sizeof *header || header->size < (int32_t)sizeof *header ||
 	    (size_t)header->size > size)
 		return -EINVAL;
-	reply = dispatch(ipc, (const char *)(header + 1), (size_t)header->size - sizeof *header);
+	reply = dispatch((const char *)(header + 1), (size_t)header->size - sizeof *header);
 	send_reply(conn, reply);
 	return 0;
 }
 
-int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferryd_ipc **ret_ipc,
-		    struct ferry_error *err)
+int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferry_error *err)
 {
 	static struct qb_ipcs_service_handlers handlers = { on_accept, on_created, on_request,
 							    on_closed, on_destroyed };
 	static struct qb_ipcs_poll_handlers poll_handlers = { add_job, add_fd, mod_fd, del_fd };
-	struct ferryd_ipc *ipc = g_new0(struct ferryd_ipc, 1);
 	int r;
 
-	ipc->fn = fn;
-	ipc->arg = arg;
-	ipc_loop = loop;
-	ipc->service = qb_ipcs_create(FERRYD_IPC_NAME, 0, QB_IPC_NATIVE, &handlers);
-	if (!ipc->service) {
-		g_free(ipc);
+	server.fn = fn;
+	server.arg = arg;
+	server.loop = loop;
+	server.service = qb_ipcs_create(FERRYD_IPC_NAME, 0, QB_IPC_NATIVE, &handlers);
+	if (!server.service)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate IPC service");
-	}
-	qb_ipcs_service_context_set(ipc->service, ipc);
-	qb_ipcs_poll_handlers_set(ipc->service, &poll_handlers);
-	qb_ipcs_enforce_buffer_size(ipc->service, FERRYD_IPC_MAX);
-	r = qb_ipcs_run(ipc->service); /* frees the service if it fails */
+	qb_ipcs_poll_handlers_set(server.service, &poll_handlers);
+	qb_ipcs_enforce_buffer_size(server.service, FERRYD_IPC_MAX);
+	r = qb_ipcs_run(server.service); /* frees the service if it fails */
 	if (r < 0) {
-		g_free(ipc);
+		server.service = NULL;
 		return error_errno(err, -r, "cannot start IPC service \"" FERRYD_IPC_NAME "\"");
 	}
-	*ret_ipc = ipc;
 	return 0;
 }
 
-void ferryd_ipc_close(struct ferryd_ipc *ipc)
+void ferryd_ipc_close(void)
 {
-	if (!ipc)
-		return;
-	qb_ipcs_destroy(ipc->service);
-	g_free(ipc);
+	g_clear_pointer(&server.service, qb_ipcs_destroy);
 }

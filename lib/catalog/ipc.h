@@ -28,21 +28,15 @@
 
 /* Server */
 
-/* Returns the reply, which the server frees, or NULL if out of memory. Must not block. */
-typedef struct json_object *(*ferryd_request_fn)(void *arg, const char *op,
-						 struct json_object *request);
+/* Add the result to the empty object REPLY, or fill ERR and return -errno. Must not block. */
+typedef int (*ferryd_request_fn)(void *arg, const char *op, struct json_object *request,
+				 struct json_object *reply, struct ferry_error *err);
 
-struct ferryd_ipc;
+/* There is one server per process, because libqb's poll handlers have no context argument. */
+int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferry_error *err);
 
-/* At most one per process, because libqb's poll handlers have no context argument. */
-int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferryd_ipc **ret_ipc,
-		    struct ferry_error *err);
-
-/* Accepts NULL. */
-void ferryd_ipc_close(struct ferryd_ipc *ipc);
-
-/* Create the reply to a failed request. */
-struct json_object *ferryd_error_reply(const char *message);
+/* Stop the server, if it runs. */
+void ferryd_ipc_close(void);
 
 /* Client */
 
@@ -55,14 +49,3 @@ struct json_object *ferryd_request_new(const char *op);
  */
 int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
 		   struct json_object **ret_reply, struct ferry_error *err);
-
-/* The request "who". The caller frees *RET_REPLY. */
-int ferryd_locate(const char *domain, struct ferry_deadline deadline,
-		  struct json_object **ret_reply, struct ferry_error *err);
-
-/*
- * Have all members delete DOMAIN's checkpoints up to and including EPOCH. *RET_MEMBERS is the
- * number of members notified. UUID is as for store_expire().
- */
-int ferryd_expire(const char *domain, const char *uuid, uint64_t epoch,
-		  struct ferry_deadline deadline, uint64_t *ret_members, struct ferry_error *err);

@@ -93,33 +93,3 @@ struct json_object *ferryd_request_new(const char *op)
 	json_add_string(request, "op", op);
 	return request;
 }
-
-static struct json_object *domain_request_new(const char *op, const char *domain)
-{
-	struct json_object *request = ferryd_request_new(op);
-
-	json_add_string(request, "domain", domain);
-	return request;
-}
-
-int ferryd_locate(const char *domain, struct ferry_deadline deadline,
-		  struct json_object **ret_reply, struct ferry_error *err)
-{
-	return ferryd_request(domain_request_new("who", domain), deadline, ret_reply, err);
-}
-
-int ferryd_expire(const char *domain, const char *uuid, uint64_t epoch,
-		  struct ferry_deadline deadline, uint64_t *ret_members, struct ferry_error *err)
-{
-	struct json_object *request = domain_request_new("expire", domain);
-	json_auto struct json_object *reply = NULL;
-	int r;
-
-	json_add_u64(request, "epoch", epoch);
-	if (uuid[0])
-		json_add_string(request, "uuid", uuid);
-	r = ferryd_request(request, deadline, &reply, err);
-	if (r < 0)
-		return r;
-	return json_read_u64(reply, "members", UINT32_MAX, ret_members, err);
-}

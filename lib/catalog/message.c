@@ -31,6 +31,15 @@ static const struct json_field entry_fields[] = {
 	{ 0 },
 };
 
+static const struct json_field announce_fields[] = {
+	{ "node", JSON_MEMBER(catalog_message, node), .valid = name_valid },
+	{ "address", JSON_MEMBER(catalog_message, address), .valid = address_valid },
+	{ "port", JSON_MEMBER(catalog_message, port), .max = UINT16_MAX },
+	{ "partial", JSON_MEMBER(catalog_message, partial), .sparse = true, .lenient = true },
+	{ "first", JSON_MEMBER(catalog_message, first) },
+	{ 0 },
+};
+
 static const struct json_field expire_fields[] = {
 	{ "domain", JSON_MEMBER(catalog_message, domain), .valid = domain_name_valid },
 	{ "uuid", JSON_MEMBER(catalog_message, uuid), .valid = uuid_valid, .sparse = true },
@@ -48,12 +57,7 @@ static void add_announce(struct json_object *obj, const struct catalog_message *
 	struct json_object *list;
 
 	json_add_string(obj, "kind", "holds");
-	json_add_string(obj, "node", msg->node);
-	json_add_string(obj, "address", msg->address);
-	json_add_int(obj, "port", msg->port);
-	if (msg->partial)
-		json_add_bool(obj, "partial", true);
-	json_add_bool(obj, "first", msg->first);
+	json_add_fields(obj, announce_fields, msg);
 	list = json_add_array(obj, "held");
 	for (size_t i = 0; i < msg->n; i++)
 		catalog_entry_to_json(&msg->entries[i], json_append_object(list));
@@ -127,25 +131,11 @@ static int parse_sources(struct json_object *obj, struct catalog_sources *source
 static int parse_announce(struct json_object *obj, struct catalog_message *msg,
 			  struct ferry_error *err)
 {
-	struct json_object *first, *list;
-	uint64_t port = 0;
-	int r = json_read_string(obj, "node", name_valid, msg->node, sizeof msg->node, err);
+	struct json_object *list;
+	int r = json_read_fields(obj, announce_fields, msg, err);
 
 	if (r < 0)
 		return r;
-	r = json_read_string(obj, "address", address_valid, msg->address, sizeof msg->address, err);
-	if (r < 0)
-		return r;
-	r = json_read_u64(obj, "port", UINT16_MAX, &port, err);
-	if (r < 0)
-		return r;
-	msg->port = (uint16_t)port;
-	if (!json_object_object_get_ex(obj, "first", &first) ||
-	    !json_object_is_type(first, json_type_boolean))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"first\" is missing or invalid");
-	msg->first = json_object_get_boolean(first);
-	msg->partial = json_get_bool(obj, "partial");
 	r = parse_sources(obj, &msg->sources, err);
 	if (r < 0)
 		return r;
@@ -162,6 +152,13 @@ static int parse_announce(struct json_object *obj, struct catalog_message *msg,
 			return r;
 	}
 	return 0;
+}
+
+int catalog_expiry_from_json(struct json_object *obj, struct catalog_message *msg,
+			     struct ferry_error *err)
+{
+	msg->kind = CATALOG_EXPIRE;
+	return json_read_fields(obj, expire_fields, msg, err);
 }
 
 int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_msg,
@@ -186,8 +183,7 @@ int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_
 		msg.kind = CATALOG_ANNOUNCE;
 		r = parse_announce(obj, &msg, err);
 	} else if (strcmp(kind, "forget") == 0) {
-		msg.kind = CATALOG_EXPIRE;
-		r = json_read_fields(obj, expire_fields, &msg, err);
+		r = catalog_expiry_from_json(obj, &msg, err);
 	} else {
 		r = error_set(err, OCF_ERR_GENERIC, ENOTSUP, "unknown message kind \"%s\"", kind);
 	}
