@@ -495,14 +495,14 @@ static const struct cli_verb *find_verb(const struct cli_program *program, const
 static int unknown_verb(const struct cli_program *program, const char *name,
 			struct ferry_error *err)
 {
-	char list[512] = "";
-	size_t len = 0;
+	g_autoptr(GString) list = g_string_new(NULL);
 
-	for (const struct cli_verb *verb = program->verbs; verb->name && len < sizeof list; verb++)
+	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
 		if (!(verb->flags & VERB_INTERNAL))
-			len += (size_t)snprintf(list + len, sizeof list - len, " %s", verb->name);
+			g_string_append_printf(list, " %s", verb->name);
 	return error_set(err, OCF_ERR_UNIMPLEMENTED, ENOSYS,
-			 "%s: unknown verb \"%s\"; expected one of:%s", program->name, name, list);
+			 "%s: unknown verb \"%s\"; expected one of:%s", program->name, name,
+			 list->str);
 }
 
 static int invalid_option(int opt, const char *arg, struct ferry_error *err)

@@ -2,6 +2,7 @@
 /* The watchdog, the trace sink, and fault injection at trace events. */
 #include "helpers/common/watchdog.h"
 
+#include <glib.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -135,26 +136,20 @@ void watchdog_disarm(void)
  */
 static void inject_fault(const char *program, const char *name)
 {
-	char path[256];
-	char *fault = NULL;
-	bool do_kill, do_hang, do_stop;
+	g_autofree char *path = g_strdup_printf("/run/ferry/test/%s.%s", program, name);
+	g_autofree char *fault = NULL;
 
-	snprintf(path, sizeof path, "/run/ferry/test/%s.%s", program, name);
 	if (io_read_file(path, 64, &fault, NULL) < 0)
 		return;
-	do_kill = strncmp(fault, "kill", 4) == 0;
-	do_hang = strncmp(fault, "hang", 4) == 0;
-	do_stop = strncmp(fault, "stop", 4) == 0;
-	free(fault);
 	unlink(path);
 	/* A stop works in a child process; kill its parent too. */
-	if (do_kill && strcmp(watchdog.trace.verb, "stop") == 0)
+	if (g_str_has_prefix(fault, "kill") && strcmp(watchdog.trace.verb, "stop") == 0)
 		kill(watchdog.pid, SIGKILL);
-	if (do_kill)
+	if (g_str_has_prefix(fault, "kill"))
 		kill(getpid(), SIGKILL);
-	if (do_stop)
+	if (g_str_has_prefix(fault, "stop"))
 		raise(SIGSTOP);
-	while (do_hang)
+	while (g_str_has_prefix(fault, "hang"))
 		pause();
 }
 #endif

@@ -3,9 +3,11 @@
 #include "helpers/xfer/follow.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/transfer/frame.h"
 #include "lib/util/log.h"
 
 /* Returns false after the last line. */
@@ -17,15 +19,12 @@ static bool handle_line(struct source *source, const char *line)
 		source_end(source, true);
 		return false;
 	}
-	for (const char *p = line; *p; p++) {
-		if (*p < '0' || *p > '9' || readable > UINT64_MAX / 10 - 1) {
-			log_warning("--follow: invalid input \"%.40s\"; expected a byte count or "
-				    "\"end\" on each line",
-				    line);
-			source_end(source, false);
-			return false;
-		}
-		readable = readable * 10 + (uint64_t)(*p - '0');
+	if (!g_ascii_string_to_unsigned(line, 10, 0, FRAME_SIZE_UNKNOWN - 1, &readable, NULL)) {
+		log_warning("--follow: invalid input \"%.40s\"; expected a byte count or "
+			    "\"end\" on each line",
+			    line);
+		source_end(source, false);
+		return false;
 	}
 	source_grow(source, readable);
 	return true;
