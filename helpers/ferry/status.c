@@ -255,13 +255,15 @@ static size_t show_jobs(const struct cli *cli, const struct view *view, const ch
 	for (unsigned int i = 0; i < entries->len; i++) {
 		const struct job_entry *entry = &g_array_index(entries, struct job_entry, i);
 		const struct view_node *node = view_find_node(view, entry->node);
-		enum job_state state = JOB_UNREACHABLE;
+		enum job_state state;
 		struct json_object *job;
 
 		if (domain && !g_str_equal(entry->domain, domain))
 			continue;
 		if (!node || (node->online && !node->silent))
 			state = job_get_state(entry, view->self, deadline_never());
+		else
+			state = job_infer_state(entry, deadline_never());
 		if (state == JOB_STALE)
 			continue;
 		job = job_describe(entry, state);

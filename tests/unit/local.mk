@@ -301,8 +301,9 @@ tests_unit_admin_job_test_job_LDFLAGS = $(call wrap, \
 	statefile_exists statefile_read statefile_read_json statefile_remove statefile_write \
 	statefile_write_json)
 tests_unit_admin_job_test_lock_LDFLAGS = $(call wrap, \
-	node_call pacemaker_create pacemaker_is_stopped pacemaker_local_node pacemaker_query \
-	pacemaker_remove pacemaker_replace statefile_exists statefile_is_locked statefile_lock)
+	cluster_get_membership node_call pacemaker_create pacemaker_is_stopped \
+	pacemaker_local_node pacemaker_query pacemaker_remove pacemaker_replace statefile_exists \
+	statefile_is_locked statefile_lock)
 tests_unit_admin_convert_test_faults_LDFLAGS = $(call wrap, \
 	attach_drbd await_connection await_replica blockdev_written check_replica_complete \
 	cluster_get_overlay_note convert_plan_images drbd_get_state drbd_load_module drbd_up \

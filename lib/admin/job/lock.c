@@ -7,6 +7,7 @@
 
 #include "lib/admin/cib/manage.h"
 #include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
@@ -178,6 +179,18 @@ static int run_state(struct json_object *args, struct json_object *reply,
 
 const struct node_op job_op_state = { "job-state", run_state };
 
+enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadline deadline)
+{
+	struct cluster_membership members;
+
+	if (entry->kind == JOB_UNKNOWN || kinds[entry->kind].journal ||
+	    cluster_get_membership(deadline_min(deadline, ANSWER_TIMEOUT_MS), &members, NULL) < 0)
+		return JOB_UNREACHABLE;
+	if (members.quorate && !cluster_has_node(&members, entry->node))
+		return JOB_STALE;
+	return JOB_UNREACHABLE;
+}
+
 enum job_state job_get_state(const struct job_entry *entry, const char *self,
 			     struct ferry_deadline deadline)
 {
@@ -189,7 +202,7 @@ enum job_state job_get_state(const struct job_entry *entry, const char *self,
 	json_add_string(args, "command", kinds[entry->kind].command);
 	if (node_call(entry->node, &job_op_state, args, deadline_min(deadline, ANSWER_TIMEOUT_MS),
 		      &reply, NULL) < 0)
-		return JOB_UNREACHABLE;
+		return job_infer_state(entry, deadline);
 	for (enum job_state state = 0; state < JOB_UNREACHABLE; state++)
 		if (g_str_equal(json_get_string(reply, "state"), state_names[state]))
 			return state;

@@ -102,5 +102,11 @@ enum job_state job_get_state(const struct job_entry *entry, const char *self,
 			     struct ferry_deadline deadline);
 extern const struct node_op job_op_state;
 
+/*
+ * The state of a job whose node does not answer. A job without a journal is stale once that node
+ * has left a quorate cluster: it cannot change the CIB, and has left nothing there to finish.
+ */
+enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadline deadline);
+
 /* The members domain, command, node, state, finish and message. The caller releases the result. */
 struct json_object *job_describe(const struct job_entry *entry, enum job_state state);

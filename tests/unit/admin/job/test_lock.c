@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "lib/admin/job/lock.h"
+#include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/statefile.h"
 #include "lib/util/xml.h"
@@ -23,8 +24,16 @@ static struct world {
 	GString *entry; /* in the CIB */
 	bool running, has_journal; /* on node1 */
 	bool stopped, single;
-	int query_error, write_error, ssh_error;
+	int query_error, write_error, ssh_error, members_error;
+	struct cluster_membership members;
 } world;
+
+WRAP(int, cluster_get_membership, struct ferry_deadline deadline,
+     struct cluster_membership *ret_members, struct ferry_error *err)
+{
+	*ret_members = world.members;
+	return world.members_error;
+}
 
 WRAP(bool, pacemaker_is_stopped, void)
 {
@@ -196,6 +205,29 @@ static void test_strange_entries(void **state)
 	assert_int_equal(command("node2", JOB_SAVE, false), -EINVAL);
 }
 
+static void test_node_is_down(void **state)
+{
+	const struct cluster_membership alone = { true, 1, { "node2" } };
+
+	leave_unfinished();
+	world.ssh_error = -EHOSTUNREACH;
+	world.members = alone;
+	assert_int_equal(command("node2", JOB_REMOVE, false), -EBUSY);
+	g_string_replace(world.entry, "convert", "future", 0);
+	assert_int_equal(command("node2", JOB_REMOVE, false), -EBUSY);
+
+	g_string_replace(world.entry, "future", "save", 0);
+	world.members.quorate = false;
+	assert_int_equal(command("node2", JOB_REMOVE, false), -EBUSY);
+	world.members = (struct cluster_membership){ true, 2, { "node1", "node2" } };
+	assert_int_equal(command("node2", JOB_REMOVE, false), -EBUSY);
+	world.members = alone;
+	world.members_error = -ETIMEDOUT;
+	assert_int_equal(command("node2", JOB_REMOVE, false), -EBUSY);
+	world.members_error = 0;
+	assert_int_equal(command("node2", JOB_REMOVE, false), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -206,6 +238,7 @@ int main(void)
 		cmocka_unit_test(test_lost_race),
 		cmocka_unit_test(test_no_entry_for_dry_run_or_single_host),
 		cmocka_unit_test(test_strange_entries),
+		cmocka_unit_test(test_node_is_down),
 	};
 
 	return cmocka_run_group_tests_name("lock", tests, NULL, NULL);
