@@ -362,11 +362,23 @@ int job_lock_cluster(struct job_lock *lock, enum job_kind kind, bool dry_run,
 int job_lock_take(struct job_lock *lock, const char *domain, enum job_kind kind, bool dry_run,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = job_lock_node(lock, domain, deadline_in(0), err);
 
 	if (r < 0)
 		return r;
-	return job_lock_cluster(lock, kind, dry_run, deadline, err);
+	if (kind != JOB_CONVERT_ABORT || !statefile_exists(kinds[kind].journal, domain))
+		return job_lock_cluster(lock, kind, dry_run, deadline, err);
+
+	/* An abort can do without Pacemaker: the conversion's entry keeps other nodes away. */
+	r = job_lock_cluster(lock, kind, dry_run, deadline_min(deadline, ANSWER_TIMEOUT_MS),
+			     &cause);
+	if (r == -EBUSY || r == -EINVAL)
+		return error_copy_as(err, -r, &cause);
+	if (r < 0)
+		log_warning("%s: going on without updating its lock in the CIB: %s", domain,
+			    cause.text);
+	return 0;
 }
 
 int job_lock_reclaim(struct job_lock *lock, enum job_kind kind, struct ferry_deadline deadline,

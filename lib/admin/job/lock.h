@@ -52,7 +52,10 @@ struct job_lock {
 
 #define JOB_LOCK_INIT { .fd = -1 }
 
-/* Take both parts, without waiting. A DRY_RUN is refused alike, but does not change the CIB. */
+/*
+ * Take both parts, without waiting. A DRY_RUN is refused alike, but does not change the CIB. If
+ * Pacemaker does not answer, the abort of a conversion on this node gets only the flock.
+ */
 int job_lock_take(struct job_lock *lock, const char *domain, enum job_kind kind, bool dry_run,
 		  struct ferry_deadline deadline, struct ferry_error *err);
 

@@ -228,6 +228,18 @@ static void test_node_is_down(void **state)
 	assert_int_equal(command("node2", JOB_REMOVE, false), 0);
 }
 
+static void test_abort_with_hung_pacemaker(void **state)
+{
+	leave_unfinished();
+	world.query_error = -ETIMEDOUT;
+	assert_int_equal(command("node1", JOB_CONVERT, false), -ETIMEDOUT);
+	assert_int_equal(command("node1", JOB_CONVERT_ABORT, false), 0);
+	world.query_error = 0;
+	assert_int_equal(command("node2", JOB_SAVE, false), -EBUSY);
+	world.write_error = -ESTALE;
+	assert_int_equal(command("node1", JOB_CONVERT_ABORT, false), -EBUSY);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -239,6 +251,7 @@ int main(void)
 		cmocka_unit_test(test_no_entry_for_dry_run_or_single_host),
 		cmocka_unit_test(test_strange_entries),
 		cmocka_unit_test(test_node_is_down),
+		cmocka_unit_test(test_abort_with_hung_pacemaker),
 	};
 
 	return cmocka_run_group_tests_name("lock", tests, NULL, NULL);
