@@ -552,14 +552,14 @@ static void test_job_lock(void **state)
 	assert_int_equal(pacemaker_create("nodes", "<node id='9' uname='node9'/>", DEADLINE, NULL),
 			 0);
 	assert_int_equal(job_lock_take(&killed, domain, JOB_CONVERT, false, DEADLINE, NULL), 0);
-	assert_true(CIB_HAS("//nvpair[@name='job-command'][@value='convert']"));
+	assert_true(CIB_HAS("//template[contains(@description,'command=convert,')]"));
 	close(killed.fd);
 	assert_int_equal(job_lock_take(&next, domain, JOB_SAVE, false, DEADLINE, NULL), 0);
 	/* A job deletes only its own entry. */
 	job_unlock_cluster(&killed);
-	assert_true(CIB_HAS("//nvpair[@name='job-command'][@value='save']"));
+	assert_true(CIB_HAS("//template[contains(@description,'command=save,')]"));
 	job_unlock(&next);
-	assert_false(CIB_HAS("//nvpair[@name='job-command']"));
+	assert_false(CIB_HAS("//template[starts-with(@id,'ferry-job-')]"));
 	assert_int_equal(pacemaker_remove("//node[@id='9']", DEADLINE, NULL), 0);
 }
 

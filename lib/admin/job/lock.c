@@ -74,42 +74,45 @@ static char *format_xpath(const struct job_entry *entry)
 	g_autofree char *id = format_id(entry->domain);
 
 	return g_strdup_printf("/cib/configuration/resources/template[@id='%s']"
-			       "[meta_attributes/nvpair/@value='%s']",
+			       "[contains(@description,'nonce=%s')]",
 			       id, entry->nonce);
 }
 
+/* The data is in the description, because crmsh warns about unknown meta-attributes. */
 static char *format_entry(const struct job_entry *entry)
 {
 	g_autofree char *id = format_id(entry->domain);
 	g_autofree char *domain = g_uri_escape_string(entry->domain, NULL, FALSE);
 
-	return g_strdup_printf("<template id='%1$s' class='ocf' provider='ferry' type='vm'>"
-			       "<meta_attributes id='%1$s-meta'>"
-			       "<nvpair id='%1$s-domain' name='job-domain' value='%2$s'/>"
-			       "<nvpair id='%1$s-command' name='job-command' value='%3$s'/>"
-			       "<nvpair id='%1$s-node' name='job-node' value='%4$s'/>"
-			       "<nvpair id='%1$s-nonce' name='job-nonce' value='%5$s'/>"
-			       "</meta_attributes></template>",
+	return g_strdup_printf("<template id='%s' class='ocf' provider='ferry' type='vm' "
+			       "description='domain=%s,command=%s,node=%s,nonce=%s'/>",
 			       id, domain, kinds[entry->kind].command, entry->node, entry->nonce);
+}
+
+static const char *get_field(GHashTable *fields, const char *name)
+{
+	const char *value = fields ? g_hash_table_lookup(fields, name) : NULL;
+
+	return value ? value : "";
 }
 
 /* Returns false unless TEMPLATE is a valid entry. */
 static bool parse_entry(const xmlNode *template, struct job_entry *ret_entry)
 {
-	const char *node = cib_nvpair(template, "meta_attributes", "job-node");
-	const char *nonce = cib_nvpair(template, "meta_attributes", "job-nonce");
-	g_autofree char *domain =
-		g_uri_unescape_string(cib_nvpair(template, "meta_attributes", "job-domain"), NULL);
-	g_autofree char *id = NULL;
+	g_autoptr(GHashTable) fields =
+		g_uri_parse_params(cib_attr(template, "description"), -1, ",", 0, NULL);
+	const char *domain = get_field(fields, "domain");
+	const char *node = get_field(fields, "node");
+	const char *nonce = get_field(fields, "nonce");
+	g_autofree char *id = format_id(domain);
 
-	if (!domain || !domain_name_valid(domain) || !name_valid(node) || !nonce_valid(nonce))
+	if (!domain_name_valid(domain) || !name_valid(node) || !nonce_valid(nonce))
 		return false;
 	strcpy(ret_entry->domain, domain);
 	strcpy(ret_entry->node, node);
 	strcpy(ret_entry->nonce, nonce);
-	ret_entry->kind = parse_kind(cib_nvpair(template, "meta_attributes", "job-command"));
-	id = format_id(domain);
-	return g_str_equal(cib_attr(template, "id"), id);
+	ret_entry->kind = parse_kind(get_field(fields, "command"));
+	return g_str_equal(cib_id(template), id);
 }
 
 /* Returns 1, 0 if DOMAIN has no entry, or -EINVAL. */

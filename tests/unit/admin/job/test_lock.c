@@ -199,7 +199,7 @@ static void test_strange_entries(void **state)
 {
 	leave_unfinished();
 	world.has_journal = false;
-	g_string_replace(world.entry, "'convert'", "'future'", 0);
+	g_string_replace(world.entry, "convert", "future", 0);
 	assert_int_equal(command("node2", JOB_SAVE, false), -EBUSY);
 	g_string_replace(world.entry, "node1", "-oProxyCommand=x", 0);
 	assert_int_equal(command("node2", JOB_SAVE, false), -EINVAL);
@@ -240,6 +240,12 @@ static void test_abort_with_hung_pacemaker(void **state)
 	assert_int_equal(command("node1", JOB_CONVERT_ABORT, false), -EBUSY);
 }
 
+static void test_no_attributes_for_crmsh_to_reject(void **state)
+{
+	leave_unfinished();
+	assert_null(strstr(world.entry->str, "nvpair"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -252,6 +258,7 @@ int main(void)
 		cmocka_unit_test(test_strange_entries),
 		cmocka_unit_test(test_node_is_down),
 		cmocka_unit_test(test_abort_with_hung_pacemaker),
+		cmocka_unit_test(test_no_attributes_for_crmsh_to_reject),
 	};
 
 	return cmocka_run_group_tests_name("lock", tests, NULL, NULL);
