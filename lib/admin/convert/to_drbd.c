@@ -132,11 +132,15 @@ static int add_resources(void *data, struct ferry_error *err)
 /*
  * A run that could not find out whether it had added the resources has defined the guest again.
  * Undefine it, but keep any edits. Fails if the definition has recorded a change of the disks.
+ *
+ * If the resources are MANAGED already, the guest may have run elsewhere, and its XML file may be
+ * newer than the definition. So one that has changed in any way is left to the administrator.
  */
-static int drop_late_definition(struct conversion *conv, struct local_domain *guest,
+static int drop_late_definition(struct conversion *conv, struct local_domain *guest, bool managed,
 				const struct convert_opts *opts, struct ferry_error *err)
 {
 	g_autofree char *distributed = g_strdup(conv->xml);
+	bool edited;
 	int r = local_domain_load(guest, conv->domain, err);
 
 	if (r < 0 || !guest->info.persistent)
@@ -145,10 +149,18 @@ static int drop_late_definition(struct conversion *conv, struct local_domain *gu
 	r = resource_uses_config(conv, opts, err);
 	if (r <= 0)
 		return r;
-	if (guest->info.managed_save)
+	if (guest->info.managed_save && !managed)
 		return ask_for_restore(conv, opts, err);
-	r = keep_edits(conv, guest, err);
-	if (r == 0 && !g_str_equal(conv->xml, distributed))
+	r = keep_edits(conv, guest, managed ? NULL : err);
+	edited = !g_str_equal(conv->xml, distributed);
+	if (managed && (r < 0 || edited || guest->info.managed_save)) {
+		log_warning("%s: libvirt's definition on this node has changed, and is kept; "
+			    "compare it with %s, and then run: virsh undefine --keep-nvram "
+			    "--keep-tpm '%s'",
+			    conv->domain, conv->config, conv->domain);
+		return 0;
+	}
+	if (edited)
 		r = distribute_xml(conv, opts, err);
 	if (r < 0)
 		return r;
@@ -178,22 +190,21 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 		r = drbd_agent_start(&disk, err);
 	if (r < 0)
 		return r;
-	if (managed)
-		return convert_set_managed(conv, true, opts->deadline, err);
-	if (state.exists && state.role == DRBD_PRIMARY) {
+	if (!managed && state.exists && state.role == DRBD_PRIMARY) {
 		r = resources_await_probes(conv->instance, opts->deadline, err);
 		if (r < 0)
 			return r;
 	}
 	/* A peer that was lost without that policy believes itself UpToDate until it connects. */
-	r = await_connection(conv, opts->deadline, &state, err);
+	if (!managed)
+		r = await_connection(conv, opts->deadline, &state, err);
 	if (r < 0)
 		return error_wrap(err, r,
 				  "a peer may be outdated (if DRBD is down there: drbdadm up %s; "
 				  "if it is lost for good: crm resource manage, for the guest, "
 				  "gate and disk)",
 				  conv->resource);
-	r = drop_late_definition(conv, &job->guest, opts, err);
+	r = drop_late_definition(conv, &job->guest, managed, opts, err);
 	if (r < 0)
 		return r;
 	return convert_set_managed(conv, true, opts->deadline, err);

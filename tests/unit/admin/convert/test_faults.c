@@ -269,6 +269,24 @@ static void test_late_definition_is_needed(void **state)
 	assert_true(world.defined[0] == GATE && world.managed);
 }
 
+static void test_managed_by_hand(void **state)
+{
+	plan(0);
+	run_unanswered(true);
+	world.managed = true;
+	finish(0, false, false);
+
+	/* A definition with other disks is kept. */
+	plan(0);
+	run_unanswered(true);
+	world.managed = true;
+	end_qemu();
+	world.defined[0] = IMAGE;
+	world.data[IMAGE][0] = world.latest;
+	assert_int_equal(run_unanswered(false), 0);
+	assert_int_equal(world.defined[0], IMAGE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -278,6 +296,7 @@ int main(void)
 		cmocka_unit_test_teardown(test_killed_abort, show_situation),
 		cmocka_unit_test(test_lost_reply),
 		cmocka_unit_test(test_late_definition_is_needed),
+		cmocka_unit_test(test_managed_by_hand),
 	};
 
 	return cmocka_run_group_tests_name("faults", tests, NULL, NULL);
