@@ -69,23 +69,20 @@ static int adopt(const struct cli *cli, const struct ferry_options *options,
 		return r;
 	if (adoption->guest->kind == GUEST_VIRTUALDOMAIN) {
 		r = plan_and_confirm(cli, options, adoption, err);
-		if (r < 0 || options->dry_run)
-			return r;
-		r = adoption_begin(adoption, err);
 		if (r < 0)
 			return r;
-	} else if (adoption_is_unfinished(adoption->guest)) {
+	} else if (adoption->in_maintenance) {
 		say(cli, "%s the adoption of %s.\n",
 		    options->dry_run ? "Would finish" : "Finishing", name);
 	} else {
 		say(cli, "%s is one of Ferry's guests already.\n", name);
 		return 0;
 	}
-	r = adoption_finish(adoption, err);
-	if (r < 0)
+	r = adoption_run(adoption, err);
+	if (r < 0 && adoption->in_maintenance)
 		log_warning("%s is left in maintenance; fix the cause, and run this command again",
 			    name);
-	else if (!options->dry_run)
+	if (r == 0 && !options->dry_run)
 		say(cli, "%s is managed by Ferry. Next: ferry check %s\n", name, name);
 	return r;
 }

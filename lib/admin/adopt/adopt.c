@@ -61,6 +61,9 @@ static int load(struct adoption *adoption, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	adoption->guest = adoption->view.guests->pdata[0];
+	adoption->in_maintenance = adoption->guest->kind != GUEST_VIRTUALDOMAIN &&
+				   adoption_is_unfinished(adoption->guest);
+	adoption->gated = adoption->guest->gate[0];
 	state_get(&adoption->view, adoption->guest, &adoption->state);
 	home = adoption->state.node[0] ? adoption->state.node : find_primary(adoption);
 
@@ -92,8 +95,7 @@ int adoption_open(struct adoption *adoption, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	if (adoption->guest->kind != GUEST_VIRTUALDOMAIN &&
-	    !adoption_is_unfinished(adoption->guest))
+	if (adoption->guest->kind != GUEST_VIRTUALDOMAIN && !adoption->in_maintenance)
 		return 0;
 	/* The name is unknown if no node can read the domain XML, which the plan will report. */
 	name = adoption->state.name[0] ? adoption->state.name : adoption->guest->id;
@@ -199,8 +201,9 @@ static int find_disk_nodes(struct adoption *adoption, struct ferry_error *err)
 	return 0;
 }
 
-static int reserve_space(struct adoption *adoption, struct ferry_error *err)
+static int reserve_space(void *data, struct ferry_error *err)
 {
+	struct adoption *adoption = data;
 	int r = call_all(adoption, &adopt_op_extend, err);
 
 	g_clear_pointer(&adoption->reservation, json_object_put);
@@ -550,16 +553,26 @@ static int check_not_saved(const struct adoption *adoption, struct ferry_error *
 	return check_state(view.guests->pdata[0], &state, err);
 }
 
-int adoption_begin(struct adoption *adoption, struct ferry_error *err)
+static int is_in_maintenance(const void *data, struct ferry_error *err G_GNUC_UNUSED)
 {
-	int r;
+	const struct adoption *adoption = data;
 
-	if (adoption->gated) {
-		r = reserve_space(adoption, err);
-		if (r < 0)
-			return r;
-	}
-	r = resources_await_idle(adoption->deadline, err);
+	return adoption->in_maintenance;
+}
+
+/* Once the CIB has been changed, switch_to_gate() decides whether more space is needed. */
+static int needs_no_space(const void *data, struct ferry_error *err G_GNUC_UNUSED)
+{
+	const struct adoption *adoption = data;
+
+	return !adoption->gated || adoption->in_maintenance;
+}
+
+static int change_agents(void *data, struct ferry_error *err)
+{
+	struct adoption *adoption = data;
+	int r = resources_await_idle(adoption->deadline, err);
+
 	if (r < 0)
 		return r;
 	r = check_not_saved(adoption, err);
@@ -568,14 +581,16 @@ int adoption_begin(struct adoption *adoption, struct ferry_error *err)
 	r = replace_configuration(adoption, err);
 	if (r < 0)
 		return r;
+	adoption->in_maintenance = true;
 	trace_event("configured", "%s", adoption->guest->id);
 	return 0;
 }
 
 /* The steps that run while the resources are in maintenance */
 
-static int reload(struct adoption *adoption, struct ferry_error *err)
+static int reload(void *data, struct ferry_error *err)
 {
+	struct adoption *adoption = data;
 	int r = resources_await_idle(adoption->deadline, err);
 
 	if (r < 0)
@@ -723,6 +738,11 @@ static int end_maintenance(void *data, struct ferry_error *err)
 }
 
 static const struct job_step steps[] = {
+	{ "reserve", "enlarge volume 0 for the owner record", .verify = needs_no_space,
+	  .run = reserve_space },
+	{ "configure", "change the agents, and begin the maintenance", .verify = is_in_maintenance,
+	  .run = change_agents },
+	{ "wait", "wait until the cluster is idle", .run = reload },
 	{ "configure-drbd", "adapt DRBD's configuration on all nodes", .verify = needs_no_gate,
 	  .run = configure_drbd },
 	{ "distribute-xml", "write the domain XML on all nodes", .verify = needs_no_gate,
@@ -734,20 +754,13 @@ static const struct job_step steps[] = {
 	{ 0 },
 };
 
-int adoption_finish(struct adoption *adoption, struct ferry_error *err)
+int adoption_run(struct adoption *adoption, struct ferry_error *err)
 {
 	const struct job job = { .steps = steps,
 				 .data = adoption,
 				 .announce = adoption->announce,
 				 .arg = adoption->arg };
-	int r;
 
-	if (!adoption->dry_run) {
-		r = reload(adoption, err);
-		if (r < 0)
-			return r;
-	}
-	adoption->gated = adoption->guest->gate[0];
 	if (adoption->dry_run)
 		return job_dry_run(&job, err);
 	return job_run(&job, err);

@@ -23,6 +23,7 @@ struct adoption {
 	/* Set by adoption_open() */
 	struct view view;
 	const struct managed_guest *guest;
+	bool in_maintenance; /* the guest has Ferry's agents, but its adoption is unfinished */
 
 	/* Set by adoption_plan(), even if it fails: a line for each change and each lost setting */
 	GPtrArray *changes, *lost;
@@ -49,8 +50,5 @@ int adoption_open(struct adoption *adoption, struct ferry_error *err);
 /* Check a VirtualDomain, and plan its adoption with the extra PARAMS (NAME=VALUE, then NULL). */
 int adoption_plan(struct adoption *adoption, char *const *params, struct ferry_error *err);
 
-/* Carry out the plan up to the change of the CIB, which puts the resources into maintenance. */
-int adoption_begin(struct adoption *adoption, struct ferry_error *err);
-
-/* Run the remaining steps, or in a dry run only announce them. This can be repeated. */
-int adoption_finish(struct adoption *adoption, struct ferry_error *err);
+/* Carry out the plan, or finish an adoption that is in maintenance. A dry run only announces. */
+int adoption_run(struct adoption *adoption, struct ferry_error *err);
