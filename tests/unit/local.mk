@@ -279,6 +279,7 @@ UNIT_TESTS += \
 	tests/unit/vm/guest/test_sharing
 
 UNIT_TESTS += \
+	tests/unit/admin/adopt/test_adopt \
 	tests/unit/admin/adopt/test_cib_edit \
 	tests/unit/admin/cib/test_inventory \
 	tests/unit/admin/cib/test_layout \
@@ -286,6 +287,10 @@ UNIT_TESTS += \
 	tests/unit/admin/move/test_recover \
 	tests/unit/admin/status/test_state \
 	tests/unit/admin/status/test_timeline
+tests_unit_admin_adopt_test_adopt_LDFLAGS = $(call wrap, \
+	agent_validate cluster_node_attribute history_prune job_lock_take pacemaker_query \
+	pacemaker_remove pacemaker_replace_configuration preflight_require_connection \
+	resources_await_idle resources_refresh state_get state_report view_call view_load)
 tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all cluster_is_idle \
 	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \

@@ -32,7 +32,6 @@ void adoption_clear(struct adoption *adoption)
 	g_clear_pointer(&adoption->params, g_ptr_array_unref);
 	g_clear_pointer(&adoption->changes, g_ptr_array_unref);
 	g_clear_pointer(&adoption->lost, g_ptr_array_unref);
-	g_free(adoption->configuration);
 	g_strfreev(adoption->disk_nodes);
 	state_clear(&adoption->state);
 	view_clear(&adoption->view);
@@ -90,6 +89,7 @@ static int load(struct adoption *adoption, struct ferry_error *err)
 
 int adoption_open(struct adoption *adoption, struct ferry_error *err)
 {
+	xml_autodoc xmlDoc *cib = NULL;
 	const char *name;
 	int r = load(adoption, err);
 
@@ -103,7 +103,10 @@ int adoption_open(struct adoption *adoption, struct ferry_error *err)
 			  err);
 	if (r < 0 || adoption->dry_run)
 		return r;
-	/* The plan replaces the whole configuration, so it must be based on one with the lock. */
+	r = pacemaker_query(NULL, NULL, adoption->deadline, &cib, err);
+	if (r < 0 || job_same_configuration(cib, adoption->view.cib))
+		return r;
+	/* Another job may have changed the guest before this one got the lock. */
 	return load(adoption, err);
 }
 
@@ -416,12 +419,14 @@ static int check_params(const struct adoption *adoption, struct ferry_error *err
 	return error_wrap(err, r, "run ferry setup, or give a migration_transport with --params");
 }
 
-/* Make ADOPTION->configuration from a copy of the CIB's, and list the changes. */
-static int edit_configuration(struct adoption *adoption, struct ferry_error *err)
+/* Edit a copy of CIB's <configuration>, and list the changes. The caller frees *RET_XML. */
+static int edit_configuration(struct adoption *adoption, xmlDoc *cib, char **ret_xml,
+			      struct ferry_error *err)
 {
 	const char *xml = json_get_string(adoption->home, "xml");
 	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
-	xmlNode *root = xmlDocCopyNode((xmlNode *)adoption->view.configuration, doc, 1);
+	xmlNode *root =
+		xmlDocCopyNode(xml_child(xmlDocGetRootElement(cib), "configuration"), doc, 1);
 	g_autoptr(GPtrArray) guests = NULL, banned = g_ptr_array_new();
 	g_autofree struct domxml *def = NULL;
 	struct layout layout = { .storage = adoption->gated ? LAYOUT_SINGLE_PRIMARY : LAYOUT_SHARED,
@@ -442,6 +447,7 @@ static int edit_configuration(struct adoption *adoption, struct ferry_error *err
 	layout.domain = def->name;
 	layout.memory_mib = def->memory_mib;
 
+	g_ptr_array_set_size(adoption->changes, 0);
 	guests = inventory_list(root);
 	for (unsigned int i = 0; i < guests->len; i++)
 		if (strcmp(((const struct managed_guest *)guests->pdata[i])->id,
@@ -449,7 +455,7 @@ static int edit_configuration(struct adoption *adoption, struct ferry_error *err
 			adoption_edit(root, guests->pdata[i], &layout, adoption->changes);
 			break;
 		}
-	return xml_print(doc, &adoption->configuration, err);
+	return xml_print(doc, ret_xml, err);
 }
 
 static void list_node_changes(const struct adoption *adoption)
@@ -477,6 +483,7 @@ static void list_node_changes(const struct adoption *adoption)
 
 int adoption_plan(struct adoption *adoption, char *const *params, struct ferry_error *err)
 {
+	g_autofree char *xml = NULL;
 	int r;
 
 	adoption->changes = g_ptr_array_new_with_free_func(g_free);
@@ -497,7 +504,7 @@ int adoption_plan(struct adoption *adoption, char *const *params, struct ferry_e
 	r = check_params(adoption, err);
 	if (r < 0)
 		return r;
-	r = edit_configuration(adoption, err);
+	r = edit_configuration(adoption, adoption->view.cib, &xml, err);
 	if (r < 0)
 		return r;
 	list_node_changes(adoption);
@@ -507,25 +514,26 @@ int adoption_plan(struct adoption *adoption, char *const *params, struct ferry_e
 /* The change of the CIB */
 
 /*
- * Install the planned configuration. Returns -ESTALE if the CIB's has changed since the plan was
- * made, which may be minutes ago, because the replacement would undo that change.
+ * Make the planned changes to the current CIB. Returns -ESTALE if more than locks have changed in
+ * its configuration since the plan was checked and confirmed, which may be minutes ago.
  */
-static int replace_configuration(const struct adoption *adoption, struct ferry_error *err)
+static int replace_configuration(struct adoption *adoption, struct ferry_error *err)
 {
-	const char *planned = cib_attr(xmlDocGetRootElement(adoption->view.cib), "epoch");
-
 	for (;;) {
 		xml_autodoc xmlDoc *cib = NULL;
+		g_autofree char *xml = NULL;
 		int r = pacemaker_query(NULL, NULL, adoption->deadline, &cib, err);
 
 		if (r < 0)
 			return r;
-		if (!cib || strcmp(cib_attr(xmlDocGetRootElement(cib), "epoch"), planned) != 0)
+		if (!job_same_configuration(cib, adoption->view.cib))
 			return error_set(err, OCF_ERR_GENERIC, ESTALE,
 					 "the cluster's configuration has changed meanwhile; run "
 					 "this command again");
-		r = pacemaker_replace_configuration(cib, adoption->configuration,
-						    adoption->deadline, err);
+		r = edit_configuration(adoption, cib, &xml, err);
+		if (r < 0)
+			return r;
+		r = pacemaker_replace_configuration(cib, xml, adoption->deadline, err);
 		if (r != -ESTALE || deadline_passed(adoption->deadline))
 			return r;
 		/* Try again, because only the status section may have changed. */

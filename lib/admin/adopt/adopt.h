@@ -33,7 +33,6 @@ struct adoption {
 	GPtrArray *nodes; /* that may run the guest: first its own, or else DRBD's Primary */
 	GStrv disk_nodes; /* DRBD's other nodes, such as a tiebreaker, which run only the disk */
 	GPtrArray *params; /* NAME=VALUE, then NULL */
-	char *configuration; /* the XML of the CIB's new <configuration> */
 	struct json_object *home; /* the reply of adopt_op_inspect from the first node */
 	struct json_object *reservation; /* that of adopt_op_reserve, if this run has one */
 	bool gated;

@@ -145,6 +145,27 @@ GArray *job_list(const xmlNode *configuration)
 	return entries;
 }
 
+static char *print_without_entries(xmlDoc *cib)
+{
+	xml_autodoc xmlDoc *copy = xmlNewDoc(BAD_CAST "1.0");
+	xmlNode *root =
+		xmlDocCopyNode(xml_child(xmlDocGetRootElement(cib), "configuration"), copy, 1);
+	char *text = NULL;
+
+	xmlDocSetRootElement(copy, root);
+	xml_remove_all(root, "resources/template[starts-with(@id,'" ID_PREFIX "')]");
+	xml_print(copy, &text, NULL);
+	return text;
+}
+
+bool job_same_configuration(xmlDoc *cib, xmlDoc *other)
+{
+	g_autofree char *text = print_without_entries(cib);
+	g_autofree char *other_text = print_without_entries(other);
+
+	return text && g_strcmp0(text, other_text) == 0;
+}
+
 /* The state of a job */
 
 bool job_is_running(const char *domain)

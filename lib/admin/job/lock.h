@@ -85,6 +85,9 @@ void job_unlock(struct job_lock *lock);
 int job_check_unlocked(const xmlNode *configuration, const char *domain,
 		       struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Whether two whole CIBs have the same configuration, apart from the locks of any guests. */
+bool job_same_configuration(xmlDoc *cib, xmlDoc *other);
+
 /* Whether a process on this node, which may be the caller, has the flock of DOMAIN. */
 bool job_is_running(const char *domain);
 
