@@ -32,7 +32,7 @@ static void failed(void *data)
 	if (conv->to_plain || conv->step != CONVERT_FINISH || conv->configured)
 		return;
 	/* The cluster may have added the resources, and only its reply be lost. */
-	if (conv->instance[0] && convert_has_resources(conv, job->opts->deadline, NULL) > 0)
+	if (convert_has_resources(conv, job->opts->deadline, NULL) > 0)
 		return;
 	tracking_begin(conv, &job->guest, NULL);
 }

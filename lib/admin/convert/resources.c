@@ -11,7 +11,8 @@
 
 struct resources {
 	xmlDoc *cib;
-	struct removal removal; /* without any if the guest has none */
+	const xmlNode *vm; /* the guest's primitive in CIB */
+	struct removal removal; /* only from find_resources() */
 };
 
 static void resources_clear(struct resources *resources)
@@ -21,24 +22,13 @@ static void resources_clear(struct resources *resources)
 }
 
 /*
- * Returns the primitive CONV->instance, or NULL if there is none or it is another guest's. The
- * guest is identified by its XML file or, in case that has been moved, by its gate.
+ * Returns 1 with the primitive CONV->instance, 0 if there is none or it is another guest's, or
+ * -errno. The guest is identified by its XML file or, in case that has been moved, by its gate.
  */
-static const xmlNode *find_own_resource(const struct conversion *conv, const xmlNode *cib)
-{
-	g_autofree char *xpath = g_strdup_printf("resources//primitive[@id='%s']", conv->instance);
-	const xmlNode *vm = xml_xpath_node(cib, xpath);
-
-	if (!vm || g_str_equal(cib_param(vm, "config"), conv->config))
-		return vm;
-	return conv->resource[0] && g_str_equal(cib_param(vm, "gate"), conv->resource) ? vm : NULL;
-}
-
-/* Returns 1 with the guest's RESOURCES, 0 if the cluster has none, or -errno. */
-static int find_resources(const struct conversion *conv, struct ferry_deadline deadline,
+static int find_primitive(const struct conversion *conv, struct ferry_deadline deadline,
 			  struct resources *resources, struct ferry_error *err)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
+	g_autofree char *xpath = g_strdup_printf("resources//primitive[@id='%s']", conv->instance);
 	int r;
 
 	if (!conv->instance[0])
@@ -46,8 +36,21 @@ static int find_resources(const struct conversion *conv, struct ferry_deadline d
 	r = resources_read_configuration(deadline, &resources->cib, err);
 	if (r < 0)
 		return r;
-	if (!find_own_resource(conv, xmlDocGetRootElement(resources->cib)))
-		return 0;
+	resources->vm = xml_xpath_node(xmlDocGetRootElement(resources->cib), xpath);
+	if (resources->vm && g_str_equal(cib_param(resources->vm, "config"), conv->config))
+		return 1;
+	return conv->resource[0] && g_str_equal(cib_param(resources->vm, "gate"), conv->resource);
+}
+
+/* Returns 1 with all of the guest's RESOURCES, 0 if the cluster has none, or -errno. */
+static int find_resources(const struct conversion *conv, struct ferry_deadline deadline,
+			  struct resources *resources, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = find_primitive(conv, deadline, resources, err);
+
+	if (r <= 0)
+		return r;
 	r = resources_plan_remove(xmlDocGetRootElement(resources->cib), conv->instance,
 				  &resources->removal, &cause);
 	if (r == -ENOENT)
@@ -58,41 +61,31 @@ static int find_resources(const struct conversion *conv, struct ferry_deadline d
 int convert_has_resources(const struct conversion *conv, struct ferry_deadline deadline,
 			  struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *cib = NULL;
-	int r = resources_read_configuration(deadline, &cib, err);
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
 
-	if (r < 0)
-		return r;
-	return find_own_resource(conv, xmlDocGetRootElement(cib)) != NULL;
+	return find_primitive(conv, deadline, &resources, err);
 }
 
 int resource_uses_config(const struct conversion *conv, const struct convert_opts *opts,
 			 struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *cib = NULL;
-	const xmlNode *vm;
-	int r = resources_read_configuration(opts->deadline, &cib, err);
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+	int r = find_primitive(conv, opts->deadline, &resources, err);
 
-	if (r < 0)
+	if (r <= 0)
 		return r;
-	vm = find_own_resource(conv, xmlDocGetRootElement(cib));
-	return vm && g_str_equal(cib_param(vm, "config"), conv->config);
+	return g_str_equal(cib_param(resources.vm, "config"), conv->config);
 }
 
 int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *cib = NULL;
-	const xmlNode *vm;
-	int r;
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+	int r = find_primitive(conv, deadline, &resources, err);
 
-	if (!conv->instance[0])
-		return 0;
-	r = resources_read_configuration(deadline, &cib, err);
-	if (r < 0)
+	if (r <= 0)
 		return r;
-	vm = find_own_resource(conv, xmlDocGetRootElement(cib));
-	return vm && !resources_is_held(vm);
+	return !resources_is_held(resources.vm);
 }
 
 int convert_set_managed(const struct conversion *conv, bool managed, struct ferry_deadline deadline,
