@@ -287,11 +287,27 @@ static int check_idle(const char *domain, const struct local_domain *guest, stru
 	return 0;
 }
 
-static int save_and_restore(const struct relaunch *relaunch, struct local_domain *guest,
-			    struct ferry_error *err)
+static int load(const char *domain, struct local_domain *guest, struct ferry_error *err)
 {
-	int r = check_idle(relaunch->domain, guest, err);
+	int r = local_domain_load(guest, domain, err);
 
+	if (r < 0 || guest->info.state != VIRT_STRANDED)
+		return r;
+	r = virt_undo_suspend(guest->dom, err);
+	if (r < 0)
+		return r;
+	return local_domain_load(guest, domain, err);
+}
+
+int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest,
+		   struct ferry_error *err)
+{
+	int r = load(relaunch->domain, guest, err);
+
+	if (r < 0)
+		return r;
+	io_make_dirs(image_file.dir, 0700);
+	r = check_idle(relaunch->domain, guest, err);
 	if (r < 0)
 		return r;
 	if (local_domain_is_active(guest) && !relaunch->is_done(relaunch->arg, guest->def)) {
@@ -316,31 +332,4 @@ static int save_and_restore(const struct relaunch *relaunch, struct local_domain
 			return r;
 	}
 	return finish(relaunch, guest, err);
-}
-
-static int load(const char *domain, struct local_domain *guest, struct ferry_error *err)
-{
-	int r = local_domain_load(guest, domain, err);
-
-	if (r < 0 || guest->info.state != VIRT_STRANDED)
-		return r;
-	r = virt_undo_suspend(guest->dom, err);
-	if (r < 0)
-		return r;
-	return local_domain_load(guest, domain, err);
-}
-
-int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest,
-		   struct ferry_error *err)
-{
-	sigset_t old;
-	int r = load(relaunch->domain, guest, err);
-
-	if (r < 0)
-		return r;
-	io_make_dirs(image_file.dir, 0700);
-	block_interruptions(&old);
-	r = save_and_restore(relaunch, guest, err);
-	sigprocmask(SIG_SETMASK, &old, NULL);
-	return r;
 }

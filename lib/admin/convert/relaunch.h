@@ -30,7 +30,7 @@ struct relaunch {
 /*
  * Leave the guest, if it is active or saved, running on the new paths. If it is saved for that,
  * it loses its old definition. GUEST is loaded again. This can be repeated after an error or an
- * interruption, also with other paths. Signals that would end the process wait meanwhile.
+ * interruption, also with other paths. The caller must block_interruptions().
  * Returns 0 or -errno.
  */
 int relaunch_guest(const struct relaunch *relaunch, struct local_domain *guest,
