@@ -116,16 +116,6 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 
 /* Firmware state */
 
-/* Parse the resource's XML, which may leave the path of the UEFI variables to libvirt. */
-static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_error *err)
-{
-	int r = domxml_new(xml, strlen(xml), ret_def, err);
-
-	if (r < 0)
-		return r;
-	return complete_firmware(*ret_def, &(*ret_def)->firmware, err);
-}
-
 /* Add the SHA-256 of the file PATH to REPLY as KEY, unless the file is missing or empty. */
 static int add_digest(struct json_object *reply, const char *key, const char *path,
 		      struct ferry_error *err)
@@ -148,7 +138,6 @@ static int add_digest(struct json_object *reply, const char *key, const char *pa
 static int save_stopped_firmware(const struct drbd_conf *conf, const char *xml, const char *node,
 				 struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree struct domxml *def = NULL;
 	struct owner_record owner;
 	enum owner_state state;
 	int r = owner_disk_read(conf->minors[0], deadline, &state, &owner, NULL, 0, err);
@@ -156,10 +145,7 @@ static int save_stopped_firmware(const struct drbd_conf *conf, const char *xml, 
 	/* If the guest has run behind its gate on another node, the files here are outdated. */
 	if (r < 0 || (state == OWNER_VALID && owner.epoch > 0 && strcmp(owner.node, node) != 0))
 		return r;
-	r = parse_config(xml, &def, err);
-	if (r < 0)
-		return r;
-	return firmware_save(conf->resource, def->uuid, &def->firmware, err);
+	return save_inactive_firmware(conf->resource, xml, err);
 }
 
 /* Inspection */
@@ -259,7 +245,7 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 
 	if (r < 0)
 		return r;
-	r = parse_config(xml, &def, err);
+	r = parse_inactive_xml(xml, &def, err);
 	if (r < 0)
 		return r;
 	r = local_domain_load(&guest, def->name, err);
@@ -785,7 +771,7 @@ static int run_survey(struct json_object *args, struct json_object *reply,
 	r = config_file_read(json_get_string(args, "config"), &xml, err);
 	if (r < 0)
 		return r;
-	r = parse_config(xml, &def, err);
+	r = parse_inactive_xml(xml, &def, err);
 	if (r < 0)
 		return r;
 	relaunch = get_relaunch(def->name, &conf);

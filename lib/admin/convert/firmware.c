@@ -8,8 +8,9 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/guest/firmware.h"
 
-int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
-		      struct ferry_error *err)
+/* Get the firmware FILES of an inactive DEF, with libvirt's default path for the variables. */
+static int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
+			     struct ferry_error *err)
 {
 	static const char *const suffixes[] = { "fd", "qcow2" };
 
@@ -31,22 +32,36 @@ int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
 	return 0;
 }
 
-int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err)
-{
-	struct domxml_firmware files;
-	int r = complete_firmware(def, &files, err);
-
-	if (r < 0)
-		return r;
-	return firmware_save(resource, def->uuid, &files, err);
-}
-
 int save_guest_firmware(const char *resource, const struct local_domain *guest,
 			struct ferry_error *err)
 {
+	struct domxml_firmware files = guest->def->firmware;
+	int r = 0;
+
 	if (!local_domain_is_active(guest))
-		return save_inactive_firmware(resource, guest->def, err);
-	return firmware_save(resource, guest->def->uuid, &guest->def->firmware, err);
+		r = complete_firmware(guest->def, &files, err);
+	if (r < 0)
+		return r;
+	return firmware_save(resource, guest->def->uuid, &files, err);
+}
+
+int parse_inactive_xml(const char *xml, struct domxml **ret_def, struct ferry_error *err)
+{
+	int r = domxml_new(xml, strlen(xml), ret_def, err);
+
+	if (r < 0)
+		return r;
+	return complete_firmware(*ret_def, &(*ret_def)->firmware, err);
+}
+
+int save_inactive_firmware(const char *resource, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r = parse_inactive_xml(xml, &def, err);
+
+	if (r < 0)
+		return r;
+	return firmware_save(resource, def->uuid, &def->firmware, err);
 }
 
 int save_stopped_firmware(const struct conversion *conv, const struct local_domain *guest,

@@ -509,17 +509,11 @@ static int switch_guest(const struct conversion *conv, struct local_domain *gues
 static int save_firmware(const struct conversion *conv, const struct local_domain *guest,
 			 struct ferry_error *err)
 {
-	g_autofree struct domxml *stopped = NULL;
-	int r;
-
 	if (!replica_is_gated(&conv->replica) || relaunch_has_image(conv->domain))
 		return 0;
 	if (guest->def)
 		return save_guest_firmware(conv->resource, guest, err);
-	r = domxml_new(conv->xml, strlen(conv->xml), &stopped, err);
-	if (r < 0)
-		return r;
-	return save_inactive_firmware(conv->resource, stopped, err);
+	return save_inactive_firmware(conv->resource, conv->xml, err);
 }
 
 static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,

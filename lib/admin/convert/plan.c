@@ -86,12 +86,21 @@ static int check_same_disks(const struct conversion *conv, const struct domxml *
 	return 0;
 }
 
-static int list_disks(struct conversion *conv, const struct local_domain *guest,
-		      struct ferry_error *err)
+/* Check the guest's state, and list its disks. Reads its definition too, unless CONV has one. */
+static int read_definition(struct conversion *conv, const struct local_domain *guest,
+			   struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
-	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
+	int r = check_state(conv, guest, err);
 
+	if (r < 0)
+		return r;
+	if (!conv->xml) {
+		r = virt_get_definition(guest->dom, &conv->xml, err);
+		if (r < 0)
+			return r;
+	}
+	r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
 	for (unsigned int i = 0; r == 0 && i < def->ndisks; i++)
 		if (is_copied(conv, &def->disks[i]))
 			r = add_disk(conv, &def->disks[i], err);
@@ -117,21 +126,6 @@ int convert_check_copyable(const struct conversion *conv, const struct domxml *d
 				      "the guest or below LVM instead");
 	}
 	return 0;
-}
-
-static int read_definition(struct conversion *conv, const struct local_domain *guest,
-			   struct ferry_error *err)
-{
-	int r = check_state(conv, guest, err);
-
-	if (r < 0)
-		return r;
-	if (!conv->xml) {
-		r = virt_get_definition(guest->dom, &conv->xml, err);
-		if (r < 0)
-			return r;
-	}
-	return list_disks(conv, guest, err);
 }
 
 int convert_read_disks(struct conversion *conv, const struct local_domain *guest,
@@ -335,8 +329,7 @@ static int check_connections(const struct conversion *conv, char *const *params,
 						 opts->deadline, &cause);
 	if (r == 0)
 		return 0;
-	/* -ENODATA means that a node lacks its address attribute, which ferry setup does not set.
-	 */
+	/* After -ENODATA a node lacks its address attribute, which ferry setup does not set. */
 	if (r != -ENODATA && g_str_equal(preflight_transport(params), "tls"))
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s; run: ferry setup", cause.text);
 	return error_copy_as(err, -r, &cause);
@@ -661,10 +654,7 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	r = local_domain_load(&guest, conv->domain, err);
 	if (r < 0)
 		return r;
-	r = check_state(conv, &guest, err);
-	if (r < 0)
-		return r;
-	r = list_disks(conv, &guest, err);
+	r = read_definition(conv, &guest, err);
 	if (r < 0)
 		return r;
 	r = get_gate_sizes(conv, &conf, bytes, err);

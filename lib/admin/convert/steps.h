@@ -78,12 +78,11 @@ int convert_remove_resources(const struct conversion *conv, struct ferry_deadlin
  */
 int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err);
 
-/* Get the firmware FILES of an inactive DEF, with libvirt's default path for the variables. */
-int complete_firmware(const struct domxml *def, struct domxml_firmware *files,
-		      struct ferry_error *err);
+/* Parse the XML of an inactive domain, and fill in libvirt's default path of the UEFI variables. */
+int parse_inactive_xml(const char *xml, struct domxml **ret_def, struct ferry_error *err);
 
-/* Copy the firmware files of an inactive DEF to DRBD. */
-int save_inactive_firmware(const char *resource, const struct domxml *def, struct ferry_error *err);
+/* Copy the firmware files of the inactive domain XML to DRBD. */
+int save_inactive_firmware(const char *resource, const char *xml, struct ferry_error *err);
 
 /* Sum up one of drbdsetup's statistics, such as "written", over the volumes of RESOURCE. */
 int sum_statistic(const char *resource, const char *name, struct ferry_deadline deadline,
