@@ -33,6 +33,21 @@ bool replica_address_valid(const char *address)
 	       inet_pton(AF_INET6, address, &binary) == 1;
 }
 
+/* The journal of an earlier version lacks the optional and lenient members. */
+static const struct json_field replica_fields[] = {
+	{ "id", JSON_MEMBER(replica, id), .valid = nonce_valid },
+	{ "secret", JSON_MEMBER(replica, secret), .valid = nonce_valid, .or_empty = true,
+	  .optional = true },
+	{ "resource", JSON_MEMBER(replica, resource), .valid = name_valid },
+	{ "vg", JSON_MEMBER(replica, vg), .valid = name_valid },
+	{ "port", JSON_MEMBER(replica, port), .max = UINT16_MAX },
+	{ "bandwidth", JSON_MEMBER(replica, bandwidth_mib), .max = REPLICA_BANDWIDTH_MAX },
+	{ "kept", JSON_MEMBER(replica, nkept), .optional = true },
+	{ "owner_volume", JSON_MEMBER(replica, owner_volume), .optional = true },
+	{ "has_tiebreaker", JSON_MEMBER(replica, has_tiebreaker), .lenient = true },
+	{ 0 },
+};
+
 static const struct json_field host_fields[] = {
 	{ "name", JSON_MEMBER(replica_host, name), .valid = name_valid },
 	{ "address", JSON_MEMBER(replica_host, address), .valid = replica_address_valid },
@@ -44,15 +59,7 @@ struct json_object *replica_to_json(const struct replica *replica)
 	struct json_object *obj = json_object_new_object();
 	struct json_object *hosts = json_object_new_array(), *volumes = json_object_new_array();
 
-	json_add_string(obj, "id", replica->id);
-	json_add_string(obj, "secret", replica->secret);
-	json_add_string(obj, "resource", replica->resource);
-	json_add_string(obj, "vg", replica->vg);
-	json_add_u64(obj, "port", replica->port);
-	json_add_u64(obj, "bandwidth", replica->bandwidth_mib);
-	json_add_u64(obj, "kept", replica->nkept);
-	json_add_u64(obj, "owner_volume", replica->owner_volume);
-	json_add_bool(obj, "has_tiebreaker", replica->has_tiebreaker);
+	json_add_fields(obj, replica_fields, replica);
 	json_add(obj, "hosts", hosts);
 	json_add(obj, "volumes", volumes);
 	for (unsigned int i = 0; i < replica->nhosts; i++)
@@ -71,30 +78,18 @@ int replica_from_json(struct json_object *obj, struct replica *ret_replica, stru
 	struct json_object *hosts = json_object_object_get(obj, "hosts");
 	struct json_object *volumes = json_object_object_get(obj, "volumes");
 	struct replica new = { .nvolumes = (unsigned int)json_array_length(volumes),
-			       .nhosts = (unsigned int)json_array_length(hosts),
-			       .has_tiebreaker = json_get_bool(obj, "has_tiebreaker") };
+			       .nhosts = (unsigned int)json_array_length(hosts) };
 
-	if (new.nhosts < 2U + new.has_tiebreaker || new.nhosts > G_N_ELEMENTS(new.hosts) ||
-	    new.nvolumes == 0 || new.nvolumes > DRBD_MAX_VOLUMES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid hosts or volumes");
-	if (json_read_string(obj, "id", nonce_valid, new.id, sizeof new.id, err) < 0 ||
-	    json_read_string(obj, "resource", name_valid, new.resource, NAME_SIZE, err) < 0 ||
-	    json_read_string(obj, "vg", name_valid, new.vg, sizeof new.vg, err) < 0 ||
-	    json_read_uint(obj, "port", UINT16_MAX, &new.port, err) < 0 ||
-	    json_read_uint(obj, "bandwidth", REPLICA_BANDWIDTH_MAX, &new.bandwidth_mib, err) < 0)
+	if (json_read_fields(obj, replica_fields, &new, err) < 0)
 		return -EINVAL;
+	if (new.nhosts < 2U + new.has_tiebreaker || new.nhosts > G_N_ELEMENTS(new.hosts) ||
+	    new.nvolumes > DRBD_MAX_VOLUMES || new.nkept > new.nvolumes ||
+	    new.owner_volume >= new.nvolumes)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid hosts or volumes");
 	for (unsigned int i = 0; i < new.nhosts; i++)
 		if (json_read_fields(json_object_array_get_idx(hosts, i), host_fields,
 				     &new.hosts[i], err) < 0)
 			return -EINVAL;
-	if (json_get_string(obj, "secret")[0] &&
-	    json_read_string(obj, "secret", nonce_valid, new.secret, sizeof new.secret, err) < 0)
-		return -EINVAL;
-	/* The journal of an earlier version lacks these two members. */
-	if (json_object_object_get(obj, "kept") &&
-	    (json_read_uint(obj, "kept", new.nvolumes, &new.nkept, err) < 0 ||
-	     json_read_uint(obj, "owner_volume", new.nvolumes - 1, &new.owner_volume, err) < 0))
-		return -EINVAL;
 	for (unsigned int i = 0; i < new.nvolumes; i++) {
 		struct json_object *volume = json_object_array_get_idx(volumes, i);
 
