@@ -15,7 +15,7 @@
 #include "lib/vm/resource/config.h"
 #include "lib/vm/resource/config_file.h"
 #include "lib/vm/resource/identity.h"
-#include "lib/vm/virt/virt.h"
+#include "lib/vm/resource/local.h"
 
 /*
  * Returns -ESTALE if the guest runs behind a gate, but XML has none. libvirt may still have a
@@ -62,18 +62,15 @@ static const struct domxml_disk *find_extra(const struct domxml *def, const stru
 }
 
 /*
- * Returns -ESTALE if XML has another disk in place of one that DOM writes to, because that may be
+ * Returns -ESTALE if XML has another disk in place of one that LIVE writes to, because that may be
  * an old copy. An edit that only adds or only removes disks is accepted.
  */
-static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferry_error *err)
+static int check_not_replaced(const struct domxml *live, const char *xml, struct ferry_error *err)
 {
-	g_autofree struct domxml *def = NULL, *live = NULL;
+	g_autofree struct domxml *def = NULL;
 	const struct domxml_disk *defined, *used;
-	int r = virt_get_live_def(dom, &live, err);
+	int r = domxml_new(xml, strlen(xml), &def, err);
 
-	if (r < 0)
-		return r;
-	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0)
 		return r;
 	defined = find_extra(def, live);
@@ -90,19 +87,15 @@ static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferr
  * Read the definition to save. libvirt shows an undefined domain's old definition for as long as
  * the guest runs; if its disks have been replaced since, use the running domain's XML instead.
  */
-static int read_current(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
+static int read_current(const struct local_domain *guest, char **ret_text, struct ferry_error *err)
 {
 	g_autofree char *xml = NULL;
-	struct virt_info info;
-	int r = virt_get_info(dom, &info, err);
+	int r = definition_read(guest->dom, ret_text, err);
 
-	if (r < 0)
-		return r;
-	r = definition_read(dom, ret_text, err);
-	if (r < 0 || info.persistent || check_not_replaced(dom, *ret_text, NULL) == 0)
+	if (r < 0 || guest->info.persistent || check_not_replaced(guest->def, *ret_text, NULL) == 0)
 		return r;
 	g_clear_pointer(ret_text, g_free);
-	r = virt_get_xml(dom, &xml, err);
+	r = virt_get_xml(guest->dom, &xml, err);
 	if (r < 0)
 		return r;
 	return definition_format(xml, ret_text, err);
@@ -111,8 +104,7 @@ static int read_current(struct virt_dom *dom, char **ret_text, struct ferry_erro
 static int run_read(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
-	virt_autoconn struct virt_conn *conn = NULL;
-	virt_autodom struct virt_dom *dom = NULL;
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	g_autofree char *text = NULL;
 	char name[NAME_SIZE];
 	int r;
@@ -124,21 +116,18 @@ static int run_read(struct json_object *args, struct json_object *reply,
 	r = definition_check_disks(name, err);
 	if (r < 0)
 		return r;
-	r = virt_open(hypervisor_get()->system_uri, &conn, err);
+	r = local_domain_load(&guest, name, err);
 	if (r < 0)
 		return r;
-	r = virt_lookup(conn, name, &dom, err);
-	if (r < 0)
-		return r;
-	if (!dom)
+	if (!guest.dom)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
-	r = read_current(dom, &text, err);
+	r = read_current(&guest, &text, err);
 	if (r < 0)
 		return r;
 	r = check_gate(name, text, err);
 	if (r < 0)
 		return r;
-	r = check_not_replaced(dom, text, err);
+	r = check_not_replaced(guest.def, text, err);
 	if (r < 0)
 		return r;
 	json_add_string(reply, "xml", text);
