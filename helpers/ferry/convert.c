@@ -146,12 +146,11 @@ static void answer(const struct cli *cli, const struct conversion *conv)
 	struct json_object *disks = json_object_new_array();
 
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		struct json_object *disk = json_object_new_object();
+		struct json_object *disk = json_append_object(disks);
 
 		json_add_string(disk, "target", conv->disks[i].target);
 		json_add_string(disk, "source", conv->disks[i].source);
 		json_add_string(disk, "destination", conv->disks[i].dest);
-		json_object_array_add(disks, disk);
 	}
 	cli_answer(cli, "drbd_resource", json_object_new_string(conv->resource));
 	cli_answer(cli, "peer", json_object_new_string(peers));
@@ -387,7 +386,21 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	const struct ferry_options *options = cli_params(cli);
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
 	struct command cmd = { .cli = cli, .options = *options };
-	struct convert_opts opts;
+	const struct convert_opts opts = { .peer = options->peer,
+					   .tiebreaker = options->tiebreaker,
+					   .vg = options->vg,
+					   .network = options->network,
+					   .directory = options->directory,
+					   .bandwidth_mib = options->bandwidth_mib,
+					   .in_place = options->in_place,
+					   .no_wait = options->no_wait,
+					   .force = options->force,
+					   .discard = options->discard,
+					   .deadline = cli_deadline(cli),
+					   .announce = show_step,
+					   .progress = show_progress,
+					   .configure = configure,
+					   .arg = &cmd };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	int r = check_options(&cmd, err);
 
@@ -401,21 +414,6 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = convert_check_no_migration(options->guest, err);
 	if (r < 0)
 		return r;
-	opts = (struct convert_opts){ .peer = options->peer,
-				      .tiebreaker = options->tiebreaker,
-				      .vg = options->vg,
-				      .network = options->network,
-				      .directory = options->directory,
-				      .bandwidth_mib = options->bandwidth_mib,
-				      .in_place = options->in_place,
-				      .no_wait = options->no_wait,
-				      .force = options->force,
-				      .discard = options->discard,
-				      .deadline = cli_deadline(cli),
-				      .announce = show_step,
-				      .progress = show_progress,
-				      .configure = configure,
-				      .arg = &cmd };
 	r = load_or_plan(&cmd, &conv, &opts, err);
 	if (r < 0)
 		return r;
