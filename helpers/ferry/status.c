@@ -249,8 +249,10 @@ static void print_metrics(const struct status *status)
 /* Show the unfinished jobs of all guests, or only DOMAIN's. Returns their number. */
 static size_t show_jobs(const struct cli *cli, const struct view *view, const char *domain)
 {
+	const struct ferry_options *options = cli_params(cli);
 	g_autoptr(GArray) entries = job_list(view->configuration);
 	json_auto struct json_object *jobs = json_object_new_array();
+	unsigned int unfinished = 0;
 
 	for (unsigned int i = 0; i < entries->len; i++) {
 		const struct job_entry *entry = &g_array_index(entries, struct job_entry, i);
@@ -266,9 +268,15 @@ static size_t show_jobs(const struct cli *cli, const struct view *view, const ch
 			state = job_infer_state(entry, deadline_never());
 		if (state == JOB_STALE)
 			continue;
+		unfinished += state != JOB_RUNNING;
 		job = job_describe(entry, state);
 		log_warning("%s", json_get_string(job, "message"));
 		json_object_array_add(jobs, job);
+	}
+	if (options->prometheus) {
+		print_header("ferry_", "unfinished_jobs",
+			     "The number of commands to finish or undo.");
+		printf("ferry_unfinished_jobs %u\n", unfinished);
 	}
 	cli_answer(cli, "jobs", json_object_get(jobs));
 	return json_array_length(jobs);

@@ -594,6 +594,8 @@ expect_output "a dry run lists the steps" "Step: wait for the peers"
 is "a guest without a resource has a status, which a refused command does not change" \
 	"$("$builddir/ferry" status --json vm13 2>/dev/null | jq -c '.jobs[]|[.state,.finish]')" \
 	'["unfinished","ferry convert vm13"]'
+"$builddir/ferry" status --prometheus >"$tmp/output" 2>&1
+expect_output "the metrics count the job" "ferry_unfinished_jobs 1"
 rm /var/lib/ferry/convert/vm13.json
 is "a stale lock is not shown" "$("$builddir/ferry" status --json 2>/dev/null | jq -c .jobs)" "[]"
 virsh -q define "$tmp/vm19.xml" >/dev/null
