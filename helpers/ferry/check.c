@@ -47,14 +47,17 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	const struct ferry_options *options = cli_params(cli);
 	struct check_result result = { 0 };
+	state_auto struct guest_state state = { 0 };
 	view_auto struct view view = { 0 };
 	g_autofree char *outcome = NULL;
-	int r = view_load(&view, options->guest, VIEW_LIVE, cli_deadline(cli), err);
+	int r = load_guest(cli, &view, options->guest, VIEW_LIVE, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
+	state_get(&view, view.guest, &state);
 	warn_about_view(&view);
+	warn_about_job(cli, view.configuration, state.name);
 	r = predict_move(&view, options->target, cli_deadline(cli), &result, err);
 	if (r < 0)
 		return r;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
+#include "lib/admin/job/lock.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -145,6 +146,24 @@ void warn_about_view(const struct view *view)
 
 		log_warning("%s", text);
 	}
+}
+
+void warn_about_job(const struct cli *cli, const xmlNode *configuration, const char *domain)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (job_check_unlocked(configuration, domain, cli_deadline(cli), &cause) < 0)
+		log_warning("%s", cause.text);
+}
+
+int load_guest(const struct cli *cli, struct view *view, const char *guest, unsigned int flags,
+	       struct ferry_error *err)
+{
+	const int r = view_load(view, guest, flags, cli_deadline(cli), err);
+
+	if (r == -ENOENT)
+		warn_about_job(cli, view->configuration, guest);
+	return r;
 }
 
 void show_pin(const struct cli *cli, const char *guest, const struct move_result *result)

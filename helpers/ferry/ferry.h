@@ -104,6 +104,13 @@ char *describe_outcome(const struct check_result *result);
 /* Warn about each node and daemon that does not answer. */
 void warn_about_view(const struct view *view);
 
+/* Warn if the CIB's CONFIGURATION has a running or unfinished job for DOMAIN. */
+void warn_about_job(const struct cli *cli, const xmlNode *configuration, const char *domain);
+
+/* view_load() for one GUEST. If it has no resource, name the job that may be about to add one. */
+int load_guest(const struct cli *cli, struct view *view, const char *guest, unsigned int flags,
+	       struct ferry_error *err);
+
 /* Tell the administrator if the constraint of a move had to be kept. */
 void show_pin(const struct cli *cli, const char *guest, const struct move_result *result);
 

@@ -103,7 +103,7 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 	state_auto struct guest_state state = { 0 };
 	g_autofree char *outcome = NULL;
 	struct move_result result;
-	int r = view_load(&view, name, VIEW_LIVE, opts.deadline, err);
+	int r = load_guest(cli, &view, name, VIEW_LIVE, err);
 
 	if (r < 0)
 		return r;

@@ -52,7 +52,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	view_auto struct view view = { 0 };
 	struct move_result result;
 	bool in_doubt, has_failure, has_extra_domain;
-	int r = view_load(&view, options->guest, VIEW_LIVE | VIEW_READINESS, opts.deadline, err);
+	int r = load_guest(cli, &view, options->guest, VIEW_LIVE | VIEW_READINESS, err);
 
 	if (r < 0)
 		return r;
@@ -61,6 +61,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	opts.discard = options->discard;
 	state_get(&view, view.guest, &state);
 	warn_about_view(&view);
+	warn_about_job(cli, view.configuration, state.name);
 	explain(cli, opts.guest, &state);
 	in_doubt = state.state == STATE_HELD && state.in_doubt;
 	if (options->discard && !in_doubt)

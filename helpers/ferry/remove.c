@@ -131,6 +131,8 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	id = find_guest_by_name(cib, options->guest);
 	r = resources_plan_remove(xmlDocGetRootElement(cib), id ? id : options->guest, &removal,
 				  err);
+	if (r == -ENOENT)
+		warn_about_job(cli, xmlDocGetRootElement(cib), options->guest);
 	if (r < 0)
 		return r;
 	r = lock_guest(cli, &removal, &lock, err);

@@ -12,7 +12,7 @@ int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	view_auto struct view view = { 0 };
 	state_auto struct guest_state state = { 0 };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
-	int r = view_load(&view, options->guest, 0, cli_deadline(cli), err);
+	int r = load_guest(cli, &view, options->guest, 0, err);
 
 	(void)ret_code;
 	if (r < 0)

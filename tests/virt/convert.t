@@ -579,6 +579,11 @@ expect_output "DRBD is not chosen while the guest runs on its images" "shut it d
 expect_output "ferry status says how to finish the job" "run on node1: ferry convert --abort vm19"
 "$builddir/ferry" migrate vm19 >"$tmp/output" 2>&1
 expect_output "ferry migrate refuses the guest" "has an unfinished ferry convert"
+for verb in check "recover --dry-run"; do
+	# shellcheck disable=SC2086 # with its option
+	"$builddir/ferry" $verb vm19 >"$tmp/output" 2>&1
+	expect_output "ferry $verb names the job" "has an unfinished ferry convert"
+done
 virsh -q destroy vm19 >/dev/null
 choose --abort --discard
 expect_output "then it is" "stays in the cluster"
@@ -594,6 +599,10 @@ expect_output "a dry run lists the steps" "Step: wait for the peers"
 is "a guest without a resource has a status, which a refused command does not change" \
 	"$("$builddir/ferry" status --json vm13 2>/dev/null | jq -c '.jobs[]|[.state,.finish]')" \
 	'["unfinished","ferry convert vm13"]'
+for verb in check migrate remove save; do
+	"$builddir/ferry" $verb vm13 >"$tmp/output" 2>&1
+	expect_output "ferry $verb names its job" "to undo it: ferry convert --abort vm13"
+done
 "$builddir/ferry" status --prometheus >"$tmp/output" 2>&1
 expect_output "the metrics count the job" "ferry_unfinished_jobs 1"
 rm /var/lib/ferry/convert/vm13.json

@@ -248,6 +248,9 @@ struct json_object *job_describe(const struct job_entry *entry, enum job_state s
 	else
 		g_string_printf(text, "%s has an unfinished ferry %s; to finish it, run on %s: %s",
 				domain, command, entry->node, finish);
+	if (state == JOB_UNFINISHED &&
+	    (entry->kind == JOB_CONVERT || entry->kind == JOB_CONVERT_TO_PLAIN))
+		g_string_append_printf(text, "; to undo it: ferry convert --abort %s", word);
 	if (state == JOB_UNREACHABLE)
 		g_string_append_printf(text,
 				       "; that node does not answer: if it is fenced and lost for "
