@@ -118,6 +118,24 @@ static void show_plan(const struct command *cmd, const struct conversion *conv, 
 	say(cmd->cli, "  %s on each node replaces libvirt's definition\n", conv->config);
 }
 
+static void show_resumption(const struct command *cmd, const struct conversion *conv)
+{
+	static const char *const choices[] = { "peer",	  "tiebreaker", "vg",
+					       "network", "params",	"in_place" };
+	bool ignored = !g_str_equal(cmd->options.directory, DEFAULT_IMAGE_DIR);
+
+	show_plan(cmd, conv,
+		  cmd->options.dry_run ? "Would continue converting" : "Still converting");
+	say(cmd->cli, "  %u of %u disks are switched; each step does only what is left of it\n",
+	    conversion_switched(conv), conv->ndisks);
+	for (size_t i = 0; i < G_N_ELEMENTS(choices); i++)
+		ignored |= cli_get(cmd->cli, choices[i]) != NULL;
+	if (ignored)
+		log_warning("%s keeps the nodes, storage and --params that its conversion began "
+			    "with; to change those, first --abort",
+			    conv->domain);
+}
+
 static void show_abort(const struct command *cmd, const struct conversion *conv)
 {
 	g_autofree char *peers = conversion_join_peers(conv, " and ");
@@ -134,6 +152,9 @@ static void show_abort(const struct command *cmd, const struct conversion *conv)
 		    cmd->options.directory);
 	else if (!conv->has_replica)
 		say(cmd->cli, "  delete the new images, and leave the guest on DRBD\n");
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (conv->disks[i].switched && !conv->to_plain && !conversion_in_place(conv))
+			say(cmd->cli, "  keep %s, which is outdated\n", conv->disks[i].source);
 	if (conv->has_replica)
 		say(cmd->cli, "  delete DRBD resource %s and its %svolumes in %s, on %s and %s\n",
 		    conv->resource, conversion_in_place(conv) ? "other " : "", conv->replica.vg,
@@ -284,6 +305,10 @@ static int check_options(const struct command *cmd, struct ferry_error *err)
 		return cli_refuse(cmd->cli, "force", err, "only with --to-plain");
 	if (options->discard && !options->abort)
 		return cli_refuse(cmd->cli, "discard", err, "only with --abort");
+	/* This precedes the lock, which would tell everybody to finish the abort. */
+	if (options->abort && !g_str_equal(options->directory, DEFAULT_IMAGE_DIR) &&
+	    !g_file_test(options->directory, G_FILE_TEST_IS_DIR))
+		return cli_refuse(cmd->cli, "directory", err, "no such directory");
 	return 0;
 }
 
@@ -306,7 +331,6 @@ static int load_or_plan(const struct command *cmd, struct conversion *conv,
 {
 	const struct ferry_options *options = &cmd->options;
 	int r = journal_read(options->guest, conv, err);
-	const bool aborting = r == 0 && conversion_is_reversed(conv);
 
 	/* The conversion to DRBD lacks at most its handover to Pacemaker. */
 	if (r == 0 && options->to_plain && !conv->to_plain && conv->configured) {
@@ -318,15 +342,22 @@ static int load_or_plan(const struct command *cmd, struct conversion *conv,
 		memset(conv, 0, sizeof *conv);
 		r = -ENOENT;
 	}
-	if (r == 0 && !options->abort && (aborting || conv->to_plain != options->to_plain))
+	if (r == 0 && !options->abort && conversion_is_reversed(conv))
 		return error_set(err, OCF_ERR_ARGS, EBUSY,
-				 "%s has an unfinished conversion; repeat that command, or --abort",
+				 "%s has an unfinished abort; run ferry convert with --abort",
 				 conv->domain);
+	if (r == 0 && !options->abort && conv->to_plain != options->to_plain)
+		return error_set(err, OCF_ERR_ARGS, EBUSY,
+				 "%s has an unfinished conversion; run ferry convert %s, or with "
+				 "--abort",
+				 conv->domain,
+				 conv->to_plain ? "with --to-plain" : "without --to-plain");
 	if (r != -ENOENT)
 		return r < 0 ? r : 1;
 	if (options->abort)
 		return error_set(err, OCF_ERR_ARGS, ENOENT,
-				 "%s has no unfinished conversion on this node; see --to-plain",
+				 "%s has no unfinished conversion on this node; --to-plain undoes "
+				 "a finished one",
 				 options->guest);
 	strcpy(conv->domain, options->guest);
 	if (options->to_plain)
@@ -353,6 +384,7 @@ static int run(struct command *cmd, struct conversion *conv, const struct conver
 	if (conv->to_plain && !conv->has_replica)
 		drbd_conf_load(conv->resource, opts->deadline, &cmd->conf, NULL);
 	signal(SIGINT, on_interrupt);
+	signal(SIGTERM, on_interrupt);
 	if (cmd->options.abort)
 		r = convert_abort(conv, opts, err);
 	else
@@ -419,10 +451,10 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		return r;
 	if (options->abort && !conv.configured)
 		show_abort(&cmd, &conv);
-	else if (options->dry_run)
-		show_plan(&cmd, &conv, "Would convert");
+	else if (r > 0)
+		show_resumption(&cmd, &conv);
 	else
-		show_plan(&cmd, &conv, r > 0 ? "Still converting" : "Converting");
+		show_plan(&cmd, &conv, options->dry_run ? "Would convert" : "Converting");
 	if (!options->dry_run)
 		r = run(&cmd, &conv, &opts, err);
 	else if (!options->abort)

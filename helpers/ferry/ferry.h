@@ -13,6 +13,8 @@
 #include "lib/admin/replica/ops.h"
 #include "lib/vm/domain/domxml.h"
 
+#define DEFAULT_IMAGE_DIR "/var/lib/libvirt/images"
+
 enum output_format { OUTPUT_CRM, OUTPUT_PCS };
 
 struct ferry_options {

@@ -283,7 +283,7 @@ static const struct param param_table[] = {
 	{
 		.name = "directory",
 		PARAM_STRING(directory, param_path),
-		.default_value = "/var/lib/libvirt/images",
+		.default_value = DEFAULT_IMAGE_DIR,
 		.verbs = V_CONVERT,
 		.shortdesc = "Where --to-plain and --abort put new images",
 	},

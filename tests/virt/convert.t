@@ -593,9 +593,13 @@ is "that leaves no journal, note, hold or definition" "$(
 check "but the image" test -e "$tmp/image"
 is "the lock is gone" "$(cibadmin -Q | grep -c ferry-job-)" 0
 journal vm13 .step=0 >/var/lib/ferry/convert/vm13.json
-"$builddir/ferry" convert vm13 --dry-run >"$tmp/output" 2>&1
+"$builddir/ferry" convert vm13 --dry-run --vg other >"$tmp/output" 2>&1
 expect_output "a dry run lists the steps" "Step: wait for the peers"
+expect_output "and says that the first choices stay" "Would continue" "to change those"
 "$builddir/ferry" convert vm13 --to-plain >"$tmp/output" 2>&1
+expect_output "the wrong direction is named" "run ferry convert without --to-plain"
+"$builddir/ferry" convert vm13 --abort --directory /nonexistent >"$tmp/output" 2>&1
+expect_output "an abort checks its directory first" "no such directory"
 is "a guest without a resource has a status, which a refused command does not change" \
 	"$("$builddir/ferry" status --json vm13 2>/dev/null | jq -c '.jobs[]|[.state,.finish]')" \
 	'["unfinished","ferry convert vm13"]'

@@ -191,7 +191,8 @@ static int await_ready(const struct conversion *conv, struct local_domain *guest
 			opts->progress(opts->arg, "Copying", total, total);
 			return 0;
 		}
-		opts->progress(opts->arg, "Copying", done, total);
+		if (done < total)
+			opts->progress(opts->arg, "Copying", done, total);
 		deadline_sleep(opts->deadline, POLL_MS);
 	}
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the copy has not finished in time");

@@ -182,7 +182,8 @@ static int add_peer(struct conversion *conv, const struct cluster_membership *me
 		is_new &= strcmp(name, conv->peers[i]) != 0;
 	if (!name[0])
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "use --peer to name another node that is online; see crm_node -l");
+				 "use --peer to name another node that is online, and is not the "
+				 "--tiebreaker; see crm_node -l");
 	if (!is_new || !cluster_has_node(members, name))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "%s \"%s\": name another node that is online; see crm_node -l",
