@@ -365,8 +365,8 @@ static int check_nodes(const struct conversion *conv, const char *live_xml,
 		return r;
 
 	preflight.errors |= RULE_NAME_FREE;
-	/* A peer with another CPU could not take over the guest's memory, but could boot it. */
-	preflight.warnings = RULE_HOST_CPU;
+	/* A peer with another CPU, or without the image of a CD, could still boot the guest. */
+	preflight.warnings = RULE_HOST_CPU | RULE_IMAGES;
 	preflight.def = live;
 	preflight_read_host(facts, &preflight.source.host);
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
