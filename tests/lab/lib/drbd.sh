@@ -171,7 +171,7 @@ cancel_resync() {
 			on "$3" "drbdadm disconnect $1:$2" &&
 			on "$2" "$FERRY_LAB/node/split-brain discard $1 $3" &&
 			on "$3" "$FERRY_LAB/node/split-brain connect-slowly $1 $2" || return
-		wait_until "the resync" 10 redundant "$1" && continue
+		wait_until "the resync" 5 redundant "$1" && continue
 		prints replication:WFBitMapT on "$2" "drbdsetup status $1"
 		return
 	done

@@ -53,6 +53,7 @@ ok "the cluster settles" wait_dc_idle 30
 ok "its CIB does not bring its ban back" ban_exempts "$at" r0 "$peer"
 is "the guest stays on the data that was chosen" "$(locate_resource vm1)" "$peer"
 ok "the split brain is reported" wait_until "the attribute" 60 split_is_published
+ssh_up || bail_out "no ssh"
 repaired_or_cancelled() { redundant r0 || resync_is_cancelled "$peer"; }
 repair() {
 	repair_split_brain "$at" "$peer" || return
