@@ -104,6 +104,9 @@ static int refuse_value(const struct cli *cli, const struct param *param, const 
 	if (cli->action)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s=\"%.*s\"%s: %s",
 				 ocf_name(param), SHOWN_VALUE_MAX, value, ellipsis, hint);
+	if (param->type == &param_flag)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "--%s: %s",
+				 param_option_name(param, option), hint);
 	return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "--%s \"%.*s\"%s: %s",
 			 param_option_name(param, option), SHOWN_VALUE_MAX, value, ellipsis, hint);
 }
