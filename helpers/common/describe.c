@@ -121,11 +121,14 @@ static void print_upper(const char *text)
 		putchar(toupper((unsigned char)*text));
 }
 
-static void print_verb_args(const struct cli_verb *verb)
+static void print_verb_args(const struct cli_program *program, const struct cli_verb *verb)
 {
 	for (size_t i = 0; i < CLI_MAX_ARGS && verb->args[i]; i++) {
-		putchar(' ');
-		print_upper(verb->args[i]);
+		g_autofree char *name = g_ascii_strup(verb->args[i], -1);
+
+		for (const struct param *param = program->params; param->name; param++)
+			if (g_str_equal(param->name, verb->args[i]))
+				printf(param_is_required(param, verb->id) ? " %s" : " [%s]", name);
 	}
 }
 
@@ -172,7 +175,7 @@ void describe_usage(const struct cli_program *program, const struct cli_verb *ve
 
 	if (verb) {
 		printf("Usage: %s %s", program->name, verb->name);
-		print_verb_args(verb);
+		print_verb_args(program, verb);
 		puts(" [--OPTION VALUE]...\n");
 		print_description(FORMAT_PLAIN, verb->shortdesc, verb->longdesc);
 	} else {
@@ -329,7 +332,7 @@ void describe_program_roff(const struct cli_program *program)
 	puts(".SH VERBS");
 	for (const struct cli_verb *verb = program->verbs; verb->name; verb++) {
 		print_between(FORMAT_ROFF, ".TP\n\\fB", verb->name, "\\fI");
-		print_verb_args(verb);
+		print_verb_args(program, verb);
 		puts("\\fR");
 		print_description(FORMAT_ROFF, verb->shortdesc, verb->longdesc);
 		if (verb->flags & VERB_DAYS)
