@@ -121,7 +121,8 @@ AC_SUBST([systemdsystemunitdir], [$with_systemdsystemunitdir])
 
 # --- Kinds of build -------------------------------------------------------------------------------
 FERRY_FLAGS([WARN_CFLAGS],
-  [-Wall -Wextra -Wshadow -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Wundef])
+  [-Wall -Wextra -Wshadow -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Wundef dnl
+   -Wno-unused-parameter])
 
 AC_ARG_ENABLE([werror],
   [AS_HELP_STRING([--enable-werror], [warnings are errors])], [], [enable_werror=no])

@@ -324,9 +324,6 @@ static int run_action(const struct cli *cli, int *ret_code, struct ferry_error *
 /* Pacemaker tells a demote about the rest of the transition only if the clone has notifications. */
 static int verb_notify(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	(void)cli;
-	(void)ret_code;
-	(void)err;
 	return 0;
 }
 
@@ -338,7 +335,6 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 	struct colo_params p;
 	uint64_t version;
 
-	(void)ret_code;
 	cli_collect_params(cli, &p, &findings);
 	if (read_params(cli, &p, findings_next(&findings)) == 0 && p.level >= 10 &&
 	    require_peer(&p, findings_next(&findings)) == 0 &&
@@ -372,7 +368,6 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 	const bool supervised = colo_supervisor_pid(domain);
 	int r = colo_status_read(domain, &status, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	r = colo_disk_read(domain, &status.self.member.disk, err);
@@ -405,7 +400,6 @@ static int verb_claim(const struct cli *cli, int *ret_code, struct ferry_error *
 	const struct colo_params *p = cli_params(cli);
 	enum colo_disk disk;
 
-	(void)ret_code;
 	/* A mistyped name must not leave a record behind. */
 	if (colo_disk_read(p->action.opts.domain, &disk, NULL) == 0 && !disk && !p->force &&
 	    !colo_supervisor_pid(p->action.opts.domain) && access(p->action.opts.config, F_OK) < 0)
@@ -473,7 +467,6 @@ static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error
 {
 	const struct colo_params *p = cli_params(cli);
 
-	(void)ret_code;
 	if (!p->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the local disks will be overwritten; confirm with --yes");

@@ -10,7 +10,6 @@ void log_to_syslog(void *arg, enum log_level level, const char *line)
 {
 	static const int priorities[] = { LOG_ERR, LOG_WARNING, LOG_NOTICE, LOG_DEBUG };
 
-	(void)arg;
 	syslog(LOG_DAEMON | priorities[level], "%s", line);
 }
 

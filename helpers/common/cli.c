@@ -644,7 +644,6 @@ static void log_to_stderr(void *arg, enum log_level level, const char *line)
 {
 	static const char *const names[] = { "error", "warning", "info", "debug" };
 
-	(void)arg;
 	if (level != LOG_LEVEL_DEBUG)
 		fprintf(stderr, "%s: %s\n", names[level], line);
 }

@@ -99,8 +99,6 @@ static int parse_choice(const struct param *param, const char *value, void *fiel
 static int parse_text(const struct param *param, const char *value, void *field,
 		      struct ferry_error *err)
 {
-	(void)param;
-	(void)err;
 	return store_string(value, field);
 }
 

@@ -82,7 +82,6 @@ static void on_timeout(int sig)
 {
 	struct line line = { "", 0 };
 
-	(void)sig;
 	if (watchdog.json) {
 		append(&line, "{\"code\":1,\"reason\":\"");
 		append_reason(&line);
@@ -158,7 +157,6 @@ static void on_trace_event(void *arg, const char *name, const char *detail)
 {
 	int unused = !watchdog.current;
 
-	(void)arg;
 	snprintf(watchdog.event[unused], sizeof watchdog.event[unused], "%s", name);
 	watchdog.current = unused;
 	trace_append(&watchdog.trace, name, detail);

@@ -48,7 +48,6 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 {
 	const struct container_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return container_run(CONTAINER_START, &params->container, err);
 }
 
@@ -56,7 +55,6 @@ static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_er
 {
 	const struct container_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return container_run(CONTAINER_MIGRATE_TO, &params->container, err);
 }
 
@@ -64,7 +62,6 @@ static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_
 {
 	const struct container_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return container_run(CONTAINER_MIGRATE_FROM, &params->container, err);
 }
 
@@ -74,7 +71,6 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 	struct container_params params;
 	int r = read_lenient(cli, &params, &invalid, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	if (invalid.code)
@@ -106,7 +102,6 @@ static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error 
 {
 	struct container_params params;
 
-	(void)ret_code;
 	return read_lenient(cli, &params, NULL, err);
 }
 
@@ -115,7 +110,6 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 	struct findings findings = FINDINGS_INIT;
 	struct container_params params;
 
-	(void)ret_code;
 	collect_all(cli, &params, &findings);
 	container_check_saveable(&params.container, &findings);
 	if (params.level >= 10 && findings_count(&findings) == 0)
@@ -129,7 +123,6 @@ static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error
 	struct container_params params;
 	int r;
 
-	(void)ret_code;
 	container_params_collect(cli, &params, &findings);
 	r = findings_report(&findings, err);
 	if (r < 0)

@@ -130,7 +130,6 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 {
 	const struct drbd_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return drbd_agent_start(&params->disk, err);
 }
 
@@ -138,7 +137,6 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 {
 	const struct drbd_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return drbd_agent_stop(&params->disk, err);
 }
 
@@ -146,7 +144,6 @@ static int verb_promote(const struct cli *cli, int *ret_code, struct ferry_error
 {
 	const struct drbd_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return drbd_agent_promote(&params->disk, err);
 }
 
@@ -154,7 +151,6 @@ static int verb_demote(const struct cli *cli, int *ret_code, struct ferry_error 
 {
 	const struct drbd_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return drbd_agent_demote(&params->disk, err);
 }
 
@@ -228,7 +224,6 @@ static int verb_notify(const struct cli *cli, int *ret_code, struct ferry_error 
 {
 	const struct drbd_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return drbd_agent_notify(&params->disk, params->event, err);
 }
 
@@ -236,7 +231,6 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 {
 	const struct drbd_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return drbd_agent_validate(&params->disk, params->level, err);
 }
 
@@ -263,7 +257,6 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 	char reason[OWNER_REASON_SIZE];
 	int minor, r;
 
-	(void)ret_code;
 	minor = get_owner_minor(&params->disk, err);
 	if (minor < 0)
 		return minor;
@@ -298,7 +291,6 @@ static int verb_owner_init(const struct cli *cli, int *ret_code, struct ferry_er
 	const struct drbd_params *params = cli_params(cli);
 	int minor;
 
-	(void)ret_code;
 	if (!params->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "this overwrites the first 12 KiB of the last MiB of volume 0; "

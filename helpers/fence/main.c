@@ -180,7 +180,6 @@ static int verb_fence_peer(const struct cli *cli, int *ret_code, struct ferry_er
  */
 static int verb_unfence_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	(void)ret_code;
 	return run_in_background(fence_update_ban, cli, err);
 }
 
@@ -189,7 +188,6 @@ static int verb_before_resync(const struct cli *cli, int *ret_code, struct ferry
 	struct fence_params *params = cli_params(cli);
 	int r = read_peer(&params->fence, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	return run_handler(fence_before_resync, &params->fence, err);
@@ -197,7 +195,6 @@ static int verb_before_resync(const struct cli *cli, int *ret_code, struct ferry
 
 static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	(void)ret_code;
 	return run_in_background(fence_check_resync, cli, err);
 }
 
@@ -209,13 +206,11 @@ static int verb_quorum_lost(const struct cli *cli, int *ret_code, struct ferry_e
 {
 	const struct fence_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return run_handler(fence_exclude, &params->fence, err);
 }
 
 static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	(void)ret_code;
 	return run_in_background(fence_reconcile, cli, err);
 }
 
@@ -223,7 +218,6 @@ static int verb_exclude(const struct cli *cli, int *ret_code, struct ferry_error
 {
 	const struct fence_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return fence_exclude(&params->fence, err);
 }
 
@@ -250,7 +244,6 @@ static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_
 	const struct fence_params *params = cli_params(cli);
 	int r;
 
-	(void)ret_code;
 	if (!params->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "%s: writes that only the peer has will be lost; confirm with "
@@ -266,7 +259,6 @@ static int verb_outdate_cib(const struct cli *cli, int *ret_code, struct ferry_e
 	struct fence_params params = { 0 };
 	int r = cli_read_params(cli, &params, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	if (!params.yes)

@@ -22,7 +22,6 @@ int cmd_admit(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	size_t len;
 	int r;
 
-	(void)ret_code;
 	if (isatty(STDIN_FILENO))
 		return error_set(err, OCF_ERR_ARGS, ENOTTY, "this verb is only for libvirt's hook");
 	r = io_read_fd(STDIN_FILENO, DOMXML_MAX, &xml, &len);

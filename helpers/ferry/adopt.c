@@ -102,7 +102,6 @@ int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	};
 	int r = adopt(cli, options, &adoption, err);
 
-	(void)ret_code;
 	if (r == -EHOSTUNREACH)
 		warn_about_view(&adoption.view);
 	return r;

@@ -52,7 +52,6 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	g_autofree char *outcome = NULL;
 	int r = load_guest(cli, &view, options->guest, VIEW_LIVE, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	state_get(&view, view.guest, &state);

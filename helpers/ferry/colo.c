@@ -242,7 +242,6 @@ static int release_node(struct json_object *args, struct json_object *reply,
 	enum colo_disk disk;
 	int r = json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err);
 
-	(void)deadline;
 	if (r < 0)
 		return r;
 	colo_disk_read(domain, &disk, NULL);

@@ -724,7 +724,6 @@ int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	int r = check_options(&guest.options, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	r = describe_guest(cli, &guest, err);

@@ -436,7 +436,6 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	int r = check_options(&cmd, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	r = job_lock_take(&lock, options->guest, get_job_kind(options), options->dry_run,

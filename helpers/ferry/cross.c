@@ -258,7 +258,6 @@ int cmd_incoming(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	const struct cross_opts opts = cross_opts_for(cli);
 
-	(void)ret_code;
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGHUP, SIG_IGN);
 	return cross_receive(&opts, err);

@@ -95,7 +95,6 @@ int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	int node_width = 0;
 	int r = view_load(&view, options->guest, VIEW_LOG, cli_deadline(cli), err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	warn_about_view(&view);

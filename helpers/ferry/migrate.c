@@ -151,7 +151,6 @@ int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	json_auto struct json_object *answer = json_object_new_object();
 	int r;
 
-	(void)ret_code;
 	if (options->to_cluster)
 		return migrate_to_cluster(cli, options, err);
 	for (size_t i = 0; i < G_N_ELEMENTS(only_to_cluster); i++)
@@ -195,7 +194,6 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	unsigned int failures = 0, left;
 	int r;
 
-	(void)ret_code;
 	cli_answer(cli, "guests", json_object_get(answers));
 	r = cli_read_params(cli, &options, err);
 	if (r < 0)
@@ -247,7 +245,6 @@ int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	struct move_result result;
 	int r;
 
-	(void)ret_code;
 	signal(SIGHUP, SIG_IGN);
 	leaving = find_cross_migration(options->guest);
 	if (leaving) {

@@ -84,7 +84,6 @@ int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	size_t len;
 	int r;
 
-	(void)ret_code;
 	node_cli = cli;
 	if (isatty(STDIN_FILENO))
 		return error_set(err, OCF_ERR_ARGS, ENOTTY, "this verb is only for ferry itself");

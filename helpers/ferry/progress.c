@@ -28,7 +28,7 @@ void progress_end(void)
 		fputs("\033[K", stderr);
 }
 
-static void on_interrupt(int sig G_GNUC_UNUSED)
+static void on_interrupt(int sig)
 {
 	*interrupted = 1;
 }

@@ -121,7 +121,6 @@ int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	g_auto(GStrv) unfinished = NULL;
 	int r;
 
-	(void)ret_code;
 	unfinished = cross_list(options->guest);
 	if (!options->guest && unfinished[0] && !options->discard && !options->force)
 		return recover_all(cli, options, unfinished, err);

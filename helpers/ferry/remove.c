@@ -125,7 +125,6 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	bool active = false;
 	int r = resources_read_configuration(cli_deadline(cli), &cib, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	id = find_guest_by_name(cib, options->guest);

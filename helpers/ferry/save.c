@@ -14,7 +14,6 @@ int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	int r = load_guest(cli, &view, options->guest, 0, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	state_get(&view, view.guest, &state);

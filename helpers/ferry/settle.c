@@ -20,7 +20,6 @@ int cmd_settle(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	struct move_opts opts = { .deadline = deadline_never(), .step = log_step };
 	int r;
 
-	(void)ret_code;
 	if (isatty(STDIN_FILENO))
 		return error_set(err, OCF_ERR_ARGS, ENOTTY,
 				 "this verb is only for the vm agent; use ferry recover");

@@ -492,7 +492,6 @@ int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	xml_autodoc xmlDoc *cib = NULL;
 	int r;
 
-	(void)ret_code;
 	setlinebuf(stdout);
 	r = resources_read_configuration(setup.deadline, &cib, err);
 	if (r < 0)

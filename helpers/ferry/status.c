@@ -322,7 +322,6 @@ int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	const struct ferry_options *options = cli_params(cli);
 	int r;
 
-	(void)ret_code;
 	if (options->watch + options->prometheus + cli_json(cli) > 1)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "use only one of --watch, --json and --prometheus");

@@ -95,7 +95,6 @@ int cmd_upgrade_drbd(const struct cli *cli, int *ret_code, struct ferry_error *e
 					  .arg = (void *)cli };
 	int r = load_drbd9(opts.deadline, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	opts.resource = options->resource;

@@ -316,7 +316,6 @@ static int32_t on_connection(int32_t fd, int32_t events, void *arg)
 {
 	struct daemon *daemon = arg;
 
-	(void)events;
 	for (int i = 0; i < ACCEPT_BATCH; i++)
 		if (!sessions_accept(&daemon->sessions, fd, &daemon->serve, &daemon->catalog))
 			break;
@@ -329,7 +328,6 @@ static int32_t on_child(int32_t sig, void *arg)
 	int status;
 	pid_t pid;
 
-	(void)sig;
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
 		if (!sessions_child_exited(&daemon->sessions, pid, status))
 			stores_child_exited(daemon->stores, pid);
@@ -356,7 +354,6 @@ static int32_t on_terminate(int32_t sig, void *arg)
 	struct daemon *daemon = arg;
 	qb_loop_timer_handle timer;
 
-	(void)sig;
 	if (daemon->stopping)
 		return 0;
 	daemon->stopping = true;
@@ -377,7 +374,6 @@ static int32_t on_reload(int32_t sig, void *arg)
 	struct daemon *daemon = arg;
 	struct transfer_key key;
 
-	(void)sig;
 	if (daemon->serve.plain)
 		return 0;
 	if (key_load(daemon->opts->key, &key, &err) < 0) {

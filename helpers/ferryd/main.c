@@ -50,7 +50,6 @@ struct ferryd_params {
 static int parse_address(const struct param *param, const char *value, void *field,
 			 struct ferry_error *err)
 {
-	(void)param;
 	return listen_parse(value, field, err);
 }
 
@@ -69,7 +68,6 @@ static int parse_stores(const struct param *param, const char *value, void *fiel
 	char *rest = list, *dir;
 	size_t n = 0;
 
-	(void)param;
 	if (strlen(value) >= sizeof list)
 		return invalid_stores(err);
 	strcpy(list, value);
@@ -194,7 +192,6 @@ static int verb_run(const struct cli *cli, int *ret_code, struct ferry_error *er
 	const struct ferryd_params *params = cli_params(cli);
 	g_autofree char *socket_name = g_strdup(getenv("NOTIFY_SOCKET"));
 
-	(void)ret_code;
 	watchdog_disarm();
 	return daemon_run(&params->daemon, notify_systemd, socket_name, err);
 }
@@ -232,7 +229,6 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 	pid_t pid = 0;
 	int r = pidfile_query(&pid, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	if (pid != 0)
@@ -248,7 +244,6 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 	pid_t pid;
 	int r = pidfile_query(&pid, err);
 
-	(void)ret_code;
 	/* An invalid parameter must not prevent the stop. */
 	if (read_params(cli, &params, &invalid) < 0)
 		log_warning("%s; stopping anyway", invalid.text);
@@ -310,7 +305,6 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 	struct findings findings = FINDINGS_INIT;
 	struct ferryd_params params;
 
-	(void)ret_code;
 	collect_params(cli, &params, &findings);
 	if (params.level >= 10)
 		validate_host(&params.daemon, &findings);
@@ -378,7 +372,6 @@ static bool is_stopped(const struct cli *cli)
 {
 	pid_t pid;
 
-	(void)cli;
 	return pidfile_query(&pid, NULL) == 0 && pid == 0;
 }
 

@@ -79,8 +79,6 @@ static int wait_for_lock(void *arg, void *reply, struct ferry_error *err)
 	ferry_autoclose int fd = open(PIDFILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 	struct flock lock = whole_file;
 
-	(void)arg;
-	(void)reply;
 	if (fd < 0 && errno == ENOENT)
 		return 0;
 	if (fd < 0 || fcntl(fd, F_OFD_SETLKW, &lock) < 0)

@@ -289,8 +289,6 @@ static int try_sandbox(void *arg, void *reply, struct ferry_error *err)
 	static const char *const none[] = { NULL };
 	const struct serve_opts opts = { .stores = none };
 
-	(void)arg;
-	(void)reply;
 	return sandbox_enter(&opts, -1, err);
 }
 

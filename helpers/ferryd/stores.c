@@ -187,7 +187,6 @@ static int32_t on_inotify(int32_t fd, int32_t events, void *arg)
 	bool changed = false;
 	ssize_t n;
 
-	(void)events;
 	while ((n = read(fd, buf, sizeof buf)) > 0) {
 		for (ssize_t offset = 0; offset < n;) {
 			const struct inotify_event *event =
@@ -213,8 +212,6 @@ static int32_t on_mounts(int32_t fd, int32_t events, void *arg)
 {
 	struct stores *stores = arg;
 
-	(void)fd;
-	(void)events;
 	stores->unwatched = true;
 	schedule_scan(stores);
 	return 0;

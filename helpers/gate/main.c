@@ -80,7 +80,6 @@ static int verb_open(const struct cli *cli, int *ret_code, struct ferry_error *e
 {
 	struct gate_params *params = cli_params(cli);
 
-	(void)ret_code;
 	gate_find_guest(&params->gate);
 	return gate_start(&params->gate, err);
 }
@@ -90,7 +89,6 @@ static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *
 	struct gate_params params;
 	int r = read_params(cli, &params, err);
 
-	(void)ret_code;
 	if (r == 0 && cli_is_agent(cli))
 		r = cli_require(cli, "domain", err);
 	if (r < 0) {
@@ -189,7 +187,6 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 	unsigned int n = 0;
 	int r = gate_status(&params->gate, volumes, &n, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	list = json_object_new_array();
@@ -210,7 +207,6 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 {
 	const struct gate_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return gate_validate(&params->gate, params->level, err);
 }
 
@@ -218,7 +214,6 @@ static int verb_replicate(const struct cli *cli, int *ret_code, struct ferry_err
 {
 	const struct gate_params *params = cli_params(cli);
 
-	(void)ret_code;
 	return firmware_fork_replicator(params->gate.resource, params->gate.domain,
 					background_redirect, err);
 }

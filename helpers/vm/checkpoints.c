@@ -99,7 +99,6 @@ int verb_checkpoint_list(const struct cli *cli, int *ret_code, struct ferry_erro
 	struct request req;
 	int r = read_request(cli, &req, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	listing.list = json_object_new_array();
@@ -128,7 +127,6 @@ int verb_checkpoint_show(const struct cli *cli, int *ret_code, struct ferry_erro
 	struct request req;
 	int r = find_checkpoint(cli, &req, &manifest, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	obj = manifest_summary(&manifest);
@@ -145,7 +143,6 @@ int verb_checkpoint_verify(const struct cli *cli, int *ret_code, struct ferry_er
 	struct request req;
 	int r = find_checkpoint(cli, &req, &manifest, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	r = keyring_verify(&manifest, cli_deadline(cli), &key, err);
@@ -172,7 +169,6 @@ int verb_checkpoint_discard(const struct cli *cli, int *ret_code, struct ferry_e
 	const struct vm_params *params = cli_params(cli);
 	int r = read_request(cli, &req, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	if (!params->yes)
@@ -225,7 +221,6 @@ int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	struct vm_params *params = cli_params(cli);
 	view_auto struct view view = { 0 };
 
-	(void)ret_code;
 	if (!params->yes)
 		return not_confirmed(err);
 	complete_from_cib(params, &view);
@@ -240,7 +235,6 @@ int verb_checkpoint_save(const struct cli *cli, int *ret_code, struct ferry_erro
 {
 	struct vm_params *params = cli_params(cli);
 
-	(void)ret_code;
 	params->vm.stop_mode = VM_STOP_CHECKPOINT;
 	params->vm.full_fails = true;
 	params->vm.must_save = true;
@@ -251,7 +245,6 @@ int verb_checkpoint_restore(const struct cli *cli, int *ret_code, struct ferry_e
 {
 	struct vm_params *params = cli_params(cli);
 
-	(void)ret_code;
 	params->vm.stale_fails = true;
 	return vm_start(&params->vm, err);
 }

@@ -30,7 +30,6 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 	struct vm_params params;
 	int r;
 
-	(void)ret_code;
 	vm_params_collect(cli, &params, &findings);
 	vm_params_check_hypervisor(cli, &params, &findings);
 	if (cli_is_agent(cli))
@@ -85,7 +84,6 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 	struct vm_params params;
 	int r = read_params_if_active(cli, &params, &invalid, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	if (invalid.code)
@@ -120,7 +118,6 @@ static int verb_migrate_check(const struct cli *cli, int *ret_code, struct ferry
 	const struct vm_params *params = cli_params(cli);
 	int r = vm_params_check_migration(cli, params, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	return migration_dry_run(&params->vm, params->target, err);
@@ -133,7 +130,6 @@ static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_er
 	struct vm_params params;
 	int r = vm_params_read(cli, &params, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	r = vm_params_check_migration(cli, &params, err);
@@ -150,7 +146,6 @@ static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_
 	const struct vm_params *params = cli_params(cli);
 	int r = vm_migrate_from(&params->vm, params->source, err);
 
-	(void)ret_code;
 	/* A probe normally notes this, but there is none after a rolling upgrade. */
 	if (r == 0 && !params->vm.gate)
 		lineage_note_join(params->vm.deadline);
@@ -175,7 +170,6 @@ static int verb_takeover(const struct cli *cli, int *ret_code, struct ferry_erro
 	size_t len = 0;
 	int r = read_xml(&xml, &len, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	return takeover_start(&params->vm, xml, len, background_redirect, err);
@@ -187,7 +181,6 @@ static int verb_watch(const struct cli *cli, int *ret_code, struct ferry_error *
 	ferry_autofree char *xml = NULL;
 	int r = read_xml(&xml, NULL, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	return vm_overlay_fork_watcher(&params->vm, xml, background_redirect, err);
@@ -200,8 +193,6 @@ static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error 
 	struct ferry_error conflict = FERRY_ERROR_INIT;
 	ferry_autofree char *domain = NULL;
 
-	(void)ret_code;
-	(void)err;
 	if (vm_params_check_migration(cli, params, &conflict) < 0)
 		log_warning("%s", conflict.text);
 	domain = vm_identity_name(params->vm.instance);
@@ -219,7 +210,6 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 	struct findings findings = FINDINGS_INIT;
 	struct vm_params params;
 
-	(void)ret_code;
 	if (!cli_get(cli, "config") && !cli_get(cli, "domain"))
 		error_set(findings_next(&findings), OCF_ERR_CONFIGURED, EINVAL,
 			  "neither config nor domain is set; give the path of the domain XML or "

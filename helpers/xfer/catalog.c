@@ -47,7 +47,6 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	struct json_object *request = ferryd_request_new("who");
 	int r;
 
-	(void)ret_code;
 	json_add_string(request, "domain", params->domain);
 	r = ferryd_request(request, cli_deadline(cli), &reply, err);
 	if (r < 0)
@@ -78,7 +77,6 @@ int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	uint64_t members = 0;
 	int r;
 
-	(void)ret_code;
 	json_add_string(request, "domain", params->domain);
 	json_add_u64(request, "epoch", params->epoch);
 	if (params->uuid)
@@ -104,7 +102,6 @@ int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	const char *name = cli_get(cli, "name");
 	int r;
 
-	(void)ret_code;
 	json_add_string(request, "name", name);
 	r = ferryd_request(request, cli_deadline(cli), &obj, err);
 	if (r < 0)
@@ -210,7 +207,6 @@ int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	json_auto struct json_object *status = NULL;
 	int r = ferryd_request(ferryd_request_new("status"), cli_deadline(cli), &status, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	if (cli_json(cli)) {

@@ -219,13 +219,11 @@ static volatile sig_atomic_t interrupted;
 
 static void on_signal(int sig)
 {
-	(void)sig;
 	interrupted = 1;
 }
 
 static int check_interrupted(void *arg)
 {
-	(void)arg;
 	return interrupted ? ECANCELED : 0;
 }
 
@@ -307,7 +305,6 @@ static int verb_transfer(const struct cli *cli, int *ret_code, struct ferry_erro
 	struct transfer_key key;
 	int r = complete_params(cli, params, &endpoint, &key, err);
 
-	(void)ret_code;
 	if (r < 0)
 		return r;
 	job->xfer = xfer_new(&params->xfer);

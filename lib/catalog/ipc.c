@@ -46,8 +46,6 @@ static int32_t del_fd(int32_t fd)
 
 static int32_t on_accept(qb_ipcs_connection_t *conn, uid_t uid, gid_t gid)
 {
-	(void)conn;
-	(void)gid;
 	if (uid != 0 && uid != geteuid())
 		return -EACCES;
 	return server.clients < CLIENTS_MAX ? 0 : -EAGAIN;
@@ -55,20 +53,17 @@ static int32_t on_accept(qb_ipcs_connection_t *conn, uid_t uid, gid_t gid)
 
 static void on_created(qb_ipcs_connection_t *conn)
 {
-	(void)conn;
 	server.clients++;
 }
 
 static int32_t on_closed(qb_ipcs_connection_t *conn)
 {
-	(void)conn;
 	server.clients--;
 	return 0;
 }
 
 static void on_destroyed(qb_ipcs_connection_t *conn)
 {
-	(void)conn;
 }
 
 static struct json_object *dispatch(const char *text, size_t len)

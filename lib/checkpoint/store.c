@@ -300,14 +300,13 @@ struct probe {
 	const char *domain;
 };
 
-static int stop_at_first(void *arg G_GNUC_UNUSED, const char *id G_GNUC_UNUSED,
-			 const struct manifest *manifest G_GNUC_UNUSED,
-			 const struct ferry_error *cause G_GNUC_UNUSED)
+static int stop_at_first(void *arg, const char *id, const struct manifest *manifest,
+			 const struct ferry_error *cause)
 {
 	return 1;
 }
 
-static int probe_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+static int probe_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct probe *probe = arg;
 	int r = store_each(probe->store, probe->domain, stop_at_first, NULL, err);
@@ -453,7 +452,7 @@ struct supersede_ctx {
 
 /* Remove the checkpoint OLD if it is an earlier one of the instance that was just saved. */
 static int remove_duplicate(void *arg, const char *id, const struct manifest *old,
-			    const struct ferry_error *cause G_GNUC_UNUSED)
+			    const struct ferry_error *cause)
 {
 	const struct supersede_ctx *ctx = arg;
 	const struct manifest *saved = ctx->saved;
@@ -485,7 +484,7 @@ int store_supersede(const struct store *store, const struct manifest *saved, con
 
 /* Add one checkpoint to the results in ARG, a struct store_discard. */
 static int survey_one(void *arg, const char *id, const struct manifest *manifest,
-		      const struct ferry_error *cause G_GNUC_UNUSED)
+		      const struct ferry_error *cause)
 {
 	struct store_discard *guest = arg;
 

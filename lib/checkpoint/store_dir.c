@@ -349,7 +349,6 @@ static int scan_one(const struct entry *entry, const char *suffix, const void *a
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
 	int r;
 
-	(void)err;
 	if (strcmp(suffix, STORE_SUFFIX_MANIFEST) != 0)
 		return 0;
 	r = load_manifest(entry, &manifest, &cause);
@@ -496,7 +495,6 @@ static int prune_one(const struct entry *entry, const char *suffix, const void *
 {
 	int r;
 
-	(void)suffix;
 	if (keep && strcmp(entry->id, keep) == 0)
 		return 0;
 	r = remove_checkpoint(entry, err);

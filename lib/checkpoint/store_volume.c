@@ -466,7 +466,6 @@ static int track_owner_child(void *arg, void *reply, struct ferry_error *err)
 	uint64_t noted;
 	int r = load_volume(path, false, &fd, &volume, err);
 
-	(void)reply;
 	if (r < 0 || volume.state == VOLUME_FOREIGN || volume.state == VOLUME_NEWER)
 		return r;
 	r = read_owner_note(path, fd, &noted, err);

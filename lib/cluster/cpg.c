@@ -83,7 +83,6 @@ static void on_membership_change(cpg_handle_t cpg, const struct cpg_name *name,
 {
 	struct group *group = group_of(cpg);
 
-	(void)name;
 	if (!group)
 		return;
 	group->nmembers = MIN(nmembers, CPG_MEMBERS_MAX);
@@ -105,7 +104,6 @@ static void on_message(cpg_handle_t cpg, const struct cpg_name *name, uint32_t n
 {
 	struct group *group = group_of(cpg);
 
-	(void)name;
 	if (group && is_self(group, nodeid, pid))
 		group->events->message(group->arg, 0, 0, text, len);
 	else if (group)
@@ -117,7 +115,6 @@ static int32_t on_readable(int32_t fd, int32_t revents, void *arg)
 	struct group *group = arg;
 	cs_error_t rc = cpg_dispatch(group->cpg, CS_DISPATCH_ALL);
 
-	(void)fd;
 	if ((rc != CS_OK && rc != CS_ERR_TRY_AGAIN) || (revents & (POLLHUP | POLLERR | POLLNVAL)))
 		handle_failure(group, "connection lost", rc);
 	return 0;

@@ -112,7 +112,7 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 	g_autofree char *later =
 		g_strdup_printf("lrm_rsc_op[@last-rc-change>%lld]", (long long)(wall_ms() / 1000));
 	g_autofree char *resource = NULL, *obsolete = NULL;
-	G_GNUC_UNUSED ferry_autoclose int lock = -1;
+	ferry_autoclose int lock = -1;
 	xml_autodoc xmlDoc *doc = NULL;
 	int r;
 

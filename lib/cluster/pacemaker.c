@@ -111,7 +111,7 @@ struct cib_request {
 	int output_fd;
 };
 
-static int cib_child_main(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+static int cib_child_main(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct cib_request *request = arg;
 	int rc, attempt = 0;
@@ -392,8 +392,8 @@ struct controller_call {
 	int status; /* -EINPROGRESS until the reply has arrived */
 };
 
-static void on_controller_event(pcmk_ipc_api_t *ipc G_GNUC_UNUSED, enum pcmk_ipc_event event,
-				crm_exit_t status, void *event_data, void *user_data)
+static void on_controller_event(pcmk_ipc_api_t *ipc, enum pcmk_ipc_event event, crm_exit_t status,
+				void *event_data, void *user_data)
 {
 	const pcmk_controld_api_reply_t *reply = event_data;
 	struct controller_call *call = user_data;
@@ -535,7 +535,7 @@ static int send_dc_ping(pcmk_ipc_api_t *ipc)
 }
 
 static int parse_dc_ping(const pcmk_controld_api_reply_t *reply, void *result,
-			 struct ferry_error *err G_GNUC_UNUSED)
+			 struct ferry_error *err)
 {
 	*(bool *)result = g_strcmp0(reply->data.ping.fsa_state, "S_IDLE") == 0;
 	return 0;

@@ -99,7 +99,6 @@ static int reach(const struct colo_action *action, enum colo_goal goal, status_t
 /* A status_test that holds as soon as the supervisor has read the goal. */
 static bool is_heard(const struct colo_status *status)
 {
-	(void)status;
 	return true;
 }
 
@@ -197,7 +196,6 @@ static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
 	struct virt_info info;
 	int r;
 
-	(void)reply;
 	r = virt_open_local(shutdown->opts.hypervisor, shutdown->deadline, &conn, err);
 	if (r < 0)
 		return r;

@@ -388,7 +388,6 @@ static int record_running(void *arg, void *reply, struct ferry_error *err)
 	size_t len;
 	int r;
 
-	(void)reply;
 	r = io_read_file(path, DOMXML_MAX, &text, &len);
 	if (r < 0)
 		return r;
@@ -417,8 +416,6 @@ static int withdraw(void *offer, void *reply, struct ferry_error *err)
 {
 	json_auto struct json_object *sharing = read_sharing(offer);
 
-	(void)reply;
-	(void)err;
 	sharing_end_all(sharing);
 	return 0;
 }

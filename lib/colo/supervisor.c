@@ -95,8 +95,6 @@ static int32_t on_monitor(int32_t fd, int32_t revents, void *arg)
 	struct supervisor *sv = arg;
 	struct colo_events *events = &sv->qemu.events;
 
-	(void)fd;
-	(void)revents;
 	read_events(sv);
 	if (!sv->status.broken && (events->migration_changed || events->exited ||
 				   events->replica_failed || events->disk_failed))
@@ -107,8 +105,6 @@ static int32_t on_monitor(int32_t fd, int32_t revents, void *arg)
 
 static int32_t on_process_exit(int32_t fd, int32_t revents, void *arg)
 {
-	(void)fd;
-	(void)revents;
 	schedule(arg, 0);
 	return 0;
 }
@@ -259,7 +255,6 @@ static void on_member(void *arg, uint32_t nodeid, uint32_t pid, bool joined)
 {
 	struct supervisor *sv = arg;
 
-	(void)nodeid;
 	if (joined) {
 		g_clear_pointer(&sv->sent, g_free);
 	} else if (pid == sv->peer_pid) {
@@ -1010,7 +1005,6 @@ static void reconcile(void *arg)
 
 static int32_t on_signal(int32_t signum, void *arg)
 {
-	(void)signum;
 	schedule(arg, 0);
 	return 0;
 }

@@ -377,7 +377,6 @@ static int save_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct save_call *call = arg;
 
-	(void)reply;
 	call->ct->deadline = deadline_reserve(call->deadline, REPORT_SHARE, REPORT_MAX_MS);
 	return container_save(call->ct, call->target, err);
 }
@@ -637,7 +636,6 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	struct container ct;
 	int r;
 
-	(void)self;
 	detach_exit_after((unsigned int)(deadline_poll_ms(opts->deadline) + REPORT_MAX_MS) / 1000 +
 			  1);
 	if (lock < 0)

@@ -124,7 +124,6 @@ static int expire_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct container *ct = arg;
 
-	(void)reply;
 	return expire_local(ct, ct->state.meta.epoch, err);
 }
 
@@ -210,7 +209,6 @@ static int find_current(void *arg, void *reply, struct ferry_error *err)
 	bool found = false;
 	int r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	if (!found)
@@ -760,7 +758,6 @@ static int record_in_child(void *arg, void *reply, struct ferry_error *err)
 	struct owner_record owner;
 	int r = find_dump(ct, &manifest, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	ct->state.meta = manifest_run_meta(&manifest);

@@ -338,7 +338,6 @@ static int flush_volumes(void *arg, void *reply, struct ferry_error *err)
 	const char *dir = ct->info.volume_dir;
 	const int r = container_sync(ct, dir);
 
-	(void)reply;
 	if (r < 0)
 		return file_error(dir, r, err);
 	return container_check_writes(ct, err);

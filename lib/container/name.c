@@ -49,7 +49,6 @@ static int claim_store(void *arg, void *reply, struct ferry_error *err)
 	struct owner_record owner;
 	int r = 0;
 
-	(void)reply;
 	if (io_read_file(path, strlen(digest) + 1, &last, NULL) == 0 && strcmp(last, digest) == 0)
 		return 0;
 	if (!is_free)

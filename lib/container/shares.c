@@ -277,7 +277,6 @@ static int remember(void *arg, void *reply, struct ferry_error *err)
 	char local_paths[PATH_MAX];
 	int r = note_volumes(ct, shares, local_paths, err);
 
-	(void)reply;
 	if (!container_store_is_local(ct->opts) && is_on_share(ct->opts->store))
 		g_ptr_array_add(shares, g_strdup(ct->opts->store));
 	if (r < 0 || shares->len == 0)

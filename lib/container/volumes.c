@@ -131,7 +131,6 @@ static int search(void *arg, void *reply, struct ferry_error *err)
 	FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
 	int r;
 
-	(void)reply;
 	if (!tree)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", strerror(errno));
 	r = search_tree(ct, tree, err);

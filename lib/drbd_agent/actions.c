@@ -45,7 +45,6 @@ static bool is_attached(const struct drbd_state *state, void *arg)
 /* Whether all replicas are connected, and the direction of any resync is decided. */
 static bool handshake_done(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	for (unsigned int i = 0; i < state->npeers; i++) {
 		const struct drbd_peer *peer = &state->peers[i];
 
@@ -63,7 +62,6 @@ static bool handshake_done(const struct drbd_state *state, void *arg)
 
 static bool resync_done(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return !state->exists || !drbd_is_sync_target(state);
 }
 

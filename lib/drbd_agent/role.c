@@ -37,19 +37,16 @@ static int not_up_error(const struct drbd_agent_opts *opts, struct ferry_error *
 
 static bool is_promoted(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return !state->exists || (state->role == DRBD_PRIMARY && drbd_all_uptodate(state));
 }
 
 static bool resync_done(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return !state->exists || !drbd_agent_is_catching_up(state);
 }
 
 static bool is_uptodate(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return drbd_all_uptodate(state);
 }
 
@@ -82,7 +79,6 @@ static void wait_for_resync(const struct drbd_agent_opts *opts, struct drbd_watc
 
 static bool no_peer_is_primary(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return !state->exists || !drbd_any_peer_primary(state);
 }
 
@@ -241,7 +237,6 @@ int drbd_agent_promote(const struct drbd_agent_opts *opts, struct ferry_error *e
 	struct drbd_watch *watch = NULL;
 	int r;
 
-	(void)lock_fd;
 	if (drbd_module_major() == -ENODEV)
 		return not_up_error(opts, err);
 	takeover_cancel(opts->resource);
@@ -360,7 +355,6 @@ int drbd_agent_demote_unconfirmed(const struct drbd_agent_opts *opts, struct fer
 {
 	ferry_autoclose int lock_fd = lock_role(opts);
 
-	(void)lock_fd;
 	if (handoff_file_read(HANDOFF_DISK, opts->resource, NULL) != HANDOFF_ACQUIRED)
 		return 0;
 	return demote(opts, err);

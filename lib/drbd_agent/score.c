@@ -174,7 +174,6 @@ void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 
 static bool is_uptodate_or_down(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return !state->exists || drbd_all_uptodate(state) || drbd_is_tiebreaker(state);
 }
 

@@ -44,4 +44,4 @@ int takeover_exclude(const char *resource, struct ferry_deadline deadline);
 
 /* takeover_exclude() until the end of the enclosing block */
 #define TAKEOVER_EXCLUDE(resource, deadline) \
-	G_GNUC_UNUSED ferry_autoclose int takeover_fd = takeover_exclude(resource, deadline)
+	ferry_autoclose int takeover_fd = takeover_exclude(resource, deadline)

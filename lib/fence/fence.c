@@ -572,7 +572,6 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	enum fence_ban ban;
 	int r = take_lock(&view, FENCE_FILE_RELAX, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	r = read_drbd(&view, err);
@@ -746,7 +745,6 @@ static int resume_io(void *arg, void *reply, struct ferry_error *err)
 	bool lacks_replica = before->npeers == 0;
 	int r = read_drbd(&view, err);
 
-	(void)reply;
 	if (r < 0 || !fence_is_suspended(&view.drbd) || view.drbd.npeers != before->npeers)
 		return r;
 	for (unsigned int i = 0; i < before->npeers; i++) {
@@ -866,7 +864,6 @@ static int ban_in_child(void *arg, void *reply, struct ferry_error *err)
 	g_autofree char *xpath = NULL, *ban = NULL;
 	int r = read_drbd(&view, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	r = read_cib(&view, err);

@@ -53,9 +53,6 @@ static void on_log(int level, const char *file, int line, int errnum, const char
 {
 	va_list ap;
 
-	(void)file;
-	(void)line;
-	(void)errnum;
 	if (LOG_PRI(level) > LOG_ERR)
 		return;
 	va_start(ap, fmt);

@@ -270,7 +270,6 @@ static int run_last_copy(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct last_copy *copy = arg;
 
-	(void)reply;
 	return gate_firmware_save(copy->resource, &copy->source, err);
 }
 

@@ -74,7 +74,6 @@ static int swap_in_child(void *arg, void *reply, struct ferry_error *err)
 	ferry_autofree char *path = g_strconcat("/dev/mapper/", name, NULL);
 	int r;
 
-	(void)reply;
 	if (args->goal != GATE_WANT_OPEN && args->old->major != 0) {
 		r = flush_open_gate(path, args->old, err);
 		if (r < 0)

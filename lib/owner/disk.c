@@ -372,7 +372,6 @@ int owner_disk_update(int minor, owner_update_fn update, void *arg, struct ferry
 
 static int replace_record(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
-	(void)err;
 	*owner = *(const struct owner_record *)arg;
 	return 1;
 }
@@ -389,7 +388,6 @@ static int revoke_record(void *arg, struct owner_record *owner, struct ferry_err
 {
 	int r = nonce_generate(owner->nonce, err);
 
-	(void)arg;
 	if (r < 0 || owner->seq == 0)
 		return r;
 	owner->epoch++;
@@ -557,7 +555,6 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 	struct area old_area;
 	int r;
 
-	(void)reply;
 	r = area_open(&area, req, err);
 	if (r < 0)
 		return r;

@@ -93,7 +93,6 @@ static int sidecar_write_child(void *arg, void *reply, struct ferry_error *err)
 	ferry_autofree char *text = owner_to_json(req->owner);
 	int r;
 
-	(void)reply;
 	r = mask_estale(io_replace_file(req->path, text, strlen(text), 0600));
 	/* A full disk must not prevent a start. The record fits into the old file's block. */
 	if ((r == -ENOSPC || r == -EDQUOT) && overwrite_file(req->path, text))
@@ -258,8 +257,6 @@ static int query_node_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct node_query *query = arg;
 
-	(void)reply;
-	(void)err;
 	/* A node without Pacemaker has no CIB to query, but cannot start a guest either. */
 	if (!cluster_controller_online(query->node, query->deadline))
 		return 0;

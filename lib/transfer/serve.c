@@ -50,7 +50,6 @@ static void on_signal(int sig)
 
 static int stop_reason(void *arg)
 {
-	(void)arg;
 	return stop_errno;
 }
 

@@ -39,7 +39,6 @@ void bounded_inline_nested(void)
 
 static void on_alarm(int signum)
 {
-	(void)signum;
 	_exit(0); /* shared->result is still 0 */
 }
 
@@ -152,7 +151,6 @@ static int write_output(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct bounded_output *output = arg;
 
-	(void)reply;
 	return output->fn(output->arg, output->fd, err);
 }
 

@@ -215,9 +215,6 @@ int io_make_dirs(const char *path, mode_t mode)
 
 static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *ftw)
 {
-	(void)st;
-	(void)type;
-	(void)ftw;
 	return remove(path);
 }
 

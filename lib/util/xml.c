@@ -17,9 +17,6 @@
 static void reject_dtd(void *arg, const xmlChar *name, const xmlChar *external,
 		       const xmlChar *system)
 {
-	(void)name;
-	(void)external;
-	(void)system;
 	xmlStopParser(arg);
 }
 

@@ -561,7 +561,7 @@ static int check_not_saved(const struct adoption *adoption, struct ferry_error *
 	return check_state(view.guests->pdata[0], &state, err);
 }
 
-static int is_in_maintenance(const void *data, struct ferry_error *err G_GNUC_UNUSED)
+static int is_in_maintenance(const void *data, struct ferry_error *err)
 {
 	const struct adoption *adoption = data;
 
@@ -569,7 +569,7 @@ static int is_in_maintenance(const void *data, struct ferry_error *err G_GNUC_UN
 }
 
 /* Once the CIB has been changed, switch_to_gate() decides whether more space is needed. */
-static int needs_no_space(const void *data, struct ferry_error *err G_GNUC_UNUSED)
+static int needs_no_space(const void *data, struct ferry_error *err)
 {
 	const struct adoption *adoption = data;
 
@@ -606,7 +606,7 @@ static int reload(void *data, struct ferry_error *err)
 	return load(adoption, err);
 }
 
-static int needs_no_gate(const void *data, struct ferry_error *err G_GNUC_UNUSED)
+static int needs_no_gate(const void *data, struct ferry_error *err)
 {
 	const struct adoption *adoption = data;
 

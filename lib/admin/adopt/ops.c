@@ -285,7 +285,6 @@ static int run_extend(struct json_object *args, struct json_object *reply,
 				     conf.disks[0], NULL };
 	int r;
 
-	(void)reply;
 	r = load_conf(args, deadline, &conf, err);
 	if (r < 0)
 		return r;
@@ -307,7 +306,6 @@ const struct node_op adopt_op_extend = { "in-place-extend", run_extend };
 
 static bool is_redundant(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return drbd_fully_redundant(state);
 }
 
@@ -574,7 +572,6 @@ static int run_configure(struct json_object *args, struct json_object *reply,
 	struct drbd_conf conf;
 	int r;
 
-	(void)reply;
 	if (json_read_string(args, "drbd", name_valid, resource, sizeof resource, err) < 0)
 		return -EINVAL;
 	r = drbd_files_read(resource, deadline, &conf, err);
@@ -599,7 +596,6 @@ static bool is_behind_gate(const void *arg, const struct domxml *def)
 {
 	char gate[NAME_SIZE];
 
-	(void)arg;
 	return domxml_find_gate(def, gate);
 }
 

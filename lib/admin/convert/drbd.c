@@ -44,7 +44,6 @@ static bool peer_is_connected(const struct drbd_state *state, const struct drbd_
 
 static bool is_connected(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (!peer_is_connected(state, &state->peers[i]))
 			return false;
@@ -306,7 +305,6 @@ static const char *find_failed_disk(const struct conversion *conv, const struct 
 
 static bool sync_has_ended(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (!state->peers[i].connected)
 			return true;

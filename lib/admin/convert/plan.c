@@ -410,7 +410,7 @@ int convert_plan_replica(struct conversion *conv, const char *live_xml,
 	return check_nodes(conv, live_xml, opts, err);
 }
 
-static int require_absent(struct json_object *args, G_GNUC_UNUSED struct json_object *reply,
+static int require_absent(struct json_object *args, struct json_object *reply,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char domain[NAME_SIZE];

@@ -31,7 +31,7 @@ static int check_not_moved(const struct conversion *conv, const struct local_dom
  * Until the guest has its resources, a reboot takes DRBD down, and anybody may change the domain.
  * So no step counts as done before that, and each finds out for itself what is left to do.
  */
-static int is_configured(const void *data, struct ferry_error *err G_GNUC_UNUSED)
+static int is_configured(const void *data, struct ferry_error *err)
 {
 	const struct convert_job *job = data;
 

@@ -7,7 +7,7 @@
 #include "lib/gate/firmware.h"
 #include "lib/util/log.h"
 
-static int is_switched(const void *data, struct ferry_error *err G_GNUC_UNUSED)
+static int is_switched(const void *data, struct ferry_error *err)
 {
 	const struct convert_job *job = data;
 

@@ -267,10 +267,6 @@ int cross_cancel(const char *domain, struct ferry_deadline deadline, struct ferr
 
 static void ignore_progress(void *arg, const char *phase, uint64_t done, uint64_t total)
 {
-	(void)arg;
-	(void)phase;
-	(void)done;
-	(void)total;
 }
 
 /*

@@ -628,7 +628,6 @@ static bool on_gone(void *arg, const struct virt_progress *last)
 {
 	struct sender *sender = arg;
 
-	(void)last;
 	commit(sender);
 	return true;
 }

@@ -258,7 +258,6 @@ static int was_started(struct json_object *args, struct json_object *reply,
 	char domain[NAME_SIZE];
 	bool started;
 
-	(void)deadline;
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
 		return -EINVAL;
 	started = virt_find_instance(NULL, json_get_string(args, "uuid")) > 0;

@@ -109,7 +109,6 @@ static int run_read(struct json_object *args, struct json_object *reply,
 	char name[NAME_SIZE];
 	int r;
 
-	(void)deadline;
 	r = json_read_string(args, "name", domain_name_valid, name, sizeof name, err);
 	if (r < 0)
 		return r;
@@ -165,7 +164,6 @@ static int run_write(struct json_object *args, struct json_object *reply,
 	size_t len = 0;
 	int r;
 
-	(void)deadline;
 	if (path[0] != '/')
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "config='%s': expected an absolute path", path);
@@ -254,7 +252,6 @@ static int run_create(struct json_object *args, struct json_object *reply,
 	char domain[NAME_SIZE];
 	int r;
 
-	(void)reply;
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
 		return -EINVAL;
 	/* Keep copies of old firmware files, which the first migration here would overwrite. */
@@ -282,7 +279,6 @@ static int run_release(struct json_object *args, struct json_object *reply,
 	const char *disk = json_get_string(args, "disk");
 	int r;
 
-	(void)reply;
 	if (opts.config[0] != '/')
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid path of the domain XML");
 	if (disk[0] && !io_file_contains(opts.config, RUN_OUTPUT_MAX, disk))

@@ -74,7 +74,7 @@ static bool is_revert(const struct view *view, const struct guest_state *state, 
 /* Returns 0 if the administrator holds the manual lock, and otherwise -EPERM with ADVICE. */
 static int check_manual_lock(const char *domain, const char *advice, struct ferry_error *err)
 {
-	G_GNUC_UNUSED ferry_autoclose int lock = -1;
+	ferry_autoclose int lock = -1;
 
 	if (statefile_is_locked(&manual_lock, domain, LOCK_SH))
 		return 0;
@@ -156,7 +156,6 @@ static int report_absence(struct json_object *args, struct json_object *reply,
 	pid_t pid;
 	int r = json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err);
 
-	(void)deadline;
 	if (r < 0)
 		return r;
 	/* Read the announcement first: it is removed only after the instance has appeared. */

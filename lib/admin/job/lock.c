@@ -190,7 +190,7 @@ static enum job_state get_local_state(const struct job_entry *entry)
 }
 
 static int run_state(struct json_object *args, struct json_object *reply,
-		     struct ferry_deadline deadline G_GNUC_UNUSED, struct ferry_error *err)
+		     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct job_entry entry = { .kind = parse_kind(json_get_string(args, "command")) };
 	int r = json_read_string(args, "domain", domain_name_valid, entry.domain, NAME_SIZE, err);

@@ -153,7 +153,6 @@ static char *explain(const struct check *check, xmlDoc *cib)
 
 static bool stays(const struct prediction *prediction, const void *arg)
 {
-	(void)arg;
 	return !prediction->leaves;
 }
 

@@ -139,7 +139,6 @@ static int run_discard(struct json_object *args, struct json_object *reply,
 	char name[NAME_SIZE];
 	bool held;
 
-	(void)reply;
 	/* All of these give -EIO, because the supervisor gives up after -ENOENT or -EPERM. */
 	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
 	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0 ||

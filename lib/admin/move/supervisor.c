@@ -150,7 +150,6 @@ static int run_start_replica(struct json_object *args, struct json_object *reply
 	char id[NAME_SIZE], node[NAME_SIZE];
 	int r = json_read_string(args, "id", name_valid, id, sizeof id, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	r = pacemaker_local_node(deadline, node, err);

@@ -91,7 +91,6 @@ int agent_run(const char *type, const char *action, char *const *params, int lev
 
 static void log_message(void *arg, enum log_level level, const char *text)
 {
-	(void)arg;
 	log_msg(level, "%s", text);
 }
 

@@ -55,8 +55,7 @@ const char *preflight_transport(char *const *params)
 
 /* Facts that are values. These functions return NULL after an error. */
 
-static struct json_object *get_memory(G_GNUC_UNUSED struct probe *probe,
-				      G_GNUC_UNUSED struct ferry_error *err)
+static struct json_object *get_memory(struct probe *probe, struct ferry_error *err)
 {
 	return json_object_new_uint64(proc_read_size("/proc/meminfo", "MemAvailable:") +
 				      proc_read_size("/proc/meminfo", "SwapFree:") +
@@ -104,15 +103,14 @@ static struct json_object *get_existing_domain(struct probe *probe, struct ferry
 	return json_object_new_string(dom ? probe->name : "");
 }
 
-static struct json_object *get_existing_config(struct probe *probe,
-					       G_GNUC_UNUSED struct ferry_error *err)
+static struct json_object *get_existing_config(struct probe *probe, struct ferry_error *err)
 {
 	g_autofree char *path = g_strdup_printf(CONFIG_DIR "/%s.xml", probe->name);
 
 	return json_object_new_string(access(path, F_OK) == 0 ? path : "");
 }
 
-static struct json_object *get_sharing(struct probe *probe, G_GNUC_UNUSED struct ferry_error *err)
+static struct json_object *get_sharing(struct probe *probe, struct ferry_error *err)
 {
 	struct json_object *disks = json_object_object_get(probe->args, "disks");
 	struct json_object *fact = json_object_new_array();
@@ -348,7 +346,7 @@ static char **read_params(struct json_object *array)
 }
 
 static int collect_facts(struct json_object *args, struct json_object *reply,
-			 struct ferry_deadline deadline, G_GNUC_UNUSED struct ferry_error *err)
+			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_auto(GStrv) params = read_params(json_object_object_get(args, "params"));
 	const struct vm_opts opts = {

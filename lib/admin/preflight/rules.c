@@ -86,20 +86,17 @@ static bool no_problems(struct judge *judge, struct json_object *fact, struct fe
 	return true;
 }
 
-static bool host_known(struct judge *judge, G_GNUC_UNUSED struct json_object *fact,
-		       G_GNUC_UNUSED struct ferry_error *err)
+static bool host_known(struct judge *judge, struct json_object *fact, struct ferry_error *err)
 {
 	return preflight_read_host(judge->facts, &(struct virt_host_info){ 0 });
 }
 
-static bool guest_known(struct judge *judge, G_GNUC_UNUSED struct json_object *fact,
-			G_GNUC_UNUSED struct ferry_error *err)
+static bool guest_known(struct judge *judge, struct json_object *fact, struct ferry_error *err)
 {
 	return preflight_read_source(judge->facts, &(struct preflight_source){ 0 });
 }
 
-static bool name_free(G_GNUC_UNUSED struct judge *judge, struct json_object *fact,
-		      struct ferry_error *err)
+static bool name_free(struct judge *judge, struct json_object *fact, struct ferry_error *err)
 {
 	if (json_object_get_string_len(fact) > 0)
 		error_set(err, OCF_ERR_INSTALLED, EEXIST,
@@ -109,8 +106,7 @@ static bool name_free(G_GNUC_UNUSED struct judge *judge, struct json_object *fac
 	return true;
 }
 
-static bool config_free(G_GNUC_UNUSED struct judge *judge, struct json_object *fact,
-			struct ferry_error *err)
+static bool config_free(struct judge *judge, struct json_object *fact, struct ferry_error *err)
 {
 	if (json_object_get_string_len(fact) > 0)
 		error_set(err, OCF_ERR_INSTALLED, EEXIST,
@@ -135,8 +131,7 @@ static bool disks_shared(struct judge *judge, struct json_object *fact, struct f
 	return true;
 }
 
-static bool could_restore(struct judge *judge, G_GNUC_UNUSED struct json_object *fact,
-			  struct ferry_error *err)
+static bool could_restore(struct judge *judge, struct json_object *fact, struct ferry_error *err)
 {
 	const struct virt_host_info *from = &judge->preflight->source.host;
 	const struct domxml *def = judge->preflight->def;

@@ -21,8 +21,6 @@ const struct node_op sharing_op_begin = { "sharing-begin", run_begin };
 static int run_check(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	(void)deadline;
-	(void)err;
 	json_add_int(reply, "sharing", sharing_check(args));
 	return 0;
 }
@@ -32,9 +30,6 @@ const struct node_op sharing_op_check = { "sharing-check", run_check };
 static int run_end(struct json_object *args, struct json_object *reply,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {
-	(void)reply;
-	(void)deadline;
-	(void)err;
 	sharing_end_all(args);
 	return 0;
 }

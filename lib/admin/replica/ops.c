@@ -365,7 +365,6 @@ static int create(struct json_object *args, struct json_object *reply,
 	g_autofree char *path = NULL;
 	int r;
 
-	(void)reply;
 	r = replica_from_json(args, &replica, err);
 	if (r < 0)
 		return r;
@@ -426,7 +425,6 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	g_autofree char *path = NULL;
 	int r = json_read_string(args, "resource", name_valid, resource, sizeof resource, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	path = drbd_file(resource);

@@ -144,7 +144,6 @@ static int write_secret(struct json_object *args, struct json_object *reply,
 	struct stat st;
 	int r;
 
-	(void)reply;
 	if (lock < 0)
 		return lock;
 	r = read_conf(args, deadline, &conf, err);
@@ -180,7 +179,6 @@ static int apply(struct json_object *args, struct json_object *reply,
 	struct drbd_conf conf;
 	int r = read_conf(args, deadline, &conf, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	r = kernel_is_stale(&conf, deadline, err);

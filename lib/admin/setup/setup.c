@@ -186,7 +186,6 @@ static int check_drbd(struct host *host, struct ferry_error *err)
 	const char *const argv[] = { "modprobe", "--dry-run", "drbd", NULL };
 
 	/* These are only warnings, because guests on shared storage need no DRBD. */
-	(void)err;
 	if (!is_installed("drbdadm"))
 		add_warning(host, no_utils);
 	if (!exists("/proc/drbd") && run_checked(argv, host->deadline, NULL, NULL) < 0)
@@ -272,7 +271,6 @@ static int apply_lvm(struct host *host, struct ferry_error *err)
 
 static int check_apparmor(struct host *host, struct ferry_error *err)
 {
-	(void)err;
 	if (!exists(APPARMOR_PROFILE) ||
 	    io_file_contains(APPARMOR_PROFILE, CONFIG_MAX, "libvirt-qemu.d") ||
 	    io_file_contains(APPARMOR_LOCAL, CONFIG_MAX, APPARMOR_INCLUDE))
@@ -287,7 +285,6 @@ static int apply_apparmor(struct host *host, struct ferry_error *err)
 	g_autofree char *text = NULL, *edited = NULL;
 	int r = read_config(APPARMOR_LOCAL, &text, err);
 
-	(void)host;
 	if (r < 0)
 		return r;
 	edited =
@@ -307,7 +304,6 @@ static int check_drop_in(struct host *host, struct ferry_error *err)
 		"restart it after a change of its certificates or settings, "
 		"and stop Pacemaker before libvirt at a shutdown";
 
-	(void)err;
 	if (!host->driver)
 		return add_warning(host, no_systemd);
 	if (has_drop_in(host) && !unit_has(host, "pacemaker.service", "NeedDaemonReload", "=yes"))
@@ -327,7 +323,6 @@ static int apply_drop_in(struct host *host, struct ferry_error *err)
 
 static int check_target(struct host *host, struct ferry_error *err)
 {
-	(void)err;
 	if (!host->driver || unit_is_active(host, SHUTDOWN_TARGET))
 		return 0;
 	return needs(host, "start %s, so that guests outlast Pacemaker", SHUTDOWN_TARGET);
@@ -622,7 +617,6 @@ static int check_listener(struct host *host, struct ferry_error *err)
 				     "certificates or settings";
 	const struct daemon *daemon = host->listener;
 
-	(void)err;
 	if (!daemon)
 		return 0;
 	if (socket_is_masked(host))
@@ -684,7 +678,6 @@ static int check_enabled(struct host *host, struct ferry_error *err)
 {
 	const struct daemon *daemon = host->listener;
 
-	(void)err;
 	if (!daemon || !unit_is_active(host, daemon->tls_socket) ||
 	    unit_is_enabled(host, daemon->tls_socket))
 		return 0;
@@ -699,7 +692,6 @@ static int apply_enabled(struct host *host, struct ferry_error *err)
 /* Check whether the daemon needs a restart, because it reads qemu.conf only when it starts. */
 static int check_driver(struct host *host, struct ferry_error *err)
 {
-	(void)err;
 	if (!host->driver || host->restarted == host->driver)
 		return 0;
 	if (!host->new_qemu_config &&
@@ -831,7 +823,6 @@ static int get_credentials(struct json_object *args, struct json_object *reply,
 	char node[NAME_SIZE];
 	int r = json_read_string(args, "node", name_valid, node, sizeof node, err);
 
-	(void)deadline;
 	json_add_bool(reply, "hypervisor", hypervisor);
 	for (enum tls_identity i = 0; r == 0 && hypervisor && i < TLS_IDENTITIES; i++) {
 		struct json_object *identity = json_add_object(reply, tls_name(i));
@@ -856,7 +847,6 @@ static int open_uri(void *uri, void *reply, struct ferry_error *err)
 {
 	virt_autoconn struct virt_conn *conn = NULL;
 
-	(void)reply;
 	return virt_open(uri, &conn, err);
 }
 
@@ -868,7 +858,6 @@ static int connect_to_peer(struct json_object *args, struct json_object *reply,
 	char peer[NAME_SIZE];
 	int r = json_read_string(args, "peer", name_valid, peer, sizeof peer, err);
 
-	(void)reply;
 	if (r == 0)
 		r = endpoint_init(hypervisor_get()->system_uri, "tls", peer, peer, "node name",
 				  &endpoint, err);

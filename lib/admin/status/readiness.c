@@ -261,8 +261,6 @@ static int try_start(struct json_object *args, struct json_object *reply,
 	virt_autodom struct virt_dom *dom = NULL;
 	int r;
 
-	(void)reply;
-	(void)deadline;
 	if (!hypervisor_has(HYPERVISOR_HOLD))
 		return 0;
 	r = virt_open(hypervisor_get()->system_uri, &conn, err);

@@ -126,8 +126,6 @@ static int ping_libvirt(void *arg, void *reply, struct ferry_error *err)
 {
 	virt_autoconn struct virt_conn *conn = NULL;
 
-	(void)arg;
-	(void)reply;
 	return virt_open(hypervisor_get()->system_uri, &conn, err);
 }
 
@@ -237,8 +235,6 @@ static int note_checkpoint(void *arg, const char *id, const struct manifest *man
 	const struct entry *entry =
 		manifest ? g_hash_table_lookup(report->by_name, manifest->domain) : NULL;
 
-	(void)id;
-	(void)cause;
 	if (entry && manifest->made_ms > json_get_number(entry->reply, "checkpoint"))
 		json_add_int(entry->reply, "checkpoint", manifest->made_ms);
 	return 0;
@@ -467,7 +463,6 @@ static int run_report(struct json_object *args, struct json_object *reply,
 		.deadline = deadline_min(deadline, QUERY_TIMEOUT_MS),
 	};
 
-	(void)err;
 	for (size_t i = 0; i < json_array_length(requests); i++)
 		add_entry(&report, json_object_array_get_idx(requests, i), guests);
 	json_add_int(reply, "time", wall_ms());
@@ -490,8 +485,6 @@ static int run_cancel(struct json_object *args, struct json_object *reply,
 	char name[NAME_SIZE];
 	int r = json_read_string(args, "name", domain_name_valid, name, sizeof name, err);
 
-	(void)reply;
-	(void)deadline;
 	if (r < 0)
 		return r;
 	progress = migration_progress_read(name);

@@ -326,7 +326,6 @@ static int run_crm_mon(void *arg, int fd, struct ferry_error *err)
 	int r = run_with_stdio(argv, NULL, (int[]){ -1, fd, -1 }, deadline_in(PACEMAKER_TIMEOUT_MS),
 			       err);
 
-	(void)arg;
 	if (r > 0)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "crm_mon has failed with %d", r);
 	return r;

@@ -75,7 +75,6 @@ static int hold_in_child(void *arg, void *reply, struct ferry_error *err)
 	const pid_t pid = virt_find_instance(opts->domain, NULL);
 	int r;
 
-	(void)reply;
 	if (pid == 0)
 		return 0;
 	if (pid < 0)

@@ -95,7 +95,7 @@ static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
 }
 
 /* Flush the guest's disks: with cache='unsafe', a paused QEMU leaves writes in the page cache. */
-static int flush_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+static int flush_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct domstatus *status = arg;
 

@@ -122,8 +122,7 @@ int vm_firmware_check(const char *xml, struct ferry_error *err)
 }
 
 /* Copy the firmware files that are local. This runs in bounded(), as a file system may hang. */
-static int keep_in_child(void *arg, void *reply G_GNUC_UNUSED,
-			 struct ferry_error *err G_GNUC_UNUSED)
+static int keep_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct domxml *def = arg;
 
@@ -203,7 +202,7 @@ bool vm_firmware_define(const struct vm_ctx *vm)
 }
 
 /* This runs in bounded(), because libvirtd may hang, and so needs a connection of its own. */
-static int define_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+static int define_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	struct vm_ctx *vm = arg;
 

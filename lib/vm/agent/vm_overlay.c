@@ -507,7 +507,7 @@ static int start_watcher(const struct vm_opts *opts, const char *xml, struct fer
 }
 
 /* Update the note once, without a watcher. This runs in bounded(), as a file system may hang. */
-static int watch_once(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err G_GNUC_UNUSED)
+static int watch_once(void *arg, void *reply, struct ferry_error *err)
 {
 	struct watcher *watcher = arg;
 
@@ -584,7 +584,7 @@ struct ban_request {
 };
 
 /* For bounded(). If this hangs, the next start sets the ban. */
-static int ban_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+static int ban_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct ban_request *request = arg;
 

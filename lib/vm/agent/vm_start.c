@@ -340,7 +340,7 @@ static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
 	const struct guard *guard = arg;
 	struct vm_ctx *vm = guard->vm;
 	struct vm_opts opts = *vm->opts;
-	G_GNUC_UNUSED ferry_autoclose int lock =
+	ferry_autoclose int lock =
 		statefile_lock(&guard_lock, vm->domain, LOCK_SH, opts.deadline, NULL);
 	struct owner_record owner;
 	bool armed = false, found = false;
@@ -400,9 +400,8 @@ static void guard_end(struct guard *guard)
 void vm_start_await_guard(const struct vm_ctx *vm)
 {
 	const struct ferry_deadline half = deadline_half(vm->opts->deadline);
-	G_GNUC_UNUSED ferry_autoclose int lock =
-		statefile_lock(&guard_lock, vm->domain, LOCK_EX,
-			       deadline_min(half, GUARD_TIMEOUT_S * 1000), NULL);
+	ferry_autoclose int lock = statefile_lock(&guard_lock, vm->domain, LOCK_EX,
+						  deadline_min(half, GUARD_TIMEOUT_S * 1000), NULL);
 }
 
 /* Like vm_identify(), but a new domain does not inherit the identity of a guest that has left. */

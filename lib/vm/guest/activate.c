@@ -154,7 +154,7 @@ static int replace_domain(struct virt_conn *conn, struct virt_dom **dom,
 			  struct ferry_error *err)
 {
 	/* Keeps the monitor from reporting the domain as gone in the meantime. */
-	G_GNUC_UNUSED ferry_autoclose int lock = restore_lock(info->name);
+	ferry_autoclose int lock = restore_lock(info->name);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	ferry_autofree char *xml = NULL;
 	struct virt_dom *replacement = NULL;
@@ -381,7 +381,6 @@ static int delete_remote_child(void *arg, void *reply, struct ferry_error *err)
 	virt_autostore struct virt_store *store = NULL;
 	int r;
 
-	(void)reply;
 	r = virt_open(req->policy->from, &conn, err);
 	if (r < 0)
 		return r;

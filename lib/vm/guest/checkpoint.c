@@ -275,7 +275,7 @@ int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 		       const struct manifest *manifest, const char *domain, const char *uuid,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	G_GNUC_UNUSED ferry_autoclose int lock = virt_lock_start_by_name(domain);
+	ferry_autoclose int lock = virt_lock_start_by_name(domain);
 	struct ferry_error read_err = FERRY_ERROR_INIT;
 	struct virt_restore *restore = NULL;
 	struct virt_host_info host;

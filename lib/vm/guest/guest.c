@@ -326,7 +326,7 @@ int guest_add_checkpoint(const struct guest_ctx *ctx, const struct run_meta *met
  */
 static int reload_firmware(struct instance *inst, struct ferry_error *err)
 {
-	G_GNUC_UNUSED ferry_autoclose int lock = -1;
+	ferry_autoclose int lock = -1;
 	ferry_autofree struct domxml *def = NULL;
 	int r = get_gated_def(inst, &def, err);
 

@@ -82,13 +82,11 @@ static bool collect(const char *dir, GTree *ids)
 
 static int compare(const void *a, const void *b, void *arg)
 {
-	(void)arg;
 	return strcmp(a, b);
 }
 
 static gboolean append_id(void *key, void *value, void *text)
 {
-	(void)value;
 	g_string_append_printf(text, "%s;", (const char *)key);
 	return FALSE;
 }

@@ -24,7 +24,6 @@ static const char *const eviction_names[] = {
 /* Leave the action's process group, which Pacemaker kills at a timeout. */
 static void leave_session(void *arg)
 {
-	(void)arg;
 	setsid();
 }
 

@@ -96,7 +96,6 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 	ferry_cleanup(peer_close) struct peer peer;
 	int r = peer_open(worker->vm.opts, worker->target, worker->vm.domain, &peer, err);
 
-	(void)reply;
 	if (r < 0 || !peer.dom)
 		return r;
 	return virt_finish_incoming(peer.dom, err);

@@ -98,8 +98,6 @@ static int read_in_child(void *arg, void *reply, struct ferry_error *err)
 	const char *const *path = arg;
 	ferry_autofree char *text = NULL;
 
-	(void)reply;
-	(void)err;
 	io_read_file(*path, DOMXML_MAX, &text, NULL);
 	return 0;
 }

@@ -68,7 +68,7 @@ static int fetch_file(const struct fetch *fetch, struct virt_conn *conn, enum fi
 }
 
 /* For bounded(). */
-static int fetch_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+static int fetch_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct fetch *fetch = arg;
 	const struct domxml_firmware *files = &fetch->def->firmware;

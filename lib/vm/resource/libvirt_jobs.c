@@ -97,7 +97,6 @@ static int await_start_in_child(void *arg, void *reply, struct ferry_error *err)
 	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
 	int r;
 
-	(void)reply;
 	vm->connect_deadline = deadline_in(0); /* without libvirtd nothing starts */
 	while ((r = vm_ctx_connect(vm, err)) == 0 && vm->info.state == VIRT_PAUSED_MIGRATING)
 		deadline_sleep(vm->opts->deadline, START_POLL_MS);

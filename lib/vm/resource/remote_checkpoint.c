@@ -445,7 +445,6 @@ static int download_in_child(void *arg, void *reply, struct ferry_error *err)
 	struct signing_key key;
 	int r = vm_endpoint_open(job->endpoint, &conn, err);
 
-	(void)reply;
 	if (r < 0)
 		return source_error(remote, r, err);
 	r = virt_store_open(conn, remote->dir, &source, err);

@@ -118,7 +118,6 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 {
 	int r = check_inactive_elsewhere(vm, vm->opts->deadline, err);
 
-	(void)remote;
 	*ret_fetched = false;
 	if (r < 0)
 		return r;

@@ -68,7 +68,6 @@ int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool rel
 	struct stat st;
 	int r = storage_check_replicated(vm, NULL, err);
 
-	(void)relay;
 	if (r < 0)
 		return r;
 	r = vm_config_check_hot_plugged(vm, vm->dom, target, err);

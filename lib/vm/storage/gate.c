@@ -101,7 +101,6 @@ static bool all_gates_exist(const struct vm_ctx *vm, struct ferry_error *err)
 
 static bool is_primary(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return state->role == DRBD_PRIMARY;
 }
 
@@ -293,7 +292,6 @@ static int recover_migration(struct vm_ctx *vm, const struct migration_record *r
 	const int gate = gate_resource_state(vm->opts->gate);
 	int r;
 
-	(void)user_paused;
 	*ret_migrated = false;
 	if (gate < 0)
 		return error_errno(err, -gate, "cannot query the gate of '%s'", vm->opts->gate);

@@ -63,7 +63,6 @@ static enum instance get_instance(struct takeover *takeover)
 
 static bool source_has_released(const struct drbd_state *state, void *arg)
 {
-	(void)arg;
 	return drbd_agent_peer_released(state);
 }
 

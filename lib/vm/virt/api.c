@@ -17,8 +17,6 @@ static const struct dynlib_symbol qemu_symbols[] = { VIRT_API_QEMU(SYMBOL) };
 
 static void ignore_error(void *arg, virErrorPtr error)
 {
-	(void)arg;
-	(void)error;
 }
 
 int virt_api_load(struct ferry_error *err)

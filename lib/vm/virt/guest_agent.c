@@ -145,7 +145,6 @@ static int agent_child(void *arg, void *reply, struct ferry_error *err)
 	virt_autodom struct virt_dom *dom = NULL;
 	int r = virt_open(request->uri, &conn, err);
 
-	(void)reply;
 	if (r < 0)
 		return r;
 	r = virt_lookup(conn, request->name, &dom, err);

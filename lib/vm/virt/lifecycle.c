@@ -158,7 +158,7 @@ static int complete_for_boot(const char *xml, char **ret_xml, struct ferry_error
 int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom **ret_dom,
 		       struct ferry_error *err)
 {
-	G_GNUC_UNUSED ferry_autoclose int lock = virt_lock_start(xml);
+	ferry_autoclose int lock = virt_lock_start(xml);
 	ferry_autofree char *completed = NULL;
 	virDomainPtr dom;
 	int r = complete_for_boot(xml, &completed, err);
@@ -190,8 +190,7 @@ int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 	const unsigned int flags =
 		VIR_DOMAIN_START_PAUSED |
 		(hypervisor_has(HYPERVISOR_FORCE_BOOT) ? VIR_DOMAIN_START_FORCE_BOOT : 0);
-	G_GNUC_UNUSED ferry_autoclose int lock =
-		virt_lock_start_by_name(libvirt.virDomainGetName(dom->dom));
+	ferry_autoclose int lock = virt_lock_start_by_name(libvirt.virDomainGetName(dom->dom));
 	struct virt_conn conn = { libvirt.virDomainGetConnect(dom->dom) };
 	virt_autodom struct virt_dom *active = NULL;
 	ferry_autofree char *xml = NULL, *completed = NULL;

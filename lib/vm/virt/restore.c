@@ -242,7 +242,7 @@ static int restore_edited(struct virt_conn *conn, int fd, const char *xml, struc
 int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
 		      struct ferry_error *err)
 {
-	G_GNUC_UNUSED ferry_autoclose int lock = -1;
+	ferry_autoclose int lock = -1;
 	ferry_autofree char *completed = NULL;
 	ferry_autoclose int fd = -1;
 	int r;

@@ -305,7 +305,6 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 	FILE *log;
 	int r;
 
-	(void)reply;
 	read_number(SYSFS "/version/major", 10, &major);
 	read_number(SYSFS "/version/minor", 10, &minor);
 	soname = g_strdup_printf("libxenlight.so.%llu.%llu", major, minor);
