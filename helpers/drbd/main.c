@@ -265,14 +265,14 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 	if (r < 0)
 		return r;
 	if (state == OWNER_NEWER)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: the owner record is of a newer release (%s); upgrade Ferry "
-				 "on this node",
-				 params->disk.resource, reason);
+		return error_fail(err, EBADMSG,
+				  "%s: the owner record is of a newer release (%s); upgrade Ferry "
+				  "on this node",
+				  params->disk.resource, reason);
 	if (state == OWNER_FOREIGN)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: the last MiB of volume 0 is not an owner record: %s",
-				 params->disk.resource, reason);
+		return error_fail(err, EBADMSG,
+				  "%s: the last MiB of volume 0 is not an owner record: %s",
+				  params->disk.resource, reason);
 	if (state == OWNER_ABSENT) {
 		cli_answer(cli, "owner", NULL);
 		if (!cli_json(cli))

@@ -3,7 +3,6 @@
 #include <errno.h>
 
 #include "helpers/ferry/ferry.h"
-#include "lib/util/ocf.h"
 
 struct json_object *show_findings(const struct cli *cli, struct check_result *result,
 				  enum severity minimum)
@@ -66,8 +65,7 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	cli_answer(cli, "outcome", json_object_new_string(outcome_name(result.outcome)));
 	outcome = describe_outcome(&result);
 	if (result.outcome > OUTCOME_CHECKPOINT)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s would %s", view.guest->id,
-				 outcome);
+		return error_fail(err, EINVAL, "%s would %s", view.guest->id, outcome);
 	say(cli, "%s would %s.\n", view.guest->id, outcome);
 	return 0;
 }

@@ -10,7 +10,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 #include "lib/vm/domain/domxml.h"
 
@@ -185,5 +184,5 @@ int ask_to_continue(struct ferry_error *err)
 		if (g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0)
 			return 0;
 	}
-	return error_set(err, OCF_ERR_GENERIC, ECANCELED, "cancelled; nothing was changed");
+	return error_fail(err, ECANCELED, "cancelled; nothing was changed");
 }

@@ -571,11 +571,11 @@ static int check_old_checkpoint(const struct cli *cli, const struct guest *guest
 	r = container_find_saved(name, cli_deadline(cli), &saved, err);
 	if (r < 0 || !saved.id[0])
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EEXIST,
-			 "%s has a checkpoint from an earlier resource; add --force if its files "
-			 "are unchanged since, or else run: " DISCARD_COMMAND
-			 " %s --checkpoint-store %s --yes",
-			 name, name, saved.store);
+	return error_fail(err, EEXIST,
+			  "%s has a checkpoint from an earlier resource; add --force if its files "
+			  "are unchanged since, or else run: " DISCARD_COMMAND
+			  " %s --checkpoint-store %s --yes",
+			  name, name, saved.store);
 }
 
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,

@@ -11,7 +11,6 @@
 #include "helpers/ferry/progress.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
 #define REPORT_MAX 65536
@@ -205,7 +204,7 @@ static int run_worker(struct command *cmd, struct ferry_error *err)
 	shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1,
 		      0);
 	if (shared == MAP_FAILED)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	progress_catch_signals(&shared->interrupted);
 	r = detach_run(work, cmd, err);
 	progress_end();

@@ -7,7 +7,6 @@
 #include "helpers/ferry/progress.h"
 #include "lib/admin/job/lock.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
 #define BAR_WIDTH 20
@@ -84,8 +83,7 @@ static int report_arrival(const struct cli *cli, const char *id, const struct mo
 		say(cli, "%s is running on %s.\n", id, result->node);
 	show_pin(cli, id, result);
 	if (result->rebooted && !may_reboot)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s has lost its memory; see ferry log %s", id, id);
+		return error_fail(err, EIO, "%s has lost its memory; see ferry log %s", id, id);
 	return 0;
 }
 
@@ -121,11 +119,11 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 	json_add_string(answer, "outcome", outcome_name(check.outcome));
 	outcome = describe_outcome(&check);
 	if (check.outcome >= OUTCOME_STOPS || (check.outcome >= OUTCOME_REBOOT && !options->force))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s would %s; nothing was changed%s",
-				 opts.guest, outcome,
-				 check.outcome < OUTCOME_STOPS ? ", but --force would try" : "");
+		return error_fail(err, EINVAL, "%s would %s; nothing was changed%s", opts.guest,
+				  outcome,
+				  check.outcome < OUTCOME_STOPS ? ", but --force would try" : "");
 	if (interrupted)
-		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "cancelled; nothing was changed");
+		return error_fail(err, ECANCELED, "cancelled; nothing was changed");
 	say(cli, "%s %s %s.\n", opts.guest,
 	    options->dry_run || check.outcome == OUTCOME_FAILS ? "would" : "will", outcome);
 	if (options->dry_run)
@@ -226,12 +224,11 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	}
 	left = options.dry_run ? failures : ids->len;
 	if (left > 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s %s %u of its guests",
-				 options.source, options.dry_run ? "would keep" : "still has",
-				 left);
+		return error_fail(err, EBUSY, "%s %s %u of its guests", options.source,
+				  options.dry_run ? "would keep" : "still has", left);
 	if (failures > 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%u of the moves have failed; see ferry status", failures);
+		return error_fail(err, EIO, "%u of the moves have failed; see ferry status",
+				  failures);
 	if (!options.dry_run)
 		say(cli, "%s runs none of Ferry's guests. It is not in standby.\n", options.source);
 	return 0;
@@ -255,8 +252,7 @@ int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		return 0;
 	}
 	if (!cross_is_cluster_node())
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not migrating",
-				 options->guest);
+		return error_fail(err, ESRCH, "%s is not migrating", options->guest);
 	opts.guest = options->guest;
 	r = move_cancel(&opts, &result, err);
 	if (r < 0)

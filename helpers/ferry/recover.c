@@ -4,7 +4,6 @@
 
 #include "helpers/ferry/ferry.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 struct recovery {
 	const struct cli *cli;
@@ -111,8 +110,7 @@ static int recover_all(const struct cli *cli, const struct ferry_options *option
 	}
 	if (failures == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EIO, "%u of the migrations are still unfinished",
-			 failures);
+	return error_fail(err, EIO, "%u of the migrations are still unfinished", failures);
 }
 
 int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)

@@ -163,8 +163,8 @@ static int gather_authorities(struct setup *setup, enum tls_identity identity,
 		const char *pem = credential(host, identity, "authority");
 
 		if (pem[0] && !certificate_is_authority(pem))
-			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "%s has sent an invalid CA certificate", host->name);
+			return error_fail(err, EPROTO, "%s has sent an invalid CA certificate",
+					  host->name);
 		if (credential(host, identity, "foreign")[0])
 			foreign = host;
 		else

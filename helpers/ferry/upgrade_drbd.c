@@ -26,9 +26,9 @@ static int unload_module(struct ferry_deadline deadline, struct ferry_error *err
 	if (r < 0)
 		return r;
 	if (strstr(events, "exists resource"))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "DRBD 8.4 is in use; first run: crm node standby && crm_resource "
-				 "--wait");
+		return error_fail(err, EBUSY,
+				  "DRBD 8.4 is in use; first run: crm node standby && crm_resource "
+				  "--wait");
 	return run_checked(unload, deadline, NULL, err);
 }
 
@@ -82,8 +82,7 @@ static int upgrade_all(struct drbd_upgrade_opts *opts, struct ferry_error *err)
 		failed++;
 	}
 	if (failed > 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%u of the resources could not be upgraded", failed);
+		return error_fail(err, EIO, "%u of the resources could not be upgraded", failed);
 	return 0;
 }
 

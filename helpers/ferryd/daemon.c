@@ -24,7 +24,6 @@
 #include "lib/util/deadline.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 #define NS_PER_MS (1000ULL * 1000)
 #define ANNOUNCE_DELAY_NS (20 * NS_PER_MS) /* members that join together share one announcement */
@@ -306,8 +305,8 @@ static int on_request(void *arg, const char *op, struct json_object *request,
 		return handle_cancel(daemon, request, reply, err);
 	if (strcmp(op, "status") == 0)
 		return handle_status(daemon, reply);
-	return error_set(err, OCF_ERR_GENERIC, ENOTSUP,
-			 "unknown request \"%s\"; ferryd is older than its client", op);
+	return error_fail(err, ENOTSUP, "unknown request \"%s\"; ferryd is older than its client",
+			  op);
 }
 
 /* Connections and signals */

@@ -85,9 +85,9 @@ static int find_local_address(struct listen_spec *spec, struct ferry_error *err)
 	if (!ifa) {
 		inet_ntop(spec->address.ss_family, bytes, net, sizeof net);
 		freeifaddrs(list);
-		return error_set(err, OCF_ERR_GENERIC, EADDRNOTAVAIL,
-				 "no local address in network %s/%d; is the interface up?", net,
-				 spec->prefix_len);
+		return error_fail(err, EADDRNOTAVAIL,
+				  "no local address in network %s/%d; is the interface up?", net,
+				  spec->prefix_len);
 	}
 	memcpy(&spec->address, ifa->ifa_addr, address_size(ifa->ifa_addr->sa_family));
 	freeifaddrs(list);
@@ -130,12 +130,11 @@ int listen_open(const struct listen_spec *spec, uint16_t port, int *ret_fd,
 	    bind(fd, (struct sockaddr *)&local.address, address_size(local.address.ss_family)) <
 		    0 ||
 	    listen(fd, BACKLOG) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "cannot listen on port %u of %s: %s%s", port,
-				 wildcard ? "this node" : announced, strerror(errno),
-				 errno != EADDRINUSE ? ""
-						     : "; stop its owner (see \"ss -ltnp\"), or "
-						       "change the port on all nodes");
+		return error_fail(err, errno, "cannot listen on port %u of %s: %s%s", port,
+				  wildcard ? "this node" : announced, strerror(errno),
+				  errno != EADDRINUSE ? ""
+						      : "; stop its owner (see \"ss -ltnp\"), or "
+							"change the port on all nodes");
 	memcpy(ret_announced, announced, sizeof announced);
 	*ret_fd = take_fd(&fd);
 	return 0;

@@ -12,7 +12,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 /*
  * An open file description lock (fcntl(2)): sessions inherit it, and others can test it without
@@ -46,9 +45,10 @@ int pidfile_lock(int *ret_fd, struct ferry_error *err)
 	int fd = create_pidfile();
 
 	if (fd == -EAGAIN || fd == -EACCES)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "ferryd is already running; see \"ferry-xfer status\" or \"ferryd "
-				 "stop\"");
+		return error_fail(err, EBUSY,
+				  "ferryd is already running; see \"ferry-xfer status\" or "
+				  "\"ferryd "
+				  "stop\"");
 	if (fd < 0)
 		return error_errno(err, -fd, PIDFILE ": cannot write");
 	*ret_fd = fd;

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 
 #define SECURE_BITS \
 	(SECBIT_NOROOT | SECBIT_NOROOT_LOCKED | SECBIT_NO_SETUID_FIXUP | \
@@ -69,6 +68,6 @@ int privilege_drop(size_t max_fds, struct ferry_error *err)
 		setrlimit(RLIMIT_NOFILE, &(struct rlimit){ max_fds, max_fds });
 	if (clearenv() != 0 || setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1) < 0 ||
 	    setenv("LC_ALL", "C", 1) < 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot reset the environment");
+		return error_fail(err, ENOMEM, "cannot reset the environment");
 	return drop_capabilities(err);
 }

@@ -21,7 +21,6 @@
 #include "lib/util/deadline.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 #define SESSION_DATA_LIMIT (64ULL << 20)
 
@@ -40,7 +39,7 @@ int sessions_open(struct sessions *sessions, size_t max, int pidfile_fd, struct 
 					     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	if (status == MAP_FAILED)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate %zu sessions", max);
+		return error_fail(err, ENOMEM, "cannot allocate %zu sessions", max);
 	*sessions = (struct sessions){
 		.max = max,
 		.slots = slots,

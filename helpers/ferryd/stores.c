@@ -14,10 +14,8 @@
 #include <unistd.h>
 
 #include "lib/catalog/local.h"
-#include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 #define NS_PER_MS (1000ULL * 1000)
 #define DEBOUNCE_NS (50 * NS_PER_MS) /* an arriving checkpoint causes several events */
@@ -261,8 +259,7 @@ int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_f
 			  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	if (scan == MAP_FAILED)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-				 "cannot allocate memory for store scans");
+		return error_fail(err, ENOMEM, "cannot allocate memory for store scans");
 	stores = g_new(struct stores, 1);
 	*stores = (struct stores){
 		.loop = loop,

@@ -11,7 +11,6 @@
 #include "helpers/xfer/params.h"
 #include "lib/catalog/ipc.h"
 #include "lib/util/json.h"
-#include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
 /* A string or a number as text; "" if it is missing, because an older ferryd may omit it. */
@@ -107,8 +106,9 @@ int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (get_u64(obj, "sessions") == 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT,
-				 "no transfer of \"%.200s\" in progress on the local ferryd", name);
+		return error_fail(err, ENOENT,
+				  "no transfer of \"%.200s\" in progress on the local ferryd",
+				  name);
 	cli_answer(cli, "sessions", json_object_new_uint64(get_u64(obj, "sessions")));
 	if (!cli_json(cli))
 		printf("cancelled %s\n", name);

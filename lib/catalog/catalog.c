@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
-
 static struct catalog_member *find_member(struct catalog *catalog, uint32_t nodeid, uint32_t pid)
 {
 	for (size_t i = 0; i < catalog->n; i++)
@@ -24,9 +22,8 @@ static int add_member(struct catalog *catalog, const struct catalog_event *event
 	if (find_member(catalog, event->nodeid, event->pid))
 		return 0;
 	if (catalog->n == CATALOG_MEMBERS_MAX)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "catalog: more than %d members; ignoring the rest",
-				 CATALOG_MEMBERS_MAX);
+		return error_fail(err, ENOSPC, "catalog: more than %d members; ignoring the rest",
+				  CATALOG_MEMBERS_MAX);
 	catalog->members[catalog->n++] =
 		(struct catalog_member){ .nodeid = event->nodeid, .pid = event->pid };
 	return 0;
@@ -63,8 +60,8 @@ static int apply_announce(struct catalog_member *member, const struct catalog_me
 	if (n + added > 0) {
 		entries = realloc(entries, (n + added) * sizeof *entries);
 		if (!entries)
-			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "cannot allocate catalog entries for %s", msg->node);
+			return error_fail(err, ENOMEM, "cannot allocate catalog entries for %s",
+					  msg->node);
 		memcpy(entries + n, msg->entries, added * sizeof *entries);
 	}
 	member->entries = entries;
@@ -76,9 +73,9 @@ static int apply_announce(struct catalog_member *member, const struct catalog_me
 	if (msg->first)
 		member->sources = msg->sources;
 	if (added < msg->n)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "catalog: %s has more than %d checkpoints; ignoring the rest",
-				 msg->node, CATALOG_MEMBER_ENTRIES);
+		return error_fail(err, ENOSPC,
+				  "catalog: %s has more than %d checkpoints; ignoring the rest",
+				  msg->node, CATALOG_MEMBER_ENTRIES);
 	return 0;
 }
 
@@ -111,9 +108,9 @@ int catalog_apply(struct catalog *catalog, const struct catalog_event *event,
 	}
 	member = find_member(catalog, event->nodeid, event->pid);
 	if (!member)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT,
-				 "catalog: message from non-member (pid %u on node %u)", event->pid,
-				 event->nodeid);
+		return error_fail(err, ENOENT,
+				  "catalog: message from non-member (pid %u on node %u)",
+				  event->pid, event->nodeid);
 	if (event->message->kind == CATALOG_ANNOUNCE)
 		return apply_announce(member, event->message, err);
 	apply_expire(catalog, event->message);

@@ -9,7 +9,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/json.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
 /* Run ferry-xfer. Returns -ENOTCONN, with its messages, if it fails. The caller clears RESULT. */
@@ -23,7 +22,7 @@ static int run_xfer(const char *const argv[], struct ferry_deadline deadline,
 		return r;
 	reason = g_string_new(result->err);
 	g_string_replace(reason, "ocf-exit-reason:", "", 0);
-	return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s", reason->str);
+	return error_fail(err, ENOTCONN, "%s", reason->str);
 }
 
 /* Whether the ferryd of NODE has announced a complete list of its checkpoints. */
@@ -110,6 +109,6 @@ int ferryd_run_fetch(const struct catalog_location *location, const char *dir,
 	if (r < 0)
 		return r;
 	if (result.status != 0)
-		return error_set(err, OCF_ERR_GENERIC, EREMOTEIO, "%s", result.err);
+		return error_fail(err, EREMOTEIO, "%s", result.err);
 	return 0;
 }

@@ -10,7 +10,6 @@
 
 #include "lib/util/json.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 #define CLIENTS_MAX 16 /* each client costs buffers */
 
@@ -122,7 +121,7 @@ int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct fer
 	server.loop = loop;
 	server.service = qb_ipcs_create(FERRYD_IPC_NAME, 0, QB_IPC_NATIVE, &handlers);
 	if (!server.service)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate IPC service");
+		return error_fail(err, ENOMEM, "cannot allocate IPC service");
 	qb_ipcs_poll_handlers_set(server.service, &poll_handlers);
 	qb_ipcs_enforce_buffer_size(server.service, FERRYD_IPC_MAX);
 	r = qb_ipcs_run(server.service); /* frees the service if it fails */

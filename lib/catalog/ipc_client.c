@@ -39,12 +39,11 @@ static int exchange(void *arg, void *result, struct ferry_error *err)
 		return error_set(err, OCF_ERR_PERM, EPERM,
 				 "ferryd only accepts requests from root");
 	if (!conn && errno == EAGAIN)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "ferryd has too many clients; try again");
+		return error_fail(err, EAGAIN, "ferryd has too many clients; try again");
 	if (!conn)
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "ferryd is not running on this node; start it (normally as "
-				 "ocf:ferry:receiver)");
+		return error_fail(err, ENOTCONN,
+				  "ferryd is not running on this node; start it (normally as "
+				  "ocf:ferry:receiver)");
 	/*
 	 * While ferryd is down, any user could bind its IPC name and redirect a checkpoint to an
 	 * address of their choice.
@@ -58,8 +57,7 @@ static int exchange(void *arg, void *result, struct ferry_error *err)
 	n = qb_ipcc_sendv_recv(conn, iov, 2, response, sizeof *response, -1);
 	qb_ipcc_disconnect(conn);
 	if (n < (ssize_t)sizeof response->header || response->header.size != n)
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "ferryd disconnected without a reply");
+		return error_fail(err, ENOTCONN, "ferryd disconnected without a reply");
 	return 0;
 }
 
@@ -80,8 +78,7 @@ int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
 	if (!reply)
 		return -EINVAL;
 	if (json_object_object_get_ex(reply, "error", &message))
-		return error_set(err, OCF_ERR_GENERIC, EIO, "ferryd: %s",
-				 json_object_get_string(message));
+		return error_fail(err, EIO, "ferryd: %s", json_object_get_string(message));
 	*ret_reply = take_ptr(reply);
 	return 0;
 }

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "lib/checkpoint/store.h"
-#include "lib/util/ocf.h"
 
 struct entry_list {
 	const char *store;
@@ -27,8 +26,8 @@ static int add_entry(void *arg, const char *id, const struct manifest *manifest,
 	if (!manifest)
 		return 0;
 	if (list->n == list->max)
-		return error_set(&list->error, OCF_ERR_GENERIC, ENOSPC,
-				 "cannot list more than %zu checkpoints", list->max);
+		return error_fail(&list->error, ENOSPC, "cannot list more than %zu checkpoints",
+				  list->max);
 	*entry = (struct catalog_entry){ .epoch = manifest->epoch,
 					 .bytes = manifest->stored_bytes,
 					 .made_ms = manifest->made_ms };

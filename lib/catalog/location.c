@@ -7,7 +7,6 @@
 #include <glib.h>
 
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 
 static bool address_valid(const char *address)
 {
@@ -29,8 +28,7 @@ int catalog_locations_read(struct json_object *reply, struct catalog_location *r
 
 	if (!json_object_object_get_ex(reply, "held", &list) ||
 	    !json_object_is_type(list, json_type_array))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "ferryd's reply has no checkpoint list");
+		return error_fail(err, EINVAL, "ferryd's reply has no checkpoint list");
 	n = MIN(json_object_array_length(list), max);
 	for (size_t i = 0; i < n; i++) {
 		struct json_object *obj = json_object_array_get_idx(list, i);

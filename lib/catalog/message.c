@@ -8,7 +8,6 @@
 #include "lib/catalog/catalog.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 
 static bool address_valid(const char *text)
 {
@@ -95,8 +94,7 @@ int catalog_entry_from_json(struct json_object *obj, struct catalog_entry *entry
 			    struct ferry_error *err)
 {
 	if (!json_object_is_type(obj, json_type_object))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "element of \"held\" is not an object");
+		return error_fail(err, EINVAL, "element of \"held\" is not an object");
 	return json_read_fields(obj, entry_fields, entry, err);
 }
 
@@ -108,7 +106,7 @@ static int parse_sources(struct json_object *obj, struct catalog_sources *source
 	if (!json_object_object_get_ex(obj, "from", &list))
 		return 0;
 	if (!json_object_is_type(list, json_type_array))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "member \"from\" is not an array");
+		return error_fail(err, EINVAL, "member \"from\" is not an array");
 	/* A newer version may list more addresses. The rest of its message is still useful. */
 	sources->n = MIN(json_object_array_length(list), CATALOG_SOURCES_MAX);
 	for (size_t i = 0; i < sources->n; i++) {
@@ -121,8 +119,7 @@ static int parse_sources(struct json_object *obj, struct catalog_sources *source
 		if ((kind != ADDRESS_IPV4 && kind != ADDRESS_IPV6) ||
 		    strlen(text) != (size_t)json_object_get_string_len(item) ||
 		    strlen(text) >= sizeof sources->address[i])
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "invalid address in member \"from\"");
+			return error_fail(err, EINVAL, "invalid address in member \"from\"");
 		strcpy(sources->address[i], text);
 	}
 	return 0;
@@ -142,8 +139,7 @@ static int parse_announce(struct json_object *obj, struct catalog_message *msg,
 	if (!json_object_object_get_ex(obj, "held", &list) ||
 	    !json_object_is_type(list, json_type_array) ||
 	    json_object_array_length(list) > CATALOG_MESSAGE_ENTRIES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"held\" is missing or invalid");
+		return error_fail(err, EINVAL, "member \"held\" is missing or invalid");
 	msg->n = json_object_array_length(list);
 	for (size_t i = 0; i < msg->n; i++) {
 		r = catalog_entry_from_json(json_object_array_get_idx(list, i), &msg->entries[i],
@@ -170,8 +166,7 @@ int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_
 	int r;
 
 	if (len > CATALOG_TEXT_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "message exceeds %d bytes",
-				 CATALOG_TEXT_MAX);
+		return error_fail(err, EINVAL, "message exceeds %d bytes", CATALOG_TEXT_MAX);
 	obj = json_read_object(text, len, err);
 	if (!obj)
 		return -EINVAL;
@@ -185,7 +180,7 @@ int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_
 	} else if (strcmp(kind, "forget") == 0) {
 		r = catalog_expiry_from_json(obj, &msg, err);
 	} else {
-		r = error_set(err, OCF_ERR_GENERIC, ENOTSUP, "unknown message kind \"%s\"", kind);
+		r = error_fail(err, ENOTSUP, "unknown message kind \"%s\"", kind);
 	}
 	if (r < 0)
 		return r;

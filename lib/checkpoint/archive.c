@@ -10,7 +10,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 int archive_open(struct archive *archive, const char *path, struct ferry_error *err)
 {
@@ -51,9 +50,8 @@ static int open_next(struct archive *archive, struct ferry_error *err)
 	if (archive->file < 0 || fstat(archive->file, &st) < 0)
 		return error_errno(err, errno, "%s/%s", archive->path, name);
 	if (!S_ISREG(st.st_mode) || !name_valid(name))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s/%s: not a regular file with a plain name", archive->path,
-				 name);
+		return error_fail(err, EINVAL, "%s/%s: not a regular file with a plain name",
+				  archive->path, name);
 	archive->remaining = (uint64_t)st.st_size;
 	archive->header_pos = 0;
 	archive->header_len = (size_t)snprintf(archive->header, sizeof archive->header,
@@ -83,8 +81,7 @@ ssize_t archive_read(void *arg, void *buf, size_t len, struct ferry_error *err)
 	if (n < 0)
 		return file_error(archive->path, -errno, err);
 	if (n == 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: a file was truncated",
-				 archive->path);
+		return error_fail(err, EIO, "%s: a file was truncated", archive->path);
 	archive->remaining -= (uint64_t)n;
 	return n;
 }

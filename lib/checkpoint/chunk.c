@@ -9,7 +9,6 @@
 #include <zstd.h>
 
 #include "lib/util/bytes.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
 #define COMPRESSION_LEVEL 1 /* the fastest: the guest is paused while it is saved */
@@ -75,8 +74,7 @@ int chunk_pack(struct chunk_codec *codec, void *in, size_t len, bool compress, v
 	int r;
 
 	if (len == 0 || len > CHUNK_BYTES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid chunk size: %zu bytes",
-				 len);
+		return error_fail(err, EINVAL, "invalid chunk size: %zu bytes", len);
 	r = compute_digest(codec, in, len, &ret_chunk->digest, err);
 	if (r < 0)
 		return r;
@@ -100,9 +98,8 @@ int chunk_unpack(struct chunk_codec *codec, const void *in, const struct manifes
 	int r;
 
 	if (len == 0 || len > CHUNK_BYTES || chunk->stored > len)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "invalid chunk size: %zu bytes, %u stored", len,
-				 (unsigned int)chunk->stored);
+		return error_fail(err, EINVAL, "invalid chunk size: %zu bytes, %u stored", len,
+				  (unsigned int)chunk->stored);
 	if (chunk->stored == 0) {
 		memset(out, 0, len);
 	} else if (chunk->stored == len) {
@@ -112,17 +109,17 @@ int chunk_unpack(struct chunk_codec *codec, const void *in, const struct manifes
 			ZSTD_decompressDCtx(codec->decompressor, out, len, in, chunk->stored);
 
 		if (ZSTD_isError(out_len))
-			return error_set(err, OCF_ERR_GENERIC, EBADMSG, "cannot decompress: %s",
-					 ZSTD_getErrorName(out_len));
+			return error_fail(err, EBADMSG, "cannot decompress: %s",
+					  ZSTD_getErrorName(out_len));
 		if (out_len != len)
-			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-					 "decompressed to %zu bytes, expected %zu", out_len, len);
+			return error_fail(err, EBADMSG, "decompressed to %zu bytes, expected %zu",
+					  out_len, len);
 	}
 	r = compute_digest(codec, data, len, &digest, err);
 	if (r < 0)
 		return r;
 	if (digest != chunk->digest)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "checksum mismatch");
+		return error_fail(err, EBADMSG, "checksum mismatch");
 	*ret_data = data;
 	return 0;
 }

@@ -7,7 +7,6 @@
 
 #include "lib/checkpoint/pipeline.h"
 #include "lib/util/deadline.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
 struct packer {
@@ -104,14 +103,14 @@ int image_pack(const struct image_source *src, const struct image_opts *opts,
 	int r;
 
 	if (!packer.image_hash)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory hashing image");
+		return error_fail(err, ENOMEM, "out of memory hashing image");
 	XXH3_64bits_reset(packer.image_hash);
 	manifest->nchunks = 0;
 	manifest->stored_bytes = 0;
 	manifest->chunk_bytes = CHUNK_BYTES;
 	r = pipeline_run(&pipeline, err);
 	if (r == 0 && packer.bytes == 0)
-		r = error_set(err, OCF_ERR_GENERIC, ENODATA, "memory image is empty");
+		r = error_fail(err, ENODATA, "memory image is empty");
 	manifest->image_bytes = packer.bytes;
 	manifest->whole = XXH3_64bits_digest(packer.image_hash);
 	XXH3_freeState(packer.image_hash);

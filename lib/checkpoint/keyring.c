@@ -9,7 +9,6 @@
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/secret.h"
 #include "lib/util/xml.h"
 
@@ -65,8 +64,8 @@ static int load_cib(struct ferry_deadline deadline, struct signing_key *ret_key,
 		return 0;
 	if (xml_attr(xmlDocGetRootElement(doc), "value", secret, sizeof secret, NULL) < 0 ||
 	    !nonce_valid(secret))
-		return error_set(err, OCF_ERR_GENERIC, ENOKEY,
-				 "template " TEMPLATE " has no valid key; restore or delete it");
+		return error_fail(err, ENOKEY,
+				  "template " TEMPLATE " has no valid key; restore or delete it");
 	r = signature_derive(secret, NONCE_LEN, ret_key, err);
 	return r < 0 ? r : 1;
 }
@@ -131,7 +130,7 @@ int keyring_choose(struct manifest *manifest, struct ferry_deadline deadline,
 	if (load_or_create_cib(deadline, ret_key, err) > 0)
 		return 0;
 	/* If the call has failed, ERR keeps that cause. Otherwise the new secret is gone again. */
-	r = error_set(err, OCF_ERR_GENERIC, ENOKEY, TEMPLATE " was removed from the CIB");
+	r = error_fail(err, ENOKEY, TEMPLATE " was removed from the CIB");
 	error_context(err, "no key to sign a checkpoint (corosync-keygen creates " AUTHKEY ")");
 	return r;
 }
@@ -153,9 +152,9 @@ int keyring_verify(const struct manifest *manifest, struct ferry_deadline deadli
 	int r;
 
 	if (!manifest->signature[0])
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "checkpoint %s has no signature: forged, or from an older Ferry",
-				 manifest->id);
+		return error_fail(err, EBADMSG,
+				  "checkpoint %s has no signature: forged, or from an older Ferry",
+				  manifest->id);
 	if (in_cib) {
 		r = load_cib(deadline, ret_key, err);
 		if (r > 0)
@@ -166,10 +165,10 @@ int keyring_verify(const struct manifest *manifest, struct ferry_deadline deadli
 			r = matches_file(OLD_AUTHKEY, manifest, ret_key, err);
 	}
 	if (r == 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "checkpoint %s has a bad signature: modified, or saved with "
-				 "another %s",
-				 manifest->id, in_cib ? TEMPLATE " in the CIB" : AUTHKEY);
+		return error_fail(err, EBADMSG,
+				  "checkpoint %s has a bad signature: modified, or saved with "
+				  "another %s",
+				  manifest->id, in_cib ? TEMPLATE " in the CIB" : AUTHKEY);
 	return r < 0 ? r : 0;
 }
 

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
-
 void manifest_clear(struct manifest *manifest)
 {
 	free(manifest->chunks);
@@ -23,16 +21,14 @@ int manifest_add(struct manifest *manifest, uint64_t digest, uint32_t stored,
 	size_t nchunks = manifest->nchunks;
 
 	if (nchunks >= MANIFEST_CHUNKS_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EFBIG,
-				 "image too large: more than %d chunks of %d bytes",
-				 MANIFEST_CHUNKS_MAX, CHUNK_BYTES);
+		return error_fail(err, EFBIG, "image too large: more than %d chunks of %d bytes",
+				  MANIFEST_CHUNKS_MAX, CHUNK_BYTES);
 	if ((nchunks & (nchunks - 1)) == 0) {
 		struct manifest_chunk *chunks =
 			realloc(manifest->chunks, (nchunks ? 2 * nchunks : 1) * sizeof *chunks);
 
 		if (!chunks)
-			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "out of memory for chunk list");
+			return error_fail(err, ENOMEM, "out of memory for chunk list");
 		manifest->chunks = chunks;
 	}
 	manifest->chunks[nchunks].digest = digest;
@@ -103,7 +99,7 @@ static bool is_printable_word(const char *word)
 
 static int member_error(struct ferry_error *err, const char *member, const char *problem)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "manifest: \"%s\" %s", member, problem);
+	return error_fail(err, EINVAL, "manifest: \"%s\" %s", member, problem);
 }
 
 static int check_size(const struct manifest *manifest, size_t nchunks, struct ferry_error *err)
@@ -122,8 +118,8 @@ int manifest_check_chunk(const struct manifest *manifest, size_t i, uint32_t sto
 			 struct ferry_error *err)
 {
 	if (stored > manifest_chunk_len(manifest, i))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "manifest: chunk %zu stores more bytes than its length", i);
+		return error_fail(err, EINVAL,
+				  "manifest: chunk %zu stores more bytes than its length", i);
 	*sum += manifest_padded(stored);
 	return 0;
 }

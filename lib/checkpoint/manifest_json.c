@@ -12,7 +12,6 @@
 #include "lib/checkpoint/manifest.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 
 #define CHUNK_HEX 24
 #define HASH_HEX 16
@@ -113,7 +112,7 @@ int manifest_to_json(const struct manifest *manifest, char **ret_text, size_t *r
 	if (body && len > 1)
 		text = malloc(len + CHECK_LEN + 1);
 	if (!text)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory formatting manifest");
+		return error_fail(err, ENOMEM, "out of memory formatting manifest");
 	len--; /* without the closing brace */
 	memcpy(text, body, len);
 	format_checksum(text + len, text, len);
@@ -181,7 +180,7 @@ static int parse_without_chunks(const char *text, size_t len, const struct chunk
 	ferry_autofree char *copy = malloc(rest + 1);
 
 	if (!copy)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory reading manifest");
+		return error_fail(err, ENOMEM, "out of memory reading manifest");
 	memcpy(copy, text, before);
 	memcpy(copy + before, text + before + list->len, rest - before);
 	*ret_obj = json_read_object(copy, rest, err);
@@ -199,11 +198,9 @@ static int read_chunks(struct json_object *obj, const struct chunk_list *list, b
 
 	if (!hex || !json_object_object_get_ex(obj, "chunks", &value) ||
 	    !json_object_is_type(value, json_type_string) || json_object_get_string_len(value) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"chunks\" is missing or has a bad value");
+		return error_fail(err, EINVAL, "member \"chunks\" is missing or has a bad value");
 	if (list->len % CHUNK_HEX != 0 || n == 0 || n > MANIFEST_CHUNKS_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"chunks\" has an invalid length");
+		return error_fail(err, EINVAL, "member \"chunks\" has an invalid length");
 	r = manifest_check_head(manifest, n, err);
 	if (r < 0)
 		return r;
@@ -212,8 +209,7 @@ static int read_chunks(struct json_object *obj, const struct chunk_list *list, b
 
 		if (!get_hex(hex, HASH_HEX, &digest) ||
 		    !get_hex(hex + HASH_HEX, CHUNK_HEX - HASH_HEX, &stored))
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "member \"chunks\" is not hexadecimal");
+			return error_fail(err, EINVAL, "member \"chunks\" is not hexadecimal");
 		r = manifest_check_chunk(manifest, i, (uint32_t)stored, &sum, err);
 		if (r < 0)
 			return r;
@@ -251,28 +247,26 @@ static int check_envelope(const char *text, size_t len, struct ferry_error *err)
 	size_t i = prefix_len, commas = 0;
 
 	if (len > MANIFEST_TEXT_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "invalid manifest: longer than %d bytes", MANIFEST_TEXT_MAX);
+		return error_fail(err, EINVAL, "invalid manifest: longer than %d bytes",
+				  MANIFEST_TEXT_MAX);
 	if (len < prefix_len + CHECK_LEN || memcmp(text, PREFIX, prefix_len) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid manifest: bad header");
+		return error_fail(err, EINVAL, "invalid manifest: bad header");
 	for (; i < len && i < prefix_len + 9 && g_ascii_isdigit(text[i]); i++)
 		format = 10 * format + (unsigned int)hex_value(text[i]);
 	if (i == prefix_len || text[i] != ',')
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "invalid manifest: no format number");
+		return error_fail(err, EINVAL, "invalid manifest: no format number");
 	if (format != MANIFEST_FORMAT && format != MANIFEST_FORMAT_UNSIGNED)
-		return error_set(err, OCF_ERR_GENERIC, format ? EPROTONOSUPPORT : EINVAL,
-				 "unsupported manifest format %llu; expected %d", format,
-				 MANIFEST_FORMAT);
+		return error_fail(err, format ? EPROTONOSUPPORT : EINVAL,
+				  "unsupported manifest format %llu; expected %d", format,
+				  MANIFEST_FORMAT);
 	format_checksum(sum, text, len - CHECK_LEN);
 	if (memcmp(text + len - CHECK_LEN, sum, CHECK_LEN) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "manifest is damaged or truncated: bad or missing checksum");
+		return error_fail(err, EINVAL,
+				  "manifest is damaged or truncated: bad or missing checksum");
 	for (i = 0; i < len; i++)
 		commas += text[i] == ',';
 	if (commas > COMMAS_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "invalid manifest: too many members");
+		return error_fail(err, EINVAL, "invalid manifest: too many members");
 	return 0;
 }
 

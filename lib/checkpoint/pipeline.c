@@ -160,14 +160,12 @@ static int alloc_buffers(struct pipeline_state *state, struct ferry_error *err)
 		state->slot[i].in = store_io_alloc(CHUNK_BYTES);
 		state->slot[i].out = store_io_alloc(CHUNK_BYTES);
 		if (!state->slot[i].in || !state->slot[i].out)
-			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "out of memory for chunk buffers");
+			return error_fail(err, ENOMEM, "out of memory for chunk buffers");
 	}
 	for (unsigned int i = 0; i < state->workers; i++) {
 		state->worker[i] = (struct worker){ state, chunk_codec_new(state->pipeline->mac) };
 		if (!state->worker[i].codec)
-			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "out of memory for compression");
+			return error_fail(err, ENOMEM, "out of memory for compression");
 	}
 	return 0;
 }

@@ -11,7 +11,6 @@
 #include "lib/util/bytes.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/dynlib.h"
-#include "lib/util/ocf.h"
 
 #define LABEL "ferry checkpoint 1 "
 #define FUNCTIONS(X) \
@@ -28,8 +27,7 @@ static const struct dynlib_symbol symbols[] = { FUNCTIONS(DYNLIB_SYMBOL) };
 
 static int mac_error(int code, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, EPROTO, "cannot compute a MAC: GnuTLS error %d",
-			 code);
+	return error_fail(err, EPROTO, "cannot compute a MAC: GnuTLS error %d", code);
 }
 
 static int hmac(const void *key, size_t key_len, const void *data, size_t len,

@@ -13,7 +13,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 /* Large enough for one write to keep several disk requests in flight. */
 #define WRITE_BUFFER_SIZE (8 * 1024 * 1024)
@@ -40,12 +39,11 @@ int store_mask_estale(int r, struct ferry_error *err)
 static int validate_names(const char *domain, const char *id, struct ferry_error *err)
 {
 	if (domain && !domain_name_valid(domain))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid domain name '%.*s'",
-				 NAME_SIZE, domain);
+		return error_fail(err, EINVAL, "invalid domain name '%.*s'", NAME_SIZE, domain);
 	if (id && !nonce_valid(id))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "invalid checkpoint id '%.*s'; expected 32 hex digits", NAME_SIZE,
-				 id);
+		return error_fail(err, EINVAL,
+				  "invalid checkpoint id '%.*s'; expected 32 hex digits", NAME_SIZE,
+				  id);
 	return 0;
 }
 
@@ -70,11 +68,10 @@ int store_begin(const struct store *store, const char *domain, const char *id, u
 	if (r < 0)
 		return r;
 	if (reserve > INT64_MAX / 2)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "checkpoint too large: %" PRIu64 " bytes", reserve);
+		return error_fail(err, ENOSPC, "checkpoint too large: %" PRIu64 " bytes", reserve);
 	buf = store_io_alloc(WRITE_BUFFER_SIZE);
 	if (!buf)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory writing checkpoint");
+		return error_fail(err, ENOMEM, "out of memory writing checkpoint");
 
 	writer = g_new0(struct store_writer, 1);
 	writer->ops = store_get_ops(store);
@@ -101,9 +98,9 @@ static int write_data(struct store_writer *writer, const void *buf, size_t len,
 	if (len <= writer->size - writer->base - writer->written)
 		r = store_io_write(writer->fd, buf, len, writer->base + writer->written);
 	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: not enough space for checkpoint after %" PRIu64 " bytes",
-				 writer->path, writer->written);
+		return error_fail(err, ENOSPC,
+				  "%s: not enough space for checkpoint after %" PRIu64 " bytes",
+				  writer->path, writer->written);
 	if (r < 0)
 		return error_errno(err, -r, "%s: cannot write checkpoint", writer->path);
 	writer->written += len;
@@ -160,10 +157,11 @@ int store_prepare(struct store_writer *writer, const struct manifest *manifest,
 		return r;
 	if (strcmp(manifest->domain, writer->domain) != 0 ||
 	    strcmp(manifest->id, writer->id) != 0 || manifest->stored_bytes != writer->written)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "manifest %s (%" PRIu64 " bytes) does not match data %s (%" PRIu64
-				 " bytes)",
-				 manifest->id, manifest->stored_bytes, writer->id, writer->written);
+		return error_fail(err, EINVAL,
+				  "manifest %s (%" PRIu64 " bytes) does not match data %s (%" PRIu64
+				  " bytes)",
+				  manifest->id, manifest->stored_bytes, writer->id,
+				  writer->written);
 	r = writer->ops->prepare(writer, json, len, err);
 	if (r < 0)
 		return r;
@@ -265,8 +263,8 @@ int store_pick_end(struct store_pick *pick, int scan_result, const char *path, c
 	}
 	if (pick->cause.code != 0)
 		return error_copy(err, &pick->cause);
-	return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has no checkpoint%s%s of %s", path,
-			 pick->id ? " " : "", pick->id ? pick->id : "", domain);
+	return error_fail(err, ENOENT, "%s has no checkpoint%s%s of %s", path, pick->id ? " " : "",
+			  pick->id ? pick->id : "", domain);
 }
 
 static int find_best(const struct store *store, const char *domain, struct store_pick pick,
@@ -534,15 +532,15 @@ int store_discard(const struct store *stores, int n, const char *domain,
 	if (r < 0)
 		return r;
 	if (guest->has_namesake && !identified)
-		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
-				 "%s: several guests of this name have checkpoints; use ferry-vm "
-				 "discard --config, or ferry-vm checkpoint-discard --id",
-				 domain);
+		return error_fail(err, ENOTUNIQ,
+				  "%s: several guests of this name have checkpoints; use ferry-vm "
+				  "discard --config, or ferry-vm checkpoint-discard --id",
+				  domain);
 	if (guest->count > 1)
-		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
-				 "%s has several checkpoints, of which one may be current; delete "
-				 "the other with ferry-vm checkpoint-discard --id",
-				 domain);
+		return error_fail(err, ENOTUNIQ,
+				  "%s has several checkpoints, of which one may be current; delete "
+				  "the other with ferry-vm checkpoint-discard --id",
+				  domain);
 	if (guest->has_namesake)
 		log_warning("%s: keeping checkpoints with another UUID; to delete one, see "
 			    "ferry-vm checkpoint-discard --id",

@@ -17,7 +17,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 #define LOCK_TRIES 10
 
@@ -45,10 +44,10 @@ int store_dir_open(const char *path, bool create, int *ret_fd, struct ferry_erro
 		return error_errno(err, errno, "%s: cannot open checkpoint directory", path);
 	/* Write access to the directory is enough to delete a checkpoint. */
 	if ((st.st_mode & (S_IWGRP | S_IWOTH)) || (st.st_uid != 0 && st.st_uid != geteuid()))
-		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "%s: checkpoint directory is writable by non-root users; chown "
-				 "root, chmod 0700",
-				 path);
+		return error_fail(err, EPERM,
+				  "%s: checkpoint directory is writable by non-root users; chown "
+				  "root, chmod 0700",
+				  path);
 	*ret_fd = take_fd(&fd);
 	return 0;
 }
@@ -73,13 +72,13 @@ static int no_space_error(struct store_writer *writer, uint64_t bytes, struct fe
 	struct statvfs fs;
 
 	if (fstatvfs(writer->dir, &fs) < 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: not enough space for checkpoint: need %" PRIu64 " bytes",
-				 writer->path, bytes);
-	return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-			 "%s: not enough space for checkpoint: "
-			 "need %" PRIu64 " bytes, have %" PRIu64,
-			 writer->path, bytes, (uint64_t)fs.f_bavail * fs.f_frsize);
+		return error_fail(err, ENOSPC,
+				  "%s: not enough space for checkpoint: need %" PRIu64 " bytes",
+				  writer->path, bytes);
+	return error_fail(err, ENOSPC,
+			  "%s: not enough space for checkpoint: "
+			  "need %" PRIu64 " bytes, have %" PRIu64,
+			  writer->path, bytes, (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
 static int reserve_space(struct store_writer *writer, uint64_t bytes, struct ferry_error *err)
@@ -121,8 +120,8 @@ static int create_locked(struct store_writer *writer, const char *name, struct f
 			return 0;
 		close(take_fd(&writer->fd));
 	}
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s/%s: repeatedly removed by another process", writer->path, name);
+	return error_fail(err, EBUSY, "%s/%s: repeatedly removed by another process", writer->path,
+			  name);
 }
 
 static void dir_abort(struct store_writer *writer)
@@ -154,8 +153,8 @@ static int dir_begin(struct store_writer *writer, uint64_t reserve, struct ferry
 	store_dir_name(data_name, writer->domain, writer->id, STORE_SUFFIX_DATA);
 	store_dir_name(manifest_name, writer->domain, writer->id, STORE_SUFFIX_MANIFEST);
 	if (fstatat(writer->dir, manifest_name, &st, AT_SYMLINK_NOFOLLOW) == 0)
-		return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s/%s: already exists",
-				 writer->path, manifest_name);
+		return error_fail(err, EEXIST, "%s/%s: already exists", writer->path,
+				  manifest_name);
 	writer->size = UINT64_MAX;
 	r = create_locked(writer, data_name, err);
 	if (r == 0) {
@@ -194,8 +193,8 @@ static int dir_prepare(struct store_writer *writer, const char *json, size_t len
 	r = write_manifest(writer, tmp_name, json, len);
 	if (r == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, r == -EDQUOT || r == -EFBIG ? ENOSPC : -r,
-			 "%s: cannot write manifest: %s", writer->path, strerror(-r));
+	return error_fail(err, r == -EDQUOT || r == -EFBIG ? ENOSPC : -r,
+			  "%s: cannot write manifest: %s", writer->path, strerror(-r));
 }
 
 static int dir_commit(struct store_writer *writer, struct ferry_error *err)
@@ -241,13 +240,12 @@ static int open_regular(int dir, const char *path, const char *name, int *ret_fd
 	if (fd < 0 && errno == ENOENT)
 		return -ENOENT;
 	if (fd < 0 && errno == ELOOP)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s/%s: refusing to follow symbolic link", path, name);
+		return error_fail(err, EBADMSG, "%s/%s: refusing to follow symbolic link", path,
+				  name);
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return error_errno(err, errno, "%s/%s: cannot open", path, name);
 	if (!S_ISREG(st.st_mode))
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s/%s: not a regular file", path,
-				 name);
+		return error_fail(err, EBADMSG, "%s/%s: not a regular file", path, name);
 	*ret_fd = take_fd(&fd);
 	*ret_size = (uint64_t)st.st_size;
 	return 0;
@@ -263,9 +261,9 @@ int store_dir_manifest(const char *path, const char *domain, const char *id, con
 	if (r < 0)
 		return error_wrap(err, r, "%s/%s.%s.%s", path, domain, id, STORE_SUFFIX_MANIFEST);
 	if (strcmp(manifest.domain, domain) != 0 || strcmp(manifest.id, id) != 0) {
-		error_set(err, OCF_ERR_GENERIC, EBADMSG,
-			  "%s/%s.%s.%s: manifest belongs to %s.%s; it was renamed or copied", path,
-			  domain, id, STORE_SUFFIX_MANIFEST, manifest.domain, manifest.id);
+		error_fail(err, EBADMSG,
+			   "%s/%s.%s.%s: manifest belongs to %s.%s; it was renamed or copied", path,
+			   domain, id, STORE_SUFFIX_MANIFEST, manifest.domain, manifest.id);
 		manifest_clear(&manifest);
 		return -EBADMSG;
 	}
@@ -287,13 +285,11 @@ static int load_manifest(const struct entry *entry, struct manifest *ret_manifes
 	if (r < 0)
 		return r;
 	if (size == 0 || size > MANIFEST_TEXT_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s/%s: invalid manifest size of %" PRIu64 " bytes", entry->path,
-				 name, size);
+		return error_fail(err, EBADMSG, "%s/%s: invalid manifest size of %" PRIu64 " bytes",
+				  entry->path, name, size);
 	json = malloc(size);
 	if (!json)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s/%s: out of memory", entry->path,
-				 name);
+		return error_fail(err, ENOMEM, "%s/%s: out of memory", entry->path, name);
 	r = io_pread_all(fd, json, size, 0);
 	if (r < 0)
 		return error_errno(err, -r, "%s/%s: cannot read", entry->path, name);
@@ -378,14 +374,13 @@ static int dir_open_data(const char *path, const struct manifest *manifest, int 
 	 * The manifest exists, so the checkpoint is damaged; -ENOENT would mean that there is none.
 	 */
 	if (r == -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s/%s: checkpoint data is missing",
-				 path, name);
+		return error_fail(err, EBADMSG, "%s/%s: checkpoint data is missing", path, name);
 	if (r < 0)
 		return r;
 	if (size != manifest->stored_bytes)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s/%s: size is %" PRIu64 " bytes, manifest says %" PRIu64, path,
-				 name, size, manifest->stored_bytes);
+		return error_fail(err, EBADMSG,
+				  "%s/%s: size is %" PRIu64 " bytes, manifest says %" PRIu64, path,
+				  name, size, manifest->stored_bytes);
 	store_io_direct(fd);
 	*ret_fd = take_fd(&fd);
 	*ret_base = 0;
@@ -449,9 +444,9 @@ static int dir_remove(const char *path, const char *domain, const char *id, stru
 		return r == -ENOENT ? 0 : r;
 	r = remove_checkpoint(&(struct entry){ dir, path, domain, id }, err);
 	if (r == -EBUSY)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "cannot remove checkpoint %s of %s from %s: it is being written",
-				 id, domain, path);
+		return error_fail(err, EBUSY,
+				  "cannot remove checkpoint %s of %s from %s: it is being written",
+				  id, domain, path);
 	return r;
 }
 

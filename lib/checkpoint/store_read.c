@@ -12,7 +12,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
 #define WINDOW_SIZE (1024 * 1024)
@@ -182,10 +181,10 @@ static int deliver_chunk(void *arg, struct pipeline_slot *slot, struct ferry_err
 	XXH3_64bits_update(reader->image_hash, slot->data, slot->len);
 	if (slot->index + 1 == reader->manifest->nchunks &&
 	    XXH3_64bits_digest(reader->image_hash) != reader->manifest->whole)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "checkpoint %s in %s: image checksum mismatch, although all "
-				 "chunks are valid",
-				 reader->manifest->id, reader->store->path);
+		return error_fail(err, EBADMSG,
+				  "checkpoint %s in %s: image checksum mismatch, although all "
+				  "chunks are valid",
+				  reader->manifest->id, reader->store->path);
 	if (!reader->write)
 		return 0;
 	r = reader->write(reader->arg, slot->data, slot->len);
@@ -229,7 +228,7 @@ int store_read(const struct store *store, const struct manifest *manifest,
 	reader.window = store_io_alloc(WINDOW_SIZE);
 	reader.image_hash = XXH3_createState();
 	if (!reader.window || !reader.image_hash)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory reading checkpoint");
+		return error_fail(err, ENOMEM, "out of memory reading checkpoint");
 	XXH3_64bits_reset(reader.image_hash);
 	return store_mask_estale(pipeline_run(&pipeline, err), err);
 }

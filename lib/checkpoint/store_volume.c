@@ -16,7 +16,6 @@
 #include "lib/owner/disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 
 #define OWNER_NOTE "Ferry: the owner record is at "
 #define OPEN_RETRY_MS 100
@@ -46,21 +45,21 @@ static int open_volume(const char *path, bool writable, int *ret_fd, struct volu
 
 	/* A missing device gives -ENODEV, because -ENOENT means a volume without a checkpoint. */
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno == ENOENT ? ENODEV : errno,
-				 "%s: cannot open checkpoint volume: %s; a DRBD device must be "
-				 "Primary",
-				 path, strerror(errno));
+		return error_fail(err, errno == ENOENT ? ENODEV : errno,
+				  "%s: cannot open checkpoint volume: %s; a DRBD device must be "
+				  "Primary",
+				  path, strerror(errno));
 	if (!S_ISBLK(st.st_mode) && !S_ISREG(st.st_mode))
-		return error_set(err, OCF_ERR_GENERIC, ENOTBLK,
-				 "%s: checkpoint volume is not a block device", path);
+		return error_fail(err, ENOTBLK, "%s: checkpoint volume is not a block device",
+				  path);
 	size = lseek(fd, 0, SEEK_END);
 	if (size < VOLUME_DATA + OWNER_AREA)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: checkpoint volume is too small (%lld bytes)", path,
-				 (long long)size);
+		return error_fail(err, ENOSPC, "%s: checkpoint volume is too small (%lld bytes)",
+				  path, (long long)size);
 	if (writable && flock(fd, LOCK_EX | LOCK_NB) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno == EWOULDBLOCK ? EBUSY : errno,
-				 "%s: checkpoint volume is being written by another process", path);
+		return error_fail(err, errno == EWOULDBLOCK ? EBUSY : errno,
+				  "%s: checkpoint volume is being written by another process",
+				  path);
 	store_io_direct(fd);
 	/* A guest without a gate has its owner record at the end. */
 	volume->size = (uint64_t)(size - OWNER_AREA) / STORE_BLOCK * STORE_BLOCK;
@@ -75,7 +74,7 @@ static int read_header(const char *path, int fd, struct volume *volume, struct f
 	int r;
 
 	if (!buf)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s: out of memory", path);
+		return error_fail(err, ENOMEM, "%s: out of memory", path);
 	r = store_io_read(fd, buf, VOLUME_HEADERS, 0);
 	volume->state = VOLUME_FOREIGN;
 	if (r == 0)
@@ -108,14 +107,15 @@ static int foreign_data_error(const char *path, const struct volume *volume,
 			      struct ferry_error *err)
 {
 	if (volume->state == VOLUME_NEWER)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: volume was written by a newer release (%s); upgrade Ferry on "
-				 "this node",
-				 path, volume->detail);
-	return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-			 "%s: volume contains foreign data (%s); to discard it and store "
-			 "checkpoints, write zeros over the first MiB",
-			 path, volume->detail);
+		return error_fail(err, EBADMSG,
+				  "%s: volume was written by a newer release (%s); upgrade Ferry "
+				  "on "
+				  "this node",
+				  path, volume->detail);
+	return error_fail(err, EBADMSG,
+			  "%s: volume contains foreign data (%s); to discard it and store "
+			  "checkpoints, write zeros over the first MiB",
+			  path, volume->detail);
 }
 
 static int write_sync(int fd, const void *buf, size_t len, uint64_t offset)
@@ -164,26 +164,24 @@ static int load_manifest(const char *path, int fd, const struct volume *volume,
 	int r;
 
 	if (header->manifest_offset + store_align(header->manifest_len) > volume->size)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: volume has shrunk; manifest is beyond its end", path);
+		return error_fail(err, EBADMSG, "%s: volume has shrunk; manifest is beyond its end",
+				  path);
 	json = store_io_alloc(store_align(header->manifest_len));
 	if (!json)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s: out of memory reading manifest",
-				 path);
+		return error_fail(err, ENOMEM, "%s: out of memory reading manifest", path);
 	r = store_io_read(fd, json, store_align(header->manifest_len), header->manifest_offset);
 	if (r < 0)
 		return error_errno(err, -r, "%s: cannot read manifest", path);
 	if (XXH3_64bits(json, header->manifest_len) != header->manifest_xxh3)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: manifest is damaged: checksum differs from header", path);
+		return error_fail(err, EBADMSG,
+				  "%s: manifest is damaged: checksum differs from header", path);
 	r = manifest_from_json(json, header->manifest_len, &manifest, err);
 	if (r < 0)
 		return error_wrap(err, r, "%s", path);
 	if (strcmp(manifest.id, header->id) != 0 ||
 	    VOLUME_DATA + manifest.stored_bytes != header->manifest_offset) {
 		manifest_clear(&manifest);
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: header does not match manifest", path);
+		return error_fail(err, EBADMSG, "%s: header does not match manifest", path);
 	}
 	*ret_manifest = manifest;
 	return 0;
@@ -216,15 +214,15 @@ static int check_overwrite(const struct store_writer *writer, const struct volum
 	if (r == -EBADMSG || r == -EINVAL)
 		return 0;
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "%s; not overwritten: see \"Discard checkpoints\" in "
-				 "doc/howto/checkpoints.md",
-				 cause.text);
+		return error_fail(err, EEXIST,
+				  "%s; not overwritten: see \"Discard checkpoints\" in "
+				  "doc/howto/checkpoints.md",
+				  cause.text);
 	if (strcmp(manifest.domain, writer->domain) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "%s: volume holds a checkpoint of %s; use one volume per guest, "
-				 "or discard that checkpoint",
-				 writer->path, manifest.domain);
+		return error_fail(err, EEXIST,
+				  "%s: volume holds a checkpoint of %s; use one volume per guest, "
+				  "or discard that checkpoint",
+				  writer->path, manifest.domain);
 	return 0;
 }
 
@@ -240,10 +238,10 @@ static int volume_begin(struct store_writer *writer, uint64_t reserve, struct fe
 	if (volume.state == VOLUME_FOREIGN || volume.state == VOLUME_NEWER)
 		return foreign_data_error(writer->path, &volume, err);
 	if (needed > volume.size)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: not enough space for checkpoint: "
-				 "need %" PRIu64 " bytes, have %" PRIu64,
-				 writer->path, needed, volume.size);
+		return error_fail(err, ENOSPC,
+				  "%s: not enough space for checkpoint: "
+				  "need %" PRIu64 " bytes, have %" PRIu64,
+				  writer->path, needed, volume.size);
 	r = check_overwrite(writer, &volume, err);
 	if (r < 0)
 		return r;
@@ -261,12 +259,12 @@ static int volume_prepare(struct store_writer *writer, const char *json, size_t 
 	int r;
 
 	if (!padded)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory writing manifest");
+		return error_fail(err, ENOMEM, "out of memory writing manifest");
 	if (store_align(len) > writer->size - offset)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: not enough space for manifest: need %zu bytes at offset "
-				 "%" PRIu64,
-				 writer->path, len, offset);
+		return error_fail(err, ENOSPC,
+				  "%s: not enough space for manifest: need %zu bytes at offset "
+				  "%" PRIu64,
+				  writer->path, len, offset);
 	memset(padded, 0, store_align(len));
 	memcpy(padded, json, len);
 	r = write_sync(writer->fd, padded, store_align(len), offset);
@@ -300,8 +298,7 @@ static int volume_commit(struct store_writer *writer, struct ferry_error *err)
 		return r;
 	if (volume.state != VOLUME_VALID || volume.header.seq != header.seq ||
 	    strcmp(volume.header.id, header.id) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: header differs when read back",
-				 writer->path);
+		return error_fail(err, EIO, "%s: header differs when read back", writer->path);
 	return 0;
 }
 
@@ -337,8 +334,8 @@ static int volume_scan(const char *path, const char *domain, store_scan_fn fn, v
 		return fn(arg, "", NULL, &cause);
 	}
 	if (volume.state == VOLUME_DAMAGED) {
-		error_set(&cause, OCF_ERR_GENERIC, EBADMSG,
-			  "%s: no checkpoint: both headers are damaged (%s)", path, volume.detail);
+		error_fail(&cause, EBADMSG, "%s: no checkpoint: both headers are damaged (%s)",
+			   path, volume.detail);
 		return fn(arg, "", NULL, &cause);
 	}
 	if (volume.state == VOLUME_ABSENT || !volume.header.occupied)
@@ -361,11 +358,11 @@ static int volume_open_data(const char *path, const struct manifest *manifest, i
 	if (r < 0)
 		return r;
 	if (!has_checkpoint(&volume) || strcmp(volume.header.id, manifest->id) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: volume no longer holds checkpoint %s", path, manifest->id);
+		return error_fail(err, EBADMSG, "%s: volume no longer holds checkpoint %s", path,
+				  manifest->id);
 	if (manifest->stored_bytes > volume.size - VOLUME_DATA)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: volume is smaller than checkpoint %s", path, manifest->id);
+		return error_fail(err, EBADMSG, "%s: volume is smaller than checkpoint %s", path,
+				  manifest->id);
 	*ret_fd = take_fd(&fd);
 	*ret_base = VOLUME_DATA;
 	return 0;

@@ -158,7 +158,7 @@ static int get_attribute(const char *node, const char *name, enum lifetime lifet
 	int r;
 
 	if (!name_valid(node)) {
-		error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid node name");
+		error_fail(err, EINVAL, "invalid node name");
 		return -EINVAL;
 	}
 	/* Node names are case-insensitive. */
@@ -177,8 +177,7 @@ static int get_attribute(const char *node, const char *name, enum lifetime lifet
 	     set = xml_next(set, "instance_attributes"))
 		matches += cib_child(set, "nvpair", "name", name) != NULL;
 	if (matches > 1) {
-		error_set(err, OCF_ERR_GENERIC, ENOTUNIQ, "set %u times; delete all but one",
-			  matches);
+		error_fail(err, ENOTUNIQ, "set %u times; delete all but one", matches);
 		return -ENOTUNIQ;
 	}
 	*ret_value = g_strdup(cib_nvpair(root, "instance_attributes", name));
@@ -195,9 +194,9 @@ int cluster_node_attribute(const char *node, const char *name, struct ferry_dead
 		if (r < 0)
 			return error_wrap(err, r, "attribute %s of node %s", name, node);
 		if (strlen(value) >= size)
-			return error_set(err, OCF_ERR_GENERIC, EMSGSIZE,
-					 "attribute %s of node %s is longer than %zu bytes", name,
-					 node, size - 1);
+			return error_fail(err, EMSGSIZE,
+					  "attribute %s of node %s is longer than %zu bytes", name,
+					  node, size - 1);
 		strcpy(ret_value, value);
 		if (value[0])
 			break;

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 #define RECONNECT_NS (1000ULL * 1000 * 1000)
 
@@ -168,7 +167,7 @@ int group_join(qb_loop_t *loop, const char *name, const struct group_events *eve
 	struct group *group = calloc(1, sizeof *group);
 
 	if (!group)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "group %s: out of memory", name);
+		return error_fail(err, ENOMEM, "group %s: out of memory", name);
 	g_strlcpy(group->name.value, name, sizeof group->name.value);
 	group->name.length = (uint32_t)strlen(group->name.value);
 	group->loop = loop;
@@ -191,14 +190,13 @@ int group_send(struct group *group, const char *text, size_t len, struct ferry_e
 	cs_error_t rc;
 
 	if (!group_joined(group))
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "not a member of the process group; is corosync running?");
+		return error_fail(err, ENOTCONN,
+				  "not a member of the process group; is corosync running?");
 	rc = cpg_mcast_joined(group->cpg, CPG_TYPE_AGREED, &iov, 1);
 	if (rc == CS_ERR_TRY_AGAIN)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "corosync: busy; try again");
+		return error_fail(err, EAGAIN, "corosync: busy; try again");
 	if (rc != CS_OK)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "corosync: cannot send a message (error %d)", (int)rc);
+		return error_fail(err, EIO, "corosync: cannot send a message (error %d)", (int)rc);
 	return 0;
 }
 

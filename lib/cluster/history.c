@@ -119,7 +119,7 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 	if (!instance)
 		return 0;
 	if (!name_valid(instance) || !name_valid(target))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid resource or node name");
+		return error_fail(err, EINVAL, "invalid resource or node name");
 	/* Removals are expensive, so read first, and remove the entries of all guests together. */
 	lock = lock_requests(deadline);
 	resource = g_strdup_printf(RESOURCE_XPATH, target, instance);
@@ -127,8 +127,9 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 	if (r < 0 || !doc)
 		return r;
 	if (xml_xpath_node(xmlDocGetRootElement(doc), later))
-		return error_set(err, OCF_ERR_GENERIC, ETIME,
-				 "the clock of %s is ahead; synchronize the nodes' clocks", target);
+		return error_fail(err, ETIME,
+				  "the clock of %s is ahead; synchronize the nodes' clocks",
+				  target);
 	if (!xml_xpath_node(xmlDocGetRootElement(doc), "lrm_rsc_op" IS_ARRIVAL))
 		return 0;
 	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);

@@ -17,7 +17,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/dynlib.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 /* The same limits as in Pacemaker's own tools. */
@@ -72,7 +71,7 @@ static int check_rc(int rc, const char *action, struct ferry_error *err)
 {
 	if (rc == pcmk_rc_ok)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EIO, "cannot %s: %s", action, api.pcmk_rc_str(rc));
+	return error_fail(err, EIO, "cannot %s: %s", action, api.pcmk_rc_str(rc));
 }
 
 static int check_legacy_rc(int rc, const char *action, struct ferry_error *err)
@@ -215,7 +214,7 @@ static int parse_output(int fd, xmlDoc **ret_doc, struct ferry_error *err)
 	g_autoptr(GMappedFile) output = g_mapped_file_new_from_fd(fd, FALSE, NULL);
 
 	if (!output)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot map the CIB into memory");
+		return error_fail(err, ENOMEM, "cannot map the CIB into memory");
 	return xml_read_doc(g_mapped_file_get_contents(output), g_mapped_file_get_length(output),
 			    INT_MAX, "CIB", ret_doc, err);
 }
@@ -257,7 +256,7 @@ int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline d
 
 static int report_conflict(struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, ESTALE, "another node updated the CIB first");
+	return error_fail(err, ESTALE, "another node updated the CIB first");
 }
 
 static int perform_create(cib_t *cib, const struct cib_request *request, struct ferry_error *err)
@@ -454,8 +453,8 @@ static int call_controller(struct controller_request *request, void *result, siz
 static int copy_node_name(const char *name, char ret_name[NAME_SIZE], struct ferry_error *err)
 {
 	if (!name || !name_valid(name))
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "controller: invalid node name '%.60s'", name ? name : "");
+		return error_fail(err, EPROTO, "controller: invalid node name '%.60s'",
+				  name ? name : "");
 	strcpy(ret_name, name);
 	return 0;
 }
@@ -505,14 +504,14 @@ static int parse_node_list(const pcmk_controld_api_reply_t *reply, void *result,
 		if (g_strcmp0(node->state, "member") != 0 || !node->uname || !node->uname[0])
 			continue;
 		if (members->nnodes == CLUSTER_MAX_NODES)
-			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "controller: more than %d members", CLUSTER_MAX_NODES);
+			return error_fail(err, EPROTO, "controller: more than %d members",
+					  CLUSTER_MAX_NODES);
 		r = copy_node_name(node->uname, members->nodes[members->nnodes++], err);
 		if (r < 0)
 			return r;
 	}
 	if (members->nnodes == 0)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "controller: empty membership");
+		return error_fail(err, EPROTO, "controller: empty membership");
 	qsort(members->nodes, members->nnodes, NAME_SIZE, compare_names);
 	return 0;
 }

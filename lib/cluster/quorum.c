@@ -9,7 +9,6 @@
 #include <stdint.h>
 
 #include "lib/util/dynlib.h"
-#include "lib/util/ocf.h"
 
 #define FUNCTIONS(X) X(quorum_initialize) X(quorum_getquorate) X(quorum_finalize)
 
@@ -36,8 +35,7 @@ int quorum_query(bool *ret_quorate, struct ferry_error *err)
 		api.quorum_finalize(handle);
 	}
 	if (rc != CS_OK)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "corosync: cannot query quorum (error %d)", (int)rc);
+		return error_fail(err, EIO, "corosync: cannot query quorum (error %d)", (int)rc);
 	*ret_quorate = quorate != 0;
 	return 0;
 }

@@ -74,13 +74,12 @@ static int await(const struct colo_action *action, uint64_t serial, status_test 
 		if (status.serial == serial && test(&status))
 			return 0;
 		if (status.serial == serial && status.refusal[0])
-			return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: %s", domain,
-					 status.refusal);
+			return error_fail(err, ECANCELED, "%s: %s", domain, status.refusal);
 		if (deadline_passed(deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "%s is still %s: %s",
-					 domain, colo_phase_name(status.self.member.phase),
-					 status.self.problem[0] ? status.self.problem
-								: "timed out");
+			return error_fail(err, ETIMEDOUT, "%s is still %s: %s", domain,
+					  colo_phase_name(status.self.member.phase),
+					  status.self.problem[0] ? status.self.problem
+								 : "timed out");
 		deadline_sleep(deadline, POLL_MS);
 	}
 }
@@ -141,9 +140,9 @@ static int check_no_process(const struct colo_opts *opts, struct ferry_error *er
 	if (pid < 0)
 		return virt_find_error(pid, err);
 	if (pid > 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s has a QEMU that the cluster has not started, or cannot kill",
-				 opts->domain);
+		return error_fail(err, EBUSY,
+				  "%s has a QEMU that the cluster has not started, or cannot kill",
+				  opts->domain);
 	return 0;
 }
 
@@ -183,8 +182,7 @@ int colo_start(const struct colo_action *action, struct ferry_error *err)
 int colo_promote(const struct colo_action *action, struct ferry_error *err)
 {
 	if (!is_started(action->opts.domain))
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s has not been started",
-				 action->opts.domain);
+		return error_fail(err, ESRCH, "%s has not been started", action->opts.domain);
 	return reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
 }
 
@@ -427,9 +425,9 @@ static int record(const char *domain, enum colo_disk disk, struct ferry_error *e
 	int r;
 
 	if (virt_find_instance(domain, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s has a QEMU on this node; stop or ban the resource here first",
-				 domain);
+		return error_fail(err, EBUSY,
+				  "%s has a QEMU on this node; stop or ban the resource here first",
+				  domain);
 	r = colo_disk_write(domain, disk, NULL, err);
 	if (r == 0)
 		colo_supervisor_wake(domain);
@@ -463,13 +461,13 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 	view.peer = status.peer.member;
 	view.peer_present = status.peer_present && colo_supervisor_pid(domain);
 	if (view.peer_present && view.peer.phase >= COLO_SECONDARY)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is running on %s", domain,
-				 status.peer.node);
+		return error_fail(err, EBUSY, "%s is running on %s", domain, status.peer.node);
 	obstacle = colo_claim_obstacle(&view);
 	if (obstacle && !force)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s: %s, or to use these anyway, run: ferry-colo claim %s --force",
-				 domain, obstacle, domain);
+		return error_fail(err, ESTALE,
+				  "%s: %s, or to use these anyway, run: ferry-colo claim %s "
+				  "--force",
+				  domain, obstacle, domain);
 	if (status.self.member.phase == COLO_SECONDARY)
 		/* Without the pending probe, a secondary can be promoted again. */
 		return colo_probe_remove(domain, err);

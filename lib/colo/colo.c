@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
 /* Longer than any step of the supervisor. */
@@ -227,8 +226,7 @@ int colo_supervisor_lock(const char *domain, struct ferry_error *err)
 	const int fd = statefile_lock_as_holder(&lock_file, domain, err);
 
 	if (fd == -EBUSY)
-		return error_set(err, OCF_ERR_GENERIC, EWOULDBLOCK, "%s has a supervisor already",
-				 domain);
+		return error_fail(err, EWOULDBLOCK, "%s has a supervisor already", domain);
 	return fd;
 }
 

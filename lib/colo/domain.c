@@ -174,8 +174,8 @@ static int read_alias(const xmlNode *device, char ret_alias[COLO_ID_SIZE], struc
 {
 	if (xml_attr(xml_child(device, "alias"), "name", ret_alias, COLO_ID_SIZE, NULL) < 0 ||
 	    !name_valid(ret_alias))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "a <%s> has no valid <alias>",
-				 (const char *)device->name);
+		return error_fail(err, EINVAL, "a <%s> has no valid <alias>",
+				  (const char *)device->name);
 	return 0;
 }
 
@@ -197,8 +197,7 @@ int colo_domain_devices(const char *xml, struct colo_devices *ret_devices, struc
 	if (r < 0)
 		return r;
 	if (disks[devices.ndisks] || interfaces[devices.ninterfaces])
-		return error_set(err, OCF_ERR_GENERIC, E2BIG,
-				 "the domain has too many disks or interfaces");
+		return error_fail(err, E2BIG, "the domain has too many disks or interfaces");
 	*ret_devices = devices;
 	return 0;
 }

@@ -115,7 +115,7 @@ int colo_check_memory(const struct domxml *def, bool now, struct ferry_error *er
 	const uint64_t mib = bytes / MIB;
 
 	if (bytes == 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot read /proc/meminfo");
+		return error_fail(err, EIO, "cannot read /proc/meminfo");
 	if (mib / 2 >= def->memory_mib)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, ENOMEM,

@@ -52,8 +52,7 @@ static int find_process(const char *domain, struct colo_status *status, struct f
 	const pid_t pid = virt_find_instance(domain, NULL);
 
 	if (pid <= 0 || proc_start_time(pid, &status->start_time, NULL) < 0)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH,
-				 "QEMU has exited; see its libvirt log");
+		return error_fail(err, ESRCH, "QEMU has exited; see its libvirt log");
 	status->pid = (uint64_t)pid;
 	return 0;
 }
@@ -192,8 +191,8 @@ static int create_images(const struct launch *launch, const struct domxml *def,
 		if (!colo_disk_is_replicated(disk))
 			continue;
 		if (index == launch->offer->ndisks)
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "the primary has sent no size for disk %s", disk->target);
+			return error_fail(err, EINVAL, "the primary has sent no size for disk %s",
+					  disk->target);
 		r = create_image(launch->opts, disk, launch->offer->sizes[index++],
 				 launch->deadline, err);
 		if (r < 0)
@@ -260,8 +259,7 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (strcmp(def->name, opts->domain) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "the primary offers the domain '%s'",
-				 def->name);
+		return error_fail(err, EINVAL, "the primary offers the domain '%s'", def->name);
 	r = check_domain(def, xml, err);
 	if (r < 0)
 		return r;
@@ -289,8 +287,7 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	/* A record that still names other disks would let this node boot those. */
 	if (colo_images_record(opts, def, COLO_IMAGES_SYNC, launch->deadline) < 0 ||
 	    colo_images_check_boot(opts, def, launch->deadline, NULL) == -ESTALE)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "cannot record the guest's new disks; see syslog");
+		return error_fail(err, EIO, "cannot record the guest's new disks; see syslog");
 	return create(launch, xml, def->uuid, reply, err);
 }
 
@@ -343,7 +340,7 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!dom)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "libvirt does not know the domain");
+		return error_fail(err, ENOENT, "libvirt does not know the domain");
 	r = virt_get_xml(dom, &xml, err);
 	if (r < 0)
 		return r;
@@ -355,8 +352,7 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 		return r;
 	colo_images_record(launch->opts, def, COLO_IMAGES_RUNNING, launch->deadline);
 	if (g_strlcpy(description->xml, derived, COLO_XML_MAX) >= COLO_XML_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EFBIG, "the domain XML exceeds %d KiB",
-				 COLO_XML_MAX / 1024);
+		return error_fail(err, EFBIG, "the domain XML exceeds %d KiB", COLO_XML_MAX / 1024);
 	r = get_devices(dom, &description->devices, err);
 	if (r < 0)
 		return r;

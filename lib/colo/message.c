@@ -9,7 +9,6 @@
 
 #include "lib/util/address.h"
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 
 static const char *const phase_names[COLO_PHASES] = {
 	[COLO_IDLE] = "idle",
@@ -60,7 +59,7 @@ static int read_choice(struct json_object *obj, const char *key, const char *con
 	for (int i = 0; i < count; i++)
 		if (strcmp(json_get_string(obj, key), names[i]) == 0)
 			return i;
-	error_set(err, OCF_ERR_GENERIC, EINVAL, "\"%s\" is missing or invalid", key);
+	error_fail(err, EINVAL, "\"%s\" is missing or invalid", key);
 	return -EINVAL;
 }
 
@@ -146,7 +145,7 @@ static int read_array(struct json_object *obj, const char *key, size_t max,
 	*ret_array = json_object_object_get(obj, key);
 	*ret_count = 0;
 	if (json_array_length(*ret_array) > max)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "\"%s\" is too long", key);
+		return error_fail(err, EINVAL, "\"%s\" is too long", key);
 	*ret_count = (unsigned int)json_array_length(*ret_array);
 	return 0;
 }
@@ -197,9 +196,9 @@ int colo_message_parse(struct json_object *obj, struct colo_message *ret_message
 	if (json_read_u64(obj, "format", UINT32_MAX, &format, err) < 0)
 		return -EINVAL;
 	if (format != COLO_FORMAT)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "unknown format %u; install the same Ferry on both nodes",
-				 (unsigned int)format);
+		return error_fail(err, EINVAL,
+				  "unknown format %u; install the same Ferry on both nodes",
+				  (unsigned int)format);
 	phase = read_choice(obj, "phase", phase_names, COLO_PHASES, err);
 	if (phase < 0 || colo_disk_parse(obj, &member->disk, err) < 0 ||
 	    colo_goal_parse(obj, &member->goal, err) < 0 ||

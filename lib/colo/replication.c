@@ -12,8 +12,6 @@
 #include <sys/syscall.h>
 
 #include "lib/util/address.h"
-#include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/virt/qemu_tls.h"
 
@@ -108,7 +106,7 @@ static void fail(struct script *s, int errnum, const char *fmt, ...)
 	text = g_strdup_vprintf(fmt, ap);
 	va_end(ap);
 	if (s->r == 0)
-		s->r = error_set(s->err, OCF_ERR_GENERIC, errnum, "%s", text);
+		s->r = error_fail(s->err, errnum, "%s", text);
 }
 
 static void await(struct script *s, bool (*is_done)(struct script *s), const char *what)

@@ -688,9 +688,9 @@ static int prepare_offer(struct supervisor *sv, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!running)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "the guest is paused, and COLO would resume it; see virsh "
-				 "domstate --reason");
+		return error_fail(err, EAGAIN,
+				  "the guest is paused, and COLO would resume it; see virsh "
+				  "domstate --reason");
 	r = begin_session(sv, err);
 	if (r < 0)
 		return r;
@@ -786,12 +786,12 @@ static int synchronize(struct supervisor *sv, struct ferry_error *err)
 		return r;
 	note_progress(sv, &progress);
 	if (!progress.ready && deadline_passed(sv->stalls_at))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "the synchronization has stalled; check the replication network");
+		return error_fail(err, ETIMEDOUT,
+				  "the synchronization has stalled; check the replication network");
 	if (!progress.ready && deadline_passed(sv->throttled_until))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "the memory copy does not converge; raise sync_bandwidth, or use "
-				 "a faster network");
+		return error_fail(err, ETIMEDOUT,
+				  "the memory copy does not converge; raise sync_bandwidth, or use "
+				  "a faster network");
 	if (!progress.ready)
 		return 0;
 	if (phase == COLO_COPYING_MEMORY)
@@ -876,8 +876,7 @@ static int hand_over(struct supervisor *sv, struct ferry_error *err)
 	if (r == 0)
 		r = colo_primary_checkpoint(&sv->qemu, err);
 	if (r == 0 && get_nvram_stamp(sv) != sv->status.nvram_stamp)
-		r = error_set(err, OCF_ERR_GENERIC, EAGAIN,
-			      "the guest has changed its UEFI variables");
+		r = error_fail(err, EAGAIN, "the guest has changed its UEFI variables");
 	if (r < 0) {
 		sv->status.broken = true;
 		return r;
@@ -1072,7 +1071,7 @@ int colo_supervise(const struct colo_opts *opts, struct detached *self, struct f
 	sv->loop = qb_loop_create();
 	if (!sv->loop ||
 	    qb_loop_signal_add(sv->loop, QB_LOOP_MED, SIGUSR1, sv, on_signal, NULL) < 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot create the main loop");
+		return error_fail(err, ENOMEM, "cannot create the main loop");
 	lock = colo_supervisor_lock(opts->domain, err);
 	if (lock < 0)
 		return lock;

@@ -101,12 +101,11 @@ static int wait_healthy(struct container *ct, struct ferry_error *err)
 		if (r != -ETIMEDOUT || !last.code)
 			last = cause;
 		if (deadline_passed(ct->deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "not healthy in time: %s",
-					 last.text);
+			return error_fail(err, ETIMEDOUT, "not healthy in time: %s", last.text);
 		deadline_sleep(ct->deadline, HEALTH_POLL_MS);
 	}
-	return error_set(err, OCF_ERR_GENERIC, ESRCH,
-			 "exited right after its start; see its output in the system log");
+	return error_fail(err, ESRCH,
+			  "exited right after its start; see its output in the system log");
 }
 
 /*
@@ -196,8 +195,8 @@ static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 		if (ct->state.meta.state == RUN_META_NONE)
 			handle_missing_state(ct);
 		if (is_held(ct))
-			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-					 "dumped by an action that has failed; a stop saves it");
+			return error_fail(err, EINPROGRESS,
+					  "dumped by an action that has failed; a stop saves it");
 		if (!container_is_active(ct)) {
 			if (ct->state.meta.state == RUN_META_RUNNING)
 				log_warning("%s: has exited; its output is in the system log",
@@ -436,7 +435,7 @@ static int roll_back(struct container *ct, struct ferry_error *err)
 		if (r == 0)
 			r = container_resume(ct, true, err);
 	} else {
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "the dump has ended it");
+		return error_fail(err, ESRCH, "the dump has ended it");
 	}
 	if (r < 0)
 		return r;
@@ -558,8 +557,7 @@ static int stop(struct container *ct, struct ferry_error *err)
 	}
 	/* After -ESTALE no start could use the memory, so on_full does not apply. */
 	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || is_held(ct)))
-		return error_set(err, OCF_ERR_GENERIC, -r, "on_full='fail': cannot save it: %s",
-				 cause.text);
+		return error_fail(err, -r, "on_full='fail': cannot save it: %s", cause.text);
 	log_warning("%s: cannot save it, so it is shut down: %s", ct->opts->name, cause.text);
 	return shut_down(ct, err);
 }
@@ -574,13 +572,13 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 				 target);
 	if (!container_store_is_local(opts) &&
 	    io_is_on_file_system(opts->store, "ext[234]|xfs|btrfs|zfs|tmpfs"))
-		return error_set(err, OCF_ERR_GENERIC, EXDEV,
-				 "checkpoint_store='%s' is not shared; set checkpoint_peers, or on "
-				 "DRBD allow-migrate=false",
-				 opts->store);
+		return error_fail(err, EXDEV,
+				  "checkpoint_store='%s' is not shared; set checkpoint_peers, or "
+				  "on "
+				  "DRBD allow-migrate=false",
+				  opts->store);
 	if (!container_is_active(ct) || container_has_failed(ct))
-		return error_set(err, OCF_ERR_GENERIC, ESRCH,
-				 "not running on this node, or not healthy");
+		return error_fail(err, ESRCH, "not running on this node, or not healthy");
 	history_set(opts->instance, HISTORY_LEAVING);
 	return save(ct, target, err);
 }
@@ -591,7 +589,7 @@ static int discard(struct container *ct, struct ferry_error *err)
 	int r;
 
 	if (container_is_active(ct))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "it is running; stop it first");
+		return error_fail(err, EBUSY, "it is running; stop it first");
 	r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;
@@ -639,7 +637,7 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	detach_exit_after((unsigned int)(deadline_poll_ms(opts->deadline) + REPORT_MAX_MS) / 1000 +
 			  1);
 	if (lock < 0)
-		return error_set(err, OCF_ERR_GENERIC, -lock, "another action is still running");
+		return error_fail(err, -lock, "another action is still running");
 	r = container_init(&ct, opts, err);
 	if (r == 0)
 		r = container_check_resource(&ct, action->id == CONTAINER_START, err);

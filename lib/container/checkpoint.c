@@ -73,8 +73,7 @@ static int accept_current(const void *arg, const struct manifest *manifest, stru
 	const struct dump_search *search = arg;
 
 	if (strcmp(manifest->nonce, search->nonce) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE, "checkpoint %s is stale",
-				 manifest->id);
+		return error_fail(err, ESTALE, "checkpoint %s is stale", manifest->id);
 	return keyring_accepts(&search->deadline, manifest, err);
 }
 
@@ -373,10 +372,10 @@ static int part_commit(const struct save *save, struct part_writer *writer, stru
 	replicas = replicate_end(take_ptr(writer->replication), true,
 				 replication_deadline(save, writer->part));
 	if (save->target && save->replica_nodes && replicas == 0)
-		return error_set(err, OCF_ERR_GENERIC, EREMOTEIO,
-				 "cannot send the dump to %s; both nodes need an "
-				 "ocf:ferry:receiver with %s in its stores",
-				 save->target, ct->opts->store);
+		return error_fail(err, EREMOTEIO,
+				  "cannot send the dump to %s; both nodes need an "
+				  "ocf:ferry:receiver with %s in its stores",
+				  save->target, ct->opts->store);
 	return 0;
 }
 
@@ -446,10 +445,11 @@ static int prepare_running(struct save *save, struct ferry_error *err)
 	int r = 0;
 
 	if (ct->info.named_volume[0])
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "the podman volume %s is local to this node; mount a directory on "
-				 "replicated or shared storage instead",
-				 ct->info.named_volume);
+		return error_fail(err, EINVAL,
+				  "the podman volume %s is local to this node; mount a directory "
+				  "on "
+				  "replicated or shared storage instead",
+				  ct->info.named_volume);
 	if (ct->info.status == CONTAINER_PAUSED)
 		r = ct->driver->unpause(ct, err);
 	if (r < 0)
@@ -508,7 +508,7 @@ static int note_mounts(const struct container *ct, struct ferry_error *err)
 
 	if (!g_file_get_contents(from, &text, NULL, &error) ||
 	    !g_file_set_contents_full(to, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, &error))
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
+		return error_fail(err, EIO, "%s", error->message);
 	return 0;
 }
 
@@ -557,10 +557,10 @@ static int dump_running(const struct save *save, struct ferry_error *err)
 	int r;
 
 	if (available < needed)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: not enough space for the dump: need %llu bytes, have %llu",
-				 CONTAINER_STAGING, (unsigned long long)needed,
-				 (unsigned long long)available);
+		return error_fail(err, ENOSPC,
+				  "%s: not enough space for the dump: need %llu bytes, have %llu",
+				  CONTAINER_STAGING, (unsigned long long)needed,
+				  (unsigned long long)available);
 	container_digest_parameters(ct, ct->state.format.parameters);
 	memcpy(ct->state.format.writable_paths, ct->info.writable_paths, PATH_MAX);
 	memcpy(ct->state.format.disks, ct->shared.disks, sizeof ct->state.format.disks);
@@ -593,7 +593,7 @@ static int write_format(const struct save *save, struct ferry_error *err)
 	/* Do not sync the file, because that could write the whole dump to the local disk. */
 	if (!g_file_set_contents_full(path, json_object_to_json_string(obj), -1,
 				      G_FILE_SET_CONTENTS_NONE, 0600, &error))
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
+		return error_fail(err, EIO, "%s", error->message);
 	return 0;
 }
 
@@ -679,8 +679,7 @@ static int check_store(struct container *ct, struct ferry_error *err)
 		return 0;
 	/* With root squashing there is no sidecar file, and the record says so. */
 	if (errno != ENOENT && errno != EACCES)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", ct->shared.file,
-				 strerror(errno));
+		return error_fail(err, EIO, "%s: %s", ct->shared.file, strerror(errno));
 	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 	if (r < 0 || !found || !owner.has_sidecar)
 		return record_result(r);
@@ -688,8 +687,8 @@ static int check_store(struct container *ct, struct ferry_error *err)
 		r = shares_check_store(ct, err);
 	if (r < 0)
 		return record_result(r);
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s is missing, so the store is new or not mounted", ct->shared.file);
+	return error_fail(err, ESTALE, "%s is missing, so the store is new or not mounted",
+			  ct->shared.file);
 }
 
 /*
@@ -790,12 +789,11 @@ static int check_epoch(struct container *ct, const struct manifest *manifest,
 		return record_result(r);
 	trace_event("checkpoint-refused", "%s %s", ct->opts->name, manifest->id);
 	if (conflict[0])
-		return error_set(err, OCF_ERR_GENERIC, ESTALE, "checkpoint may be stale: %s",
-				 conflict);
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "checkpoint is stale: it has epoch %llu, and epoch %llu began on %s",
-			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch,
-			 owner.node);
+		return error_fail(err, ESTALE, "checkpoint may be stale: %s", conflict);
+	return error_fail(err, ESTALE,
+			  "checkpoint is stale: it has epoch %llu, and epoch %llu began on %s",
+			  (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch,
+			  owner.node);
 }
 
 static int extract(const struct container *ct, enum part part, const struct manifest *manifest,
@@ -820,8 +818,7 @@ static int extract(const struct container *ct, enum part part, const struct mani
 	if (r < 0)
 		return r;
 	if (!archive_is_complete(&archive))
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "checkpoint %s is incomplete",
-				 manifest->id);
+		return error_fail(err, EBADMSG, "checkpoint %s is incomplete", manifest->id);
 	return 0;
 }
 
@@ -857,9 +854,9 @@ static int extract_pre_dump(const struct container *ct, const char *signature,
 	if (r < 0)
 		return r == -ESTALE ? -EIO : r; /* NFS's -ESTALE is no stale checkpoint */
 	if (!search.id[0])
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "the checkpoint's pre-dump is missing from %s, or damaged",
-				 ct->store.path);
+		return error_fail(err, EBADMSG,
+				  "the checkpoint's pre-dump is missing from %s, or damaged",
+				  ct->store.path);
 	r = store_find(&ct->store, ct->domains[PART_PRE_DUMP], search.id, &manifest, err);
 	if (r < 0)
 		return r;
@@ -890,9 +887,9 @@ static int check_shares(const struct container *ct, const struct manifest *manif
 		return r;
 	r = shares_check_added(&ct->state.format, &cause);
 	if (r == -ESTALE && can_return(ct, manifest))
-		return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
-				 "%s on %s; start it there, or discard its checkpoint", cause.text,
-				 manifest->node);
+		return error_fail(err, ENOMEDIUM,
+				  "%s on %s; start it there, or discard its checkpoint", cause.text,
+				  manifest->node);
 	if (r < 0)
 		return error_copy_as(err, -r, &cause);
 	return 0;
@@ -900,9 +897,9 @@ static int check_shares(const struct container *ct, const struct manifest *manif
 
 static int made_otherwise(const struct manifest *manifest, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "checkpoint was made on %s from another image, config.json or parameters",
-			 manifest->node);
+	return error_fail(err, EINVAL,
+			  "checkpoint was made on %s from another image, config.json or parameters",
+			  manifest->node);
 }
 
 /*
@@ -936,8 +933,8 @@ static int extract_all(struct container *ct, const struct manifest *manifest, bo
 		return r;
 	format = json_object_from_file(path);
 	if (!format)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
+		return error_fail(err, EBADMSG, "checkpoint %s has no valid " FORMAT_FILE,
+				  manifest->id);
 	json_read_fields(format, dump_format_fields, &ct->state.format, NULL);
 	if (differs)
 		return explain_difference(ct, manifest, err);
@@ -973,8 +970,7 @@ static int load_local(struct container *ct, const char *fingerprint, enum part *
 	if (r < 0)
 		return r;
 	if (strcmp(manifest.uuid, ct->uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "checkpoint %s is another guest's",
-				 manifest.id);
+		return error_fail(err, EINVAL, "checkpoint %s is another guest's", manifest.id);
 	r = check_epoch(ct, &manifest, err);
 	if (r < 0)
 		return r;
@@ -1047,8 +1043,8 @@ static void check_silent(const struct container *ct, const struct owner_record *
 		if (strcmp(node, ct->opts->node) != 0 &&
 		    (strcmp(node, owner->node) == 0 || strcmp(peers, REPLICATE_ALL) == 0 ||
 		     g_strv_contains((const char *const *)named, node)))
-			error_set(failure, OCF_ERR_GENERIC, EAGAIN,
-				  "no answer from ferryd on %s; " REPLICA_HINT, node);
+			error_fail(failure, EAGAIN, "no answer from ferryd on %s; " REPLICA_HINT,
+				   node);
 	}
 }
 
@@ -1067,8 +1063,8 @@ static void check_last_node(const struct container *ct, const char *node,
 	if (!silent && cluster_get_membership(ct->deadline, &members, failure) < 0)
 		return;
 	if (cluster_has_node(silent ? silent : &members, node))
-		error_set(failure, OCF_ERR_GENERIC, EAGAIN,
-			  "no answer from ferryd on %s; start that, or set on_stale=boot", node);
+		error_fail(failure, EAGAIN,
+			   "no answer from ferryd on %s; start that, or set on_stale=boot", node);
 }
 
 /*
@@ -1170,6 +1166,5 @@ int container_load(struct container *ct, const char *fingerprint, struct ferry_e
 		return r;
 	/* Another node may have a valid copy, so the caller must not start the container afresh. */
 	error_clear(err);
-	return error_set(err, OCF_ERR_GENERIC, EREMOTEIO, "cannot fetch its checkpoint: %s",
-			 failure.text);
+	return error_fail(err, EREMOTEIO, "cannot fetch its checkpoint: %s", failure.text);
 }

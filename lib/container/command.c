@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "lib/container/driver.h"
-#include "lib/util/ocf.h"
 
 GPtrArray *command_new(const char *program)
 {
@@ -57,7 +56,6 @@ int command_run(const GPtrArray *command, const char *const env[], struct ferry_
 		return r;
 	text = g_strchomp(result.err_lines)[0] ? result.err_lines : g_strchomp(result.out);
 	newline = strrchr(text, '\n');
-	return error_set(err, OCF_ERR_GENERIC, EIO, "%s exited with %d%s%s",
-			 command_argv(command)[0], result.status, text[0] ? ": " : "",
-			 newline ? newline + 1 : text);
+	return error_fail(err, EIO, "%s exited with %d%s%s", command_argv(command)[0],
+			  result.status, text[0] ? ": " : "", newline ? newline + 1 : text);
 }

@@ -327,9 +327,9 @@ int container_check_writes(const struct container *ct, struct ferry_error *err)
 {
 	if (!statefile_exists(&lost_file, ct->opts->name))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EUCLEAN,
-			 "a flush has failed, so its files may not match its memory; only a stop "
-			 "with on_full=shutdown ends that");
+	return error_fail(err, EUCLEAN,
+			  "a flush has failed, so its files may not match its memory; only a stop "
+			  "with on_full=shutdown ends that");
 }
 
 static int flush_volumes(void *arg, void *reply, struct ferry_error *err)

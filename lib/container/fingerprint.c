@@ -8,7 +8,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/container/driver.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 #define CIB_SECRET "lrm://" /* stands for the value: see cibsecret(8) */
@@ -98,8 +97,7 @@ int container_check_current(struct container *ct, struct ferry_error *err)
 	int r;
 
 	if (changed)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE, "the parameter %s has changed",
-				 changed);
+		return error_fail(err, ESTALE, "the parameter %s has changed", changed);
 	/*
 	 * A dump would carry podman's restart policy to the next node. Any failure gives -EIO,
 	 * after which a stop tries again.
@@ -110,8 +108,7 @@ int container_check_current(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (ct->state.fingerprint[0] && strcmp(ct->state.fingerprint, fingerprint) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "its config.json or parameters have changed");
+		return error_fail(err, ESTALE, "its config.json or parameters have changed");
 	memcpy(ct->state.fingerprint, fingerprint, sizeof fingerprint);
 	return 0;
 }

@@ -15,7 +15,6 @@
 
 #include "lib/container/driver.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 #define NETNS_DIR "/run/netns/"
 #define INTERFACE "eth0"
@@ -74,8 +73,7 @@ static int configure(const struct container *ct, const char *netns, struct ferry
 				       opts->gateway);
 	r = run_with_input(argv, batch->str, ct->deadline, &result, err);
 	if (r == 0 && result.status != 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot configure the network: %s",
-				 result.err);
+		return error_fail(err, EIO, "cannot configure the network: %s", result.err);
 	return r;
 }
 

@@ -207,7 +207,7 @@ static int oci_query(const struct container *ct, struct container_info *ret_info
 	if (r < 0)
 		return r;
 	if (result.status != 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s state: %s", argv[0], result.err);
+		return error_fail(err, EIO, "%s state: %s", argv[0], result.err);
 	return parse_state(ct, &result, ret_info, err);
 }
 
@@ -263,8 +263,8 @@ static int launch_error(const struct container *ct, const char *log, int status,
 
 		entry = json_read_object(line, strlen(line), NULL);
 	}
-	return error_set(err, OCF_ERR_GENERIC, EIO, "%s exited with %d: %s", ct->state.runtime,
-			 status, entry ? json_get_string(entry, "msg") : "see the system log");
+	return error_fail(err, EIO, "%s exited with %d: %s", ct->state.runtime, status,
+			  entry ? json_get_string(entry, "msg") : "see the system log");
 }
 
 static void add_criu_options(const struct container *ct, GPtrArray *command, const char *images)
@@ -392,8 +392,7 @@ static int remove_cgroup(const struct container *ct, struct ferry_error *err)
 		if (io_read_file(events, LOG_MAX, &text, NULL) < 0 || strstr(text, "populated 0"))
 			break;
 		if (deadline_passed(ct->deadline))
-			return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s still has processes",
-					 dir);
+			return error_fail(err, EBUSY, "%s still has processes", dir);
 		deadline_sleep(ct->deadline, CGROUP_POLL_MS);
 	}
 	rmdir(dir);

@@ -70,8 +70,8 @@ static int inspect(const struct container *ct, const char *kind, const char *nam
 		return r;
 	if (strstr(result->err_lines, missing))
 		return -ENOENT;
-	return error_set(err, OCF_ERR_GENERIC, EIO, "podman %s inspect exited with %d: %s", kind,
-			 result->status, result->err);
+	return error_fail(err, EIO, "podman %s inspect exited with %d: %s", kind, result->status,
+			  result->err);
 }
 
 /* Whether a container without Ferry's label is this resource's. If so, its ID is recorded. */
@@ -149,10 +149,10 @@ static int podman_query(const struct container *ct, struct container_info *ret_i
 		return 0;
 	if (ct->state.id[0] && run_checked(argv, ct->deadline, NULL, NULL) == 0)
 		return query_name(ct, ret_info, err);
-	return error_set(err, OCF_ERR_GENERIC, EIO,
-			 "its process %d runs, but not under this name; undo any podman rename, "
-			 "or end the process",
-			 (int)ct->state.pid);
+	return error_fail(err, EIO,
+			  "its process %d runs, but not under this name; undo any podman rename, "
+			  "or end the process",
+			  (int)ct->state.pid);
 }
 
 static int add_image_id(const struct container *ct, GChecksum *fingerprint, struct ferry_error *err)
@@ -163,7 +163,7 @@ static int add_image_id(const struct container *ct, GChecksum *fingerprint, stru
 	if (r < 0)
 		return r;
 	if (container_is_active(ct) && strcmp(g_strchomp(result.out), ct->info.image) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE, "its image has changed");
+		return error_fail(err, ESTALE, "its image has changed");
 	g_checksum_update(fingerprint, (const guchar *)g_strchomp(result.out), -1);
 	return 0;
 }
@@ -312,10 +312,11 @@ int podman_check_volumes(const struct container *ct, struct ferry_error *err)
 		users = g_strsplit(g_strchomp(out), "\n", 0);
 		for (char **user = users; *user; user++)
 			if (strcmp(*user, ct->opts->name) != 0)
-				return error_set(err, OCF_ERR_GENERIC, EBUSY,
-						 "the container %s uses one of its volumes; remove "
-						 "that container",
-						 *user);
+				return error_fail(err, EBUSY,
+						  "the container %s uses one of its volumes; "
+						  "remove "
+						  "that container",
+						  *user);
 	}
 	return 0;
 }
@@ -385,10 +386,11 @@ static int podman_prepare_restore(const struct container *ct, struct ferry_error
 	g_autofree char *storage = find_storage(ct);
 
 	if (storage && io_free_space(storage) < needed)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "not enough space in podman's storage: need %llu bytes, have %llu",
-				 (unsigned long long)needed,
-				 (unsigned long long)io_free_space(storage));
+		return error_fail(err, ENOSPC,
+				  "not enough space in podman's storage: need %llu bytes, have "
+				  "%llu",
+				  (unsigned long long)needed,
+				  (unsigned long long)io_free_space(storage));
 	return load_profile(ct, err);
 }
 

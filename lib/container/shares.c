@@ -19,7 +19,6 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/mountinfo.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 /*
@@ -64,7 +63,7 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 
 	*ret_mounts = g_ptr_array_new_with_free_func(mount_free);
 	if (!stream)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", file, strerror(errno));
+		return error_fail(err, EIO, "%s: %s", file, strerror(errno));
 	while ((entry = getmntent(stream))) {
 		struct mount *mount = g_new(struct mount, 1);
 
@@ -78,7 +77,7 @@ static int read_mounts(const char *file, GPtrArray **ret_mounts, struct ferry_er
 	failed = ferror(stream);
 	endmntent(stream);
 	if (failed)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: cannot read it", file);
+		return error_fail(err, EIO, "%s: cannot read it", file);
 	return 0;
 }
 
@@ -160,10 +159,10 @@ static int require_all_volumes(const struct container_info *info, struct ferry_e
 {
 	if (!info->has_unlisted_volumes)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, E2BIG,
-			 "cannot list its writable volumes; their paths must total less than %d "
-			 "bytes and have no newline, and a bundle needs its config.json",
-			 PATH_MAX);
+	return error_fail(err, E2BIG,
+			  "cannot list its writable volumes; their paths must total less than %d "
+			  "bytes and have no newline, and a bundle needs its config.json",
+			  PATH_MAX);
 }
 
 /*
@@ -228,10 +227,10 @@ int shares_note(const struct container *ct, struct dump_format *format, struct f
 	format->shared_paths[0] = '\0';
 	for (unsigned int i = 0; i < shares->len; i++) {
 		if (!path_list_fits(format->shared_paths, shares->pdata[i]))
-			return error_set(err, OCF_ERR_GENERIC, E2BIG,
-					 "cannot list the shares in its volumes; their paths must "
-					 "total less than %d bytes and have no newline",
-					 PATH_MAX);
+			return error_fail(err, E2BIG,
+					  "cannot list the shares in its volumes; their paths must "
+					  "total less than %d bytes and have no newline",
+					  PATH_MAX);
 		path_list_add(format->shared_paths, shares->pdata[i]);
 	}
 	return require_all_volumes(&ct->info, err);
@@ -307,10 +306,10 @@ static int require_share(const struct container *ct, const char *path, struct fe
 {
 	if (is_on_share(path))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
-			 "%s was on a shared file system; mount that, or if it is gone for good, "
-			 "run: cibadmin --delete --xpath \"" TEMPLATE_XPATH "\"",
-			 path, ct->opts->name);
+	return error_fail(err, ENOMEDIUM,
+			  "%s was on a shared file system; mount that, or if it is gone for good, "
+			  "run: cibadmin --delete --xpath \"" TEMPLATE_XPATH "\"",
+			  path, ct->opts->name);
 }
 
 int shares_check_store(const struct container *ct, struct ferry_error *err)
@@ -347,10 +346,10 @@ static int check_unused(char *const volumes[], const struct mount *share, const 
 
 		if (strcmp(real, dir) == 0 || path_below(real, dir) ||
 		    (path_below(dir, real) && share->writable && !share->optional))
-			return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
-					 "%s is not mounted, so the volume %s lacks its data; "
-					 "mount it, or remove it from " FSTAB,
-					 share->dir, *path);
+			return error_fail(err, ENOMEDIUM,
+					  "%s is not mounted, so the volume %s lacks its data; "
+					  "mount it, or remove it from " FSTAB,
+					  share->dir, *path);
 	}
 	return 0;
 }
@@ -518,10 +517,10 @@ int shares_check_kept(const struct dump_format *format, struct ferry_error *err)
 
 	for (char **path = paths; *path; path++)
 		if (!is_on_share(*path))
-			return error_set(err, OCF_ERR_GENERIC, ENOMEDIUM,
-					 "%s was on a shared file system when the container was "
-					 "saved; mount that on this node",
-					 *path);
+			return error_fail(err, ENOMEDIUM,
+					  "%s was on a shared file system when the container was "
+					  "saved; mount that on this node",
+					  *path);
 	return 0;
 }
 
@@ -556,10 +555,10 @@ int shares_check_added(const struct dump_format *format, struct ferry_error *err
 		g_autofree char *path = find_added(mounts, *volume, (const char *const *)shared);
 
 		if (path)
-			r = error_set(err, OCF_ERR_GENERIC, ESTALE,
-				      "%s is on a shared file system, which the container did not "
-				      "have",
-				      path);
+			r = error_fail(err, ESTALE,
+				       "%s is on a shared file system, which the container did not "
+				       "have",
+				       path);
 	}
 	return r;
 }

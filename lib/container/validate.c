@@ -150,8 +150,7 @@ static int wait_connected(struct container *ct, struct ferry_error *err)
 	fd = g_strdup_printf("/proc/%d/fd/%d", (int)ct->info.pid, TRIAL_LAST_FD);
 	while (access(fd, F_OK) < 0) {
 		if (!container_is_active(ct) || deadline_passed(ct->deadline))
-			return error_set(err, OCF_ERR_GENERIC, ESRCH,
-					 TRIAL_PROGRAM " is not running");
+			return error_fail(err, ESRCH, TRIAL_PROGRAM " is not running");
 		deadline_sleep(ct->deadline, TRIAL_POLL_MS);
 	}
 	return 0;
@@ -236,7 +235,7 @@ static int try_criu(const struct container_opts *user, const char *runtime, stru
 	int r;
 
 	if (lock < 0)
-		return error_set(err, OCF_ERR_GENERIC, -lock, "another trial is still running");
+		return error_fail(err, -lock, "another trial is still running");
 	r = container_init(&ct, &opts, err);
 	if (r < 0)
 		return r;

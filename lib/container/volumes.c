@@ -10,7 +10,6 @@
 
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 /* File systems whose files are new after every boot */
 #define VOLATILE_TYPES "(dev)?tmpfs|ramfs|proc|sysfs|cgroup2?|devpts|mqueue|hugetlbfs"
@@ -109,18 +108,18 @@ static int search_tree(const struct container *ct, FTS *tree, struct ferry_error
 		if (info == FTS_DNR || info == FTS_NS || info == FTS_ERR) {
 			/* NFS may never allow root to read a directory. */
 			if (entry->fts_errno != ENOENT && entry->fts_errno != EACCES)
-				return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s",
-						 entry->fts_path, strerror(entry->fts_errno));
+				return error_fail(err, EIO, "%s: %s", entry->fts_path,
+						  strerror(entry->fts_errno));
 		} else if (info != FTS_DP && is_skipped(entry, &store)) {
 			fts_set(tree, entry, FTS_SKIP);
 		} else if (has_changed(entry, limit_ms)) {
-			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "%s has changed since the container was saved",
-					 entry->fts_path);
+			return error_fail(err, ESTALE,
+					  "%s has changed since the container was saved",
+					  entry->fts_path);
 		}
 	}
 	if (errno)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", strerror(errno));
+		return error_fail(err, EIO, "%s", strerror(errno));
 	return 0;
 }
 
@@ -132,7 +131,7 @@ static int search(void *arg, void *reply, struct ferry_error *err)
 	int r;
 
 	if (!tree)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", strerror(errno));
+		return error_fail(err, EIO, "%s", strerror(errno));
 	r = search_tree(ct, tree, err);
 	fts_close(tree);
 	return r;
@@ -161,7 +160,8 @@ int volumes_check_unchanged(struct container *ct, int64_t made_ms, struct ferry_
 	/*
 	 * The search's own code could make the checkpoint count as stale, and on_stale discard it.
 	 */
-	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-			 "%s; discard its checkpoint, or to restore it anyway, run on %s: touch %s",
-			 cause.text, ct->opts->node, override);
+	return error_fail(err, EAGAIN,
+			  "%s; discard its checkpoint, or to restore it anyway, run on %s: touch "
+			  "%s",
+			  cause.text, ct->opts->node, override);
 }

@@ -17,7 +17,6 @@
 #include "lib/drbd/files.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
 #define WEAK_FENCING "dont-care|resource-only"
@@ -58,8 +57,7 @@ static int run_tool(const char *what, const char *const argv[], struct ferry_dea
 	if (r < 0 || res.status == 0)
 		return r;
 	*ret_code = parse_kernel_code(res.err);
-	return error_set(err, OCF_ERR_GENERIC, EIO, "%s failed (%d): %s", what, res.status,
-			 res.err);
+	return error_fail(err, EIO, "%s failed (%d): %s", what, res.status, res.err);
 }
 
 static int run_drbdsetup(const char *command, const char *object, struct ferry_deadline deadline,

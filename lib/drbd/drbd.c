@@ -15,7 +15,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
 /* Returns the backing device of VOLUME, or "" if CONF does not have that volume. */
@@ -81,8 +80,7 @@ static int parse_events(const struct run_result *res, struct drbd_state *state,
 	}
 	/* Only a complete dump proves that a resource is absent. */
 	if (!state->initial_done)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "drbdsetup events2 --now: truncated output");
+		return error_fail(err, EPROTO, "drbdsetup events2 --now: truncated output");
 	return 0;
 }
 
@@ -105,8 +103,7 @@ int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 	if (res.status == 10 && strstr(res.err, "(158)"))
 		r = 0;
 	else if (res.status != 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
-			      res.status, res.err);
+		r = error_fail(err, EIO, "drbdsetup events2 failed (%d): %s", res.status, res.err);
 	else
 		r = parse_events(&res, ret_state, err);
 	run_result_clear(&res);
@@ -164,13 +161,12 @@ int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resour
 	if (r < 0)
 		return r;
 	if (res.status != 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
-			      res.status, res.err);
+		r = error_fail(err, EIO, "drbdsetup events2 failed (%d): %s", res.status, res.err);
 	else
 		r = drbd_find_minor(res.out, minor, ret_resource, size);
 	if (r == -ENOENT || r == -ENAMETOOLONG)
-		r = error_set(err, OCF_ERR_GENERIC, r == -ENOENT ? ENXIO : -r,
-			      "/dev/drbd%d: no local DRBD resource has this device", minor);
+		r = error_fail(err, r == -ENOENT ? ENXIO : -r,
+			       "/dev/drbd%d: no local DRBD resource has this device", minor);
 	run_result_clear(&res);
 	return r;
 }
@@ -186,8 +182,7 @@ int drbd_backing_disk(const char *resource, int volume, struct ferry_deadline de
 		return r;
 	disk = volume_disk(&conf, volume);
 	if (disk[0] != '/' || strlen(disk) >= size)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s/%d: unknown backing device",
-				 resource, volume);
+		return error_fail(err, EIO, "%s/%d: unknown backing device", resource, volume);
 	strcpy(ret_path, disk);
 	return 0;
 }
@@ -212,8 +207,7 @@ static int read_sysfs_u64(int minor, const char *file, uint64_t *ret, struct fer
 	if (r == 0 && sscanf(text, "%" SCNu64, ret) != 1)
 		r = -EINVAL;
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, r == -ENOENT ? ENXIO : -r, "%s: %s", path,
-				 strerror(-r));
+		return error_fail(err, r == -ENOENT ? ENXIO : -r, "%s: %s", path, strerror(-r));
 	return 0;
 }
 
@@ -229,8 +223,7 @@ int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical
 	if (r < 0)
 		return r;
 	if (sectors == 0)
-		return error_set(err, OCF_ERR_GENERIC, ENXIO,
-				 "/dev/drbd%d: not attached (size is 0)", minor);
+		return error_fail(err, ENXIO, "/dev/drbd%d: not attached (size is 0)", minor);
 	*ret_bytes = sectors * 512;
 	*ret_logical_block = (unsigned int)block;
 	return 0;

@@ -9,8 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
-
 /*
  * The less obvious transitions:
  *
@@ -102,8 +100,7 @@ int dual_window_parse(const char *text, struct dual_window *ret_window, struct f
 				*ret_window = (struct dual_window){ state, since };
 				return 0;
 			}
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid dual-primary record \"%.40s\"",
-			 text);
+	return error_fail(err, EINVAL, "invalid dual-primary record \"%.40s\"", text);
 }
 
 bool dual_allowed_in(const char *text)

@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
-
 #define LINE_MAX_BYTES 4096
 #define MAX_VOLUME_NUMBER 65535
 #define MAX_NODE_ID 31
@@ -77,8 +75,7 @@ void drbd_state_init(struct drbd_state *state, const char *resource)
 
 static int event_error(struct ferry_error *err, const char *problem, const char *value)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid DRBD event: %s \"%.60s\"", problem,
-			 value);
+	return error_fail(err, EINVAL, "invalid DRBD event: %s \"%.60s\"", problem, value);
 }
 
 static int parse_field(struct event *event, const char *key, const char *value,
@@ -353,8 +350,7 @@ int drbd_state_feed(struct drbd_state *state, const char *line, size_t len, stru
 	int r;
 
 	if (len >= sizeof buf || memchr(line, '\0', len))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "invalid DRBD event: line too long or not text");
+		return error_fail(err, EINVAL, "invalid DRBD event: line too long or not text");
 	memcpy(buf, line, len);
 	buf[len] = '\0';
 	r = parse_event(buf, &event, err);

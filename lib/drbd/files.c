@@ -195,8 +195,8 @@ int drbd_files_lock(struct ferry_deadline deadline, struct ferry_error *err)
 	int fd = statefile_lock(&lock_file, "drbd", LOCK_EX, deadline, err);
 
 	if (fd == -EWOULDBLOCK)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "another ferry command is editing DRBD's files; wait for it");
+		return error_fail(err, EBUSY,
+				  "another ferry command is editing DRBD's files; wait for it");
 	return fd;
 }
 

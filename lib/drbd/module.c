@@ -92,12 +92,12 @@ int drbd_run_drbdadm(const char *file, const char *command, const char *resource
 	drop_create_md_advice(res.err);
 	/* drbdadm names the command that has failed, and drbdmeta is the first to read the disk. */
 	if (res.status != 0 && g_regex_match_simple("drbdmeta|meta.data", res.err, 0, 0))
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "drbdadm %s %s failed (%d): %.500s; " DRBD_FAILED_DISK_HINT, command,
-			      resource, res.status, res.err);
+		r = error_fail(err, EIO,
+			       "drbdadm %s %s failed (%d): %.500s; " DRBD_FAILED_DISK_HINT, command,
+			       resource, res.status, res.err);
 	else if (res.status != 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdadm %s %s failed (%d): %s", command,
-			      resource, res.status, res.err);
+		r = error_fail(err, EIO, "drbdadm %s %s failed (%d): %s", command, resource,
+			       res.status, res.err);
 	run_result_clear(&res);
 	return r;
 }

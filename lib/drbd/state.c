@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "lib/drbd/events.h"
-#include "lib/util/ocf.h"
 
 bool drbd_all_uptodate(const struct drbd_state *state)
 {
@@ -291,15 +290,15 @@ int drbd_check_migration(const struct drbd_state *state, struct ferry_error *err
 	char text[200];
 
 	if (!drbd_peers_current(state, text, sizeof text))
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource '%s' is not up to date on its peer (%s); wait for "
-				 "the resync or repair the connection",
-				 state->resource, text);
+		return error_fail(err, ENOTCONN,
+				  "DRBD resource '%s' is not up to date on its peer (%s); wait for "
+				  "the resync or repair the connection",
+				  state->resource, text);
 	if (mismatch_kib(state) > 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource '%s' has blocks that are out of sync; see "
-				 "\"Replicas that differ\" in " DRBD_REPAIR_GUIDE,
-				 state->resource);
+		return error_fail(err, ENOTCONN,
+				  "DRBD resource '%s' has blocks that are out of sync; see "
+				  "\"Replicas that differ\" in " DRBD_REPAIR_GUIDE,
+				  state->resource);
 	return 0;
 }
 

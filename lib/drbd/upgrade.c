@@ -106,10 +106,10 @@ static int has_format(const struct upgrade *upgrade, const struct volume *volume
 	if (result.status == 0)
 		r = 1;
 	else if (!strstr(result.err_lines, "No valid meta data found"))
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "cannot read %s (%s); activate it, or if it is "
-			      "lost, " DRBD_FAILED_DISK_HINT,
-			      volume->device, result.err);
+		r = error_fail(err, EIO,
+			       "cannot read %s (%s); activate it, or if it is "
+			       "lost, " DRBD_FAILED_DISK_HINT,
+			       volume->device, result.err);
 	run_result_clear(&result);
 	return r;
 }
@@ -142,8 +142,7 @@ static int run_dump(const struct upgrade *upgrade, const struct volume *volume, 
 		return r;
 	if (r == 0 && lseek(fd, 0, SEEK_SET) == 0 && io_read_fd(fd, DUMP_MAX, ret_dump, NULL) == 0)
 		return 0;
-	error_set(err, OCF_ERR_GENERIC, EIO, "drbdmeta cannot dump the metadata on %s",
-		  volume->device);
+	error_fail(err, EIO, "drbdmeta cannot dump the metadata on %s", volume->device);
 	return -EIO;
 }
 
@@ -154,8 +153,7 @@ static int read_dump(const struct upgrade *upgrade, const struct volume *volume,
 
 	if (r < 0 || drbd_metadata_parse(*ret_dump, ret_metadata) == 0)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: drbdmeta's dump has an unknown form",
-			 volume->device);
+	return error_fail(err, EINVAL, "%s: drbdmeta's dump has an unknown form", volume->device);
 }
 
 static int write_superblock(const struct upgrade *upgrade, const struct volume *volume,
@@ -210,10 +208,10 @@ static int write_journal(const struct upgrade *upgrade, const struct statefile *
 	g_autofree char *header = journal_header(volume), *entry = NULL;
 
 	if (!header)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "cannot read %s; activate it, or if it is "
-				 "lost, " DRBD_FAILED_DISK_HINT,
-				 volume->data);
+		return error_fail(err, EIO,
+				  "cannot read %s; activate it, or if it is "
+				  "lost, " DRBD_FAILED_DISK_HINT,
+				  volume->data);
 	entry = g_strconcat(header, text, NULL);
 	return statefile_write(journal, upgrade->opts->resource, entry, err);
 }
@@ -232,9 +230,9 @@ static int complete_format(const struct upgrade *upgrade, const struct volume *v
 	edited = drbd_metadata_complete(dump, old, upgrade->setup.node_id, upgrade->setup.peer_id);
 	if (edited)
 		return write_superblock(upgrade, volume, edited, err);
-	error_set(err, OCF_ERR_GENERIC, ESTALE,
-		  "%s has other metadata by now; if that is intended, move this file away",
-		  volume->device);
+	error_fail(err, ESTALE,
+		   "%s has other metadata by now; if that is intended, move this file away",
+		   volume->device);
 	statefile_error_context(&format_journal, upgrade->opts->resource, err);
 	return -ESTALE;
 }
@@ -307,8 +305,8 @@ static int rewrite_metadata(const struct upgrade *upgrade, const struct volume *
 
 	if (drbd_metadata_parse(superblock, &metadata) < 0 || metadata.data_bytes == 0 ||
 	    get_shortage(volume, &metadata, err) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s has no room for its new metadata; enlarge it", volume->device);
+		return error_fail(err, ENOSPC, "%s has no room for its new metadata; enlarge it",
+				  volume->device);
 	if (!volume->is_internal) {
 		r = clear_external(volume, &metadata, err);
 		if (r < 0)
@@ -405,10 +403,11 @@ static int check_own_metadata(const struct upgrade *upgrade, const struct volume
 	if (drbd_metadata_parse(superblock, &saved) == 0 &&
 	    drbd_metadata_has_generation(dump, saved.current_uuid))
 		return 0;
-	error_set(err, OCF_ERR_GENERIC, ESTALE,
-		  "%s has other metadata; if you have created that, move this file away, else run: "
-		  "drbdmeta %s v09 %s %s wipe-md",
-		  volume->device, volume->minor, volume->device, volume->index);
+	error_fail(err, ESTALE,
+		   "%s has other metadata; if you have created that, move this file away, else "
+		   "run: "
+		   "drbdmeta %s v09 %s %s wipe-md",
+		   volume->device, volume->minor, volume->device, volume->index);
 	statefile_error_context(&slots_journal, upgrade->opts->resource, err);
 	return -ESTALE;
 }
@@ -463,9 +462,9 @@ static int resume(const struct upgrade *upgrade, const struct statefile *journal
 			return r;
 		return statefile_remove(journal, upgrade->opts->resource, err);
 	}
-	error_set(err, OCF_ERR_GENERIC, ESTALE,
-		  "its device is missing or has been replaced; activate it, or if it is lost, "
-		  "move this file away");
+	error_fail(err, ESTALE,
+		   "its device is missing or has been replaced; activate it, or if it is lost, "
+		   "move this file away");
 	statefile_error_context(journal, upgrade->opts->resource, err);
 	return -ESTALE;
 }
@@ -486,9 +485,8 @@ static int upgrade_volume(struct upgrade *upgrade, const struct volume *volume,
 	if (r < 0)
 		return r;
 	if (r == 0)
-		return error_set(err, OCF_ERR_GENERIC, ENODATA,
-				 "%s has no valid metadata; " DRBD_FAILED_DISK_HINT,
-				 volume->device);
+		return error_fail(err, ENODATA, "%s has no valid metadata; " DRBD_FAILED_DISK_HINT,
+				  volume->device);
 	if (r == 8) {
 		upgrade->is_due = true;
 		if (!announce(upgrade, "%s: convert the metadata", volume->device))
@@ -546,7 +544,7 @@ static int read_setup(struct upgrade *upgrade, const char *text, int first_id,
 	for (char **line = lines; *line; line++)
 		parse_command(*line, &upgrade->setup);
 	if (upgrade->setup.node_id < 0 || upgrade->setup.peer_id < 0)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "drbdadm names no node IDs");
+		return error_fail(err, EPROTO, "drbdadm names no node IDs");
 	return 0;
 }
 
@@ -669,8 +667,8 @@ static int check_running_resource(const struct upgrade *upgrade, struct ferry_er
 		return r;
 	upgraded = drbd_section_upgrade(text, resource, 0);
 	if (!g_str_equal(text, upgraded) || is_unfinished(resource))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "it is up; first run: crm node standby && crm_resource --wait");
+		return error_fail(err, EBUSY,
+				  "it is up; first run: crm node standby && crm_resource --wait");
 	announce(upgrade, "it runs on DRBD 9 already; room for more peers is made only in standby");
 	return 0;
 }
@@ -681,8 +679,7 @@ static int lock_resource(const char *resource, int mode, struct ferry_deadline d
 	const int fd = statefile_lock(&lock_file, resource, mode, deadline, err);
 
 	if (fd == -EWOULDBLOCK)
-		error_set(err, OCF_ERR_GENERIC, EBUSY,
-			  "%s is being started or upgraded; wait for that", resource);
+		error_fail(err, EBUSY, "%s is being started or upgraded; wait for that", resource);
 	return fd;
 }
 

@@ -4,7 +4,6 @@
 #include <glib.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
 struct drbd_watch {
@@ -48,8 +47,7 @@ static int process_event(struct drbd_watch *watch, struct ferry_deadline deadlin
 		return r;
 	}
 	if (r == 0)
-		return error_set(err, OCF_ERR_GENERIC, EPIPE,
-				 "drbdsetup events2 exited unexpectedly");
+		return error_fail(err, EPIPE, "drbdsetup events2 exited unexpectedly");
 	if (r == -ETIMEDOUT)
 		return r;
 	return error_errno(err, -r, "drbdsetup events2");
@@ -65,12 +63,12 @@ int drbd_watch_until(struct drbd_watch *watch,
 	while (r == 0 && (!watch->state.initial_done || (done && !done(&watch->state, arg))))
 		r = process_event(watch, deadline, err);
 	if (r == -ETIMEDOUT && !watch->state.initial_done)
-		error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "drbdsetup events2 %s: timed out",
-			  watch->state.resource);
+		error_fail(err, ETIMEDOUT, "drbdsetup events2 %s: timed out",
+			   watch->state.resource);
 	else if (r == -ETIMEDOUT)
-		error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-			  "DRBD resource '%s': timed out waiting for a state change",
-			  watch->state.resource);
+		error_fail(err, ETIMEDOUT,
+			   "DRBD resource '%s': timed out waiting for a state change",
+			   watch->state.resource);
 	*ret_state = watch->state;
 	return r;
 }

@@ -137,9 +137,8 @@ static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
 		if (r < 0)
 			return error_copy_as(err, -r, &cause);
 		/* -ENOENT would mean that the resource is not configured. */
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s: cannot read the snapshot of its configuration",
-				 opts->resource);
+		return error_fail(err, EIO, "%s: cannot read the snapshot of its configuration",
+				  opts->resource);
 	}
 	if (r < 0) {
 		log_warning("%s keeps its last valid configuration: %s", opts->resource,
@@ -237,10 +236,10 @@ static int remove_gate(const struct drbd_agent_opts *opts, const struct gate_dev
 	if (r < 0)
 		return r;
 	if (has_linear_table(info.state) && info.open_count > 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "gate %s is open and in use; stop its resource first, or run "
-				 "ferry-gate close --drbd-resource %s --domain GUEST",
-				 gate->name, opts->resource);
+		return error_fail(err, EBUSY,
+				  "gate %s is open and in use; stop its resource first, or run "
+				  "ferry-gate close --drbd-resource %s --domain GUEST",
+				  gate->name, opts->resource);
 	if (info.state == GATE_FOREIGN) {
 		log_warning("%s: not a Ferry gate (%s); not removed", gate->name, info.reason);
 		return 0;

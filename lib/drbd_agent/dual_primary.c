@@ -186,9 +186,9 @@ static int handle_pre_promote(const struct drbd_agent_opts *opts, const struct d
 	 * Primaries would diverge.
 	 */
 	if (!all_connected(state))
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "%s: not connected to its peer; cannot allow two Primaries",
-				 opts->resource);
+		return error_fail(err, ENOTCONN,
+				  "%s: not connected to its peer; cannot allow two Primaries",
+				  opts->resource);
 	window_load(opts, &window);
 	return apply_event(opts, &window, DUAL_EV_PRE_PROMOTE, &action, err);
 }

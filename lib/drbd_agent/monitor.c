@@ -24,11 +24,11 @@ int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error
 		enum drbd_disk disk = state->volumes[i].disk;
 
 		if (disk == DRBD_DISKLESS || disk == DRBD_DETACHING || disk == DRBD_FAILED)
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "volume %d of '%s' is %s: disk failed or "
-					 "detached; " DRBD_FAILED_DISK_HINT,
-					 state->volumes[i].volume, state->resource,
-					 drbd_disk_name(disk));
+			return error_fail(err, EIO,
+					  "volume %d of '%s' is %s: disk failed or "
+					  "detached; " DRBD_FAILED_DISK_HINT,
+					  state->volumes[i].volume, state->resource,
+					  drbd_disk_name(disk));
 	}
 	return 0;
 }
@@ -90,8 +90,8 @@ static int check_health(const struct drbd_agent_opts *opts, const struct drbd_st
 		if (r < 0)
 			return r;
 		if (info.state == GATE_FOREIGN)
-			return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s: not a Ferry gate (%s)",
-					 gates[i].name, info.reason);
+			return error_fail(err, EEXIST, "%s: not a Ferry gate (%s)", gates[i].name,
+					  info.reason);
 		gate_note_size(opts->resource, &gates[i], info.sectors);
 	}
 	return 0;

@@ -121,10 +121,10 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 	wait_for_peer_demotion(opts, watch, &state);
 	/* DRBD would not refuse if somebody has set allow-two-primaries. */
 	if (!opts->during_migration && state.role != DRBD_PRIMARY && drbd_any_peer_primary(&state))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: cannot promote: a peer is Primary; "
-				 "demote it on the other node first",
-				 opts->resource);
+		return error_fail(err, EBUSY,
+				  "%s: cannot promote: a peer is Primary; "
+				  "demote it on the other node first",
+				  opts->resource);
 	wait_for_resync(opts, watch, &state);
 	/*
 	 * A Consistent disk passes, because DRBD 9 may be about to make it UpToDate. Otherwise the
@@ -132,10 +132,10 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 	 */
 	if (drbd_agent_score(&state) < 0 && !drbd_agent_awaits_peer(&state)) {
 		drbd_redundancy_text(&state, text, sizeof text);
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: cannot promote: disk is not up to date (%s); "
-				 "wait for the resync, or promote the other node",
-				 opts->resource, text);
+		return error_fail(err, EINVAL,
+				  "%s: cannot promote: disk is not up to date (%s); "
+				  "wait for the resync, or promote the other node",
+				  opts->resource, text);
 	}
 	r = drbd_primary(&state, opts->deadline, err);
 	if (r < 0) {
@@ -149,9 +149,9 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 			     deadline_min(opts->deadline, CONFIRM_TIMEOUT_MS), &state, NULL);
 	if (r == 0 && state.exists)
 		return 0;
-	r = error_set(err, OCF_ERR_GENERIC, EIO,
-		      "%s: disk is not up to date after promotion (role %s); demoted again",
-		      opts->resource, drbd_role_name(state.role));
+	r = error_fail(err, EIO,
+		       "%s: disk is not up to date after promotion (role %s); demoted again",
+		       opts->resource, drbd_role_name(state.role));
 	drbd_secondary(&state, opts->deadline, NULL);
 	return r;
 }
@@ -207,9 +207,9 @@ int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_wat
 	if (r < 0)
 		return r;
 	if (!drbd_agent_peer_released(state))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: the peer is Primary, disconnected or out of date",
-				 opts->resource);
+		return error_fail(err, EBUSY,
+				  "%s: the peer is Primary, disconnected or out of date",
+				  opts->resource);
 	*ret_state = *state;
 
 	/* The role does not change, so there is nothing to record. */
@@ -271,10 +271,10 @@ static int check_gates_closed(const char *resource, struct ferry_error *err)
 		if (r < 0)
 			return r;
 		if (info.major != 0)
-			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "%s: cannot demote: gate %s is open; first run "
-					 "ferry-gate close --drbd-resource %s --domain GUEST",
-					 resource, gates[i].name, resource);
+			return error_fail(err, EBUSY,
+					  "%s: cannot demote: gate %s is open; first run "
+					  "ferry-gate close --drbd-resource %s --domain GUEST",
+					  resource, gates[i].name, resource);
 	}
 	return 0;
 }

@@ -8,7 +8,6 @@
 
 #include "lib/util/json.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/statefile.h"
 
@@ -30,7 +29,7 @@ int takeover_register(const char *resource, struct ferry_error *err)
 	int r = proc_start_time(getpid(), &start_time, NULL);
 
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read /proc/self/stat");
+		return error_fail(err, -r, "cannot read /proc/self/stat");
 	json_add_int(record, "pid", getpid());
 	json_add_u64(record, "start_time", start_time);
 	return statefile_write_json(&process_file, resource, record, err);

@@ -30,9 +30,8 @@ static int check_gate_name(const char *resource, int volume, struct ferry_error 
 	r = gate_get_info(&gate, &info, err);
 	if (r < 0 || info.state != GATE_FOREIGN)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EEXIST,
-			 "/dev/mapper/%s: not a Ferry gate (%s); remove or rename it", gate.name,
-			 info.reason);
+	return error_fail(err, EEXIST, "/dev/mapper/%s: not a Ferry gate (%s); remove or rename it",
+			  gate.name, info.reason);
 }
 
 /* Returns -EEXIST if another DRBD resource is known to use MINOR. */

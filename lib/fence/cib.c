@@ -52,8 +52,8 @@ int fence_cib_resource(const xmlNode *cib, const char *drbd_resource,
 	const xmlNode *clone = xml_xpath_node(primitive, "ancestor::clone|ancestor::master");
 
 	if (!name_valid(cib_attr(primitive, "id")) || !name_valid(cib_attr(clone, "id")))
-		return error_set(err, OCF_ERR_GENERIC, ENOENT,
-				 "no clone in the cluster has drbd_resource=%s", drbd_resource);
+		return error_fail(err, ENOENT, "no clone in the cluster has drbd_resource=%s",
+				  drbd_resource);
 	strcpy(ret_rsc->primitive, cib_attr(primitive, "id"));
 	strcpy(ret_rsc->clone, cib_attr(clone, "id"));
 	snprintf(ret_rsc->ban_id, sizeof ret_rsc->ban_id, FENCE_BAN_PREFIX "%s-%s", drbd_resource,

@@ -20,7 +20,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 /* A round that takes longer is killed and repeated. */
@@ -133,11 +132,11 @@ static int find_peer_node(struct view *view, const struct drbd_peer *peer, struc
 		    (is_peer_host(view, conf.hosts[0]) || is_peer_host(view, conf.hosts[1])))
 			return 0;
 	}
-	return error_set(err, OCF_ERR_GENERIC, ENXIO,
-			 "DRBD's peer matches no cluster node; set its node "
-			 "attribute " CIB_HOSTNAME_ATTRIBUTE
-			 " to its uname -n, or " CIB_ADDRESSES_ATTRIBUTE
-			 " to its floating address");
+	return error_fail(err, ENXIO,
+			  "DRBD's peer matches no cluster node; set its node "
+			  "attribute " CIB_HOSTNAME_ATTRIBUTE
+			  " to its uname -n, or " CIB_ADDRESSES_ATTRIBUTE
+			  " to its floating address");
 }
 
 /*
@@ -470,13 +469,12 @@ static int fence_round(void *arg, void *reply, struct ferry_error *err)
 		return r;
 	peer = find_connection(&view.drbd, view.opts->peer_node_id);
 	if (!view.drbd.exists || (progress->was_primary && view.drbd.role != DRBD_PRIMARY))
-		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
-				 "the resource is demoted or down");
+		return error_fail(err, ECANCELED, "the resource is demoted or down");
 	progress->was_primary = view.drbd.role == DRBD_PRIMARY;
 	progress->is_promotion = !progress->was_primary;
 	/* A promotion with DRBD 8.4 blocks the handshake, so check the peer's role too. */
 	if (peer && peer->connected && peer->role != DRBD_ROLE_UNKNOWN)
-		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "the peer is connected");
+		return error_fail(err, ECANCELED, "the peer is connected");
 	if (peer && drbd_peer_is_tiebreaker(peer))
 		return decide_on_tiebreaker(&view, progress, err);
 	r = decide_and_act(&view, peer, progress, err);
@@ -518,7 +516,7 @@ static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 			return 0;
 		}
 		if (r == -ECANCELED)
-			return error_set(err, OCF_ERR_GENERIC, -r, "nothing to fence: %s", reason);
+			return error_fail(err, -r, "nothing to fence: %s", reason);
 		if (strcmp(logged, reason) != 0) {
 			snprintf(logged, sizeof logged, "%s", reason);
 			trace_event("waiting", "%s", reason);
@@ -526,13 +524,11 @@ static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 				    reason);
 		}
 		if (progress.is_promotion && refused)
-			return error_set(err, OCF_ERR_GENERIC, EPERM, "promotion refused: %s",
-					 reason);
+			return error_fail(err, EPERM, "promotion refused: %s", reason);
 		deadline_sleep(deadline_never(), ROUND_INTERVAL_MS);
 		if (progress.is_promotion && (retry || deadline_passed(opts->deadline))) {
 			fence_file_mark(opts->resource, FENCE_FILE_TIMEOUT);
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "promotion timed out: %s",
-					 reason);
+			return error_fail(err, ETIMEDOUT, "promotion timed out: %s", reason);
 		}
 	}
 }
@@ -689,7 +685,7 @@ static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_s
 	}
 	if (found)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ECANCELED, "all peers are connected");
+	return error_fail(err, ECANCELED, "all peers are connected");
 }
 
 /* Like exclude_peer(), but it is no error if there is nothing to fence any more. */
@@ -806,22 +802,22 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!fence_is_quorate(view.cib))
-		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "this partition has no quorum; see ferry-fence(8), A LOST PEER");
+		return error_fail(err, EPERM,
+				  "this partition has no quorum; see ferry-fence(8), A LOST PEER");
 	fence_cib_facts(view.cib, &view.rsc, view.self, view.peer, &facts);
 	if (facts.node == FENCE_NODE_MEMBER && facts.role == FENCE_ROLE_PROMOTED)
-		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "%s is promoted, and has the current data; let this disk connect",
-				 view.peer);
+		return error_fail(err, EPERM,
+				  "%s is promoted, and has the current data; let this disk connect",
+				  view.peer);
 	if (facts.node == FENCE_NODE_MEMBER && !fence_may_give_up(&facts))
-		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "the disk is running on %s; let it connect, or stop it with "
-				 "crm node standby %s",
-				 view.peer, view.peer);
+		return error_fail(err, EPERM,
+				  "the disk is running on %s; let it connect, or stop it with "
+				  "crm node standby %s",
+				  view.peer, view.peer);
 	if (!fence_may_give_up(&facts))
-		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "%s is neither fenced nor shut down; see ferry-fence(8)",
-				 view.peer);
+		return error_fail(err, EPERM,
+				  "%s is neither fenced nor shut down; see ferry-fence(8)",
+				  view.peer);
 	if (*check_only)
 		return 0;
 	/*
@@ -904,10 +900,10 @@ int fence_outdate_peer(const struct fence_opts *opts,
 	if (!state.exists || state.role != DRBD_SECONDARY ||
 	    (fence_local_state(&state) == FENCE_NO_DATA && !fence_is_outdated_alone(&state)) ||
 	    drbd_fully_redundant(&state))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "not a disconnected Secondary with complete data; "
-				 "see drbdadm status %s",
-				 opts->resource);
+		return error_fail(err, EINVAL,
+				  "not a disconnected Secondary with complete data; "
+				  "see drbdadm status %s",
+				  opts->resource);
 	r = for_each_lost_peer(opts, &state, check_peer_down, err);
 	if (r < 0)
 		return r;

@@ -9,7 +9,6 @@
 #include <glib.h>
 
 #include "lib/util/dynlib.h"
-#include "lib/util/ocf.h"
 
 #define CALL_TIMEOUT_S 30
 /* As in stonith_admin. A device's pcmk_*_timeout overrides it. */
@@ -29,8 +28,8 @@ static int check_legacy_rc(int rc, const char *action, struct ferry_error *err)
 {
 	if (rc >= 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EIO, "cannot %s: %s", action,
-			 api.pcmk_rc_str(api.pcmk_legacy2rc(rc)));
+	return error_fail(err, EIO, "cannot %s: %s", action,
+			  api.pcmk_rc_str(api.pcmk_legacy2rc(rc)));
 }
 
 static int connect_fencer(struct ferry_error *err)

@@ -6,7 +6,6 @@
 #include <glib.h>
 
 #include "lib/fence/decision.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
 /* The CIB can be replaced, by an administrator or a joining node, so the markers expire. */
@@ -36,8 +35,8 @@ int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline,
 	const int fd = statefile_lock(&files[FENCE_FILE_RELAX], resource, LOCK_EX, deadline, err);
 
 	if (fd == -EWOULDBLOCK)
-		error_set(err, OCF_ERR_GENERIC, EBUSY,
-			  "%s: cannot demote while ferry-fence is waiting for the CIB", resource);
+		error_fail(err, EBUSY, "%s: cannot demote while ferry-fence is waiting for the CIB",
+			   resource);
 	return fd;
 }
 

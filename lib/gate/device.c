@@ -13,7 +13,6 @@
 #include "lib/gate/empty_loop.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 
 #define PREFIX "ferry-"
 #define UUID_PREFIX "FERRY-"
@@ -165,8 +164,8 @@ int gate_list(const char *resource, struct gate_device *ret_gates, unsigned int 
 		if (gate.volume < 0)
 			continue;
 		if (count == max)
-			return error_set(err, OCF_ERR_GENERIC, EOVERFLOW,
-					 "%s has more than %u gate devices", resource, max);
+			return error_fail(err, EOVERFLOW, "%s has more than %u gate devices",
+					  resource, max);
 		g_strlcpy(gate.name, names[i], sizeof gate.name);
 		ret_gates[count++] = gate;
 	}

@@ -82,8 +82,8 @@ static int task_error(int type, const char *name, int errnum, struct ferry_error
 				 "the kernel has no device-mapper: modprobe dm-mod");
 	if (errnum == 0)
 		errnum = EIO;
-	return error_set(err, OCF_ERR_GENERIC, errnum, "cannot %s %s: %s", verbs[type], object,
-			 last_error[0] ? last_error : strerror(errnum));
+	return error_fail(err, errnum, "cannot %s %s: %s", verbs[type], object,
+			  last_error[0] ? last_error : strerror(errnum));
 }
 
 static void task_cleanup(struct dm_task **task)
@@ -159,8 +159,7 @@ int devmapper_get_status(const char *name, struct devmapper_status *ret_status,
 	if (r < 0)
 		return r == -ENXIO ? 0 : r;
 	if (!api.dm_task_get_info(task, info))
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: cannot get device-mapper status",
-				 name);
+		return error_fail(err, EIO, "%s: cannot get device-mapper status", name);
 	if (!info->exists)
 		return 0;
 
@@ -187,7 +186,7 @@ int devmapper_list(char ***ret_names, struct ferry_error *err)
 		return r;
 	entry = api.dm_task_get_names(task);
 	if (!entry)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot list device-mapper devices");
+		return error_fail(err, EIO, "cannot list device-mapper devices");
 	while (entry->dev) {
 		g_strv_builder_add(names, entry->name);
 		if (!entry->next)

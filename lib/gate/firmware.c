@@ -14,7 +14,6 @@
 #include "lib/util/io.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/statefile.h"
 
@@ -196,7 +195,7 @@ static int snapshot_files(const struct firmware_source *source, struct firmware_
 			return 0;
 		deadline_sleep(deadline_never(), FIRMWARE_SETTLE_MS);
 	}
-	return error_set(err, OCF_ERR_GENERIC, EAGAIN, "the firmware state never stops changing");
+	return error_fail(err, EAGAIN, "the firmware state never stops changing");
 }
 
 /*

@@ -15,7 +15,6 @@
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
 /*
@@ -194,8 +193,8 @@ int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadli
 	int r;
 
 	if (lock == -EWOULDBLOCK)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: another action is still resizing the gates", conf->resource);
+		return error_fail(err, EBUSY, "%s: another action is still resizing the gates",
+				  conf->resource);
 	if (lock < 0)
 		return lock;
 	r = gate_list_configured(conf, gates, &count, err);

@@ -16,7 +16,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 /* No transition needs more than six operations, unless another process interferes. */
 #define OPERATIONS_MAX 10
@@ -32,9 +31,9 @@ static int flush_device(const char *path, struct ferry_error *err)
 	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0 || fsync(fd) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "cannot flush %s: %s; the guest's last writes may not be on disk",
-				 path, strerror(errno));
+		return error_fail(err, errno,
+				  "cannot flush %s: %s; the guest's last writes may not be on disk",
+				  path, strerror(errno));
 	return 0;
 }
 
@@ -47,9 +46,8 @@ static int flush_open_gate(const char *path, const struct gate_info *info, struc
 		return flush_device(path, err);
 	/* fsync() would block on a suspended gate. Its queued writes were never acknowledged. */
 	if (blockdev_path(info->major, info->minor, lower, sizeof lower) < 0)
-		return error_set(err, OCF_ERR_GENERIC, ENODEV,
-				 "%s: no device name in /sys/dev/block/%u:%u/uevent", path,
-				 info->major, info->minor);
+		return error_fail(err, ENODEV, "%s: no device name in /sys/dev/block/%u:%u/uevent",
+				  path, info->major, info->minor);
 	return flush_device(lower, err);
 }
 
@@ -219,9 +217,8 @@ static int verify_released(const struct gate_device *gate, const struct gate_inf
 	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/holders/dm-%u", old->major, old->minor,
 		 old->own_minor);
 	if (access(path, F_OK) == 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: closed, but still holds device %u:%u", gate->name, old->major,
-				 old->minor);
+		return error_fail(err, EBUSY, "%s: closed, but still holds device %u:%u",
+				  gate->name, old->major, old->minor);
 	return 0;
 }
 
@@ -262,16 +259,16 @@ static int check_lower_device(const struct gate_device *gate, struct ferry_error
 	int r;
 
 	if (gate->major == 0 || gate->sectors == 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: cannot open without a device and a size", gate->name);
+		return error_fail(err, EINVAL, "%s: cannot open without a device and a size",
+				  gate->name);
 	r = blockdev_sectors(gate->major, gate->minor, &sectors);
 	if (r < 0)
 		return error_errno(err, -r, "%s: cannot read the size of device %u:%u", gate->name,
 				   gate->major, gate->minor);
 	if (sectors < gate->sectors)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: device %u:%u has only %" PRIu64 " of %" PRIu64 " sectors",
-				 gate->name, gate->major, gate->minor, sectors, gate->sectors);
+		return error_fail(err, EINVAL,
+				  "%s: device %u:%u has only %" PRIu64 " of %" PRIu64 " sectors",
+				  gate->name, gate->major, gate->minor, sectors, gate->sectors);
 	return 0;
 }
 
@@ -285,13 +282,14 @@ static int check_size(const struct gate_device *gate, const struct gate_info *in
 	if (info->sectors == gate->sectors)
 		return 0;
 	if (info->sectors < gate->sectors && (info->major != 0 || info->open_count == 0))
-		return error_set(err, OCF_ERR_GENERIC, ERANGE,
-				 "%s: the volume has grown from %" PRIu64 " to %" PRIu64 " sectors",
-				 gate->name, info->sectors, gate->sectors);
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "%s: the volume was resized from %" PRIu64 " to %" PRIu64 " sectors; "
-			 "stop the guest, then restart its disk resource on this node",
-			 gate->name, info->sectors, gate->sectors);
+		return error_fail(err, ERANGE,
+				  "%s: the volume has grown from %" PRIu64 " to %" PRIu64
+				  " sectors",
+				  gate->name, info->sectors, gate->sectors);
+	return error_fail(err, EINVAL,
+			  "%s: the volume was resized from %" PRIu64 " to %" PRIu64 " sectors; "
+			  "stop the guest, then restart its disk resource on this node",
+			  gate->name, info->sectors, gate->sectors);
 }
 
 static int open_device(const struct gate_device *gate, const struct gate_info *info,
@@ -315,8 +313,7 @@ static int create_closed(const struct gate_device *gate, struct ferry_error *err
 	int r;
 
 	if (gate->sectors == 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: cannot create without a size",
-				 gate->name);
+		return error_fail(err, EINVAL, "%s: cannot create without a size", gate->name);
 	r = make_closed_table(gate, &table, &loop, err);
 	if (r < 0)
 		return r;
@@ -335,8 +332,7 @@ static int resume_closed(const struct gate_device *gate, const struct gate_info 
 		int r;
 
 		if (gate->sectors == 0)
-			return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s has no table",
-					 gate->name);
+			return error_fail(err, EINVAL, "%s has no table", gate->name);
 		r = load_closed_table(gate, err);
 		if (r < 0)
 			return r;
@@ -358,10 +354,10 @@ static int remove_device(const struct gate_device *gate, const struct gate_info 
 	int r;
 
 	if (info->open_count > 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: closed, but in use (open count %d); "
-				 "stop the guest, see fuser -v /dev/mapper/%s",
-				 gate->name, info->open_count, gate->name);
+		return error_fail(err, EBUSY,
+				  "%s: closed, but in use (open count %d); "
+				  "stop the guest, see fuser -v /dev/mapper/%s",
+				  gate->name, info->open_count, gate->name);
 	r = devmapper_remove(gate->name, err);
 	if (r < 0)
 		return r;
@@ -408,9 +404,10 @@ static int advance(const struct gate_device *gate, enum gate_goal goal,
 	case GATE_REFUSE:
 		break;
 	}
-	return error_set(err, OCF_ERR_GENERIC, EEXIST,
-			 "%s: not a Ferry gate (%s); see dmsetup table %s, and remove it if unused",
-			 gate->name, info.reason, gate->name);
+	return error_fail(err, EEXIST,
+			  "%s: not a Ferry gate (%s); see dmsetup table %s, and remove it if "
+			  "unused",
+			  gate->name, info.reason, gate->name);
 }
 
 int gate_set_state(const struct gate_device *gate, enum gate_goal goal,
@@ -422,8 +419,8 @@ int gate_set_state(const struct gate_device *gate, enum gate_goal goal,
 		if (r != 0)
 			return r < 0 ? r : 0;
 	}
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s: modified concurrently; is dmsetup being run on it?", gate->name);
+	return error_fail(err, EBUSY, "%s: modified concurrently; is dmsetup being run on it?",
+			  gate->name);
 }
 
 int gate_create(const struct gate_device *gate, struct ferry_error *err)

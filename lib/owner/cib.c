@@ -9,7 +9,6 @@
 
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/json.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 #define ID_PREFIX "ferry-stamp-"
@@ -58,8 +57,7 @@ static int parse_template(const xmlNode *element, const char *uuid, struct owner
 	if (r < 0)
 		return r;
 	if (strcmp(ret_owner->uuid, uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "it belongs to another guest, %s",
-				 ret_owner->uuid);
+		return error_fail(err, EINVAL, "it belongs to another guest, %s", ret_owner->uuid);
 	return 0;
 }
 

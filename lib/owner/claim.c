@@ -10,7 +10,6 @@
 #include "lib/cluster/cluster.h"
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 static uint64_t next_epoch(const struct owner_store *store, uint64_t last)
 {
@@ -137,10 +136,10 @@ static int check_node(const struct owner_store *store, const struct owner_guest 
 	meta.claim[0] = '\0';
 	if (nonce_generate(meta.nonce, NULL) == 0 && guest->ops->set_meta(guest, &meta, NULL) == 0)
 		trace_event("nonce-revoked", "%s", guest->name);
-	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "%s (%s): migrated outside Ferry from %s, where it may have run "
-			 "since; " OWNER_REFUSED_HINT,
-			 guest->name, guest->state_name, owner->node);
+	return error_fail(err, EKEYREJECTED,
+			  "%s (%s): migrated outside Ferry from %s, where it may have run "
+			  "since; " OWNER_REFUSED_HINT,
+			  guest->name, guest->state_name, owner->node);
 }
 
 static int discard_and_boot(const struct owner_store *store, struct owner_guest *guest,
@@ -172,18 +171,18 @@ static int check_boot_allowed(const struct owner_guest *guest, const struct owne
 	 * cannot write the record.
 	 */
 	if (!owner->saved && owner->held && policy->stale_fails)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "on_stale='fail': %s was held on %s, and its memory was not "
-				 "found; start it on that node, or set on_stale=boot",
-				 guest->name, owner->node);
+		return error_fail(err, EKEYREJECTED,
+				  "on_stale='fail': %s was held on %s, and its memory was not "
+				  "found; start it on that node, or set on_stale=boot",
+				  guest->name, owner->node);
 	if (!owner->saved)
 		return 0;
 	if (policy->stale_fails)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "on_stale='fail': %s was saved on %s in %s (checkpoint %s) and "
-				 "was not restored; start it on that node, or set on_stale=boot",
-				 guest->name, owner->node, owner->checkpoint.store,
-				 owner->checkpoint.id);
+		return error_fail(err, EKEYREJECTED,
+				  "on_stale='fail': %s was saved on %s in %s (checkpoint %s) and "
+				  "was not restored; start it on that node, or set on_stale=boot",
+				  guest->name, owner->node, owner->checkpoint.store,
+				  owner->checkpoint.id);
 	log_warning("%s was saved on %s in %s (checkpoint %s) and was not restored; booting from "
 		    "the disk",
 		    guest->name, owner->node, owner->checkpoint.store, owner->checkpoint.id);
@@ -198,20 +197,20 @@ static int handle_stale(const struct owner_store *store, struct owner_guest *gue
 	int r;
 
 	if (owner->has_token)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "%s: instance from migration %.8s is not the successor, the "
-				 "handoff token names %.8s to %s; to discard this instance, run: "
-				 "%s '%s' --yes",
-				 guest->name, guest->meta.migration, owner->token.migration,
-				 owner->token.to, guest->ops->discard_command, guest->name);
+		return error_fail(err, EKEYREJECTED,
+				  "%s: instance from migration %.8s is not the successor, the "
+				  "handoff token names %.8s to %s; to discard this instance, run: "
+				  "%s '%s' --yes",
+				  guest->name, guest->meta.migration, owner->token.migration,
+				  owner->token.to, guest->ops->discard_command, guest->name);
 	if (policy->restored_from && policy->stale_fails)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "on_stale='fail': %s, restored from %s (epoch %" PRIu64 "), "
-				 "is older than its disk (epoch %" PRIu64 ") and stays paused; "
-				 "set on_stale=boot, or run: %s '%s' --checkpoint-store %s --yes",
-				 guest->name, policy->restored_from, guest->meta.epoch,
-				 owner->epoch, guest->ops->discard_command, guest->name,
-				 policy->restored_from);
+		return error_fail(err, EKEYREJECTED,
+				  "on_stale='fail': %s, restored from %s (epoch %" PRIu64 "), "
+				  "is older than its disk (epoch %" PRIu64 ") and stays paused; "
+				  "set on_stale=boot, or run: %s '%s' --checkpoint-store %s --yes",
+				  guest->name, policy->restored_from, guest->meta.epoch,
+				  owner->epoch, guest->ops->discard_command, guest->name,
+				  policy->restored_from);
 
 	r = check_boot_allowed(guest, policy, owner, err);
 	if (r < 0)
@@ -246,12 +245,12 @@ static int handle_undecided(const struct owner_store *store, struct owner_guest 
 		original_gone = source[0] && !cluster_has_node(&members, source);
 	}
 	if (!original_gone)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "instance may be stale; to discard it: %s '%s' --yes; check for "
-				 "the guest on %s first. It stays paused: migration %.8s has no "
-				 "handoff token on this disk",
-				 guest->ops->discard_command, guest->name, source,
-				 guest->meta.migration);
+		return error_fail(err, EKEYREJECTED,
+				  "instance may be stale; to discard it: %s '%s' --yes; check for "
+				  "the guest on %s first. It stays paused: migration %.8s has no "
+				  "handoff token on this disk",
+				  guest->ops->discard_command, guest->name, source,
+				  guest->meta.migration);
 
 	r = check_boot_allowed(guest, policy, owner, err);
 	if (r < 0)
@@ -284,11 +283,11 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 	case VERDICT_BOOT_UNCLAIMED:
 		/* The successor may be in a checkpoint, which a Secondary cannot record. */
 		if (policy->stale_fails)
-			return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-					 "on_stale='fail': %s was migrated to %s, and its memory "
-					 "was not found; start it on that node, or set "
-					 "on_stale=boot",
-					 guest->name, owner->token.to);
+			return error_fail(err, EKEYREJECTED,
+					  "on_stale='fail': %s was migrated to %s, and its memory "
+					  "was not found; start it on that node, or set "
+					  "on_stale=boot",
+					  guest->name, owner->token.to);
 		log_warning("%s: the handoff token (migration %.8s to %s) was never claimed, and "
 			    "no node has the successor; booting from the disk",
 			    guest->name, owner->token.migration, owner->token.to);
@@ -300,25 +299,26 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 	case VERDICT_OLD_DISK:
 		/* No replica need be newer: check_node() also leaves an instance like this. */
 		if (owner->epoch >= guest->meta.epoch)
-			return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-					 "%s: its memory and its disk have diverged in epoch "
-					 "%" PRIu64 ", so it stays paused; " OWNER_REFUSED_HINT,
-					 guest->name, guest->meta.epoch);
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "%s: the disk (epoch %" PRIu64 ") is older than the memory "
-				 "(epoch %" PRIu64 "), so it stays paused; "
-				 "connect the newer replica of '%s'",
-				 guest->name, owner->epoch, guest->meta.epoch, store->resource);
+			return error_fail(err, EKEYREJECTED,
+					  "%s: its memory and its disk have diverged in epoch "
+					  "%" PRIu64 ", so it stays paused; " OWNER_REFUSED_HINT,
+					  guest->name, guest->meta.epoch);
+		return error_fail(err, EKEYREJECTED,
+				  "%s: the disk (epoch %" PRIu64 ") is older than the memory "
+				  "(epoch %" PRIu64 "), so it stays paused; "
+				  "connect the newer replica of '%s'",
+				  guest->name, owner->epoch, guest->meta.epoch, store->resource);
 	case VERDICT_FOREIGN:
 		break;
 	}
-	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "%s: run metadata (%s) does not match the owner record of '%s' (guest "
-			 "'%s', uuid %s); was it started outside Ferry, or is this another guest's "
-			 "disk?",
-			 guest->name, run_meta_state_name(guest->meta.state), store->resource,
-			 owner->domain[0] ? owner->domain : "none",
-			 owner->uuid[0] ? owner->uuid : "none");
+	return error_fail(err, EKEYREJECTED,
+			  "%s: run metadata (%s) does not match the owner record of '%s' (guest "
+			  "'%s', uuid %s); was it started outside Ferry, or is this another "
+			  "guest's "
+			  "disk?",
+			  guest->name, run_meta_state_name(guest->meta.state), store->resource,
+			  owner->domain[0] ? owner->domain : "none",
+			  owner->uuid[0] ? owner->uuid : "none");
 }
 
 /* Read the record, and judge GUEST by it. *RET_OWNER is zeroed if there is no record. */
@@ -387,10 +387,10 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 			return r;
 	}
 	if (guest->running && verdict != VERDICT_RUN_CLAIMED)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "%s: resumed outside Ferry, and does not own its disk (%s); "
-				 "suspend or destroy it",
-				 guest->name, verdict_name(verdict));
+		return error_fail(err, EKEYREJECTED,
+				  "%s: resumed outside Ferry, and does not own its disk (%s); "
+				  "suspend or destroy it",
+				  guest->name, verdict_name(verdict));
 	if (ret_verdict)
 		*ret_verdict = verdict;
 	return apply_verdict(store, guest, policy, verdict, &owner, err);
@@ -414,10 +414,10 @@ int owner_reclaim(const struct owner_store *store, const struct owner_guest *gue
 	if (r < 0)
 		return r;
 	if (!is_owner(verdict))
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "%s: the owner record of '%s' does not name the local instance "
-				 "(%s)",
-				 guest->name, store->resource, verdict_name(verdict));
+		return error_fail(err, EKEYREJECTED,
+				  "%s: the owner record of '%s' does not name the local instance "
+				  "(%s)",
+				  guest->name, store->resource, verdict_name(verdict));
 
 	r = check_node(store, guest, &owner, err);
 	if (r < 0)
@@ -447,9 +447,8 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	/* The guest was started with one record, but is now configured with another guest's. */
 	if (guest->meta.state != RUN_META_NONE && owner.uuid[0] &&
 	    strcmp(owner.uuid, guest->uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "it belongs to guest '%s'; correct checkpoint_store",
-				 owner.domain);
+		return error_fail(err, EEXIST, "it belongs to guest '%s'; correct checkpoint_store",
+				  owner.domain);
 	/* A paused instance may be left by a failed migration, so it never replaces an owner. */
 	if (!guest->running && !guest->rebooted && (owner.epoch > 0 || guest->meta.epoch > 0))
 		return 0;

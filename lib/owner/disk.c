@@ -82,9 +82,10 @@ static int area_open(struct area *area, const struct request *req, struct ferry_
 	snprintf(device, sizeof device, "/dev/drbd%d", req->minor);
 	area->fd = open(path, (writable ? O_RDWR | O_DSYNC : O_RDONLY) | O_DIRECT | O_CLOEXEC);
 	if (area->fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "%s: cannot %s the owner record: %s; only a Primary can be opened",
-				 path, writable ? "write" : "read", strerror(errno));
+		return error_fail(err, errno,
+				  "%s: cannot %s the owner record: %s; only a Primary can be "
+				  "opened",
+				  path, writable ? "write" : "read", strerror(errno));
 
 	size = req->backing_disk ? (off_t)req->drbd_bytes : lseek(area->fd, 0, SEEK_END);
 	if (size < 2 * OWNER_AREA)
@@ -94,7 +95,7 @@ static int area_open(struct area *area, const struct request *req, struct ferry_
 	area->offset = size / 512 * 512 - OWNER_AREA;
 
 	if (posix_memalign(&area->buf, OWNER_SLOT, OWNER_SLOTS) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	return 0;
 }
 
@@ -145,8 +146,7 @@ static int write_slot(const struct area *area, const struct owner_record *owner,
 		return r;
 	if (res->state != OWNER_VALID || res->owner.seq != owner->seq ||
 	    strcmp(res->owner.nonce, owner->nonce) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "owner record: verification after writing failed");
+		return error_fail(err, EIO, "owner record: verification after writing failed");
 	return 0;
 }
 
@@ -209,16 +209,16 @@ static int check_overlap(const struct area *area, const struct request *req, boo
 		content = (struct content){ .end = req->data_size, .type = "its data" };
 
 	if (content.end > limit)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: %s reaches into the last MiB, which Ferry needs: "
-				 "grow the volume by %" PRIu64 " bytes; "
-				 "see man ferry-drbd, A DISK WITH DATA",
-				 device, content.type, content.end - limit);
+		return error_fail(err, ENOSPC,
+				  "%s: %s reaches into the last MiB, which Ferry needs: "
+				  "grow the volume by %" PRIu64 " bytes; "
+				  "see man ferry-drbd, A DISK WITH DATA",
+				  device, content.type, content.end - limit);
 	if (content.unsized[0] && !reserved && req->data_size == 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: %s may reach into the last MiB, which Ferry needs: use "
-				 "owner-init --data-size; see man ferry-drbd, A DISK WITH DATA",
-				 device, content.unsized);
+		return error_fail(err, ENOSPC,
+				  "%s: %s may reach into the last MiB, which Ferry needs: use "
+				  "owner-init --data-size; see man ferry-drbd, A DISK WITH DATA",
+				  device, content.unsized);
 	return 0;
 }
 
@@ -239,10 +239,10 @@ static int update_record(const struct area *area, const struct request *req, str
 	int r;
 
 	if (res->state == OWNER_FOREIGN || res->state == OWNER_NEWER)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "no valid owner record in the last MiB (%s); refusing to "
-				 "overwrite it",
-				 res->reason);
+		return error_fail(err, EBADMSG,
+				  "no valid owner record in the last MiB (%s); refusing to "
+				  "overwrite it",
+				  res->reason);
 
 	r = req->update(req->arg, &owner, err);
 	if (r <= 0)
@@ -339,7 +339,7 @@ static int unused_child(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0 || res.state == OWNER_NEWER || (res.state == OWNER_VALID && res.owner.epoch > 0))
 		return r;
 	if (posix_memalign(&slots, OWNER_SLOT, FIRMWARE_SLOTS) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	r = io_pread_all(area.fd, slots, FIRMWARE_SLOTS, area.offset + FIRMWARE_OFFSET);
 	if (r < 0)
 		return record_io_error("read", r, err);
@@ -581,10 +581,10 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 			src.state == OWNER_VALID || is_reserved(&old_area) || is_reserved(&area);
 
 		if (src.state == OWNER_NEWER)
-			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-					 "/dev/drbd%d: the owner record is of a newer release; "
-					 "upgrade Ferry on this node",
-					 req->minor);
+			return error_fail(err, EBADMSG,
+					  "/dev/drbd%d: the owner record is of a newer release; "
+					  "upgrade Ferry on this node",
+					  req->minor);
 		r = check_overlap(&area, req, reserved, err);
 		if (r < 0 || src.state == OWNER_FOREIGN)
 			return r;
@@ -622,8 +622,7 @@ int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err)
 	unsigned char raw[NONCE_LEN / 2];
 
 	if (getrandom(raw, sizeof raw, 0) != (ssize_t)sizeof raw)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot generate a nonce: %s",
-				 strerror(errno));
+		return error_fail(err, EIO, "cannot generate a nonce: %s", strerror(errno));
 	for (size_t i = 0; i < sizeof raw; i++)
 		snprintf(ret_nonce + 2 * i, 3, "%02x", raw[i]);
 	return 0;

@@ -10,7 +10,6 @@
 
 #include "lib/util/bytes.h"
 #include "lib/util/ids.h"
-#include "lib/util/ocf.h"
 
 #define MAGIC "FERRYFW1"
 #define BLOCK 4096
@@ -105,10 +104,10 @@ int firmware_encode(const struct firmware_state *state, const char *uuid, void *
 	packed = ZSTD_compress(out + AT_PAYLOAD, FIRMWARE_SLOT - AT_PAYLOAD, data->data, data->len,
 			       ZSTD_CLEVEL_DEFAULT);
 	if (ZSTD_isError(packed))
-		return error_set(err, OCF_ERR_GENERIC, EFBIG,
-				 "the UEFI variables and the TPM state exceed %d KiB even when "
-				 "compressed; delete variables in the guest",
-				 FIRMWARE_SLOT / 1024);
+		return error_fail(err, EFBIG,
+				  "the UEFI variables and the TPM state exceed %d KiB even when "
+				  "compressed; delete variables in the guest",
+				  FIRMWARE_SLOT / 1024);
 	memcpy(out, MAGIC, AT_HASH);
 	bytes_put64(out + AT_SEQ, state->seq);
 	bytes_put32(out + AT_PACKED, (uint32_t)packed);

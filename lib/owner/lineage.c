@@ -13,7 +13,6 @@
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
 
@@ -162,9 +161,9 @@ static int ask_members(struct ferry_deadline deadline, struct ferry_error *err)
 		if (r < 0)
 			return r;
 		if (r == 0)
-			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-					 "an absent node may have a newer CIB; start it, or see "
-					 "outdate-cib in ferry-fence(8)");
+			return error_fail(err, EAGAIN,
+					  "an absent node may have a newer CIB; start it, or see "
+					  "outdate-cib in ferry-fence(8)");
 		for (unsigned int i = 0; i < members.nnodes; i++) {
 			if (has_changes_of(members.nodes[i], deadline))
 				confirmed++;
@@ -177,10 +176,11 @@ static int ask_members(struct ferry_deadline deadline, struct ferry_error *err)
 		if (r > 0)
 			return 0;
 		if (deadline_passed(end))
-			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-					 "node %s may have a newer owner record; let its Pacemaker "
-					 "join",
-					 unconfirmed);
+			return error_fail(err, EAGAIN,
+					  "node %s may have a newer owner record; let its "
+					  "Pacemaker "
+					  "join",
+					  unconfirmed);
 	}
 }
 
@@ -275,9 +275,9 @@ int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
 		return r;
 	r = cib_has(CLUSTER NEEDS_CONSENT, deadline, err);
 	if (r > 0)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "most nodes would miss its new owner record; start their "
-				 "Pacemaker, or see outdate-cib in ferry-fence(8)");
+		return error_fail(err, EAGAIN,
+				  "most nodes would miss its new owner record; start their "
+				  "Pacemaker, or see outdate-cib in ferry-fence(8)");
 	if (r < 0 || !new_uuid)
 		return r;
 	/*
@@ -322,7 +322,7 @@ int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct 
 		r = strstr(text, id) != NULL;
 	if (r == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-			 "an absent node may not know its owner record; while all nodes are "
-			 "online, run: crm resource refresh");
+	return error_fail(err, EAGAIN,
+			  "an absent node may not know its owner record; while all nodes are "
+			  "online, run: crm resource refresh");
 }

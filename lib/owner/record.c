@@ -10,7 +10,6 @@
 
 #include "lib/util/bytes.h"
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 
 #define MAGIC "FERRYSTP"
 #define LAYOUT_VERSION 1
@@ -72,32 +71,28 @@ static int validate_record(const struct owner_record *owner, struct ferry_error 
 	const struct handoff_token *token = &owner->token;
 
 	if (owner->seq == UINT64_MAX || owner->epoch >= UINT64_MAX - 1)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "seq or epoch would overflow");
+		return error_fail(err, EINVAL, "seq or epoch would overflow");
 	if (!domain_name_valid(owner->resource) || !domain_name_valid(owner->domain) ||
 	    !name_valid(owner->node) || !uuid_valid(owner->uuid) || !nonce_valid(owner->nonce))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "malformed name, UUID or nonce");
+		return error_fail(err, EINVAL, "malformed name, UUID or nonce");
 	if ((owner->epoch == 0) != (strcmp(owner->nonce, zero_nonce) == 0))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "epoch and nonce disagree on whether the guest has run");
+		return error_fail(err, EINVAL,
+				  "epoch and nonce disagree on whether the guest has run");
 	if (owner->saved && (owner->epoch == 0 || !nonce_valid(owner->checkpoint.id) ||
 			     !store_name_valid(owner->checkpoint.store)))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "checkpoint is malformed, or in epoch 0");
+		return error_fail(err, EINVAL, "checkpoint is malformed, or in epoch 0");
 	if (!owner->has_token)
 		return 0;
 	if (!nonce_valid(token->migration) || !name_valid(token->from) || !name_valid(token->to))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "handoff token has a malformed migration id or node");
+		return error_fail(err, EINVAL,
+				  "handoff token has a malformed migration id or node");
 	if (owner->epoch == 0 || token->epoch != owner->epoch)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "handoff token belongs to another epoch");
+		return error_fail(err, EINVAL, "handoff token belongs to another epoch");
 	if (token->volumes < 1 || token->volumes > OWNER_MAX_VOLUMES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "handoff token has no volumes, or too many");
+		return error_fail(err, EINVAL, "handoff token has no volumes, or too many");
 	for (unsigned int i = 0; i < token->volumes; i++)
 		if (token->volume_bytes[i] == 0 || token->volume_bytes[i] > INT64_MAX)
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "handoff token has an invalid volume size");
+			return error_fail(err, EINVAL, "handoff token has an invalid volume size");
 	return 0;
 }
 
@@ -107,23 +102,20 @@ static int parse_token(struct json_object *obj, struct handoff_token *token,
 	struct json_object *sizes;
 
 	if (!json_object_is_type(obj, json_type_object))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"certificate\" is not an object");
+		return error_fail(err, EINVAL, "member \"certificate\" is not an object");
 	if (json_read_fields(obj, token_fields, token, err) < 0)
 		return -EINVAL;
 
 	if (!json_object_object_get_ex(obj, "volume_bytes", &sizes) ||
 	    !json_object_is_type(sizes, json_type_array) ||
 	    json_object_array_length(sizes) > OWNER_MAX_VOLUMES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"volume_bytes\" is missing or invalid");
+		return error_fail(err, EINVAL, "member \"volume_bytes\" is missing or invalid");
 	token->volumes = (unsigned int)json_object_array_length(sizes);
 	for (unsigned int i = 0; i < token->volumes; i++) {
 		struct json_object *size = json_object_array_get_idx(sizes, i);
 
 		if (!json_object_is_type(size, json_type_int) || json_object_get_int64(size) <= 0)
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "member \"volume_bytes\" is invalid");
+			return error_fail(err, EINVAL, "member \"volume_bytes\" is invalid");
 		token->volume_bytes[i] = json_object_get_uint64(size);
 	}
 	return 0;
@@ -133,8 +125,7 @@ static int parse_checkpoint(struct json_object *obj, struct owner_checkpoint *ch
 			    struct ferry_error *err)
 {
 	if (!json_object_is_type(obj, json_type_object))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"checkpoint\" is not an object");
+		return error_fail(err, EINVAL, "member \"checkpoint\" is not an object");
 	return json_read_fields(obj, checkpoint_fields, checkpoint, err);
 }
 
@@ -183,25 +174,23 @@ static int decode_slot(const unsigned char *slot, unsigned int index,
 
 	memset(&owner, 0, sizeof owner);
 	if (bytes_are_zero(slot, OWNER_SLOT))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "empty");
+		return error_fail(err, EINVAL, "empty");
 	if (memcmp(slot, MAGIC, 8) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "no magic number");
+		return error_fail(err, EINVAL, "no magic number");
 	if (bytes_get32(slot + 8) != LAYOUT_VERSION)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "unsupported layout version %u, expected %d",
-				 bytes_get32(slot + 8), LAYOUT_VERSION);
+		return error_fail(err, EINVAL, "unsupported layout version %u, expected %d",
+				  bytes_get32(slot + 8), LAYOUT_VERSION);
 	len = bytes_get32(slot + 12);
 	if (len > OWNER_SLOT - HEADER_SIZE)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid payload length %u", len);
+		return error_fail(err, EINVAL, "invalid payload length %u", len);
 	if (slot_hash(slot, len) != bytes_get64(slot + HASH_OFFSET))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "checksum mismatch (torn or damaged)");
+		return error_fail(err, EINVAL, "checksum mismatch (torn or damaged)");
 	if (!bytes_are_zero(slot + HEADER_SIZE + len, OWNER_SLOT - HEADER_SIZE - len))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "trailing data after the payload");
+		return error_fail(err, EINVAL, "trailing data after the payload");
 	owner.seq = bytes_get64(slot + 16);
 	if (owner.seq % 2 != index)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "seq %llu is in the wrong slot",
-				 (unsigned long long)owner.seq);
+		return error_fail(err, EINVAL, "seq %llu is in the wrong slot",
+				  (unsigned long long)owner.seq);
 	obj = json_read_object((const char *)slot + HEADER_SIZE, len, err);
 	if (!obj || parse_payload(obj, &owner, err) < 0 || validate_record(&owner, err) < 0)
 		return -EINVAL;
@@ -283,11 +272,10 @@ int owner_encode(const struct owner_record *owner, void *slot, size_t *ret_offse
 	obj = build_payload(owner);
 	text = json_object_to_json_string_ext(obj, JSON_C_TO_STRING_PLAIN);
 	if (!text)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	len = strlen(text);
 	if (len > sizeof out - HEADER_SIZE)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "owner record is too large for its slot");
+		return error_fail(err, EINVAL, "owner record is too large for its slot");
 	memcpy(out, MAGIC, 8);
 	bytes_put32(out + 8, LAYOUT_VERSION);
 	bytes_put32(out + 12, (uint32_t)len);

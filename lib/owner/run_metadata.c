@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 /* In bytes. Ferry writes fewer than 400. */
@@ -78,8 +77,8 @@ static int parse_element(const xmlNode *node, struct run_meta *ret_meta, struct 
 
 	memset(&meta, 0, sizeof meta);
 	if (!is_run_meta_element(node))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "<%s> is not Ferry's run metadata",
-				 (const char *)node->name);
+		return error_fail(err, EINVAL, "<%s> is not Ferry's run metadata",
+				  (const char *)node->name);
 	r = xml_attr(node, "state", state, sizeof state, err);
 	if (r < 0)
 		return r;
@@ -87,11 +86,10 @@ static int parse_element(const xmlNode *node, struct run_meta *ret_meta, struct 
 		if (strcmp(state, state_names[known]) == 0)
 			meta.state = known;
 	if (meta.state == RUN_META_NONE)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "run metadata: unknown state \"%s\"",
-				 state);
+		return error_fail(err, EINVAL, "run metadata: unknown state \"%s\"", state);
 	r = xml_attr_u64(node, "epoch", UINT64_MAX - 2, &meta.epoch, err);
 	if (r == -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "run metadata: missing epoch");
+		return error_fail(err, EINVAL, "run metadata: missing epoch");
 	if (r < 0)
 		return r;
 
@@ -102,13 +100,12 @@ static int parse_element(const xmlNode *node, struct run_meta *ret_meta, struct 
 	    xml_attr(node, "paused", paused, sizeof paused, err) < 0)
 		return -EINVAL;
 	if (paused[0] && strcmp(paused, "user") != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "run metadata: invalid value paused=\"%s\"", paused);
+		return error_fail(err, EINVAL, "run metadata: invalid value paused=\"%s\"", paused);
 	meta.user_paused = paused[0] != '\0';
 
 	if (!run_meta_valid(&meta))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "run metadata: inconsistent attributes for state \"%s\"", state);
+		return error_fail(err, EINVAL,
+				  "run metadata: inconsistent attributes for state \"%s\"", state);
 	*ret_meta = meta;
 	return 0;
 }
@@ -136,8 +133,7 @@ int run_meta_from_domain(const xmlNode *domain, struct run_meta *ret_meta, struc
 		if (r < 0)
 			return r;
 		if (xml_metadata_next(domain, node, RUN_META_URI))
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "domain has duplicate run metadata");
+			return error_fail(err, EINVAL, "domain has duplicate run metadata");
 	}
 	*ret_meta = meta;
 	return 0;

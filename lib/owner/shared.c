@@ -16,7 +16,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 /*
  * How long all nodes may take to confirm a write, and one node to reply. A node that is leaving
@@ -65,7 +64,7 @@ static int sidecar_read_child(void *arg, void *reply, struct ferry_error *err)
 		return 0;
 
 	if (r < 0)
-		error_set(err, OCF_ERR_GENERIC, -r, "%s", strerror(-r));
+		error_fail(err, -r, "%s", strerror(-r));
 	else
 		r = owner_from_json(text, len, &sidecar->owner, err);
 	if (r < 0)
@@ -223,8 +222,8 @@ int owner_shared_exists(const struct owner_shared *shared, struct ferry_deadline
 
 static int no_quorum_error(struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, ENOLINK,
-			 "this partition has no quorum, so its owner record may be out of date");
+	return error_fail(err, ENOLINK,
+			  "this partition has no quorum, so its owner record may be out of date");
 }
 
 int owner_shared_check_quorum(struct ferry_error *err)
@@ -312,9 +311,9 @@ static int wait_confirmed(const struct owner_record *owner, struct cluster_membe
 		if (!current.quorate)
 			return no_quorum_error(err);
 		if (unconfirmed && deadline_passed(confirm_by))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "node %s does not confirm the new owner record",
-					 unconfirmed);
+			return error_fail(err, ETIMEDOUT,
+					  "node %s does not confirm the new owner record",
+					  unconfirmed);
 
 		done = !unconfirmed && !has_new_member(&current, members);
 		*members = current;
@@ -332,11 +331,11 @@ static int lost_race_error(const struct owner_record *winner, const char *local_
 	error_clear(err);
 	/* The winner may be this very instance, which the caller would destroy on -ESTALE. */
 	if (strcmp(winner->node, local_node) == 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "epoch %llu was claimed by a concurrent start on this node",
-				 (unsigned long long)winner->epoch);
-	return error_set(err, OCF_ERR_GENERIC, ESTALE, "node %s has already claimed epoch %llu",
-			 winner->node, (unsigned long long)winner->epoch);
+		return error_fail(err, EBUSY,
+				  "epoch %llu was claimed by a concurrent start on this node",
+				  (unsigned long long)winner->epoch);
+	return error_fail(err, ESTALE, "node %s has already claimed epoch %llu", winner->node,
+			  (unsigned long long)winner->epoch);
 }
 
 static int prepare_write(struct owner_shared *shared, struct ferry_deadline deadline,

@@ -8,7 +8,6 @@
 #include "lib/owner/disk.h"
 #include "lib/owner/shared.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 /*
  * A prefetched record is still current if its handoff token names this instance and the instance
@@ -39,15 +38,15 @@ static int drbd_read(const struct owner_store *store, const struct run_meta *met
 	if (r < 0)
 		return r;
 	if (state == OWNER_NEWER)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "/dev/drbd%d: the owner record is of a newer release (%s); "
-				 "upgrade Ferry on this node",
-				 store->minor, reason);
+		return error_fail(err, EBADMSG,
+				  "/dev/drbd%d: the owner record is of a newer release (%s); "
+				  "upgrade Ferry on this node",
+				  store->minor, reason);
 	if (state == OWNER_FOREIGN)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "/dev/drbd%d: no valid owner record in the last MiB (%s); to "
-				 "erase unused data, see owner-init in ferry-drbd(8)",
-				 store->minor, reason);
+		return error_fail(err, EBADMSG,
+				  "/dev/drbd%d: no valid owner record in the last MiB (%s); to "
+				  "erase unused data, see owner-init in ferry-drbd(8)",
+				  store->minor, reason);
 	*ret_found = state == OWNER_VALID;
 	return 0;
 }

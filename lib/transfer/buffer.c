@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "lib/transfer/frame.h"
-#include "lib/util/ocf.h"
 
 /* Space for the frame and DATA headers; a whole page keeps the chunk aligned. */
 #define HEADROOM SPARSE_PAGE
@@ -17,7 +16,7 @@ static unsigned char *alloc_chunk(struct ferry_error *err)
 	void *p = NULL;
 
 	if (posix_memalign(&p, SPARSE_PAGE, HEADROOM + SPARSE_BUFFER_SIZE) != 0) {
-		error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate a chunk buffer");
+		error_fail(err, ENOMEM, "cannot allocate a chunk buffer");
 		return NULL;
 	}
 	memset(p, 0, HEADROOM);

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "lib/transfer/channel_tls.h"
-#include "lib/util/ocf.h"
 
 #define DEFAULT_IDLE_TIMEOUT_MS 60000
 #define DRAIN_MS 2000
@@ -39,18 +38,16 @@ static int check_interrupt(void *arg, struct ferry_error *err)
 	int reason = channel->opts.stop ? channel->opts.stop(channel->opts.arg) : 0;
 
 	if (reason == ESHUTDOWN)
-		return error_set(err, OCF_ERR_GENERIC, reason, "ferryd is shutting down");
+		return error_fail(err, reason, "ferryd is shutting down");
 	if (reason == ECONNABORTED)
-		return error_set(err, OCF_ERR_GENERIC, reason,
-				 "another connection of the transfer failed");
+		return error_fail(err, reason, "another connection of the transfer failed");
 	if (reason)
-		return error_set(err, OCF_ERR_GENERIC, reason, "transfer cancelled");
+		return error_fail(err, reason, "transfer cancelled");
 	if (deadline_passed(channel->opts.deadline))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out");
+		return error_fail(err, ETIMEDOUT, "timed out");
 	if (deadline_passed(channel->frame_deadline))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "peer idle or too slow for %lld s",
-				 (long long)channel->opts.idle_timeout_ms / 1000);
+		return error_fail(err, ETIMEDOUT, "peer idle or too slow for %lld s",
+				  (long long)channel->opts.idle_timeout_ms / 1000);
 	return 0;
 }
 
@@ -158,11 +155,10 @@ static int handle_io_error(struct channel *channel, struct ferry_error *err)
 	if (errno == EAGAIN || errno == EINTR)
 		return check_interrupt(channel, err);
 	if (errno == EPROTO)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "invalid or corrupted TLS record from peer");
+		return error_fail(err, EPROTO, "invalid or corrupted TLS record from peer");
 	if (errno == ETIMEDOUT)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "peer stopped responding");
-	return error_set(err, OCF_ERR_GENERIC, ECONNRESET, "connection lost: %s", strerror(errno));
+		return error_fail(err, ETIMEDOUT, "peer stopped responding");
+	return error_fail(err, ECONNRESET, "connection lost: %s", strerror(errno));
 }
 
 static int send_all(struct channel *channel, const unsigned char *buf, size_t len,
@@ -187,8 +183,7 @@ static int send_all(struct channel *channel, const unsigned char *buf, size_t le
 		}
 		/* GnuTLS does this if an interrupted call is retried with different data. */
 		if ((size_t)n > len)
-			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "sent more bytes than requested");
+			return error_fail(err, EPROTO, "sent more bytes than requested");
 		buf += n;
 		len -= (size_t)n;
 		channel->counts.bytes_out += (uint64_t)n;
@@ -215,8 +210,7 @@ int channel_recv_body(struct channel *channel, void *dest, size_t len, struct fe
 			continue;
 		}
 		if (n == 0)
-			return error_set(err, OCF_ERR_GENERIC, ECONNRESET,
-					 "connection closed by peer");
+			return error_fail(err, ECONNRESET, "connection closed by peer");
 		buf += n;
 		len -= (size_t)n;
 		channel->counts.bytes_in += (uint64_t)n;
@@ -287,9 +281,9 @@ static int recv_remote_error(struct channel *channel, const struct frame_header 
 		return r;
 	frame_decode_text(channel->control, header->len, text);
 	channel->remote_error = true;
-	return error_set(err, OCF_ERR_GENERIC, errnum, "%s by peer: %s",
-			 header->type == FRAME_REFUSED ? "refused" : "aborted",
-			 text[0] ? text : strerror(errnum));
+	return error_fail(err, errnum, "%s by peer: %s",
+			  header->type == FRAME_REFUSED ? "refused" : "aborted",
+			  text[0] ? text : strerror(errnum));
 }
 
 int channel_recv_header(struct channel *channel, struct frame_header *ret_header,
@@ -304,8 +298,8 @@ int channel_recv_header(struct channel *channel, struct frame_header *ret_header
 	r = channel_recv_body(channel, raw, sizeof raw, &cause);
 	/* A TLS alert record (RFC 8446, 5.1) is shorter than a frame header. */
 	if (r < 0 && !channel->tls && raw[0] == 21 && raw[1] == 3)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "peer requires TLS; use --plain on both ends or neither");
+		return error_fail(err, EPROTO,
+				  "peer requires TLS; use --plain on both ends or neither");
 	if (r < 0)
 		return error_copy_as(err, -r, &cause);
 	r = frame_decode_header(raw, &header, err);

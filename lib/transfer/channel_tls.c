@@ -8,7 +8,6 @@
 #include <sys/socket.h>
 
 #include "lib/util/deadline.h"
-#include "lib/util/ocf.h"
 
 #define IDENTITY "ferry"
 /* AES-128 is the fastest with hardware support, ChaCha20 without. */
@@ -112,22 +111,21 @@ static int handshake_error(struct tls *tls, int r, struct ferry_error *err)
 
 	if (r == GNUTLS_E_PREMATURE_TERMINATION || r == GNUTLS_E_PUSH_ERROR ||
 	    r == GNUTLS_E_PULL_ERROR)
-		return error_set(err, OCF_ERR_GENERIC, ECONNRESET,
-				 "connection closed before authentication");
+		return error_fail(err, ECONNRESET, "connection closed before authentication");
 	if (r == GNUTLS_E_UNEXPECTED_PACKET_LENGTH || r == GNUTLS_E_UNEXPECTED_PACKET ||
 	    r == GNUTLS_E_UNSUPPORTED_VERSION_PACKET || r == GNUTLS_E_RECORD_OVERFLOW)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "peer does not use TLS; use --plain on both ends or neither");
+		return error_fail(err, EPROTO,
+				  "peer does not use TLS; use --plain on both ends or neither");
 	if (r == GNUTLS_E_DECRYPTION_FAILED || r == GNUTLS_E_RECEIVED_ILLEGAL_PARAMETER ||
 	    alert == GNUTLS_A_DECRYPT_ERROR || alert == GNUTLS_A_UNKNOWN_PSK_IDENTITY ||
 	    alert == GNUTLS_A_ILLEGAL_PARAMETER || alert == GNUTLS_A_BAD_RECORD_MAC ||
 	    alert == GNUTLS_A_ACCESS_DENIED || alert == GNUTLS_A_HANDSHAKE_FAILURE)
-		return error_set(err, OCF_ERR_GENERIC, EACCES,
-				 "peer has a different key; copy the same key to every node");
-	return error_set(err, OCF_ERR_GENERIC, EPROTO, "TLS handshake failed: %s%s%s",
-			 gnutls_strerror(r), alert >= 0 ? ": " : "",
-			 alert >= 0 ? gnutls_alert_get_name((gnutls_alert_description_t)alert)
-				    : "");
+		return error_fail(err, EACCES,
+				  "peer has a different key; copy the same key to every node");
+	return error_fail(err, EPROTO, "TLS handshake failed: %s%s%s", gnutls_strerror(r),
+			  alert >= 0 ? ": " : "",
+			  alert >= 0 ? gnutls_alert_get_name((gnutls_alert_description_t)alert)
+				     : "");
 }
 
 static int handshake(struct tls *tls, int (*on_timeout)(void *arg, struct ferry_error *err),
@@ -162,7 +160,7 @@ int tls_open(int fd, const struct transfer_key *key, bool server,
 	tls->fd = fd;
 	tls->key = *key;
 	if (init_session(tls, server) < 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "cannot initialize TLS");
+		r = error_fail(err, EIO, "cannot initialize TLS");
 	else
 		r = handshake(tls, on_timeout, arg, err);
 	if (r < 0) {

@@ -94,7 +94,7 @@ int connect_to(const char *address, const char *port, int64_t timeout_ms,
 	freeaddrinfo(addresses);
 	if (r == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, r, "cannot connect to port %s of %s: %s%s", port,
-			 address, strerror(r),
-			 r == ECONNREFUSED ? "; is ferryd running on that node?" : "");
+	return error_fail(err, r, "cannot connect to port %s of %s: %s%s", port, address,
+			  strerror(r),
+			  r == ECONNREFUSED ? "; is ferryd running on that node?" : "");
 }

@@ -115,7 +115,7 @@ static int find_checkpoint(const struct destination_roots *roots,
 				 request->name);
 	r = store_dir_open(store, create, &dest->dir, err);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "directory %s does not exist", store);
+		return error_fail(err, -r, "directory %s does not exist", store);
 	dest->kind =
 		strcmp(suffix, STORE_SUFFIX_DATA) == 0 ? DESTINATION_RAM : DESTINATION_MANIFEST;
 	snprintf(dest->dir_path, sizeof dest->dir_path, "%s", store);
@@ -182,19 +182,18 @@ static int open_locked(const struct destination *dest, int flags, int *ret_fd,
 			return destination_error(dest, dest->part, "write to", EINVAL, err);
 		/* The directory's owner may have planted the file to tamper with the data. */
 		if (fd_stat.st_uid != geteuid() || fd_stat.st_nlink > 1)
-			return error_set(err, OCF_ERR_GENERIC, EPERM,
-					 "%s/%s belongs to another user or has hard links; remove "
-					 "it",
-					 dest->dir_path, dest->part);
+			return error_fail(err, EPERM,
+					  "%s/%s belongs to another user or has hard links; remove "
+					  "it",
+					  dest->dir_path, dest->part);
 		/*
 		 * The exclusive lock proves that no other transfer is writing. Downgrade it so that
 		 * the other connections of this transfer can join.
 		 */
 		if (((flags & O_CREAT) && flock(fd, LOCK_EX | LOCK_NB) < 0) ||
 		    flock(fd, LOCK_SH | LOCK_NB) < 0)
-			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "%s/%s is being written by another transfer",
-					 dest->dir_path, dest->name);
+			return error_fail(err, EBUSY, "%s/%s is being written by another transfer",
+					  dest->dir_path, dest->name);
 		if (fstatat(dest->dir, dest->part, &name_stat, AT_SYMLINK_NOFOLLOW) == 0 &&
 		    fd_stat.st_dev == name_stat.st_dev && fd_stat.st_ino == name_stat.st_ino) {
 			*ret_fd = take_fd(&fd);
@@ -231,10 +230,10 @@ static int reserve_space(const struct destination *dest, int fd, uint64_t alloca
 	if (fstatvfs(fd, &fs) == 0) {
 		available = (uint64_t)fs.f_bavail * fs.f_frsize + allocated;
 		if (available < amount)
-			return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-					 "%s: not enough free space for %s: %" PRIu64
-					 " bytes needed, %" PRIu64 " available",
-					 dest->dir_path, dest->name, amount, available);
+			return error_fail(err, ENOSPC,
+					  "%s: not enough free space for %s: %" PRIu64
+					  " bytes needed, %" PRIu64 " available",
+					  dest->dir_path, dest->name, amount, available);
 	}
 	if (size == FRAME_SIZE_UNKNOWN)
 		size = amount;
@@ -263,8 +262,7 @@ static int check_not_committed(const struct destination *dest, struct ferry_erro
 	store_dir_name(manifest, dest->domain, dest->id, STORE_SUFFIX_MANIFEST);
 	if (fstatat(dest->dir, manifest, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s/%s already exists", dest->dir_path,
-			 manifest);
+	return error_fail(err, EEXIST, "%s/%s already exists", dest->dir_path, manifest);
 }
 
 int destination_begin(const struct destination *dest, bool resume, uint64_t amount, uint64_t size,
@@ -347,14 +345,14 @@ static int lock_data_file(const struct destination *dest, const struct manifest 
 	store_dir_name(name, manifest->domain, manifest->id, STORE_SUFFIX_DATA);
 	fd = openat(dest->dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s/%s is being written or deleted",
-				 dest->dir_path, name);
+		return error_fail(err, EBUSY, "%s/%s is being written or deleted", dest->dir_path,
+				  name);
 	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || st.st_nlink == 0 ||
 	    (uint64_t)st.st_size != manifest->stored_bytes)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s/%s does not match its manifest (%" PRIu64 " bytes); send it "
-				 "first",
-				 dest->dir_path, name, manifest->stored_bytes);
+		return error_fail(err, EBADMSG,
+				  "%s/%s does not match its manifest (%" PRIu64 " bytes); send it "
+				  "first",
+				  dest->dir_path, name, manifest->stored_bytes);
 	*ret_fd = take_fd(&fd);
 	return 0;
 }
@@ -371,8 +369,8 @@ static int check_manifest(const struct destination *dest, int fd, uint64_t size,
 	int r;
 
 	if (size == 0 || size > MANIFEST_TEXT_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "%s: invalid manifest of %" PRIu64 " bytes", dest->name, size);
+		return error_fail(err, EBADMSG, "%s: invalid manifest of %" PRIu64 " bytes",
+				  dest->name, size);
 	text = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0);
 	if (text == MAP_FAILED)
 		return destination_error(dest, dest->part, "read", errno, err);

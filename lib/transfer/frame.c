@@ -68,8 +68,7 @@ static bool get_string(const unsigned char **in, size_t *remaining, char *out, s
 
 static int malformed(const char *kind, size_t len, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, EBADMSG, "malformed %s of %zu bytes from peer", kind,
-			 len);
+	return error_fail(err, EBADMSG, "malformed %s of %zu bytes from peer", kind, len);
 }
 
 const char *frame_name(int type)
@@ -101,15 +100,15 @@ int frame_decode_header(const unsigned char in[FRAME_HEADER_SIZE], struct frame_
 	size_t max = type == FRAME_DATA ? FRAME_BODY_MAX : FRAME_CONTROL_MAX;
 
 	if (type == FRAME_OBSOLETE_LIST && flags == 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "ferryd no longer supports LIST; upgrade ferry-xfer to fetch "
-				 "files other than checkpoints");
+		return error_fail(err, EBADMSG,
+				  "ferryd no longer supports LIST; upgrade ferry-xfer to fetch "
+				  "files other than checkpoints");
 	if (len < FRAME_HEADER_SIZE - 4 || len - (FRAME_HEADER_SIZE - 4) > max || type == 0 ||
 	    type >= FRAME_TYPES || flags != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "invalid frame header (length %" PRIu64 ", type %" PRIu64
-				 "); is the peer ferryd, with the same --plain setting?",
-				 len, type);
+		return error_fail(err, EBADMSG,
+				  "invalid frame header (length %" PRIu64 ", type %" PRIu64
+				  "); is the peer ferryd, with the same --plain setting?",
+				  len, type);
 	*ret_header = (struct frame_header){ (int)type, (uint32_t)len - (FRAME_HEADER_SIZE - 4),
 					     get_be(in + 8, 8) };
 	return 0;

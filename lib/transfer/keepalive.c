@@ -2,9 +2,7 @@
 /* Sends ALIVE while a thread waits for the disk. */
 #include "lib/transfer/keepalive.h"
 
-#include <errno.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <time.h>
 
 /* This must be below the idle timeout of a replication, which is 5 s (lib/catalog/replicate.c). */

@@ -45,8 +45,8 @@ int key_load(const char *path, struct transfer_key *ret_key, struct ferry_error 
 		return r;
 	r = derive(secret.bytes, secret.len, &key);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot derive a key from %s: %s", path,
-				 gnutls_strerror(r));
+		return error_fail(err, EIO, "cannot derive a key from %s: %s", path,
+				  gnutls_strerror(r));
 	*ret_key = key;
 	return 0;
 }

@@ -2,7 +2,6 @@
 /* Lock-free bandwidth limiting. */
 #include "lib/transfer/ratelimit.h"
 
-#include <errno.h>
 #include <glib.h>
 #include <time.h>
 

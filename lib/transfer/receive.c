@@ -6,7 +6,6 @@
 
 #include "lib/transfer/keepalive.h"
 #include "lib/transfer/state.h"
-#include "lib/util/ocf.h"
 
 /* The payload of ASK, and the reply to it. */
 struct chunk_query {
@@ -20,8 +19,8 @@ struct chunk_query {
 
 static int length_error(const struct frame_header *header, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, EBADMSG, "malformed %s of %u bytes from peer",
-			 frame_name(header->type), header->len);
+	return error_fail(err, EBADMSG, "malformed %s of %u bytes from peer",
+			  frame_name(header->type), header->len);
 }
 
 int receive_next(struct channel *channel, int *state, struct frame_header *ret_header,
@@ -40,9 +39,8 @@ int receive_next(struct channel *channel, int *state, struct frame_header *ret_h
 
 		next = receiver_next(*state, ret_header->type);
 		if (next < 0)
-			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "unexpected %s in receiver state \"%s\"",
-					 frame_name(ret_header->type), receiver_name(*state));
+			return error_fail(err, EPROTO, "unexpected %s in receiver state \"%s\"",
+					  frame_name(ret_header->type), receiver_name(*state));
 		*state = next;
 		if (ret_header->type == FRAME_ALIVE && ret_header->len != 0)
 			return length_error(ret_header, err);
@@ -95,9 +93,8 @@ static int handle_data(struct channel *channel, const struct frame_header *heade
 		return r;
 	packed_len = sparse_length(data.mask, data.extent);
 	if (data.compressed && buffer_decompress(buffer, len, packed_len) != packed_len)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "cannot decompress chunk at offset %llu",
-				 (unsigned long long)header->arg);
+		return error_fail(err, EBADMSG, "cannot decompress chunk at offset %llu",
+				  (unsigned long long)header->arg);
 
 	*ret_len = data.extent;
 	return sink_write_data(sink, header->arg, &data, buffer->chunk, err);

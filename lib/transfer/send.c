@@ -7,7 +7,6 @@
 #include <time.h>
 
 #include "lib/transfer/state.h"
-#include "lib/util/ocf.h"
 
 #define ZSTD_LEVEL 1
 #define ALIVE_INTERVAL_MS 10000
@@ -28,9 +27,8 @@ static int advance_state(int *state, int type, struct ferry_error *err)
 	int next = sender_next(*state, type);
 
 	if (next < 0)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "unexpected %s in sender state \"%s\"", frame_name(type),
-				 sender_name(*state));
+		return error_fail(err, EPROTO, "unexpected %s in sender state \"%s\"",
+				  frame_name(type), sender_name(*state));
 	*state = next;
 	return 0;
 }
@@ -61,11 +59,10 @@ int send_await(struct channel *channel, int *state, int type, struct frame_heade
 		if (ret_header->type == type)
 			return 0;
 		if (ret_header->type != FRAME_ALIVE)
-			return error_set(err, OCF_ERR_GENERIC, EPROTO, "peer sent %s instead of %s",
-					 frame_name(ret_header->type), frame_name(type));
+			return error_fail(err, EPROTO, "peer sent %s instead of %s",
+					  frame_name(ret_header->type), frame_name(type));
 		if (deadline_passed(deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "peer is alive but makes no progress");
+			return error_fail(err, ETIMEDOUT, "peer is alive but makes no progress");
 	}
 }
 
@@ -79,9 +76,8 @@ static int poll_peer(struct sender *sender, struct ferry_error *err)
 		if (r < 0)
 			return r;
 		if (header.type != FRAME_ALIVE)
-			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "unexpected %s from peer while sending",
-					 frame_name(header.type));
+			return error_fail(err, EPROTO, "unexpected %s from peer while sending",
+					  frame_name(header.type));
 	}
 	return channel_check_cancelled(sender->channel, err);
 }
@@ -151,8 +147,8 @@ static int read_chunk(struct sender *sender, uint64_t index, size_t len,
 	*ret_packed_len = 0;
 	*ret_data = (struct frame_data){ .extent = (uint32_t)len, .digest = DIGEST_ZEROS };
 	if (index >= job->table->chunks)
-		return error_set(err, OCF_ERR_GENERIC, EFBIG, "%s grew beyond the limit of 4 TiB",
-				 job->source->path);
+		return error_fail(err, EFBIG, "%s grew beyond the limit of 4 TiB",
+				  job->source->path);
 
 	if (!source_is_hole(job->source, offset, len)) {
 		int r = source_read(job->source, chunk, len, offset, err);
@@ -205,8 +201,8 @@ static int64_t wait_for_chunk(struct sender *sender, uint64_t index, struct ferr
 		int r;
 
 		if (len == -ECANCELED)
-			return error_set(err, OCF_ERR_GENERIC, ECANCELED,
-					 "%s: aborted by its writer", source->path);
+			return error_fail(err, ECANCELED, "%s: aborted by its writer",
+					  source->path);
 		if (len != -EAGAIN)
 			return len;
 
@@ -279,7 +275,7 @@ static int query_batch(struct sender *sender, uint64_t first, unsigned int count
 	if (r < 0)
 		return r;
 	if (header.arg != first || header.len != (count + 7) / 8)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer's HAVE does not match ASK");
+		return error_fail(err, EBADMSG, "peer's HAVE does not match ASK");
 	return channel_recv_body(sender->channel, sender->have, header.len, err);
 }
 
@@ -367,8 +363,7 @@ int send_finish(struct channel *channel, int *state, const struct send_job *job,
 		return r;
 	/* The code goes to the peer, which deletes its partial file after -EIO. */
 	if (table_digest(job->table, size, stripe, job->stripes, &digest) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: some chunks were not sent",
-				 job->source->path);
+		return error_fail(err, EIO, "%s: some chunks were not sent", job->source->path);
 
 	frame_encode_u64(body, digest);
 	r = send_frame(channel, state, FRAME_FINISH, size, body, sizeof body, err);

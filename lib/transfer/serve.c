@@ -171,7 +171,7 @@ static int handle_put(struct session *session, const struct frame_header *header
 	if (r < 0)
 		return r;
 	if (upload.size != FRAME_SIZE_UNKNOWN && upload.size > FRAME_SIZE_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EFBIG, "file exceeds the limit of 4 TiB");
+		return error_fail(err, EFBIG, "file exceeds the limit of 4 TiB");
 
 	status_begin_file(session->status, upload.request.name, upload.size, false);
 	r = upload_run(&upload, err);
@@ -191,12 +191,12 @@ static int handle_join(struct session *session, const struct frame_header *heade
 	int r;
 
 	if (header->len != FRAME_TOKEN_LEN)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer sent JOIN without a token");
+		return error_fail(err, EBADMSG, "peer sent JOIN without a token");
 	r = channel_recv_body(session->channel, token, FRAME_TOKEN_LEN, err);
 	if (r < 0)
 		return r;
 	if (!frame_token_valid((const unsigned char *)token, FRAME_TOKEN_LEN))
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer sent an invalid JOIN token");
+		return error_fail(err, EBADMSG, "peer sent an invalid JOIN token");
 
 	r = table_open(session->opts->run, token, &table, err);
 	if (r < 0)
@@ -299,8 +299,8 @@ static int dispatch_request(struct session *session, const struct frame_header *
 	case FRAME_GET:
 		return handle_get(session, header, err);
 	default:
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s from a client",
-				 frame_name(header->type));
+		return error_fail(err, EPROTO, "unexpected %s from a client",
+				  frame_name(header->type));
 	}
 }
 
@@ -320,11 +320,11 @@ static int handshake(struct session *session, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (hello.lowest > FRAME_VERSION || hello.highest < FRAME_VERSION)
-		return error_set(err, OCF_ERR_GENERIC, EPROTONOSUPPORT,
-				 "%s supports protocol versions %u to %u, %s only %u; upgrade the "
-				 "older one",
-				 hello.node, hello.lowest, hello.highest, session->opts->node,
-				 FRAME_VERSION);
+		return error_fail(err, EPROTONOSUPPORT,
+				  "%s supports protocol versions %u to %u, %s only %u; upgrade the "
+				  "older one",
+				  hello.node, hello.lowest, hello.highest, session->opts->node,
+				  FRAME_VERSION);
 
 	strcpy(session->peer, hello.node);
 	snprintf(session->status->node, sizeof session->status->node, "%s", hello.node);

@@ -11,13 +11,11 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 static int write_error(int r, uint64_t offset, struct ferry_error *err)
 {
 	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "no space left after %" PRIu64 " bytes", offset);
+		return error_fail(err, ENOSPC, "no space left after %" PRIu64 " bytes", offset);
 	return error_errno(err, -r, "write failed at offset %" PRIu64, offset);
 }
 
@@ -33,18 +31,18 @@ static int check_range(const struct sink *sink, uint64_t offset, uint64_t len,
 	uint64_t known_end = FRAME_SIZE_UNKNOWN;
 
 	if (len == 0 || offset % FRAME_CHUNK != 0 || offset >= size || len > size - offset)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "invalid range from peer: %" PRIu64 " bytes at offset %" PRIu64
-				 ", file size %" PRIu64,
-				 len, offset, size);
+		return error_fail(err, EBADMSG,
+				  "invalid range from peer: %" PRIu64 " bytes at offset %" PRIu64
+				  ", file size %" PRIu64,
+				  len, offset, size);
 	if (len % FRAME_CHUNK == 0 || offset + len == header->size)
 		return 0;
 	if (header->size == FRAME_SIZE_UNKNOWN &&
 	    (atomic_compare_exchange_strong(&header->end, &known_end, offset + len) ||
 	     known_end == offset + len))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-			 "short chunk before end of file, at offset %" PRIu64, offset);
+	return error_fail(err, EBADMSG, "short chunk before end of file, at offset %" PRIu64,
+			  offset);
 }
 
 static int write_zeros(const struct sink *sink, uint64_t offset, uint64_t len,
@@ -87,8 +85,8 @@ int sink_write_data(const struct sink *sink, uint64_t offset, const struct frame
 	if (r < 0)
 		return r;
 	if (sparse_digest(buf, packed_len, data->mask) != data->digest)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "chunk at offset %" PRIu64 " was corrupted in transit", offset);
+		return error_fail(err, EBADMSG,
+				  "chunk at offset %" PRIu64 " was corrupted in transit", offset);
 	for (int page, next = 0;
 	     (page = sparse_next_range(data->mask, data->extent, true, &next)) >= 0;) {
 		size_t from = (size_t)page * SPARSE_PAGE;
@@ -158,8 +156,7 @@ int sink_match_chunks(const struct sink *sink, uint64_t first, size_t count,
 
 	memset(ret_bitmap, 0, (count + 7) / 8);
 	if (count == 0 || first >= sink->table->chunks || count > sink->table->chunks - first)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "peer queried chunks beyond end of file");
+		return error_fail(err, EBADMSG, "peer queried chunks beyond end of file");
 	for (size_t i = 0; i < count; i++) {
 		uint64_t offset = (first + i) * FRAME_CHUNK;
 		uint64_t expected = frame_decode_u64(digests + 8 * i);
@@ -167,8 +164,7 @@ int sink_match_chunks(const struct sink *sink, uint64_t first, size_t count,
 		int r;
 
 		if (size != FRAME_SIZE_UNKNOWN && offset >= size)
-			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-					 "peer queried chunks beyond end of file");
+			return error_fail(err, EBADMSG, "peer queried chunks beyond end of file");
 		r = read_digest(sink, offset, (size_t)MIN(size - offset, FRAME_CHUNK), buf,
 				&digest);
 		/* A chunk that cannot be read is sent again. */
@@ -200,13 +196,12 @@ int sink_verify(const struct sink *sink, uint64_t size, uint64_t digest, unsigne
 
 	if (size > FRAME_SIZE_MAX || (header->size != FRAME_SIZE_UNKNOWN && header->size != size) ||
 	    (end != FRAME_SIZE_UNKNOWN && end != size))
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "final size of %" PRIu64 " bytes contradicts earlier frames",
-				 size);
+		return error_fail(err, EBADMSG,
+				  "final size of %" PRIu64 " bytes contradicts earlier frames",
+				  size);
 	if (table_digest(sink->table, size, stripe, stripes, &actual) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "peer sent FINISH, but chunks are missing");
+		return error_fail(err, EBADMSG, "peer sent FINISH, but chunks are missing");
 	if (actual != digest)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "file digest mismatch");
+		return error_fail(err, EBADMSG, "file digest mismatch");
 	return 0;
 }

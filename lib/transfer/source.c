@@ -13,7 +13,6 @@
 #include "lib/checkpoint/store_io.h"
 #include "lib/transfer/frame.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
 int source_open(const char *path, bool growing, struct source *ret_source, struct ferry_error *err)
@@ -35,14 +34,13 @@ int source_from_fd(int fd, const char *path, bool growing, struct source *ret_so
 	if (fstat(fd, &st) < 0)
 		return error_errno(err, errno, "cannot stat %s", path);
 	if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s is not a regular file or block device", path);
+		return error_fail(err, EINVAL, "%s is not a regular file or block device", path);
 	size = lseek(fd, 0, SEEK_END);
 	if (size < 0)
 		return error_errno(err, errno, "cannot get the size of %s", path);
 	if ((uint64_t)size > FRAME_SIZE_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EFBIG,
-				 "%s exceeds the limit of 4 TiB; send it in parts", path);
+		return error_fail(err, EFBIG, "%s exceeds the limit of 4 TiB; send it in parts",
+				  path);
 	memset(ret_source, 0, sizeof *ret_source);
 	snprintf(ret_source->path, sizeof ret_source->path, "%s", path);
 	ret_source->st = st;
@@ -160,9 +158,9 @@ int source_read(struct source *source, void *buf, size_t len, uint64_t offset,
 	r = store_io_read(source->fd, buf, len, offset);
 	if (r == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s at offset %llu: %s",
-			 source->path, (unsigned long long)offset,
-			 r == -EIO ? "file truncated, or I/O error" : strerror(-r));
+	return error_fail(err, -r, "cannot read %s at offset %llu: %s", source->path,
+			  (unsigned long long)offset,
+			  r == -EIO ? "file truncated, or I/O error" : strerror(-r));
 }
 
 bool source_is_hole(struct source *source, uint64_t offset, size_t len)
@@ -185,8 +183,8 @@ int source_check_unchanged(struct source *source, struct ferry_error *err)
 	    st.st_mtim.tv_sec == source->st.st_mtim.tv_sec &&
 	    st.st_mtim.tv_nsec == source->st.st_mtim.tv_nsec)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s changed during the transfer; retry when it is not being written, or "
-			 "use --follow",
-			 source->path);
+	return error_fail(err, ESTALE,
+			  "%s changed during the transfer; retry when it is not being written, or "
+			  "use --follow",
+			  source->path);
 }

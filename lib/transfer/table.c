@@ -13,7 +13,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
 #define MAGIC 0x6665727279746231ULL
@@ -46,7 +45,7 @@ static int generate_token(char token[FRAME_TOKEN_LEN + 1], struct ferry_error *e
 	unsigned char random[FRAME_TOKEN_LEN / 2];
 
 	if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot generate a random token");
+		return error_fail(err, EIO, "cannot generate a random token");
 	for (size_t i = 0; i < sizeof random; i++)
 		snprintf(token + 2 * i, 3, "%02x", random[i]);
 	return 0;
@@ -129,7 +128,7 @@ int table_open(const char *run_dir, const char *token, struct table *ret_table,
 	fd = open(table.path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) < 0 || fstat(fd, &st) < 0 ||
 	    st.st_size <= HEADER_SIZE)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "cannot join: transfer has ended");
+		return error_fail(err, ENOENT, "cannot join: transfer has ended");
 	r = map_table(&table, fd, (uint64_t)(st.st_size - HEADER_SIZE) / sizeof *table.digests,
 		      err);
 	if (r < 0)
@@ -138,8 +137,7 @@ int table_open(const char *run_dir, const char *token, struct table *ret_table,
 	table.fd = take_fd(&fd);
 	if (table.header->magic != MAGIC) {
 		table_close(&table);
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s is not a digest table",
-				 table.path);
+		return error_fail(err, EBADMSG, "%s is not a digest table", table.path);
 	}
 	*ret_table = table;
 	return 0;

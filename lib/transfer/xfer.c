@@ -7,7 +7,6 @@
 #include "lib/transfer/connect.h"
 #include "lib/transfer/xfer_priv.h"
 #include "lib/util/address.h"
-#include "lib/util/ocf.h"
 
 #define CONNECT_TIMEOUT_MS 10000
 #define FIRST_CONTACT_MS 5000 /* how long to retry if ferryd has never responded */
@@ -95,16 +94,16 @@ static int check_peer_name(const struct xfer_opts *opts, const char *node, struc
 	if (address_kind(opts->node) == ADDRESS_IPV4) {
 		if (strcmp(node, opts->self) != 0)
 			return 0;
-		return error_set(err, OCF_ERR_GENERIC, ENXIO,
-				 "address belongs to the local node %s; use the peer's address",
-				 node);
+		return error_fail(err, ENXIO,
+				  "address belongs to the local node %s; use the peer's address",
+				  node);
 	}
 	if (strcmp(node, opts->node) == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ENXIO,
-			 "peer at %s is %s, not %s; correct the address, or use that name with "
-			 "--address",
-			 opts->address, node, opts->node);
+	return error_fail(err, ENXIO,
+			  "peer at %s is %s, not %s; correct the address, or use that name with "
+			  "--address",
+			  opts->address, node, opts->node);
 }
 
 static int handshake(struct channel *channel, const struct xfer_opts *opts, struct ferry_error *err)
@@ -124,8 +123,8 @@ static int handshake(struct channel *channel, const struct xfer_opts *opts, stru
 	if (r < 0)
 		return r;
 	if (header.type != FRAME_WELCOME || header.arg != FRAME_VERSION)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s in reply to HELLO",
-				 frame_name(header.type));
+		return error_fail(err, EPROTO, "unexpected %s in reply to HELLO",
+				  frame_name(header.type));
 	r = channel_recv_body(channel, body, header.len, err);
 	if (r < 0)
 		return r;
@@ -198,8 +197,8 @@ int streams_run(struct xfer *xfer, int count, stream_fn fn, void *arg, struct fe
 			break;
 	if (started < count) {
 		xfer->failed = true;
-		streams[0].result = error_set(&streams[0].error, OCF_ERR_GENERIC, EAGAIN,
-					      "cannot create a thread for another stream");
+		streams[0].result = error_fail(&streams[0].error, EAGAIN,
+					       "cannot create a thread for another stream");
 	} else {
 		run_task(&streams[0]);
 	}

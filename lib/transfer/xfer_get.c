@@ -5,7 +5,6 @@
 #include "lib/transfer/receive.h"
 #include "lib/transfer/state.h"
 #include "lib/transfer/xfer_priv.h"
-#include "lib/util/ocf.h"
 
 /* The content of a FILE frame. */
 struct remote_file {
@@ -45,8 +44,8 @@ static int request_stripe(struct stream *stream, const struct download *download
 	if (r < 0)
 		return r;
 	if (header.type != FRAME_FILE || header.len != 8 || header.arg > FRAME_SIZE_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s in reply to GET",
-				 frame_name(header.type));
+		return error_fail(err, EPROTO, "unexpected %s in reply to GET",
+				  frame_name(header.type));
 	r = channel_recv_body(channel, body, 8, err);
 	if (r < 0)
 		return r;
@@ -73,9 +72,8 @@ static int start_extra_stream(struct stream *stream, struct download *download, 
 	if (r < 0)
 		return r;
 	if (file.size != download->file.size || file.identity != download->file.identity)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s was replaced during the transfer; try again",
-				 download->request.name);
+		return error_fail(err, ESTALE, "%s was replaced during the transfer; try again",
+				  download->request.name);
 	return 0;
 }
 

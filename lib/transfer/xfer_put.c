@@ -5,7 +5,6 @@
 #include "lib/transfer/send.h"
 #include "lib/transfer/state.h"
 #include "lib/transfer/xfer_priv.h"
-#include "lib/util/ocf.h"
 
 struct upload {
 	struct source *source;
@@ -37,7 +36,7 @@ static int send_put(struct xfer *xfer, struct upload *upload, struct ferry_error
 	if (r < 0)
 		return r;
 	if (header.len != sizeof upload->token)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer sent READY without a token");
+		return error_fail(err, EBADMSG, "peer sent READY without a token");
 	upload->job.resume = header.arg > 0;
 	return channel_recv_body(stream->channel, upload->token, sizeof upload->token, err);
 }

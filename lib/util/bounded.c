@@ -13,7 +13,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 
 /* Mapped in both processes. */
@@ -92,7 +91,7 @@ static int propagate(int result, const struct ferry_error *cause, struct ferry_e
 	if (result >= 0)
 		return result;
 	if (!cause->code)
-		return error_set(err, OCF_ERR_GENERIC, -result, "%s", strerror(-result));
+		return error_fail(err, -result, "%s", strerror(-result));
 	return error_copy_as(err, -result, cause);
 }
 
@@ -105,15 +104,12 @@ static int wait_for_result(const struct bounded *call, void *reply, struct ferry
 	if (r < 0) {
 		proc_kill(call->pid, pidfd, false);
 		if (r == -ETIMEDOUT)
-			return error_set(err, OCF_ERR_GENERIC, -r, "%s did not finish in time",
-					 call->what);
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot wait for the child process",
-				 call->what);
+			return error_fail(err, -r, "%s did not finish in time", call->what);
+		return error_fail(err, -r, "%s: cannot wait for the child process", call->what);
 	}
 	if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s: the child process died (wait status %#x)", call->what,
-				 (unsigned int)status);
+		return error_fail(err, EIO, "%s: the child process died (wait status %#x)",
+				  call->what, (unsigned int)status);
 
 	r = propagate(call->shared->result, &call->shared->error, err);
 	if (reply)
@@ -168,7 +164,7 @@ int bounded_output_end(struct bounded_output *output, size_t max, struct ferry_d
 	int r;
 
 	if (!output->call)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "cannot start a child process");
+		return error_fail(err, EAGAIN, "cannot start a child process");
 	r = bounded_end(take_ptr(output->call), NULL, deadline, err);
 	if (r < 0)
 		return r;

@@ -11,7 +11,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 struct reply {
 	int result;
@@ -107,8 +106,7 @@ int detach_run(detach_fn fn, void *arg, struct ferry_error *err)
 	/* A worker that has replied may still be running; init will reap it. */
 	TEMP_FAILURE_RETRY(waitpid(pid, &status, received < sizeof reply ? 0 : WNOHANG));
 	if (received < sizeof reply)
-		return error_set(err, OCF_ERR_GENERIC, ECHILD,
-				 "the worker process died without a result");
+		return error_fail(err, ECHILD, "the worker process died without a result");
 	if (reply.result < 0 && err && err->code == 0)
 		*err = reply.error;
 	return reply.result;

@@ -18,18 +18,34 @@ static void replace_control_chars(char *text)
 			*text = ' ';
 }
 
+__attribute__((format(printf, 4, 0))) static void fill(struct ferry_error *err, int code,
+						       int errnum, const char *fmt, va_list ap)
+{
+	if (!err || err->code != 0)
+		return;
+	err->code = code;
+	err->err = errnum;
+	vsnprintf(err->text, sizeof err->text, fmt, ap);
+	replace_control_chars(err->text);
+}
+
 int error_set(struct ferry_error *err, int code, int errnum, const char *fmt, ...)
 {
 	va_list ap;
 
-	if (err && err->code == 0) {
-		err->code = code;
-		err->err = errnum;
-		va_start(ap, fmt);
-		vsnprintf(err->text, sizeof err->text, fmt, ap);
-		va_end(ap);
-		replace_control_chars(err->text);
-	}
+	va_start(ap, fmt);
+	fill(err, code, errnum, fmt, ap);
+	va_end(ap);
+	return -errnum;
+}
+
+int error_fail(struct ferry_error *err, int errnum, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	fill(err, OCF_ERR_GENERIC, errnum, fmt, ap);
+	va_end(ap);
 	return -errnum;
 }
 
@@ -42,13 +58,13 @@ int error_errno(struct ferry_error *err, int errnum, const char *fmt, ...)
 	vsnprintf(text, sizeof text, fmt, ap);
 	va_end(ap);
 	errnum = errnum ? abs(errnum) : EIO;
-	return error_set(err, OCF_ERR_GENERIC, errnum, "%s: %s", text, strerror(errnum));
+	return error_fail(err, errnum, "%s: %s", text, strerror(errnum));
 }
 
 int error_copy(struct ferry_error *err, const struct ferry_error *cause)
 {
 	if (cause->code == 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "failed for an unknown reason");
+		return error_fail(err, EIO, "failed for an unknown reason");
 	return error_copy_as(err, cause->err ? cause->err : EIO, cause);
 }
 

@@ -23,7 +23,14 @@ int error_set(struct ferry_error *err, int code, int errnum, const char *fmt, ..
 	__attribute__((format(printf, 4, 5)));
 
 /*
- * Like error_set() for a generic error, and append ": " and the description of ERRNUM. The result
+ * Like error_set() with OCF_ERR_GENERIC: the operation has failed, and Pacemaker may try it again.
+ * Use error_set() for the codes that blame the node, the configuration or the arguments.
+ */
+int error_fail(struct ferry_error *err, int errnum, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/*
+ * Like error_fail(), and append ": " and the description of ERRNUM. The result
  * is always negative: ERRNUM may have either sign, and 0 counts as EIO.
  */
 int error_errno(struct ferry_error *err, int errnum, const char *fmt, ...)

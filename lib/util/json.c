@@ -8,8 +8,6 @@
 #include <limits.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
-
 #define DEPTH_MAX 8
 
 static void require_memory(bool allocated)
@@ -51,7 +49,7 @@ struct json_object *json_read_object(const char *text, size_t len, struct ferry_
 	size_t used;
 
 	if (ascii->len > INT_MAX) {
-		error_set(err, OCF_ERR_GENERIC, EINVAL, "not JSON: too long");
+		error_fail(err, EINVAL, "not JSON: too long");
 		return NULL;
 	}
 	tokener = json_tokener_new_ex(DEPTH_MAX);
@@ -66,16 +64,15 @@ struct json_object *json_read_object(const char *text, size_t len, struct ferry_
 	if (obj && used == ascii->len && json_object_is_type(obj, json_type_object))
 		return obj;
 	json_object_put(obj);
-	error_set(err, OCF_ERR_GENERIC, EINVAL, "not one JSON object: %s",
-		  parse_error == json_tokener_success ? "wrong type or trailing bytes"
-						      : json_tokener_error_desc(parse_error));
+	error_fail(err, EINVAL, "not one JSON object: %s",
+		   parse_error == json_tokener_success ? "wrong type or trailing bytes"
+						       : json_tokener_error_desc(parse_error));
 	return NULL;
 }
 
 static int bad_member(struct ferry_error *err, const char *key)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "member \"%s\" is missing or has a bad value", key);
+	return error_fail(err, EINVAL, "member \"%s\" is missing or has a bad value", key);
 }
 
 int json_read_string(struct json_object *obj, const char *key, bool (*valid)(const char *),

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "lib/util/bytes.h"
-#include "lib/util/ocf.h"
 
 void json_add_fields(struct json_object *obj, const struct json_field *fields, const void *base)
 {
@@ -55,7 +54,7 @@ static int read_bool(struct json_object *obj, const struct json_field *field, bo
 	if (field->as_number)
 		return json_read_u64(obj, field->key, 1, &number, err);
 	if (!field->lenient && !json_object_is_type(member, json_type_boolean))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid %s", field->key);
+		return error_fail(err, EINVAL, "invalid %s", field->key);
 	return 0;
 }
 

@@ -6,8 +6,6 @@
 #include <stdio.h>
 #include <sys/sysmacros.h>
 
-#include "lib/util/ocf.h"
-
 static void free_mount(void *arg)
 {
 	struct mount_info *mount = arg;
@@ -57,6 +55,6 @@ GPtrArray *mountinfo_read(const char *path, struct ferry_error *err)
 
 	if (g_file_get_contents(path, &text, NULL, &error))
 		return mountinfo_parse(text);
-	error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
+	error_fail(err, EIO, "%s", error->message);
 	return NULL;
 }

@@ -14,7 +14,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 
 #define SIZES_FILE_MAX 65536
 #define REAP_GRACE_MS 500 /* after SIGKILL; longer means uninterruptible sleep */
@@ -113,8 +112,7 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 	if (r < 0)
 		return error_errno(err, -r, "cannot watch process %ld", (long)pid);
 	if (r == 0 && proc_alive(pid, start))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "process %ld did not exit in time", (long)pid);
+		return error_fail(err, ETIMEDOUT, "process %ld did not exit in time", (long)pid);
 	return 0;
 }
 
@@ -144,8 +142,8 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
 	syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
 	if (wait_for_exit(pidfd, deadline) > 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-			 "process %ld survives SIGKILL; is its storage blocked?", (long)pid);
+	return error_fail(err, ETIMEDOUT, "process %ld survives SIGKILL; is its storage blocked?",
+			  (long)pid);
 }
 
 void proc_set_urgent(bool urgent)

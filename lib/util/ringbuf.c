@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 
 #define MAGIC 0x6665727279726331ULL
 #define HEADER_SIZE 4096
@@ -36,7 +35,7 @@ static struct ringbuf *ringbuf_map(int fd, size_t capacity, int prot, struct fer
 	struct ringbuf *ring;
 
 	if (map == MAP_FAILED) {
-		error_set(err, OCF_ERR_GENERIC, ENOMEM, "ring buffer: out of memory");
+		error_fail(err, ENOMEM, "ring buffer: out of memory");
 		return NULL;
 	}
 	ring = g_new0(struct ringbuf, 1);
@@ -99,14 +98,14 @@ int ringbuf_open(const char *path, struct ringbuf **ret_ring, struct ferry_error
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return file_error(path, -errno, err);
 	if (!S_ISREG(st.st_mode) || st.st_size <= HEADER_SIZE)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: not a ring buffer", path);
+		return error_fail(err, EINVAL, "%s: not a ring buffer", path);
 	ring = ringbuf_map(fd, (size_t)st.st_size - HEADER_SIZE, PROT_READ, err);
 	if (!ring)
 		return -ENOMEM;
 
 	if (ring->header->magic != MAGIC || ring->header->capacity != ring->capacity) {
 		ringbuf_close(ring);
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: not a ring buffer", path);
+		return error_fail(err, EINVAL, "%s: not a ring buffer", path);
 	}
 	*ret_ring = ring;
 	return 0;

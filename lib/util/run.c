@@ -192,8 +192,8 @@ static int child_spawn(const char *const argv[], const char *const extra_env[], 
 			g_str_has_prefix(*extra_env, "PATH=") ? 0 : g_strv_length((char **)env);
 
 		if (i == ENV_MAX - 1)
-			return error_set(err, OCF_ERR_GENERIC, E2BIG,
-					 "%s: too many environment variables", argv[0]);
+			return error_fail(err, E2BIG, "%s: too many environment variables",
+					  argv[0]);
 		env[i] = *extra_env;
 	}
 	r = find_program(argv[0], path, sizeof path);
@@ -299,11 +299,9 @@ static int child_finish(struct child *child, const char *name, struct ferry_dead
 	int status = 0, r = child_wait(child, deadline, out, errors, &status);
 
 	if (r == -ETIMEDOUT)
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "%s did not finish in time and was killed", name);
+		return error_fail(err, -r, "%s did not finish in time and was killed", name);
 	if (r == -EMSGSIZE)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s printed more than %d bytes", name,
-				 RUN_OUTPUT_MAX);
+		return error_fail(err, -r, "%s printed more than %d bytes", name, RUN_OUTPUT_MAX);
 	if (r < 0)
 		return error_errno(err, -r, "cannot read from %s", name);
 
@@ -376,8 +374,8 @@ int run_checked_env(const char *const argv[], const char *const env[],
 	if (r < 0)
 		return r;
 	if (result.status != 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s %s failed (%d): %s", argv[0],
-				 argv[1] ? argv[1] : "", result.status, result.err);
+		return error_fail(err, EIO, "%s %s failed (%d): %s", argv[0],
+				  argv[1] ? argv[1] : "", result.status, result.err);
 	if (ret_out)
 		*ret_out = take_ptr(result.out);
 	return 0;

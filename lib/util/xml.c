@@ -11,8 +11,6 @@
 #include <limits.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
-
 /* Entity expansion attacks need a DOCTYPE, and no document that we read has one. */
 static void reject_dtd(void *arg, const xmlChar *name, const xmlChar *external,
 		       const xmlChar *system)
@@ -28,25 +26,24 @@ int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlD
 	int r = 0;
 
 	if (len > max || len > INT_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EFBIG,
-				 "%s: too large (%zu bytes, limit %zu)", what, len, max);
+		return error_fail(err, EFBIG, "%s: too large (%zu bytes, limit %zu)", what, len,
+				  max);
 	ctxt = xmlNewParserCtxt();
 	if (!ctxt)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	ctxt->sax->internalSubset = reject_dtd;
 	doc = xmlCtxtReadMemory(ctxt, xml, (int)len, "memory.xml", NULL,
 				XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
 	if (ctxt->errNo == XML_ERR_USER_STOP || (doc && (doc->intSubset || doc->extSubset))) {
-		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
-			      "%s: a document type declaration is not accepted", what);
+		r = error_fail(err, EINVAL, "%s: a document type declaration is not accepted",
+			       what);
 	} else if (!doc || !xmlDocGetRootElement(doc)) {
 		const xmlError *parse_error = xmlCtxtGetLastError(ctxt);
 
-		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
-			      "%s is not well-formed XML: line %d: %s", what,
-			      parse_error ? parse_error->line : 0,
-			      parse_error && parse_error->message ? parse_error->message
-								  : "no root element");
+		r = error_fail(err, EINVAL, "%s is not well-formed XML: line %d: %s", what,
+			       parse_error ? parse_error->line : 0,
+			       parse_error && parse_error->message ? parse_error->message
+								   : "no root element");
 	}
 	xmlFreeParserCtxt(ctxt);
 	if (r < 0)
@@ -155,8 +152,8 @@ static int copy_value(xmlChar *value, const xmlNode *node, const char *name, cha
 	if (len < size)
 		return 0;
 	buf[0] = '\0';
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "<%s>: %s is longer than %zu bytes",
-			 (const char *)node->name, name, size - 1);
+	return error_fail(err, EINVAL, "<%s>: %s is longer than %zu bytes",
+			  (const char *)node->name, name, size - 1);
 }
 
 int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *err)
@@ -191,9 +188,8 @@ int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *
 	if (r < 0)
 		return r;
 	if (!g_ascii_string_to_unsigned(text, 10, 0, max, ret, NULL))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "<%s>: %s=\"%s\" is not a number in range",
-				 (const char *)node->name, name, text);
+		return error_fail(err, EINVAL, "<%s>: %s=\"%s\" is not a number in range",
+				  (const char *)node->name, name, text);
 	return 0;
 }
 
@@ -207,7 +203,7 @@ int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *err)
 	if (buf)
 		xmlBufferFree(buf);
 	if (!copy)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	*ret_xml = copy;
 	return 0;
 }

@@ -74,10 +74,10 @@ static int load(struct adoption *adoption, struct ferry_error *err)
 		if (!inventory_may_run(adoption->guest, node->name))
 			continue;
 		if (!node->report)
-			return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
-					 "%s must be online and have Ferry, or have a constraint "
-					 "that excludes %s",
-					 node->name, adoption->guest->id);
+			return error_fail(err, EHOSTUNREACH,
+					  "%s must be online and have Ferry, or have a constraint "
+					  "that excludes %s",
+					  node->name, adoption->guest->id);
 		g_ptr_array_insert(adoption->nodes, strcmp(node->name, home) == 0 ? 0 : -1,
 				   (char *)node->name);
 	}
@@ -191,10 +191,11 @@ static int find_disk_nodes(struct adoption *adoption, struct ferry_error *err)
 				continue;
 			/* A stopped guest may have left its firmware state there. */
 			if (index == 0 || adoption->state.copies == 0)
-				return error_set(err, OCF_ERR_GENERIC, EBUSY,
-						 "%s may have last run on the tiebreaker %s; first "
-						 "run it on a node with a replica",
-						 adoption->guest->id, node);
+				return error_fail(err, EBUSY,
+						  "%s may have last run on the tiebreaker %s; "
+						  "first "
+						  "run it on a node with a replica",
+						  adoption->guest->id, node);
 			g_ptr_array_remove_index(adoption->nodes, index);
 		}
 		g_strv_builder_add(names, node);
@@ -225,11 +226,11 @@ static int check_state(const struct managed_guest *guest, const struct guest_sta
 
 	if (state->pending || state->failed || state->copies > 1 ||
 	    (state->state != STATE_RUNNING && state->state != STATE_STOPPED))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s must be running or stopped, and not failed; see crm_mon", id);
+		return error_fail(err, EBUSY,
+				  "%s must be running or stopped, and not failed; see crm_mon", id);
 	if (state->state == STATE_STOPPED && cib_param(primitive, "snapshot")[0])
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s may have its memory in a snapshot; start it first", id);
+		return error_fail(err, EBUSY,
+				  "%s may have its memory in a snapshot; start it first", id);
 	if (xml_xpath_node(primitive, "ancestor::clone | ancestor::master | operations[@id-ref]"))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "%s is cloned or shares its operations; make it a resource of its "
@@ -298,15 +299,15 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 			    cib_attr(guest->disk, "id"), guest->id, obstacle);
 	if (adoption->gated &&
 	    (adoption->state.redundancy != REDUNDANCY_FULL || !find_primary(adoption)[0]))
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource %s must have a Primary, and be UpToDate and in "
-				 "sync on all nodes",
-				 guest->drbd);
+		return error_fail(err, ENOTCONN,
+				  "DRBD resource %s must have a Primary, and be UpToDate and in "
+				  "sync on all nodes",
+				  guest->drbd);
 	if (adoption->gated && adoption->state.verifying)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "DRBD resource %s cannot be enlarged while it is being verified; "
-				 "wait for the end of the verification",
-				 guest->drbd);
+		return error_fail(err, EBUSY,
+				  "DRBD resource %s cannot be enlarged while it is being verified; "
+				  "wait for the end of the verification",
+				  guest->drbd);
 	return 0;
 }
 
@@ -527,9 +528,9 @@ static int replace_configuration(struct adoption *adoption, struct ferry_error *
 		if (r < 0)
 			return r;
 		if (!job_same_configuration(cib, adoption->view.cib))
-			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "the cluster's configuration has changed meanwhile; run "
-					 "this command again");
+			return error_fail(err, ESTALE,
+					  "the cluster's configuration has changed meanwhile; run "
+					  "this command again");
 		r = edit_configuration(adoption, cib, &xml, err);
 		if (r < 0)
 			return r;
@@ -643,8 +644,7 @@ static int distribute_xml(void *data, struct ferry_error *err)
 	g_autofree char *xml = NULL;
 
 	if (!json_get_string(adoption->home, "gated_xml")[0])
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s",
-				 json_get_string(adoption->home, "obstacle"));
+		return error_fail(err, EINVAL, "%s", json_get_string(adoption->home, "obstacle"));
 	xml = g_strconcat(json_get_string(adoption->home, "gated_xml"), "\n", NULL);
 	return definition_distribute(&adoption->view, adoption->guest, xml, changed,
 				     adoption->deadline, err);
@@ -665,10 +665,10 @@ static int switch_to_gate(void *data, struct ferry_error *err)
 		if (r < 0 || !json_get_bool(reply, "needs_space"))
 			return r;
 		if (attempt == SWITCH_ATTEMPTS)
-			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "something keeps restarting %s, or writing to its disks; "
-					 "stop that",
-					 adoption->guest->id);
+			return error_fail(err, EBUSY,
+					  "something keeps restarting %s, or writing to its disks; "
+					  "stop that",
+					  adoption->guest->id);
 		r = reserve_space(adoption, err);
 		if (r < 0)
 			return r;
@@ -720,9 +720,8 @@ static int probe(void *data, struct ferry_error *err)
 		    (!adoption->gated || has_score(adoption)))
 			return 0;
 	} while (!state->failed && !deadline_passed(deadline));
-	return error_set(err, OCF_ERR_GENERIC, EIO,
-			 "Pacemaker has not found %s as it is; see ferry status",
-			 adoption->guest->id);
+	return error_fail(err, EIO, "Pacemaker has not found %s as it is; see ferry status",
+			  adoption->guest->id);
 }
 
 static int end_maintenance(void *data, struct ferry_error *err)

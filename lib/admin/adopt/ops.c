@@ -346,9 +346,8 @@ static int count_writes(const void *arg, uint64_t *ret_count, struct ferry_error
 
 		r = blockdev_written(DRBD_BLOCK_MAJOR, (unsigned int)conf->minors[i], &sectors);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r,
-					 "/dev/drbd%d: cannot read its statistics",
-					 conf->minors[i]);
+			return error_fail(err, -r, "/dev/drbd%d: cannot read its statistics",
+					  conf->minors[i]);
 		*ret_count += sectors;
 	}
 	return 0;
@@ -388,9 +387,9 @@ static int check_not_restarted(const char *name, pid_t instance, struct ferry_er
 		return virt_find_error(instance, err);
 	if (virt_find_instance(name, NULL) == instance)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s has started or stopped while its disk was enlarged; run this again",
-			 name);
+	return error_fail(err, ESTALE,
+			  "%s has started or stopped while its disk was enlarged; run this again",
+			  name);
 }
 
 static int run_reserve(struct json_object *args, struct json_object *reply,

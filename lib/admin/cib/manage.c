@@ -7,7 +7,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
 
@@ -24,8 +23,8 @@ int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_do
 	int r = pacemaker_query(NULL, "/cib/configuration", deadline, ret_doc, &cause);
 
 	if (r < 0 || !*ret_doc)
-		return error_set(err, OCF_ERR_GENERIC, r < 0 ? -r : ENODATA,
-				 "%s; is Pacemaker running on this node?", cause.text);
+		return error_fail(err, r < 0 ? -r : ENODATA,
+				  "%s; is Pacemaker running on this node?", cause.text);
 	return 0;
 }
 
@@ -60,8 +59,8 @@ static int await_idle(const char *attribute, struct ferry_deadline deadline,
 		bool idle = false;
 
 		if (deadline_passed(deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "the cluster has not finished its actions; see crm_mon");
+			return error_fail(err, ETIMEDOUT,
+					  "the cluster has not finished its actions; see crm_mon");
 		deadline_sleep(deadline, POLL_MS);
 		if (!attribute || has_attribute(attribute, deadline))
 			cluster_is_idle(deadline, &idle, NULL);

@@ -198,7 +198,7 @@ static int check_removable(const xmlNode *cib, const char *id, struct ferry_erro
 	const xmlNode *user = find_reference(cib, resource);
 
 	if (strchr(id, '\''))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid resource ID in the CIB");
+		return error_fail(err, EINVAL, "invalid resource ID in the CIB");
 	if (!user && primitive_of(resource))
 		user = find_reference(cib, primitive_of(resource));
 	if (!user && !xml_is(resource->parent, "resources"))
@@ -251,7 +251,7 @@ static int add_constraint(const xmlNode *cib, const xmlNode *node, struct remova
 					 dependent, needed, cib_id(node));
 	}
 	if (strchr(cib_id(node), '\''))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid constraint ID in the CIB");
+		return error_fail(err, EINVAL, "invalid constraint ID in the CIB");
 	add_once(removal->constraints, node);
 	return 0;
 }

@@ -10,7 +10,6 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
 
@@ -44,10 +43,11 @@ static int get_state(const char *id, struct ferry_deadline deadline, struct ferr
 	if (r < 0)
 		return r;
 	if (xml_xpath_node(xmlDocGetRootElement(doc), UNSTOPPABLE))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s is active, and is unmanaged or blocked; end maintenance mode, "
-				 "or clean up its failure",
-				 id);
+		return error_fail(err, EBUSY,
+				  "%s is active, and is unmanaged or blocked; end maintenance "
+				  "mode, "
+				  "or clean up its failure",
+				  id);
 	if (xml_xpath_node(xmlDocGetRootElement(doc), ACTIVE))
 		return STATE_ACTIVE;
 	return idle ? STATE_STOPPED : STATE_UNKNOWN;
@@ -70,10 +70,10 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 			log_info("%s: waiting for the cluster to finish its actions", id);
 		deadline_sleep(deadline, POLL_MS);
 		if (deadline_passed(deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "%s: the cluster has not finished its actions in time; "
-					 "see crm_mon",
-					 id);
+			return error_fail(err, ETIMEDOUT,
+					  "%s: the cluster has not finished its actions in time; "
+					  "see crm_mon",
+					  id);
 	}
 }
 
@@ -85,16 +85,16 @@ int removal_check(const struct removal *removal, struct ferry_deadline deadline,
 		const char *id = removal->constraints->pdata[i];
 
 		if (g_str_has_prefix(id, FENCE_BAN_PREFIX))
-			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "%s has an outdated replica, which %s keeps from being "
-					 "promoted; let DRBD resynchronize it, or see "
-					 "\"Remove a guest\" in doc/howto/guests.md",
-					 removal->vm, id);
+			return error_fail(err, EBUSY,
+					  "%s has an outdated replica, which %s keeps from being "
+					  "promoted; let DRBD resynchronize it, or see "
+					  "\"Remove a guest\" in doc/howto/guests.md",
+					  removal->vm, id);
 		if (g_str_has_prefix(id, OVERLAY_BAN_PREFIX))
-			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "%s has a constraint for an overlay that is not merged; "
-					 "first see \"External snapshots\" in doc/howto/backup.md",
-					 removal->vm);
+			return error_fail(err, EBUSY,
+					  "%s has a constraint for an overlay that is not merged; "
+					  "first see \"External snapshots\" in doc/howto/backup.md",
+					  removal->vm);
 	}
 	/* Go backwards, so that *RET_ACTIVE ends up with the state of the guest itself. */
 	for (unsigned int i = removal->resources->len; i-- > 0;) {

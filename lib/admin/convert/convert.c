@@ -5,7 +5,6 @@
 
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/convert/image.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/migration_file.h"
 
@@ -118,10 +117,10 @@ int convert_check_no_migration(const char *domain, struct ferry_error *err)
 {
 	if (!statefile_exists(&vm_cross_record, domain))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s has an unfinished migration from or to another cluster; finish that "
-			 "with: ferry recover %s",
-			 domain, domain);
+	return error_fail(err, EBUSY,
+			  "%s has an unfinished migration from or to another cluster; finish that "
+			  "with: ferry recover %s",
+			  domain, domain);
 }
 
 char *convert_describe_remainder(const struct conversion *conv, const struct convert_disk *disk)

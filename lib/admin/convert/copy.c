@@ -10,7 +10,6 @@
 #include "lib/admin/convert/image.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/guest/guest.h"
@@ -158,11 +157,11 @@ static int poll_copies(const struct conversion *conv, const struct local_domain 
 		if (is_mirrored(guest, disk))
 			r = virt_block_progress(guest->dom, disk->target, &done, &total, err);
 		if (r <= 0)
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "the copy of disk %s to %s has ended: the guest has "
-					 "stopped, or the destination is full, faulty or of "
-					 "another size",
-					 disk->target, disk->dest);
+			return error_fail(err, EIO,
+					  "the copy of disk %s to %s has ended: the guest has "
+					  "stopped, or the destination is full, faulty or of "
+					  "another size",
+					  disk->target, disk->dest);
 		*ret_done += done;
 		*ret_total += total;
 		ready = ready && live_disk(guest, disk)->mirror_ready;
@@ -195,7 +194,7 @@ static int await_ready(const struct conversion *conv, struct local_domain *guest
 			opts->progress(opts->arg, "Copying", done, total);
 		deadline_sleep(opts->deadline, POLL_MS);
 	}
-	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the copy has not finished in time");
+	return error_fail(err, ETIMEDOUT, "the copy has not finished in time");
 }
 
 int flush_path(const char *path, bool with_directory, struct ferry_error *err)
@@ -394,11 +393,11 @@ int copy_recover(struct conversion *conv, struct local_domain *guest,
 	if (r < 0)
 		return r;
 	if (conv->tracked && !guest->dom)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT,
-				 "%s has been undefined, so nothing shows which disks have its "
-				 "latest data; define it again with those (its journal "
-				 "in " STATEFILE_LIB "/convert has the original XML)",
-				 conv->domain);
+		return error_fail(err, ENOENT,
+				  "%s has been undefined, so nothing shows which disks have its "
+				  "latest data; define it again with those (its journal "
+				  "in " STATEFILE_LIB "/convert has the original XML)",
+				  conv->domain);
 	if (conv->step >= CONVERT_SWITCH && !conversion_in_place(conv) &&
 	    has_left_a_source(conv, guest)) {
 		r = save_stopped_firmware(conv, guest, opts, err);
@@ -551,10 +550,10 @@ static int check_on_sources(const struct conversion *conv, const struct local_do
 		const struct domxml_disk *live = live_disk(guest, disk);
 
 		if (!disk->switched && (!live || strcmp(live->source, disk->source) != 0))
-			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "%s, disk %s: it is no longer %s, so the guest may need "
-					 "the copy %s; undo that change, and run this again",
-					 conv->domain, disk->target, disk->source, disk->dest);
+			return error_fail(err, ESTALE,
+					  "%s, disk %s: it is no longer %s, so the guest may need "
+					  "the copy %s; undo that change, and run this again",
+					  conv->domain, disk->target, disk->source, disk->dest);
 	}
 	return 0;
 }

@@ -12,7 +12,6 @@
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
 #define ACTION_TIMEOUT_MS 120000
@@ -66,17 +65,17 @@ int await_connection(const struct conversion *conv, struct ferry_deadline deadli
 		      deadline_min(deadline, CONNECT_TIMEOUT_MS), ret_state, NULL) == 0)
 		return 0;
 	if (drbd_standalone(ret_state))
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD is StandAlone; see the kernel's log for the cause, then "
-				 "run: drbdadm adjust %s",
-				 conv->resource);
+		return error_fail(err, ENOTCONN,
+				  "DRBD is StandAlone; see the kernel's log for the cause, then "
+				  "run: drbdadm adjust %s",
+				  conv->resource);
 	for (unsigned int i = 0; i < ret_state->npeers; i++)
 		if (!peer_is_connected(ret_state, &ret_state->peers[i]))
 			lost = peer_index(&ret_state->peers[i]);
-	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-			 "DRBD does not connect to %s; is port %u open between %s and %s?",
-			 conv->peers[lost], conv->replica.port, conv->replica.hosts[0].address,
-			 conv->replica.hosts[lost + 1].address);
+	return error_fail(err, ETIMEDOUT,
+			  "DRBD does not connect to %s; is port %u open between %s and %s?",
+			  conv->peers[lost], conv->replica.port, conv->replica.hosts[0].address,
+			  conv->replica.hosts[lost + 1].address);
 }
 
 /*
@@ -269,8 +268,8 @@ int sum_statistic(const char *resource, const char *name, struct ferry_deadline 
 	if (r < 0)
 		return r;
 	if (!strstr(out, key))
-		return error_set(err, OCF_ERR_GENERIC, ENODATA,
-				 "DRBD resource %s has no statistic '%s'", resource, name);
+		return error_fail(err, ENODATA, "DRBD resource %s has no statistic '%s'", resource,
+				  name);
 	for (const char *p = out; (p = strstr(p, key)); p += strlen(key))
 		*ret_sum += g_ascii_strtoull(p + strlen(key), NULL, 10);
 	return 0;
@@ -335,13 +334,13 @@ int await_replica(const struct conversion *conv, const struct convert_opts *opts
 		const char *failed = find_failed_disk(conv, &state);
 
 		if (failed)
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "the disk of %s has failed on %s; repair it, and run "
-					 "there: drbdadm attach %s",
-					 conv->resource, failed, conv->resource);
+			return error_fail(err, EIO,
+					  "the disk of %s has failed on %s; repair it, and run "
+					  "there: drbdadm attach %s",
+					  conv->resource, failed, conv->resource);
 		if (sync_has_ended(&state, NULL) || deadline_passed(opts->deadline))
-			return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-					 "DRBD has not finished synchronizing with %s", peers);
+			return error_fail(err, ENOTCONN,
+					  "DRBD has not finished synchronizing with %s", peers);
 		total = MAX(total, left);
 		opts->progress(opts->arg, "Synchronizing", total - left, total);
 		drbd_wait(conv->resource, sync_has_ended, NULL,

@@ -11,7 +11,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 /* Returns the second name of the image PATH, which the caller frees. */
 static char *get_tag(const char *path, const char *id)
@@ -39,8 +38,8 @@ int image_create(const char *path, const char *id, struct ferry_error *err)
 	unlink(tag);
 	r = create_file(path);
 	if (r == -EEXIST)
-		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "%s exists already; move it away, or delete it", path);
+		return error_fail(err, EEXIST, "%s exists already; move it away, or delete it",
+				  path);
 	return file_error(path, r, err);
 }
 

@@ -234,11 +234,11 @@ static int check_on_volumes(const struct conversion *conv, const char *xml, stru
 			return refuse(conv, disk, NOT_VERBATIM "; undo that change", err);
 		if (live && strcmp(live->source, disk->source) != 0 &&
 		    strcmp(live->source, disk->dest) != 0)
-			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "%s, disk %s: its latest data is in %s, not in its "
-					 "logical volume; merge or copy that back, and run this "
-					 "again",
-					 conv->domain, disk->target, live->source);
+			return error_fail(err, ESTALE,
+					  "%s, disk %s: its latest data is in %s, not in its "
+					  "logical volume; merge or copy that back, and run this "
+					  "again",
+					  conv->domain, disk->target, live->source);
 	}
 	if (conv->to_plain)
 		return 0;
@@ -256,10 +256,10 @@ static int check_up_to_date(const struct conversion *conv, struct ferry_error *e
 		return r;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		if (i >= state.nvolumes || state.volumes[i].disk != DRBD_UPTODATE)
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "volume %u of %s is not UpToDate on this node; repair "
-					 "that first",
-					 i, conv->resource);
+			return error_fail(err, EIO,
+					  "volume %u of %s is not UpToDate on this node; repair "
+					  "that first",
+					  i, conv->resource);
 	return 0;
 }
 
@@ -295,8 +295,7 @@ static int count_writes(const void *arg, uint64_t *ret_sectors, struct ferry_err
 			stat(old, &st);
 		r = blockdev_written(major(st.st_rdev), minor(st.st_rdev), &sectors);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read its statistics",
-					 names.old);
+			return error_fail(err, -r, "%s: cannot read its statistics", names.old);
 		*ret_sectors += sectors;
 	}
 	return 0;
@@ -364,10 +363,10 @@ static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_er
 	if (statefile_read(&grown_file, conv->domain, &recorded, NULL, NULL) == 0 &&
 	    strcmp(recorded, instance) == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s may have booted with a larger disk meanwhile; abort, and convert "
-			 "again",
-			 conv->domain);
+	return error_fail(err, ESTALE,
+			  "%s may have booted with a larger disk meanwhile; abort, and convert "
+			  "again",
+			  conv->domain);
 }
 
 /*
@@ -391,9 +390,9 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 		return r;
 	/* DRBD would hide the end of the guest's data, and the owner record overwrite it. */
 	if (r == 0 || volume.bytes < conv->disks[i].bytes || volume.bytes >= needed + volume.extent)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s has been changed meanwhile; abort, and convert again",
-				 names.old);
+		return error_fail(err, ESTALE,
+				  "%s has been changed meanwhile; abort, and convert again",
+				  names.old);
 	if (conv->step != CONVERT_FINISH && needed > conv->disks[i].bytes) {
 		r = guard_growth(conv, volume.bytes >= needed, err);
 		if (r < 0)
@@ -405,8 +404,8 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 			return r;
 	}
 	if (!is_own_link(names.link, &conv->disks[i]) && symlink(conv->disks[i].lv, names.link) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s; abort, and convert again",
-				 names.link, strerror(errno));
+		return error_fail(err, errno, "%s: %s; abort, and convert again", names.link,
+				  strerror(errno));
 	trace_event("volume-prepared", "%s", names.old);
 	return 0;
 }
@@ -538,8 +537,8 @@ static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
 	}
 	if (conv->step == CONVERT_PREPARE &&
 	    (in_place_guest_is_gone(conv, guest) || virt_migrated_away(&guest->info)))
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s has left this node meanwhile; --abort this", conv->domain);
+		return error_fail(err, ESTALE, "%s has left this node meanwhile; --abort this",
+				  conv->domain);
 	conv->step = CONVERT_COPY;
 	conv->undefined = !local_domain_is_active(guest);
 	r = journal_write(conv, err);

@@ -7,7 +7,6 @@
 
 #include "lib/admin/replica/lvm.h"
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/migration_file.h"
 
@@ -49,7 +48,7 @@ static int parse_peers(const char *text, struct conversion *conv, struct ferry_e
 
 	for (conv->npeers = 0; names[conv->npeers]; conv->npeers++) {
 		if (!name_valid(names[conv->npeers]))
-			return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid peer");
+			return error_fail(err, EINVAL, "invalid peer");
 		g_strlcpy(conv->peers[conv->npeers], names[conv->npeers], NAME_SIZE);
 	}
 	return 0;
@@ -84,7 +83,7 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 	conv->xml = g_strdup(json_get_string(obj, "xml"));
 	conv->params = g_strdup(json_get_string(obj, "params"));
 	if (json_array_length(disks) > DRBD_MAX_VOLUMES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "too many disks");
+		return error_fail(err, EINVAL, "too many disks");
 	for (conv->ndisks = 0; conv->ndisks < json_array_length(disks); conv->ndisks++) {
 		struct json_object *member = json_object_array_get_idx(disks, conv->ndisks);
 		struct convert_disk *disk = &conv->disks[conv->ndisks];

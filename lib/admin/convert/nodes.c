@@ -6,7 +6,6 @@
 #include "lib/admin/definition/definition.h"
 #include "lib/admin/replica/ops.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 /* Run OP on each peer that may run the guest, which a tiebreaker never does. */
 static int call_peers(const struct conversion *conv, const struct node_op *op,

@@ -32,9 +32,8 @@ static int check_state(const struct conversion *conv, const struct local_domain 
 		       struct ferry_error *err)
 {
 	if (guest->info.state != VIRT_RUNNING && guest->info.state != VIRT_OFF)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s is %s; resume it, or shut it down", conv->domain,
-				 virt_state_name(guest->info.state));
+		return error_fail(err, EBUSY, "%s is %s; resume it, or shut it down", conv->domain,
+				  virt_state_name(guest->info.state));
 	if (guest->info.managed_save)
 		return refuse(conv, err, "has a managed save; start it first");
 	if (!guest->dom)
@@ -564,9 +563,9 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 	if (r < 0)
 		return r;
 	if (state.role != DRBD_PRIMARY)
-		return error_set(err, OCF_ERR_GENERIC, EROFS,
-				 "DRBD resource %s is not Primary here; run this where %s runs",
-				 conv->resource, conv->domain);
+		return error_fail(err, EROFS,
+				  "DRBD resource %s is not Primary here; run this where %s runs",
+				  conv->resource, conv->domain);
 	/* The other replica may have the good data, and StandAlone may be a split brain. */
 	if (drbd_repair_needed(&state) != DRBD_REPAIR_NONE)
 		return refuse(conv, err,

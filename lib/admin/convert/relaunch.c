@@ -8,7 +8,6 @@
 #include "lib/gate/firmware.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/virt/save.h"
@@ -270,20 +269,18 @@ static int restore(const struct relaunch *relaunch, struct local_domain *guest,
 	r = local_domain_load(guest, relaunch->domain, err);
 	if (r < 0 || local_domain_is_active(guest))
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, ESRCH,
-			 "%s has stopped right after its restore; its memory is still in %s",
-			 relaunch->domain, image);
+	return error_fail(err, ESRCH,
+			  "%s has stopped right after its restore; its memory is still in %s",
+			  relaunch->domain, image);
 }
 
 /* Fail if the guest runs outside libvirt, or has a job, such as the save of a killed run. */
 static int check_idle(const char *domain, const struct local_domain *guest, struct ferry_error *err)
 {
 	if (!local_domain_is_active(guest) && virt_find_instance(domain, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s runs outside libvirt; shut it down", domain);
+		return error_fail(err, EBUSY, "%s runs outside libvirt; shut it down", domain);
 	if (local_domain_is_active(guest) && virt_job_active(guest->dom, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is busy; wait for its job",
-				 domain);
+		return error_fail(err, EBUSY, "%s is busy; wait for its job", domain);
 	return 0;
 }
 

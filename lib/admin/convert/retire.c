@@ -28,7 +28,7 @@ static int find_owner_minor(const struct conversion *conv, struct ferry_deadline
 	if (r < 0)
 		return r;
 	if (state.nvolumes <= volume)
-		return error_set(err, OCF_ERR_GENERIC, ENODEV, "%s is down", conv->resource);
+		return error_fail(err, ENODEV, "%s is down", conv->resource);
 	return state.volumes[volume].minor;
 }
 
@@ -65,8 +65,8 @@ static int disown(void *arg, struct owner_record *owner, struct ferry_error *err
 	if (owner->seq == 0 || strcmp(owner->uuid, nobody) == 0)
 		return 0;
 	if (conv->bootable && owner->epoch != conv->epoch)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "it has run on DRBD since it was switched to images");
+		return error_fail(err, ESTALE,
+				  "it has run on DRBD since it was switched to images");
 	strcpy(owner->uuid, nobody);
 	return 1;
 }

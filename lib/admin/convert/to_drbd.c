@@ -8,7 +8,6 @@
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 /*
  * Fail if the guest has left this node before the switch. Between two runs, virsh migrate may have
@@ -20,10 +19,10 @@ static int check_not_moved(const struct conversion *conv, const struct local_dom
 	if (local_domain_is_active(guest) || conversion_switched(conv) > 0)
 		return 0;
 	if (virt_migrated_away(&guest->info) || in_place_guest_is_gone(conv, guest))
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s has been migrated away or undefined; --abort this, and "
-				 "convert it where it is now",
-				 conv->domain);
+		return error_fail(err, ESTALE,
+				  "%s has been migrated away or undefined; --abort this, and "
+				  "convert it where it is now",
+				  conv->domain);
 	return check_absent_on_peers(conv, NULL, opts->deadline, err);
 }
 

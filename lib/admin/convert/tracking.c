@@ -10,7 +10,6 @@
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
 const struct domxml_disk *live_disk(const struct local_domain *guest,
@@ -66,9 +65,9 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 	if (matches == conv->ndisks &&
 	    matches == (to_images ? on_gate + conversion_switched(conv) : copied))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "the disks of %s have changed since the conversion began; undo that",
-			 conv->domain);
+	return error_fail(err, ESTALE,
+			  "the disks of %s have changed since the conversion began; undo that",
+			  conv->domain);
 }
 
 int define_from_journal(const struct conversion *conv, const struct local_domain *guest,
@@ -107,8 +106,7 @@ int refresh_definition(struct conversion *conv, const struct local_domain *guest
 	int r;
 
 	if (guest->info.managed_save)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s has a managed save; start it",
-				 conv->domain);
+		return error_fail(err, EBUSY, "%s has a managed save; start it", conv->domain);
 	if (guest->dom) {
 		r = virt_check_no_snapshots(guest->dom, err);
 		if (r < 0)
@@ -120,8 +118,7 @@ int refresh_definition(struct conversion *conv, const struct local_domain *guest
 	if (conv->to_plain || conversion_switched(conv) > 0 || !conv->was_persistent)
 		return 0;
 	if (!guest->info.persistent)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has been undefined meanwhile",
-				 conv->domain);
+		return error_fail(err, ENOENT, "%s has been undefined meanwhile", conv->domain);
 	return keep_edits(conv, guest, err);
 }
 
@@ -173,8 +170,8 @@ int tracking_begin(const struct conversion *conv, struct local_domain *guest,
 
 int ask_to_resume(const char *domain, const struct local_domain *guest, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", domain,
-			 virt_state_name(guest->info.state));
+	return error_fail(err, EBUSY, "%s is %s; resume it", domain,
+			  virt_state_name(guest->info.state));
 }
 
 int ask_for_restore(const struct conversion *conv, const struct convert_opts *opts,
@@ -186,10 +183,10 @@ int ask_for_restore(const struct conversion *conv, const struct convert_opts *op
 
 	if (r < 0)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s has a managed save; first run: %svirsh start '%s'; or, if it has run "
-			 "since, virsh managedsave-remove",
-			 conv->domain, conv->instance[0] ? past_hook : "", conv->domain);
+	return error_fail(err, EBUSY,
+			  "%s has a managed save; first run: %svirsh start '%s'; or, if it has run "
+			  "since, virsh managedsave-remove",
+			  conv->domain, conv->instance[0] ? past_hook : "", conv->domain);
 }
 
 int tracking_read(struct conversion *conv, const struct local_domain *guest,
@@ -234,10 +231,10 @@ int check_no_newer_disk(const struct conversion *conv, const struct local_domain
 		if (r < 0)
 			return r;
 	}
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "the disks of %s have changed, and its latest data is in %s; merge or "
-			 "copy that back, and run this again",
-			 conv->domain, newer);
+	return error_fail(err, ESTALE,
+			  "the disks of %s have changed, and its latest data is in %s; merge or "
+			  "copy that back, and run this again",
+			  conv->domain, newer);
 }
 
 int tracking_record_definition(struct conversion *conv, const struct local_domain *guest,

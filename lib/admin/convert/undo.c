@@ -133,9 +133,9 @@ int undo_by_discarding(struct convert_job *job, struct ferry_error *err)
 	     i++)
 		if (is_switched_image(conv, job->guest.def->disks[i].source) ||
 		    !domxml_find_gate(job->guest.def, gate))
-			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "%s is running on its images; shut it down first",
-					 conv->domain);
+			return error_fail(err, EBUSY,
+					  "%s is running on its images; shut it down first",
+					  conv->domain);
 	r = local_domain_undefine_keeping(&job->guest, conv->config, err);
 	if (r < 0)
 		return r;

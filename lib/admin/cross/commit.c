@@ -82,13 +82,15 @@ static int decide(struct cross_end *end, enum cross_state peer, struct ferry_err
 		}
 		if (before == CROSS_SENDING && memory == MEMORY_MOVED && peer == CROSS_ARRIVED &&
 		    !cross_is_proved_sent(end))
-			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-					 "%s stays paused on %s: libvirt's log at the source does "
-					 "not show whether it has run since. If it has not, run on "
-					 "%s: ferry recover %s --force. Otherwise use --discard at "
-					 "the source",
-					 end->record.conv.domain, end->record.host,
-					 end->record.host, end->record.conv.domain);
+			return error_fail(err, EINPROGRESS,
+					  "%s stays paused on %s: libvirt's log at the source does "
+					  "not show whether it has run since. If it has not, run "
+					  "on "
+					  "%s: ferry recover %s --force. Otherwise use --discard "
+					  "at "
+					  "the source",
+					  end->record.conv.domain, end->record.host,
+					  end->record.host, end->record.conv.domain);
 		/*
 		 * The session has ended, so a destination that is still receiving gets no more
 		 * data, whatever the source's record says.
@@ -171,10 +173,10 @@ static enum cross_state exchange(struct cross_end *end, struct ferry_error *err)
 		return CROSS_UNKNOWN;
 	end->met_stranger = !is_other_end(&end->record, reply);
 	if (end->met_stranger) {
-		error_set(err, OCF_ERR_GENERIC, ENOENT,
-			  "the host that answers as %s has no record of this migration; it may be "
-			  "another host of that name, or have lost its data",
-			  end->record.host);
+		error_fail(err, ENOENT,
+			   "the host that answers as %s has no record of this migration; it may be "
+			   "another host of that name, or have lost its data",
+			   end->record.host);
 		return CROSS_UNKNOWN;
 	}
 	if (cross_take_nvram(end, reply, err) < 0)
@@ -199,10 +201,10 @@ static int answer_from_override(const char *id, const char *domain, enum cross_s
 		state = cross_state_parse(word);
 	json_add_bool(reply, "knows_id", state != CROSS_NONE);
 	if (state != CROSS_NONE && is_decided(peer) && peer != state)
-		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
-				 "an administrator has declared the migration %s here; %s may be "
-				 "running at both ends, or at neither: see virsh list",
-				 word, domain);
+		return error_fail(err, ENOTUNIQ,
+				  "an administrator has declared the migration %s here; %s may be "
+				  "running at both ends, or at neither: see virsh list",
+				  word, domain);
 	if (state != CROSS_NONE && (is_decided(peer) || peer == CROSS_NONE)) {
 		state = CROSS_NONE;
 		statefile_remove(&override_file, id, NULL);
@@ -256,36 +258,36 @@ static int report_unsettled(const struct cross_end *end, const char *cause, stru
 	if (cause[0])
 		log_warning("%s", cause);
 	if (end->met_stranger && record->is_source && record->state != CROSS_NONE)
-		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-				 "the state of %s at its destination is unknown; make the name %s "
-				 "lead to that host, and run: ferry recover %s. If it is lost for "
-				 "good, see recover in ferry(8)",
-				 domain, host, domain);
+		return error_fail(err, EINPROGRESS,
+				  "the state of %s at its destination is unknown; make the name %s "
+				  "lead to that host, and run: ferry recover %s. If it is lost for "
+				  "good, see recover in ferry(8)",
+				  domain, host, domain);
 	switch (record->state) {
 	case CROSS_SENDING:
-		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-				 "%s has left this host, and may be paused on %s; once that "
-				 "answers, run: ferry recover %s. If it is lost, add --discard to "
-				 "take the guest back",
-				 domain, host, domain);
+		return error_fail(err, EINPROGRESS,
+				  "%s has left this host, and may be paused on %s; once that "
+				  "answers, run: ferry recover %s. If it is lost, add --discard to "
+				  "take the guest back",
+				  domain, host, domain);
 	case CROSS_ARRIVED:
-		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-				 "%s stays paused, because only %s knows whether it may run here; "
-				 "run there: ferry recover %s. If that host is lost for good, or "
-				 "has neither a record nor the guest, add --force here to resume "
-				 "it",
-				 domain, host, domain);
+		return error_fail(err, EINPROGRESS,
+				  "%s stays paused, because only %s knows whether it may run here; "
+				  "run there: ferry recover %s. If that host is lost for good, or "
+				  "has neither a record nor the guest, add --force here to resume "
+				  "it",
+				  domain, host, domain);
 	case CROSS_COMMITTED:
-		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-				 "%s belongs to %s, which has not confirmed that it runs it; run "
-				 "there or here: ferry recover %s",
-				 domain, host, domain);
+		return error_fail(err, EINPROGRESS,
+				  "%s belongs to %s, which has not confirmed that it runs it; run "
+				  "there or here: ferry recover %s",
+				  domain, host, domain);
 	case CROSS_ABORTED:
-		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-				 "%s stays here, but %s has not confirmed that it has cleaned up; "
-				 "once it answers, run: ferry recover %s. If it is lost, add "
-				 "--discard",
-				 domain, host, domain);
+		return error_fail(err, EINPROGRESS,
+				  "%s stays here, but %s has not confirmed that it has cleaned up; "
+				  "once it answers, run: ferry recover %s. If it is lost, add "
+				  "--discard",
+				  domain, host, domain);
 	default:
 		log_warning("%s may not have finished; run there: ferry recover %s", host, domain);
 		return 0;

@@ -12,7 +12,6 @@
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/definition/definition.h"
 #include "lib/admin/remote/session.h"
-#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
@@ -101,15 +100,15 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (is_active(end) && end->guest.info.state == VIRT_RUNNING)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s has been resumed here by hand, but belongs to %s; save its "
-				 "new data, destroy it, and run on %s: ferry recover %s --discard",
-				 domain, end->record.host, g_get_host_name(), domain);
+		return error_fail(err, EBUSY,
+				  "%s has been resumed here by hand, but belongs to %s; save its "
+				  "new data, destroy it, and run on %s: ferry recover %s --discard",
+				  domain, end->record.host, g_get_host_name(), domain);
 	if (!end->may_discard && may_have_new_data(end))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s belongs to %s, but may have run here; save "
-				 "any new data, and run on %s: ferry recover %s --discard",
-				 domain, end->record.host, g_get_host_name(), domain);
+		return error_fail(err, EBUSY,
+				  "%s belongs to %s, but may have run here; save "
+				  "any new data, and run on %s: ferry recover %s --discard",
+				  domain, end->record.host, g_get_host_name(), domain);
 	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0) {
 		r = vm_managed_save_rename(end->guest.dom, &end->guest.info, err);
 		if (r < 0)
@@ -157,11 +156,11 @@ static int check_disks(const struct cross_end *end, struct ferry_error *err)
 		const struct domxml_disk *live = disk_xml_find_disk(end->guest.def, disk->target);
 
 		if (live && disk_xml_is_copied(disk) && strcmp(live->source, disk->source) != 0)
-			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "%s, disk %s: its latest data is in %s; merge or copy "
-					 "that back to %s, and run: %sferry recover %s",
-					 conv->domain, disk->target, live->source, disk->source,
-					 undefine ? undefine : "", conv->domain);
+			return error_fail(err, ESTALE,
+					  "%s, disk %s: its latest data is in %s; merge or copy "
+					  "that back to %s, and run: %sferry recover %s",
+					  conv->domain, disk->target, live->source, disk->source,
+					  undefine ? undefine : "", conv->domain);
 	}
 	return 0;
 }
@@ -561,9 +560,9 @@ static int open_end(struct cross_end *end, struct json_object *request, struct f
 	if (r < 0)
 		return r;
 	if (record->state != CROSS_NONE)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s has an unfinished migration; run there: ferry recover %s",
-				 domain, domain);
+		return error_fail(err, EBUSY,
+				  "%s has an unfinished migration; run there: ferry recover %s",
+				  domain, domain);
 	if (json_read_string(request, "host_id", nonce_valid, record->host_id, NONCE_SIZE, err) <
 		    0 ||
 	    json_read_string(request, "uuid", uuid_valid, record->uuid, UUID_SIZE, err) < 0)

@@ -12,7 +12,6 @@
 #include "lib/owner/disk.h"
 #include "lib/util/json_fields.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/migration_file.h"
 
@@ -53,7 +52,7 @@ static int parse(struct json_object *obj, struct cross_record *record, struct fe
 {
 	record->state = cross_state_parse(json_get_string(obj, "state"));
 	if (record->state < CROSS_SENDING)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid state");
+		return error_fail(err, EINVAL, "invalid state");
 	if (json_read_fields(obj, record_fields, record, err) < 0)
 		return -EINVAL;
 	return conversion_from_json(json_object_object_get(obj, "guest"), &record->conv, err);
@@ -98,10 +97,10 @@ int cross_end_open(struct cross_end *end, const char *domain, int64_t wait_ms,
 
 	if (r == -EBUSY && statefile_exists(&vm_cross_record, domain)) {
 		error_clear(err);
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: a cross-cluster migration is at work; wait, or see ferry "
-				 "cancel",
-				 domain);
+		return error_fail(err, EBUSY,
+				  "%s: a cross-cluster migration is at work; wait, or see ferry "
+				  "cancel",
+				  domain);
 	}
 	if (r < 0)
 		return r;
@@ -159,8 +158,7 @@ int cross_host_id(struct ferry_deadline deadline, char ret_id[NONCE_SIZE], struc
 	int r;
 
 	if (lock == -EWOULDBLOCK)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "this host's ID is locked; try again");
+		return error_fail(err, EBUSY, "this host's ID is locked; try again");
 	if (lock < 0)
 		return lock;
 	r = statefile_read(&host_id_file, HOST_ID, &text, NULL, err);
@@ -245,24 +243,23 @@ int cross_cancel(const char *domain, struct ferry_deadline deadline, struct ferr
 	if (r < 0)
 		return r;
 	if (record->state == CROSS_NONE || !job_is_running(domain))
-		return error_set(err, OCF_ERR_GENERIC, ESRCH,
-				 "the migration of %s has been interrupted; run: ferry recover %s",
-				 domain, domain);
+		return error_fail(err, ESRCH,
+				  "the migration of %s has been interrupted; run: ferry recover %s",
+				  domain, domain);
 	if (!record->is_source)
-		return error_set(err, OCF_ERR_GENERIC, EALREADY, "%s is coming in; cancel it on %s",
-				 domain, record->host);
+		return error_fail(err, EALREADY, "%s is coming in; cancel it on %s", domain,
+				  record->host);
 	r = statefile_write(&cancel_file, record->id, "", err);
 	if (r < 0)
 		return r;
 	r = job_lock_node(&end.lock, domain, deadline, NULL);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "the migration of %s has not ended yet", domain);
+		return error_fail(err, ETIMEDOUT, "the migration of %s has not ended yet", domain);
 	if (!cross_is_cancelled(record))
 		return 0;
 	cross_acknowledge_cancel(record);
-	return error_set(err, OCF_ERR_GENERIC, EALREADY,
-			 "too late: see the output of ferry migrate for where %s is", domain);
+	return error_fail(err, EALREADY,
+			  "too late: see the output of ferry migrate for where %s is", domain);
 }
 
 static void ignore_progress(void *arg, const char *phase, uint64_t done, uint64_t total)

@@ -116,12 +116,12 @@ static int check_resource(const struct view *view, const struct managed_guest *g
 				 guest->id,
 				 guest->kind == GUEST_VIRTUALDOMAIN ? "; see ferry adopt" : "");
 	if (state->state != STATE_RUNNING || state->pending || state->failed || state->unmanaged)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s must be running, managed and not failed; see ferry status",
-				 guest->id);
+		return error_fail(err, EBUSY,
+				  "%s must be running, managed and not failed; see ferry status",
+				  guest->id);
 	if (strcmp(state->node, view->self) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EREMOTE, "%s is on %s; run this there",
-				 guest->id, state->node);
+		return error_fail(err, EREMOTE, "%s is on %s; run this there", guest->id,
+				  state->node);
 	return resources_plan_remove(view->configuration, guest->id, ret_removal, err);
 }
 
@@ -172,9 +172,9 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (sender->end.record.state != CROSS_NONE)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s has an unfinished migration; run: ferry recover %s",
-				 conv->domain, conv->domain);
+		return error_fail(err, EBUSY,
+				  "%s has an unfinished migration; run: ferry recover %s",
+				  conv->domain, conv->domain);
 	sender->params = format_params(view.guest ? view.guest->primitive : NULL, request->params);
 	if (!view.guest)
 		return 0;
@@ -217,8 +217,8 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 	int r;
 
 	if (journal_read(domain, &unfinished, NULL) != -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s has an unfinished conversion; see ferry convert", domain);
+		return error_fail(err, EBUSY, "%s has an unfinished conversion; see ferry convert",
+				  domain);
 	r = local_domain_load(&end->guest, domain, err);
 	if (r < 0)
 		return r;
@@ -227,9 +227,9 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 				 "this host has no guest '%s'; see virsh list, or ferry status",
 				 domain);
 	if (end->guest.info.state != VIRT_RUNNING || virt_job_active(end->guest.dom, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s is %s; it must be running, without a job such as a backup",
-				 domain, virt_state_name(end->guest.info.state));
+		return error_fail(err, EBUSY,
+				  "%s is %s; it must be running, without a job such as a backup",
+				  domain, virt_state_name(end->guest.info.state));
 	if (!record->conv.instance[0] && is_ferrys(end->guest.def))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "Pacemaker has started %s, but its resource is not found; give "
@@ -246,7 +246,7 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!end->guest.dom)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s has stopped", domain);
+		return error_fail(err, ESRCH, "%s has stopped", domain);
 	record->is_source = true;
 	strcpy(record->uuid, end->guest.info.uuid);
 	g_strlcpy(record->host, sender->request->host, sizeof record->host);
@@ -359,9 +359,9 @@ static int check_cancelled(const struct sender *sender, struct ferry_error *err)
 {
 	if (sender->request->cancelled(sender->request->arg) ||
 	    cross_is_cancelled(&sender->end.record))
-		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "cancelled");
+		return error_fail(err, ECANCELED, "cancelled");
 	if (deadline_passed(sender->end.opts->deadline))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out; raise --timeout");
+		return error_fail(err, ETIMEDOUT, "timed out; raise --timeout");
 	return 0;
 }
 
@@ -596,7 +596,7 @@ static int watch(void *arg, const struct virt_progress *progress, struct ferry_e
 	struct sender *sender = arg;
 
 	if (read_state(sender, deadline_in(0)) < 0)
-		return error_set(cause, OCF_ERR_GENERIC, ECONNRESET, "%s", sender->lost.text);
+		return error_fail(cause, ECONNRESET, "%s", sender->lost.text);
 	if (now_ms() - sender->shown_ms >= PROGRESS_MS)
 		follow_rotation(&sender->end);
 	show_progress(sender, progress);
@@ -673,7 +673,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	/* The destination's reason is better than libvirt's "broken pipe". */
 	if (r < 0 && r != -ECANCELED && read_state(sender, deadline_in(POLL_MS)) < 0) {
 		error_clear(err);
-		error_set(err, OCF_ERR_GENERIC, ECONNRESET, "%s", sender->lost.text);
+		error_fail(err, ECONNRESET, "%s", sender->lost.text);
 	}
 	return r;
 }
@@ -735,9 +735,8 @@ static int conclude(struct sender *sender, const struct ferry_error *failure,
 	cross_acknowledge_cancel(record);
 	if (r < 0)
 		log_warning("%s", cause.text);
-	return error_set(err, OCF_ERR_GENERIC, failure->code ? failure->err : EIO,
-			 "%s stays on this host: %s", record->conv.domain,
-			 failure->code ? failure->text : sender->lost.text);
+	return error_fail(err, failure->code ? failure->err : EIO, "%s stays on this host: %s",
+			  record->conv.domain, failure->code ? failure->text : sender->lost.text);
 }
 
 int cross_send(const struct cross_request *request, const struct cross_opts *opts,

@@ -9,7 +9,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/config_file.h"
 
 #define JOB_TIMEOUT_MS 120000
@@ -180,11 +179,11 @@ int cross_renew_hold(struct cross_end *end, struct ferry_error *err)
 		r = cross_check_hold(end, err);
 	if (r <= 0)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-			 "%s stays paused on %s while the source's cluster may start it; run on "
-			 "%s: crm_resource -r %s --meta -d maintenance; ferry recover %s",
-			 conv->domain, end->record.host, g_get_host_name(), conv->instance,
-			 conv->domain);
+	return error_fail(err, EINPROGRESS,
+			  "%s stays paused on %s while the source's cluster may start it; run on "
+			  "%s: crm_resource -r %s --meta -d maintenance; ferry recover %s",
+			  conv->domain, end->record.host, g_get_host_name(), conv->instance,
+			  conv->domain);
 }
 
 /*
@@ -199,9 +198,9 @@ static int await_job(struct cross_end *end, struct ferry_error *err)
 
 	while (virt_status_active(domain, &status) && status.job == VIRT_JOB_MIGRATION_OUT) {
 		if (deadline_passed(deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "libvirt is still migrating %s; see virsh domjobinfo",
-					 domain);
+			return error_fail(err, ETIMEDOUT,
+					  "libvirt is still migrating %s; see virsh domjobinfo",
+					  domain);
 		deadline_sleep(deadline, POLL_MS);
 	}
 	return local_domain_load(&end->guest, domain, err);
@@ -242,9 +241,9 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	*ret_memory = MEMORY_MOVED;
 	while (virt_find_instance(record->conv.domain, record->uuid) != 0) {
 		if (deadline_passed(deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "%s has migrated, but its QEMU has not exited here",
-					 record->conv.domain);
+			return error_fail(err, ETIMEDOUT,
+					  "%s has migrated, but its QEMU has not exited here",
+					  record->conv.domain);
 		deadline_sleep(deadline, POLL_MS);
 	}
 	return 0;
@@ -262,11 +261,10 @@ static int was_started(struct json_object *args, struct json_object *reply,
 		return -EINVAL;
 	started = virt_find_instance(NULL, json_get_string(args, "uuid")) > 0;
 	if (!started && virt_find_instance(domain, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ENODATA,
-				 "a domain of that name may be running");
+		return error_fail(err, ENODATA, "a domain of that name may be running");
 	/* A changed log is no proof of a start: a refused start or a rotation changes it too. */
 	if (!started && qemu_log_changed(domain, since_ms))
-		return error_set(err, OCF_ERR_GENERIC, ENODATA, "libvirt's log of it has changed");
+		return error_fail(err, ENODATA, "libvirt's log of it has changed");
 	json_add_bool(reply, "started", started);
 	return 0;
 }
@@ -297,13 +295,13 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 		if (r == -ENOPKG) /* A node without Ferry may serve only for quorum. */
 			continue;
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-					 "%s stays paused on %s until %s confirms that it has not "
-					 "run it (%s); then repeat this. If it certainly has not, "
-					 "run on %s: ferry recover %s --force. To boot it at the "
-					 "source, use --discard there",
-					 domain, record->host, *node, cause.text, record->host,
-					 domain);
+			return error_fail(err, EINPROGRESS,
+					  "%s stays paused on %s until %s confirms that it has not "
+					  "run it (%s); then repeat this. If it certainly has not, "
+					  "run on %s: ferry recover %s --force. To boot it at the "
+					  "source, use --discard there",
+					  domain, record->host, *node, cause.text, record->host,
+					  domain);
 		if (json_get_bool(reply, "started")) {
 			log_warning("%s was started on %s, so its migrated memory is stale", domain,
 				    *node);
@@ -327,10 +325,10 @@ int cross_make_running(struct cross_end *end, enum virt_state paused, struct fer
 		return 0;
 	/* After a boot, a later virsh start would restore the old memory onto changed disks. */
 	if (end->guest.info.managed_save)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s has a managed save; on %s, run: virsh start '%s'; resume "
-				 "it if it is paused, and run: ferry recover %s",
-				 conv->domain, g_get_host_name(), conv->domain, conv->domain);
+		return error_fail(err, EBUSY,
+				  "%s has a managed save; on %s, run: virsh start '%s'; resume "
+				  "it if it is paused, and run: ferry recover %s",
+				  conv->domain, g_get_host_name(), conv->domain, conv->domain);
 	log_warning("%s has lost its memory, and is booted", conv->domain);
 	r = virt_create_paused(end->guest.conn, conv->xml, &created, err);
 	if (r < 0)

@@ -29,16 +29,16 @@ static int check_gate(const char *name, const char *xml, struct ferry_error *err
 	int r;
 
 	if (!virt_status_active(name, &status))
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
+		return error_fail(err, ESRCH, "%s is not running", name);
 	if (!status.gate[0])
 		return 0;
 	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0 || domxml_find_gate(def, gate))
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "libvirt's definition of %s is outdated, and has no gate; on its node, "
-			 "run: virsh undefine --keep-nvram --keep-tpm '%s'",
-			 name, name);
+	return error_fail(err, ESTALE,
+			  "libvirt's definition of %s is outdated, and has no gate; on its node, "
+			  "run: virsh undefine --keep-nvram --keep-tpm '%s'",
+			  name, name);
 }
 
 static bool has_image(const struct domxml *def, const struct domxml_disk *image)
@@ -77,10 +77,10 @@ static int check_not_replaced(const struct domxml *live, const char *xml, struct
 	used = find_extra(live, def);
 	if (!defined || !used)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s writes to %s, but libvirt's definition has %s instead; correct that "
-			 "on its node, with: virsh edit '%s'",
-			 live->name, used->source, defined->source, live->name);
+	return error_fail(err, ESTALE,
+			  "%s writes to %s, but libvirt's definition has %s instead; correct that "
+			  "on its node, with: virsh edit '%s'",
+			  live->name, used->source, defined->source, live->name);
 }
 
 /*
@@ -119,7 +119,7 @@ static int run_read(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	if (!guest.dom)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
+		return error_fail(err, ESRCH, "%s is not running", name);
 	r = read_current(&guest, &text, err);
 	if (r < 0)
 		return r;
@@ -174,8 +174,8 @@ static int run_write(struct json_object *args, struct json_object *reply,
 	if (g_strcmp0(old, xml) == 0)
 		return 0;
 	if (real && !may_replace(old, len, def->name))
-		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "%s is not a definition of %s; delete it first", path, def->name);
+		return error_fail(err, EEXIST, "%s is not a definition of %s; delete it first",
+				  path, def->name);
 	backup = g_strconcat(path, "~", NULL);
 	if (old) {
 		r = write_file(backup, old, err);
@@ -203,7 +203,8 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 		if (!inventory_may_run(guest, node->name))
 			continue;
 		if (!node->report) {
-			result = error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
+			result =
+				error_fail(err, EHOSTUNREACH,
 					   "%s does not answer, and keeps the old definition; when "
 					   "it is back, run: ferry save %s",
 					   node->name, guest->id);
@@ -234,7 +235,7 @@ int definition_save(const struct view *view, const struct managed_guest *guest, 
 				 "%s is not an ocf:ferry:vm with the parameter config", guest->id);
 	state_get(view, guest, &state);
 	if (!state.node[0])
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", guest->id);
+		return error_fail(err, ESRCH, "%s is not running", guest->id);
 	args = json_object_new_object();
 	json_add_string(args, "name", state.name);
 	r = view_call(view, state.node, &definition_op_read, args, deadline, &reply, err);

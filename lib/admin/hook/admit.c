@@ -323,7 +323,7 @@ static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_vol
 	if (r < 0)
 		return r;
 	if (state == OWNER_NEWER)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "upgrade Ferry on this node");
+		return error_fail(err, EBADMSG, "upgrade Ferry on this node");
 	/*
 	 * Write only if memory is left to revoke. After the first start, the guest may have its own
 	 * data in the place of the record.

@@ -17,8 +17,8 @@ static int count_begun(const struct job *job, struct ferry_error *err)
 	for (int i = 0; job->steps[i].name; i++)
 		if (g_str_equal(job->steps[i].name, job->reached))
 			return i + 1;
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: unknown step '%s' in the journal",
-			 job->domain, job->reached);
+	return error_fail(err, EINVAL, "%s: unknown step '%s' in the journal", job->domain,
+			  job->reached);
 }
 
 static int verify(const struct job *job, const struct job_step *step, struct ferry_error *err)

@@ -11,7 +11,6 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/util/xml.h"
 #include "lib/vm/resource/migration_file.h"
@@ -126,10 +125,10 @@ static int find_entry(const xmlNode *configuration, const char *domain, struct j
 	if (!template)
 		return 0;
 	if (!parse_entry(template, ret_entry))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: invalid lock in the CIB; if no ferry command is unfinished, "
-				 "run: " DELETE_COMMAND,
-				 domain, id);
+		return error_fail(err, EINVAL,
+				  "%s: invalid lock in the CIB; if no ferry command is unfinished, "
+				  "run: " DELETE_COMMAND,
+				  domain, id);
 	return 1;
 }
 
@@ -272,7 +271,7 @@ static int require_stale(const struct job_entry *entry, enum job_state state,
 
 	if (state == JOB_STALE)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s", json_get_string(job, "message"));
+	return error_fail(err, EBUSY, "%s", json_get_string(job, "message"));
 }
 
 int job_check_unlocked(const xmlNode *configuration, const char *domain,
@@ -299,9 +298,9 @@ int job_lock_node(struct job_lock *lock, const char *domain, struct ferry_deadli
 	const int fd = statefile_lock(&lock_file, domain, LOCK_EX, until, err);
 
 	if (fd == -EWOULDBLOCK)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: another ferry command is running; wait for it, or end it",
-				 domain);
+		return error_fail(err, EBUSY,
+				  "%s: another ferry command is running; wait for it, or end it",
+				  domain);
 	if (fd < 0)
 		return fd;
 	lock->fd = fd;

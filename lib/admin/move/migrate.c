@@ -8,7 +8,6 @@
 #include "lib/admin/move/scheduler.h"
 #include "lib/admin/status/report.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/migration_file.h"
 
 /* Cancellation */
@@ -21,20 +20,20 @@ static int check_cancellable(const struct move *move, struct ferry_error *err)
 
 	if (!source || (move_is_busy(move) &&
 			(move->guest->kind != GUEST_VM || !inventory_migrates(move->guest))))
-		return error_set(err, OCF_ERR_GENERIC, EALREADY,
-				 "too late: %s is being stopped or started, and only a live "
-				 "migration can be interrupted",
-				 id);
+		return error_fail(err, EALREADY,
+				  "too late: %s is being stopped or started, and only a live "
+				  "migration can be interrupted",
+				  id);
 	if (view_node_is(source, "standby") || view_node_is(source, "shutdown"))
-		return error_set(err, OCF_ERR_GENERIC, EALREADY,
-				 "%s must leave %s; first run: crm node online %s", id,
-				 source->name, source->name);
+		return error_fail(err, EALREADY, "%s must leave %s; first run: crm node online %s",
+				  id, source->name, source->name);
 	if (move_is_busy(move) &&
 	    strcmp(inventory_op(move->guest, "migrate_to", "on-fail"), "block") != 0)
-		return error_set(err, OCF_ERR_GENERIC, EALREADY,
-				 "not cancelled, because Pacemaker would stop %s: migrate_to lacks "
-				 "on-fail=block",
-				 id);
+		return error_fail(err, EALREADY,
+				  "not cancelled, because Pacemaker would stop %s: migrate_to "
+				  "lacks "
+				  "on-fail=block",
+				  id);
 	return 0;
 }
 
@@ -46,9 +45,9 @@ static int check_may_stay(const struct move *move, const char *source, struct fe
 	move_predict_node(move, source, node);
 	if (!node[0] || strcmp(node, source) == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EALREADY,
-			 "a constraint or a failure keeps %s off %s; remove that first",
-			 move->guest->id, source);
+	return error_fail(err, EALREADY,
+			  "a constraint or a failure keeps %s off %s; remove that first",
+			  move->guest->id, source);
 }
 
 /*
@@ -90,8 +89,7 @@ static int stop_moving(struct move *move, const char *source, bool *ret_pinned,
 		if (r < 0)
 			return r;
 	}
-	return error_set(err, OCF_ERR_GENERIC, EALREADY, "too late: %s has left %s",
-			 move->guest->id, source);
+	return error_fail(err, EALREADY, "too late: %s has left %s", move->guest->id, source);
 }
 
 /* Cancel the move and clean up. If it is too late, restore the pin and return -EALREADY. */
@@ -124,9 +122,8 @@ int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
 		return r;
 	wanted = scheduler_get_pin(&move.view, move.guest);
 	if (move.state.state != STATE_MIGRATING && (!wanted[0] || move_is_on(&move, wanted)))
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not migrating%s",
-				 move.guest->id,
-				 move_is_busy(&move) ? ", or is past the switchover" : "");
+		return error_fail(err, ESRCH, "%s is not migrating%s", move.guest->id,
+				  move_is_busy(&move) ? ", or is past the switchover" : "");
 	source = g_strdup(move.state.node);
 	r = check_cancellable(&move, err);
 	if (r < 0)
@@ -195,15 +192,14 @@ static int report_failure(struct move *move, const char *source, const char *tar
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (strstr(reason, MIGRATION_CANCELLED)) /* by another command, which cleans up */
-		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: " MIGRATION_CANCELLED, id);
+		return error_fail(err, ECANCELED, "%s: " MIGRATION_CANCELLED, id);
 	if (!move_is_on(move, source) || !move_is_active(move))
 		log_warning("see ferry log %s, and then: ferry recover %s", id, id);
 	else if (recover_on_source(move, source, &cause) < 0)
 		log_warning("%s; run: ferry recover %s", cause.text, id);
 	else
 		log_info("%s is still running on %s, and is managed", id, source);
-	return error_set(err, OCF_ERR_GENERIC, EIO, "%s has not migrated to %s: %s", id, target,
-			 reason);
+	return error_fail(err, EIO, "%s has not migrated to %s: %s", id, target, reason);
 }
 
 static bool has_arrived(const struct move *move, const char *target)
@@ -238,9 +234,9 @@ static int await_move(struct move *move, const char *source, const char *target,
 
 			r = cancel(move, source, &cause);
 			if (r >= 0)
-				return error_set(err, OCF_ERR_GENERIC, ECANCELED,
-						 "cancelled; %s is still running on %s",
-						 move->guest->id, source);
+				return error_fail(err, ECANCELED,
+						  "cancelled; %s is still running on %s",
+						  move->guest->id, source);
 			if (r != -EALREADY)
 				return error_copy_as(err, -r, &cause);
 			log_warning("%s", cause.text);

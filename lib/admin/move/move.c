@@ -6,7 +6,6 @@
 #include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/scheduler.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 /* Pacemaker may not answer for a moment, as during an election. */
@@ -51,9 +50,9 @@ int move_poll(struct move *move, struct ferry_error *err)
 		int r;
 
 		if (deadline_passed(opts->deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "timed out, but Pacemaker goes on; see ferry status %s",
-					 opts->guest);
+			return error_fail(err, ETIMEDOUT,
+					  "timed out, but Pacemaker goes on; see ferry status %s",
+					  opts->guest);
 		deadline_sleep(opts->deadline, MOVE_POLL_MS);
 		r = move_load(move, attempt == FAILED_POLLS_MAX ? err : NULL);
 		if (r == 0 && opts->progress)

@@ -565,12 +565,11 @@ static int check_movable(const struct check *check, struct ferry_error *err)
 	const char *id = check->guest->id;
 
 	if (state->state == STATE_MIGRATING)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s is migrating already; see ferry status, or ferry cancel", id);
+		return error_fail(err, EBUSY,
+				  "%s is migrating already; see ferry status, or ferry cancel", id);
 	if (state->state != STATE_RUNNING && state->state != STATE_PAUSED)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH,
-				 "%s is %s, not running; see ferry status", id,
-				 state_name(state->state));
+		return error_fail(err, ESRCH, "%s is %s, not running; see ferry status", id,
+				  state_name(state->state));
 	if (check->target && strcmp(check->target->name, state->node) == 0)
 		return error_set(err, OCF_ERR_ARGS, EALREADY, "%s is on %s already", id,
 				 state->node);

@@ -9,7 +9,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
@@ -150,8 +149,7 @@ static int run_discard(struct json_object *args, struct json_object *reply,
 	/* The domain may have been resumed since the caller read this node's report. */
 	if (!held &&
 	    (info.state == VIRT_RUNNING || !vm_is_unproved(json_get_string(args, "id"), name)))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s is no longer held; see ferry status", name);
+		return error_fail(err, EBUSY, "%s is no longer held; see ferry status", name);
 	return guest_destroy(dom, &info, deadline, err);
 }
 
@@ -191,10 +189,10 @@ int move_discard_stale(struct move *move, struct ferry_error *err)
 		return 0;
 	if (!is_superseded(move, node)) {
 		move->final = true;
-		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "%s is held on %s, and nothing proves that the domain on %s is "
-				 "its successor; destroy the wrong one with virsh",
-				 move->guest->id, node, move->state.node);
+		return error_fail(err, EEXIST,
+				  "%s is held on %s, and nothing proves that the domain on %s is "
+				  "its successor; destroy the wrong one with virsh",
+				  move->guest->id, node, move->state.node);
 	}
 	return discard(move, node, err);
 }
@@ -203,11 +201,10 @@ static int report_remaining(const struct managed_guest *guest, const struct gues
 			    struct ferry_error *err)
 {
 	if (state->failed_parts->len > 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s is not recovered: %s", guest->id,
-				 (const char *)state->attention->pdata[0]);
-	return error_set(err, OCF_ERR_GENERIC, EIO,
-			 "%s has failed again; see ferry status, and ferry log %s", guest->id,
-			 guest->id);
+		return error_fail(err, EIO, "%s is not recovered: %s", guest->id,
+				  (const char *)state->attention->pdata[0]);
+	return error_fail(err, EIO, "%s has failed again; see ferry status, and ferry log %s",
+			  guest->id, guest->id);
 }
 
 int move_acknowledge(const struct move *move, struct ferry_error *err)
@@ -250,31 +247,32 @@ int move_recover_guest(struct move *move, struct ferry_error *err)
 	int r;
 
 	if (move_is_busy(move))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "Pacemaker is still working on %s; wait, or see ferry cancel", id);
+		return error_fail(err, EBUSY,
+				  "Pacemaker is still working on %s; wait, or see ferry cancel",
+				  id);
 	if (state->incomplete && !(move->supervising && move_has_stayed(move)))
-		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
-				 "the state of %s is unknown on a node that does not answer; "
-				 "repair ssh, or see \"A failed migration\" in " DRBD_REPAIR_GUIDE,
-				 id);
+		return error_fail(err, EHOSTUNREACH,
+				  "the state of %s is unknown on a node that does not answer; "
+				  "repair ssh, or see \"A failed migration\" in " DRBD_REPAIR_GUIDE,
+				  id);
 	if (state->copies > 1) {
 		move->final = true;
-		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "%s has a domain on %u nodes; keep the one that is in use, which "
-				 "with DRBD is on the Primary, and destroy the others with virsh",
-				 id, state->copies);
+		return error_fail(err, EEXIST,
+				  "%s has a domain on %u nodes; keep the one that is in use, which "
+				  "with DRBD is on the Primary, and destroy the others with virsh",
+				  id, state->copies);
 	}
 	if (move_has_nowhere_to_go(move))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "Pacemaker would stop %s, because no node can run it; first run: "
-				 "crm node online %s",
-				 id, state->node);
+		return error_fail(err, EBUSY,
+				  "Pacemaker would stop %s, because no node can run it; first run: "
+				  "crm node online %s",
+				  id, state->node);
 	if (in_doubt && !move->opts->discard) {
 		move->final = true;
-		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "nothing proves that the memory of %s on %s matches its disk; to "
-				 "give it up and boot the guest, add --discard",
-				 id, state->node);
+		return error_fail(err, EPERM,
+				  "nothing proves that the memory of %s on %s matches its disk; to "
+				  "give it up and boot the guest, add --discard",
+				  id, state->node);
 	}
 	r = move_discard_stale(move, err);
 	if (r < 0)
@@ -299,21 +297,21 @@ int move_check_recovered(const struct managed_guest *guest, const struct guest_s
 	if (state->failed || state->failed_parts->len > 0)
 		return report_remaining(guest, state, err);
 	if (state->incomplete)
-		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
-				 "the state of %s is unknown on a node that does not answer; see "
-				 "ferry status",
-				 guest->id);
+		return error_fail(err, EHOSTUNREACH,
+				  "the state of %s is unknown on a node that does not answer; see "
+				  "ferry status",
+				  guest->id);
 	if (state->repair_hint[0])
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s is not redundant; %s",
-				 guest->id, state->repair_hint);
+		return error_fail(err, ENOTCONN, "%s is not redundant; %s", guest->id,
+				  state->repair_hint);
 	if (state->obstacle[0])
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s is not redundant: %s",
-				 guest->id, state->obstacle);
+		return error_fail(err, ENOTCONN, "%s is not redundant: %s", guest->id,
+				  state->obstacle);
 	if (state->missing)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH,
-				 "no failure is left, but Pacemaker does not start %s; see ferry "
-				 "status, and crm_mon",
-				 guest->id);
+		return error_fail(err, ESRCH,
+				  "no failure is left, but Pacemaker does not start %s; see ferry "
+				  "status, and crm_mon",
+				  guest->id);
 	return 0;
 }
 

@@ -9,7 +9,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
 #include "lib/util/xml.h"
@@ -85,7 +84,7 @@ static int read_doc(const char *path, xmlDoc **ret_doc, struct ferry_error *err)
 	int r = io_read_file(path, XML_MAX, &xml, &len);
 
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "crm_simulate has written no result");
+		return error_fail(err, -r, "crm_simulate has written no result");
 	return xml_read_doc(xml, len, XML_MAX, "crm_simulate's result", ret_doc, err);
 }
 
@@ -113,8 +112,7 @@ static int simulate_in(const char *dir, xmlDoc *cib, struct ferry_deadline deadl
 	if (r < 0 || read_doc(graph, ret_graph, err) < 0)
 		return -EIO;
 	if (r > 0)
-		return error_set(err, OCF_ERR_GENERIC, ELOOP,
-				 "the scheduler finds no valid order for the actions");
+		return error_fail(err, ELOOP, "the scheduler finds no valid order for the actions");
 	if (!ret_after)
 		return 0;
 	return read_doc(output, ret_after, err);

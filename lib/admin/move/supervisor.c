@@ -9,7 +9,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/resource/migration_file.h"
@@ -241,9 +240,9 @@ static int unblock(struct move *move, struct ferry_error *err)
 
 	if (!outcome_is_known(move)) {
 		move->final = true;
-		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "the outcome of the migration is unknown; see ferry recover %s",
-				 move->guest->id);
+		return error_fail(err, EPERM,
+				  "the outcome of the migration is unknown; see ferry recover %s",
+				  move->guest->id);
 	}
 	if (move->state.incomplete && !move_has_stayed(move))
 		return -EAGAIN;

@@ -60,8 +60,7 @@ static int report(const struct run_result *result, agent_message_fn fn, void *ar
 			fn(arg, LOG_LEVEL_WARNING, text + 2);
 	}
 	if (result->status > OCF_ERR_CONFIGURED && !strstr(result->err_lines, REASON_PREFIX))
-		return error_set(err, OCF_ERR_GENERIC, EIO, "the agent has died with status %d",
-				 result->status);
+		return error_fail(err, EIO, "the agent has died with status %d", result->status);
 	if (result->status == 0)
 		return 0;
 	return error_set(err, result->status, EINVAL, "%s", reason);

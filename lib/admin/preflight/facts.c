@@ -138,7 +138,7 @@ static void add_agent_message(void *problems, enum log_level level, const char *
 {
 	struct ferry_error message = FERRY_ERROR_INIT;
 
-	error_set(&message, OCF_ERR_GENERIC, EINVAL, "%s", text);
+	error_fail(&message, EINVAL, "%s", text);
 	findings_add(problems, level == LOG_LEVEL_ERROR ? SEVERITY_ERROR : SEVERITY_WARNING, NULL,
 		     &message);
 }
@@ -194,7 +194,7 @@ static int check_other_domain(const struct domxml *def, const char *xml, struct 
 	name = xml_xpath_string(xmlDocGetRootElement(doc), "name");
 	uuid = xml_xpath_string(xmlDocGetRootElement(doc), "uuid");
 	if (!name || !uuid)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt lists an invalid domain");
+		return error_fail(err, EINVAL, "libvirt lists an invalid domain");
 	r = domxml_read_firmware(xmlDocGetRootElement(doc), uuid, &files, err);
 	if (r < 0)
 		return r;

@@ -255,10 +255,10 @@ static int report_unknown(struct judge *judge, const char *fact)
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (!read_problem(json_object_object_get(judge->facts, "failure"), &err))
-		error_set(&err, OCF_ERR_GENERIC, EPROTO,
-			  "ferry has sent no valid fact '%s'; install the same version on every "
-			  "node",
-			  fact);
+		error_fail(&err, EPROTO,
+			   "ferry has sent no valid fact '%s'; install the same version on every "
+			   "node",
+			   fact);
 	add(judge, SEVERITY_ERROR, &err);
 	return -ENODATA;
 }

@@ -67,7 +67,7 @@ int node_read_answer(struct json_object *answer, struct json_object **ret_reply,
 		return read_error(member, err);
 	if (!json_object_object_get_ex(answer, "reply", &member) ||
 	    !json_object_is_type(member, json_type_object))
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "ferry has sent no reply");
+		return error_fail(err, EPROTO, "ferry has sent no reply");
 	*ret_reply = json_object_get(member);
 	return 0;
 }
@@ -75,13 +75,13 @@ int node_read_answer(struct json_object *answer, struct json_object **ret_reply,
 int node_ssh_error(const char *node, int status, const char *output, struct ferry_error *err)
 {
 	if (status == SSH_FAILED)
-		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
-				 "%s; root must be able to run: ssh -o BatchMode=yes %s true",
-				 output[0] ? output : "the connection has ended", node);
+		return error_fail(err, EHOSTUNREACH,
+				  "%s; root must be able to run: ssh -o BatchMode=yes %s true",
+				  output[0] ? output : "the connection has ended", node);
 	if (status == SHELL_NOT_FOUND)
 		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
 				 "Ferry is not installed; install the same version on every node");
-	return error_set(err, OCF_ERR_GENERIC, EPROTO, "ferry has failed (%d): %s", status, output);
+	return error_fail(err, EPROTO, "ferry has failed (%d): %s", status, output);
 }
 
 static int read_reply(const char *node, const struct run_result *result,

@@ -193,7 +193,7 @@ static int take_message(struct session *session, struct json_object **ret_messag
 		return r < 0 ? r : 1;
 	}
 	if (input->len > NODE_REQUEST_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EMSGSIZE, "a message is too long");
+		return error_fail(err, EMSGSIZE, "a message is too long");
 	return 0;
 }
 
@@ -204,7 +204,7 @@ static int report_end(struct session *session, struct ferry_error *err)
 	int status;
 
 	if (!session->ssh)
-		return error_set(err, OCF_ERR_GENERIC, ECONNRESET, "the connection has ended");
+		return error_fail(err, ECONNRESET, "the connection has ended");
 	status = run_process_end(take_ptr(session->ssh), deadline_in(EXIT_TIMEOUT_MS));
 	log = read_log(session);
 	return node_ssh_error(session->host, status, log, err);
@@ -223,8 +223,8 @@ static int read_input(struct session *session, int wake_fd, struct ferry_deadlin
 	TEMP_FAILURE_RETRY(
 		poll(fds, 2, deadline_poll_ms(deadline_min(deadline, MAX(patience, 0)))));
 	if (!fds[0].revents && now_ms() - session->heard_ms >= SESSION_SILENCE_MS)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "no heartbeat for %d seconds",
-				 SESSION_SILENCE_MS / 1000);
+		return error_fail(err, ETIMEDOUT, "no heartbeat for %d seconds",
+				  SESSION_SILENCE_MS / 1000);
 	if (!fds[0].revents)
 		return 0;
 	n = TEMP_FAILURE_RETRY(read(session->in, buf, sizeof buf));

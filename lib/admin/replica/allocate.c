@@ -88,8 +88,8 @@ static int check_host(const struct replica *replica, const struct replica_survey
 	const char *node = survey->nodes[host];
 
 	if (!json_object_is_type(get_used(survey, host), json_type_object))
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "%s has not listed the minors and ports in use", node);
+		return error_fail(err, EPROTO, "%s has not listed the minors and ports in use",
+				  node);
 	if (replica->nhosts > 2 && major < 9)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "%s has DRBD 8.4, which connects only two nodes; name one --peer "

@@ -243,10 +243,10 @@ static int check_still_free(const struct replica *replica, const char *path,
 		taken |= replica_number_is_used(used, "minor", replica->minors[i]);
 	if (r < 0 || !taken)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EEXIST,
-			 "the name, port or a minor of DRBD resource %s has been taken meanwhile; "
-			 "abort, and convert again",
-			 replica->resource);
+	return error_fail(err, EEXIST,
+			  "the name, port or a minor of DRBD resource %s has been taken meanwhile; "
+			  "abort, and convert again",
+			  replica->resource);
 }
 
 /* Create LV, or only activate it if an earlier attempt has created it. */

@@ -12,7 +12,6 @@
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/owner/record.h"
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
 #define HANDLER FERRY_SBINDIR "/ferry-fence"
@@ -85,7 +84,7 @@ int replica_from_json(struct json_object *obj, struct replica *ret_replica, stru
 	if (new.nhosts < 2U + new.has_tiebreaker || new.nhosts > G_N_ELEMENTS(new.hosts) ||
 	    new.nvolumes > DRBD_MAX_VOLUMES || new.nkept > new.nvolumes ||
 	    new.owner_volume >= new.nvolumes)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid hosts or volumes");
+		return error_fail(err, EINVAL, "invalid hosts or volumes");
 	for (unsigned int i = 0; i < new.nhosts; i++)
 		if (json_read_fields(json_object_array_get_idx(hosts, i), host_fields,
 				     &new.hosts[i], err) < 0)

@@ -174,8 +174,8 @@ int credentials_issue(const char *unit, char *const *names, int64_t now,
 		r = export_pem(&leaf, true, &made.key);
 	if (r < 0) {
 		credentials_clear(&made);
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot make a certificate for %s: %s",
-				 unit, gnutls_strerror(r));
+		return error_fail(err, EIO, "cannot make a certificate for %s: %s", unit,
+				  gnutls_strerror(r));
 	}
 	*ret_credentials = made;
 	return 0;

@@ -119,9 +119,8 @@ static int edit_options(struct json_object *args, const struct drbd_conf *conf, 
 		if (!drbd_secret_can_write(value))
 			return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid %s", key);
 		if (!withdraw && get_option(conf, i)[0])
-			return error_set(err, OCF_ERR_GENERIC, EEXIST,
-					 "DRBD resource %s has got a %s meanwhile", conf->resource,
-					 key);
+			return error_fail(err, EEXIST, "DRBD resource %s has got a %s meanwhile",
+					  conf->resource, key);
 		edited = drbd_section_set_option(*text, conf->resource, "net", key,
 						 withdraw ? NULL : quoted);
 		if (!edited)
@@ -193,9 +192,9 @@ static int apply(struct json_object *args, struct json_object *reply,
 	r = kernel_is_stale(&conf, deadline, err);
 	if (r <= 0)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EIO,
-			 "DRBD resource %s has not taken its secret; run: drbdadm adjust %s",
-			 conf.resource, conf.resource);
+	return error_fail(err, EIO,
+			  "DRBD resource %s has not taken its secret; run: drbdadm adjust %s",
+			  conf.resource, conf.resource);
 }
 
 const struct node_op drbd_secret_op_apply = { "drbd-secret-apply", apply };

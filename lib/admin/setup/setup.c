@@ -263,10 +263,10 @@ static int apply_lvm(struct host *host, struct ferry_error *err)
 	r = write_config(path, text, err);
 	if (r < 0)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "%s: LVM did not take the filter, so the file is restored; set "
-			 "global_filter as ferry-host(7) says",
-			 path);
+	return error_fail(err, EINVAL,
+			  "%s: LVM did not take the filter, so the file is restored; set "
+			  "global_filter as ferry-host(7) says",
+			  path);
 }
 
 static int check_apparmor(struct host *host, struct ferry_error *err)

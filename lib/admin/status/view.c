@@ -107,8 +107,7 @@ static int load_cib(struct view *view, bool live, struct ferry_deadline deadline
 		pacemaker_query(NULL, NULL, deadline, &view->cib, &cause) == 0 && view->cib;
 
 	if (!answered && (live || view_read_saved_cib(&view->cib) < 0))
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s; is Pacemaker running on this node?", cause.text);
+		return error_fail(err, EIO, "%s; is Pacemaker running on this node?", cause.text);
 	if (!answered)
 		g_ptr_array_add(view->problems,
 				g_strdup_printf("Pacemaker does not answer on this node: %s",
@@ -327,7 +326,7 @@ static int run_crm_mon(void *arg, int fd, struct ferry_error *err)
 			       err);
 
 	if (r > 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "crm_mon has failed with %d", r);
+		return error_fail(err, EIO, "crm_mon has failed with %d", r);
 	return r;
 }
 
@@ -436,7 +435,7 @@ int view_load(struct view *view, const char *guest, unsigned int flags,
 	if (view->mon)
 		index_status(view);
 	else if (flags & VIEW_LIVE)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", cause.text);
+		return error_fail(err, EIO, "%s", cause.text);
 	else
 		g_ptr_array_add(view->problems, g_strdup(cause.text));
 	return 0;

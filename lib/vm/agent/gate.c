@@ -63,7 +63,7 @@ static int hold_guest(const struct gate_opts *opts, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!dom)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "domain is unknown to libvirt");
+		return error_fail(err, EBUSY, "domain is unknown to libvirt");
 	if (drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) == 0 && conf.nvolumes > 0)
 		ctx.owner_minor = conf.minors[0];
 	return guest_hold(dom, &ctx, err);

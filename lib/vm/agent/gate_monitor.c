@@ -52,17 +52,17 @@ static int query_tables(const struct gate_opts *opts, int *ret_code, bool *ret_n
 			return r;
 		code = gate_monitor_code(info.state);
 		if (code == OCF_ERR_GENERIC)
-			return error_set(err, OCF_ERR_GENERIC, EIO, "the gate %s is %s%s%s",
-					 gates[i].name, gate_state_name(info.state),
-					 info.reason[0] ? ": " : "", info.reason);
+			return error_fail(err, EIO, "the gate %s is %s%s%s", gates[i].name,
+					  gate_state_name(info.state), info.reason[0] ? ": " : "",
+					  info.reason);
 		nopen += code == OCF_SUCCESS;
 		*ret_needs_resize |= gate_needs_resize(&gates[i], &info);
 		if (code == OCF_NOT_RUNNING)
 			*ret_code = code;
 	}
 	if (nopen > 0 && nopen < n)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: only %u of %u gates are open",
-				 opts->resource, nopen, n);
+		return error_fail(err, EIO, "%s: only %u of %u gates are open", opts->resource,
+				  nopen, n);
 	return 0;
 }
 

@@ -10,7 +10,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/guest/checkpoint.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/guest/qemu_ga.h"
@@ -104,7 +103,7 @@ static int flush_in_child(void *arg, void *reply, struct ferry_error *err)
 
 		/* A network disk has no path. Only -EIO counts, since NFS may deny root access. */
 		if (path[0] == '/' && io_sync(path) == -EIO)
-			return error_set(err, OCF_ERR_GENERIC, EIO, "cannot flush %s", path);
+			return error_fail(err, EIO, "cannot flush %s", path);
 	}
 	return 0;
 }
@@ -239,16 +238,16 @@ static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 	ctx.deadline = deadline_min(ctx.deadline, RECORD_TIMEOUT_MS);
 	/* Only a definite refusal counts. A failed query is no reason to give up the memory. */
 	if (ctx.shared && vm->def && storage_check_disks(vm, vm->def, &cause) == -EINVAL)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s", cause.text);
+		return error_fail(err, EINVAL, "%s", cause.text);
 	if (!ctx.owner_in_store || guest_read_owner(&ctx, &vm->info.meta, &found, &owner, NULL) < 0)
 		return 0;
 	verdict = verdict_of(&vm->info.meta, vm->info.uuid, found ? &owner : NULL);
 	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s: the owner record on checkpoint_store='%s' does not name it; set the "
-			 "store with which it was started",
-			 vm->domain, vm->opts->store);
+	return error_fail(err, ESTALE,
+			  "%s: the owner record on checkpoint_store='%s' does not name it; set the "
+			  "store with which it was started",
+			  vm->domain, vm->opts->store);
 }
 
 /*
@@ -270,10 +269,10 @@ static int check_live_disks(const struct vm_ctx *vm, const struct store_name *na
 		for (unsigned int i = 0; i < def->ndisks; i++)
 			if (vm->conf.volumes[n] == name->volume &&
 			    vm_disk_is_volume(def->disks[i].source, &vm->conf, n))
-				return error_set(err, OCF_ERR_GENERIC, EINVAL,
-						 "checkpoint_store='%s': that volume is the "
-						 "guest's disk %s; use a separate volume",
-						 vm->opts->store, def->disks[i].target);
+				return error_fail(err, EINVAL,
+						  "checkpoint_store='%s': that volume is the "
+						  "guest's disk %s; use a separate volume",
+						  vm->opts->store, def->disks[i].target);
 	return vm_checkpoint_check_domain(vm->opts, def, err);
 }
 
@@ -291,9 +290,9 @@ static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (vm->guest.shared && !vm->info.meta.nonce[0])
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: epoch is unknown: it was started without an owner record",
-				 vm->domain);
+		return error_fail(err, EINVAL,
+				  "%s: epoch is unknown: it was started without an owner record",
+				  vm->domain);
 	r = check_live_disks(vm, &name, err);
 	if (r < 0)
 		return r;

@@ -12,7 +12,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/config.h"
@@ -106,17 +105,18 @@ int vm_firmware_check(const char *xml, struct ferry_error *err)
 	g_autofree struct domxml *def = parse_gateless(xml);
 
 	if (def && def->firmware.tpm[0] && !def->uuid[0])
-		return error_set(err, OCF_ERR_GENERIC, EXDEV,
-				 "each boot gives it a new TPM, because its XML has no <uuid>; add "
-				 "the one that virsh domuuid prints");
+		return error_fail(err, EXDEV,
+				  "each boot gives it a new TPM, because its XML has no <uuid>; "
+				  "add "
+				  "the one that virsh domuuid prints");
 	for (int i = 0; def && i < FIRMWARE_FILES; i++) {
 		const struct firmware_location found = vm_firmware_locate(xml, i);
 
 		if (found.place == FIRMWARE_LOCAL)
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "%s is not shared, so a boot on another node has new or "
-					 "old firmware state; " FIRMWARE_HINT,
-					 found.path);
+			return error_fail(err, EXDEV,
+					  "%s is not shared, so a boot on another node has new or "
+					  "old firmware state; " FIRMWARE_HINT,
+					  found.path);
 	}
 	return 0;
 }

@@ -9,7 +9,6 @@
 #include "lib/cluster/history.h"
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/agent/vm_scripts.h"
@@ -42,15 +41,15 @@ static int check_arrived(const struct vm_ctx *vm, const char *source, struct fer
 	    (domstate_leave_alone(info->state) && has_been_resumed(vm)))
 		return 0;
 	if (info->state == VIRT_OFF)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s: has not arrived on this node",
-				 vm->domain);
+		return error_fail(err, ENOENT, "%s: has not arrived on this node", vm->domain);
 	if (info->state != VIRT_PAUSED_USER)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s after migration", vm->domain,
-				 virt_state_name(info->state));
+		return error_fail(err, EIO, "%s: %s after migration", vm->domain,
+				  virt_state_name(info->state));
 	if (!run_meta_is_waiting(&info->meta))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: paused, but neither held nor reserved; not migrated by Ferry",
-				 vm->domain);
+		return error_fail(err, EINVAL,
+				  "%s: paused, but neither held nor reserved; not migrated by "
+				  "Ferry",
+				  vm->domain);
 	/* A relayed guest keeps the run metadata of its original source. */
 	if (source && info->meta.source[0] && strcmp(info->meta.source, source) != 0)
 		log_info("%s: migrated from %s, relayed by %s", vm->domain, info->meta.source,

@@ -27,9 +27,9 @@ int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_e
 				 target);
 	/* A cleanup during an eviction makes Pacemaker try again. */
 	if (supervisor_get_eviction(opts->instance) != EVICTION_NONE)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s is being stopped, because its last migration has failed",
-				 opts->instance);
+		return error_fail(err, EBUSY,
+				  "%s is being stopped, because its last migration has failed",
+				  opts->instance);
 	/*
 	 * An early handoff is safe only if Pacemaker will know that the guest is on the target. An
 	 * old migrate_from in the target's history would hide that (doc/design/handoff.md).

@@ -152,9 +152,8 @@ static int state_to_ocf(const struct vm_ctx *vm, enum virt_state state, const st
 	    virt_instance_alive(record.source_pid, record.source_start_time))
 		return OCF_SUCCESS;
 	if (state == VIRT_OFF && vm_find_instance(vm) != 0) {
-		error_set(err, OCF_ERR_GENERIC, EIO,
-			  "%s: %s is unknown to libvirt; restart libvirtd, or kill it", vm->domain,
-			  hypervisor_get()->instance_name);
+		error_fail(err, EIO, "%s: %s is unknown to libvirt; restart libvirtd, or kill it",
+			   vm->domain, hypervisor_get()->instance_name);
 		return OCF_ERR_GENERIC;
 	}
 	if (state == VIRT_PAUSED_USER && vm_is_unproved(vm->opts->instance, vm->domain))
@@ -344,7 +343,7 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 	    !vm->opts->probe)
 		result->code = vm_scripts_monitor(vm, &result->reason);
 	if (result->code == OCF_ERR_GENERIC)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", result->reason.text);
+		return error_fail(err, EIO, "%s", result->reason.text);
 	if (active && storage_check_replicated(vm, &status, &result->reason) < 0)
 		result->code = OCF_DEGRADED;
 	if (result->code == OCF_DEGRADED)

@@ -502,7 +502,7 @@ static int start_watcher(const struct vm_opts *opts, const char *xml, struct fer
 		g_string_append_printf(args, "%s\n", *arg);
 	statefile_write(&args_file, opts->domain, args->str, NULL);
 	if (r == 0 && result.status != 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", result.err);
+		return error_fail(err, EIO, "%s", result.err);
 	return r;
 }
 
@@ -557,10 +557,10 @@ int vm_overlay_check_note(const struct domxml *def, const char *note, struct fer
 
 	for (char **file = files; *file; file++)
 		if (!has_disk(def, *file))
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "its latest writes are in the image or overlay %s; see "
-					 "\"External snapshots\" in doc/howto/backup.md",
-					 note);
+			return error_fail(err, EXDEV,
+					  "its latest writes are in the image or overlay %s; see "
+					  "\"External snapshots\" in doc/howto/backup.md",
+					  note);
 	return 0;
 }
 
@@ -648,10 +648,10 @@ int vm_overlay_check_restored(const struct vm_ctx *vm, struct ferry_error *err)
 		const struct domstatus_disk *disk = &status.disks[i];
 
 		if (!disk->transient && find_substitute(def, disk))
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "%s: saved with %s on %s; put that back in its XML, or "
-					 "discard the checkpoint: see doc/howto/checkpoints.md",
-					 vm->domain, disk->target, disk->source);
+			return error_fail(err, EXDEV,
+					  "%s: saved with %s on %s; put that back in its XML, or "
+					  "discard the checkpoint: see doc/howto/checkpoints.md",
+					  vm->domain, disk->target, disk->source);
 	}
 	return 0;
 }

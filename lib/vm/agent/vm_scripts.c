@@ -58,8 +58,8 @@ static int run_scripts(const struct vm_ctx *vm, struct ferry_error *err)
 			return r;
 		r = run_checked_env(argv, (const char *const *)env, opts->deadline, NULL, &cause);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, EIO, "%s: monitor script %s",
-					 vm->domain, cause.text);
+			return error_fail(err, EIO, "%s: monitor script %s", vm->domain,
+					  cause.text);
 	}
 	return 0;
 }
@@ -110,7 +110,7 @@ int vm_scripts_monitor(const struct vm_ctx *vm, struct ferry_error *err)
 	if (r == 0 || (state && now_ms() < g_ascii_strtoll(state, NULL, 10)))
 		return OCF_SUCCESS;
 	statefile_write(&state_file, instance, FAILED, NULL);
-	error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
+	error_fail(err, -r, "%s", cause.text);
 	return OCF_ERR_GENERIC;
 }
 

@@ -220,9 +220,9 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 	if (pid < 0)
 		return virt_find_error(pid, err);
 	if (pid > 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: %s %d is unknown to libvirt; restart libvirtd, or kill it",
-				 vm->domain, hypervisor_get()->instance_name, (int)pid);
+		return error_fail(err, EBUSY,
+				  "%s: %s %d is unknown to libvirt; restart libvirtd, or kill it",
+				  vm->domain, hypervisor_get()->instance_name, (int)pid);
 	r = vm_cross_check_start(vm->domain, err);
 	if (r < 0)
 		return r;
@@ -250,8 +250,8 @@ static int adopt(struct vm_ctx *vm, struct ferry_error *err)
 	const enum virt_state state = vm->info.state;
 
 	if (state != VIRT_RUNNING && state != VIRT_PAUSED_IOERROR && !domstate_leave_alone(state))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: cannot start: domain is %s",
-				 vm->domain, virt_state_name(state));
+		return error_fail(err, EBUSY, "%s: cannot start: domain is %s", vm->domain,
+				  virt_state_name(state));
 	trace_event("adopt", "%s: %s, run metadata %s", vm->domain, virt_state_name(state),
 		    run_meta_state_name(vm->info.meta.state));
 	return storage_resume_guest(vm, err);
@@ -281,10 +281,11 @@ static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
 		trace_event("arriving", "%s", vm->domain);
 	while (in_transition(vm)) {
 		if (deadline_passed(vm->opts->deadline))
-			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "%s: cannot start: domain is still %s", vm->domain,
-					 vm_find_instance(vm) ? virt_state_name(vm->info.state)
-							      : "active only according to libvirt");
+			return error_fail(err, EBUSY, "%s: cannot start: domain is still %s",
+					  vm->domain,
+					  vm_find_instance(vm)
+						  ? virt_state_name(vm->info.state)
+						  : "active only according to libvirt");
 		deadline_sleep(vm->opts->deadline, POLL_MS);
 		r = vm_ctx_connect(vm, err);
 		if (r < 0)
@@ -452,8 +453,9 @@ static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct fer
 	if (r < 0)
 		return r;
 	if (vm_is_unproved(vm->opts->instance, vm->domain))
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s: left by a migration in doubt; see ferry recover", vm->domain);
+		return error_fail(err, ESTALE,
+				  "%s: left by a migration in doubt; see ferry recover",
+				  vm->domain);
 	/* A running guest is left as it is. */
 	if (vm->info.state != VIRT_RUNNING || vm->info.meta.state != RUN_META_RUNNING) {
 		r = vm_ctx_load_shared_owner(vm, err);

@@ -19,7 +19,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_checkpoint.h"
@@ -104,10 +103,9 @@ static int check_current(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!writable)
-		return error_set(err, OCF_ERR_GENERIC, EROFS, "its gate is closed");
+		return error_fail(err, EROFS, "its gate is closed");
 	if (!handoff && !vm_identity_proved(vm->opts))
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "the cluster has not seen this instance");
+		return error_fail(err, ESTALE, "the cluster has not seen this instance");
 	/* Ask the peers before reading the record, which another instance updates as it stops. */
 	r = storage_check_inactive_elsewhere(vm, vm->guest.deadline, err);
 	if (r < 0)
@@ -120,8 +118,7 @@ static int check_current(struct vm_ctx *vm, struct ferry_error *err)
 		return r;
 	if (!found || owner.saved || (handoff && strcmp(owner.node, vm->opts->node) != 0) ||
 	    verdict_of(&vm->info.meta, vm->info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "the owner record does not name this instance");
+		return error_fail(err, ESTALE, "the owner record does not name this instance");
 	return 0;
 }
 
@@ -292,10 +289,10 @@ static bool is_live(const struct vm_ctx *vm)
 static int save_or_fail(struct vm_ctx *vm, struct ferry_error *err)
 {
 	if (vm->info.meta.state == RUN_META_NONE || !hypervisor_has(HYPERVISOR_HOLD))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: cannot save a guest whose epoch is unknown "
-				 "(on_full='fail'); shut it down or destroy it",
-				 vm->domain);
+		return error_fail(err, EINVAL,
+				  "%s: cannot save a guest whose epoch is unknown "
+				  "(on_full='fail'); shut it down or destroy it",
+				  vm->domain);
 	if (vm->info.meta.state == RUN_META_HELD || storage_get_access(vm->opts) == STORAGE_CLOSED)
 		return save_held(vm, err);
 	return save_or_shut_down(vm, err);
@@ -308,10 +305,10 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 
 	if (vm_is_unproved(vm->opts->instance, vm->domain)) {
 		if (vm->opts->must_save || must_keep_memory(vm))
-			return error_set(err, OCF_ERR_GENERIC, ESTALE,
-					 "%s: cannot save what a migration in doubt has left; see "
-					 "ferry recover",
-					 vm->domain);
+			return error_fail(err, ESTALE,
+					  "%s: cannot save what a migration in doubt has left; see "
+					  "ferry recover",
+					  vm->domain);
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	}
 	await_idle(vm);
@@ -324,11 +321,11 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 	    (vm->info.state == VIRT_RUNNING || virt_paused_by_user(&vm->info)))
 		return save_or_shut_down(vm, err);
 	if (vm->opts->must_save && vm->info.meta.state != RUN_META_HELD)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: cannot save while %s with run metadata '%s'; it must have "
-				 "been started by Ferry",
-				 vm->domain, virt_state_name(vm->info.state),
-				 run_meta_state_name(vm->info.meta.state));
+		return error_fail(err, EINVAL,
+				  "%s: cannot save while %s with run metadata '%s'; it must have "
+				  "been started by Ferry",
+				  vm->domain, virt_state_name(vm->info.state),
+				  run_meta_state_name(vm->info.meta.state));
 	if (insists_on_checkpoint(vm->opts) && is_live(vm))
 		return save_or_fail(vm, err);
 	switch (vm->info.state) {
@@ -344,10 +341,10 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 		 */
 		if (virt_paused_without_meta(&vm->info) && !storage_has_handoff(vm->opts) &&
 		    must_keep_memory(vm))
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "%s: cannot save a paused guest whose epoch is unknown "
-					 "(on_full='fail'); resume or destroy it",
-					 vm->domain);
+			return error_fail(err, EINVAL,
+					  "%s: cannot save a paused guest whose epoch is unknown "
+					  "(on_full='fail'); resume or destroy it",
+					  vm->domain);
 		return stop_paused(vm, err);
 	case VIRT_RUNNING:
 		if (vm->opts->stop_mode != VM_STOP_DESTROY)
@@ -355,9 +352,8 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 		break;
 	default:
 		if (domstate_leave_alone(vm->info.state) && must_keep_memory(vm))
-			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "%s: cannot save while %s (on_full='fail')", vm->domain,
-					 virt_state_name(vm->info.state));
+			return error_fail(err, EBUSY, "%s: cannot save while %s (on_full='fail')",
+					  vm->domain, virt_state_name(vm->info.state));
 		break;
 	}
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
@@ -499,8 +495,7 @@ static int stop_active(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_needs_
 static int stop_inactive(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	if (vm->opts->must_save)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT,
-				 "%s: not on this node, nothing to save", vm->domain);
+		return error_fail(err, ENOENT, "%s: not on this node, nothing to save", vm->domain);
 	/* If the guest has migrated, the handoff token must be on disk before the gate closes. */
 	return migration_recover(vm->domain, vm->opts, err);
 }
@@ -813,10 +808,10 @@ int vm_discard(const struct vm_opts *opts, bool local, struct ferry_error *err)
 	    (vm.info.state != VIRT_OFF && vm.info.meta.state == RUN_META_RUNNING) ||
 	    (vm.info.state != VIRT_PAUSED_USER && vm.info.meta.state != RUN_META_HELD &&
 	     domstate_leave_alone(vm.info.state)))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: running, and only a held guest can be discarded; use crm "
-				 "resource stop",
-				 vm.domain);
+		return error_fail(err, EBUSY,
+				  "%s: running, and only a held guest can be discarded; use crm "
+				  "resource stop",
+				  vm.domain);
 
 	if (vm.info.state != VIRT_OFF) {
 		log_warning("%s: discarding the held guest (epoch %llu) on request", vm.domain,

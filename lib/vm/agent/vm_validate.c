@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "lib/checkpoint/keyring.h"
-#include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

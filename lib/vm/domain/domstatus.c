@@ -11,7 +11,6 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 #include "lib/vm/domain/domxml.h"
 
@@ -19,7 +18,7 @@
 
 static int parse_error(struct ferry_error *err, const char *problem)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt's status file: %s", problem);
+	return error_fail(err, EINVAL, "libvirt's status file: %s", problem);
 }
 
 static enum virt_job parse_job(const xmlNode *root)

@@ -357,8 +357,7 @@ int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *met
 	if (r < 0)
 		return r;
 	if (meta->state != RUN_META_NONE && !run_meta_valid(meta))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "refusing to write inconsistent run metadata");
+		return error_fail(err, EINVAL, "refusing to write inconsistent run metadata");
 	domain = xmlDocGetRootElement(doc);
 	remove_metadata(domain, RUN_META_URI);
 	/* A reserved domain boots afresh, so nothing in it is frozen. */
@@ -366,7 +365,7 @@ int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *met
 		remove_metadata(domain, FROZEN_URI);
 	if (meta->state != RUN_META_NONE &&
 	    !add_metadata(domain, run_meta_to_node(meta), RUN_META_KEY, RUN_META_URI))
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	return xml_print(doc, ret_xml, err);
 }
 
@@ -383,7 +382,7 @@ static int replace_metadata(const char *xml, size_t len, const char *uri, const 
 	}
 	remove_metadata(xmlDocGetRootElement(doc), uri);
 	if (key && !add_metadata(xmlDocGetRootElement(doc), node, key, uri))
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	return xml_print(doc, ret_xml, err);
 }
 

@@ -13,7 +13,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/guest/checkpoint.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/guest/qemu_ga.h"
@@ -127,10 +126,10 @@ static int check_same_disks(const struct domstatus *reserved, struct ferry_error
 		for (unsigned int n = 0; !disk->transient && n < reserved->ndisks; n++)
 			if (strcmp(reserved->disks[n].target, disk->target) == 0 &&
 			    !has_disk(reserved, disk->source))
-				return error_set(err, OCF_ERR_GENERIC, EXDEV,
-						 "saved with %s on %s; put that back in its XML, "
-						 "or discard it: see doc/howto/checkpoints.md",
-						 disk->target, disk->source);
+				return error_fail(err, EXDEV,
+						  "saved with %s on %s; put that back in its XML, "
+						  "or discard it: see doc/howto/checkpoints.md",
+						  disk->target, disk->source);
 	}
 	return 0;
 }
@@ -179,8 +178,8 @@ static int replace_domain(struct virt_conn *conn, struct virt_dom **dom,
 		if (r < 0)
 			return r;
 		if (!replacement)
-			return error_set(err, OCF_ERR_GENERIC, ENOENT,
-					 "%s: domain disappeared after the restore", info->name);
+			return error_fail(err, ENOENT, "%s: domain disappeared after the restore",
+					  info->name);
 		if (reserved)
 			r = check_same_disks(&before, err);
 		if (r < 0 && undo_restore(conn, &replacement, info, xml, ctx, &cause) < 0)
@@ -239,11 +238,11 @@ static int revoke_former_record(const struct guest_ctx *ctx, const char *domain,
 	if (r < 0 || state != OWNER_VALID || !(owner.saved || owner.held || owner.has_token))
 		return r;
 	if (ctx->policy.stale_fails)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "on_stale='fail': %s was saved with its owner record on "
-				 "/dev/drbd%d; set gate and checkpoint_store as before, or set "
-				 "on_stale=boot",
-				 domain, minor);
+		return error_fail(err, EKEYREJECTED,
+				  "on_stale='fail': %s was saved with its owner record on "
+				  "/dev/drbd%d; set gate and checkpoint_store as before, or set "
+				  "on_stale=boot",
+				  domain, minor);
 	log_warning("%s: the memory that was saved with its former owner record, on /dev/drbd%d, "
 		    "is not restored, and is now stale",
 		    domain, minor);
@@ -269,10 +268,10 @@ static int revoke_former_records(const struct guest_ctx *ctx, const struct virt_
 			continue;
 		found = store_has_owner(volume->minor, info->uuid, ctx->deadline);
 		if (found < 0)
-			return error_set(err, OCF_ERR_GENERIC, -found,
-					 "cannot look for an owner record on volume %d of DRBD "
-					 "resource '%s': %s; see drbdadm status",
-					 volume->volume, ctx->resource, strerror(-found));
+			return error_fail(err, -found,
+					  "cannot look for an owner record on volume %d of DRBD "
+					  "resource '%s': %s; see drbdadm status",
+					  volume->volume, ctx->resource, strerror(-found));
 		if (found > 0)
 			r = revoke_former_record(ctx, info->name, volume->minor, err);
 	}

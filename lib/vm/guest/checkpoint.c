@@ -119,12 +119,12 @@ static int bind_to_epoch(const struct virt_info *info, const char *resource, con
 			 struct manifest *manifest, struct ferry_error *err)
 {
 	if (info->meta.state != RUN_META_HELD)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: domain is not held, so its epoch is unknown", info->name);
+		return error_fail(err, EINVAL, "%s: domain is not held, so its epoch is unknown",
+				  info->name);
 	if (!resource)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: no DRBD resource or owner record to bind a checkpoint to",
-				 info->name);
+		return error_fail(err, EINVAL,
+				  "%s: no DRBD resource or owner record to bind a checkpoint to",
+				  info->name);
 
 	manifest->epoch = info->meta.epoch;
 	manifest->made_ms = wall_ms();

@@ -6,26 +6,24 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
-
 #define VERSION_FORMAT "%" PRIu64 ".%" PRIu64 ".%" PRIu64
 
 static int version_error(struct ferry_error *err, const char *component, uint64_t saved,
 			 uint64_t local)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "checkpoint needs %s " VERSION_FORMAT ", found " VERSION_FORMAT
-			 "; upgrade this node or restore on another",
-			 component, saved / 1000000, saved / 1000 % 1000, saved % 1000,
-			 local / 1000000, local / 1000 % 1000, local % 1000);
+	return error_fail(err, EINVAL,
+			  "checkpoint needs %s " VERSION_FORMAT ", found " VERSION_FORMAT
+			  "; upgrade this node or restore on another",
+			  component, saved / 1000000, saved / 1000 % 1000, saved % 1000,
+			  local / 1000000, local / 1000 % 1000, local % 1000);
 }
 
 int checkpoint_check_versions(const struct manifest *manifest, struct ferry_error *err)
 {
 	/* An unknown version would pass every comparison with the host's. */
 	if (manifest->qemu == 0 || manifest->libvirt == 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "manifest: \"qemu or libvirt\" is not a valid version");
+		return error_fail(err, EINVAL,
+				  "manifest: \"qemu or libvirt\" is not a valid version");
 	return 0;
 }
 
@@ -38,14 +36,13 @@ int checkpoint_check_compatible(const struct manifest *manifest, const char *dom
 	if (r < 0)
 		return r;
 	if (strcmp(manifest->domain, domain) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "checkpoint belongs to domain %s, not %s", manifest->domain,
-				 domain);
+		return error_fail(err, EINVAL, "checkpoint belongs to domain %s, not %s",
+				  manifest->domain, domain);
 	if (strcmp(manifest->uuid, uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "checkpoint belongs to another domain named %s: "
-				 "UUID %s, expected %s",
-				 domain, manifest->uuid, uuid);
+		return error_fail(err, EINVAL,
+				  "checkpoint belongs to another domain named %s: "
+				  "UUID %s, expected %s",
+				  domain, manifest->uuid, uuid);
 	if (manifest->qemu > host->qemu)
 		return version_error(err, hypervisor_get()->name, manifest->qemu, host->qemu);
 	if (manifest->libvirt > host->libvirt)
@@ -54,8 +51,8 @@ int checkpoint_check_compatible(const struct manifest *manifest, const char *dom
 		return 0;
 	if (manifest->host_cpu[0] && strcmp(manifest->host_cpu, host->host_cpu) == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "checkpoint with CPU mode %s needs host CPU '%s', found '%s'",
-			 manifest->cpu, manifest->host_cpu[0] ? manifest->host_cpu : "unknown",
-			 host->host_cpu[0] ? host->host_cpu : "unknown");
+	return error_fail(err, EINVAL,
+			  "checkpoint with CPU mode %s needs host CPU '%s', found '%s'",
+			  manifest->cpu, manifest->host_cpu[0] ? manifest->host_cpu : "unknown",
+			  host->host_cpu[0] ? host->host_cpu : "unknown");
 }

@@ -6,21 +6,19 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/util/ocf.h"
-
 int definition_check_disks(const char *name, struct ferry_error *err)
 {
 	struct domstatus status;
 
 	if (!virt_status_active(name, &status))
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
+		return error_fail(err, ESRCH, "%s is not running", name);
 	for (unsigned int i = 0; i < status.noff_drbd; i++)
 		if (status.gate[0] || status.off_drbd[i].overlay)
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "%s writes %s to %s, not to DRBD; merge or detach that "
-					 "first",
-					 name, status.off_drbd[i].target,
-					 status.off_drbd[i].source);
+			return error_fail(err, EXDEV,
+					  "%s writes %s to %s, not to DRBD; merge or detach that "
+					  "first",
+					  name, status.off_drbd[i].target,
+					  status.off_drbd[i].source);
 	return 0;
 }
 

@@ -11,7 +11,6 @@
 #include "lib/owner/claim.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/guest/resume_policy_file.h"
 
@@ -74,8 +73,8 @@ int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 					    deadline_min(deadline, SHUTDOWN_REPEAT_MS), NULL) == 0)
 			return 0;
 	} while (!deadline_passed(deadline));
-	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "%s",
-			 cause.code ? cause.text : "the guest has not powered off");
+	return error_fail(err, ETIMEDOUT, "%s",
+			  cause.code ? cause.text : "the guest has not powered off");
 }
 
 int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
@@ -129,8 +128,7 @@ int guest_recreate_paused(struct virt_conn *conn, const struct virt_info *info, 
 	if (r < 0)
 		return r;
 	if (!*ret_dom)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s: domain is no longer defined",
-				 info->name);
+		return error_fail(err, ENOENT, "%s: domain is no longer defined", info->name);
 	r = virt_start_defined_paused(*ret_dom, err);
 	if (r < 0)
 		return r;
@@ -397,9 +395,8 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 	}
 	if (info->state != VIRT_RUNNING && info->state != VIRT_PAUSED_IOERROR &&
 	    info->state != VIRT_PAUSED_USER)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "%s: cannot resume a domain that is %s", info->name,
-				 virt_state_name(info->state));
+		return error_fail(err, EAGAIN, "%s: cannot resume a domain that is %s", info->name,
+				  virt_state_name(info->state));
 
 	if (!ctx->resource)
 		return owner_resume_untracked(&inst.guest, err);

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 
 static bool empty_or_uri(const char *text)
 {
@@ -57,7 +56,7 @@ int resume_policy_from_json(const char *text, size_t len, struct resume_policy *
 	    json_read_fields(obj, from_fields, &policy, err) < 0)
 		return -EINVAL;
 	if (policy.id[0] && !policy.store[0])
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "checkpoint id without a store");
+		return error_fail(err, EINVAL, "checkpoint id without a store");
 
 	*ret_policy = policy;
 	return 0;

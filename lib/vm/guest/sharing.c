@@ -17,7 +17,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ids.h"
 #include "lib/util/io.h"
-#include "lib/util/log.h"
 #include "lib/util/run.h"
 #include "lib/vm/domain/domstatus.h"
 #include "lib/vm/virt/block.h"

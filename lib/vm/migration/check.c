@@ -31,9 +31,9 @@ static int check_target(struct migration_worker *worker, struct ferry_error *err
 		return r;
 	if (target_info.state != VIRT_PAUSED_USER || !run_meta_is_waiting(&target_info.meta) ||
 	    worker->relay)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "cannot migrate: '%s' is already on %s, %s", worker->vm.domain,
-				 worker->target, virt_state_name(target_info.state));
+		return error_fail(err, EBUSY, "cannot migrate: '%s' is already on %s, %s",
+				  worker->vm.domain, worker->target,
+				  virt_state_name(target_info.state));
 	r = peer_check_leftover(&worker->vm, worker->target, &target_info, err);
 	if (r < 0 || worker->vm.opts->dry_run)
 		return r;
@@ -52,35 +52,34 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 	const struct virt_info *info = &worker->vm.info;
 
 	if (worker->vm.gate[0] && !worker->vm.opts->gate)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "'%s' runs behind a gate: set gate=%s", worker->vm.domain,
-				 worker->vm.gate);
+		return error_fail(err, EINVAL, "'%s' runs behind a gate: set gate=%s",
+				  worker->vm.domain, worker->vm.gate);
 	switch (info->state) {
 	case VIRT_OFF:
 		return error_set(err, OCF_NOT_RUNNING, ESRCH, "'%s' is not running on this node",
 				 worker->vm.domain);
 	case VIRT_RUNNING:
 		if (storage_has_handoff(worker->vm.opts) && info->meta.state != RUN_META_RUNNING)
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "%s: was resumed outside Ferry, according to its run "
-					 "metadata; run: crm resource restart %s",
-					 worker->vm.domain,
-					 worker->vm.opts->instance ? worker->vm.opts->instance
-								   : "RESOURCE");
+			return error_fail(err, EINVAL,
+					  "%s: was resumed outside Ferry, according to its run "
+					  "metadata; run: crm resource restart %s",
+					  worker->vm.domain,
+					  worker->vm.opts->instance ? worker->vm.opts->instance
+								    : "RESOURCE");
 		return 0;
 	case VIRT_PAUSED_USER:
 		if (!hypervisor_has(HYPERVISOR_HOLD))
-			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "%s: %s cannot migrate a paused guest; run: virsh resume "
-					 "'%s'",
-					 worker->vm.domain, hypervisor_get()->name,
-					 worker->vm.domain);
+			return error_fail(err, EINVAL,
+					  "%s: %s cannot migrate a paused guest; run: virsh resume "
+					  "'%s'",
+					  worker->vm.domain, hypervisor_get()->name,
+					  worker->vm.domain);
 		if (run_meta_is_waiting(&info->meta))
 			worker->relay = true;
 		return 0;
 	default:
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "cannot migrate: '%s' is %s",
-				 worker->vm.domain, virt_state_name(info->state));
+		return error_fail(err, EINVAL, "cannot migrate: '%s' is %s", worker->vm.domain,
+				  virt_state_name(info->state));
 	}
 }
 
@@ -99,11 +98,11 @@ static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
 	disk = domxml_find_cached_disk(def);
 	if (!disk)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "%s: dom0 caches its disk %s, so a live migration would "
-			 "lose writes; use a raw block device with the driver phy, "
-			 "or set allow-migrate=false",
-			 vm->domain, disk->target);
+	return error_fail(err, EINVAL,
+			  "%s: dom0 caches its disk %s, so a live migration would "
+			  "lose writes; use a raw block device with the driver phy, "
+			  "or set allow-migrate=false",
+			  vm->domain, disk->target);
 }
 
 int migration_check(struct migration_worker *worker, struct ferry_error *err)
@@ -116,9 +115,9 @@ int migration_check(struct migration_worker *worker, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!storage_node_allowed(worker->vm.opts, worker->target))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "peers='%s' does not name %s: cannot migrate '%s' there",
-				 worker->vm.opts->peers, worker->target, worker->vm.domain);
+		return error_fail(err, EINVAL,
+				  "peers='%s' does not name %s: cannot migrate '%s' there",
+				  worker->vm.opts->peers, worker->target, worker->vm.domain);
 	r = vm_endpoint(worker->vm.opts, worker->target, &worker->endpoint, err);
 	if (r < 0)
 		return r;

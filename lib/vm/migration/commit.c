@@ -11,7 +11,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/migration_file.h"
@@ -149,8 +148,8 @@ int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 				  "%s: held on %s, whose disk is out of date, and cannot be "
 				  "migrated back; it can resume there after the resync",
 				  worker->vm.domain, worker->target);
-	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-			 "replication of '%s' was lost at the switchover (%s); the guest was "
-			 "migrated back to the source",
-			 worker->vm.conf.resource, text);
+	return error_fail(err, ENOTCONN,
+			  "replication of '%s' was lost at the switchover (%s); the guest was "
+			  "migrated back to the source",
+			  worker->vm.conf.resource, text);
 }

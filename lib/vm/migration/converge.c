@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/migration_file.h"
@@ -45,8 +44,8 @@ int migration_converge(struct migration_worker *worker, const struct virt_progre
 	const enum virt_convergence convergence = worker->vm.opts->convergence;
 
 	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) && progress->left_ms <= 0)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "migration timed out; raise migrate_to's timeout");
+		return error_fail(err, ETIMEDOUT,
+				  "migration timed out; raise migrate_to's timeout");
 	if (progress->throttle > worker->throttle) {
 		worker->throttle = progress->throttle;
 		log_info("%s: migration is not converging; throttling vCPUs by %u%%",

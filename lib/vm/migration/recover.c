@@ -8,7 +8,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -22,9 +21,8 @@ int migration_advance(struct migration_record *record, enum migration_event even
 	enum migration_phase next = migration_next(record->phase, event);
 
 	if (next == MIGRATION_STATES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: migration phase '%s' does not allow event %d", record->domain,
-				 migration_phase_name(record->phase), (int)event);
+		return error_fail(err, EINVAL, "%s: migration phase '%s' does not allow event %d",
+				  record->domain, migration_phase_name(record->phase), (int)event);
 	record->phase = next;
 	trace_event("migration-phase", "%s %s", record->domain, migration_phase_name(next));
 	if (next == MIGRATION_NONE)
@@ -138,8 +136,8 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 		trace_event("recovery-cancel", "%s", vm->domain);
 		virt_abort_job(vm->dom);
 		if (deadline_passed(vm->opts->deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "%s: cannot cancel the migration job", vm->domain);
+			return error_fail(err, ETIMEDOUT, "%s: cannot cancel the migration job",
+					  vm->domain);
 		deadline_sleep(vm->opts->deadline, CANCEL_RETRY_MS);
 	}
 	if (r < 0)

@@ -12,7 +12,6 @@
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/migration/converge.h"
 #include "lib/vm/migration/recover.h"
@@ -44,8 +43,7 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 
 	/* If migrate_to was killed, Pacemaker expects the guest to stay on the source. */
 	if (detach_is_orphaned(worker->self))
-		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
-				 "migration cancelled: migrate_to was killed");
+		return error_fail(err, ECANCELED, "migration cancelled: migrate_to was killed");
 	r = migration_check_cancel(worker->vm.domain, err);
 	if (r < 0)
 		return r;
@@ -59,9 +57,8 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 		return r;
 	if (drbd_peers_current(state, text, sizeof text))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-			 "replication of '%s' was lost during the migration (%s)", state->resource,
-			 text);
+	return error_fail(err, ENOTCONN, "replication of '%s' was lost during the migration (%s)",
+			  state->resource, text);
 }
 
 /* Called when the source QEMU has exited. Returns true after an early handoff. */
@@ -85,10 +82,10 @@ static void on_stuck(void *arg, const struct ferry_error *cause)
 	struct migration_worker *worker = arg;
 
 	trace_event("early-reply", "%s", worker->vm.domain);
-	error_set(&problem, OCF_ERR_GENERIC, EIO,
-		  "%.700s; libvirt is still waiting for the target, and the rollback follows when "
-		  "it gives up",
-		  cause->text);
+	error_fail(&problem, EIO,
+		   "%.700s; libvirt is still waiting for the target, and the rollback follows when "
+		   "it gives up",
+		   cause->text);
 	detach_fail(worker->self, &problem);
 }
 
@@ -223,8 +220,8 @@ static int begin_record(struct migration_worker *worker, struct ferry_error *err
 	record->source_pid = virt_find_instance(worker->vm.domain, worker->vm.info.uuid);
 	if (record->source_pid <= 0 ||
 	    virt_instance_start(record->source_pid, &record->source_start_time) < 0)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s: cannot find its %s",
-				 worker->vm.domain, hypervisor_get()->instance_name);
+		return error_fail(err, ESRCH, "%s: cannot find its %s", worker->vm.domain,
+				  hypervisor_get()->instance_name);
 	return migration_advance(record, MIGRATION_EV_BEGIN, err);
 }
 
@@ -246,10 +243,10 @@ static int handle_source_gone(struct migration_worker *worker, const struct ferr
 		r = storage->confirm_migration(opts, worker->vm.domain, worker->target, cause->text,
 					       err);
 	else
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "%s; the source instance is gone and the migration is in doubt: an "
-			      "instance on %s will not be resumed",
-			      cause->text, worker->target);
+		r = error_fail(err, EIO,
+			       "%s; the source instance is gone and the migration is in doubt: an "
+			       "instance on %s will not be resumed",
+			       cause->text, worker->target);
 	if (r == 0)
 		return 1;
 
@@ -290,9 +287,9 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 		r = storage->recover_migration(&worker->vm, &worker->record, was_paused, &migrated,
 					       &problem);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "%s; the guest is still on the source, but cannot be resumed: %s",
-				 cause->text, problem.text);
+		return error_fail(err, -r,
+				  "%s; the guest is still on the source, but cannot be resumed: %s",
+				  cause->text, problem.text);
 	if (migrated)
 		return 1;
 
@@ -303,9 +300,8 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	error_clear(&problem);
 	r = migration_advance(&worker->record, MIGRATION_EV_FAILED, &problem);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "%s; the guest continues on the source; %s", cause->text,
-				 problem.text);
+		return error_fail(err, -r, "%s; the guest continues on the source; %s", cause->text,
+				  problem.text);
 	return 0;
 }
 
@@ -324,8 +320,8 @@ static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline
 		error_clear(&problem);
 		deadline_sleep(deadline, RETRY_POLL_MS);
 		if (cluster_node_has_left(worker->target, deadline))
-			return error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "%s has left the cluster",
-					 worker->target);
+			return error_fail(err, EHOSTDOWN, "%s has left the cluster",
+					  worker->target);
 		drbd_watch_close(take_ptr(worker->watch));
 		r = vm_ctx_connect(&worker->vm, &problem);
 		if (r == 0)
@@ -333,7 +329,7 @@ static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline
 	} while (r < 0 && worker->vm.info.state == VIRT_RUNNING && !deadline_passed(deadline));
 	if ((r == 0 && deadline_passed(deadline)) ||
 	    (r == -ETIMEDOUT && deadline_passed(worker->vm.opts->deadline)))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out");
+		return error_fail(err, ETIMEDOUT, "timed out");
 	if (r < 0)
 		return error_copy_as(err, -r, &problem);
 	return 0;
@@ -380,17 +376,17 @@ int migration_send(struct migration_worker *worker, struct ferry_error *err)
 		if (r != 0)
 			return r < 0 ? r : 0;
 		if (!retry || left == 0)
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "%.700s; the guest continues on the source", cause.text);
+			return error_fail(err, EIO, "%.700s; the guest continues on the source",
+					  cause.text);
 		log_warning("%s: %s; retrying", worker->vm.domain, cause.text);
 		r = wait_for_retry(worker, deadline_min(deadline, RETRY_WAIT_MS), &problem);
 		if (r == -ESRCH) /* the guest has crashed meanwhile: see migrate_locked() */
 			return error_copy_as(err, ESRCH, &problem);
 		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "%.450s; the guest continues on the source; not retried: "
-					 "%s",
-					 cause.text, problem.text);
+			return error_fail(err, EIO,
+					  "%.450s; the guest continues on the source; not retried: "
+					  "%s",
+					  cause.text, problem.text);
 		trace_event("precopy-retry", "%s to %s, %u more", worker->vm.domain, worker->target,
 			    left - 1);
 	}

@@ -10,7 +10,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/locate.h"
@@ -139,8 +138,7 @@ int migration_send_back(struct migration_worker *worker, struct ferry_error *err
 	if (r < 0)
 		return r;
 	if (!peer.dom)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "'%s' is not on %s", vm->domain,
-				 worker->target);
+		return error_fail(err, ENOENT, "'%s' is not on %s", vm->domain, worker->target);
 	r = vm_migrate_held(peer.dom, &source, vm->opts->deadline, err);
 	if (r < 0)
 		return r;
@@ -149,7 +147,7 @@ int migration_send_back(struct migration_worker *worker, struct ferry_error *err
 	if (r < 0)
 		return r;
 	if (!vm->dom)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "'%s' has not returned", vm->domain);
+		return error_fail(err, ENOENT, "'%s' has not returned", vm->domain);
 	r = guest_resume(vm->conn, vm->dom, &vm->guest, NULL, err);
 	if (r < 0)
 		return r;

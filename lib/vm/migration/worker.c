@@ -21,7 +21,6 @@
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/libvirt_jobs.h"
@@ -60,10 +59,10 @@ static int check_and_send(struct migration_worker *worker, struct ferry_error *e
 
 	/* If a check hung, the action may have timed out, and nothing waits for the result. */
 	if (deadline_passed(vm->opts->deadline))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "%s: migration not started: the checks took all of the action's "
-				 "time",
-				 vm->domain);
+		return error_fail(err, ETIMEDOUT,
+				  "%s: migration not started: the checks took all of the action's "
+				  "time",
+				  vm->domain);
 	r = migration_check_cancel(vm->domain, err);
 	if (r < 0)
 		return r;
@@ -125,9 +124,9 @@ static int run_worker(struct migration_worker *worker, const struct vm_opts *opt
 	if (r < 0)
 		return r;
 	if (vm_is_unproved(opts->instance, worker->vm.domain))
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s: left by a migration in doubt; see ferry recover",
-				 worker->vm.domain);
+		return error_fail(err, ESTALE,
+				  "%s: left by a migration in doubt; see ferry recover",
+				  worker->vm.domain);
 	worker->vm.connect_deadline = opts->deadline;
 	r = storage_load(&worker->vm, err);
 	if (r < 0)
@@ -189,23 +188,24 @@ static int recover_from_dead_worker(const struct vm_opts *opts, const char *targ
 	if (r == 0)
 		r = migration_file_read(vm.domain, &record, &problem);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s: the migration worker died, and recovery failed: %s",
-				 vm.domain, problem.text);
+		return error_fail(err, EIO,
+				  "%s: the migration worker died, and recovery failed: %s",
+				  vm.domain, problem.text);
 
 	switch (record.phase) {
 	case MIGRATION_COMMITTED:
 		return 0;
 	case MIGRATION_NONE:
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s: the migration worker died; the guest continues on the source",
-				 vm.domain);
+		return error_fail(err, EIO,
+				  "%s: the migration worker died; the guest continues on the "
+				  "source",
+				  vm.domain);
 	case MIGRATION_ROLLING_BACK:
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s: the migration worker died while rolling back from %s, after "
-				 "replication was lost; the guest is held on either node, and the "
-				 "next start on this one resumes it",
-				 vm.domain, target);
+		return error_fail(err, EIO,
+				  "%s: the migration worker died while rolling back from %s, after "
+				  "replication was lost; the guest is held on either node, and the "
+				  "next start on this one resumes it",
+				  vm.domain, target);
 	case MIGRATION_IN_DOUBT:
 		if (migration_is_lost(opts, vm.domain, target))
 			return 0;
@@ -216,10 +216,10 @@ static int recover_from_dead_worker(const struct vm_opts *opts, const char *targ
 	default:
 		break;
 	}
-	return error_set(err, OCF_ERR_GENERIC, EIO,
-			 "%s: the migration worker died; the source instance is gone and the "
-			 "migration is in doubt: an instance on %s will not be resumed",
-			 vm.domain, target);
+	return error_fail(err, EIO,
+			  "%s: the migration worker died; the source instance is gone and the "
+			  "migration is in doubt: an instance on %s will not be resumed",
+			  vm.domain, target);
 }
 
 int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err)

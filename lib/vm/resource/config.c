@@ -237,14 +237,15 @@ int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom, c
 	if (!disk)
 		return 0;
 	if (!def)
-		return error_set(err, OCF_ERR_GENERIC, EXDEV,
-				 "%s: %s (%s) may differ between the nodes, and no XML vouches for "
-				 "it; put the guest's XML on every node",
-				 vm->domain, disk->target, disk->source);
-	return error_set(err, OCF_ERR_GENERIC, EXDEV,
-			 "%s: hot-plugged %s (%s) may differ between the nodes; if it is shared, "
-			 "add it to the guest's XML on every node, else detach it on its own node",
-			 vm->domain, disk->target, disk->source);
+		return error_fail(err, EXDEV,
+				  "%s: %s (%s) may differ between the nodes, and no XML vouches "
+				  "for "
+				  "it; put the guest's XML on every node",
+				  vm->domain, disk->target, disk->source);
+	return error_fail(err, EXDEV,
+			  "%s: hot-plugged %s (%s) may differ between the nodes; if it is shared, "
+			  "add it to the guest's XML on every node, else detach it on its own node",
+			  vm->domain, disk->target, disk->source);
 }
 
 int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_error *err)
@@ -304,7 +305,7 @@ static int recreate_file(const struct vm_ctx *vm, const char *live_xml, const st
 	if (r == 0)
 		r = io_replace_file(vm->opts->config, text, len, 0600);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s", strerror(-r));
+		return error_fail(err, -r, "%s", strerror(-r));
 	trace_event("config-recreated", "%s", vm->opts->config);
 	log_warning("%s: recreated the missing %s from the running guest", vm->domain,
 		    vm->opts->config);

@@ -8,7 +8,6 @@
 
 #include "lib/gate/firmware.h"
 #include "lib/util/bounded.h"
-#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/endpoint.h"
@@ -39,9 +38,8 @@ static int check_kept(const struct fetch *fetch, struct virt_conn *conn, enum fi
 
 	if (r < 0 || (copy && g_bytes_equal(copy, bytes)))
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-			 "no probe has seen %s on %s; run: crm resource refresh %s", path,
-			 fetch->node, vm->opts->instance ? vm->opts->instance : vm->domain);
+	return error_fail(err, EAGAIN, "no probe has seen %s on %s; run: crm resource refresh %s",
+			  path, fetch->node, vm->opts->instance ? vm->opts->instance : vm->domain);
 }
 
 static int fetch_file(const struct fetch *fetch, struct virt_conn *conn, enum firmware_file file,
@@ -57,10 +55,10 @@ static int fetch_file(const struct fetch *fetch, struct virt_conn *conn, enum fi
 	if (r < 0 || (ours && g_bytes_equal(ours, theirs)))
 		return r;
 	if (ours)
-		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
-				 "%s differs between %s and %s; move it aside wherever the guest "
-				 "has not last run",
-				 path, fetch->vm->opts->node, fetch->node);
+		return error_fail(err, ENOTUNIQ,
+				  "%s differs between %s and %s; move it aside wherever the guest "
+				  "has not last run",
+				  path, fetch->vm->opts->node, fetch->node);
 	r = check_kept(fetch, conn, file, path, theirs, err);
 	if (r < 0)
 		return r;
@@ -130,10 +128,10 @@ int vm_fetch_first_firmware(const struct vm_ctx *vm, const struct domxml *def,
 		return error_wrap(err, r, "%s: first boot", vm->domain);
 	/* Files on this node prove nothing: the guest may have run on the other one since. */
 	if (skipped[0] && !statefile_exists(&consent, vm->domain))
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "%s: cannot ask %s for its UEFI or TPM state; "
-				 "see \"The first boot\" in doc/howto/guests.md",
-				 vm->domain, skipped);
+		return error_fail(err, EAGAIN,
+				  "%s: cannot ask %s for its UEFI or TPM state; "
+				  "see \"The first boot\" in doc/howto/guests.md",
+				  vm->domain, skipped);
 	statefile_remove(&consent, vm->domain, NULL);
 	return 0;
 }

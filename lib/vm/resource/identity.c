@@ -350,10 +350,10 @@ int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err
 	if (!vm->def || (strcmp(vm->def->name, vm->domain) == 0 &&
 			 (!vm->def->uuid[0] || strcmp(vm->def->uuid, vm->uuid) == 0)))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s: <name> or <uuid> was changed in %s, so a checkpoint could not be "
-			 "restored",
-			 vm->domain, vm->opts->config);
+	return error_fail(err, ESTALE,
+			  "%s: <name> or <uuid> was changed in %s, so a checkpoint could not be "
+			  "restored",
+			  vm->domain, vm->opts->config);
 }
 
 pid_t vm_find_instance(const struct vm_ctx *vm)

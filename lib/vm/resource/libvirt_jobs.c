@@ -7,7 +7,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/virt/hypervisor.h"
 
@@ -35,9 +34,9 @@ static enum virt_job current_job(const struct vm_ctx *vm)
 
 int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s: busy with a %s job; wait, or run: virsh domjobabort '%s'", vm->domain,
-			 virt_job_name(job), vm->domain);
+	return error_fail(err, EBUSY,
+			  "%s: busy with a %s job; wait, or run: virsh domjobabort '%s'",
+			  vm->domain, virt_job_name(job), vm->domain);
 }
 
 int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err)
@@ -87,8 +86,8 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 			return vm_undo_suspend(vm, err);
 	}
 	if (job == VIRT_JOB_NONE)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: timed out waking it from suspend to RAM", vm->domain);
+		return error_fail(err, EBUSY, "%s: timed out waking it from suspend to RAM",
+				  vm->domain);
 	return vm_busy_error(vm, job, err);
 }
 

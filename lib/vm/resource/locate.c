@@ -7,7 +7,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/peer.h"
 
 #define RETRY_MS 500
@@ -45,10 +44,10 @@ static int check_replicated(const struct vm_ctx *vm, struct virt_dom *dom, const
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
 		if (disk->source[0] && !disk->readonly &&
 		    vm_disk_is_on(vm, disk->source, vm->opts->gate, NULL) <= 0)
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "%s: held on %s, with disk %s outside its DRBD resource; "
-					 "start it there",
-					 vm->domain, node, disk->target);
+			return error_fail(err, EXDEV,
+					  "%s: held on %s, with disk %s outside its DRBD resource; "
+					  "start it there",
+					  vm->domain, node, disk->target);
 	return 0;
 }
 
@@ -63,8 +62,8 @@ static int fetch_held(const struct vm_ctx *vm, const struct vm_opts *peer_opts, 
 	if (r < 0)
 		return r;
 	if (peer.info.state != VIRT_PAUSED_USER || peer.info.meta.state != RUN_META_HELD)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "%s: now %s on %s", vm->domain,
-				 virt_state_name(peer.info.state), node);
+		return error_fail(err, EAGAIN, "%s: now %s on %s", vm->domain,
+				  virt_state_name(peer.info.state), node);
 	r = check_replicated(vm, peer.dom, node, err);
 	if (r < 0)
 		return r;
@@ -104,18 +103,16 @@ static int locate_once(const struct vm_ctx *vm, const struct vm_opts *peer_opts,
 			return 0; /* never ran: no memory worth keeping */
 		break;
 	case VIRT_PAUSED_MIGRATING:
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "%s: migrating to or from %s",
-				 vm->domain, node);
+		return error_fail(err, EAGAIN, "%s: migrating to or from %s", vm->domain, node);
 	case VIRT_PAUSED_JOB:
 		if (info.meta.state == RUN_META_HELD)
-			return error_set(err, OCF_ERR_GENERIC, EAGAIN, "%s: being saved on %s",
-					 vm->domain, node);
+			return error_fail(err, EAGAIN, "%s: being saved on %s", vm->domain, node);
 		break;
 	default:
 		break;
 	}
-	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: already %s on %s; stop it there first",
-			 info.name, virt_state_name(info.state), node);
+	return error_fail(err, EBUSY, "%s: already %s on %s; stop it there first", info.name,
+			  virt_state_name(info.state), node);
 }
 
 /*
@@ -151,7 +148,7 @@ static int locate_on_node(struct vm_ctx *vm, const char *node, struct remote_che
 		deadline_sleep(vm->opts->deadline, RETRY_MS);
 	}
 	if (r < 0)
-		error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
+		error_fail(err, -r, "%s", cause.text);
 	if (r == -EAGAIN)
 		error_context(err,
 			      "%s: not started, its state on online node %s is unknown; repair "

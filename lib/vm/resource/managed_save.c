@@ -9,7 +9,6 @@
 
 #include "lib/util/deadline.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 
 int vm_managed_save_rename(struct virt_dom *dom, const struct virt_info *info,
 			   struct ferry_error *err)
@@ -23,10 +22,11 @@ int vm_managed_save_rename(struct virt_dom *dom, const struct virt_info *info,
 	backup = g_strdup_printf("%s.set-aside-%lld", path, (long long)wall_ms());
 	/* Make a hard link first, because libvirt unlinks the original. */
 	if (link(path, backup) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "%s: cannot rename possibly stale managed save %s: %s; back it up "
-				 "if needed, then run: virsh managedsave-remove '%s'",
-				 info->name, path, strerror(errno), info->name);
+		return error_fail(err, errno,
+				  "%s: cannot rename possibly stale managed save %s: %s; back it "
+				  "up "
+				  "if needed, then run: virsh managedsave-remove '%s'",
+				  info->name, path, strerror(errno), info->name);
 	r = virt_remove_managed_save(dom, err);
 	if (r < 0)
 		return r;

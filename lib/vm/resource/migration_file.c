@@ -73,9 +73,9 @@ int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_
 	int fd = statefile_lock(&lock_file, domain, LOCK_EX, deadline, err);
 
 	if (fd == -EWOULDBLOCK)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: timed out waiting for a migration in progress on this node",
-				 domain);
+		return error_fail(err, EBUSY,
+				  "%s: timed out waiting for a migration in progress on this node",
+				  domain);
 	if (fd < 0)
 		return fd;
 	*ret_fd = fd;
@@ -122,5 +122,5 @@ int migration_check_cancel(const char *domain, struct ferry_error *err)
 {
 	if (!statefile_is_recent(&cancel_file, domain, CANCEL_VALID_S))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: " MIGRATION_CANCELLED, domain);
+	return error_fail(err, ECANCELED, "%s: " MIGRATION_CANCELLED, domain);
 }

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "lib/util/json_fields.h"
-#include "lib/util/ocf.h"
 
 /*
  * Rows are phases, columns are events; NO marks an invalid transition.
@@ -100,9 +99,8 @@ static int parse_record(struct json_object *obj, struct migration_record *record
 	if (r < 0)
 		return r;
 	if (version != 1)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "unsupported record version %llu (expected 1)",
-				 (unsigned long long)version);
+		return error_fail(err, EINVAL, "unsupported record version %llu (expected 1)",
+				  (unsigned long long)version);
 	if (json_read_string(obj, "phase", phase_valid, phase, sizeof phase, err) < 0 ||
 	    json_read_fields(obj, record_fields, record, err) < 0 ||
 	    json_read_u64(obj, "qemu_pid", INT_MAX, &pid, err) < 0)

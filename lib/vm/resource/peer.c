@@ -9,7 +9,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/resource/endpoint.h"
 
 /*
@@ -131,14 +130,14 @@ int peer_check_leftover(const struct vm_ctx *vm, const char *node, const struct 
 			struct ferry_error *err)
 {
 	if (strcmp(theirs->uuid, vm->info.uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: %s has another domain of that name, with the UUID %s; stop "
-				 "and rename that",
-				 vm->domain, node, theirs->uuid);
+		return error_fail(err, EBUSY,
+				  "%s: %s has another domain of that name, with the UUID %s; stop "
+				  "and rename that",
+				  vm->domain, node, theirs->uuid);
 	if (theirs->meta.epoch > vm->info.meta.epoch)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: the instance on %s has a later epoch than this one; end one "
-				 "of them with: virsh destroy '%s'",
-				 vm->domain, node, vm->domain);
+		return error_fail(err, EBUSY,
+				  "%s: the instance on %s has a later epoch than this one; end one "
+				  "of them with: virsh destroy '%s'",
+				  vm->domain, node, vm->domain);
 	return 0;
 }

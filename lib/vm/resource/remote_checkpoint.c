@@ -18,7 +18,6 @@
 #include "lib/owner/disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/guest/checkpoint.h"
 #include "lib/vm/guest/compat.h"
 #include "lib/vm/resource/checkpoint.h"
@@ -249,10 +248,10 @@ int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *ma
 		return 0;
 	if (predict_verdict(manifest, manifest->uuid, &owner) != VERDICT_STALE)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "it is older than its disk (epoch %llu, not %llu); see \"Discard "
-			 "checkpoints\" in doc/howto/checkpoints.md",
-			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch);
+	return error_fail(err, ESTALE,
+			  "it is older than its disk (epoch %llu, not %llu); see \"Discard "
+			  "checkpoints\" in doc/howto/checkpoints.md",
+			  (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch);
 }
 
 int remote_checkpoint_check(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
@@ -273,13 +272,13 @@ int remote_checkpoint_check(const struct vm_ctx *vm, const struct remote_checkpo
 		verdict = predict_verdict(&remote->manifest, remote->uuid, &owner);
 
 	if (verdict == VERDICT_STALE)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "it has epoch %" PRIu64 ", the disk has epoch %" PRIu64, epoch,
-				 owner.epoch);
+		return error_fail(err, ESTALE,
+				  "it has epoch %" PRIu64 ", the disk has epoch %" PRIu64, epoch,
+				  owner.epoch);
 	if (verdict == VERDICT_UNDECIDED)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "it may be stale: the guest migrated there without a handoff "
-				 "token");
+		return error_fail(err, ESTALE,
+				  "it may be stale: the guest migrated there without a handoff "
+				  "token");
 	return 0;
 }
 
@@ -389,11 +388,10 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
 	}
 	unknown = vm_find_replica_node(vm, &silent, false);
 	if (r == -ENOENT && unknown)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "no answer from ferryd on %s",
-				 unknown);
+		return error_fail(err, EAGAIN, "no answer from ferryd on %s", unknown);
 	if (r == -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "no other node has the checkpoint");
-	return error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
+		return error_fail(err, ENOENT, "no other node has the checkpoint");
+	return error_fail(err, -r, "%s", cause.text);
 }
 
 /*
@@ -431,7 +429,7 @@ static int source_error(const struct remote_checkpoint *remote, int r, struct fe
 {
 	if (r != -ENOENT)
 		return r;
-	return error_set(err, OCF_ERR_GENERIC, EBADMSG, "it is no longer in %s", remote->dir);
+	return error_fail(err, EBADMSG, "it is no longer in %s", remote->dir);
 }
 
 static int download_in_child(void *arg, void *reply, struct ferry_error *err)

@@ -6,7 +6,6 @@
 
 #include "lib/catalog/command.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/guest/checkpoint.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/checkpoint.h"
@@ -150,11 +149,11 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
 		return 0;
 	if (reason[0])
-		return error_set(err, OCF_ERR_GENERIC, ESTALE, "%s", reason);
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "older than the disk: it has epoch %llu, and epoch %llu began on %s",
-			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch,
-			 owner.node);
+		return error_fail(err, ESTALE, "%s", reason);
+	return error_fail(err, ESTALE,
+			  "older than the disk: it has epoch %llu, and epoch %llu began on %s",
+			  (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch,
+			  owner.node);
 }
 
 /*
@@ -174,24 +173,23 @@ static int check_volume_owner(const struct vm_ctx *vm, const struct manifest *ma
 	if (r < 0)
 		return record_error(r);
 	if (!found || owner.epoch == 0)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "checkpoint_store='%s' has no owner record that vouches for it",
-				 vm->opts->store);
+		return error_fail(err, ESTALE,
+				  "checkpoint_store='%s' has no owner record that vouches for it",
+				  vm->opts->store);
 	verdict = verdict_of(&meta, manifest->uuid, &owner);
 	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
 		return 0;
 	if (verdict == VERDICT_FOREIGN && strcmp(owner.uuid, manifest->uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "checkpoint_store='%s' belongs to guest '%s', with UUID %s",
-				 vm->opts->store, owner.domain, owner.uuid);
+		return error_fail(err, EKEYREJECTED,
+				  "checkpoint_store='%s' belongs to guest '%s', with UUID %s",
+				  vm->opts->store, owner.domain, owner.uuid);
 	if (verdict == VERDICT_OLD_DISK)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "the disk (epoch %llu) is older, or has diverged; connect the "
-				 "newer replica, or run: ferry-vm discard --domain '%s' --yes",
-				 (unsigned long long)owner.epoch, vm->domain);
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "it is older than its disk (epoch %llu, not %llu)",
-			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch);
+		return error_fail(err, EKEYREJECTED,
+				  "the disk (epoch %llu) is older, or has diverged; connect the "
+				  "newer replica, or run: ferry-vm discard --domain '%s' --yes",
+				  (unsigned long long)owner.epoch, vm->domain);
+	return error_fail(err, ESTALE, "it is older than its disk (epoch %llu, not %llu)",
+			  (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch);
 }
 
 /* Fetch REMOTE if it is newer than BEST and not known to be stale, and update BEST. */
@@ -249,9 +247,9 @@ static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best,
 
 	/* Another guest's checkpoint must not be reported as stale, or it would be deleted. */
 	if (uuid[0] && strcmp(best->manifest.uuid, uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "it belongs to another guest of that name, with UUID %s",
-				 best->manifest.uuid);
+		return error_fail(err, EINVAL,
+				  "it belongs to another guest of that name, with UUID %s",
+				  best->manifest.uuid);
 	if (vm->guest.shared)
 		r = check_shared_owner(vm, &best->manifest, uuid, false, err);
 	else if (vm->guest.owner_in_store)
@@ -282,9 +280,9 @@ static int restore_replica(struct vm_ctx *vm, struct candidate *best, const char
 		return -EBADMSG;
 	if (r < 0) {
 		error_clear(err);
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "it is damaged, and no replica was fetched: %s; " REPLICA_HINT,
-				 fetch_err.text);
+		return error_fail(err, EAGAIN,
+				  "it is damaged, and no replica was fetched: %s; " REPLICA_HINT,
+				  fetch_err.text);
 	}
 	best->found = false;
 	r = scan_directories(vm, uuid, best, &cause);
@@ -377,16 +375,17 @@ static int check_peers_searched(const struct vm_ctx *vm, const struct remote_che
 
 	for (int i = 0; i < n; i++) {
 		if (remote->silent_node[0] && vm_checkpoint_is_expected(vm, dirs[i].dir))
-			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-					 "%s: cannot locate its checkpoint: no answer from "
-					 "ferryd on %s; " REPLICA_HINT,
-					 vm->domain, remote->silent_node);
+			return error_fail(err, EAGAIN,
+					  "%s: cannot locate its checkpoint: no answer from "
+					  "ferryd on %s; " REPLICA_HINT,
+					  vm->domain, remote->silent_node);
 		if ((remote->unsearched & 1U << i) && vm_checkpoint_is_expected(vm, dirs[i].dir))
-			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-					 "%s: cannot search %s:%s for its checkpoint; start it "
-					 "there, repair the directory, or stop the cluster on that "
-					 "node",
-					 vm->domain, remote->unsearched_node, dirs[i].dir);
+			return error_fail(err, EAGAIN,
+					  "%s: cannot search %s:%s for its checkpoint; start it "
+					  "there, repair the directory, or stop the cluster on "
+					  "that "
+					  "node",
+					  vm->domain, remote->unsearched_node, dirs[i].dir);
 	}
 	return 0;
 }

@@ -10,7 +10,6 @@
 
 #include "lib/drbd/drbd.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/domain/domxml.h"
 #include "lib/vm/resource/config.h"
 #include "lib/vm/storage/storage_priv.h"
@@ -51,13 +50,13 @@ static int check_device(const struct vm_ctx *vm, const char *target, struct drbd
 	peer = storage_find_peer(&state, target, vm->opts->deadline);
 	if (state.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
 		return watch_replication(vm, watch, name, err);
-	return error_set(err, OCF_ERR_GENERIC, EROFS,
-			 "DRBD resource '%s', disk %s of '%s', is %s locally and %s on %s; "
-			 "migration without a gate needs two Primaries: set "
-			 "dual_primary=during_migration, and move the placeholder resource as in "
-			 "doc/examples/dual-primary.crm",
-			 name, path, vm->domain, drbd_role_name(state.role),
-			 peer ? drbd_role_name(peer->role) : "absent", target);
+	return error_fail(err, EROFS,
+			  "DRBD resource '%s', disk %s of '%s', is %s locally and %s on %s; "
+			  "migration without a gate needs two Primaries: set "
+			  "dual_primary=during_migration, and move the placeholder resource as in "
+			  "doc/examples/dual-primary.crm",
+			  name, path, vm->domain, drbd_role_name(state.role),
+			  peer ? drbd_role_name(peer->role) : "absent", target);
 }
 
 int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool relay,

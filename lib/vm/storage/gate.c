@@ -91,8 +91,7 @@ static bool all_gates_exist(const struct vm_ctx *vm, struct ferry_error *err)
 		if (gate_get_info(&gates[i], &info, err) < 0)
 			return false;
 		if (info.state == GATE_ABSENT) {
-			error_set(err, OCF_ERR_GENERIC, ENODEV, "/dev/mapper/%s does not exist",
-				  gates[i].name);
+			error_fail(err, ENODEV, "/dev/mapper/%s does not exist", gates[i].name);
 			return false;
 		}
 	}
@@ -125,10 +124,10 @@ static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
 
 	while (!all_gates_exist(vm, &cause)) {
 		if (deadline_passed(vm->opts->deadline))
-			return error_set(err, OCF_ERR_GENERIC, ENODEV,
-					 "the gate of '%s' is missing; is the ocf:ferry:drbd "
-					 "resource started on this node?: %s",
-					 vm->opts->gate, cause.text);
+			return error_fail(err, ENODEV,
+					  "the gate of '%s' is missing; is the ocf:ferry:drbd "
+					  "resource started on this node?: %s",
+					  vm->opts->gate, cause.text);
 		error_clear(&cause);
 		deadline_sleep(vm->opts->deadline, GATE_RETRY_MS);
 	}
@@ -216,9 +215,9 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 	if (r < 0)
 		return r;
 	if (drbd.role != DRBD_PRIMARY)
-		return error_set(err, OCF_ERR_GENERIC, EROFS,
-				 "cannot migrate: DRBD resource '%s' is %s on the source",
-				 vm->opts->gate, drbd_role_name(drbd.role));
+		return error_fail(err, EROFS,
+				  "cannot migrate: DRBD resource '%s' is %s on the source",
+				  vm->opts->gate, drbd_role_name(drbd.role));
 	storage_select_peer(*watch, &drbd, target, vm->opts->deadline);
 	r = drbd_check_migration(&drbd, err);
 	if (r < 0)
@@ -228,9 +227,8 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 	if (r < 0)
 		return r;
 	if (!open)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "the gate of '%s' is closed under a running guest",
-				 vm->opts->gate);
+		return error_fail(err, EINVAL, "the gate of '%s' is closed under a running guest",
+				  vm->opts->gate);
 
 	r = owner_disk_read(vm->guest.owner_minor, vm->opts->deadline, &state, &owner, text,
 			    sizeof text, err);
@@ -238,10 +236,10 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 		return r;
 	if (state != OWNER_VALID || strcmp(owner.node, vm->opts->node) != 0 ||
 	    verdict_of(&vm->info.meta, vm->info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s: running, but the owner record of '%s' does not name it; was "
-				 "it started outside Ferry?",
-				 vm->domain, vm->opts->gate);
+		return error_fail(err, ESTALE,
+				  "%s: running, but the owner record of '%s' does not name it; was "
+				  "it started outside Ferry?",
+				  vm->domain, vm->opts->gate);
 	return 0;
 }
 
@@ -332,17 +330,18 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 	int r;
 
 	if (owner->seq == 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "the owner record of '%s' is missing", request->opts->gate);
+		return error_fail(err, EBADMSG, "the owner record of '%s' is missing",
+				  request->opts->gate);
 	if (owner->has_token && strcmp(owner->token.migration, record->id) == 0)
 		return 0;
 	if (strcmp(owner->nonce, record->nonce) != 0 || owner->epoch != record->epoch ||
 	    strcmp(owner->uuid, record->uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "the owner record of '%s' (epoch %llu) does not name the migrated "
-				 "guest (epoch %llu)",
-				 request->opts->gate, (unsigned long long)owner->epoch,
-				 (unsigned long long)record->epoch);
+		return error_fail(err, ESTALE,
+				  "the owner record of '%s' (epoch %llu) does not name the "
+				  "migrated "
+				  "guest (epoch %llu)",
+				  request->opts->gate, (unsigned long long)owner->epoch,
+				  (unsigned long long)record->epoch);
 	r = gate_list_configured(request->conf, gates, &n, err);
 	if (r < 0)
 		return r;
@@ -382,8 +381,7 @@ static int commit_late(struct vm_ctx *vm, const struct migration_record *record,
 	if (r < 0)
 		return r;
 	if (state.role != DRBD_PRIMARY)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE, "'%s' is no longer Primary",
-				 vm->opts->gate);
+		return error_fail(err, ESTALE, "'%s' is no longer Primary", vm->opts->gate);
 	r = storage_load(vm, err);
 	if (r < 0)
 		return r;

@@ -9,7 +9,6 @@
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/guest/activate.h"
 #include "lib/vm/guest/resume_policy_file.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -97,11 +96,11 @@ int gate_start(const struct gate_opts *opts, struct ferry_error *err)
 
 	/* Check the role first: with auto-promote, opening the device would promote DRBD 9. */
 	if (state.role != DRBD_PRIMARY || !drbd_all_uptodate(&state))
-		return error_set(err, OCF_ERR_GENERIC, EROFS,
-				 "the gate of '%s' stays closed: DRBD is %s%s; promote it first",
-				 opts->resource, drbd_role_name(state.role),
-				 state.role == DRBD_PRIMARY ? " with a disk that is not UpToDate"
-							    : "");
+		return error_fail(err, EROFS,
+				  "the gate of '%s' stays closed: DRBD is %s%s; promote it first",
+				  opts->resource, drbd_role_name(state.role),
+				  state.role == DRBD_PRIMARY ? " with a disk that is not UpToDate"
+							     : "");
 	drbd_conf_from_state(&state, &conf);
 	r = gate_check_space(&conf, true, opts->deadline, err);
 	if (r < 0)

@@ -62,8 +62,8 @@ static int check_peer(struct vm_ctx *vm, const char *node, struct ferry_deadline
 	if (info.state == VIRT_OFF ||
 	    (info.state == VIRT_PAUSED_USER && info.meta.state == RUN_META_RESERVED))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: already %s on %s; stop it there first",
-			 info.name[0] ? info.name : vm->domain, virt_state_name(info.state), node);
+	return error_fail(err, EBUSY, "%s: already %s on %s; stop it there first",
+			  info.name[0] ? info.name : vm->domain, virt_state_name(info.state), node);
 }
 
 int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
@@ -97,7 +97,7 @@ int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
 		}
 		if (r == 0)
 			continue;
-		error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
+		error_fail(err, -r, "%s", cause.text);
 		if (r == -EAGAIN)
 			error_context(err,
 				      "node %s is online but does not report whether '%s' is "
@@ -140,23 +140,24 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 
 	if (peer_query(opts, target, domain, vm_reserve_time(opts, QUERY_SHARE, INT64_MAX),
 		       &target_info, NULL, &cause) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "%s; the source instance is gone, and the guest's state on %s is "
-				 "unknown (%s)",
-				 failure, target, cause.text);
+		return error_fail(err, EAGAIN,
+				  "%s; the source instance is gone, and the guest's state on %s is "
+				  "unknown (%s)",
+				  failure, target, cause.text);
 	if (target_info.state == VIRT_OFF || target_info.state == VIRT_CRASHED)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s; the source instance is gone, and on %s the guest is %s: its "
-				 "memory is lost; crm resource refresh %s boots it from its disk",
-				 failure, target, virt_state_name(target_info.state),
-				 opts->instance ? opts->instance : domain);
+		return error_fail(err, EIO,
+				  "%s; the source instance is gone, and on %s the guest is %s: its "
+				  "memory is lost; crm resource refresh %s boots it from its disk",
+				  failure, target, virt_state_name(target_info.state),
+				  opts->instance ? opts->instance : domain);
 	/* A target that has not run may be stale: libvirt may have resumed the source meanwhile. */
 	if (!has_run(target_info.state))
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s; the source instance is gone, and on %s the guest is %s, with "
-				 "memory that may be older than its disk; destroy it there, and "
-				 "run: ferry recover '%s'",
-				 failure, target, virt_state_name(target_info.state), domain);
+		return error_fail(err, EIO,
+				  "%s; the source instance is gone, and on %s the guest is %s, "
+				  "with "
+				  "memory that may be older than its disk; destroy it there, and "
+				  "run: ferry recover '%s'",
+				  failure, target, virt_state_name(target_info.state), domain);
 	log_warning("%s: arrived on %s, although the migration reported a failure: %s", domain,
 		    target, failure);
 	return 0;
@@ -206,11 +207,11 @@ static int roll_forward(struct vm_ctx *vm, const char *target, bool *ret_migrate
 	*ret_migrated = r == 0 && has_arrived(&info);
 	if (*ret_migrated)
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
-	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-			 "%s: left paused, because it may have run on %s (now: %s); do not resume "
-			 "it; on %s, run: virsh destroy '%s'; ferry recover '%s'",
-			 vm->domain, target, r < 0 ? cause.text : virt_state_name(info.state),
-			 vm->opts->node, vm->domain, vm->domain);
+	return error_fail(err, EAGAIN,
+			  "%s: left paused, because it may have run on %s (now: %s); do not resume "
+			  "it; on %s, run: virsh destroy '%s'; ferry recover '%s'",
+			  vm->domain, target, r < 0 ? cause.text : virt_state_name(info.state),
+			  vm->opts->node, vm->domain, vm->domain);
 }
 
 /* Keep the source instance, and destroy the target's or, if it does not answer, make it stale. */

@@ -64,10 +64,10 @@ static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *d
 		if ((r == -EAGAIN || r == -ENODATA) && is_secondary(vm, conf))
 			continue;
 		if (r < 0) /* -EINVAL would mean that there is a record */
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "cannot look for an owner record on volume %d of DRBD "
-					 "resource '%s': %s; see drbdadm status",
-					 conf->volumes[n], conf->resource, strerror(-r));
+			return error_fail(err, EIO,
+					  "cannot look for an owner record on volume %d of DRBD "
+					  "resource '%s': %s; see drbdadm status",
+					  conf->volumes[n], conf->resource, strerror(-r));
 		if (r > 0)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "'%s' has its owner record on volume %d of DRBD resource "
@@ -103,9 +103,9 @@ static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct
 		if (r == 0)
 			r = drbd_conf_load(name, vm->opts->deadline, &conf, &cause);
 		if (r < 0) /* -EINVAL would mean that there is a record */
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "disk %s of '%s': cannot look for an owner record: %s",
-					 def->disks[i].source, vm->domain, cause.text);
+			return error_fail(err, EIO,
+					  "disk %s of '%s': cannot look for an owner record: %s",
+					  def->disks[i].source, vm->domain, cause.text);
 		if (conf.nvolumes > 1)
 			r = check_no_owner_record(vm, def, &conf, err);
 		if (r < 0)
@@ -143,10 +143,11 @@ int shared_check_former_store(const struct vm_ctx *vm, const struct owner_record
 				 vm->domain, opts.store, vm->domain);
 	/* As with the present store, a failed search prevents the start only with on_stale=fail. */
 	if ((local < 0 || remote.unsearched) && opts.stale_fails)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "on_stale='fail': cannot search %s for a checkpoint of %s; repair "
-				 "that directory, or set on_stale=boot",
-				 opts.store, vm->domain);
+		return error_fail(err, EAGAIN,
+				  "on_stale='fail': cannot search %s for a checkpoint of %s; "
+				  "repair "
+				  "that directory, or set on_stale=boot",
+				  opts.store, vm->domain);
 	return 0;
 }
 
@@ -193,10 +194,10 @@ static int revoke_other_uuid(const struct vm_opts *opts, const struct domxml *de
 	int r;
 
 	if (owner->saved && opts->stale_fails)
-		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "on_stale='fail': %s was saved with this disk under the UUID %s; "
-				 "put that back in its XML, or set on_stale=boot",
-				 owner->domain, owner->uuid);
+		return error_fail(err, EKEYREJECTED,
+				  "on_stale='fail': %s was saved with this disk under the UUID %s; "
+				  "put that back in its XML, or set on_stale=boot",
+				  owner->domain, owner->uuid);
 	r = owner_shared_revoke(owner, opts->node, opts->deadline, err);
 	if (r < 0)
 		error_context(err, "%s: cannot mark the checkpoints of UUID %s as stale", def->name,

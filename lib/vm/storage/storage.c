@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
@@ -177,14 +176,14 @@ static int off_drbd_error(const char *domain, const struct domstatus_disk *disk,
 			  struct ferry_error *err)
 {
 	if (disk->overlay)
-		return error_set(err, OCF_ERR_GENERIC, EXDEV,
-				 "'%s' writes %s to %s, not to DRBD; merge it: virsh blockcommit "
-				 "'%s' %s --active --pivot",
-				 domain, disk->target, disk->source, domain, disk->target);
-	return error_set(err, OCF_ERR_GENERIC, EXDEV,
-			 "'%s' writes %s to %s, not to DRBD; detach it, or copy it to a volume of "
-			 "its own: see virsh help blockcopy",
-			 domain, disk->target, disk->source);
+		return error_fail(err, EXDEV,
+				  "'%s' writes %s to %s, not to DRBD; merge it: virsh blockcommit "
+				  "'%s' %s --active --pivot",
+				  domain, disk->target, disk->source, domain, disk->target);
+	return error_fail(err, EXDEV,
+			  "'%s' writes %s to %s, not to DRBD; detach it, or copy it to a volume of "
+			  "its own: see virsh help blockcopy",
+			  domain, disk->target, disk->source);
 }
 
 /*
@@ -207,10 +206,10 @@ static int check_same_resource(const struct vm_ctx *vm, const struct domstatus *
 		if (r < 0)
 			return r;
 		if (r == 0)
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "'%s' writes %s to %s, not to DRBD resource '%s'; detach "
-					 "it, or copy it to a volume of that resource",
-					 vm->domain, disk->target, disk->source, resource);
+			return error_fail(err, EXDEV,
+					  "'%s' writes %s to %s, not to DRBD resource '%s'; detach "
+					  "it, or copy it to a volume of that resource",
+					  vm->domain, disk->target, disk->source, resource);
 	}
 	return 0;
 }

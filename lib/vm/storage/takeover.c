@@ -109,8 +109,8 @@ static int await_release(struct takeover *takeover, struct ferry_error *err)
 			deadline_sleep(next_check, CHECK_INTERVAL_MS);
 		}
 	}
-	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the source has not demoted '%s' in time",
-			 takeover->opts.gate);
+	return error_fail(err, ETIMEDOUT, "the source has not demoted '%s' in time",
+			  takeover->opts.gate);
 }
 
 static int promote(struct takeover *takeover, struct ferry_error *err)
@@ -124,7 +124,7 @@ static int promote(struct takeover *takeover, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!quorate)
-		return error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "this partition has no quorum");
+		return error_fail(err, EHOSTDOWN, "this partition has no quorum");
 	r = drbd_agent_promote_early(&disk, takeover->watch, &state, err);
 	if (r < 0)
 		return r;
@@ -149,8 +149,8 @@ static int verify_token(struct takeover *takeover, struct owner_record *ret_owne
 	if (state == OWNER_VALID &&
 	    verdict_of(&status->meta, status->uuid, ret_owner) == VERDICT_RUN_SUCCESSOR)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED, "migration %.8s has no handoff token",
-			 takeover->migration);
+	return error_fail(err, EKEYREJECTED, "migration %.8s has no handoff token",
+			  takeover->migration);
 }
 
 static int open_gate(struct takeover *takeover, struct ferry_error *err)
@@ -195,7 +195,7 @@ static int resume(struct takeover *takeover, const struct owner_record *owner,
 	if (r < 0)
 		return r;
 	if (!vm->dom)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "the domain has disappeared");
+		return error_fail(err, ENOENT, "the domain has disappeared");
 	return guest_resume(vm->conn, vm->dom, &vm->guest, NULL, err);
 }
 

@@ -53,6 +53,6 @@ int virt_api_error(struct ferry_error *err, const char *context)
 	virErrorPtr error = libvirt.virGetLastError();
 	int errnum = error && error->code == VIR_ERR_NO_DOMAIN ? ENOENT : EIO;
 
-	return error_set(err, OCF_ERR_GENERIC, errnum, "%s: %s", context,
-			 error && error->message ? error->message : "unknown libvirt error");
+	return error_fail(err, errnum, "%s: %s", context,
+			  error && error->message ? error->message : "unknown libvirt error");
 }

@@ -67,10 +67,10 @@ int endpoint_init(const char *hypervisor, const char *transport, const char *nod
 				 "cannot derive the URI of node %s",
 				 hypervisor, node);
 	if (address_in_uri(address, host, sizeof host) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "'%.130s' (%s) is not a valid host address; use a host name, or "
-				 "an IPv4 or IPv6 address without brackets, port or zone",
-				 address, address_source);
+		return error_fail(err, EINVAL,
+				  "'%.130s' (%s) is not a valid host address; use a host name, or "
+				  "an IPv4 or IPv6 address without brackets, port or zone",
+				  address, address_source);
 	snprintf(endpoint.node, sizeof endpoint.node, "%s", node);
 	snprintf(endpoint.address, sizeof endpoint.address, "%s", address);
 	/* no_tty: ssh never prompts (BatchMode); it fails instead. */

@@ -8,7 +8,6 @@
 
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/domain/domxml.h"
 #include "lib/vm/domain/metadata.h"
 #include "lib/vm/virt/virt_priv.h"
@@ -98,10 +97,9 @@ static int wait_for_channel(const struct virt_dom *dom, struct ferry_deadline de
 	while ((r = channel_state(dom)) == -ENOTCONN && !deadline_passed(deadline))
 		deadline_sleep(deadline, RETRY_MS);
 	if (r == -ENOTCONN)
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "guest agent is not connected");
+		return error_fail(err, ENOTCONN, "guest agent is not connected");
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOTSUP,
-				 "no guest agent channel is configured");
+		return error_fail(err, ENOTSUP, "no guest agent channel is configured");
 	return 0;
 }
 
@@ -135,7 +133,7 @@ static int send_with_retry(const struct virt_dom *dom, const struct agent_reques
 			return virt_api_error(err, "guest agent");
 		deadline_sleep(request->deadline, RETRY_MS);
 	}
-	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "guest agent did not respond in time");
+	return error_fail(err, ETIMEDOUT, "guest agent did not respond in time");
 }
 
 static int agent_child(void *arg, void *reply, struct ferry_error *err)
@@ -151,8 +149,7 @@ static int agent_child(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!dom)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s: domain not found",
-				 request->name);
+		return error_fail(err, ENOENT, "%s: domain not found", request->name);
 
 	if (!request->reset_only)
 		r = send_with_retry(dom, request, err);

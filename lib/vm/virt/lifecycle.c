@@ -23,7 +23,7 @@ int virt_set_run_meta(struct virt_dom *dom, const struct run_meta *meta, struct 
 	ferry_autofree char *xml = run_meta_to_xml(meta);
 
 	if (!xml)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot format the run metadata");
+		return error_fail(err, ENOMEM, "cannot format the run metadata");
 	if (virt_set_metadata(dom->dom, xml, RUN_META_KEY, RUN_META_URI) < 0)
 		return virt_api_error(err, "cannot set the run metadata");
 	return 0;
@@ -34,7 +34,7 @@ int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct fe
 	ferry_autofree char *xml = origin_to_xml(origin);
 
 	if (!xml)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	if (virt_set_metadata(dom->dom, xml, ORIGIN_KEY, ORIGIN_URI) < 0)
 		return virt_api_error(err, "cannot set the origin metadata");
 	return 0;

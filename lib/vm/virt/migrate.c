@@ -14,7 +14,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/virt/virt_priv.h"
@@ -240,8 +239,7 @@ int virt_check_same_disks(struct virt_dom *dom, const char *xml, struct ferry_er
 		return r;
 	if (g_string_equal(before, now))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "the guest's disks have changed meanwhile; try again");
+	return error_fail(err, ESTALE, "the guest's disks have changed meanwhile; try again");
 }
 
 /*

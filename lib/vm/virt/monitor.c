@@ -10,7 +10,6 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "lib/util/ocf.h"
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt_priv.h"
 
@@ -62,8 +61,7 @@ int monitor_add(struct virt_dom *dom, char ret_dir[MONITOR_DIR_SIZE], struct fer
 		    strlen(found.gl_pathv[i]) > strlen(ret_dir))
 			g_strlcpy(ret_dir, found.gl_pathv[i], MONITOR_DIR_SIZE);
 	if (!ret_dir[0])
-		return error_set(err, OCF_ERR_GENERIC, ENOENT, "libvirt has no directory %s",
-				 pattern);
+		return error_fail(err, ENOENT, "libvirt has no directory %s", pattern);
 	r = qmp_execute(dom, "chardev-add", parse_with_path(chardev, ret_dir), NULL, err);
 	if (r < 0)
 		return r;
@@ -169,13 +167,12 @@ static int call(struct monitor *monitor, bool oob, const char *command, const ch
 	int r = exchange(monitor, oob, command, arguments, deadline, &reply);
 
 	if (r == -EPROTO)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: invalid reply from QEMU", command);
+		return error_fail(err, -r, "%s: invalid reply from QEMU", command);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: QEMU %s", command,
-				 r == -ETIMEDOUT ? "does not respond" : "has exited");
+		return error_fail(err, -r, "%s: QEMU %s", command,
+				  r == -ETIMEDOUT ? "does not respond" : "has exited");
 	if (json_object_object_get_ex(reply, "error", &error))
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s", command,
-				 json_get_string(error, "desc"));
+		return error_fail(err, EIO, "%s: %s", command, json_get_string(error, "desc"));
 	if (ret_result)
 		*ret_result = json_object_get(json_object_object_get(reply, "return"));
 	return 0;
@@ -224,8 +221,8 @@ static int connect_to(const char *dir, pid_t pid, struct ferry_error *err)
 	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0)
 		return file_error(address.sun_path, -errno, err);
 	if (peer.pid != pid)
-		return error_set(err, OCF_ERR_GENERIC, EPERM, "%s does not belong to process %d",
-				 address.sun_path, pid);
+		return error_fail(err, EPERM, "%s does not belong to process %d", address.sun_path,
+				  pid);
 	return take_fd(&fd);
 }
 

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
 /* Bytes/s as measured by QEMU, or the overall average until it reports a rate. */
@@ -44,21 +43,22 @@ int precopy_timeout_error(const struct precopy_round *round, const struct virt_p
 	char hint[240];
 
 	if (progress->total == 0)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "migration timed out: the transfer never started; check libvirt's "
-				 "log on the target, or raise migrate_to's timeout");
+		return error_fail(err, ETIMEDOUT,
+				  "migration timed out: the transfer never started; check "
+				  "libvirt's "
+				  "log on the target, or raise migrate_to's timeout");
 	if (progress->iteration < 2)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "migration timed out: after %lld s %.1f MiB of %.1f MiB remained "
-				 "in the first iteration, at %.1f MiB/s; raise migrate_to's "
-				 "timeout, or migration_bandwidth if that is the limit",
-				 seconds, remaining, total, rate);
+		return error_fail(err, ETIMEDOUT,
+				  "migration timed out: after %lld s %.1f MiB of %.1f MiB remained "
+				  "in the first iteration, at %.1f MiB/s; raise migrate_to's "
+				  "timeout, or migration_bandwidth if that is the limit",
+				  seconds, remaining, total, rate);
 	if (paused)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "migration timed out, although the domain was paused: after %lld "
-				 "s %.1f MiB of %.1f MiB were left, at %.1f MiB/s; raise "
-				 "migrate_to's timeout or migration_bandwidth",
-				 seconds, remaining, total, rate);
+		return error_fail(err, ETIMEDOUT,
+				  "migration timed out, although the domain was paused: after %lld "
+				  "s %.1f MiB of %.1f MiB were left, at %.1f MiB/s; raise "
+				  "migrate_to's timeout or migration_bandwidth",
+				  seconds, remaining, total, rate);
 	switch (convergence) {
 	case VIRT_CONVERGE_AUTO:
 		snprintf(hint, sizeof hint,
@@ -75,9 +75,9 @@ int precopy_timeout_error(const struct precopy_round *round, const struct virt_p
 			 "would pause the domain; or raise");
 		break;
 	}
-	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-			 "migration timed out: dirty rate %.1f MiB/s, transfer rate %.1f MiB/s; "
-			 "after %lld s %.1f MiB of %.1f MiB were dirty; %s migration_bandwidth, "
-			 "migration_downtime or migrate_to's timeout",
-			 (double)progress->dirty_rate / MIB, rate, seconds, dirty, total, hint);
+	return error_fail(err, ETIMEDOUT,
+			  "migration timed out: dirty rate %.1f MiB/s, transfer rate %.1f MiB/s; "
+			  "after %lld s %.1f MiB of %.1f MiB were dirty; %s migration_bandwidth, "
+			  "migration_downtime or migrate_to's timeout",
+			  (double)progress->dirty_rate / MIB, rate, seconds, dirty, total, hint);
 }

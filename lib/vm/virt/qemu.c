@@ -12,7 +12,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt_priv.h"
@@ -260,8 +259,8 @@ bool qemu_log_changed(const char *domain, int64_t since_ms)
 static int qemu_finish_save_header(void *header, struct ferry_error *err)
 {
 	if (memcmp(header, SAVE_MAGIC_PARTIAL, SAVE_MAGIC_SIZE) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "save image: unsupported format '%.16s'", (const char *)header);
+		return error_fail(err, EPROTO, "save image: unsupported format '%.16s'",
+				  (const char *)header);
 	memcpy(header, SAVE_MAGIC_COMPLETE, SAVE_MAGIC_SIZE);
 	return 0;
 }

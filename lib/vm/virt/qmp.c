@@ -16,7 +16,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt_priv.h"
 
@@ -36,14 +35,13 @@ int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
 		return virt_api_error(err, command);
 	reply = json_tokener_parse(text);
 	if (!reply)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "%s: QMP reply is not JSON",
-				 command);
+		return error_fail(err, EPROTO, "%s: QMP reply is not JSON", command);
 	if (json_object_object_get_ex(reply, "error", &member)) {
 		json_object *desc = NULL;
 
 		json_object_object_get_ex(member, "desc", &desc);
-		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: QMP error: %s", command,
-				 desc ? json_object_get_string(desc) : "no reason given");
+		return error_fail(err, EIO, "%s: QMP error: %s", command,
+				  desc ? json_object_get_string(desc) : "no reason given");
 	}
 	if (ret_return && json_object_object_get_ex(reply, "return", &member))
 		*ret_return = json_object_get(member);
@@ -101,8 +99,7 @@ int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
 	trace_event("blocks-activate", "%s", libvirt.virDomainGetName(dom->dom));
 	r = qmp_execute(dom, "query-block", NULL, &blocks, err);
 	if (r == 0 && !json_object_is_type(blocks, json_type_array))
-		r = error_set(err, OCF_ERR_GENERIC, EPROTO,
-			      "query-block: QMP reply is not an array");
+		r = error_fail(err, EPROTO, "query-block: QMP reply is not an array");
 	/* A killed helper may have left the server running. */
 	qmp_execute(dom, "nbd-server-stop", NULL, NULL, NULL);
 	if (r < 0)

@@ -10,7 +10,6 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "lib/util/ocf.h"
 #include "lib/vm/virt/fifo.h"
 #include "lib/vm/virt/save.h"
 
@@ -202,7 +201,7 @@ int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_e
 		close(restore->fd);
 	r = fifo_join(&restore->fifo, err);
 	if (r == 0 && !complete)
-		r = error_set(err, OCF_ERR_GENERIC, ECANCELED, "restore aborted");
+		r = error_fail(err, ECANCELED, "restore aborted");
 	fifo_clear(&restore->fifo);
 	free(restore->replay);
 	free(restore);
@@ -213,7 +212,7 @@ int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_e
 static int read_file(void *arg, void *buf, size_t len, struct ferry_error *err)
 {
 	if (read(*(int *)arg, buf, len) != (ssize_t)len)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "save image: cannot read its XML");
+		return error_fail(err, EIO, "save image: cannot read its XML");
 	return 0;
 }
 

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/virt/fifo.h"
 #include "lib/vm/virt/save.h"
 
@@ -161,9 +160,9 @@ static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct
 		 * something to read, and fifo_wait() is never called.
 		 */
 		if (deadline_passed(save->fifo.deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "save timed out; raise the stop timeout, or use a faster "
-					 "checkpoint store");
+			return error_fail(err, ETIMEDOUT,
+					  "save timed out; raise the stop timeout, or use a faster "
+					  "checkpoint store");
 		n = read(save->stream_fd, buf, len);
 		if (n > 0 && !save->has_data && save->header_size == 0)
 			fifo_enlarge(save->stream_fd);
@@ -186,8 +185,8 @@ static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct
 			r = fifo_join(&save->fifo, err);
 			if (r < 0)
 				return r;
-			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "libvirt reported a successful save but wrote no image");
+			return error_fail(err, EPROTO,
+					  "libvirt reported a successful save but wrote no image");
 		}
 		if (r != -ETIMEDOUT)
 			return error_errno(err, -r, "cannot read the save image");
@@ -209,8 +208,7 @@ static int read_header(struct virt_save *save, struct ferry_error *err)
 		if (r < 0)
 			return r;
 		if (n == 0)
-			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "save image: truncated header");
+			return error_fail(err, EPROTO, "save image: truncated header");
 		save->header_read += (size_t)n;
 	}
 	r = hypervisor_get()->finish_save_header(save->header, err);
@@ -230,7 +228,7 @@ static int read_exactly(void *arg, void *buf, size_t len, struct ferry_error *er
 		if (n < 0)
 			return (int)n;
 		if (n == 0)
-			return error_set(err, OCF_ERR_GENERIC, EPROTO, "save image: truncated XML");
+			return error_fail(err, EPROTO, "save image: truncated XML");
 		done += (size_t)n;
 	}
 	return 0;
@@ -285,11 +283,9 @@ int virt_save_release(struct virt_save *save, struct ferry_error *err)
 	unsigned char discard[4096] = { 0 };
 
 	if (!save->eof)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "save image was not read completely");
+		return error_fail(err, EPROTO, "save image was not read completely");
 	if (save->latch_bytes > 0 && deadline_passed(save->fifo.deadline))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "save timed out before it could be committed");
+		return error_fail(err, ETIMEDOUT, "save timed out before it could be committed");
 	while (save->latch_bytes > 0) {
 		ssize_t n = read(save->latch_fd, discard, MIN(save->latch_bytes, sizeof discard));
 
@@ -353,9 +349,9 @@ int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 		if (!save->fifo.joined)
 			abort_save(save);
 		if (fifo_join(&save->fifo, NULL) == 0)
-			r = error_set(err, OCF_ERR_GENERIC, ENODATA,
-				      "libvirt saved and destroyed the domain, but the image was "
-				      "not stored");
+			r = error_fail(err, ENODATA,
+				       "libvirt saved and destroyed the domain, but the image was "
+				       "not stored");
 		else
 			undo_suspend(save->dom);
 	}

@@ -13,7 +13,6 @@
 #include "lib/checkpoint/store_io.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/ocf.h"
 #include "lib/vm/virt/virt_priv.h"
 
 #define POOL_RETRIES 10 /* to find an unused variant of the path */
@@ -53,8 +52,8 @@ static int report_pool_error(const char *dir, struct ferry_error *err)
 	if (error && error->code == VIR_ERR_SYSTEM_ERROR && error->int1 == ENOENT)
 		return -ENOENT;
 	if (error && error->code == VIR_ERR_NO_SUPPORT)
-		return error_set(err, OCF_ERR_GENERIC, EOPNOTSUPP,
-				 "cannot read %s: remote libvirt has no storage driver", dir);
+		return error_fail(err, EOPNOTSUPP,
+				  "cannot read %s: remote libvirt has no storage driver", dir);
 	virt_api_error(err, "remote libvirt cannot read the directory");
 	error_context(err, "%s", dir);
 	return -EIO;
@@ -144,16 +143,15 @@ static int manifest_sink(void *arg, const void *buf, size_t len, struct ferry_er
 	size_t capacity = text->capacity ? text->capacity : RECV_SIZE;
 
 	if (len > MANIFEST_TEXT_MAX - text->len)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "manifest is larger than %d bytes",
-				 MANIFEST_TEXT_MAX);
+		return error_fail(err, EBADMSG, "manifest is larger than %d bytes",
+				  MANIFEST_TEXT_MAX);
 	while (capacity < text->len + len)
 		capacity *= 2;
 	if (capacity != text->capacity) {
 		char *grown = realloc(text->buf, capacity);
 
 		if (!grown)
-			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "out of memory reading a manifest");
+			return error_fail(err, ENOMEM, "out of memory reading a manifest");
 		text->buf = grown;
 		text->capacity = capacity;
 	}
@@ -261,8 +259,7 @@ static int data_sink(void *arg, const void *buf, size_t len, struct ferry_error 
 	int r = 0;
 
 	if (len > fetch->left)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "data is larger than its manifest specifies");
+		return error_fail(err, EBADMSG, "data is larger than its manifest specifies");
 	fetch->left -= len;
 	while (r == 0 && len > 0) {
 		size_t missing = manifest_padded(fetch->manifest->chunks[fetch->chunk].stored) -
@@ -301,11 +298,10 @@ int virt_store_fetch(struct virt_store *store, const struct manifest *manifest,
 	if (fetch.buf && fetch.codec)
 		r = download(store, name, data_sink, &fetch, err);
 	else
-		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory fetching a checkpoint");
+		r = error_fail(err, ENOMEM, "out of memory fetching a checkpoint");
 	if (r == 0 && fetch.left > 0)
-		r = error_set(err, OCF_ERR_GENERIC, EBADMSG,
-			      "%s/%s is truncated by %" PRIu64 " bytes", store->dir, name,
-			      fetch.left);
+		r = error_fail(err, EBADMSG, "%s/%s is truncated by %" PRIu64 " bytes", store->dir,
+			       name, fetch.left);
 	chunk_codec_free(fetch.codec);
 	free(fetch.buf);
 	if (r == 0)
@@ -354,8 +350,7 @@ static int file_sink(void *arg, const void *buf, size_t len, struct ferry_error 
 	const struct file_buffer *file = arg;
 
 	if (len > file->max - file->bytes->len)
-		return error_set(err, OCF_ERR_GENERIC, EFBIG, "a file is larger than %zu bytes",
-				 file->max);
+		return error_fail(err, EFBIG, "a file is larger than %zu bytes", file->max);
 	g_byte_array_append(file->bytes, buf, (unsigned int)len);
 	return 0;
 }

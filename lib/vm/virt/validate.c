@@ -295,7 +295,7 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 	if (incompatible)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "%s; give the guest a CPU model that both nodes have", cause.text);
-	return error_set(err, OCF_ERR_GENERIC, ENODATA,
-			 "%s; it is unknown whether this node has the guest's CPU model",
-			 cause.text);
+	return error_fail(err, ENODATA,
+			  "%s; it is unknown whether this node has the guest's CPU model",
+			  cause.text);
 }

@@ -30,10 +30,11 @@ int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *
 		free(conn);
 		/* Distinguish a missing driver from an unreachable daemon. */
 		if (virt_api_errno() == VIR_ERR_NO_CONNECT)
-			return error_set(err, OCF_ERR_GENERIC, EPROTONOSUPPORT,
-					 "hypervisor='%s': libvirt has no driver for it; use a URI "
-					 "that virsh -c accepts on this node",
-					 uri);
+			return error_fail(err, EPROTONOSUPPORT,
+					  "hypervisor='%s': libvirt has no driver for it; use a "
+					  "URI "
+					  "that virsh -c accepts on this node",
+					  uri);
 		r = virt_api_error(err, "cannot reach libvirt");
 		error_context(err, "hypervisor='%s'", uri);
 		return r;
@@ -257,8 +258,7 @@ int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry
 	int r;
 
 	if (!name || strlen(name) >= sizeof info.name)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "domain name is missing or too long");
+		return error_fail(err, EINVAL, "domain name is missing or too long");
 	strcpy(info.name, name);
 	if (libvirt.virDomainGetUUIDString(dom->dom, info.uuid) < 0)
 		return virt_api_error(err, "cannot read the domain's UUID");

@@ -12,7 +12,6 @@
 #include "lib/util/dynlib.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
 #include "lib/vm/domain/domxml.h"
@@ -118,8 +117,8 @@ static int xen_instance_wait_gone(pid_t id, uint64_t start, struct ferry_deadlin
 {
 	while (xen_instance_alive(id, start)) {
 		if (deadline_passed(deadline))
-			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "Xen domain %d still exists; see xl list", (int)id);
+			return error_fail(err, ETIMEDOUT, "Xen domain %d still exists; see xl list",
+					  (int)id);
 		deadline_sleep(deadline, POLL_MS);
 	}
 	return 0;
@@ -313,14 +312,14 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 		return r;
 	log = fmemopen(messages, sizeof messages - 1, "w");
 	if (!log)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_fail(err, ENOMEM, "out of memory");
 	failed = api.libxl_ctx_alloc(&ctx, 0, 0,
 				     api.xtl_createlogger_stdiostream(log, level_error, 0)) != 0 ||
 		 api.libxl_domain_resume(ctx, (uint32_t)id, 1, NULL) != 0;
 	fclose(log);
 	if (failed)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot resume Xen domain %d: %s",
-				 (int)id, g_strchomp(messages));
+		return error_fail(err, EIO, "cannot resume Xen domain %d: %s", (int)id,
+				  g_strchomp(messages));
 	return 0;
 }
 
@@ -349,7 +348,7 @@ static void *xen_replace_save_xml(int (*read)(void *, void *, size_t, struct fer
 		return NULL;
 	if (memcmp(header.magic, SAVE_MAGIC, sizeof header.magic) != 0 ||
 	    header.xml_size > DOMXML_MAX) {
-		error_set(err, OCF_ERR_GENERIC, EPROTO, "save image: unsupported format");
+		error_fail(err, EPROTO, "save image: unsupported format");
 		return NULL;
 	}
 	old = g_malloc(header.xml_size);
