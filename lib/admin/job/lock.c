@@ -204,14 +204,23 @@ const struct node_op job_op_state = { "job-state", run_state };
 
 enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadline deadline)
 {
+	g_autofree char *is_down =
+		g_strdup_printf("/cib/status/"
+				"node_state[@uname='%s'][@join='down'][@expected='down']",
+				entry->node);
+	xml_autodoc xmlDoc *match = NULL;
 	struct cluster_membership members;
 
+	deadline = deadline_min(deadline, ANSWER_TIMEOUT_MS);
 	if (entry->kind == JOB_UNKNOWN || kinds[entry->kind].journal ||
-	    cluster_get_membership(deadline_min(deadline, ANSWER_TIMEOUT_MS), &members, NULL) < 0)
+	    cluster_get_membership(deadline, &members, NULL) < 0)
 		return JOB_UNREACHABLE;
-	if (members.quorate && !cluster_has_node(&members, entry->node))
-		return JOB_STALE;
-	return JOB_UNREACHABLE;
+	if (!members.quorate || cluster_has_node(&members, entry->node))
+		return JOB_UNREACHABLE;
+	/* Both halves of a two-node cluster have quorum until one has been fenced. */
+	if (pacemaker_query(NULL, is_down, deadline, &match, NULL) < 0 || !match)
+		return JOB_UNREACHABLE;
+	return JOB_STALE;
 }
 
 enum job_state job_get_state(const struct job_entry *entry, const char *self,

@@ -110,7 +110,7 @@ extern const struct node_op job_op_state;
 
 /*
  * The state of a job whose node does not answer. A job without a journal is stale once that node
- * has left a quorate cluster: it cannot change the CIB, and has left nothing there to finish.
+ * has been fenced or shut down: it cannot change the CIB, and has left nothing there to finish.
  */
 enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadline deadline);
 

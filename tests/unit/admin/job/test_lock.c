@@ -23,7 +23,7 @@ static struct world {
 	const char *self;
 	GString *entry; /* in the CIB */
 	bool running, has_journal; /* on node1 */
-	bool stopped, single;
+	bool stopped, single, unfenced;
 	int query_error, write_error, ssh_error, members_error;
 	struct cluster_membership members;
 } world;
@@ -56,6 +56,8 @@ WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_dea
 
 	if (world.query_error)
 		return world.query_error;
+	if (world.unfenced && strstr(xpath, "node_state"))
+		return 0;
 	return xml_read_doc(xml, strlen(xml), 4096, "CIB", ret_doc, err);
 }
 
@@ -225,6 +227,9 @@ static void test_node_is_down(void **state)
 	world.members_error = -ETIMEDOUT;
 	assert_int_equal(command("node2", JOB_REMOVE, false), -EBUSY);
 	world.members_error = 0;
+	world.unfenced = true;
+	assert_int_equal(command("node2", JOB_REMOVE, false), -EBUSY);
+	world.unfenced = false;
 	assert_int_equal(command("node2", JOB_REMOVE, false), 0);
 }
 
