@@ -130,7 +130,7 @@ static void show_resumption(const struct command *cmd, const struct conversion *
 	    conversion_switched(conv), conv->ndisks);
 	for (size_t i = 0; i < G_N_ELEMENTS(choices); i++)
 		ignored |= cli_get(cmd->cli, choices[i]) != NULL;
-	if (ignored)
+	if (ignored && !conv->configured)
 		log_warning("%s keeps the nodes, storage and --params that its conversion began "
 			    "with; to change those, first --abort",
 			    conv->domain);

@@ -152,7 +152,13 @@ static int drop_late_definition(struct conversion *conv, struct local_domain *gu
 		return ask_for_restore(conv, opts, err);
 	r = keep_edits(conv, guest, managed ? NULL : err);
 	edited = !g_str_equal(conv->xml, distributed);
-	if (managed && (r < 0 || edited || guest->info.managed_save)) {
+	if (guest->info.managed_save) {
+		log_warning("%s: libvirt's definition on this node has a managed save image, and "
+			    "is kept; do not start that, because the disks may have changed since",
+			    conv->domain);
+		return 0;
+	}
+	if (managed && (r < 0 || edited)) {
 		log_warning("%s: libvirt's definition on this node has changed, and is kept; "
 			    "compare it with %s, and then run: virsh undefine --keep-nvram "
 			    "--keep-tpm '%s'",

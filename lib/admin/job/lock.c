@@ -258,7 +258,7 @@ struct json_object *job_describe(const struct job_entry *entry, enum job_state s
 				domain, command, entry->node, finish);
 	if (state == JOB_UNFINISHED &&
 	    (entry->kind == JOB_CONVERT || entry->kind == JOB_CONVERT_TO_PLAIN))
-		g_string_append_printf(text, "; to undo it: ferry convert --abort %s", word);
+		g_string_append_printf(text, "; to try to undo it: ferry convert --abort %s", word);
 	if (state == JOB_UNREACHABLE)
 		g_string_append_printf(text,
 				       "; that node does not answer: if it is fenced and lost for "

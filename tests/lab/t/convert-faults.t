@@ -36,7 +36,7 @@ for event in volume-created replica-created copy-begin suspended pivoted switche
 		"unfinished on node1: ferry convert vm1"
 	is "$event: a command there is refused" "$(convert_error node2 vm1 --abort)" \
 		"error: vm1 has an unfinished ferry convert; to finish it, run on node1:\
- ferry convert vm1; to undo it: ferry convert --abort vm1 (1)"
+ ferry convert vm1; to try to undo it: ferry convert --abort vm1 (1)"
 	ok "$event: --abort" convert_guest node1 vm1 --abort
 	ok "$event: the guest is an ordinary one again" is_ordinary "$pid"
 	case $event in
