@@ -16,6 +16,7 @@
 
 #define SHUTDOWN_REPEAT_MS 3000 /* a booting guest misses shutdown requests */
 #define SEARCH_RETRY_MS 200
+#define SEARCH_RETRIES 300 /* for callers without a deadline */
 #define SEAL_TIMEOUT_MS 10000
 
 /* The context of domain_ops. */
@@ -57,7 +58,7 @@ int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 	pid_t pid = find_instance(info, &start_time);
 
 	/* Callers destroy the guest after a failure, so ask it to shut down and search again. */
-	while (pid < 0 && !deadline_passed(deadline)) {
+	for (int i = 0; pid < 0 && i < SEARCH_RETRIES && !deadline_passed(deadline); i++) {
 		virt_shutdown(dom, mode, &cause);
 		deadline_sleep(deadline, SHUTDOWN_REPEAT_MS);
 		pid = find_instance(info, &start_time);

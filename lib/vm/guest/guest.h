@@ -77,7 +77,7 @@ int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 
 /*
  * Destroy the domain, in any state, and wait until its process has exited. If the search for the
- * process fails until DEADLINE, the domain is destroyed all the same, and that error is returned.
+ * process keeps failing, the domain is destroyed all the same, and that error is returned.
  */
 int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 		  struct ferry_deadline deadline, struct ferry_error *err);
