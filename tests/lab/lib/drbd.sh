@@ -166,14 +166,14 @@ repair_split_brain() {
 # cancel_resync RESOURCE VICTIM PRIMARY: make a split brain, and repair it so that DRBD 9 cancels
 # the resync. The kernel now and then runs a starved thread after all, hence the loop.
 cancel_resync() {
-	for _ in 1 2 3 4 5 6; do
+	for _ in $(seq 15); do
 		on "$2" "$FERRY_LAB/node/split-brain diverge $1 $3" &&
 			on "$3" "drbdadm disconnect $1:$2" &&
 			on "$2" "$FERRY_LAB/node/split-brain discard $1 $3" &&
 			on "$3" "$FERRY_LAB/node/split-brain connect-slowly $1 $2" || return
-		wait_until "the resync" 5 redundant "$1" && continue
-		prints replication:WFBitMapT on "$2" "drbdsetup status $1"
-		return
+		# Without monitors, the link between two Secondaries may stay down after a resync.
+		wait_until "the resync" 5 prints '^UpToDate' on "$2" "drbdadm dstate $1" && continue
+		prints replication:WFBitMapT on "$2" "drbdsetup status $1" && return
 	done
 	return 1
 }
