@@ -425,8 +425,7 @@ static int check_not_shared(const struct colo_params *p, const char *node,
 	if (r == -ENOPKG || found == SHARING_DISPROVED || found == SHARING_ABSENT ||
 	    p->assume_local)
 		return 0;
-	if (r < 0)
-		log_warning("%s", cause.text);
+	log_failure(r, &cause);
 	return error_set(err, OCF_ERR_CONFIGURED, ENODATA,
 			 "nothing proves that %s is another disk on %s, and a shared one would be "
 			 "destroyed; if each node has its own, add --assume-local",

@@ -149,10 +149,7 @@ void warn_about_view(const struct view *view)
 
 void warn_about_job(const struct cli *cli, const xmlNode *configuration, const char *domain)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
-	if (job_check_unlocked(configuration, domain, cli_deadline(cli), &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(job_check_unlocked, configuration, domain, cli_deadline(cli));
 }
 
 int load_guest(const struct cli *cli, struct view *view, const char *guest, unsigned int flags,

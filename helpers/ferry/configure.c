@@ -581,7 +581,6 @@ static int check_old_checkpoint(const struct cli *cli, const struct guest *guest
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
 		 struct ferry_error *err)
 {
-	struct ferry_error unfenced = FERRY_ERROR_INIT;
 	int r = plan(guest, wanted, err);
 
 	if (r < 0)
@@ -589,8 +588,7 @@ static int check(const struct cli *cli, const struct guest *guest, xmlNode *want
 	if (is_new_colo(guest, wanted))
 		return colo_check_new(cli, xmlDocGetRootElement(guest->cib),
 				      (char **)guest->params->pdata, err);
-	if (fence_cib_require_fencing(xmlDocGetRootElement(guest->cib), &unfenced) < 0)
-		log_warning("%s", unfenced.text);
+	call_or_warn(fence_cib_require_fencing, xmlDocGetRootElement(guest->cib));
 	r = check_old_checkpoint(cli, guest, wanted, err);
 	if (r < 0)
 		return r;

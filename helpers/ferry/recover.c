@@ -127,13 +127,11 @@ int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		return r;
 	if (unfinished[0]) {
 		g_autofree char *migrating = find_cross_migration(options->guest);
-		struct ferry_error cause = FERRY_ERROR_INIT;
 
 		if (migrating || options->discard || !cross_is_cluster_node())
 			return recover_cross_cluster(cli, options, unfinished[0], err);
 		/* This cluster manages the guest again, so go on to look for other failures. */
-		if (recover_cross_cluster(cli, options, unfinished[0], &cause) < 0)
-			log_warning("%s", cause.text);
+		call_or_warn(recover_cross_cluster, cli, options, unfinished[0]);
 	}
 	if (options->force)
 		return cli_refuse(cli, "force", err,

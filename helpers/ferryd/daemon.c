@@ -117,10 +117,8 @@ static void update_catalog(struct daemon *daemon, enum catalog_event_type type, 
 			   uint32_t pid, const struct catalog_message *msg)
 {
 	const struct catalog_event event = { type, nodeid, pid, msg };
-	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (catalog_apply(&daemon->catalog, &event, &err) < 0)
-		log_warning("%s", err.text);
+	call_or_warn(catalog_apply, &daemon->catalog, &event);
 }
 
 static void on_member(void *arg, uint32_t nodeid, uint32_t pid, bool joined)

@@ -83,9 +83,7 @@ static void __attribute__((noreturn)) session_main(const struct sessions *sessio
 		log_error("connection closed: %s", err.text);
 		_exit(1);
 	}
-	r = transfer_serve(fd, opts, &err);
-	if (r < 0)
-		log_warning("%s", err.text);
+	r = call_or_warn(transfer_serve, fd, opts);
 	_exit(r < 0 ? 1 : 0);
 }
 

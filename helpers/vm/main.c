@@ -190,11 +190,9 @@ static int verb_watch(const struct cli *cli, int *ret_code, struct ferry_error *
 static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	const struct vm_params *params = cli_params(cli);
-	struct ferry_error conflict = FERRY_ERROR_INIT;
 	ferry_autofree char *domain = NULL;
 
-	if (vm_params_check_migration(cli, params, &conflict) < 0)
-		log_warning("%s", conflict.text);
+	call_or_warn(vm_params_check_migration, cli, params);
 	domain = vm_identity_name(params->vm.instance);
 	if (domain) {
 		struct vm_ctx vm = { .opts = &params->vm };

@@ -109,11 +109,10 @@ int keyring_check(struct ferry_error *err)
 
 void keyring_prepare(struct ferry_deadline deadline)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct signing_key key;
 
-	if (load_file(AUTHKEY, &key, NULL) == 0 && load_or_create_cib(deadline, &key, &cause) < 0)
-		log_warning("%s", cause.text);
+	if (load_file(AUTHKEY, &key, NULL) == 0)
+		call_or_warn(load_or_create_cib, deadline, &key);
 }
 
 int keyring_choose(struct manifest *manifest, struct ferry_deadline deadline,

@@ -418,11 +418,9 @@ static int withdraw(void *offer, void *reply, struct ferry_error *err)
 
 void colo_withdraw(struct colo_offer *offer)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
-
-	if (offer->sharing[0] && bounded("deleting the markers beside the images", withdraw, offer,
-					 NULL, 0, deadline_in(WITHDRAW_TIMEOUT_MS), &err) < 0)
-		log_warning("%s", err.text);
+	if (offer->sharing[0])
+		call_or_warn(bounded, "deleting the markers beside the images", withdraw, offer,
+			     NULL, 0, deadline_in(WITHDRAW_TIMEOUT_MS));
 	offer->sharing[0] = '\0';
 }
 

@@ -169,17 +169,12 @@ int container_init(struct container *ct, const struct container_opts *opts, stru
 
 void container_set_failed(const struct container *ct, bool failed)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
-	int r;
-
 	if (failed == container_has_failed(ct))
 		return;
 	if (failed)
-		r = statefile_write(&failed_file, ct->opts->name, "", &err);
+		call_or_warn(statefile_write, &failed_file, ct->opts->name, "");
 	else
-		r = statefile_remove(&failed_file, ct->opts->name, &err);
-	if (r < 0)
-		log_warning("%s", err.text);
+		call_or_warn(statefile_remove, &failed_file, ct->opts->name);
 }
 
 bool container_has_failed(const struct container *ct)
@@ -280,12 +275,10 @@ int container_destroy(struct container *ct, struct ferry_error *err)
 
 void container_forget(struct container *ct)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
 	int r;
 
 	/* Remove the state first, so that it never describes a dump that is partly deleted. */
-	if (statefile_remove(&state_file, ct->opts->name, &err) < 0)
-		log_warning("%s", err.text);
+	call_or_warn(statefile_remove, &state_file, ct->opts->name);
 	container_set_failed(ct, false);
 	statefile_remove(&lost_file, ct->opts->name, NULL);
 	statefile_remove(&own_run_file, ct->opts->name, NULL);

@@ -81,7 +81,6 @@ static bool adopt(const struct container *ct, const struct container_info *info)
 	const bool restoring =
 		ct->state.meta.state == RUN_META_HELD && !ct->state.dumped && !ct->state.dumping;
 	const bool takeover = info->status != CONTAINER_STOPPED && info->same_command;
-	struct ferry_error err = FERRY_ERROR_INIT;
 	g_autofree char *id = NULL;
 
 	if (statefile_read(&adopted_file, ct->opts->name, &id, NULL, NULL) == 0 &&
@@ -89,8 +88,7 @@ static bool adopt(const struct container *ct, const struct container_info *info)
 		return true;
 	if (!restoring && !takeover && !container_has_process(ct, info->pid))
 		return false;
-	if (statefile_write(&adopted_file, ct->opts->name, info->id, &err) < 0)
-		log_warning("%s", err.text);
+	call_or_warn(statefile_write, &adopted_file, ct->opts->name, info->id);
 	return true;
 }
 

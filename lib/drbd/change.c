@@ -263,15 +263,13 @@ int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
 static int promote_without_quorum(const struct drbd_state *state, struct ferry_deadline deadline,
 				  int *ret_code, struct ferry_error *err)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = drbd_lift_quorum(state->resource, deadline, err);
 
 	if (r < 0)
 		return r;
 	trace_event("quorum-lifted", "%s", state->resource);
 	r = set_role(state, "primary", deadline, ret_code, err);
-	if (drbd_restore_quorum(state->resource, deadline, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(drbd_restore_quorum, state->resource, deadline);
 	return r;
 }
 
@@ -385,10 +383,7 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 
 	if (r < 0 || !state.exists)
 		return r;
-	r = drbd_resync_left_behind(&state, retry_deadline, &cause);
-	if (r < 0)
-		log_warning("%s", cause.text);
-	error_clear(&cause);
+	call_or_warn(drbd_resync_left_behind, &state, retry_deadline);
 	drbd_forget_connections(resource);
 	/*
 	 * Leaving the Primary first outdates this disk while the other Secondaries can see it.

@@ -229,7 +229,6 @@ int drbd_agent_start(const struct drbd_agent_opts *opts, struct ferry_error *err
 static int remove_gate(const struct drbd_agent_opts *opts, const struct gate_device *gate,
 		       struct ferry_error *err)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_info info;
 	int r = gate_get_info(gate, &info, err);
 
@@ -250,8 +249,7 @@ static int remove_gate(const struct drbd_agent_opts *opts, const struct gate_dev
 		return gate_set_state(gate, GATE_WANT_CLOSED, opts->deadline, err);
 	}
 	/* A warning is enough: if the gate still holds the device, DRBD refuses to go down. */
-	if (gate_set_state(gate, GATE_WANT_ABSENT, opts->deadline, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(gate_set_state, gate, GATE_WANT_ABSENT, opts->deadline);
 	return 0;
 }
 
@@ -268,14 +266,12 @@ static void stop_unconfirmed_gate(const struct drbd_agent_opts *opts)
 	g_autofree char *timeout = g_strdup_printf("--timeout=%d", (int)timeout_ms);
 	const char *const argv[] = { program,	     "close", "--drbd-resource",
 				     opts->resource, timeout, NULL };
-	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (handoff_file_read(HANDOFF_GATE, opts->resource, NULL) != HANDOFF_ACQUIRED)
 		return;
 	log_warning("%s: stopping before Pacemaker has confirmed a handoff; pausing the guest",
 		    opts->resource);
-	if (run_checked(argv, opts->deadline, NULL, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(run_checked, argv, opts->deadline, NULL);
 }
 
 int drbd_agent_stop(const struct drbd_agent_opts *opts, struct ferry_error *err)

@@ -79,15 +79,12 @@ static void window_load(const struct drbd_agent_opts *opts, struct dual_window *
 /* Record WINDOW, or delete the record if it is closed. Errors are only logged. */
 static void window_save(const struct drbd_agent_opts *opts, const struct dual_window *window)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	char text[64]; /* enough for any state and time */
 
 	if (window->state == DUAL_CLOSED)
-		statefile_remove(&window_file, opts->resource, &cause);
+		call_or_warn(statefile_remove, &window_file, opts->resource);
 	else if (dual_window_print(window, text, sizeof text) == 0)
-		statefile_write(&window_file, opts->resource, text, &cause);
-	if (cause.code)
-		log_warning("%s", cause.text);
+		call_or_warn(statefile_write, &window_file, opts->resource, text);
 }
 
 static void log_window_closed(const struct drbd_agent_opts *opts, const struct dual_window *window,

@@ -111,14 +111,11 @@ static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 		log_warning("%s keeps its last valid configuration: %s", opts->resource,
 			    cause.text);
 	error_clear(&cause);
-	if (drbd_snapshot_register(state, &cause) < 0)
-		log_warning("%s", cause.text);
-	error_clear(&cause);
-	if (!opts->probe && drbd_restart_stalled_resync(state, deadline, &cause) < 0)
-		log_warning("%s", cause.text);
-	error_clear(&cause);
-	if (!opts->probe && drbd_reconnect(state, deadline, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(drbd_snapshot_register, state);
+	if (!opts->probe)
+		call_or_warn(drbd_restart_stalled_resync, state, deadline);
+	if (!opts->probe)
+		call_or_warn(drbd_reconnect, state, deadline);
 }
 
 /*
@@ -174,11 +171,8 @@ static bool report_as_primary(const struct drbd_agent_opts *opts, const struct d
 /* DRBD never retries a fencing handler, so make up for a failed or missed call. */
 static void reconcile_fencing(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
-	if (opts->instance && fence_file_reconcile_due(state) &&
-	    drbd_agent_run_fence(opts, "reconcile", opts->deadline, &cause) < 0)
-		log_warning("%s", cause.text);
+	if (opts->instance && fence_file_reconcile_due(state))
+		call_or_warn(drbd_agent_run_fence, opts, "reconcile", opts->deadline);
 }
 
 int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
@@ -186,7 +180,6 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 {
 	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
 	const struct handoff_record before = read_handoff(opts);
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	bool primary, overdue, lingering = false;
 	struct drbd_conf conf;
 	int r = drbd_get_state(opts->resource, opts->deadline, ret_state, err);
@@ -233,8 +226,7 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY &&
 	    !drbd_is_tiebreaker(ret_state)) {
 		drbd_conf_from_state(ret_state, &conf);
-		if (gate_resize(&conf, false, opts->deadline, &cause) < 0)
-			log_warning("%s", cause.text);
+		call_or_warn(gate_resize, &conf, false, opts->deadline);
 	}
 
 	*ret_code = primary ? OCF_RUNNING_PROMOTED : OCF_SUCCESS;

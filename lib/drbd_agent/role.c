@@ -284,7 +284,6 @@ void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drb
 	const struct ferry_deadline deadline =
 		deadline_min(deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS),
 			     BAN_TIMEOUT_MS);
-	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (!fence_is_ahead(state))
 		return;
@@ -294,10 +293,8 @@ void drbd_agent_confirm_ban(const struct drbd_agent_opts *opts, const struct drb
 	if (!fence_file_is_marked(opts->resource, FENCE_FILE_BANNED))
 		return;
 	fence_file_expire(opts->resource, FENCE_FILE_BANNED);
-	if (drbd_agent_run_fence(opts, "reconcile", deadline, &cause) < 0) {
-		log_warning("%s", cause.text);
+	if (call_or_warn(drbd_agent_run_fence, opts, "reconcile", deadline) < 0)
 		return;
-	}
 	/*
 	 * ferry-fence continues in the background. It renews or removes the marker once it has seen
 	 * the CIB.

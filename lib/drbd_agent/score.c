@@ -60,12 +60,9 @@ bool drbd_agent_is_catching_up(const struct drbd_state *state)
 
 void drbd_agent_set_score(const struct drbd_agent_opts *opts, int score)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
 	if (!opts->instance || score == DUAL_SCORE_KEEP)
 		return;
-	if (cluster_set_promotion(opts->instance, score, opts->deadline, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(cluster_set_promotion, opts->instance, score, opts->deadline);
 }
 
 unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts,
@@ -151,7 +148,6 @@ void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 				  const struct drbd_state *state)
 {
 	const char *value = state ? drbd_degradation(state) : NULL;
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	char name[NAME_SIZE + 16], text[200];
 	int r;
 
@@ -159,10 +155,8 @@ void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 		return;
 	report_generation(opts, state);
 	snprintf(name, sizeof name, "ferry-degraded-%s", opts->resource);
-	r = cluster_set_attribute(name, value, opts->probe,
-				  deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS), &cause);
-	if (r < 0)
-		log_warning("%s", cause.text);
+	r = call_or_warn(cluster_set_attribute, name, value, opts->probe,
+			 deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS));
 	if (r == 0 || !state)
 		return;
 	drbd_redundancy_text(state, text, sizeof text);

@@ -81,7 +81,6 @@ static void check_backing_device(const struct drbd_agent_opts *opts, const char 
 static void check_handlers(const struct drbd_conf *conf, bool validating, struct findings *errors)
 {
 	struct findings warnings = FINDINGS_INIT, *findings = validating ? errors : &warnings;
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	char program[sizeof conf->fence_peer];
 
 	snprintf(program, sizeof program, "%.*s", (int)strcspn(conf->fence_peer, " \t;&|<>"),
@@ -99,8 +98,7 @@ static void check_handlers(const struct drbd_conf *conf, bool validating, struct
 		log_warning("DRBD resource %s: add the before-resync-source handler of "
 			    "ferry-fence(8), or a partition during a resync can lose writes",
 			    conf->resource);
-	if (findings_report(&warnings, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(findings_report, &warnings);
 }
 
 static int check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,

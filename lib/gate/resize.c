@@ -77,10 +77,8 @@ static int note_size(const char *resource, uint64_t sectors, struct ferry_error 
 
 void gate_note_size(const char *resource, const struct gate_device *gate, uint64_t sectors)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
-	if (gate->volume == 0 && note_size(resource, sectors, &cause) < 0)
-		log_warning("%s", cause.text);
+	if (gate->volume == 0)
+		call_or_warn(note_size, resource, sectors);
 }
 
 int gate_forget_sizes(const char *resource, struct ferry_error *err)

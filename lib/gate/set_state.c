@@ -139,7 +139,6 @@ static int load_closed_table(const struct gate_device *gate, struct ferry_error 
 static int load_closed_like_live(const struct gate_device *gate, const struct gate_info *info,
 				 struct ferry_error *err)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_device live = *gate;
 	struct devmapper_table table;
 	ferry_autoclose int loop = -1;
@@ -150,8 +149,7 @@ static int load_closed_like_live(const struct gate_device *gate, const struct ga
 	 * Without a loop device, use the error table, because a failure to close would get the node
 	 * fenced. gate_resize() corrects the block size later.
 	 */
-	if (make_closed_table(&live, &table, &loop, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(make_closed_table, &live, &table, &loop);
 	return load_table(gate, &table, err);
 }
 

@@ -536,12 +536,11 @@ int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,
 /* Returns the run metadata that GUEST is to have while it is held. */
 static struct run_meta held_meta(const struct owner_store *store, const struct owner_guest *guest)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct run_meta meta = guest->meta;
 
 	/* After an error the guest keeps its claim, and so its proof of ownership. */
-	if (store && owner_settle_claim(store, &meta, &cause) < 0)
-		log_warning("%s", cause.text);
+	if (store)
+		call_or_warn(owner_settle_claim, store, &meta);
 	if (meta.state == RUN_META_RUNNING) {
 		meta.state = RUN_META_HELD;
 		meta.user_paused = false; /* the user has resumed it since */

@@ -37,6 +37,13 @@ void log_msg(enum log_level level, const char *fmt, ...)
 	sinks.log(sinks.log_arg, level, line);
 }
 
+int log_failure(int result, const struct ferry_error *err)
+{
+	if (result < 0)
+		log_warning("%s", err->text);
+	return result;
+}
+
 void trace_event(const char *name, const char *fmt, ...)
 {
 	/* This is large because ferry status takes the reason of a failed migration from it. */

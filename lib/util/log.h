@@ -7,6 +7,8 @@
  */
 #pragma once
 
+#include "lib/util/error.h"
+
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
 typedef void (*log_sink_fn)(void *arg, enum log_level level, const char *line);
@@ -20,6 +22,19 @@ void log_msg(enum log_level level, const char *fmt, ...) __attribute__((format(p
 #define log_warning(...) log_msg(LOG_LEVEL_WARNING, __VA_ARGS__)
 #define log_info(...) log_msg(LOG_LEVEL_INFO, __VA_ARGS__)
 #define log_debug(...) log_msg(LOG_LEVEL_DEBUG, __VA_ARGS__)
+
+/*
+ * For a step whose failure is only worth a warning: call FN with the given arguments and an error
+ * of its own, and log that error if the result is negative. Evaluates to the result.
+ */
+#define call_or_warn(fn, ...) \
+	({ \
+		struct ferry_error warning_ = FERRY_ERROR_INIT; \
+		log_failure((fn)(__VA_ARGS__, &warning_), &warning_); \
+	})
+
+/* Return RESULT, after logging ERR as a warning if it is negative. */
+int log_failure(int result, const struct ferry_error *err);
 
 /* Emit the trace event NAME. FMT gives its detail, which may be empty. */
 void trace_event(const char *name, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

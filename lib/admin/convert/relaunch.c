@@ -171,10 +171,9 @@ static void undo_save(const struct relaunch *relaunch, struct local_domain *gues
 		r = finish(relaunch, guest, &cause);
 	if (r < 0)
 		log_warning("%s may be left paused or saved: %s", relaunch->domain, cause.text);
-	else if (local_domain_is_active(guest) &&
-		 firmware_start_replicator(relaunch->resource, relaunch->domain,
-					   deadline_in(REPLICATOR_TIMEOUT_MS), &cause) < 0)
-		log_warning("%s", cause.text);
+	else if (local_domain_is_active(guest))
+		call_or_warn(firmware_start_replicator, relaunch->resource, relaunch->domain,
+			     deadline_in(REPLICATOR_TIMEOUT_MS));
 }
 
 static int save(const struct relaunch *relaunch, struct local_domain *guest,

@@ -733,8 +733,7 @@ static int conclude(struct sender *sender, const struct ferry_error *failure,
 				 r == -EINPROGRESS ? "" : "; fix that, and run ferry recover");
 	}
 	cross_acknowledge_cancel(record);
-	if (r < 0)
-		log_warning("%s", cause.text);
+	log_failure(r, &cause);
 	return error_fail(err, failure->code ? failure->err : EIO, "%s stays on this host: %s",
 			  record->conv.domain, failure->code ? failure->text : sender->lost.text);
 }

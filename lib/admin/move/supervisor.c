@@ -60,15 +60,13 @@ static bool is_blocked(const struct move *move)
 static void note_failure(const struct move *move)
 {
 	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, move->guest->id, NULL);
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	g_autoptr(GString) reason = g_string_new(move->state.failure);
 
 	/* This part would be wrong after an eviction, which leaves the attribute in place. */
 	g_string_replace(reason, "; the guest continues on the source", "", 0);
-	if (!strstr(reason->str, MIGRATION_CANCELLED) &&
-	    pacemaker_set_node_attribute(move->view.self, name, reason->str,
-					 deadline_in(SUPERVISOR_QUERY_MS), &cause) < 0)
-		log_warning("%s", cause.text);
+	if (!strstr(reason->str, MIGRATION_CANCELLED))
+		call_or_warn(pacemaker_set_node_attribute, move->view.self, name, reason->str,
+			     deadline_in(SUPERVISOR_QUERY_MS));
 }
 
 /* After a successful migration, delete this node's note of an earlier failure, if any. */
@@ -185,7 +183,6 @@ static void start_missing_replica(struct move *move)
 {
 	const char *id = cib_attr(xml_child(move->guest->disk, "primitive"), "id");
 	const char *node = find_missing_replica(move);
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct json_object *args;
 
 	if (!node)
@@ -196,9 +193,8 @@ static void start_missing_replica(struct move *move)
 	move_announce(move, "ssh %s crm_resource --force-start --force --resource %s", node, id);
 	args = json_object_new_object();
 	json_add_string(args, "id", id);
-	if (view_call(&move->view, node, &move_op_start_replica, args,
-		      deadline_in(REPLICA_START_S * 1000 + SUPERVISOR_QUERY_MS), NULL, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(view_call, &move->view, node, &move_op_start_replica, args,
+		     deadline_in(REPLICA_START_S * 1000 + SUPERVISOR_QUERY_MS), NULL);
 }
 
 /*

@@ -49,13 +49,10 @@ static int require_disk(const struct sharing_request *request, const char *node,
 		   *path = json_get_string(offer, "path");
 	const char *first = request->nodes[0];
 	const bool assumed = json_get_bool(offer, "is_assumed");
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	json_auto struct json_object *reply = NULL;
-	int r = node_call(if_remote(request, node), &sharing_op_check, offer, deadline, &reply,
-			  &cause);
+	int r = call_or_warn(node_call, if_remote(request, node), &sharing_op_check, offer,
+			     deadline, &reply);
 
-	if (r < 0)
-		log_warning("%s", cause.text);
 	/*
 	 * A node without Ferry may be only for quorum. Ban the guest from it, because it could boot
 	 * the guest as soon as Ferry is installed there.

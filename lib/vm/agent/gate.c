@@ -159,8 +159,7 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 	 * Pacemaker may have found the gate open after an early handoff, without knowing that the
 	 * disk was promoted for it. Then nothing else would demote the disk.
 	 */
-	if (drbd_agent_demote_unconfirmed(&disk, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(drbd_agent_demote_unconfirmed, &disk);
 	return 0;
 }
 

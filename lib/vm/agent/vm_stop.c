@@ -70,11 +70,9 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	if (vm->opts->force_stop)
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	/* A guest that was paused when the stop began has no replicator yet. */
-	if (vm->opts->gate &&
-	    firmware_start_replicator(vm->opts->gate, vm->domain, get_replicator_deadline(vm->opts),
-				      &cause) < 0)
-		log_warning("%s", cause.text);
-	error_clear(&cause);
+	if (vm->opts->gate)
+		call_or_warn(firmware_start_replicator, vm->opts->gate, vm->domain,
+			     get_replicator_deadline(vm->opts));
 	/* An interrupted save may have left the file systems frozen, which blocks a shutdown. */
 	if (qemu_ga_thaw(vm->dom, vm->domain, vm->opts->deadline, &cause) < 0)
 		log_warning("%s: cannot thaw file systems: %s", vm->domain, cause.text);
@@ -265,11 +263,9 @@ static bool must_keep_memory(const struct vm_ctx *vm)
 static void await_idle(struct vm_ctx *vm)
 {
 	const struct ferry_deadline half = deadline_half(vm->opts->deadline);
-	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (vm->opts->stop_mode != VM_STOP_DESTROY &&
-	    vm_await_idle(vm, !vm->opts->must_save, half, &err) < 0)
-		log_warning("%s", err.text);
+	if (vm->opts->stop_mode != VM_STOP_DESTROY)
+		call_or_warn(vm_await_idle, vm, !vm->opts->must_save, half);
 }
 
 /*
@@ -518,13 +514,11 @@ static void await_reboot(struct vm_ctx *vm)
 static void renew_replicator(const struct vm_ctx *vm)
 {
 	const struct ferry_deadline deadline = get_replicator_deadline(vm->opts);
-	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (!vm->opts->gate)
 		return;
 	gate_replicator_stop(vm->opts->gate, deadline);
-	if (firmware_start_replicator(vm->opts->gate, vm->domain, deadline, &err) < 0)
-		log_warning("%s", err.text);
+	call_or_warn(firmware_start_replicator, vm->opts->gate, vm->domain, deadline);
 }
 
 static bool was_booted_by_hand(const struct vm_ctx *vm)

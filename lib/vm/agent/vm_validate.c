@@ -65,7 +65,6 @@ void vm_validate(const struct vm_opts *opts, int level, struct findings *finding
 {
 	const struct storage_driver *storage = storage_driver(opts);
 	vm_autoctx struct vm_ctx vm = { .opts = opts, .guest.owner_minor = -1 };
-	struct ferry_error warning = FERRY_ERROR_INIT;
 	struct endpoint local;
 
 	storage->check_params(opts, findings);
@@ -88,8 +87,8 @@ void vm_validate(const struct vm_opts *opts, int level, struct findings *finding
 	keyring_check(findings_next(findings));
 	if (vm.def)
 		vm_xml_validate_files(opts, vm.def, !storage->drbd_only, findings);
-	if (vm.def && lvm_scan_check(vm.def, opts->deadline, &warning) < 0)
-		log_warning("%s", warning.text);
+	if (vm.def)
+		call_or_warn(lvm_scan_check, vm.def, opts->deadline);
 	if (vm.def && vm.conn)
 		virt_validate(vm.conn, vm.def, vm.xml, vm.xml_len, findings);
 	if (opts->hypervisor) /* the address to which other nodes would migrate the guest */

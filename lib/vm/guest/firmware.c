@@ -84,11 +84,9 @@ int firmware_has_replica(const char *resource, const char *uuid,
 /* NULL if the file is missing, empty or unreadable. */
 static GBytes *read_local(const char *path)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
 	GBytes *bytes;
 
-	if (firmware_read_file(path, &bytes, &err) < 0)
-		log_warning("%s", err.text);
+	call_or_warn(firmware_read_file, path, &bytes);
 	return bytes;
 }
 

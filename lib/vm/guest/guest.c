@@ -260,11 +260,10 @@ static int volume_read(const struct owner_store *store, const struct run_meta *m
 static int volume_write(const struct owner_store *store, struct owner_record *owner,
 			struct ferry_error *err)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = owner_backend_drbd.write(store, owner, err);
 
-	if (r == 0 && store_track_owner(store->minor, store->resource, store->deadline, &cause) < 0)
-		log_warning("%s", cause.text);
+	if (r == 0)
+		call_or_warn(store_track_owner, store->minor, store->resource, store->deadline);
 	return r;
 }
 
@@ -380,7 +379,6 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 	};
 	const struct owner_store store = get_store(ctx);
 	const struct virt_info *info = &inst.info;
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
 	r = instance_load(&inst, dom, err);
@@ -410,8 +408,7 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 	if (r < 0)
 		return r;
 	/* The guest is running, so only warn. The gate's monitor tries again. */
-	if (firmware_start_replicator(ctx->resource, info->name, ctx->deadline, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(firmware_start_replicator, ctx->resource, info->name, ctx->deadline);
 	return 0;
 }
 

@@ -76,16 +76,13 @@ bool migration_hands_off_early(const struct vm_opts *opts)
  */
 static void release_early(struct migration_worker *worker, const struct drbd_state *state)
 {
-	struct ferry_error problem = FERRY_ERROR_INIT;
-
 	if (!migration_hands_off_early(worker->vm.opts) || !detach_succeed(worker->self))
 		return;
 	/*
 	 * The record is written after the reply, so as not to delay that. If the write fails, a
 	 * recovery finds the token on the disk.
 	 */
-	if (migration_advance(&worker->record, MIGRATION_EV_COMMITTED, &problem) < 0)
-		log_warning("%s", problem.text);
+	call_or_warn(migration_advance, &worker->record, MIGRATION_EV_COMMITTED);
 	storage_driver(worker->vm.opts)->handoff->release(&worker->vm, state);
 	migration_finish(worker);
 }

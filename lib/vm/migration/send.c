@@ -294,10 +294,8 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 		return 1;
 
 	trace_event("rolled-back", "%s", worker->vm.domain);
-	if (storage_has_handoff(worker->vm.opts) &&
-	    migration_destroy_target(worker, worker->record.id, &problem) < 0)
-		log_warning("%s", problem.text);
-	error_clear(&problem);
+	if (storage_has_handoff(worker->vm.opts))
+		call_or_warn(migration_destroy_target, worker, worker->record.id);
 	r = migration_advance(&worker->record, MIGRATION_EV_FAILED, &problem);
 	if (r < 0)
 		return error_fail(err, -r, "%s; the guest continues on the source; %s", cause->text,

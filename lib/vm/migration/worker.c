@@ -104,11 +104,8 @@ static int migrate_locked(struct migration_worker *worker, struct ferry_error *e
  */
 static void undo_handoff(const struct vm_opts *opts)
 {
-	struct ferry_error problem = FERRY_ERROR_INIT;
-
-	if (storage_handoff_unconfirmed(opts) &&
-	    storage_driver(opts)->handoff->undo(opts, &problem) < 0)
-		log_warning("%s", problem.text);
+	if (storage_handoff_unconfirmed(opts))
+		call_or_warn(storage_driver(opts)->handoff->undo, opts);
 }
 
 struct job {

@@ -383,7 +383,6 @@ int vm_config_set_definition(const struct vm_ctx *vm, struct virt_dom *dom, cons
 	/* A config file that hangs is not libvirt's own, and must not be touched. */
 	const char *config =
 		vm->opts->config && !vm->opts->use_cached_config ? vm->opts->config : "";
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = config_file_keep(config, err);
 
 	if (r < 0)
@@ -392,7 +391,6 @@ int vm_config_set_definition(const struct vm_ctx *vm, struct virt_dom *dom, cons
 		r = virt_define(vm->conn, xml, err);
 	else
 		r = virt_undefine(dom, err);
-	if (config_file_put_back(config, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(config_file_put_back, config);
 	return r;
 }

@@ -19,8 +19,6 @@
 static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			 struct findings *findings)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
 	if (vm_checkpoint_check_domain(opts, def, findings_next(findings)) < 0)
 		return;
 	if (opts->stop_mode != VM_STOP_CHECKPOINT)
@@ -30,8 +28,8 @@ static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 	 */
 	if (opts->full_fails)
 		vm_checkpoint_check_exclusive(def, findings_next(findings));
-	else if (vm_checkpoint_check_exclusive(def, &cause) < 0)
-		log_warning("%s", cause.text);
+	else
+		call_or_warn(vm_checkpoint_check_exclusive, def);
 	if (!def->uuid[0])
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "stop_mode='checkpoint' requires a fixed <uuid> in the XML of domain %s",

@@ -201,7 +201,6 @@ static int resume(struct takeover *takeover, const struct owner_record *owner,
 
 static int take_over(struct takeover *takeover, struct ferry_error *err)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct owner_record owner;
 	int r = promote(takeover, err);
 
@@ -209,8 +208,7 @@ static int take_over(struct takeover *takeover, struct ferry_error *err)
 		return r;
 	r = verify_token(takeover, &owner, err);
 	if (r < 0) {
-		if (handoff_undo(&takeover->opts, &cause) < 0)
-			log_warning("%s", cause.text);
+		call_or_warn(handoff_undo, &takeover->opts);
 		return r;
 	}
 	r = open_gate(takeover, err);

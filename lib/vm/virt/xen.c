@@ -129,7 +129,6 @@ static int xen_instance_kill(pid_t id, struct ferry_deadline deadline, struct fe
 {
 	ferry_autofree char *number = g_strdup_printf("%d", (int)id);
 	const char *const argv[] = { "xl", "destroy", number, NULL };
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	uint64_t start = 0;
 	int r = xen_instance_start(id, &start);
 
@@ -137,8 +136,7 @@ static int xen_instance_kill(pid_t id, struct ferry_deadline deadline, struct fe
 		return 0;
 	if (r < 0)
 		return virt_find_error(r, err);
-	if (run_checked(argv, deadline, NULL, &cause) < 0)
-		log_warning("%s", cause.text);
+	call_or_warn(run_checked, argv, deadline, NULL);
 	return xen_instance_wait_gone(id, start, deadline, err);
 }
 
