@@ -178,6 +178,5 @@ int keyring_accepts(const void *deadline, const struct manifest *manifest, struc
 
 	if (r == -EBADMSG)
 		return r;
-	error_clear(err);
-	return 0;
+	return error_ignore(err);
 }

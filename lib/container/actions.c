@@ -75,10 +75,8 @@ static int check_health(struct container *ct, bool starting, struct ferry_error 
 		return 0;
 	r = ct->driver->healthcheck(ct, err);
 	if (r == -EIO && !starting && container_refresh(ct, NULL) == 0 &&
-	    ct->info.status == CONTAINER_RUNNING && !ct->info.unhealthy) {
-		error_clear(err);
-		return 0;
-	}
+	    ct->info.status == CONTAINER_RUNNING && !ct->info.unhealthy)
+		return error_ignore(err);
 	return error_wrap(err, r, "health check");
 }
 
@@ -642,10 +640,8 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	if (r == 0)
 		r = container_check_resource(&ct, action->id == CONTAINER_START, err);
 	/* The container belongs to another resource of the same name, so this one is stopped. */
-	if (r == -EEXIST && action->id == CONTAINER_STOP) {
-		error_clear(err);
-		return 0;
-	}
+	if (r == -EEXIST && action->id == CONTAINER_STOP)
+		return error_ignore(err);
 	/* Pacemaker fences the node if a stop fails. */
 	ct.retries = action->id == CONTAINER_STOP;
 	owner_shared_set_caching(&ct.shared, true);

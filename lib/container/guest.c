@@ -169,8 +169,7 @@ static int restore_failed(struct container *ct, struct ferry_error *err)
 	}
 	if (container_is_active(ct) && criu_has_restored(ct->info.criu_dir)) {
 		log_warning("%s: %s; it runs nevertheless", ct->opts->name, err->text);
-		error_clear(err);
-		return 0;
+		return error_ignore(err);
 	}
 	criu_explain(ct->info.criu_dir, CRIU_RESTORE_LOG, err);
 	progress = criu_restore_progress(ct->info.criu_dir);

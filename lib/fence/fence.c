@@ -695,8 +695,7 @@ static int fence_if_lost(const struct fence_opts *opts, struct ferry_error *err)
 
 	if (r != -ECANCELED)
 		return r;
-	error_clear(err);
-	return 0;
+	return error_ignore(err);
 }
 
 int fence_exclude(const struct fence_opts *opts, struct ferry_error *err)

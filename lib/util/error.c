@@ -109,6 +109,12 @@ void error_clear(struct ferry_error *err)
 		memset(err, 0, sizeof *err);
 }
 
+int error_ignore(struct ferry_error *err)
+{
+	error_clear(err);
+	return 0;
+}
+
 int file_error(const char *path, int result, struct ferry_error *err)
 {
 	if (result == 0)

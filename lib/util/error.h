@@ -55,3 +55,6 @@ int error_wrap(struct ferry_error *err, int result, const char *fmt, ...)
 
 /* Empty ERR after handling it. */
 void error_clear(struct ferry_error *err);
+
+/* Empty ERR and return 0, for a failure that the caller takes as success. */
+int error_ignore(struct ferry_error *err);

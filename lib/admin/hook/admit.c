@@ -316,10 +316,8 @@ static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_vol
 			return 0;
 		r = owner_disk_peek(disk, bytes, deadline, &state, &owner, err);
 	}
-	if (r == -ENOSPC) { /* too small for a record */
-		error_clear(err);
-		return 0;
-	}
+	if (r == -ENOSPC) /* too small for a record */
+		return error_ignore(err);
 	if (r < 0)
 		return r;
 	if (state == OWNER_NEWER)

@@ -42,10 +42,8 @@ static int run_step(const struct job *job, const struct job_step *step, bool is_
 	}
 	r = step->run(job->data, err);
 	/* Another node may have done the work, and only its reply be lost. */
-	if (r == -EHOSTUNREACH && verify(job, step, NULL) > 0) {
-		error_clear(err);
-		return 0;
-	}
+	if (r == -EHOSTUNREACH && verify(job, step, NULL) > 0)
+		return error_ignore(err);
 	return r;
 }
 

@@ -432,10 +432,8 @@ static int revoke_other_uuids(const struct vm_ctx *vm, struct ferry_error *err)
 		return 0;
 	r = owner_cib_read_all(vm->opts->deadline, &records, err);
 	/* A guest with its record on DRBD can be started without Pacemaker. */
-	if (r < 0 && vm->guest.owner_in_store) {
-		error_clear(err);
-		return 0;
-	}
+	if (r < 0 && vm->guest.owner_in_store)
+		return error_ignore(err);
 	if (r < 0 || !records)
 		return r;
 	r = virt_get_live_def(vm->dom, &def, err);

@@ -365,8 +365,7 @@ static int ignore_error_if_gone(const struct vm_ctx *vm, int r, struct ferry_err
 	if (r == 0 || vm->opts->must_save || vm_find_instance(vm) != 0)
 		return r;
 	log_warning("%s: exited during the stop: %s", vm->domain, err ? err->text : strerror(-r));
-	error_clear(err);
-	return 0;
+	return error_ignore(err);
 }
 
 /* Kill each remaining instance of the guest, without libvirt. Fails if the search does. */

@@ -88,10 +88,8 @@ static int migrate_locked(struct migration_worker *worker, struct ferry_error *e
 	r = check_and_send(worker, err);
 	/* The guest may have crashed before any monitor noticed: see migration_is_lost(). */
 	if (r == -ESRCH && worker->record.phase == MIGRATION_NONE &&
-	    migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target)) {
-		error_clear(err);
-		return 0;
-	}
+	    migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target))
+		return error_ignore(err);
 	if (r < 0)
 		return r;
 	return migration_complete(worker, err);

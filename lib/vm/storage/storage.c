@@ -152,8 +152,7 @@ int storage_revoke_memory(struct vm_ctx *vm, const struct domxml *def, bool boot
 	if (r == 0 || !vm->guest.shared ||
 	    !owner_shared_advance_file(vm->guest.shared, vm->opts->deadline))
 		return r;
-	error_clear(err);
-	return 0;
+	return error_ignore(err);
 }
 
 bool storage_handoff_unconfirmed(const struct vm_opts *opts)
