@@ -275,8 +275,7 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 		return 0;
 	}
 	r = ping(cli, err);
-	error_context(err, "ferryd is running but unresponsive");
-	return r;
+	return error_wrap(err, r, "ferryd is running but unresponsive");
 }
 
 static void validate_host(const struct daemon_opts *opts, struct findings *findings)

@@ -130,8 +130,8 @@ int keyring_choose(struct manifest *manifest, struct ferry_deadline deadline,
 		return 0;
 	/* If the call has failed, ERR keeps that cause. Otherwise the new secret is gone again. */
 	r = error_fail(err, ENOKEY, TEMPLATE " was removed from the CIB");
-	error_context(err, "no key to sign a checkpoint (corosync-keygen creates " AUTHKEY ")");
-	return r;
+	return error_wrap(err, r,
+			  "no key to sign a checkpoint (corosync-keygen creates " AUTHKEY ")");
 }
 
 static int matches_file(const char *path, const struct manifest *manifest,

@@ -34,9 +34,7 @@ int colo_disk_read(const char *domain, enum colo_disk *ret_disk, struct ferry_er
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	r = colo_disk_parse(obj, ret_disk, err);
-	if (r < 0)
-		statefile_error_context(&disk_file, domain, err);
-	return r;
+	return statefile_error(&disk_file, domain, r, err);
 }
 
 bool colo_disk_has_other_peer(const char *domain, const char *peer)
@@ -156,9 +154,7 @@ int colo_status_read(const char *domain, struct colo_status *ret_status, struct 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	r = colo_status_parse(obj, ret_status, err);
-	if (r < 0)
-		statefile_error_context(&status_file, domain, err);
-	return r;
+	return statefile_error(&status_file, domain, r, err);
 }
 
 int colo_status_write(const char *domain, const struct colo_status *status, struct ferry_error *err)

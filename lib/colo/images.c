@@ -39,8 +39,7 @@ static int read_record(const char *domain, struct json_object **ret_record, stru
 		return 0;
 	r = error_set(err, OCF_ERR_INSTALLED, EPROTONOSUPPORT,
 		      "has an unknown format; upgrade Ferry");
-	statefile_error_context(&images_file, domain, err);
-	return r;
+	return statefile_error(&images_file, domain, r, err);
 }
 
 static struct json_object *new_record(void)

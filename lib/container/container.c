@@ -94,10 +94,8 @@ int container_read_state(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	r = parse_state(obj, &ct->state, err);
-	if (r < 0)
-		statefile_error_context(&state_file, ct->opts->name, err);
 	ct->driver = strcmp(ct->state.runtime, "podman") == 0 ? &podman_driver : &oci_driver;
-	return r;
+	return statefile_error(&state_file, ct->opts->name, r, err);
 }
 
 int container_write_state(const struct container *ct, struct ferry_error *err)

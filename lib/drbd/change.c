@@ -411,7 +411,7 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 		drbd_find_holder(&state, holder, sizeof holder);
 		error_context(&cause, "DRBD resource '%s' is held open by %s", resource, holder);
 	}
-	return error_set(err, cause.code, code != 0 ? EBUSY : -r, "%s", cause.text);
+	return error_copy_as(err, code != 0 ? EBUSY : -r, &cause);
 }
 
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,

@@ -233,8 +233,7 @@ static int complete_format(const struct upgrade *upgrade, const struct volume *v
 	error_fail(err, ESTALE,
 		   "%s has other metadata by now; if that is intended, move this file away",
 		   volume->device);
-	statefile_error_context(&format_journal, upgrade->opts->resource, err);
-	return -ESTALE;
+	return statefile_error(&format_journal, upgrade->opts->resource, -ESTALE, err);
 }
 
 static int upgrade_format(const struct upgrade *upgrade, const struct volume *volume,
@@ -408,8 +407,7 @@ static int check_own_metadata(const struct upgrade *upgrade, const struct volume
 		   "run: "
 		   "drbdmeta %s v09 %s %s wipe-md",
 		   volume->device, volume->minor, volume->device, volume->index);
-	statefile_error_context(&slots_journal, upgrade->opts->resource, err);
-	return -ESTALE;
+	return statefile_error(&slots_journal, upgrade->opts->resource, -ESTALE, err);
 }
 
 /*
@@ -465,8 +463,7 @@ static int resume(const struct upgrade *upgrade, const struct statefile *journal
 	error_fail(err, ESTALE,
 		   "its device is missing or has been replaced; activate it, or if it is lost, "
 		   "move this file away");
-	statefile_error_context(journal, upgrade->opts->resource, err);
-	return -ESTALE;
+	return statefile_error(journal, upgrade->opts->resource, -ESTALE, err);
 }
 
 /* As an attach does, move internal metadata to the end of a device that has grown. */

@@ -71,7 +71,7 @@ static void window_load(const struct drbd_agent_opts *opts, struct dual_window *
 
 	*window = (struct dual_window){ .state = DUAL_CLOSED };
 	if (r == 0 && dual_window_parse(text, window, &cause) < 0)
-		statefile_error_context(&window_file, opts->resource, &cause);
+		statefile_error(&window_file, opts->resource, -EINVAL, &cause);
 	if (cause.code)
 		log_warning("%s", cause.text);
 }

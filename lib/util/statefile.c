@@ -38,9 +38,10 @@ char *statefile_path(const struct statefile *file, const char *key, struct ferry
 	return NULL;
 }
 
-void statefile_error_context(const struct statefile *file, const char *key, struct ferry_error *err)
+int statefile_error(const struct statefile *file, const char *key, int result,
+		    struct ferry_error *err)
 {
-	error_context(err, "%s/%s%s", file->dir, key, file->suffix);
+	return error_wrap(err, result, "%s/%s%s", file->dir, key, file->suffix);
 }
 
 int statefile_read(const struct statefile *file, const char *key, char **ret_text, size_t *ret_len,
@@ -65,10 +66,8 @@ int statefile_read_json(const struct statefile *file, const char *key, struct js
 	if (r < 0)
 		return r;
 	*ret_obj = json_read_object(text, len, err);
-	if (!*ret_obj) {
-		statefile_error_context(file, key, err);
-		return -EINVAL;
-	}
+	if (!*ret_obj)
+		return statefile_error(file, key, -EINVAL, err);
 	return 0;
 }
 

@@ -54,9 +54,9 @@ int statefile_read(const struct statefile *file, const char *key, char **ret_tex
 int statefile_read_json(const struct statefile *file, const char *key, struct json_object **ret_obj,
 			struct ferry_error *err);
 
-/* Put the path in front of ERR's text, for errors in the file's content. */
-void statefile_error_context(const struct statefile *file, const char *key,
-			     struct ferry_error *err);
+/* Like error_wrap() with the file's path, for errors in its content. */
+int statefile_error(const struct statefile *file, const char *key, int result,
+		    struct ferry_error *err);
 
 /* Create or replace the file. A NULL TEXT or OBJ, from a failed allocation, gives -ENOMEM. */
 int statefile_write(const struct statefile *file, const char *key, const char *text,

@@ -557,8 +557,7 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	    drbd_conf_check_local(&edited, err) == 0)
 		return 0;
 	write_and_read(path, old, conf, deadline, NULL);
-	error_context(err, "edit %s by hand", path);
-	return -EINVAL;
+	return error_wrap(err, -EINVAL, "edit %s by hand", path);
 }
 
 static int run_configure(struct json_object *args, struct json_object *reply,

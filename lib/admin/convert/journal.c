@@ -123,9 +123,7 @@ int journal_read(const char *domain, struct conversion *conv, struct ferry_error
 		return r;
 	g_strlcpy(conv->reached, json_get_string(obj, "reached"), sizeof conv->reached);
 	r = conversion_from_json(obj, conv, err);
-	if (r < 0)
-		statefile_error_context(&vm_conversion_journal, domain, err);
-	return r;
+	return statefile_error(&vm_conversion_journal, domain, r, err);
 }
 
 struct json_object *conversion_to_json(const struct conversion *conv)

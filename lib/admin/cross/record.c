@@ -67,9 +67,7 @@ static int read_record(const char *domain, struct cross_record *record, struct f
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	r = parse(obj, record, err);
-	if (r < 0)
-		statefile_error_context(&vm_cross_record, domain, err);
-	return r;
+	return statefile_error(&vm_cross_record, domain, r, err);
 }
 
 static int write_record(const struct cross_record *record, enum cross_state state,

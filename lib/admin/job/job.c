@@ -128,10 +128,8 @@ int job_read_journal(const struct statefile *file, const char *domain, struct js
 			      "format %" PRIu64 " is too new; finish this job with the version of "
 			      "Ferry that began it",
 			      format);
-	if (r < 0) {
-		statefile_error_context(file, domain, err);
-		return r;
-	}
+	if (r < 0)
+		return statefile_error(file, domain, r, err);
 	*ret_obj = take_ptr(obj);
 	return 0;
 }

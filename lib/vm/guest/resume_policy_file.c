@@ -2,6 +2,7 @@
 /* A domain's resume policy file and restore lock. */
 #include "lib/vm/guest/resume_policy_file.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "lib/util/cleanup.h"
@@ -22,7 +23,7 @@ void resume_policy_read(const char *domain, struct resume_policy *ret_policy)
 		return;
 	if (statefile_read(&policy_file, domain, &text, &len, &err) == 0 &&
 	    resume_policy_from_json(text, len, ret_policy, &err) < 0)
-		statefile_error_context(&policy_file, domain, &err);
+		statefile_error(&policy_file, domain, -EINVAL, &err);
 	if (err.code)
 		log_warning("%s", err.text);
 }

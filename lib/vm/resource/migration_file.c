@@ -50,9 +50,7 @@ int migration_file_read(const char *domain, struct migration_record *ret_record,
 	if (r < 0)
 		return r;
 	r = migration_from_json(text, len, ret_record, err);
-	if (r < 0)
-		statefile_error_context(&record_file, domain, err);
-	return r;
+	return statefile_error(&record_file, domain, r, err);
 }
 
 int migration_file_write(const struct migration_record *record, struct ferry_error *err)

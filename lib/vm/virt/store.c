@@ -55,8 +55,7 @@ static int report_pool_error(const char *dir, struct ferry_error *err)
 		return error_fail(err, EOPNOTSUPP,
 				  "cannot read %s: remote libvirt has no storage driver", dir);
 	virt_api_error(err, "remote libvirt cannot read the directory");
-	error_context(err, "%s", dir);
-	return -EIO;
+	return error_wrap(err, -EIO, "%s", dir);
 }
 
 int virt_store_open(struct virt_conn *conn, const char *dir, struct virt_store **ret_store,

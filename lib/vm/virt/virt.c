@@ -36,8 +36,7 @@ int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *
 					  "that virsh -c accepts on this node",
 					  uri);
 		r = virt_api_error(err, "cannot reach libvirt");
-		error_context(err, "hypervisor='%s'", uri);
-		return r;
+		return error_wrap(err, r, "hypervisor='%s'", uri);
 	}
 	*ret_conn = conn;
 	return 0;
