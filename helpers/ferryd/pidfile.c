@@ -47,8 +47,7 @@ int pidfile_lock(int *ret_fd, struct ferry_error *err)
 	if (fd == -EAGAIN || fd == -EACCES)
 		return error_fail(err, EBUSY,
 				  "ferryd is already running; see \"ferry-xfer status\" or "
-				  "\"ferryd "
-				  "stop\"");
+				  "\"ferryd stop\"");
 	if (fd < 0)
 		return error_errno(err, -fd, PIDFILE ": cannot write");
 	*ret_fd = fd;

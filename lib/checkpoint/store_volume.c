@@ -109,8 +109,7 @@ static int foreign_data_error(const char *path, const struct volume *volume,
 	if (volume->state == VOLUME_NEWER)
 		return error_fail(err, EBADMSG,
 				  "%s: volume was written by a newer release (%s); upgrade Ferry "
-				  "on "
-				  "this node",
+				  "on this node",
 				  path, volume->detail);
 	return error_fail(err, EBADMSG,
 			  "%s: volume contains foreign data (%s); to discard it and store "

@@ -572,8 +572,7 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 	    io_is_on_file_system(opts->store, "ext[234]|xfs|btrfs|zfs|tmpfs"))
 		return error_fail(err, EXDEV,
 				  "checkpoint_store='%s' is not shared; set checkpoint_peers, or "
-				  "on "
-				  "DRBD allow-migrate=false",
+				  "on DRBD allow-migrate=false",
 				  opts->store);
 	if (!container_is_active(ct) || container_has_failed(ct))
 		return error_fail(err, ESRCH, "not running on this node, or not healthy");

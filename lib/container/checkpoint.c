@@ -447,8 +447,7 @@ static int prepare_running(struct save *save, struct ferry_error *err)
 	if (ct->info.named_volume[0])
 		return error_fail(err, EINVAL,
 				  "the podman volume %s is local to this node; mount a directory "
-				  "on "
-				  "replicated or shared storage instead",
+				  "on replicated or shared storage instead",
 				  ct->info.named_volume);
 	if (ct->info.status == CONTAINER_PAUSED)
 		r = ct->driver->unpause(ct, err);

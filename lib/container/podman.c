@@ -312,8 +312,7 @@ int podman_check_volumes(const struct container *ct, struct ferry_error *err)
 			if (strcmp(*user, ct->opts->name) != 0)
 				return error_fail(err, EBUSY,
 						  "the container %s uses one of its volumes; "
-						  "remove "
-						  "that container",
+						  "remove that container",
 						  *user);
 	}
 	return 0;

@@ -338,9 +338,8 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 		return dump_error(err, conf->resource, "no volume");
 	if (host && !found)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
-				 "DRBD resource %s has no section "
-				 "\"on %s\": use the name that uname -n prints, or a floating "
-				 "address that this host has",
+				 "DRBD resource %s has no section \"on %s\": use the name that "
+				 "uname -n prints, or a floating address that this host has",
 				 conf->resource, host);
 	return 0;
 }

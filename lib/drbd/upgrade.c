@@ -404,8 +404,7 @@ static int check_own_metadata(const struct upgrade *upgrade, const struct volume
 		return 0;
 	error_fail(err, ESTALE,
 		   "%s has other metadata; if you have created that, move this file away, else "
-		   "run: "
-		   "drbdmeta %s v09 %s %s wipe-md",
+		   "run: drbdmeta %s v09 %s %s wipe-md",
 		   volume->device, volume->minor, volume->device, volume->index);
 	return statefile_error(&slots_journal, upgrade->opts->resource, -ESTALE, err);
 }

@@ -314,8 +314,7 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 	return error_fail(err, EKEYREJECTED,
 			  "%s: run metadata (%s) does not match the owner record of '%s' (guest "
 			  "'%s', uuid %s); was it started outside Ferry, or is this another "
-			  "guest's "
-			  "disk?",
+			  "guest's disk?",
 			  guest->name, run_meta_state_name(guest->meta.state), store->resource,
 			  owner->domain[0] ? owner->domain : "none",
 			  owner->uuid[0] ? owner->uuid : "none");

@@ -178,8 +178,7 @@ static int ask_members(struct ferry_deadline deadline, struct ferry_error *err)
 		if (deadline_passed(end))
 			return error_fail(err, EAGAIN,
 					  "node %s may have a newer owner record; let its "
-					  "Pacemaker "
-					  "join",
+					  "Pacemaker join",
 					  unconfirmed);
 	}
 }

@@ -193,8 +193,7 @@ static int find_disk_nodes(struct adoption *adoption, struct ferry_error *err)
 			if (index == 0 || adoption->state.copies == 0)
 				return error_fail(err, EBUSY,
 						  "%s may have last run on the tiebreaker %s; "
-						  "first "
-						  "run it on a node with a replica",
+						  "first run it on a node with a replica",
 						  adoption->guest->id, node);
 			g_ptr_array_remove_index(adoption->nodes, index);
 		}

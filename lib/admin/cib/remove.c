@@ -45,8 +45,7 @@ static int get_state(const char *id, struct ferry_deadline deadline, struct ferr
 	if (xml_xpath_node(xmlDocGetRootElement(doc), UNSTOPPABLE))
 		return error_fail(err, EBUSY,
 				  "%s is active, and is unmanaged or blocked; end maintenance "
-				  "mode, "
-				  "or clean up its failure",
+				  "mode, or clean up its failure",
 				  id);
 	if (xml_xpath_node(xmlDocGetRootElement(doc), ACTIVE))
 		return STATE_ACTIVE;

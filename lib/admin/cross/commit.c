@@ -85,10 +85,8 @@ static int decide(struct cross_end *end, enum cross_state peer, struct ferry_err
 			return error_fail(err, EINPROGRESS,
 					  "%s stays paused on %s: libvirt's log at the source does "
 					  "not show whether it has run since. If it has not, run "
-					  "on "
-					  "%s: ferry recover %s --force. Otherwise use --discard "
-					  "at "
-					  "the source",
+					  "on %s: ferry recover %s --force. Otherwise use "
+					  "--discard at the source",
 					  end->record.conv.domain, end->record.host,
 					  end->record.host, end->record.conv.domain);
 		/*

@@ -31,8 +31,7 @@ static int check_cancellable(const struct move *move, struct ferry_error *err)
 	    strcmp(inventory_op(move->guest, "migrate_to", "on-fail"), "block") != 0)
 		return error_fail(err, EALREADY,
 				  "not cancelled, because Pacemaker would stop %s: migrate_to "
-				  "lacks "
-				  "on-fail=block",
+				  "lacks on-fail=block",
 				  id);
 	return 0;
 }

@@ -107,8 +107,7 @@ int vm_firmware_check(const char *xml, struct ferry_error *err)
 	if (def && def->firmware.tpm[0] && !def->uuid[0])
 		return error_fail(err, EXDEV,
 				  "each boot gives it a new TPM, because its XML has no <uuid>; "
-				  "add "
-				  "the one that virsh domuuid prints");
+				  "add the one that virsh domuuid prints");
 	for (int i = 0; def && i < FIRMWARE_FILES; i++) {
 		const struct firmware_location found = vm_firmware_locate(xml, i);
 

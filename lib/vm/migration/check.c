@@ -99,9 +99,8 @@ static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
 	if (!disk)
 		return 0;
 	return error_fail(err, EINVAL,
-			  "%s: dom0 caches its disk %s, so a live migration would "
-			  "lose writes; use a raw block device with the driver phy, "
-			  "or set allow-migrate=false",
+			  "%s: dom0 caches its disk %s, so a live migration would lose writes; use "
+			  "a raw block device with the driver phy, or set allow-migrate=false",
 			  vm->domain, disk->target);
 }
 

@@ -239,8 +239,7 @@ int vm_config_check_hot_plugged(const struct vm_ctx *vm, struct virt_dom *dom, c
 	if (!def)
 		return error_fail(err, EXDEV,
 				  "%s: %s (%s) may differ between the nodes, and no XML vouches "
-				  "for "
-				  "it; put the guest's XML on every node",
+				  "for it; put the guest's XML on every node",
 				  vm->domain, disk->target, disk->source);
 	return error_fail(err, EXDEV,
 			  "%s: hot-plugged %s (%s) may differ between the nodes; if it is shared, "

@@ -24,8 +24,7 @@ int vm_managed_save_rename(struct virt_dom *dom, const struct virt_info *info,
 	if (link(path, backup) < 0)
 		return error_fail(err, errno,
 				  "%s: cannot rename possibly stale managed save %s: %s; back it "
-				  "up "
-				  "if needed, then run: virsh managedsave-remove '%s'",
+				  "up if needed, then run: virsh managedsave-remove '%s'",
 				  info->name, path, strerror(errno), info->name);
 	r = virt_remove_managed_save(dom, err);
 	if (r < 0)

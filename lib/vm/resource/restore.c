@@ -383,8 +383,7 @@ static int check_peers_searched(const struct vm_ctx *vm, const struct remote_che
 			return error_fail(err, EAGAIN,
 					  "%s: cannot search %s:%s for its checkpoint; start it "
 					  "there, repair the directory, or stop the cluster on "
-					  "that "
-					  "node",
+					  "that node",
 					  vm->domain, remote->unsearched_node, dirs[i].dir);
 	}
 	return 0;

@@ -338,8 +338,7 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 	    strcmp(owner->uuid, record->uuid) != 0)
 		return error_fail(err, ESTALE,
 				  "the owner record of '%s' (epoch %llu) does not name the "
-				  "migrated "
-				  "guest (epoch %llu)",
+				  "migrated guest (epoch %llu)",
 				  request->opts->gate, (unsigned long long)owner->epoch,
 				  (unsigned long long)record->epoch);
 	r = gate_list_configured(request->conf, gates, &n, err);

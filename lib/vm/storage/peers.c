@@ -154,9 +154,8 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 	if (!has_run(target_info.state))
 		return error_fail(err, EIO,
 				  "%s; the source instance is gone, and on %s the guest is %s, "
-				  "with "
-				  "memory that may be older than its disk; destroy it there, and "
-				  "run: ferry recover '%s'",
+				  "with memory that may be older than its disk; destroy it there, "
+				  "and run: ferry recover '%s'",
 				  failure, target, virt_state_name(target_info.state), domain);
 	log_warning("%s: arrived on %s, although the migration reported a failure: %s", domain,
 		    target, failure);

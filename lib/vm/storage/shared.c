@@ -143,8 +143,7 @@ int shared_check_former_store(const struct vm_ctx *vm, const struct owner_record
 	if ((local < 0 || remote.unsearched) && opts.stale_fails)
 		return error_fail(err, EAGAIN,
 				  "on_stale='fail': cannot search %s for a checkpoint of %s; "
-				  "repair "
-				  "that directory, or set on_stale=boot",
+				  "repair that directory, or set on_stale=boot",
 				  opts.store, vm->domain);
 	return 0;
 }

@@ -45,8 +45,7 @@ int precopy_timeout_error(const struct precopy_round *round, const struct virt_p
 	if (progress->total == 0)
 		return error_fail(err, ETIMEDOUT,
 				  "migration timed out: the transfer never started; check "
-				  "libvirt's "
-				  "log on the target, or raise migrate_to's timeout");
+				  "libvirt's log on the target, or raise migrate_to's timeout");
 	if (progress->iteration < 2)
 		return error_fail(err, ETIMEDOUT,
 				  "migration timed out: after %lld s %.1f MiB of %.1f MiB remained "

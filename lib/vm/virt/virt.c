@@ -32,8 +32,7 @@ int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *
 		if (virt_api_errno() == VIR_ERR_NO_CONNECT)
 			return error_fail(err, EPROTONOSUPPORT,
 					  "hypervisor='%s': libvirt has no driver for it; use a "
-					  "URI "
-					  "that virsh -c accepts on this node",
+					  "URI that virsh -c accepts on this node",
 					  uri);
 		r = virt_api_error(err, "cannot reach libvirt");
 		return error_wrap(err, r, "hypervisor='%s'", uri);
