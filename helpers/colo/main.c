@@ -14,6 +14,7 @@
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
 #include "lib/owner/disk.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/guest/sharing.h"
@@ -380,10 +381,10 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 		g_strlcpy(status.self.node, g_get_host_name(), sizeof status.self.node);
 	status.peer_present &= supervised;
 
-	cli_answer(cli, "supervised", json_object_new_boolean(supervised));
-	cli_answer(cli, "self", colo_message_format(&status.self, NULL));
+	json_add_bool(cli_answer(cli), "supervised", supervised);
+	json_add(cli_answer(cli), "self", colo_message_format(&status.self, NULL));
 	if (status.peer_present)
-		cli_answer(cli, "peer", colo_message_format(&status.peer, NULL));
+		json_add(cli_answer(cli), "peer", colo_message_format(&status.peer, NULL));
 	if (cli_json(cli))
 		return 0;
 	if (!supervised)

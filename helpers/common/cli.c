@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <getopt.h>
 #include <glib.h>
-#include <json-c/json.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +15,7 @@
 #include "helpers/common/describe.h"
 #include "helpers/common/watchdog.h"
 #include "lib/util/exit_reason.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
@@ -233,12 +233,9 @@ const char *cli_node(const struct cli *cli)
 	return node ? node : cli->host.nodename;
 }
 
-void cli_answer(const struct cli *cli, const char *name, struct json_object *value)
+struct json_object *cli_answer(const struct cli *cli)
 {
-	if (cli->answer)
-		json_object_object_add(cli->answer, name, value);
-	else
-		json_object_put(value);
+	return cli->answer;
 }
 
 /* Running a verb */
@@ -433,6 +430,7 @@ static int run_action(struct cli *cli, const char *name, struct ferry_error *err
 		describe_metadata(program);
 		return OCF_SUCCESS;
 	}
+	cli->answer = json_object_new_object();
 	while (action->name && strcmp(action->name, name) != 0)
 		action++;
 	if (!action->name) {
@@ -615,8 +613,7 @@ static int run_command(struct cli *cli, int argc, char **argv, struct ferry_erro
 		describe_usage(cli->program, cli->verb);
 		return OCF_SUCCESS;
 	}
-	if (cli->json)
-		cli->answer = json_object_new_object();
+	cli->answer = json_object_new_object();
 	if (r < 0)
 		return err->code;
 	return run_verb(cli, err);
@@ -624,13 +621,13 @@ static int run_command(struct cli *cli, int argc, char **argv, struct ferry_erro
 
 static int print_result(const struct cli *cli, int code, const struct ferry_error *err)
 {
-	if (cli->answer) {
-		cli_answer(cli, "code", json_object_new_int(code));
+	if (cli->answer && cli->json) {
+		json_add_int(cli_answer(cli), "code", code);
 		if (err->code)
-			cli_answer(cli, "reason", json_object_new_string(err->text));
+			json_add_string(cli_answer(cli), "reason", err->text);
 		puts(json_object_to_json_string_ext(cli->answer, JSON_C_TO_STRING_NOSLASHESCAPE));
-		json_object_put(cli->answer);
 	}
+	json_object_put(cli->answer);
 	if ((fflush(stdout) != 0 || ferror(stdout)) && code == OCF_SUCCESS) {
 		fprintf(stderr, "%scannot write to standard output\n", error_prefix(cli));
 		return OCF_ERR_GENERIC;

@@ -7,7 +7,7 @@
  *	ferry-gate --agent ACTION		by the resource agent; reads only those
  *
  * Exit codes are OCF's, and the last line on stderr after a failure is "ocf-exit-reason:TEXT". With
- * --json, stdout is exactly one object: "code", "reason" if there is one, and the members given to
+ * --json, stdout is exactly one object: "code", "reason" if there is one, and the members added to
  * cli_answer().
  */
 #pragma once
@@ -143,5 +143,5 @@ struct ferry_deadline cli_deadline(const struct cli *cli);
 /* The local node's name: the value of PARAM_NODE, else uname -n. */
 const char *cli_node(const struct cli *cli);
 
-/* Add a member to the output of --json, if that was given. Takes ownership of VALUE. */
-void cli_answer(const struct cli *cli, const char *name, struct json_object *value);
+/* The object that --json prints, for the verb to add to. It exists without --json too. */
+struct json_object *cli_answer(const struct cli *cli);

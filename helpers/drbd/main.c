@@ -154,10 +154,8 @@ static int verb_demote(const struct cli *cli, int *ret_code, struct ferry_error 
 	return drbd_agent_demote(&params->disk, err);
 }
 
-static json_object *volumes_json(const struct drbd_state *state)
+static void list_volumes(struct json_object *list, const struct drbd_state *state)
 {
-	json_object *list = json_object_new_array();
-
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		json_object *volume = json_append_object(list);
 
@@ -165,13 +163,10 @@ static json_object *volumes_json(const struct drbd_state *state)
 		json_add_int(volume, "minor", state->volumes[i].minor);
 		json_add_string(volume, "disk", drbd_disk_name(state->volumes[i].disk));
 	}
-	return list;
 }
 
-static json_object *peers_json(const struct drbd_state *state)
+static void list_peers(struct json_object *list, const struct drbd_state *state)
 {
-	json_object *list = json_object_new_array();
-
 	for (unsigned int i = 0; i < state->npeers; i++) {
 		json_object *peer = json_append_object(list);
 
@@ -179,23 +174,22 @@ static json_object *peers_json(const struct drbd_state *state)
 		json_add_string(peer, "connection", state->peers[i].connection);
 		json_add_string(peer, "role", drbd_role_name(state->peers[i].role));
 	}
-	return list;
 }
 
 static void print_state(const struct cli *cli, const struct drbd_state *state)
 {
 	char text[200];
 
-	cli_answer(cli, "resource", json_object_new_string(state->resource));
-	cli_answer(cli, "up", json_object_new_boolean(state->exists));
+	json_add_string(cli_answer(cli), "resource", state->resource);
+	json_add_bool(cli_answer(cli), "up", state->exists);
 	if (state->exists) {
-		cli_answer(cli, "role", json_object_new_string(drbd_role_name(state->role)));
-		cli_answer(cli, "suspended", json_object_new_boolean(state->suspended));
-		cli_answer(cli, "uptodate", json_object_new_boolean(drbd_all_uptodate(state)));
-		cli_answer(cli, "redundant", json_object_new_boolean(!drbd_degradation(state)));
-		cli_answer(cli, "score", json_object_new_int(drbd_agent_score(state)));
-		cli_answer(cli, "volumes", volumes_json(state));
-		cli_answer(cli, "peers", peers_json(state));
+		json_add_string(cli_answer(cli), "role", drbd_role_name(state->role));
+		json_add_bool(cli_answer(cli), "suspended", state->suspended);
+		json_add_bool(cli_answer(cli), "uptodate", drbd_all_uptodate(state));
+		json_add_bool(cli_answer(cli), "redundant", !drbd_degradation(state));
+		json_add_int(cli_answer(cli), "score", drbd_agent_score(state));
+		list_volumes(json_add_array(cli_answer(cli), "volumes"), state);
+		list_peers(json_add_array(cli_answer(cli), "peers"), state);
 	}
 	if (cli_json(cli))
 		return;
@@ -274,13 +268,13 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 				  "%s: the last MiB of volume 0 is not an owner record: %s",
 				  params->disk.resource, reason);
 	if (state == OWNER_ABSENT) {
-		cli_answer(cli, "owner", NULL);
+		json_object_object_add(cli_answer(cli), "owner", NULL);
 		if (!cli_json(cli))
 			puts("no owner record: the resource is fresh");
 		return 0;
 	}
 	json = owner_to_json(&owner);
-	cli_answer(cli, "owner", json_tokener_parse(json));
+	json_add(cli_answer(cli), "owner", json_tokener_parse(json));
 	if (!cli_json(cli))
 		puts(json);
 	return 0;

@@ -15,7 +15,7 @@ static void show_step(void *cli, const struct job_step *step)
 
 static void show_changes(const struct cli *cli, const struct adoption *adoption)
 {
-	struct json_object *array = json_object_new_array();
+	struct json_object *array = json_add_array(cli_answer(cli), "changes");
 
 	say(cli, "%s %s:\n", adoption->dry_run ? "Would adopt" : "To adopt", adoption->guest->id);
 	for (unsigned int i = 0; i < adoption->changes->len; i++) {
@@ -24,7 +24,6 @@ static void show_changes(const struct cli *cli, const struct adoption *adoption)
 		say(cli, "  %s\n", text);
 		json_object_array_add(array, json_object_new_string(text));
 	}
-	cli_answer(cli, "changes", array);
 }
 
 static int plan_and_confirm(const struct cli *cli, const struct ferry_options *options,

@@ -59,10 +59,10 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = predict_move(&view, options->target, cli_deadline(cli), &result, err);
 	if (r < 0)
 		return r;
-	cli_answer(cli, "findings", show_findings(cli, &result, SEVERITY_OK));
-	cli_answer(cli, "source", json_object_new_string(result.source));
-	cli_answer(cli, "target", json_object_new_string(result.target));
-	cli_answer(cli, "outcome", json_object_new_string(outcome_name(result.outcome)));
+	json_add(cli_answer(cli), "findings", show_findings(cli, &result, SEVERITY_OK));
+	json_add_string(cli_answer(cli), "source", result.source);
+	json_add_string(cli_answer(cli), "target", result.target);
+	json_add_string(cli_answer(cli), "outcome", outcome_name(result.outcome));
 	outcome = describe_outcome(&result);
 	if (result.outcome > OUTCOME_CHECKPOINT)
 		return error_fail(err, EINVAL, "%s would %s", view.guest->id, outcome);

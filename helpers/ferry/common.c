@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the subcommands of ferry share. */
 #include <errno.h>
-#include <json-c/json.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -40,18 +39,17 @@ int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 	return 0;
 }
 
-struct json_object *strings_to_json(const GPtrArray *strings)
+void add_strings(struct json_object *obj, const char *key, const GPtrArray *strings)
 {
-	struct json_object *array = json_object_new_array();
+	struct json_object *array = json_add_array(obj, key);
 
 	for (unsigned int i = 0; i < strings->len; i++)
 		json_object_array_add(array, json_object_new_string(strings->pdata[i]));
-	return array;
 }
 
 void report_ids(const struct cli *cli, const char *label, const char *member, const GPtrArray *ids)
 {
-	cli_answer(cli, member, strings_to_json(ids));
+	add_strings(cli_answer(cli), member, ids);
 	if (cli_json(cli) || ids->len == 0)
 		return;
 	printf("%s:", label);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry configure: derive a guest's resources and constraints from its domain XML or parameters. */
 #include <errno.h>
-#include <json-c/json.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -640,7 +639,7 @@ static int print(const struct cli *cli, const struct guest *guest, xmlNode *want
 		log_warning("--apply would refuse this: %s", problem.text);
 	else if (is_new_colo(guest, wanted))
 		log_warning("after loading this, run here: ferry-colo claim %s", guest->def->name);
-	cli_answer(cli, "text", json_object_new_string(text));
+	json_add_string(cli_answer(cli), "text", text);
 	say(cli, "%s", text);
 	return 0;
 }

@@ -173,9 +173,9 @@ static void answer(const struct cli *cli, const struct conversion *conv)
 		json_add_string(disk, "source", conv->disks[i].source);
 		json_add_string(disk, "destination", conv->disks[i].dest);
 	}
-	cli_answer(cli, "drbd_resource", json_object_new_string(conv->resource));
-	cli_answer(cli, "peer", json_object_new_string(peers));
-	cli_answer(cli, "disks", disks);
+	json_add_string(cli_answer(cli), "drbd_resource", conv->resource);
+	json_add_string(cli_answer(cli), "peer", peers);
+	json_add(cli_answer(cli), "disks", disks);
 }
 
 static bool was_copied(const struct conversion *conv, int volume)

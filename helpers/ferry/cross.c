@@ -215,8 +215,7 @@ static int run_worker(struct command *cmd, struct ferry_error *err)
 		return r;
 	if (r == 0 && !cmd->options->dry_run)
 		show_result(cmd->cli, report);
-	json_object_object_foreach(report, key, value)
-		cli_answer(cmd->cli, key, json_object_get(value));
+	json_add_all(cli_answer(cmd->cli), report);
 	return r;
 }
 
@@ -303,7 +302,7 @@ static void show_outcome(const struct cli *cli, const char *domain,
 {
 	const bool moved = outcome->state == CROSS_COMMITTED;
 
-	cli_answer(cli, "state", json_object_new_string(cross_state_name(outcome->state)));
+	json_add_string(cli_answer(cli), "state", cross_state_name(outcome->state));
 	if (outcome->state == CROSS_NONE)
 		say_line(cli, "The migration of %s has ended meanwhile; see virsh list.", domain);
 	else if (outcome->overridden && moved == outcome->is_source)

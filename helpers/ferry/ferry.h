@@ -124,8 +124,8 @@ int configure_converted(const struct cli *cli, const struct conversion *conv, bo
 int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 		    struct ferry_error *err);
 
-/* Returns a new JSON array with copies of STRINGS. */
-struct json_object *strings_to_json(const GPtrArray *strings);
+/* Add an array with copies of STRINGS to OBJ. */
+void add_strings(struct json_object *obj, const char *key, const GPtrArray *strings);
 
 /* Print "LABEL: ID..." unless IDS is empty; with --json, make them the array MEMBER instead. */
 void report_ids(const struct cli *cli, const char *label, const char *member, const GPtrArray *ids);

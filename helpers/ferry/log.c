@@ -52,7 +52,7 @@ static void describe_span(struct json_object *obj, const struct span *span)
 
 static void show_spans(const struct cli *cli, const GArray *spans, int node_width)
 {
-	struct json_object *array = json_object_new_array();
+	struct json_object *array = json_add_array(cli_answer(cli), "spans");
 	const struct span *first = (const struct span *)spans->data;
 	int64_t end = first->begin;
 
@@ -62,7 +62,6 @@ static void show_spans(const struct cli *cli, const GArray *spans, int node_widt
 		show_span(cli, span, first->begin, end - first->begin, node_width);
 		describe_span(json_append_object(array), span);
 	}
-	cli_answer(cli, "spans", array);
 	for (const struct span *span = first; span < first + spans->len; span++)
 		if (span->failure && !is_cancelled(span))
 			say_line(cli, "Failed on %s: %s", span->node, span->failure);
@@ -114,7 +113,7 @@ int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		g_autofree char *downtime = format_duration(summary.downtime_ms);
 
 		say(cli, "Downtime: %s\n", downtime);
-		cli_answer(cli, "downtime_ms", json_object_new_int64(summary.downtime_ms));
+		json_add_int(cli_answer(cli), "downtime_ms", summary.downtime_ms);
 	}
 	if (options->verbose)
 		show_events(cli, timeline, node_width);

@@ -146,8 +146,6 @@ int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	static const char *const only_to_cluster[] = { "vg",	 "pool",	 "map_network",
 						       "peer",	 "network",	 "bandwidth",
 						       "params", "assume_shared" };
-	json_auto struct json_object *answer = json_object_new_object();
-	int r;
 
 	if (options->to_cluster)
 		return migrate_to_cluster(cli, options, err);
@@ -155,9 +153,7 @@ int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		if (cli_get(cli, only_to_cluster[i]))
 			return cli_refuse(cli, only_to_cluster[i], err, "only with --to-cluster");
 	progress_catch_signals(&interrupted);
-	r = migrate(cli, options, options->guest, answer, err);
-	json_object_object_foreach(answer, key, value) cli_answer(cli, key, json_object_get(value));
-	return r;
+	return migrate(cli, options, options->guest, cli_answer(cli), err);
 }
 
 /* Add copies of the IDs of the guests on --source to IDS. */
@@ -187,12 +183,11 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) ids = g_ptr_array_new_with_free_func(g_free);
 	g_autoptr(GPtrArray) tried = g_ptr_array_new_with_free_func(g_free);
-	json_auto struct json_object *answers = json_object_new_array();
+	struct json_object *answers = json_add_array(cli_answer(cli), "guests");
 	struct ferry_options options = { 0 };
 	unsigned int failures = 0, left;
 	int r;
 
-	cli_answer(cli, "guests", json_object_get(answers));
 	r = cli_read_params(cli, &options, err);
 	if (r < 0)
 		return r;
@@ -257,7 +252,7 @@ int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = move_cancel(&opts, &result, err);
 	if (r < 0)
 		return r;
-	cli_answer(cli, "node", json_object_new_string(result.node));
+	json_add_string(cli_answer(cli), "node", result.node);
 	say(cli, "Cancelled. %s is running on %s.\n", options->guest, result.node);
 	show_pin(cli, options->guest, &result);
 	return 0;

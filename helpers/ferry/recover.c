@@ -42,8 +42,7 @@ static void explain(const struct cli *cli, const char *id, const struct guest_st
 static int recover_in_cluster(const struct cli *cli, const struct ferry_options *options,
 			      struct ferry_error *err)
 {
-	json_auto struct json_object *steps = json_object_new_array();
-	struct recovery recovery = { .cli = cli, .steps = steps };
+	struct recovery recovery = { .cli = cli };
 	struct move_opts opts = { .deadline = cli_deadline(cli),
 				  .step = show_step,
 				  .arg = &recovery };
@@ -67,7 +66,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 		log_warning("--discard: %s has no migration in doubt, so nothing is discarded; see "
 			    "\"Memory that is refused\" in " DRBD_REPAIR_GUIDE,
 			    opts.guest);
-	cli_answer(cli, "steps", json_object_get(steps));
+	recovery.steps = json_add_array(cli_answer(cli), "steps");
 	has_failure = state.failed_parts->len > 0 || state.failed || state.noted_node[0];
 	has_extra_domain = state.stale_node[0] || state.copies > 1;
 	if (!has_failure && !has_extra_domain && !in_doubt && !state.settling) {
@@ -83,7 +82,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	r = move_recover(&opts, &result, err);
 	if (r < 0 || options->dry_run)
 		return r;
-	cli_answer(cli, "node", json_object_new_string(result.node));
+	json_add_string(cli_answer(cli), "node", result.node);
 	if (result.node[0])
 		say(cli, "Recovered. %s is running on %s%s.\n", opts.guest, result.node,
 		    result.rebooted ? ", after a reboot" : "");

@@ -54,7 +54,6 @@ static void setup_clear(struct setup *setup)
 	for (size_t i = 0; i < G_N_ELEMENTS(setup->hosts); i++)
 		json_object_put(setup->hosts[i].credentials);
 	json_object_put(setup->args);
-	json_object_put(setup->report);
 	g_ptr_array_unref(setup->open_resources);
 }
 
@@ -486,7 +485,6 @@ int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		.deadline = cli_deadline(cli),
 		.out = cli_json(cli) ? stderr : stdout,
 		.args = json_object_new_object(),
-		.report = json_object_new_object(),
 		.open_resources = g_ptr_array_new_with_free_func(g_free),
 	};
 	xml_autodoc xmlDoc *cib = NULL;
@@ -496,7 +494,6 @@ int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = resources_read_configuration(setup.deadline, &cib, err);
 	if (r < 0)
 		return r;
-	r = run_setup(&setup, options, xmlDocGetRootElement(cib), err);
-	cli_answer(cli, "nodes", json_object_get(setup.report));
-	return r;
+	setup.report = json_add_object(cli_answer(cli), "nodes");
+	return run_setup(&setup, options, xmlDocGetRootElement(cib), err);
 }

@@ -152,18 +152,17 @@ static void describe_guest(struct json_object *obj, const struct view *view,
 	}
 	if (state->history.downtime_ms >= 0)
 		json_add_int(obj, "downtime_ms", state->history.downtime_ms);
-	json_add(obj, "attention", strings_to_json(state->attention));
+	add_strings(obj, "attention", state->attention);
 }
 
 static void answer(const struct cli *cli, const struct status *status)
 {
-	struct json_object *guests = json_object_new_array();
+	struct json_object *guests = json_add_array(cli_answer(cli), "guests");
 
 	for (unsigned int i = 0; i < status->count; i++)
 		describe_guest(json_append_object(guests), &status->view, guest_at(status, i),
 			       &status->states[i]);
-	cli_answer(cli, "guests", guests);
-	cli_answer(cli, "problems", strings_to_json(status->view.problems));
+	add_strings(cli_answer(cli), "problems", status->view.problems);
 }
 
 /* Prometheus */
@@ -251,7 +250,7 @@ static size_t show_jobs(const struct cli *cli, const struct view *view, const ch
 {
 	const struct ferry_options *options = cli_params(cli);
 	g_autoptr(GArray) entries = job_list(view->configuration);
-	json_auto struct json_object *jobs = json_object_new_array();
+	struct json_object *jobs = json_add_array(cli_answer(cli), "jobs");
 	unsigned int unfinished = 0;
 
 	for (unsigned int i = 0; i < entries->len; i++) {
@@ -278,7 +277,6 @@ static size_t show_jobs(const struct cli *cli, const struct view *view, const ch
 			     "The number of commands to finish or undo.");
 		printf("ferry_unfinished_jobs %u\n", unfinished);
 	}
-	cli_answer(cli, "jobs", json_object_get(jobs));
 	return json_array_length(jobs);
 }
 

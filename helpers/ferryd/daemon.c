@@ -183,10 +183,8 @@ static struct json_object *append_member(struct json_object *list,
 	return obj;
 }
 
-static struct json_object *members_json(const struct daemon *daemon)
+static void list_members(struct json_object *list, const struct daemon *daemon)
 {
-	struct json_object *list = json_object_new_array();
-
 	for (size_t i = 0; i < daemon->catalog.n; i++) {
 		const struct catalog_member *member = &daemon->catalog.members[i];
 		struct json_object *obj = append_member(list, member);
@@ -194,7 +192,6 @@ static struct json_object *members_json(const struct daemon *daemon)
 		json_add_bool(obj, "partial", member->partial);
 		json_add_int(obj, "checkpoints", (int64_t)member->n);
 	}
-	return list;
 }
 
 static int handle_locate(struct daemon *daemon, struct json_object *request,
@@ -211,7 +208,7 @@ static int handle_locate(struct daemon *daemon, struct json_object *request,
 	list = json_add_array(reply, "held");
 	for (size_t i = 0; i < n; i++)
 		catalog_entry_to_json(matches[i].entry, append_member(list, matches[i].member));
-	json_add(reply, "members", members_json(daemon));
+	list_members(json_add_array(reply, "members"), daemon);
 	return 0;
 }
 
@@ -245,10 +242,9 @@ static int handle_cancel(struct daemon *daemon, struct json_object *request,
 	return 0;
 }
 
-static struct json_object *stores_json(const struct daemon *daemon)
+static void list_stores(struct json_object *list, const struct daemon *daemon)
 {
 	const struct catalog_member *local = &daemon->catalog.members[0];
-	struct json_object *list = json_object_new_array();
 
 	for (const char *const *dir = daemon->opts->stores; *dir; dir++) {
 		struct json_object *obj = json_append_object(list);
@@ -264,7 +260,6 @@ static struct json_object *stores_json(const struct daemon *daemon)
 		json_add_u64(obj, "checkpoints", n);
 		json_add_u64(obj, "bytes", bytes);
 	}
-	return list;
 }
 
 static int handle_status(struct daemon *daemon, struct json_object *obj)
@@ -279,12 +274,12 @@ static int handle_status(struct daemon *daemon, struct json_object *obj)
 	json_add_bool(obj, "landlock", sandbox_landlock_abi() > 0);
 	json_add_int(obj, "seconds", (now_ms() - daemon->start_ms) / 1000);
 	json_add_bool(obj, "group", group_joined(daemon->group));
-	json_add(obj, "members", members_json(daemon));
+	list_members(json_add_array(obj, "members"), daemon);
 	json_add_int(obj, "max_sessions", (int64_t)daemon->sessions.max);
 	json_add_u64(obj, "served", daemon->sessions.served);
 	json_add_u64(obj, "refused", daemon->sessions.refused);
-	json_add(obj, "sessions", sessions_json(&daemon->sessions));
-	json_add(obj, "stores", stores_json(daemon));
+	sessions_describe(json_add_array(obj, "sessions"), &daemon->sessions);
+	list_stores(json_add_array(obj, "stores"), daemon);
 	return 0;
 }
 

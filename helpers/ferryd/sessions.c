@@ -212,11 +212,10 @@ static const char *direction_name(const struct session_status *status)
 	return status->sending ? "sends" : "receives";
 }
 
-static struct json_object *session_json(const struct sessions *sessions, size_t slot)
+static void describe_session(struct json_object *obj, const struct sessions *sessions, size_t slot)
 {
 	const struct session_status *status = &sessions->status[slot];
 	int64_t start_ms = status->start_ms ? status->start_ms : sessions->peers[slot].start_ms;
-	struct json_object *obj = json_object_new_object();
 
 	json_add_int(obj, "pid", sessions->pids[slot]);
 	json_add_bool(obj, "proved", status->authenticated != 0);
@@ -226,15 +225,11 @@ static struct json_object *session_json(const struct sessions *sessions, size_t 
 	json_add_u64(obj, "size", status->size);
 	json_add_u64(obj, "done", status->done);
 	json_add_int(obj, "seconds", (now_ms() - start_ms) / 1000);
-	return obj;
 }
 
-struct json_object *sessions_json(const struct sessions *sessions)
+void sessions_describe(struct json_object *list, const struct sessions *sessions)
 {
-	struct json_object *list = json_object_new_array();
-
 	for (size_t i = 0; i < sessions->slots; i++)
 		if (sessions->peers[i].active)
-			json_object_array_add(list, session_json(sessions, i));
-	return list;
+			describe_session(json_append_object(list), sessions, i);
 }

@@ -43,5 +43,5 @@ void sessions_signal(const struct sessions *sessions, int sig);
 /* Cancel the transfer of NAME; the peer will not retry. Returns the number of its sessions. */
 size_t sessions_cancel(const struct sessions *sessions, const char *name);
 
-/* The "sessions" array of the status reply. The caller owns it. */
-struct json_object *sessions_json(const struct sessions *sessions);
+/* Fill LIST, the "sessions" array of the status reply. */
+void sessions_describe(struct json_object *list, const struct sessions *sessions);

@@ -139,10 +139,9 @@ static json_object *backing_device_json(const struct gate_volume *vol)
 	return obj;
 }
 
-static json_object *volume_json(const struct gate_volume *vol)
+static void describe_volume(struct json_object *obj, const struct gate_volume *vol)
 {
 	char device[32 + sizeof vol->gate.name];
-	json_object *obj = json_object_new_object();
 
 	snprintf(device, sizeof device, "/dev/mapper/%s", vol->gate.name);
 	json_add_int(obj, "volume", vol->gate.volume);
@@ -155,7 +154,6 @@ static json_object *volume_json(const struct gate_volume *vol)
 	json_object_object_add(obj, "maps_to", vol->lower[0] ? backing_device_json(vol) : NULL);
 	json_add_int(obj, "openers", vol->info.open_count);
 	json_object_object_add(obj, "holder", text_or_null(vol->holder));
-	return obj;
 }
 
 static void print_volume(const struct gate_volume *vol)
@@ -189,11 +187,10 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 
 	if (r < 0)
 		return r;
-	list = json_object_new_array();
+	json_add_string(cli_answer(cli), "resource", params->gate.resource);
+	list = json_add_array(cli_answer(cli), "volumes");
 	for (unsigned int i = 0; i < n; i++)
-		json_object_array_add(list, volume_json(&volumes[i]));
-	cli_answer(cli, "resource", json_object_new_string(params->gate.resource));
-	cli_answer(cli, "volumes", list);
+		describe_volume(json_append_object(list), &volumes[i]);
 	if (cli_json(cli))
 		return 0;
 	if (n == 0)

@@ -42,10 +42,8 @@ static int read_request(const struct cli *cli, struct request *req, struct ferry
 	return checkpoint_store(&name, cli_deadline(cli), req->store_path, &req->store, err);
 }
 
-static struct json_object *manifest_summary(const struct manifest *manifest)
+static void describe_manifest(struct json_object *obj, const struct manifest *manifest)
 {
-	struct json_object *obj = json_object_new_object();
-
 	json_add_string(obj, "id", manifest->id);
 	json_add_string(obj, "domain", manifest->domain);
 	json_add_string(obj, "uuid", manifest->uuid);
@@ -63,7 +61,6 @@ static struct json_object *manifest_summary(const struct manifest *manifest)
 	json_add_u64(obj, "image_bytes", manifest->image_bytes);
 	json_add_u64(obj, "stored_bytes", manifest->stored_bytes);
 	json_add_u64(obj, "chunks", manifest->nchunks);
-	return obj;
 }
 
 static int list_one(void *arg, const char *id, const struct manifest *manifest,
@@ -81,7 +78,7 @@ static int list_one(void *arg, const char *id, const struct manifest *manifest,
 		return 0;
 	}
 	if (cli_json(listing->cli)) {
-		json_object_array_add(listing->list, manifest_summary(manifest));
+		describe_manifest(json_append_object(listing->list), manifest);
 		return 0;
 	}
 	created = (time_t)(manifest->made_ms / 1000);
@@ -101,10 +98,9 @@ int verb_checkpoint_list(const struct cli *cli, int *ret_code, struct ferry_erro
 
 	if (r < 0)
 		return r;
-	listing.list = json_object_new_array();
+	listing.list = json_add_array(cli_answer(cli), "checkpoints");
 	r = store_each(&req.store, req.params->vm.domain, list_one, &listing, err);
-	cli_answer(cli, "checkpoints", listing.list);
-	cli_answer(cli, "broken", json_object_new_int((int)listing.broken));
+	json_add_int(cli_answer(cli), "broken", listing.broken);
 	return r;
 }
 
@@ -129,10 +125,10 @@ int verb_checkpoint_show(const struct cli *cli, int *ret_code, struct ferry_erro
 
 	if (r < 0)
 		return r;
-	obj = manifest_summary(&manifest);
+	obj = json_add_object(cli_answer(cli), "checkpoint");
+	describe_manifest(obj, &manifest);
 	if (!cli_json(cli))
 		puts(json_object_to_json_string_ext(obj, format));
-	cli_answer(cli, "checkpoint", obj);
 	return 0;
 }
 

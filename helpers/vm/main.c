@@ -5,7 +5,6 @@
  */
 #include <errno.h>
 #include <glib.h>
-#include <json-c/json.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,6 +14,7 @@
 #include "helpers/vm/params.h"
 #include "lib/owner/lineage.h"
 #include "lib/util/io.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/agent/vm.h"
@@ -109,7 +109,7 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 		*ret_code = OCF_DEGRADED;
 		error_set(err, OCF_DEGRADED, 0, "%s", invalid.text);
 	}
-	cli_answer(cli, "state", json_object_new_string(state));
+	json_add_string(cli_answer(cli), "state", state);
 	return 0;
 }
 

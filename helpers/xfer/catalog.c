@@ -53,7 +53,7 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = catalog_locations_read(reply, found, sizeof found / sizeof *found, &n, err);
 	if (r < 0)
 		return r;
-	json_object_object_foreach(reply, key, value) cli_answer(cli, key, json_object_get(value));
+	json_add_all(cli_answer(cli), reply);
 	if (cli_json(cli))
 		return 0;
 	if (n == 0)
@@ -86,7 +86,7 @@ int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = json_read_u64(reply, "members", UINT32_MAX, &members, err);
 	if (r < 0)
 		return r;
-	cli_answer(cli, "members", json_object_new_uint64(members));
+	json_add_u64(cli_answer(cli), "members", members);
 	if (!cli_json(cli))
 		printf("%" PRIu64 " node%s notified to delete checkpoints of %s up to epoch "
 		       "%" PRIu64 "\n",
@@ -109,7 +109,7 @@ int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		return error_fail(err, ENOENT,
 				  "no transfer of \"%.200s\" in progress on the local ferryd",
 				  name);
-	cli_answer(cli, "sessions", json_object_new_uint64(get_u64(obj, "sessions")));
+	json_add_u64(cli_answer(cli), "sessions", get_u64(obj, "sessions"));
 	if (!cli_json(cli))
 		printf("cancelled %s\n", name);
 	return 0;
@@ -210,8 +210,7 @@ int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (cli_json(cli)) {
-		json_object_object_foreach(status, key, value)
-			cli_answer(cli, key, json_object_get(value));
+		json_add_all(cli_answer(cli), status);
 		return 0;
 	}
 	print_daemon(status);

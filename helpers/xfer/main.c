@@ -263,14 +263,11 @@ static int complete_params(const struct cli *cli, struct xfer_params *params,
 	return 0;
 }
 
-static json_object *frames_json(const uint64_t *frames)
+static void add_frames(struct json_object *obj, const uint64_t *frames)
 {
-	json_object *obj = json_object_new_object();
-
 	for (int i = 1; i < FRAME_TYPES; i++)
 		if (frames[i] > 0)
 			json_add_int(obj, frame_name(i), (int64_t)frames[i]);
-	return obj;
 }
 
 static void report_totals(const struct cli *cli, const struct job *job, const char *direction,
@@ -280,15 +277,15 @@ static void report_totals(const struct cli *cli, const struct job *job, const ch
 	struct channel_counts counts;
 
 	xfer_counts(job->xfer, &counts);
-	cli_answer(cli, "files", json_object_new_int64((int64_t)job->files));
-	cli_answer(cli, "bytes", json_object_new_int64((int64_t)job->bytes));
-	cli_answer(cli, "kept", json_object_new_int64((int64_t)job->kept));
-	cli_answer(cli, "broken", json_object_new_int64(job->retries));
-	cli_answer(cli, "seconds", json_object_new_double(seconds));
-	cli_answer(cli, "bytes_out", json_object_new_int64((int64_t)counts.bytes_out));
-	cli_answer(cli, "bytes_in", json_object_new_int64((int64_t)counts.bytes_in));
-	cli_answer(cli, "frames_out", frames_json(counts.frames_out));
-	cli_answer(cli, "frames_in", frames_json(counts.frames_in));
+	json_add_int(cli_answer(cli), "files", (int64_t)job->files);
+	json_add_int(cli_answer(cli), "bytes", (int64_t)job->bytes);
+	json_add_int(cli_answer(cli), "kept", (int64_t)job->kept);
+	json_add_int(cli_answer(cli), "broken", job->retries);
+	json_add(cli_answer(cli), "seconds", json_object_new_double(seconds));
+	json_add_int(cli_answer(cli), "bytes_out", (int64_t)counts.bytes_out);
+	json_add_int(cli_answer(cli), "bytes_in", (int64_t)counts.bytes_in);
+	add_frames(json_add_object(cli_answer(cli), "frames_out"), counts.frames_out);
+	add_frames(json_add_object(cli_answer(cli), "frames_in"), counts.frames_in);
 	if (succeeded && !cli_json(cli))
 		printf("%s %" PRIu64 " file%s, %.1f MiB, in %.1f s; %.1f MiB already present\n",
 		       direction, job->files, job->files == 1 ? "" : "s", (double)job->bytes / MIB,

@@ -201,6 +201,11 @@ struct json_object *json_append_object(struct json_object *array)
 	return element;
 }
 
+void json_add_all(struct json_object *obj, struct json_object *from)
+{
+	json_object_object_foreach(from, key, value) json_add(obj, key, json_object_get(value));
+}
+
 const char *json_get_string(struct json_object *obj, const char *key)
 {
 	struct json_object *value = json_object_object_get(obj, key);

@@ -55,6 +55,9 @@ struct json_object *json_append_object(struct json_object *array);
 /* Append VALUE to ARRAY, which takes ownership. */
 void json_append(struct json_object *array, struct json_object *value);
 
+/* Add all members of the object FROM to OBJ. The two share the values. */
+void json_add_all(struct json_object *obj, struct json_object *from);
+
 /* The string KEY, owned by OBJ, and not validated; "" if there is none. */
 const char *json_get_string(struct json_object *obj, const char *key);
 
