@@ -183,8 +183,8 @@ static int check_nodes(const struct cli *cli, char *const *params, const char *x
 
 	json_add_string(args, "domain", layout_param(params, "domain"));
 	json_add_string(args, "xml", xml);
-	json_add_string(args, "hypervisor", uri ? uri : "");
-	json_add_string(args, "address_attribute", attribute ? attribute : "");
+	json_add_string(args, "hypervisor", uri);
+	json_add_string(args, "address_attribute", attribute);
 	json_add_bool(args, "tls", tls);
 	r = call_check(cli, args, self, peer, true, &local_version, err);
 	if (r < 0)
@@ -256,7 +256,7 @@ const struct node_op colo_op_release = { "colo-release", release_node };
 
 static enum colo_disk call_release(const struct cli *cli, const char *domain, const char *node)
 {
-	json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
+	json_auto struct json_object *args = JSON_STRINGS({ "domain", domain }), *reply = NULL;
 	struct ferry_error err = FERRY_ERROR_INIT;
 	enum colo_disk disk = COLO_DISK_UNKNOWN;
 	char self[NAME_SIZE];
@@ -264,7 +264,6 @@ static enum colo_disk call_release(const struct cli *cli, const char *domain, co
 	if (pacemaker_local_node(cli_deadline(cli), self, NULL) == 0 &&
 	    g_ascii_strcasecmp(node, self) == 0)
 		node = NULL;
-	json_add_string(args, "domain", domain);
 	if (node_call(node, &colo_op_release, args, cli_deadline(cli), &reply, &err) < 0 ||
 	    colo_disk_parse(reply, &disk, &err) < 0)
 		log_warning("%s", err.text);

@@ -200,7 +200,7 @@ static int ping(const struct cli *cli, struct ferry_error *err)
 {
 	json_auto struct json_object *reply = NULL;
 
-	return ferryd_request(ferryd_request_new("ping"),
+	return ferryd_request(JSON_STRINGS({ "op", "ping" }),
 			      deadline_min(cli_deadline(cli), PING_TIMEOUT_MS), &reply, err);
 }
 

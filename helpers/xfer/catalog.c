@@ -43,11 +43,9 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	static struct catalog_location found[128];
 	json_auto struct json_object *reply = NULL;
 	size_t n = 0;
-	struct json_object *request = ferryd_request_new("who");
-	int r;
+	struct json_object *request = JSON_STRINGS({ "op", "who" }, { "domain", params->domain });
+	int r = ferryd_request(request, cli_deadline(cli), &reply, err);
 
-	json_add_string(request, "domain", params->domain);
-	r = ferryd_request(request, cli_deadline(cli), &reply, err);
 	if (r < 0)
 		return r;
 	r = catalog_locations_read(reply, found, sizeof found / sizeof *found, &n, err);
@@ -71,7 +69,7 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	const struct xfer_params *params = cli_params(cli);
-	struct json_object *request = ferryd_request_new("expire");
+	struct json_object *request = JSON_STRINGS({ "op", "expire" });
 	json_auto struct json_object *reply = NULL;
 	uint64_t members = 0;
 	int r;
@@ -96,13 +94,11 @@ int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 
 int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct json_object *request = ferryd_request_new("cancel");
 	json_auto struct json_object *obj = NULL;
 	const char *name = cli_get(cli, "name");
-	int r;
+	struct json_object *request = JSON_STRINGS({ "op", "cancel" }, { "name", name });
+	int r = ferryd_request(request, cli_deadline(cli), &obj, err);
 
-	json_add_string(request, "name", name);
-	r = ferryd_request(request, cli_deadline(cli), &obj, err);
 	if (r < 0)
 		return r;
 	if (get_u64(obj, "sessions") == 0)
@@ -205,7 +201,7 @@ static void print_stores(struct json_object *status)
 int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	json_auto struct json_object *status = NULL;
-	int r = ferryd_request(ferryd_request_new("status"), cli_deadline(cli), &status, err);
+	int r = ferryd_request(JSON_STRINGS({ "op", "status" }), cli_deadline(cli), &status, err);
 
 	if (r < 0)
 		return r;

@@ -24,7 +24,7 @@ static void copy_member(struct json_object *obj, const char *key, char *buf, siz
 static void query_local_ferryd(const char *peer, struct ferry_deadline deadline,
 			       struct xfer_endpoint *endpoint)
 {
-	struct json_object *request = ferryd_request_new("status"), *list;
+	struct json_object *request = JSON_STRINGS({ "op", "status" }), *list;
 	json_auto struct json_object *obj = NULL;
 
 	if (ferryd_request(request, deadline_min(deadline, QUERY_TIMEOUT_MS), &obj, NULL) < 0)

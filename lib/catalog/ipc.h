@@ -40,10 +40,8 @@ void ferryd_ipc_close(void);
 
 /* Client */
 
-/* Create a request for OP. */
-struct json_object *ferryd_request_new(const char *op);
-
 /*
+ * REQUEST names its operation in the member "op".
  * Send and free REQUEST. The caller frees *ret_reply. Fails with -ENOTCONN if ferryd is not
  * running, -ETIMEDOUT if it hangs, or -EIO with ferryd's message if the request failed.
  */

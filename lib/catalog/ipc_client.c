@@ -82,11 +82,3 @@ int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
 	*ret_reply = take_ptr(reply);
 	return 0;
 }
-
-struct json_object *ferryd_request_new(const char *op)
-{
-	struct json_object *request = json_object_new_object();
-
-	json_add_string(request, "op", op);
-	return request;
-}

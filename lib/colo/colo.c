@@ -69,10 +69,9 @@ static bool overwrite_record(const char *domain, const char *text)
 int colo_disk_write(const char *domain, enum colo_disk disk, const char *peer,
 		    struct ferry_error *err)
 {
-	json_auto struct json_object *obj = json_object_new_object();
+	json_auto struct json_object *obj = JSON_STRINGS({ "disk", colo_disk_name(disk) });
 	g_autofree char *text = NULL;
 
-	json_add_string(obj, "disk", colo_disk_name(disk));
 	if (peer)
 		json_add_string(obj, "peer", peer);
 	text = g_strdup_printf("%-*s\n", RECORD_SIZE - 1,
@@ -131,13 +130,12 @@ int colo_goal_read(const char *domain, enum colo_goal *ret_goal, uint64_t *ret_s
 int colo_goal_write(const char *domain, enum colo_goal goal, uint64_t *ret_serial,
 		    struct ferry_error *err)
 {
-	json_auto struct json_object *obj = json_object_new_object();
+	json_auto struct json_object *obj = JSON_STRINGS({ "goal", colo_goal_name(goal) });
 	const uint64_t serial = (uint64_t)g_get_monotonic_time();
 	int r;
 
 	if (ret_serial)
 		*ret_serial = serial;
-	json_add_string(obj, "goal", colo_goal_name(goal));
 	json_add_u64(obj, "serial", serial);
 	r = write_reserved(&goal_file, domain, obj, err);
 	if (r == 0)

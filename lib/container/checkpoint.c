@@ -584,10 +584,9 @@ static int write_format(const struct save *save, struct ferry_error *err)
 {
 	const struct container *ct = save->ct;
 	g_autofree char *path = g_build_filename(ct->dump_dir, FORMAT_FILE, NULL);
-	json_auto struct json_object *obj = json_object_new_object();
+	json_auto struct json_object *obj = JSON_STRINGS({ "pre_dump", save->pre_dump });
 	g_autoptr(GError) error = NULL;
 
-	json_add_string(obj, "pre_dump", save->pre_dump);
 	json_add_fields(obj, dump_format_fields, &ct->state.format);
 	/* Do not sync the file, because that could write the whole dump to the local disk. */
 	if (!g_file_set_contents_full(path, json_object_to_json_string(obj), -1,

@@ -106,7 +106,7 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 
 	json_add_string(obj, "runtime", state->runtime);
 	json_add_string(obj, "instance", ct->opts->instance ? ct->opts->instance : state->instance);
-	json_add_string(obj, "meta", meta ? meta : "");
+	json_add_string(obj, "meta", meta);
 	json_add_fields(obj, state_fields, state);
 	json_add_fields(obj, dump_format_fields, &state->format);
 	json_add_string(obj, "id", state->id);

@@ -246,9 +246,8 @@ int gate_firmware_save(const char *resource, const struct firmware_source *sourc
 int gate_firmware_set_pending(const char *resource, const struct firmware_source *source,
 			      struct ferry_error *err)
 {
-	json_auto struct json_object *obj = json_object_new_object();
+	json_auto struct json_object *obj = JSON_STRINGS({ "uuid", source->uuid });
 
-	json_add_string(obj, "uuid", source->uuid);
 	for (int i = 0; i < FIRMWARE_FILES; i++)
 		json_add_string(obj, file_keys[i], source->paths[i]);
 	return statefile_write_json(&pending_file, resource, obj, err);

@@ -154,7 +154,17 @@ bool json_add(struct json_object *obj, const char *key, struct json_object *valu
 
 void json_add_string(struct json_object *obj, const char *key, const char *value)
 {
-	require_memory(json_add(obj, key, json_object_new_string(value)));
+	require_memory(json_add(obj, key, json_object_new_string(value ? value : "")));
+}
+
+struct json_object *json_new_strings(const struct json_pair *pairs)
+{
+	struct json_object *obj = json_object_new_object();
+
+	require_memory(obj);
+	for (; pairs->key; pairs++)
+		json_add_string(obj, pairs->key, pairs->value);
+	return obj;
 }
 
 void json_add_bool(struct json_object *obj, const char *key, bool value)

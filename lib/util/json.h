@@ -42,10 +42,19 @@ char *json_write_line(struct json_object *obj);
 /* Add a member, taking ownership of VALUE. Returns false, and adds nothing, if VALUE is NULL. */
 bool json_add(struct json_object *obj, const char *key, struct json_object *value);
 
+/* A NULL VALUE is added as "", which is also what json_get_string() gives for no value. */
 void json_add_string(struct json_object *obj, const char *key, const char *value);
 void json_add_bool(struct json_object *obj, const char *key, bool value);
 void json_add_int(struct json_object *obj, const char *key, int64_t value);
 void json_add_u64(struct json_object *obj, const char *key, uint64_t value);
+
+struct json_pair {
+	const char *key, *value;
+};
+
+/* A new object of strings, as by json_add_string(): JSON_STRINGS({ "id", id }, { "xml", xml }). */
+#define JSON_STRINGS(...) json_new_strings((const struct json_pair[]){ __VA_ARGS__, { 0 } })
+struct json_object *json_new_strings(const struct json_pair *pairs);
 
 /* Add an empty object or array, and return it. Its parent owns it. */
 struct json_object *json_add_object(struct json_object *obj, const char *key);
@@ -55,7 +64,7 @@ struct json_object *json_append_object(struct json_object *array);
 /* Append VALUE to ARRAY, which takes ownership. */
 void json_append(struct json_object *array, struct json_object *value);
 
-/* Add all members of the object FROM to OBJ. The two share the values. */
+/* Add the members of the object FROM to OBJ, except nulls. The two share the values. */
 void json_add_all(struct json_object *obj, struct json_object *from);
 
 /* The string KEY, owned by OBJ, and not validated; "" if there is none. */

@@ -147,7 +147,7 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 	}
 	if (conv->has_replica)
 		json_add(obj, "replica", replica_to_json(&conv->replica));
-	json_add_string(obj, "params", conv->params ? conv->params : "");
+	json_add_string(obj, "params", conv->params);
 	json_add_string(obj, "xml", conv->xml);
 	return obj;
 }

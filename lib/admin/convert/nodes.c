@@ -23,9 +23,8 @@ static int call_peers(const struct conversion *conv, const struct node_op *op,
 int check_absent_on_peers(const struct conversion *conv, const char *xml,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
+	json_auto struct json_object *args = JSON_STRINGS({ "domain", conv->domain });
 
-	json_add_string(args, "domain", conv->domain);
 	if (xml)
 		json_add_string(args, "xml", xml);
 	return call_peers(conv, &convert_op_absent, args, deadline, err);
@@ -98,7 +97,9 @@ static int clean_peers(const struct conversion *conv, const struct node_op *op,
 int release_guest(struct conversion *conv, const struct local_domain *guest,
 		  const struct convert_opts *opts, struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
+	json_auto struct json_object *args =
+		JSON_STRINGS({ "domain", conv->domain }, { "config", conv->config },
+			     { "instance", conv->instance });
 	int r;
 
 	if (guest->info.state != VIRT_OFF) {
@@ -106,9 +107,6 @@ int release_guest(struct conversion *conv, const struct local_domain *guest,
 		if (r < 0)
 			return r;
 	}
-	json_add_string(args, "domain", conv->domain);
-	json_add_string(args, "config", conv->config);
-	json_add_string(args, "instance", conv->instance);
 	/* In an abort, a file that does not name the new disk is somebody else's. */
 	if (conv->has_replica)
 		json_add_string(args, "disk",
@@ -126,12 +124,11 @@ int release_guest(struct conversion *conv, const struct local_domain *guest,
 int convert_remove_replica(const struct conversion *conv, bool skip_lost,
 			   struct ferry_deadline deadline, struct ferry_error *err)
 {
-	json_auto struct json_object *args = json_object_new_object();
-	int r;
+	json_auto struct json_object *args =
+		JSON_STRINGS({ "resource", conv->resource },
+			     { "id", conv->has_replica ? conv->replica.id : "" });
+	int r = node_call(NULL, &replica_op_remove, args, deadline, NULL, err);
 
-	json_add_string(args, "resource", conv->resource);
-	json_add_string(args, "id", conv->has_replica ? conv->replica.id : "");
-	r = node_call(NULL, &replica_op_remove, args, deadline, NULL, err);
 	if (r < 0)
 		return r;
 	return clean_peers(conv, &replica_op_remove, args, skip_lost, deadline, err);

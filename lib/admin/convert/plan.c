@@ -259,7 +259,7 @@ static int inspect_nodes(struct conversion *conv, const struct convert_opts *opt
 	int r;
 
 	json_add_string(args, "vg", opts->vg ? opts->vg : replica->vg);
-	json_add_string(args, "network", opts->network ? opts->network : "");
+	json_add_string(args, "network", opts->network);
 	survey->nodes[0] = conv->node;
 	r = node_call(NULL, &replica_op_inspect, args, opts->deadline, &survey->replies[0], err);
 	if (r < 0)

@@ -43,13 +43,12 @@ uint64_t relaunch_free_space(void)
 
 static int record_writes(const struct relaunch *relaunch, const char *xml, struct ferry_error *err)
 {
-	json_auto struct json_object *record = json_object_new_object();
+	json_auto struct json_object *record = JSON_STRINGS({ "xml", xml });
 	uint64_t writes;
 	int r = relaunch->count_writes(relaunch->arg, &writes, err);
 
 	if (r < 0)
 		return r;
-	json_add_string(record, "xml", xml);
 	json_add_u64(record, "writes", writes);
 	return statefile_write_json(&record_file, relaunch->domain, record, err);
 }

@@ -337,11 +337,10 @@ static int replace_disks(const struct plan *plan, char **xml, struct ferry_error
 /* Returns 1 if PATH exists here or on one of OTHERS, 0 if not, or -errno if that is unknown. */
 static int is_taken(const struct plan *plan, char **others, const char *path)
 {
-	json_auto struct json_object *offer = json_object_new_object();
+	json_auto struct json_object *offer = JSON_STRINGS({ "source", path });
 
 	if (access(path, F_OK) == 0)
 		return 1;
-	json_add_string(offer, "source", path);
 	for (char **node = others; node && *node; node++) {
 		json_auto struct json_object *reply = NULL;
 		int r = node_call(*node, &sharing_op_check, offer, plan->opts.deadline, &reply,

@@ -239,15 +239,14 @@ static int configure_on_shared(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
-	json_auto struct json_object *args = json_object_new_object();
 	g_autofree char *id = layout_id(conv->domain), *text = g_strconcat(conv->xml, "\n", NULL);
+	json_auto struct json_object *args =
+		JSON_STRINGS({ "domain", conv->domain }, { "xml", text });
 	g_auto(GStrv) nodes = g_strsplit(end->record.nodes, " ", 0);
 	int r = check_disks(end, err);
 
 	if (r < 0)
 		return r;
-	json_add_string(args, "domain", conv->domain);
-	json_add_string(args, "xml", text);
 	for (char **node = nodes; *node; node++) {
 		r = node_call(strcmp(*node, conv->node) == 0 ? NULL : *node, &definition_op_create,
 			      args, opts.deadline, NULL, err);
@@ -412,7 +411,6 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 {
 	struct cross_record *record = &end->record;
 	g_autofree char *completed = NULL, *xml = NULL;
-	struct json_object *reply;
 	int r = cross_end_lock_cluster(end, false, err);
 
 	if (r < 0)
@@ -447,9 +445,7 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	if (r < 0)
 		return r;
 	trace_event("cross-prepared", "%s", record->conv.domain);
-	reply = json_object_new_object();
-	json_add_string(reply, "xml", xml);
-	session_send(session, reply);
+	session_send(session, JSON_STRINGS({ "xml", xml }));
 	return 0;
 }
 

@@ -73,9 +73,8 @@ static int read_record(const char *domain, struct cross_record *record, struct f
 static int write_record(const struct cross_record *record, enum cross_state state,
 			struct ferry_error *err)
 {
-	json_auto struct json_object *obj = json_object_new_object();
+	json_auto struct json_object *obj = JSON_STRINGS({ "state", cross_state_name(state) });
 
-	json_add_string(obj, "state", cross_state_name(state));
 	json_add_fields(obj, record_fields, record);
 	json_add(obj, "guest", conversion_to_json(&record->conv));
 	return job_write_journal(&vm_cross_record, record->conv.domain, obj, err);

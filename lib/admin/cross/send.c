@@ -299,11 +299,6 @@ static void begin_proofs(struct sender *sender, const char *xml)
 	}
 }
 
-static void add_option(struct json_object *obj, const char *name, const char *value)
-{
-	json_add_string(obj, name, value ? value : "");
-}
-
 static int send_offer(struct sender *sender, struct ferry_error *err)
 {
 	const struct cross_request *request = sender->request;
@@ -346,11 +341,11 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	json_add_string(offer, "cpu", source.host.host_cpu);
 	json_add_u64(offer, "resident", source.resident);
 	json_add_bool(offer, "force", request->force);
-	add_option(offer, "vg", request->vg);
-	add_option(offer, "pool", request->pool);
-	add_option(offer, "peer", request->peer);
-	add_option(offer, "network", request->network);
-	add_option(offer, "networks", request->networks);
+	json_add_string(offer, "vg", request->vg);
+	json_add_string(offer, "pool", request->pool);
+	json_add_string(offer, "peer", request->peer);
+	json_add_string(offer, "network", request->network);
+	json_add_string(offer, "networks", request->networks);
 	session_send(sender->session, offer);
 	return 0;
 }

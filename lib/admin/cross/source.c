@@ -493,7 +493,9 @@ static int has_successor(const struct cross_end *end, struct ferry_error *err)
 static int give_up(struct cross_end *end, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
-	json_auto struct json_object *args = json_object_new_object();
+	json_auto struct json_object *args =
+		JSON_STRINGS({ "domain", conv->domain }, { "uuid", end->record.uuid },
+			     { "config", conv->config }, { "instance", conv->instance });
 	g_auto(GStrv) others = NULL;
 	int r = 0;
 
@@ -510,10 +512,6 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 			    conv->domain, end->record.host);
 	if (r != 0)
 		return MIN(r, 0);
-	json_add_string(args, "domain", conv->domain);
-	json_add_string(args, "uuid", end->record.uuid);
-	json_add_string(args, "config", conv->config);
-	json_add_string(args, "instance", conv->instance);
 	if (!conv->config[0]) {
 		r = set_definition_aside(end, err);
 		if (r < 0)

@@ -197,7 +197,6 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
 		const struct view_node *node = VIEW_NODE(view, i);
 		json_auto struct json_object *reply = NULL;
-		struct json_object *args;
 		int r;
 
 		if (!inventory_may_run(guest, node->name))
@@ -210,10 +209,10 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 					   node->name, guest->id);
 			continue;
 		}
-		args = json_object_new_object();
-		json_add_string(args, "path", cib_param(guest->primitive, "config"));
-		json_add_string(args, "xml", xml);
-		r = view_call(view, node->name, &definition_op_write, args, deadline, &reply, err);
+		r = view_call(view, node->name, &definition_op_write,
+			      JSON_STRINGS({ "path", cib_param(guest->primitive, "config") },
+					   { "xml", xml }),
+			      deadline, &reply, err);
 		if (r < 0)
 			result = r;
 		else if (json_get_bool(reply, "changed"))
@@ -227,7 +226,6 @@ int definition_save(const struct view *view, const struct managed_guest *guest, 
 {
 	state_auto struct guest_state state = { 0 };
 	json_auto struct json_object *reply = NULL;
-	struct json_object *args;
 	int r;
 
 	if (guest->kind != GUEST_VM || !cib_param(guest->primitive, "config")[0])
@@ -236,9 +234,8 @@ int definition_save(const struct view *view, const struct managed_guest *guest, 
 	state_get(view, guest, &state);
 	if (!state.node[0])
 		return error_fail(err, ESRCH, "%s is not running", guest->id);
-	args = json_object_new_object();
-	json_add_string(args, "name", state.name);
-	r = view_call(view, state.node, &definition_op_read, args, deadline, &reply, err);
+	r = view_call(view, state.node, &definition_op_read, JSON_STRINGS({ "name", state.name }),
+		      deadline, &reply, err);
 	if (r < 0)
 		return r;
 	return definition_distribute(view, guest, json_get_string(reply, "xml"), changed, deadline,

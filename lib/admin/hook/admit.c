@@ -179,7 +179,7 @@ static int check_absent_elsewhere(const struct view *view, const struct managed_
 				  const char *domain, struct ferry_error *err)
 {
 	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len + 1);
-	json_auto struct json_object *args = json_object_new_object();
+	json_auto struct json_object *args = JSON_STRINGS({ "domain", domain });
 	g_autofree char *advice = NULL;
 	size_t count = 0;
 
@@ -191,7 +191,6 @@ static int check_absent_elsewhere(const struct view *view, const struct managed_
 		if (strcmp(node, view->self) != 0 && inventory_may_have(guest, node))
 			results[count++].node = node;
 	}
-	json_add_string(args, "domain", domain);
 	node_call_all(results, count, &admit_op_absent, args, deadline_in(ASK_TIMEOUT_MS));
 	for (size_t i = 0; i < count; i++) {
 		if (!advice && !json_get_bool(results[i].reply, "absent"))

@@ -248,7 +248,6 @@ struct json_object *job_describe(const struct job_entry *entry, enum job_state s
 	g_autofree char *finish = g_strdup_printf("ferry %s %s", kinds[entry->kind].finish, word);
 	g_autofree char *id = format_id(domain);
 	g_autoptr(GString) text = g_string_new(NULL);
-	struct json_object *job = json_object_new_object();
 
 	if (state == JOB_RUNNING)
 		g_string_printf(text, "%s: ferry %s is running on %s; wait for it", domain, command,
@@ -264,13 +263,9 @@ struct json_object *job_describe(const struct job_entry *entry, enum job_state s
 				       "; that node does not answer: if it is fenced and lost for "
 				       "good, run: " DELETE_COMMAND,
 				       id);
-	json_add_string(job, "domain", domain);
-	json_add_string(job, "command", command);
-	json_add_string(job, "node", entry->node);
-	json_add_string(job, "state", state_names[state]);
-	json_add_string(job, "finish", finish);
-	json_add_string(job, "message", text->str);
-	return job;
+	return JSON_STRINGS({ "domain", domain }, { "command", command }, { "node", entry->node },
+			    { "state", state_names[state] }, { "finish", finish },
+			    { "message", text->str });
 }
 
 static int require_stale(const struct job_entry *entry, enum job_state state,

@@ -156,9 +156,8 @@ void move_predict_node(const struct move *move, const char *source, char ret_nod
 int move_call(const struct move *move, const char *node, const struct node_op *op,
 	      struct ferry_error *err)
 {
-	struct json_object *args = json_object_new_object();
+	struct json_object *args =
+		JSON_STRINGS({ "id", move->guest->id }, { "name", move->state.name });
 
-	json_add_string(args, "id", move->guest->id);
-	json_add_string(args, "name", move->state.name);
 	return view_call(&move->view, node, op, args, move->opts->deadline, NULL, err);
 }

@@ -462,12 +462,11 @@ static int target_passes(const struct check *check, struct preflight preflight)
 /* Whether QEMU starts on the target for XML, or for the target's own definition if that is "". */
 static bool starts_on_target(const struct check *check, const char *xml)
 {
-	struct json_object *args = json_object_new_object();
+	struct json_object *args =
+		JSON_STRINGS({ "name", check->state->name },
+			     { "config", get_param(check, "config") }, { "xml", xml });
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	json_add_string(args, "name", check->state->name);
-	json_add_string(args, "config", get_param(check, "config"));
-	json_add_string(args, "xml", xml);
 	if (view_call(check->view, check->target->name, &readiness_op_try_start, args,
 		      check->deadline, NULL, &cause) == 0)
 		return true;

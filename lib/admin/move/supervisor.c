@@ -183,7 +183,6 @@ static void start_missing_replica(struct move *move)
 {
 	const char *id = cib_attr(xml_child(move->guest->disk, "primitive"), "id");
 	const char *node = find_missing_replica(move);
-	struct json_object *args;
 
 	if (!node)
 		move->replica_tried = false;
@@ -191,9 +190,8 @@ static void start_missing_replica(struct move *move)
 		return;
 	move->replica_tried = true;
 	move_announce(move, "ssh %s crm_resource --force-start --force --resource %s", node, id);
-	args = json_object_new_object();
-	json_add_string(args, "id", id);
-	call_or_warn(view_call, &move->view, node, &move_op_start_replica, args,
+	call_or_warn(view_call, &move->view, node, &move_op_start_replica,
+		     JSON_STRINGS({ "id", id }),
 		     deadline_in(REPLICA_START_S * 1000 + SUPERVISOR_QUERY_MS), NULL);
 }
 

@@ -87,9 +87,7 @@ static struct json_object *get_guest(struct probe *probe, struct ferry_error *er
 		return NULL;
 	if (dom && (virt_get_xml(dom, &xml, err) < 0 || virt_get_live_xml(dom, &live_xml, err) < 0))
 		return NULL;
-	fact = json_object_new_object();
-	json_add_string(fact, "xml", xml ? xml : "");
-	json_add_string(fact, "live_xml", live_xml ? live_xml : "");
+	fact = JSON_STRINGS({ "xml", xml }, { "live_xml", live_xml });
 	json_add_u64(fact, "resident", resident);
 	return fact;
 }

@@ -239,10 +239,10 @@ struct json_object *preflight_request(const struct preflight *preflight)
 			json_add_bool(wanted, rules[i].fact, true);
 	for (char *const *pair = preflight->params; pair && *pair; pair++)
 		json_append(params, json_object_new_string(*pair));
-	json_add_string(args, "name", preflight->name ? preflight->name : "");
-	json_add_string(args, "xml", preflight->xml ? preflight->xml : "");
-	json_add_string(args, "live_xml", preflight->live_xml ? preflight->live_xml : "");
-	json_add_string(args, "peer", preflight->peer ? preflight->peer : "");
+	json_add_string(args, "name", preflight->name);
+	json_add_string(args, "xml", preflight->xml);
+	json_add_string(args, "live_xml", preflight->live_xml);
+	json_add_string(args, "peer", preflight->peer);
 	json_add(args, "disks", json_object_get(preflight->disks));
 	json_add_bool(args, "is_container", preflight->is_container);
 	json_add_bool(args, "has_disks", preflight->has_disks);

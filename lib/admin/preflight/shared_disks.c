@@ -106,7 +106,7 @@ int sharing_require(const struct sharing_request *request, struct ferry_deadline
 		return 0;
 	first = if_remote(request, request->nodes[0]);
 	json_add_string(args, "xml", request->xml);
-	json_add_string(args, "assumed", request->assumed ? request->assumed : "");
+	json_add_string(args, "assumed", request->assumed);
 	r = node_call(first, &sharing_op_begin, args, deadline, &offers, err);
 	if (r < 0)
 		return r;

@@ -126,9 +126,7 @@ static int call_remote(const char *node, const struct node_op *op, struct json_o
 
 	if (!name_valid(node))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "not a valid node name");
-	request = json_object_new_object();
-	json_add_string(request, "version", PACKAGE_VERSION);
-	json_add_string(request, "operation", op->name);
+	request = JSON_STRINGS({ "version", PACKAGE_VERSION }, { "operation", op->name });
 	json_add(request, "arguments", json_object_get(args));
 	text = json_write_line(request);
 	r = run_with_input((const char *const *)argv, text, deadline, &result, err);
@@ -218,7 +216,7 @@ static int serve(const struct node_op *const *ops, const char *text, size_t len,
 	args = json_object_object_get(request, "arguments");
 	if (!*ops || !json_object_is_type(args, json_type_object))
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid request");
-	json_add_string(args, "ssh_connection", connection ? connection : "");
+	json_add_string(args, "ssh_connection", connection);
 	return (*ops)->run(args, reply, deadline_in(CALL_TIMEOUT_MS), err);
 }
 

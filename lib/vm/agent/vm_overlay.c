@@ -275,7 +275,7 @@ static void recall_first_def(struct watcher *watcher)
 	}
 	xml = vm_xml_read(opts->config, opts->domain);
 	json_add_int(first, "pid", status.pid);
-	json_add_string(first, "xml", xml ? xml : "");
+	json_add_string(first, "xml", xml);
 	statefile_write_json(&first_def_file, opts->domain, first, NULL);
 }
 

@@ -83,9 +83,8 @@ int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_
 void migration_progress_write(const char *domain, const char *target,
 			      const struct virt_progress *progress)
 {
-	json_auto struct json_object *obj = json_object_new_object();
+	json_auto struct json_object *obj = JSON_STRINGS({ "target", target });
 
-	json_add_string(obj, "target", target);
 	if (progress) {
 		json_add_u64(obj, "total", progress->total);
 		json_add_u64(obj, "remaining", progress->remaining);

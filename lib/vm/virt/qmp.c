@@ -22,12 +22,11 @@
 int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
 		json_object **ret_return, struct ferry_error *err)
 {
-	json_auto json_object *cmd = json_object_new_object();
+	json_auto json_object *cmd = JSON_STRINGS({ "execute", command });
 	json_auto json_object *reply = NULL;
 	json_object *member = NULL;
 	ferry_autofree char *text = NULL;
 
-	json_add_string(cmd, "execute", command);
 	if (args)
 		json_object_object_add(cmd, "arguments", args);
 	if (libvirt.virDomainQemuMonitorCommand(dom->dom, json_object_to_json_string(cmd), &text,
