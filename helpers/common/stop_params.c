@@ -2,8 +2,7 @@
 /* Carries the current parameters from migrate_from to stop; stop_params.h says why. */
 #include "helpers/common/stop_params.h"
 
-#include <json-c/json.h>
-
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
 
@@ -13,7 +12,7 @@ static const struct statefile params_file = { STATEFILE_RUN "/parameters", "", n
 static void save_params(const struct param *table, unsigned int stop, const char *instance,
 			struct ferry_error *err)
 {
-	struct json_object *saved = json_object_new_object();
+	json_auto struct json_object *saved = json_object_new_object();
 
 	for (const struct param *param = table; saved && param->name; param++) {
 		const char *value = param_getenv(param);
@@ -23,7 +22,6 @@ static void save_params(const struct param *table, unsigned int stop, const char
 					       value ? json_object_new_string(value) : NULL);
 	}
 	statefile_write_json(&params_file, instance, saved, err);
-	json_object_put(saved);
 }
 
 static void load_params(struct cli *cli, const struct param *table, const char *instance,

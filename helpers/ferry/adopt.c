@@ -22,7 +22,7 @@ static void show_changes(const struct cli *cli, const struct adoption *adoption)
 		g_autofree char *text = printable(adoption->changes->pdata[i]);
 
 		say(cli, "  %s\n", text);
-		json_object_array_add(array, json_object_new_string(text));
+		json_append(array, json_object_new_string(text));
 	}
 }
 

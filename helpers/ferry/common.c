@@ -44,7 +44,7 @@ void add_strings(struct json_object *obj, const char *key, const GPtrArray *stri
 	struct json_object *array = json_add_array(obj, key);
 
 	for (unsigned int i = 0; i < strings->len; i++)
-		json_object_array_add(array, json_object_new_string(strings->pdata[i]));
+		json_append(array, json_object_new_string(strings->pdata[i]));
 }
 
 void report_ids(const struct cli *cli, const char *label, const char *member, const GPtrArray *ids)

@@ -186,14 +186,12 @@ static void show_result(const struct cli *cli, struct json_object *report)
 	else if (json_array_length(outdated) > 0)
 		say_line(cli, "These are outdated now. Delete them when you wish:");
 	for (size_t i = 0; i < json_array_length(outdated); i++)
-		say_line(cli, "  %s",
-			 json_object_get_string(json_object_array_get_idx(outdated, i)));
+		say_line(cli, "  %s", json_string_at(outdated, i));
 	for (size_t i = 0; i < json_array_length(remainders); i++)
-		say_line(cli, "%s",
-			 json_object_get_string(json_object_array_get_idx(remainders, i)));
+		say_line(cli, "%s", json_string_at(remainders, i));
 	for (size_t i = 0; i < json_array_length(others); i++)
 		say_line(cli, "%s was not copied, because it is no writable disk of the guest.",
-			 json_object_get_string(json_object_array_get_idx(others, i)));
+			 json_string_at(others, i));
 }
 
 static int run_worker(struct command *cmd, struct ferry_error *err)

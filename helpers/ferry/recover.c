@@ -16,7 +16,7 @@ static void show_step(void *arg, const char *command)
 	const struct recovery *recovery = arg;
 
 	say_line(recovery->cli, "%s: %s", recovery->dry_run ? "Would do" : "Doing", command);
-	json_object_array_add(recovery->steps, json_object_new_string(command));
+	json_append(recovery->steps, json_object_new_string(command));
 }
 
 static void explain(const struct cli *cli, const char *id, const struct guest_state *state)

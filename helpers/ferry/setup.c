@@ -191,17 +191,11 @@ static struct json_object *copy_lines(struct json_object *entry, struct json_obj
 	struct json_object *lines = json_add_array(entry, key);
 
 	for (size_t i = 0; i < json_array_length(array); i++) {
-		const char *text = json_object_get_string(json_object_array_get_idx(array, i));
-		g_autofree char *line = g_strescape(text ? text : "", "\"");
+		g_autofree char *line = g_strescape(json_string_at(array, i), "\"");
 
 		json_append(lines, json_object_new_string(line));
 	}
 	return lines;
-}
-
-static const char *line_at(struct json_object *lines, size_t i)
-{
-	return json_object_get_string(json_object_array_get_idx(lines, i));
 }
 
 /* Print the changes and warnings in NODE's REPLY. Returns whether there are changes. */
@@ -214,9 +208,9 @@ static bool show_plan(struct setup *setup, const char *node, struct json_object 
 
 	fprintf(setup->out, "%s:%s\n", node, n ? "" : " no changes");
 	for (size_t i = 0; i < n; i++)
-		fprintf(setup->out, "  %s\n", line_at(changes, i));
+		fprintf(setup->out, "  %s\n", json_string_at(changes, i));
 	for (size_t i = 0; i < json_object_array_length(warnings); i++)
-		log_warning("%s: %s", node, line_at(warnings, i));
+		log_warning("%s: %s", node, json_string_at(warnings, i));
 	return n > 0;
 }
 

@@ -270,7 +270,7 @@ static size_t show_jobs(const struct cli *cli, const struct view *view, const ch
 		unfinished += state != JOB_RUNNING;
 		job = job_describe(entry, state);
 		log_warning("%s", json_get_string(job, "message"));
-		json_object_array_add(jobs, job);
+		json_append(jobs, job);
 	}
 	if (options->prometheus) {
 		print_header("ferry_", "unfinished_jobs",

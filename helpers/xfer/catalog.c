@@ -21,11 +21,6 @@ static const char *get_string(struct json_object *obj, const char *key)
 	return json_object_object_get_ex(obj, key, &value) ? json_object_get_string(value) : "";
 }
 
-static uint64_t get_u64(struct json_object *obj, const char *key)
-{
-	return json_object_get_uint64(json_object_object_get(obj, key));
-}
-
 static void print_time(int64_t ms)
 {
 	time_t t = (time_t)(ms / 1000);
@@ -101,11 +96,11 @@ int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	if (get_u64(obj, "sessions") == 0)
+	if (json_get_number(obj, "sessions") == 0)
 		return error_fail(err, ENOENT,
 				  "no transfer of \"%.200s\" in progress on the local ferryd",
 				  name);
-	json_add_u64(cli_answer(cli), "sessions", get_u64(obj, "sessions"));
+	json_add_int(cli_answer(cli), "sessions", json_get_number(obj, "sessions"));
 	if (!cli_json(cli))
 		printf("cancelled %s\n", name);
 	return 0;
@@ -114,8 +109,9 @@ int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 static void print_session(struct json_object *session)
 {
 	const char *name = get_string(session, "name");
-	double size = (double)get_u64(session, "size"), done = (double)get_u64(session, "done");
-	uint64_t seconds = get_u64(session, "seconds");
+	double size = (double)json_get_number(session, "size"),
+	       done = (double)json_get_number(session, "done");
+	uint64_t seconds = (uint64_t)json_get_number(session, "seconds");
 
 	printf("  %s  %s", get_string(session, "node"), get_string(session, "direction"));
 	if (*name) {
@@ -179,7 +175,7 @@ static void print_members(struct json_object *status)
 		printf("  %s  %s port %s  %s checkpoint%s\n", get_string(member, "node"),
 		       get_string(member, "address"), get_string(member, "port"),
 		       get_string(member, "checkpoints"),
-		       get_u64(member, "checkpoints") == 1 ? "" : "s");
+		       json_get_number(member, "checkpoints") == 1 ? "" : "s");
 	}
 }
 
@@ -193,8 +189,8 @@ static void print_stores(struct json_object *status)
 
 		printf("  %s  %s checkpoint%s, %.0f MiB\n", get_string(store, "store"),
 		       get_string(store, "checkpoints"),
-		       get_u64(store, "checkpoints") == 1 ? "" : "s",
-		       (double)get_u64(store, "bytes") / MIB);
+		       json_get_number(store, "checkpoints") == 1 ? "" : "s",
+		       (double)json_get_number(store, "bytes") / MIB);
 	}
 }
 

@@ -23,13 +23,11 @@ static const struct json_field location_fields[] = {
 int catalog_locations_read(struct json_object *reply, struct catalog_location *ret, size_t max,
 			   size_t *ret_n, struct ferry_error *err)
 {
-	struct json_object *list;
-	size_t n;
+	struct json_object *list = json_object_object_get(reply, "held");
+	const size_t n = MIN(json_array_length(list), max);
 
-	if (!json_object_object_get_ex(reply, "held", &list) ||
-	    !json_object_is_type(list, json_type_array))
+	if (!json_object_is_type(list, json_type_array))
 		return error_fail(err, EINVAL, "ferryd's reply has no checkpoint list");
-	n = MIN(json_object_array_length(list), max);
 	for (size_t i = 0; i < n; i++) {
 		struct json_object *obj = json_object_array_get_idx(list, i);
 

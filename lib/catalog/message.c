@@ -128,7 +128,7 @@ static int parse_sources(struct json_object *obj, struct catalog_sources *source
 static int parse_announce(struct json_object *obj, struct catalog_message *msg,
 			  struct ferry_error *err)
 {
-	struct json_object *list;
+	struct json_object *list = json_object_object_get(obj, "held");
 	int r = json_read_fields(obj, announce_fields, msg, err);
 
 	if (r < 0)
@@ -136,8 +136,7 @@ static int parse_announce(struct json_object *obj, struct catalog_message *msg,
 	r = parse_sources(obj, &msg->sources, err);
 	if (r < 0)
 		return r;
-	if (!json_object_object_get_ex(obj, "held", &list) ||
-	    !json_object_is_type(list, json_type_array) ||
+	if (!json_object_is_type(list, json_type_array) ||
 	    json_object_array_length(list) > CATALOG_MESSAGE_ENTRIES)
 		return error_fail(err, EINVAL, "member \"held\" is missing or invalid");
 	msg->n = json_object_array_length(list);

@@ -48,12 +48,9 @@ static bool has_option(struct json_object *mount, const char *name)
 {
 	struct json_object *options = json_object_object_get(mount, "options");
 
-	for (size_t i = 0; i < json_array_length(options); i++) {
-		const char *option = json_object_get_string(json_object_array_get_idx(options, i));
-
-		if (g_strcmp0(option, name) == 0)
+	for (size_t i = 0; i < json_array_length(options); i++)
+		if (strcmp(json_string_at(options, i), name) == 0)
 			return true;
-	}
 	return false;
 }
 

@@ -33,8 +33,7 @@ static bool has_healthcheck(struct json_object *config)
 	struct json_object *test =
 		json_object_object_get(json_object_object_get(config, "Healthcheck"), "Test");
 
-	return json_array_length(test) > 0 &&
-	       g_strcmp0(json_object_get_string(json_object_array_get_idx(test, 0)), "NONE") != 0;
+	return json_array_length(test) > 0 && strcmp(json_string_at(test, 0), "NONE") != 0;
 }
 
 static bool is_runtime(const char *name)
@@ -47,12 +46,9 @@ static const char *find_argument(struct json_object *config, const char *pattern
 {
 	struct json_object *words = json_object_object_get(config, "CreateCommand");
 
-	for (size_t i = 0; i < json_array_length(words); i++) {
-		const char *word = json_object_get_string(json_object_array_get_idx(words, i));
-
-		if (word && g_regex_match_simple(pattern, word, 0, 0))
-			return word;
-	}
+	for (size_t i = 0; i < json_array_length(words); i++)
+		if (g_regex_match_simple(pattern, json_string_at(words, i), 0, 0))
+			return json_string_at(words, i);
 	return NULL;
 }
 

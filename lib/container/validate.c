@@ -107,7 +107,7 @@ static void add_bind_mount(struct json_object *mounts, const char *source, const
 
 	json_add_string(mount, "source", source);
 	json_add_string(mount, "destination", destination);
-	json_object_array_add(mounts, mount);
+	json_append(mounts, mount);
 }
 
 /* The root file system is empty, but for the trial program and this node's libraries. */

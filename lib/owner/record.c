@@ -99,15 +99,14 @@ static int validate_record(const struct owner_record *owner, struct ferry_error 
 static int parse_token(struct json_object *obj, struct handoff_token *token,
 		       struct ferry_error *err)
 {
-	struct json_object *sizes;
+	struct json_object *sizes = json_object_object_get(obj, "volume_bytes");
 
 	if (!json_object_is_type(obj, json_type_object))
 		return error_fail(err, EINVAL, "member \"certificate\" is not an object");
 	if (json_read_fields(obj, token_fields, token, err) < 0)
 		return -EINVAL;
 
-	if (!json_object_object_get_ex(obj, "volume_bytes", &sizes) ||
-	    !json_object_is_type(sizes, json_type_array) ||
+	if (!json_object_is_type(sizes, json_type_array) ||
 	    json_object_array_length(sizes) > OWNER_MAX_VOLUMES)
 		return error_fail(err, EINVAL, "member \"volume_bytes\" is missing or invalid");
 	token->volumes = (unsigned int)json_object_array_length(sizes);

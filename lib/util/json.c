@@ -223,6 +223,13 @@ const char *json_get_string(struct json_object *obj, const char *key)
 	return json_object_is_type(value, json_type_string) ? json_object_get_string(value) : "";
 }
 
+const char *json_string_at(struct json_object *array, size_t index)
+{
+	struct json_object *element = json_object_array_get_idx(array, index);
+
+	return element ? json_object_get_string(element) : "";
+}
+
 bool json_get_bool(struct json_object *obj, const char *key)
 {
 	return json_object_get_boolean(json_object_object_get(obj, key));

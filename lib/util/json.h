@@ -76,6 +76,9 @@ bool json_get_bool(struct json_object *obj, const char *key);
 /* The integer KEY; 0 if there is none, or if it is negative. */
 int64_t json_get_number(struct json_object *obj, const char *key);
 
+/* Element INDEX of ARRAY as text, owned by ARRAY; "" if it is null or missing. */
+const char *json_string_at(struct json_object *array, size_t index);
+
 /* 0 unless OBJ is an array. */
 size_t json_array_length(struct json_object *obj);
 

@@ -326,7 +326,7 @@ static int find_home(const struct adoption *adoption, struct ferry_error *err)
 		r = call(adoption, i, &adopt_op_survey, &survey, err);
 		if (r < 0)
 			return r;
-		json_object_array_add(surveys, take_ptr(survey));
+		json_append(surveys, take_ptr(survey));
 		g_string_append_printf(names, "%s%s", i ? " and " : "", nodes[i]);
 		if (g_strcmp0(adoption->firmware_from, nodes[i]) == 0)
 			named = (int)i;

@@ -168,7 +168,7 @@ static int sort_disks(struct plan *plan, const struct conversion *offered, struc
 			    !live->shareable)
 				copy = &offered->disks[j];
 		if (sharing == SHARING_PROVED && !(copy && copy_all)) {
-			json_object_array_add(plan->shared, json_object_get(disk));
+			json_append(plan->shared, json_object_get(disk));
 		} else if (in_doubt &&
 			   (!copy || (json_get_bool(disk, "is_network") && !has_storage))) {
 			return error_set(err, OCF_ERR_CONFIGURED, ENODATA,
@@ -439,7 +439,7 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 
 		g_strlcpy(disk.source, conv->disks[0].dest, sizeof disk.source);
 		offer = sharing_begin(&disk, record->id, NULL);
-		json_object_array_add(plan->shared, offer);
+		json_append(plan->shared, offer);
 	}
 	g_string_append(nodes, conv->node);
 	for (char **node = others; r == 0 && *node; node++) {

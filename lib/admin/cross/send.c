@@ -295,7 +295,7 @@ static void begin_proofs(struct sender *sender, const char *xml)
 		obj = sharing_begin(disk, sender->end.record.id, sender->request->assume_shared);
 		sharing_add_backing(obj, disk, xml, sender->end.opts->deadline);
 		json_add_u64(obj, "allocated", get_allocation(disk));
-		json_object_array_add(sender->disks, obj);
+		json_append(sender->disks, obj);
 	}
 }
 
@@ -413,8 +413,7 @@ static void list_backing_devices(const struct sender *sender)
 	for (unsigned int i = 0; i < conf.nvolumes; i++) {
 		const bool copied = is_copied(sender, conf.volumes[i], conf.minors[i]);
 
-		json_object_array_add(copied ? outdated : others,
-				      json_object_new_string(conf.disks[i]));
+		json_append(copied ? outdated : others, json_object_new_string(conf.disks[i]));
 	}
 	if (json_array_length(others) == 0)
 		json_add_string(sender->report, "outdated_drbd_resource", sender->drbd);
@@ -436,8 +435,8 @@ static void list_sources(const struct sender *sender)
 		if (!find_copy(&sender->plan, disk.target))
 			continue;
 		remainder = convert_describe_remainder(conv, &disk);
-		json_object_array_add(remainder ? notes : outdated,
-				      json_object_new_string(remainder ? remainder : disk.source));
+		json_append(remainder ? notes : outdated,
+			    json_object_new_string(remainder ? remainder : disk.source));
 	}
 }
 

@@ -116,7 +116,7 @@ static struct json_object *get_sharing(struct probe *probe, struct ferry_error *
 	for (size_t i = 0; i < json_array_length(disks); i++) {
 		const enum sharing sharing = sharing_check(json_object_array_get_idx(disks, i));
 
-		json_object_array_add(fact, json_object_new_int(sharing));
+		json_append(fact, json_object_new_int(sharing));
 	}
 	return fact;
 }
@@ -334,12 +334,9 @@ static char **read_params(struct json_object *array)
 {
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
 
-	for (size_t i = 0; i < json_array_length(array); i++) {
-		const char *param = json_object_get_string(json_object_array_get_idx(array, i));
-
-		if (param && strchr(param, '='))
-			g_strv_builder_add(builder, param);
-	}
+	for (size_t i = 0; i < json_array_length(array); i++)
+		if (strchr(json_string_at(array, i), '='))
+			g_strv_builder_add(builder, json_string_at(array, i));
 	return g_strv_builder_end(builder);
 }
 

@@ -160,10 +160,7 @@ int replica_allocate(struct replica *replica, const struct replica_survey *surve
 		r = check_host(replica, survey, i, domain, err);
 		if (r < 0)
 			return r;
-		json_object_object_foreach(get_used(survey, i), key, value)
-		{
-			json_add(used, key, json_object_get(value));
-		}
+		json_add_all(used, get_used(survey, i));
 	}
 	snprintf(replica->resource, NAME_SIZE, "%s", stem);
 	for (unsigned int n = 2; name_is_used(replica, used, get_used(survey, 0)); n++)

@@ -87,7 +87,7 @@ G_GNUC_PRINTF(2, 3) static int needs(struct host *host, const char *fmt, ...)
 
 static int add_warning(struct host *host, const char *text)
 {
-	json_object_array_add(host->warnings, json_object_new_string(text));
+	json_append(host->warnings, json_object_new_string(text));
 	return 0;
 }
 

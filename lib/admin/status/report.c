@@ -210,7 +210,7 @@ static void report_disks(struct report *report)
 	if (g_hash_table_size(report->by_drbd) == 0 || drbd_module_major() < 0)
 		return;
 	if (run_checked(argv, report->deadline, &out, &err) < 0) {
-		json_object_array_add(report->problems, json_object_new_string(err.text));
+		json_append(report->problems, json_object_new_string(err.text));
 		return;
 	}
 	lines = g_strsplit(out, "\n", 0);
@@ -369,7 +369,7 @@ static void move_events(const struct report *report, struct entry *entry)
 			json_object_object_del(event, *key);
 		if (!report->log && !strchr(json_get_string(event, "detail"), ':'))
 			json_object_object_del(event, "detail");
-		json_object_array_add(json_object_object_get(entry->reply, "events"), event);
+		json_append(json_object_object_get(entry->reply, "events"), event);
 	}
 }
 
@@ -440,7 +440,7 @@ static void collect(struct report *report)
 	report_traces(report);
 	if (ping && bounded_end(ping, NULL, report->deadline, &err) < 0) {
 		error_context(&err, "libvirtd does not answer");
-		json_object_array_add(report->problems, json_object_new_string(err.text));
+		json_append(report->problems, json_object_new_string(err.text));
 	}
 }
 

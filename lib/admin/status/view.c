@@ -269,9 +269,7 @@ static void take_report(struct view *view, struct view_node *node, const struct 
 				g_strdup_printf("%s does not answer: %s", node->name, text));
 	for (size_t i = 0; i < json_array_length(problems); i++)
 		g_ptr_array_add(view->problems,
-				g_strdup_printf("%s: %s", node->name,
-						json_object_get_string(
-							json_object_array_get_idx(problems, i))));
+				g_strdup_printf("%s: %s", node->name, json_string_at(problems, i)));
 }
 
 /* Report a problem unless NODE's clock showed a time between about ASKED_MS and now. */

@@ -475,7 +475,7 @@ int sharing_begin_all(const char *xml, const char *assumed, struct json_object *
 	r = nonce_generate(id, err);
 	if (r < 0)
 		return r;
-	disks = json_object_new_array();
+	disks = json_add_array(offers, "disks");
 	for (unsigned int i = 0; i < def->ndisks; i++) {
 		struct json_object *offer;
 
@@ -483,9 +483,8 @@ int sharing_begin_all(const char *xml, const char *assumed, struct json_object *
 			continue;
 		offer = sharing_begin(&def->disks[i], id, assumed);
 		sharing_add_backing(offer, &def->disks[i], xml, deadline);
-		json_object_array_add(disks, offer);
+		json_append(disks, offer);
 	}
-	json_add(offers, "disks", disks);
 	return 0;
 }
 

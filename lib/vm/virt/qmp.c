@@ -27,8 +27,7 @@ int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
 	json_object *member = NULL;
 	ferry_autofree char *text = NULL;
 
-	if (args)
-		json_object_object_add(cmd, "arguments", args);
+	json_add(cmd, "arguments", args);
 	if (libvirt.virDomainQemuMonitorCommand(dom->dom, json_object_to_json_string(cmd), &text,
 						0) < 0)
 		return virt_api_error(err, command);
@@ -36,11 +35,10 @@ int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
 	if (!reply)
 		return error_fail(err, EPROTO, "%s: QMP reply is not JSON", command);
 	if (json_object_object_get_ex(reply, "error", &member)) {
-		json_object *desc = NULL;
+		const char *desc = json_get_string(member, "desc");
 
-		json_object_object_get_ex(member, "desc", &desc);
 		return error_fail(err, EIO, "%s: QMP error: %s", command,
-				  desc ? json_object_get_string(desc) : "no reason given");
+				  desc[0] ? desc : "no reason given");
 	}
 	if (ret_return && json_object_object_get_ex(reply, "return", &member))
 		*ret_return = json_object_get(member);
