@@ -18,10 +18,8 @@ static void announce(void *arg, const char *resource, const char *change)
 
 static int unload_module(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	static const char *const unload[] = { "modprobe", "--remove", "drbd", NULL };
-	const char *const list[] = { drbd_setup_program(), "events2", "--now", "all", NULL };
 	g_autofree char *events = NULL;
-	int r = run_checked(list, deadline, &events, err);
+	int r = RUN(deadline, &events, err, drbd_setup_program(), "events2", "--now", "all");
 
 	if (r < 0)
 		return r;
@@ -29,7 +27,7 @@ static int unload_module(struct ferry_deadline deadline, struct ferry_error *err
 		return error_fail(err, EBUSY,
 				  "DRBD 8.4 is in use; first run: crm node standby && crm_resource "
 				  "--wait");
-	return run_checked(unload, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "modprobe", "--remove", "drbd");
 }
 
 /* Load DRBD 9 in place of 8.4. A dry run needs this too, as drbdadm follows the loaded module. */

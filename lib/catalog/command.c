@@ -41,11 +41,11 @@ int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		      struct catalog_location *ret, size_t max, size_t *ret_n,
 		      struct cluster_membership *ret_silent, struct ferry_error *err)
 {
-	const char *const argv[] = { "ferry-xfer", "locate", "--domain", domain, "--json", NULL };
 	json_auto struct json_object *reply = NULL;
 	struct cluster_membership members;
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
-	int r = run_xfer(argv, deadline, &result, err);
+	int r = run_xfer(ARGV("ferry-xfer", "locate", "--domain", domain, "--json"), deadline,
+			 &result, err);
 
 	if (r < 0)
 		return r;
@@ -66,20 +66,12 @@ int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 int ferryd_run_expire(const char *domain, const char *uuid, uint64_t epoch,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
-	char epoch_text[24];
-	const char *const argv[] = { "ferry-xfer",
-				     "expire",
-				     "--domain",
-				     domain,
-				     "--epoch",
-				     epoch_text,
-				     uuid[0] ? "--uuid" : NULL,
-				     uuid,
-				     NULL };
+	g_autofree char *epoch_text = g_strdup_printf("%" PRIu64, epoch);
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 
-	snprintf(epoch_text, sizeof epoch_text, "%" PRIu64, epoch);
-	return run_xfer(argv, deadline, &result, err);
+	return run_xfer(ARGV("ferry-xfer", "expire", "--domain", domain, "--epoch", epoch_text,
+			     uuid[0] ? "--uuid" : NULL, uuid),
+			deadline, &result, err);
 }
 
 int ferryd_run_fetch(const struct catalog_location *location, const char *dir,

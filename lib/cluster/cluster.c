@@ -95,11 +95,10 @@ bool cluster_controller_online(const char *node, struct ferry_deadline deadline)
 
 bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
 {
-	const char *const argv[] = { "crm_resource",	"--resource",  rsc, "--meta",
-				     "--get-parameter", "target-role", NULL };
 	g_autofree char *role = NULL;
 
-	return run_checked(argv, deadline, &role, NULL) == 0 &&
+	return RUN(deadline, &role, NULL, "crm_resource", "--resource", rsc, "--meta",
+		   "--get-parameter", "target-role") == 0 &&
 	       strncasecmp(role, "stopped", strlen("stopped")) == 0;
 }
 
@@ -250,8 +249,7 @@ static bool score_is_in_cib(const char *rsc, const char *value, struct ferry_dea
 static int restore_score(const char *rsc, const char *value, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
-	static const char *const refresh[] = { "attrd_updater", "--refresh", NULL };
-	int r = run_checked(refresh, deadline, NULL, err);
+	int r = RUN(deadline, NULL, err, "attrd_updater", "--refresh");
 
 	if (r < 0)
 		return r;
@@ -297,7 +295,6 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *action = value ? "--update" : "--delete";
-	const char *const argv[] = { "attrd_updater", "--name", name, action, value, NULL };
 	bool changed;
 	int r;
 
@@ -306,7 +303,7 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 	changed = !is_cached(&attribute_cache, name, value ? value : "");
 	if (!changed && !(force && value))
 		return 0;
-	r = run_checked(argv, deadline, NULL, err);
+	r = RUN(deadline, NULL, err, "attrd_updater", "--name", name, action, value);
 	if (r < 0)
 		return r;
 	if (value)

@@ -56,9 +56,8 @@ int colo_config_load(const struct colo_opts *opts, char **ret_xml, struct domxml
 static int check_feature(const char *emulator, const char *option, const char *value,
 			 const char *word, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const argv[] = { emulator, option, value, NULL };
 	g_autofree char *out = NULL;
-	int r = run_checked(argv, deadline, &out, err);
+	int r = RUN(deadline, &out, err, emulator, option, value);
 
 	if (r == 0 && !strstr(out, word))
 		return error_set(err, OCF_ERR_INSTALLED, ENOTSUP,

@@ -158,8 +158,6 @@ static int create_image(const struct colo_opts *opts, const struct domxml_disk *
 {
 	g_autofree char *bytes = g_strdup_printf("%" PRIu64, size);
 	g_autofree char *dir = g_path_get_dirname(disk->source);
-	const char *const argv[] = { "qemu-img",   "create",	 "-q",	"-f",
-				     disk->format, disk->source, bytes, NULL };
 	enum colo_disk state;
 	int r;
 
@@ -173,7 +171,8 @@ static int create_image(const struct colo_opts *opts, const struct domxml_disk *
 			return r;
 	}
 	umask(0077);
-	r = run_checked(argv, deadline, NULL, err);
+	r = RUN(deadline, NULL, err, "qemu-img", "create", "-q", "-f", disk->format, disk->source,
+		bytes);
 	if (r == 0) {
 		io_sync(dir);
 		log_info("created %s for disk %s", disk->source, disk->target);

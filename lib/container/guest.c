@@ -370,15 +370,14 @@ int64_t container_revocation_due(const struct container *ct)
 /* Whether NODE is another member of the cluster, and Pacemaker runs the resource there. */
 static bool runs_elsewhere(const struct container *ct, const char *node)
 {
-	const char *const argv[] = { "crm_resource", "--locate",	 "--quiet",
-				     "--resource",   ct->opts->instance, NULL };
 	struct cluster_membership members;
 	g_autofree char *out = NULL;
 
 	return ct->opts->instance && strcmp(node, ct->opts->node) != 0 &&
 	       cluster_get_membership(ct->deadline, &members, NULL) == 0 &&
 	       cluster_has_node(&members, node) &&
-	       run_checked(argv, ct->deadline, &out, NULL) == 0 &&
+	       RUN(ct->deadline, &out, NULL, "crm_resource", "--locate", "--quiet", "--resource",
+		   ct->opts->instance) == 0 &&
 	       strcmp(g_strchomp(out), node) == 0;
 }
 

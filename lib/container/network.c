@@ -22,8 +22,7 @@
 /* The table is added first, so that deleting it succeeds even if there was no guard. */
 #define UNGUARD_COMMANDS "add table inet ferry-restore; delete table inet ferry-restore"
 
-#define IP(ct, err, ...) \
-	run_checked((const char *const[]){ "ip", __VA_ARGS__, NULL }, (ct)->deadline, NULL, err)
+#define IP(ct, err, ...) RUN((ct)->deadline, NULL, err, "ip", __VA_ARGS__)
 
 char *network_path(const char *name)
 {
@@ -81,13 +80,13 @@ int network_create(const struct container *ct, bool guarded, struct ferry_error 
 {
 	g_autofree char *path = network_path(ct->opts->name);
 	g_autofree char *enter = g_strconcat("--net=", path, NULL);
-	const char *const guard[] = { "nsenter", enter, "nft", "--file", (GUARD_RULES), NULL };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = IP(ct, err, "netns", "add", netns_name(path));
 
 	if (r < 0)
 		return r;
-	if (guarded && run_checked(guard, ct->deadline, NULL, &cause) < 0)
+	if (guarded &&
+	    RUN(ct->deadline, NULL, &cause, "nsenter", enter, "nft", "--file", (GUARD_RULES)) < 0)
 		log_warning("%s: connections may be reset: %s", ct->opts->name, cause.text);
 	if (ct->opts->ip) {
 		r = add_interface(ct, netns_name(path), err);
@@ -167,7 +166,6 @@ void network_finish_restore(const struct container *ct)
 {
 	g_autofree char *netns = g_strdup_printf("/proc/%d/ns/net", (int)ct->info.pid);
 	g_autofree char *enter = g_strconcat("--net=", netns, NULL);
-	const char *const unguard[] = { "nsenter", enter, "nft", (UNGUARD_COMMANDS), NULL };
 	struct ferry_error err = FERRY_ERROR_INIT;
 	int r;
 
@@ -176,6 +174,7 @@ void network_finish_restore(const struct container *ct)
 	r = call_in_namespace(netns, announce_addresses);
 	if (r < 0)
 		log_warning("%s: cannot announce its address: %s", ct->opts->name, strerror(-r));
-	if (run_is_installed("nft") && run_checked(unguard, ct->deadline, NULL, &err) < 0)
+	if (run_is_installed("nft") &&
+	    RUN(ct->deadline, NULL, &err, "nsenter", enter, "nft", (UNGUARD_COMMANDS)) < 0)
 		log_warning("%s: %s", ct->opts->name, err.text);
 }

@@ -366,7 +366,7 @@ static int oci_shutdown(const struct container *ct, struct ferry_deadline deadli
 
 	if (proc_start_time(ct->info.pid, &start_time, NULL) < 0)
 		return 0;
-	r = run_verb(ct, "kill", (const char *const[]){ "TERM", NULL }, err);
+	r = run_verb(ct, "kill", ARGV("TERM"), err);
 	if (r < 0)
 		return r;
 	return proc_wait_gone(ct->info.pid, start_time, deadline, err);
@@ -419,12 +419,11 @@ static int remove_directory(const char *dir, struct ferry_error *err)
 int oci_delete(const char *runtime, const char *id, struct ferry_deadline deadline,
 	       struct ferry_error *err)
 {
-	const char *const argv[] = { runtime, "delete", "--force", id, NULL };
 	g_autofree char *state = g_build_filename("/run", runtime, id, NULL);
 	int r = 0;
 
 	if (runtime_knows(runtime, id))
-		r = run_checked(argv, deadline, NULL, err);
+		r = RUN(deadline, NULL, err, runtime, "delete", "--force", id);
 	if (r < 0)
 		return r;
 	return remove_directory(state, err);

@@ -56,15 +56,15 @@ static int run_podman(const struct container *ct, const char *const args[], stru
 	return command_run(command, plain_env, ct->deadline, err);
 }
 
-#define PODMAN(ct, err, ...) run_podman(ct, (const char *const[]){ __VA_ARGS__, NULL }, err)
+#define PODMAN(ct, err, ...) run_podman(ct, ARGV(__VA_ARGS__), err)
 
 /* Returns 0, or -ENOENT without filling ERR if podman's error has the text MISSING. */
 static int inspect(const struct container *ct, const char *kind, const char *name,
 		   const char *format, const char *missing, struct run_result *result,
 		   struct ferry_error *err)
 {
-	const char *const argv[] = { "podman", kind, "inspect", "--format", format, name, NULL };
-	int r = run(argv, plain_env, ct->deadline, result, err);
+	int r = run(ARGV("podman", kind, "inspect", "--format", format, name), plain_env,
+		    ct->deadline, result, err);
 
 	if (r < 0 || result->status == 0)
 		return r;
@@ -137,7 +137,6 @@ static const char *id_or_name(const struct container *ct)
 static int podman_query(const struct container *ct, struct container_info *ret_info,
 			struct ferry_error *err)
 {
-	const char *const argv[] = { "podman", "rename", ct->state.id, ct->opts->name, NULL };
 	int r = query_name(ct, ret_info, err);
 
 	if (r < 0 || !container_has_process(ct, ct->state.pid))
@@ -145,7 +144,8 @@ static int podman_query(const struct container *ct, struct container_info *ret_i
 	if (ret_info->status != CONTAINER_ABSENT &&
 	    (!ct->state.id[0] || strcmp(ret_info->id, ct->state.id) == 0))
 		return 0;
-	if (ct->state.id[0] && run_checked(argv, ct->deadline, NULL, NULL) == 0)
+	if (ct->state.id[0] &&
+	    RUN(ct->deadline, NULL, NULL, "podman", "rename", ct->state.id, ct->opts->name) == 0)
 		return query_name(ct, ret_info, err);
 	return error_fail(err, EIO,
 			  "its process %d runs, but not under this name; undo any podman rename, "
@@ -246,12 +246,11 @@ static int podman_create(const struct container *ct, struct ferry_error *err)
 
 int podman_disable_restart(struct container *ct, struct ferry_error *err)
 {
-	const char *const argv[] = { "podman", "update", "--restart=no", ct->info.id, NULL };
 	int r;
 
 	if (!ct->info.restarts)
 		return 0;
-	r = run_checked(argv, ct->deadline, NULL, err);
+	r = RUN(ct->deadline, NULL, err, "podman", "update", "--restart=no", ct->info.id);
 	if (r < 0)
 		return error_wrap(err, r, "cannot remove its restart policy");
 	ct->info.restarts = false;
@@ -299,11 +298,10 @@ int podman_check_volumes(const struct container *ct, struct ferry_error *err)
 	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++) {
 		g_autofree char *filter =
 			g_strconcat("--filter=volume=", ct->info.anonymous_volumes[i], NULL);
-		const char *const argv[] = { "podman", "ps", "--all", "--format={{.Names}}",
-					     filter,   NULL };
 		g_autofree char *out = NULL;
 		g_auto(GStrv) users = NULL;
-		int r = run_checked(argv, ct->deadline, &out, err);
+		int r = RUN(ct->deadline, &out, err, "podman", "ps", "--all", "--format={{.Names}}",
+			    filter);
 
 		if (r < 0)
 			return r;
@@ -429,8 +427,7 @@ static void remove_files(const struct container *ct, const char *const names[])
 
 static void podman_remove_images(const struct container *ct)
 {
-	remove_files(ct,
-		     (const char *const[]){ "checkpoint", "pre-checkpoint", ROOTFS_FILES, NULL });
+	remove_files(ct, ARGV("checkpoint", "pre-checkpoint", ROOTFS_FILES));
 }
 
 /*
@@ -443,7 +440,7 @@ static GPtrArray *checkpoint_command(const struct container *ct, const char *own
 	g_autofree char *file = g_build_filename(export_dir, EXPORT_FILE, NULL);
 	GPtrArray *command = podman(ct);
 
-	remove_files(ct, (const char *const[]){ own_dir, NULL });
+	remove_files(ct, ARGV(own_dir));
 	command_add(command, "container", "checkpoint", ct->info.id, "--compress", "none",
 		    "--export", file, NULL);
 	return command;
@@ -477,7 +474,7 @@ static int podman_undo_dump(const struct container *ct, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) command = podman(ct);
 
-	remove_files(ct, (const char *const[]){ ROOTFS_FILES, NULL }); /* they may be truncated */
+	remove_files(ct, ARGV(ROOTFS_FILES)); /* they may be truncated */
 	command_add(command, "container", "restore", "--keep", ct->info.id, NULL);
 	return run_criu(ct, command, err);
 }

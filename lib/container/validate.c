@@ -176,13 +176,12 @@ static int dump_and_restore(struct container *ct, bool pre_dump, struct ferry_er
 
 static void blame_criu(const struct container *ct, struct ferry_error *err)
 {
-	const char *const argv[] = { "criu", "--version", NULL };
 	g_autofree char *out = NULL;
 	char version[32] = "";
 	struct utsname host;
 
 	uname(&host);
-	if (run_checked(argv, ct->deadline, &out, NULL) == 0)
+	if (RUN(ct->deadline, &out, NULL, "criu", "--version") == 0)
 		sscanf(out, "Version: %31s", version);
 	error_context(err, "CRIU %s cannot checkpoint under %s on Linux %s", version,
 		      ct->state.runtime, host.release);

@@ -63,10 +63,9 @@ static int run_tool(const char *what, const char *const argv[], struct ferry_dea
 static int run_drbdsetup(const char *command, const char *object, struct ferry_deadline deadline,
 			 int *ret_code, struct ferry_error *err)
 {
-	const char *const argv[] = { drbd_setup_program(), command, object, NULL };
 	g_autofree char *what = g_strdup_printf("drbdsetup %s %s", command, object);
 
-	return run_tool(what, argv, deadline, ret_code, err);
+	return run_tool(what, ARGV(drbd_setup_program(), command, object), deadline, ret_code, err);
 }
 
 /* Run "drbdsetup COMMAND MINOR" for each volume, until one fails. */
@@ -174,16 +173,9 @@ static int set_options(const char *resource, const char *command, const char *fi
 		       const char *second, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
-	const char *const argv[] = { "drbdadm",
-				     "--config-file",
-				     drbd_snapshot_path(resource, path),
-				     command,
-				     resource,
-				     first,
-				     second,
-				     NULL };
 
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "drbdadm", "--config-file",
+		   drbd_snapshot_path(resource, path), command, resource, first, second);
 }
 
 int drbd_force_primary(const char *resource, struct ferry_deadline deadline,
@@ -205,11 +197,10 @@ static int set_quorum(const char *resource, const char *value, struct ferry_dead
 		      struct ferry_error *err)
 {
 	g_autofree char *option = g_strconcat("--quorum=", value, NULL);
-	const char *const argv[] = { "drbdsetup", "resource-options", resource, option, NULL };
 
 	if (drbd_module_major() < 9)
 		return 0;
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "drbdsetup", "resource-options", resource, option);
 }
 
 int drbd_lift_quorum(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
@@ -305,13 +296,11 @@ static int set_net_option(const char *resource, const char *option, struct ferry
 			  int *ret_code, struct ferry_error *err)
 {
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
-	const char *const argv[] = {
-		"drbdadm",     "--config-file", drbd_snapshot_path(resource, path),
-		"net-options", option,		resource,
-		NULL
-	};
 	g_autofree char *what = g_strdup_printf("drbdadm net-options %s %s", option, resource);
-	int r = run_tool(what, argv, deadline, ret_code, err);
+	int r = run_tool(what,
+			 ARGV("drbdadm", "--config-file", drbd_snapshot_path(resource, path),
+			      "net-options", option, resource),
+			 deadline, ret_code, err);
 
 	return *ret_code == KERNEL_NEED_ALLOW_TWO_PRI ? -EBUSY : r;
 }
@@ -420,9 +409,8 @@ int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		g_autofree char *minor = g_strdup_printf("%d", state->volumes[i].minor);
 		g_autofree char *what = g_strconcat("drbdsetup detach ", minor, NULL);
-		const char *const argv[] = { drbd_setup_program(), "detach", minor, "--force",
-					     NULL };
-		int code, r = run_tool(what, argv, deadline, &code, err);
+		int code, r = run_tool(what, ARGV(drbd_setup_program(), "detach", minor, "--force"),
+				       deadline, &code, err);
 
 		if (r < 0)
 			return r;

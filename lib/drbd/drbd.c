@@ -87,36 +87,31 @@ static int parse_events(const struct run_result *res, struct drbd_state *state,
 int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 		   struct drbd_state *ret_state, struct ferry_error *err)
 {
-	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
-				     "--statistics",	   resource,  NULL };
-	struct run_result res;
+	ferry_cleanup(run_result_clear) struct run_result res = { 0 };
 	int r;
 
 	drbd_state_init(ret_state, resource);
 	/* Without the module, no resource can be up. */
 	if (drbd_module_major() == -ENODEV)
 		return 0;
-	r = run(argv, NULL, deadline, &res, err);
+	r = run(ARGV(drbd_setup_program(), "events2", "--now", "--statistics", resource), NULL,
+		deadline, &res, err);
 	if (r < 0)
 		return r;
 	/* For a missing resource, 8.4 prints nothing; 9 may fail with ERR_RES_NOT_KNOWN. */
 	if (res.status == 10 && strstr(res.err, "(158)"))
-		r = 0;
-	else if (res.status != 0)
-		r = error_fail(err, EIO, "drbdsetup events2 failed (%d): %s", res.status, res.err);
-	else
-		r = parse_events(&res, ret_state, err);
-	run_result_clear(&res);
-	return r;
+		return 0;
+	if (res.status != 0)
+		return error_fail(err, EIO, "drbdsetup events2 failed (%d): %s", res.status,
+				  res.err);
+	return parse_events(&res, ret_state, err);
 }
 
 int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_text,
 	      struct ferry_error *err)
 {
-	const char *const argv[] = { drbd_setup_program(), "show", "--show-defaults", resource,
-				     NULL };
-
-	return run_checked(argv, deadline, ret_text, err);
+	return RUN(deadline, ret_text, err, drbd_setup_program(), "show", "--show-defaults",
+		   resource);
 }
 
 int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *peer,
@@ -127,10 +122,9 @@ int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *pee
 
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		g_autofree char *volume = g_strdup_printf("%d", state->volumes[i].volume);
-		const char *const argv[] = { "drbdsetup", "get-gi", state->resource,
-					     id,	  volume,   NULL };
 		g_autofree char *line = NULL;
-		const int r = run_checked(argv, deadline, &line, err);
+		const int r = RUN(deadline, &line, err, "drbdsetup", "get-gi", state->resource, id,
+				  volume);
 
 		if (r < 0)
 			return r;
@@ -154,9 +148,8 @@ int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline,
 int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resource, size_t size,
 		     struct ferry_error *err)
 {
-	const char *const argv[] = { drbd_setup_program(), "events2", "--now", NULL };
-	struct run_result res;
-	int r = run(argv, NULL, deadline, &res, err);
+	ferry_cleanup(run_result_clear) struct run_result res = { 0 };
+	int r = run(ARGV(drbd_setup_program(), "events2", "--now"), NULL, deadline, &res, err);
 
 	if (r < 0)
 		return r;
@@ -167,7 +160,6 @@ int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resour
 	if (r == -ENOENT || r == -ENAMETOOLONG)
 		r = error_fail(err, r == -ENOENT ? ENXIO : -r,
 			       "/dev/drbd%d: no local DRBD resource has this device", minor);
-	run_result_clear(&res);
 	return r;
 }
 

@@ -289,10 +289,6 @@ static int run_with_config(const char *text, const char *command, const char *ob
 			   char **ret_output, struct ferry_error *err)
 {
 	char temp[] = SNAPSHOT_DIR "/.new-XXXXXX";
-	const char *const argv[] = { "drbdadm", "--config-file",
-				     temp,	command,
-				     object,	g_str_equal(command, "up") ? "--dry-run" : NULL,
-				     NULL };
 	ferry_autoclose int fd = -1;
 	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
 	int r = io_make_dirs(SNAPSHOT_DIR, 0700);
@@ -306,7 +302,9 @@ static int run_with_config(const char *text, const char *command, const char *ob
 	if (r < 0)
 		snapshot_error(r, err);
 	else
-		r = run(argv, env, deadline, &res, err);
+		r = run(ARGV("drbdadm", "--config-file", temp, command, object,
+			     g_str_equal(command, "up") ? "--dry-run" : NULL),
+			env, deadline, &res, err);
 	unlink(temp);
 	if (r == -ENOENT)
 		error_context(err, "install drbd-utils");

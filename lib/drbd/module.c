@@ -27,19 +27,17 @@ int drbd_module_major(void)
 
 int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	static const char *const argv[] = { "modprobe", "drbd", NULL };
-	struct run_result res;
+	ferry_cleanup(run_result_clear) struct run_result res = { 0 };
 	int r;
 
 	if (drbd_module_major() != -ENODEV)
 		return 0;
-	r = run(argv, NULL, deadline, &res, err);
+	r = run(ARGV("modprobe", "drbd"), NULL, deadline, &res, err);
 	if (r < 0)
 		return r;
 	if (res.status != 0)
 		r = error_set(err, OCF_ERR_INSTALLED, ENODEV,
 			      "cannot load the DRBD module: modprobe drbd failed: %s", res.err);
-	run_result_clear(&res);
 	return r;
 }
 
@@ -80,12 +78,10 @@ static void drop_create_md_advice(char *text)
 int drbd_run_drbdadm(const char *file, const char *command, const char *resource,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const plain[] = { "drbdadm", command, resource, NULL };
-	const char *const with_file[] = {
-		"drbdadm", "--config-file", file, command, resource, NULL
-	};
-	struct run_result res;
-	int r = run(file ? with_file : plain, NULL, deadline, &res, err);
+	const char *const *argv = file ? ARGV("drbdadm", "--config-file", file, command, resource)
+				       : ARGV("drbdadm", command, resource);
+	ferry_cleanup(run_result_clear) struct run_result res = { 0 };
+	int r = run(argv, NULL, deadline, &res, err);
 
 	if (r < 0)
 		return r;
@@ -98,6 +94,5 @@ int drbd_run_drbdadm(const char *file, const char *command, const char *resource
 	else if (res.status != 0)
 		r = error_fail(err, EIO, "drbdadm %s %s failed (%d): %s", command, resource,
 			       res.status, res.err);
-	run_result_clear(&res);
 	return r;
 }

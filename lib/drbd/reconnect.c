@@ -45,22 +45,19 @@ static int connect_peer(const char *resource, const struct drbd_peer *peer,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-	const char *const argv[] = { "drbdsetup", "connect", resource, id, NULL };
 
 	if (strcmp(peer->connection, "StandAlone") != 0)
 		return 0;
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "drbdsetup", "connect", resource, id);
 }
 
 int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-	const char *const argv[] = {
-		"drbdsetup", "disconnect", resource, id, force ? "--force" : NULL, NULL
-	};
 
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "drbdsetup", "disconnect", resource, id,
+		   force ? "--force" : NULL);
 }
 
 int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
@@ -174,11 +171,10 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 	source = g_strdup_printf("--sync-from-peer-node-id=%d", primary->node_id);
 	for (unsigned int i = 0; i < state.nvolumes; i++) {
 		g_autofree char *minor = g_strdup_printf("%d", state.volumes[i].minor);
-		const char *const argv[] = { "drbdsetup", "invalidate", minor, source, NULL };
 
 		if (!drbd_volume_is_left_behind(&state.volumes[i], primary))
 			continue;
-		r = run_checked(argv, deadline, NULL, err);
+		r = RUN(deadline, NULL, err, "drbdsetup", "invalidate", minor, source);
 		if (r < 0)
 			return r;
 	}

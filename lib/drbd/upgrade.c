@@ -88,18 +88,17 @@ static bool announce(const struct upgrade *upgrade, const char *fmt, ...)
 static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, const char *format,
 		    const char *command, const char *argument, struct ferry_error *err)
 {
-	const char *const argv[] = { DRBDMETA_ARGS(volume, format), command, argument, NULL };
-
-	return run_checked(argv, upgrade->opts->deadline, NULL, err);
+	return RUN(upgrade->opts->deadline, NULL, err, DRBDMETA_ARGS(volume, format), command,
+		   argument);
 }
 
 /* Returns 1 if VOLUME has metadata of FORMAT, 0 if not, or -errno if drbdmeta cannot tell. */
 static int has_format(const struct upgrade *upgrade, const struct volume *volume,
 		      const char *format, struct ferry_error *err)
 {
-	const char *const argv[] = { DRBDMETA_ARGS(volume, format), "dstate", NULL };
-	struct run_result result;
-	int r = run(argv, NULL, upgrade->opts->deadline, &result, err);
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r = run(ARGV(DRBDMETA_ARGS(volume, format), "dstate"), NULL, upgrade->opts->deadline,
+		    &result, err);
 
 	if (r < 0)
 		return r;
@@ -110,7 +109,6 @@ static int has_format(const struct upgrade *upgrade, const struct volume *volume
 			       "cannot read %s (%s); activate it, or if it is "
 			       "lost, " DRBD_FAILED_DISK_HINT,
 			       volume->device, result.err);
-	run_result_clear(&result);
 	return r;
 }
 
@@ -322,10 +320,9 @@ static int extend_device(const struct upgrade *upgrade, const struct volume *vol
 			 bool only_test, struct ferry_error *err)
 {
 	g_autofree char *size = g_strdup_printf("--size=+%" PRId64 "m", mib);
-	const char *const argv[] = { "lvextend", size, volume->device, only_test ? "--test" : NULL,
-				     NULL };
 
-	return run_checked(argv, upgrade->opts->deadline, NULL, err);
+	return RUN(upgrade->opts->deadline, NULL, err, "lvextend", size, volume->device,
+		   only_test ? "--test" : NULL);
 }
 
 /*

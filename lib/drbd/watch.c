@@ -15,10 +15,9 @@ struct drbd_watch {
 
 int drbd_watch_open(const char *resource, struct drbd_watch **ret_watch, struct ferry_error *err)
 {
-	const char *const argv[] = { drbd_setup_program(), "events2", "--statistics", resource,
-				     NULL };
 	struct drbd_watch *watch = g_new0(struct drbd_watch, 1);
-	int r = run_stream_open(argv, &watch->stream, err);
+	int r = run_stream_open(ARGV(drbd_setup_program(), "events2", "--statistics", resource),
+				&watch->stream, err);
 
 	if (r < 0) {
 		g_free(watch);

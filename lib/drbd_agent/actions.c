@@ -260,18 +260,18 @@ static int remove_gate(const struct drbd_agent_opts *opts, const struct gate_dev
  */
 static void stop_unconfirmed_gate(const struct drbd_agent_opts *opts)
 {
-	static const char program[] = FERRY_SBINDIR "/ferry-gate";
 	const int64_t timeout_ms =
 		CLAMP((opts->deadline.at - now_ms()) / 2, GATE_STOP_MIN_MS, GATE_STOP_MAX_MS);
 	g_autofree char *timeout = g_strdup_printf("--timeout=%d", (int)timeout_ms);
-	const char *const argv[] = { program,	     "close", "--drbd-resource",
-				     opts->resource, timeout, NULL };
 
 	if (handoff_file_read(HANDOFF_GATE, opts->resource, NULL) != HANDOFF_ACQUIRED)
 		return;
 	log_warning("%s: stopping before Pacemaker has confirmed a handoff; pausing the guest",
 		    opts->resource);
-	call_or_warn(run_checked, argv, opts->deadline, NULL);
+	call_or_warn(run_checked,
+		     ARGV((FERRY_SBINDIR "/ferry-gate"), "close", "--drbd-resource", opts->resource,
+			  timeout),
+		     opts->deadline, NULL);
 }
 
 int drbd_agent_stop(const struct drbd_agent_opts *opts, struct ferry_error *err)

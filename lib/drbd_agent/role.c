@@ -174,10 +174,8 @@ static int lock_role(const struct drbd_agent_opts *opts)
 int drbd_agent_run_fence(const struct drbd_agent_opts *opts, const char *verb,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
-	static const char program[] = FERRY_SBINDIR "/ferry-fence";
-	const char *const argv[] = { program, verb, "--drbd-resource", opts->resource, NULL };
-
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, (FERRY_SBINDIR "/ferry-fence"), verb, "--drbd-resource",
+		   opts->resource);
 }
 
 /*

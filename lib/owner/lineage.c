@@ -89,10 +89,9 @@ static int mark_nodes(const char *xpath, const char *prefix, struct ferry_deadli
 	nodes = xml_xpath_nodes(xmlDocGetRootElement(doc), "//node");
 	for (xmlNode **node = nodes; *node; node++) {
 		const char *name = cib_attr(*node, "uname");
-		const char *const argv[] = { "attrd_updater", "-N", name,  "-n",
-					     ATTRIBUTE,	      "-U", value, NULL };
 
-		r = run_checked(argv, deadline, NULL, err);
+		r = RUN(deadline, NULL, err, "attrd_updater", "-N", name, "-n", ATTRIBUTE, "-U",
+			value);
 		if (r < 0)
 			return r;
 	}

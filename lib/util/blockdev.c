@@ -194,12 +194,12 @@ static char *read_attribute(const char *dir, const char *const files[])
 static int get_zvol_guid(const char *path, char **ret_guid)
 {
 	char name[ZVOL_NAME_SIZE];
-	const char *const argv[] = { "zfs", "get", "-Hpo", "value", "guid", name, NULL };
 	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0 || ioctl(fd, BLKZNAME, name) < 0)
 		return -errno;
-	return run_checked(argv, deadline_in(ZFS_TIMEOUT_MS), ret_guid, NULL);
+	return RUN(deadline_in(ZFS_TIMEOUT_MS), ret_guid, NULL, "zfs", "get", "-Hpo", "value",
+		   "guid", name);
 }
 
 /*

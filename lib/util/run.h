@@ -18,6 +18,9 @@
 #define RUN_PATH "/usr/sbin:/usr/bin:/sbin:/bin"
 #define RUN_OUTPUT_MAX (256 * 1024)
 
+/* An argument vector, which ends early at a NULL. It is valid until the end of the block. */
+#define ARGV(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
 struct run_result {
 	int status; /* exit status, or 128 + signal */
 	char *out; /* stdout, NUL-terminated; never NULL after success */
@@ -57,6 +60,9 @@ bool run_is_installed(const char *program);
  */
 int run_checked(const char *const argv[], struct ferry_deadline deadline, char **ret_out,
 		struct ferry_error *err);
+
+/* run_checked() for the program and arguments that follow ERR. */
+#define RUN(deadline, ret_out, err, ...) run_checked(ARGV(__VA_ARGS__), deadline, ret_out, err)
 
 /* Like run_checked(), with ENV as for run(). */
 int run_checked_env(const char *const argv[], const char *const env[],

@@ -153,16 +153,15 @@ static int save_stopped_firmware(const struct drbd_conf *conf, const char *xml, 
 static int check_extensible(const struct drbd_conf *conf, struct ferry_deadline deadline,
 			    struct ferry_error *err)
 {
-	const char *const argv[] = { "lvs",	  "--noheadings",      "--nosuffix",
-				     "--units=b", "--options=vg_free", conf->disks[0],
-				     NULL };
 	g_autofree char *out = NULL;
 
 	if (conf->nhosts < 2 || conf->volumes[0] != 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "%s must have at least two replicas and a volume 0",
 				 conf->resource);
-	if (conf->disks[0][0] != '/' || run_checked(argv, deadline, &out, NULL) < 0)
+	if (conf->disks[0][0] != '/' ||
+	    RUN(deadline, &out, NULL, "lvs", "--noheadings", "--nosuffix", "--units=b",
+		"--options=vg_free", conf->disks[0]) < 0)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOTBLK,
 				 "%s is no logical volume, and so cannot be enlarged",
 				 conf->disks[0]);
@@ -281,8 +280,6 @@ static int run_extend(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct drbd_conf conf;
-	const char *const argv[] = { "lvextend", "--size=+" G_STRINGIFY(GROWTH_MIB) "m",
-				     conf.disks[0], NULL };
 	int r;
 
 	r = load_conf(args, deadline, &conf, err);
@@ -299,7 +296,8 @@ static int run_extend(struct json_object *args, struct json_object *reply,
 	r = gate_forget_sizes(conf.resource, err);
 	if (r < 0)
 		return r;
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "lvextend", "--size=+" G_STRINGIFY(GROWTH_MIB) "m",
+		   conf.disks[0]);
 }
 
 const struct node_op adopt_op_extend = { "in-place-extend", run_extend };
@@ -400,7 +398,6 @@ static int run_reserve(struct json_object *args, struct json_object *reply,
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *stamp = NULL;
 	struct drbd_conf conf;
-	const char *const resize[] = { "drbdadm", "resize", conf.resource, NULL };
 	uint64_t old_bytes, bytes;
 	unsigned int block;
 	pid_t instance;
@@ -417,7 +414,7 @@ static int run_reserve(struct json_object *args, struct json_object *reply,
 	r = drbd_device_limits(conf.minors[0], &old_bytes, &block, err);
 	if (r < 0)
 		return r;
-	r = run_checked(resize, deadline, NULL, err);
+	r = RUN(deadline, NULL, err, "drbdadm", "resize", conf.resource);
 	if (r < 0)
 		return r;
 	r = await_redundancy(conf.resource, deadline, err);

@@ -78,23 +78,15 @@ int resources_refresh(const char *id, bool only_failures, struct ferry_deadline 
 		      struct ferry_error *err)
 {
 	/* With --force, the other members of a group are left alone. */
-	const char *const argv[] = { "crm_resource",
-				     only_failures ? "--cleanup" : "--refresh",
-				     "--force",
-				     "--resource",
-				     id,
-				     NULL };
-
-	return run_checked(argv, deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err);
+	return RUN(deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err, "crm_resource",
+		   only_failures ? "--cleanup" : "--refresh", "--force", "--resource", id);
 }
 
 int resources_refresh_on(const char *id, const char *node, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
-	const char *const argv[] = { "crm_resource", "--refresh", "--force", "--resource", id,
-				     "--node",	     node,	  NULL };
-
-	return run_checked(argv, deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err);
+	return RUN(deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err, "crm_resource",
+		   "--refresh", "--force", "--resource", id, "--node", node);
 }
 
 int resources_force(const char *action, const char *id, const char *node, uint64_t timeout_s,
@@ -104,11 +96,10 @@ int resources_force(const char *action, const char *id, const char *node, uint64
 	/* crm_resource takes neither the timeout, which it enforces, nor the node from the CIB. */
 	g_autofree char *timeout = g_strdup_printf("%" G_GUINT64_FORMAT "s", timeout_s);
 	g_autofree char *on_node = g_strconcat("CRM_meta_on_node=", node, NULL);
-	/* Without --force, crm_resource does not start a clone that is active on another node. */
-	const char *const argv[] = { "crm_resource", option,  "--resource", id,	 "--timeout",
-				     timeout,	     on_node, "--force",    NULL };
 
-	return run_checked(argv, deadline_never(), NULL, err);
+	/* Without --force, crm_resource does not start a clone that is active on another node. */
+	return RUN(deadline_never(), NULL, err, "crm_resource", option, "--resource", id,
+		   "--timeout", timeout, on_node, "--force");
 }
 
 int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
@@ -204,21 +195,15 @@ int resources_manage(const struct removal *resources, struct ferry_deadline dead
 
 int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const argv[] = {
-		"crm_resource", "--resource",	     id,	"--meta", "--set-parameter",
-		"target-role",	"--parameter-value", "Stopped", NULL
-	};
-
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "crm_resource", "--resource", id, "--meta",
+		   "--set-parameter", "target-role", "--parameter-value", "Stopped");
 }
 
 int resources_set_param(const char *id, const char *name, const char *value,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const argv[] = { "crm_resource", "--resource",	  id,	 "--set-parameter",
-				     name,	     "--parameter-value", value, NULL };
-
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "crm_resource", "--resource", id, "--set-parameter", name,
+		   "--parameter-value", value);
 }
 
 int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes,

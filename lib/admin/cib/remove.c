@@ -27,16 +27,14 @@ enum state { STATE_ACTIVE, STATE_STOPPED, STATE_UNKNOWN };
  */
 static int get_state(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const argv[] = {
-		"crm_mon", "--output-as=xml", "--include=none,resources", "--resource", id, NULL
-	};
 	g_autofree char *xml = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	bool idle = false;
 	int r;
 
 	cluster_is_idle(deadline, &idle, NULL);
-	r = run_checked(argv, deadline, &xml, err);
+	r = RUN(deadline, &xml, err, "crm_mon", "--output-as=xml", "--include=none,resources",
+		"--resource", id);
 	if (r < 0)
 		return r;
 	r = xml_read_doc(xml, strlen(xml), RUN_OUTPUT_MAX, "crm_mon's output", &doc, err);

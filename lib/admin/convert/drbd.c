@@ -22,10 +22,8 @@
 static int drbdadm(const char *command, const char *option, const char *object,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const argv[] = { "drbdadm", command, option ? option : object,
-				     option ? object : NULL, NULL };
-
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "drbdadm", command, option ? option : object,
+		   option ? object : NULL);
 }
 
 /* Whether the handshake with PEER is over, so that each side knows which one has the data. */
@@ -259,10 +257,9 @@ int forget_replica(const struct conversion *conv, const struct convert_opts *opt
 int sum_statistic(const char *resource, const char *name, struct ferry_deadline deadline,
 		  uint64_t *ret_sum, struct ferry_error *err)
 {
-	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
-				     "--statistics",	   resource,  NULL };
 	g_autofree char *key = g_strconcat(" ", name, ":", NULL), *out = NULL;
-	int r = run_checked(argv, deadline, &out, err);
+	int r = RUN(deadline, &out, err, drbd_setup_program(), "events2", "--now", "--statistics",
+		    resource);
 
 	*ret_sum = 0;
 	if (r < 0)

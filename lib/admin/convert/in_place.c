@@ -379,7 +379,6 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
 	const uint64_t needed = replica_device_bytes(&conv->replica, i);
 	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", needed);
-	const char *const extend[] = { "lvextend", size, names.old, NULL };
 	struct volume volume = { .bytes = 0 };
 	int r = find_by_name(names.new, deadline, &volume, err);
 
@@ -399,7 +398,7 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 			return r;
 	}
 	if (volume.bytes < needed) {
-		r = run_checked(extend, deadline, NULL, err);
+		r = RUN(deadline, NULL, err, "lvextend", size, names.old);
 		if (r < 0)
 			return r;
 	}
@@ -415,7 +414,6 @@ static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_d
 			 struct ferry_error *err)
 {
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
-	const char *const argv[] = { "lvrename", names.old, names.new, NULL };
 	struct volume volume;
 	int r = find_by_name(names.new, deadline, &volume, err);
 
@@ -423,7 +421,7 @@ static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_d
 		return MIN(r, 0);
 	if (is_own_link(names.link, &conv->disks[i]))
 		unlink(names.link);
-	r = run_checked(argv, deadline, NULL, err);
+	r = RUN(deadline, NULL, err, "lvrename", names.old, names.new);
 	if (r == 0)
 		trace_event("volume-renamed", "%s", names.new);
 	return r;
@@ -433,7 +431,6 @@ static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_d
 			 struct ferry_error *err)
 {
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
-	const char *const argv[] = { "lvrename", names.new, names.old, NULL };
 	struct volume volume = { .bytes = 0 };
 	int r = 0;
 
@@ -441,7 +438,7 @@ static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_d
 	if (conv->step == CONVERT_FINISH)
 		r = find_by_name(names.new, deadline, &volume, err);
 	if (r > 0)
-		r = run_checked(argv, deadline, NULL, err);
+		r = RUN(deadline, NULL, err, "lvrename", names.new, names.old);
 	if (r < 0)
 		return r;
 	if (is_own_link(names.link, &conv->disks[i]))

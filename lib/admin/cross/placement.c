@@ -592,14 +592,11 @@ static int create_image(const struct cross_record *record, const struct convert_
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *size = g_strdup_printf("%" PRIu64, disk->bytes);
-	const char *const argv[] = {
-		"qemu-img", "create", "-q", "-fqcow2", disk->dest, size, NULL
-	};
 	int r = image_create(disk->dest, record->id, err);
 
 	if (r < 0)
 		return r;
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "qemu-img", "create", "-q", "-fqcow2", disk->dest, size);
 }
 
 int cross_create_storage(struct cross_end *end, struct ferry_error *err)

@@ -26,9 +26,8 @@ static char *helper_path(const char *type)
 static int check_names(const char *helper, const char *type, char *const *params,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const argv[] = { helper, "--agent", "meta-data", NULL };
 	g_autofree char *metadata = NULL;
-	int r = run_checked(argv, deadline, &metadata, err);
+	int r = RUN(deadline, &metadata, err, helper, "--agent", "meta-data");
 
 	for (; r == 0 && *params; params++) {
 		g_autofree char *name = g_strndup(*params, strcspn(*params, "="));

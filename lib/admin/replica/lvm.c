@@ -15,12 +15,9 @@
 int lvm_report(const char *program, const char *fields, const char *selection,
 	       struct ferry_deadline deadline, char ***ret_rows, struct ferry_error *err)
 {
-	const char *const argv[] = { program,	  "--noheadings",  "--nosuffix",
-				     "--units=b", "--separator= ", "--options",
-				     fields,	  "--select",	   selection,
-				     NULL };
 	g_autofree char *out = NULL;
-	int r = run_checked(argv, deadline, &out, err);
+	int r = RUN(deadline, &out, err, program, "--noheadings", "--nosuffix", "--units=b",
+		    "--separator= ", "--options", fields, "--select", selection);
 
 	if (r < 0)
 		return r;
@@ -64,9 +61,8 @@ int lvm_create(const char *lv, uint64_t bytes, const char *id, struct ferry_dead
 {
 	g_autofree char *tag = g_strconcat("--addtag=ferry-", id, NULL);
 	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", bytes);
-	const char *const argv[] = { "lvcreate", "--yes", size, tag, "--name", lv, NULL };
 
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "lvcreate", "--yes", size, tag, "--name", lv);
 }
 
 int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
@@ -77,7 +73,6 @@ int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct fer
 
 	for (size_t i = 0; r == 0 && rows[i]; i++) {
 		g_auto(GStrv) fields = g_strsplit(rows[i], " ", 2);
-		const char *const argv[] = { "lvremove", "--yes", fields[0], NULL };
 
 		/* lvremove would also delete the volume's snapshots, which are not Ferry's. */
 		if (fields[0] && fields[1] && g_ascii_tolower(fields[1][0]) == 'o')
@@ -85,7 +80,7 @@ int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct fer
 				    "them, run there: lvremove %s",
 				    fields[0], g_get_host_name(), fields[0]);
 		else
-			r = run_checked(argv, deadline, NULL, err);
+			r = RUN(deadline, NULL, err, "lvremove", "--yes", fields[0]);
 	}
 	return r;
 }

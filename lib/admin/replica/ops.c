@@ -73,9 +73,8 @@ static void mark_directory(struct json_object *used, const char *kind, const cha
 static int list_drbd(struct json_object *used, struct ferry_deadline deadline,
 		     struct ferry_error *err)
 {
-	static const char *const argv[] = { "drbdadm", "dump-xml", NULL };
 	g_autofree char *xml = NULL;
-	int r = run_checked(argv, deadline, &xml, err);
+	int r = RUN(deadline, &xml, err, "drbdadm", "dump-xml");
 
 	if (r < 0)
 		return r;
@@ -253,9 +252,8 @@ static int check_still_free(const struct replica *replica, const char *path,
 static int provide_lv(const char *lv, uint64_t bytes, const char *id, char **existing,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const activate[] = { "lvchange", "--activate=y", lv, NULL };
 	int r = g_strv_contains((const char *const *)existing, lv)
-			? run_checked(activate, deadline, NULL, err)
+			? RUN(deadline, NULL, err, "lvchange", "--activate=y", lv)
 			: lvm_create(lv, bytes, id, deadline, err);
 
 	if (r == 0)
@@ -271,12 +269,6 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 	g_autofree char *meta_lv = replica_metadata_lv(replica, volume);
 	g_autofree char *device = g_strconcat("/dev/", kept ? meta_lv : lv, NULL);
 	g_autofree char *minor = g_strdup_printf("%u", replica->minors[volume]);
-	/* drbdadm would need the configuration file, and may report the new device to LINBIT. */
-	const char *const format[] = { "drbdmeta",  "--force",
-				       minor,	    drbd9 ? "v09" : "v08",
-				       device,	    kept ? "flex-external" : "internal",
-				       "create-md", drbd9 ? G_STRINGIFY(DRBD_PEER_SLOTS) : NULL,
-				       NULL };
 	int r = 0;
 
 	/* On the first host, a kept volume is the guest's own, and exists already. */
@@ -288,7 +280,10 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 			       existing, deadline, err);
 	if (r < 0)
 		return r;
-	return run_checked(format, deadline, NULL, err);
+	/* drbdadm would need the configuration file, and may report the new device to LINBIT. */
+	return RUN(deadline, NULL, err, "drbdmeta", "--force", minor, drbd9 ? "v09" : "v08", device,
+		   kept ? "flex-external" : "internal", "create-md",
+		   drbd9 ? G_STRINGIFY(DRBD_PEER_SLOTS) : NULL);
 }
 
 /*

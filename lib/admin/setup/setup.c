@@ -132,18 +132,16 @@ static int write_config(const char *path, const char *text, struct ferry_error *
 static int systemctl(const struct host *host, const char *verb, const char *unit,
 		     struct ferry_error *err)
 {
-	const char *const argv[] = { "systemctl", verb, unit, NULL };
-
-	return run_checked(argv, host->deadline, NULL, err);
+	return RUN(host->deadline, NULL, err, "systemctl", verb, unit);
 }
 
 static bool unit_has(const struct host *host, const char *unit, const char *property,
 		     const char *text)
 {
-	const char *const argv[] = { "systemctl", "show", "-p", property, unit, NULL };
 	g_autofree char *out = NULL;
 
-	return run_checked(argv, host->deadline, &out, NULL) == 0 && strstr(out, text);
+	return RUN(host->deadline, &out, NULL, "systemctl", "show", "-p", property, unit) == 0 &&
+	       strstr(out, text);
 }
 
 static bool unit_is_active(const struct host *host, const char *unit)
@@ -183,12 +181,12 @@ static int check_drbd(struct host *host, struct ferry_error *err)
 	static const char no_module[] = "the drbd module cannot be loaded; see: modprobe drbd";
 	static const char enabled[] = "drbd.service is enabled, but only Pacemaker may start a "
 				      "guest's DRBD resource; run: systemctl disable drbd";
-	const char *const argv[] = { "modprobe", "--dry-run", "drbd", NULL };
 
 	/* These are only warnings, because guests on shared storage need no DRBD. */
 	if (!is_installed("drbdadm"))
 		add_warning(host, no_utils);
-	if (!exists("/proc/drbd") && run_checked(argv, host->deadline, NULL, NULL) < 0)
+	if (!exists("/proc/drbd") &&
+	    RUN(host->deadline, NULL, NULL, "modprobe", "--dry-run", "drbd") < 0)
 		add_warning(host, no_module);
 	if (host->driver && unit_is_enabled(host, "drbd.service"))
 		add_warning(host, enabled);

@@ -201,15 +201,14 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 
 static void report_disks(struct report *report)
 {
-	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
-				     "--statistics",	   "all",     NULL };
 	struct ferry_error err = FERRY_ERROR_INIT;
 	g_autofree char *out = NULL;
 	g_auto(GStrv) lines = NULL;
 
 	if (g_hash_table_size(report->by_drbd) == 0 || drbd_module_major() < 0)
 		return;
-	if (run_checked(argv, report->deadline, &out, &err) < 0) {
+	if (RUN(report->deadline, &out, &err, drbd_setup_program(), "events2", "--now",
+		"--statistics", "all") < 0) {
 		json_append(report->problems, json_object_new_string(err.text));
 		return;
 	}

@@ -27,19 +27,11 @@ static int set_attribute(const char *instance, const char *name, uint64_t value,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT, value);
-	const char *const argv[] = { "crm_resource",
-				     "--resource",
-				     instance,
-				     "--utilization",
-				     "--set-parameter",
-				     name,
-				     "--parameter-value",
-				     text,
-				     NULL };
 
 	if (value == 0)
 		return 0;
-	return run_checked(argv, deadline, NULL, err);
+	return RUN(deadline, NULL, err, "crm_resource", "--resource", instance, "--utilization",
+		   "--set-parameter", name, "--parameter-value", text);
 }
 
 static int update(const struct vm_opts *opts, xmlDoc *status, struct ferry_error *err)

@@ -199,9 +199,6 @@ static void set_pending(const char *resource, const struct domstatus *status)
 int firmware_start_replicator(const char *resource, const char *domain,
 			      struct ferry_deadline deadline, struct ferry_error *err)
 {
-	static const char program[] = FERRY_SBINDIR "/ferry-gate";
-	const char *const argv[] = { program, "replicate", "--drbd-resource", resource, "--domain",
-				     domain,  NULL };
 	struct domstatus status;
 	int r;
 
@@ -209,7 +206,8 @@ int firmware_start_replicator(const char *resource, const char *domain,
 		return 0;
 	if (status.state == VIRT_RUNNING)
 		set_pending(resource, &status);
-	r = run_checked(argv, deadline, NULL, err);
+	r = RUN(deadline, NULL, err, (FERRY_SBINDIR "/ferry-gate"), "replicate", "--drbd-resource",
+		resource, "--domain", domain);
 	return error_wrap(err, r, "%s: UEFI variables or TPM state are not replicated", domain);
 }
 

@@ -371,16 +371,13 @@ static void offer_layer(struct json_object *layers, const char *path)
 static void probe_layers(struct json_object *layers, const char *path, const char *format,
 			 struct ferry_deadline deadline)
 {
-	const char *const argv[] = {
-		"qemu-img", "info", "-U", "--backing-chain", "--output=json", "-f",
-		format,	    path,   NULL
-	};
 	json_auto struct json_object *chain = NULL;
 	g_autofree char *out = NULL;
 
 	if (strcmp(format, "raw") == 0 || path[0] != '/')
 		return;
-	if (run_checked(argv, deadline, &out, NULL) == 0)
+	if (RUN(deadline, &out, NULL, "qemu-img", "info", "-U", "--backing-chain", "--output=json",
+		"-f", format, path) == 0)
 		chain = json_tokener_parse(out);
 	/* If the chain is unknown, add a layer that can never be proved to be shared. */
 	if (!chain)

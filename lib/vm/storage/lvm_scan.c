@@ -17,7 +17,6 @@
 int lvm_scan_read(struct ferry_deadline deadline, struct lvm_scan *ret_scan,
 		  struct ferry_error *err)
 {
-	const char *const argv[] = { "lvmconfig", "--typeconfig=full", "devices", NULL };
 	g_autofree char *settings = NULL, *filter = NULL;
 	const char *begin;
 	int r;
@@ -25,7 +24,7 @@ int lvm_scan_read(struct ferry_deadline deadline, struct lvm_scan *ret_scan,
 	*ret_scan = (struct lvm_scan){ 0 };
 	if (access("/usr/sbin/lvmconfig", F_OK) < 0 && access("/sbin/lvmconfig", F_OK) < 0)
 		return 0;
-	r = run_checked(argv, deadline, &settings, err);
+	r = RUN(deadline, &settings, err, "lvmconfig", "--typeconfig=full", "devices");
 	if (r < 0)
 		return r;
 	if (strstr(settings, "use_devicesfile=1") && access(DEVICES_FILE, F_OK) == 0)

@@ -60,13 +60,12 @@ static int xen_is_dom0(void)
 /* Returns as xl_list_find() does. A node that has booted without Xen has no domains. */
 static int find_domain(const struct xl_query *query, struct xl_domain *ret_domain)
 {
-	static const char *const argv[] = { "xl", "list", "-v", NULL };
 	ferry_autofree char *out = NULL;
 	int r = xen_is_dom0();
 
 	if (r <= 0)
 		return r;
-	r = run_checked(argv, deadline_in(XL_TIMEOUT_MS), &out, NULL);
+	r = RUN(deadline_in(XL_TIMEOUT_MS), &out, NULL, "xl", "list", "-v");
 	if (r < 0)
 		return r;
 	return xl_list_find(out, query, ret_domain);
@@ -128,7 +127,6 @@ static int xen_instance_wait_gone(pid_t id, uint64_t start, struct ferry_deadlin
 static int xen_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	ferry_autofree char *number = g_strdup_printf("%d", (int)id);
-	const char *const argv[] = { "xl", "destroy", number, NULL };
 	uint64_t start = 0;
 	int r = xen_instance_start(id, &start);
 
@@ -136,7 +134,7 @@ static int xen_instance_kill(pid_t id, struct ferry_deadline deadline, struct fe
 		return 0;
 	if (r < 0)
 		return virt_find_error(r, err);
-	call_or_warn(run_checked, argv, deadline, NULL);
+	call_or_warn(run_checked, ARGV("xl", "destroy", number), deadline, NULL);
 	return xen_instance_wait_gone(id, start, deadline, err);
 }
 
@@ -149,10 +147,9 @@ static uint64_t xen_instance_memory(pid_t id)
 
 static uint64_t xen_unassigned_memory(void)
 {
-	static const char *const argv[] = { "xl", "info", "free_memory", NULL };
 	ferry_autofree char *out = NULL;
 
-	if (run_checked(argv, deadline_in(XL_TIMEOUT_MS), &out, NULL) < 0)
+	if (RUN(deadline_in(XL_TIMEOUT_MS), &out, NULL, "xl", "info", "free_memory") < 0)
 		return 0;
 	return strtoull(out, NULL, 10) << 20;
 }
