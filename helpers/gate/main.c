@@ -141,9 +141,8 @@ static json_object *backing_device_json(const struct gate_volume *vol)
 
 static void describe_volume(struct json_object *obj, const struct gate_volume *vol)
 {
-	char device[32 + sizeof vol->gate.name];
+	g_autofree char *device = g_strconcat("/dev/mapper/", vol->gate.name, NULL);
 
-	snprintf(device, sizeof device, "/dev/mapper/%s", vol->gate.name);
 	json_add_int(obj, "volume", vol->gate.volume);
 	json_add_string(obj, "device", device);
 	json_add_string(obj, "state", gate_status_name(vol->info.state));

@@ -77,7 +77,8 @@ int ferryd_run_expire(const char *domain, const char *uuid, uint64_t epoch,
 int ferryd_run_fetch(const struct catalog_location *location, const char *dir,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	char name[NAME_SIZE + NONCE_SIZE], timeout[24];
+	g_autofree char *name = g_strjoin(".", location->entry.domain, location->entry.id, NULL);
+	g_autofree char *timeout = g_strdup_printf("%d", deadline_poll_ms(deadline));
 	/* clang-format off */
 	const char *const argv[] = {
 		"ferry-xfer", "fetch",
@@ -93,11 +94,8 @@ int ferryd_run_fetch(const struct catalog_location *location, const char *dir,
 	};
 	/* clang-format on */
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
-	int r;
+	int r = run(argv, NULL, deadline, &result, err);
 
-	snprintf(name, sizeof name, "%s.%s", location->entry.domain, location->entry.id);
-	snprintf(timeout, sizeof timeout, "%d", deadline_poll_ms(deadline));
-	r = run(argv, NULL, deadline, &result, err);
 	if (r < 0)
 		return r;
 	if (result.status != 0)

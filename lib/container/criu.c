@@ -26,15 +26,6 @@ const char *criu_path_variable(bool tcp_established)
 	return "PATH=" FERRY_PKGLIBEXECDIR "/tcp-close:" RUNTIME_WRAPPERS ":" RUN_PATH;
 }
 
-/* Read /proc/PID/NAME. The caller frees the result, which is NULL if the process has gone. */
-static char *read_proc(const char *pid, const char *name)
-{
-	g_autofree char *path = g_strdup_printf("/proc/%s/%s", pid, name);
-	char *text;
-
-	return io_read_file(path, PROC_FILE_MAX, &text, NULL) < 0 ? NULL : text;
-}
-
 /* The number after FIELD in a file of /proc, or 0. */
 static uint64_t field_value(const char *text, const char *field)
 {
@@ -50,8 +41,7 @@ static void add_children(const char *pid, GPtrArray *pids)
 	const char *thread;
 
 	while (threads && (thread = g_dir_read_name(threads))) {
-		g_autofree char *name = g_strdup_printf("task/%s/children", thread);
-		g_autofree char *text = read_proc(pid, name);
+		g_autofree char *text = io_try_read(PROC_FILE_MAX, "%s/%s/children", path, thread);
 		g_auto(GStrv) children = g_strsplit(text ? g_strchomp(text) : "", " ", 0);
 
 		for (char **child = children; *child; child++)
@@ -72,7 +62,7 @@ static GPtrArray *list_tree(const char *pid)
 
 static bool has_name(const char *pid, const char *name)
 {
-	g_autofree char *comm = read_proc(pid, "comm");
+	g_autofree char *comm = io_try_read(PROC_FILE_MAX, "/proc/%s/comm", pid);
 
 	return comm && strcmp(g_strchomp(comm), name) == 0;
 }
@@ -102,7 +92,7 @@ static bool is_runtime_in(const char *pid, const char *dir)
 
 	if (!has_name(pid, "runc") && !has_name(pid, "crun"))
 		return false;
-	status = read_proc(pid, "status");
+	status = io_try_read(PROC_FILE_MAX, "/proc/%s/status", pid);
 	if (!status || !strstr(status, "\nUid:\t0\t") ||
 	    io_read_file(path, PROC_FILE_MAX, &words, &len) < 0)
 		return false;
@@ -252,7 +242,8 @@ uint64_t criu_estimate_size(pid_t pid)
 	uint64_t kib = 0;
 
 	for (guint i = 0; i < pids->len; i++) {
-		g_autofree char *rollup = read_proc(pids->pdata[i], "smaps_rollup");
+		g_autofree char *rollup =
+			io_try_read(PROC_FILE_MAX, "/proc/%s/smaps_rollup", (char *)pids->pdata[i]);
 
 		if (rollup)
 			kib += field_value(rollup, "\nAnonymous:") +

@@ -319,10 +319,9 @@ int podman_check_volumes(const struct container *ct, struct ferry_error *err)
 static bool profile_is_loaded(const char *profile)
 {
 	g_autofree char *line = g_strconcat("\n", profile, " (", NULL);
-	g_autofree char *list = NULL;
+	g_autofree char *list = io_try_read(APPARMOR_PROFILES_MAX, APPARMOR_PROFILES);
 
-	return io_read_file(APPARMOR_PROFILES, APPARMOR_PROFILES_MAX, &list, NULL) == 0 &&
-	       (g_str_has_prefix(list, line + 1) || strstr(list, line));
+	return list && (g_str_has_prefix(list, line + 1) || strstr(list, line));
 }
 
 /*

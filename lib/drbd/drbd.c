@@ -191,11 +191,9 @@ bool drbd_find_holder(const struct drbd_state *state, char *buf, size_t size)
 static int read_sysfs_u64(int minor, const char *file, uint64_t *ret, struct ferry_error *err)
 {
 	ferry_autofree char *text = NULL;
-	char path[96];
-	int r;
+	g_autofree char *path = g_strdup_printf("/sys/block/drbd%d/%s", minor, file);
+	int r = io_read_file(path, 64, &text, NULL);
 
-	snprintf(path, sizeof path, "/sys/block/drbd%d/%s", minor, file);
-	r = io_read_file(path, 64, &text, NULL);
 	if (r == 0 && sscanf(text, "%" SCNu64, ret) != 1)
 		r = -EINVAL;
 	if (r < 0)

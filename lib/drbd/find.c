@@ -22,9 +22,8 @@ static const char *field_value(char **fields, const char *key)
 int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t size)
 {
 	g_auto(GStrv) lines = g_strsplit(events, "\n", -1);
-	char number[16];
+	g_autofree char *number = g_strdup_printf("%d", minor);
 
-	snprintf(number, sizeof number, "%d", minor);
 	for (char **line = lines; *line; line++) {
 		g_auto(GStrv) fields = g_strsplit(*line, " ", -1);
 		const char *name = field_value(fields, "name:");

@@ -2,6 +2,7 @@
 /* The host checks of ocf:ferry:drbd, shared by start and validate-all. */
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <linux/fs.h>
 #include <stdio.h>
 #include <string.h>
@@ -81,10 +82,9 @@ static void check_backing_device(const struct drbd_agent_opts *opts, const char 
 static void check_handlers(const struct drbd_conf *conf, bool validating, struct findings *errors)
 {
 	struct findings warnings = FINDINGS_INIT, *findings = validating ? errors : &warnings;
-	char program[sizeof conf->fence_peer];
+	g_autofree char *program =
+		g_strndup(conf->fence_peer, strcspn(conf->fence_peer, " \t;&|<>"));
 
-	snprintf(program, sizeof program, "%.*s", (int)strcspn(conf->fence_peer, " \t;&|<>"),
-		 conf->fence_peer);
 	if (program[0] == '/' && access(program, X_OK) < 0)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENOENT,
 			  "DRBD resource %s: fence-peer handler %s is not installed; "

@@ -85,9 +85,8 @@ int empty_loop_create(unsigned int block_size, dev_t *ret_dev, struct ferry_erro
 bool empty_loop_is(unsigned int major, unsigned int minor)
 {
 	ferry_autofree char *file = NULL;
-	char path[64];
 
-	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/loop/backing_file", major, minor);
-	return major == LOOP_MAJOR && io_read_file(path, 4096, &file, NULL) == 0 &&
-	       strcmp(file, "/memfd:" FILE_NAME " (deleted)\n") == 0;
+	if (major == LOOP_MAJOR)
+		file = io_try_read(4096, "/sys/dev/block/%u:%u/loop/backing_file", major, minor);
+	return file && strcmp(file, "/memfd:" FILE_NAME " (deleted)\n") == 0;
 }

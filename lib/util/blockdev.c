@@ -35,9 +35,8 @@ static int read_sysfs(unsigned int major, unsigned int minor, const char *name, 
 /* Uses the kernel's name for the device: links in /dev/block exist only where udev runs. */
 int blockdev_path(unsigned int major, unsigned int minor, char *ret_path, size_t size)
 {
-	ferry_autofree char *text = NULL;
-	const int r = read_sysfs(major, minor, "uevent", &text);
-	const char *name = r == 0 ? strstr(text, "DEVNAME=") : NULL;
+	ferry_autofree char *text = io_try_read(4096, "/sys/dev/block/%u:%u/uevent", major, minor);
+	const char *name = text ? strstr(text, "DEVNAME=") : NULL;
 
 	if (!name)
 		return -ENODEV;
@@ -94,26 +93,19 @@ unsigned int blockdev_memory_alignment(unsigned int major, unsigned int minor)
 
 static bool find_stacked_device(unsigned int major, unsigned int minor, char *buf, size_t size)
 {
-	char path[64], name_path[320];
-	ferry_autoclosedir DIR *dir = NULL;
-	struct dirent *entry;
+	g_autofree char *path = g_strdup_printf("/sys/dev/block/%u:%u/holders", major, minor);
+	g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
+	const char *holder = dir ? g_dir_read_name(dir) : NULL;
+	g_autofree char *name = NULL;
 
-	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/holders", major, minor);
-	dir = opendir(path);
-	while (dir && (entry = readdir(dir))) {
-		ferry_autofree char *name = NULL;
-
-		if (entry->d_name[0] == '.')
-			continue;
-		snprintf(name_path, sizeof name_path, "/sys/block/%s/dm/name", entry->d_name);
-		if (io_read_file(name_path, 256, &name, NULL) == 0)
-			snprintf(buf, size, "the device /dev/mapper/%.*s", (int)strcspn(name, "\n"),
-				 name);
-		else
-			snprintf(buf, size, "the device /dev/%s", entry->d_name);
-		return true;
-	}
-	return false;
+	if (!holder)
+		return false;
+	name = io_try_read(256, "/sys/block/%s/dm/name", holder);
+	if (name)
+		snprintf(buf, size, "the device /dev/mapper/%s", g_strchomp(name));
+	else
+		snprintf(buf, size, "the device /dev/%s", holder);
+	return true;
 }
 
 static bool find_mount(dev_t dev, char *buf, size_t size)
@@ -133,13 +125,11 @@ static bool find_mount(dev_t dev, char *buf, size_t size)
 
 static bool process_has_open(const char *pid, dev_t dev)
 {
-	char path[288];
-	ferry_autoclosedir DIR *dir = NULL;
+	g_autofree char *path = g_strdup_printf("/proc/%s/fd", pid);
+	ferry_autoclosedir DIR *dir = opendir(path);
 	struct dirent *entry;
 	struct stat st;
 
-	snprintf(path, sizeof path, "/proc/%s/fd", pid);
-	dir = opendir(path);
 	while (dir && (entry = readdir(dir)))
 		if (entry->d_name[0] != '.' && fstatat(dirfd(dir), entry->d_name, &st, 0) == 0 &&
 		    S_ISBLK(st.st_mode) && st.st_rdev == dev)
@@ -154,12 +144,11 @@ static bool find_process(dev_t dev, char *buf, size_t size)
 
 	while (dir && (entry = readdir(dir))) {
 		ferry_autofree char *comm = NULL;
-		char path[288];
 
 		if (!g_ascii_isdigit(entry->d_name[0]) || !process_has_open(entry->d_name, dev))
 			continue;
-		snprintf(path, sizeof path, "/proc/%s/comm", entry->d_name);
-		if (io_read_file(path, 64, &comm, NULL) < 0)
+		comm = io_try_read(64, "/proc/%s/comm", entry->d_name);
+		if (!comm)
 			continue;
 		snprintf(buf, size, "process %s (%.*s)", entry->d_name, (int)strcspn(comm, "\n"),
 			 comm);

@@ -56,6 +56,18 @@ int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
 	return io_read_fd(fd, max, ret_buf, ret_len);
 }
 
+char *io_try_read(size_t max, const char *fmt, ...)
+{
+	g_autofree char *path = NULL;
+	char *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	path = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	return io_read_file(path, max, &text, NULL) < 0 ? NULL : text;
+}
+
 int io_write_all(int fd, const void *buf, size_t len)
 {
 	const char *p = buf;

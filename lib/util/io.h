@@ -18,6 +18,9 @@ int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len);
 /* Likewise, from the current position of FD to its end. */
 int io_read_fd(int fd, size_t max, char **ret_buf, size_t *ret_len);
 
+/* The text of the file whose path FMT gives, or NULL if io_read_file() fails. Free the result. */
+char *io_try_read(size_t max, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
 int io_write_all(int fd, const void *buf, size_t len);
 
 /* Returns the number of bytes read, which is less than LEN only at end of file, or -errno. */

@@ -158,9 +158,8 @@ void proc_set_urgent(bool urgent)
 
 uint64_t proc_read_size(const char *path, const char *key)
 {
-	ferry_autofree char *text = NULL;
-	const char *found =
-		io_read_file(path, SIZES_FILE_MAX, &text, NULL) < 0 ? NULL : strstr(text, key);
+	ferry_autofree char *text = io_try_read(SIZES_FILE_MAX, "%s", path);
+	const char *found = text ? strstr(text, key) : NULL;
 
 	return found ? strtoull(found + strlen(key), NULL, 10) * 1024 : 0;
 }

@@ -91,9 +91,8 @@ static void list_busy_ports(struct json_object *used)
 	for (uint16_t port = REPLICA_PORT_FIRST; port <= REPLICA_PORT_LAST; port++) {
 		const struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(port) };
 		ferry_autoclose int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-		char text[8];
+		g_autofree char *text = g_strdup_printf("%u", port);
 
-		snprintf(text, sizeof text, "%u", port);
 		if (bind(fd, (const struct sockaddr *)&any, sizeof any) < 0)
 			mark_used(used, "port", text);
 	}

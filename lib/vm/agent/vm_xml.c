@@ -135,11 +135,9 @@ void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 
 char *vm_xml_read(const char *config, const char *domain)
 {
-	g_autofree char *defined =
-		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, domain);
-	char *xml = NULL;
-
-	return io_read_file(config ? config : defined, DOMXML_MAX, &xml, NULL) == 0 ? xml : NULL;
+	if (config)
+		return io_try_read(DOMXML_MAX, "%s", config);
+	return io_try_read(DOMXML_MAX, "%s/%s.xml", hypervisor_get()->config_dir, domain);
 }
 
 char *vm_xml_for_boot(const struct vm_ctx *vm)

@@ -28,10 +28,9 @@
 
 static char *read_attribute(const char *dir, const char *name)
 {
-	g_autofree char *path = g_build_filename(dir, name, NULL);
-	char *text = NULL;
+	char *text = io_try_read(ATTRIBUTE_MAX, "%s/%s", dir, name);
 
-	return io_read_file(path, ATTRIBUTE_MAX, &text, NULL) < 0 ? NULL : g_strstrip(text);
+	return text ? g_strstrip(text) : NULL;
 }
 
 /*

@@ -55,12 +55,10 @@ static bool option_names_domain(const char *option, const char *value, const cha
 static int cmdline_matches(pid_t pid, const char *domain, const char *uuid)
 {
 	ferry_autofree char *text = NULL;
-	char path[48];
+	g_autofree char *path = g_strdup_printf("/proc/%ld/cmdline", (long)pid);
 	size_t len;
-	int r;
+	int r = io_read_file(path, CMDLINE_MAX, &text, &len);
 
-	snprintf(path, sizeof path, "/proc/%ld/cmdline", (long)pid);
-	r = io_read_file(path, CMDLINE_MAX, &text, &len);
 	if (r == -ENOENT || r == -ESRCH)
 		return 0;
 	if (r == -EFBIG) /* too long to be QEMU */
