@@ -165,14 +165,5 @@ xmlNode *run_meta_to_node(const struct run_meta *meta)
 
 char *run_meta_to_xml(const struct run_meta *meta)
 {
-	xmlNode *node = run_meta_to_node(meta);
-	xmlBuffer *buf = node ? xmlBufferCreate() : NULL;
-	char *xml = NULL;
-
-	if (buf && xmlNodeDump(buf, NULL, node, 0, 0) >= 0)
-		xml = strdup((const char *)xmlBufferContent(buf));
-	if (buf)
-		xmlBufferFree(buf);
-	xmlFreeNode(node);
-	return xml;
+	return xml_node_to_text(run_meta_to_node(meta));
 }

@@ -215,14 +215,34 @@ bool xml_prop_is(const xmlNode *node, const char *name, const char *value)
 	return xml_prop(node, name, text, sizeof text, NULL) == 0 && strcmp(text, value) == 0;
 }
 
+xmlDoc *xml_new_doc(xmlNode *root)
+{
+	xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
+
+	xmlDocSetRootElement(doc, root);
+	return doc;
+}
+
+char *xml_node_to_text(xmlNode *node)
+{
+	xml_autodoc xmlDoc *doc = xml_new_doc(node);
+	char *xml = NULL;
+
+	return node && xml_print(doc, &xml, NULL) == 0 ? xml : NULL;
+}
+
+void xml_remove(xmlNode *node)
+{
+	xmlUnlinkNode(node);
+	xmlFreeNode(node);
+}
+
 void xml_remove_all(const xmlNode *node, const char *xpath)
 {
 	g_autofree xmlNode **nodes = xml_xpath_nodes(node, xpath);
 
-	for (xmlNode **match = nodes; *match; match++) {
-		xmlUnlinkNode(*match);
-		xmlFreeNode(*match);
-	}
+	for (xmlNode **match = nodes; *match; match++)
+		xml_remove(*match);
 }
 
 void xml_set(xmlNode *node, const char *name, const char *value)

@@ -28,6 +28,15 @@ xmlNode *xml_need_child(xmlNode *parent, const char *name);
 /* Add an ELEMENT with the given pairs of attribute and value. A NULL value is left out. */
 xmlNode *xml_add(xmlNode *parent, const char *element, ...) __attribute__((sentinel));
 
+/* A new document, which takes ownership of ROOT. The caller frees it. */
+xmlDoc *xml_new_doc(xmlNode *root);
+
+/* Format NODE, which belongs to no document, and free it. NULL if it is NULL, or on error. */
+char *xml_node_to_text(xmlNode *node);
+
+/* Delete NODE from its document. Accepts NULL. */
+void xml_remove(xmlNode *node);
+
 /* Set the attribute NAME of NODE. */
 void xml_set(xmlNode *node, const char *name, const char *value);
 

@@ -424,17 +424,14 @@ static int edit_configuration(struct adoption *adoption, xmlDoc *cib, char **ret
 			      struct ferry_error *err)
 {
 	const char *xml = json_get_string(adoption->home, "xml");
-	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
-	xmlNode *root =
-		xmlDocCopyNode(xml_child(xmlDocGetRootElement(cib), "configuration"), doc, 1);
+	xmlNode *root = xmlCopyNode(xml_child(xmlDocGetRootElement(cib), "configuration"), 1);
+	xml_autodoc xmlDoc *doc = xml_new_doc(root);
 	g_autoptr(GPtrArray) guests = NULL, banned = g_ptr_array_new();
 	g_autofree struct domxml *def = NULL;
 	struct layout layout = { .storage = adoption->gated ? LAYOUT_SINGLE_PRIMARY : LAYOUT_SHARED,
 				 .params = (char **)adoption->params->pdata };
-	int r;
+	int r = domxml_new(xml, strlen(xml), &def, err);
 
-	xmlDocSetRootElement(doc, root);
-	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; adoption->gated && i < adoption->view.nodes->len; i++)

@@ -390,8 +390,8 @@ static uint64_t extra_seconds(const struct layout *layout, uint64_t passes, uint
 xmlDoc *layout_build(const struct layout *layout)
 {
 	g_autoptr(GPtrArray) strings = g_ptr_array_new_with_free_func(g_free);
-	xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
 	xmlNode *root = xmlNewNode(NULL, BAD_CAST "configuration");
+	xmlDoc *doc = xml_new_doc(root);
 	struct builder b = {
 		.layout = layout,
 		.strings = strings,
@@ -401,7 +401,6 @@ xmlDoc *layout_build(const struct layout *layout)
 					     "migration_bandwidth"),
 	};
 
-	xmlDocSetRootElement(doc, root);
 	b.resources = xml_add(root, "resources", NULL);
 	b.constraints = xml_add(root, "constraints", NULL);
 	b.disk = layout->disk_id ? layout->disk_id : text(&b, "disk-%s", b.vm);

@@ -122,11 +122,10 @@ void resources_add_hold(xmlNode *resource, const char *name, const char *value)
 int resources_hold(const xmlNode *cib, const struct removal *resources,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
-	xmlNode *section = xmlNewDocNode(doc, NULL, BAD_CAST "resources", NULL);
+	xmlNode *section = xmlNewNode(NULL, BAD_CAST "resources");
+	xml_autodoc xmlDoc *doc = xml_new_doc(section);
 	int r;
 
-	xmlDocSetRootElement(doc, section);
 	for (unsigned int i = 0; i < resources->resources->len; i++) {
 		const char *id = resources->resources->pdata[i];
 		g_autofree char *xpath = g_strdup_printf("resources/*[@id='%s']", id);

@@ -135,10 +135,8 @@ int resources_plan_add(const xmlNode *cib, xmlNode *wanted, struct ferry_error *
 
 		if (r < 0)
 			return r;
-		if (r == 0)
-			continue;
-		xmlUnlinkNode(nodes[i]);
-		xmlFreeNode(nodes[i]);
+		if (r > 0)
+			xml_remove(nodes[i]);
 	}
 	return 0;
 }

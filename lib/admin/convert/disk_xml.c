@@ -26,14 +26,9 @@ const struct domxml_disk *disk_xml_find_disk(const struct domxml *def, const cha
 /* Remove NODE together with its indentation, because the administrator will read this XML. */
 static void remove_element(xmlNode *node)
 {
-	xmlNode *indent = node->prev;
-
-	if (indent && xmlIsBlankNode(indent)) {
-		xmlUnlinkNode(indent);
-		xmlFreeNode(indent);
-	}
-	xmlUnlinkNode(node);
-	xmlFreeNode(node);
+	if (node->prev && xmlIsBlankNode(node->prev))
+		xml_remove(node->prev);
+	xml_remove(node);
 }
 
 static void replace_storage(xmlNode *disk, const struct convert_disk *copy, bool is_device)

@@ -146,12 +146,10 @@ GArray *job_list(const xmlNode *configuration)
 
 static char *print_without_entries(xmlDoc *cib)
 {
-	xml_autodoc xmlDoc *copy = xmlNewDoc(BAD_CAST "1.0");
-	xmlNode *root =
-		xmlDocCopyNode(xml_child(xmlDocGetRootElement(cib), "configuration"), copy, 1);
+	xmlNode *root = xmlCopyNode(xml_child(xmlDocGetRootElement(cib), "configuration"), 1);
+	xml_autodoc xmlDoc *copy = xml_new_doc(root);
 	char *text = NULL;
 
-	xmlDocSetRootElement(copy, root);
 	xml_remove_all(root, "resources/template[starts-with(@id,'" ID_PREFIX "')]");
 	xml_print(copy, &text, NULL);
 	return text;

@@ -39,10 +39,7 @@ static void add_pin(xmlNode *constraints, const struct managed_guest *guest, con
 
 void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const char *node)
 {
-	xmlNode *old = find_pin(cib, guest);
-
-	xmlUnlinkNode(old);
-	xmlFreeNode(old);
+	xml_remove(find_pin(cib, guest));
 	if (node)
 		add_pin(get_constraints(cib), guest, node);
 }
@@ -61,7 +58,7 @@ int scheduler_pin(const struct view *view, const struct managed_guest *guest, co
 	g_autofree char *xpath =
 		g_strdup_printf("/cib/configuration/constraints/*[@id='" PIN_PREFIX "%s']",
 				guest->placed);
-	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
+	xml_autodoc xmlDoc *doc = xml_new_doc(xmlNewNode(NULL, BAD_CAST "constraints"));
 	int r;
 
 	/* The pin of a move with a lifetime has a rule, which a merge would keep. */
@@ -72,7 +69,6 @@ int scheduler_pin(const struct view *view, const struct managed_guest *guest, co
 	}
 	if (!node)
 		return 0;
-	xmlDocSetRootElement(doc, xmlNewNode(NULL, BAD_CAST "constraints"));
 	add_pin(xmlDocGetRootElement(doc), guest, node);
 	return resources_merge(doc, deadline, err);
 }
@@ -293,8 +289,7 @@ char *scheduler_blame(xmlDoc *cib, const struct managed_guest *guest, prediction
 		if (passes(copy, guest, test, arg, deadline))
 			continue;
 		g_string_append_printf(ids, " %s", cib_attr(node, "id"));
-		xmlUnlinkNode(node);
-		xmlFreeNode(node);
+		xml_remove(node);
 	}
 	return ids->len ? g_strdup(ids->str) : NULL;
 }

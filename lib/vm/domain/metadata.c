@@ -74,14 +74,7 @@ xmlNode *origin_to_node(const struct origin *origin)
 
 char *origin_to_xml(const struct origin *origin)
 {
-	xml_autodoc xmlDoc *doc = xmlNewDoc(NULL);
-	xmlNode *node = doc ? origin_to_node(origin) : NULL;
-	char *xml = NULL;
-
-	if (!node)
-		return NULL;
-	xmlDocSetRootElement(doc, node);
-	return xml_print(doc, &xml, NULL) == 0 ? xml : NULL;
+	return xml_node_to_text(origin_to_node(origin));
 }
 
 void takeover_request_from_domain(const xmlNode *domain, struct takeover_request *ret_request)

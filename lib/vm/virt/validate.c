@@ -213,8 +213,7 @@ static void detach_from_host(xmlNode *devices)
 
 	xml_remove_all(devices, "hostdev | filesystem | tpm | vsock");
 	for (node = xml_child(devices, "interface"); node; node = xml_next(node, "interface")) {
-		xmlSetProp(node, (const xmlChar *)"type",
-			   (const xmlChar *)hypervisor_get()->inert_interface);
+		xml_set(node, "type", hypervisor_get()->inert_interface);
 		xml_remove_all(node, "*[not(self::mac or self::model or self::address or "
 				     "self::boot or self::rom)]");
 	}
@@ -263,7 +262,6 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 {
 	char emulator[PATH_MAX], arch[VALUE_SIZE], machine[VALUE_SIZE], type[VALUE_SIZE];
 	xml_autodoc xmlDoc *doc = NULL;
-	xml_autodoc xmlDoc *cpu_doc = xmlNewDoc(BAD_CAST "1.0");
 	const xmlNode *domain, *os_type, *cpu;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	ferry_autofree char *cpu_xml = NULL;
@@ -278,10 +276,9 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 	if (!cpu)
 		return 0;
 	/* Unlike virsh, the API takes only the <cpu> element. */
-	xmlDocSetRootElement(cpu_doc, xmlDocCopyNode((xmlNode *)cpu, cpu_doc, 1));
-	r = xml_print(cpu_doc, &cpu_xml, err);
-	if (r < 0)
-		return r;
+	cpu_xml = xml_node_to_text(xmlCopyNode((xmlNode *)cpu, 1));
+	if (!cpu_xml)
+		return error_fail(err, ENOMEM, "out of memory");
 	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
 	r = libvirt.virConnectCompareHypervisorCPU(conn->conn, emulator[0] ? emulator : NULL,
 						   get_attr(os_type, "arch", arch),
