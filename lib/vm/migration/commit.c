@@ -57,8 +57,7 @@ void migration_finish(struct migration_worker *worker)
 		migration_progress_clear(worker->vm.domain);
 		close(take_fd(&worker->lock));
 	}
-	if (worker->takeover_lock >= 0)
-		close(take_fd(&worker->takeover_lock));
+	cleanup_close(&worker->takeover_lock);
 	/* Only libvirt's connections are left to close, and that blocks if libvirtd hangs. */
 	detach_exit_after(CLOSE_S);
 }

@@ -137,8 +137,7 @@ static void guard_stop(struct virt_fifo *fifo)
 	if (fifo->guard_fd < 0)
 		return;
 	io_write_all(fifo->guard_fd, "", 1);
-	close(fifo->guard_fd);
-	fifo->guard_fd = -1;
+	cleanup_close(&fifo->guard_fd);
 	while (fifo->guard > 0 && waitpid(fifo->guard, NULL, 0) < 0 && errno == EINTR)
 		;
 }
@@ -255,6 +254,5 @@ void fifo_clear(struct virt_fifo *fifo)
 	free(fifo->dxml);
 	if (fifo->path[0])
 		remove(fifo->path);
-	if (fifo->done_fd >= 0)
-		close(fifo->done_fd);
+	cleanup_close(&fifo->done_fd);
 }

@@ -417,8 +417,7 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 
 static void job_clear(struct migration_job *job)
 {
-	if (job->done_fd >= 0)
-		close(job->done_fd);
+	cleanup_close(&job->done_fd);
 	libvirt.virTypedParamsFree(job->params, job->nparams);
 	if (job->thread_dom)
 		libvirt.virDomainFree(job->thread_dom);

@@ -69,8 +69,7 @@ static int replace_fifo(struct virt_restore *restore)
 /* Open the write end as soon as libvirt opens the read end; -ETIMEDOUT at DEADLINE. */
 static int wait_for_reader(struct virt_restore *restore, struct ferry_deadline deadline)
 {
-	if (restore->fd >= 0)
-		close(restore->fd);
+	cleanup_close(&restore->fd);
 	for (;;) {
 		struct pollfd done = { .fd = restore->fifo.done_fd, .events = POLLIN };
 
@@ -197,8 +196,7 @@ int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_e
 		while (wait_for_reader(restore, deadline_never()) == 0)
 			;
 	}
-	if (restore->fd >= 0)
-		close(restore->fd);
+	cleanup_close(&restore->fd);
 	r = fifo_join(&restore->fifo, err);
 	if (r == 0 && !complete)
 		r = error_fail(err, ECANCELED, "restore aborted");

@@ -316,11 +316,8 @@ static void abort_save(struct virt_save *save)
 	}
 	/* Now libvirt can neither block on a FIFO at the path nor create a file there. */
 	fifo_block(&save->fifo);
-	if (save->stream_fd >= 0)
-		close(save->stream_fd);
-	if (save->latch_fd >= 0)
-		close(save->latch_fd);
-	save->stream_fd = save->latch_fd = -1;
+	cleanup_close(&save->stream_fd);
+	cleanup_close(&save->latch_fd);
 	/*
 	 * Abort the job only after closing the latch. While libvirt is blocked on the latch, it
 	 * holds the lock that the abort needs.
@@ -355,10 +352,8 @@ int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 		else
 			undo_suspend(save->dom);
 	}
-	if (save->stream_fd >= 0)
-		close(save->stream_fd);
-	if (save->latch_fd >= 0)
-		close(save->latch_fd);
+	cleanup_close(&save->stream_fd);
+	cleanup_close(&save->latch_fd);
 	fifo_clear(&save->fifo);
 	free(save->secure_xml);
 	g_free(save->start);
