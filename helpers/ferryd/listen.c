@@ -17,24 +17,12 @@
 
 #define BACKLOG 1024 /* large enough that a flood does not fill it */
 
-static socklen_t address_size(sa_family_t family)
-{
-	return family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
-}
-
-static void *address_bytes(const struct sockaddr *addr, size_t *ret_n)
-{
-	*ret_n = addr->sa_family == AF_INET ? 4 : 16;
-	return addr->sa_family == AF_INET ? (void *)&((struct sockaddr_in *)addr)->sin_addr
-					  : (void *)&((struct sockaddr_in6 *)addr)->sin6_addr;
-}
-
 int listen_parse(const char *text, struct listen_spec *ret_spec, struct ferry_error *err)
 {
 	struct listen_spec spec = { 0 };
 	char host[ADDRESS_SIZE] = "";
 	const char *slash = strchr(text, '/');
-	size_t size, len = strcspn(text, "/");
+	size_t len = strcspn(text, "/");
 	enum address_kind kind;
 
 	if (len < sizeof host)
@@ -47,7 +35,7 @@ int listen_parse(const char *text, struct listen_spec *ret_spec, struct ferry_er
 	if ((kind != ADDRESS_IPV4 && kind != ADDRESS_IPV6) || (slash && spec.prefix_len < 1) ||
 	    spec.prefix_len > (kind == ADDRESS_IPV4 ? 32 : 128) ||
 	    inet_pton(spec.address.ss_family, host,
-		      address_bytes((struct sockaddr *)&spec.address, &size)) != 1)
+		      address_bytes((struct sockaddr *)&spec.address)) != 1)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "give an IPv4 or IPv6 address of this node, or a network that all "
 				 "nodes are in, such as 10.1.0.0/24");
@@ -55,35 +43,21 @@ int listen_parse(const char *text, struct listen_spec *ret_spec, struct ferry_er
 	return 0;
 }
 
-static bool in_network(const struct sockaddr *addr, const struct listen_spec *spec)
-{
-	size_t n, full_bytes = (size_t)spec->prefix_len / 8;
-	const unsigned char *host,
-		*network = address_bytes((const struct sockaddr *)&spec->address, &n);
-	unsigned int extra_bits = (unsigned int)spec->prefix_len % 8;
-
-	if (!addr || addr->sa_family != spec->address.ss_family)
-		return false;
-	host = address_bytes(addr, &n);
-	return memcmp(host, network, full_bytes) == 0 &&
-	       (extra_bits == 0 ||
-		(host[full_bytes] ^ network[full_bytes]) >> (8 - extra_bits) == 0);
-}
-
 /* Replace the network in SPEC with the local address in that network. */
 static int find_local_address(struct listen_spec *spec, struct ferry_error *err)
 {
 	char net[INET6_ADDRSTRLEN] = "";
 	struct ifaddrs *list = NULL, *ifa;
-	size_t n;
-	const void *bytes = address_bytes((const struct sockaddr *)&spec->address, &n);
+	const int family = spec->address.ss_family;
+	const void *bytes = address_bytes((const struct sockaddr *)&spec->address);
 
 	if (getifaddrs(&list) < 0)
 		return error_errno(err, errno, "cannot list local addresses");
-	for (ifa = list; ifa && !in_network(ifa->ifa_addr, spec); ifa = ifa->ifa_next)
-		;
+	ifa = list;
+	while (ifa && !address_in_network(ifa->ifa_addr, family, bytes, spec->prefix_len))
+		ifa = ifa->ifa_next;
 	if (!ifa) {
-		inet_ntop(spec->address.ss_family, bytes, net, sizeof net);
+		inet_ntop(family, bytes, net, sizeof net);
 		freeifaddrs(list);
 		return error_fail(err, EADDRNOTAVAIL,
 				  "no local address in network %s/%d; is the interface up?", net,
@@ -103,7 +77,6 @@ int listen_open(const struct listen_spec *spec, uint16_t port, int *ret_fd,
 	int r = 0, on = 1, off = 0;
 	char announced[ADDRESS_SIZE] = "";
 	ferry_autoclose int fd = -1;
-	size_t n;
 
 	if (local.prefix_len > 0)
 		r = find_local_address(&local, err);
@@ -112,9 +85,8 @@ int listen_open(const struct listen_spec *spec, uint16_t port, int *ret_fd,
 	if (wildcard)
 		sin6->sin6_family = AF_INET6; /* dual stack */
 	else
-		inet_ntop(local.address.ss_family,
-			  address_bytes((struct sockaddr *)&local.address, &n), announced,
-			  sizeof announced);
+		inet_ntop(local.address.ss_family, address_bytes((struct sockaddr *)&local.address),
+			  announced, sizeof announced);
 	sin6->sin6_port = htons(port); /* same offset in struct sockaddr_in */
 	fd = socket(local.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0 && wildcard && errno == EAFNOSUPPORT) {
@@ -144,8 +116,8 @@ void listen_format_address(const struct sockaddr_storage *addr, unsigned char re
 			   char ret_text[INET6_ADDRSTRLEN])
 {
 	static const unsigned char v4_mapped[12] = { [10] = 0xff, [11] = 0xff };
-	size_t n;
-	const unsigned char *bytes = address_bytes((struct sockaddr *)addr, &n);
+	const size_t n = addr->ss_family == AF_INET ? 4 : 16;
+	const unsigned char *bytes = address_bytes((struct sockaddr *)addr);
 	bool is_ipv4 = n == 4 || memcmp(bytes, v4_mapped, sizeof v4_mapped) == 0;
 
 	memcpy(ret_bytes, v4_mapped, sizeof v4_mapped);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Syntax check of host names and IP addresses. */
+/* Host names, IP addresses and socket addresses. */
 #include "lib/util/address.h"
 
 #include <arpa/inet.h>
@@ -48,4 +48,29 @@ int address_in_uri(const char *address, char *ret_host, size_t size)
 		return -EINVAL;
 	snprintf(ret_host, size, brackets ? "[%s]" : "%s", address);
 	return 0;
+}
+
+socklen_t address_size(sa_family_t family)
+{
+	return family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+}
+
+void *address_bytes(const struct sockaddr *addr)
+{
+	return addr->sa_family == AF_INET ? (void *)&((struct sockaddr_in *)addr)->sin_addr
+					  : (void *)&((struct sockaddr_in6 *)addr)->sin6_addr;
+}
+
+bool address_in_network(const struct sockaddr *addr, int family, const unsigned char *network,
+			unsigned int prefix)
+{
+	const unsigned char *bytes;
+
+	if (!addr || addr->sa_family != family)
+		return false;
+	bytes = address_bytes(addr);
+	for (unsigned int bit = 0; bit < prefix; bit++)
+		if ((bytes[bit / 8] ^ network[bit / 8]) & (0x80 >> bit % 8))
+			return false;
+	return true;
 }

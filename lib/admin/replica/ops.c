@@ -16,6 +16,7 @@
 #include "lib/drbd/sections.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
+#include "lib/util/address.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -148,22 +149,6 @@ static int inspect_vg(const char *wanted, struct json_object *reply, struct ferr
 	return r;
 }
 
-static bool is_in_network(const struct sockaddr *address, int family, const unsigned char *network,
-			  unsigned int prefix, char text[INET6_ADDRSTRLEN])
-{
-	const unsigned char *bytes;
-
-	if (!address || address->sa_family != family)
-		return false;
-	bytes = family == AF_INET
-			? (const void *)&((const struct sockaddr_in *)address)->sin_addr
-			: (const void *)&((const struct sockaddr_in6 *)address)->sin6_addr;
-	for (unsigned int bit = 0; bit < prefix; bit++)
-		if ((bytes[bit / 8] ^ network[bit / 8]) & (0x80 >> bit % 8))
-			return false;
-	return inet_ntop(family, bytes, text, INET6_ADDRSTRLEN);
-}
-
 static int find_address(const char *network, struct json_object *reply, struct ferry_error *err)
 {
 	const int family = strchr(network, ':') ? AF_INET6 : AF_INET;
@@ -180,9 +165,9 @@ static int find_address(const char *network, struct json_object *reply, struct f
 				 network);
 	getifaddrs(&all);
 	entry = all;
-	while (entry && !is_in_network(entry->ifa_addr, family, binary, prefix, text))
+	while (entry && !address_in_network(entry->ifa_addr, family, binary, prefix))
 		entry = entry->ifa_next;
-	if (entry)
+	if (entry && inet_ntop(family, address_bytes(entry->ifa_addr), text, sizeof text))
 		json_add_string(reply, "address", text);
 	else
 		error_set(err, OCF_ERR_INSTALLED, EADDRNOTAVAIL,

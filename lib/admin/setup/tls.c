@@ -116,8 +116,7 @@ static void add_name(GPtrArray *names, const char *name)
 /* Add ADDRESS and its host name to NAMES, because a migration may use either. */
 static void add_address(GPtrArray *names, const struct sockaddr *address)
 {
-	socklen_t len = address->sa_family == AF_INET ? sizeof(struct sockaddr_in)
-						      : sizeof(struct sockaddr_in6);
+	socklen_t len = address_size(address->sa_family);
 	char host[NI_MAXHOST];
 
 	/* This skips link-local addresses, whose zone makes them ADDRESS_BAD. */
