@@ -73,23 +73,22 @@ static bool has_linear_table(enum gate_state state)
 static int create_gates(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
 			struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	unsigned int count = 0;
-	int r = gate_list_configured(conf, gates, &count, err);
+	int r = gate_list_configured(conf, &gates, err);
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < count; i++) {
-		r = gate_get_info(&gates[i], &info, err);
+	for (unsigned int i = 0; i < gates.count; i++) {
+		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
-		gate_note_size(opts->resource, &gates[i], info.sectors);
-		gate_note_size(opts->resource, &gates[i], gates[i].sectors);
+		gate_note_size(opts->resource, &gates.devices[i], info.sectors);
+		gate_note_size(opts->resource, &gates.devices[i], gates.devices[i].sectors);
 		/* The disk is restarting under a running guest: leave the gate to its agent. */
 		if (has_linear_table(info.state))
 			continue;
-		r = gate_set_state(&gates[i], GATE_WANT_CLOSED, opts->deadline, err);
+		r = gate_set_state(&gates.devices[i], GATE_WANT_CLOSED, opts->deadline, err);
 		if (r < 0)
 			return r;
 	}
@@ -278,17 +277,16 @@ int drbd_agent_stop(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int count = 0;
+	struct gate_set gates = { .count = 0 };
 	int r;
 
 	stop_unconfirmed_gate(opts);
-	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, &cause);
+	r = gate_list(opts->resource, &gates, &cause);
 	/* A kernel without device-mapper has no gate. */
 	if (r < 0 && !(r == -ENODEV && cause.code == OCF_ERR_INSTALLED))
 		return error_copy_as(err, -r, &cause);
-	for (unsigned int i = 0; i < count; i++) {
-		r = remove_gate(opts, &gates[i], err);
+	for (unsigned int i = 0; i < gates.count; i++) {
+		r = remove_gate(opts, &gates.devices[i], err);
 		if (r < 0)
 			return r;
 	}

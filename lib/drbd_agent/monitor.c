@@ -40,9 +40,8 @@ int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error
 static int create_missing_gates(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 				struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_set gates = { .count = 0 };
 	struct drbd_conf conf;
-	unsigned int count = 0;
 	int r = 0;
 
 	/* A resource that was brought up by hand has not passed the checks of a start. */
@@ -53,11 +52,11 @@ static int create_missing_gates(const struct drbd_agent_opts *opts, const struct
 	if (r < 0)
 		return r;
 	drbd_conf_from_state(state, &conf);
-	r = gate_list_configured(&conf, gates, &count, err);
+	r = gate_list_configured(&conf, &gates, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < count; i++) {
-		r = gate_create(&gates[i], err);
+	for (unsigned int i = 0; i < gates.count; i++) {
+		r = gate_create(&gates.devices[i], err);
 		if (r < 0)
 			return r;
 	}
@@ -69,30 +68,29 @@ static int create_missing_gates(const struct drbd_agent_opts *opts, const struct
 static int check_health(const struct drbd_agent_opts *opts, const struct drbd_state *state,
 			struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	unsigned int count = 0;
 	int r;
 
 	r = drbd_agent_check_attached(state, err);
 	if (r < 0 || drbd_is_tiebreaker(state))
 		return r;
-	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, err);
+	r = gate_list(opts->resource, &gates, err);
 	if (r < 0)
 		return r;
-	if (count < state->nvolumes && !opts->during_migration) {
+	if (gates.count < state->nvolumes && !opts->during_migration) {
 		r = create_missing_gates(opts, state, err);
 		if (r < 0)
 			return r;
 	}
-	for (unsigned int i = 0; i < count; i++) {
-		r = gate_get_info(&gates[i], &info, err);
+	for (unsigned int i = 0; i < gates.count; i++) {
+		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
 		if (info.state == GATE_FOREIGN)
-			return error_fail(err, EEXIST, "%s: not a Ferry gate (%s)", gates[i].name,
-					  info.reason);
-		gate_note_size(opts->resource, &gates[i], info.sectors);
+			return error_fail(err, EEXIST, "%s: not a Ferry gate (%s)",
+					  gates.devices[i].name, info.reason);
+		gate_note_size(opts->resource, &gates.devices[i], info.sectors);
 	}
 	return 0;
 }

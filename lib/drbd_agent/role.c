@@ -257,22 +257,21 @@ int drbd_agent_promote(const struct drbd_agent_opts *opts, struct ferry_error *e
 
 static int check_gates_closed(const char *resource, struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	unsigned int count = 0;
-	int r = gate_list(resource, gates, DRBD_MAX_VOLUMES, &count, err);
+	int r = gate_list(resource, &gates, err);
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < count; i++) {
-		r = gate_get_info(&gates[i], &info, err);
+	for (unsigned int i = 0; i < gates.count; i++) {
+		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
 		if (info.major != 0)
 			return error_fail(err, EBUSY,
 					  "%s: cannot demote: gate %s is open; first run "
 					  "ferry-gate close --drbd-resource %s --domain GUEST",
-					  resource, gates[i].name, resource);
+					  resource, gates.devices[i].name, resource);
 	}
 	return 0;
 }

@@ -8,7 +8,6 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "lib/drbd/events.h"
 #include "lib/gate/devmapper.h"
 #include "lib/gate/empty_loop.h"
 #include "lib/util/blockdev.h"
@@ -148,8 +147,7 @@ static int compare_volumes(const void *a, const void *b)
 	return ((const struct gate_device *)a)->volume - ((const struct gate_device *)b)->volume;
 }
 
-int gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
-	      unsigned int *ret_count, struct ferry_error *err)
+int gate_list(const char *resource, struct gate_set *ret_gates, struct ferry_error *err)
 {
 	ferry_autofree char *prefix = g_strconcat(PREFIX, resource, "-", NULL);
 	g_auto(GStrv) names = NULL;
@@ -163,32 +161,31 @@ int gate_list(const char *resource, struct gate_device *ret_gates, unsigned int 
 
 		if (gate.volume < 0)
 			continue;
-		if (count == max)
-			return error_fail(err, EOVERFLOW, "%s has more than %u gate devices",
-					  resource, max);
+		if (count == DRBD_MAX_VOLUMES)
+			return error_fail(err, EOVERFLOW, "%s has more than %d gate devices",
+					  resource, DRBD_MAX_VOLUMES);
 		g_strlcpy(gate.name, names[i], sizeof gate.name);
-		ret_gates[count++] = gate;
+		ret_gates->devices[count++] = gate;
 	}
-	qsort(ret_gates, count, sizeof *ret_gates, compare_volumes);
-	*ret_count = count;
+	qsort(ret_gates->devices, count, sizeof ret_gates->devices[0], compare_volumes);
+	ret_gates->count = count;
 	return 0;
 }
 
 int gate_resource_state(const char *resource)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int count = 0;
+	struct gate_set gates = { .count = 0 };
 	int result = GATE_OPEN;
-	int r = gate_list(resource, gates, DRBD_MAX_VOLUMES, &count, NULL);
+	int r = gate_list(resource, &gates, NULL);
 
 	if (r < 0)
 		return r;
-	if (count == 0)
+	if (gates.count == 0)
 		return GATE_ABSENT;
-	for (unsigned int i = 0; i < count; i++) {
+	for (unsigned int i = 0; i < gates.count; i++) {
 		struct gate_info info;
 
-		r = gate_get_info(&gates[i], &info, NULL);
+		r = gate_get_info(&gates.devices[i], &info, NULL);
 		if (r < 0)
 			result = r;
 		else if (info.state != GATE_OPEN)

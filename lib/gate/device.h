@@ -14,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/drbd/events.h"
 #include "lib/gate/state.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
@@ -26,6 +27,11 @@ struct gate_device {
 	uint64_t sectors; /* 0 if unknown */
 	unsigned int block_size; /* logical, in bytes; 0 if unknown */
 	unsigned int major, minor; /* of the DRBD device; major is 0 if unknown */
+};
+
+struct gate_set {
+	struct gate_device devices[DRBD_MAX_VOLUMES];
+	unsigned int count;
 };
 
 /* A gate as the kernel reports it. */
@@ -48,10 +54,9 @@ char *gate_device_uuid(const struct gate_device *gate);
 
 /*
  * List the existing gates of RESOURCE, sorted by volume. Does not need DRBD, and so sets only name
- * and volume. Returns -EOVERFLOW if there are more than MAX.
+ * and volume. Returns -EOVERFLOW if there are more than DRBD_MAX_VOLUMES.
  */
-int gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
-	      unsigned int *ret_count, struct ferry_error *err);
+int gate_list(const char *resource, struct gate_set *ret_gates, struct ferry_error *err);
 
 /*
  * Returns GATE_OPEN if all gates of RESOURCE are open, GATE_ABSENT if it has none, GATE_CLOSED if

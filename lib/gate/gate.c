@@ -24,7 +24,7 @@ static int open_all(const struct drbd_conf *conf, struct ferry_deadline deadline
 		    struct ferry_error *err)
 {
 	struct gate_set gates = { .count = 0 };
-	int r = gate_list_configured(conf, gates.devices, &gates.count, err);
+	int r = gate_list_configured(conf, &gates, err);
 
 	if (r < 0)
 		return r;
@@ -57,7 +57,7 @@ int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_de
 {
 	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	int r = gate_list_configured(conf, gates.devices, &gates.count, err);
+	int r = gate_list_configured(conf, &gates, err);
 
 	if (r < 0)
 		return r;
@@ -99,7 +99,7 @@ int gate_close(const struct gate_opts *opts, struct ferry_error *err)
 {
 	struct gate_set gates = { .count = 0 };
 	bool open = false, interrupted = false;
-	int r = gate_list(opts->resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, err);
+	int r = gate_list(opts->resource, &gates, err);
 
 	if (r < 0)
 		return r;

@@ -8,11 +8,6 @@
 #include "lib/gate/device.h"
 #include "lib/owner/record.h"
 
-struct gate_set {
-	struct gate_device devices[DRBD_MAX_VOLUMES];
-	unsigned int count;
-};
-
 struct gate_opts {
 	const char *resource;
 	const char *domain; /* the guest that uses the gates; NULL if unknown */
@@ -31,11 +26,11 @@ int gate_check_limits(const char *device, int volume, uint64_t bytes, unsigned i
 		      struct ferry_error *err);
 
 /*
- * Compute the gates that CONF needs, up to DRBD_MAX_VOLUMES, subject to gate_check_limits(). The
- * gate of volume 0 excludes the owner record's area.
+ * Compute the gates that CONF needs, subject to gate_check_limits(). The gate of volume 0 excludes
+ * the owner record's area.
  */
-int gate_list_configured(const struct drbd_conf *conf, struct gate_device *ret_gates,
-			 unsigned int *ret_count, struct ferry_error *err);
+int gate_list_configured(const struct drbd_conf *conf, struct gate_set *ret_gates,
+			 struct ferry_error *err);
 
 /* Open all gates, resizing them if necessary. The resource must be Primary. */
 int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline,

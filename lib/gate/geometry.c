@@ -79,15 +79,15 @@ static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_d
 	return 0;
 }
 
-int gate_list_configured(const struct drbd_conf *conf, struct gate_device *ret_gates,
-			 unsigned int *ret_count, struct ferry_error *err)
+int gate_list_configured(const struct drbd_conf *conf, struct gate_set *ret_gates,
+			 struct ferry_error *err)
 {
 	for (unsigned int i = 0; i < conf->nvolumes; i++) {
-		int r = fill_gate(conf, i, &ret_gates[i], err);
+		int r = fill_gate(conf, i, &ret_gates->devices[i], err);
 
 		if (r < 0)
 			return r;
 	}
-	*ret_count = conf->nvolumes;
+	ret_gates->count = conf->nvolumes;
 	return 0;
 }

@@ -182,9 +182,8 @@ static int extend(const char *resource, const struct gate_device *gate, const st
 int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadline deadline,
 		struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	unsigned int count = 0;
 	/* Without this lock, one relocation could copy an area that another has just erased. */
 	ferry_autoclose int lock =
 		statefile_lock(&lock_file, conf->resource, LOCK_EX, deadline, err);
@@ -195,11 +194,11 @@ int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadli
 				  conf->resource);
 	if (lock < 0)
 		return lock;
-	r = gate_list_configured(conf, gates, &count, err);
+	r = gate_list_configured(conf, &gates, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < count; i++) {
-		const struct gate_device *gate = &gates[i];
+	for (unsigned int i = 0; i < gates.count; i++) {
+		const struct gate_device *gate = &gates.devices[i];
 
 		r = gate_get_info(gate, &info, err);
 		if (r < 0)

@@ -49,18 +49,17 @@ static int query_volume(struct gate_volume *volume, struct ferry_error *err)
 int gate_status(const struct gate_opts *opts, struct gate_volume *ret_volumes,
 		unsigned int *ret_count, struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int count = 0;
-	int r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, err);
+	struct gate_set gates = { .count = 0 };
+	int r = gate_list(opts->resource, &gates, err);
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < count; i++) {
-		ret_volumes[i] = (struct gate_volume){ .gate = gates[i] };
+	for (unsigned int i = 0; i < gates.count; i++) {
+		ret_volumes[i] = (struct gate_volume){ .gate = gates.devices[i] };
 		r = query_volume(&ret_volumes[i], err);
 		if (r < 0)
 			return r;
 	}
-	*ret_count = count;
+	*ret_count = gates.count;
 	return 0;
 }

@@ -269,7 +269,7 @@ static int remove_gates(const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
 	struct gate_set gates = { .count = 0 };
-	int r = gate_list(resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, err);
+	int r = gate_list(resource, &gates, err);
 
 	for (unsigned int i = 0; r >= 0 && i < gates.count; i++)
 		r = gate_set_state(&gates.devices[i], GATE_WANT_ABSENT, deadline, err);

@@ -580,7 +580,7 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 			return refuse(conv, err,
 				      "has a DRBD peer that is not connected; first restore that "
 				      "node or its link: see " DRBD_REPAIR_GUIDE);
-	r = gate_list_configured(conf, gates.devices, &gates.count, err);
+	r = gate_list_configured(conf, &gates, err);
 	if (r < 0)
 		return r;
 	r = gate_find_owner(conv->resource, &gates.devices[0], opts->deadline, &owner, err);
@@ -613,7 +613,7 @@ static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf 
 			  uint64_t *ret_bytes, struct ferry_error *err)
 {
 	struct gate_set gates = { .count = 0 };
-	int r = gate_list_configured(conf, gates.devices, &gates.count, err);
+	int r = gate_list_configured(conf, &gates, err);
 
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		for (unsigned int j = 0; j < gates.count; j++)

@@ -122,7 +122,7 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_set gates = { .count = 0 };
 	bool open = false, leftover = false;
-	int r = gate_list(opts->resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, &cause);
+	int r = gate_list(opts->resource, &gates, &cause);
 
 	if (r == -ENODEV && cause.code == OCF_ERR_INSTALLED)
 		return 0; /* a kernel without device-mapper has no gates */

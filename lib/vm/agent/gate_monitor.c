@@ -35,34 +35,34 @@ static bool disk_was_repromoted(const struct gate_opts *opts)
 static int query_tables(const struct gate_opts *opts, int *ret_code, bool *ret_needs_resize,
 			struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int n = 0, nopen = 0;
-	int r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &n, err);
+	struct gate_set gates = { .count = 0 };
+	unsigned int nopen = 0;
+	int r = gate_list(opts->resource, &gates, err);
 
-	*ret_code = n == 0 ? OCF_NOT_RUNNING : OCF_SUCCESS;
+	*ret_code = gates.count == 0 ? OCF_NOT_RUNNING : OCF_SUCCESS;
 	*ret_needs_resize = false;
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < n; i++) {
+	for (unsigned int i = 0; i < gates.count; i++) {
 		struct gate_info info;
 		int code;
 
-		r = gate_get_info(&gates[i], &info, err);
+		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
 		code = gate_monitor_code(info.state);
 		if (code == OCF_ERR_GENERIC)
-			return error_fail(err, EIO, "the gate %s is %s%s%s", gates[i].name,
+			return error_fail(err, EIO, "the gate %s is %s%s%s", gates.devices[i].name,
 					  gate_state_name(info.state), info.reason[0] ? ": " : "",
 					  info.reason);
 		nopen += code == OCF_SUCCESS;
-		*ret_needs_resize |= gate_needs_resize(&gates[i], &info);
+		*ret_needs_resize |= gate_needs_resize(&gates.devices[i], &info);
 		if (code == OCF_NOT_RUNNING)
 			*ret_code = code;
 	}
-	if (nopen > 0 && nopen < n)
+	if (nopen > 0 && nopen < gates.count)
 		return error_fail(err, EIO, "%s: only %u of %u gates are open", opts->resource,
-				  nopen, n);
+				  nopen, gates.count);
 	return 0;
 }
 

@@ -739,7 +739,7 @@ static int revoke_on_drbd(const struct vm_ctx *vm, struct ferry_error *err)
 	}
 	if (r == 0 && vm->opts->gate) {
 		/* The record must move if the volume has grown since the guest was saved. */
-		r = gate_list_configured(&vm->conf, gates.devices, &gates.count, err);
+		r = gate_list_configured(&vm->conf, &gates, err);
 		if (r < 0)
 			return r;
 		r = gate_recover_owner(vm->opts->gate, &gates.devices[0], vm->opts->deadline, err);

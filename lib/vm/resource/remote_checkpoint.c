@@ -181,9 +181,8 @@ static bool has_grown(const struct vm_ctx *vm)
 {
 	struct gate_set gates = { .count = 0 };
 
-	return vm->opts->gate &&
-	       (gate_list_configured(&vm->conf, gates.devices, &gates.count, NULL) < 0 ||
-		gate_was_smaller(vm->conf.resource, &gates.devices[0]));
+	return vm->opts->gate && (gate_list_configured(&vm->conf, &gates, NULL) < 0 ||
+				  gate_was_smaller(vm->conf.resource, &gates.devices[0]));
 }
 
 int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_error *err)

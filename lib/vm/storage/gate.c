@@ -81,17 +81,17 @@ static int load(struct vm_ctx *vm, struct ferry_error *err)
 
 static bool all_gates_exist(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	unsigned int n = 0;
 
-	if (gate_list_configured(&vm->conf, gates, &n, err) < 0)
+	if (gate_list_configured(&vm->conf, &gates, err) < 0)
 		return false;
-	for (unsigned int i = 0; i < n; i++) {
-		if (gate_get_info(&gates[i], &info, err) < 0)
+	for (unsigned int i = 0; i < gates.count; i++) {
+		if (gate_get_info(&gates.devices[i], &info, err) < 0)
 			return false;
 		if (info.state == GATE_ABSENT) {
-			error_fail(err, ENODEV, "/dev/mapper/%s does not exist", gates[i].name);
+			error_fail(err, ENODEV, "/dev/mapper/%s does not exist",
+				   gates.devices[i].name);
 			return false;
 		}
 	}
@@ -156,17 +156,16 @@ static enum storage_access get_access(const struct vm_opts *opts)
 
 static int is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	unsigned int n = 0;
 	int r;
 
 	*ret_writable = true;
-	r = gate_list_configured(&vm->conf, gates, &n, err);
+	r = gate_list_configured(&vm->conf, &gates, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < n; i++) {
-		r = gate_get_info(&gates[i], &info, err);
+	for (unsigned int i = 0; i < gates.count; i++) {
+		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
 		if (info.state != GATE_OPEN)
@@ -325,8 +324,7 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 {
 	const struct token_request *request = arg;
 	const struct migration_record *record = request->record;
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int n = 0;
+	struct gate_set gates = { .count = 0 };
 	int r;
 
 	if (owner->seq == 0)
@@ -341,7 +339,7 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 				  "migrated guest (epoch %llu)",
 				  request->opts->gate, (unsigned long long)owner->epoch,
 				  (unsigned long long)record->epoch);
-	r = gate_list_configured(request->conf, gates, &n, err);
+	r = gate_list_configured(request->conf, &gates, err);
 	if (r < 0)
 		return r;
 	owner->has_token = true;
@@ -350,9 +348,9 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 	memcpy(owner->token.from, record->source, sizeof owner->token.from);
 	memcpy(owner->token.to, record->target, sizeof owner->token.to);
 	owner->token.epoch = record->epoch;
-	owner->token.volumes = n;
-	for (unsigned int i = 0; i < n; i++)
-		owner->token.volume_bytes[i] = gates[i].sectors * 512;
+	owner->token.volumes = gates.count;
+	for (unsigned int i = 0; i < gates.count; i++)
+		owner->token.volume_bytes[i] = gates.devices[i].sectors * 512;
 	snprintf(owner->node, sizeof owner->node, "%s", request->opts->node);
 	return 1;
 }

@@ -15,15 +15,13 @@
 static struct gate_info fake_info;
 static int query_result;
 
-int gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
-	      unsigned int *ret_count, struct ferry_error *err)
+int gate_list(const char *resource, struct gate_set *ret_gates, struct ferry_error *err)
 {
 	(void)err;
 	assert_string_equal(resource, "r0");
-	assert_int_equal(max, DRBD_MAX_VOLUMES);
-	ret_gates[0] = (struct gate_device){ .name = "ferry-r0-0" };
-	ret_gates[1] = (struct gate_device){ .name = "ferry-r0-7", .volume = 7 };
-	*ret_count = 2;
+	ret_gates->devices[0] = (struct gate_device){ .name = "ferry-r0-0" };
+	ret_gates->devices[1] = (struct gate_device){ .name = "ferry-r0-7", .volume = 7 };
+	ret_gates->count = 2;
 	return 0;
 }
 

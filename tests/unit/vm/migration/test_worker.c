@@ -49,8 +49,8 @@ int __wrap_owner_disk_update(int minor,
 					   struct ferry_error *err),
 			     void *arg, struct ferry_deadline d, struct owner_record *ret_owner,
 			     struct ferry_error *err);
-int __wrap_gate_list_configured(const struct drbd_conf *c, struct gate_device *ret_gates,
-				unsigned int *ret_n, struct ferry_error *err);
+int __wrap_gate_list_configured(const struct drbd_conf *c, struct gate_set *ret_gates,
+				struct ferry_error *err);
 int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
 			  struct drbd_state *ret_state, struct ferry_error *err);
 int __wrap_drbd_watch_poll(struct drbd_watch *w, const struct drbd_state **ret_state,
@@ -99,13 +99,13 @@ int __wrap_owner_disk_update(
 	return r;
 }
 
-int __wrap_gate_list_configured(const struct drbd_conf *c, struct gate_device *ret_gates,
-				unsigned int *ret_n, struct ferry_error *err)
+int __wrap_gate_list_configured(const struct drbd_conf *c, struct gate_set *ret_gates,
+				struct ferry_error *err)
 {
 	(void)c;
 	(void)err;
-	ret_gates[0] = (struct gate_device){ .sectors = 4096 };
-	*ret_n = 1;
+	ret_gates->devices[0] = (struct gate_device){ .sectors = 4096 };
+	ret_gates->count = 1;
 	return 0;
 }
 

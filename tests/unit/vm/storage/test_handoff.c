@@ -48,8 +48,7 @@ int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
 int __wrap_drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *err);
 int __wrap_drbd_secondary(const struct drbd_state *s, struct ferry_deadline d,
 			  struct ferry_error *err);
-int __wrap_gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
-		     unsigned int *ret_n, struct ferry_error *err);
+int __wrap_gate_list(const char *resource, struct gate_set *ret_gates, struct ferry_error *err);
 int __wrap_gate_get_info(const struct gate_device *g, struct gate_info *ret_seen,
 			 struct ferry_error *err);
 int __wrap_gate_set_state(const struct gate_device *g, enum gate_goal goal, struct ferry_deadline d,
@@ -117,14 +116,13 @@ int __wrap_drbd_secondary(const struct drbd_state *s, struct ferry_deadline d,
 	return 0;
 }
 
-int __wrap_gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
-		     unsigned int *ret_n, struct ferry_error *err)
+int __wrap_gate_list(const char *resource, struct gate_set *ret_gates, struct ferry_error *err)
 {
-	(void)max;
 	(void)err;
 	memset(ret_gates, 0, sizeof *ret_gates);
-	*ret_n = node.gate != GATE_ABSENT;
-	return gate_device_name(resource, 0, ret_gates->name, sizeof ret_gates->name);
+	ret_gates->count = node.gate != GATE_ABSENT;
+	return gate_device_name(resource, 0, ret_gates->devices[0].name,
+				sizeof ret_gates->devices[0].name);
 }
 
 int __wrap_gate_get_info(const struct gate_device *g, struct gate_info *ret_seen,

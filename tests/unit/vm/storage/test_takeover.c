@@ -159,10 +159,9 @@ WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline, enum owner
 	return step("token", node.read_error, err);
 }
 
-WRAP(int, gate_list, const char *resource, struct gate_device *ret_gates, unsigned int max,
-     unsigned int *ret_count, struct ferry_error *err)
+WRAP(int, gate_list, const char *resource, struct gate_set *ret_gates, struct ferry_error *err)
 {
-	*ret_count = 0; /* the demotion finds no open gate */
+	ret_gates->count = 0; /* the demotion finds no open gate */
 	return 0;
 }
 
