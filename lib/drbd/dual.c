@@ -136,15 +136,13 @@ static bool peer_is_promotable(const struct drbd_peer *peer)
 
 static int secondary_score(const struct drbd_state *state, bool peer_stopped)
 {
-	bool connected = false;
 
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		connected |= state->peers[i].connected;
+	for (unsigned int i = 0; i < state->npeers; i++)
 		if (peer_is_promotable(&state->peers[i]) || state->peers[i].role == DRBD_PRIMARY)
 			return DUAL_SCORE_NONE;
-	}
 	/* Only Pacemaker knows anything about a peer that is not connected. */
-	return connected || peer_stopped ? DUAL_SCORE_FALLBACK : DUAL_SCORE_KEEP;
+	return drbd_any_peer_connected(state) || peer_stopped ? DUAL_SCORE_FALLBACK
+							      : DUAL_SCORE_KEEP;
 }
 
 int dual_score(const struct drbd_state *state, int base_score, bool in_use, bool idle,

@@ -168,11 +168,11 @@ static struct drbd_peer *find_peer(struct drbd_state *state, int node_id)
 	return NULL;
 }
 
-static struct drbd_peer_volume *find_peer_volume(struct drbd_peer *peer, int volume)
+struct drbd_peer_volume *drbd_peer_find_volume(const struct drbd_peer *peer, int volume)
 {
 	for (unsigned int i = 0; i < peer->nvolumes; i++)
 		if (peer->volumes[i].volume == volume)
-			return &peer->volumes[i];
+			return (struct drbd_peer_volume *)&peer->volumes[i];
 	return NULL;
 }
 
@@ -295,7 +295,7 @@ static int feed_peer_device(struct drbd_state *state, const struct event *event,
 {
 	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
 	struct drbd_peer_volume *vol =
-		peer && event->volume >= 0 ? find_peer_volume(peer, (int)event->volume) : NULL;
+		peer ? drbd_peer_find_volume(peer, (int)event->volume) : NULL;
 	enum drbd_disk disk = vol ? vol->disk : DRBD_DISK_UNKNOWN;
 	int r;
 

@@ -96,6 +96,9 @@ void drbd_state_init(struct drbd_state *state, const char *resource);
 int drbd_state_feed(struct drbd_state *state, const char *line, size_t len,
 		    struct ferry_error *err);
 
+/* Returns the volume of that number, or NULL. As with strchr(), it is writable only if PEER is. */
+struct drbd_peer_volume *drbd_peer_find_volume(const struct drbd_peer *peer, int volume);
+
 /* Forget all peers but this one, so that the predicates below judge only the link to it. */
 void drbd_state_select_peer(struct drbd_state *state, int node_id);
 
@@ -165,6 +168,9 @@ bool drbd_standalone(const struct drbd_state *state);
 bool drbd_any_peer_primary(const struct drbd_state *state);
 
 bool drbd_any_peer_connected(const struct drbd_state *state);
+
+/* False if there is no peer. */
+bool drbd_all_peers_connected(const struct drbd_state *state);
 
 /* A resync to a disk of this node is running or about to start; false while it is paused. */
 bool drbd_is_sync_target(const struct drbd_state *state);

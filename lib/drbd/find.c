@@ -113,13 +113,11 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 
 bool drbd_volume_is_left_behind(const struct drbd_volume *volume, const struct drbd_peer *peer)
 {
-	if (volume->disk != DRBD_OUTDATED || peer->role != DRBD_PRIMARY)
+	const struct drbd_peer_volume *remote = drbd_peer_find_volume(peer, volume->volume);
+
+	if (volume->disk != DRBD_OUTDATED || peer->role != DRBD_PRIMARY || !remote)
 		return false;
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (peer->volumes[i].volume == volume->volume)
-			return peer->volumes[i].disk == DRBD_UPTODATE &&
-			       strcmp(peer->volumes[i].replication, "Established") == 0;
-	return false;
+	return remote->disk == DRBD_UPTODATE && strcmp(remote->replication, "Established") == 0;
 }
 
 const struct drbd_peer *drbd_find_unfollowed_primary(const struct drbd_state *state)

@@ -34,6 +34,14 @@ bool drbd_any_peer_connected(const struct drbd_state *state)
 	return false;
 }
 
+bool drbd_all_peers_connected(const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected)
+			return false;
+	return state->npeers > 0;
+}
+
 bool drbd_is_sync_target(const struct drbd_state *state)
 {
 	static const char *const target_states[] = {
@@ -65,14 +73,6 @@ bool drbd_is_verifying(const struct drbd_state *state)
 static bool is_established(const struct drbd_peer_volume *vol)
 {
 	return strcmp(vol->replication, "Established") == 0 || is_verifying(vol);
-}
-
-static const struct drbd_peer_volume *peer_volume(const struct drbd_peer *peer, int volume)
-{
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (peer->volumes[i].volume == volume)
-			return &peer->volumes[i];
-	return NULL;
 }
 
 void drbd_state_select_peer(struct drbd_state *state, int node_id)
@@ -147,7 +147,7 @@ static void collect_peer_faults(const struct drbd_state *state, const struct drb
 	}
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		int volume = state->volumes[i].volume;
-		const struct drbd_peer_volume *vol = peer_volume(peer, volume);
+		const struct drbd_peer_volume *vol = drbd_peer_find_volume(peer, volume);
 
 		if (!vol) {
 			add_fault(faults, "%s has no volume %d", label, volume);
@@ -171,7 +171,8 @@ static bool lacks_sync_source(const struct drbd_state *state, const struct drbd_
 	unsigned int inconsistent_peers = 0;
 
 	for (unsigned int i = 0; vol->disk == DRBD_INCONSISTENT && i < state->npeers; i++) {
-		const struct drbd_peer_volume *remote = peer_volume(&state->peers[i], vol->volume);
+		const struct drbd_peer_volume *remote =
+			drbd_peer_find_volume(&state->peers[i], vol->volume);
 
 		if (drbd_peer_is_tiebreaker(&state->peers[i]))
 			continue;

@@ -23,14 +23,6 @@ static bool has_two_primaries(const struct drbd_state *state)
 	return state->role == DRBD_PRIMARY && drbd_any_peer_primary(state);
 }
 
-static bool all_connected(const struct drbd_state *state)
-{
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected)
-			return false;
-	return state->npeers > 0;
-}
-
 /*
  * Whether a disconnected peer is a cluster member. DRBD 8.4 does not name its peers, so there any
  * other node of the resource counts.
@@ -57,7 +49,7 @@ static enum dual_event monitor_event(const struct drbd_agent_opts *opts,
 {
 	if (has_two_primaries(state))
 		return idle ? DUAL_EV_TWO_IDLE : DUAL_EV_TWO_BUSY;
-	if (all_connected(state))
+	if (drbd_all_peers_connected(state))
 		return idle ? DUAL_EV_ONE_IDLE : DUAL_EV_ONE_BUSY;
 	return lost_peer_is_member(opts, state) ? DUAL_EV_DISCONNECTED : DUAL_EV_PEER_LOST;
 }
@@ -182,7 +174,7 @@ static int handle_pre_promote(const struct drbd_agent_opts *opts, const struct d
 	 * DRBD does not reconnect if the nodes disagree about the option, and disconnected
 	 * Primaries would diverge.
 	 */
-	if (!all_connected(state))
+	if (!drbd_all_peers_connected(state))
 		return error_fail(err, ENOTCONN,
 				  "%s: not connected to its peer; cannot allow two Primaries",
 				  opts->resource);

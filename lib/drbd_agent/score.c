@@ -28,8 +28,7 @@ static const struct statefile follower_lock = { STATEFILE_LOCK, ".resync", name_
 
 int drbd_agent_score(const struct drbd_state *state)
 {
-	return state->exists && drbd_all_uptodate(state) ? DRBD_AGENT_SCORE_UPTODATE
-							 : DRBD_AGENT_SCORE_NONE;
+	return drbd_all_uptodate(state) ? DRBD_AGENT_SCORE_UPTODATE : DRBD_AGENT_SCORE_NONE;
 }
 
 bool drbd_agent_awaits_peer(const struct drbd_state *state)

@@ -301,10 +301,7 @@ static const char *find_failed_disk(const struct conversion *conv, const struct 
 
 static bool sync_has_ended(const struct drbd_state *state, void *arg)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected)
-			return true;
-	return drbd_fully_redundant(state) || state->npeers == 0;
+	return !drbd_all_peers_connected(state) || drbd_fully_redundant(state);
 }
 
 int await_replica(const struct conversion *conv, const struct convert_opts *opts,

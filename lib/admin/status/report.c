@@ -158,17 +158,10 @@ static int64_t get_resync_left(const struct drbd_state *state)
 	int64_t most = -1;
 
 	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
-	     peer++) {
-		bool syncing = false;
-		uint64_t left = 0;
-
-		for (unsigned int i = 0; i < peer->nvolumes; i++) {
-			syncing |= strstr(peer->volumes[i].replication, "Sync") != NULL;
-			left += peer->volumes[i].out_of_sync_kib;
-		}
-		if (syncing)
-			most = MAX(most, (int64_t)left);
-	}
+	     peer++)
+		for (unsigned int i = 0; i < peer->nvolumes; i++)
+			if (strstr(peer->volumes[i].replication, "Sync"))
+				most = MAX(most, (int64_t)drbd_peer_out_of_sync_kib(peer));
 	return most;
 }
 
