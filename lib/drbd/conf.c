@@ -370,13 +370,9 @@ int drbd_conf_parse(const char *xml, size_t len, const char *resource, const cha
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *root, *res = NULL;
-	struct drbd_conf conf;
+	struct drbd_conf conf = { .protocol = 'C', .fencing = "dont-care", .auto_promote = true };
 	int r;
 
-	memset(&conf, 0, sizeof conf);
-	conf.protocol = 'C';
-	conf.auto_promote = true;
-	strcpy(conf.fencing, "dont-care");
 	snprintf(conf.resource, sizeof conf.resource, "%s", resource);
 	r = xml_read_doc(xml, len, CONF_MAX, "drbdadm's dump-xml", &doc, err);
 	if (r < 0)

@@ -122,14 +122,18 @@ bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 	return true;
 }
 
-static bool find_resource(const char *text, const char *resource, struct drbd_section *ret_section)
+/* Find the text after the opening brace of RESOURCE, or of the common section if that is NULL. */
+static bool find_body(const char *text, const char *resource, struct drbd_span *ret_body)
 {
 	struct drbd_span rest = { text, text + strlen(text) };
+	struct drbd_section section;
 
-	while (drbd_section_next(&rest, ret_section))
-		if (ret_section->kind == (resource ? DRBD_SECTION_RESOURCE : DRBD_SECTION_COMMON) &&
-		    ret_section->body && (!resource || drbd_span_is(ret_section->name, resource)))
+	while (drbd_section_next(&rest, &section)) {
+		*ret_body = (struct drbd_span){ section.body, section.text.end };
+		if (section.kind == (resource ? DRBD_SECTION_RESOURCE : DRBD_SECTION_COMMON) &&
+		    section.body && (!resource || drbd_span_is(section.name, resource)))
 			return true;
+	}
 	return false;
 }
 
@@ -148,16 +152,14 @@ char *drbd_section_set_option(const char *text, const char *resource, const char
 {
 	struct drbd_span rest, token, previous = { text, text };
 	g_autofree char *option = g_strdup_printf("\n\t\t%s %s;", key, value ? value : "");
-	struct drbd_section section;
 	const char *copied = text;
 	bool missing = value != NULL;
 	GString *out;
 	int depth = 1;
 
-	if (!find_resource(text, resource, &section))
+	if (!find_body(text, resource, &rest))
 		return NULL;
 	out = g_string_new(NULL);
-	rest = (struct drbd_span){ section.body, section.text.end };
 	for (; token = next_token(&rest), token.begin != token.end; previous = token) {
 		depth += drbd_span_is(token, "{") - drbd_span_is(token, "}");
 		if (depth > 1 && drbd_span_is(token, key)) {
@@ -192,11 +194,9 @@ static char *get_option(const char *text, const char *resource, const char *subs
 			const char *key)
 {
 	struct drbd_span rest, token, previous = { text, text }, parent = previous;
-	struct drbd_section section;
 
-	if (!find_resource(text, resource, &section))
+	if (!find_body(text, resource, &rest))
 		return NULL;
-	rest = (struct drbd_span){ section.body, section.text.end };
 	for (; token = next_token(&rest), token.begin != token.end; previous = token) {
 		if (drbd_span_is(token, "{"))
 			parent = previous;
@@ -230,14 +230,12 @@ static void add_node_ids(GString *text, const char *resource, int first_id)
 {
 	static const char *const lines[] = { "\n\t\tnode-id 0;", "\n\t\tnode-id 1;" };
 	struct drbd_span rest, token;
-	struct drbd_section section;
 	unsigned int count = 0;
 	gssize bodies[2] = { 0 };
 	bool is_host = false;
 
-	if (!find_resource(text->str, resource, &section))
+	if (!find_body(text->str, resource, &rest))
 		return;
-	rest = (struct drbd_span){ section.body, section.text.end };
 	for (int depth = 1; token = next_token(&rest), token.begin != token.end;) {
 		is_host |= depth == 1 &&
 			   (drbd_span_is(token, "on") || drbd_span_is(token, "floating"));

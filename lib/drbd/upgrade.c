@@ -92,36 +92,27 @@ static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, 
 		   argument);
 }
 
-/* Returns 1 if VOLUME has metadata of FORMAT, 0 if not, or -errno if drbdmeta cannot tell. */
-static int has_format(const struct upgrade *upgrade, const struct volume *volume,
-		      const char *format, struct ferry_error *err)
-{
-	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
-	int r = run(ARGV(DRBDMETA_ARGS(volume, format), "dstate"), NULL, upgrade->opts->deadline,
-		    &result, err);
-
-	if (r < 0)
-		return r;
-	if (result.status == 0)
-		r = 1;
-	else if (!strstr(result.err_lines, "No valid meta data found"))
-		r = error_fail(err, EIO,
-			       "cannot read %s (%s); activate it, or if it is "
-			       "lost, " DRBD_FAILED_DISK_HINT,
-			       volume->device, result.err);
-	return r;
-}
-
 /* Returns the version of DRBD whose metadata the volume has, 0 if it has none, or -errno. */
 static int get_format(const struct upgrade *upgrade, const struct volume *volume,
 		      struct ferry_error *err)
 {
-	int r = has_format(upgrade, volume, "v08", err);
+	for (int version = 8; version <= 9; version++) {
+		const char *format = version == 8 ? "v08" : "v09";
+		const char *const argv[] = { DRBDMETA_ARGS(volume, format), "dstate", NULL };
+		ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+		int r = run(argv, NULL, upgrade->opts->deadline, &result, err);
 
-	if (r != 0)
-		return r < 0 ? r : 8;
-	r = has_format(upgrade, volume, "v09", err);
-	return r > 0 ? 9 : r;
+		if (r < 0)
+			return r;
+		if (result.status == 0)
+			return version;
+		if (!strstr(result.err_lines, "No valid meta data found"))
+			return error_fail(err, EIO,
+					  "cannot read %s (%s); activate it, or if it is "
+					  "lost, " DRBD_FAILED_DISK_HINT,
+					  volume->device, result.err);
+	}
+	return 0;
 }
 
 /*

@@ -142,9 +142,9 @@ static int configure(const struct drbd_agent_opts *opts, struct drbd_conf *conf,
 	if (r < 0) {
 		log_warning("%s keeps its last valid configuration: %s", opts->resource,
 			    cause.text);
-		return drbd_agent_check_host(opts, conf, err);
+		return drbd_agent_check_host(opts, conf, false, err);
 	}
-	r = drbd_agent_check_host(opts, conf, err);
+	r = drbd_agent_check_host(opts, conf, false, err);
 	if (r < 0)
 		return r;
 	r = check_floating(opts, conf, err);

@@ -8,9 +8,12 @@
 
 /* validate.c */
 
-/* Report everything that would keep the resource from starting here. Loads the DRBD module. */
+/*
+ * Report everything that would keep the resource from starting here. Loads the DRBD module.
+ * VALIDATING also rejects unsafe handlers, and checks the metadata, as attaching a disk would.
+ */
 int drbd_agent_check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
-			  struct ferry_error *err);
+			  bool validating, struct ferry_error *err);
 
 /* score.c */
 

@@ -46,7 +46,7 @@ static int create_missing_gates(const struct drbd_agent_opts *opts, const struct
 
 	/* A resource that was brought up by hand has not passed the checks of a start. */
 	if (opts->probe && drbd_snapshot_read(opts->resource, &conf) == 0)
-		r = drbd_agent_check_host(opts, &conf, err);
+		r = drbd_agent_check_host(opts, &conf, false, err);
 	else if (opts->probe)
 		r = drbd_agent_validate(opts, 10, err);
 	if (r < 0)
@@ -70,9 +70,8 @@ static int check_health(const struct drbd_agent_opts *opts, const struct drbd_st
 {
 	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	int r;
+	int r = drbd_agent_check_attached(state, err);
 
-	r = drbd_agent_check_attached(state, err);
 	if (r < 0 || drbd_is_tiebreaker(state))
 		return r;
 	r = gate_list(opts->resource, &gates, err);
@@ -108,7 +107,6 @@ static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 	if (drbd_snapshot_update(opts->resource, deadline, &cause) < 0)
 		log_warning("%s keeps its last valid configuration: %s", opts->resource,
 			    cause.text);
-	error_clear(&cause);
 	call_or_warn(drbd_snapshot_register, state);
 	if (!opts->probe)
 		call_or_warn(drbd_restart_stalled_resync, state, deadline);

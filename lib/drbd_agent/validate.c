@@ -101,8 +101,8 @@ static void check_handlers(const struct drbd_conf *conf, bool validating, struct
 	call_or_warn(findings_report, &warnings);
 }
 
-static int check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
-		      bool validating, struct ferry_error *err)
+int drbd_agent_check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
+			  bool validating, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 
@@ -124,12 +124,6 @@ static int check_host(const struct drbd_agent_opts *opts, const struct drbd_conf
 	return findings_report(&findings, err);
 }
 
-int drbd_agent_check_host(const struct drbd_agent_opts *opts, const struct drbd_conf *conf,
-			  struct ferry_error *err)
-{
-	return check_host(opts, conf, false, err); /* attaching a disk checks its metadata */
-}
-
 int drbd_agent_validate(const struct drbd_agent_opts *opts, int level, struct ferry_error *err)
 {
 	struct drbd_conf conf;
@@ -139,7 +133,7 @@ int drbd_agent_validate(const struct drbd_agent_opts *opts, int level, struct fe
 		return 0;
 	r = drbd_files_read(opts->resource, opts->deadline, &conf, err);
 	if (r == 0)
-		r = check_host(opts, &conf, true, err);
+		r = drbd_agent_check_host(opts, &conf, true, err);
 	if (r < 0)
 		drbd_upgrade_explain(opts->resource, opts->deadline, err);
 	return r;
