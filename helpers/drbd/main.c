@@ -246,34 +246,31 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 {
 	const struct drbd_params *params = cli_params(cli);
 	ferry_autofree char *json = NULL;
-	struct owner_record owner;
-	enum owner_state state;
-	char reason[OWNER_REASON_SIZE];
+	struct owner_reading record;
 	int minor, r;
 
 	minor = get_owner_minor(&params->disk, err);
 	if (minor < 0)
 		return minor;
-	r = owner_disk_read(minor, params->disk.deadline, &state, &owner, reason, sizeof reason,
-			    err);
+	r = owner_disk_read(minor, params->disk.deadline, &record, err);
 	if (r < 0)
 		return r;
-	if (state == OWNER_NEWER)
+	if (record.state == OWNER_NEWER)
 		return error_fail(err, EBADMSG,
 				  "%s: the owner record is of a newer release (%s); upgrade Ferry "
 				  "on this node",
-				  params->disk.resource, reason);
-	if (state == OWNER_FOREIGN)
+				  params->disk.resource, record.reason);
+	if (record.state == OWNER_FOREIGN)
 		return error_fail(err, EBADMSG,
 				  "%s: the last MiB of volume 0 is not an owner record: %s",
-				  params->disk.resource, reason);
-	if (state == OWNER_ABSENT) {
+				  params->disk.resource, record.reason);
+	if (record.state == OWNER_ABSENT) {
 		json_object_object_add(cli_answer(cli), "owner", NULL);
 		if (!cli_json(cli))
 			puts("no owner record: the resource is fresh");
 		return 0;
 	}
-	json = owner_to_json(&owner);
+	json = owner_to_json(&record.owner);
 	json_add(cli_answer(cli), "owner", json_tokener_parse(json));
 	if (!cli_json(cli))
 		puts(json);

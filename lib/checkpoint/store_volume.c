@@ -456,8 +456,7 @@ static int track_owner_child(void *arg, void *reply, struct ferry_error *err)
 	const struct track_request *req = arg;
 	g_autofree char *path = g_strdup_printf("/dev/drbd%d", req->minor);
 	ferry_autoclose int fd = -1;
-	struct owner_record owner;
-	enum owner_state state;
+	struct owner_reading record;
 	struct volume volume;
 	uint64_t noted;
 	int r = load_volume(path, false, &fd, &volume, err);
@@ -473,8 +472,8 @@ static int track_owner_child(void *arg, void *reply, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	r = owner_disk_read(req->minor, req->deadline, &state, &owner, NULL, 0, err);
-	if (r < 0 || state != OWNER_VALID)
+	r = owner_disk_read(req->minor, req->deadline, &record, err);
+	if (r < 0 || record.state != OWNER_VALID)
 		return r;
 	return write_owner_note(path, &volume, volume.owner_offset, err);
 }
@@ -518,15 +517,14 @@ static int find_owner(char *path, struct ferry_deadline deadline, uint64_t *ret_
 int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline)
 {
 	g_autofree char *path = g_strdup_printf("/dev/drbd%d", minor);
-	struct owner_record owner;
-	enum owner_state state;
+	struct owner_reading record;
 	uint64_t noted = 0;
-	int r = owner_disk_read(minor, deadline, &state, &owner, NULL, 0, NULL);
+	int r = owner_disk_read(minor, deadline, &record, NULL);
 
-	if (r == 0 && state != OWNER_VALID)
+	if (r == 0 && record.state != OWNER_VALID)
 		r = find_owner(path, deadline, &noted);
 	if (r == 0 && noted > 0)
-		r = owner_disk_peek(path, noted + OWNER_AREA, deadline, &state, &owner, NULL);
+		r = owner_disk_peek(path, noted + OWNER_AREA, deadline, &record, NULL);
 	if (r == -ENOSPC) /* too small for a record */
 		return 0;
 	if (r == -ENOENT || r == -ENXIO || r == -ENODEV) /* not configured */
@@ -535,7 +533,7 @@ int store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline)
 		return 0;
 	if (r < 0)
 		return r;
-	return state == OWNER_VALID && strcmp(owner.uuid, uuid) == 0;
+	return record.state == OWNER_VALID && strcmp(record.owner.uuid, uuid) == 0;
 }
 
 const struct store_ops store_volume_ops = {

@@ -109,13 +109,13 @@ int gate_find_owner(const char *resource, const struct gate_device *gate,
 		return r;
 	sizes = g_strdup_printf("%" PRIu64 "\n%s", info.sectors, noted ? noted : "");
 	for (uint64_t size = gate->sectors; size > 0; size = size_below(sizes, size)) {
-		enum owner_state state;
+		struct owner_reading record;
 
-		r = owner_disk_peek(device, size * 512 + OWNER_AREA, deadline, &state, ret_owner,
-				    err);
+		r = owner_disk_peek(device, size * 512 + OWNER_AREA, deadline, &record, err);
 		if (r < 0)
 			return r;
-		if (state == OWNER_VALID && strcmp(ret_owner->resource, resource) == 0)
+		*ret_owner = record.owner;
+		if (record.state == OWNER_VALID && strcmp(ret_owner->resource, resource) == 0)
 			return 1;
 	}
 	return 0;
@@ -124,11 +124,10 @@ int gate_find_owner(const char *resource, const struct gate_device *gate,
 static bool ends_with_owner(const char *resource, const struct gate_device *gate,
 			    struct ferry_deadline deadline)
 {
-	struct owner_record owner;
-	enum owner_state state;
+	struct owner_reading record;
 
-	return owner_disk_read((int)gate->minor, deadline, &state, &owner, NULL, 0, NULL) == 0 &&
-	       state == OWNER_VALID && strcmp(owner.resource, resource) == 0;
+	return owner_disk_read((int)gate->minor, deadline, &record, NULL) == 0 &&
+	       record.state == OWNER_VALID && strcmp(record.owner.resource, resource) == 0;
 }
 
 int gate_recover_owner(const char *resource, const struct gate_device *gate,

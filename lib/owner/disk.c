@@ -53,12 +53,6 @@ struct request {
 	bool hidden; /* only for the former */
 };
 
-struct result {
-	enum owner_state state;
-	struct owner_record owner;
-	char reason[OWNER_REASON_SIZE];
-};
-
 /* The last MiB of an open device. */
 struct area {
 	int fd;
@@ -105,7 +99,7 @@ static int record_io_error(const char *operation, int r, struct ferry_error *err
 	return r;
 }
 
-static int read_slots(const struct area *area, struct result *res, struct ferry_error *err)
+static int read_slots(const struct area *area, struct owner_reading *res, struct ferry_error *err)
 {
 	int r = io_pread_all(area->fd, area->buf, OWNER_SLOTS, area->offset);
 
@@ -126,8 +120,8 @@ static int zero_range(const struct area *area, off_t start, off_t end, struct fe
 }
 
 /* Write OWNER, flush, and read it back into RES. */
-static int write_slot(const struct area *area, const struct owner_record *owner, struct result *res,
-		      struct ferry_error *err)
+static int write_slot(const struct area *area, const struct owner_record *owner,
+		      struct owner_reading *res, struct ferry_error *err)
 {
 	size_t slot_offset;
 	int r;
@@ -232,8 +226,8 @@ static bool has_other_slot(const struct area *area, uint64_t seq)
 }
 
 /* Apply the request's update function to the record in RES. Returns as that function does. */
-static int update_record(const struct area *area, const struct request *req, struct result *res,
-			 struct ferry_error *err)
+static int update_record(const struct area *area, const struct request *req,
+			 struct owner_reading *res, struct ferry_error *err)
 {
 	struct owner_record owner = res->owner;
 	int r;
@@ -259,7 +253,7 @@ static int request_child(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(area_close) struct area area = { .fd = -1 };
 	const struct request *req = arg;
-	struct result *res = reply;
+	struct owner_reading *res = reply;
 	int r;
 
 	r = area_open(&area, req, err);
@@ -285,44 +279,26 @@ static int request_child(void *arg, void *reply, struct ferry_error *err)
 }
 
 static int run_request(const char *operation, struct request *req, struct ferry_deadline deadline,
-		       struct result *res, struct ferry_error *err)
+		       struct owner_reading *res, struct ferry_error *err)
 {
 	memset(res, 0, sizeof *res);
 	return bounded(operation, request_child, req, res, sizeof *res, deadline, err);
 }
 
-int owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-		    struct owner_record *ret_owner, char *reason, size_t reason_size,
+int owner_disk_read(int minor, struct ferry_deadline deadline, struct owner_reading *ret_record,
 		    struct ferry_error *err)
 {
 	struct request req = { .minor = minor };
-	struct result res;
-	int r;
 
-	r = run_request("reading the owner record", &req, deadline, &res, err);
-	if (r < 0)
-		return r;
-	*ret_state = res.state;
-	*ret_owner = res.owner;
-	if (reason)
-		snprintf(reason, reason_size, "%s", res.reason);
-	return 0;
+	return run_request("reading the owner record", &req, deadline, ret_record, err);
 }
 
 int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
-		    enum owner_state *ret_state, struct owner_record *ret_owner,
-		    struct ferry_error *err)
+		    struct owner_reading *ret_record, struct ferry_error *err)
 {
 	struct request req = { .backing_disk = disk, .drbd_bytes = bytes };
-	struct result res;
-	int r;
 
-	r = run_request("reading the owner record", &req, deadline, &res, err);
-	if (r < 0)
-		return r;
-	*ret_state = res.state;
-	*ret_owner = res.owner;
-	return 0;
+	return run_request("reading the owner record", &req, deadline, ret_record, err);
 }
 
 static int unused_child(void *arg, void *reply, struct ferry_error *err)
@@ -330,7 +306,7 @@ static int unused_child(void *arg, void *reply, struct ferry_error *err)
 	ferry_cleanup(area_close) struct area area = { .fd = -1 };
 	ferry_autofree void *slots = NULL;
 	bool *unused = reply;
-	struct result res;
+	struct owner_reading res;
 	int r = area_open(&area, arg, err);
 
 	if (r < 0)
@@ -361,7 +337,7 @@ int owner_disk_update(int minor, owner_update_fn update, void *arg, struct ferry
 		      struct owner_record *ret_owner, struct ferry_error *err)
 {
 	struct request req = { .minor = minor, .update = update, .arg = arg };
-	struct result res;
+	struct owner_reading res;
 	int r;
 
 	r = run_request("writing the owner record", &req, deadline, &res, err);
@@ -398,7 +374,7 @@ static int revoke_record(void *arg, struct owner_record *owner, struct ferry_err
 int owner_disk_revoke(int minor, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct request req = { .minor = minor, .update = revoke_record, .exposed = true };
-	struct result res;
+	struct owner_reading res;
 	int r = run_request("writing the owner record", &req, deadline, &res, err);
 
 	return r < 0 ? r : 0;
@@ -408,7 +384,7 @@ int owner_disk_check_space(int minor, bool reserve, struct ferry_deadline deadli
 			   struct ferry_error *err)
 {
 	struct request req = { .minor = minor, .check = true, .reserve = reserve };
-	struct result res;
+	struct owner_reading res;
 
 	return run_request("reading the owner record", &req, deadline, &res, err);
 }
@@ -417,7 +393,7 @@ int owner_disk_clear(int minor, uint64_t data_size, struct ferry_deadline deadli
 		     struct ferry_error *err)
 {
 	struct request req = { .minor = minor, .clear = true, .data_size = data_size };
-	struct result res;
+	struct owner_reading res;
 
 	return run_request("clearing the owner record", &req, deadline, &res, err);
 }
@@ -426,7 +402,7 @@ int owner_disk_clear(int minor, uint64_t data_size, struct ferry_deadline deadli
  * Whether an interrupted relocation has already written DEST. A record with another nonce or a
  * lower seq may instead be left over from an earlier use of that part of the disk.
  */
-static bool already_copied(const struct result *dest, const struct result *src)
+static bool already_copied(const struct owner_reading *dest, const struct owner_reading *src)
 {
 	if (dest->state != OWNER_VALID)
 		return false;
@@ -496,7 +472,7 @@ static off_t get_erase_end(const struct area *from, const struct area *to)
 static int copy_record(const struct area *from, const struct area *to, struct owner_record owner,
 		       struct ferry_error *err)
 {
-	struct result written;
+	struct owner_reading written;
 
 	owner.seq++;
 	/*
@@ -517,8 +493,8 @@ static int copy_record(const struct area *from, const struct area *to, struct ow
  * Copy the firmware state and the record SRC to the area TO, and reserve it. The reservation comes
  * last, because it makes even an area without a record count as in use.
  */
-static int copy_area(const struct area *from, const struct area *to, const struct result *src,
-		     struct ferry_error *err)
+static int copy_area(const struct area *from, const struct area *to,
+		     const struct owner_reading *src, struct ferry_error *err)
 {
 	int r = copy_firmware(from, to);
 
@@ -540,7 +516,8 @@ static int copy_area(const struct area *from, const struct area *to, const struc
  * Whether RESOURCE uses AREA, whose slots were decoded into RES. The name is compared because the
  * space that was added to a volume may still have the record of another resource.
  */
-static bool is_area_of(const char *resource, const struct area *area, const struct result *res)
+static bool is_area_of(const char *resource, const struct area *area,
+		       const struct owner_reading *res)
 {
 	if (res->state == OWNER_VALID)
 		return strcmp(res->owner.resource, resource) == 0;
@@ -551,7 +528,7 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(area_close) struct area area = { .fd = -1 };
 	const struct request *req = arg;
-	struct result src, dest;
+	struct owner_reading src, dest;
 	struct area old_area;
 	int r;
 

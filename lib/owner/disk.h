@@ -15,12 +15,15 @@
 /* Modifies OWNER (seq 0 if absent). Returns 1 to write it, 0 to write nothing, or -errno. */
 typedef int (*owner_update_fn)(void *arg, struct owner_record *owner, struct ferry_error *err);
 
-/*
- * Read the record. An absent or unrecognized record is reported in *RET_STATE, and is not an error.
- * REASON (optional) is as for owner_decode().
- */
-int owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-		    struct owner_record *ret_owner, char *reason, size_t reason_size,
+/* What owner_decode() has found on a disk. */
+struct owner_reading {
+	enum owner_state state;
+	struct owner_record owner;
+	char reason[OWNER_REASON_SIZE];
+};
+
+/* Read the record. An absent or unrecognized one shows in RET_RECORD->state, and is no error. */
+int owner_disk_read(int minor, struct ferry_deadline deadline, struct owner_reading *ret_record,
 		    struct ferry_error *err);
 
 /*
@@ -28,8 +31,7 @@ int owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state 
  * The result may be out of date. It can prove a checkpoint stale, but never lets a guest run.
  */
 int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
-		    enum owner_state *ret_state, struct owner_record *ret_owner,
-		    struct ferry_error *err);
+		    struct owner_reading *ret_record, struct ferry_error *err);
 
 /*
  * Like owner_disk_peek(), but find out whether the volume is unused: no guest has claimed an epoch,

@@ -23,8 +23,7 @@ static bool is_current(const struct owner_record *prefetched, const struct run_m
 static int drbd_read(const struct owner_store *store, const struct run_meta *meta, bool *ret_found,
 		     struct owner_record *ret_owner, struct ferry_error *err)
 {
-	enum owner_state state;
-	char reason[OWNER_REASON_SIZE];
+	struct owner_reading record;
 	int r;
 
 	if (is_current(store->prefetched, meta)) {
@@ -33,21 +32,21 @@ static int drbd_read(const struct owner_store *store, const struct run_meta *met
 		return 0;
 	}
 
-	r = owner_disk_read(store->minor, store->deadline, &state, ret_owner, reason, sizeof reason,
-			    err);
+	r = owner_disk_read(store->minor, store->deadline, &record, err);
 	if (r < 0)
 		return r;
-	if (state == OWNER_NEWER)
+	*ret_owner = record.owner;
+	if (record.state == OWNER_NEWER)
 		return error_fail(err, EBADMSG,
 				  "/dev/drbd%d: the owner record is of a newer release (%s); "
 				  "upgrade Ferry on this node",
-				  store->minor, reason);
-	if (state == OWNER_FOREIGN)
+				  store->minor, record.reason);
+	if (record.state == OWNER_FOREIGN)
 		return error_fail(err, EBADMSG,
 				  "/dev/drbd%d: no valid owner record in the last MiB (%s); to "
 				  "erase unused data, see owner-init in ferry-drbd(8)",
-				  store->minor, reason);
-	*ret_found = state == OWNER_VALID;
+				  store->minor, record.reason);
+	*ret_found = record.state == OWNER_VALID;
 	return 0;
 }
 

@@ -100,31 +100,30 @@ WRAP(int, gate_find_owner, const char *resource, const struct gate_device *gate,
 				 : __real_gate_find_owner(resource, gate, deadline, ret_owner, err);
 }
 
-WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-     struct owner_record *ret_owner, char *reason, size_t reason_size, struct ferry_error *err)
+WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline,
+     struct owner_reading *ret_record, struct ferry_error *err)
 {
 	const char *epoch = getenv("EPOCH");
 
-	*ret_state = epoch ? OWNER_VALID : OWNER_ABSENT;
-	*ret_owner = (struct owner_record){ .seq = 0 };
+	ret_record->state = epoch ? OWNER_VALID : OWNER_ABSENT;
+	ret_record->owner = (struct owner_record){ .seq = 0 };
 	if (epoch)
-		*ret_owner = (struct owner_record){ .seq = 1,
-						    .epoch = strtoull(epoch, NULL, 10),
-						    .node = "node2" };
+		ret_record->owner = (struct owner_record){ .seq = 1,
+							   .epoch = strtoull(epoch, NULL, 10),
+							   .node = "node2" };
 	return 0;
 }
 
 WRAP(int, owner_disk_update, int minor, owner_update_fn update, void *arg,
      struct ferry_deadline deadline, struct owner_record *ret_owner, struct ferry_error *err)
 {
-	struct owner_record owner;
-	enum owner_state state;
+	struct owner_reading record;
 	int r;
 
-	__wrap_owner_disk_read(minor, deadline, &state, &owner, NULL, 0, err);
-	r = update(arg, &owner, err);
+	__wrap_owner_disk_read(minor, deadline, &record, err);
+	r = update(arg, &record.owner, err);
 	if (ret_owner)
-		*ret_owner = owner;
+		*ret_owner = record.owner;
 	return r;
 }
 

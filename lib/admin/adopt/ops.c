@@ -138,12 +138,12 @@ static int add_digest(struct json_object *reply, const char *key, const char *pa
 static int save_stopped_firmware(const struct drbd_conf *conf, const char *xml, const char *node,
 				 struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct owner_record owner;
-	enum owner_state state;
-	int r = owner_disk_read(conf->minors[0], deadline, &state, &owner, NULL, 0, err);
+	struct owner_reading record;
+	int r = owner_disk_read(conf->minors[0], deadline, &record, err);
 
 	/* If the guest has run behind its gate on another node, the files here are outdated. */
-	if (r < 0 || (state == OWNER_VALID && owner.epoch > 0 && strcmp(owner.node, node) != 0))
+	if (r < 0 || (record.state == OWNER_VALID && record.owner.epoch > 0 &&
+		      strcmp(record.owner.node, node) != 0))
 		return r;
 	return save_inactive_firmware(conf->resource, xml, err);
 }
@@ -653,8 +653,7 @@ static int has_left_device(const char *name, const struct drbd_conf *conf,
 {
 	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
 	const struct relaunch relaunch = get_relaunch(name, conf);
-	struct owner_record owner;
-	enum owner_state state;
+	struct owner_reading record;
 	int r = local_domain_load(&guest, name, err);
 
 	if (r < 0)
@@ -667,8 +666,8 @@ static int has_left_device(const char *name, const struct drbd_conf *conf,
 	r = relaunch_is_current(&relaunch, err);
 	if (r != 0)
 		return r;
-	r = owner_disk_read(conf->minors[0], deadline, &state, &owner, NULL, 0, err);
-	return r < 0 ? r : state == OWNER_VALID && owner.epoch > 0;
+	r = owner_disk_read(conf->minors[0], deadline, &record, err);
+	return r < 0 ? r : record.state == OWNER_VALID && record.owner.epoch > 0;
 }
 
 /*

@@ -35,8 +35,7 @@ static int find_owner_minor(const struct conversion *conv, struct ferry_deadline
 int retire_record_epoch(struct conversion *conv, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_in(OWNER_TIMEOUT_MS);
-	struct owner_record owner;
-	enum owner_state state;
+	struct owner_reading record;
 	int r, minor;
 
 	if (!conv->instance[0] || conversion_switched(conv) > 0)
@@ -44,11 +43,11 @@ int retire_record_epoch(struct conversion *conv, struct ferry_error *err)
 	minor = find_owner_minor(conv, deadline, err);
 	if (minor < 0)
 		return minor;
-	r = owner_disk_read(minor, deadline, &state, &owner, NULL, 0, err);
+	r = owner_disk_read(minor, deadline, &record, err);
 	if (r < 0)
 		return r;
 	conv->bootable = true;
-	conv->epoch = state == OWNER_VALID ? owner.epoch : 0;
+	conv->epoch = record.state == OWNER_VALID ? record.owner.epoch : 0;
 	return journal_write(conv, err);
 }
 

@@ -296,12 +296,11 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_volume *volume,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct owner_record owner;
-	enum owner_state state;
+	struct owner_reading record;
 	char disk[PATH_MAX];
 	unsigned int block;
 	uint64_t bytes;
-	int r = owner_disk_read(volume->minor, deadline, &state, &owner, NULL, 0, err);
+	int r = owner_disk_read(volume->minor, deadline, &record, err);
 
 	/*
 	 * A Secondary may not be readable. QEMU cannot open it either, but another hook may promote
@@ -313,22 +312,22 @@ static int revoke_on_volume(const struct drbd_state *drbd, const struct drbd_vol
 		    drbd_backing_disk(drbd->resource, volume->volume, deadline, disk, sizeof disk,
 				      NULL) < 0)
 			return 0;
-		r = owner_disk_peek(disk, bytes, deadline, &state, &owner, err);
+		r = owner_disk_peek(disk, bytes, deadline, &record, err);
 	}
 	if (r == -ENOSPC) /* too small for a record */
 		return error_ignore(err);
 	if (r < 0)
 		return r;
-	if (state == OWNER_NEWER)
+	if (record.state == OWNER_NEWER)
 		return error_fail(err, EBADMSG, "upgrade Ferry on this node");
 	/*
 	 * Write only if memory is left to revoke. After the first start, the guest may have its own
 	 * data in the place of the record.
 	 */
-	if (state != OWNER_VALID || strcmp(owner.resource, drbd->resource) != 0 ||
-	    !(owner.saved || owner.held || owner.has_token))
+	if (record.state != OWNER_VALID || strcmp(record.owner.resource, drbd->resource) != 0 ||
+	    !(record.owner.saved || record.owner.held || record.owner.has_token))
 		return 0;
-	log_warning("%s: its data may change, so its saved memory is stale", owner.domain);
+	log_warning("%s: its data may change, so its saved memory is stale", record.owner.domain);
 	return owner_disk_revoke(volume->minor, deadline, err);
 }
 

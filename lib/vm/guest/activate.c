@@ -226,16 +226,16 @@ static int restore_checkpoint(struct virt_conn *conn, struct virt_dom **dom,
 static int revoke_former_record(const struct guest_ctx *ctx, const char *domain, int minor,
 				struct ferry_error *err)
 {
-	struct owner_record owner;
-	enum owner_state state;
-	int r = owner_disk_read(minor, ctx->deadline, &state, &owner, NULL, 0, err);
+	struct owner_reading record;
+	int r = owner_disk_read(minor, ctx->deadline, &record, err);
 
-	if (r == 0 && state != OWNER_VALID) { /* the volume has grown */
+	if (r == 0 && record.state != OWNER_VALID) { /* the volume has grown */
 		r = store_track_owner(minor, ctx->resource, ctx->deadline, err);
 		if (r == 0)
-			r = owner_disk_read(minor, ctx->deadline, &state, &owner, NULL, 0, err);
+			r = owner_disk_read(minor, ctx->deadline, &record, err);
 	}
-	if (r < 0 || state != OWNER_VALID || !(owner.saved || owner.held || owner.has_token))
+	if (r < 0 || record.state != OWNER_VALID ||
+	    !(record.owner.saved || record.owner.held || record.owner.has_token))
 		return r;
 	if (ctx->policy.stale_fails)
 		return error_fail(err, EKEYREJECTED,

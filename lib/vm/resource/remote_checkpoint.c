@@ -164,8 +164,8 @@ static int find_backing_disk(const struct vm_ctx *vm, char ret_disk[STORE_NAME_S
 				 STORE_NAME_SIZE, err);
 }
 
-static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
-		      struct owner_record *ret_owner, struct ferry_error *err)
+static int peek_owner(const struct vm_ctx *vm, struct owner_reading *ret_record,
+		      struct ferry_error *err)
 {
 	char disk[STORE_NAME_SIZE];
 	uint64_t bytes;
@@ -173,7 +173,7 @@ static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
 
 	if (r < 0)
 		return r;
-	return owner_disk_peek(disk, bytes, vm->opts->deadline, ret_state, ret_owner, err);
+	return owner_disk_peek(disk, bytes, vm->opts->deadline, ret_record, err);
 }
 
 /* Whether volume 0 may have grown, so that the owner record may still be at its former end. */
@@ -201,7 +201,6 @@ int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_er
 
 bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir)
 {
-	enum owner_state state;
 	struct owner_record owner;
 	bool found = false;
 
@@ -209,9 +208,12 @@ bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir)
 		if (guest_read_owner(&vm->guest, NULL, &found, &owner, NULL) < 0)
 			return true;
 	} else {
-		if (peek_owner(vm, &state, &owner, NULL) < 0)
+		struct owner_reading record;
+
+		if (peek_owner(vm, &record, NULL) < 0)
 			return true;
-		found = state == OWNER_VALID;
+		found = record.state == OWNER_VALID;
+		owner = record.owner;
 	}
 	if (!found)
 		return has_grown(vm);
@@ -240,40 +242,39 @@ static enum verdict predict_verdict(const struct manifest *manifest, const char 
 int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *manifest,
 			      struct ferry_error *err)
 {
-	enum owner_state state;
-	struct owner_record owner;
+	struct owner_reading record;
 
-	if (peek_owner(vm, &state, &owner, NULL) < 0 || state != OWNER_VALID)
+	if (peek_owner(vm, &record, NULL) < 0 || record.state != OWNER_VALID)
 		return 0;
-	if (predict_verdict(manifest, manifest->uuid, &owner) != VERDICT_STALE)
+	if (predict_verdict(manifest, manifest->uuid, &record.owner) != VERDICT_STALE)
 		return 0;
 	return error_fail(err, ESTALE,
 			  "it is older than its disk (epoch %llu, not %llu); see \"Discard "
 			  "checkpoints\" in doc/howto/checkpoints.md",
-			  (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch);
+			  (unsigned long long)manifest->epoch,
+			  (unsigned long long)record.owner.epoch);
 }
 
 int remote_checkpoint_check(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
 			    struct ferry_error *err)
 {
 	const uint64_t epoch = remote->manifest.epoch;
-	enum owner_state state;
-	struct owner_record owner;
+	struct owner_reading record;
 	enum verdict verdict;
-	int r = peek_owner(vm, &state, &owner, err);
+	int r = peek_owner(vm, &record, err);
 
-	if (r < 0 || state != OWNER_VALID)
+	if (r < 0 || record.state != OWNER_VALID)
 		return r;
 	/* The catalog gives only the epoch; the rest is checked after the fetch. */
 	if (remote->catalog_only)
-		verdict = owner.epoch > epoch ? VERDICT_STALE : VERDICT_RUN_ORIGINAL;
+		verdict = record.owner.epoch > epoch ? VERDICT_STALE : VERDICT_RUN_ORIGINAL;
 	else
-		verdict = predict_verdict(&remote->manifest, remote->uuid, &owner);
+		verdict = predict_verdict(&remote->manifest, remote->uuid, &record.owner);
 
 	if (verdict == VERDICT_STALE)
 		return error_fail(err, ESTALE,
 				  "it has epoch %" PRIu64 ", the disk has epoch %" PRIu64, epoch,
-				  owner.epoch);
+				  record.owner.epoch);
 	if (verdict == VERDICT_UNDECIDED)
 		return error_fail(err, ESTALE,
 				  "it may be stale: the guest migrated there without a handoff "

@@ -195,9 +195,7 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 		      struct ferry_error *err)
 {
 	struct drbd_state drbd;
-	enum owner_state state;
-	struct owner_record owner;
-	char text[200];
+	struct owner_reading record;
 	bool open = false;
 	int r;
 
@@ -229,12 +227,11 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 		return error_fail(err, EINVAL, "the gate of '%s' is closed under a running guest",
 				  vm->opts->gate);
 
-	r = owner_disk_read(vm->guest.owner_minor, vm->opts->deadline, &state, &owner, text,
-			    sizeof text, err);
+	r = owner_disk_read(vm->guest.owner_minor, vm->opts->deadline, &record, err);
 	if (r < 0)
 		return r;
-	if (state != OWNER_VALID || strcmp(owner.node, vm->opts->node) != 0 ||
-	    verdict_of(&vm->info.meta, vm->info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
+	if (record.state != OWNER_VALID || strcmp(record.owner.node, vm->opts->node) != 0 ||
+	    verdict_of(&vm->info.meta, vm->info.uuid, &record.owner) != VERDICT_RUN_ORIGINAL)
 		return error_fail(err, ESTALE,
 				  "%s: running, but the owner record of '%s' does not name it; was "
 				  "it started outside Ferry?",

@@ -140,13 +140,14 @@ static int verify_token(struct takeover *takeover, struct owner_record *ret_owne
 			struct ferry_error *err)
 {
 	const struct domstatus *status = &takeover->status;
-	enum owner_state state;
-	int r = owner_disk_read(takeover->vm.guest.owner_minor, takeover->opts.deadline, &state,
-				ret_owner, NULL, 0, err);
+	struct owner_reading record;
+	int r = owner_disk_read(takeover->vm.guest.owner_minor, takeover->opts.deadline, &record,
+				err);
 
 	if (r < 0)
 		return r;
-	if (state == OWNER_VALID &&
+	*ret_owner = record.owner;
+	if (record.state == OWNER_VALID &&
 	    verdict_of(&status->meta, status->uuid, ret_owner) == VERDICT_RUN_SUCCESSOR)
 		return 0;
 	return error_fail(err, EKEYREJECTED, "migration %.8s has no handoff token",

@@ -358,8 +358,8 @@ CHANGES(forget_replica, world.synchronized = false, const struct conversion *con
 CHANGES(gate_close, world.gate_open = false, const struct gate_opts *opts)
 CHANGES(owner_disk_update, update_owner(update, arg, ret_owner), int minor, owner_update_fn update,
 	void *arg, struct ferry_deadline deadline, struct owner_record *ret_owner)
-CHANGES(owner_disk_read, *ret_state = OWNER_ABSENT, int minor, struct ferry_deadline deadline,
-	enum owner_state *ret_state, struct owner_record *ret_owner, char *reason, size_t size)
+CHANGES(owner_disk_read, ret_record->state = OWNER_ABSENT, int minor,
+	struct ferry_deadline deadline, struct owner_reading *ret_record)
 SUCCEEDS(await_connection, const struct conversion *conv, struct ferry_deadline deadline,
 	 struct drbd_state *ret_state)
 SUCCEEDS(init_owner, const struct conversion *conv, struct ferry_deadline deadline)

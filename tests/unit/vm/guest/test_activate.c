@@ -45,11 +45,11 @@ WRAP(int, store_has_owner, int minor, const char *uuid, struct ferry_deadline de
 	return minor == 1 ? lookup : 0;
 }
 
-WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-     struct owner_record *ret_owner, char *text, size_t size, struct ferry_error *err)
+WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline,
+     struct owner_reading *ret_record, struct ferry_error *err)
 {
-	*ret_state = OWNER_VALID;
-	*ret_owner = (struct owner_record){ .saved = saved };
+	ret_record->state = OWNER_VALID;
+	ret_record->owner = (struct owner_record){ .saved = saved };
 	return 0;
 }
 

@@ -19,22 +19,18 @@
 
 static int reads;
 
-int __wrap_owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-			   struct owner_record *ret_owner, char *reason, size_t reason_size,
-			   struct ferry_error *err);
+int __wrap_owner_disk_read(int minor, struct ferry_deadline deadline,
+			   struct owner_reading *ret_record, struct ferry_error *err);
 
-int __wrap_owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-			   struct owner_record *ret_owner, char *reason, size_t reason_size,
-			   struct ferry_error *err)
+int __wrap_owner_disk_read(int minor, struct ferry_deadline deadline,
+			   struct owner_reading *ret_record, struct ferry_error *err)
 {
 	(void)deadline;
-	(void)reason;
-	(void)reason_size;
 	(void)err;
 	assert_int_equal(minor, 3);
 	reads++;
-	*ret_state = OWNER_VALID;
-	*ret_owner = (struct owner_record){ .epoch = 6 }; /* advanced since the prefetch */
+	ret_record->state = OWNER_VALID;
+	ret_record->owner = (struct owner_record){ .epoch = 6 }; /* advanced since the prefetch */
 	return 0;
 }
 

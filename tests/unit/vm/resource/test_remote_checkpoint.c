@@ -24,8 +24,7 @@ int __wrap_drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_
 int __wrap_drbd_backing_disk(const char *resource, int volume, struct ferry_deadline deadline,
 			     char *ret_path, size_t size, struct ferry_error *err);
 int __wrap_owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
-			   enum owner_state *ret_state, struct owner_record *ret_owner,
-			   struct ferry_error *err);
+			   struct owner_reading *ret_record, struct ferry_error *err);
 
 int __wrap_ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 			     struct catalog_location *ret, size_t max, size_t *ret_n,
@@ -73,15 +72,14 @@ int __wrap_drbd_backing_disk(const char *resource, int volume, struct ferry_dead
 }
 
 int __wrap_owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
-			   enum owner_state *ret_state, struct owner_record *ret_owner,
-			   struct ferry_error *err)
+			   struct owner_reading *ret_record, struct ferry_error *err)
 {
 	(void)deadline;
 	(void)err;
 	assert_string_equal(disk, "/dev/below");
 	assert_int_equal(bytes, 1 << 26);
-	*ret_state = state_on_disk;
-	*ret_owner = on_disk;
+	ret_record->state = state_on_disk;
+	ret_record->owner = on_disk;
 	return 0;
 }
 

@@ -75,10 +75,10 @@ WRAP(int, drbd_backing_disk, const char *resource, int volume, struct ferry_dead
 }
 
 WRAP(int, owner_disk_peek, const char *disk, uint64_t bytes, struct ferry_deadline deadline,
-     enum owner_state *ret_state, struct owner_record *ret_owner, struct ferry_error *err)
+     struct owner_reading *ret_record, struct ferry_error *err)
 {
-	*ret_state = OWNER_VALID;
-	*ret_owner = on_disk;
+	ret_record->state = OWNER_VALID;
+	ret_record->owner = on_disk;
 	return 0;
 }
 

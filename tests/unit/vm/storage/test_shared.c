@@ -44,10 +44,10 @@ WRAP(int, drbd_get_state, const char *resource, struct ferry_deadline deadline,
 	return 0;
 }
 
-WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-     struct owner_record *ret_owner, char *text, size_t size, struct ferry_error *err)
+WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline,
+     struct owner_reading *ret_record, struct ferry_error *err)
 {
-	*ret_state = OWNER_ABSENT;
+	ret_record->state = OWNER_ABSENT;
 	return read_result;
 }
 

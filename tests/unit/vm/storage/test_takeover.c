@@ -150,12 +150,12 @@ WRAP(int, quorum_query, bool *ret_quorate, struct ferry_error *err)
 	return simulated(node.quorum_error, err);
 }
 
-WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-     struct owner_record *ret_owner, char *reason, size_t reason_size, struct ferry_error *err)
+WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline,
+     struct owner_reading *ret_record, struct ferry_error *err)
 {
 	assert_int_equal(minor, MINOR);
-	*ret_state = node.owner_state;
-	*ret_owner = node.owner;
+	ret_record->state = node.owner_state;
+	ret_record->owner = node.owner;
 	return step("token", node.read_error, err);
 }
 
