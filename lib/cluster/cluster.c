@@ -82,15 +82,22 @@ bool cluster_host_is(const char *host, const char *node, struct ferry_deadline d
 	       strcmp(cluster_node_of_host(NULL, host, deadline, buf), node) == 0;
 }
 
+int cluster_cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
+
+	return r < 0 ? r : doc != NULL;
+}
+
 bool cluster_controller_online(const char *node, struct ferry_deadline deadline)
 {
 	g_autofree char *xpath = NULL;
-	xml_autodoc xmlDoc *state = NULL;
 
 	/* crmd is "online" or "offline" before Pacemaker 2.1.7, and since then a timestamp or 0. */
 	xpath = g_strdup_printf("/cib/status/node_state[@uname='%s'][@crmd='online' or @crmd>0]",
 				node);
-	return pacemaker_query(NULL, xpath, deadline, &state, NULL) < 0 || state;
+	return cluster_cib_has(xpath, deadline, NULL) != 0;
 }
 
 bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
@@ -125,9 +132,8 @@ int cluster_outrank_absent(struct ferry_deadline deadline, struct ferry_error *e
 		 * lower. That counts as success.
 		 */
 		g_autofree char *xpath = g_strdup_printf("/cib[@admin_epoch>%lld]", last);
-		xml_autodoc xmlDoc *raised = NULL;
 
-		if (pacemaker_query(NULL, xpath, deadline, &raised, NULL) < 0 || !raised)
+		if (cluster_cib_has(xpath, deadline, NULL) <= 0)
 			return r;
 		error_clear(err);
 	}
@@ -345,11 +351,10 @@ int cluster_delete_overlay_note(const char *rsc, struct ferry_deadline deadline,
 {
 	g_autofree char *xpath =
 		g_strdup_printf(OVERLAY_XPATH "[rule/expression/@operation='eq']", rsc);
-	xml_autodoc xmlDoc *doc = NULL;
 	/* Query first: usually there is no note, and a query does not involve the other nodes. */
-	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
+	int r = cluster_cib_has(xpath, deadline, err);
 
-	if (doc)
+	if (r > 0)
 		return pacemaker_remove(xpath, deadline, err);
 	return r;
 }

@@ -82,6 +82,9 @@ int cluster_delete_overlay_note(const char *rsc, struct ferry_deadline deadline,
 /* Raise admin_epoch, so that no absent node's CIB replaces this one, however often it changed. */
 int cluster_outrank_absent(struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Returns 1 if XPATH matches in the local CIB, 0 if not, or -errno. */
+int cluster_cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err);
+
 /* Whether no transition is in progress. No reply from the DC is an error, never "idle". */
 int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);
 

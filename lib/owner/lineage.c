@@ -65,15 +65,6 @@
 /* All those templates, provided that no node is absent. */
 #define SEEN_BY_NOW TEMPLATES "[starts-with(@id,'" UNSEEN_PREFIX "')][not(" NODES IS_ABSENT ")]"
 
-/* Returns 1 if XPATH matches in the local CIB, 0 if not, or -errno. */
-static int cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
-{
-	xml_autodoc xmlDoc *doc = NULL;
-	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
-
-	return r < 0 ? r : doc != NULL;
-}
-
 /* Set ATTRIBUTE, with a value that begins with PREFIX, on the nodes that XPATH selects. */
 static int mark_nodes(const char *xpath, const char *prefix, struct ferry_deadline deadline,
 		      struct ferry_error *err)
@@ -107,7 +98,7 @@ void lineage_note_join(struct ferry_deadline deadline)
 	int r = mark_nodes(xpath, PLAIN, half, &err);
 
 	if (r == 0)
-		r = cib_has(SEEN_BY_NOW, half, &err);
+		r = cluster_cib_has(SEEN_BY_NOW, half, &err);
 	if (r > 0)
 		r = pacemaker_remove(SEEN_BY_NOW, half, &err);
 	if (r < 0)
@@ -119,7 +110,7 @@ static int is_majority(unsigned int nnodes, struct ferry_deadline deadline, stru
 {
 	g_autofree char *xpath = g_strdup_printf(CLUSTER "[%u > count(" NODES ")]", 2 * nnodes);
 
-	return cib_has(xpath, deadline, err);
+	return cluster_cib_has(xpath, deadline, err);
 }
 
 /* Whether NODE's configuration is no newer than the local one. False if NODE does not reply. */
@@ -136,7 +127,7 @@ static bool has_changes_of(const char *node, struct ferry_deadline deadline)
 	xpath = g_strdup_printf(CLUSTER "[/cib[@admin_epoch > %lld or "
 					"@admin_epoch = %lld and @epoch >= %lld]]",
 				admin_epoch, admin_epoch, epoch);
-	return cib_has(xpath, deadline, NULL) > 0;
+	return cluster_cib_has(xpath, deadline, NULL) > 0;
 }
 
 /*
@@ -226,21 +217,21 @@ int lineage_make_current(struct ferry_deadline deadline, struct ferry_error *err
 		if (r < 0)
 			return r;
 	}
-	r = cib_has(CLUSTER MOST_ABSENT, deadline, err);
+	r = cluster_cib_has(CLUSTER MOST_ABSENT, deadline, err);
 	if (r < 0)
 		return r;
 	r = mark_nodes(NODES IS_JOINED, r > 0 ? WITH_CONSENT : PLAIN, deadline, err);
 	/* Wait until pacemaker-attrd has written the attribute to the CIB. */
 	while (r == 0) {
 		deadline_sleep(deadline, POLL_INTERVAL_MS);
-		r = cib_has(CLUSTER IS_CURRENT NOT(NEEDS_CONSENT), deadline, err);
+		r = cluster_cib_has(CLUSTER IS_CURRENT NOT(NEEDS_CONSENT), deadline, err);
 	}
 	return MIN(r, 0);
 }
 
 int lineage_check_current(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const int r = cib_has(CLUSTER IS_CURRENT, deadline, err);
+	const int r = cluster_cib_has(CLUSTER IS_CURRENT, deadline, err);
 
 	if (r == 0)
 		return ask_members(deadline, err);
@@ -261,7 +252,7 @@ int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
 			  struct ferry_error *err)
 {
 	/* This adds to a container's downtime, so the usual case takes a single query. */
-	int r = cib_has(NODES IS_UNMARKED, deadline, err);
+	int r = cluster_cib_has(NODES IS_UNMARKED, deadline, err);
 
 	if (r <= 0)
 		return r;
@@ -271,7 +262,7 @@ int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
 	r = mark_nodes(NODES IS_JOINED IS_UNMARKED, PLAIN, deadline, err);
 	if (r < 0)
 		return r;
-	r = cib_has(CLUSTER NEEDS_CONSENT, deadline, err);
+	r = cluster_cib_has(CLUSTER NEEDS_CONSENT, deadline, err);
 	if (r > 0)
 		return error_fail(err, EAGAIN,
 				  "most nodes would miss its new owner record; start their "
@@ -282,7 +273,7 @@ int lineage_prepare_claim(const char *new_uuid, struct ferry_deadline deadline,
 	 * Mark the record as unseen before it is written. If the claim were killed in between, its
 	 * retry would no longer know that the record is new.
 	 */
-	r = cib_has(NODES IS_ABSENT, deadline, err);
+	r = cluster_cib_has(NODES IS_ABSENT, deadline, err);
 	if (r <= 0)
 		return r;
 	return mark_unseen(new_uuid, deadline, err);
@@ -297,7 +288,7 @@ int lineage_finish_claim(const char *new_uuid, const struct cluster_membership *
 	/* The CIB may still show a node as joined that has died during the claim. */
 	for (unsigned int i = 0; i < members->nnodes; i++)
 		g_string_append_printf(xpath, "[@uname!='%s']", members->nodes[i]);
-	r = cib_has(xpath->str, deadline, err);
+	r = cluster_cib_has(xpath->str, deadline, err);
 	if (r <= 0)
 		return r;
 	r = cluster_outrank_absent(deadline, err);
@@ -310,11 +301,11 @@ int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct 
 {
 	g_autofree char *id = g_strconcat(UNSEEN_PREFIX, uuid, NULL), *text = NULL;
 	g_autofree char *xpath = g_strdup_printf(TEMPLATES "[@id='%s']", id);
-	int r = cib_has(xpath, deadline, NULL);
+	int r = cluster_cib_has(xpath, deadline, NULL);
 
 	/* The last node to join may have run no probe, if it only provides quorum. */
 	if (r > 0 && pacemaker_remove(SEEN_BY_NOW, deadline, NULL) == 0)
-		r = cib_has(xpath, deadline, NULL);
+		r = cluster_cib_has(xpath, deadline, NULL);
 	/* If the CIB manager does not answer, read its file, or no guest could be saved. */
 	if (r < 0 && g_file_get_contents(CIB_FILE, &text, NULL, NULL))
 		r = strstr(text, id) != NULL;

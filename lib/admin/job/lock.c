@@ -206,7 +206,6 @@ enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadl
 		g_strdup_printf("/cib/status/"
 				"node_state[@uname='%s'][@join='down'][@expected='down']",
 				entry->node);
-	xml_autodoc xmlDoc *match = NULL;
 	struct cluster_membership members;
 
 	deadline = deadline_min(deadline, ANSWER_TIMEOUT_MS);
@@ -216,7 +215,7 @@ enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadl
 	if (!members.quorate || cluster_has_node(&members, entry->node))
 		return JOB_UNREACHABLE;
 	/* Both halves of a two-node cluster have quorum until one has been fenced. */
-	if (pacemaker_query(NULL, is_down, deadline, &match, NULL) < 0 || !match)
+	if (cluster_cib_has(is_down, deadline, NULL) <= 0)
 		return JOB_UNREACHABLE;
 	return JOB_STALE;
 }
