@@ -15,14 +15,6 @@ bool disk_xml_is_copied(const struct domxml_disk *disk)
 	return strcmp(disk->device, "disk") == 0 && !disk->readonly;
 }
 
-const struct domxml_disk *disk_xml_find_disk(const struct domxml *def, const char *target)
-{
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (strcmp(def->disks[i].target, target) == 0)
-			return &def->disks[i];
-	return NULL;
-}
-
 /* Remove NODE together with its indentation, because the administrator will read this XML. */
 static void remove_element(xmlNode *node)
 {

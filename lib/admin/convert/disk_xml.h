@@ -8,9 +8,6 @@
 /* Whether a conversion copies this disk. Validation decides about the others. */
 bool disk_xml_is_copied(const struct domxml_disk *disk);
 
-/* The disk of DEF with this target, or NULL. */
-const struct domxml_disk *disk_xml_find_disk(const struct domxml *def, const char *target);
-
 /*
  * CONV->xml without Ferry's metadata, and with the destination in place of the source: for ALL
  * disks, or else for those that are switched. The caller frees *RET_XML.

@@ -135,7 +135,7 @@ int in_place_plan(struct conversion *conv, const struct local_domain *guest,
 	int r;
 
 	for (struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks; disk++) {
-		r = plan_disk(conv, disk, disk_xml_find_disk(guest->def, disk->target),
+		r = plan_disk(conv, disk, domxml_find_disk(guest->def, disk->target),
 			      opts->deadline, err);
 		if (r < 0)
 			return r;
@@ -210,7 +210,7 @@ static int drop_cache(const struct conversion *conv, unsigned int i, struct ferr
 static bool is_on_destinations(const void *arg, const struct domxml *def)
 {
 	const struct conversion *conv = arg;
-	const struct domxml_disk *live = disk_xml_find_disk(def, conv->disks[0].target);
+	const struct domxml_disk *live = domxml_find_disk(def, conv->disks[0].target);
 
 	return live && strcmp(live->source, conv->disks[0].dest) == 0;
 }
@@ -228,7 +228,7 @@ static int check_on_volumes(const struct conversion *conv, const char *xml, stru
 		return r;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const struct convert_disk *disk = &conv->disks[i];
-		const struct domxml_disk *live = disk_xml_find_disk(def, disk->target);
+		const struct domxml_disk *live = domxml_find_disk(def, disk->target);
 
 		if (live && !live->verbatim && strcmp(live->source, disk->source) == 0)
 			return refuse(conv, disk, NOT_VERBATIM "; undo that change", err);

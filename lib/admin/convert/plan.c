@@ -74,7 +74,7 @@ static int check_same_disks(const struct conversion *conv, const struct domxml *
 			return refuse(conv, err, "has a block job; see virsh blockjob DOMAIN DISK");
 	}
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct domxml_disk *disk = disk_xml_find_disk(live, conv->disks[i].target);
+		const struct domxml_disk *disk = domxml_find_disk(live, conv->disks[i].target);
 
 		same = same && disk && strcmp(disk->source, conv->disks[i].source) == 0;
 	}
@@ -117,7 +117,7 @@ int convert_check_copyable(const struct conversion *conv, const struct domxml *d
 			   struct ferry_error *err)
 {
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct domxml_disk *disk = disk_xml_find_disk(def, conv->disks[i].target);
+		const struct domxml_disk *disk = domxml_find_disk(def, conv->disks[i].target);
 
 		if (disk && disk->encrypted)
 			return refuse(conv, err,
@@ -137,7 +137,7 @@ int convert_read_disks(struct conversion *conv, const struct local_domain *guest
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const char *target = conv->disks[i].target;
 
-		r = virt_block_capacity(guest->dom, disk_xml_find_disk(guest->def, target),
+		r = virt_block_capacity(guest->dom, domxml_find_disk(guest->def, target),
 					&conv->disks[i].bytes, err);
 		if (r < 0)
 			return error_wrap(err, r, "%s, disk %s", conv->domain, target);

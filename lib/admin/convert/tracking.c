@@ -15,7 +15,7 @@
 const struct domxml_disk *live_disk(const struct local_domain *guest,
 				    const struct convert_disk *disk)
 {
-	return guest->def ? disk_xml_find_disk(guest->def, disk->target) : NULL;
+	return domxml_find_disk(guest->def, disk->target);
 }
 
 bool is_pivoted(const struct local_domain *guest, const struct convert_disk *disk)
@@ -57,7 +57,7 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 	}
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const struct convert_disk *disk = &conv->disks[i];
-		const struct domxml_disk *found = disk_xml_find_disk(def, disk->target);
+		const struct domxml_disk *found = domxml_find_disk(def, disk->target);
 		const char *current = disk->switched ? disk->dest : disk->source;
 
 		matches += found && strcmp(found->source, current) == 0;

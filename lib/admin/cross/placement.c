@@ -98,7 +98,7 @@ static int check_kept_paths(const struct plan *plan, const char *node, struct fe
 	for (size_t i = 0; i < json_array_length(disks); i++) {
 		struct json_object *disk = json_object_array_get_idx(disks, i);
 		const char *target = json_get_string(disk, "target");
-		const struct domxml_disk *live = disk_xml_find_disk(plan->live, target);
+		const struct domxml_disk *live = domxml_find_disk(plan->live, target);
 		json_auto struct json_object *reply = NULL;
 		int r;
 
@@ -155,7 +155,7 @@ static int sort_disks(struct plan *plan, const struct conversion *offered, struc
 	for (size_t i = 0; i < json_array_length(disks); i++) {
 		struct json_object *disk = json_object_array_get_idx(disks, i);
 		const char *target = json_get_string(disk, "target");
-		const struct domxml_disk *live = disk_xml_find_disk(plan->live, target);
+		const struct domxml_disk *live = domxml_find_disk(plan->live, target);
 		const enum sharing sharing = sharing_check(disk);
 		/* The same address may be another server in this host's network. */
 		const bool in_doubt = sharing == SHARING_UNKNOWN || sharing == SHARING_SAME_ADDRESS;

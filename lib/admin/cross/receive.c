@@ -153,7 +153,7 @@ static int check_disks(const struct cross_end *end, struct ferry_error *err)
 		undefine = g_strdup_printf("virsh undefine '%s' --keep-nvram --keep-tpm; ",
 					   conv->domain);
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
-		const struct domxml_disk *live = disk_xml_find_disk(end->guest.def, disk->target);
+		const struct domxml_disk *live = domxml_find_disk(end->guest.def, disk->target);
 
 		if (live && disk_xml_is_copied(disk) && strcmp(live->source, disk->source) != 0)
 			return error_fail(err, ESTALE,

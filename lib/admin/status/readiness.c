@@ -103,11 +103,8 @@ static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
 	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
 	     disk++) {
 		g_autofree char *text = NULL;
-		bool known = !disk->source[0];
 
-		for (unsigned int i = 0; i < def->ndisks; i++)
-			known |= strcmp(def->disks[i].target, disk->target) == 0;
-		if (known)
+		if (!disk->source[0] || domxml_find_disk(def, disk->target))
 			continue;
 		text = g_strdup_printf("runs it with %s (%s), which its XML lacks; if all nodes "
 				       "share that, add it to the XML on each, else detach it",

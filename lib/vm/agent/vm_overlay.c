@@ -279,14 +279,6 @@ static void recall_first_def(struct watcher *watcher)
 	statefile_write_json(&first_def_file, opts->domain, first, NULL);
 }
 
-static bool has_target(const struct domxml *def, const char *target)
-{
-	for (unsigned int i = 0; def && i < def->ndisks; i++)
-		if (strcmp(def->disks[i].target, target) == 0)
-			return true;
-	return false;
-}
-
 /* Whether a boot on some node might use another source for DISK, and lose its latest writes. */
 static bool needs_note(struct watcher *watcher, const struct domstatus_disk *disk)
 {
@@ -308,7 +300,8 @@ static bool needs_note(struct watcher *watcher, const struct domstatus_disk *dis
 	/* The XML may have followed the disk to an image that it has left again. */
 	current = read_def(watcher->opts);
 	/* For a disk added since the start, other nodes know only the source that was attached. */
-	if (!has_target(watcher->def, disk->target) && has_target(current, disk->target) &&
+	if (!domxml_find_disk(watcher->def, disk->target) &&
+	    domxml_find_disk(current, disk->target) &&
 	    g_strcmp0(g_datalist_get_data(&watcher->attached, disk->target), disk->source) != 0)
 		return true;
 	configured = find_substitute(current, disk);

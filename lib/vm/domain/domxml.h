@@ -129,6 +129,9 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 int domxml_drop_cds(const char *xml, bool (*is_missing)(const char *path), char **ret_xml,
 		    struct ferry_error *err);
 
+/* The disk of DEF with this target, or NULL. DEF may be NULL. */
+const struct domxml_disk *domxml_find_disk(const struct domxml *def, const char *target);
+
 /* Whether a disk of DEF is a gate. RET_RESOURCE gets the DRBD resource of the first. */
 bool domxml_find_gate(const struct domxml *def, char ret_resource[NAME_SIZE]);
 

@@ -24,6 +24,14 @@ bool domxml_gate_resource(const char *path, char ret_resource[NAME_SIZE])
 	return true;
 }
 
+const struct domxml_disk *domxml_find_disk(const struct domxml *def, const char *target)
+{
+	for (unsigned int i = 0; def && i < def->ndisks; i++)
+		if (strcmp(def->disks[i].target, target) == 0)
+			return &def->disks[i];
+	return NULL;
+}
+
 bool domxml_find_gate(const struct domxml *def, char ret_resource[NAME_SIZE])
 {
 	for (unsigned int i = 0; i < def->ndisks; i++)

@@ -165,10 +165,9 @@ bool storage_handoff_unconfirmed(const struct vm_opts *opts)
 /* The source that the next start gives the disk TARGET; "" if the XML has no such disk. */
 static const char *configured_source(const struct domxml *def, const char *target)
 {
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (strcmp(def->disks[i].target, target) == 0)
-			return def->disks[i].source;
-	return "";
+	const struct domxml_disk *disk = domxml_find_disk(def, target);
+
+	return disk ? disk->source : "";
 }
 
 static int off_drbd_error(const char *domain, const struct domstatus_disk *disk,
