@@ -37,7 +37,6 @@ libferry_a_SOURCES += \
 	lib/util/log.h \
 	lib/util/mountinfo.c \
 	lib/util/mountinfo.h \
-	lib/util/ocf.c \
 	lib/util/ocf.h \
 	lib/util/proc.c \
 	lib/util/proc.h \

@@ -25,7 +25,6 @@
 #include "lib/util/json.h"
 #include "lib/util/log.h"
 
-#define NS_PER_MS (1000ULL * 1000)
 #define ANNOUNCE_DELAY_NS (20 * NS_PER_MS) /* members that join together share one announcement */
 #define ANNOUNCE_RETRY_NS (500 * NS_PER_MS)
 #define STOP_GRACE_NS (3000 * NS_PER_MS) /* from SIGTERM to SIGKILL for sessions */

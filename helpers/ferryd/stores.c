@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "lib/catalog/local.h"
+#include "lib/util/deadline.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 
-#define NS_PER_MS (1000ULL * 1000)
 #define DEBOUNCE_NS (50 * NS_PER_MS) /* an arriving checkpoint causes several events */
 #define OVERDUE_NS (2000 * NS_PER_MS)
 #define MINUTE_NS (60ULL * 1000 * NS_PER_MS)

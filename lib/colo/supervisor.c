@@ -29,7 +29,6 @@
 #define CLUSTER_TIMEOUT_MS 5000
 #define EXIT_TIMEOUT_MS 5000
 #define MISSING_MS 20000 /* the peer's monitor has restarted a dead supervisor by then */
-#define NS_PER_MS 1000000
 #define POLL_MS 200
 #define FAILED_STEP_MS 1000
 #define QUERY_TIMEOUT_MS 20000

@@ -164,13 +164,6 @@ static bool report_as_primary(const struct drbd_agent_opts *opts, const struct d
 	return !primary;
 }
 
-/* DRBD never retries a fencing handler, so make up for a failed or missed call. */
-static void reconcile_fencing(const struct drbd_agent_opts *opts, const struct drbd_state *state)
-{
-	if (opts->instance && fence_file_reconcile_due(state))
-		call_or_warn(drbd_agent_run_fence, opts, "reconcile", opts->deadline);
-}
-
 int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 		       struct drbd_state *ret_state, struct ferry_error *err)
 {
@@ -197,7 +190,9 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	refresh_config_and_connection(opts, ret_state);
 	if (opts->instance && (opts->probe || ret_state->role == DRBD_PRIMARY))
 		restore_safety(opts);
-	reconcile_fencing(opts, ret_state);
+	/* DRBD never retries a fencing handler, so make up for a failed or missed call. */
+	if (opts->instance && fence_file_reconcile_due(ret_state))
+		call_or_warn(drbd_agent_run_fence, opts, "reconcile", opts->deadline);
 	r = check_health(opts, ret_state, err);
 	if (r < 0) {
 		/* Pacemaker chooses the next Primary as soon as it hears of this failure. */

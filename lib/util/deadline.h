@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define NS_PER_MS (1000ULL * 1000)
+
 struct ferry_deadline {
 	int64_t at; /* CLOCK_MONOTONIC; INT64_MAX means never */
 };

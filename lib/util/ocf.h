@@ -24,4 +24,7 @@ enum ocf_code {
 };
 
 /* Pacemaker treats a degraded result as success, but shows its exit reason. */
-bool ocf_is_degraded(int code);
+static inline bool ocf_is_degraded(int code)
+{
+	return code == OCF_DEGRADED || code == OCF_DEGRADED_PROMOTED;
+}

@@ -150,10 +150,7 @@ static bool canonical_uuid(const char *text, char ret_uuid[UUID_SIZE])
 }
 
 /* Without <uuid>, libvirt uses the SMBIOS UUID. It ignores the namespace of attributes. */
-static const xmlNode *smbios_uuid(const xmlNode *domain)
-{
-	return xml_xpath_node(domain, "sysinfo/system[1]/entry[@*[local-name()='name'][1]='uuid']");
-}
+#define SMBIOS_UUID "sysinfo/system[1]/entry[@*[local-name()='name'][1]='uuid']"
 
 static int parse_uuid(const xmlNode *domain, struct domxml *def, struct ferry_error *err)
 {
@@ -161,7 +158,7 @@ static int parse_uuid(const xmlNode *domain, struct domxml *def, struct ferry_er
 	int r = xml_text(xml_child(domain, "uuid"), text, sizeof text, err);
 
 	if (r == 0 && text[0] == '\0')
-		r = xml_text(smbios_uuid(domain), text, sizeof text, err);
+		r = xml_text(xml_xpath_node(domain, SMBIOS_UUID), text, sizeof text, err);
 	if (r < 0 || text[0] == '\0' || canonical_uuid(text, def->uuid))
 		return r;
 	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
