@@ -102,10 +102,8 @@ static int read_at(const struct image_reader *reader, void *buf, size_t len, uin
 		return 0;
 	r = store_io_read(reader->fd, buf, len, reader->base + offset);
 	deadline = deadline_in(RETRY_TIMEOUT_MS);
-	while (r == -EIO && reader->write && !deadline_passed(deadline)) {
-		deadline_sleep(deadline, RETRY_INTERVAL_MS);
+	while (r == -EIO && reader->write && deadline_retry(deadline, RETRY_INTERVAL_MS))
 		r = store_io_read(reader->fd, buf, len, reader->base + offset);
-	}
 	if (r < 0)
 		return error_errno(err, -r,
 				   "%s: cannot read chunk %zu of checkpoint %s at offset %" PRIu64,

@@ -508,9 +508,8 @@ static int find_owner(char *path, struct ferry_deadline deadline, uint64_t *ret_
 		int r = bounded("locating the owner record", find_owner_child, path, ret_offset,
 				sizeof *ret_offset, deadline, NULL);
 
-		if (r != -EAGAIN || deadline_passed(retry_deadline))
+		if (r != -EAGAIN || !deadline_retry(retry_deadline, OPEN_RETRY_MS))
 			return r;
-		deadline_sleep(retry_deadline, OPEN_RETRY_MS);
 	}
 }
 

@@ -75,12 +75,11 @@ static int await(const struct colo_action *action, uint64_t serial, status_test 
 			return 0;
 		if (status.serial == serial && status.refusal[0])
 			return error_fail(err, ECANCELED, "%s: %s", domain, status.refusal);
-		if (deadline_passed(deadline))
+		if (!deadline_retry(deadline, POLL_MS))
 			return error_fail(err, ETIMEDOUT, "%s is still %s: %s", domain,
 					  colo_phase_name(status.self.member.phase),
 					  status.self.problem[0] ? status.self.problem
 								 : "timed out");
-		deadline_sleep(deadline, POLL_MS);
 	}
 }
 

@@ -98,9 +98,8 @@ static int wait_healthy(struct container *ct, struct ferry_error *err)
 		 */
 		if (r != -ETIMEDOUT || !last.code)
 			last = cause;
-		if (deadline_passed(ct->deadline))
+		if (!deadline_retry(ct->deadline, HEALTH_POLL_MS))
 			return error_fail(err, ETIMEDOUT, "not healthy in time: %s", last.text);
-		deadline_sleep(ct->deadline, HEALTH_POLL_MS);
 	}
 	return error_fail(err, ESRCH,
 			  "exited right after its start; see its output in the system log");

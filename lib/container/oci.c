@@ -391,9 +391,8 @@ static int remove_cgroup(const struct container *ct, struct ferry_error *err)
 
 		if (io_read_file(events, LOG_MAX, &text, NULL) < 0 || strstr(text, "populated 0"))
 			break;
-		if (deadline_passed(ct->deadline))
+		if (!deadline_retry(ct->deadline, CGROUP_POLL_MS))
 			return error_fail(err, EBUSY, "%s still has processes", dir);
-		deadline_sleep(ct->deadline, CGROUP_POLL_MS);
 	}
 	rmdir(dir);
 	return 0;

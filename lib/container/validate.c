@@ -149,9 +149,8 @@ static int wait_connected(struct container *ct, struct ferry_error *err)
 		return r;
 	fd = g_strdup_printf("/proc/%d/fd/%d", (int)ct->info.pid, TRIAL_LAST_FD);
 	while (access(fd, F_OK) < 0) {
-		if (!container_is_active(ct) || deadline_passed(ct->deadline))
+		if (!container_is_active(ct) || !deadline_retry(ct->deadline, TRIAL_POLL_MS))
 			return error_fail(err, ESRCH, TRIAL_PROGRAM " is not running");
-		deadline_sleep(ct->deadline, TRIAL_POLL_MS);
 	}
 	return 0;
 }

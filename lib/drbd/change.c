@@ -283,10 +283,9 @@ int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 		/* Pass on no other code, because -ENOENT would mean that the resource is down. */
 		if (code != KERNEL_TWO_PRIMARIES)
 			return error_copy_as(err, EIO, &cause);
-		if (deadline_passed(retry_deadline))
+		if (!deadline_retry(retry_deadline, RETRY_MS))
 			return error_set(err, cause.code, EBUSY,
 					 "%s; demote it on the other node first", cause.text);
-		deadline_sleep(retry_deadline, RETRY_MS);
 	}
 	trace_event("promoted", "%s", state->resource);
 	return 0;
@@ -314,10 +313,8 @@ int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_dead
 	int code, r;
 
 	while ((r = set_net_option(resource, option, deadline, &code, &cause)) < 0 &&
-	       code == KERNEL_NEED_ALLOW_TWO_PRI && !deadline_passed(retry_deadline)) {
-		deadline_sleep(retry_deadline, RETRY_MS);
+	       code == KERNEL_NEED_ALLOW_TWO_PRI && deadline_retry(retry_deadline, RETRY_MS))
 		error_clear(&cause);
-	}
 	return r < 0 ? error_copy_as(err, -r, &cause) : 0;
 }
 

@@ -48,3 +48,12 @@ int deadline_poll_ms(struct ferry_deadline deadline);
 
 /* Sleep for MS, but not beyond DEADLINE. Use it only if there is no event to wait for. */
 void deadline_sleep(struct ferry_deadline deadline, int64_t ms);
+
+/* Return false if DEADLINE has passed. Otherwise sleep before another attempt, and return true. */
+static inline bool deadline_retry(struct ferry_deadline deadline, int64_t ms)
+{
+	if (deadline_passed(deadline))
+		return false;
+	deadline_sleep(deadline, ms);
+	return true;
+}

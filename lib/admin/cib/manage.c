@@ -58,10 +58,9 @@ static int await_idle(const char *attribute, struct ferry_deadline deadline,
 	while (idle_polls < 2) {
 		bool idle = false;
 
-		if (deadline_passed(deadline))
+		if (!deadline_retry(deadline, POLL_MS))
 			return error_fail(err, ETIMEDOUT,
 					  "the cluster has not finished its actions; see crm_mon");
-		deadline_sleep(deadline, POLL_MS);
 		if (!attribute || has_attribute(attribute, deadline))
 			cluster_is_idle(deadline, &idle, NULL);
 		idle_polls = idle ? idle_polls + 1 : 0;

@@ -197,11 +197,10 @@ static int await_job(struct cross_end *end, struct ferry_error *err)
 	struct domstatus status;
 
 	while (virt_status_active(domain, &status) && status.job == VIRT_JOB_MIGRATION_OUT) {
-		if (deadline_passed(deadline))
+		if (!deadline_retry(deadline, POLL_MS))
 			return error_fail(err, ETIMEDOUT,
 					  "libvirt is still migrating %s; see virsh domjobinfo",
 					  domain);
-		deadline_sleep(deadline, POLL_MS);
 	}
 	return local_domain_load(&end->guest, domain, err);
 }
@@ -240,11 +239,10 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 		return 0;
 	*ret_memory = MEMORY_MOVED;
 	while (virt_find_instance(record->conv.domain, record->uuid) != 0) {
-		if (deadline_passed(deadline))
+		if (!deadline_retry(deadline, POLL_MS))
 			return error_fail(err, ETIMEDOUT,
 					  "%s has migrated, but its QEMU has not exited here",
 					  record->conv.domain);
-		deadline_sleep(deadline, POLL_MS);
 	}
 	return 0;
 }

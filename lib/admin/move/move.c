@@ -49,11 +49,10 @@ int move_poll(struct move *move, struct ferry_error *err)
 	for (int attempt = 1;; attempt++) {
 		int r;
 
-		if (deadline_passed(opts->deadline))
+		if (!deadline_retry(opts->deadline, MOVE_POLL_MS))
 			return error_fail(err, ETIMEDOUT,
 					  "timed out, but Pacemaker goes on; see ferry status %s",
 					  opts->guest);
-		deadline_sleep(opts->deadline, MOVE_POLL_MS);
 		r = move_load(move, attempt == FAILED_POLLS_MAX ? err : NULL);
 		if (r == 0 && opts->progress)
 			opts->progress(opts->arg, &move->state);

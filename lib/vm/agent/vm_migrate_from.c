@@ -115,9 +115,8 @@ static int await_guest(struct vm_ctx *vm, const char *source, struct ferry_error
 		r = vm_ctx_connect(vm, err);
 		if (r < 0)
 			return r;
-		if (vm->info.state != VIRT_PAUSED_MIGRATING || deadline_passed(deadline))
+		if (vm->info.state != VIRT_PAUSED_MIGRATING || !deadline_retry(deadline, POLL_MS))
 			break;
-		deadline_sleep(deadline, POLL_MS);
 	}
 	r = check_arrived(vm, source, err);
 	if (r < 0)

@@ -280,13 +280,12 @@ static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
 	if (vm->info.state == VIRT_PAUSED_MIGRATING)
 		trace_event("arriving", "%s", vm->domain);
 	while (in_transition(vm)) {
-		if (deadline_passed(vm->opts->deadline))
+		if (!deadline_retry(vm->opts->deadline, POLL_MS))
 			return error_fail(err, EBUSY, "%s: cannot start: domain is still %s",
 					  vm->domain,
 					  vm_find_instance(vm)
 						  ? virt_state_name(vm->info.state)
 						  : "active only according to libvirt");
-		deadline_sleep(vm->opts->deadline, POLL_MS);
 		r = vm_ctx_connect(vm, err);
 		if (r < 0)
 			return r;

@@ -88,10 +88,8 @@ int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 	if (r < 0)
 		return r;
 	/* A failed search does not prove that the instance is gone. */
-	while (pid < 0 && !deadline_passed(deadline)) {
-		deadline_sleep(deadline, SEARCH_RETRY_MS);
+	while (pid < 0 && deadline_retry(deadline, SEARCH_RETRY_MS))
 		pid = find_instance(info, &start_time);
-	}
 	if (pid < 0)
 		return virt_find_error(pid, err);
 	if (pid > 0) {

@@ -135,10 +135,9 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 	while (vm->dom && (r = virt_job_active(vm->dom, err)) == 1) {
 		trace_event("recovery-cancel", "%s", vm->domain);
 		virt_abort_job(vm->dom);
-		if (deadline_passed(vm->opts->deadline))
+		if (!deadline_retry(vm->opts->deadline, CANCEL_RETRY_MS))
 			return error_fail(err, ETIMEDOUT, "%s: cannot cancel the migration job",
 					  vm->domain);
-		deadline_sleep(vm->opts->deadline, CANCEL_RETRY_MS);
 	}
 	if (r < 0)
 		return r;

@@ -80,9 +80,8 @@ bool migration_target_died(const struct migration_worker *worker)
 			trace_event("memory-lost", "%s", worker->vm.domain);
 			return true;
 		}
-		if (deadline_passed(deadline))
+		if (!deadline_retry(deadline, POLL_MS))
 			return false;
-		deadline_sleep(deadline, POLL_MS);
 	}
 	/* The target answers, but it may have been fenced and have rebooted already. */
 	return target_info.state == VIRT_OFF &&

@@ -143,10 +143,8 @@ static int locate_on_node(struct vm_ctx *vm, const char *node, struct remote_che
 
 	trace_event("locate", "%s on %s", vm->domain, node);
 	while ((r = locate_with_fallback(vm, node, remote, &cause)) == -EAGAIN &&
-	       !deadline_passed(vm->opts->deadline)) {
+	       deadline_retry(vm->opts->deadline, RETRY_MS))
 		error_clear(&cause);
-		deadline_sleep(vm->opts->deadline, RETRY_MS);
-	}
 	if (r < 0)
 		error_fail(err, -r, "%s", cause.text);
 	if (r == -EAGAIN)

@@ -91,10 +91,8 @@ int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
 			continue;
 		trace_event("locate", "%s on %s", vm->domain, peer);
 		while ((r = check_peer(vm, peer, deadline, remote, &cause)) == -EAGAIN &&
-		       !deadline_passed(deadline)) {
+		       deadline_retry(deadline, RETRY_MS))
 			error_clear(&cause);
-			deadline_sleep(deadline, RETRY_MS);
-		}
 		if (r == 0)
 			continue;
 		error_fail(err, -r, "%s", cause.text);

@@ -52,8 +52,8 @@ int virt_open_local(const char *uri, struct ferry_deadline deadline, struct virt
 
 	if (r == -EIO && cause.code == OCF_ERR_GENERIC && !deadline_passed(retry_deadline))
 		trace_event("libvirt-awaited", "%s", uri);
-	while (r == -EIO && cause.code == OCF_ERR_GENERIC && !deadline_passed(retry_deadline)) {
-		deadline_sleep(retry_deadline, RECONNECT_INTERVAL_MS);
+	while (r == -EIO && cause.code == OCF_ERR_GENERIC &&
+	       deadline_retry(retry_deadline, RECONNECT_INTERVAL_MS)) {
 		error_clear(&cause);
 		r = virt_open(uri, ret_conn, &cause);
 	}

@@ -115,10 +115,9 @@ static int xen_instance_wait_gone(pid_t id, uint64_t start, struct ferry_deadlin
 				  struct ferry_error *err)
 {
 	while (xen_instance_alive(id, start)) {
-		if (deadline_passed(deadline))
+		if (!deadline_retry(deadline, POLL_MS))
 			return error_fail(err, ETIMEDOUT, "Xen domain %d still exists; see xl list",
 					  (int)id);
-		deadline_sleep(deadline, POLL_MS);
 	}
 	return 0;
 }
