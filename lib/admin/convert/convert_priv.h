@@ -156,10 +156,6 @@ bool is_handed_over(const struct conversion *conv, const struct convert_opts *op
 
 /* tracking.c */
 
-/* The disk of GUEST that has the target of DISK, or NULL. */
-const struct domxml_disk *live_disk(const struct local_domain *guest,
-				    const struct convert_disk *disk);
-
 /* Whether GUEST uses the destination of DISK. */
 bool is_pivoted(const struct local_domain *guest, const struct convert_disk *disk);
 

@@ -39,7 +39,7 @@ static bool is_only_for_copy(const struct conversion *conv, const struct local_d
 
 static bool is_mirrored(const struct local_domain *guest, const struct convert_disk *disk)
 {
-	const struct domxml_disk *live = live_disk(guest, disk);
+	const struct domxml_disk *live = domxml_find_disk(guest->def, disk->target);
 
 	return live && live->mirror && strcmp(live->mirror_dest, disk->dest) == 0;
 }
@@ -164,7 +164,7 @@ static int poll_copies(const struct conversion *conv, const struct local_domain 
 					  disk->target, disk->dest);
 		*ret_done += done;
 		*ret_total += total;
-		ready = ready && live_disk(guest, disk)->mirror_ready;
+		ready = ready && domxml_find_disk(guest->def, disk->target)->mirror_ready;
 	}
 	if (!ready)
 		return COPY_RUNNING;
@@ -547,7 +547,7 @@ static int check_on_sources(const struct conversion *conv, const struct local_do
 {
 	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
 	     disk++) {
-		const struct domxml_disk *live = live_disk(guest, disk);
+		const struct domxml_disk *live = domxml_find_disk(guest->def, disk->target);
 
 		if (!disk->switched && (!live || strcmp(live->source, disk->source) != 0))
 			return error_fail(err, ESTALE,

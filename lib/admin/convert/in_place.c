@@ -624,7 +624,7 @@ int in_place_switch(void *data, struct ferry_error *err)
 /* Whether an abort has taken the guest off DRBD. */
 static bool is_back(const struct conversion *conv, const struct local_domain *guest)
 {
-	const struct domxml_disk *live = live_disk(guest, &conv->disks[0]);
+	const struct domxml_disk *live = domxml_find_disk(guest->def, conv->disks[0].target);
 
 	return conv->to_plain && live && strcmp(live->source, conv->disks[0].source) == 0;
 }

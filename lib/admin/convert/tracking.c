@@ -12,15 +12,9 @@
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
 
-const struct domxml_disk *live_disk(const struct local_domain *guest,
-				    const struct convert_disk *disk)
-{
-	return domxml_find_disk(guest->def, disk->target);
-}
-
 bool is_pivoted(const struct local_domain *guest, const struct convert_disk *disk)
 {
-	const struct domxml_disk *live = live_disk(guest, disk);
+	const struct domxml_disk *live = domxml_find_disk(guest->def, disk->target);
 
 	return live && strcmp(live->source, disk->dest) == 0;
 }
@@ -37,7 +31,7 @@ const char *find_newer_disk(const struct conversion *conv, const struct local_do
 {
 	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
 	     disk++) {
-		const struct domxml_disk *live = live_disk(guest, disk);
+		const struct domxml_disk *live = domxml_find_disk(guest->def, disk->target);
 
 		if (live && strcmp(live->source, disk->source) != 0 && !is_pivoted(guest, disk))
 			return live->source;
