@@ -11,7 +11,6 @@
 #include "lib/util/ids.h"
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
-#include "lib/vm/virt/hypervisor.h"
 
 /* The cached copy of a domain XML has the original's whole path as its file name. */
 #define PATH_LEN_MAX 255

@@ -10,7 +10,6 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
-#include "lib/vm/domain/domxml.h"
 
 int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 		    struct ferry_error *err)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry configure: derive a guest's resources and constraints from its domain XML or parameters. */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "helpers/ferry/colo.h"
@@ -27,7 +26,6 @@
 #include "lib/util/store_name.h"
 #include "lib/util/xml.h"
 #include "lib/vm/domain/domstatus.h"
-#include "lib/vm/domain/domxml.h"
 
 #define VALIDATED_XPATH "resources//primitive[@type='vm' or @type='container' or @type='drbd']"
 #define PARAMS_XPATH "instance_attributes/nvpair"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry migrate --to-cluster, and its recovery: the output of lib/admin/cross/cross.h. */
-#include "lib/admin/cross/cross.h"
 
 #include <errno.h>
 #include <signal.h>

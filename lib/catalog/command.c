@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <glib.h>
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/json.h"

@@ -5,7 +5,6 @@
  */
 #include <errno.h>
 #include <qb/qbipcc.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>

@@ -3,7 +3,6 @@
 #include "lib/checkpoint/image.h"
 
 #include <errno.h>
-#include <stdbool.h>
 
 #include "lib/checkpoint/pipeline.h"
 #include "lib/util/deadline.h"

@@ -8,7 +8,6 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/upgrade.h"
 #include "lib/drbd_agent/actions_priv.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The monitor and notify actions of ocf:ferry:drbd. */
 #include <errno.h>
-#include <glib.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"

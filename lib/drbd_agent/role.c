@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The promote and demote actions. They add to migration downtime, so they avoid forking. */
 #include <errno.h>
-#include <glib.h>
 
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"

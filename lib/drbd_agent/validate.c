@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <glib.h>
 #include <linux/fs.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <glib.h>
 #include <string.h>
-#include <time.h>
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"

@@ -2,8 +2,6 @@
 /* The state machine of a gate device. An interrupted action can leave it in any state. */
 #pragma once
 
-#include <stdbool.h>
-
 enum gate_state {
 	GATE_ABSENT,
 	GATE_CLOSED, /* a single target that fails all I/O */

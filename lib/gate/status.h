@@ -2,7 +2,6 @@
 /* The status of a resource's gates, for display. */
 #pragma once
 
-#include "lib/drbd/events.h"
 #include "lib/gate/gate.h"
 
 struct gate_volume {

@@ -2,7 +2,6 @@
 /* Owner records in the CIB, by their guests' disks. */
 #include "lib/owner/by_disk.h"
 
-#include <glib.h>
 #include <string.h>
 
 #include "lib/cluster/pacemaker.h"

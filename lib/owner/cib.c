@@ -3,7 +3,6 @@
 #include "lib/owner/cib.h"
 
 #include <errno.h>
-#include <glib.h>
 #include <inttypes.h>
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #include "lib/transfer/ratelimit.h"
 
 #include <glib.h>
-#include <time.h>
 
 #define BURST_US 100000 /* idle time that may be made up for with a burst */
 

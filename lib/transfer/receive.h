@@ -2,8 +2,6 @@
 /* The receiving side of a connection: ferryd after PUT or JOIN, ferry-xfer after GET. */
 #pragma once
 
-#include <stdatomic.h>
-
 #include "lib/transfer/buffer.h"
 #include "lib/transfer/channel.h"
 #include "lib/transfer/sink.h"

@@ -5,8 +5,6 @@
  */
 #pragma once
 
-#include <stdatomic.h>
-
 #include "lib/transfer/channel.h"
 #include "lib/transfer/compress.h"
 #include "lib/transfer/destination.h"

@@ -4,7 +4,6 @@
 #include "lib/util/json.h"
 
 #include <errno.h>
-#include <glib.h>
 #include <limits.h>
 #include <string.h>
 

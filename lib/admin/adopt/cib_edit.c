@@ -3,7 +3,6 @@
 /* Pure: no I/O, no clock. */
 #include "lib/admin/adopt/cib_edit.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"

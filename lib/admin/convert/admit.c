@@ -4,7 +4,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/convert/relaunch.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/migration_file.h"

@@ -15,7 +15,6 @@
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/convert/relaunch.h"
 #include "lib/admin/replica/lvm.h"
-#include "lib/drbd/drbd.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"

@@ -5,8 +5,6 @@
  */
 #pragma once
 
-#include <limits.h>
-
 #include "lib/admin/job/job.h"
 #include "lib/admin/replica/replica.h"
 

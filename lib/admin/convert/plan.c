@@ -15,7 +15,6 @@
 #include "lib/admin/replica/ops.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/drbd/drbd.h"
 #include "lib/fence/cib.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"

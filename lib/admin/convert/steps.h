@@ -4,7 +4,6 @@
 
 #include "lib/admin/convert/convert.h"
 #include "lib/vm/resource/local.h"
-#include "lib/vm/virt/virt.h"
 
 /* Planning, which changes only CONV */
 

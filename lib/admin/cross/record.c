@@ -7,7 +7,6 @@
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/job/job.h"
 #include "lib/admin/status/view.h"
-#include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/disk.h"
 #include "lib/util/json_fields.h"

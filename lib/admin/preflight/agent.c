@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 

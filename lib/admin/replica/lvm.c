@@ -2,7 +2,6 @@
 /* LVM's commands. */
 #include "lib/admin/replica/lvm.h"
 
-#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -5,8 +5,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <glib.h>
-#include <stdint.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/util/cleanup.h"

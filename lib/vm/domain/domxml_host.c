@@ -10,7 +10,6 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/domain/domxml.h"
 
 /* See qemuTPMEmulatorStorageBuildPath() in libvirt, and swtpm's directory backend. */
 #define TPM_DIR "/var/lib/libvirt/swtpm"

@@ -36,7 +36,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "lib/util/error.h"
 #include "lib/util/ids.h"
 
 #define ORIGIN_URI "urn:ferry:origin:1"

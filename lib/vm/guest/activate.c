@@ -14,7 +14,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/vm/guest/checkpoint.h"
-#include "lib/vm/guest/guest.h"
 #include "lib/vm/guest/qemu_ga.h"
 #include "lib/vm/guest/resume_policy_file.h"
 #include "lib/vm/virt/hypervisor.h"

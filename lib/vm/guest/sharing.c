@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <glib.h>
 #include <ifaddrs.h>
 #include <netdb.h>
 #include <stdlib.h>

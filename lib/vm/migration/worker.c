@@ -17,9 +17,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/takeover_lock.h"
-#include "lib/util/detach.h"
 #include "lib/util/log.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/identity.h"

@@ -9,8 +9,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 #include "lib/util/json.h"

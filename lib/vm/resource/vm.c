@@ -7,7 +7,6 @@
 #include <sys/sysmacros.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/guest/resume_policy_file.h"

@@ -4,12 +4,10 @@
 
 #include <stdbool.h>
 
-#include "lib/cluster/cluster.h"
 #include "lib/drbd/conf.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
-#include "lib/util/findings.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/virt/virt.h"
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Domain lifecycle and metadata operations. */
 #include <errno.h>
-#include <glib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>

@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt_priv.h"

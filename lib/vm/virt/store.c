@@ -3,7 +3,6 @@
 #include "lib/vm/virt/store.h"
 
 #include <errno.h>
-#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
