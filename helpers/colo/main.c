@@ -34,14 +34,13 @@ enum {
 };
 #define AGENT_VERBS (~(V_STATUS | V_CLAIM | V_DISCARD))
 
-struct colo_params {
+struct params {
 	struct colo_action action;
 	const char *nodes, *instance, *promoting, *stopping, *disk;
 	unsigned int level;
 	bool force, yes, assume_local;
 };
 
-#define PARAM_STRUCT struct colo_params
 static const struct param params[] = {
 	{
 		.name = "domain",
@@ -237,7 +236,7 @@ static bool lists(const char *nodes, const char *node)
 }
 
 /* The peer stays NULL on a node that is not one of the two. */
-static int find_peer(const struct cli *cli, struct colo_params *p, struct ferry_error *err)
+static int find_peer(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
 	struct colo_opts *opts = &p->action.opts;
 	char first[NAME_SIZE], second[NAME_SIZE], more;
@@ -251,15 +250,14 @@ static int find_peer(const struct cli *cli, struct colo_params *p, struct ferry_
 }
 
 /* The strings that are derived here last until the process exits, like the others. */
-static int read_params(const struct cli *cli, void *dest, struct ferry_error *err)
+static int read_params(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
-	struct colo_params *p = dest;
 	struct colo_action *action = &p->action;
 	struct colo_opts *opts = &action->opts;
 	g_autofree char *config = NULL, *instance = NULL;
 	int r;
 
-	*p = (struct colo_params){
+	*p = (struct params){
 		.action.opts.node = cli_node(cli),
 		.action.deadline = cli_deadline(cli),
 		.action.daemonize = daemonize,
@@ -282,7 +280,7 @@ static int read_params(const struct cli *cli, void *dest, struct ferry_error *er
 	return r;
 }
 
-static int require_peer(const struct colo_params *p, struct ferry_error *err)
+static int require_peer(const struct params *p, struct ferry_error *err)
 {
 	if (p->action.opts.peer)
 		return 0;
@@ -291,13 +289,12 @@ static int require_peer(const struct colo_params *p, struct ferry_error *err)
 			 p->nodes, p->action.opts.node);
 }
 
-static int run_action(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int run_action(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
-	struct colo_params p;
-	int r = read_params(cli, &p, err);
+	int r = read_params(cli, p, err);
 
 	/* The guest must be stopped whatever is wrong with the rest of its parameters. */
-	if (r < 0 && p.action.opts.domain && (cli_verb_id(cli) & (V_STOP | V_DEMOTE))) {
+	if (r < 0 && p->action.opts.domain && (cli_verb_id(cli) & (V_STOP | V_DEMOTE))) {
 		log_warning("%s; going on anyway", err->text);
 		error_clear(err);
 	} else if (r < 0) {
@@ -305,43 +302,42 @@ static int run_action(const struct cli *cli, int *ret_code, struct ferry_error *
 	}
 	switch (cli_verb_id(cli)) {
 	case V_START:
-		r = require_peer(&p, err);
+		r = require_peer(p, err);
 		if (r < 0)
 			return r;
-		return colo_start(&p.action, err);
+		return colo_start(&p->action, err);
 	case V_STOP:
-		return colo_stop(&p.action, err);
+		return colo_stop(&p->action, err);
 	case V_PROMOTE:
-		return colo_promote(&p.action, err);
+		return colo_promote(&p->action, err);
 	case V_DEMOTE:
-		return colo_demote(&p.action, err);
+		return colo_demote(&p->action, err);
 	case V_RELOAD:
-		return colo_reload(&p.action, err);
+		return colo_reload(&p->action, err);
 	default:
-		return colo_monitor(&p.action, ret_code, err);
+		return colo_monitor(&p->action, cli_exit_code(cli), err);
 	}
 }
 
 /* Pacemaker tells a demote about the rest of the transition only if the clone has notifications. */
-static int verb_notify(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_notify(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
 	return 0;
 }
 
-static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *xml = NULL;
-	struct colo_params p;
 	uint64_t version;
 
-	cli_collect_params(cli, &p, &findings);
-	if (read_params(cli, &p, findings_next(&findings)) == 0 && p.level >= 10 &&
-	    require_peer(&p, findings_next(&findings)) == 0 &&
-	    colo_config_load(&p.action.opts, &xml, &def, findings_next(&findings)) == 0) {
+	cli_collect_params(cli, p, &findings);
+	if (read_params(cli, p, findings_next(&findings)) == 0 && p->level >= 10 &&
+	    require_peer(p, findings_next(&findings)) == 0 &&
+	    colo_config_load(&p->action.opts, &xml, &def, findings_next(&findings)) == 0) {
 		colo_domain_check(def, xml, &findings);
-		colo_check_host(&p.action.opts, xml, cli_deadline(cli), &version, &findings);
+		colo_check_host(&p->action.opts, xml, cli_deadline(cli), &version, &findings);
 		colo_check_fencing(cli_deadline(cli), findings_next(&findings));
 	}
 	return findings_report(&findings, err);
@@ -361,9 +357,8 @@ static void print_member(const struct colo_message *member, const char *summary)
 		printf("  last problem: %s\n", member->problem);
 }
 
-static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_status(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
-	const struct colo_params *p = cli_params(cli);
 	struct colo_status status;
 	const char *domain = p->action.opts.domain;
 	const bool supervised = colo_supervisor_pid(domain);
@@ -396,9 +391,8 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 	return 0;
 }
 
-static int verb_claim(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_claim(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
-	const struct colo_params *p = cli_params(cli);
 	enum colo_disk disk;
 
 	/* A mistyped name must not leave a record behind. */
@@ -410,8 +404,8 @@ static int verb_claim(const struct cli *cli, int *ret_code, struct ferry_error *
 	return colo_claim(p->action.opts.domain, p->force, err);
 }
 
-static int check_not_shared(const struct colo_params *p, const char *node,
-			    struct json_object *offer, struct ferry_error *err)
+static int check_not_shared(const struct params *p, const char *node, struct json_object *offer,
+			    struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	json_auto struct json_object *reply = NULL;
@@ -437,7 +431,7 @@ static int check_not_shared(const struct colo_params *p, const char *node,
  * Give up one disk, after checking that no other node shares it. On a shared disk, a
  * synchronization would overwrite the guest's only copy.
  */
-static int discard_disk(const struct colo_params *p, struct ferry_error *err)
+static int discard_disk(const struct params *p, struct ferry_error *err)
 {
 	struct domxml_disk disk = { 0 };
 	json_auto struct json_object *offer = NULL;
@@ -463,10 +457,8 @@ static int discard_disk(const struct colo_params *p, struct ferry_error *err)
 	return r;
 }
 
-static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_discard(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
-	const struct colo_params *p = cli_params(cli);
-
 	if (!p->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the local disks will be overwritten; confirm with --yes");
@@ -610,7 +602,7 @@ static const struct cli_action actions[] = {
  */
 static bool is_stopped(const struct cli *cli)
 {
-	struct colo_params p;
+	struct params p;
 
 	read_params(cli, &p, NULL);
 	return !p.action.opts.domain;
@@ -636,7 +628,7 @@ static const struct cli_program program = {
 	.params = params,
 	.verbs = verbs,
 	.strict_verbs = V_STATUS | V_CLAIM | V_DISCARD,
-	.params_size = sizeof(struct colo_params),
+	.params_size = sizeof(struct params),
 	.read_params = read_params,
 	.agent = &agent,
 };

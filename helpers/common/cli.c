@@ -30,8 +30,8 @@ struct cli {
 	const struct cli_action *action;
 	/* Indexed like program->params; NULL if unset or empty */
 	const char *values[MAX_PARAMS];
-	/* See cli_params(). */
-	void *params;
+	/* Set while the verb runs */
+	int *exit_code;
 	const char *timeout;
 	bool help, version, json;
 	int64_t timeout_ms;
@@ -42,10 +42,12 @@ struct cli {
 	struct ferry_error *ignored;
 };
 
-#define PARAM_STRUCT struct cli
 static const struct param timeout_param = {
 	.name = "timeout",
-	PARAM_INT(timeout_ms, 500, CLI_MAX_TIMEOUT_MS),
+	.type = &param_int,
+	.size = sizeof(int64_t),
+	.min = 500,
+	.max = CLI_MAX_TIMEOUT_MS,
 	.env = "OCF_RESKEY_CRM_meta_timeout",
 };
 
@@ -185,7 +187,7 @@ static int read_param(const struct cli *cli, const struct param *param, void *de
 	return error_copy(err, &cause);
 }
 
-int cli_read_params(const struct cli *cli, void *dest, struct ferry_error *err)
+int cli_read_params(const struct cli *cli, struct params *dest, struct ferry_error *err)
 {
 	int r = 0;
 
@@ -195,15 +197,15 @@ int cli_read_params(const struct cli *cli, void *dest, struct ferry_error *err)
 	return r;
 }
 
-void cli_collect_params(const struct cli *cli, void *dest, struct findings *findings)
+void cli_collect_params(const struct cli *cli, struct params *dest, struct findings *findings)
 {
 	for (const struct param *param = cli->program->params; param->name; param++)
 		read_param(cli, param, dest, findings_next(findings));
 }
 
-void *cli_params(const struct cli *cli)
+int *cli_exit_code(const struct cli *cli)
 {
-	return cli->params;
+	return cli->exit_code;
 }
 
 unsigned int cli_verb_id(const struct cli *cli)
@@ -253,7 +255,7 @@ static int set_deadline(struct cli *cli, struct ferry_error *err)
 	cli->timeout_ms = (cli->verb->flags & VERB_SLOW) ? CLI_SLOW_TIMEOUT_MS : CLI_TIMEOUT_MS;
 	if (cli->verb->flags & VERB_DAYS)
 		cli->timeout_ms = CLI_MAX_TIMEOUT_MS;
-	r = parse_value(cli, &timeout_param, cli->timeout, cli, err);
+	r = parse_value(cli, &timeout_param, cli->timeout, &cli->timeout_ms, err);
 	/* Set the deadline even after an error, because is_stopped() may need it. */
 	cli->deadline = deadline_in(cli->timeout_ms - timeout_margin(cli->timeout_ms));
 	return r;
@@ -317,6 +319,7 @@ static void start_watchdog(const struct cli *cli)
 
 static int run_traced(struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	g_autofree struct params *params = g_malloc0(cli->program->params_size);
 	bool quiet = cli->verb->flags & VERB_QUIET;
 	int64_t start_ms = now_ms();
 	int r = 0;
@@ -324,13 +327,12 @@ static int run_traced(struct cli *cli, int *ret_code, struct ferry_error *err)
 	start_watchdog(cli);
 	if (!quiet)
 		trace_event("begin", "%s", "");
-	if (cli->program->strict_verbs & cli->verb->id) {
-		cli->params = g_malloc0(cli->program->params_size);
-		r = cli->program->read_params(cli, cli->params, err);
-	}
+	cli->exit_code = ret_code;
+	if (cli->program->strict_verbs & cli->verb->id)
+		r = cli->program->read_params(cli, params, err);
 	if (r == 0)
-		r = cli->verb->run(cli, ret_code, err);
-	g_clear_pointer(&cli->params, g_free);
+		r = cli->verb->run(cli, params, err);
+	cli->exit_code = NULL;
 	watchdog_disarm();
 	if (r < 0) {
 		error_errno(err, -r, "%s %s", cli->program->name, cli->verb->name);

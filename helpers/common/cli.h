@@ -50,10 +50,10 @@ struct cli_verb {
 	/* Parameters that may be given as positional arguments */
 	const char *args[CLI_MAX_ARGS];
 	/*
-	 * Returns -errno with ERR filled, or 0. In that case the exit code is *RET_CODE (initially
-	 * OCF_SUCCESS), and ERR has the reason for a degraded one.
+	 * Returns -errno with ERR filled, or 0. In that case the exit code is *cli_exit_code(), and
+	 * ERR has the reason for a degraded one. PARAMS is valid until the verb returns.
 	 */
-	int (*run)(const struct cli *cli, int *ret_code, struct ferry_error *err);
+	int (*run)(const struct cli *cli, struct params *params, struct ferry_error *err);
 	/* As in struct param */
 	const char *shortdesc, *longdesc;
 };
@@ -87,15 +87,15 @@ struct cli_program {
 	const struct param *params;
 	const struct cli_verb *verbs;
 	/*
-	 * Mask of the verbs that are run only if read_params() succeeds, and get its result from
-	 * cli_params(). A verb that has work to do in spite of invalid values is left out, and
+	 * Mask of the verbs that are run only if read_params() succeeds, and get its result. A verb
+	 * that has work to do in spite of invalid values is left out. It gets a zeroed struct, and
 	 * reads the parameters itself.
 	 */
 	unsigned int strict_verbs;
-	/* The size of the table's PARAM_STRUCT */
+	/* The size of the program's struct params */
 	size_t params_size;
 	/* Fills that struct, which is zeroed: cli_read_params(), or a function that adds to it. */
-	int (*read_params)(const struct cli *cli, void *dest, struct ferry_error *err);
+	int (*read_params)(const struct cli *cli, struct params *dest, struct ferry_error *err);
 	/* NULL if the program implements no resource agent */
 	const struct cli_agent *agent;
 	/* Run by people only: errors begin with "error: ", and an option cannot be repeated. */
@@ -105,18 +105,18 @@ struct cli_program {
 /* Parse the arguments, run the verb under the watchdog, and return the exit code. */
 int cli_main(const struct cli_program *program, int argc, char **argv);
 
-/* The table's PARAM_STRUCT, valid until the verb returns. NULL unless it is in strict_verbs. */
-void *cli_params(const struct cli *cli);
+/* The exit code of a verb that returns 0, for the verb to change. It starts as OCF_SUCCESS. */
+int *cli_exit_code(const struct cli *cli);
 
 /*
- * Store every parameter in DEST, which is the table's PARAM_STRUCT, initialized by the caller.
+ * Store every parameter in DEST, which the caller has initialized.
  * Strings remain valid until exit. An invalid choice becomes its default; any other invalid value
  * leaves its member alone. Returns 0, or -EINVAL with the first invalid value in ERR.
  */
-int cli_read_params(const struct cli *cli, void *dest, struct ferry_error *err);
+int cli_read_params(const struct cli *cli, struct params *dest, struct ferry_error *err);
 
 /* The same, adding every invalid value to FINDINGS. */
-void cli_collect_params(const struct cli *cli, void *dest, struct findings *findings);
+void cli_collect_params(const struct cli *cli, struct params *dest, struct findings *findings);
 
 /* The unvalidated value of a parameter, its default, or NULL. Aborts if NAME is unknown. */
 const char *cli_get(const struct cli *cli, const char *name);

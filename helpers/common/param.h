@@ -3,7 +3,10 @@
  * Parameter tables. Each program has one, from which come its command-line options, the parsing of
  * OCF_RESKEY_*, the agent's meta-data, --help and the manuals:
  *
- *	#define PARAM_STRUCT struct my_params
+ *	struct params {
+ *		int retries;
+ *	};
+ *
  *	static const struct param params[] = {
  *		{
  *			.name = "retry_count",
@@ -39,6 +42,8 @@ enum param_flags {
 };
 
 struct param;
+/* The values of a program's parameters. Each program has its own definition. */
+struct params;
 
 struct param_type {
 	/* Content type in the meta-data */
@@ -97,9 +102,9 @@ extern const struct param_type param_store; /* lib/util/store_name.h */
 extern const struct param_type param_hypervisor; /* a local URI; calls hypervisor_select() */
 extern const struct param_type param_qemu; /* the same, for QEMU only */
 
-#define PARAM_MEMBER(member) (((PARAM_STRUCT *)0)->member)
+#define PARAM_MEMBER(member) (((struct params *)0)->member)
 #define PARAM_FIELD(member, type_, size_) \
-	.type = &(type_), .offset = offsetof(PARAM_STRUCT, member), .size = (size_)
+	.type = &(type_), .offset = offsetof(struct params, member), .size = (size_)
 #define PARAM_CHOICES(...) .choices = ((const struct param_choice[]){ __VA_ARGS__, { 0 } })
 
 /* These do not compile unless MEMBER is a string, or an integer, enum or bool, respectively. */

@@ -9,8 +9,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-static void collect_all(const struct cli *cli, struct container_params *params,
-			struct findings *findings)
+static void collect_all(const struct cli *cli, struct params *params, struct findings *findings)
 {
 	if (!cli_get(cli, "image") && !cli_get(cli, "bundle"))
 		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
@@ -20,7 +19,7 @@ static void collect_all(const struct cli *cli, struct container_params *params,
 	container_check_params(&params->container, findings);
 }
 
-static int read_strict(const struct cli *cli, void *params, struct ferry_error *err)
+static int read_strict(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 
@@ -32,8 +31,8 @@ static int read_strict(const struct cli *cli, void *params, struct ferry_error *
  * Read the parameters, and fail only if there is no valid name. Other problems are reported in
  * INVALID, because the container must be monitored and stopped in spite of them.
  */
-static int read_lenient(const struct cli *cli, struct container_params *params,
-			struct ferry_error *invalid, struct ferry_error *err)
+static int read_lenient(const struct cli *cli, struct params *params, struct ferry_error *invalid,
+			struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 
@@ -44,93 +43,81 @@ static int read_lenient(const struct cli *cli, struct container_params *params,
 	return 0;
 }
 
-static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_start(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct container_params *params = cli_params(cli);
-
 	return container_run(CONTAINER_START, &params->container, err);
 }
 
-static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_migrate_to(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct container_params *params = cli_params(cli);
-
 	return container_run(CONTAINER_MIGRATE_TO, &params->container, err);
 }
 
-static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_migrate_from(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct container_params *params = cli_params(cli);
-
 	return container_run(CONTAINER_MIGRATE_FROM, &params->container, err);
 }
 
-static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_stop(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct ferry_error invalid = FERRY_ERROR_INIT;
-	struct container_params params;
-	int r = read_lenient(cli, &params, &invalid, err);
+	int r = read_lenient(cli, params, &invalid, err);
 
 	if (r < 0)
 		return r;
 	if (invalid.code)
 		log_warning("%s; stopping the container anyway", invalid.text);
-	return container_run(CONTAINER_STOP, &params.container, err);
+	return container_run(CONTAINER_STOP, &params->container, err);
 }
 
-static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_monitor(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct ferry_error invalid = FERRY_ERROR_INIT;
-	struct container_params params;
-	int r = read_lenient(cli, &params, &invalid, err);
+	int r = read_lenient(cli, params, &invalid, err);
 
 	if (r < 0)
 		return r;
-	r = container_monitor(&params.container, ret_code, err);
-	if (params.container.probe)
-		lineage_note_join(params.container.deadline);
+	r = container_monitor(&params->container, cli_exit_code(cli), err);
+	if (params->container.probe)
+		lineage_note_join(params->container.deadline);
 	if (r < 0 || !invalid.code)
 		return r;
-	if (*ret_code == OCF_NOT_RUNNING)
+	if (*cli_exit_code(cli) == OCF_NOT_RUNNING)
 		return error_copy(err, &invalid);
-	*ret_code = OCF_DEGRADED;
+	*cli_exit_code(cli) = OCF_DEGRADED;
 	error_set(err, OCF_DEGRADED, 0, "%s", invalid.text);
 	return 0;
 }
 
-static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_reload(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct container_params params;
-
-	return read_lenient(cli, &params, NULL, err);
+	return read_lenient(cli, params, NULL, err);
 }
 
-static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	struct container_params params;
 
-	collect_all(cli, &params, &findings);
-	container_check_saveable(&params.container, &findings);
-	if (params.level >= 10 && findings_count(&findings) == 0)
-		container_check_host(&params.container, &findings);
+	collect_all(cli, params, &findings);
+	container_check_saveable(&params->container, &findings);
+	if (params->level >= 10 && findings_count(&findings) == 0)
+		container_check_host(&params->container, &findings);
 	return findings_report(&findings, err);
 }
 
-static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_discard(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	struct container_params params;
 	int r;
 
-	container_params_collect(cli, &params, &findings);
+	container_params_collect(cli, params, &findings);
 	r = findings_report(&findings, err);
 	if (r < 0)
 		return r;
-	if (!params.yes)
+	if (!params->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the container's memory will be lost; confirm with --yes");
-	return container_run(CONTAINER_DISCARD, &params.container, err);
+	return container_run(CONTAINER_DISCARD, &params->container, err);
 }
 
 static const struct cli_verb verbs[] = {
@@ -228,7 +215,7 @@ static const struct cli_action actions[] = {
 /* A stop fails for its parameters only if there is no valid name, and so no container. */
 static bool is_stopped(const struct cli *cli)
 {
-	struct container_params params;
+	struct params params;
 
 	return read_lenient(cli, &params, NULL, NULL) < 0;
 }
@@ -265,7 +252,7 @@ static const struct cli_program program = {
 	.params = container_param_table,
 	.verbs = verbs,
 	.strict_verbs = V_START | V_MIGRATE_TO | V_MIGRATE_FROM,
-	.params_size = sizeof(struct container_params),
+	.params_size = sizeof(struct params),
 	.read_params = read_strict,
 	.agent = &agent,
 };

@@ -106,7 +106,6 @@ static const struct param_type address_type = { "string", "ADDRESS", parse_addre
 static const struct param_type cidr_type = { "string", "ADDRESS/BITS", parse_cidr };
 static const struct param_type interface_type = { "string", "NAME", parse_interface };
 
-#define PARAM_STRUCT struct container_params
 const struct param container_param_table[] = {
 	{
 		.name = "name",
@@ -349,14 +348,14 @@ const struct param container_param_table[] = {
 	{ 0 },
 };
 
-void container_params_collect(const struct cli *cli, struct container_params *params,
+void container_params_collect(const struct cli *cli, struct params *params,
 			      struct findings *findings)
 {
 	struct container_opts *opts = &params->container;
 
-	*params = (struct container_params){ .container = { .node = cli_node(cli),
-							    .store = STORE_DEFAULT,
-							    .deadline = cli_deadline(cli) } };
+	*params = (struct params){ .container = { .node = cli_node(cli),
+						  .store = STORE_DEFAULT,
+						  .deadline = cli_deadline(cli) } };
 	cli_collect_params(cli, params, findings);
 	if (cli_get(cli, "name"))
 		return;

@@ -17,7 +17,7 @@ enum {
 	V_DISCARD = 1 << 7,
 };
 
-struct container_params {
+struct params {
 	struct container_opts container;
 	int level;
 	bool yes;
@@ -26,5 +26,5 @@ struct container_params {
 extern const struct param container_param_table[];
 
 /* Fill PARAMS as cli_collect_params() does. The name is NULL if there is no valid one. */
-void container_params_collect(const struct cli *cli, struct container_params *params,
+void container_params_collect(const struct cli *cli, struct params *params,
 			      struct findings *findings);

@@ -28,7 +28,7 @@ enum {
 
 #define AGENT_VERBS (~(V_OWNER_SHOW | V_OWNER_INIT))
 
-struct drbd_params {
+struct params {
 	struct drbd_agent_opts disk;
 	const char *event;
 	int level;
@@ -46,7 +46,6 @@ static const char *event_from_env(void)
 	return event;
 }
 
-#define PARAM_STRUCT struct drbd_params
 static const struct param param_table[] = {
 	{
 		.name = "drbd_resource",
@@ -116,41 +115,31 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-static int read_params(const struct cli *cli, void *dest, struct ferry_error *err)
+static int read_params(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct drbd_params *params = dest;
-
-	*params = (struct drbd_params){ .disk.deadline = cli_deadline(cli), .event = "" };
+	*params = (struct params){ .disk.deadline = cli_deadline(cli), .event = "" };
 	if (cli_is_agent(cli))
 		params->disk.daemonize = background_redirect;
 	return cli_read_params(cli, params, err);
 }
 
-static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_start(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
-
 	return drbd_agent_start(&params->disk, err);
 }
 
-static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_stop(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
-
 	return drbd_agent_stop(&params->disk, err);
 }
 
-static int verb_promote(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_promote(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
-
 	return drbd_agent_promote(&params->disk, err);
 }
 
-static int verb_demote(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_demote(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
-
 	return drbd_agent_demote(&params->disk, err);
 }
 
@@ -202,11 +191,10 @@ static void print_state(const struct cli *cli, const struct drbd_state *state)
 	       drbd_agent_score(state), text[0] ? text : "redundant");
 }
 
-static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_monitor(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
 	struct drbd_state state;
-	int r = drbd_agent_monitor(&params->disk, ret_code, &state, err);
+	int r = drbd_agent_monitor(&params->disk, cli_exit_code(cli), &state, err);
 
 	if (r < 0)
 		return r;
@@ -214,17 +202,13 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 	return 0;
 }
 
-static int verb_notify(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_notify(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
-
 	return drbd_agent_notify(&params->disk, params->event, err);
 }
 
-static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
-
 	return drbd_agent_validate(&params->disk, params->level, err);
 }
 
@@ -242,9 +226,8 @@ static int get_owner_minor(const struct drbd_agent_opts *opts, struct ferry_erro
 	return conf.minors[0];
 }
 
-static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_owner_show(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
 	ferry_autofree char *json = NULL;
 	struct owner_reading record;
 	int minor, r;
@@ -277,9 +260,8 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 	return 0;
 }
 
-static int verb_owner_init(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_owner_init(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct drbd_params *params = cli_params(cli);
 	int minor;
 
 	if (!params->yes)
@@ -476,7 +458,7 @@ static const struct cli_program program = {
 	.params = param_table,
 	.verbs = verbs,
 	.strict_verbs = ~0u,
-	.params_size = sizeof(struct drbd_params),
+	.params_size = sizeof(struct params),
 	.read_params = read_params,
 	.agent = &agent,
 };

@@ -37,13 +37,12 @@ enum {
 	V_QUORUM_LOST = 1 << 8,
 };
 
-struct fence_params {
+struct params {
 	struct fence_opts fence;
 	int64_t promotion_timeout_s;
 	bool yes;
 };
 
-#define PARAM_STRUCT struct fence_params
 static const struct param param_table[] = {
 	{
 		.name = "drbd_resource",
@@ -71,9 +70,8 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-static int read_params(const struct cli *cli, void *dest, struct ferry_error *err)
+static int read_params(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct fence_params *params = dest;
 	struct fence_opts *opts = &params->fence;
 	int r;
 
@@ -150,16 +148,13 @@ static int run_job(void *arg, struct detached *self, struct ferry_error *err)
 	return run_handler(job->action, &job->opts, err);
 }
 
-static int run_in_background(action_fn *action, const struct cli *cli, struct ferry_error *err)
+static int run_in_background(action_fn *action, struct params *params, struct ferry_error *err)
 {
-	const struct fence_params *params = cli_params(cli);
-
 	return detach_run(run_job, &(struct job){ action, params->fence }, err);
 }
 
-static int verb_fence_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_fence_peer(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct fence_params *params = cli_params(cli);
 	int r = read_peer(&params->fence, err);
 
 	if (r < 0)
@@ -170,7 +165,7 @@ static int verb_fence_peer(const struct cli *cli, int *ret_code, struct ferry_er
 	if (r < 0)
 		return r;
 	peer_excluded = true;
-	*ret_code = EXIT_PEER_OUTDATED;
+	*cli_exit_code(cli) = EXIT_PEER_OUTDATED;
 	return 0;
 }
 
@@ -178,14 +173,13 @@ static int verb_fence_peer(const struct cli *cli, int *ret_code, struct ferry_er
  * This runs in the background, because DRBD calls it from its worker thread, which replicates
  * nothing until the handler returns.
  */
-static int verb_unfence_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_unfence_peer(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	return run_in_background(fence_update_ban, cli, err);
+	return run_in_background(fence_update_ban, params, err);
 }
 
-static int verb_before_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_before_resync(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct fence_params *params = cli_params(cli);
 	int r = read_peer(&params->fence, err);
 
 	if (r < 0)
@@ -193,31 +187,27 @@ static int verb_before_resync(const struct cli *cli, int *ret_code, struct ferry
 	return run_handler(fence_before_resync, &params->fence, err);
 }
 
-static int verb_after_resync(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_after_resync(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	return run_in_background(fence_check_resync, cli, err);
+	return run_in_background(fence_check_resync, params, err);
 }
 
 /*
  * This must not run in the background. DRBD 9 calls it from the thread that would resume I/O after
  * a reconnection, so I/O stays suspended until the ban is written.
  */
-static int verb_quorum_lost(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_quorum_lost(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct fence_params *params = cli_params(cli);
-
 	return run_handler(fence_exclude, &params->fence, err);
 }
 
-static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_reconcile(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	return run_in_background(fence_reconcile, cli, err);
+	return run_in_background(fence_reconcile, params, err);
 }
 
-static int verb_exclude(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_exclude(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct fence_params *params = cli_params(cli);
-
 	return fence_exclude(&params->fence, err);
 }
 
@@ -239,9 +229,8 @@ static int revoke_memory(const struct fence_opts *opts, struct ferry_error *err)
 	return owner_revoke_by_drbd(&conf, opts->deadline, err);
 }
 
-static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_outdate_peer(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct fence_params *params = cli_params(cli);
 	int r;
 
 	if (!params->yes)
@@ -254,14 +243,13 @@ static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_
 	return r;
 }
 
-static int verb_outdate_cib(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_outdate_cib(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct fence_params params = { 0 };
-	int r = cli_read_params(cli, &params, err);
+	int r = cli_read_params(cli, params, err);
 
 	if (r < 0)
 		return r;
-	if (!params.yes)
+	if (!params->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "changes to the CIB that only an absent node has will be lost, "
 				 "and so may saved memory; confirm with --yes");
@@ -371,7 +359,7 @@ static const struct cli_program program = {
 	.params = param_table,
 	.verbs = verbs,
 	.strict_verbs = ~V_OUTDATE_CIB,
-	.params_size = sizeof(struct fence_params),
+	.params_size = sizeof(struct params),
 	.read_params = read_params,
 };
 

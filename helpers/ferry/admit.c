@@ -14,9 +14,8 @@
 /* This is short, because libvirt waits for the hook before it starts any domain. */
 #define ADMIT_TIMEOUT_MS 10000
 
-int cmd_admit(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_admit(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *xml = NULL;
 	size_t len;

@@ -26,7 +26,7 @@ static void show_changes(const struct cli *cli, const struct adoption *adoption)
 	}
 }
 
-static int plan_and_confirm(const struct cli *cli, const struct ferry_options *options,
+static int plan_and_confirm(const struct cli *cli, const struct params *options,
 			    struct adoption *adoption, struct ferry_error *err)
 {
 	g_auto(GStrv) params = NULL;
@@ -58,8 +58,8 @@ static int plan_and_confirm(const struct cli *cli, const struct ferry_options *o
 	return ask_to_continue(err);
 }
 
-static int adopt(const struct cli *cli, const struct ferry_options *options,
-		 struct adoption *adoption, struct ferry_error *err)
+static int adopt(const struct cli *cli, const struct params *options, struct adoption *adoption,
+		 struct ferry_error *err)
 {
 	const char *name = options->guest;
 	int r = adoption_open(adoption, err);
@@ -86,9 +86,8 @@ static int adopt(const struct cli *cli, const struct ferry_options *options,
 	return r;
 }
 
-int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_adopt(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	ferry_cleanup(adoption_clear) struct adoption adoption = {
 		.name = options->guest,
 		.firmware_from = options->firmware_from,

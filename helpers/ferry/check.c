@@ -42,9 +42,8 @@ char *describe_outcome(const struct check_result *result)
 			       result->target);
 }
 
-int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_check(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	struct check_result result = { 0 };
 	state_auto struct guest_state state = { 0 };
 	view_auto struct view view = { 0 };

@@ -33,7 +33,7 @@
 
 struct guest {
 	const struct conversion *conv; /* NULL unless for ferry convert */
-	struct ferry_options options;
+	struct params options;
 	char *config, *xml, *id;
 	struct domxml *def; /* NULL for a container */
 	GPtrArray *filesystem; /* a container's: NAME=VALUE, then NULL */
@@ -102,7 +102,7 @@ static int read_params(const struct cli *cli, struct guest *guest, struct ferry_
 /* Read the domain XML, and then --params. */
 static int read_domain(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
-	const struct ferry_options *options = &guest->options;
+	const struct params *options = &guest->options;
 	g_autofree char *xml = NULL;
 	size_t len = 0;
 	int r;
@@ -322,7 +322,7 @@ static int describe_domain(const struct cli *cli, struct guest *guest, struct fe
 
 static int describe_filesystem(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
-	const struct ferry_options *options = &guest->options;
+	const struct params *options = &guest->options;
 	g_autofree char *store = g_build_filename(options->mount, "checkpoint", NULL);
 	struct drbd_conf conf;
 	int r = drbd_conf_load(options->drbd, cli_deadline(cli), &conf, err);
@@ -342,7 +342,7 @@ static int describe_filesystem(const struct cli *cli, struct guest *guest, struc
 
 static int describe_container(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
-	const struct ferry_options *options = &guest->options;
+	const struct params *options = &guest->options;
 	g_autofree char *local = NULL;
 	int r;
 
@@ -687,7 +687,7 @@ int configure_converted(const struct cli *cli, const struct conversion *conv, bo
 	return resources_merge(doc, cli_deadline(cli), err);
 }
 
-static int check_options(const struct ferry_options *options, struct ferry_error *err)
+static int check_options(const struct params *options, struct ferry_error *err)
 {
 	const char *problem = NULL;
 
@@ -710,9 +710,8 @@ static int check_options(const struct ferry_options *options, struct ferry_error
 	return problem ? error_set(err, OCF_ERR_ARGS, EINVAL, "%s", problem) : 0;
 }
 
-int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_configure(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	ferry_cleanup(guest_clear) struct guest guest = { .options = *options,
 							  .params = list_new(),
 							  .banned = list_new() };

@@ -23,7 +23,7 @@
 
 struct command {
 	const struct cli *cli;
-	struct ferry_options options;
+	struct params options;
 	struct drbd_conf conf; /* of the resource that --to-plain leaves; may be empty */
 
 	/* The progress meter */
@@ -296,7 +296,7 @@ static int check_options(const struct command *cmd, struct ferry_error *err)
 {
 	static const char *const only_to_drbd[] = { "peer",   "tiebreaker", "vg",	"network",
 						    "params", "no_wait",    "in_place", "abort" };
-	const struct ferry_options *options = &cmd->options;
+	const struct params *options = &cmd->options;
 
 	for (size_t i = 0; options->to_plain && i < G_N_ELEMENTS(only_to_drbd); i++)
 		if (cli_get(cmd->cli, only_to_drbd[i]))
@@ -313,7 +313,7 @@ static int check_options(const struct command *cmd, struct ferry_error *err)
 }
 
 /* The lock says how to finish the job, which a command that will be refused must not change. */
-static enum job_kind get_job_kind(const struct ferry_options *options)
+static enum job_kind get_job_kind(const struct params *options)
 {
 	ferry_cleanup(conversion_clear) struct conversion old = { .xml = NULL };
 	bool to_plain = options->to_plain;
@@ -329,7 +329,7 @@ static enum job_kind get_job_kind(const struct ferry_options *options)
 static int load_or_plan(const struct command *cmd, struct conversion *conv,
 			const struct convert_opts *opts, struct ferry_error *err)
 {
-	const struct ferry_options *options = &cmd->options;
+	const struct params *options = &cmd->options;
 	int r = journal_read(options->guest, conv, err);
 
 	/* The conversion to DRBD lacks at most its handover to Pacemaker. */
@@ -413,9 +413,8 @@ static int run(struct command *cmd, struct conversion *conv, const struct conver
 	return 0;
 }
 
-int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_convert(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
 	struct command cmd = { .cli = cli, .options = *options };
 	const struct convert_opts opts = { .peer = options->peer,

@@ -25,7 +25,7 @@ static struct shared {
 
 struct command {
 	const struct cli *cli;
-	const struct ferry_options *options;
+	const struct params *options;
 	struct cross_request request;
 	struct detached *worker;
 
@@ -216,8 +216,7 @@ static int run_worker(struct command *cmd, struct ferry_error *err)
 	return r;
 }
 
-int migrate_to_cluster(const struct cli *cli, const struct ferry_options *options,
-		       struct ferry_error *err)
+int migrate_to_cluster(const struct cli *cli, const struct params *options, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) meters = g_ptr_array_new_with_free_func(g_free);
 	struct command cmd = { .cli = cli, .options = options, .meters = meters };
@@ -249,7 +248,7 @@ int migrate_to_cluster(const struct cli *cli, const struct ferry_options *option
 	return run_worker(&cmd, err);
 }
 
-int cmd_incoming(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_incoming(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
 	const struct cross_opts opts = cross_opts_for(cli);
 
@@ -313,8 +312,8 @@ static void show_outcome(const struct cli *cli, const char *domain,
 			 moved == outcome->is_source ? outcome->host : "this host");
 }
 
-int recover_cross_cluster(const struct cli *cli, const struct ferry_options *options,
-			  const char *domain, struct ferry_error *err)
+int recover_cross_cluster(const struct cli *cli, const struct params *options, const char *domain,
+			  struct ferry_error *err)
 {
 	const struct cross_opts opts = cross_opts_for(cli);
 	enum cross_override override = OVERRIDE_NONE;

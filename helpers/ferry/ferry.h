@@ -17,7 +17,7 @@
 
 enum output_format { OUTPUT_CRM, OUTPUT_PCS };
 
-struct ferry_options {
+struct params {
 	const char *guest;
 	const char *config;
 	const char *dual_primary; /* a DRBD resource */
@@ -49,30 +49,30 @@ struct ferry_options {
 	bool in_place, no_wait, to_plain, abort;
 };
 
-int cmd_admit(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_incoming(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_settle(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int cmd_upgrade_drbd(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_admit(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_adopt(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_cancel(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_check(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_configure(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_convert(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_evacuate(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_incoming(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_log(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_migrate(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_node(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_recover(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_save(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_settle(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_setup(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_status(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_upgrade_drbd(const struct cli *cli, struct params *options, struct ferry_error *err);
 
 /* What migrate and recover do for a cross-cluster migration. */
-int migrate_to_cluster(const struct cli *cli, const struct ferry_options *options,
+int migrate_to_cluster(const struct cli *cli, const struct params *options,
 		       struct ferry_error *err);
-int recover_cross_cluster(const struct cli *cli, const struct ferry_options *options,
-			  const char *domain, struct ferry_error *err);
+int recover_cross_cluster(const struct cli *cli, const struct params *options, const char *domain,
+			  struct ferry_error *err);
 struct cross_opts cross_opts_for(const struct cli *cli);
 
 /* Returns GUEST's domain name if it is migrating between clusters, or NULL. The caller frees it. */

@@ -85,9 +85,8 @@ static void show_title(const struct cli *cli, const char *id, int64_t wall)
 	say(cli, "%s, from %s:\n", id, text);
 }
 
-int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_log(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	g_autoptr(GArray) timeline = NULL, spans = NULL;
 	view_auto struct view view = { 0 };
 	struct timeline_summary summary;

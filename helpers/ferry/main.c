@@ -25,7 +25,6 @@ enum {
 
 #define GUEST_VERBS ~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE | V_ADMIT | V_UPGRADE_DRBD)
 
-#define PARAM_STRUCT struct ferry_options
 static const struct param param_table[] = {
 	{
 		.name = "guest",
@@ -600,7 +599,7 @@ static const struct cli_program program = {
 	.verbs = verbs,
 	/* The JSON output of evacuate has a list of guests even after an invalid option. */
 	.strict_verbs = ~V_EVACUATE,
-	.params_size = sizeof(struct ferry_options),
+	.params_size = sizeof(struct params),
 	.read_params = cli_read_params,
 	.interactive = true,
 };

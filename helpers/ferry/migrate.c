@@ -88,7 +88,7 @@ static int report_arrival(const struct cli *cli, const char *id, const struct mo
 }
 
 /* Check and move the guest NAME. The output for --json is added to ANSWER. */
-static int migrate(const struct cli *cli, const struct ferry_options *options, const char *name,
+static int migrate(const struct cli *cli, const struct params *options, const char *name,
 		   struct json_object *answer, struct ferry_error *err)
 {
 	struct check_result check = { 0 };
@@ -140,9 +140,8 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 			      err);
 }
 
-int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_migrate(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	static const char *const only_to_cluster[] = { "vg",	 "pool",	 "map_network",
 						       "peer",	 "network",	 "bandwidth",
 						       "params", "assume_shared" };
@@ -157,8 +156,8 @@ int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 }
 
 /* Add copies of the IDs of the guests on --source to IDS. */
-static int list_guests(const struct ferry_options *options, struct ferry_deadline deadline,
-		       GPtrArray *ids, struct ferry_error *err)
+static int list_guests(const struct params *options, struct ferry_deadline deadline, GPtrArray *ids,
+		       struct ferry_error *err)
 {
 	view_auto struct view view = { 0 };
 	int r = view_load(&view, NULL, VIEW_LIVE, deadline, err);
@@ -179,19 +178,17 @@ static int list_guests(const struct ferry_options *options, struct ferry_deadlin
 	return 0;
 }
 
-int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_evacuate(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) ids = g_ptr_array_new_with_free_func(g_free);
 	g_autoptr(GPtrArray) tried = g_ptr_array_new_with_free_func(g_free);
 	struct json_object *answers = json_add_array(cli_answer(cli), "guests");
-	struct ferry_options options = { 0 };
 	unsigned int failures = 0, left;
-	int r;
+	int r = cli_read_params(cli, options, err);
 
-	r = cli_read_params(cli, &options, err);
 	if (r < 0)
 		return r;
-	r = list_guests(&options, cli_deadline(cli), ids, err);
+	r = list_guests(options, cli_deadline(cli), ids, err);
 	if (r < 0)
 		return r;
 	progress_catch_signals(&interrupted);
@@ -205,33 +202,33 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		}
 		g_ptr_array_add(tried, g_strdup(ids->pdata[i]));
 		answer = json_append_object(answers);
-		if (migrate(cli, &options, ids->pdata[i], answer, &cause) < 0) {
+		if (migrate(cli, options, ids->pdata[i], answer, &cause) < 0) {
 			log_error("%s", cause.text);
 			json_add_string(answer, "reason", cause.text);
 			failures++;
 		}
 		/* List the guests again, because a colocation may have taken others along. */
 		g_ptr_array_set_size(ids, 0);
-		r = list_guests(&options, cli_deadline(cli), ids, err);
+		r = list_guests(options, cli_deadline(cli), ids, err);
 		if (r < 0)
 			return r;
 		i = 0;
 	}
-	left = options.dry_run ? failures : ids->len;
+	left = options->dry_run ? failures : ids->len;
 	if (left > 0)
-		return error_fail(err, EBUSY, "%s %s %u of its guests", options.source,
-				  options.dry_run ? "would keep" : "still has", left);
+		return error_fail(err, EBUSY, "%s %s %u of its guests", options->source,
+				  options->dry_run ? "would keep" : "still has", left);
 	if (failures > 0)
 		return error_fail(err, EIO, "%u of the moves have failed; see ferry status",
 				  failures);
-	if (!options.dry_run)
-		say(cli, "%s runs none of Ferry's guests. It is not in standby.\n", options.source);
+	if (!options->dry_run)
+		say(cli, "%s runs none of Ferry's guests. It is not in standby.\n",
+		    options->source);
 	return 0;
 }
 
-int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_cancel(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	g_autofree char *leaving = NULL;
 	struct move_opts opts = { .deadline = cli_deadline(cli) };
 	struct move_result result;

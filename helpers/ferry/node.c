@@ -78,7 +78,7 @@ static const struct node_op *const operations[] = {
 	NULL,
 };
 
-int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_node(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
 	g_autofree char *request = NULL, *reply = NULL;
 	size_t len;

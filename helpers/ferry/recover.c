@@ -39,7 +39,7 @@ static void explain(const struct cli *cli, const char *id, const struct guest_st
 		say(cli, "%s is not running, and no node has its memory.\n", id);
 }
 
-static int recover_in_cluster(const struct cli *cli, const struct ferry_options *options,
+static int recover_in_cluster(const struct cli *cli, const struct params *options,
 			      struct ferry_error *err)
 {
 	struct recovery recovery = { .cli = cli };
@@ -94,7 +94,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 }
 
 /* Recover the cross-cluster migrations of all DOMAINS, continuing after a failure. */
-static int recover_all(const struct cli *cli, const struct ferry_options *options, char **domains,
+static int recover_all(const struct cli *cli, const struct params *options, char **domains,
 		       struct ferry_error *err)
 {
 	unsigned int failures = 0;
@@ -112,9 +112,8 @@ static int recover_all(const struct cli *cli, const struct ferry_options *option
 	return error_fail(err, EIO, "%u of the migrations are still unfinished", failures);
 }
 
-int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_recover(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	g_auto(GStrv) unfinished = NULL;
 	int r;
 

@@ -115,9 +115,8 @@ static int stop_and_remove(const struct cli *cli, const struct removal *removal,
 	return r;
 }
 
-int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	xml_autodoc xmlDoc *cib = NULL;
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;

@@ -5,9 +5,8 @@
 #include "lib/admin/job/lock.h"
 #include "lib/admin/status/state.h"
 
-int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_save(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	g_autoptr(GPtrArray) changed = g_ptr_array_new();
 	view_auto struct view view = { 0 };
 	state_auto struct guest_state state = { 0 };

@@ -14,9 +14,8 @@ static void log_step(void *arg, const char *command)
 	log_info("%s: after a failed migration: %s", (const char *)arg, command);
 }
 
-int cmd_settle(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_settle(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	struct move_opts opts = { .deadline = deadline_never(), .step = log_step };
 	int r;
 

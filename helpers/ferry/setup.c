@@ -436,7 +436,7 @@ static int test_connections(struct setup *setup, struct ferry_error *err)
 	return r;
 }
 
-static int run_setup(struct setup *setup, const struct ferry_options *options,
+static int run_setup(struct setup *setup, const struct params *options,
 		     const xmlNode *configuration, struct ferry_error *err)
 {
 	int r = fence_cib_require_fencing(configuration, err);
@@ -472,9 +472,8 @@ static int run_setup(struct setup *setup, const struct ferry_options *options,
 	return r;
 }
 
-int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_setup(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	ferry_cleanup(setup_clear) struct setup setup = {
 		.deadline = cli_deadline(cli),
 		.out = cli_json(cli) ? stderr : stdout,

@@ -246,9 +246,9 @@ static void print_metrics(const struct status *status)
 }
 
 /* Show the unfinished jobs of all guests, or only DOMAIN's. Returns their number. */
-static size_t show_jobs(const struct cli *cli, const struct view *view, const char *domain)
+static size_t show_jobs(const struct cli *cli, const struct params *options,
+			const struct view *view, const char *domain)
 {
-	const struct ferry_options *options = cli_params(cli);
 	g_autoptr(GArray) entries = job_list(view->configuration);
 	struct json_object *jobs = json_add_array(cli_answer(cli), "jobs");
 	unsigned int unfinished = 0;
@@ -280,7 +280,7 @@ static size_t show_jobs(const struct cli *cli, const struct view *view, const ch
 	return json_array_length(jobs);
 }
 
-static int show(const struct cli *cli, const struct ferry_options *options, struct ferry_error *err)
+static int show(const struct cli *cli, const struct params *options, struct ferry_error *err)
 {
 	ferry_cleanup(status_clear) struct status status = { 0 };
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -289,7 +289,7 @@ static int show(const struct cli *cli, const struct ferry_options *options, stru
 	const unsigned int migrations = show_cross_migrations(options->guest);
 
 	/* A guest that is being converted has no resource yet. */
-	if (r == -ENOENT && show_jobs(cli, &status.view, options->guest) > 0)
+	if (r == -ENOENT && show_jobs(cli, options, &status.view, options->guest) > 0)
 		return 0;
 	if (r < 0 && migrations > 0 && (r == -ENOENT || !cross_is_cluster_node()))
 		return 0;
@@ -311,13 +311,12 @@ static int show(const struct cli *cli, const struct ferry_options *options, stru
 		print_metrics(&status);
 	else
 		print_table(&status);
-	show_jobs(cli, &status.view, options->guest ? status.states[0].name : NULL);
+	show_jobs(cli, options, &status.view, options->guest ? status.states[0].name : NULL);
 	return 0;
 }
 
-int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_status(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	int r;
 
 	if (options->watch + options->prometheus + cli_json(cli) > 1)

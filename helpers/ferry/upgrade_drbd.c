@@ -84,9 +84,8 @@ static int upgrade_all(struct drbd_upgrade_opts *opts, struct ferry_error *err)
 	return 0;
 }
 
-int cmd_upgrade_drbd(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int cmd_upgrade_drbd(const struct cli *cli, struct params *options, struct ferry_error *err)
 {
-	const struct ferry_options *options = cli_params(cli);
 	struct drbd_upgrade_opts opts = { .deadline = cli_deadline(cli),
 					  .announce = announce,
 					  .arg = (void *)cli };

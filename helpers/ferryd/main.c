@@ -42,7 +42,7 @@ enum {
 	V_VALIDATE = 1 << 4,
 };
 
-struct ferryd_params {
+struct params {
 	struct daemon_opts daemon;
 	int level;
 };
@@ -83,7 +83,6 @@ static int parse_stores(const struct param *param, const char *value, void *fiel
 static const struct param_type address_type = { "string", "ADDRESS", parse_address };
 static const struct param_type stores_type = { "string", "DIRS", parse_stores };
 
-#define PARAM_STRUCT struct ferryd_params
 static const struct param param_table[] = {
 	{
 		.name = "port",
@@ -157,14 +156,13 @@ static const struct param param_table[] = {
 };
 
 /* Invalid values are added to FINDINGS, and are 0 or NULL in PARAMS. */
-static void collect_params(const struct cli *cli, struct ferryd_params *params,
-			   struct findings *findings)
+static void collect_params(const struct cli *cli, struct params *params, struct findings *findings)
 {
-	*params = (struct ferryd_params){ .daemon.node = cli_node(cli) };
+	*params = (struct params){ .daemon.node = cli_node(cli) };
 	cli_collect_params(cli, params, findings);
 }
 
-static int read_params(const struct cli *cli, void *params, struct ferry_error *err)
+static int read_params(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 
@@ -187,9 +185,8 @@ static void notify_systemd(void *socket_name)
 		log_warning("cannot notify systemd of readiness: %s", strerror(-r));
 }
 
-static int verb_run(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_run(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct ferryd_params *params = cli_params(cli);
 	g_autofree char *socket_name = g_strdup(getenv("NOTIFY_SOCKET"));
 
 	watchdog_disarm();
@@ -223,9 +220,8 @@ static int run_detached(void *arg, struct detached *self, struct ferry_error *er
 	return r;
 }
 
-static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_start(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct ferryd_params *params = cli_params(cli);
 	pid_t pid = 0;
 	int r = pidfile_query(&pid, err);
 
@@ -237,15 +233,14 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 	return detach_run(run_detached, &params->daemon, err);
 }
 
-static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_stop(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct ferry_error invalid = FERRY_ERROR_INIT;
-	struct ferryd_params params;
 	pid_t pid;
 	int r = pidfile_query(&pid, err);
 
 	/* An invalid parameter must not prevent the stop. */
-	if (read_params(cli, &params, &invalid) < 0)
+	if (read_params(cli, params, &invalid) < 0)
 		log_warning("%s; stopping anyway", invalid.text);
 	if (r < 0 || pid == 0)
 		return r;
@@ -263,7 +258,7 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 	return pidfile_wait(cli_deadline(cli), err);
 }
 
-static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_monitor(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	pid_t pid = 0;
 	int r = pidfile_query(&pid, err);
@@ -271,7 +266,7 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 	if (r < 0)
 		return r;
 	if (pid == 0) {
-		*ret_code = OCF_NOT_RUNNING;
+		*cli_exit_code(cli) = OCF_NOT_RUNNING;
 		return 0;
 	}
 	r = ping(cli, err);
@@ -299,14 +294,13 @@ static void validate_host(const struct daemon_opts *opts, struct findings *findi
 		listen_open(&opts->listen, opts->port, &fd, announced, findings_next(findings));
 }
 
-static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	struct ferryd_params params;
 
-	collect_params(cli, &params, &findings);
-	if (params.level >= 10)
-		validate_host(&params.daemon, &findings);
+	collect_params(cli, params, &findings);
+	if (params->level >= 10)
+		validate_host(&params->daemon, &findings);
 	return findings_report(&findings, err);
 }
 
@@ -395,7 +389,7 @@ static const struct cli_program program = {
 	.params = param_table,
 	.verbs = verbs,
 	.strict_verbs = ~(V_STOP | V_VALIDATE),
-	.params_size = sizeof(struct ferryd_params),
+	.params_size = sizeof(struct params),
 	.read_params = read_params,
 	.agent = &agent,
 };

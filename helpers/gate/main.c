@@ -26,12 +26,11 @@ enum {
 	V_REPLICATE = 1 << 5,
 };
 
-struct gate_params {
+struct params {
 	struct gate_opts gate;
 	int level;
 };
 
-#define PARAM_STRUCT struct gate_params
 static const struct param param_table[] = {
 	{
 		.name = "drbd_resource",
@@ -64,62 +63,55 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-/* DEST is filled even after an error; invalid values are NULL. */
-static int read_params(const struct cli *cli, void *dest, struct ferry_error *err)
+/* PARAMS is filled even after an error; invalid values are NULL. */
+static int read_params(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct gate_params *params = dest;
-
-	*params = (struct gate_params){
-		.gate.node = cli_node(cli),
-		.gate.deadline = cli_deadline(cli),
-	};
+	params->gate.node = cli_node(cli);
+	params->gate.deadline = cli_deadline(cli);
 	return cli_read_params(cli, params, err);
 }
 
-static int verb_open(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_open(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct gate_params *params = cli_params(cli);
-
 	gate_find_guest(&params->gate);
 	return gate_start(&params->gate, err);
 }
 
-static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_close(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct gate_params params;
-	int r = read_params(cli, &params, err);
+	int r = read_params(cli, params, err);
 
 	if (r == 0 && cli_is_agent(cli))
 		r = cli_require(cli, "domain", err);
 	if (r < 0) {
-		if (!params.gate.resource || !cli_is_agent(cli))
+		if (!params->gate.resource || !cli_is_agent(cli))
 			return r;
 		/* A failed stop means fencing, and the resource is enough to identify the gate. */
 		log_warning("%s; closing the gate anyway", err->text);
 		error_clear(err);
 	}
-	if (!params.gate.hypervisor)
-		params.gate.hypervisor = QEMU_SYSTEM_URI;
-	gate_find_guest(&params.gate);
-	return gate_stop(&params.gate, err);
+	if (!params->gate.hypervisor)
+		params->gate.hypervisor = QEMU_SYSTEM_URI;
+	gate_find_guest(&params->gate);
+	return gate_stop(&params->gate, err);
 }
 
-static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_monitor(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct gate_params params;
-	int r = read_params(cli, &params, err);
+	int r = read_params(cli, params, err);
 
-	if (!params.gate.resource)
+	if (!params->gate.resource)
 		return r;
-	if (params.gate.probe)
-		gate_find_guest(&params.gate);
+	if (params->gate.probe)
+		gate_find_guest(&params->gate);
 	if (r == 0)
-		return gate_monitor(&params.gate, ret_code, err);
+		return gate_monitor(&params->gate, cli_exit_code(cli), err);
 
 	/* An invalid domain or hypervisor must not make an open gate appear stopped. */
-	if (gate_monitor(&params.gate, ret_code, NULL) < 0 || *ret_code == OCF_NOT_RUNNING)
+	if (gate_monitor(&params->gate, cli_exit_code(cli), NULL) < 0 ||
+	    *cli_exit_code(cli) == OCF_NOT_RUNNING)
 		return r;
-	*ret_code = OCF_DEGRADED;
+	*cli_exit_code(cli) = OCF_DEGRADED;
 	return 0;
 }
 
@@ -176,9 +168,8 @@ static void print_volume(const struct gate_volume *vol)
 		printf("  open       0 times\n");
 }
 
-static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_status(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct gate_params *params = cli_params(cli);
 	struct gate_volume volumes[DRBD_MAX_VOLUMES];
 	json_object *list;
 	unsigned int n = 0;
@@ -199,17 +190,13 @@ static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error 
 	return 0;
 }
 
-static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct gate_params *params = cli_params(cli);
-
 	return gate_validate(&params->gate, params->level, err);
 }
 
-static int verb_replicate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_replicate(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct gate_params *params = cli_params(cli);
-
 	return firmware_fork_replicator(params->gate.resource, params->gate.domain,
 					background_redirect, err);
 }
@@ -339,7 +326,7 @@ static const struct cli_program program = {
 	.params = param_table,
 	.verbs = verbs,
 	.strict_verbs = ~(V_CLOSE | V_MONITOR),
-	.params_size = sizeof(struct gate_params),
+	.params_size = sizeof(struct params),
 	.read_params = read_params,
 	.agent = &agent,
 };

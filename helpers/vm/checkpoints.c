@@ -23,23 +23,20 @@ struct listing {
 	unsigned int broken;
 };
 
-/* The parameters, and the store that they name */
+/* The store that the parameters name */
 struct request {
-	const struct vm_params *params;
 	struct store store;
 	char store_path[STORE_NAME_SIZE];
 };
 
-static int read_request(const struct cli *cli, struct request *req, struct ferry_error *err)
+static int read_request(const struct params *params, struct request *req, struct ferry_error *err)
 {
 	struct store_name name;
-	int r;
+	int r = store_name_parse(params->vm.store, &name, err);
 
-	req->params = cli_params(cli);
-	r = store_name_parse(req->params->vm.store, &name, err);
 	if (r < 0)
 		return r;
-	return checkpoint_store(&name, cli_deadline(cli), req->store_path, &req->store, err);
+	return checkpoint_store(&name, params->vm.deadline, req->store_path, &req->store, err);
 }
 
 static void describe_manifest(struct json_object *obj, const struct manifest *manifest)
@@ -90,38 +87,37 @@ static int list_one(void *arg, const char *id, const struct manifest *manifest,
 	return 0;
 }
 
-int verb_checkpoint_list(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_checkpoint_list(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct listing listing = { .cli = cli };
 	struct request req;
-	int r = read_request(cli, &req, err);
+	int r = read_request(params, &req, err);
 
 	if (r < 0)
 		return r;
 	listing.list = json_add_array(cli_answer(cli), "checkpoints");
-	r = store_each(&req.store, req.params->vm.domain, list_one, &listing, err);
+	r = store_each(&req.store, params->vm.domain, list_one, &listing, err);
 	json_add_int(cli_answer(cli), "broken", listing.broken);
 	return r;
 }
 
-static int find_checkpoint(const struct cli *cli, struct request *req, struct manifest *manifest,
-			   struct ferry_error *err)
+static int find_checkpoint(const struct params *params, struct request *req,
+			   struct manifest *manifest, struct ferry_error *err)
 {
-	int r = read_request(cli, req, err);
+	int r = read_request(params, req, err);
 
 	if (r < 0)
 		return r;
-	return store_find(&req->store, req->params->vm.domain, req->params->checkpoint_id, manifest,
-			  err);
+	return store_find(&req->store, params->vm.domain, params->checkpoint_id, manifest, err);
 }
 
-int verb_checkpoint_show(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_checkpoint_show(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
 	const int format = JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_NOSLASHESCAPE;
 	struct json_object *obj;
 	struct request req;
-	int r = find_checkpoint(cli, &req, &manifest, err);
+	int r = find_checkpoint(params, &req, &manifest, err);
 
 	if (r < 0)
 		return r;
@@ -132,12 +128,12 @@ int verb_checkpoint_show(const struct cli *cli, int *ret_code, struct ferry_erro
 	return 0;
 }
 
-int verb_checkpoint_verify(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_checkpoint_verify(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
 	struct signing_key key;
 	struct request req;
-	int r = find_checkpoint(cli, &req, &manifest, err);
+	int r = find_checkpoint(params, &req, &manifest, err);
 
 	if (r < 0)
 		return r;
@@ -159,11 +155,10 @@ static int not_confirmed(struct ferry_error *err)
 			 "the guest's memory will be lost; confirm with --yes");
 }
 
-int verb_checkpoint_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_checkpoint_discard(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct request req;
-	const struct vm_params *params = cli_params(cli);
-	int r = read_request(cli, &req, err);
+	int r = read_request(params, &req, err);
 
 	if (r < 0)
 		return r;
@@ -181,7 +176,7 @@ static void inherit(const struct managed_guest *guest, const char *name, const c
 }
 
 /* Take the parameters that were not given from the CIB. PARAMS then points into VIEW. */
-static void complete_from_cib(struct vm_params *params, struct view *view)
+static void complete_from_cib(struct params *params, struct view *view)
 {
 	state_auto struct guest_state state = { 0 };
 	struct vm_opts *opts = &params->vm;
@@ -212,9 +207,8 @@ static void complete_from_cib(struct vm_params *params, struct view *view)
 			    vm.domain, state.node);
 }
 
-int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_discard(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct vm_params *params = cli_params(cli);
 	view_auto struct view view = { 0 };
 
 	if (!params->yes)
@@ -227,20 +221,16 @@ int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 }
 
 /* Save and restore are the agent's stop and start without their fallbacks. */
-int verb_checkpoint_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_checkpoint_save(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct vm_params *params = cli_params(cli);
-
 	params->vm.stop_mode = VM_STOP_CHECKPOINT;
 	params->vm.full_fails = true;
 	params->vm.must_save = true;
 	return vm_stop(&params->vm, err);
 }
 
-int verb_checkpoint_restore(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_checkpoint_restore(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct vm_params *params = cli_params(cli);
-
 	params->vm.stale_fails = true;
 	return vm_start(&params->vm, err);
 }

@@ -4,10 +4,10 @@
 
 #include "helpers/common/cli.h"
 
-int verb_checkpoint_save(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_restore(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_list(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_show(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_verify(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_discard(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_save(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_checkpoint_restore(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_checkpoint_list(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_checkpoint_show(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_checkpoint_verify(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_checkpoint_discard(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_discard(const struct cli *cli, struct params *params, struct ferry_error *err);

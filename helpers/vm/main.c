@@ -24,20 +24,19 @@
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/storage/takeover.h"
 
-static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_start(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	struct vm_params params;
 	int r;
 
-	vm_params_collect(cli, &params, &findings);
-	vm_params_check_hypervisor(cli, &params, &findings);
+	vm_params_collect(cli, params, &findings);
+	vm_params_check_hypervisor(cli, params, &findings);
 	if (cli_is_agent(cli))
 		vm_params_check_foreign(&findings);
 	r = findings_report(&findings, err);
 	if (r < 0)
 		return r;
-	return vm_start(&params.vm, err);
+	return vm_start(&params->vm, err);
 }
 
 /*
@@ -65,7 +64,7 @@ static void correct_hypervisor(const struct cli *cli, struct vm_opts *vm,
  * An active guest must be monitored and stopped even with an invalid name, path or URI. That is an
  * error only if the guest is absent; otherwise it is left in INVALID.
  */
-static int read_params_if_active(const struct cli *cli, struct vm_params *params,
+static int read_params_if_active(const struct cli *cli, struct params *params,
 				 struct ferry_error *invalid, struct ferry_error *err)
 {
 	const int r = vm_params_read(cli, params, invalid);
@@ -78,44 +77,41 @@ static int read_params_if_active(const struct cli *cli, struct vm_params *params
 	return 0;
 }
 
-static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_stop(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct ferry_error invalid = FERRY_ERROR_INIT;
-	struct vm_params params;
-	int r = read_params_if_active(cli, &params, &invalid, err);
+	int r = read_params_if_active(cli, params, &invalid, err);
 
 	if (r < 0)
 		return r;
 	if (invalid.code)
 		log_warning("%s; stopping the guest anyway", invalid.text);
-	return vm_stop(&params.vm, err);
+	return vm_stop(&params->vm, err);
 }
 
-static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_monitor(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct ferry_error invalid = FERRY_ERROR_INIT;
-	struct vm_params params;
 	const char *state = "";
-	int r = read_params_if_active(cli, &params, &invalid, err);
+	int r = read_params_if_active(cli, params, &invalid, err);
 
 	if (r < 0)
 		return r;
-	r = vm_monitor(&params.vm, params.level >= 10, ret_code, &state, err);
+	r = vm_monitor(&params->vm, params->level >= 10, cli_exit_code(cli), &state, err);
 	if (r < 0)
 		return r;
-	if (params.vm.probe && !params.vm.gate)
-		lineage_note_join(params.vm.deadline);
-	if (invalid.code && *ret_code == OCF_SUCCESS) {
-		*ret_code = OCF_DEGRADED;
+	if (params->vm.probe && !params->vm.gate)
+		lineage_note_join(params->vm.deadline);
+	if (invalid.code && *cli_exit_code(cli) == OCF_SUCCESS) {
+		*cli_exit_code(cli) = OCF_DEGRADED;
 		error_set(err, OCF_DEGRADED, 0, "%s", invalid.text);
 	}
 	json_add_string(cli_answer(cli), "state", state);
 	return 0;
 }
 
-static int verb_migrate_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_migrate_check(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct vm_params *params = cli_params(cli);
 	int r = vm_params_check_migration(cli, params, err);
 
 	if (r < 0)
@@ -123,27 +119,25 @@ static int verb_migrate_check(const struct cli *cli, int *ret_code, struct ferry
 	return migration_dry_run(&params->vm, params->target, err);
 }
 
-static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_migrate_to(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	/* Start the supervisor first: Pacemaker also blocks the guest after a bad parameter. */
 	ferry_autoclose int supervisor = supervisor_start(cli_get(cli, "instance"));
-	struct vm_params params;
-	int r = vm_params_read(cli, &params, err);
+	int r = vm_params_read(cli, params, err);
 
 	if (r < 0)
 		return r;
-	r = vm_params_check_migration(cli, &params, err);
+	r = vm_params_check_migration(cli, params, err);
 	if (r < 0)
 		return r;
-	r = vm_migrate_to(&params.vm, params.target, err);
+	r = vm_migrate_to(&params->vm, params->target, err);
 	if (r == 0)
 		supervisor_dismiss(supervisor);
 	return r;
 }
 
-static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_migrate_from(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct vm_params *params = cli_params(cli);
 	int r = vm_migrate_from(&params->vm, params->source, err);
 
 	/* A probe normally notes this, but there is none after a rolling upgrade. */
@@ -163,9 +157,8 @@ static int read_xml(char **ret_xml, size_t *ret_len, struct ferry_error *err)
 	return 0;
 }
 
-static int verb_takeover(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_takeover(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct vm_params *params = cli_params(cli);
 	ferry_autofree char *xml = NULL;
 	size_t len = 0;
 	int r = read_xml(&xml, &len, err);
@@ -175,9 +168,8 @@ static int verb_takeover(const struct cli *cli, int *ret_code, struct ferry_erro
 	return takeover_start(&params->vm, xml, len, background_redirect, err);
 }
 
-static int verb_watch(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_watch(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct vm_params *params = cli_params(cli);
 	ferry_autofree char *xml = NULL;
 	int r = read_xml(&xml, NULL, err);
 
@@ -187,9 +179,8 @@ static int verb_watch(const struct cli *cli, int *ret_code, struct ferry_error *
 }
 
 /* Must not fail for a reloadable parameter: Pacemaker would restart the guest. */
-static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_reload(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct vm_params *params = cli_params(cli);
 	ferry_autofree char *domain = NULL;
 
 	call_or_warn(vm_params_check_migration, cli, params);
@@ -203,23 +194,22 @@ static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error 
 	return 0;
 }
 
-static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	struct vm_params params;
 
 	if (!cli_get(cli, "config") && !cli_get(cli, "domain"))
 		error_set(findings_next(&findings), OCF_ERR_CONFIGURED, EINVAL,
 			  "neither config nor domain is set; give the path of the domain XML or "
 			  "the name of a defined domain");
-	vm_params_collect(cli, &params, &findings);
-	vm_params_check_hypervisor(cli, &params, &findings);
+	vm_params_collect(cli, params, &findings);
+	vm_params_check_hypervisor(cli, params, &findings);
 	if (cli_is_agent(cli))
 		vm_params_check_foreign(&findings);
-	vm_params_check_migration(cli, &params, findings_next(&findings));
+	vm_params_check_migration(cli, params, findings_next(&findings));
 	if (!hypervisor_has(HYPERVISOR_HOLD)) /* refused above; do not ask for disks on it */
-		params.vm.gate = NULL;
-	vm_validate(&params.vm, params.level, &findings);
+		params->vm.gate = NULL;
+	vm_validate(&params->vm, params->level, &findings);
 	return findings_report(&findings, err);
 }
 
@@ -451,7 +441,7 @@ static const struct cli_action actions[] = {
 static bool is_stopped(const struct cli *cli)
 {
 	struct findings ignored = FINDINGS_INIT;
-	struct vm_params params;
+	struct params params;
 
 	vm_params_collect(cli, &params, &ignored);
 	return vm_is_absent(&params.vm);
@@ -504,7 +494,7 @@ static const struct cli_program program = {
 	.params = vm_param_table,
 	.verbs = verbs,
 	.strict_verbs = ~(V_START | V_STOP | V_MONITOR | V_MIGRATE_TO | V_VALIDATE),
-	.params_size = sizeof(struct vm_params),
+	.params_size = sizeof(struct params),
 	.read_params = vm_params_read,
 	.agent = &agent,
 };

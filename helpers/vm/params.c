@@ -65,7 +65,6 @@ static int parse_suffix(const struct param *param, const char *value, void *fiel
 
 static const struct param_type suffix_type = { "string", "SUFFIX", parse_suffix };
 
-#define PARAM_STRUCT struct vm_params
 const struct param vm_param_table[] = {
 	{
 		.name = "config",
@@ -543,7 +542,7 @@ const struct param vm_param_table[] = {
 	{ 0 },
 };
 
-void vm_params_check_hypervisor(const struct cli *cli, const struct vm_params *params,
+void vm_params_check_hypervisor(const struct cli *cli, const struct params *params,
 				struct findings *findings)
 {
 	static const char fixed[] = "unset it; the switchover follows at most five iterations";
@@ -578,9 +577,9 @@ void vm_params_check_hypervisor(const struct cli *cli, const struct vm_params *p
 				   table[i].alternative);
 }
 
-void vm_params_collect(const struct cli *cli, struct vm_params *params, struct findings *findings)
+void vm_params_collect(const struct cli *cli, struct params *params, struct findings *findings)
 {
-	*params = (struct vm_params){ .vm.node = cli_node(cli), .vm.deadline = cli_deadline(cli) };
+	*params = (struct params){ .vm.node = cli_node(cli), .vm.deadline = cli_deadline(cli) };
 	cli_collect_params(cli, params, findings);
 	if (!cli_get(cli, "hypervisor"))
 		params->vm.hypervisor = hypervisor_get()->system_uri;
@@ -589,7 +588,7 @@ void vm_params_collect(const struct cli *cli, struct vm_params *params, struct f
 		params->vm.downtime_ms = DEFAULT_DOWNTIME_MS;
 }
 
-int vm_params_read(const struct cli *cli, void *params, struct ferry_error *err)
+int vm_params_read(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 
@@ -597,7 +596,7 @@ int vm_params_read(const struct cli *cli, void *params, struct ferry_error *err)
 	return findings_report(&findings, err);
 }
 
-int vm_params_check_migration(const struct cli *cli, const struct vm_params *params,
+int vm_params_check_migration(const struct cli *cli, const struct params *params,
 			      struct ferry_error *err)
 {
 	if (params->vm.parallel > 0 && strcmp(params->vm.transport, "ssh") == 0)

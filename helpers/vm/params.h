@@ -26,7 +26,7 @@ enum {
 	V_WATCH = 1 << 16,
 };
 
-struct vm_params {
+struct params {
 	struct vm_opts vm;
 	bool sync_time;
 	const char *target, *source;
@@ -38,18 +38,18 @@ struct vm_params {
 extern const struct param vm_param_table[];
 
 /* Fill PARAMS as cli_collect_params() does; invalid strings are NULL. */
-void vm_params_collect(const struct cli *cli, struct vm_params *params, struct findings *findings);
+void vm_params_collect(const struct cli *cli, struct params *params, struct findings *findings);
 
 /* The same, returning the findings as an error. PARAMS is filled even then. */
-int vm_params_read(const struct cli *cli, void *params, struct ferry_error *err);
+int vm_params_read(const struct cli *cli, struct params *params, struct ferry_error *err);
 
 /* -EINVAL if the migration parameters contradict each other. */
-int vm_params_check_migration(const struct cli *cli, const struct vm_params *params,
+int vm_params_check_migration(const struct cli *cli, const struct params *params,
 			      struct ferry_error *err);
 
 /* Add each parameter in the agent's environment that is VirtualDomain's, and would be ignored. */
 void vm_params_check_foreign(struct findings *findings);
 
 /* Refuse each parameter that the selected hypervisor does not support. */
-void vm_params_check_hypervisor(const struct cli *cli, const struct vm_params *params,
+void vm_params_check_hypervisor(const struct cli *cli, const struct params *params,
 				struct findings *findings);

@@ -32,9 +32,8 @@ static void print_time(int64_t ms)
 	printf("%s", text);
 }
 
-int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_locate(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct xfer_params *params = cli_params(cli);
 	static struct catalog_location found[128];
 	json_auto struct json_object *reply = NULL;
 	size_t n = 0;
@@ -61,9 +60,8 @@ int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	return 0;
 }
 
-int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_expire(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	const struct xfer_params *params = cli_params(cli);
 	struct json_object *request = JSON_STRINGS({ "op", "expire" });
 	json_auto struct json_object *reply = NULL;
 	uint64_t members = 0;
@@ -87,11 +85,10 @@ int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	return 0;
 }
 
-int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_cancel(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = NULL;
-	const char *name = cli_get(cli, "name");
-	struct json_object *request = JSON_STRINGS({ "op", "cancel" }, { "name", name });
+	struct json_object *request = JSON_STRINGS({ "op", "cancel" }, { "name", params->name });
 	int r = ferryd_request(request, cli_deadline(cli), &obj, err);
 
 	if (r < 0)
@@ -99,10 +96,10 @@ int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (json_get_number(obj, "sessions") == 0)
 		return error_fail(err, ENOENT,
 				  "no transfer of \"%.200s\" in progress on the local ferryd",
-				  name);
+				  params->name);
 	json_add_int(cli_answer(cli), "sessions", json_get_number(obj, "sessions"));
 	if (!cli_json(cli))
-		printf("cancelled %s\n", name);
+		printf("cancelled %s\n", params->name);
 	return 0;
 }
 
@@ -194,7 +191,7 @@ static void print_stores(struct json_object *status)
 	}
 }
 
-int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
+int verb_status(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	json_auto struct json_object *status = NULL;
 	int r = ferryd_request(JSON_STRINGS({ "op", "status" }), cli_deadline(cli), &status, err);

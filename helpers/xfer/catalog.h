@@ -4,7 +4,7 @@
 
 #include "helpers/common/cli.h"
 
-int verb_locate(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err);
-int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int verb_locate(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_expire(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_cancel(const struct cli *cli, struct params *params, struct ferry_error *err);
+int verb_status(const struct cli *cli, struct params *params, struct ferry_error *err);

@@ -55,7 +55,7 @@ static int apply_option(const struct cli *cli, const char *option, char *buf, si
 	return 0;
 }
 
-int xfer_endpoint_resolve(const struct cli *cli, const struct xfer_params *params,
+int xfer_endpoint_resolve(const struct cli *cli, const struct params *params,
 			  struct xfer_endpoint *ret_endpoint, struct ferry_error *err)
 {
 	struct xfer_endpoint endpoint = { .plain = false };

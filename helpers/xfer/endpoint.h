@@ -16,5 +16,5 @@ struct xfer_endpoint {
  * Each setting comes from its option, else from the local ferryd, else from the peer's name and the
  * built-in defaults.
  */
-int xfer_endpoint_resolve(const struct cli *cli, const struct xfer_params *params,
+int xfer_endpoint_resolve(const struct cli *cli, const struct params *params,
 			  struct xfer_endpoint *ret_endpoint, struct ferry_error *err);

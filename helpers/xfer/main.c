@@ -27,7 +27,6 @@ enum {
 
 #define TRANSFER_VERBS (V_SEND | V_FETCH)
 
-#define PARAM_STRUCT struct xfer_params
 static const struct param param_table[] = {
 	{
 		.name = "peer",
@@ -237,7 +236,7 @@ static void catch_signals(void)
 }
 
 /* PARAMS points into ENDPOINT and KEY afterwards. */
-static int complete_params(const struct cli *cli, struct xfer_params *params,
+static int complete_params(const struct cli *cli, struct params *params,
 			   struct xfer_endpoint *endpoint, struct transfer_key *key,
 			   struct ferry_error *err)
 {
@@ -292,9 +291,8 @@ static void report_totals(const struct cli *cli, const struct job *job, const ch
 		       seconds, (double)job->kept / MIB);
 }
 
-static int verb_transfer(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int verb_transfer(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	struct xfer_params *params = cli_params(cli);
 	bool sending = cli_verb_id(cli) == V_SEND;
 	int64_t start_ms = now_ms();
 	struct job *job = &params->job;
@@ -387,7 +385,7 @@ static const struct cli_program program = {
 	.params = param_table,
 	.verbs = verbs,
 	.strict_verbs = ~0u,
-	.params_size = sizeof(struct xfer_params),
+	.params_size = sizeof(struct params),
 	.read_params = cli_read_params,
 };
 

@@ -4,7 +4,7 @@
 
 #include "helpers/xfer/job.h"
 
-struct xfer_params {
+struct params {
 	struct xfer_opts xfer;
 	struct job job;
 	const char *file, *name, *as;
