@@ -153,6 +153,8 @@ static int parse_value(const struct cli *cli, const struct param *param, const c
 
 	if (!value || !param->size)
 		return 0;
+	if (param->valid && !param->valid(value))
+		return refuse_value(cli, param, value, param->hint, err);
 	if (param->type->parse(param, value, (char *)dest + param->offset, &hint) < 0)
 		return refuse_value(cli, param, value, hint.text, err);
 	return 0;

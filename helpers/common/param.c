@@ -45,7 +45,8 @@ static int store_scalar(const struct param *param, int64_t value, void *field)
 	return 0;
 }
 
-static int store_string(const char *value, void *field)
+static int parse_text(const struct param *param, const char *value, void *field,
+		      struct ferry_error *err)
 {
 	*(const char **)field = value;
 	return 0;
@@ -88,17 +89,11 @@ static int parse_choice(const struct param *param, const char *value, void *fiel
 		if (strcmp(value, choice->name) != 0)
 			continue;
 		if (param->type == &param_keyword)
-			return store_string(value, field);
+			return parse_text(param, value, field, err);
 		return store_scalar(param, choice->value, field);
 	}
 	return param_invalid(err, "expected one of: %s",
 			     param_list_choices(param, list, sizeof list));
-}
-
-static int parse_text(const struct param *param, const char *value, void *field,
-		      struct ferry_error *err)
-{
-	return store_string(value, field);
 }
 
 static int parse_name(const struct param *param, const char *value, void *field,

@@ -69,6 +69,8 @@ struct param {
 	size_t offset, size;
 	int64_t min, max;
 	const struct param_choice *choices;
+	bool (*valid)(const char *value);
+	const char *hint;
 
 	/* Used if the value is unset or empty. NULL: the member is left alone. */
 	const char *default_value;
@@ -121,6 +123,9 @@ extern const struct param_type param_qemu; /* the same, for QEMU only */
 /* One of a list of struct param_choice. An enum stores its value, a keyword its name. */
 #define PARAM_ENUM(member, ...) PARAM_SCALAR(member, param_enum), PARAM_CHOICES(__VA_ARGS__)
 #define PARAM_KEYWORD(member, ...) PARAM_STRING(member, param_keyword), PARAM_CHOICES(__VA_ARGS__)
+/* A string that is refused with HINT unless the function VALID accepts it */
+#define PARAM_CHECKED(member, metavar_, valid_, hint_) \
+	PARAM_STRING(member, param_text), .metavar = (metavar_), .valid = (valid_), .hint = (hint_)
 /* For a type of the program's own */
 #define PARAM_CUSTOM(member, type) PARAM_FIELD(member, type, sizeof PARAM_MEMBER(member))
 

@@ -26,14 +26,6 @@ static int parse_line(const struct param *param, const char *value, void *field,
 	return param_text.parse(param, value, field, err);
 }
 
-static int parse_container(const struct param *param, const char *value, void *field,
-			   struct ferry_error *err)
-{
-	if (!container_name_valid(value))
-		return param_invalid(err, CONTAINER_NAME_RULE);
-	return param_text.parse(param, value, field, err);
-}
-
 static int parse_image(const struct param *param, const char *value, void *field,
 		       struct ferry_error *err)
 {
@@ -67,49 +59,36 @@ static int parse_paths(const struct param *param, const char *value, void *field
 	return parse_line(param, value, field, err);
 }
 
-static int parse_address(const struct param *param, const char *value, void *field,
-			 struct ferry_error *err)
+static bool ip_valid(const char *value)
 {
 	const enum address_kind kind = address_kind(value);
 
-	if (kind != ADDRESS_IPV4 && kind != ADDRESS_IPV6)
-		return param_invalid(err, "expected an IPv4 or IPv6 address");
-	return param_text.parse(param, value, field, err);
+	return kind == ADDRESS_IPV4 || kind == ADDRESS_IPV6;
 }
 
-static int parse_cidr(const struct param *param, const char *value, void *field,
-		      struct ferry_error *err)
+static bool cidr_valid(const char *value)
 {
 	g_auto(GStrv) parts = g_strsplit(value, "/", 2);
 	const enum address_kind kind = parts[0] ? address_kind(parts[0]) : ADDRESS_BAD;
 
-	if ((kind != ADDRESS_IPV4 && kind != ADDRESS_IPV6) || !parts[1] ||
-	    !g_ascii_string_to_unsigned(parts[1], 10, 1, kind == ADDRESS_IPV4 ? 32 : 128, NULL,
-					NULL))
-		return param_invalid(err, "expected an address and prefix length: 192.0.2.10/24");
-	return param_text.parse(param, value, field, err);
+	return (kind == ADDRESS_IPV4 || kind == ADDRESS_IPV6) && parts[1] &&
+	       g_ascii_string_to_unsigned(parts[1], 10, 1, kind == ADDRESS_IPV4 ? 32 : 128, NULL,
+					  NULL);
 }
 
-static int parse_interface(const struct param *param, const char *value, void *field,
-			   struct ferry_error *err)
+static bool interface_valid(const char *value)
 {
-	if (!name_valid(value) || strlen(value) >= IF_NAMESIZE)
-		return param_invalid(err, "expected the name of a network interface; see ip link");
-	return param_text.parse(param, value, field, err);
+	return name_valid(value) && strlen(value) < IF_NAMESIZE;
 }
 
-static const struct param_type container_type = { "string", "NAME", parse_container };
 static const struct param_type image_type = { "string", "IMAGE", parse_image };
 static const struct param_type words_type = { "string", "WORDS", parse_words };
 static const struct param_type paths_type = { "string", "PATHS", parse_paths };
-static const struct param_type address_type = { "string", "ADDRESS", parse_address };
-static const struct param_type cidr_type = { "string", "ADDRESS/BITS", parse_cidr };
-static const struct param_type interface_type = { "string", "NAME", parse_interface };
 
 const struct param container_param_table[] = {
 	{
 		.name = "name",
-		PARAM_STRING(container.name, container_type),
+		PARAM_CHECKED(container.name, "NAME", container_name_valid, CONTAINER_NAME_RULE),
 		.flags = PARAM_UNIQUE,
 		.shortdesc = "Container name",
 		.longdesc = "The name of the container, its checkpoints and its owner record. By "
@@ -174,7 +153,8 @@ const struct param container_param_table[] = {
 	},
 	{
 		.name = "ip",
-		PARAM_STRING(container.ip, cidr_type),
+		PARAM_CHECKED(container.ip, "ADDRESS/BITS", cidr_valid,
+			      "expected an address and prefix length: 192.0.2.10/24"),
 		.flags = PARAM_UNIQUE,
 		.verbs = AGENT_VERBS,
 		.shortdesc = "Address of a bundle's container",
@@ -187,7 +167,8 @@ const struct param container_param_table[] = {
 	},
 	{
 		.name = "nic",
-		PARAM_STRING(container.nic, interface_type),
+		PARAM_CHECKED(container.nic, "NAME", interface_valid,
+			      "expected the name of a network interface; see ip link"),
 		.verbs = AGENT_VERBS,
 		.shortdesc = "Host interface for ip",
 		.longdesc = "The node's interface on the network of ip. To a bridge, the container "
@@ -196,7 +177,8 @@ const struct param container_param_table[] = {
 	},
 	{
 		.name = "gateway",
-		PARAM_STRING(container.gateway, address_type),
+		PARAM_CHECKED(container.gateway, "ADDRESS", ip_valid,
+			      "expected an IPv4 or IPv6 address"),
 		.verbs = AGENT_VERBS,
 		.shortdesc = "Default gateway for ip",
 	},

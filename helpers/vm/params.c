@@ -32,38 +32,18 @@
 #define PEER_VERBS (DOMAIN_VERBS & ~(V_MONITOR | V_MIGRATE_FROM | V_DISCARD))
 #define CHECKPOINT_ID_VERBS (V_CHECKPOINT_SHOW | V_CHECKPOINT_VERIFY | V_CHECKPOINT_DISCARD)
 
-static int parse_checkpoint_id(const struct param *param, const char *value, void *field,
-			       struct ferry_error *err)
+static bool paths_valid(const char *value)
 {
-	if (!nonce_valid(value))
-		return param_invalid(err, "expected 32 hexadecimal digits; see checkpoint list");
-	return param_text.parse(param, value, field, err);
+	return g_regex_match_simple("^ *(/[^[:cntrl:] ]+ *)+$", value,
+				    G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0);
 }
 
-static const struct param_type checkpoint_id_type = { "string", "ID", parse_checkpoint_id };
-
-static int parse_paths(const struct param *param, const char *value, void *field,
-		       struct ferry_error *err)
-{
-	if (!g_regex_match_simple("^ *(/[^[:cntrl:] ]+ *)+$", value,
-				  G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0))
-		return param_invalid(err, "expected absolute paths, separated by spaces");
-	return param_text.parse(param, value, field, err);
-}
-
-static const struct param_type paths_type = { "string", "PATHS", parse_paths };
-
-static int parse_suffix(const struct param *param, const char *value, void *field,
-			struct ferry_error *err)
+static bool suffix_valid(const char *value)
 {
 	g_autofree char *name = g_strconcat("node", value, NULL);
 
-	if (!name_valid(name))
-		return param_invalid(err, "expected the end of a host name, such as -migration");
-	return param_text.parse(param, value, field, err);
+	return name_valid(name);
 }
-
-static const struct param_type suffix_type = { "string", "SUFFIX", parse_suffix };
 
 const struct param vm_param_table[] = {
 	{
@@ -189,7 +169,8 @@ const struct param vm_param_table[] = {
 	},
 	{
 		.name = "monitor_scripts",
-		PARAM_STRING(vm.monitor_scripts, paths_type),
+		PARAM_CHECKED(vm.monitor_scripts, "PATHS", paths_valid,
+			      "expected absolute paths, separated by spaces"),
 		.flags = PARAM_RELOADABLE,
 		.verbs = START_VERBS | STOP_VERBS,
 		.shortdesc = "Programs that check services in the guest",
@@ -363,7 +344,8 @@ const struct param vm_param_table[] = {
 	},
 	{
 		.name = "migration_network_suffix",
-		PARAM_STRING(vm.network_suffix, suffix_type),
+		PARAM_CHECKED(vm.network_suffix, "SUFFIX", suffix_valid,
+			      "expected the end of a host name, such as -migration"),
 		.flags = PARAM_RELOADABLE,
 		.verbs = PEER_VERBS,
 		.shortdesc = "Suffix of node names on the migration network",
@@ -519,7 +501,8 @@ const struct param vm_param_table[] = {
 	},
 	{
 		.name = "id",
-		PARAM_STRING(checkpoint_id, checkpoint_id_type),
+		PARAM_CHECKED(checkpoint_id, "ID", nonce_valid,
+			      "expected 32 hexadecimal digits; see checkpoint list"),
 		.flags = PARAM_OPTION,
 		.verbs = CHECKPOINT_ID_VERBS,
 		.shortdesc = "Checkpoint ID, as shown by checkpoint-list",
