@@ -209,13 +209,7 @@ static const struct param params[] = {
 		.verbs = V_DISCARD,
 		.shortdesc = "Declare that no other node shares that disk",
 	},
-	{
-		.name = "yes",
-		PARAM_FLAG(yes),
-		.flags = PARAM_OPTION,
-		.verbs = V_DISCARD,
-		.shortdesc = "Confirm that the local disks may be overwritten",
-	},
+	{ PARAM_YES("Confirm that the local disks may be overwritten"), .verbs = V_DISCARD },
 	{ 0 },
 };
 

@@ -170,6 +170,12 @@ extern const struct param_type param_qemu; /* the same, for QEMU only */
 	.metavar = "NODE", \
 	.shortdesc = "Migration target"
 
+#define PARAM_YES(description) \
+	.name = "yes", \
+	PARAM_FLAG(yes), \
+	.flags = PARAM_OPTION, \
+	.shortdesc = (description)
+
 /* The ID of a clone's instance may end in ":N", so it is not a param_name. */
 #define PARAM_CLONE_INSTANCE(member) \
 	.name = "instance", \

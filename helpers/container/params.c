@@ -320,13 +320,7 @@ const struct param container_param_table[] = {
 	{ PARAM_PROBE(container.probe), .verbs = V_MONITOR },
 	{ PARAM_TARGET(container.target), .verbs = V_MIGRATE_TO },
 	{ PARAM_LEVEL(level), .verbs = V_VALIDATE },
-	{
-		.name = "yes",
-		PARAM_FLAG(yes),
-		.flags = PARAM_OPTION,
-		.verbs = V_DISCARD,
-		.shortdesc = "Confirm the loss of the container's memory",
-	},
+	{ PARAM_YES("Confirm the loss of the container's memory"), .verbs = V_DISCARD },
 	{ 0 },
 };
 

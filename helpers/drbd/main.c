@@ -97,13 +97,7 @@ static const struct param param_table[] = {
 			    "to be set.",
 	},
 	{ PARAM_LEVEL(level), .verbs = V_VALIDATE },
-	{
-		.name = "yes",
-		PARAM_FLAG(yes),
-		.flags = PARAM_OPTION,
-		.verbs = V_OWNER_INIT,
-		.shortdesc = "Confirm overwriting the owner record's area",
-	},
+	{ PARAM_YES("Confirm overwriting the owner record's area"), .verbs = V_OWNER_INIT },
 	{
 		.name = "data_size",
 		PARAM_INT(data_size, 1, INT64_MAX),

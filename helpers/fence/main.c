@@ -62,10 +62,8 @@ static const struct param param_table[] = {
 			    "operation.",
 	},
 	{
-		.name = "yes",
-		PARAM_FLAG(yes),
+		PARAM_YES("Accept the loss of what only the peer has"),
 		.verbs = V_OUTDATE_PEER | V_OUTDATE_CIB,
-		.shortdesc = "Accept the loss of what only the peer has",
 	},
 	{ 0 },
 };

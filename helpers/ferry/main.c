@@ -294,10 +294,8 @@ static const struct param param_table[] = {
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
-		.name = "yes",
-		PARAM_FLAG(yes),
+		PARAM_YES("Stop a running guest (remove), or do not ask first"),
 		.verbs = V_REMOVE | V_SETUP | V_ADOPT,
-		.shortdesc = "Stop a running guest (remove), or do not ask first",
 	},
 	{ 0 },
 };

@@ -516,11 +516,8 @@ const struct param vm_param_table[] = {
 		.shortdesc = "Leave the memory that is on other nodes valid",
 	},
 	{
-		.name = "yes",
-		PARAM_FLAG(yes),
-		.flags = PARAM_OPTION,
+		PARAM_YES("Confirm the loss of the guest's memory"),
 		.verbs = V_DISCARD | V_CHECKPOINT_DISCARD,
-		.shortdesc = "Confirm the loss of the guest's memory",
 	},
 	{ 0 },
 };
