@@ -174,7 +174,7 @@ static int read_param(const struct cli *cli, const struct param *param, void *de
 		 * A monitor does not use a reloadable parameter, so its message names no fallback.
 		 * A start or migration would refuse the value.
 		 */
-		if (strcmp(cli->verb->name, "monitor") == 0 && (param->flags & PARAM_RELOADABLE))
+		if (cli_verb_is(cli, "monitor") && (param->flags & PARAM_RELOADABLE))
 			error_set(cli->ignored, OCF_DEGRADED, 0, "%s", cause.text);
 		else if (fallback)
 			error_set(cli->ignored, OCF_DEGRADED, 0, "%s; using %s", cause.text,
@@ -282,7 +282,7 @@ static int check_usage(const struct cli *cli, struct ferry_error *err)
 	return 0;
 }
 
-static bool verb_is(const struct cli *cli, const char *name)
+bool cli_verb_is(const struct cli *cli, const char *name)
 {
 	return strcmp(cli->verb->name, name) == 0;
 }
@@ -293,7 +293,7 @@ static bool verb_is(const struct cli *cli, const char *name)
  */
 static int check_root(const struct cli *cli, struct ferry_error *err)
 {
-	if (geteuid() == 0 || (verb_is(cli, "validate") && atoi(cli_get(cli, "level")) < 10))
+	if (geteuid() == 0 || (cli_verb_is(cli, "validate") && atoi(cli_get(cli, "level")) < 10))
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM, "%s %s: must be run as root", cli->program->name,
 			 cli->verb->name);
@@ -354,12 +354,12 @@ static int run_verb(struct cli *cli, struct ferry_error *err)
 	if (set_deadline(cli, err) < 0 || check_usage(cli, err) < 0 || check_root(cli, err) < 0)
 		return err->code;
 	if (cli->action && cli->program->agent->prepare)
-		cli->program->agent->prepare(cli);
+		cli->program->agent->prepare(cli, cli->program);
 	if (run_traced(cli, &code, err) < 0)
 		return code;
 
 	/* A monitor reports an ignored value as degraded, so that crm_mon shows it. */
-	if (cli->ignored->code && !verb_is(cli, "monitor")) {
+	if (cli->ignored->code && !cli_verb_is(cli, "monitor")) {
 		log_warning("%s", cli->ignored->text);
 	} else if (cli->ignored->code && code == OCF_SUCCESS) {
 		code = OCF_DEGRADED;
@@ -379,14 +379,14 @@ static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *
 	 * After a probe, Pacemaker takes OCF_ERR_CONFIGURED for "active, so stop it". OCF_ERR_ARGS
 	 * only bans the resource from the node.
 	 */
-	if (verb_is(cli, "monitor") && code == OCF_ERR_CONFIGURED)
+	if (cli_verb_is(cli, "monitor") && code == OCF_ERR_CONFIGURED)
 		return OCF_ERR_ARGS;
 
 	/*
 	 * With these codes, Pacemaker would ban the source node, and promote the disk elsewhere
 	 * while the guest is still running.
 	 */
-	if (verb_is(cli, "migrate-to") &&
+	if (cli_verb_is(cli, "migrate-to") &&
 	    (code == OCF_ERR_ARGS || code == OCF_ERR_UNIMPLEMENTED || code == OCF_ERR_INSTALLED))
 		return OCF_ERR_GENERIC;
 
@@ -415,7 +415,7 @@ static void fit_exit_reason(const struct cli *cli, struct ferry_error *err)
 	if (strlen(err->text) <= EXIT_REASON_MAX || !id || !getenv("OCF_EXIT_REASON_PREFIX"))
 		return;
 	/* ferry status shows neither a validation nor a resource that belongs to no guest. */
-	if (verb_is(cli, "validate") || strcmp(cli->program->agent->name, "receiver") == 0)
+	if (cli_verb_is(cli, "validate") || strcmp(cli->program->agent->name, "receiver") == 0)
 		return;
 	if (exit_reason_save(id, cli->action->name, err->text) < 0)
 		return;
@@ -489,7 +489,7 @@ static const struct option *long_options(const struct param *params)
 	return options;
 }
 
-static const struct cli_verb *find_verb(const struct cli_program *program, const char *name)
+const struct cli_verb *cli_find_verb(const struct cli_program *program, const char *name)
 {
 	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
 		if (strcmp(verb->name, name) == 0)
@@ -533,13 +533,13 @@ static int parse_positional(struct cli *cli, struct positionals *seen, const cha
 
 	if (!seen->first) {
 		seen->first = word;
-		cli->verb = find_verb(cli->program, word);
+		cli->verb = cli_find_verb(cli->program, word);
 		return 0;
 	}
 	if (!cli->verb) {
 		if (snprintf(joined, sizeof joined, "%s-%s", seen->first, word) <
 		    (int)sizeof joined)
-			cli->verb = find_verb(cli->program, joined);
+			cli->verb = cli_find_verb(cli->program, joined);
 		if (cli->verb)
 			return 0;
 	} else if (seen->nargs < CLI_MAX_ARGS && cli->verb->args[seen->nargs]) {

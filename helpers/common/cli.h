@@ -26,6 +26,7 @@
 #define CLI_MAX_ARGS 2
 
 struct cli;
+struct cli_program;
 struct json_object;
 
 enum cli_verb_flags {
@@ -77,7 +78,7 @@ struct cli_agent {
 	/* Called if a stop fails for invalid parameters: true if nothing can be running. */
 	bool (*is_stopped)(const struct cli *cli);
 	/* Optional; called before the action's verb. */
-	void (*prepare)(struct cli *cli);
+	void (*prepare)(struct cli *cli, const struct cli_program *program);
 };
 
 /* Every table ends with a zeroed entry. */
@@ -132,6 +133,10 @@ int cli_refuse(const struct cli *cli, const char *name, struct ferry_error *err,
 int cli_require(const struct cli *cli, const char *name, struct ferry_error *err);
 
 unsigned int cli_verb_id(const struct cli *cli);
+bool cli_verb_is(const struct cli *cli, const char *name);
+
+/* NULL if PROGRAM has no such verb. */
+const struct cli_verb *cli_find_verb(const struct cli_program *program, const char *name);
 
 /* Whether --agent, or --json, was given. */
 bool cli_is_agent(const struct cli *cli);

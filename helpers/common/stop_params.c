@@ -38,20 +38,19 @@ static void load_params(struct cli *cli, const struct param *table, const char *
 			cli_set(cli, param->name, json_object_get_string(value));
 }
 
-void stop_params_prepare(struct cli *cli, const struct param *table, const struct stop_verbs *verbs)
+void stop_params_prepare(struct cli *cli, const struct cli_program *program)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 	const char *instance = cli_get(cli, "instance");
-	unsigned int verb = cli_verb_id(cli);
 
 	/* Only the cluster passes the node; crm_resource --force-stop uses its own parameters. */
 	if (!cli_get(cli, "node") || !instance || !name_valid(instance))
 		return;
-	if (verb == verbs->migrate_from)
-		save_params(table, verbs->stop, instance, &err);
-	else if (verb == verbs->stop)
-		load_params(cli, table, instance, &err);
-	else if ((verb & verbs->start_or_reload) || cli_get(cli, "probe"))
+	if (cli_verb_is(cli, "migrate-from"))
+		save_params(program->params, cli_find_verb(program, "stop")->id, instance, &err);
+	else if (cli_verb_is(cli, "stop"))
+		load_params(cli, program->params, instance, &err);
+	else if (cli_verb_is(cli, "start") || cli_verb_is(cli, "reload") || cli_get(cli, "probe"))
 		statefile_remove(&params_file, instance, &err);
 	if (err.code)
 		log_warning("%s; a stop on this node may use outdated parameters", err.text);

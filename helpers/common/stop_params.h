@@ -12,14 +12,8 @@
 
 #include "helpers/common/cli.h"
 
-/* Masks of cli_verb.id */
-struct stop_verbs {
-	unsigned int migrate_from, stop, start_or_reload;
-};
-
 /*
- * For cli_agent.prepare. TABLE must have the options instance, node and probe. Does nothing unless
- * the cluster is the caller. Failures are warnings.
+ * For cli_agent.prepare. PROGRAM must have the verb stop, and the options instance, node and probe.
+ * Does nothing unless the cluster is the caller. Failures are warnings.
  */
-void stop_params_prepare(struct cli *cli, const struct param *table,
-			 const struct stop_verbs *verbs);
+void stop_params_prepare(struct cli *cli, const struct cli_program *program);

@@ -220,17 +220,11 @@ static bool is_stopped(const struct cli *cli)
 	return read_lenient(cli, &params, NULL, NULL) < 0;
 }
 
-static void prepare(struct cli *cli)
-{
-	stop_params_prepare(cli, container_param_table,
-			    &(struct stop_verbs){ V_MIGRATE_FROM, V_STOP, V_START | V_RELOAD });
-}
-
 static const struct cli_agent agent = {
 	.name = "container",
 	.actions = actions,
 	.is_stopped = is_stopped,
-	.prepare = prepare,
+	.prepare = stop_params_prepare,
 	.shortdesc = "Manages a podman or OCI container, with checkpoints and migration",
 	.longdesc = "Manages a podman container or an OCI bundle, and uses CRIU to preserve its "
 		    "processes, open files and TCP connections when Pacemaker moves it.\n"

@@ -447,17 +447,11 @@ static bool is_stopped(const struct cli *cli)
 	return vm_is_absent(&params.vm);
 }
 
-static void prepare(struct cli *cli)
-{
-	stop_params_prepare(cli, vm_param_table,
-			    &(struct stop_verbs){ V_MIGRATE_FROM, V_STOP, V_START | V_RELOAD });
-}
-
 static const struct cli_agent agent = {
 	.name = "vm",
 	.actions = actions,
 	.is_stopped = is_stopped,
-	.prepare = prepare,
+	.prepare = stop_params_prepare,
 	.shortdesc = "Manages a libvirt domain, with live migration and checkpoints",
 	.longdesc = "Manages a libvirt domain, and preserves its memory when Pacemaker moves it "
 		    "between nodes.\n"
