@@ -225,6 +225,18 @@ bool cli_json(const struct cli *cli)
 	return cli->json;
 }
 
+void say(const struct cli *cli, const char *fmt, ...)
+{
+	va_list ap;
+
+	if (cli_json(cli))
+		return;
+	va_start(ap, fmt);
+	vprintf(fmt, ap);
+	va_end(ap);
+	fflush(stdout);
+}
+
 struct ferry_deadline cli_deadline(const struct cli *cli)
 {
 	return cli->deadline;

@@ -142,6 +142,9 @@ const struct cli_verb *cli_find_verb(const struct cli_program *program, const ch
 bool cli_is_agent(const struct cli *cli);
 bool cli_json(const struct cli *cli);
 
+/* Print to stdout, unless --json was given. */
+void say(const struct cli *cli, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
 /* The end of the timeout, less a margin for reporting a failure. */
 struct ferry_deadline cli_deadline(const struct cli *cli);
 

@@ -165,24 +165,20 @@ static void print_state(const struct cli *cli, const struct drbd_state *state)
 
 	json_add_string(cli_answer(cli), "resource", state->resource);
 	json_add_bool(cli_answer(cli), "up", state->exists);
-	if (state->exists) {
-		json_add_string(cli_answer(cli), "role", drbd_role_name(state->role));
-		json_add_bool(cli_answer(cli), "suspended", state->suspended);
-		json_add_bool(cli_answer(cli), "uptodate", drbd_all_uptodate(state));
-		json_add_bool(cli_answer(cli), "redundant", !drbd_degradation(state));
-		json_add_int(cli_answer(cli), "score", drbd_agent_score(state));
-		list_volumes(json_add_array(cli_answer(cli), "volumes"), state);
-		list_peers(json_add_array(cli_answer(cli), "peers"), state);
-	}
-	if (cli_json(cli))
-		return;
 	if (!state->exists) {
-		printf("%s: down\n", state->resource);
+		say(cli, "%s: down\n", state->resource);
 		return;
 	}
+	json_add_string(cli_answer(cli), "role", drbd_role_name(state->role));
+	json_add_bool(cli_answer(cli), "suspended", state->suspended);
+	json_add_bool(cli_answer(cli), "uptodate", drbd_all_uptodate(state));
+	json_add_bool(cli_answer(cli), "redundant", !drbd_degradation(state));
+	json_add_int(cli_answer(cli), "score", drbd_agent_score(state));
+	list_volumes(json_add_array(cli_answer(cli), "volumes"), state);
+	list_peers(json_add_array(cli_answer(cli), "peers"), state);
 	drbd_redundancy_text(state, text, sizeof text);
-	printf("%s: %s, score %d, %s\n", state->resource, drbd_role_name(state->role),
-	       drbd_agent_score(state), text[0] ? text : "redundant");
+	say(cli, "%s: %s, score %d, %s\n", state->resource, drbd_role_name(state->role),
+	    drbd_agent_score(state), text[0] ? text : "redundant");
 }
 
 static int verb_monitor(const struct cli *cli, struct params *params, struct ferry_error *err)
@@ -243,14 +239,12 @@ static int verb_owner_show(const struct cli *cli, struct params *params, struct 
 				  params->disk.resource, record.reason);
 	if (record.state == OWNER_ABSENT) {
 		json_object_object_add(cli_answer(cli), "owner", NULL);
-		if (!cli_json(cli))
-			puts("no owner record: the resource is fresh");
+		say(cli, "no owner record: the resource is fresh\n");
 		return 0;
 	}
 	json = owner_to_json(&record.owner);
 	json_add(cli_answer(cli), "owner", json_tokener_parse(json));
-	if (!cli_json(cli))
-		puts(json);
+	say(cli, "%s\n", json);
 	return 0;
 }
 

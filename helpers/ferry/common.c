@@ -86,18 +86,6 @@ const char *find_guest_by_name(xmlDoc *cib, const char *domain)
 	return NULL;
 }
 
-void say(const struct cli *cli, const char *fmt, ...)
-{
-	va_list ap;
-
-	if (cli_json(cli))
-		return;
-	va_start(ap, fmt);
-	vprintf(fmt, ap);
-	va_end(ap);
-	fflush(stdout);
-}
-
 void say_line(const struct cli *cli, const char *fmt, ...)
 {
 	g_autofree char *line = NULL, *text = NULL;

@@ -81,9 +81,6 @@ char *find_cross_migration(const char *guest);
 /* Warn about each cross-cluster migration on this host, or only GUEST's. Returns their number. */
 unsigned int show_cross_migrations(const char *guest);
 
-/* Print to stdout, unless --json was given. */
-void say(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
-
 /* Like say(), for one line with text from the CIB or another host: see printable(). */
 void say_line(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
 

@@ -70,8 +70,7 @@ static int list_one(void *arg, const char *id, const struct manifest *manifest,
 
 	if (!manifest) {
 		listing->broken++;
-		if (!cli_json(listing->cli))
-			printf("%s: invalid checkpoint: %s\n", id, cause->text);
+		say(listing->cli, "%s: invalid checkpoint: %s\n", id, cause->text);
 		return 0;
 	}
 	if (cli_json(listing->cli)) {
@@ -123,8 +122,7 @@ int verb_checkpoint_show(const struct cli *cli, struct params *params, struct fe
 		return r;
 	obj = json_add_object(cli_answer(cli), "checkpoint");
 	describe_manifest(obj, &manifest);
-	if (!cli_json(cli))
-		puts(json_object_to_json_string_ext(obj, format));
+	say(cli, "%s\n", json_object_to_json_string_ext(obj, format));
 	return 0;
 }
 
@@ -143,9 +141,8 @@ int verb_checkpoint_verify(const struct cli *cli, struct params *params, struct 
 	r = store_read(&req.store, &manifest, &key.chunks, NULL, NULL, err);
 	if (r < 0)
 		return r;
-	if (!cli_json(cli))
-		printf("%s: the signature is valid, and all %zu chunks match the manifest\n",
-		       manifest.id, manifest.nchunks);
+	say(cli, "%s: the signature is valid, and all %zu chunks match the manifest\n", manifest.id,
+	    manifest.nchunks);
 	return 0;
 }
 

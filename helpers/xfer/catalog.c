@@ -78,10 +78,10 @@ int verb_expire(const struct cli *cli, struct params *params, struct ferry_error
 	if (r < 0)
 		return r;
 	json_add_u64(cli_answer(cli), "members", members);
-	if (!cli_json(cli))
-		printf("%" PRIu64 " node%s notified to delete checkpoints of %s up to epoch "
-		       "%" PRIu64 "\n",
-		       members, members == 1 ? "" : "s", params->domain, params->epoch);
+	say(cli,
+	    "%" PRIu64 " node%s notified to delete checkpoints of %s up to epoch "
+	    "%" PRIu64 "\n",
+	    members, members == 1 ? "" : "s", params->domain, params->epoch);
 	return 0;
 }
 
@@ -98,8 +98,7 @@ int verb_cancel(const struct cli *cli, struct params *params, struct ferry_error
 				  "no transfer of \"%.200s\" in progress on the local ferryd",
 				  params->name);
 	json_add_int(cli_answer(cli), "sessions", json_get_number(obj, "sessions"));
-	if (!cli_json(cli))
-		printf("cancelled %s\n", params->name);
+	say(cli, "cancelled %s\n", params->name);
 	return 0;
 }
 
