@@ -25,6 +25,7 @@ libferry_a_SOURCES += \
 	lib/util/exit_reason.h \
 	lib/util/findings.c \
 	lib/util/findings.h \
+	lib/util/for_each.h \
 	lib/util/ids.c \
 	lib/util/ids.h \
 	lib/util/io.c \

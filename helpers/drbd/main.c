@@ -139,23 +139,23 @@ static int verb_demote(const struct cli *cli, struct params *params, struct ferr
 
 static void list_volumes(struct json_object *list, const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
+	drbd_for_each_volume (vol, state) {
 		json_object *volume = json_append_object(list);
 
-		json_add_int(volume, "volume", state->volumes[i].volume);
-		json_add_int(volume, "minor", state->volumes[i].minor);
-		json_add_string(volume, "disk", drbd_disk_name(state->volumes[i].disk));
+		json_add_int(volume, "volume", vol->volume);
+		json_add_int(volume, "minor", vol->minor);
+		json_add_string(volume, "disk", drbd_disk_name(vol->disk));
 	}
 }
 
 static void list_peers(struct json_object *list, const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		json_object *peer = json_append_object(list);
+	drbd_for_each_peer (peer, state) {
+		json_object *item = json_append_object(list);
 
-		json_add_string(peer, "name", state->peers[i].name);
-		json_add_string(peer, "connection", state->peers[i].connection);
-		json_add_string(peer, "role", drbd_role_name(state->peers[i].role));
+		json_add_string(item, "name", peer->name);
+		json_add_string(item, "connection", peer->connection);
+		json_add_string(item, "role", drbd_role_name(peer->role));
 	}
 }
 

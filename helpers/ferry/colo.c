@@ -56,15 +56,13 @@ const struct node_op colo_op_check = { "colo-check", check_node };
 /* Returns a COLO guest other than DOMAIN that uses one of the COLO_PORTS from PORT on, or NULL. */
 static const xmlNode *find_port_user(const xmlNode *cib, const char *domain, int port)
 {
-	g_autofree xmlNode **guests = xml_xpath_nodes(cib, COLO_XPATH);
-
-	for (size_t i = 0; guests[i]; i++) {
-		const char *text = cib_param(guests[i], "port");
+	xml_for_each_match (guest, cib, COLO_XPATH) {
+		const char *text = cib_param(guest, "port");
 		const gint64 used = text[0] ? g_ascii_strtoll(text, NULL, 10) : COLO_DEFAULT_PORT;
 
-		if (g_strcmp0(cib_param(guests[i], "domain"), domain) != 0 &&
+		if (g_strcmp0(cib_param(guest, "domain"), domain) != 0 &&
 		    used > port - COLO_PORTS && used < port + COLO_PORTS)
-			return guests[i];
+			return guest;
 	}
 	return NULL;
 }
@@ -72,7 +70,6 @@ static const xmlNode *find_port_user(const xmlNode *cib, const char *domain, int
 static int choose_nodes(const struct cli *cli, const xmlNode *cib, const char *peer,
 			char **ret_nodes, struct ferry_error *err)
 {
-	g_autofree xmlNode **members = xml_xpath_nodes(cib, MEMBERS_XPATH);
 	const char *found = NULL;
 	unsigned int count = 0;
 	char self[NAME_SIZE];
@@ -80,8 +77,8 @@ static int choose_nodes(const struct cli *cli, const xmlNode *cib, const char *p
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; members[i]; i++) {
-		const char *name = cib_attr(members[i], "uname");
+	xml_for_each_match (member, cib, MEMBERS_XPATH) {
+		const char *name = cib_attr(member, "uname");
 
 		if (strcmp(name, self) != 0 && (!peer || strcmp(name, peer) == 0)) {
 			found = name;
@@ -101,16 +98,15 @@ static int choose_nodes(const struct cli *cli, const xmlNode *cib, const char *p
 int colo_choose(const struct cli *cli, const xmlNode *cib, const char *id, const char *peer,
 		char **ret_nodes, char **ret_port, struct ferry_error *err)
 {
-	g_autofree xmlNode **guests = xml_xpath_nodes(cib, COLO_XPATH);
 	int port = COLO_DEFAULT_PORT;
 
-	for (size_t i = 0; guests[i]; i++) {
-		g_auto(GStrv) nodes = g_strsplit(cib_param(guests[i], "nodes"), " ", 0);
+	xml_for_each_match (guest, cib, COLO_XPATH) {
+		g_auto(GStrv) nodes = g_strsplit(cib_param(guest, "nodes"), " ", 0);
 
-		if (strcmp(cib_attr(guests[i], "id"), id) != 0)
+		if (strcmp(cib_attr(guest, "id"), id) != 0)
 			continue;
-		*ret_port = g_strdup(cib_param(guests[i], "port"));
-		*ret_nodes = g_strdup(cib_param(guests[i], "nodes"));
+		*ret_port = g_strdup(cib_param(guest, "port"));
+		*ret_nodes = g_strdup(cib_param(guest, "nodes"));
 		if (!peer || g_strv_contains((const char *const *)nodes, peer))
 			return 0;
 		return cli_refuse(cli, "peer", err, "resource %s exists with nodes='%s'", id,
@@ -134,7 +130,7 @@ static int check_disks(const struct domxml *def, struct ferry_error *err)
 				 "%s ran with COLO before, and the other node may have newer "
 				 "disks; run this there, or see ferry-colo claim %s --force",
 				 def->name, def->name);
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+	domxml_for_each_disk (disk, def)
 		if (colo_disk_is_replicated(disk) && !disk->pool[0] &&
 		    access(disk->source, F_OK) < 0)
 			return error_set(err, OCF_ERR_INSTALLED, errno,

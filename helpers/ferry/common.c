@@ -75,13 +75,11 @@ struct domxml *read_guest_definition(const xmlNode *primitive)
 
 const char *find_guest_by_name(xmlDoc *cib, const char *domain)
 {
-	g_autofree xmlNode **guests = xml_xpath_nodes(xmlDocGetRootElement(cib), DOMAINS_XPATH);
-
-	for (size_t i = 0; guests[i]; i++) {
-		g_autofree struct domxml *def = read_guest_definition(guests[i]);
+	xml_for_each_match (guest, xmlDocGetRootElement(cib), DOMAINS_XPATH) {
+		g_autofree struct domxml *def = read_guest_definition(guest);
 
 		if (g_str_equal(def->name, domain))
-			return cib_id(guests[i]);
+			return cib_id(guest);
 	}
 	return NULL;
 }

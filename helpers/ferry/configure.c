@@ -141,10 +141,10 @@ static enum layout_storage detect_storage(struct guest *guest)
 	struct store_name name;
 	bool on_drbd = false;
 
-	for (unsigned int i = 0; i < guest->def->ndisks; i++) {
-		if (domxml_gate_resource(guest->def->disks[i].source, guest->drbd_resource))
+	domxml_for_each_disk (disk, guest->def) {
+		if (domxml_gate_resource(disk->source, guest->drbd_resource))
 			return LAYOUT_SINGLE_PRIMARY;
-		on_drbd |= domstatus_is_drbd(guest->def->disks[i].source);
+		on_drbd |= domstatus_is_drbd(disk->source);
 	}
 	if (!on_drbd)
 		return LAYOUT_SHARED;
@@ -292,7 +292,7 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 	for (char **name = allowed; *name; name++)
 		if (**name && !cib_child(nodes, "node", "uname", *name))
 			return cli_refuse(cli, "params", err, "the cluster has no node %s", *name);
-	for (const xmlNode *node = xml_child(nodes, "node"); node; node = xml_next(node, "node"))
+	xml_for_each_child (node, nodes, "node")
 		if (name_valid(cib_attr(node, "uname")) && !xml_prop_is(node, "type", "remote") &&
 		    !g_strv_contains((const char *const *)allowed, cib_attr(node, "uname")))
 			list_add(guest->banned, g_strdup(cib_attr(node, "uname")));
@@ -419,17 +419,14 @@ static int describe_guest(const struct cli *cli, struct guest *guest, struct fer
 /* Let the agent of each resource in WANTED validate it on this node. */
 static int validate_resources(const struct cli *cli, const xmlNode *wanted, struct ferry_error *err)
 {
-	g_autofree xmlNode **primitives = xml_xpath_nodes(wanted, VALIDATED_XPATH);
-
-	for (size_t i = 0; primitives[i]; i++) {
-		g_autofree xmlNode **pairs = xml_xpath_nodes(primitives[i], PARAMS_XPATH);
+	xml_for_each_match (primitive, wanted, VALIDATED_XPATH) {
 		g_autoptr(GPtrArray) params = list_new();
 		int r;
 
-		for (size_t j = 0; pairs[j]; j++)
-			list_add(params, g_strconcat(cib_attr(pairs[j], "name"), "=",
-						     cib_attr(pairs[j], "value"), NULL));
-		r = agent_validate(cib_attr(primitives[i], "type"), (char **)params->pdata, 10,
+		xml_for_each_match (pair, primitive, PARAMS_XPATH)
+			list_add(params, g_strconcat(cib_attr(pair, "name"), "=",
+						     cib_attr(pair, "value"), NULL));
+		r = agent_validate(cib_attr(primitive, "type"), (char **)params->pdata, 10,
 				   cli_deadline(cli), err);
 		if (r < 0)
 			return r;
@@ -471,11 +468,10 @@ static char *describe_clash(const struct domxml *def, const struct domxml *other
 		return g_strdup_printf("the %s %s",
 				       file == def->firmware.tpm ? "TPM state" : "UEFI variables",
 				       file);
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		for (unsigned int j = 0; j < other->ndisks; j++)
-			if (is_exclusive(&def->disks[i]) &&
-			    strcmp(def->disks[i].source, other->disks[j].source) == 0)
-				return g_strdup_printf("the disk %s", def->disks[i].source);
+	domxml_for_each_disk (disk, def)
+		domxml_for_each_disk (other_disk, other)
+			if (is_exclusive(disk) && strcmp(disk->source, other_disk->source) == 0)
+				return g_strdup_printf("the disk %s", disk->source);
 	return NULL;
 }
 
@@ -511,8 +507,6 @@ static bool is_new_colo(const struct guest *guest, const xmlNode *wanted)
 static int check_sharing(const struct cli *cli, const struct guest *guest, const xmlNode *wanted,
 			 struct ferry_error *err)
 {
-	g_autofree xmlNode **all = xml_xpath_nodes(xmlDocGetRootElement(guest->cib),
-						   "nodes/node[not(@type='remote')]");
 	g_autoptr(GPtrArray) nodes = g_ptr_array_new();
 	g_autoptr(GHashTable) to_ban = g_hash_table_new(g_str_hash, g_str_equal);
 	char self[NAME_SIZE];
@@ -524,8 +518,9 @@ static int check_sharing(const struct cli *cli, const struct guest *guest, const
 	r = pacemaker_local_node(cli_deadline(cli), self, err);
 	if (r < 0)
 		return r;
-	for (xmlNode **node = all; *node; node++) {
-		const char *name = cib_attr(*node, "uname");
+	xml_for_each_match (node, xmlDocGetRootElement(guest->cib),
+			    "nodes/node[not(@type='remote')]") {
+		const char *name = cib_attr(node, "uname");
 
 		if (name_valid(name) &&
 		    !g_strv_contains((const char *const *)guest->banned->pdata, name))

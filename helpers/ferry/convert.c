@@ -152,9 +152,9 @@ static void show_abort(const struct command *cmd, const struct conversion *conv)
 		    cmd->options.directory);
 	else if (!conv->has_replica)
 		say(cmd->cli, "  delete the new images, and leave the guest on DRBD\n");
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (conv->disks[i].switched && !conv->to_plain && !conversion_in_place(conv))
-			say(cmd->cli, "  keep %s, which is outdated\n", conv->disks[i].source);
+	conversion_for_each_disk (disk, conv)
+		if (disk->switched && !conv->to_plain && !conversion_in_place(conv))
+			say(cmd->cli, "  keep %s, which is outdated\n", disk->source);
 	if (conv->has_replica)
 		say(cmd->cli, "  delete DRBD resource %s and its %svolumes in %s, on %s and %s\n",
 		    conv->resource, conversion_in_place(conv) ? "other " : "", conv->replica.vg,
@@ -166,12 +166,12 @@ static void answer(const struct cli *cli, const struct conversion *conv)
 	g_autofree char *peers = conversion_join_peers(conv, " ");
 	struct json_object *disks = json_object_new_array();
 
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		struct json_object *disk = json_append_object(disks);
+	conversion_for_each_disk (disk, conv) {
+		struct json_object *item = json_append_object(disks);
 
-		json_add_string(disk, "target", conv->disks[i].target);
-		json_add_string(disk, "source", conv->disks[i].source);
-		json_add_string(disk, "destination", conv->disks[i].dest);
+		json_add_string(item, "target", disk->target);
+		json_add_string(item, "source", disk->source);
+		json_add_string(item, "destination", disk->dest);
 	}
 	json_add_string(cli_answer(cli), "drbd_resource", conv->resource);
 	json_add_string(cli_answer(cli), "peer", peers);
@@ -182,8 +182,8 @@ static bool was_copied(const struct conversion *conv, int volume)
 {
 	g_autofree char *gate = g_strdup_printf("ferry-%s-%d", conv->resource, volume);
 
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (g_str_has_suffix(conv->disks[i].source, gate))
+	conversion_for_each_disk (disk, conv)
+		if (g_str_has_suffix(disk->source, gate))
 			return true;
 	return false;
 }
@@ -191,8 +191,8 @@ static bool was_copied(const struct conversion *conv, int volume)
 static void show_plain_result(const struct command *cmd, const struct conversion *conv)
 {
 	say(cmd->cli, "%s is an ordinary libvirt domain on %s, with:\n", conv->domain, conv->node);
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		say(cmd->cli, "  %s\n", conv->disks[i].dest);
+	conversion_for_each_disk (disk, conv)
+		say(cmd->cli, "  %s\n", disk->dest);
 	if (conv->has_replica)
 		say(cmd->cli, "The images that these replace are outdated.\n");
 	else
@@ -219,13 +219,13 @@ static void show_sources(const struct command *cmd, const struct conversion *con
 {
 	g_autoptr(GString) outdated = g_string_new(NULL);
 
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		g_autofree char *remainder = convert_describe_remainder(conv, &conv->disks[i]);
+	conversion_for_each_disk (disk, conv) {
+		g_autofree char *remainder = convert_describe_remainder(conv, disk);
 
 		if (remainder)
 			say(cmd->cli, "%s\n", remainder);
 		else
-			g_string_append_printf(outdated, "  %s\n", conv->disks[i].source);
+			g_string_append_printf(outdated, "  %s\n", disk->source);
 	}
 	if (outdated->len == 0)
 		say(cmd->cli, "Update your backup jobs.\n");

@@ -61,8 +61,7 @@ static void show_plan(void *arg, struct json_object *report)
 		 "%s %s migrate live to %s %s, onto %s:", json_get_string(report, "guest"),
 		 cmd->options->dry_run ? "would" : "will", cluster ? "the cluster of" : "the host",
 		 json_get_string(report, "host"), json_get_string(report, "storage"));
-	for (size_t i = 0; i < json_array_length(disks); i++) {
-		struct json_object *disk = json_object_array_get_idx(disks, i);
+	json_for_each (disk, disks) {
 		const char *target = json_get_string(disk, "target");
 		const char *source = json_get_string(disk, "source");
 

@@ -103,8 +103,8 @@ int cmd_log(const struct cli *cli, struct params *options, struct ferry_error *e
 		say(cli, "No node has a trace of %s.\n", view.guest->id);
 		return 0;
 	}
-	for (unsigned int i = 0; i < view.nodes->len; i++)
-		node_width = MAX(node_width, (int)strlen(VIEW_NODE(&view, i)->name));
+	view_for_each_node (node, &view)
+		node_width = MAX(node_width, (int)strlen(node->name));
 	show_title(cli, view.guest->id, g_array_index(spans, struct span, 0).begin);
 	show_spans(cli, spans, node_width);
 	summary = timeline_summarize(timeline);

@@ -167,8 +167,7 @@ static int list_guests(const struct params *options, struct ferry_deadline deadl
 	if (!view_require_node(&view, options->source, err) ||
 	    (options->target && !view_require_node(&view, options->target, err)))
 		return -ENOENT;
-	for (unsigned int i = 0; i < view.guests->len; i++) {
-		const struct managed_guest *guest = view.guests->pdata[i];
+	ptr_array_for_each (const struct managed_guest, guest, view.guests) {
 		state_auto struct guest_state state = { 0 };
 
 		state_get(&view, guest, &state);

@@ -21,9 +21,7 @@ static void show_step(void *arg, const char *command)
 
 static void explain(const struct cli *cli, const char *id, const struct guest_state *state)
 {
-	for (unsigned int i = 0; i < state->attention->len; i++) {
-		const char *text = state->attention->pdata[i];
-
+	ptr_array_for_each (const char, text, state->attention) {
 		/* Leave out the advice to run this very command. */
 		if (!g_str_has_prefix(text, "run: "))
 			say_line(cli, "%s", text);

@@ -116,13 +116,13 @@ static void print_table(const struct status *status)
 static void add_replicas(struct json_object *replicas, const struct view *view,
 			 const struct managed_guest *guest)
 {
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		struct json_object *drbd = state_replica(VIEW_NODE(view, i), guest), *obj;
+	view_for_each_node (node, view) {
+		struct json_object *drbd = state_replica(node, guest), *obj;
 		const char *role = json_get_bool(drbd, "primary") ? "primary" : "secondary";
 
 		if (!drbd)
 			continue;
-		obj = json_add_object(replicas, VIEW_NODE(view, i)->name);
+		obj = json_add_object(replicas, node->name);
 		json_add_string(obj, "role",
 				json_get_bool(drbd, "tiebreaker") ? "tiebreaker" : role);
 		json_add_bool(obj, "current", json_get_bool(drbd, "current"));
@@ -235,9 +235,7 @@ static void print_metrics(const struct status *status)
 	}
 	print_header("ferry_", "node_up",
 		     "Whether the node is online, and has answered if it was asked.");
-	for (unsigned int i = 0; i < status->view.nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(&status->view, i);
-
+	view_for_each_node (node, &status->view) {
 		printf("ferry_node_up{node=\"%s\"} %d\n", node->name,
 		       node->online && !node->silent);
 	}

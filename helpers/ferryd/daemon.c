@@ -184,8 +184,7 @@ static struct json_object *append_member(struct json_object *list,
 
 static void list_members(struct json_object *list, const struct daemon *daemon)
 {
-	for (size_t i = 0; i < daemon->catalog.n; i++) {
-		const struct catalog_member *member = &daemon->catalog.members[i];
+	array_for_each (member, daemon->catalog.members, daemon->catalog.n) {
 		struct json_object *obj = append_member(list, member);
 
 		json_add_bool(obj, "partial", member->partial);

@@ -165,14 +165,11 @@ static void print_members(struct json_object *status)
 
 	printf("group: %s\n",
 	       json_get_bool(status, "group") ? "joined" : "not joined (corosync unavailable)");
-	for (size_t i = 0; i < json_array_length(list); i++) {
-		struct json_object *member = json_object_array_get_idx(list, i);
-
+	json_for_each (member, list)
 		printf("  %s  %s port %s  %s checkpoint%s\n", get_string(member, "node"),
 		       get_string(member, "address"), get_string(member, "port"),
 		       get_string(member, "checkpoints"),
 		       json_get_number(member, "checkpoints") == 1 ? "" : "s");
-	}
 }
 
 static void print_stores(struct json_object *status)
@@ -180,14 +177,11 @@ static void print_stores(struct json_object *status)
 	struct json_object *list = json_object_object_get(status, "stores");
 
 	puts("stores:");
-	for (size_t i = 0; i < json_array_length(list); i++) {
-		struct json_object *store = json_object_array_get_idx(list, i);
-
+	json_for_each (store, list)
 		printf("  %s  %s checkpoint%s, %.0f MiB\n", get_string(store, "store"),
 		       get_string(store, "checkpoints"),
 		       json_get_number(store, "checkpoints") == 1 ? "" : "s",
 		       (double)json_get_number(store, "bytes") / MIB);
-	}
 }
 
 int verb_status(const struct cli *cli, struct params *params, struct ferry_error *err)

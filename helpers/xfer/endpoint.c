@@ -33,9 +33,7 @@ static void query_local_ferryd(const char *peer, struct ferry_deadline deadline,
 	copy_member(obj, "key", endpoint->key, sizeof endpoint->key);
 	endpoint->plain = json_get_bool(obj, "plain");
 	list = json_object_object_get(obj, "members");
-	for (size_t i = 0; i < json_array_length(list); i++) {
-		struct json_object *member = json_object_array_get_idx(list, i);
-
+	json_for_each (member, list) {
 		if (strcmp(json_get_string(member, "node"), peer) != 0)
 			continue;
 		copy_member(member, "address", endpoint->address, sizeof endpoint->address);

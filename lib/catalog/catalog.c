@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/for_each.h"
+
 static struct catalog_member *find_member(struct catalog *catalog, uint32_t nodeid, uint32_t pid)
 {
 	for (size_t i = 0; i < catalog->n; i++)
@@ -82,8 +84,7 @@ static int apply_announce(struct catalog_member *member, const struct catalog_me
 /* Every member deletes these checkpoints. One that fails to will announce them again. */
 static void apply_expire(struct catalog *catalog, const struct catalog_message *msg)
 {
-	for (size_t i = 0; i < catalog->n; i++) {
-		struct catalog_member *member = &catalog->members[i];
+	array_for_each (member, catalog->members, catalog->n) {
 		size_t kept = 0;
 
 		for (size_t k = 0; k < member->n; k++)
@@ -126,9 +127,7 @@ void catalog_clear(struct catalog *catalog)
 
 bool catalog_has_address(const struct catalog *catalog, const char *address)
 {
-	for (size_t i = 0; i < catalog->n; i++) {
-		const struct catalog_member *member = &catalog->members[i];
-
+	array_for_each (member, catalog->members, catalog->n) {
 		/* The listen address is a source too, and may not have fit into the list. */
 		if (address[0] && strcmp(member->address, address) == 0)
 			return true;
@@ -150,8 +149,7 @@ size_t catalog_locate(const struct catalog *catalog, const char *domain, struct 
 	size_t n = 0;
 
 	for (size_t i = 0; i < catalog->n; i++) {
-		for (size_t k = 0; k < catalog->members[i].n; k++) {
-			const struct catalog_entry *entry = &catalog->members[i].entries[k];
+		array_for_each (entry, catalog->members[i].entries, catalog->members[i].n) {
 			size_t pos = n;
 
 			if (strcmp(entry->domain, domain) != 0)

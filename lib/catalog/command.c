@@ -29,10 +29,9 @@ static bool has_announced(struct json_object *reply, const char *node)
 {
 	struct json_object *members = json_object_object_get(reply, "members");
 
-	for (size_t i = 0; i < json_array_length(members); i++)
-		if (g_str_equal(json_get_string(json_object_array_get_idx(members, i), "node"),
-				node))
-			return !json_get_bool(json_object_array_get_idx(members, i), "partial");
+	json_for_each (member, members)
+		if (g_str_equal(json_get_string(member, "node"), node))
+			return !json_get_bool(member, "partial");
 	return false;
 }
 

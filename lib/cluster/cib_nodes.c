@@ -23,8 +23,7 @@ const char *cib_attr(const xmlNode *node, const char *name)
 const xmlNode *cib_child(const xmlNode *parent, const char *element, const char *name,
 			 const char *value)
 {
-	for (const xmlNode *child = xml_child(parent, element); child;
-	     child = xml_next(child, element))
+	xml_for_each_child (child, parent, element)
 		if (strcmp(cib_attr(child, name), value) == 0)
 			return child;
 	return NULL;
@@ -32,7 +31,7 @@ const xmlNode *cib_child(const xmlNode *parent, const char *element, const char 
 
 const char *cib_nvpair(const xmlNode *parent, const char *set, const char *name)
 {
-	for (const xmlNode *child = xml_child(parent, set); child; child = xml_next(child, set)) {
+	xml_for_each_child (child, parent, set) {
 		const xmlNode *pair = cib_child(child, "nvpair", "name", name);
 
 		if (pair)
@@ -123,7 +122,7 @@ const xmlNode *cib_node_of_host(const xmlNode *nodes, const char *host)
 
 	if (!host[0])
 		return NULL;
-	for (const xmlNode *node = xml_child(nodes, "node"); node; node = xml_next(node, "node")) {
+	xml_for_each_child (node, nodes, "node") {
 		enum match match = match_host(node, host);
 
 		if (match < best)

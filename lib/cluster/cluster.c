@@ -178,8 +178,7 @@ static int get_attribute(const char *node, const char *name, enum lifetime lifet
 		return r;
 	root = xmlDocGetRootElement(doc);
 	/* Like crm_attribute, do not choose between sets: that needs their scores and rules. */
-	for (const xmlNode *set = xml_child(root, "instance_attributes"); set;
-	     set = xml_next(set, "instance_attributes"))
+	xml_for_each_child (set, root, "instance_attributes")
 		matches += cib_child(set, "nvpair", "name", name) != NULL;
 	if (matches > 1) {
 		error_fail(err, ENOTUNIQ, "set %u times; delete all but one", matches);

@@ -45,7 +45,7 @@ static void check_disks(const struct domxml *def, struct findings *findings)
 {
 	unsigned int count = 0;
 
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		if (!colo_disk_is_replicated(disk))
 			continue;
 		count++;
@@ -113,7 +113,6 @@ static void add_incoming(xmlNode *root)
 
 int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struct ferry_error *err)
 {
-	g_autofree xmlNode **disks = NULL, **interfaces = NULL, **tpms = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	xmlNode *root;
 	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
@@ -121,17 +120,14 @@ int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struc
 	if (r < 0)
 		return r;
 	root = xmlDocGetRootElement(doc);
-	disks = xml_xpath_nodes(root, DISKS);
-	for (size_t i = 0; disks[i]; i++) {
-		xml_set(xml_need_child(disks[i], "driver"), "error_policy", "stop");
-		xmlUnsetProp(xml_child(disks[i], "driver"), BAD_CAST "rerror_policy");
+	xml_for_each_match (disk, root, DISKS) {
+		xml_set(xml_need_child(disk, "driver"), "error_policy", "stop");
+		xmlUnsetProp(xml_child(disk, "driver"), BAD_CAST "rerror_policy");
 	}
-	interfaces = xml_xpath_nodes(root, INTERFACES "[starts-with(model/@type, 'virtio')]");
-	for (size_t i = 0; interfaces[i]; i++)
-		derive_interface(interfaces[i]);
-	tpms = xml_xpath_nodes(root, "devices/tpm/backend[@type='emulator']");
-	for (size_t i = 0; tpms[i]; i++)
-		xml_set(tpms[i], "persistent_state", "yes");
+	xml_for_each_match (interface, root, INTERFACES "[starts-with(model/@type, 'virtio')]")
+		derive_interface(interface);
+	xml_for_each_match (tpm, root, "devices/tpm/backend[@type='emulator']")
+		xml_set(tpm, "persistent_state", "yes");
 
 	xml_remove_all(root, INCOMING);
 	xml_remove_all(root, COMMANDLINE "[not(*)]");
@@ -157,16 +153,14 @@ int colo_domain_with_uuid(const char *xml, const char *uuid, char **ret_xml,
 int colo_domain_without_backing(const char *xml, const char *target, char **ret_xml,
 				struct ferry_error *err)
 {
-	g_autofree xmlNode **disks = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
 	if (r < 0)
 		return r;
-	disks = xml_xpath_nodes(xmlDocGetRootElement(doc), DISKS);
-	for (size_t i = 0; disks[i]; i++)
-		if (xml_prop_is(xml_child(disks[i], "target"), "dev", target))
-			xml_remove_all(disks[i], "backingStore");
+	xml_for_each_match (disk, xmlDocGetRootElement(doc), DISKS)
+		if (xml_prop_is(xml_child(disk, "target"), "dev", target))
+			xml_remove_all(disk, "backingStore");
 	return xml_print(doc, ret_xml, err);
 }
 

@@ -263,7 +263,7 @@ static int check_undefined(struct virt_conn *conn, const char *domain, struct fe
  */
 static void check_disk_paths(const struct domxml *def, struct findings *findings)
 {
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		g_autofree char *dir = g_path_get_dirname(disk->source);
 		const bool is_file = g_str_equal(disk->type, "file");
 		const bool is_image = is_file && colo_disk_is_replicated(disk);

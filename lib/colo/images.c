@@ -120,9 +120,7 @@ static bool is_proved(const struct proof *proof, const struct domxml_disk *disk,
 
 static enum sharing get_sharing(const struct proof *proof, const struct domxml_disk *disk)
 {
-	for (size_t i = 0; i < json_array_length(proof->offers); i++) {
-		struct json_object *offer = json_object_array_get_idx(proof->offers, i);
-
+	json_for_each (offer, proof->offers) {
 		if (strcmp(json_get_string(offer, "target"), disk->target) != 0)
 			continue;
 		/* Only the top image is overwritten, so ignore its backing files. */
@@ -168,10 +166,10 @@ static char *describe_user(const struct colo_opts *opts, const char *dir, const 
 		    io_read_file(file, DOMXML_MAX, &xml, &len) < 0 ||
 		    domxml_new(xml, len, &def, NULL) < 0 || strcmp(def->name, opts->domain) == 0)
 			continue;
-		for (unsigned int i = 0; i < def->ndisks; i++) {
+		domxml_for_each_disk (disk, def) {
 			g_autofree char *path = NULL, *other = NULL;
 
-			if (get_path(opts, &def->disks[i], deadline, &path, NULL) == 0 &&
+			if (get_path(opts, disk, deadline, &path, NULL) == 0 &&
 			    blockdev_get_id(path, &other) == 0 && blockdev_ids_overlap(id, other))
 				return g_strconcat("is a disk of the domain ", def->name, NULL);
 		}
@@ -224,7 +222,7 @@ static char *find_read_only(const struct colo_opts *opts, const struct domxml *d
 			    struct json_object *known, struct json_object *except,
 			    struct ferry_deadline deadline)
 {
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		g_autofree char *path = NULL, *id = NULL;
 
 		if (disk->readonly && get_path(opts, disk, deadline, &path, NULL) == 0 &&
@@ -266,7 +264,7 @@ struct json_object *colo_images_sample(const struct colo_opts *opts, const struc
 	struct json_object *samples = json_object_new_object();
 	g_autofree guchar *data = g_malloc(SAMPLE_SIZE);
 
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		g_autofree char *path = NULL, *digest = NULL, *sample = NULL;
 		ferry_autoclose int fd = -1;
 		ssize_t len;
@@ -367,7 +365,7 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 	}
 
 	deadline = deadline_min(deadline, READ_TIMEOUT_MS);
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		g_autofree char *path = NULL;
 
 		if (!colo_disk_is_replicated(disk))
@@ -386,7 +384,7 @@ static int list_images(const struct colo_opts *opts, const struct domxml *def,
 		       struct json_object *kept, struct json_object *images,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		g_autofree char *path = NULL, *id = NULL;
 		int r;
 

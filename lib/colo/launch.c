@@ -186,7 +186,7 @@ static int create_images(const struct launch *launch, const struct domxml *def,
 	unsigned int index = 0;
 	int r;
 
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		if (!colo_disk_is_replicated(disk))
 			continue;
 		if (index == launch->offer->ndisks)
@@ -231,7 +231,7 @@ static int check_samples(const struct launch *launch, const struct domxml *def,
 {
 	json_auto struct json_object *own = colo_images_sample(launch->opts, def, launch->deadline);
 
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		const char *sample = json_get_string(offered, disk->target);
 
 		if (sample[0] && strcmp(sample, json_get_string(own, disk->target)) != 0)

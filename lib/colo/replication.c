@@ -135,18 +135,12 @@ static bool has(struct json_object *obj, const char *key, const char *value)
 	return strcmp(json_get_string(obj, key), value) == 0;
 }
 
-#define for_each(item, array) \
-	for (size_t i_ = 0; \
-	     i_ < json_array_length(array) && ((item) = json_object_array_get_idx(array, i_)); \
-	     i_++)
-
 /* The values of KEY in the elements of ARRAY that begin with PREFIX. The caller frees them. */
 static char **list_ids(struct json_object *array, const char *key, const char *prefix)
 {
 	g_autoptr(GStrvBuilder) ids = g_strv_builder_new();
-	struct json_object *item;
 
-	for_each (item, array)
+	json_for_each (item, array)
 		if (g_str_has_prefix(json_get_string(item, key), prefix) &&
 		    name_valid(json_get_string(item, key)))
 			g_strv_builder_add(ids, json_get_string(item, key));
@@ -219,9 +213,8 @@ static struct json_object *find_block(struct json_object *blocks,
 				      const struct colo_device_disk *disk)
 {
 	g_autofree char *path = device_path(disk);
-	struct json_object *block;
 
-	for_each (block, blocks)
+	json_for_each (block, blocks)
 		if (has(block, "qdev", disk->is_virtio ? path : disk->alias))
 			return block;
 	return NULL;
@@ -305,11 +298,10 @@ static int yank_all(struct colo_qemu *qemu, struct ferry_deadline deadline)
 {
 	g_autoptr(GString) arguments = g_string_new("'instances':[");
 	json_auto struct json_object *instances = NULL;
-	struct json_object *instance;
 	const char *separator = "";
 
 	monitor_call_oob(qemu->monitor, "query-yank", "", deadline, &instances, NULL);
-	for_each (instance, instances) {
+	json_for_each (instance, instances) {
 		if (!is_ours(instance))
 			continue;
 		g_string_append(arguments, separator);
@@ -451,9 +443,9 @@ static void migrate(struct script *s, const char *command, const char *address)
 /* A handshake that has not finished leaves the chardev disconnected. */
 static bool chardevs_are_connected(struct script *s)
 {
-	struct json_object *chardevs = query(s, "query-chardev"), *chardev;
+	struct json_object *chardevs = query(s, "query-chardev");
 
-	for_each (chardev, chardevs)
+	json_for_each (chardev, chardevs)
 		if (g_str_has_prefix(json_get_string(chardev, "label"), ID) &&
 		    g_str_has_prefix(json_get_string(chardev, "filename"), "disconnected:"))
 			return false;
@@ -467,9 +459,9 @@ static bool is_our_job(struct json_object *job)
 
 static bool jobs_are_concluded(struct script *s)
 {
-	struct json_object *jobs = query(s, "query-jobs"), *job;
+	struct json_object *jobs = query(s, "query-jobs");
 
-	for_each (job, jobs)
+	json_for_each (job, jobs)
 		if (is_our_job(job) && !has(job, "status", "concluded"))
 			return false;
 	return true;
@@ -477,9 +469,7 @@ static bool jobs_are_concluded(struct script *s)
 
 static void check_jobs(struct script *s, struct json_object *jobs)
 {
-	struct json_object *job;
-
-	for_each (job, jobs)
+	json_for_each (job, jobs)
 		if (is_our_job(job) && get(job, "error"))
 			fail(s, EIO, "block job %s: %s", json_get_string(job, "id"),
 			     json_get_string(job, "error"));
@@ -525,9 +515,8 @@ static const char *follow_node(struct script *s, struct json_object *top,
 			       struct colo_device_disk *disk)
 {
 	const char *node = json_get_string(top, "node-name");
-	struct json_object *child;
 
-	for_each (child, get(top, "children"))
+	json_for_each (child, get(top, "children"))
 		if (g_str_has_prefix(node, ID "top") &&
 		    !g_str_has_prefix(json_get_string(child, "node-name"), ID))
 			node = json_get_string(child, "node-name");
@@ -567,12 +556,12 @@ static void restore_drives(struct script *s)
  */
 static bool migration_has_ended(struct script *s)
 {
-	struct json_object *instances, *instance;
+	struct json_object *instances;
 
 	if (!has(query(s, "query-colo-status"), "mode", "none"))
 		qmp_if_needed(s, "x-colo-lost-heartbeat", "");
 	instances = query(s, "query-yank");
-	for_each (instance, instances)
+	json_for_each (instance, instances)
 		if (has(instance, "type", "migration"))
 			return false;
 	return true;
@@ -697,12 +686,12 @@ int colo_primary_poll_disks(struct colo_qemu *qemu, struct colo_progress *ret_pr
 			    struct ferry_error *err)
 {
 	SCRIPT(s);
-	struct json_object *jobs = query(&s, "query-jobs"), *job;
+	struct json_object *jobs = query(&s, "query-jobs");
 	uint64_t done = 0, total = 0;
 	unsigned int ready = 0;
 
 	check_jobs(&s, jobs);
-	for_each (job, jobs) {
+	json_for_each (job, jobs) {
 		if (!is_our_job(job))
 			continue;
 		done += get_u64(job, "current-progress");

@@ -14,12 +14,9 @@ static struct json_object *find_namespace(struct json_object *config, const char
 	struct json_object *list =
 		json_object_object_get(json_object_object_get(config, "linux"), "namespaces");
 
-	for (size_t i = 0; i < json_array_length(list); i++) {
-		struct json_object *entry = json_object_array_get_idx(list, i);
-
+	json_for_each (entry, list)
 		if (strcmp(json_get_string(entry, "type"), type) == 0)
 			return entry;
-	}
 	return NULL;
 }
 
@@ -83,9 +80,9 @@ int bundle_adapt(struct json_object *config, const char *bundle, const char *cgr
 	if (g_strcmp0(bundle_network(config), "") == 0)
 		json_add_string(find_namespace(config, "network"), "path", netns);
 	make_absolute(json_object_object_get(config, "root"), "path", bundle);
-	for (size_t i = 0; i < json_array_length(mounts); i++)
-		if (is_bind_mount(json_object_array_get_idx(mounts, i)))
-			make_absolute(json_object_array_get_idx(mounts, i), "source", bundle);
+	json_for_each (mount, mounts)
+		if (is_bind_mount(mount))
+			make_absolute(mount, "source", bundle);
 	return 0;
 }
 
@@ -93,8 +90,7 @@ void bundle_resolve_mounts(struct json_object *config, char *(*resolve)(const ch
 {
 	struct json_object *mounts = json_object_object_get(config, "mounts");
 
-	for (size_t i = 0; i < json_array_length(mounts); i++) {
-		struct json_object *mount = json_object_array_get_idx(mounts, i);
+	json_for_each (mount, mounts) {
 		g_autofree char *source = NULL;
 
 		if (is_bind_mount(mount))

@@ -513,12 +513,9 @@ static int note_mounts(const struct container *ct, struct ferry_error *err)
 
 static bool is_mounted_writable(const GPtrArray *mounts, dev_t dev)
 {
-	for (unsigned int i = 0; i < mounts->len; i++) {
-		const struct mount_info *mount = mounts->pdata[i];
-
+	ptr_array_for_each (const struct mount_info, mount, mounts)
 		if (mount->dev == dev && mount->writable)
 			return true;
-	}
 	return false;
 }
 
@@ -534,8 +531,7 @@ static int flush_mounts(const struct container *ct, struct ferry_error *err)
 	outside = mountinfo_read(MOUNTINFO_SELF, err);
 	if (!inside || !outside)
 		return -EIO;
-	for (unsigned int i = 0; i < outside->len; i++) {
-		const struct mount_info *mount = outside->pdata[i];
+	ptr_array_for_each (const struct mount_info, mount, outside) {
 		int r;
 
 		if (!is_mounted_writable(inside, mount->dev))

@@ -136,13 +136,10 @@ static void read_writable_paths(struct json_object *config, const char *bundle,
 
 	if (!json_get_bool(json_object_object_get(config, "root"), "readonly"))
 		add_writable(info, bundle, bundle_root(config), "/");
-	for (size_t i = 0; i < json_array_length(mounts); i++) {
-		struct json_object *mount = json_object_array_get_idx(mounts, i);
-
+	json_for_each (mount, mounts)
 		if (bundle_is_writable_bind(mount))
 			add_writable(info, bundle, json_get_string(mount, "source"),
 				     json_get_string(mount, "destination"));
-	}
 }
 
 static int parse_state(const struct container *ct, const struct run_result *result,

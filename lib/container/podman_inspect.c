@@ -102,8 +102,8 @@ static bool has_same_command(struct json_object *config, const struct container_
 
 	if (!opts->image || !options || !arguments)
 		return false;
-	for (size_t i = 0; i < json_array_length(words); i++) {
-		const char *word = json_object_get_string(json_object_array_get_idx(words, i));
+	json_for_each (item, words) {
+		const char *word = json_object_get_string(item);
 
 		if (after_verb)
 			command_add(actual, word, NULL);
@@ -125,8 +125,8 @@ static bool is_anonymous(struct json_object *root, const char *name)
 	struct json_object *words =
 		json_object_object_get(json_object_object_get(root, "Config"), "CreateCommand");
 
-	for (size_t i = 0; i < json_array_length(words); i++) {
-		const char *word = json_object_get_string(json_object_array_get_idx(words, i));
+	json_for_each (item, words) {
+		const char *word = json_object_get_string(item);
 
 		if (word && (strstr(word, name) || g_str_has_prefix(word, "--volumes-from")))
 			return false;
@@ -143,8 +143,7 @@ static void read_volumes(struct json_object *root, struct container_info *info)
 
 	if (overlay)
 		g_strlcpy(info->named_volume, overlay, sizeof info->named_volume);
-	for (size_t i = 0; i < json_array_length(mounts); i++) {
-		struct json_object *mount = json_object_array_get_idx(mounts, i);
+	json_for_each (mount, mounts) {
 		const char *name = json_get_string(mount, "Name");
 		const char *source = json_get_string(mount, "Source");
 		g_autofree char *suffix = g_strdup_printf("/%s/_data", name);
@@ -176,13 +175,10 @@ static bool may_have_written(struct json_object *root, const struct container_op
 	if (g_str_has_prefix(started, NEVER) || !opts->run_opts ||
 	    !g_regex_match_simple(MOUNT_PATTERN, opts->run_opts, G_REGEX_RAW, 0))
 		return false;
-	for (size_t i = 0; i < json_array_length(mounts); i++) {
-		struct json_object *mount = json_object_array_get_idx(mounts, i);
-
+	json_for_each (mount, mounts)
 		if (json_get_bool(mount, "RW") &&
 		    !is_anonymous(root, json_get_string(mount, "Name")))
 			return true;
-	}
 	return false;
 }
 

@@ -178,8 +178,7 @@ static void note_volume(const GPtrArray *mounts, const char *source, const char 
 	/* After a chroot(), MOUNTS lacks "/" and all that is outside, so it proves nothing. */
 	bool local = top ? !top->shared : find_mount(mounts, "/") != NULL;
 
-	for (unsigned int i = 0; i < mounts->len; i++) {
-		const struct mount *mount = mounts->pdata[i];
+	ptr_array_for_each (const struct mount, mount, mounts) {
 		const char *rest = top ? path_below(mount->dir, dir) : "";
 		g_autofree char *path = NULL;
 
@@ -460,12 +459,9 @@ static int add_volumes(const struct container *ct, const char *volumes, GString 
 	mounts = mountinfo_read(MOUNTINFO_SELF, err);
 	if (!mounts)
 		return -EIO;
-	for (unsigned int i = 0; i < mounts->len; i++) {
-		const struct mount_info *mount = mounts->pdata[i];
-
+	ptr_array_for_each (const struct mount_info, mount, mounts)
 		if (has_files_on(paths, ids, mount) && !has_only_store(ct, mount))
 			owner_add_mount(disks, mount, ct->deadline);
-	}
 	return 0;
 }
 
@@ -531,8 +527,7 @@ static char *find_added(const GPtrArray *mounts, const char *volume, const char 
 
 	if (is_on_share(volume))
 		return g_strdup(volume);
-	for (unsigned int i = 0; i < mounts->len; i++) {
-		const struct mount *mount = mounts->pdata[i];
+	ptr_array_for_each (const struct mount, mount, mounts) {
 		const char *rest = path_below(mount->dir, real);
 		g_autofree char *path = rest ? g_build_filename(volume, rest, NULL) : NULL;
 

@@ -72,8 +72,8 @@ static int run_drbdsetup(const char *command, const char *object, struct ferry_d
 static int run_on_minors(const struct drbd_state *state, const char *command,
 			 struct ferry_deadline deadline, int *ret_code, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		g_autofree char *minor = g_strdup_printf("%d", state->volumes[i].minor);
+	drbd_for_each_volume (volume, state) {
+		g_autofree char *minor = g_strdup_printf("%d", volume->minor);
 		int r = run_drbdsetup(command, minor, deadline, ret_code, err);
 
 		if (r < 0)
@@ -353,10 +353,9 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 static void leave_primary(const struct drbd_state *state, bool force,
 			  struct ferry_deadline deadline)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].role == DRBD_PRIMARY)
-			drbd_disconnect_peer(state->resource, &state->peers[i], force, deadline,
-					     NULL);
+	drbd_for_each_peer (peer, state)
+		if (peer->role == DRBD_PRIMARY)
+			drbd_disconnect_peer(state->resource, peer, force, deadline, NULL);
 }
 
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
@@ -403,8 +402,8 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		g_autofree char *minor = g_strdup_printf("%d", state->volumes[i].minor);
+	drbd_for_each_volume (volume, state) {
+		g_autofree char *minor = g_strdup_printf("%d", volume->minor);
 		g_autofree char *what = g_strconcat("drbdsetup detach ", minor, NULL);
 		int code, r = run_tool(what, ARGV(drbd_setup_program(), "detach", minor, "--force"),
 				       deadline, &code, err);

@@ -177,7 +177,7 @@ static int read_volumes(const xmlNode *host, int *volumes, int *minors, unsigned
 {
 	unsigned int n = 0, i;
 
-	for (const xmlNode *vol = xml_child(host, "volume"); vol; vol = xml_next(vol, "volume")) {
+	xml_for_each_child (vol, host, "volume") {
 		uint64_t number, minor;
 		int r = xml_attr_u64(vol, "vnr", 65535, &number, err);
 
@@ -221,7 +221,7 @@ static int read_local_host(const xmlNode *host, const int *minors, struct drbd_c
 	char weakest[sizeof conf->fencing] = "resource-and-stonith";
 
 	memcpy(conf->minors, minors, conf->nvolumes * sizeof minors[0]);
-	for (const xmlNode *vol = xml_child(host, "volume"); vol; vol = xml_next(vol, "volume")) {
+	xml_for_each_child (vol, host, "volume") {
 		char fencing[sizeof conf->fencing], pattern[64];
 		uint64_t number, minor = 0;
 		bool found;
@@ -292,7 +292,7 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 	search_commands(res,
 			" (?:connect|new-path \\S+) \\S+ \\w+:[\\\\[]*([[:xdigit:].:]+)\\S*:\\d+ ",
 			own, sizeof own);
-	for (const xmlNode *node = xml_child(res, "host"); node; node = xml_next(node, "host")) {
+	xml_for_each_child (node, res, "host") {
 		int volumes[DRBD_MAX_VOLUMES], minors[DRBD_MAX_VOLUMES];
 		const bool diskless = !xml_xpath_node(node, "volume/disk[. != '' and . != 'none']");
 		const bool floating = xml_prop_is(node, "floating", "1");

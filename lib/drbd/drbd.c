@@ -49,8 +49,8 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 	 * The kernel's list of volumes may be incomplete during a start. It is complete once a disk
 	 * is attached, because all minors are created first.
 	 */
-	for (unsigned int i = 0; i < state.nvolumes; i++)
-		attached |= state.volumes[i].disk != DRBD_DISKLESS;
+	drbd_for_each_volume (volume, &state)
+		attached |= volume->disk != DRBD_DISKLESS;
 	if (!attached && state.role != DRBD_PRIMARY)
 		return 0;
 	ret_conf->nvolumes = state.nvolumes;
@@ -120,8 +120,8 @@ int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *pee
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
 	g_autoptr(GString) history = g_string_new(NULL);
 
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		g_autofree char *volume = g_strdup_printf("%d", state->volumes[i].volume);
+	drbd_for_each_volume (vol, state) {
+		g_autofree char *volume = g_strdup_printf("%d", vol->volume);
 		g_autofree char *line = NULL;
 		const int r = RUN(deadline, &line, err, "drbdsetup", "get-gi", state->resource, id,
 				  volume);
@@ -181,9 +181,8 @@ int drbd_backing_disk(const char *resource, int volume, struct ferry_deadline de
 
 bool drbd_find_holder(const struct drbd_state *state, char *buf, size_t size)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)state->volumes[i].minor, buf,
-				    size))
+	drbd_for_each_volume (volume, state)
+		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)volume->minor, buf, size))
 			return true;
 	return false;
 }

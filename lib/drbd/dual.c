@@ -128,8 +128,8 @@ bool dual_second_primary(const struct drbd_state *state, const char *nodes)
 
 static bool peer_is_promotable(const struct drbd_peer *peer)
 {
-	for (unsigned int v = 0; v < peer->nvolumes; v++)
-		if (peer->volumes[v].disk < DRBD_UPTODATE || peer->volumes[v].client)
+	drbd_for_each_volume (volume, peer)
+		if (volume->disk < DRBD_UPTODATE || volume->client)
 			return false;
 	return peer->connected && peer->nvolumes > 0;
 }
@@ -137,8 +137,8 @@ static bool peer_is_promotable(const struct drbd_peer *peer)
 static int secondary_score(const struct drbd_state *state, bool peer_stopped)
 {
 
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (peer_is_promotable(&state->peers[i]) || state->peers[i].role == DRBD_PRIMARY)
+	drbd_for_each_peer (peer, state)
+		if (peer_is_promotable(peer) || peer->role == DRBD_PRIMARY)
 			return DUAL_SCORE_NONE;
 	/* Only Pacemaker knows anything about a peer that is not connected. */
 	return drbd_any_peer_connected(state) || peer_stopped ? DUAL_SCORE_FALLBACK

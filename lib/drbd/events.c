@@ -154,25 +154,25 @@ static int parse_event(char *buf, struct event *event, struct ferry_error *err)
 
 static struct drbd_volume *find_volume(struct drbd_state *state, int volume)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (state->volumes[i].volume == volume)
-			return &state->volumes[i];
+	drbd_for_each_volume (vol, state)
+		if (vol->volume == volume)
+			return vol;
 	return NULL;
 }
 
 static struct drbd_peer *find_peer(struct drbd_state *state, int node_id)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].node_id == node_id)
-			return &state->peers[i];
+	drbd_for_each_peer (peer, state)
+		if (peer->node_id == node_id)
+			return peer;
 	return NULL;
 }
 
 struct drbd_peer_volume *drbd_peer_find_volume(const struct drbd_peer *peer, int volume)
 {
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (peer->volumes[i].volume == volume)
-			return (struct drbd_peer_volume *)&peer->volumes[i];
+	drbd_for_each_volume (peer_volume, peer)
+		if (peer_volume->volume == volume)
+			return (struct drbd_peer_volume *)peer_volume;
 	return NULL;
 }
 

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "lib/util/error.h"
+#include "lib/util/for_each.h"
 #include "lib/util/ids.h"
 
 #define DRBD_MAX_VOLUMES 32
@@ -86,6 +87,12 @@ struct drbd_state {
 	struct drbd_peer peers[DRBD_MAX_PEERS];
 	enum drbd_attempt last_attempt; /* no event has it: see drbd_read_last_attempt() */
 };
+
+#define drbd_for_each_peer(peer, state) array_for_each (peer, (state)->peers, (state)->npeers)
+
+/* PARENT is anything with volumes and nvolumes, such as a state, a configuration or a peer. */
+#define drbd_for_each_volume(vol, parent) \
+	array_for_each (vol, (parent)->volumes, (parent)->nvolumes)
 
 void drbd_state_init(struct drbd_state *state, const char *resource);
 

@@ -45,11 +45,11 @@ int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t si
  */
 static bool names_device(const char *line, const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
+	drbd_for_each_volume (volume, state) {
 		char alone[24], with_peer[24];
 
-		snprintf(alone, sizeof alone, "drbd%d: ", state->volumes[i].minor);
-		snprintf(with_peer, sizeof with_peer, " drbd%d ", state->volumes[i].minor);
+		snprintf(alone, sizeof alone, "drbd%d: ", volume->minor);
+		snprintf(with_peer, sizeof with_peer, " drbd%d ", volume->minor);
 		if (strstr(line, alone) || strstr(line, with_peer))
 			return true;
 	}
@@ -124,10 +124,10 @@ const struct drbd_peer *drbd_find_unfollowed_primary(const struct drbd_state *st
 {
 	if (state->role != DRBD_SECONDARY || state->npeers < 2)
 		return NULL;
-	for (unsigned int i = 0; i < state->npeers; i++)
-		for (unsigned int j = 0; j < state->nvolumes; j++)
-			if (drbd_volume_is_left_behind(&state->volumes[j], &state->peers[i]))
-				return &state->peers[i];
+	drbd_for_each_peer (peer, state)
+		drbd_for_each_volume (volume, state)
+			if (drbd_volume_is_left_behind(volume, peer))
+				return peer;
 	return NULL;
 }
 
@@ -135,13 +135,10 @@ const struct drbd_peer *drbd_find_unfollowed_primary(const struct drbd_state *st
 static const struct drbd_peer *find_peer(const struct drbd_state *state, enum drbd_role role,
 					 bool (*matches)(const struct drbd_peer_volume *))
 {
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		const struct drbd_peer *peer = &state->peers[i];
-
-		for (unsigned int j = 0; j < peer->nvolumes; j++)
-			if (peer->role == role && matches(&peer->volumes[j]))
+	drbd_for_each_peer (peer, state)
+		drbd_for_each_volume (volume, peer)
+			if (peer->role == role && matches(volume))
 				return peer;
-	}
 	return NULL;
 }
 

@@ -127,9 +127,7 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 {
 	int r = 0;
 
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		const struct drbd_peer *peer = &state->peers[i];
-
+	drbd_for_each_peer (peer, state) {
 		if (!names_peer(&restart_file, state->resource, peer))
 			continue;
 		if (strcmp(peer->connection, "Disconnecting") == 0)
@@ -169,10 +167,10 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 		return 0;
 
 	source = g_strdup_printf("--sync-from-peer-node-id=%d", primary->node_id);
-	for (unsigned int i = 0; i < state.nvolumes; i++) {
-		g_autofree char *minor = g_strdup_printf("%d", state.volumes[i].minor);
+	drbd_for_each_volume (volume, &state) {
+		g_autofree char *minor = g_strdup_printf("%d", volume->minor);
 
-		if (!drbd_volume_is_left_behind(&state.volumes[i], primary))
+		if (!drbd_volume_is_left_behind(volume, primary))
 			continue;
 		r = RUN(deadline, NULL, err, "drbdsetup", "invalidate", minor, source);
 		if (r < 0)

@@ -12,32 +12,32 @@
 
 bool drbd_all_uptodate(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (state->volumes[i].disk != DRBD_UPTODATE)
+	drbd_for_each_volume (volume, state)
+		if (volume->disk != DRBD_UPTODATE)
 			return false;
 	return state->exists && state->nvolumes > 0;
 }
 
 bool drbd_any_peer_primary(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].role == DRBD_PRIMARY)
+	drbd_for_each_peer (peer, state)
+		if (peer->role == DRBD_PRIMARY)
 			return true;
 	return false;
 }
 
 bool drbd_any_peer_connected(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].connected)
+	drbd_for_each_peer (peer, state)
+		if (peer->connected)
 			return true;
 	return false;
 }
 
 bool drbd_all_peers_connected(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected)
+	drbd_for_each_peer (peer, state)
+		if (!peer->connected)
 			return false;
 	return state->npeers > 0;
 }
@@ -48,9 +48,9 @@ bool drbd_is_sync_target(const struct drbd_state *state)
 		"StartingSyncT", "WFSyncUUID", "WFBitMapT", "SyncTarget", NULL,
 	};
 
-	for (unsigned int i = 0; i < state->npeers; i++)
-		for (unsigned int j = 0; j < state->peers[i].nvolumes; j++)
-			if (g_strv_contains(target_states, state->peers[i].volumes[j].replication))
+	drbd_for_each_peer (peer, state)
+		drbd_for_each_volume (volume, peer)
+			if (g_strv_contains(target_states, volume->replication))
 				return true;
 	return false;
 }
@@ -62,9 +62,9 @@ static bool is_verifying(const struct drbd_peer_volume *vol)
 
 bool drbd_is_verifying(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		for (unsigned int j = 0; j < state->peers[i].nvolumes; j++)
-			if (is_verifying(&state->peers[i].volumes[j]))
+	drbd_for_each_peer (peer, state)
+		drbd_for_each_volume (volume, peer)
+			if (is_verifying(volume))
 				return true;
 	return false;
 }
@@ -79,33 +79,33 @@ void drbd_state_select_peer(struct drbd_state *state, int node_id)
 {
 	unsigned int kept = 0;
 
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].node_id == node_id)
-			state->peers[kept++] = state->peers[i];
+	drbd_for_each_peer (peer, state)
+		if (peer->node_id == node_id)
+			state->peers[kept++] = *peer;
 	state->npeers = kept;
 }
 
 bool drbd_is_tiebreaker(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (!state->volumes[i].client)
+	drbd_for_each_volume (volume, state)
+		if (!volume->client)
 			return false;
 	return state->nvolumes > 0;
 }
 
 bool drbd_peer_is_tiebreaker(const struct drbd_peer *peer)
 {
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (!peer->volumes[i].client)
+	drbd_for_each_volume (volume, peer)
+		if (!volume->client)
 			return false;
 	return peer->nvolumes > 0;
 }
 
 static const struct drbd_peer *find_lost_tiebreaker(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected && drbd_peer_is_tiebreaker(&state->peers[i]))
-			return &state->peers[i];
+	drbd_for_each_peer (peer, state)
+		if (!peer->connected && drbd_peer_is_tiebreaker(peer))
+			return peer;
 	return NULL;
 }
 
@@ -197,23 +197,23 @@ static void collect_faults(const struct drbd_state *state, bool need_local_disk,
 	}
 	if (state->suspended)
 		add_fault(faults, "I/O is suspended (%s)", state->suspended_reason);
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		enum drbd_disk disk = state->volumes[i].disk;
+	drbd_for_each_volume (volume, state) {
+		enum drbd_disk disk = volume->disk;
 
-		if (lacks_sync_source(state, &state->volumes[i]))
+		if (lacks_sync_source(state, volume))
 			add_fault(faults,
 				  "volume %d is Inconsistent on all nodes; see man ferry-drbd, "
 				  "NO SYNC SOURCE",
-				  state->volumes[i].volume);
+				  volume->volume);
 		else if (disk != DRBD_UPTODATE && (need_local_disk || disk != DRBD_DISKLESS))
-			add_fault(faults, "local volume %d is %s", state->volumes[i].volume,
+			add_fault(faults, "local volume %d is %s", volume->volume,
 				  drbd_disk_name(disk));
 	}
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		if (drbd_peer_is_tiebreaker(&state->peers[i]))
+	drbd_for_each_peer (peer, state) {
+		if (drbd_peer_is_tiebreaker(peer))
 			continue;
 		replicas++;
-		collect_peer_faults(state, &state->peers[i], faults);
+		collect_peer_faults(state, peer, faults);
 	}
 	if (replicas == 0)
 		add_fault(faults, "no peer with a replica");
@@ -241,8 +241,8 @@ uint64_t drbd_peer_out_of_sync_kib(const struct drbd_peer *peer)
 {
 	uint64_t kib = 0;
 
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		kib += peer->volumes[i].out_of_sync_kib;
+	drbd_for_each_volume (volume, peer)
+		kib += volume->out_of_sync_kib;
 	return kib;
 }
 
@@ -260,8 +260,7 @@ static uint64_t mismatch_kib(const struct drbd_state *state)
 
 	if (!drbd_all_uptodate(state) || state->suspended)
 		return 0;
-	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
-	     peer++) {
+	drbd_for_each_peer (peer, state) {
 		struct faults faults = { NULL, 0, 0 };
 
 		collect_peer_faults(state, peer, &faults);
@@ -276,10 +275,10 @@ static uint64_t mismatch_kib(const struct drbd_state *state)
 
 bool drbd_follows_primary(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++) {
+	drbd_for_each_peer (peer, state) {
 		struct drbd_state pair = *state;
 
-		drbd_state_select_peer(&pair, state->peers[i].node_id);
+		drbd_state_select_peer(&pair, peer->node_id);
 		if (drbd_any_peer_primary(&pair))
 			return drbd_fully_redundant(&pair) && mismatch_kib(&pair) == 0;
 	}
@@ -322,8 +321,8 @@ void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size
 
 bool drbd_standalone(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (strcmp(state->peers[i].connection, "StandAlone") == 0)
+	drbd_for_each_peer (peer, state)
+		if (strcmp(peer->connection, "StandAlone") == 0)
 			return true;
 	return state->exists && state->npeers == 0; /* 8.4 announces it as "destroy connection" */
 }
@@ -353,8 +352,8 @@ const char *drbd_degradation(const struct drbd_state *state)
 		return "split-brain";
 	if (drbd_standalone(state))
 		return "standalone";
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected && !drbd_peer_is_tiebreaker(&state->peers[i]))
+	drbd_for_each_peer (peer, state)
+		if (!peer->connected && !drbd_peer_is_tiebreaker(peer))
 			return "disconnected";
 	return "out-of-sync";
 }

@@ -433,8 +433,7 @@ static int resume(const struct upgrade *upgrade, const struct statefile *journal
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
-	for (unsigned int i = 0; i < upgrade->setup.nvolumes; i++) {
-		const struct volume *volume = &upgrade->setup.volumes[i];
+	drbd_for_each_volume (volume, &upgrade->setup) {
 		const char *body = journal_body(entry, volume);
 
 		if (!body)
@@ -535,8 +534,7 @@ static int read_setup(struct upgrade *upgrade, const char *text, int first_id,
 /* Set *RET_ID to the node ID in the metadata of any volume. It is left alone if none has one. */
 static int read_node_id(const struct upgrade *upgrade, int *ret_id, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < upgrade->setup.nvolumes; i++) {
-		const struct volume *volume = &upgrade->setup.volumes[i];
+	drbd_for_each_volume (volume, &upgrade->setup) {
 		struct drbd_metadata metadata = { .node_id = -1 };
 		g_autofree char *dump = NULL;
 		int r;

@@ -34,9 +34,8 @@ static bool is_attached(const struct drbd_state *state, void *arg)
 {
 	const struct drbd_conf *conf = arg;
 
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (state->volumes[i].disk == DRBD_ATTACHING ||
-		    state->volumes[i].disk == DRBD_NEGOTIATING)
+	drbd_for_each_volume (volume, state)
+		if (volume->disk == DRBD_ATTACHING || volume->disk == DRBD_NEGOTIATING)
 			return false;
 	return state->nvolumes == conf->nvolumes;
 }
@@ -44,16 +43,14 @@ static bool is_attached(const struct drbd_state *state, void *arg)
 /* Whether all replicas are connected, and the direction of any resync is decided. */
 static bool handshake_done(const struct drbd_state *state, void *arg)
 {
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		const struct drbd_peer *peer = &state->peers[i];
-
+	drbd_for_each_peer (peer, state) {
 		if (drbd_peer_is_tiebreaker(peer))
 			continue;
 		if (!peer->connected)
 			return false;
-		for (unsigned int v = 0; v < peer->nvolumes; v++)
-			if (strcmp(peer->volumes[v].replication, "Off") == 0 ||
-			    strncmp(peer->volumes[v].replication, "WF", 2) == 0)
+		drbd_for_each_volume (volume, peer)
+			if (strcmp(volume->replication, "Off") == 0 ||
+			    strncmp(volume->replication, "WF", 2) == 0)
 				return false;
 	}
 	return state->npeers > 0;

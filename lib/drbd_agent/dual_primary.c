@@ -37,9 +37,8 @@ static bool lost_peer_is_member(const struct drbd_agent_opts *opts, const struct
 	if (drbd_module_major() == 8 ||
 	    cluster_get_membership(opts->deadline, &membership, NULL) < 0)
 		return drbd_agent_count_members(opts, &conf) > 1;
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected &&
-		    cluster_has_host(&membership, state->peers[i].name, opts->deadline))
+	drbd_for_each_peer (peer, state)
+		if (!peer->connected && cluster_has_host(&membership, peer->name, opts->deadline))
 			return true;
 	return false;
 }

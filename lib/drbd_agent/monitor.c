@@ -19,15 +19,14 @@ int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error
 {
 	if (drbd_is_tiebreaker(state))
 		return 0;
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		enum drbd_disk disk = state->volumes[i].disk;
+	drbd_for_each_volume (volume, state) {
+		enum drbd_disk disk = volume->disk;
 
 		if (disk == DRBD_DISKLESS || disk == DRBD_DETACHING || disk == DRBD_FAILED)
 			return error_fail(err, EIO,
 					  "volume %d of '%s' is %s: disk failed or "
 					  "detached; " DRBD_FAILED_DISK_HINT,
-					  state->volumes[i].volume, state->resource,
-					  drbd_disk_name(disk));
+					  volume->volume, state->resource, drbd_disk_name(disk));
 	}
 	return 0;
 }

@@ -35,12 +35,12 @@ bool drbd_agent_awaits_peer(const struct drbd_state *state)
 {
 	bool consistent = state->exists && state->nvolumes > 0 && !drbd_all_uptodate(state);
 
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (state->volumes[i].disk < DRBD_CONSISTENT)
+	drbd_for_each_volume (volume, state)
+		if (volume->disk < DRBD_CONSISTENT)
 			consistent = false;
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].connected &&
-		    (state->npeers == 1 || state->peers[i].volumes[0].disk == DRBD_UPTODATE))
+	drbd_for_each_peer (peer, state)
+		if (peer->connected &&
+		    (state->npeers == 1 || peer->volumes[0].disk == DRBD_UPTODATE))
 			consistent = false;
 	return consistent;
 }
@@ -49,8 +49,8 @@ bool drbd_agent_is_catching_up(const struct drbd_state *state)
 {
 	bool consistent = false;
 
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		consistent |= state->volumes[i].disk == DRBD_CONSISTENT;
+	drbd_for_each_volume (volume, state)
+		consistent |= volume->disk == DRBD_CONSISTENT;
 	if (state->npeers > 1 && consistent && drbd_any_peer_connected(state))
 		return true;
 	return drbd_agent_score(state) < 0 && !drbd_agent_awaits_peer(state) &&

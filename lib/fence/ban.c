@@ -32,10 +32,10 @@ static bool covers_outdated(const xmlNode *cib, const struct drbd_state *state)
 	if (fence_cib_resource(cib, state->resource, &rsc, NULL) < 0 ||
 	    !cib_node_name(nodes, g_get_host_name(), self))
 		return false;
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		if (!fence_peer_is_outdated(&state->peers[i]))
+	drbd_for_each_peer (other, state) {
+		if (!fence_peer_is_outdated(other))
 			continue;
-		if (!cib_node_name(nodes, state->peers[i].name, peer) ||
+		if (!cib_node_name(nodes, other->name, peer) ||
 		    fence_cib_ban(constraints, &rsc, self, peer) != FENCE_BAN_PEER)
 			return false;
 	}

@@ -71,14 +71,11 @@ static bool matches(unsigned int column, unsigned int fact)
 
 struct fence_decision fence_decide(const struct fence_facts *facts)
 {
-	for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
-		const struct row *row = &table[i];
-
+	array_for_each (row, table, G_N_ELEMENTS(table))
 		if (matches(row->local, facts->local) && matches(row->node, facts->node) &&
 		    matches(row->role, facts->role) && matches(row->ban, facts->ban) &&
 		    (facts->flags & row->with) == row->with && (facts->flags & row->without) == 0)
 			return row->then;
-	}
 	return (struct fence_decision){ FENCE_WAIT, "the peer has not confirmed the ban yet" };
 }
 
@@ -94,22 +91,21 @@ bool fence_is_outdated_alone(const struct drbd_state *state)
 {
 	bool outdated = false;
 
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].connected && !drbd_peer_is_tiebreaker(&state->peers[i]))
+	drbd_for_each_peer (peer, state)
+		if (peer->connected && !drbd_peer_is_tiebreaker(peer))
 			return false;
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		if (state->volumes[i].disk < DRBD_OUTDATED ||
-		    state->volumes[i].disk == DRBD_DISK_UNKNOWN)
+	drbd_for_each_volume (volume, state) {
+		if (volume->disk < DRBD_OUTDATED || volume->disk == DRBD_DISK_UNKNOWN)
 			return false;
-		outdated |= state->volumes[i].disk == DRBD_OUTDATED;
+		outdated |= volume->disk == DRBD_OUTDATED;
 	}
 	return outdated;
 }
 
 bool fence_peer_in_sync(const struct drbd_peer *peer)
 {
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (peer->volumes[i].disk != DRBD_UPTODATE)
+	drbd_for_each_volume (volume, peer)
+		if (volume->disk != DRBD_UPTODATE)
 			return false;
 	return peer->connected && peer->nvolumes > 0;
 }
@@ -130,12 +126,12 @@ const struct drbd_peer *fence_find_rival(const struct drbd_state *state)
 	if (state->role != DRBD_SECONDARY || drbd_any_peer_primary(state) ||
 	    fence_local_state(state) == FENCE_NO_DATA)
 		return NULL;
-	for (unsigned int i = 0; i < state->npeers; i++) {
-		if (drbd_peer_is_tiebreaker(&state->peers[i]))
+	drbd_for_each_peer (peer, state) {
+		if (drbd_peer_is_tiebreaker(peer))
 			continue;
 		replicas++;
-		if (!state->peers[i].connected)
-			rival = &state->peers[i];
+		if (!peer->connected)
+			rival = peer;
 	}
 	return replicas > 2 ? rival : NULL;
 }
@@ -144,8 +140,8 @@ enum fence_local fence_local_state(const struct drbd_state *state)
 {
 	if (state->role == DRBD_PRIMARY && fence_has_current_data(state))
 		return FENCE_PRIMARY;
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (state->volumes[i].disk < DRBD_CONSISTENT)
+	drbd_for_each_volume (volume, state)
+		if (volume->disk < DRBD_CONSISTENT)
 			return FENCE_NO_DATA;
 	if (state->role == DRBD_PRIMARY)
 		return FENCE_PRIMARY;
@@ -169,8 +165,8 @@ bool fence_is_ahead(const struct drbd_state *state)
 {
 	if (state->role != DRBD_PRIMARY || state->suspended || !fence_has_current_data(state))
 		return false;
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (fence_peer_is_behind(&state->peers[i]))
+	drbd_for_each_peer (peer, state)
+		if (fence_peer_is_behind(peer))
 			return true;
 	return state->npeers == 0; /* DRBD 8.4 lists no peer while it is StandAlone */
 }
@@ -183,8 +179,8 @@ bool fence_peer_is_outdated(const struct drbd_peer *peer)
 
 bool fence_has_outdated_peer(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (fence_peer_is_outdated(&state->peers[i]))
+	drbd_for_each_peer (peer, state)
+		if (fence_peer_is_outdated(peer))
 			return drbd_all_uptodate(state);
 	return false;
 }
@@ -198,8 +194,8 @@ bool fence_may_detach(const struct drbd_state *state)
 {
 	if (drbd_any_peer_connected(state))
 		return false;
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (!state->volumes[i].drained)
+	drbd_for_each_volume (volume, state)
+		if (!volume->drained)
 			return false;
 	return fence_is_suspended(state);
 }

@@ -144,9 +144,9 @@ static int find_peer_node(struct view *view, const struct drbd_peer *peer, struc
  */
 static const struct drbd_peer *find_connection(const struct drbd_state *state, int node_id)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (node_id < 0 || state->peers[i].node_id == node_id)
-			return &state->peers[i];
+	drbd_for_each_peer (peer, state)
+		if (node_id < 0 || peer->node_id == node_id)
+			return peer;
 	return NULL;
 }
 
@@ -276,8 +276,7 @@ static int compare_with_rivals(const struct view *view, struct fence_facts *fact
 
 	if (!fence_find_rival(&view->drbd))
 		return 0;
-	for (unsigned int i = 0; i < view->drbd.npeers; i++) {
-		const struct drbd_peer *peer = &view->drbd.peers[i];
+	drbd_for_each_peer (peer, &view->drbd) {
 		struct fence_facts other = { .flags = 0 };
 		const char *generation;
 		char node[NAME_SIZE];
@@ -321,9 +320,9 @@ static char *format_ban(const struct view *view)
 	unsigned int nexempt = 0;
 
 	strcpy(exempt[nexempt++], view->self);
-	for (unsigned int i = 0; i < view->drbd.npeers; i++)
-		if (fence_peer_in_sync(&view->drbd.peers[i]) &&
-		    cib_node_name(view->nodes, view->drbd.peers[i].name, exempt[nexempt]))
+	drbd_for_each_peer (peer, &view->drbd)
+		if (fence_peer_in_sync(peer) &&
+		    cib_node_name(view->nodes, peer->name, exempt[nexempt]))
 			nexempt++;
 	return fence_cib_format_ban(view->cib, &view->rsc, exempt, nexempt);
 }
@@ -346,8 +345,7 @@ static int update_exemptions(const struct view *view, struct ferry_error *err)
 	    (view->drbd.role != DRBD_PRIMARY &&
 	     fence_cib_nexempt(view->constraints, &view->rsc) > 1))
 		return 0;
-	for (unsigned int i = 0; i < view->drbd.npeers; i++) {
-		const struct drbd_peer *peer = &view->drbd.peers[i];
+	drbd_for_each_peer (peer, &view->drbd) {
 		bool is_banned;
 
 		if (!cib_node_name(view->nodes, peer->name, node))
@@ -670,13 +668,13 @@ static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_s
 
 	if (state->npeers == 0)
 		return fn(opts, err);
-	for (unsigned int i = 0; i < state->npeers; i++) {
+	drbd_for_each_peer (peer, state) {
 		int r;
 
-		if (state->peers[i].connected)
+		if (peer->connected)
 			continue;
 		found = true;
-		peer_opts.peer_node_id = state->peers[i].node_id;
+		peer_opts.peer_node_id = peer->node_id;
 		peer_opts.peer_host = NULL;
 		r = fn(&peer_opts, err);
 		if (r < 0)

@@ -61,9 +61,9 @@ static char *list_peers_behind(const struct drbd_state *state)
 {
 	GString *ids = g_string_new(NULL);
 
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (fence_peer_is_behind(&state->peers[i]))
-			g_string_append_printf(ids, "%d\n", state->peers[i].node_id);
+	drbd_for_each_peer (peer, state)
+		if (fence_peer_is_behind(peer))
+			g_string_append_printf(ids, "%d\n", peer->node_id);
 	return g_string_free(ids, FALSE);
 }
 

@@ -196,9 +196,7 @@ int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadli
 	r = gate_list_configured(conf, &gates, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < gates.count; i++) {
-		const struct gate_device *gate = &gates.devices[i];
-
+	array_for_each (gate, gates.devices, gates.count) {
 		r = gate_get_info(gate, &info, err);
 		if (r < 0)
 			return r;

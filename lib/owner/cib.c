@@ -127,15 +127,14 @@ int owner_cib_read_all(struct ferry_deadline deadline, xmlDoc **ret_doc, struct 
 GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks)
 {
 	GArray *found = g_array_new(FALSE, FALSE, sizeof(struct owner_record));
-	g_autofree xmlNode **templates = xml_xpath_nodes(node, "//" ANY_TEMPLATE);
 	g_auto(GStrv) hashes = g_strsplit(disks ? disks : "", " ", 0);
 
-	for (xmlNode **element = templates; *element; element++) {
-		g_autofree char *id = xml_xpath_string(*element, "@id");
+	xml_for_each_match (element, node, "//" ANY_TEMPLATE) {
+		g_autofree char *id = xml_xpath_string(element, "@id");
 		struct owner_record owner;
 		bool has_disk = !disks;
 
-		if (parse_template(*element, id + strlen(ID_PREFIX), &owner, NULL) < 0)
+		if (parse_template(element, id + strlen(ID_PREFIX), &owner, NULL) < 0)
 			continue;
 		for (char **hash = hashes; *hash; hash++)
 			has_disk |= **hash && strstr(owner.disks, *hash);
@@ -147,17 +146,15 @@ GArray *owner_cib_find_by_disks(const xmlNode *node, const char *disks)
 
 char *owner_cib_find(const xmlNode *configuration, const char *domain, const char *uuid)
 {
-	g_autofree xmlNode **templates = xml_xpath_nodes(configuration, "resources/template");
-
-	for (xmlNode **element = templates; *element; element++) {
+	xml_for_each_match (element, configuration, "resources/template") {
 		char id[NAME_SIZE], found[UUID_SIZE];
 		struct owner_record owner;
 
-		if (xml_prop(*element, "id", id, sizeof id, NULL) < 0 ||
+		if (xml_prop(element, "id", id, sizeof id, NULL) < 0 ||
 		    !g_str_has_prefix(id, ID_PREFIX))
 			continue;
 		g_strlcpy(found, id + strlen(ID_PREFIX), sizeof found);
-		if (parse_template(*element, found, &owner, NULL) == 0 &&
+		if (parse_template(element, found, &owner, NULL) == 0 &&
 		    (uuid[0] ? g_str_equal(found, uuid) : g_str_equal(owner.domain, domain)))
 			return g_strdup(id);
 	}

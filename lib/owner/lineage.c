@@ -70,15 +70,13 @@ static int mark_nodes(const char *xpath, const char *prefix, struct ferry_deadli
 {
 	/* Add the time: pacemaker-attrd writes no unchanged value, even if the CIB has lost it. */
 	g_autofree char *value = g_strdup_printf("%s-%lld", prefix, (long long)time(NULL));
-	g_autofree xmlNode **nodes = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
 
 	if (r < 0 || !doc)
 		return r;
-	nodes = xml_xpath_nodes(xmlDocGetRootElement(doc), "//node");
-	for (xmlNode **node = nodes; *node; node++) {
-		const char *name = cib_attr(*node, "uname");
+	xml_for_each_match (node, xmlDocGetRootElement(doc), "//node") {
+		const char *name = cib_attr(node, "uname");
 
 		r = RUN(deadline, NULL, err, "attrd_updater", "-N", name, "-n", ATTRIBUTE, "-U",
 			value);

@@ -7,6 +7,7 @@
 #include "lib/transfer/connect.h"
 #include "lib/transfer/xfer_priv.h"
 #include "lib/util/address.h"
+#include "lib/util/for_each.h"
 
 #define CONNECT_TIMEOUT_MS 10000
 #define FIRST_CONTACT_MS 5000 /* how long to retry if ferryd has never responded */
@@ -247,14 +248,11 @@ static bool is_transient(const struct xfer *xfer, int r)
 
 static void update_peer_seen(struct xfer *xfer)
 {
-	for (int i = 0; i < XFER_STREAMS_MAX; i++) {
-		const struct stream *stream = &xfer->streams[i];
-
+	array_for_each (stream, xfer->streams, XFER_STREAMS_MAX)
 		if (stream->rejected ||
 		    (stream->channel &&
 		     channel_counts(stream->channel)->frames_in[FRAME_WELCOME] > 0))
 			xfer->peer_seen = true;
-	}
 }
 
 /* Notify the sessions that are still waiting for data. */

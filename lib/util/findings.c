@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "lib/util/for_each.h"
 #include "lib/util/log.h"
 
 static void append(struct findings *findings, const struct finding *new)
@@ -15,13 +16,10 @@ static void append(struct findings *findings, const struct finding *new)
 
 	if (is_error && new->message.code > findings->worst.code)
 		findings->worst = new->message;
-	for (size_t i = 0; i < findings->length; i++) {
-		const struct finding *old = &findings->list[i];
-
+	array_for_each (old, findings->list, findings->length)
 		if (old->severity >= new->severity && g_strcmp0(old->topic, new->topic) == 0 &&
 		    strcmp(old->message.text, new->message.text) == 0)
 			return;
-	}
 	if (*count < FINDINGS_MAX)
 		findings->list[findings->length++] = *new;
 	(*count)++;
@@ -60,8 +58,7 @@ int findings_report(struct findings *findings, struct ferry_error *err)
 {
 	size_t count = findings_count(findings);
 
-	for (size_t i = 0; i < findings->length; i++) {
-		const struct finding *finding = &findings->list[i];
+	array_for_each (finding, findings->list, findings->length) {
 		struct ferry_error line = finding->message;
 
 		if (finding->topic)

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "lib/util/error.h"
+#include "lib/util/for_each.h"
 
 /*
  * Copy the JSON TEXT with its UTF-8 replaced by escapes (RFC 8259, section 7). Bytes that are not
@@ -81,6 +82,11 @@ const char *json_string_at(struct json_object *array, size_t index);
 
 /* 0 unless OBJ is an array. */
 size_t json_array_length(struct json_object *obj);
+
+/* ITEM is each element of ARRAY, which keeps owning it. Any other value counts as empty. */
+#define json_for_each(item, array) \
+	indexed_for_each(struct json_object, item, json_array_length(array), \
+			 json_object_array_get_idx(array, item##_index))
 
 static inline void json_cleanup(struct json_object **obj)
 {

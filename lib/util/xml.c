@@ -239,10 +239,8 @@ void xml_remove(xmlNode *node)
 
 void xml_remove_all(const xmlNode *node, const char *xpath)
 {
-	g_autofree xmlNode **nodes = xml_xpath_nodes(node, xpath);
-
-	for (xmlNode **match = nodes; *match; match++)
-		xml_remove(*match);
+	xml_for_each_match (match, node, xpath)
+		xml_remove(match);
 }
 
 void xml_set(xmlNode *node, const char *name, const char *value)

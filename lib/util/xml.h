@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include <glib.h>
 #include <libxml/tree.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -43,6 +44,10 @@ void xml_set(xmlNode *node, const char *name, const char *value);
 /* The next sibling element NAME without a namespace, or NULL. */
 xmlNode *xml_next(const xmlNode *prev, const char *name);
 
+/* CHILD is each child element NAME of PARENT. The loop's body must not remove it. */
+#define xml_for_each_child(child, parent, name) \
+	for (xmlNode *child = xml_child(parent, name); child; child = xml_next(child, name))
+
 /* Whether NODE is the element NAME, without a namespace. */
 bool xml_is(const xmlNode *node, const char *name);
 
@@ -58,6 +63,15 @@ xmlNode *xml_metadata_next(const xmlNode *root, const xmlNode *prev, const char 
  * Aborts if XPATH is invalid, so never put unvalidated input into it.
  */
 xmlNode **xml_xpath_nodes(const xmlNode *node, const char *xpath);
+
+/*
+ * MATCH is each of xml_xpath_nodes(), which is called once, so the loop's body may change the
+ * document. The array is freed however the loop is left.
+ */
+#define xml_for_each_match(match, node, xpath) \
+	for (xmlNode **match##_all g_autofree = xml_xpath_nodes(node, xpath), \
+				   **match##_at = match##_all, *match; \
+	     (match = *match##_at); match##_at++)
 
 /* Delete the elements that XPATH selects, none of which may contain another. */
 void xml_remove_all(const xmlNode *node, const char *xpath);

@@ -40,8 +40,7 @@ void adoption_clear(struct adoption *adoption)
 
 static const char *find_primary(const struct adoption *adoption)
 {
-	for (unsigned int i = 0; i < adoption->view.nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(&adoption->view, i);
+	view_for_each_node (node, &adoption->view) {
 		struct json_object *report = state_report(node, adoption->guest);
 
 		if (json_get_bool(json_object_object_get(report, "drbd"), "primary"))
@@ -68,9 +67,7 @@ static int load(struct adoption *adoption, struct ferry_error *err)
 
 	g_clear_pointer(&adoption->nodes, g_ptr_array_unref);
 	adoption->nodes = g_ptr_array_new();
-	for (unsigned int i = 0; i < adoption->view.nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(&adoption->view, i);
-
+	view_for_each_node (node, &adoption->view) {
 		if (!inventory_may_run(adoption->guest, node->name))
 			continue;
 		if (!node->report)
@@ -244,12 +241,9 @@ static const char *find_obstacle(const struct adoption *adoption)
 	const struct managed_guest *guest = adoption->guest;
 	g_autoptr(GPtrArray) guests = inventory_list(adoption->view.configuration);
 
-	for (unsigned int i = 0; i < guests->len; i++) {
-		const struct managed_guest *other = guests->pdata[i];
-
+	ptr_array_for_each (const struct managed_guest, other, guests)
 		if (other->primitive != guest->primitive && other->disk == guest->disk)
 			return "another guest uses the same DRBD resource";
-	}
 	if (fence_cib_require_fencing(adoption->view.configuration, NULL) < 0)
 		return "the cluster has no fencing";
 	if (guest->parts->len != 3) /* the guest, DRBD's clone and its primitive */
@@ -370,9 +364,9 @@ static char *format_peers(const struct adoption *adoption)
 {
 	GString *pair = g_string_new("peers=");
 
-	for (unsigned int i = 0; i < adoption->view.nodes->len; i++)
-		if (inventory_may_run(adoption->guest, VIEW_NODE(&adoption->view, i)->name))
-			g_string_append_printf(pair, "%s ", VIEW_NODE(&adoption->view, i)->name);
+	view_for_each_node (node, &adoption->view)
+		if (inventory_may_run(adoption->guest, node->name))
+			g_string_append_printf(pair, "%s ", node->name);
 	return g_strchomp(g_string_free(pair, FALSE));
 }
 

@@ -90,10 +90,8 @@ static void set_meta(const struct edit *edit, xmlNode *resource, const char *nam
 
 static void merge_meta(const struct edit *edit, xmlNode *resource, const xmlNode *wanted)
 {
-	g_autofree xmlNode **pairs = xml_xpath_nodes(wanted, "meta_attributes/nvpair");
-
-	for (xmlNode **pair = pairs; *pair; pair++) {
-		const char *name = cib_attr(*pair, "name"), *value = cib_attr(*pair, "value");
+	xml_for_each_match (pair, wanted, "meta_attributes/nvpair") {
+		const char *name = cib_attr(pair, "name"), *value = cib_attr(pair, "value");
 
 		if (!is_sticky_enough(name, cib_meta(resource, name), value))
 			set_meta(edit, resource, name, value);
@@ -132,18 +130,15 @@ static void merge_operation(const struct edit *edit, xmlNode *primitive, const x
 /* Lists the parameters that are dropped, changed or added. */
 static void list_params(const struct edit *edit, const xmlNode *primitive, const xmlNode *wanted)
 {
-	g_autofree xmlNode **before = xml_xpath_nodes(primitive, "instance_attributes/nvpair");
-	g_autofree xmlNode **after = xml_xpath_nodes(wanted, "instance_attributes/nvpair");
-
-	for (xmlNode **pair = before; *pair; pair++)
-		if (!cib_param(wanted, cib_attr(*pair, "name"))[0])
+	xml_for_each_match (pair, primitive, "instance_attributes/nvpair")
+		if (!cib_param(wanted, cib_attr(pair, "name"))[0])
 			list_change(edit, "%s: delete params %s=%s", cib_id(primitive),
-				    cib_attr(*pair, "name"), cib_attr(*pair, "value"));
-	for (xmlNode **pair = after; *pair; pair++) {
-		const char *name = cib_attr(*pair, "name");
+				    cib_attr(pair, "name"), cib_attr(pair, "value"));
+	xml_for_each_match (pair, wanted, "instance_attributes/nvpair") {
+		const char *name = cib_attr(pair, "name");
 
 		list_setting(edit, primitive, "params", name, cib_param(primitive, name),
-			     cib_attr(*pair, "value"));
+			     cib_attr(pair, "value"));
 	}
 }
 
@@ -161,7 +156,6 @@ static void replace_agent(const struct edit *edit, xmlNode *primitive, const xml
 
 static void edit_guest(const struct edit *edit, xmlNode *primitive, const xmlNode *wanted)
 {
-	g_autofree xmlNode **ops = xml_xpath_nodes(wanted, "operations/op");
 	const bool migrates = edit->gated || inventory_migrates(edit->guest);
 
 	replace_agent(edit, primitive, wanted);
@@ -170,9 +164,9 @@ static void edit_guest(const struct edit *edit, xmlNode *primitive, const xmlNod
 	/* Without stickiness, each move makes Pacemaker move another guest, for balance. */
 	if (!cib_meta(primitive, "resource-stickiness")[0])
 		set_meta(edit, primitive, "resource-stickiness", "1");
-	for (xmlNode **op = ops; *op; op++)
-		if (migrates || !g_str_has_prefix(cib_attr(*op, "name"), "migrate_"))
-			merge_operation(edit, primitive, *op);
+	xml_for_each_match (op, wanted, "operations/op")
+		if (migrates || !g_str_has_prefix(cib_attr(op, "name"), "migrate_"))
+			merge_operation(edit, primitive, op);
 	set_maintenance(primitive);
 }
 
@@ -198,24 +192,18 @@ static void edit_disk(const struct edit *edit, xmlNode *clone, const xmlNode *wa
  */
 static void delete_ties(const struct edit *edit)
 {
-	g_autofree xmlNode **ties =
-		xml_xpath_nodes(edit->configuration,
-				"constraints/*[self::rsc_order or self::rsc_colocation]");
-
-	for (xmlNode **tie = ties; *tie; tie++) {
-		g_autofree xmlNode **names =
-			xml_xpath_nodes(*tie,
-					"@rsc | @with-rsc | @first | @then | .//resource_ref/@id");
+	xml_for_each_match (tie, edit->configuration,
+			    "constraints/*[self::rsc_order or self::rsc_colocation]") {
 		bool own = true;
 
-		for (xmlNode **name = names; *name; name++)
+		xml_for_each_match (name, tie,
+				    "@rsc | @with-rsc | @first | @then | .//resource_ref/@id")
 			own &= inventory_is_part(edit->guest,
-						 cib_attr((*name)->parent,
-							  (const char *)(*name)->name));
+						 cib_attr(name->parent, (const char *)name->name));
 		if (!own)
 			continue;
-		list_change(edit, "delete the constraint %s", cib_id(*tie));
-		xml_remove_all(*tie, ".");
+		list_change(edit, "delete the constraint %s", cib_id(tie));
+		xml_remove_all(tie, ".");
 	}
 }
 

@@ -81,7 +81,7 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 		return -EINVAL;
 	if (uuid[0] && !xml_child(xmlDocGetRootElement(doc), "uuid"))
 		xmlNewTextChild(xmlDocGetRootElement(doc), NULL, BAD_CAST "uuid", BAD_CAST uuid);
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		const int volume = find_volume(disk, conf);
 		struct convert_disk *entry = &conv->disks[conv->ndisks];
 

@@ -6,6 +6,7 @@
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/util/for_each.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
@@ -125,8 +126,7 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 	xml_autodoc xmlDoc *doc = xml_new_doc(section);
 	int r;
 
-	for (unsigned int i = 0; i < resources->resources->len; i++) {
-		const char *id = resources->resources->pdata[i];
+	ptr_array_for_each (const char, id, resources->resources) {
 		g_autofree char *xpath = g_strdup_printf("resources/*[@id='%s']", id);
 		const xmlNode *present = xml_xpath_node(cib, xpath);
 		xmlNode *resource = xml_add(section, (const char *)present->name, "id", id, NULL);
@@ -208,7 +208,6 @@ int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes
 			       struct ferry_error *err)
 {
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
-	g_autofree xmlNode **nodes = NULL;
 	xml_autodoc xmlDoc *cib = NULL;
 	char self[NAME_SIZE];
 	int r = pacemaker_local_node(deadline, self, err);
@@ -218,10 +217,9 @@ int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes
 	r = resources_read_configuration(deadline, &cib, err);
 	if (r < 0)
 		return r;
-	nodes = xml_xpath_nodes(xmlDocGetRootElement(cib), "nodes/node[not(@type='remote')]");
-	for (size_t i = 0; nodes[i]; i++)
-		if (strcmp(cib_attr(nodes[i], "uname"), self) != 0)
-			g_strv_builder_add(builder, cib_attr(nodes[i], "uname"));
+	xml_for_each_match (node, xmlDocGetRootElement(cib), "nodes/node[not(@type='remote')]")
+		if (strcmp(cib_attr(node, "uname"), self) != 0)
+			g_strv_builder_add(builder, cib_attr(node, "uname"));
 	*ret_nodes = g_strv_builder_end(builder);
 	return 0;
 }

@@ -19,11 +19,9 @@
 static const xmlNode *find(const xmlNode *root, const char *xpath, const char *name,
 			   const char *value)
 {
-	g_autofree xmlNode **nodes = xml_xpath_nodes(root, xpath);
-
-	for (size_t i = 0; nodes[i]; i++)
-		if (strcmp(cib_attr(nodes[i], name), value) == 0)
-			return nodes[i];
+	xml_for_each_match (node, root, xpath)
+		if (strcmp(cib_attr(node, name), value) == 0)
+			return node;
 	return NULL;
 }
 
@@ -54,7 +52,6 @@ static int check_unmanaged(const xmlNode *cib, const xmlNode *primitive, struct 
 static int check_same_resource(const xmlNode *present, const xmlNode *wanted,
 			       struct ferry_error *err)
 {
-	g_autofree xmlNode **pairs = xml_xpath_nodes(wanted, ".//instance_attributes/nvpair");
 	const xmlNode *primitive = primitive_of(wanted);
 
 	if (!inventory_has_agent(present, cib_attr(primitive, "provider"),
@@ -63,8 +60,8 @@ static int check_same_resource(const xmlNode *present, const xmlNode *wanted,
 				 "resource %s exists, and is no ocf:%s:%s; remove or rename it",
 				 cib_id(present), cib_attr(primitive, "provider"),
 				 cib_attr(primitive, "type"));
-	for (size_t i = 0; pairs[i]; i++) {
-		const char *name = cib_attr(pairs[i], "name"), *value = cib_attr(pairs[i], "value");
+	xml_for_each_match (pair, wanted, ".//instance_attributes/nvpair") {
+		const char *name = cib_attr(pair, "name"), *value = cib_attr(pair, "value");
 		const char *old = cib_param(primitive_of(present), name);
 
 		if (strcmp(old, value) != 0)
@@ -128,15 +125,13 @@ static int is_present(const xmlNode *cib, const xmlNode *wanted, struct ferry_er
 
 int resources_plan_add(const xmlNode *cib, xmlNode *wanted, struct ferry_error *err)
 {
-	g_autofree xmlNode **nodes = xml_xpath_nodes(wanted, "*/*");
-
-	for (size_t i = 0; nodes[i]; i++) {
-		int r = is_present(cib, nodes[i], err);
+	xml_for_each_match (node, wanted, "*/*") {
+		int r = is_present(cib, node, err);
 
 		if (r < 0)
 			return r;
 		if (r > 0)
-			xml_remove(nodes[i]);
+			xml_remove(node);
 	}
 	return 0;
 }
@@ -161,13 +156,12 @@ static void add_once(GPtrArray *ids, const xmlNode *node)
 /* Add the resources that ID is colocated with, if they are the guest's own. */
 static void find_parts(const xmlNode *cib, const char *id, struct removal *removal)
 {
-	g_autofree xmlNode **colocations = xml_xpath_nodes(cib, "constraints/rsc_colocation");
 	g_autofree char *placeholder = layout_placeholder_id(removal->vm);
 	g_autofree char *filesystem = layout_filesystem_id(removal->vm);
 
-	for (size_t i = 0; colocations[i]; i++) {
-		const xmlNode *follower = find_resource(cib, cib_attr(colocations[i], "rsc"));
-		const xmlNode *leader = find_resource(cib, cib_attr(colocations[i], "with-rsc"));
+	xml_for_each_match (colocation, cib, "constraints/rsc_colocation") {
+		const xmlNode *follower = find_resource(cib, cib_attr(colocation, "rsc"));
+		const xmlNode *leader = find_resource(cib, cib_attr(colocation, "with-rsc"));
 
 		/* The gate must stop right after the guest, and before the disk. */
 		if (strcmp(cib_id(leader), id) == 0 &&

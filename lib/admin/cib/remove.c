@@ -78,9 +78,7 @@ int removal_check(const struct removal *removal, struct ferry_deadline deadline,
 		  struct ferry_error *err)
 {
 	/* These constraints may be the only record of where the newest data is. */
-	for (unsigned int i = 0; i < removal->constraints->len; i++) {
-		const char *id = removal->constraints->pdata[i];
-
+	ptr_array_for_each (const char, id, removal->constraints) {
 		if (g_str_has_prefix(id, FENCE_BAN_PREFIX))
 			return error_fail(err, EBUSY,
 					  "%s has an outdated replica, which %s keeps from being "
@@ -115,8 +113,7 @@ int removal_run(const struct removal *removal, struct ferry_deadline deadline,
 {
 	g_autoptr(GString) xpath = g_string_new(NULL);
 
-	for (unsigned int i = 0; i < removal->resources->len; i++) {
-		const char *id = removal->resources->pdata[i];
+	ptr_array_for_each (const char, id, removal->resources) {
 		int r = resources_disable(id, deadline, err);
 
 		if (r < 0)

@@ -13,7 +13,7 @@ static bool writes_to(const struct domxml *def, const char *path)
 	struct stat wanted, st;
 	const bool is_device = stat(path, &wanted) == 0 && S_ISBLK(wanted.st_mode);
 
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+	domxml_for_each_disk (disk, def)
 		if (!disk->readonly &&
 		    (strcmp(disk->source, path) == 0 ||
 		     (is_device && stat(disk->source, &st) == 0 && st.st_rdev == wanted.st_rdev)))
@@ -59,13 +59,12 @@ int convert_admit(const struct domxml *def, struct ferry_error *err)
 		domain[strlen(name) - strlen(vm_conversion_journal.suffix)] = '\0';
 		if (journal_read(domain, &conv, NULL) < 0)
 			continue;
-		for (unsigned int i = 0; i < conv.ndisks; i++)
-			if (forbids_source(&conv, &conv.disks[i], def) &&
-			    writes_to(def, conv.disks[i].source))
+		conversion_for_each_disk (disk, &conv)
+			if (forbids_source(&conv, disk, def) && writes_to(def, disk->source))
 				return error_set(err, OCF_ERR_PERM, EPERM,
 						 "%s is outdated or being converted; finish ferry "
 						 "convert %s, or --abort it",
-						 conv.disks[i].source, conv.domain);
+						 disk->source, conv.domain);
 	}
 	return 0;
 }

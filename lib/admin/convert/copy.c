@@ -147,8 +147,7 @@ static int poll_copies(const struct conversion *conv, const struct local_domain 
 	bool ready = true;
 
 	*ret_done = *ret_total = 0;
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct convert_disk *disk = &conv->disks[i];
+	conversion_for_each_disk (disk, conv) {
 		uint64_t done = 0, total = 0;
 		int r = 0;
 
@@ -292,8 +291,8 @@ static int end_switch(struct conversion *conv, struct local_domain *guest, struc
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		conv->disks[i].switched |= is_pivoted(guest, &conv->disks[i]);
+	conversion_for_each_disk (disk, conv)
+		disk->switched |= is_pivoted(guest, disk);
 	if (conversion_switched(conv) > 0) {
 		/* If this fails, the definition may name a source, and is replaced below. */
 		if (guest->info.persistent)
@@ -364,8 +363,7 @@ static int recover_manual_pivots(struct conversion *conv, struct local_domain *g
 	bool pivoted = false;
 	int r;
 
-	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
-	     disk++) {
+	conversion_for_each_disk (disk, conv) {
 		if (disk->switched || !is_pivoted(guest, disk))
 			continue;
 		log_warning("%s, disk %s: it has been pivoted to %s, so %s is outdated",
@@ -545,8 +543,7 @@ static int end_jobs(struct conversion *conv, struct local_domain *guest, struct 
 static int check_on_sources(const struct conversion *conv, const struct local_domain *guest,
 			    struct ferry_error *err)
 {
-	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
-	     disk++) {
+	conversion_for_each_disk (disk, conv) {
 		const struct domxml_disk *live = domxml_find_disk(guest->def, disk->target);
 
 		if (!disk->switched && (!live || strcmp(live->source, disk->source) != 0))

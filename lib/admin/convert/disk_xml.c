@@ -78,8 +78,7 @@ int disk_xml_format(const struct conversion *conv, bool all, char **ret_xml,
 	r = add_uuid(plain, xmlDocGetRootElement(doc), err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct convert_disk *disk = &conv->disks[i];
+	conversion_for_each_disk (disk, conv) {
 		g_autofree char *xpath =
 			g_strdup_printf("devices/disk[target/@dev='%s']", disk->target);
 		xmlNode *node = xml_xpath_node(xmlDocGetRootElement(doc), xpath);

@@ -31,24 +31,23 @@ static bool peer_is_connected(const struct drbd_state *state, const struct drbd_
 {
 	if (!peer->connected || peer->nvolumes != state->nvolumes)
 		return false;
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (peer->volumes[i].disk == DRBD_DISK_UNKNOWN ||
-		    strcmp(peer->volumes[i].replication, "Off") == 0 ||
-		    g_str_has_prefix(peer->volumes[i].replication, "WF"))
+	drbd_for_each_volume (volume, peer)
+		if (volume->disk == DRBD_DISK_UNKNOWN || strcmp(volume->replication, "Off") == 0 ||
+		    g_str_has_prefix(volume->replication, "WF"))
 			return false;
 	return true;
 }
 
 static bool is_connected(const struct drbd_state *state, void *arg)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!peer_is_connected(state, &state->peers[i]))
+	drbd_for_each_peer (peer, state)
+		if (!peer_is_connected(state, peer))
 			return false;
 	return state->npeers > 0;
 }
 
 /* Returns PEER's index in a conversion's peers. DRBD 8.4 gives its only peer the ID 0. */
-static unsigned int peer_index(const struct drbd_peer *peer)
+static unsigned int index_of_peer(const struct drbd_peer *peer)
 {
 	return (unsigned int)CLAMP(peer->node_id, 1, DRBD_PEER_SLOTS) - 1;
 }
@@ -67,9 +66,9 @@ int await_connection(const struct conversion *conv, struct ferry_deadline deadli
 				  "DRBD is StandAlone; see the kernel's log for the cause, then "
 				  "run: drbdadm adjust %s",
 				  conv->resource);
-	for (unsigned int i = 0; i < ret_state->npeers; i++)
-		if (!peer_is_connected(ret_state, &ret_state->peers[i]))
-			lost = peer_index(&ret_state->peers[i]);
+	drbd_for_each_peer (peer, ret_state)
+		if (!peer_is_connected(ret_state, peer))
+			lost = index_of_peer(peer);
 	return error_fail(err, ETIMEDOUT,
 			  "DRBD does not connect to %s; is port %u open between %s and %s?",
 			  conv->peers[lost], conv->replica.port, conv->replica.hosts[0].address,
@@ -284,16 +283,14 @@ static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline dead
 /* The node whose disk DRBD has detached, or NULL. */
 static const char *find_failed_disk(const struct conversion *conv, const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++)
-		if (state->volumes[i].disk == DRBD_DISKLESS)
+	drbd_for_each_volume (volume, state)
+		if (volume->disk == DRBD_DISKLESS)
 			return conv->node;
-	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
-	     peer++) {
-		const unsigned int index = peer_index(peer);
+	drbd_for_each_peer (peer, state) {
+		const unsigned int index = index_of_peer(peer);
 
-		for (unsigned int i = 0; i < peer->nvolumes; i++)
-			if (peer->volumes[i].disk == DRBD_DISKLESS &&
-			    conversion_peer_has_disk(conv, index))
+		drbd_for_each_volume (volume, peer)
+			if (volume->disk == DRBD_DISKLESS && conversion_peer_has_disk(conv, index))
 				return conv->peers[index];
 	}
 	return NULL;

@@ -133,7 +133,7 @@ int in_place_plan(struct conversion *conv, const struct local_domain *guest,
 	struct replica *replica = &conv->replica;
 	int r;
 
-	for (struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks; disk++) {
+	conversion_for_each_disk (disk, conv) {
 		r = plan_disk(conv, disk, domxml_find_disk(guest->def, disk->target),
 			      opts->deadline, err);
 		if (r < 0)
@@ -225,8 +225,7 @@ static int check_on_volumes(const struct conversion *conv, const char *xml, stru
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct convert_disk *disk = &conv->disks[i];
+	conversion_for_each_disk (disk, conv) {
 		const struct domxml_disk *live = domxml_find_disk(def, disk->target);
 
 		if (live && !live->verbatim && strcmp(live->source, disk->source) == 0)
@@ -557,8 +556,8 @@ static int move_onto_drbd(struct conversion *conv, struct local_domain *guest,
 		if (r < 0)
 			return r;
 	}
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		conv->disks[i].switched = true;
+	conversion_for_each_disk (disk, conv)
+		disk->switched = true;
 	conv->step = CONVERT_FINISH;
 	r = journal_write(conv, err);
 	if (r < 0)

@@ -109,8 +109,8 @@ unsigned int conversion_switched(const struct conversion *conv)
 {
 	unsigned int count = 0;
 
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		count += conv->disks[i].switched;
+	conversion_for_each_disk (disk, conv)
+		count += disk->switched;
 	return count;
 }
 
@@ -138,12 +138,12 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 	json_add_u64(obj, "epoch", conv->epoch);
 	json_add_string(obj, "image_id", conv->image_id);
 	json_add(obj, "disks", disks);
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		struct json_object *disk = json_append_object(disks);
+	conversion_for_each_disk (disk, conv) {
+		struct json_object *item = json_append_object(disks);
 
-		json_add_fields(disk, disk_fields, &conv->disks[i]);
-		json_add_string(disk, "lv", conv->disks[i].lv);
-		json_add_u64(disk, "bytes", conv->disks[i].bytes);
+		json_add_fields(item, disk_fields, disk);
+		json_add_string(item, "lv", disk->lv);
+		json_add_u64(item, "bytes", disk->bytes);
 	}
 	if (conv->has_replica)
 		json_add(obj, "replica", replica_to_json(&conv->replica));

@@ -7,6 +7,7 @@
 
 #include "lib/admin/job/job.h"
 #include "lib/admin/replica/replica.h"
+#include "lib/util/for_each.h"
 
 /* Where the guest's data is. Unlike the steps of the job, this can go back. */
 enum convert_step {
@@ -53,6 +54,8 @@ struct conversion {
 	unsigned int ndisks;
 	struct convert_disk disks[DRBD_MAX_VOLUMES]; /* to DRBD, the index is the volume */
 };
+
+#define conversion_for_each_disk(disk, conv) array_for_each (disk, (conv)->disks, (conv)->ndisks)
 
 /* Whether DRBD goes under the guest's logical volumes. With to_plain, that is being undone. */
 static inline bool conversion_in_place(const struct conversion *conv)

@@ -67,15 +67,15 @@ static int check_same_disks(const struct conversion *conv, const struct domxml *
 	unsigned int count = 0;
 	bool same = true;
 
-	for (unsigned int i = 0; i < live->ndisks; i++) {
-		count += is_copied(conv, &live->disks[i]);
-		if (live->disks[i].mirror)
+	domxml_for_each_disk (disk, live) {
+		count += is_copied(conv, disk);
+		if (disk->mirror)
 			return refuse(conv, err, "has a block job; see virsh blockjob DOMAIN DISK");
 	}
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct domxml_disk *disk = domxml_find_disk(live, conv->disks[i].target);
+	conversion_for_each_disk (planned, conv) {
+		const struct domxml_disk *disk = domxml_find_disk(live, planned->target);
 
-		same = same && disk && strcmp(disk->source, conv->disks[i].source) == 0;
+		same = same && disk && strcmp(disk->source, planned->source) == 0;
 	}
 	if (!same || count != conv->ndisks)
 		return refuse(conv, err,
@@ -115,8 +115,8 @@ static int read_definition(struct conversion *conv, const struct local_domain *g
 int convert_check_copyable(const struct conversion *conv, const struct domxml *def,
 			   struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct domxml_disk *disk = domxml_find_disk(def, conv->disks[i].target);
+	conversion_for_each_disk (planned, conv) {
+		const struct domxml_disk *disk = domxml_find_disk(def, planned->target);
 
 		if (disk && disk->encrypted)
 			return refuse(conv, err,
@@ -133,13 +133,11 @@ int convert_read_disks(struct conversion *conv, const struct local_domain *guest
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const char *target = conv->disks[i].target;
-
-		r = virt_block_capacity(guest->dom, domxml_find_disk(guest->def, target),
-					&conv->disks[i].bytes, err);
+	conversion_for_each_disk (disk, conv) {
+		r = virt_block_capacity(guest->dom, domxml_find_disk(guest->def, disk->target),
+					&disk->bytes, err);
 		if (r < 0)
-			return error_wrap(err, r, "%s, disk %s", conv->domain, target);
+			return error_wrap(err, r, "%s, disk %s", conv->domain, disk->target);
 	}
 	return 0;
 }
@@ -451,8 +449,7 @@ int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 
 int convert_name_images(struct conversion *conv, const char *directory, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		struct convert_disk *disk = &conv->disks[i];
+	conversion_for_each_disk (disk, conv) {
 		char suffix[16] = "";
 
 		for (unsigned int n = 2; n == 2 || access(disk->dest, F_OK) == 0; n++) {
@@ -574,8 +571,8 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 	 * A disconnected peer may know of a split brain that this node does not. The conversion
 	 * also needs every peer to remove the resource.
 	 */
-	for (unsigned int i = 0; i < state.npeers; i++)
-		if (!state.peers[i].connected)
+	drbd_for_each_peer (peer, &state)
+		if (!peer->connected)
 			return refuse(conv, err,
 				      "has a DRBD peer that is not connected; first restore that "
 				      "node or its link: see " DRBD_REPAIR_GUIDE);

@@ -130,8 +130,8 @@ bool is_switched_image(const struct conversion *conv, const char *file)
 {
 	const size_t noted_max = sizeof((struct domstatus_disk *)NULL)->source - 1;
 
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (conv->disks[i].switched && strncmp(conv->disks[i].dest, file, noted_max) == 0)
+	conversion_for_each_disk (disk, conv)
+		if (disk->switched && strncmp(disk->dest, file, noted_max) == 0)
 			return true;
 	return false;
 }

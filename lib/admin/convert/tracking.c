@@ -21,16 +21,15 @@ bool is_pivoted(const struct local_domain *guest, const struct convert_disk *dis
 
 bool has_left_a_source(const struct conversion *conv, const struct local_domain *guest)
 {
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (conv->disks[i].switched || is_pivoted(guest, &conv->disks[i]))
+	conversion_for_each_disk (disk, conv)
+		if (disk->switched || is_pivoted(guest, disk))
 			return true;
 	return false;
 }
 
 const char *find_newer_disk(const struct conversion *conv, const struct local_domain *guest)
 {
-	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
-	     disk++) {
+	conversion_for_each_disk (disk, conv) {
 		const struct domxml_disk *live = domxml_find_disk(guest->def, disk->target);
 
 		if (live && strcmp(live->source, disk->source) != 0 && !is_pivoted(guest, disk))
@@ -45,12 +44,11 @@ int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 	const bool to_images = conv->to_plain && !conversion_in_place(conv);
 	unsigned int on_gate = 0, copied = 0, matches = 0;
 
-	for (unsigned int i = 0; i < def->ndisks; i++) {
-		copied += disk_xml_is_copied(&def->disks[i]);
-		on_gate += domxml_gate_volume(&def->disks[i], conv->resource) >= 0;
+	domxml_for_each_disk (disk, def) {
+		copied += disk_xml_is_copied(disk);
+		on_gate += domxml_gate_volume(disk, conv->resource) >= 0;
 	}
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct convert_disk *disk = &conv->disks[i];
+	conversion_for_each_disk (disk, conv) {
 		const struct domxml_disk *found = domxml_find_disk(def, disk->target);
 		const char *current = disk->switched ? disk->dest : disk->source;
 

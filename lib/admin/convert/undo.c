@@ -45,8 +45,8 @@ int undo_images(void *data, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		r = image_delete(conv->disks[i].dest, conv->image_id, err);
+	conversion_for_each_disk (disk, conv) {
+		r = image_delete(disk->dest, conv->image_id, err);
 		if (r < 0)
 			return r;
 	}
@@ -139,10 +139,9 @@ int undo_by_discarding(struct convert_job *job, struct ferry_error *err)
 	r = local_domain_undefine_keeping(&job->guest, conv->config, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		image_keep(conv->disks[i].dest, conv->image_id);
-		log_warning("%s: %s is kept, but no longer used", conv->domain,
-			    conv->disks[i].dest);
+	conversion_for_each_disk (disk, conv) {
+		image_keep(disk->dest, conv->image_id);
+		log_warning("%s: %s is kept, but no longer used", conv->domain, disk->dest);
 	}
 	r = delete_pivot_note(conv, job->opts, err);
 	if (r < 0)

@@ -55,21 +55,19 @@ int networks_map(const char *xml, const char *map, bool strict,
 	g_autoptr(GHashTable) names =
 		g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
 	g_autoptr(GList) unused = NULL;
-	g_autofree xmlNode **sources = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 
 	if (parse_map(map, names, err) < 0 || domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
 		return -EINVAL;
 	unused = g_hash_table_get_keys(names);
-	sources = xml_xpath_nodes(xmlDocGetRootElement(doc), SOURCES_XPATH);
-	for (xmlNode **source = sources; *source; source++) {
+	xml_for_each_match (source, xmlDocGetRootElement(doc), SOURCES_XPATH) {
 		char old[NAME_SIZE];
 		void *key, *name;
 
-		if (xml_string(*source, old, sizeof old, NULL) < 0 ||
+		if (xml_string(source, old, sizeof old, NULL) < 0 ||
 		    !g_hash_table_lookup_extended(names, old, &key, &name))
 			continue;
-		replace_source(*source, name, is_network && is_network(arg, name));
+		replace_source(source, name, is_network && is_network(arg, name));
 		unused = g_list_remove(unused, key);
 	}
 	if (unused && strict)

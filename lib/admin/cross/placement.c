@@ -95,8 +95,7 @@ static int check_kept_paths(const struct plan *plan, const char *node, struct fe
 {
 	struct json_object *disks = json_object_object_get(plan->request, "disks");
 
-	for (size_t i = 0; i < json_array_length(disks); i++) {
-		struct json_object *disk = json_object_array_get_idx(disks, i);
+	json_for_each (disk, disks) {
 		const char *target = json_get_string(disk, "target");
 		const struct domxml_disk *live = domxml_find_disk(plan->live, target);
 		json_auto struct json_object *reply = NULL;
@@ -152,8 +151,7 @@ static int sort_disks(struct plan *plan, const struct conversion *offered, struc
 	struct conversion *conv = plan->conv;
 	unsigned int next = 0;
 
-	for (size_t i = 0; i < json_array_length(disks); i++) {
-		struct json_object *disk = json_object_array_get_idx(disks, i);
+	json_for_each (disk, disks) {
 		const char *target = json_get_string(disk, "target");
 		const struct domxml_disk *live = domxml_find_disk(plan->live, target);
 		const enum sharing sharing = sharing_check(disk);
@@ -163,10 +161,9 @@ static int sort_disks(struct plan *plan, const struct conversion *offered, struc
 
 		if (live && live->readonly)
 			continue;
-		for (unsigned int j = 0; j < offered->ndisks; j++)
-			if (strcmp(offered->disks[j].target, target) == 0 && live &&
-			    !live->shareable)
-				copy = &offered->disks[j];
+		conversion_for_each_disk (candidate, offered)
+			if (strcmp(candidate->target, target) == 0 && live && !live->shareable)
+				copy = candidate;
 		if (sharing == SHARING_PROVED && !(copy && copy_all)) {
 			json_append(plan->shared, json_object_get(disk));
 		} else if (in_doubt &&
@@ -212,8 +209,7 @@ static int plan_volumes(struct plan *plan, const char *vg, struct ferry_error *e
 	r = lvm_report("lvs", "lv_name", selection, plan->opts.deadline, &lvs, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		struct convert_disk *disk = &conv->disks[i];
+	conversion_for_each_disk (disk, conv) {
 		char name[NAME_SIZE];
 
 		snprintf(name, sizeof name, "%s-%s", stem, disk->target);
@@ -606,8 +602,7 @@ int cross_create_storage(struct cross_end *end, struct ferry_error *err)
 
 	if (conv->has_replica)
 		return convert_prepare_replica(conv, &opts, err);
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct convert_disk *disk = &conv->disks[i];
+	conversion_for_each_disk (disk, conv) {
 		int r;
 
 		if (conv->to_plain)
@@ -629,8 +624,8 @@ int cross_delete_storage(struct cross_end *end, struct ferry_error *err)
 		return convert_remove_replica(conv, false, end->opts->deadline, err);
 	if (conv->ndisks > 0 && !conv->to_plain)
 		return lvm_delete_tagged(end->record.id, end->opts->deadline, err);
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		int r = image_delete(conv->disks[i].dest, end->record.id, err);
+	conversion_for_each_disk (disk, conv) {
+		int r = image_delete(disk->dest, end->record.id, err);
 
 		if (r < 0)
 			return r;

@@ -152,7 +152,7 @@ static int check_disks(const struct cross_end *end, struct ferry_error *err)
 	if (!is_active(end))
 		undefine = g_strdup_printf("virsh undefine '%s' --keep-nvram --keep-tpm; ",
 					   conv->domain);
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		const struct domxml_disk *live = domxml_find_disk(end->guest.def, disk->target);
 
 		if (live && disk_xml_is_copied(disk) && strcmp(live->source, disk->source) != 0)
@@ -224,8 +224,8 @@ static int install_on_drbd(struct cross_end *end, struct ferry_error *err)
 	int r;
 
 	conv->step = CONVERT_FINISH;
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		conv->disks[i].switched = true;
+	conversion_for_each_disk (disk, conv)
+		disk->switched = true;
 	if (!conv->configured && !is_active(end)) {
 		r = save_firmware(end, err);
 		if (r < 0)

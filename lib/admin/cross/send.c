@@ -46,8 +46,8 @@ struct sender {
 static void end_proofs(struct sender *sender)
 {
 	sharing_end(sender->tpm);
-	for (size_t i = 0; i < json_array_length(sender->disks); i++)
-		sharing_end(json_object_array_get_idx(sender->disks, i));
+	json_for_each (disk, sender->disks)
+		sharing_end(disk);
 }
 
 static void sender_clear(struct sender *sender)
@@ -85,13 +85,11 @@ static bool stays_behind(const char *name, const char *value)
  */
 static char *format_params(const xmlNode *primitive, char *const *given)
 {
-	g_autofree xmlNode **pairs =
-		xml_xpath_nodes(primitive, "instance_attributes[not(rule)]/nvpair");
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
 	g_auto(GStrv) words = NULL;
 
-	for (xmlNode **pair = pairs; *pair; pair++) {
-		const char *name = cib_attr(*pair, "name"), *value = cib_attr(*pair, "value");
+	xml_for_each_match (pair, primitive, "instance_attributes[not(rule)]/nvpair") {
+		const char *name = cib_attr(pair, "name"), *value = cib_attr(pair, "value");
 		g_autofree char *word = g_strconcat(name, "=", value, NULL);
 
 		if (value[0] && !stays_behind(name, value) && !layout_param(given, name))
@@ -286,7 +284,7 @@ static void begin_proofs(struct sender *sender, const char *xml)
 		sender->tpm =
 			sharing_begin(&tpm, sender->end.record.id, sender->request->assume_shared);
 	}
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		struct json_object *obj;
 
 		/* A read-only disk is not copied, but the guest may have it mounted. */
@@ -376,9 +374,9 @@ static int await_reply(struct sender *sender, struct json_object **ret_reply,
 
 static const struct convert_disk *find_copy(const struct conversion *plan, const char *target)
 {
-	for (unsigned int i = 0; i < plan->ndisks; i++)
-		if (strcmp(plan->disks[i].target, target) == 0)
-			return &plan->disks[i];
+	conversion_for_each_disk (disk, plan)
+		if (strcmp(disk->target, target) == 0)
+			return disk;
 	return NULL;
 }
 
@@ -387,7 +385,7 @@ static bool is_copied(const struct sender *sender, int volume, int minor)
 	const struct domxml *def = sender->end.guest.def;
 	g_autofree char *device = g_strdup_printf("/dev/drbd%d", minor);
 
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		ferry_autofree char *real = realpath(disk->source, NULL);
 
 		if (find_copy(&sender->plan, disk->target) &&
@@ -425,8 +423,7 @@ static void list_sources(const struct sender *sender)
 	struct json_object *notes = json_add_array(sender->report, "remainders");
 	const struct conversion *conv = &sender->end.record.conv;
 
-	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
-		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
+	json_for_each (offered, sender->disks) {
 		struct convert_disk disk = { .bytes = 0 };
 		g_autofree char *remainder = NULL;
 
@@ -444,8 +441,7 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 {
 	struct json_object *report = sender->report, *disks = json_object_new_array();
 
-	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
-		struct json_object *offered = json_object_array_get_idx(sender->disks, i);
+	json_for_each (offered, sender->disks) {
 		const char *path = json_get_string(offered, "path");
 		const struct convert_disk *copy =
 			find_copy(&sender->plan, json_get_string(offered, "target"));

@@ -472,17 +472,15 @@ static int has_successor(const struct cross_end *end, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
 	xml_autodoc xmlDoc *cib = NULL;
-	g_autofree xmlNode **primitives = NULL;
 	bool found = false;
 	int r = resources_read_configuration(end->opts->deadline, &cib, err);
 
 	if (r < 0)
 		return r;
-	primitives = xml_xpath_nodes(xmlDocGetRootElement(cib), "resources//primitive");
-	for (xmlNode **vm = primitives; *vm; vm++) {
-		if (g_str_equal(cib_attr(*vm, "id"), conv->instance))
-			return !resources_has_hold(*vm);
-		found |= conv->config[0] && g_str_equal(cib_param(*vm, "config"), conv->config);
+	xml_for_each_match (vm, xmlDocGetRootElement(cib), "resources//primitive") {
+		if (g_str_equal(cib_attr(vm, "id"), conv->instance))
+			return !resources_has_hold(vm);
+		found |= conv->config[0] && g_str_equal(cib_param(vm, "config"), conv->config);
 	}
 	return found;
 }

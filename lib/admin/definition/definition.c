@@ -43,7 +43,7 @@ static int check_gate(const char *name, const char *xml, struct ferry_error *err
 
 static bool has_image(const struct domxml *def, const struct domxml_disk *image)
 {
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+	domxml_for_each_disk (disk, def)
 		if (strcmp(disk->source, image->source) == 0 &&
 		    strcmp(disk->pool, image->pool) == 0 &&
 		    strcmp(disk->server, image->server) == 0 &&
@@ -55,7 +55,7 @@ static bool has_image(const struct domxml *def, const struct domxml_disk *image)
 /* A disk with the guest's data that DEF has and OTHER lacks, or NULL. */
 static const struct domxml_disk *find_extra(const struct domxml *def, const struct domxml *other)
 {
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+	domxml_for_each_disk (disk, def)
 		if (!disk->readonly && !disk->transient && !has_image(other, disk))
 			return disk;
 	return NULL;
@@ -194,8 +194,7 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 {
 	int result = 0;
 
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(view, i);
+	view_for_each_node (node, view) {
 		json_auto struct json_object *reply = NULL;
 		int r;
 

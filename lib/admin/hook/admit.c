@@ -103,8 +103,8 @@ static bool writes_to_gate(const struct domxml *def)
 {
 	char resource[NAME_SIZE];
 
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (!def->disks[i].readonly && domxml_gate_resource(def->disks[i].source, resource))
+	domxml_for_each_disk (disk, def)
+		if (!disk->readonly && domxml_gate_resource(disk->source, resource))
 			return true;
 	return false;
 }
@@ -185,12 +185,9 @@ static int check_absent_elsewhere(const struct view *view, const struct managed_
 
 	if (statefile_is_locked(&manual_lock, domain, LOCK_SH))
 		return 0;
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const char *node = VIEW_NODE(view, i)->name;
-
-		if (strcmp(node, view->self) != 0 && inventory_may_have(guest, node))
-			results[count++].node = node;
-	}
+	view_for_each_node (node, view)
+		if (strcmp(node->name, view->self) != 0 && inventory_may_have(guest, node->name))
+			results[count++].node = node->name;
 	node_call_all(results, count, &admit_op_absent, args, deadline_in(ASK_TIMEOUT_MS));
 	for (size_t i = 0; i < count; i++) {
 		if (!advice && !json_get_bool(results[i].reply, "absent"))

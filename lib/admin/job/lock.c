@@ -134,12 +134,11 @@ static int find_entry(const xmlNode *configuration, const char *domain, struct j
 
 GArray *job_list(const xmlNode *configuration)
 {
-	g_autofree xmlNode **templates = xml_xpath_nodes(configuration, "resources/template");
 	GArray *entries = g_array_new(FALSE, FALSE, sizeof(struct job_entry));
 	struct job_entry entry;
 
-	for (size_t i = 0; templates[i]; i++)
-		if (parse_entry(templates[i], &entry))
+	xml_for_each_match (template, configuration, "resources/template")
+		if (parse_entry(template, &entry))
 			g_array_append_val(entries, entry);
 	return entries;
 }

@@ -293,13 +293,11 @@ static void check_configuration(const struct check *check)
 static int collect_facts(const struct check *check, const char *node, struct preflight preflight,
 			 struct json_object **ret_facts, struct ferry_error *err)
 {
-	g_autofree xmlNode **pairs =
-		xml_xpath_nodes(check->guest->primitive, "instance_attributes/nvpair");
 	g_autoptr(GPtrArray) params = g_ptr_array_new_with_free_func(g_free);
 
-	for (xmlNode **pair = pairs; *pair; pair++)
-		g_ptr_array_add(params, g_strconcat(cib_attr(*pair, "name"), "=",
-						    cib_attr(*pair, "value"), NULL));
+	xml_for_each_match (pair, check->guest->primitive, "instance_attributes/nvpair")
+		g_ptr_array_add(params, g_strconcat(cib_attr(pair, "name"), "=",
+						    cib_attr(pair, "value"), NULL));
 	g_ptr_array_add(params, g_strconcat("CRM_meta_on_node=", node, NULL));
 	g_ptr_array_add(params, g_strconcat("CRM_meta_migrate_target=", check->target->name, NULL));
 	g_ptr_array_add(params, NULL);
@@ -525,9 +523,7 @@ static const struct view_node *choose_target(const struct check *check, struct f
 	g_autoptr(GPtrArray) online = g_ptr_array_new();
 	int fewest = INT_MAX;
 
-	for (unsigned int i = 0; i < check->view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(check->view, i);
-
+	view_for_each_node (node, check->view) {
 		if (strcmp(node->name, check->state->node) == 0 ||
 		    !inventory_may_run(check->guest, node->name))
 			continue;

@@ -55,8 +55,7 @@ static int clean_up_parts(struct move *move, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	for (unsigned int i = 0; i < state->failed_parts->len; i++) {
-		const char *part = state->failed_parts->pdata[i];
+	ptr_array_for_each (const char, part, state->failed_parts) {
 		const bool refreshed = refresh && strcmp(part, id) == 0;
 
 		if (refreshed || !move_announce(move, "crm resource cleanup %s", part))

@@ -236,13 +236,11 @@ int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
 /* Whether CONSTRAINT may hinder a move, as by tying the guest to a node or another resource. */
 static bool is_suspect(const xmlNode *constraint, const struct managed_guest *guest)
 {
-	g_autofree xmlNode **names =
-		xml_xpath_nodes(constraint,
-				"@rsc | @with-rsc | @first | @then | .//resource_ref/@id");
 	bool own = false, foreign = false;
 
-	for (xmlNode **name = names; *name; name++) {
-		const char *id = cib_attr((*name)->parent, (const char *)(*name)->name);
+	xml_for_each_match (name, constraint,
+			    "@rsc | @with-rsc | @first | @then | .//resource_ref/@id") {
+		const char *id = cib_attr(name->parent, (const char *)name->name);
 
 		own |= inventory_is_part(guest, id);
 		foreign |= !inventory_is_part(guest, id);
@@ -270,14 +268,13 @@ char *scheduler_blame(xmlDoc *cib, const struct managed_guest *guest, prediction
 {
 	xml_autodoc xmlDoc *copy = xmlCopyDoc(cib, 1);
 	g_autoptr(GPtrArray) suspects = g_ptr_array_new_with_free_func((GDestroyNotify)xmlFreeNode);
-	g_autofree xmlNode **all = xml_xpath_nodes(get_constraints(copy), "*");
 	const xmlNode *pin = find_pin(copy, guest);
 	g_autoptr(GString) ids = g_string_new(NULL);
 
-	for (xmlNode **node = all; *node; node++) {
-		if (*node != pin && is_suspect(*node, guest)) {
-			xmlUnlinkNode(*node);
-			g_ptr_array_add(suspects, *node);
+	xml_for_each_match (node, get_constraints(copy), "*") {
+		if (node != pin && is_suspect(node, guest)) {
+			xmlUnlinkNode(node);
+			g_ptr_array_add(suspects, node);
 		}
 	}
 	if (!passes(copy, guest, test, arg, deadline))

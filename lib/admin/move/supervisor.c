@@ -163,14 +163,11 @@ const struct node_op move_op_start_replica = { "start-replica", run_start_replic
 /* Returns a node that should have a replica of the disk but reports none, or NULL. */
 static const char *find_missing_replica(const struct move *move)
 {
-	for (unsigned int i = 0; i < move->view.nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(&move->view, i);
-
+	view_for_each_node (node, &move->view)
 		if (node->online && !state_describe_unavailable(node) &&
 		    inventory_may_run(move->guest, node->name) && state_report(node, move->guest) &&
 		    !state_replica(node, move->guest))
 			return node->name;
-	}
 	return NULL;
 }
 
@@ -204,8 +201,7 @@ static int strand(struct move *move, struct ferry_error *err)
 {
 	if (move->stranded)
 		return -EAGAIN;
-	for (unsigned int i = 0; i < move->view.nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(&move->view, i);
+	view_for_each_node (node, &move->view) {
 		int r;
 
 		if (!node->online || move_is_on(move, node->name))

@@ -113,8 +113,8 @@ static struct json_object *get_sharing(struct probe *probe, struct ferry_error *
 	struct json_object *disks = json_object_object_get(probe->args, "disks");
 	struct json_object *fact = json_object_new_array();
 
-	for (size_t i = 0; i < json_array_length(disks); i++) {
-		const enum sharing sharing = sharing_check(json_object_array_get_idx(disks, i));
+	json_for_each (disk, disks) {
+		const enum sharing sharing = sharing_check(disk);
 
 		json_append(fact, json_object_new_int(sharing));
 	}
@@ -237,8 +237,7 @@ static void list_images(struct probe *probe, struct findings *problems)
 	g_autofree struct domxml *next_boot = NULL;
 	g_autofree char *xml = NULL;
 
-	for (unsigned int i = 0; i < probe->def->ndisks; i++) {
-		const struct domxml_disk *disk = &probe->def->disks[i];
+	domxml_for_each_disk (disk, probe->def) {
 		const bool may_drop = disk->droppable && (probe->opts.gate || disk->optional);
 
 		if (may_drop && disk->source[0] && access(disk->source, R_OK) < 0)
@@ -360,9 +359,7 @@ static int collect_facts(struct json_object *args, struct json_object *reply,
 	if (domxml_new(probe.xml, strlen(probe.xml), &def, &probe.xml_error) == 0)
 		probe.def = def;
 	probe.name = probe.def ? def->name : json_get_string(args, "name");
-	for (size_t i = 0; i < G_N_ELEMENTS(collectors); i++) {
-		const struct collector *collector = &collectors[i];
-
+	array_for_each (collector, collectors, G_N_ELEMENTS(collectors)) {
 		if (!json_get_bool(json_object_object_get(args, "wanted"), collector->fact))
 			continue;
 		if (!json_add(reply, collector->fact, collect(&probe, collector, &failure))) {

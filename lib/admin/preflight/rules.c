@@ -73,8 +73,7 @@ bool preflight_read_source(struct json_object *facts, struct preflight_source *r
 /* The fact lists the objections of libvirt or of the agent's own code. */
 static bool no_problems(struct judge *judge, struct json_object *fact, struct ferry_error *err)
 {
-	for (size_t i = 0; i < json_array_length(fact); i++) {
-		struct json_object *problem = json_object_array_get_idx(fact, i);
+	json_for_each (problem, fact) {
 		const bool is_warning =
 			g_str_equal(json_get_string(problem, "severity"), "warning");
 

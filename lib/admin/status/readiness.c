@@ -37,7 +37,7 @@ static const char *get_optional(struct json_object *request, const char *key)
 
 static void note_missing_cds(const struct domxml *def, struct json_object *result)
 {
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+	domxml_for_each_disk (disk, def) {
 		g_autofree char *text = NULL;
 
 		if (!disk->droppable || !disk->source[0] || access(disk->source, R_OK) == 0)
@@ -100,8 +100,7 @@ static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
 	if (!dom || virt_find_instance(def->name, NULL) <= 0 ||
 	    virt_get_live_def(dom, &live, NULL) < 0)
 		return;
-	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
-	     disk++) {
+	domxml_for_each_disk (disk, live) {
 		g_autofree char *text = NULL;
 
 		if (!disk->source[0] || domxml_find_disk(def, disk->target))
@@ -140,7 +139,7 @@ static char *digest_definition(const struct domxml *def)
 {
 	g_autoptr(GString) text = g_string_new(def->uuid);
 
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+	domxml_for_each_disk (disk, def)
 		if (!disk->readonly && disk->source[0])
 			g_string_append_printf(text, "\n%s %s", disk->pool, disk->source);
 	return g_compute_checksum_for_string(G_CHECKSUM_SHA256, text->str, -1);
@@ -192,8 +191,7 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < json_array_length(examination->requests); i++) {
-		struct json_object *request = json_object_array_get_idx(examination->requests, i);
+	json_for_each (request, examination->requests) {
 		struct findings findings = FINDINGS_INIT;
 		struct json_object *result;
 
@@ -224,7 +222,6 @@ struct json_object *readiness_examine(struct json_object *requests, struct ferry
 static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
-	g_autofree xmlNode **logs = NULL;
 	xmlNode *root;
 	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
@@ -240,9 +237,8 @@ static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *e
 	xml_remove_all(root, "devices/interface[@type='hostdev' or virtualport]");
 	xml_remove_all(root, "devices/interface/mac");
 	/* The running guest may write to the same log files, so they must not be truncated. */
-	logs = xml_xpath_nodes(root, "devices//log | devices//*[@type='file']/source");
-	for (xmlNode **log = logs; *log; log++)
-		xml_set(*log, "append", "on");
+	xml_for_each_match (log, root, "devices//log | devices//*[@type='file']/source")
+		xml_set(log, "append", "on");
 	xmlUnsetProp(xml_child(root, "os"), BAD_CAST "firmware");
 	xmlNodeSetContent(xml_need_child(root, "name"), BAD_CAST TRIAL_DOMAIN);
 	return xml_print(doc, ret_xml, err);

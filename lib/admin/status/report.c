@@ -157,10 +157,9 @@ static int64_t get_resync_left(const struct drbd_state *state)
 {
 	int64_t most = -1;
 
-	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
-	     peer++)
-		for (unsigned int i = 0; i < peer->nvolumes; i++)
-			if (strstr(peer->volumes[i].replication, "Sync"))
+	drbd_for_each_peer (peer, state)
+		drbd_for_each_volume (volume, peer)
+			if (strstr(volume->replication, "Sync"))
 				most = MAX(most, (int64_t)drbd_peer_out_of_sync_kib(peer));
 	return most;
 }
@@ -208,8 +207,7 @@ static void report_disks(struct report *report)
 	lines = g_strsplit(out, "\n", 0);
 	for (char **line = lines; *line; line++)
 		feed_drbd_line(report, *line);
-	for (size_t i = 0; i < report->count; i++) {
-		struct entry *entry = &report->entries[i];
+	array_for_each (entry, report->entries, report->count) {
 		struct entry *owner = g_hash_table_lookup(report->by_drbd,
 							  json_get_string(entry->request, "drbd"));
 
@@ -256,8 +254,7 @@ static void report_checkpoints(struct report *report)
 		   NULL);
 	store_each(&(struct store){ STORE_DIRECTORY, STORE_FALLBACK }, NULL, note_checkpoint,
 		   report, NULL);
-	for (size_t i = 0; i < report->count; i++) {
-		const struct entry *entry = &report->entries[i];
+	array_for_each (entry, report->entries, report->count) {
 		struct store_name name;
 		char *path;
 
@@ -414,8 +411,7 @@ static void collect(struct report *report)
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct bounded *ping = NULL;
 
-	for (size_t i = 0; i < report->count; i++) {
-		const struct entry *entry = &report->entries[i];
+	array_for_each (entry, report->entries, report->count) {
 		const int64_t kind = json_get_number(entry->request, "kind");
 
 		if (kind == GUEST_CONTAINER)
@@ -455,8 +451,8 @@ static int run_report(struct json_object *args, struct json_object *reply,
 		.deadline = deadline_min(deadline, QUERY_TIMEOUT_MS),
 	};
 
-	for (size_t i = 0; i < json_array_length(requests); i++)
-		add_entry(&report, json_object_array_get_idx(requests, i), guests);
+	json_for_each (request, requests)
+		add_entry(&report, request, guests);
 	json_add_int(reply, "time", wall_ms());
 	collect(&report);
 	if (!report.log)

@@ -88,12 +88,9 @@ GArray *state_timeline(const struct view *view, const struct managed_guest *gues
 {
 	GArray *timeline = timeline_new();
 
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(view, i);
-
+	view_for_each_node (node, view)
 		timeline_add(timeline, node->name,
 			     json_object_object_get(state_report(node, guest), "events"));
-	}
 	return timeline;
 }
 
@@ -183,12 +180,9 @@ static bool is_in_maintenance(const struct view *view, const struct managed_gues
 /* Returns the ID of the guest's resource for which KEY begins with ID and NEXT, or NULL. */
 static const char *find_part(const struct managed_guest *guest, const char *key, const char *next)
 {
-	for (unsigned int i = 0; i < guest->parts->len; i++) {
-		const char *id = guest->parts->pdata[i];
-
+	ptr_array_for_each (const char, id, guest->parts)
 		if (g_str_has_prefix(key, id) && g_str_has_prefix(key + strlen(id), next))
 			return id;
-	}
 	return NULL;
 }
 
@@ -202,8 +196,7 @@ static void read_fail_counts(const xmlNode *node_state, const struct managed_gue
 	const xmlNode *set =
 		xml_child(xml_child(node_state, "transient_attributes"), "instance_attributes");
 
-	for (const xmlNode *pair = xml_child(set, "nvpair"); pair;
-	     pair = xml_next(pair, "nvpair")) {
+	xml_for_each_child (pair, set, "nvpair") {
 		const char *name = cib_attr(pair, "name");
 		const char *id = NULL;
 
@@ -237,8 +230,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 	const xmlNode *nodes = xml_child(view->configuration, "nodes");
 	const xmlNode *status = xml_child(xmlDocGetRootElement(view->cib), "status");
 
-	for (const xmlNode *xml = xml_child(failures, "failure"); xml;
-	     xml = xml_next(xml, "failure")) {
+	xml_for_each_child (xml, failures, "failure") {
 		const char *task = cib_attr(xml, "task");
 		g_autofree char *suffix = g_strconcat("_", task, NULL);
 		const char *id = find_part(guest, cib_attr(xml, "op_key"), suffix);
@@ -266,10 +258,9 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		else
 			attend(state, "%s of %s has failed on %s: %s", task, id, name, reason);
 	}
-	for (const xmlNode *xml = xml_child(status, "node_state"); xml;
-	     xml = xml_next(xml, "node_state"))
+	xml_for_each_child (xml, status, "node_state")
 		read_fail_counts(xml, guest, state);
-	for (const xmlNode *xml = xml_child(nodes, "node"); xml; xml = xml_next(xml, "node"))
+	xml_for_each_child (xml, nodes, "node")
 		read_note(xml, guest, state);
 }
 
@@ -406,8 +397,8 @@ static bool resync_is_cancelled(const struct view *view, const struct managed_gu
 {
 	bool primary = false, secondary = false;
 
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		struct json_object *drbd = state_replica(VIEW_NODE(view, i), guest);
+	view_for_each_node (node, view) {
+		struct json_object *drbd = state_replica(node, guest);
 
 		if (json_get_bool(drbd, "primary"))
 			primary |= json_get_bool(drbd, "cancelled");
@@ -447,8 +438,7 @@ static void describe_repair(const struct view *view, const struct managed_guest 
 static void read_other_links(const struct view *view, const struct managed_guest *guest,
 			     struct guest_state *state)
 {
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(view, i);
+	view_for_each_node (node, view) {
 		struct json_object *drbd = state_replica(node, guest);
 
 		if (json_get_number(drbd, "peers") < 2 || json_get_bool(drbd, "primary"))
@@ -468,9 +458,7 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 	g_autoptr(GArray) timeline = state_timeline(view, guest);
 	struct domains domains = { 0 };
 
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(view, i);
-
+	view_for_each_node (node, view) {
 		state->incomplete |= node->silent && inventory_may_have(guest, node->name);
 		if (state_report(node, guest))
 			read_report(node->name, state_report(node, guest), &domains, state);
@@ -512,13 +500,10 @@ static void warn_of_lost_redundancy(struct guest_state *state)
 /* Whether a node that may have the guest is offline or unavailable. */
 static bool lacks_node(const struct view *view, const struct managed_guest *guest)
 {
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(view, i);
-
+	view_for_each_node (node, view)
 		if (inventory_may_have(guest, node->name) &&
 		    (!node->online || state_describe_unavailable(node)))
 			return true;
-	}
 	return false;
 }
 
@@ -655,8 +640,7 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 {
 	const char *first = NULL, *first_digest = "";
 
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(view, i);
+	view_for_each_node (node, view) {
 		struct json_object *result = get_readiness(node, guest);
 		const char *digest = json_get_string(result, "digest");
 
@@ -690,8 +674,7 @@ static bool compare_firmware(const struct view *view, const struct managed_guest
 	const char *lacking = NULL, *path = "";
 	bool shared = false;
 
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(view, i);
+	view_for_each_node (node, view) {
 		struct json_object *result = get_readiness(node, guest);
 		const char *problem = json_get_string(result, "firmware_problem");
 
@@ -726,8 +709,7 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 	const char *off_drbd = json_get_string(state_report(home, guest), "off_drbd");
 	const char *obstacle = "";
 
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		const struct view_node *node = VIEW_NODE(view, i);
+	view_for_each_node (node, view) {
 		enum redundancy found;
 
 		if (!node->online || !inventory_may_run(guest, node->name))

@@ -42,8 +42,7 @@ static int compare_events(const void *a, const void *b)
 
 void timeline_add(GArray *timeline, const char *node, struct json_object *events)
 {
-	for (size_t i = 0; i < json_array_length(events); i++) {
-		struct json_object *obj = json_object_array_get_idx(events, i);
+	json_for_each (obj, events) {
 		const struct event event = {
 			.wall = json_get_number(obj, "wall"),
 			.node = node,

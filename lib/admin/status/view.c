@@ -43,9 +43,9 @@ void view_clear(struct view *view)
 
 const struct view_node *view_find_node(const struct view *view, const char *name)
 {
-	for (unsigned int i = 0; i < view->nodes->len; i++)
-		if (strcmp(VIEW_NODE(view, i)->name, name) == 0)
-			return VIEW_NODE(view, i);
+	view_for_each_node (node, view)
+		if (strcmp(node->name, name) == 0)
+			return node;
 	return NULL;
 }
 
@@ -57,8 +57,8 @@ const struct view_node *view_require_node(const struct view *view, const char *n
 
 	if (node)
 		return node;
-	for (unsigned int i = 0; i < view->nodes->len; i++)
-		g_string_append_printf(names, " %s", VIEW_NODE(view, i)->name);
+	view_for_each_node (other, view)
+		g_string_append_printf(names, " %s", other->name);
 	error_set(err, OCF_ERR_CONFIGURED, ENOENT,
 		  "the cluster has no node '%s'; expected one of:%s", name, names->str);
 	return NULL;
@@ -129,7 +129,7 @@ static void load_nodes(struct view *view, bool live, struct ferry_deadline deadl
 	const xmlNode *status = xml_child(xmlDocGetRootElement(view->cib), "status");
 	const xmlNode *nodes = xml_child(view->configuration, "nodes");
 
-	for (const xmlNode *xml = xml_child(nodes, "node"); xml; xml = xml_next(xml, "node")) {
+	xml_for_each_child (xml, nodes, "node") {
 		const char *name = cib_attr(xml, "uname");
 		const struct view_node node = {
 			.name = name,
@@ -222,8 +222,7 @@ static struct json_object *make_request(const struct view *view, bool log)
 	struct json_object *args = json_object_new_object(),
 			   *guests = json_add_array(args, "guests");
 
-	for (unsigned int i = 0; i < view->guests->len; i++) {
-		const struct managed_guest *guest = view->guests->pdata[i];
+	ptr_array_for_each (const struct managed_guest, guest, view->guests) {
 		struct json_object *obj = json_append_object(guests);
 
 		json_add_string(obj, "id", guest->id);
@@ -294,9 +293,7 @@ static void load_reports(struct view *view, unsigned int flags, struct ferry_dea
 	json_auto struct json_object *args = make_request(view, flags & VIEW_LOG);
 	const int64_t asked_ms = wall_ms();
 
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		struct view_node *node = VIEW_NODE(view, i);
-
+	view_for_each_node (node, view) {
 		if (!node->online)
 			g_ptr_array_add(view->problems,
 					g_strdup_printf("%s is offline", node->name));
@@ -360,28 +357,23 @@ static void complete_reason(const struct view *view, xmlNode *failure)
 static void index_status(struct view *view)
 {
 	const xmlNode *root = xmlDocGetRootElement(view->mon);
-	g_autofree xmlNode **resources = xml_xpath_nodes(root, "resources//resource");
 
-	for (xmlNode *failure = xml_child(xml_child(root, "failures"), "failure"); failure;
-	     failure = xml_next(failure, "failure")) {
+	xml_for_each_child (failure, xml_child(root, "failures"), "failure") {
 		unescape_reason(failure);
 		complete_reason(view, failure);
 	}
-	for (xmlNode **resource = resources; *resource; resource++) {
-		const char *id = cib_attr(*resource, "id");
+	xml_for_each_match (resource, root, "resources//resource") {
+		const char *id = cib_attr(resource, "id");
 		GPtrArray *instances = g_hash_table_lookup(view->instances, id);
 
 		if (!instances) {
 			instances = g_ptr_array_new();
 			g_hash_table_insert(view->instances, (char *)id, instances);
 		}
-		g_ptr_array_add(instances, *resource);
+		g_ptr_array_add(instances, resource);
 	}
-	for (unsigned int i = 0; i < view->nodes->len; i++) {
-		struct view_node *node = VIEW_NODE(view, i);
-
+	view_for_each_node (node, view)
 		node->status = cib_child(xml_child(root, "nodes"), "node", "name", node->name);
-	}
 	if (!xml_xpath_node(root, "summary/current_dc[@with_quorum='true']"))
 		g_ptr_array_add(view->problems,
 				g_strdup("the cluster has no quorum, or no DC yet; if a node stays "

@@ -9,6 +9,7 @@
 #include "lib/admin/cib/inventory.h"
 #include "lib/admin/remote/call.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/for_each.h"
 #include "lib/util/ids.h"
 
 #define VIEW_ALONE_GUIDE "\"One node starts without its peer\" in doc/howto/recover.md"
@@ -58,6 +59,8 @@ void view_clear(struct view *view);
 #define view_auto ferry_cleanup(view_clear)
 
 #define VIEW_NODE(view, i) (&g_array_index((view)->nodes, struct view_node, i))
+#define view_for_each_node(node, view) \
+	indexed_for_each(struct view_node, node, (view)->nodes->len, VIEW_NODE(view, node##_index))
 
 /* Returns the node NAME, owned by VIEW, or NULL if the cluster has no such node. */
 const struct view_node *view_find_node(const struct view *view, const char *name);

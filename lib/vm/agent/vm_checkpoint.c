@@ -98,8 +98,8 @@ static int flush_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct domstatus *status = arg;
 
-	for (unsigned int i = 0; i < status->ndisks; i++) {
-		const char *path = status->disks[i].source;
+	domstatus_for_each_disk (disk, status) {
+		const char *path = disk->source;
 
 		/* A network disk has no path. Only -EIO counts, since NFS may deny root access. */
 		if (path[0] == '/' && io_sync(path) == -EIO)
@@ -266,13 +266,13 @@ static int check_live_disks(const struct vm_ctx *vm, const struct store_name *na
 	if (r < 0 || !name->is_volume)
 		return r;
 	for (unsigned int n = 0; n < vm->conf.nvolumes; n++)
-		for (unsigned int i = 0; i < def->ndisks; i++)
+		domxml_for_each_disk (disk, def)
 			if (vm->conf.volumes[n] == name->volume &&
-			    vm_disk_is_volume(def->disks[i].source, &vm->conf, n))
+			    vm_disk_is_volume(disk->source, &vm->conf, n))
 				return error_fail(err, EINVAL,
 						  "checkpoint_store='%s': that volume is the "
 						  "guest's disk %s; use a separate volume",
-						  vm->opts->store, def->disks[i].target);
+						  vm->opts->store, disk->target);
 	return vm_checkpoint_check_domain(vm->opts, def, err);
 }
 

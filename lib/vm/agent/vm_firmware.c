@@ -81,8 +81,8 @@ static enum firmware_place get_place(const struct domxml *def, const char *path)
 		return FIRMWARE_LOCAL;
 	if (io_is_on_file_system(path, IO_SHARED_TYPES))
 		return FIRMWARE_SHARED;
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (!def->disks[i].readonly && is_on_device(def->disks[i].source, st.st_dev))
+	domxml_for_each_disk (disk, def)
+		if (!disk->readonly && is_on_device(disk->source, st.st_dev))
 			return FIRMWARE_WITH_DISKS;
 	return major(st.st_dev) == DRBD_BLOCK_MAJOR ? FIRMWARE_WITH_DISKS : FIRMWARE_LOCAL;
 }

@@ -198,8 +198,7 @@ static bool is_in_journal(const char *domain, const char *path, bool *ret_ahead)
 	    !json_get_bool(journal, "to_plain"))
 		return false;
 	disks = json_object_object_get(journal, "disks");
-	for (size_t i = 0; i < json_array_length(disks); i++) {
-		struct json_object *disk = json_object_array_get_idx(disks, i);
+	json_for_each (disk, disks) {
 		const bool is_dest = strncmp(json_get_string(disk, "dest"), path, SOURCE_MAX) == 0;
 
 		*ret_ahead = is_dest && !json_get_bool(disk, "switched");
@@ -230,19 +229,19 @@ static void find_pivot(struct watcher *watcher, const struct domstatus *status,
 	}
 	if (!last->pid && configured && was_started_with(status->pid, configured))
 		add_pivot(watcher, disk->source);
-	for (unsigned int i = 0; i < last->ndisks; i++) {
-		if (strcmp(last->disks[i].target, disk->target) != 0 ||
-		    strcmp(last->disks[i].source, disk->source) == 0)
+	domstatus_for_each_disk (known, last) {
+		if (strcmp(known->target, disk->target) != 0 ||
+		    strcmp(known->source, disk->source) == 0)
 			continue;
-		add_pivot(watcher, last->disks[i].source);
+		add_pivot(watcher, known->source);
 		add_pivot(watcher, disk->source);
 	}
 }
 
 static void remember_attached(struct watcher *watcher, const struct domstatus_disk *disk)
 {
-	for (unsigned int i = 0; i < watcher->status.ndisks; i++)
-		if (strcmp(watcher->status.disks[i].target, disk->target) == 0)
+	domstatus_for_each_disk (known, &watcher->status)
+		if (strcmp(known->target, disk->target) == 0)
 			return;
 	g_datalist_set_data_full(&watcher->attached, disk->target, g_strdup(disk->source), g_free);
 }
@@ -317,14 +316,14 @@ static void update_note(struct watcher *watcher)
 	const struct domstatus *status = &watcher->status;
 	g_autoptr(GString) note = g_string_new(NULL);
 
-	for (unsigned int i = 0; i < status->ndisks; i++) {
-		if (!needs_note(watcher, &status->disks[i]))
+	domstatus_for_each_disk (disk, status) {
+		if (!needs_note(watcher, disk))
 			continue;
 		if (note->len == 0)
 			g_string_printf(note, "%s:", watcher->opts->node);
 		else
 			g_string_append(note, SEPARATOR);
-		g_string_append(note, status->disks[i].source);
+		g_string_append(note, disk->source);
 	}
 	/* An incoming or paused domain may not be the instance that the CIB's note describes. */
 	if (status->state == VIRT_PAUSED_MIGRATING ||
@@ -353,9 +352,9 @@ static bool observe(struct watcher *watcher)
 	if ((st.st_ino != watcher->file.st_ino ||
 	     st.st_mtim.tv_nsec != watcher->file.st_mtim.tv_nsec) &&
 	    virt_status_read(watcher->opts->domain, &status) == 0) {
-		for (unsigned int i = 0; i < status.ndisks; i++) {
-			find_pivot(watcher, &status, &status.disks[i]);
-			remember_attached(watcher, &status.disks[i]);
+		domstatus_for_each_disk (disk, &status) {
+			find_pivot(watcher, &status, disk);
+			remember_attached(watcher, disk);
 		}
 		watcher->file = st;
 		watcher->status = status;
@@ -637,9 +636,7 @@ int vm_overlay_check_restored(const struct vm_ctx *vm, struct ferry_error *err)
 
 	if (!virt_status_active(vm->domain, &status))
 		return 0;
-	for (unsigned int i = 0; i < status.ndisks; i++) {
-		const struct domstatus_disk *disk = &status.disks[i];
-
+	domstatus_for_each_disk (disk, &status) {
 		if (!disk->transient && find_substitute(def, disk))
 			return error_fail(err, EXDEV,
 					  "%s: saved with %s on %s; put that back in its XML, or "

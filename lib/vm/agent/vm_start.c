@@ -99,12 +99,11 @@ static bool cache_has_all_disks(const struct vm_ctx *vm)
 		return false;
 	if (vm->opts->store && store_name_parse(vm->opts->store, &store, NULL) < 0)
 		return false;
-	for (unsigned int n = 0; n < vm->conf.nvolumes; n++) {
-		const int volume = vm->conf.volumes[n];
-		bool used = store.is_volume && store.volume == volume;
+	drbd_for_each_volume (volume, &vm->conf) {
+		bool used = store.is_volume && store.volume == *volume;
 
-		for (unsigned int i = 0; i < vm->def->ndisks; i++)
-			used |= domxml_gate_volume(&vm->def->disks[i], vm->opts->gate) == volume;
+		domxml_for_each_disk (disk, vm->def)
+			used |= domxml_gate_volume(disk, vm->opts->gate) == *volume;
 		if (!used)
 			return false;
 	}

@@ -33,9 +33,7 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def,
 	for (unsigned int i = 0; i < def->host.nimages; i++)
 		check_readable(def, def->host.images[i].element, def->host.images[i].path, true,
 			       findings);
-	for (unsigned int i = 0; i < def->ndisks; i++) {
-		const struct domxml_disk *disk = &def->disks[i];
-
+	domxml_for_each_disk (disk, def) {
 		if (disk->optional || !disk->source[0] || !strcmp(disk->type, "network") ||
 		    !strcmp(disk->type, "volume"))
 			continue;
@@ -57,11 +55,11 @@ static void check_gate_unused(const struct domxml *def, struct findings *finding
 {
 	char resource[NAME_SIZE];
 
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (domxml_gate_resource(def->disks[i].source, resource))
+	domxml_for_each_disk (disk, def)
+		if (domxml_gate_resource(disk->source, resource))
 			error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 				  "gate is not set, but disk %s of domain %s is %s; set gate=%s",
-				  def->disks[i].target, def->name, def->disks[i].source, resource);
+				  disk->target, def->name, disk->source, resource);
 }
 
 static void check_type(const struct domxml *def, struct ferry_error *err)
@@ -111,7 +109,7 @@ int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 /* Only the XML of a guest behind a gate is completed in a migration. */
 static void check_cds(const struct domxml *def, struct findings *findings)
 {
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+	domxml_for_each_disk (disk, def)
 		if (disk->droppable && disk->source[0] &&
 		    !(disk->optional && hypervisor_has(HYPERVISOR_STARTUP_POLICY)))
 			check_readable(def, disk->target, disk->source, true, findings);

@@ -138,7 +138,7 @@ static int parse_domain(const xmlNode *domain, struct domstatus *status, struct 
 	if (!status->name[0] || !uuid_valid(status->uuid))
 		return parse_error(err, "missing name or UUID");
 
-	for (const xmlNode *disk = xml_child(devices, "disk"); disk; disk = xml_next(disk, "disk"))
+	xml_for_each_child (disk, devices, "disk")
 		parse_disk(disk, status);
 	if (domxml_read_firmware(domain, status->uuid, &status->firmware, err) < 0)
 		return -EINVAL;

@@ -53,6 +53,9 @@ struct domstatus {
 	struct domstatus_disk off_drbd[DOMSTATUS_DISKS];
 };
 
+#define domstatus_for_each_disk(disk, status) \
+	array_for_each (disk, (status)->disks, (status)->ndisks)
+
 /* Returns 0 or -errno. *RET_STATUS is unchanged on error. */
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
 		    struct ferry_error *err);

@@ -426,8 +426,8 @@ const struct domxml_disk *domxml_find_cached_disk(const struct domxml *def)
 {
 	if (strcmp(def->domain_type, "xen") != 0)
 		return NULL;
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (!def->disks[i].readonly && !def->disks[i].blkback)
-			return &def->disks[i];
+	domxml_for_each_disk (disk, def)
+		if (!disk->readonly && !disk->blkback)
+			return disk;
 	return NULL;
 }

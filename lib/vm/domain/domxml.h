@@ -13,6 +13,7 @@
 #include "lib/owner/run_metadata.h"
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
+#include "lib/util/for_each.h"
 #include "lib/vm/domain/domxml_host.h"
 #include "lib/vm/domain/metadata.h"
 
@@ -64,6 +65,8 @@ struct domxml {
 	struct takeover_request takeover; /* gate "" if it has none */
 	bool incoming; /* it has the incoming flag */
 };
+
+#define domxml_for_each_disk(disk, def) array_for_each (disk, (def)->disks, (def)->ndisks)
 
 /* Returns 0, -EINVAL, -EFBIG above DOMXML_MAX, or -ENOMEM. *RET_DEF is unchanged on error. */
 int domxml_parse(const char *xml, size_t len, struct domxml *ret_def, struct ferry_error *err);

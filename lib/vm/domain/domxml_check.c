@@ -34,8 +34,8 @@ const struct domxml_disk *domxml_find_disk(const struct domxml *def, const char 
 
 bool domxml_find_gate(const struct domxml *def, char ret_resource[NAME_SIZE])
 {
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (domxml_gate_resource(def->disks[i].source, ret_resource))
+	domxml_for_each_disk (disk, def)
+		if (domxml_gate_resource(disk->source, ret_resource))
 			return true;
 	return false;
 }
@@ -161,8 +161,8 @@ void domxml_check_gated(const struct domxml *def, const char *resource, struct f
 	for (unsigned int i = 0; i < def->host.nblockers; i++)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL, "domain %s: %s",
 			  def->name, def->host.blockers[i]);
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		gated |= check_disk(def, &def->disks[i], resource, findings);
+	domxml_for_each_disk (disk, def)
+		gated |= check_disk(def, disk, resource, findings);
 	if (!gated)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "domain %s has no disk on the gate of DRBD resource %s; use <source "

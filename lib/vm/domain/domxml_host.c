@@ -77,15 +77,13 @@ static int check_firmware(const xmlNode *os, struct domxml_host *host, struct fe
 
 static int check_os(const xmlNode *os, struct domxml_host *host, struct ferry_error *err)
 {
-	ferry_autofree xmlNode **tables = xml_xpath_nodes(os, "acpi[1]/table");
-
 	if (check_firmware(os, host, err) < 0 ||
 	    add_image_element(host, xml_child(os, "kernel"), err) < 0 ||
 	    add_image_element(host, xml_child(os, "initrd"), err) < 0 ||
 	    add_image_element(host, xml_child(os, "dtb"), err) < 0)
 		return -EINVAL;
-	for (size_t i = 0; tables[i]; i++)
-		if (add_image_element(host, tables[i], err) < 0)
+	xml_for_each_match (table, os, "acpi[1]/table")
+		if (add_image_element(host, table, err) < 0)
 			return -EINVAL;
 	return 0;
 }
@@ -94,11 +92,10 @@ static int check_os(const xmlNode *os, struct domxml_host *host, struct ferry_er
 static int add_fwcfg_images(const xmlNode *domain, struct domxml_host *host,
 			    struct ferry_error *err)
 {
-	ferry_autofree xmlNode **entries = xml_xpath_nodes(domain, "sysinfo/entry");
 	char path[sizeof host->images[0].path];
 
-	for (size_t i = 0; entries[i]; i++)
-		if (xml_prop(entries[i], "file", path, sizeof path, err) < 0 ||
+	xml_for_each_match (entry, domain, "sysinfo/entry")
+		if (xml_prop(entry, "file", path, sizeof path, err) < 0 ||
 		    add_image(host, "sysinfo", path, err) < 0)
 			return -EINVAL;
 	return 0;
@@ -180,10 +177,8 @@ static int check_device(const xmlNode *node, struct domxml_host *host, struct fe
 /* Passthrough arguments are opaque to libvirt and Ferry, so reject any that contain a path. */
 static void check_qemu_args(const xmlNode *domain, struct domxml_host *host)
 {
-	ferry_autofree xmlNode **args = xml_xpath_nodes(domain, QEMU_ARGS_XPATH);
-
-	for (size_t i = 0; args[i]; i++) {
-		char *value = (char *)xmlGetProp(args[i], (const xmlChar *)"value");
+	xml_for_each_match (arg, domain, QEMU_ARGS_XPATH) {
+		char *value = (char *)xmlGetProp(arg, (const xmlChar *)"value");
 
 		if (value && (value[0] == '/' || strstr(value, "=/")))
 			add_blocker(host,
@@ -196,7 +191,6 @@ static void check_qemu_args(const xmlNode *domain, struct domxml_host *host)
 
 int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct ferry_error *err)
 {
-	ferry_autofree xmlNode **devices = xml_xpath_nodes(domain, "devices/*");
 	const xmlNode *backing = xml_child(domain, "memoryBacking");
 
 	if (check_os(xml_child(domain, "os"), host, err) < 0)
@@ -209,8 +203,8 @@ int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct fer
 				  "migrated; remove it");
 	if (add_fwcfg_images(domain, host, err) < 0)
 		return -EINVAL;
-	for (size_t i = 0; devices[i]; i++)
-		if (!devices[i]->ns && check_device(devices[i], host, err) < 0)
+	xml_for_each_match (device, domain, "devices/*")
+		if (!device->ns && check_device(device, host, err) < 0)
 			return -EINVAL;
 	check_qemu_args(domain, host);
 	return 0;

@@ -97,8 +97,8 @@ static bool has_disk(const struct domstatus *status, const char *source)
 {
 	struct stat ours, theirs;
 
-	for (unsigned int i = 0; i < status->ndisks; i++) {
-		const char *other = status->disks[i].source;
+	domstatus_for_each_disk (disk, status) {
+		const char *other = disk->source;
 
 		if (strcmp(other, source) == 0 ||
 		    (stat(source, &ours) == 0 && stat(other, &theirs) == 0 &&
@@ -119,9 +119,7 @@ static int check_same_disks(const struct domstatus *reserved, struct ferry_error
 
 	if (!virt_status_active(reserved->name, &restored))
 		return 0;
-	for (unsigned int i = 0; i < restored.ndisks; i++) {
-		const struct domstatus_disk *disk = &restored.disks[i];
-
+	domstatus_for_each_disk (disk, &restored) {
 		for (unsigned int n = 0; !disk->transient && n < reserved->ndisks; n++)
 			if (strcmp(reserved->disks[n].target, disk->target) == 0 &&
 			    !has_disk(reserved, disk->source))

@@ -416,8 +416,8 @@ static bool shares_backing(struct json_object *offer)
 {
 	struct json_object *layers = json_object_object_get(offer, "backing");
 
-	for (size_t i = 0; i < json_array_length(layers); i++)
-		if (check_path(json_object_array_get_idx(layers, i)) != SHARING_PROVED)
+	json_for_each (layer, layers)
+		if (check_path(layer) != SHARING_PROVED)
 			return false;
 	return true;
 }
@@ -440,8 +440,8 @@ void sharing_end(struct json_object *offer)
 	const char *id = json_get_string(offer, "marker");
 	struct json_object *layers = json_object_object_get(offer, "backing");
 
-	for (size_t i = 0; i < json_array_length(layers); i++)
-		sharing_end(json_object_array_get_idx(layers, i));
+	json_for_each (layer, layers)
+		sharing_end(layer);
 	if (nonce_valid(id))
 		change_marker(unlink, json_get_string(offer, "path"), id);
 }
@@ -471,13 +471,13 @@ int sharing_begin_all(const char *xml, const char *assumed, struct json_object *
 	if (r < 0)
 		return r;
 	disks = json_add_array(offers, "disks");
-	for (unsigned int i = 0; i < def->ndisks; i++) {
+	domxml_for_each_disk (disk, def) {
 		struct json_object *offer;
 
-		if (!must_be_shared(&def->disks[i]))
+		if (!must_be_shared(disk))
 			continue;
-		offer = sharing_begin(&def->disks[i], id, assumed);
-		sharing_add_backing(offer, &def->disks[i], xml, deadline);
+		offer = sharing_begin(disk, id, assumed);
+		sharing_add_backing(offer, disk, xml, deadline);
 		json_append(disks, offer);
 	}
 	return 0;
@@ -487,6 +487,6 @@ void sharing_end_all(struct json_object *offers)
 {
 	struct json_object *disks = json_object_object_get(offers, "disks");
 
-	for (size_t i = 0; i < json_array_length(disks); i++)
-		sharing_end(json_object_array_get_idx(disks, i));
+	json_for_each (disk, disks)
+		sharing_end(disk);
 }

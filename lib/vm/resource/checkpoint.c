@@ -56,23 +56,23 @@ int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *
 		return r;
 	if (!name.is_volume)
 		return 0;
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (domxml_gate_volume(&def->disks[i], name.resource) == name.volume)
+	domxml_for_each_disk (disk, def)
+		if (domxml_gate_volume(disk, name.resource) == name.volume)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "checkpoint_store='%s': that volume is the guest's disk "
 					 "%s; use a separate volume",
-					 opts->store, def->disks[i].target);
+					 opts->store, disk->target);
 	return 0;
 }
 
 int vm_checkpoint_check_exclusive(const struct domxml *def, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (def->disks[i].shareable && !def->disks[i].readonly)
+	domxml_for_each_disk (disk, def)
+		if (disk->shareable && !disk->readonly)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "%s: disk %s is <shareable/>, and could change under a "
 					 "checkpoint; use stop_mode=shutdown",
-					 def->name, def->disks[i].target);
+					 def->name, disk->target);
 	return 0;
 }
 

@@ -148,8 +148,7 @@ static bool is_configured(const struct domxml *def, const struct domxml_disk *di
  */
 static const struct domxml_disk *find_unshared(const struct domxml *live, const struct domxml *def)
 {
-	for (const struct domxml_disk *disk = live->disks; disk < live->disks + live->ndisks;
-	     disk++)
+	domxml_for_each_disk (disk, live)
 		if (!disk->readonly && disk->source[0] && !is_configured(def, disk) &&
 		    !is_same_on_all_nodes(disk))
 			return disk;

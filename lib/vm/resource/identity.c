@@ -166,8 +166,8 @@ static bool may_be_alias(const struct domstatus *status, const char *source)
 
 	if (source[0] != '/' || (stat(source, &ours) < 0 && errno != ENOENT))
 		return true;
-	for (unsigned int i = 0; i < status->ndisks; i++) {
-		if (stat(status->disks[i].source, &theirs) < 0 ||
+	domstatus_for_each_disk (disk, status) {
+		if (stat(disk->source, &theirs) < 0 ||
 		    (ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino))
 			return true;
 		/* Devices of different drivers may be stacked, like DRBD on a logical volume. */
@@ -185,16 +185,16 @@ static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *sta
 	const struct domxml *def = vm->def;
 	bool has_writable = false;
 
-	for (unsigned int i = 0; i < def->ndisks; i++) {
-		if (def->disks[i].readonly || !def->disks[i].source[0])
+	domxml_for_each_disk (disk, def) {
+		if (disk->readonly || !disk->source[0])
 			continue;
-		if (domstatus_uses(status, def->disks[i].source))
+		if (domstatus_uses(status, disk->source))
 			return false;
 		/*
 		 * Without a UUID the disks are the only evidence, and overlooking the guest would
 		 * get it started twice.
 		 */
-		if (!vm->uuid[0] && may_be_alias(status, def->disks[i].source))
+		if (!vm->uuid[0] && may_be_alias(status, disk->source))
 			return false;
 		has_writable = true;
 	}
@@ -210,9 +210,8 @@ static bool is_off_gate(const struct vm_ctx *vm, const struct domstatus *status)
 	if (!gate || status->meta.state != RUN_META_NONE || strcmp(status->gate, gate) == 0 ||
 	    statefile_read(&vm_conversion_journal, status->name, &journal, NULL, NULL) == 0)
 		return false;
-	for (unsigned int i = 0; i < status->ndisks; i++)
-		if (status->disks[i].overlay ||
-		    vm_disk_is_on(vm, status->disks[i].source, gate, NULL) != 0)
+	domstatus_for_each_disk (disk, status)
+		if (disk->overlay || vm_disk_is_on(vm, disk->source, gate, NULL) != 0)
 			return false;
 	return true;
 }

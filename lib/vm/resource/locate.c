@@ -41,7 +41,7 @@ static int check_replicated(const struct vm_ctx *vm, struct virt_dom *dom, const
 
 	if (r < 0)
 		return r;
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+	domxml_for_each_disk (disk, def)
 		if (disk->source[0] && !disk->readonly &&
 		    vm_disk_is_on(vm, disk->source, vm->opts->gate, NULL) <= 0)
 			return error_fail(err, EXDEV,

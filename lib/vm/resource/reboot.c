@@ -17,7 +17,7 @@ static const struct statefile ended = { STATEFILE_RUN "/ended", "", domain_name_
 
 static bool has_disk(const struct domxml *def, const struct domxml_disk *disk)
 {
-	for (const struct domxml_disk *own = def->disks; own < def->disks + def->ndisks; own++)
+	domxml_for_each_disk (own, def)
 		if (strcmp(own->target, disk->target) == 0 &&
 		    strcmp(own->source, disk->source) == 0 && strcmp(own->pool, disk->pool) == 0 &&
 		    strcmp(own->format, disk->format) == 0)
@@ -27,8 +27,8 @@ static bool has_disk(const struct domxml *def, const struct domxml_disk *disk)
 
 static bool has_writable_disks(const struct domxml *def, const struct domxml *other)
 {
-	for (unsigned int i = 0; i < other->ndisks; i++)
-		if (!other->disks[i].readonly && !has_disk(def, &other->disks[i]))
+	domxml_for_each_disk (disk, other)
+		if (!disk->readonly && !has_disk(def, disk))
 			return false;
 	return true;
 }

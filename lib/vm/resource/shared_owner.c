@@ -33,7 +33,7 @@ char *vm_hash_disks(const struct domxml *def)
 {
 	GString *disks = g_string_new(NULL);
 
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+	domxml_for_each_disk (disk, def)
 		if (disk->source[0] && !disk->readonly && !disk->shareable && !disk->transient)
 			add_disk(disks, disk);
 	return g_string_free(disks, FALSE);

@@ -110,16 +110,14 @@ static bool is_known(const char *name)
 
 void virtualdomain_translate(const xmlNode *primitive, GPtrArray *params, GPtrArray *lost)
 {
-	g_autofree xmlNode **pairs = xml_xpath_nodes(primitive, "instance_attributes/nvpair");
-
 	for (const struct virtualdomain_param *param = virtualdomain_params; param->name; param++)
 		translate(primitive, param, params, lost);
 	if (cib_param(primitive, "snapshot")[0])
 		add_param(params, "stop_mode", "checkpoint");
-	for (size_t i = 0; pairs[i]; i++)
-		if (!is_known(cib_attr(pairs[i], "name")))
+	xml_for_each_match (pair, primitive, "instance_attributes/nvpair")
+		if (!is_known(cib_attr(pair, "name")))
 			g_ptr_array_add(lost, g_strdup_printf("the parameter '%s' is unknown",
-							      cib_attr(pairs[i], "name")));
+							      cib_attr(pair, "name")));
 	if (xml_xpath_node(primitive, "instance_attributes[rule or @id-ref]"))
 		g_ptr_array_add(lost,
 				g_strdup("parameters with a rule or an id-ref are not translated"));

@@ -28,8 +28,7 @@ static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct
 				 "domain %s: <uuid> is missing, so it would change at each start; "
 				 "set a fixed one",
 				 def->name);
-	for (unsigned int i = 0; i < def->ndisks; i++) {
-		const struct domxml_disk *disk = &def->disks[i];
+	domxml_for_each_disk (disk, def) {
 		bool own = false;
 
 		if (disk->readonly || (strcmp(disk->device, "floppy") == 0 && !disk->source[0]))

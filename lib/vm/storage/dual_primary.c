@@ -78,9 +78,7 @@ int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool rel
 	r = domxml_new(xml, strlen(xml), &def, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < def->ndisks; i++) {
-		const struct domxml_disk *disk = &def->disks[i];
-
+	domxml_for_each_disk (disk, def) {
 		if (disk->readonly || strcmp(disk->type, "block") != 0 ||
 		    stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
 		    major(st.st_rdev) != DRBD_BLOCK_MAJOR)

@@ -49,8 +49,8 @@ static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 
 static bool has_volume(const struct drbd_conf *conf, int volume)
 {
-	for (unsigned int i = 0; i < conf->nvolumes; i++)
-		if (conf->volumes[i] == volume)
+	drbd_for_each_volume (vol, conf)
+		if (*vol == volume)
 			return true;
 	return false;
 }
@@ -63,14 +63,14 @@ static void check_host(const struct vm_ctx *vm, struct findings *findings)
 	vm_checkpoint_check_host(vm->opts, findings_next(findings));
 	if (!def)
 		return;
-	for (unsigned int i = 0; i < def->ndisks; i++) {
-		int volume = domxml_gate_volume(&def->disks[i], vm->opts->gate);
+	domxml_for_each_disk (disk, def) {
+		int volume = domxml_gate_volume(disk, vm->opts->gate);
 
 		if (volume >= 0 && !has_volume(&vm->conf, volume))
 			error_set(findings_next(findings), OCF_ERR_INSTALLED, ENODEV,
 				  "domain %s, disk %s: DRBD resource '%s' has no volume %d; add "
 				  "it, or correct <source>",
-				  def->name, def->disks[i].target, vm->opts->gate, volume);
+				  def->name, disk->target, vm->opts->gate, volume);
 	}
 }
 

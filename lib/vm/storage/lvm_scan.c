@@ -40,8 +40,8 @@ static bool is_on_drbd(const struct domxml *def)
 {
 	char resource[NAME_SIZE];
 
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (domstatus_is_drbd(def->disks[i].source))
+	domxml_for_each_disk (disk, def)
+		if (domstatus_is_drbd(disk->source))
 			return true;
 	return domxml_find_gate(def, resource);
 }

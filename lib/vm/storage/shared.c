@@ -81,21 +81,20 @@ static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *d
 /* An earlier checkpoint_store must not have left an owner record beside the guest's disks. */
 static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < def->ndisks; i++) {
+	domxml_for_each_disk (disk, def) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 		char name[NAME_SIZE];
 		struct drbd_conf conf;
 		struct stat st;
 		int r;
 
-		if (def->disks[i].readonly || stat(def->disks[i].source, &st) < 0 ||
-		    !S_ISBLK(st.st_mode) || major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+		if (disk->readonly || stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
+		    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
 			continue;
 		r = drbd_resource_of((int)minor(st.st_rdev), vm->opts->deadline, name, sizeof name,
 				     &cause);
 		if (r == -ENXIO) { /* DRBD has no such device, so the guest cannot open it */
-			log_warning("disk %s of '%s': %s", def->disks[i].source, vm->domain,
-				    cause.text);
+			log_warning("disk %s of '%s': %s", disk->source, vm->domain, cause.text);
 			continue;
 		}
 		if (r == 0)
@@ -103,7 +102,7 @@ static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct
 		if (r < 0) /* -EINVAL would mean that there is a record */
 			return error_fail(err, EIO,
 					  "disk %s of '%s': cannot look for an owner record: %s",
-					  def->disks[i].source, vm->domain, cause.text);
+					  disk->source, vm->domain, cause.text);
 		if (conf.nvolumes > 1)
 			r = check_no_owner_record(vm, def, &conf, err);
 		if (r < 0)

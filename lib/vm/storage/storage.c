@@ -222,8 +222,7 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
 			return 0;
 		status = &current;
 	}
-	for (unsigned int i = 0; i < status->noff_drbd; i++) {
-		const struct domstatus_disk *disk = &status->off_drbd[i];
+	array_for_each (disk, status->off_drbd, status->noff_drbd) {
 		/* Without the XML, assume that an overlay hides a DRBD device. */
 		bool belongs_on_drbd = disk->overlay;
 
@@ -245,8 +244,7 @@ void storage_log_diverted(const struct vm_ctx *vm)
 
 	if (!virt_status_active(vm->domain, &status) || status.noff_drbd == 0)
 		return;
-	for (unsigned int i = 0; i < status.noff_drbd; i++) {
-		const struct domstatus_disk *disk = &status.off_drbd[i];
+	array_for_each (disk, status.off_drbd, status.noff_drbd) {
 		bool diverted = storage_driver(vm->opts)->drbd_only || disk->overlay;
 
 		if (vm->def)
@@ -262,13 +260,13 @@ void storage_log_diverted(const struct vm_ctx *vm)
 const struct drbd_peer *storage_find_peer(const struct drbd_state *state, const char *node,
 					  struct ferry_deadline deadline)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->npeers == 1 || strcmp(state->peers[i].name, node) == 0)
-			return &state->peers[i];
+	drbd_for_each_peer (peer, state)
+		if (state->npeers == 1 || strcmp(peer->name, node) == 0)
+			return peer;
 	/* A host's name may differ from its node's name. Comparing those queries the CIB. */
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (cluster_host_is(state->peers[i].name, node, deadline))
-			return &state->peers[i];
+	drbd_for_each_peer (peer, state)
+		if (cluster_host_is(peer->name, node, deadline))
+			return peer;
 	return NULL;
 }
 

@@ -205,17 +205,15 @@ static bool migration_confirmed(const struct migration_job *job)
 static int list_sources(const char *xml, GString *list, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
-	g_autofree xmlNode **nodes = NULL;
 	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
 	if (r < 0)
 		return r;
-	nodes = xml_xpath_nodes(xmlDocGetRootElement(doc),
-				"devices/disk[not(readonly)]//source[not(ancestor::mirror)]");
-	for (xmlNode **node = nodes; *node; node++) {
-		g_autofree char *name = xml_xpath_string(*node, "@file | @dev | @name | @volume");
+	xml_for_each_match (node, xmlDocGetRootElement(doc),
+			    "devices/disk[not(readonly)]//source[not(ancestor::mirror)]") {
+		g_autofree char *name = xml_xpath_string(node, "@file | @dev | @name | @volume");
 		g_autofree char *place =
-			xml_xpath_string(*node, "@pool | host/@name | host/@socket");
+			xml_xpath_string(node, "@pool | host/@name | host/@socket");
 
 		g_string_append_printf(list, "%s\n%s\n", place ? place : "", name ? name : "");
 	}

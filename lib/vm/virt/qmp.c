@@ -60,8 +60,7 @@ static int activate_node(struct virt_dom *dom, const char *node, struct ferry_er
 
 static int activate_nodes(struct virt_dom *dom, json_object *blocks, struct ferry_error *err)
 {
-	for (size_t i = 0; i < json_object_array_length(blocks); i++) {
-		json_object *block = json_object_array_get_idx(blocks, i);
+	json_for_each (block, blocks) {
 		json_object *node;
 		int r;
 
@@ -155,11 +154,8 @@ bool qmp_may_have_written(struct virt_dom *dom)
 
 	if (qmp_execute(dom, "query-blockstats", NULL, &devices, NULL) < 0)
 		return true;
-	for (size_t i = 0; i < json_array_length(devices); i++) {
-		struct json_object *device = json_object_array_get_idx(devices, i);
-
+	json_for_each (device, devices)
 		if (json_get_number(json_object_object_get(device, "stats"), "wr_operations") > 0)
 			return true;
-	}
 	return false;
 }

@@ -246,8 +246,8 @@ void virt_validate(struct virt_conn *conn, const struct domxml *def, const char 
 	snprintf(context, sizeof context, "domain %s", def->name);
 	findings_context(findings, context);
 	check_identity(conn, def, findings);
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		check_disk_type(&def->disks[i], findings);
+	domxml_for_each_disk (disk, def)
+		check_disk_type(disk, findings);
 	for (xmlNode *node = xmlFirstElementChild(devices); node;
 	     node = xmlNextElementSibling(node))
 		check_device(conn, node, findings);
