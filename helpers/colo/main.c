@@ -46,13 +46,13 @@ static const struct param params[] = {
 		.name = "domain",
 		PARAM_STRING(action.opts.domain, param_domain),
 		.flags = PARAM_REQUIRED | PARAM_UNIQUE,
+		.verbs = ALL_VERBS,
 		.shortdesc = "Domain name",
 	},
 	{
 		.name = "nodes",
 		PARAM_STRING(nodes, param_name_list),
 		.flags = PARAM_REQUIRED,
-		.verbs = AGENT_VERBS,
 		.required_by = AGENT_VERBS & ~(V_STOP | V_DEMOTE),
 		.metavar = "'NODE NODE'",
 		.shortdesc = "The two nodes that run the guest",
@@ -63,19 +63,17 @@ static const struct param params[] = {
 		.name = "config",
 		PARAM_STRING(action.opts.config, param_path),
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Domain XML file, if not " CONFIG_DIR "/DOMAIN.xml",
 		.longdesc = "Absolute path of an ordinary domain XML, with local disks. If this is "
 			    "unset, it is " CONFIG_DIR "/DOMAIN.xml. It is read when the guest "
 			    "boots. A secondary is created from the running primary's XML, and a "
 			    "node that lacks the file saves that.",
 	},
-	{ PARAM_QEMU(action.opts.hypervisor), .verbs = AGENT_VERBS },
+	{ PARAM_QEMU(action.opts.hypervisor) },
 	{
 		.name = "address_attribute",
 		PARAM_STRING(action.opts.address_attribute, param_name),
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Node attribute with the replication address",
 		.longdesc = "Name of a node attribute that holds each node's address on the "
 			    "replication network: a host name, or an IPv4 or IPv6 address. If this "
@@ -88,7 +86,6 @@ static const struct param params[] = {
 		PARAM_INT(action.opts.port, 1024, 65536 - COLO_PORTS),
 		.default_value = G_STRINGIFY(COLO_DEFAULT_PORT),
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "First TCP port for replication",
 		.longdesc = "The first of this guest's TCP ports. It uses two, and two more for "
 			    "each interface. No other guest on these nodes may use them. A change "
@@ -99,7 +96,6 @@ static const struct param params[] = {
 		PARAM_BOOL(action.opts.tls),
 		.default_value = "true",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Encrypt and authenticate replication",
 		.longdesc = "Use TLS for memory, disks and packets, with the certificates that "
 			    "ferry setup installs for QEMU. Without it, whoever can reach the "
@@ -111,7 +107,6 @@ static const struct param params[] = {
 		PARAM_INT(action.opts.checkpoint_interval_ms, 50, 600000),
 		.default_value = "2000",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.metavar = "MS",
 		.shortdesc = "Longest time between checkpoints in milliseconds",
 		.longdesc = "The longest time between two checkpoints, in milliseconds. Each one "
@@ -124,7 +119,6 @@ static const struct param params[] = {
 		PARAM_INT(action.opts.compare_timeout_ms, 10, 60000),
 		.default_value = "500",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.metavar = "MS",
 		.shortdesc = "How long a packet waits for the secondary's, in milliseconds",
 		.longdesc = "How long a packet of the primary is held for the secondary's, in "
@@ -136,7 +130,6 @@ static const struct param params[] = {
 		PARAM_INT(action.opts.stall_timeout_s, 2, 60),
 		.default_value = "10",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.metavar = "SECONDS",
 		.shortdesc = "Seconds without progress after which replication ends",
 		.longdesc = "If a checkpoint is overdue by this many seconds, or a synchronization "
@@ -149,7 +142,6 @@ static const struct param params[] = {
 		PARAM_INT(action.opts.bandwidth_mib, 0, 1000000),
 		.default_value = "0",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Bandwidth limit of a synchronization in MiB/s",
 		.longdesc = "Maximum bandwidth in MiB/s for copying the disks and the memory to a "
 			    "new secondary. 0 means unlimited. Checkpoints are never limited.",
@@ -159,13 +151,12 @@ static const struct param params[] = {
 		PARAM_INT(action.shutdown_timeout_s, 1, 86400),
 		.default_value = "150",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.metavar = "SECONDS",
 		.shortdesc = "Seconds that the guest gets to shut down",
 		.longdesc = "A guest that has not powered off this many seconds after a shutdown "
 			    "request is destroyed, or sooner if the action's timeout requires it.",
 	},
-	{ PARAM_CLONE_INSTANCE(instance), .verbs = AGENT_VERBS },
+	{ PARAM_CLONE_INSTANCE(instance) },
 	{
 		.name = "promoting",
 		PARAM_STRING(promoting, param_text),
@@ -184,7 +175,7 @@ static const struct param params[] = {
 		.metavar = "NODES",
 		.shortdesc = "Nodes where the resource is about to be stopped",
 	},
-	{ PARAM_NODE, .verbs = AGENT_VERBS },
+	{ PARAM_NODE },
 	{ PARAM_PROBE(action.probe), .verbs = V_MONITOR },
 	{ PARAM_LEVEL(level), .verbs = V_VALIDATE },
 	{
@@ -621,6 +612,7 @@ static const struct cli_program program = {
 	.shortdesc = "Run a guest on two nodes with QEMU's COLO",
 	.params = params,
 	.verbs = verbs,
+	.default_verbs = AGENT_VERBS,
 	.strict_verbs = V_STATUS | V_CLAIM | V_DISCARD,
 	.params_size = sizeof(struct params),
 	.read_params = read_params,

@@ -210,6 +210,21 @@ int *cli_exit_code(const struct cli *cli)
 	return cli->exit_code;
 }
 
+bool param_applies(const struct cli_program *program, const struct param *param, unsigned int verb)
+{
+	const unsigned int verbs = param->verbs ? param->verbs : program->default_verbs;
+
+	return !verbs || (verbs & verb);
+}
+
+bool param_is_required(const struct cli_program *program, const struct param *param,
+		       unsigned int verb)
+{
+	if (param->required_by)
+		return param->required_by & verb;
+	return (param->flags & PARAM_REQUIRED) && param_applies(program, param, verb);
+}
+
 unsigned int cli_verb_id(const struct cli *cli)
 {
 	return cli->verb->id;
@@ -283,9 +298,10 @@ static int check_usage(const struct cli *cli, struct ferry_error *err)
 	for (int i = 0; cli->program->params[i].name; i++) {
 		const struct param *param = &cli->program->params[i];
 
-		if (param_is_required(param, verb->id) && cli_require(cli, param->name, err) < 0)
+		if (param_is_required(cli->program, param, verb->id) &&
+		    cli_require(cli, param->name, err) < 0)
 			return -EINVAL;
-		if (cli->values[i] && !param_applies(param, verb->id))
+		if (cli->values[i] && !param_applies(cli->program, param, verb->id))
 			return error_set(err, OCF_ERR_ARGS, EINVAL,
 					 "%s takes no --%s; see %s %s --help", verb->name,
 					 param_option_name(param, option), cli->program->name,
@@ -461,7 +477,7 @@ static int run_action(struct cli *cli, const char *name, struct ferry_error *err
 
 	cli->timeout = param_getenv(&timeout_param);
 	for (const struct param *param = program->params; param->name; param++)
-		if (param_applies(param, action->verb))
+		if (param_applies(program, param, action->verb))
 			cli_set(cli, param->name, param_getenv(param));
 	if (action->omit)
 		cli_set(cli, action->omit, NULL);

@@ -24,6 +24,7 @@
 #define CLI_SLOW_TIMEOUT_MS 3600000
 #define CLI_MAX_TIMEOUT_MS 604800000 /* a week */
 #define CLI_MAX_ARGS 2
+#define ALL_VERBS (~0u) /* as a mask of cli_verb.id */
 
 struct cli;
 struct cli_program;
@@ -87,6 +88,8 @@ struct cli_program {
 	const char *shortdesc;
 	const struct param *params;
 	const struct cli_verb *verbs;
+	/* Mask of the verbs that take a parameter without a mask of its own; 0: all. */
+	unsigned int default_verbs;
 	/*
 	 * Mask of the verbs that are run only if read_params() succeeds, and get its result. A verb
 	 * that has work to do in spite of invalid values is left out. It gets a zeroed struct, and
@@ -131,6 +134,11 @@ int cli_refuse(const struct cli *cli, const char *name, struct ferry_error *err,
 
 /* Returns 0 if the parameter has a value, else -EINVAL with OCF_ERR_CONFIGURED. */
 int cli_require(const struct cli *cli, const char *name, struct ferry_error *err);
+
+/* Whether the verb with this cli_verb.id takes PARAM, and whether it needs it. */
+bool param_applies(const struct cli_program *program, const struct param *param, unsigned int verb);
+bool param_is_required(const struct cli_program *program, const struct param *param,
+		       unsigned int verb);
 
 unsigned int cli_verb_id(const struct cli *cli);
 bool cli_verb_is(const struct cli *cli, const char *name);

@@ -128,7 +128,9 @@ static void print_verb_args(const struct cli_program *program, const struct cli_
 
 		for (const struct param *param = program->params; param->name; param++)
 			if (g_str_equal(param->name, verb->args[i]))
-				printf(param_is_required(param, verb->id) ? " %s" : " [%s]", name);
+				printf(param_is_required(program, param, verb->id) ? " %s"
+										   : " [%s]",
+				       name);
 	}
 }
 
@@ -187,8 +189,8 @@ void describe_usage(const struct cli_program *program, const struct cli_verb *ve
 
 	puts("\nOptions:");
 	for (const struct param *param = program->params; param->name; param++)
-		if (!verb || param_applies(param, verb->id))
-			usage_option(param, verb && param_is_required(param, verb->id));
+		if (!verb || param_applies(program, param, verb->id))
+			usage_option(param, verb && param_is_required(program, param, verb->id));
 	usage_option(&timeout, false);
 	for (const struct param *param = common_options; param->name; param++)
 		usage_option(param, false);

@@ -224,18 +224,6 @@ const char *param_probe_from_env(void)
 	return !interval || strcmp(interval, "0") == 0 ? "true" : NULL;
 }
 
-bool param_applies(const struct param *param, unsigned int verb)
-{
-	return !param->verbs || (param->verbs & verb);
-}
-
-bool param_is_required(const struct param *param, unsigned int verb)
-{
-	if (param->required_by)
-		return param->required_by & verb;
-	return (param->flags & PARAM_REQUIRED) && param_applies(param, verb);
-}
-
 const char *param_option_name(const struct param *param, char buf[PARAM_NAME_SIZE])
 {
 	snprintf(buf, PARAM_NAME_SIZE, "%s", param->name);

@@ -75,7 +75,10 @@ struct param {
 	/* Used if the value is unset or empty. NULL: the member is left alone. */
 	const char *default_value;
 	unsigned int flags;
-	/* Mask of the verbs (cli_verb.id) that take it; 0: all. The others see the default. */
+	/*
+	 * Mask of the verbs (cli_verb.id) that take it; 0: cli_program.default_verbs. The others
+	 * see the default value.
+	 */
 	unsigned int verbs;
 	/* Mask of the verbs that need it; 0: all if PARAM_REQUIRED is set, else none. */
 	unsigned int required_by;
@@ -194,10 +197,6 @@ const char *param_getenv(const struct param *param);
 
 /* Not NULL if the agent was called for a probe. */
 const char *param_probe_from_env(void);
-
-/* Whether the verb with this cli_verb.id takes PARAM, and whether it needs it. */
-bool param_applies(const struct param *param, unsigned int verb);
-bool param_is_required(const struct param *param, unsigned int verb);
 
 /* Write the option's name, without the leading dashes, to BUF. Returns BUF. */
 const char *param_option_name(const struct param *param, char buf[PARAM_NAME_SIZE]);

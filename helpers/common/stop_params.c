@@ -9,15 +9,15 @@
 static const struct statefile params_file = { STATEFILE_RUN "/parameters", "", name_valid };
 
 /* Reads the environment, because migrate-from itself does not take all parameters of stop. */
-static void save_params(const struct param *table, unsigned int stop, const char *instance,
+static void save_params(const struct cli_program *program, unsigned int stop, const char *instance,
 			struct ferry_error *err)
 {
 	json_auto struct json_object *saved = json_object_new_object();
 
-	for (const struct param *param = table; saved && param->name; param++) {
+	for (const struct param *param = program->params; saved && param->name; param++) {
 		const char *value = param_getenv(param);
 
-		if (param_applies(param, stop))
+		if (param_applies(program, param, stop))
 			json_object_object_add(saved, param->name,
 					       value ? json_object_new_string(value) : NULL);
 	}
@@ -47,7 +47,7 @@ void stop_params_prepare(struct cli *cli, const struct cli_program *program)
 	if (!cli_get(cli, "node") || !instance || !name_valid(instance))
 		return;
 	if (cli_verb_is(cli, "migrate-from"))
-		save_params(program->params, cli_find_verb(program, "stop")->id, instance, &err);
+		save_params(program, cli_find_verb(program, "stop")->id, instance, &err);
 	else if (cli_verb_is(cli, "stop"))
 		load_params(cli, program->params, instance, &err);
 	else if (cli_verb_is(cli, "start") || cli_verb_is(cli, "reload") || cli_get(cli, "probe"))

@@ -245,6 +245,7 @@ static const struct cli_program program = {
 	.shortdesc = "Start, stop, migrate and checkpoint a container",
 	.params = container_param_table,
 	.verbs = verbs,
+	.default_verbs = ~V_DISCARD,
 	.strict_verbs = V_START | V_MIGRATE_TO | V_MIGRATE_FROM,
 	.params_size = sizeof(struct params),
 	.read_params = read_strict,

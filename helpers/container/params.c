@@ -13,8 +13,6 @@
 
 #define TEXT_MAX 4096
 
-#define AGENT_VERBS (~(unsigned int)V_DISCARD)
-
 /* Tabs are allowed: crmsh keeps those of a continued line. */
 static int parse_line(const struct param *param, const char *value, void *field,
 		      struct ferry_error *err)
@@ -90,6 +88,7 @@ const struct param container_param_table[] = {
 		.name = "name",
 		PARAM_CHECKED(container.name, "NAME", container_name_valid, CONTAINER_NAME_RULE),
 		.flags = PARAM_UNIQUE,
+		.verbs = ALL_VERBS,
 		.shortdesc = "Container name",
 		.longdesc = "The name of the container, its checkpoints and its owner record. By "
 			    "default it is the resource's ID.",
@@ -97,7 +96,6 @@ const struct param container_param_table[] = {
 	{
 		.name = "image",
 		PARAM_STRING(container.image, image_type),
-		.verbs = AGENT_VERBS,
 		.shortdesc = "podman image",
 		.longdesc = "The image from which podman creates the container. Either image or "
 			    "bundle is required. A checkpoint is restored only with the image that "
@@ -109,7 +107,6 @@ const struct param container_param_table[] = {
 		PARAM_BOOL(container.allow_pull),
 		.default_value = "false",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Pull a missing image",
 		.longdesc = "Whether a start pulls the image if the node does not have it. That "
 			    "adds to the downtime, and must fit into the timeout.",
@@ -117,7 +114,6 @@ const struct param container_param_table[] = {
 	{
 		.name = "run_opts",
 		PARAM_STRING(container.run_opts, words_type),
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Options of podman run",
 		.longdesc = "Options of podman run, except --name and --pod; --rm, --restart and "
 			    "--health-on-failure have no effect. Quotes work as in a shell, but "
@@ -131,12 +127,12 @@ const struct param container_param_table[] = {
 	{
 		.name = "run_cmd",
 		PARAM_STRING(container.run_cmd, words_type),
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Command to run instead of the image's",
 	},
 	{
 		.name = "bundle",
 		PARAM_STRING(container.bundle, param_path),
+		.verbs = ALL_VERBS,
 		.shortdesc = "Directory of an OCI bundle",
 		.longdesc = "A directory with a config.json, as written by runc spec. The "
 			    "container is run without a terminal, in the cgroup /ferry-NAME, and "
@@ -147,6 +143,7 @@ const struct param container_param_table[] = {
 	{
 		.name = "runtime",
 		PARAM_KEYWORD(container.runtime, { .name = "runc" }, { .name = "crun" }),
+		.verbs = ALL_VERBS,
 		.shortdesc = "OCI runtime",
 		.longdesc = "The OCI runtime. If this is unset, a bundle is run by runc, and "
 			    "podman uses its own default.",
@@ -156,7 +153,6 @@ const struct param container_param_table[] = {
 		PARAM_CHECKED(container.ip, "ADDRESS/BITS", cidr_valid,
 			      "expected an address and prefix length: 192.0.2.10/24"),
 		.flags = PARAM_UNIQUE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Address of a bundle's container",
 		.longdesc = "The address and prefix length of the interface eth0 in a bundle's "
 			    "container, such as 192.0.2.10/24. It moves with the container, and so "
@@ -169,7 +165,6 @@ const struct param container_param_table[] = {
 		.name = "nic",
 		PARAM_CHECKED(container.nic, "NAME", interface_valid,
 			      "expected the name of a network interface; see ip link"),
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Host interface for ip",
 		.longdesc = "The node's interface on the network of ip. To a bridge, the container "
 			    "is attached by a veth pair. To any other interface it is attached by "
@@ -179,21 +174,18 @@ const struct param container_param_table[] = {
 		.name = "gateway",
 		PARAM_CHECKED(container.gateway, "ADDRESS", ip_valid,
 			      "expected an IPv4 or IPv6 address"),
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Default gateway for ip",
 	},
 	{
 		.name = "mount_points",
 		PARAM_STRING(container.mount_points, paths_type),
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Directories to create before a start, separated by commas",
 	},
 	{
 		.name = "monitor_cmd",
 		PARAM_STRING(container.monitor_cmd, words_type),
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Command that checks the container's health",
 		.longdesc = "A command that the monitor runs in the container, and that must exit "
 			    "with 0. A podman container's own health check is run in any case. A "
@@ -206,7 +198,6 @@ const struct param container_param_table[] = {
 			   { "destroy", CONTAINER_DESTROY }),
 		.default_value = "shutdown",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "How to stop the container",
 		.longdesc = "shutdown sends the stop signal, and destroys the container when a "
 			    "quarter of the timeout (at most 30 seconds) remains. checkpoint saves "
@@ -223,7 +214,6 @@ const struct param container_param_table[] = {
 		PARAM_BOOL(container.force_kill),
 		.default_value = "false",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Destroy the container instead of shutting it down",
 	},
 	{
@@ -231,6 +221,7 @@ const struct param container_param_table[] = {
 		PARAM_STRING(container.store, param_path),
 		.default_value = STORE_DEFAULT,
 		.flags = PARAM_RELOADABLE,
+		.verbs = ALL_VERBS,
 		.metavar = "DIR",
 		.shortdesc = "Directory for checkpoints",
 		.longdesc = "The directory for checkpoints and for the dumps of migrations. Put it "
@@ -245,6 +236,7 @@ const struct param container_param_table[] = {
 		.name = "checkpoint_peers",
 		PARAM_STRING(container.checkpoint_peers, param_name_list),
 		.flags = PARAM_RELOADABLE,
+		.verbs = ALL_VERBS,
 		.metavar = "NODES",
 		.shortdesc = "Nodes to replicate checkpoints to",
 		.longdesc = "The nodes to which a stop replicates the checkpoint, separated by "
@@ -257,7 +249,6 @@ const struct param container_param_table[] = {
 		PARAM_ENUM(container.compress, { "none", false }, { "zstd", true }),
 		.default_value = "none",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Checkpoint compression",
 	},
 	{
@@ -265,7 +256,6 @@ const struct param container_param_table[] = {
 		PARAM_INT(container.bandwidth_mib, 0, 1000000),
 		.default_value = "0",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Checkpoint bandwidth limit in MiB/s; 0 for none",
 	},
 	{
@@ -273,7 +263,6 @@ const struct param container_param_table[] = {
 		PARAM_BOOL(container.pre_dump),
 		.default_value = "true",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "Store the memory while the container still runs",
 		.longdesc = "Whether the memory is stored and replicated while the container still "
 			    "runs, so that only the pages that have changed since are written "
@@ -285,7 +274,6 @@ const struct param container_param_table[] = {
 		PARAM_ENUM(container.stale_fails, { "boot", false }, { "fail", true }),
 		.default_value = "boot",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "What to do if a checkpoint is unusable",
 		.longdesc = "What start does if the checkpoint is stale, corrupt, not signed by "
 			    "this cluster, made from another image or parameters, or missing, or "
@@ -300,7 +288,6 @@ const struct param container_param_table[] = {
 		PARAM_ENUM(container.full_fails, { "shutdown", false }, { "fail", true }),
 		.default_value = "shutdown",
 		.flags = PARAM_RELOADABLE,
-		.verbs = AGENT_VERBS,
 		.shortdesc = "What to do if a checkpoint cannot be written",
 		.longdesc = "What stop does if checkpoint_store fails or lacks space, or if CRIU "
 			    "cannot dump the container. shutdown logs the reason and shuts the "
@@ -308,12 +295,11 @@ const struct param container_param_table[] = {
 			    "Pacemaker fences the node unless the operation has on-fail=block.",
 	},
 
-	{ PARAM_NODE, .verbs = AGENT_VERBS },
+	{ PARAM_NODE },
 	{
 		.name = "instance",
 		PARAM_STRING(container.instance, param_name),
 		.flags = PARAM_OPTION | PARAM_LENIENT,
-		.verbs = AGENT_VERBS,
 		.env = "OCF_RESOURCE_INSTANCE",
 		.shortdesc = "Pacemaker resource ID",
 	},

@@ -25,14 +25,11 @@ enum {
 	V_STATUS = 1 << 5,
 };
 
-#define TRANSFER_VERBS (V_SEND | V_FETCH)
-
 static const struct param param_table[] = {
 	{
 		.name = "peer",
 		PARAM_STRING(xfer.node, param_name),
 		.flags = PARAM_REQUIRED,
-		.verbs = TRANSFER_VERBS,
 		.metavar = "NODE",
 		.shortdesc = "Remote node",
 		.longdesc = "The remote node. Nothing is transferred if a ferryd of another name "
@@ -57,14 +54,12 @@ static const struct param param_table[] = {
 	{
 		.name = "as",
 		PARAM_STRING(as, param_text),
-		.verbs = TRANSFER_VERBS,
 		.shortdesc = "Remote name for send; local path for fetch",
 	},
 	{
 		.name = "area",
 		PARAM_ENUM(job.area, { "files", AREA_FILES }, { "checkpoint", AREA_CHECKPOINT }),
 		.default_value = "files",
-		.verbs = TRANSFER_VERBS,
 		.shortdesc = "Kind of data to transfer",
 		.longdesc = "The kind of data to transfer. With checkpoint, name either "
 			    "DOMAIN.ID.ram or DOMAIN.ID.json; both are transferred, the manifest "
@@ -74,7 +69,6 @@ static const struct param param_table[] = {
 	{
 		.name = "store",
 		PARAM_STRING(job.store, param_text),
-		.verbs = TRANSFER_VERBS,
 		.metavar = "DIR",
 		.shortdesc = "Remote checkpoint store, if not the first of ferryd's stores",
 	},
@@ -110,7 +104,6 @@ static const struct param param_table[] = {
 	{
 		.name = "address",
 		.type = &param_text,
-		.verbs = TRANSFER_VERBS,
 		.metavar = "ADDRESS",
 		.shortdesc = "Address of the remote ferryd",
 		.longdesc = "Address of the remote ferryd. Defaults to the one known to the local "
@@ -119,7 +112,6 @@ static const struct param param_table[] = {
 	{
 		.name = "port",
 		PARAM_INT(port, 1, 65535),
-		.verbs = TRANSFER_VERBS,
 		.shortdesc = "TCP port of the remote ferryd",
 		.longdesc = "TCP port of the remote ferryd. Defaults to the one known to the local "
 			    "ferryd, else " G_STRINGIFY(TRANSFER_PORT) ".",
@@ -127,7 +119,6 @@ static const struct param param_table[] = {
 	{
 		.name = "key",
 		.type = &param_text,
-		.verbs = TRANSFER_VERBS,
 		.metavar = "FILE",
 		.shortdesc = "File with the shared secret",
 		.longdesc = "File with the secret shared by all nodes, accessible only to root. "
@@ -136,7 +127,6 @@ static const struct param param_table[] = {
 	{
 		.name = "plain",
 		PARAM_BOOL(plain),
-		.verbs = TRANSFER_VERBS,
 		.shortdesc = "Disable encryption and authentication",
 		.longdesc = "Disable encryption and authentication; only for an isolated network. "
 			    "Must match the remote ferryd. Defaults to the setting of the local "
@@ -146,14 +136,12 @@ static const struct param param_table[] = {
 		.name = "streams",
 		PARAM_INT(xfer.streams, 1, XFER_STREAMS_MAX),
 		.default_value = "2",
-		.verbs = TRANSFER_VERBS,
 		.shortdesc = "Number of parallel connections",
 	},
 	{
 		.name = "bandwidth",
 		PARAM_INT(bandwidth_mib, 0, 1000000),
 		.default_value = "0",
-		.verbs = TRANSFER_VERBS,
 		.shortdesc = "Total bandwidth limit in MiB/s; 0 for none",
 	},
 	{
@@ -161,7 +149,6 @@ static const struct param param_table[] = {
 		PARAM_ENUM(xfer.compress, { "auto", COMPRESS_AUTO }, { "none", COMPRESS_NONE },
 			   { "zstd", COMPRESS_ZSTD }),
 		.default_value = "auto",
-		.verbs = TRANSFER_VERBS,
 		.shortdesc = "Compression",
 		.longdesc = "auto compresses compressible data while the network is the "
 			    "bottleneck, zstd always, and none never. For fetch, the remote ferryd "
@@ -171,7 +158,6 @@ static const struct param param_table[] = {
 		.name = "idle_timeout",
 		PARAM_INT(idle_timeout_s, 1, 3600),
 		.default_value = "60",
-		.verbs = TRANSFER_VERBS,
 		.metavar = "SECONDS",
 		.shortdesc = "Reconnect after receiving nothing for this long",
 	},
@@ -179,17 +165,15 @@ static const struct param param_table[] = {
 		.name = "stall_timeout",
 		PARAM_INT(stall_timeout_s, 0, 86400),
 		.default_value = "0",
-		.verbs = TRANSFER_VERBS,
 		.metavar = "SECONDS",
 		.shortdesc = "Fail after this long without progress; 0 to disable",
 	},
 	{
 		.name = "progress",
 		PARAM_FLAG(job.progress),
-		.verbs = TRANSFER_VERBS,
 		.shortdesc = "Print progress to standard error every second",
 	},
-	{ PARAM_NODE, .verbs = TRANSFER_VERBS },
+	{ PARAM_NODE },
 	{
 		.name = "domain",
 		PARAM_STRING(domain, param_domain),
@@ -384,7 +368,8 @@ static const struct cli_program program = {
 	.shortdesc = "Transfer checkpoints and other files to and from a remote ferryd",
 	.params = param_table,
 	.verbs = verbs,
-	.strict_verbs = ~0u,
+	.default_verbs = V_SEND | V_FETCH,
+	.strict_verbs = ALL_VERBS,
 	.params_size = sizeof(struct params),
 	.read_params = cli_read_params,
 };
