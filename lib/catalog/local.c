@@ -62,6 +62,6 @@ void catalog_expire_local(const char *const *stores, const char *domain, const c
 	for (; *stores; stores++) {
 		const struct store store = { STORE_DIRECTORY, *stores };
 
-		store_expire(&store, domain, uuid, epoch, NULL, NULL, err);
+		store_expire(&store, domain, uuid, epoch, NULL, err);
 	}
 }

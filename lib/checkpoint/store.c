@@ -339,14 +339,13 @@ int store_remove(const struct store *store, const char *domain, const char *id,
 	return store_get_ops(store)->remove(store->path, domain, id, err);
 }
 
-static int prune(const struct store *store, const char *domain, const char *keep,
-		 struct ferry_error *err)
+static int prune(const struct store *store, const char *domain, struct ferry_error *err)
 {
-	int r = validate_names(domain, keep, err);
+	int r = validate_names(domain, NULL, err);
 
 	if (r < 0)
 		return r;
-	return store_get_ops(store)->prune(store->path, domain, keep, err);
+	return store_get_ops(store)->prune(store->path, domain, err);
 }
 
 #define EXPIRE_BATCH 8 /* checkpoints are listed and removed in batches of this size */
@@ -381,14 +380,14 @@ static int collect_expired(void *arg, const char *id, const struct manifest *man
 }
 
 static int expire(const struct store *store, const char *domain, const char *uuid, uint64_t epoch,
-		  const char *keep, size_t *removed, struct ferry_error *err)
+		  const char *keep, struct ferry_error *err)
 {
 	const struct store_ops *ops = store_get_ops(store);
 	int first_error = 0;
 
 	for (;;) {
 		struct expire_batch batch = { .uuid = uuid, .keep = keep, .epoch = epoch };
-		size_t batch_removed = 0;
+		size_t removed = 0;
 		int r = store_each(store, domain, collect_expired, &batch, err);
 
 		if (r < 0)
@@ -396,16 +395,14 @@ static int expire(const struct store *store, const char *domain, const char *uui
 		for (size_t i = 0; i < batch.count; i++) {
 			int result = store_remove(store, domain, batch.ids[i], err);
 
-			batch_removed += result == 0;
+			removed += result == 0;
 			if (result < 0 && first_error == 0)
 				first_error = result;
 		}
-		if (removed)
-			*removed += batch_removed;
 		/*
 		 * Go on only if the batch was full, and the next listing will differ from this one.
 		 */
-		if (r == 0 || batch_removed == 0)
+		if (r == 0 || removed == 0)
 			break;
 	}
 	if (first_error < 0 || !ops->remove_partial)
@@ -420,25 +417,24 @@ char *store_staging_path(const struct store *store, const char *domain)
 	return g_strdup_printf("%s/replica-%s", store->path, domain);
 }
 
-int store_prune(const struct store *store, const char *domain, const char *keep,
-		struct ferry_error *err)
+int store_prune(const struct store *store, const char *domain, struct ferry_error *err)
 {
 	g_autofree char *dir = store_staging_path(store, domain);
 
-	if (dir && prune(&(struct store){ STORE_DIRECTORY, dir }, domain, keep, NULL) == 0)
+	if (dir && prune(&(struct store){ STORE_DIRECTORY, dir }, domain, NULL) == 0)
 		rmdir(dir);
-	return prune(store, domain, keep, err);
+	return prune(store, domain, err);
 }
 
 int store_expire(const struct store *store, const char *domain, const char *uuid, uint64_t epoch,
-		 const char *keep, size_t *removed, struct ferry_error *err)
+		 const char *keep, struct ferry_error *err)
 {
 	g_autofree char *dir = store_staging_path(store, domain);
 	const struct store staging = { STORE_DIRECTORY, dir };
 
-	if (dir && expire(&staging, domain, uuid, epoch, keep, NULL, NULL) == 0)
+	if (dir && expire(&staging, domain, uuid, epoch, keep, NULL) == 0)
 		rmdir(dir);
-	return expire(store, domain, uuid, epoch, keep, removed, err);
+	return expire(store, domain, uuid, epoch, keep, err);
 }
 
 struct supersede_ctx {
@@ -473,7 +469,7 @@ int store_supersede(const struct store *store, const struct manifest *saved, con
 {
 	struct supersede_ctx ctx = { store, saved, origin, err };
 	int r = store_expire(store, saved->domain, saved->uuid, MAX(saved->epoch, 1) - 1, saved->id,
-			     NULL, err);
+			     err);
 
 	if (r < 0)
 		return r;
@@ -517,8 +513,8 @@ static int discard_from(const struct store *store, const char *domain,
 		return store_remove(store, domain, guest->id, err);
 	/* An unreadable checkpoint may be the other guest's, and store_expire() keeps those. */
 	if (guest->has_namesake)
-		return store_expire(store, domain, guest->uuid, UINT64_MAX, NULL, NULL, err);
-	return store_prune(store, domain, NULL, err);
+		return store_expire(store, domain, guest->uuid, UINT64_MAX, NULL, err);
+	return store_prune(store, domain, err);
 }
 
 int store_discard(const struct store *stores, int n, const char *domain,

@@ -141,13 +141,13 @@ bool store_is_dead(const struct store *store, const char *domain, struct ferry_d
 /*
  * Remove the checkpoints of DOMAIN whose epoch is at most EPOCH, except KEEP (may be NULL). A
  * checkpoint whose manifest cannot be read or parsed is kept, with a warning. Also removes data
- * without a manifest that no running process is writing. Adds the number of checkpoints removed to
- * *removed (may be NULL). Continues after a failure, and returns the first.
+ * without a manifest that no running process is writing. Continues after a failure, and returns the
+ * first.
  *
  * Unless UUID is "", the checkpoints of other guests with the same name are kept.
  */
 int store_expire(const struct store *store, const char *domain, const char *uuid, uint64_t epoch,
-		 const char *keep, size_t *removed, struct ferry_error *err);
+		 const char *keep, struct ferry_error *err);
 
 /*
  * Remove the checkpoints that SAVED makes redundant: those of earlier epochs, as store_expire()
@@ -157,12 +157,8 @@ int store_expire(const struct store *store, const char *domain, const char *uuid
 int store_supersede(const struct store *store, const struct manifest *saved, const char *origin,
 		    struct ferry_error *err);
 
-/*
- * Remove every checkpoint of DOMAIN except KEEP (NULL: all), and data without a manifest that no
- * running process is writing.
- */
-int store_prune(const struct store *store, const char *domain, const char *keep,
-		struct ferry_error *err);
+/* Remove every checkpoint of DOMAIN, and data without a manifest that no process is writing. */
+int store_prune(const struct store *store, const char *domain, struct ferry_error *err);
 
 /*
  * The subdirectory for a replica that is to replace a damaged checkpoint, or NULL for a volume. The

@@ -485,21 +485,17 @@ static int remove_if_orphaned(const struct entry *entry, const char *suffix, con
 	return unlink_uncommitted(entry, err);
 }
 
-static int prune_one(const struct entry *entry, const char *suffix, const void *keep,
+static int prune_one(const struct entry *entry, const char *suffix, const void *arg,
 		     struct ferry_error *err)
 {
-	int r;
+	int r = remove_checkpoint(entry, err);
 
-	if (keep && strcmp(entry->id, keep) == 0)
-		return 0;
-	r = remove_checkpoint(entry, err);
 	return r == -EBUSY ? 0 : r;
 }
 
-static int dir_prune(const char *path, const char *domain, const char *keep,
-		     struct ferry_error *err)
+static int dir_prune(const char *path, const char *domain, struct ferry_error *err)
 {
-	return each_file(path, domain, prune_one, keep, err);
+	return each_file(path, domain, prune_one, NULL, err);
 }
 
 int store_dir_remove_partial(const char *path, const char *domain, int64_t age_ms,

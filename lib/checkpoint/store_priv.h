@@ -32,7 +32,7 @@ struct store_writer {
 typedef int (*store_scan_fn)(void *arg, const char *id, struct manifest *manifest,
 			     const struct ferry_error *cause);
 
-/* See the functions of the same names in store.h. DOMAIN, ID and KEEP are already validated. */
+/* See the functions of the same names in store.h. DOMAIN and ID are already validated. */
 struct store_ops {
 	/* Set fd, base and size. The caller closes fd and dir, even on failure. */
 	int (*begin)(struct store_writer *writer, uint64_t reserve, struct ferry_error *err);
@@ -49,8 +49,7 @@ struct store_ops {
 
 	int (*remove)(const char *path, const char *domain, const char *id,
 		      struct ferry_error *err);
-	int (*prune)(const char *path, const char *domain, const char *keep,
-		     struct ferry_error *err);
+	int (*prune)(const char *path, const char *domain, struct ferry_error *err);
 	/* NULL if an interrupted write leaves nothing to remove. */
 	int (*remove_partial)(const char *path, const char *domain, int64_t age_ms,
 			      struct ferry_error *err);

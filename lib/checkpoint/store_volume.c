@@ -369,9 +369,9 @@ static int volume_open_data(const char *path, const struct manifest *manifest, i
 
 /* ---- removing ---- */
 
-/* Remove DOMAIN's checkpoint if it is ID and is not KEEP. A NULL argument sets no condition. */
-static int remove_matching(const char *path, const char *domain, const char *id, const char *keep,
-			   struct ferry_error *err)
+/* Remove DOMAIN's checkpoint if it is ID. A NULL argument sets no condition. */
+static int volume_remove(const char *path, const char *domain, const char *id,
+			 struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
 	struct volume volume;
@@ -379,25 +379,17 @@ static int remove_matching(const char *path, const char *domain, const char *id,
 
 	if (r < 0 || !has_checkpoint(&volume))
 		return r;
-	if ((id && strcmp(volume.header.id, id) != 0) ||
-	    (keep && strcmp(volume.header.id, keep) == 0))
+	if (id && strcmp(volume.header.id, id) != 0)
 		return 0;
 	if (!matches_domain(path, fd, &volume, domain))
 		return 0;
 	return write_empty(path, fd, &volume.header.seq, err);
 }
 
-static int volume_remove(const char *path, const char *domain, const char *id,
-			 struct ferry_error *err)
-{
-	return remove_matching(path, domain, id, NULL, err);
-}
-
-static int volume_prune(const char *path, const char *domain, const char *keep,
-			struct ferry_error *err)
+static int volume_prune(const char *path, const char *domain, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = remove_matching(path, domain, NULL, keep, &cause);
+	int r = volume_remove(path, domain, NULL, &cause);
 
 	if (r == 0 || r == -EBUSY) /* skip a checkpoint that is being written */
 		return 0;

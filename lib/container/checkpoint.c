@@ -111,12 +111,11 @@ static int find_dump(struct container *ct, struct manifest *ret_manifest, struct
 
 static int expire_local(const struct container *ct, uint64_t epoch, struct ferry_error *err)
 {
-	int r = store_expire(&ct->store, ct->domains[PART_DUMP], ct->uuid, epoch, NULL, NULL, err);
+	int r = store_expire(&ct->store, ct->domains[PART_DUMP], ct->uuid, epoch, NULL, err);
 
 	if (r < 0)
 		return r;
-	return store_expire(&ct->store, ct->domains[PART_PRE_DUMP], ct->uuid, epoch, NULL, NULL,
-			    err);
+	return store_expire(&ct->store, ct->domains[PART_PRE_DUMP], ct->uuid, epoch, NULL, err);
 }
 
 static int expire_in_child(void *arg, void *reply, struct ferry_error *err)

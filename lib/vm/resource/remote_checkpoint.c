@@ -334,8 +334,7 @@ static int replace_local(const struct vm_ctx *vm, const struct catalog_location 
 		r = move_file(entry, STORE_SUFFIX_DATA, dir, local->path, err);
 	if (r == 0)
 		r = move_file(entry, STORE_SUFFIX_MANIFEST, dir, local->path, err);
-	if (store_prune(&staging, vm->domain, NULL, NULL) < 0 ||
-	    (rmdir(dir) < 0 && errno != ENOENT))
+	if (store_prune(&staging, vm->domain, NULL) < 0 || (rmdir(dir) < 0 && errno != ENOENT))
 		log_warning("%s: cannot delete %s", vm->domain, dir);
 	return r;
 }

@@ -234,7 +234,7 @@ static void test_sink_fails(void **state)
 			assert_non_null(strstr(err.text, "cannot deliver image"));
 		}
 		manifest_clear(&manifest);
-		assert_int_equal(store_prune(&stores[kind], "vm1", NULL, &err), 0);
+		assert_int_equal(store_prune(&stores[kind], "vm1", &err), 0);
 		assert_store_empty(&stores[kind]);
 	}
 }

@@ -14,7 +14,7 @@ static void test_lifecycle(void **state)
 		struct manifest manifest;
 
 		assert_find_fails(store, "vm1", NULL, -ENOENT, "no checkpoint of vm1");
-		assert_int_equal(store_prune(store, "vm1", NULL, NULL), 0);
+		assert_int_equal(store_prune(store, "vm1", NULL), 0);
 		assert_int_equal(store_remove(store, "vm1", ID_A, NULL), 0);
 		save_checkpoint(store, "vm1", ID_A, 1, 1000);
 		assert_found(store, "vm1", NULL, ID_A);
@@ -24,8 +24,8 @@ static void test_lifecycle(void **state)
 		assert_find_fails(store, "vm1.", NULL, -ENOENT, "");
 		assert_int_equal(store_remove(store, "vm1", ID_B, NULL), 0);
 		assert_int_equal(store_remove(store, "vm2", ID_A, NULL), 0);
-		assert_int_equal(store_prune(store, "vm2", NULL, NULL), 0);
-		assert_int_equal(store_prune(store, "vm1", ID_A, NULL), 0);
+		assert_int_equal(store_prune(store, "vm2", NULL), 0);
+		assert_int_equal(store_expire(store, "vm1", "", 9, ID_A, NULL), 0);
 		assert_found(store, "vm1", NULL, ID_A);
 		/* An abort leaves nothing; a mismatching manifest cannot be committed. */
 		writer = begin_checkpoint(store, "vm1", ID_B);
@@ -69,14 +69,14 @@ static void test_prepared(void **state)
 
 		assert_int_equal(store_prepare(writer, &manifest, NULL), 0);
 		assert_find_fails(store, "vm1", NULL, -ENOENT, "no checkpoint");
-		assert_int_equal(store_prune(store, "vm1", NULL, NULL), 0);
+		assert_int_equal(store_prune(store, "vm1", NULL), 0);
 		store_abort(writer);
 		manifest_clear(&manifest);
 		assert_find_fails(store, "vm1", NULL, -ENOENT, "no checkpoint");
 		writer = begin_checkpoint(store, "vm1", ID_A);
 		manifest = write_chunks(writer, "vm1", ID_A, 1);
 		assert_int_equal(store_prepare(writer, &manifest, NULL), 0);
-		assert_int_equal(store_prune(store, "vm1", NULL, NULL), 0);
+		assert_int_equal(store_prune(store, "vm1", NULL), 0);
 		assert_int_equal(store_commit(writer, &manifest, NULL), 0);
 		assert_found(store, "vm1", NULL, ID_A);
 		assert_int_equal(store_remove(store, "vm1", ID_A, NULL), 0);
@@ -109,7 +109,7 @@ static void test_bad_names(void **state)
 			assert_int_equal(store_begin(store, "vm1", names[i], 0, &writer, NULL),
 					 -EINVAL);
 			assert_int_equal(store_remove(store, names[i], ID_A, NULL), -EINVAL);
-			assert_int_equal(store_prune(store, "vm1", names[i], NULL), -EINVAL);
+			assert_int_equal(store_prune(store, names[i], NULL), -EINVAL);
 		}
 		assert_int_equal(store_begin(store, "vm1", ID_A, UINT64_MAX, &writer, &err),
 				 -ENOSPC);

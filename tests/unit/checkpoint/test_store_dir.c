@@ -46,10 +46,10 @@ static void test_directory_newest(void **state)
 	assert_true(counts.readable == 3 && counts.unreadable == 0);
 	assert_int_equal(store_each(&store, NULL, count_checkpoint, &counts, NULL), 0);
 	assert_true(counts.readable == 9 && counts.unreadable == 0);
-	assert_int_equal(store_prune(&store, "vm1", ID_A, NULL), 0);
+	assert_int_equal(store_expire(&store, "vm1", "", 9, ID_A, NULL), 0);
 	assert_found(&store, "vm1", NULL, ID_A);
 	assert_find_fails(&store, "vm1", ID_C, -ENOENT, "");
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0);
 	assert_int_equal(ck_files(), 6);
 	assert_found(&store, "vm1.x", NULL, ID_A);
 	assert_found(&store, "vm1." ID_A, NULL, ID_B);
@@ -112,14 +112,14 @@ static void test_directory_partial(void **state)
 	assert_found(&store, "vm1", NULL, ID_A);
 	writer = begin_checkpoint(&store, "vm1", ID_C);
 	manifest = write_chunks(writer, "vm1", ID_C, 2);
-	assert_int_equal(store_prune(&store, "vm1", ID_A, &err), 0);
-	assert_int_equal(ck_files(), 4); /* A's two, C's data, the notes */
+	assert_int_equal(store_prune(&store, "vm1", &err), 0);
+	assert_int_equal(ck_files(), 2); /* C's data, the notes */
 	assert_int_equal(store_remove(&store, "vm1", ID_C, &err), -EBUSY);
 	assert_non_null(strstr(err.text, "being written"));
 	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
 	manifest_clear(&manifest);
 	assert_found(&store, "vm1", NULL, ID_C);
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0);
 	assert_int_equal(ck_files(), 1);
 	ck_empty_directory();
 }
@@ -132,7 +132,6 @@ static void test_directory_expire(void **state)
 	struct store_writer *writer;
 	struct manifest manifest;
 	char path[256];
-	size_t removed = 0;
 
 	(void)state;
 	save_checkpoint(&store, "vm1", ID_A, 1, 1000);
@@ -142,19 +141,20 @@ static void test_directory_expire(void **state)
 	assert_int_equal(io_replace_file(path, "half", 4, 0600), 0);
 	writer = begin_checkpoint(&store, "vm1", ID_C);
 	manifest = write_chunks(writer, "vm1", ID_C, 3);
-	assert_int_equal(store_expire(&store, "vm1", namesake, 2, NULL, &removed, NULL), 0);
-	assert_int_equal(removed, 0);
-	assert_int_equal(store_expire(&store, "vm1", UUID_1, 2, ID_B, &removed, NULL), 0);
-	assert_int_equal(removed, 1);
+	assert_int_equal(store_expire(&store, "vm1", namesake, 2, NULL, NULL), 0);
+	assert_found(&store, "vm1", ID_A, ID_A);
+	assert_found(&store, "vm1", ID_B, ID_B);
+	assert_int_equal(store_expire(&store, "vm1", UUID_1, 2, ID_B, NULL), 0);
+	assert_find_fails(&store, "vm1", ID_A, -ENOENT, "");
 	assert_int_equal(ck_files(), 5); /* B, vm2's, C's data */
 	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
 	manifest_clear(&manifest);
-	assert_int_equal(store_expire(&store, "vm1", "", 2, NULL, &removed, NULL), 0);
-	assert_int_equal(removed, 2);
+	assert_int_equal(store_expire(&store, "vm1", "", 2, NULL, NULL), 0);
+	assert_find_fails(&store, "vm1", ID_B, -ENOENT, "");
 	assert_found(&store, "vm1", NULL, ID_C);
 	assert_found(&store, "vm2", NULL, ID_A);
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
-	assert_int_equal(store_prune(&store, "vm2", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0);
+	assert_int_equal(store_prune(&store, "vm2", NULL), 0);
 	assert_int_equal(ck_files(), 0);
 	ck_empty_directory();
 }
@@ -180,7 +180,7 @@ static void test_directory_crash(void **state)
 	assert_int_equal(status, 0);
 	assert_int_equal(ck_files(), 1);
 	assert_find_fails(&store, "vm1", NULL, -ENOENT, "");
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0);
 	assert_int_equal(ck_files(), 0);
 	ck_empty_directory();
 }
@@ -261,7 +261,7 @@ static void test_directory_damaged(void **state)
 	assert_int_equal(store_each(&store, "vm1", count_checkpoint, &counts, NULL), 0);
 	assert_true(counts.readable == 0 && counts.unreadable == 1);
 	/* Pruning removes the links, but not their targets. */
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0);
 	assert_int_equal(ck_files(), 1);
 	assert_int_equal(access(outside, F_OK), 0);
 	assert_int_equal(truncate(other, 0), 0);
@@ -272,7 +272,7 @@ static void test_directory_damaged(void **state)
 	assert_int_equal(mkdir(other, 0700), 0);
 	assert_find_fails(&store, "vm2", NULL, -EBADMSG, "not a regular file");
 	error_clear(&err);
-	assert_int_equal(store_prune(&store, "vm2", NULL, &err), -EISDIR);
+	assert_int_equal(store_prune(&store, "vm2", &err), -EISDIR);
 	unlink(outside);
 	ck_empty_directory();
 }
@@ -339,7 +339,7 @@ static void test_directory_permissions(void **state)
 	assert_int_equal(chmod(ck_dir, 0770), 0);
 	assert_find_fails(&store, "vm1", NULL, -EPERM, "chmod");
 	assert_int_equal(store_begin(&store, "vm1", ID_B, 0, &writer, NULL), -EPERM);
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), -EPERM);
+	assert_int_equal(store_prune(&store, "vm1", NULL), -EPERM);
 	assert_int_equal(chmod(ck_dir, 0755), 0);
 	assert_found(&store, "vm1", NULL, ID_A);
 	ck_fresh_volume(4096);

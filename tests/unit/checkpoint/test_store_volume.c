@@ -31,7 +31,7 @@ static void test_volume_torn(void **state)
 	assert_find_fails(&store, "vm1", NULL, -EBADMSG, "damaged");
 	assert_int_equal(store_each(&store, "vm1", count_checkpoint, &counts, NULL), 0);
 	assert_true(counts.readable == 0 && counts.unreadable == 1);
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0);
 	save_checkpoint(&store, "vm1", ID_B, 2, 1000);
 	assert_found(&store, "vm1", NULL, ID_B);
 	/* Each further save replaces the previous one. */
@@ -58,13 +58,13 @@ static void test_volume_manifest(void **state)
 	save_checkpoint(&store, "vm1", ID_A, 1, 1000);
 	ck_flip(ck_volume, text + 50, 1);
 	assert_find_fails(&store, "vm1", NULL, -EBADMSG, "damaged");
-	assert_int_equal(store_prune(&store, "vm1", ID_A, NULL), 0);
+	assert_int_equal(store_expire(&store, "vm1", "", 9, ID_A, NULL), 0);
 	assert_find_fails(&store, "vm1", NULL, -EBADMSG, "damaged");
 	ck_flip(ck_volume, text + 50, 1);
 	assert_found(&store, "vm1", NULL, ID_A);
 	assert_int_equal(truncate(ck_volume, text), 0);
 	assert_find_fails(&store, "vm1", NULL, -EBADMSG, "has shrunk");
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0);
 	assert_find_fails(&store, "vm1", NULL, -ENOENT, "");
 }
 
@@ -85,7 +85,7 @@ static void test_volume_foreign(void **state)
 		assert_int_equal(store_begin(&store, "vm1", ID_A, 0, &writer, &err), -EBADMSG);
 		assert_non_null(strstr(err.text, "zeros"));
 		assert_find_fails(&store, "vm1", NULL, -EBADMSG, "foreign data");
-		assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+		assert_int_equal(store_prune(&store, "vm1", NULL), 0);
 		assert_int_equal(store_remove(&store, "vm1", ID_A, NULL), 0);
 		assert_int_equal(io_read_file(ck_volume, VOLUME_BYTES, &after, NULL), 0);
 		assert_memory_equal(before, after, VOLUME_BYTES);
@@ -155,7 +155,7 @@ static void test_volume_busy(void **state)
 
 	(void)state;
 	assert_int_equal(store_begin(&store, "vm1", ID_B, 0, &second, &err), -EBUSY);
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0);
 	assert_int_equal(store_remove(&store, "vm1", ID_A, NULL), -EBUSY);
 	assert_find_fails(&store, "vm1", NULL, -ENOENT, "");
 	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
@@ -173,10 +173,10 @@ static void test_newer_format_is_kept(void **state)
 	assert_int_equal(store_volume_ops.prepare(writer, text, sizeof text - 1, NULL), 0);
 	writer->prepared = true;
 	assert_int_equal(store_commit(writer, NULL, NULL), 0);
-	assert_int_equal(store_expire(&store, "vm1", "", 9, NULL, NULL, NULL), 0);
+	assert_int_equal(store_expire(&store, "vm1", "", 9, NULL, NULL), 0);
 	assert_int_equal(store_begin(&store, "vm1", ID_B, 0, &writer, NULL), -EEXIST);
 	assert_find_fails(&store, "vm1", ID_A, -EPROTONOSUPPORT, "format 3");
-	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0); /* checkpoint discard */
+	assert_int_equal(store_prune(&store, "vm1", NULL), 0); /* checkpoint discard */
 	save_checkpoint(&store, "vm1", ID_B, 1, 1000);
 }
 
