@@ -23,8 +23,6 @@
 
 #define NODES_XPATH "/cib/configuration/nodes"
 #define OVERLAY_XPATH "/cib/configuration/constraints/*[@id='" OVERLAY_BAN_PREFIX "%s']"
-/* A ping is never answered if there is no DC. */
-#define DC_TIMEOUT_MS 10000
 /* A cached score of this age is compared with the CIB. */
 #define SCORE_MAX_AGE_S 60
 
@@ -138,11 +136,6 @@ int cluster_outrank_absent(struct ferry_deadline deadline, struct ferry_error *e
 		error_clear(err);
 	}
 	return 0;
-}
-
-int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err)
-{
-	return pacemaker_dc_is_idle(deadline_min(deadline, DC_TIMEOUT_MS), ret_idle, err);
 }
 
 enum lifetime { PERMANENT, TRANSIENT };

@@ -85,9 +85,6 @@ int cluster_outrank_absent(struct ferry_deadline deadline, struct ferry_error *e
 /* Returns 1 if XPATH matches in the local CIB, 0 if not, or -errno. */
 int cluster_cib_has(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Whether no transition is in progress. No reply from the DC is an error, never "idle". */
-int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);
-
 /*
  * Get a node attribute: the permanent value, else the transient one, else "". The caller must
  * validate it. -EMSGSIZE if it does not fit into SIZE bytes, -ENOTUNIQ if several sets have it.

@@ -6,7 +6,6 @@
 #include <glib.h>
 #include <string.h>
 
-#include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -79,7 +78,6 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 {
 	g_autofree char *xpath = NULL;
 	ferry_autoclose int lock = -1;
-	bool idle = false;
 	int r;
 
 	if (!instance || !name_valid(instance))
@@ -88,14 +86,14 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	/*
 	 * Check before taking the lock too, because migrations need it while the cluster is busy.
 	 */
-	r = cluster_is_idle(deadline, &idle, err);
-	if (r < 0 || !idle)
+	r = pacemaker_is_idle(deadline, err);
+	if (r <= 0)
 		return r;
 	lock = lock_requests(deadline);
 	if (lock == -EWOULDBLOCK)
 		return 0;
-	r = cluster_is_idle(deadline, &idle, err);
-	if (r < 0 || !idle)
+	r = pacemaker_is_idle(deadline, err);
+	if (r <= 0)
 		return r;
 	xpath = g_strdup_printf(OBSOLETE_XPATH, instance);
 	r = pacemaker_remove(xpath, deadline, err);

@@ -23,6 +23,8 @@
 #define CIB_TIMEOUT_S 30
 #define CONNECT_ATTEMPTS 5
 #define CONNECT_BACKOFF_MS 500
+/* A ping is never answered if there is no DC. */
+#define DC_TIMEOUT_MS 10000
 
 /* clang-format off */
 #define FUNCTIONS(X) \
@@ -540,13 +542,16 @@ static int parse_dc_ping(const pcmk_controld_api_reply_t *reply, void *result,
 	return 0;
 }
 
-int pacemaker_dc_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err)
+int pacemaker_is_idle(struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct controller_request request = {
 		.send = send_dc_ping,
 		.reply_type = pcmk_controld_reply_ping,
 		.parse = parse_dc_ping,
 	};
+	bool idle;
+	int r = call_controller(&request, &idle, sizeof idle, deadline_min(deadline, DC_TIMEOUT_MS),
+				err);
 
-	return call_controller(&request, ret_idle, sizeof *ret_idle, deadline, err);
+	return r < 0 ? r : idle;
 }

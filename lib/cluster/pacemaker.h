@@ -72,5 +72,5 @@ int pacemaker_local_node(struct ferry_deadline deadline, char ret_node[NAME_SIZE
 int pacemaker_list_members(struct ferry_deadline deadline, struct cluster_membership *ret_members,
 			   struct ferry_error *err);
 
-/* Whether the DC's controller is in state S_IDLE. Times out if there is no DC. */
-int pacemaker_dc_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);
+/* Returns 1 if no transition is in progress, 0 if one is, or -errno. Times out without a DC. */
+int pacemaker_is_idle(struct ferry_deadline deadline, struct ferry_error *err);

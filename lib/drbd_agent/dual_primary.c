@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
 #include "lib/drbd_agent/actions_priv.h"
@@ -210,12 +211,12 @@ int drbd_agent_dual_notify(const struct drbd_agent_opts *opts, const char *notif
 static bool query_idle(const struct drbd_agent_opts *opts)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	bool idle = false;
+	int r = pacemaker_is_idle(opts->deadline, &cause);
 
-	if (cluster_is_idle(opts->deadline, &idle, &cause) < 0)
+	if (r < 0)
 		log_warning("%s: cluster state unknown, so two Primaries remain allowed: %s",
 			    opts->resource, cause.text);
-	return idle;
+	return r > 0;
 }
 
 bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct drbd_state *state,

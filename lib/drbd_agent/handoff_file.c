@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/util/json.h"
 #include "lib/util/statefile.h"
 
@@ -26,12 +26,11 @@ static const char *const members[] = {
 static bool confirmation_expected(int64_t since)
 {
 	const int64_t age = now_ms() - since;
-	bool idle = false;
 
 	if (age >= 0 && age < HANDOFF_FRESH_MS)
 		return true;
 	/* No reply may mean that the DC has died: a degraded monitor would delay its fencing. */
-	return cluster_is_idle(deadline_in(CONTROLLER_TIMEOUT_MS), &idle, NULL) < 0 || !idle;
+	return pacemaker_is_idle(deadline_in(CONTROLLER_TIMEOUT_MS), NULL) <= 0;
 }
 
 enum handoff handoff_file_read(enum handoff_object object, const char *resource, bool *ret_fresh)

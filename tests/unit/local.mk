@@ -93,7 +93,7 @@ UNIT_TESTS += \
 	tests/unit/drbd_agent/test_takeover_lock
 tests_unit_drbd_agent_test_handoff_file_LDFLAGS = $(call wrap, \
 	io_read_file io_replace_file io_remove_file io_make_dirs now_ms \
-	cluster_is_idle)
+	pacemaker_is_idle)
 tests_unit_drbd_agent_test_takeover_lock_LDFLAGS = $(call wrap, \
 	statefile_read_json statefile_write_json statefile_remove statefile_lock \
 	clock_gettime deadline_sleep)
@@ -292,7 +292,7 @@ tests_unit_admin_adopt_test_adopt_LDFLAGS = $(call wrap, \
 	pacemaker_remove pacemaker_replace_configuration preflight_require_connection \
 	resources_await_idle resources_refresh state_get state_report view_call view_load)
 tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
-	pacemaker_query pacemaker_local_node run_with_stdio node_call_all cluster_is_idle \
+	pacemaker_query pacemaker_local_node run_with_stdio node_call_all pacemaker_is_idle \
 	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \
 	migration_file_read scheduler_predict scheduler_pin)
 

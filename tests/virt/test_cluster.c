@@ -85,9 +85,9 @@ static pid_t pid_of(const char *daemon)
 
 static bool is_idle(void)
 {
-	bool idle;
+	const int idle = pacemaker_is_idle(DEADLINE, NULL);
 
-	assert_int_equal(cluster_is_idle(DEADLINE, &idle, NULL), 0);
+	assert_true(idle >= 0);
 	return idle;
 }
 
@@ -389,7 +389,7 @@ static void assert_queries_fail(int64_t timeout_ms, int expected)
 	bool flag;
 
 	assert_int_equal(cluster_get_membership(deadline_in(timeout_ms), &members, NULL), expected);
-	assert_int_equal(cluster_is_idle(deadline_in(timeout_ms), &flag, NULL), expected);
+	assert_int_equal(pacemaker_is_idle(deadline_in(timeout_ms), NULL), expected);
 	assert_int_equal(owner_cib_read(UUID, deadline_in(timeout_ms), &flag, &owner, NULL),
 			 expected);
 	assert_int_equal(owner_cib_replace(&first, &first, deadline_in(timeout_ms), NULL),

@@ -63,7 +63,7 @@ static int await_idle(const char *attribute, struct ferry_deadline deadline,
 			return error_fail(err, ETIMEDOUT,
 					  "the cluster has not finished its actions; see crm_mon");
 		if (!attribute || has_attribute(attribute, deadline))
-			cluster_is_idle(deadline, &idle, NULL);
+			idle = pacemaker_is_idle(deadline, NULL) > 0;
 		idle_polls = idle ? idle_polls + 1 : 0;
 	}
 	return 0;

@@ -29,10 +29,9 @@ static int get_state(const char *id, struct ferry_deadline deadline, struct ferr
 {
 	g_autofree char *xml = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
-	bool idle = false;
+	const bool idle = pacemaker_is_idle(deadline, NULL) > 0;
 	int r;
 
-	cluster_is_idle(deadline, &idle, NULL);
 	r = RUN(deadline, &xml, err, "crm_mon", "--output-as=xml", "--include=none,resources",
 		"--resource", id);
 	if (r < 0)

@@ -26,11 +26,11 @@ bool move_is_busy(const struct move *move)
 int move_load(struct move *move, struct ferry_error *err)
 {
 	const struct move_opts *opts = move->opts;
-	bool idle = false;
+	bool idle;
 	int r;
 
 	node_keep_connections();
-	cluster_is_idle(deadline_min(opts->deadline, MOVE_IDLE_QUERY_MS), &idle, NULL);
+	idle = pacemaker_is_idle(deadline_min(opts->deadline, MOVE_IDLE_QUERY_MS), NULL) > 0;
 	move->idle_polls = idle ? move->idle_polls + 1 : 0;
 	r = view_load(&move->view, opts->guest, VIEW_LIVE | move->view_flags, opts->deadline, err);
 	if (r < 0)

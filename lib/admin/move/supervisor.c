@@ -36,16 +36,17 @@ static int await_idle_while_member(struct ferry_error *err)
 	char node[NAME_SIZE];
 
 	for (int idle_polls = 0; idle_polls < MOVE_IDLE_POLLS;) {
-		bool idle = false;
+		int idle;
 
 		deadline_sleep(deadline_never(), MOVE_POLL_MS);
-		if (cluster_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), &idle, NULL) < 0) {
+		idle = pacemaker_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), NULL);
+		if (idle < 0) {
 			int r = pacemaker_local_node(deadline_in(SUPERVISOR_QUERY_MS), node, err);
 
 			if (r < 0)
 				return r;
 		}
-		idle_polls = idle ? idle_polls + 1 : 0;
+		idle_polls = idle > 0 ? idle_polls + 1 : 0;
 	}
 	return 0;
 }

@@ -5,7 +5,7 @@
  */
 #include <errno.h>
 
-#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
@@ -123,13 +123,11 @@ static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
 				    struct ferry_error *err)
 {
 	struct migration_record record;
-	bool idle = false;
 
 	if (!has_migration_record(opts->domain, &record) ||
 	    virt_find_instance(opts->domain, NULL) != 0)
 		return;
-	if (cluster_is_idle(deadline_min(opts->deadline, CONTROLLER_TIMEOUT_MS), &idle, NULL) < 0 ||
-	    !idle)
+	if (pacemaker_is_idle(deadline_min(opts->deadline, CONTROLLER_TIMEOUT_MS), NULL) <= 0)
 		return;
 	if (!has_migration_record(opts->domain, &record))
 		return; /* the migration has just completed */

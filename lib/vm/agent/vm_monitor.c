@@ -5,8 +5,8 @@
  */
 #include <errno.h>
 
-#include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -73,16 +73,14 @@ static bool awaits_resume(const struct vm_ctx *vm)
  */
 static bool resume_was_missed(const struct vm_ctx *vm)
 {
-	bool idle = false;
-
 	for (int i = 0; i < RESUME_TRIES; i++) {
 		if (!awaits_resume(vm))
 			return false;
 		deadline_sleep(vm->opts->deadline, RESUME_POLL_MS);
 	}
-	if (cluster_is_idle(deadline_min(vm->opts->deadline, CLUSTER_TIMEOUT_MS), &idle, NULL) < 0)
+	if (pacemaker_is_idle(deadline_min(vm->opts->deadline, CLUSTER_TIMEOUT_MS), NULL) <= 0)
 		return false;
-	return idle && awaits_resume(vm);
+	return awaits_resume(vm);
 }
 
 /* Thaw the guest's file systems if a save has left them frozen. Returns the OCF code. */

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/util/deadline.h"
 #include "lib/util/io.h"
@@ -24,7 +25,7 @@ int __wrap_io_replace_file(const char *path, const void *buf, size_t len, mode_t
 int __wrap_io_remove_file(const char *path);
 int __wrap_io_make_dirs(const char *path, mode_t mode);
 int64_t __wrap_now_ms(void);
-int __wrap_cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);
+int __wrap_pacemaker_is_idle(struct ferry_deadline deadline, struct ferry_error *err);
 
 int __wrap_io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
 {
@@ -68,15 +69,14 @@ int64_t __wrap_now_ms(void)
 	return now;
 }
 
-int __wrap_cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err)
+int __wrap_pacemaker_is_idle(struct ferry_deadline deadline, struct ferry_error *err)
 {
 	(void)deadline;
 	(void)err;
 	idle_queries++;
 	if (unreachable)
 		return -EIO;
-	*ret_idle = idle;
-	return 0;
+	return idle;
 }
 
 static int setup(void **state)

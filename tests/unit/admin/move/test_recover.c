@@ -143,10 +143,9 @@ WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_de
 	return 0;
 }
 
-WRAP(int, cluster_is_idle, struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err)
+WRAP(int, pacemaker_is_idle, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	*ret_idle = true;
-	return 0;
+	return 1;
 }
 
 WRAP(int, resources_await_idle, struct ferry_deadline deadline, struct ferry_error *err)
