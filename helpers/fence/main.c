@@ -237,8 +237,7 @@ static int verb_outdate_peer(const struct cli *cli, struct params *params, struc
 				 "--yes",
 				 params->fence.resource);
 	r = fence_outdate_peer(&params->fence, revoke_memory, err);
-	error_context(err, "%s", params->fence.resource);
-	return r;
+	return error_wrap(err, r, "%s", params->fence.resource);
 }
 
 static int verb_outdate_cib(const struct cli *cli, struct params *params, struct ferry_error *err)

@@ -420,7 +420,8 @@ static int init_loop(struct daemon *daemon, struct ferry_error *err)
 	r = ferryd_ipc_open(daemon->loop, on_request, daemon, err);
 	if (r < 0)
 		return r;
-	return group_join(daemon->loop, "ferry-transfer", &events, daemon, &daemon->group, err);
+	daemon->group = group_join(daemon->loop, "ferry-transfer", &events, daemon);
+	return 0;
 }
 
 static int daemon_init(struct daemon *daemon, struct ferry_error *err)

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <glib.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -161,22 +160,19 @@ static void schedule_reconnect(struct group *group)
 		log_error("corosync: cannot schedule a reconnect; continuing without peers");
 }
 
-int group_join(qb_loop_t *loop, const char *name, const struct group_events *events, void *arg,
-	       struct group **ret_group, struct ferry_error *err)
+struct group *group_join(qb_loop_t *loop, const char *name, const struct group_events *events,
+			 void *arg)
 {
-	struct group *group = calloc(1, sizeof *group);
+	struct group *group = g_new0(struct group, 1);
 
-	if (!group)
-		return error_fail(err, ENOMEM, "group %s: out of memory", name);
 	g_strlcpy(group->name.value, name, sizeof group->name.value);
 	group->name.length = (uint32_t)strlen(group->name.value);
 	group->loop = loop;
 	group->events = events;
 	group->arg = arg;
 	group->fd = -1;
-	*ret_group = group;
 	connect_and_join(group);
-	return 0;
+	return group;
 }
 
 bool group_joined(const struct group *group)
@@ -208,5 +204,5 @@ void group_leave(struct group *group)
 		qb_loop_timer_del(group->loop, group->reconnect_timer);
 	group->nmembers = 0; /* so that disconnect() reports no member as having left */
 	disconnect(group); /* leaves the group, too */
-	free(group);
+	g_free(group);
 }

@@ -29,10 +29,10 @@ struct group;
 
 /*
  * Join the group NAME, of less than 128 bytes, as soon as possible. EVENTS and ARG must stay valid
- * until group_leave(). -ENOMEM.
+ * until group_leave().
  */
-int group_join(qb_loop_t *loop, const char *name, const struct group_events *events, void *arg,
-	       struct group **ret_group, struct ferry_error *err);
+struct group *group_join(qb_loop_t *loop, const char *name, const struct group_events *events,
+			 void *arg);
 
 bool group_joined(const struct group *group);
 

@@ -1077,9 +1077,7 @@ int colo_supervise(const struct colo_opts *opts, struct detached *self, struct f
 	r = load_status(sv, err);
 	if (r < 0)
 		return r;
-	r = group_join(sv->loop, group, &events, sv, &sv->group, err);
-	if (r < 0)
-		return r;
+	sv->group = group_join(sv->loop, group, &events, sv);
 	trace_event("supervising", "%s: %s", opts->domain,
 		    colo_phase_name(sv->status.self.member.phase));
 	detach_succeed(self);

@@ -189,12 +189,11 @@ static int read_dump_time(void *arg, void *reply, struct ferry_error *err)
 
 bool container_predates_checkpoint(struct container *ct, int64_t finished_ms)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
 	int64_t made_ms = 0;
 
 	return finished_ms &&
 	       bounded("reading the checkpoint", read_dump_time, ct, &made_ms, sizeof made_ms,
-		       deadline_half(ct->deadline), &err) == 0 &&
+		       deadline_half(ct->deadline), NULL) == 0 &&
 	       finished_ms + AGE_MARGIN_MS < made_ms;
 }
 

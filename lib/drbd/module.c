@@ -55,10 +55,9 @@ const char *drbd_setup_program(void)
 
 	if (drbd_module_major() != 8)
 		return "drbdsetup";
-	for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
+	for (size_t i = 0; i < G_N_ELEMENTS(paths); i++)
 		if (access(paths[i], X_OK) == 0)
 			return paths[i];
-	}
 	return "drbdsetup";
 }
 

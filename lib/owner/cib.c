@@ -85,9 +85,8 @@ int owner_cib_replace(const struct owner_record *old, const struct owner_record 
 {
 	g_autofree char *json = owner_to_json(owner);
 	g_autofree char *xpath = NULL;
-	g_autofree char *xml = NULL;
+	g_autofree char *xml = format_template(owner->uuid, json);
 
-	xml = format_template(owner->uuid, json);
 	if (!old)
 		return pacemaker_create("resources", xml, deadline, err);
 	xpath = version_xpath(old);

@@ -93,18 +93,12 @@ static int area_open(struct area *area, const struct request *req, struct ferry_
 	return 0;
 }
 
-static int record_io_error(const char *operation, int r, struct ferry_error *err)
-{
-	error_errno(err, -r, "cannot %s the owner record", operation);
-	return r;
-}
-
 static int read_slots(const struct area *area, struct owner_reading *res, struct ferry_error *err)
 {
 	int r = io_pread_all(area->fd, area->buf, OWNER_SLOTS, area->offset);
 
 	if (r < 0)
-		return record_io_error("read", r, err);
+		return error_errno(err, -r, "cannot read the owner record");
 	res->state = owner_decode(area->buf, &res->owner, res->reason, sizeof res->reason);
 	return 0;
 }
@@ -115,7 +109,7 @@ static int zero_range(const struct area *area, off_t start, off_t end, struct fe
 	uint64_t range[] = { (uint64_t)start, (uint64_t)(end - start) };
 
 	if (ioctl(area->fd, BLKZEROOUT, range) < 0 || fsync(area->fd) < 0)
-		return record_io_error("clear", -errno, err);
+		return error_errno(err, errno, "cannot clear the owner record");
 	return 0;
 }
 
@@ -131,9 +125,9 @@ static int write_slot(const struct area *area, const struct owner_record *owner,
 		return r;
 	r = io_pwrite_all(area->fd, area->buf, OWNER_SLOT, area->offset + (off_t)slot_offset);
 	if (r < 0)
-		return record_io_error("write", r, err);
+		return error_errno(err, -r, "cannot write the owner record");
 	if (fsync(area->fd) < 0)
-		return record_io_error("write", -errno, err);
+		return error_errno(err, errno, "cannot write the owner record");
 
 	r = read_slots(area, res, err);
 	if (r < 0)
@@ -162,7 +156,7 @@ static int write_reservation(const struct area *area, struct ferry_error *err)
 	memset(area->buf, 0, OWNER_SLOT);
 	memcpy(area->buf, reservation, sizeof reservation);
 	r = io_pwrite_all(area->fd, area->buf, OWNER_SLOT, area->offset + OWNER_SLOTS);
-	return r < 0 ? record_io_error("write", r, err) : 0;
+	return r < 0 ? error_errno(err, -r, "cannot write the owner record") : 0;
 }
 
 static int clear_and_reserve(const struct area *area, struct ferry_error *err)
@@ -172,7 +166,7 @@ static int clear_and_reserve(const struct area *area, struct ferry_error *err)
 	memset(area->buf, 0, OWNER_SLOTS);
 	r = io_pwrite_all(area->fd, area->buf, OWNER_SLOTS, area->offset);
 	if (r < 0)
-		return record_io_error("clear", r, err);
+		return error_errno(err, -r, "cannot clear the owner record");
 	return write_reservation(area, err);
 }
 
@@ -318,7 +312,7 @@ static int unused_child(void *arg, void *reply, struct ferry_error *err)
 		return error_fail(err, ENOMEM, "out of memory");
 	r = io_pread_all(area.fd, slots, FIRMWARE_SLOTS, area.offset + FIRMWARE_OFFSET);
 	if (r < 0)
-		return record_io_error("read", r, err);
+		return error_errno(err, -r, "cannot read the owner record");
 	*unused = firmware_current_slot(slots) < 0;
 	return 0;
 }
@@ -499,7 +493,7 @@ static int copy_area(const struct area *from, const struct area *to,
 	int r = copy_firmware(from, to);
 
 	if (r < 0)
-		return record_io_error("relocate", r, err);
+		return error_errno(err, -r, "cannot relocate the owner record");
 	r = zero_range(to, MAX(to->offset, from->offset + OWNER_SLOTS),
 		       to->offset + FIRMWARE_OFFSET, err);
 	if (r < 0)

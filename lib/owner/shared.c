@@ -201,7 +201,7 @@ int owner_shared_read(struct owner_shared *shared, const struct run_meta *meta,
 }
 
 int owner_shared_exists(const struct owner_shared *shared, struct ferry_deadline deadline,
-			bool *ret_found, struct ferry_error *err)
+			struct ferry_error *err)
 {
 	struct sidecar sidecar = { .found = false };
 	struct owner_record owner;
@@ -211,13 +211,10 @@ int owner_shared_exists(const struct owner_shared *shared, struct ferry_deadline
 	r = owner_cib_read(shared->uuid, deadline, &in_cib, &owner, err);
 	if (r < 0)
 		return r;
-	if (!in_cib) {
-		r = sidecar_read(shared->file, deadline, &sidecar, err);
-		if (r < 0)
-			return r;
-	}
-	*ret_found = in_cib || sidecar.found;
-	return 0;
+	if (in_cib)
+		return 1;
+	r = sidecar_read(shared->file, deadline, &sidecar, err);
+	return r < 0 ? r : sidecar.found;
 }
 
 static int no_quorum_error(struct ferry_error *err)

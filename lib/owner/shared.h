@@ -57,9 +57,9 @@ int owner_shared_read(struct owner_shared *shared, const struct run_meta *meta,
 		      struct owner_record *ret_owner, char *conflict, size_t conflict_size,
 		      struct ferry_error *err);
 
-/* Whether either record exists. */
+/* Returns 1 if the CIB or the sidecar file has a record, 0 if neither has, or -errno. */
 int owner_shared_exists(const struct owner_shared *shared, struct ferry_deadline deadline,
-			bool *ret_found, struct ferry_error *err);
+			struct ferry_error *err);
 
 /*
  * Copy OWNER, which owner_shared_read() has just returned, to the sidecar file if that is behind.

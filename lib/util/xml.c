@@ -200,8 +200,7 @@ int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *err)
 
 	if (buf && xmlNodeDump(buf, doc, xmlDocGetRootElement(doc), 0, 0) >= 0)
 		copy = strdup((const char *)xmlBufferContent(buf));
-	if (buf)
-		xmlBufferFree(buf);
+	xmlBufferFree(buf);
 	if (!copy)
 		return error_fail(err, ENOMEM, "out of memory");
 	*ret_xml = copy;

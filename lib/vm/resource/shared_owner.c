@@ -159,8 +159,8 @@ int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 
 	/* An existing record must track every epoch, or it would validate a stale checkpoint. */
 	if (!checkpointing && !vm_checkpoint_exists(vm) && !exists) {
-		r = owner_shared_exists(&vm->shared, vm->guest.deadline, &exists, err);
-		if (r < 0 || !exists)
+		r = owner_shared_exists(&vm->shared, vm->guest.deadline, err);
+		if (r <= 0)
 			return r;
 	}
 	vm->guest.resource = vm->domain; /* for messages */
