@@ -258,12 +258,11 @@ int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline dead
 			  struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	char value[16];
+	g_autofree char *value = g_strdup_printf("%d", score);
 	int r = 0;
 
 	if (strchr(rsc, '/'))
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid resource name '%s'", rsc);
-	snprintf(value, sizeof value, "%d", score);
 	if (!is_cached(&score_cache, rsc, value))
 		r = write_score(rsc, score == -1 ? NULL : value, deadline, err);
 	else if (statefile_is_recent(&score_cache, rsc, SCORE_MAX_AGE_S))

@@ -383,12 +383,11 @@ int drbd_files_check_metadata(const char *resource, int volume, struct ferry_dea
 			      struct ferry_error *err)
 {
 	ferry_autofree char *text = NULL, *state = NULL;
-	char object[NAME_SIZE + 16];
+	g_autofree char *object = g_strdup_printf("%s/%d", resource, volume);
 	int r = drbd_files_extract(default_config_file(), resource, &text, err);
 
 	if (r < 0)
 		return r;
-	snprintf(object, sizeof object, "%s/%d", resource, volume);
 	r = run_with_config(text, "dstate", object, NULL, deadline, &state, err);
 	if (r == -EINVAL)
 		error_context(err,

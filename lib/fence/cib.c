@@ -188,13 +188,12 @@ void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const
 		     const char *peer, struct fence_facts *facts)
 {
 	const xmlNode *state = node_state(cib, peer);
-	char name[NAME_SIZE + 8];
+	g_autofree char *name = g_strdup_printf(CIB_PROMOTION_PREFIX "%s", rsc->primitive);
 	const char *score;
 
 	facts->role = resource_role(state, rsc->primitive);
 	facts->node = classify_node(state, facts->role);
 	facts->ban = fence_cib_ban(fence_cib_section(cib, "constraints"), rsc, self, peer);
-	snprintf(name, sizeof name, CIB_PROMOTION_PREFIX "%s", rsc->primitive);
 	score = cib_nvpair(xml_child(state, "transient_attributes"), "instance_attributes", name);
 	if (strtol(score, NULL, 10) >= SCORE_UPTODATE)
 		facts->flags |= FENCE_PEER_UPTODATE;

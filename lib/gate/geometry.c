@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The sizes and device numbers that the gates of a DRBD resource must have. */
 #include <errno.h>
+#include <glib.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/drbd/drbd.h"
@@ -52,13 +52,12 @@ static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_d
 		     struct ferry_error *err)
 {
 	unsigned int block_size;
-	char device[32];
+	g_autofree char *device = g_strdup_printf("/dev/drbd%d", conf->minors[i]);
 	uint64_t bytes;
 	int r = drbd_device_limits(conf->minors[i], &bytes, &block_size, err);
 
 	if (r < 0)
 		return r;
-	snprintf(device, sizeof device, "/dev/drbd%d", conf->minors[i]);
 	r = gate_check_limits(device, conf->volumes[i], bytes, block_size, err);
 	if (r == 0 && block_size > 512)
 		r = check_memory_alignment(device, conf->minors[i], err);

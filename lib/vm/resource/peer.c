@@ -104,12 +104,11 @@ int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 	const int64_t scan_s = CLAMP((deadline.at - now_ms()) / 4000, SCAN_MIN_S, SCAN_MAX_S);
 	struct query query = { opts, node, domain, remote != NULL, (unsigned int)scan_s };
 	struct query_result result = { .info.state = VIRT_OFF };
-	char label[NAME_SIZE + 24];
+	g_autofree char *label = g_strdup_printf("libvirt on %s", node);
 	int r;
 
 	if (remote)
 		result.remote = *remote;
-	snprintf(label, sizeof label, "libvirt on %s", node);
 	r = bounded(label, query_in_child, &query, &result, sizeof result, deadline, err);
 	if (r < 0)
 		return r;
