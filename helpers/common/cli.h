@@ -13,7 +13,6 @@
 #pragma once
 
 #include <stdbool.h>
-#include <stdint.h>
 
 #include "helpers/common/param.h"
 #include "lib/util/deadline.h"

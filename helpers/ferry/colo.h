@@ -6,7 +6,6 @@
 
 #include "helpers/common/cli.h"
 #include "lib/admin/remote/call.h"
-#include "lib/vm/domain/domxml.h"
 
 /* Check this node for the domain in "xml". Replies with "qemu", its version. */
 extern const struct node_op colo_op_check;

@@ -16,8 +16,6 @@
 
 #include <json-c/json.h>
 #include <qb/qbloop.h>
-#include <stddef.h>
-#include <stdint.h>
 
 #include "lib/catalog/location.h"
 #include "lib/util/deadline.h"

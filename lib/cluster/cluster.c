@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <glib.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"

@@ -7,7 +7,6 @@
 #pragma once
 
 #include "lib/colo/message.h"
-#include "lib/util/deadline.h"
 
 #define COLO_DEFAULT_PORT 7900
 /* Migration, NBD, and two for each interface. */

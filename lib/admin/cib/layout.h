@@ -5,7 +5,6 @@
  */
 #pragma once
 
-#include <glib.h>
 #include <libxml/tree.h>
 #include <stdbool.h>
 #include <stdint.h>

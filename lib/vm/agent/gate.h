@@ -5,10 +5,7 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "lib/gate/gate.h"
-#include "lib/util/deadline.h"
 #include "lib/util/error.h"
 #include "lib/vm/storage/gate_start.h"
 

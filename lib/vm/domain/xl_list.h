@@ -2,7 +2,6 @@
 /* The output of "xl list -v", which asks Xen itself. Source: xl(1). */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/util/ids.h"

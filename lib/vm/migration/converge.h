@@ -8,7 +8,6 @@
  */
 #pragma once
 
-#include "lib/vm/resource/migration_record.h"
 #include "lib/vm/resource/vm.h"
 
 struct migration_worker;

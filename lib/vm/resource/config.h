@@ -8,7 +8,6 @@
  */
 #pragma once
 
-#include "lib/vm/domain/domxml.h"
 #include "lib/vm/resource/vm.h"
 
 /*

@@ -2,7 +2,6 @@
 /* Waiting for what administrators and backup tools do to a guest: libvirt jobs, suspend to RAM. */
 #pragma once
 
-#include "lib/vm/domain/domstatus.h"
 #include "lib/vm/resource/vm.h"
 
 /*
