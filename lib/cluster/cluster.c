@@ -36,9 +36,10 @@ int cluster_get_membership(struct ferry_deadline deadline, struct cluster_member
 
 	if (r < 0)
 		return r;
-	r = quorum_query(&members.quorate, err);
+	r = quorum_query(err);
 	if (r < 0)
 		return r;
+	members.quorate = r > 0;
 	*ret_members = members;
 	return 0;
 }

@@ -18,7 +18,7 @@ static struct {
 
 static const struct dynlib_symbol symbols[] = { FUNCTIONS(DYNLIB_SYMBOL) };
 
-int quorum_query(bool *ret_quorate, struct ferry_error *err)
+int quorum_query(struct ferry_error *err)
 {
 	quorum_callbacks_t callbacks = { .quorum_notify_fn = NULL };
 	quorum_handle_t handle;
@@ -36,6 +36,5 @@ int quorum_query(bool *ret_quorate, struct ferry_error *err)
 	}
 	if (rc != CS_OK)
 		return error_fail(err, EIO, "corosync: cannot query quorum (error %d)", (int)rc);
-	*ret_quorate = quorate != 0;
-	return 0;
+	return quorate != 0;
 }

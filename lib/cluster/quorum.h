@@ -5,9 +5,7 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "lib/util/error.h"
 
-/* Whether this partition has quorum. No reply from corosync is an error, never "quorate". */
-int quorum_query(bool *ret_quorate, struct ferry_error *err);
+/* Returns 1 if this partition has quorum, 0 if not, or -errno if corosync does not reply. */
+int quorum_query(struct ferry_error *err);

@@ -194,12 +194,12 @@ int colo_qemu_open(struct colo_qemu *qemu, struct ferry_error *err)
 			    stall_deadline(qemu), &qemu->monitor, err);
 }
 
-int colo_qemu_is_running(struct colo_qemu *qemu, bool *ret_running, struct ferry_error *err)
+int colo_qemu_is_running(struct colo_qemu *qemu, struct ferry_error *err)
 {
 	SCRIPT(s);
+	const bool running = json_get_bool(query(&s, "query-status"), "running");
 
-	*ret_running = json_get_bool(query(&s, "query-status"), "running");
-	return s.r;
+	return s.r < 0 ? s.r : running;
 }
 
 static char *device_path(const struct colo_device_disk *disk)

@@ -45,8 +45,8 @@ struct colo_qemu {
 /* Connect to the monitor. Afterwards the caller closes QEMU->monitor. */
 int colo_qemu_open(struct colo_qemu *qemu, struct ferry_error *err);
 
-/* Whether the vCPUs are running. Succeeds only if the main loop responds. */
-int colo_qemu_is_running(struct colo_qemu *qemu, bool *ret_running, struct ferry_error *err);
+/* Returns 1 if the vCPUs are running, 0 if not, or -errno if the main loop does not respond. */
+int colo_qemu_is_running(struct colo_qemu *qemu, struct ferry_error *err);
 
 /* Complete QEMU->devices, whose aliases are known, and get the version as in colo_offer. */
 int colo_qemu_inspect(struct colo_qemu *qemu, uint64_t *ret_version, struct ferry_error *err);

@@ -677,16 +677,15 @@ static void delay_retry(struct supervisor *sv)
 static int prepare_offer(struct supervisor *sv, struct ferry_error *err)
 {
 	struct colo_status *status = &sv->status;
-	bool running;
 	int r;
 
 	r = attach_qemu(sv, err);
 	if (r < 0)
 		return r;
-	r = colo_qemu_is_running(&sv->qemu, &running, err);
+	r = colo_qemu_is_running(&sv->qemu, err);
 	if (r < 0)
 		return r;
-	if (!running)
+	if (r == 0)
 		return error_fail(err, EAGAIN,
 				  "the guest is paused, and COLO would resume it; see virsh "
 				  "domstate --reason");
@@ -809,14 +808,13 @@ static int synchronize(struct supervisor *sv, struct ferry_error *err)
  */
 static int isolate(struct supervisor *sv, const char *reason, struct ferry_error *err)
 {
-	bool running;
 	int r;
 
 	sv->status.broken = true;
 	colo_qemu_yank(&sv->qemu);
 	r = attach_qemu(sv, err);
 	if (r == 0)
-		r = colo_qemu_is_running(&sv->qemu, &running, err);
+		r = colo_qemu_is_running(&sv->qemu, err);
 	sv->hung = r < 0;
 	if (r < 0)
 		return r;

@@ -17,9 +17,9 @@ struct claim {
 
 bool fence_is_quorate(const xmlNode *cib)
 {
-	bool quorate = false;
+	int r = quorum_query(NULL);
 
-	return quorum_query(&quorate, NULL) == 0 && fence_cib_quorate(cib, quorate);
+	return r >= 0 && fence_cib_quorate(cib, r > 0);
 }
 
 int fence_apply_history(const xmlNode *cib, const char *peer, struct fence_facts *facts,

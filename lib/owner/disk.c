@@ -299,7 +299,6 @@ static int unused_child(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(area_close) struct area area = { .fd = -1 };
 	ferry_autofree void *slots = NULL;
-	bool *unused = reply;
 	struct owner_reading res;
 	int r = area_open(&area, arg, err);
 
@@ -313,18 +312,15 @@ static int unused_child(void *arg, void *reply, struct ferry_error *err)
 	r = io_pread_all(area.fd, slots, FIRMWARE_SLOTS, area.offset + FIRMWARE_OFFSET);
 	if (r < 0)
 		return error_errno(err, -r, "cannot read the owner record");
-	*unused = firmware_current_slot(slots) < 0;
-	return 0;
+	return firmware_current_slot(slots) < 0;
 }
 
 int owner_disk_peek_unused(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
-			   bool *ret_unused, struct ferry_error *err)
+			   struct ferry_error *err)
 {
 	struct request req = { .backing_disk = disk, .drbd_bytes = bytes };
 
-	*ret_unused = false;
-	return bounded("reading the owner record", unused_child, &req, ret_unused,
-		       sizeof *ret_unused, deadline, err);
+	return bounded("reading the owner record", unused_child, &req, NULL, 0, deadline, err);
 }
 
 int owner_disk_update(int minor, owner_update_fn update, void *arg, struct ferry_deadline deadline,

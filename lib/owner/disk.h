@@ -35,10 +35,10 @@ int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline dead
 
 /*
  * Like owner_disk_peek(), but find out whether the volume is unused: no guest has claimed an epoch,
- * and there is no replica of firmware state.
+ * and there is no replica of firmware state. Returns 1 if the disk is unused, 0 if not, or -errno.
  */
 int owner_disk_peek_unused(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
-			   bool *ret_unused, struct ferry_error *err);
+			   struct ferry_error *err);
 
 /* Write OWNER with the next seq, which is stored in it. -EBADMSG for foreign or newer data. */
 int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadline deadline,

@@ -225,13 +225,11 @@ static int no_quorum_error(struct ferry_error *err)
 
 int owner_shared_check_quorum(struct ferry_error *err)
 {
-	bool quorate = false;
-	int r;
+	int r = quorum_query(err);
 
-	r = quorum_query(&quorate, err);
 	if (r < 0)
 		return r;
-	return quorate ? 0 : no_quorum_error(err);
+	return r > 0 ? 0 : no_quorum_error(err);
 }
 
 static bool has_new_member(const struct cluster_membership *current,

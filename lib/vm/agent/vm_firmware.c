@@ -153,10 +153,8 @@ void vm_firmware_keep_unreplicated(struct vm_ctx *vm)
 {
 	g_autofree char *xml = vm_xml_for_boot(vm);
 	g_autofree struct domxml *def = parse(xml);
-	bool unused = false;
 
-	if (def && storage_load(vm, NULL) == 0 && vm_disk_is_unused(vm, &unused, NULL) == 0 &&
-	    unused)
+	if (def && storage_load(vm, NULL) == 0 && vm_disk_is_unused(vm, NULL) > 0)
 		vm_firmware_keep(vm);
 }
 

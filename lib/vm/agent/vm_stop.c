@@ -91,16 +91,16 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 static int check_current(struct vm_ctx *vm, struct ferry_error *err)
 {
 	const bool handoff = storage_has_handoff(vm->opts);
-	bool writable = false, found = false;
+	bool found = false;
 	struct owner_record owner;
 	int r = storage_load(vm, err);
 
 	if (r < 0)
 		return r;
-	r = storage_is_writable(vm, &writable, err);
+	r = storage_is_writable(vm, err);
 	if (r < 0)
 		return r;
-	if (!writable)
+	if (r == 0)
 		return error_fail(err, EROFS, "its gate is closed");
 	if (!handoff && !vm_identity_proved(vm->opts))
 		return error_fail(err, ESTALE, "the cluster has not seen this instance");
@@ -201,8 +201,6 @@ static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
  */
 static bool try_resume(struct vm_ctx *vm, struct ferry_error *err)
 {
-	bool writable = false;
-
 	if (storage_load(vm, err) < 0 || vm_ctx_load_shared_owner(vm, err) < 0 ||
 	    !vm->guest.resource)
 		return false;
@@ -212,7 +210,7 @@ static bool try_resume(struct vm_ctx *vm, struct ferry_error *err)
 		if (storage_check_inactive_elsewhere(vm, deadline, err) < 0)
 			return false;
 	}
-	if (storage_is_writable(vm, &writable, err) < 0 || !writable)
+	if (storage_is_writable(vm, err) <= 0)
 		return false;
 	return storage_resume_guest(vm, err) == 0 && vm_ctx_connect(vm, err) == 0;
 }

@@ -116,12 +116,11 @@ int vm_fetch_first_firmware(const struct vm_ctx *vm, const struct domxml *def,
 			    struct ferry_error *err)
 {
 	char skipped[NAME_SIZE] = "";
-	bool unused = false;
-	int r = vm_disk_is_unused(vm, &unused, err);
+	int r = vm_disk_is_unused(vm, err);
 
 	if (r < 0)
 		return error_wrap(err, r, "%s: cannot look for its UEFI or TPM state", vm->domain);
-	if (!unused)
+	if (r == 0)
 		return 0;
 	r = fetch_from_peers(vm, def, skipped, err);
 	if (r < 0)

@@ -185,7 +185,7 @@ static bool has_grown(const struct vm_ctx *vm)
 				  gate_was_smaller(vm->conf.resource, &gates.devices[0]));
 }
 
-int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_error *err)
+int vm_disk_is_unused(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	char disk[STORE_NAME_SIZE];
 	uint64_t bytes;
@@ -193,10 +193,10 @@ int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_er
 
 	if (r < 0)
 		return r;
-	r = owner_disk_peek_unused(disk, bytes, vm->opts->deadline, ret_unused, err);
-	if (r == 0 && *ret_unused)
-		*ret_unused = !has_grown(vm);
-	return r;
+	r = owner_disk_peek_unused(disk, bytes, vm->opts->deadline, err);
+	if (r <= 0)
+		return r;
+	return !has_grown(vm);
 }
 
 bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir)

@@ -51,7 +51,7 @@ int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *ma
 			      struct ferry_error *err);
 
 /* Call owner_disk_peek_unused() for the gate's local disk. A grown disk counts as used. */
-int vm_disk_is_unused(const struct vm_ctx *vm, bool *ret_unused, struct ferry_error *err);
+int vm_disk_is_unused(const struct vm_ctx *vm, struct ferry_error *err);
 
 /* Whether the owner record expects memory that may be in DIR. True if it cannot be read. */
 bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir);

@@ -154,14 +154,13 @@ static enum storage_access get_access(const struct vm_opts *opts)
 	}
 }
 
-static int is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err)
+static int is_writable(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	int r;
+	bool writable = true;
+	int r = gate_list_configured(&vm->conf, &gates, err);
 
-	*ret_writable = true;
-	r = gate_list_configured(&vm->conf, &gates, err);
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < gates.count; i++) {
@@ -169,9 +168,9 @@ static int is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry
 		if (r < 0)
 			return r;
 		if (info.state != GATE_OPEN)
-			*ret_writable = false;
+			writable = false;
 	}
-	return 0;
+	return writable;
 }
 
 /* Validate the live XML as a start would, because devices may have been hot-plugged. */
@@ -196,7 +195,6 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 {
 	struct drbd_state drbd;
 	struct owner_reading record;
-	bool open = false;
 	int r;
 
 	/*
@@ -220,10 +218,10 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 	if (r < 0)
 		return r;
 
-	r = is_writable(vm, &open, err);
+	r = is_writable(vm, err);
 	if (r < 0)
 		return r;
-	if (!open)
+	if (r == 0)
 		return error_fail(err, EINVAL, "the gate of '%s' is closed under a running guest",
 				  vm->opts->gate);
 

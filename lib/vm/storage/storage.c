@@ -73,22 +73,20 @@ enum storage_access storage_get_access(const struct vm_opts *opts)
 	return driver->get_access ? driver->get_access(opts) : STORAGE_DIRECT;
 }
 
-int storage_is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err)
+int storage_is_writable(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	const struct storage_driver *driver = storage_driver(vm->opts);
 
-	*ret_writable = true;
-	return driver->is_writable ? driver->is_writable(vm, ret_writable, err) : 0;
+	return driver->is_writable ? driver->is_writable(vm, err) : 1;
 }
 
 int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
 {
-	bool open = false;
-	int r = storage_is_writable(vm, &open, err);
+	int r = storage_is_writable(vm, err);
 
 	if (r < 0)
 		return r;
-	if (!open) {
+	if (r == 0) {
 		log_info("%s: paused until its gate opens", vm->domain);
 		return 0;
 	}

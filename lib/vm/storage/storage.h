@@ -104,7 +104,7 @@ struct storage_driver {
 	int (*load)(struct vm_ctx *vm, struct ferry_error *err);
 	int (*wait_ready)(const struct vm_ctx *vm, struct ferry_error *err);
 	enum storage_access (*get_access)(const struct vm_opts *opts);
-	int (*is_writable)(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err);
+	int (*is_writable)(const struct vm_ctx *vm, struct ferry_error *err);
 	int (*check_disks)(const struct vm_ctx *vm, const struct domxml *def,
 			   struct ferry_error *err);
 	bool (*node_allowed)(const struct vm_opts *opts, const char *node);
@@ -134,8 +134,11 @@ int storage_wait_ready(const struct vm_ctx *vm, struct ferry_error *err);
 /* Asks only the kernel, so it is fit for a monitor and works while DRBD is down. */
 enum storage_access storage_get_access(const struct vm_opts *opts);
 
-/* After storage_load(). Stricter than STORAGE_OPEN: the devices must match the configuration. */
-int storage_is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err);
+/*
+ * After storage_load(): returns 1 if the disks are writable, 0 if not, or -errno. Stricter than
+ * STORAGE_OPEN: the devices must match the configuration.
+ */
+int storage_is_writable(const struct vm_ctx *vm, struct ferry_error *err);
 
 /* After storage_load(): resume the guest if its disks are writable; otherwise leave it paused. */
 int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err);

@@ -118,12 +118,11 @@ static int promote(struct takeover *takeover, struct ferry_error *err)
 	const struct drbd_agent_opts disk = { .resource = takeover->opts.gate,
 					      .deadline = takeover->opts.deadline };
 	struct drbd_state state;
-	bool quorate = false;
-	int r = quorum_query(&quorate, err);
+	int r = quorum_query(err);
 
 	if (r < 0)
 		return r;
-	if (!quorate)
+	if (r == 0)
 		return error_fail(err, EHOSTDOWN, "this partition has no quorum");
 	r = drbd_agent_promote_early(&disk, takeover->watch, &state, err);
 	if (r < 0)
@@ -238,7 +237,6 @@ int takeover_run(const struct vm_opts *opts, const char *migration, const char *
 	};
 	ferry_autoclose int lock = -1;
 	struct drbd_state state;
-	bool quorate;
 	int r = vm_ctx_init(&takeover.vm, &takeover.opts, err);
 
 	if (r < 0)
@@ -247,7 +245,7 @@ int takeover_run(const struct vm_opts *opts, const char *migration, const char *
 	if (r < 0)
 		return r;
 	/* Load the libraries before the downtime, and at the normal priority. */
-	quorum_query(&quorate, NULL);
+	quorum_query(NULL);
 	gate_resource_state(opts->gate);
 	virt_api_load(NULL);
 	proc_set_urgent(true);

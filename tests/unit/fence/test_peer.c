@@ -33,10 +33,9 @@ WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_dea
 	return xml_read_doc(xml, strlen(xml), INT_MAX, "CIB", ret_doc, err);
 }
 
-WRAP(int, quorum_query, bool *ret_quorate, struct ferry_error *err)
+WRAP(int, quorum_query, struct ferry_error *err)
 {
-	*ret_quorate = cluster & QUORATE;
-	return 0;
+	return (cluster & QUORATE) != 0;
 }
 
 WRAP(int, fencer_get_history, const char *node, struct fencer_history *ret_history,

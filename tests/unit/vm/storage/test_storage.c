@@ -63,13 +63,11 @@ static void test_defaults(void **state)
 {
 	const struct vm_opts opts = { .domain = "vm1" };
 	struct vm_ctx vm = { .opts = &opts };
-	bool writable = false;
 
 	(void)state;
 	assert_int_equal(storage_load(&vm, NULL), 0);
 	assert_int_equal(storage_wait_ready(&vm, NULL), 0);
-	assert_int_equal(storage_is_writable(&vm, &writable, NULL), 0);
-	assert_true(writable);
+	assert_int_equal(storage_is_writable(&vm, NULL), 1);
 	assert_int_equal(storage_get_access(&opts), STORAGE_DIRECT);
 	assert_false(storage_handoff_unconfirmed(&opts));
 }

@@ -144,10 +144,11 @@ WRAP(int, drbd_secondary, const struct drbd_state *state, struct ferry_deadline 
 	return step("demote", 0, err);
 }
 
-WRAP(int, quorum_query, bool *ret_quorate, struct ferry_error *err)
+WRAP(int, quorum_query, struct ferry_error *err)
 {
-	*ret_quorate = node.quorate;
-	return simulated(node.quorum_error, err);
+	int r = simulated(node.quorum_error, err);
+
+	return r < 0 ? r : node.quorate;
 }
 
 WRAP(int, owner_disk_read, int minor, struct ferry_deadline deadline,
