@@ -120,16 +120,13 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 static int add_digest(struct json_object *reply, const char *key, const char *path,
 		      struct ferry_error *err)
 {
-	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
-	g_autofree char *data = NULL, *digest = NULL;
-	size_t len = 0;
-	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
+	g_autoptr(GBytes) bytes = NULL;
+	g_autofree char *digest = NULL;
+	int r = firmware_read_file(path, &bytes, err);
 
-	if (r < 0 && r != -ENOENT)
-		return error_errno(err, -r, "cannot read %s", path);
-	if (len == 0)
-		return 0;
-	digest = g_compute_checksum_for_data(G_CHECKSUM_SHA256, (const guchar *)data, len);
+	if (r < 0 || !bytes)
+		return r;
+	digest = g_compute_checksum_for_bytes(G_CHECKSUM_SHA256, bytes);
 	json_add_string(reply, key, digest);
 	return 0;
 }
