@@ -7,16 +7,18 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/mman.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/xxh3.h"
 
 #define MAGIC 0x6665727279746231ULL
 #define HEADER_SIZE 4096
+
+_Static_assert(FRAME_TOKEN_LEN == NONCE_LEN, "a token is a nonce");
 
 _Static_assert(sizeof(struct table_header) <= HEADER_SIZE, "the header must fit in one page");
 
@@ -37,17 +39,6 @@ static int map_table(struct table *table, int fd, uint64_t chunks, struct ferry_
 	table->digests = (_Atomic uint64_t *)((unsigned char *)mapping + HEADER_SIZE);
 	table->chunks = chunks;
 	table->length = length;
-	return 0;
-}
-
-static int generate_token(char token[FRAME_TOKEN_LEN + 1], struct ferry_error *err)
-{
-	unsigned char random[FRAME_TOKEN_LEN / 2];
-
-	if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
-		return error_fail(err, EIO, "cannot generate a random token");
-	for (size_t i = 0; i < sizeof random; i++)
-		snprintf(token + 2 * i, 3, "%02x", random[i]);
 	return 0;
 }
 
@@ -92,7 +83,7 @@ int table_create(const char *run_dir, const struct frame_request *request, uint6
 	int r;
 
 	if (run_dir) {
-		r = generate_token(ret_token, err);
+		r = nonce_generate(ret_token, err);
 		if (r < 0)
 			return r;
 		snprintf(table.path, sizeof table.path, "%s/%s", run_dir, ret_token);
