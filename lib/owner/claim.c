@@ -337,16 +337,6 @@ static int get_verdict(const struct owner_store *store, const struct owner_guest
 	return 0;
 }
 
-static bool is_owner(enum verdict verdict)
-{
-	return verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED;
-}
-
-static bool is_held_or_reserved(const struct owner_guest *guest)
-{
-	return guest->meta.state == RUN_META_HELD || guest->meta.state == RUN_META_RESERVED;
-}
-
 int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 		 const struct owner_policy *policy, enum verdict *ret_verdict,
 		 struct ferry_error *err)
@@ -358,7 +348,7 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 	r = get_verdict(store, guest, &verdict, &owner, err);
 	if (r < 0)
 		return r;
-	if (is_owner(verdict)) {
+	if (verdict_is_owner(verdict)) {
 		r = check_node(store, guest, &owner, err);
 		if (r < 0)
 			return r;
@@ -397,7 +387,7 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 
 int owner_resume_untracked(const struct owner_guest *guest, struct ferry_error *err)
 {
-	if (!is_held_or_reserved(guest))
+	if (!run_meta_is_waiting(&guest->meta))
 		return 0;
 	return finish_claim(guest, 0, "", err);
 }
@@ -412,7 +402,7 @@ int owner_reclaim(const struct owner_store *store, const struct owner_guest *gue
 	r = get_verdict(store, guest, &verdict, &owner, err);
 	if (r < 0)
 		return r;
-	if (!is_owner(verdict))
+	if (!verdict_is_owner(verdict))
 		return error_fail(err, EKEYREJECTED,
 				  "%s: the owner record of '%s' does not name the local instance "
 				  "(%s)",
@@ -435,7 +425,7 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	uint64_t epoch;
 	int r;
 
-	if (!(guest->running || guest->user_paused) || is_held_or_reserved(guest))
+	if (!(guest->running || guest->user_paused) || run_meta_is_waiting(&guest->meta))
 		return 0;
 
 	r = get_verdict(store, guest, &verdict, &owner, err);
@@ -503,7 +493,7 @@ int owner_revoke_saved(const struct owner_store *store, const struct owner_guest
 	if (r < 0)
 		return r;
 	if (!owner.saved && !owner.held &&
-	    !(guest->meta.state == RUN_META_HELD && is_owner(verdict)))
+	    !(guest->meta.state == RUN_META_HELD && verdict_is_owner(verdict)))
 		return 0;
 	log_warning("%s: its data may have changed, so its saved memory is stale", guest->name);
 	return begin_unowned_epoch(store, guest, owner.epoch, err);

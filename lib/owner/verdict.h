@@ -43,6 +43,12 @@ enum verdict {
 };
 #define VERDICT_COUNT (VERDICT_FOREIGN + 1)
 
+/* Whether the owner record names the instance, or its claim. */
+static inline bool verdict_is_owner(enum verdict verdict)
+{
+	return verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED;
+}
+
 /* UUID is the guest's. OWNER is NULL if absent; its resource and domain are not checked. */
 enum verdict verdict_of(const struct run_meta *meta, const char *uuid,
 			const struct owner_record *owner);

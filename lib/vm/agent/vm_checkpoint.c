@@ -232,7 +232,6 @@ static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct guest_ctx ctx = vm->guest;
 	struct owner_record owner;
-	enum verdict verdict;
 	bool found = false;
 
 	ctx.deadline = deadline_min(ctx.deadline, RECORD_TIMEOUT_MS);
@@ -241,8 +240,7 @@ static int check_restorable(const struct vm_ctx *vm, struct ferry_error *err)
 		return error_fail(err, EINVAL, "%s", cause.text);
 	if (!ctx.owner_in_store || guest_read_owner(&ctx, &vm->info.meta, &found, &owner, NULL) < 0)
 		return 0;
-	verdict = verdict_of(&vm->info.meta, vm->info.uuid, found ? &owner : NULL);
-	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+	if (verdict_is_owner(verdict_of(&vm->info.meta, vm->info.uuid, found ? &owner : NULL)))
 		return 0;
 	return error_fail(err, ESTALE,
 			  "%s: the owner record on checkpoint_store='%s' does not name it; set the "

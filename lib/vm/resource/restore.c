@@ -131,7 +131,6 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 {
 	const struct run_meta meta = manifest_run_meta(manifest);
 	struct owner_record owner;
-	enum verdict verdict;
 	bool found = false;
 	char reason[160];
 	int r = owner_shared_check_current(vm->guest.shared, vm->opts->deadline, err);
@@ -145,8 +144,7 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 	if (epoch_only && (!found || owner.epoch <= manifest->epoch))
 		return 0;
 
-	verdict = found ? verdict_of(&meta, uuid, &owner) : VERDICT_STALE;
-	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+	if (found && verdict_is_owner(verdict_of(&meta, uuid, &owner)))
 		return 0;
 	if (reason[0])
 		return error_fail(err, ESTALE, "%s", reason);
@@ -177,7 +175,7 @@ static int check_volume_owner(const struct vm_ctx *vm, const struct manifest *ma
 				  "checkpoint_store='%s' has no owner record that vouches for it",
 				  vm->opts->store);
 	verdict = verdict_of(&meta, manifest->uuid, &owner);
-	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+	if (verdict_is_owner(verdict))
 		return 0;
 	if (verdict == VERDICT_FOREIGN && strcmp(owner.uuid, manifest->uuid) != 0)
 		return error_fail(err, EKEYREJECTED,
