@@ -229,6 +229,13 @@ const char *json_string_at(struct json_object *array, size_t index)
 	return element ? json_object_get_string(element) : "";
 }
 
+const char *json_get_optional(struct json_object *obj, const char *key)
+{
+	const char *value = json_get_string(obj, key);
+
+	return value[0] ? value : NULL;
+}
+
 bool json_get_bool(struct json_object *obj, const char *key)
 {
 	return json_object_get_boolean(json_object_object_get(obj, key));

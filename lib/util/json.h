@@ -71,6 +71,9 @@ void json_add_all(struct json_object *obj, struct json_object *from);
 /* The string KEY, owned by OBJ, and not validated; "" if there is none. */
 const char *json_get_string(struct json_object *obj, const char *key);
 
+/* Likewise, but NULL if there is none or it is empty. */
+const char *json_get_optional(struct json_object *obj, const char *key);
+
 /* False if there is no member KEY. */
 bool json_get_bool(struct json_object *obj, const char *key);
 

@@ -45,13 +45,6 @@ static void plan_clear(struct plan *plan)
 	g_free(plan->storage);
 }
 
-static const char *get_option(const struct plan *plan, const char *name)
-{
-	const char *value = json_get_string(plan->request, name);
-
-	return value[0] ? value : NULL;
-}
-
 /* Any node */
 
 /* Check that NODE (NULL for this one) could run the domain XML, and shares DISKS (may be NULL). */
@@ -146,8 +139,10 @@ static int check_host(const struct plan *plan, struct ferry_error *err)
 static int sort_disks(struct plan *plan, const struct conversion *offered, struct ferry_error *err)
 {
 	struct json_object *disks = json_object_object_get(plan->request, "disks");
-	const bool copy_all = plan->end->record.is_cluster && get_option(plan, "vg");
-	const bool has_storage = get_option(plan, "vg") || get_option(plan, "pool");
+	const bool copy_all =
+		plan->end->record.is_cluster && json_get_optional(plan->request, "vg");
+	const bool has_storage =
+		json_get_optional(plan->request, "vg") || json_get_optional(plan->request, "pool");
 	struct conversion *conv = plan->conv;
 	unsigned int next = 0;
 
@@ -270,9 +265,9 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 				 "only some disks of %s are shared; add --vg to copy all to DRBD, "
 				 "or --pool for the others",
 				 conv->domain);
-	opts->vg = get_option(plan, "vg");
-	opts->peer = get_option(plan, "peer");
-	opts->network = get_option(plan, "network");
+	opts->vg = json_get_optional(plan->request, "vg");
+	opts->peer = json_get_optional(plan->request, "peer");
+	opts->network = json_get_optional(plan->request, "network");
 	r = convert_plan_replica(plan->conv, conv->xml, opts, err);
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
 		if (conversion_peer_has_disk(conv, i))
@@ -287,7 +282,8 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 
 static int plan_storage(struct plan *plan, struct ferry_error *err)
 {
-	const char *vg = get_option(plan, "vg"), *name = get_option(plan, "pool");
+	const char *vg = json_get_optional(plan->request, "vg"),
+		   *name = json_get_optional(plan->request, "pool");
 	struct virt_pool pool = { false, IMAGES_DIR };
 
 	if (plan->conv->ndisks == 0) {
@@ -504,11 +500,12 @@ static int check_options(const struct plan *plan, struct ferry_error *err)
 	static const char *const only_drbd[] = { "peer", "network" };
 
 	for (size_t i = 0; !plan->conv->has_replica && i < G_N_ELEMENTS(only_drbd); i++)
-		if (get_option(plan, only_drbd[i]))
+		if (json_get_optional(plan->request, only_drbd[i]))
 			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 					 "--%s \"%s\": it is only for DRBD, but the guest would be "
 					 "on %s",
-					 only_drbd[i], get_option(plan, only_drbd[i]),
+					 only_drbd[i],
+					 json_get_optional(plan->request, only_drbd[i]),
 					 plan->storage);
 	return 0;
 }

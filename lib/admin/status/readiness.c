@@ -28,13 +28,6 @@ struct examination {
 	struct ferry_deadline deadline;
 };
 
-static const char *get_optional(struct json_object *request, const char *key)
-{
-	const char *value = json_get_string(request, key);
-
-	return value[0] ? value : NULL;
-}
-
 static void note_missing_cds(const struct domxml *def, struct json_object *result)
 {
 	domxml_for_each_disk (disk, def) {
@@ -148,9 +141,9 @@ static char *digest_definition(const struct domxml *def)
 static void examine_guest(struct virt_conn *conn, struct json_object *request,
 			  struct json_object *result, struct findings *findings)
 {
-	const struct vm_opts opts = { .config = get_optional(request, "config"),
-				      .gate = get_optional(request, "gate") };
-	const char *id = json_get_string(request, "id"), *name = get_optional(request, "name");
+	const struct vm_opts opts = { .config = json_get_optional(request, "config"),
+				      .gate = json_get_optional(request, "gate") };
+	const char *id = json_get_string(request, "id"), *name = json_get_optional(request, "name");
 	g_autofree char *xml = NULL, *digest = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
 	g_autofree struct domxml *def = NULL;
@@ -247,8 +240,8 @@ static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *e
 static int try_start(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const struct vm_opts opts = { .config = get_optional(args, "config") };
-	g_autofree char *xml = g_strdup(get_optional(args, "xml")), *trial = NULL;
+	const struct vm_opts opts = { .config = json_get_optional(args, "config") };
+	g_autofree char *xml = g_strdup(json_get_optional(args, "xml")), *trial = NULL;
 	const char *name = json_get_string(args, "name");
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
