@@ -248,8 +248,8 @@ static int configure_on_shared(struct cross_end *end, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	for (char **node = nodes; *node; node++) {
-		r = node_call(strcmp(*node, conv->node) == 0 ? NULL : *node, &definition_op_create,
-			      args, opts.deadline, NULL, err);
+		r = node_call(node_if_remote(*node, conv->node), &definition_op_create, args,
+			      opts.deadline, NULL, err);
 		if (r < 0)
 			return r;
 	}

@@ -306,7 +306,7 @@ static int collect_facts(const struct check *check, const char *node, struct pre
 	preflight.peer = check->state->node;
 	preflight.is_container = check->guest->kind == GUEST_CONTAINER;
 	preflight.has_disks = !get_param(check, "gate")[0];
-	return preflight_collect(g_str_equal(node, check->view->self) ? NULL : node, &preflight,
+	return preflight_collect(node_if_remote(node, check->view->self), &preflight,
 				 check->deadline, ret_facts, err);
 }
 

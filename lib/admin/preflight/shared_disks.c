@@ -36,11 +36,6 @@ static int run_end(struct json_object *args, struct json_object *reply,
 
 const struct node_op sharing_op_end = { "sharing-end", run_end };
 
-static const char *if_remote(const struct sharing_request *request, const char *node)
-{
-	return strcmp(node, request->self) == 0 ? NULL : node;
-}
-
 static int require_disk(const struct sharing_request *request, const char *node,
 			struct json_object *offer, struct ferry_deadline deadline,
 			struct ferry_error *err)
@@ -50,8 +45,8 @@ static int require_disk(const struct sharing_request *request, const char *node,
 	const char *first = request->nodes[0];
 	const bool assumed = json_get_bool(offer, "is_assumed");
 	json_auto struct json_object *reply = NULL;
-	int r = call_or_warn(node_call, if_remote(request, node), &sharing_op_check, offer,
-			     deadline, &reply);
+	int r = call_or_warn(node_call, node_if_remote(node, request->self), &sharing_op_check,
+			     offer, deadline, &reply);
 
 	/*
 	 * A node without Ferry may be only for quorum. Ban the guest from it, because it could boot
@@ -104,7 +99,7 @@ int sharing_require(const struct sharing_request *request, struct ferry_deadline
 
 	if (!request->nodes[0] || !request->nodes[1])
 		return 0;
-	first = if_remote(request, request->nodes[0]);
+	first = node_if_remote(request->nodes[0], request->self);
 	json_add_string(args, "xml", request->xml);
 	json_add_string(args, "assumed", request->assumed);
 	r = node_call(first, &sharing_op_begin, args, deadline, &offers, err);

@@ -21,6 +21,12 @@ struct node_op {
 		   struct ferry_deadline deadline, struct ferry_error *err);
 };
 
+/* NODE as node_call() takes it: NULL if it is SELF, the local node. */
+static inline const char *node_if_remote(const char *node, const char *self)
+{
+	return strcmp(node, self) == 0 ? NULL : node;
+}
+
 /*
  * Run OP on NODE, or in this process if that is NULL. ARGS is borrowed. The caller releases
  * *RET_REPLY, and must validate it; RET_REPLY may be NULL.

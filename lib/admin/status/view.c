@@ -69,19 +69,13 @@ bool view_node_is(const struct view_node *node, const char *name)
 	return node && cib_is_true(cib_attr(node->status, name));
 }
 
-/* Returns the argument for node_call() that stands for NODE: NULL for the local node. */
-static const char *get_destination(const struct view *view, const char *node)
-{
-	return strcmp(node, view->self) == 0 ? NULL : node;
-}
-
 int view_call(const struct view *view, const char *node, const struct node_op *op,
 	      struct json_object *args, struct ferry_deadline deadline,
 	      struct json_object **ret_reply, struct ferry_error *err)
 {
 	json_auto struct json_object *owned = args;
 
-	return node_call(get_destination(view, node), op, owned, deadline, ret_reply, err);
+	return node_call(node_if_remote(node, view->self), op, owned, deadline, ret_reply, err);
 }
 
 int view_read_saved_cib(xmlDoc **ret_doc)
@@ -299,7 +293,7 @@ static void load_reports(struct view *view, unsigned int flags, struct ferry_dea
 					g_strdup_printf("%s is offline", node->name));
 		if (!node->online || !may_have_guests(view, node))
 			continue;
-		results[asked->len].node = get_destination(view, node->name);
+		results[asked->len].node = node_if_remote(node->name, view->self);
 		g_ptr_array_add(asked, node);
 	}
 	node_call_all(results, asked->len, &report_op, args,
