@@ -108,20 +108,28 @@ static bool is_peer_host(struct view *view, const char *host)
 	       strcmp(view->peer, view->self) != 0;
 }
 
-/* Set VIEW->peer to the cluster node of DRBD's PEER, which may be NULL. -ENXIO if none matches. */
-static int find_peer_node(struct view *view, const struct drbd_peer *peer, struct ferry_error *err)
+/*
+ * read_cib(), and set VIEW->peer to the cluster node of DRBD's PEER, which may be NULL. -ENXIO if
+ * none matches.
+ */
+static int read_cib_for_peer(struct view *view, const struct drbd_peer *peer,
+			     struct ferry_error *err)
 {
-	const xmlNode *first = xml_child(view->nodes, "node");
 	const int named_id = view->opts->peer_node_id;
 	const bool is_named = !peer || named_id < 0 || peer->node_id == named_id;
 	struct drbd_conf conf;
+	int r = read_cib(view, err);
 
+	if (r < 0)
+		return r;
 	if (is_named && is_peer_host(view, view->opts->peer_host))
 		return 0;
 	if (peer && is_peer_host(view, peer->name))
 		return 0;
 	/* With one peer, it is the other of the cluster's two nodes, or of DRBD's two hosts. */
 	if (view->drbd.npeers <= 1) {
+		const xmlNode *first = xml_child(view->nodes, "node");
+
 		if (first && xmlChildElementCount(first->parent) == 2 &&
 		    (is_peer_host(view, cib_attr(first, "uname")) ||
 		     is_peer_host(view, cib_attr(xml_next(first, "node"), "uname"))))
@@ -381,11 +389,7 @@ static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 			  struct progress *progress, struct ferry_error *err)
 {
 	struct fence_facts facts;
-	int r = read_cib(view, err);
-
-	if (r < 0)
-		return r;
-	r = find_peer_node(view, peer, err);
+	int r = read_cib_for_peer(view, peer, err);
 	if (r < 0)
 		return r;
 	r = gather_facts(view, progress, &facts, err);
@@ -417,7 +421,7 @@ static bool peer_answers(struct view *view, const struct drbd_peer *peer, struct
 {
 	struct fence_facts facts = { .flags = 0 };
 
-	if (read_cib(view, NULL) == 0 && find_peer_node(view, peer, NULL) == 0)
+	if (read_cib_for_peer(view, peer, NULL) == 0)
 		query_peer(view, progress, &facts);
 	return (facts.flags & FENCE_PEER_ANSWERS) != 0;
 }
@@ -791,10 +795,7 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 	peer = find_connection(&view.drbd, view.opts->peer_node_id);
 	if (peer && drbd_peer_is_tiebreaker(peer))
 		return 0;
-	r = read_cib(&view, err);
-	if (r < 0)
-		return r;
-	r = find_peer_node(&view, peer, err);
+	r = read_cib_for_peer(&view, peer, err);
 	if (r < 0)
 		return r;
 	if (!fence_is_quorate(view.cib))
