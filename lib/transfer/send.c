@@ -43,24 +43,27 @@ int send_frame(struct channel *channel, int *state, int type, uint64_t arg, cons
 	return channel_send(channel, type, arg, body, len, err);
 }
 
-int send_await(struct channel *channel, int *state, int type, struct frame_header *ret_header,
-	       struct ferry_error *err)
+int send_request(struct channel *channel, int *state, int type, uint64_t arg, const void *body,
+		 size_t len, int reply, struct frame_header *ret_header, struct ferry_error *err)
 {
-	const struct ferry_deadline deadline = channel_stall_deadline(channel);
+	struct ferry_deadline deadline;
+	int r = send_frame(channel, state, type, arg, body, len, err);
 
+	if (r < 0)
+		return r;
+	deadline = channel_stall_deadline(channel);
 	for (;;) {
-		int r = channel_recv_header(channel, ret_header, err);
-
+		r = channel_recv_header(channel, ret_header, err);
 		if (r < 0)
 			return r;
 		r = advance_state(state, ret_header->type, err);
 		if (r < 0)
 			return r;
-		if (ret_header->type == type)
+		if (ret_header->type == reply)
 			return 0;
 		if (ret_header->type != FRAME_ALIVE)
 			return error_fail(err, EPROTO, "peer sent %s instead of %s",
-					  frame_name(ret_header->type), frame_name(type));
+					  frame_name(ret_header->type), frame_name(reply));
 		if (deadline_passed(deadline))
 			return error_fail(err, ETIMEDOUT, "peer is alive but makes no progress");
 	}
@@ -268,10 +271,8 @@ static int query_batch(struct sender *sender, uint64_t first, unsigned int count
 		frame_encode_u64(body + 8 * i, data.digest);
 	}
 
-	r = send_frame(sender->channel, sender->state, FRAME_ASK, first, body, 8 * count, err);
-	if (r < 0)
-		return r;
-	r = send_await(sender->channel, sender->state, FRAME_HAVE, &header, err);
+	r = send_request(sender->channel, sender->state, FRAME_ASK, first, body, 8 * count,
+			 FRAME_HAVE, &header, err);
 	if (r < 0)
 		return r;
 	if (header.arg != first || header.len != (count + 7) / 8)
@@ -344,10 +345,7 @@ int send_chunks(struct channel *channel, int *state, struct send_job *job, struc
 	r = send_pending_zeros(&sender, err);
 	if (r < 0)
 		return r;
-	r = send_frame(channel, state, FRAME_FLUSH, 0, NULL, 0, err);
-	if (r < 0)
-		return r;
-	return send_await(channel, state, FRAME_FLUSHED, &header, err);
+	return send_request(channel, state, FRAME_FLUSH, 0, NULL, 0, FRAME_FLUSHED, &header, err);
 }
 
 int send_finish(struct channel *channel, int *state, const struct send_job *job,
@@ -366,8 +364,6 @@ int send_finish(struct channel *channel, int *state, const struct send_job *job,
 		return error_fail(err, EIO, "%s: some chunks were not sent", job->source->path);
 
 	frame_encode_u64(body, digest);
-	r = send_frame(channel, state, FRAME_FINISH, size, body, sizeof body, err);
-	if (r < 0)
-		return r;
-	return send_await(channel, state, FRAME_DONE, &header, err);
+	return send_request(channel, state, FRAME_FINISH, size, body, sizeof body, FRAME_DONE,
+			    &header, err);
 }

@@ -28,9 +28,9 @@ struct send_job {
 	_Atomic uint64_t *kept; /* of those, bytes that the receiver already had */
 };
 
-/* Wait for a frame of TYPE, skipping ALIVE until the stall timeout. */
-int send_await(struct channel *channel, int *state, int type, struct frame_header *ret_header,
-	       struct ferry_error *err);
+/* send_frame(), then wait for a frame of type REPLY, skipping ALIVE until the stall timeout. */
+int send_request(struct channel *channel, int *state, int type, uint64_t arg, const void *body,
+		 size_t len, int reply, struct frame_header *ret_header, struct ferry_error *err);
 
 /* Send a control frame. */
 int send_frame(struct channel *channel, int *state, int type, uint64_t arg, const void *body,

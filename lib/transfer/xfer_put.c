@@ -27,12 +27,9 @@ static int send_put(struct xfer *xfer, struct upload *upload, struct ferry_error
 	if (r < 0)
 		return r;
 	upload->state = SENDER_IDLE;
-	r = send_frame(stream->channel, &upload->state, FRAME_PUT, source_size(upload->source),
-		       body, frame_encode_request(body, &upload->request), err);
-	if (r < 0)
-		return r;
-
-	r = send_await(stream->channel, &upload->state, FRAME_READY, &header, err);
+	r = send_request(stream->channel, &upload->state, FRAME_PUT, source_size(upload->source),
+			 body, frame_encode_request(body, &upload->request), FRAME_READY, &header,
+			 err);
 	if (r < 0)
 		return r;
 	if (header.len != sizeof upload->token)
@@ -48,10 +45,8 @@ static int send_join(struct stream *stream, const char *token, int *state)
 
 	if (r < 0)
 		return r;
-	r = send_frame(stream->channel, state, FRAME_JOIN, 0, token, FRAME_TOKEN_LEN, NULL);
-	if (r < 0)
-		return r;
-	return send_await(stream->channel, state, FRAME_READY, &header, NULL);
+	return send_request(stream->channel, state, FRAME_JOIN, 0, token, FRAME_TOKEN_LEN,
+			    FRAME_READY, &header, NULL);
 }
 
 static int send_on_stream(struct stream *stream, int index, void *arg, struct ferry_error *err)
