@@ -9,10 +9,8 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/xml.h"
 
-/* The examples' timeouts allow for this much memory. More is assumed to move at these rates. */
+/* The examples' timeouts allow for this much memory. More moves at the rates in layout.h. */
 #define BASE_MIB 2048
-#define CHECKPOINT_MIB_S 50
-#define MIGRATION_MIB_S 100
 #define MIGRATION_PASSES 3
 
 #define NAME_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"

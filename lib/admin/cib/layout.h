@@ -11,6 +11,10 @@
 
 #define LAYOUT_ID_MAX 96 /* bytes, so that the IDs derived from it are name_valid() */
 
+/* What a gigabit network and a plain disk can be expected to do, in MiB/s */
+#define MIGRATION_MIB_S 100
+#define CHECKPOINT_MIB_S 50
+
 enum layout_storage {
 	LAYOUT_SINGLE_PRIMARY,
 	LAYOUT_DUAL_PRIMARY,

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/admin/cib/layout.h"
 #include "lib/admin/move/scheduler.h"
 #include "lib/admin/preflight/check_target.h"
 #include "lib/admin/status/readiness.h"
@@ -16,10 +17,6 @@
 #include "lib/util/units.h"
 #include "lib/vm/domain/domxml.h"
 #include "lib/vm/guest/definition.h"
-
-/* What a gigabit network and a plain disk can be expected to do, in MiB/s */
-#define MIGRATION_MIB_S 100
-#define CHECKPOINT_MIB_S 50
 
 struct check {
 	const struct view *view;
