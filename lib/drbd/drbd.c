@@ -7,6 +7,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "lib/drbd/dual.h"
 #include "lib/drbd/files.h"
@@ -143,6 +145,15 @@ int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline,
 	if (r == 0)
 		*ret_allowed = dual_allowed_in(text);
 	return r;
+}
+
+int drbd_minor_of(const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) < 0 || !S_ISBLK(st.st_mode) || major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+		return -1;
+	return (int)minor(st.st_rdev);
 }
 
 int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resource, size_t size,

@@ -196,6 +196,9 @@ int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline,
 int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_deadline deadline,
 			   struct ferry_error *err);
 
+/* The minor number of the DRBD device at PATH, or -1 if there is none. */
+int drbd_minor_of(const char *path);
+
 /*
  * Get the name of the resource that owns /dev/drbdMINOR. Returns -ENXIO if none that is up does;
  * -ENOENT means that drbdsetup is missing.

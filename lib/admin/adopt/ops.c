@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #include "lib/admin/convert/disk_xml.h"
 #include "lib/admin/convert/relaunch.h"
@@ -49,15 +48,13 @@ static int load_conf(struct json_object *args, struct ferry_deadline deadline,
 /* The number of the volume of CONF that DISK uses, directly or through its gate; or -1. */
 static int find_volume(const struct domxml_disk *disk, const struct drbd_conf *conf)
 {
-	struct stat st;
+	int minor;
 
 	if (domxml_gate_volume(disk, conf->resource) >= 0)
 		return domxml_gate_volume(disk, conf->resource);
-	if (stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
-	    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
-		return -1;
-	for (unsigned int i = 0; i < conf->nvolumes; i++)
-		if (conf->minors[i] == (int)minor(st.st_rdev))
+	minor = drbd_minor_of(disk->source);
+	for (unsigned int i = 0; minor >= 0 && i < conf->nvolumes; i++)
+		if (conf->minors[i] == minor)
 			return conf->volumes[i];
 	return -1;
 }

@@ -4,8 +4,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #include "lib/admin/status/state.h"
 #include "lib/cluster/cib_nodes.h"
@@ -340,20 +338,19 @@ static int revoke_on_drbd(const struct domxml_disk *disk, bool ours, struct ferr
 	const struct ferry_deadline deadline = deadline_in(REVOKE_TIMEOUT_MS);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_state drbd;
-	struct stat st;
+	const int minor = disk->readonly ? -1 : drbd_minor_of(disk->source);
 	int r;
 
-	if (disk->readonly || stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
-	    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+	if (minor < 0)
 		return 0;
-	r = drbd_resource_of((int)minor(st.st_rdev), deadline, resource, sizeof resource, &cause);
+	r = drbd_resource_of(minor, deadline, resource, sizeof resource, &cause);
 	if (r == 0)
 		r = drbd_get_state(resource, deadline, &drbd, &cause);
 	/* The resource is down, or exceeds the limits of one that Ferry could have used. */
 	if (r == -ENXIO || r == -ENAMETOOLONG || r == -EINVAL)
 		return 0;
 	for (unsigned int i = 0; r == 0 && i < drbd.nvolumes; i++)
-		if (!ours || drbd.volumes[i].minor == (int)minor(st.st_rdev))
+		if (!ours || drbd.volumes[i].minor == minor)
 			r = revoke_on_volume(&drbd, &drbd.volumes[i], deadline, &cause);
 	if (r < 0)
 		return error_set(err, OCF_ERR_PERM, EPERM,

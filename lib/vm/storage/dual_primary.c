@@ -5,8 +5,6 @@
  */
 #include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #include "lib/drbd/drbd.h"
 #include "lib/util/cleanup.h"
@@ -64,7 +62,6 @@ int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool rel
 {
 	ferry_autofree struct domxml *def = NULL;
 	ferry_autofree char *xml = NULL;
-	struct stat st;
 	int r = storage_check_replicated(vm, NULL, err);
 
 	if (r < 0)
@@ -79,11 +76,12 @@ int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool rel
 	if (r < 0)
 		return r;
 	domxml_for_each_disk (disk, def) {
-		if (disk->readonly || strcmp(disk->type, "block") != 0 ||
-		    stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
-		    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+		const bool writable_device = !disk->readonly && strcmp(disk->type, "block") == 0;
+		const int minor = writable_device ? drbd_minor_of(disk->source) : -1;
+
+		if (minor < 0)
 			continue;
-		r = check_device(vm, target, watch, disk->source, (int)minor(st.st_rdev), err);
+		r = check_device(vm, target, watch, disk->source, minor, err);
 		if (r < 0)
 			return r;
 	}

@@ -5,8 +5,6 @@
  */
 #include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #include "lib/checkpoint/store.h"
 #include "lib/owner/cib.h"
@@ -85,14 +83,12 @@ static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct
 		struct ferry_error cause = FERRY_ERROR_INIT;
 		char name[NAME_SIZE];
 		struct drbd_conf conf;
-		struct stat st;
+		const int minor = disk->readonly ? -1 : drbd_minor_of(disk->source);
 		int r;
 
-		if (disk->readonly || stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
-		    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+		if (minor < 0)
 			continue;
-		r = drbd_resource_of((int)minor(st.st_rdev), vm->opts->deadline, name, sizeof name,
-				     &cause);
+		r = drbd_resource_of(minor, vm->opts->deadline, name, sizeof name, &cause);
 		if (r == -ENXIO) { /* DRBD has no such device, so the guest cannot open it */
 			log_warning("disk %s of '%s': %s", disk->source, vm->domain, cause.text);
 			continue;
