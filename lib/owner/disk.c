@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "lib/owner/content.h"
@@ -582,15 +581,4 @@ int owner_disk_recover(int minor, const char *resource, uint64_t old_offset,
 	struct request req = { .minor = minor, .old_offset = old_offset, .resource = resource };
 
 	return bounded("relocating the owner record", relocate_child, &req, NULL, 0, deadline, err);
-}
-
-int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err)
-{
-	unsigned char raw[NONCE_LEN / 2];
-
-	if (getrandom(raw, sizeof raw, 0) != (ssize_t)sizeof raw)
-		return error_fail(err, EIO, "cannot generate a nonce: %s", strerror(errno));
-	for (size_t i = 0; i < sizeof raw; i++)
-		snprintf(ret_nonce + 2 * i, 3, "%02x", raw[i]);
-	return 0;
 }

@@ -11,6 +11,7 @@
 #include "lib/owner/record.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/util/secret.h"
 
 /* Modifies OWNER (seq 0 if absent). Returns 1 to write it, 0 to write nothing, or -errno. */
 typedef int (*owner_update_fn)(void *arg, struct owner_record *owner, struct ferry_error *err);
@@ -89,6 +90,3 @@ int owner_disk_relocate(int minor, uint64_t old_offset, bool hidden, struct ferr
  */
 int owner_disk_recover(int minor, const char *resource, uint64_t old_offset,
 		       struct ferry_deadline deadline, struct ferry_error *err);
-
-/* 128 bits from getrandom(2), as NONCE_LEN hex digits. */
-int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err);

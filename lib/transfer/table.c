@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/secret.h"
 #include "lib/util/xxh3.h"
 
 #define MAGIC 0x6665727279746231ULL

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reading a shared secret. */
+/* Reading a shared secret, and generating nonces. */
 #include "lib/util/secret.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <glib.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 
 #include "lib/util/cleanup.h"
@@ -54,4 +56,15 @@ void secret_clear(struct secret *secret)
 	if (secret->bytes)
 		explicit_bzero(secret->bytes, secret->len);
 	free(take_ptr(secret->bytes));
+}
+
+int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err)
+{
+	unsigned char raw[NONCE_LEN / 2];
+
+	if (getrandom(raw, sizeof raw, 0) != (ssize_t)sizeof raw)
+		return error_fail(err, EIO, "cannot generate a nonce: %s", strerror(errno));
+	for (size_t i = 0; i < sizeof raw; i++)
+		snprintf(ret_nonce + 2 * i, 3, "%02x", raw[i]);
+	return 0;
 }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A secret that all nodes share, such as corosync's authkey (corosync-keygen(8)). */
+/* Nonces, and a secret that all nodes share, such as corosync's authkey (corosync-keygen(8)). */
 #pragma once
 
 #include <stddef.h>
 
 #include "lib/util/error.h"
+#include "lib/util/ids.h"
 
 struct secret {
 	unsigned char *bytes;
@@ -19,3 +20,6 @@ int secret_read(const char *path, struct secret *ret_secret, struct ferry_error 
 
 /* Wipe and free the bytes. Accepts a zeroed struct. */
 void secret_clear(struct secret *secret);
+
+/* 128 bits from getrandom(2), as NONCE_LEN hex digits. */
+int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err);
