@@ -26,14 +26,6 @@ const char *criu_path_variable(bool tcp_established)
 	return "PATH=" FERRY_PKGLIBEXECDIR "/tcp-close:" RUNTIME_WRAPPERS ":" RUN_PATH;
 }
 
-/* The number after FIELD in a file of /proc, or 0. */
-static uint64_t field_value(const char *text, const char *field)
-{
-	const char *match = strstr(text, field);
-
-	return match ? g_ascii_strtoull(match + strlen(field), NULL, 10) : 0;
-}
-
 static void add_children(const char *pid, GPtrArray *pids)
 {
 	g_autofree char *path = g_strdup_printf("/proc/%s/task", pid);
@@ -246,8 +238,9 @@ uint64_t criu_estimate_size(pid_t pid)
 			io_try_read(PROC_FILE_MAX, "/proc/%s/smaps_rollup", (char *)pids->pdata[i]);
 
 		if (rollup)
-			kib += field_value(rollup, "\nAnonymous:") +
-			       field_value(rollup, "\nPss_Shmem:") + field_value(rollup, "\nSwap:");
+			kib += proc_parse_field(rollup, "\nAnonymous:") +
+			       proc_parse_field(rollup, "\nPss_Shmem:") +
+			       proc_parse_field(rollup, "\nSwap:");
 	}
 	return kib * 1024 + DUMP_OVERHEAD;
 }

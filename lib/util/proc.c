@@ -156,12 +156,18 @@ void proc_set_urgent(bool urgent)
 		setpriority(PRIO_PROCESS, 0, urgent ? PRIO_MIN : 0);
 }
 
+uint64_t proc_parse_field(const char *text, const char *key)
+{
+	const char *found = text ? strstr(text, key) : NULL;
+
+	return found ? strtoull(found + strlen(key), NULL, 10) : 0;
+}
+
 uint64_t proc_read_size(const char *path, const char *key)
 {
 	ferry_autofree char *text = io_try_read(SIZES_FILE_MAX, "%s", path);
-	const char *found = text ? strstr(text, key) : NULL;
 
-	return found ? strtoull(found + strlen(key), NULL, 10) * 1024 : 0;
+	return proc_parse_field(text, key) * 1024;
 }
 
 int proc_boot_id(char ret_id[UUID_SIZE])

@@ -50,6 +50,9 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
  */
 void proc_set_urgent(bool urgent);
 
+/* The decimal number after the first KEY in TEXT, which may be NULL; 0 if there is none. */
+uint64_t proc_parse_field(const char *text, const char *key);
+
 /* The bytes in the line "KEY N kB" of /proc/meminfo or a process's status file; 0 if unknown. */
 uint64_t proc_read_size(const char *path, const char *key);
 

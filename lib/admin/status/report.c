@@ -15,6 +15,7 @@
 #include "lib/util/bounded.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/io.h"
+#include "lib/util/proc.h"
 #include "lib/util/run.h"
 #include "lib/util/store_name.h"
 #include "lib/util/trace.h"
@@ -131,13 +132,6 @@ static int ping_libvirt(void *arg, void *reply, struct ferry_error *err)
 
 /* DRBD */
 
-static uint64_t get_statistic(const char *line, const char *key)
-{
-	const char *found = strstr(line, key);
-
-	return found ? g_ascii_strtoull(found + strlen(key), NULL, 10) : 0;
-}
-
 /* Pass a LINE of "drbdsetup events2" to the entry of the resource that it names. */
 static void feed_drbd_line(const struct report *report, const char *line)
 {
@@ -149,7 +143,7 @@ static void feed_drbd_line(const struct report *report, const char *line)
 	if (!entry)
 		return;
 	drbd_state_feed(&entry->drbd, line, strlen(line), NULL);
-	entry->size_kib += get_statistic(line, " size:");
+	entry->size_kib += proc_parse_field(line, " size:");
 }
 
 /* The KiB that the slowest resync has left, or -1 if there is none. */
