@@ -125,3 +125,11 @@ int virt_api_error(struct ferry_error *err, const char *context);
 
 /* The virErrorNumber of this thread's last error, or 0. */
 int virt_api_errno(void);
+
+static inline void virt_cleanup_volume(virStorageVolPtr *volume)
+{
+	if (*volume)
+		libvirt.virStorageVolFree(*volume);
+}
+
+#define virt_autovol ferry_cleanup(virt_cleanup_volume)

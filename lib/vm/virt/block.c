@@ -13,6 +13,12 @@
 #define DEVICE_XML "<disk type='block'><driver type='raw'/><source dev='%s'/></disk>"
 #define FILE_XML "<disk type='file'><driver type='qcow2'/><source file='%s'/></disk>"
 
+static void cleanup_pool(virStoragePoolPtr *pool)
+{
+	if (*pool)
+		libvirt.virStoragePoolFree(*pool);
+}
+
 /*
  * Ask the storage pool for the size of an inactive domain's disk. libvirt resolves a disk of type
  * volume only when it starts the domain.
@@ -20,23 +26,17 @@
 static int volume_capacity(struct virt_dom *dom, const struct domxml_disk *disk,
 			   uint64_t *ret_bytes, struct ferry_error *err)
 {
-	virStoragePoolPtr pool =
+	ferry_cleanup(cleanup_pool) virStoragePoolPtr pool =
 		libvirt.virStoragePoolLookupByName(libvirt.virDomainGetConnect(dom->dom),
 						   disk->pool);
-	virStorageVolPtr volume =
+	virt_autovol virStorageVolPtr volume =
 		pool ? libvirt.virStorageVolLookupByName(pool, disk->source) : NULL;
 	virStorageVolInfo info;
-	int r = 0;
 
 	if (!volume || libvirt.virStorageVolGetInfo(volume, &info) < 0)
-		r = virt_api_error(err, "cannot get the size");
-	else
-		*ret_bytes = info.capacity;
-	if (volume)
-		libvirt.virStorageVolFree(volume);
-	if (pool)
-		libvirt.virStoragePoolFree(pool);
-	return r;
+		return virt_api_error(err, "cannot get the size");
+	*ret_bytes = info.capacity;
+	return 0;
 }
 
 int virt_block_capacity(struct virt_dom *dom, const struct domxml_disk *disk, uint64_t *ret_bytes,
@@ -104,7 +104,8 @@ int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *re
 	static const char location[] =
 		"self::*[@type='logical']/source/name | "
 		"self::*[@type='dir' or @type='fs' or @type='netfs']/target/path";
-	virStoragePoolPtr pool = libvirt.virStoragePoolLookupByName(conn->conn, name);
+	ferry_cleanup(cleanup_pool) virStoragePoolPtr pool =
+		libvirt.virStoragePoolLookupByName(conn->conn, name);
 	ferry_autofree char *xml = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *node;
@@ -112,8 +113,6 @@ int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *re
 
 	if (pool && libvirt.virStoragePoolIsActive(pool) == 1)
 		xml = libvirt.virStoragePoolGetXMLDesc(pool, 0);
-	if (pool)
-		libvirt.virStoragePoolFree(pool);
 	if (!xml)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "no such storage pool is active; see virsh pool-list");
@@ -131,15 +130,11 @@ int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *re
 int virt_get_volume_path(struct virt_conn *conn, const char *pool, const char *name,
 			 char **ret_path, struct ferry_error *err)
 {
-	virStoragePoolPtr handle = libvirt.virStoragePoolLookupByName(conn->conn, pool);
-	virStorageVolPtr volume = handle ? libvirt.virStorageVolLookupByName(handle, name) : NULL;
-	int r;
+	ferry_cleanup(cleanup_pool) virStoragePoolPtr handle =
+		libvirt.virStoragePoolLookupByName(conn->conn, pool);
+	virt_autovol virStorageVolPtr volume =
+		handle ? libvirt.virStorageVolLookupByName(handle, name) : NULL;
 
 	*ret_path = volume ? libvirt.virStorageVolGetPath(volume) : NULL;
-	r = *ret_path ? 0 : virt_api_error(err, name);
-	if (volume)
-		libvirt.virStorageVolFree(volume);
-	if (handle)
-		libvirt.virStoragePoolFree(handle);
-	return r;
+	return *ret_path ? 0 : virt_api_error(err, name);
 }

@@ -113,7 +113,7 @@ static int receive_stream(virStreamPtr stream, const char *name, sink_fn sink, v
 static int download(struct virt_store *store, const char *name, sink_fn sink, void *arg,
 		    struct ferry_error *err)
 {
-	virStorageVolPtr vol = libvirt.virStorageVolLookupByName(store->pool, name);
+	virt_autovol virStorageVolPtr vol = libvirt.virStorageVolLookupByName(store->pool, name);
 	virStreamPtr stream = vol ? libvirt.virStreamNew(store->conn, 0) : NULL;
 	int r;
 
@@ -125,8 +125,6 @@ static int download(struct virt_store *store, const char *name, sink_fn sink, vo
 		error_context(err, "%s", store->dir);
 	if (stream)
 		libvirt.virStreamFree(stream);
-	if (vol)
-		libvirt.virStorageVolFree(vol);
 	return r;
 }
 
@@ -312,20 +310,15 @@ static int delete_volume(struct virt_store *store, const char *domain, const cha
 			 const char *suffix, struct ferry_error *err)
 {
 	char name[STORE_FILENAME_SIZE];
-	virStorageVolPtr vol;
-	int r = 0;
+	virt_autovol virStorageVolPtr vol = NULL;
 
 	store_dir_name(name, domain, id, suffix);
 	vol = libvirt.virStorageVolLookupByName(store->pool, name);
 	if (!vol && virt_api_errno() == VIR_ERR_NO_STORAGE_VOL)
 		return 0;
-	if (!vol || libvirt.virStorageVolDelete(vol, 0) < 0) {
-		r = virt_api_error(err, name);
-		error_context(err, "%s", store->dir);
-	}
-	if (vol)
-		libvirt.virStorageVolFree(vol);
-	return r;
+	if (!vol || libvirt.virStorageVolDelete(vol, 0) < 0)
+		return error_wrap(err, virt_api_error(err, name), "%s", store->dir);
+	return 0;
 }
 
 int virt_store_remove(struct virt_store *store, const char *domain, const char *id,
@@ -359,7 +352,7 @@ int virt_read_file(struct virt_conn *conn, const char *path, size_t max, GBytes 
 	g_autofree char *dir = g_path_get_dirname(path), *name = g_path_get_basename(path);
 	g_autoptr(GByteArray) bytes = g_byte_array_new();
 	virt_autostore struct virt_store *store = NULL;
-	virStorageVolPtr vol;
+	virt_autovol virStorageVolPtr vol = NULL;
 	int r = virt_store_open(conn, dir, &store, err);
 
 	*ret_bytes = NULL;
@@ -368,8 +361,6 @@ int virt_read_file(struct virt_conn *conn, const char *path, size_t max, GBytes 
 	vol = libvirt.virStorageVolLookupByName(store->pool, name);
 	if (!vol && virt_api_errno() == VIR_ERR_NO_STORAGE_VOL)
 		return 0;
-	if (vol)
-		libvirt.virStorageVolFree(vol);
 	r = download(store, name, file_sink, &(struct file_buffer){ bytes, max }, err);
 	if (r == 0)
 		*ret_bytes = g_byte_array_free_to_bytes(take_ptr(bytes));
