@@ -15,6 +15,7 @@
 #include "helpers/common/describe.h"
 #include "helpers/common/watchdog.h"
 #include "lib/util/exit_reason.h"
+#include "lib/util/ids.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -80,6 +81,13 @@ const char *cli_get(const struct cli *cli, const char *name)
 static const char *get_if_declared(const struct cli *cli, const char *name)
 {
 	return find_param(cli, name) < 0 ? NULL : cli_get(cli, name);
+}
+
+bool cli_lacks_drbd_resource(const struct cli *cli)
+{
+	const char *resource = cli_get(cli, "drbd_resource");
+
+	return !resource || !name_valid(resource);
 }
 
 void cli_set(struct cli *cli, const char *name, const char *value)

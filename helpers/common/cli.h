@@ -124,6 +124,9 @@ void cli_collect_params(const struct cli *cli, struct params *dest, struct findi
 /* The unvalidated value of a parameter, its default, or NULL. Aborts if NAME is unknown. */
 const char *cli_get(const struct cli *cli, const char *name);
 
+/* An is_stopped(): drbd_resource is unset or invalid, so it names no DRBD resource or gate. */
+bool cli_lacks_drbd_resource(const struct cli *cli);
+
 /* Replace a value; NULL unsets it. VALUE is not copied. */
 void cli_set(struct cli *cli, const char *name, const char *value);
 

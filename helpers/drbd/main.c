@@ -406,21 +406,10 @@ static const struct cli_action actions[] = {
 	{ 0 },
 };
 
-/*
- * Whether the resource is known to be down despite invalid parameters: no DRBD resource can have an
- * invalid name.
- */
-static bool is_stopped(const struct cli *cli)
-{
-	const char *resource = cli_get(cli, "drbd_resource");
-
-	return !resource || !name_valid(resource);
-}
-
 static const struct cli_agent agent = {
 	.name = "drbd",
 	.actions = actions,
-	.is_stopped = is_stopped,
+	.is_stopped = cli_lacks_drbd_resource,
 	.shortdesc = "Manages a guest's DRBD resource as a promotable clone",
 	.longdesc = "Manages the DRBD resource with a guest's disks as a promotable clone, and "
 		    "creates a closed gate for each volume. Only an UpToDate disk is promoted, and "

@@ -297,18 +297,10 @@ static const struct cli_action actions[] = {
 	{ 0 },
 };
 
-/* The resource is certainly stopped if drbd_resource is invalid: no gate has such a name. */
-static bool is_stopped(const struct cli *cli)
-{
-	const char *resource = cli_get(cli, "drbd_resource");
-
-	return !resource || !name_valid(resource);
-}
-
 static const struct cli_agent agent = {
 	.name = "gate",
 	.actions = actions,
-	.is_stopped = is_stopped,
+	.is_stopped = cli_lacks_drbd_resource,
 	.shortdesc = "Controls a guest's access to its DRBD disks",
 	.longdesc = "Controls a guest's access to its DRBD disks. A gate is a device-mapper "
 		    "device, /dev/mapper/ferry-RESOURCE-VOLUME, that is either closed (all I/O "
