@@ -30,9 +30,7 @@ static int verb_start(const struct cli *cli, struct params *params, struct ferry
 	int r;
 
 	vm_params_collect(cli, params, &findings);
-	vm_params_check_hypervisor(cli, params, &findings);
-	if (cli_is_agent(cli))
-		vm_params_check_foreign(&findings);
+	vm_params_check_supported(cli, params, &findings);
 	r = findings_report(&findings, err);
 	if (r < 0)
 		return r;
@@ -203,9 +201,7 @@ static int verb_validate(const struct cli *cli, struct params *params, struct fe
 			  "neither config nor domain is set; give the path of the domain XML or "
 			  "the name of a defined domain");
 	vm_params_collect(cli, params, &findings);
-	vm_params_check_hypervisor(cli, params, &findings);
-	if (cli_is_agent(cli))
-		vm_params_check_foreign(&findings);
+	vm_params_check_supported(cli, params, &findings);
 	vm_params_check_migration(cli, params, findings_next(&findings));
 	if (!hypervisor_has(HYPERVISOR_HOLD)) /* refused above; do not ask for disks on it */
 		params->vm.gate = NULL;

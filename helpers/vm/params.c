@@ -522,8 +522,21 @@ const struct param vm_param_table[] = {
 	{ 0 },
 };
 
-void vm_params_check_hypervisor(const struct cli *cli, const struct params *params,
-				struct findings *findings)
+/* Add each parameter in the agent's environment that is VirtualDomain's, and would be ignored. */
+static void check_foreign(struct findings *findings)
+{
+	for (const struct virtualdomain_param *param = virtualdomain_params; param->name; param++) {
+		const char *value = param_getenv(&(struct param){ .name = param->name });
+
+		if (value && g_strcmp0(param->name, param->equivalent) != 0)
+			error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
+				  "%s=\"%.64s\": only VirtualDomain has that; use %s", param->name,
+				  value, param->hint ? param->hint : param->equivalent);
+	}
+}
+
+void vm_params_check_supported(const struct cli *cli, const struct params *params,
+			       struct findings *findings)
 {
 	static const char fixed[] = "unset it; the switchover follows at most five iterations";
 	const struct vm_opts *vm = &params->vm;
@@ -555,6 +568,8 @@ void vm_params_check_hypervisor(const struct cli *cli, const struct params *para
 			cli_refuse(cli, table[i].name, findings_next(findings),
 				   "not supported with %s; %s", hypervisor_get()->name,
 				   table[i].alternative);
+	if (cli_is_agent(cli))
+		check_foreign(findings);
 }
 
 void vm_params_collect(const struct cli *cli, struct params *params, struct findings *findings)
@@ -587,16 +602,4 @@ int vm_params_check_migration(const struct cli *cli, const struct params *params
 		return cli_refuse(cli, "migration_network_suffix", err,
 				  "migration_address_attribute is set too; use only one of them");
 	return 0;
-}
-
-void vm_params_check_foreign(struct findings *findings)
-{
-	for (const struct virtualdomain_param *param = virtualdomain_params; param->name; param++) {
-		const char *value = param_getenv(&(struct param){ .name = param->name });
-
-		if (value && g_strcmp0(param->name, param->equivalent) != 0)
-			error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
-				  "%s=\"%.64s\": only VirtualDomain has that; use %s", param->name,
-				  value, param->hint ? param->hint : param->equivalent);
-	}
 }

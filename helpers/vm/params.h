@@ -47,9 +47,6 @@ int vm_params_read(const struct cli *cli, struct params *params, struct ferry_er
 int vm_params_check_migration(const struct cli *cli, const struct params *params,
 			      struct ferry_error *err);
 
-/* Add each parameter in the agent's environment that is VirtualDomain's, and would be ignored. */
-void vm_params_check_foreign(struct findings *findings);
-
-/* Refuse each parameter that the selected hypervisor does not support. */
-void vm_params_check_hypervisor(const struct cli *cli, const struct params *params,
-				struct findings *findings);
+/* Refuse each parameter that the hypervisor does not support, or that only VirtualDomain has. */
+void vm_params_check_supported(const struct cli *cli, const struct params *params,
+			       struct findings *findings);
