@@ -11,7 +11,6 @@
 #include "lib/util/xml.h"
 #include "lib/vm/domain/domstatus.h"
 
-#define QEMU_URI "http://libvirt.org/schemas/domain/qemu/1.0"
 #define COMMANDLINE "*[namespace-uri()='" QEMU_URI "'][local-name()='commandline']"
 #define INCOMING COMMANDLINE "/*[@value='-incoming' or preceding-sibling::*[1]/@value='-incoming']"
 #define DISKS "devices/disk[not(readonly)][not(@device='cdrom')][source/@*]"

@@ -14,7 +14,6 @@
 /* See qemuTPMEmulatorStorageBuildPath() in libvirt, and swtpm's directory backend. */
 #define TPM_DIR "/var/lib/libvirt/swtpm"
 
-#define QEMU_URI "http://libvirt.org/schemas/domain/qemu/1.0"
 #define QEMU_ARGS_XPATH \
 	"*[namespace-uri()='" QEMU_URI "' and local-name()='commandline']/*[local-name()='arg']"
 

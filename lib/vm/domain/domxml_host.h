@@ -8,6 +8,8 @@
 
 #include "lib/util/xml.h"
 
+#define QEMU_URI "http://libvirt.org/schemas/domain/qemu/1.0"
+
 #define DOMXML_MAX_IMAGES 16
 #define DOMXML_MAX_BLOCKERS 16 /* further ones are dropped */
 
