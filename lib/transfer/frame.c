@@ -250,16 +250,6 @@ void frame_decode_text(const unsigned char *in, size_t len, char ret_text[FRAME_
 	ret_text[len] = '\0';
 }
 
-bool frame_token_valid(const unsigned char *in, size_t len)
-{
-	if (len != FRAME_TOKEN_LEN)
-		return false;
-	for (size_t i = 0; i < len; i++)
-		if (!((in[i] >= '0' && in[i] <= '9') || (in[i] >= 'a' && in[i] <= 'f')))
-			return false;
-	return true;
-}
-
 /* Whether PATH is DOMAIN.ID, with or without an extension. */
 static bool is_checkpoint_name(const char *path)
 {

@@ -117,9 +117,6 @@ int frame_decode_data(const unsigned char in[FRAME_DATA_HEADER_SIZE], size_t len
 size_t frame_encode_text(unsigned char *out, const char *text);
 void frame_decode_text(const unsigned char *in, size_t len, char ret_text[FRAME_TEXT_MAX + 1]);
 
-/* Whether IN consists of FRAME_TOKEN_LEN lower-case hex digits. */
-bool frame_token_valid(const unsigned char *in, size_t len);
-
 /*
  * Accepts a relative path of at most FRAME_DEPTH_MAX components, each 1 to 200 characters from
  * [A-Za-z0-9._+:@-] and without a leading dot. Also accepts DOMAIN.ID[.ram|.json] for any DOMAIN

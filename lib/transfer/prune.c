@@ -24,11 +24,6 @@ static bool is_partial_file(const char *name)
 	return name[0] == '.' && len > 6 && strcmp(name + len - 5, ".part") == 0;
 }
 
-static bool is_table(const char *name)
-{
-	return frame_token_valid((const unsigned char *)name, strlen(name));
-}
-
 static int prune_file(int dir, const char *name, int64_t age_ms)
 {
 	ferry_autoclose int fd = openat(dir, name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -91,7 +86,7 @@ int transfer_prune(const struct serve_opts *opts, int64_t age_ms, struct ferry_e
 		prune(opts->files, is_partial_file, age_ms, FRAME_DEPTH_MAX, &cause);
 	for (const char *const *store = opts->stores; *store; store++)
 		store_dir_remove_partial(*store, NULL, age_ms, &cause);
-	prune(opts->run, is_table, 0, 1, &cause);
+	prune(opts->run, nonce_valid, 0, 1, &cause);
 	if (cause.code)
 		return error_copy(err, &cause);
 	return 0;

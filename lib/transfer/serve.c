@@ -195,7 +195,7 @@ static int handle_join(struct session *session, const struct frame_header *heade
 	r = channel_recv_body(session->channel, token, FRAME_TOKEN_LEN, err);
 	if (r < 0)
 		return r;
-	if (!frame_token_valid((const unsigned char *)token, FRAME_TOKEN_LEN))
+	if (!nonce_valid(token))
 		return error_fail(err, EBADMSG, "peer sent an invalid JOIN token");
 
 	r = table_open(session->opts->run, token, &table, err);

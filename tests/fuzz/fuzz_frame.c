@@ -70,8 +70,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t size)
 			check_request(in, header.len);
 		else if (header.type == FRAME_DATA)
 			check_data(in, header.len);
-		else if (header.type == FRAME_JOIN)
-			frame_token_valid(in, header.len);
 		else
 			frame_decode_text(in, header.len, text);
 		in += header.len;

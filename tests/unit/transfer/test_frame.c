@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "lib/transfer/frame.h"
+#include "lib/util/ids.h"
 
 static void test_header(void **state)
 {
@@ -130,14 +131,10 @@ static void test_paths(void **state)
 	longest[200] = 'a';
 	longest[201] = '\0';
 	assert_false(frame_path_valid(longest));
-	assert_true(
-		frame_token_valid((const unsigned char *)"0123456789abcdef0123456789abcdef", 32));
-	assert_false(
-		frame_token_valid((const unsigned char *)"0123456789abcdef0123456789abcde", 31));
-	assert_false(
-		frame_token_valid((const unsigned char *)"../3456789abcdef0123456789abcdef", 32));
-	assert_false(
-		frame_token_valid((const unsigned char *)"0123456789ABCDEF0123456789abcdef", 32));
+	assert_true(nonce_valid("0123456789abcdef0123456789abcdef"));
+	assert_false(nonce_valid("0123456789abcdef0123456789abcde"));
+	assert_false(nonce_valid("../3456789abcdef0123456789abcdef"));
+	assert_false(nonce_valid("0123456789ABCDEF0123456789abcdef"));
 }
 
 static void test_text(void **state)
