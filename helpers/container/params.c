@@ -57,13 +57,6 @@ static int parse_paths(const struct param *param, const char *value, void *field
 	return parse_line(param, value, field, err);
 }
 
-static bool ip_valid(const char *value)
-{
-	const enum address_kind kind = address_kind(value);
-
-	return kind == ADDRESS_IPV4 || kind == ADDRESS_IPV6;
-}
-
 static bool cidr_valid(const char *value)
 {
 	g_auto(GStrv) parts = g_strsplit(value, "/", 2);
@@ -172,7 +165,7 @@ const struct param container_param_table[] = {
 	},
 	{
 		.name = "gateway",
-		PARAM_CHECKED(container.gateway, "ADDRESS", ip_valid,
+		PARAM_CHECKED(container.gateway, "ADDRESS", address_is_ip,
 			      "expected an IPv4 or IPv6 address"),
 		.shortdesc = "Default gateway for ip",
 	},

@@ -86,11 +86,6 @@ static bool line_valid(const char *text)
 	return !*text;
 }
 
-static bool ip_valid(const char *text)
-{
-	return address_kind(text) == ADDRESS_IPV4 || address_kind(text) == ADDRESS_IPV6;
-}
-
 static const struct json_field message_fields[] = {
 	{ "node", JSON_MEMBER(colo_message, node), .valid = name_valid, .or_empty = true },
 	{ "session", JSON_MEMBER(colo_message, member.session), .valid = nonce_valid,
@@ -100,7 +95,7 @@ static const struct json_field message_fields[] = {
 	{ "handed_over_held", JSON_MEMBER(colo_message, member.handed_over_held), .lenient = true },
 	{ "challenge", JSON_MEMBER(colo_message, challenge), .max = INT64_MAX },
 	{ "response", JSON_MEMBER(colo_message, response), .max = INT64_MAX },
-	{ "address", JSON_MEMBER(colo_message, address), .valid = ip_valid, .or_empty = true },
+	{ "address", JSON_MEMBER(colo_message, address), .valid = address_is_ip, .or_empty = true },
 	{ "percent", JSON_MEMBER(colo_message, percent), .max = 100 },
 	{ "problem", JSON_MEMBER(colo_message, problem), .valid = line_valid },
 	{ 0 },

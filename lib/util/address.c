@@ -38,6 +38,13 @@ enum address_kind address_kind(const char *address)
 	return host_name_valid(address) ? ADDRESS_NAME : ADDRESS_BAD;
 }
 
+bool address_is_ip(const char *address)
+{
+	const enum address_kind kind = address_kind(address);
+
+	return kind == ADDRESS_IPV4 || kind == ADDRESS_IPV6;
+}
+
 int address_in_uri(const char *address, char *ret_host, size_t size)
 {
 	const enum address_kind kind = address_kind(address);

@@ -23,6 +23,9 @@ enum address_kind {
 
 enum address_kind address_kind(const char *address);
 
+/* Whether its kind is ADDRESS_IPV4 or ADDRESS_IPV6. */
+bool address_is_ip(const char *address);
+
 /* Format ADDRESS as the host part of a URI. Returns -EINVAL if it is bad or does not fit. */
 int address_in_uri(const char *address, char *ret_host, size_t size);
 

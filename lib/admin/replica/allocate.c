@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/address.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
 
@@ -52,7 +53,7 @@ static int read_host(struct json_object *own, struct json_object *other, struct 
 	if (json_read_string(own, "host", name_valid, host->name, sizeof host->name, err) < 0)
 		return -EINVAL;
 	if (json_read_string(has_address ? own : other, has_address ? "address" : "caller",
-			     replica_address_valid, host->address, sizeof host->address, NULL) < 0)
+			     address_is_ip, host->address, sizeof host->address, NULL) < 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "cannot find an address of %s for replication; use --network",
 				 host->name);

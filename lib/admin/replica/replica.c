@@ -3,7 +3,6 @@
 /* Pure: no I/O, no clock. */
 #include "lib/admin/replica/replica.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <glib.h>
 #include <inttypes.h>
@@ -11,6 +10,7 @@
 
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/owner/record.h"
+#include "lib/util/address.h"
 #include "lib/util/json_fields.h"
 #include "lib/util/units.h"
 
@@ -23,14 +23,6 @@
  * bitmap covers the metadata itself and LVM's rounding. DRBD 8.4 gets the same, for its upgrade.
  */
 #define BYTES_PER_BITMAP_BYTE (8 * 4096 / (DRBD_PEER_SLOTS + 1))
-
-bool replica_address_valid(const char *address)
-{
-	struct in6_addr binary;
-
-	return inet_pton(AF_INET, address, &binary) == 1 ||
-	       inet_pton(AF_INET6, address, &binary) == 1;
-}
 
 /* The journal of an earlier version lacks the optional and lenient members. */
 static const struct json_field replica_fields[] = {
@@ -49,7 +41,7 @@ static const struct json_field replica_fields[] = {
 
 static const struct json_field host_fields[] = {
 	{ "name", JSON_MEMBER(replica_host, name), .valid = name_valid },
-	{ "address", JSON_MEMBER(replica_host, address), .valid = replica_address_valid },
+	{ "address", JSON_MEMBER(replica_host, address), .valid = address_is_ip },
 	{ 0 },
 };
 

@@ -42,9 +42,6 @@ struct json_object *replica_to_json(const struct replica *replica);
 int replica_from_json(struct json_object *obj, struct replica *ret_replica,
 		      struct ferry_error *err);
 
-/* A numeric IPv4 or IPv6 address. */
-bool replica_address_valid(const char *address);
-
 /* The size of a volume's DRBD device, and of its logical volume before LVM rounds it up. */
 uint64_t replica_device_bytes(const struct replica *replica, unsigned int volume);
 uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volume);
