@@ -85,14 +85,6 @@ static int poll_peer(struct sender *sender, struct ferry_error *err)
 	return channel_check_cancelled(sender->channel, err);
 }
 
-static int64_t clock_ns(clockid_t id)
-{
-	struct timespec ts;
-
-	clock_gettime(id, &ts);
-	return (int64_t)ts.tv_sec * 1000000000 + ts.tv_nsec;
-}
-
 static int send_pending_zeros(struct sender *sender, struct ferry_error *err)
 {
 	unsigned char body[8];

@@ -4,24 +4,23 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <time.h>
 
-static int64_t clock_ms(clockid_t id)
+int64_t clock_ns(clockid_t id)
 {
 	struct timespec ts;
 
 	clock_gettime(id, &ts);
-	return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
+	return (int64_t)ts.tv_sec * 1000000000 + ts.tv_nsec;
 }
 
 int64_t now_ms(void)
 {
-	return clock_ms(CLOCK_MONOTONIC);
+	return clock_ns(CLOCK_MONOTONIC) / 1000000;
 }
 
 int64_t wall_ms(void)
 {
-	return clock_ms(CLOCK_REALTIME);
+	return clock_ns(CLOCK_REALTIME) / 1000000;
 }
 
 struct ferry_deadline deadline_in(int64_t ms)

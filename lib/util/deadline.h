@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <time.h>
 
 #define NS_PER_MS (1000ULL * 1000)
 
@@ -57,3 +58,6 @@ static inline bool deadline_retry(struct ferry_deadline deadline, int64_t ms)
 	deadline_sleep(deadline, ms);
 	return true;
 }
+
+/* The time of the clock ID, in nanoseconds. */
+int64_t clock_ns(clockid_t id);
