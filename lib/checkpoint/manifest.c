@@ -37,9 +37,9 @@ int manifest_add(struct manifest *manifest, uint64_t digest, uint32_t stored,
 	return 0;
 }
 
-uint64_t manifest_padded(uint32_t stored)
+uint64_t manifest_padded(uint64_t bytes)
 {
-	return ((uint64_t)stored + STORE_BLOCK - 1) / STORE_BLOCK * STORE_BLOCK;
+	return (bytes + STORE_BLOCK - 1) / STORE_BLOCK * STORE_BLOCK;
 }
 
 uint32_t manifest_chunk_len(const struct manifest *manifest, size_t i)

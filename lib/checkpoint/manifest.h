@@ -82,8 +82,8 @@ void manifest_clear(struct manifest *manifest);
 int manifest_add(struct manifest *manifest, uint64_t digest, uint32_t stored,
 		 struct ferry_error *err);
 
-/* Bytes that a chunk takes in the store: STORED rounded up to STORE_BLOCK. */
-uint64_t manifest_padded(uint32_t stored);
+/* BYTES, rounded up to a multiple of STORE_BLOCK. */
+uint64_t manifest_padded(uint64_t bytes);
 
 /* Length of chunk I of the image. */
 uint32_t manifest_chunk_len(const struct manifest *manifest, size_t i);

@@ -81,7 +81,7 @@ int store_begin(const struct store *store, const char *domain, const char *id, u
 	strcpy(writer->domain, domain);
 	strcpy(writer->id, id);
 
-	r = writer->ops->begin(writer, store_align(reserve), err);
+	r = writer->ops->begin(writer, manifest_padded(reserve), err);
 	if (r < 0) {
 		writer_free(writer);
 		return r;

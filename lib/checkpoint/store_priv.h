@@ -63,11 +63,6 @@ extern const struct store_ops store_volume_ops;
 
 const struct store_ops *store_get_ops(const struct store *store);
 
-static inline uint64_t store_align(uint64_t bytes)
-{
-	return (bytes + STORE_BLOCK - 1) / STORE_BLOCK * STORE_BLOCK;
-}
-
 /*
  * Returns R, but turns NFS's -ESTALE into -EREMOTEIO. To callers, -ESTALE would mean that the
  * checkpoint is older than the guest's disk.

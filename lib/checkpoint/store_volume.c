@@ -162,13 +162,13 @@ static int load_manifest(const char *path, int fd, const struct volume *volume,
 	struct manifest manifest;
 	int r;
 
-	if (header->manifest_offset + store_align(header->manifest_len) > volume->size)
+	if (header->manifest_offset + manifest_padded(header->manifest_len) > volume->size)
 		return error_fail(err, EBADMSG, "%s: volume has shrunk; manifest is beyond its end",
 				  path);
-	json = store_io_alloc(store_align(header->manifest_len));
+	json = store_io_alloc(manifest_padded(header->manifest_len));
 	if (!json)
 		return error_fail(err, ENOMEM, "%s: out of memory reading manifest", path);
-	r = store_io_read(fd, json, store_align(header->manifest_len), header->manifest_offset);
+	r = store_io_read(fd, json, manifest_padded(header->manifest_len), header->manifest_offset);
 	if (r < 0)
 		return error_errno(err, -r, "%s: cannot read manifest", path);
 	if (XXH3_64bits(json, header->manifest_len) != header->manifest_xxh3)
@@ -227,8 +227,8 @@ static int check_overwrite(const struct store_writer *writer, const struct volum
 
 static int volume_begin(struct store_writer *writer, uint64_t reserve, struct ferry_error *err)
 {
-	uint64_t needed =
-		VOLUME_DATA + reserve + store_align(reserve / CHUNK_BYTES * 24 + MANIFEST_OVERHEAD);
+	uint64_t needed = VOLUME_DATA + reserve +
+			  manifest_padded(reserve / CHUNK_BYTES * 24 + MANIFEST_OVERHEAD);
 	struct volume volume;
 	int r = load_volume(writer->path, true, &writer->fd, &volume, err);
 
@@ -253,20 +253,20 @@ static int volume_begin(struct store_writer *writer, uint64_t reserve, struct fe
 static int volume_prepare(struct store_writer *writer, const char *json, size_t len,
 			  struct ferry_error *err)
 {
-	ferry_autofree char *padded = store_io_alloc(store_align(len));
+	ferry_autofree char *padded = store_io_alloc(manifest_padded(len));
 	uint64_t offset = writer->base + writer->written;
 	int r;
 
 	if (!padded)
 		return error_fail(err, ENOMEM, "out of memory writing manifest");
-	if (store_align(len) > writer->size - offset)
+	if (manifest_padded(len) > writer->size - offset)
 		return error_fail(err, ENOSPC,
 				  "%s: not enough space for manifest: need %zu bytes at offset "
 				  "%" PRIu64,
 				  writer->path, len, offset);
-	memset(padded, 0, store_align(len));
+	memset(padded, 0, manifest_padded(len));
 	memcpy(padded, json, len);
-	r = write_sync(writer->fd, padded, store_align(len), offset);
+	r = write_sync(writer->fd, padded, manifest_padded(len), offset);
 	if (r < 0)
 		return error_errno(err, -r, "%s: cannot write checkpoint", writer->path);
 	writer->manifest_len = len;
