@@ -129,19 +129,10 @@ static int parse_domain(const struct param *param, const char *value, void *fiel
 	return parse_text(param, value, field, err);
 }
 
-/* Control characters would corrupt a log line, a terminal or a state file. UTF-8 is allowed. */
-static bool has_control_chars(const char *s)
-{
-	for (; *s; s++)
-		if ((unsigned char)*s < ' ' || *s == 0x7f)
-			return true;
-	return false;
-}
-
 static int parse_path(const struct param *param, const char *value, void *field,
 		      struct ferry_error *err)
 {
-	if (*value != '/' || strlen(value) > PATH_LEN_MAX || has_control_chars(value))
+	if (*value != '/' || strlen(value) > PATH_LEN_MAX || !line_valid(value))
 		return param_invalid(err,
 				     "expected an absolute path of at most %d bytes, without "
 				     "control characters",
@@ -167,7 +158,7 @@ static int parse_hypervisor(const struct param *param, const char *value, void *
 
 	/* A remote libvirt would not match the local /proc, which Ferry also reads. */
 	if (scheme == 0 || strncmp(value + scheme, ":///", 4) != 0 || strlen(value) > URI_LEN_MAX ||
-	    has_control_chars(value) || strchr(value, ' '))
+	    !line_valid(value) || strchr(value, ' '))
 		return param_invalid(err, "expected a local libvirt URI without a host, such as "
 					  "qemu:///system");
 	if (!hypervisor_select(value))

@@ -79,13 +79,6 @@ int colo_goal_parse(struct json_object *obj, enum colo_goal *ret_goal, struct fe
 	return MIN(r, 0);
 }
 
-static bool line_valid(const char *text)
-{
-	while (*text && !g_ascii_iscntrl(*text))
-		text++;
-	return !*text;
-}
-
 static const struct json_field message_fields[] = {
 	{ "node", JSON_MEMBER(colo_message, node), .valid = name_valid, .or_empty = true },
 	{ "session", JSON_MEMBER(colo_message, member.session), .valid = nonce_valid,

@@ -30,6 +30,13 @@ bool uuid_valid(const char *uuid)
 	return uuid[UUID_SIZE - 1] == '\0';
 }
 
+bool line_valid(const char *text)
+{
+	while (*text && !g_ascii_iscntrl(*text))
+		text++;
+	return !*text;
+}
+
 bool domain_name_valid(const char *name)
 {
 	if (name[0] == '\0' || name[0] == '.' || name[0] == '-')

@@ -21,6 +21,9 @@ bool uuid_valid(const char *uuid);
 /* 1 to 127 of [A-Za-z0-9._+-], not beginning with '.' or '-'. Safe for device-mapper, too. */
 bool name_valid(const char *name);
 
+/* Any text without ASCII control characters. It must have its NUL. */
+bool line_valid(const char *text);
+
 /* A libvirt domain name, which may contain spaces, punctuation and UTF-8. */
 bool domain_name_valid(const char *name);
 

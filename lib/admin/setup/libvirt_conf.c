@@ -6,6 +6,8 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/util/ids.h"
+
 #define SPACE " \t\r\n"
 #define PUNCTUATION "[]=,;"
 #define TRIPLE_QUOTE "\"\"\""
@@ -83,11 +85,8 @@ char **libvirt_conf_get(const char *text, const char *name)
 
 bool libvirt_conf_can_list(const char *dn)
 {
-	for (const char *p = dn; *p; p++)
-		if (g_ascii_iscntrl(*p))
-			return false;
 	/* libvirt uses g_pattern_match_simple(), whose wildcards cannot be escaped. */
-	return dn[0] && !strpbrk(dn, "*?\"") && g_utf8_validate(dn, -1, NULL);
+	return dn[0] && line_valid(dn) && !strpbrk(dn, "*?\"") && g_utf8_validate(dn, -1, NULL);
 }
 
 /* Put our comment before LINE. The comment has a checksum, which reveals a later edit. */
