@@ -15,13 +15,6 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-static const char *base_name(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash ? slash + 1 : path;
-}
-
 static int make_request(const struct job *job, const char *name, struct frame_request *ret_request,
 			struct ferry_error *err)
 {
@@ -134,13 +127,13 @@ static int send_checkpoint(struct job *job, const char *path, struct ferry_error
 
 	if (r < 0)
 		return r;
-	r = send_file(job, data, base_name(data), job->follow, &cause);
+	r = send_file(job, data, basename(data), job->follow, &cause);
 	if (r == -EEXIST)
 		log_warning("%s; it was neither compared nor replaced; if it is damaged, delete "
 			    "it there and send it again",
 			    cause.text);
 	if (r == 0)
-		r = send_file(job, manifest, base_name(manifest), false, &cause);
+		r = send_file(job, manifest, basename(manifest), false, &cause);
 	/* The manifest gives -EEXIST too if it is sent again after a lost acknowledgement. */
 	if (r == 0 || r == -EEXIST)
 		return 0;
@@ -155,7 +148,7 @@ int job_send(struct job *job, const char *path, const char *target, struct ferry
 		return send_checkpoint(job, path, err);
 	if (stat(path, &st) < 0)
 		return error_set(err, OCF_ERR_ARGS, errno, "%s: %s", path, strerror(errno));
-	return send_file(job, path, target ? target : base_name(path), job->follow, err);
+	return send_file(job, path, target ? target : basename(path), job->follow, err);
 }
 
 static int fetch_file(struct job *job, const char *name, const char *path, struct ferry_error *err)
@@ -215,5 +208,5 @@ int job_fetch(struct job *job, const char *name, const char *target, struct ferr
 {
 	if (job->area == AREA_CHECKPOINT)
 		return fetch_checkpoint(job, name, target ? target : ".", err);
-	return fetch_file(job, name, target ? target : base_name(name), err);
+	return fetch_file(job, name, target ? target : basename(name), err);
 }
