@@ -390,6 +390,7 @@ static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 {
 	struct fence_facts facts;
 	int r = read_cib_for_peer(view, peer, err);
+
 	if (r < 0)
 		return r;
 	r = gather_facts(view, progress, &facts, err);
