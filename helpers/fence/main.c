@@ -182,6 +182,8 @@ static int verb_before_resync(const struct cli *cli, struct params *params, stru
 
 	if (r < 0)
 		return r;
+	if (!fence_resync_waits(&params->fence))
+		return run_in_background(fence_before_resync, params, err);
 	return run_handler(fence_before_resync, &params->fence, err);
 }
 

@@ -644,6 +644,24 @@ int fence_before_resync(const struct fence_opts *opts, struct ferry_error *err)
 	return bounded("writing the ban", update_ban, &resync_opts, NULL, 0, deadline, err);
 }
 
+bool fence_resync_waits(const struct fence_opts *opts)
+{
+	const struct drbd_peer *peer = NULL;
+	struct drbd_state state;
+
+	if (drbd_module_major() < 9)
+		return true;
+	if (drbd_get_state(opts->resource, deadline_in(RESYNC_DELAY_MS), &state, NULL) == 0)
+		peer = find_connection(&state, opts->peer_node_id);
+	if (!peer)
+		return true;
+	drbd_for_each_volume (volume, peer)
+		if (strcmp(volume->replication, "WFBitMapS") == 0 ||
+		    strcmp(volume->replication, "StartingSyncS") == 0)
+			return true;
+	return false;
+}
+
 int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_in(ROUND_TIMEOUT_MS);

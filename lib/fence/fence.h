@@ -43,5 +43,11 @@ int fence_exclude(const struct fence_opts *opts, struct ferry_error *err);
 /* On a Primary, ban the peer that is about to be synchronized. Takes at most two seconds. */
 int fence_before_resync(const struct fence_opts *opts, struct ferry_error *err);
 
+/*
+ * Whether the resync waits for the before-resync-source handler. On DRBD 9, that after a resize
+ * does not, and must not end first: see "Stalled resyncs" in doc/design/drbd9.md.
+ */
+bool fence_resync_waits(const struct fence_opts *opts);
+
 /* After a resync of this node's disk: see "Stalled resyncs" in doc/design/drbd9.md. */
 int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err);

@@ -408,12 +408,33 @@ static bool resync_is_cancelled(const struct view *view, const struct managed_gu
 	return primary && secondary;
 }
 
+/* Whether a replica misses writes, while only one node believes that a resync is running. */
+static bool resync_lacks_target(const struct view *view, const struct managed_guest *guest,
+				const struct guest_state *state)
+{
+	unsigned int ends = 0;
+
+	if (state->incomplete || state->repair != DRBD_REPAIR_MISMATCH)
+		return false;
+	view_for_each_node (node, view)
+		if (json_object_object_get(state_replica(node, guest), "percent"))
+			ends++;
+	return ends == 1;
+}
+
 static void describe_repair(const struct view *view, const struct managed_guest *guest,
 			    struct guest_state *state)
 {
 	char *hint = state->repair_hint;
 	const size_t size = sizeof state->repair_hint;
 
+	if (resync_lacks_target(view, guest, state)) {
+		state->redundancy = REDUNDANCY_LOST;
+		snprintf(hint, size,
+			 "do not reconnect DRBD: see \"A resync that does not end\" "
+			 "in " DRBD_REPAIR_GUIDE);
+		return;
+	}
 	if (state->redundancy != REDUNDANCY_LOST)
 		return;
 	if (state->repair == DRBD_REPAIR_MISMATCH)

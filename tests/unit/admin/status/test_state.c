@@ -285,10 +285,25 @@ static void test_cancelled_resync_needs_both_ends(void **state)
 	assert_string_equal(vm.repair_hint, "");
 }
 
+static void test_resync_without_target(void **state)
+{
+	(void)state;
+	report(NODE1, "{'drbd':{'primary':true,'problem':'Inconsistent','percent':92}}");
+	report(NODE2, "{'drbd':{}}");
+	expect("node1 running syncing", NULL);
+	report(NODE2, "{'drbd':{'repair':1}}");
+	expect("node1 running degraded", "A resync that does not end");
+	report(NODE2, "{'drbd':{'repair':1,'primary':true,'problem':'out of sync'}}");
+	expect("node1 running degraded", "A resync that does not end");
+	report(NODE2, "{'drbd':{'repair':1,'percent':92}}");
+	expect("node1 running syncing", NULL);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_nodes_override_pacemaker, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_resync_without_target, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_cancelled_resync_needs_both_ends, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_silence_is_not_a_stop, set_up, tear_down),
