@@ -35,7 +35,8 @@ static inline void cleanup_closedir(DIR **d)
 		closedir(*d);
 }
 
-#define ferry_cleanup(fn) __attribute__((cleanup(fn)))
+/* A lock may exist only for its cleanup, which clang does not count as a use. */
+#define ferry_cleanup(fn) __attribute__((cleanup(fn), unused))
 #define ferry_autofree ferry_cleanup(cleanup_free)
 #define ferry_autoclose ferry_cleanup(cleanup_close)
 #define ferry_autofclose ferry_cleanup(cleanup_fclose)
