@@ -79,10 +79,11 @@ manifest_edit() {
 	# shellcheck disable=SC2046 # word splitting intended
 	[ -e "$FERRY_LAB_DIR/bin/manifest" ] ||
 		lab_compile manifest -D_GNU_SOURCE "-I$manifest_top" \
-			-ffunction-sections -Wl,--gc-sections \
+			-Wno-unused-parameter -ffunction-sections -Wl,--gc-sections \
 			"$manifest_top/lib/checkpoint/manifest.c" \
 			"$manifest_top/lib/checkpoint/manifest_json.c" \
 			"$manifest_top/lib/util/json.c" \
+			"$manifest_top/lib/util/json_fields.c" \
 			"$manifest_top/lib/util/ids.c" \
 			"$manifest_top/lib/checkpoint/signature.c" \
 			"$manifest_top/lib/util/io.c" \
