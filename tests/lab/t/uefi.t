@@ -131,7 +131,8 @@ agent_run node1 vm stop config=/etc/ferry/vm1.xml gate=vm1
 agent_timeout=
 ok "a paused guest is asked to shut down" traced "$since" shutdown-requested
 ok "and has a replicator meanwhile" traced "$since" firmware-watched
-admin 'crm configure property maintenance-mode=false; crm resource refresh vm1' >/dev/null 2>&1
+admin 'crm resource refresh vm1' >/dev/null 2>&1 && wait_cluster_idle
+admin 'crm configure property maintenance-mode=false' >/dev/null 2>&1
 uefi_wait node1 "$lines" >/dev/null
 wait_cluster_idle
 
