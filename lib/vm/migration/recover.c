@@ -14,6 +14,7 @@
 
 #define CANCEL_RETRY_MS 100
 #define EXIT_POLL_MS 100
+#define QEMU_DOWNTIME_LIMIT_MS 300 /* its default */
 
 int migration_advance(struct migration_record *record, enum migration_event event,
 		      struct ferry_error *err)
@@ -39,6 +40,12 @@ int migration_delete_record(const char *domain, struct ferry_error *err)
 	    record.phase == MIGRATION_SENT)
 		return r;
 	return migration_advance(&record, MIGRATION_EV_CLOSED, err);
+}
+
+void migration_restore_limit(const struct vm_ctx *vm)
+{
+	if (vm->dom)
+		call_or_warn(virt_set_downtime_limit, vm->dom, QEMU_DOWNTIME_LIMIT_MS);
 }
 
 static bool libvirt_recorded_success(const struct migration_record *record)
@@ -159,8 +166,10 @@ static int recover_on_source(struct vm_ctx *vm, struct migration_record *record,
 
 	if (r < 0)
 		return r;
-	if (!migrated)
+	if (!migrated) {
+		migration_restore_limit(vm);
 		return migration_advance(record, MIGRATION_EV_FAILED, err);
+	}
 	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
 	if (r < 0)
 		return r;

@@ -39,3 +39,9 @@ int migration_advance(struct migration_record *record, enum migration_event even
  * record that may still lead to a handoff token is kept.
  */
 int migration_delete_record(const char *domain, struct ferry_error *err);
+
+/*
+ * After a failed migration, give QEMU its default downtime limit again. With the worker's first
+ * limit, a later migration by other means might never converge. A failure is only logged.
+ */
+void migration_restore_limit(const struct vm_ctx *vm);

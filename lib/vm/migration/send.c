@@ -160,7 +160,6 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 		 * libvirt resumes the source if the target's last reply is lost.
 		 */
 		.paused = true,
-		.downtime_ms = worker->vm.opts->downtime_ms,
 		.bandwidth_mib = worker->vm.opts->bandwidth_mib,
 		.parallel = worker->vm.opts->parallel,
 		.convergence = worker->vm.opts->convergence,
@@ -184,6 +183,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	if (r < 0)
 		return r;
 	mig.dest_xml = mig.source_xml = dest_xml;
+	migration_converge_begin(worker);
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
 	/*
 	 * Raise the priority for an early handoff, which is downtime. It competes for the CPU with
@@ -293,6 +293,7 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	if (migrated)
 		return 1;
 
+	migration_restore_limit(&worker->vm);
 	trace_event("rolled-back", "%s", worker->vm.domain);
 	if (storage_has_handoff(worker->vm.opts))
 		call_or_warn(migration_destroy_target, worker, worker->record.id);

@@ -26,6 +26,7 @@ struct migration_worker {
 	bool relay; /* passing on a held or reserved guest that has not run on this node */
 	int64_t span_ms; /* the time allowed for the pre-copy, including retries */
 	struct precopy_round round;
+	struct precopy_limit limit;
 	unsigned int throttle; /* the highest vCPU throttle logged so far, in percent */
 };
 

@@ -20,7 +20,6 @@
 
 #define LIBVIRT_MESSAGE_MAX 320 /* bytes of libvirt's message, if a hint follows */
 #define ABORT_TIMEOUT_MS 5000
-#define POLL_INTERVAL_MS 200
 #define BEGIN_POLL_MS 10
 
 /*
@@ -272,17 +271,17 @@ static bool check_disks(struct migration_job *job, struct ferry_error *cause)
  */
 static int poll_job(struct migration_job *job, struct pollfd fds[2], struct ferry_error *cause)
 {
-	const struct ferry_deadline end = deadline_in(POLL_INTERVAL_MS);
+	const struct ferry_deadline end = deadline_in(PRECOPY_POLL_MS);
 
 	if (cause->code)
-		return poll(fds, 2, POLL_INTERVAL_MS);
+		return poll(fds, 2, PRECOPY_POLL_MS);
 	while (!check_disks(job, cause)) {
 		int r = poll(fds, 2, BEGIN_POLL_MS);
 
 		if (r != 0 || deadline_passed(end))
 			return r;
 	}
-	return poll(fds, 2, cause->code ? 0 : POLL_INTERVAL_MS);
+	return poll(fds, 2, cause->code ? 0 : PRECOPY_POLL_MS);
 }
 
 /*
@@ -306,7 +305,7 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 	ferry_autoclose int pidfd = job->migration->gone ? proc_open(job->migration->pid) : -1;
 	struct pollfd fds[] = { { .fd = job->done_fd, .events = POLLIN },
 				{ .fd = pidfd, .events = POLLIN } };
-	bool cancelled = false, downtime_set = false;
+	bool cancelled = false;
 
 	while (poll_job(job, fds, cause) <= 0 || !fds[0].revents) {
 		struct virt_progress progress;
@@ -331,15 +330,6 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 
 		if (active == 1)
 			*last = progress;
-		if (active == 1 && !downtime_set && job->migration->downtime_ms) {
-			/* The limit can be changed while the job is running. */
-			if (libvirt.virDomainMigrateSetMaxDowntime(job->dom->dom,
-								   job->migration->downtime_ms,
-								   0) < 0)
-				log_warning(
-					"cannot set the maximum downtime; using QEMU's default");
-			downtime_set = true;
-		}
 		if (active == 1 && !job->sent && progress.processed > 0) {
 			job->sent = true;
 			trace_event("precopy-running", "%llu MiB to send",
@@ -451,8 +441,6 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	job.done_fd = eventfd(0, EFD_CLOEXEC);
 	if (job.done_fd < 0)
 		return error_errno(err, errno, "eventfd");
-	if (migration->downtime_ms && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
-		libvirt.virDomainMigrateSetMaxDowntime(dom->dom, migration->downtime_ms, 0);
 
 	r = pthread_create(&thread, NULL, migrate_thread, &job);
 	if (r != 0)
@@ -466,6 +454,14 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 
 	if (ret_last)
 		*ret_last = last;
+	return 0;
+}
+
+int virt_set_downtime_limit(struct virt_dom *dom, unsigned int ms, struct ferry_error *err)
+{
+	if (hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) &&
+	    libvirt.virDomainMigrateSetMaxDowntime(dom->dom, ms, 0) < 0)
+		return virt_api_error(err, "cannot set the downtime limit");
 	return 0;
 }
 
