@@ -42,6 +42,16 @@ int migration_delete_record(const char *domain, struct ferry_error *err)
 	return migration_advance(&record, MIGRATION_EV_CLOSED, err);
 }
 
+void migration_await_exit(const char *domain, struct ferry_deadline deadline)
+{
+	struct migration_record record;
+
+	if (migration_file_read(domain, &record, NULL) == 0 &&
+	    (record.phase == MIGRATION_SENT || record.phase == MIGRATION_COMMITTED))
+		call_or_warn(virt_instance_wait_gone, record.source_pid, record.source_start_time,
+			     deadline);
+}
+
 void migration_restore_limit(const struct vm_ctx *vm)
 {
 	if (vm->dom)

@@ -45,3 +45,9 @@ int migration_delete_record(const char *domain, struct ferry_error *err);
  * limit, a later migration by other means might never converge. A failure is only logged.
  */
 void migration_restore_limit(const struct vm_ctx *vm);
+
+/*
+ * If the guest has migrated away, wait until its QEMU has exited. An early handoff does not wait
+ * for that, so the process could otherwise be mistaken for the guest. A timeout is only logged.
+ */
+void migration_await_exit(const char *domain, struct ferry_deadline deadline);

@@ -61,7 +61,7 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 			  state->resource, text);
 }
 
-/* Called when the source QEMU has exited. Returns true after an early handoff. */
+/* Called when the source QEMU has been killed. Returns true after an early handoff. */
 static bool on_gone(void *arg, const struct virt_progress *last)
 {
 	struct migration_worker *worker = arg;
@@ -170,7 +170,8 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	};
 	int r = 0;
 
-	if (worker->watch && migration_hands_off_early(worker->vm.opts))
+	if (!worker->relay &&
+	    (!storage_has_handoff(worker->vm.opts) || migration_hands_off_early(worker->vm.opts)))
 		mig.gone = on_gone;
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
 	if (storage_has_handoff(worker->vm.opts) && !worker->relay)
@@ -186,13 +187,13 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	migration_converge_begin(worker);
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
 	/*
-	 * Raise the priority for an early handoff, which is downtime. It competes for the CPU with
+	 * Raise the priority for on_gone(), whose work is downtime. It competes for the CPU with
 	 * other migrations, and with Pacemaker's reaction to the result of migrate_to.
 	 */
 	proc_set_urgent(mig.gone != NULL);
 	r = virt_migrate(worker->vm.dom, &mig, deadline, &last, err);
 	proc_set_urgent(false);
-	if (r == 0 && !worker->finished)
+	if (r == 0 && worker->record.phase == MIGRATION_SENDING)
 		trace_precopy_done(&last);
 	return r;
 }

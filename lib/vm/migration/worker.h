@@ -91,9 +91,9 @@ int migration_send_back(struct migration_worker *worker, struct ferry_error *err
 bool migration_hands_off_early(const struct vm_opts *opts);
 
 /*
- * Attempt an early handoff when the source QEMU has exited, but libvirt's call has not returned
- * yet: write the token, report success, release the disk and set WORKER->finished. If this is not
- * possible, migration_complete() continues later.
+ * End the downtime when the source QEMU has been killed, but libvirt's call has not returned yet. A
+ * guest without a gate is resumed. For one with a gate, attempt an early handoff: write the token,
+ * report success, release the disk and set WORKER->finished. migration_complete() does the rest.
  */
 void migration_finish_early(struct migration_worker *worker);
 

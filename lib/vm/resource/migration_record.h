@@ -15,7 +15,7 @@ enum migration_phase {
 	MIGRATION_NONE,
 	/* RAM is being sent. The guest runs on the source, unless the switchover went unnoticed. */
 	MIGRATION_SENDING,
-	/* Success, and the source's QEMU is proven gone: the handoff token may be written. */
+	/* Success, and the source's QEMU can never run: the handoff token may be written. */
 	MIGRATION_SENT,
 	/* The token is on disk, and entitles the target's copy to run. */
 	MIGRATION_COMMITTED,
@@ -31,7 +31,7 @@ enum migration_event {
 	MIGRATION_EV_BEGIN,
 	/* The migration failed or was cancelled, and the guest is proven to be on the source. */
 	MIGRATION_EV_FAILED,
-	/* libvirt reported success, or its files prove it, and the source's QEMU is proven gone. */
+	/* libvirt reported success, or its files prove it, and the source's QEMU can never run. */
 	MIGRATION_EV_SUCCEEDED,
 	/* The token is written and flushed, or none is needed. */
 	MIGRATION_EV_COMMITTED,
