@@ -190,4 +190,14 @@ expect_output "and not for one that lacks a feature" "error: <cpu>" "that both n
 target_says future
 expect_output "what libvirt cannot compare is unknown" "warning: <cpu>" "it is unknown whether"
 check "and no error" not grep ^error "$tmp/output"
+
+# One report checks all guests against one list of domains, and shares their machines' capabilities.
+domain_xml good >/good.xml
+domain_xml machine | sed "s/'pc'/'pc-q35-99'/" >/machine.xml
+domain_xml vm1 | sed 's/>vm1</>twin</' >/twin.xml
+guests=$(jq -cn '["good", "machine", "twin"] | map({id: ., kind: 0, config: "/\(.).xml"})')
+report() { node_op report "{\"guests\": $guests, \"readiness\": $1}"; }
+report true | jq -r '.readiness | to_entries[] | "\(.key): \(.value.obstacle)"' >"$tmp/output"
+expect_output "a report judges each guest by its own XML" "good: null" \
+	"machine 'pc-q35-99' is not supported" "twin: libvirt already has 'vm1'"
 tap_end

@@ -138,18 +138,18 @@ static char *digest_definition(const struct domxml *def)
 	return g_compute_checksum_for_string(G_CHECKSUM_SHA256, text->str, -1);
 }
 
-static void examine_guest(struct virt_conn *conn, struct json_object *request,
+static void examine_guest(struct virt_validator *validator, struct json_object *request,
 			  struct json_object *result, struct findings *findings)
 {
 	const struct vm_opts opts = { .config = json_get_optional(request, "config"),
 				      .gate = json_get_optional(request, "gate") };
 	const char *id = json_get_string(request, "id"), *name = json_get_optional(request, "name");
 	g_autofree char *xml = NULL, *digest = NULL;
-	virt_autodom struct virt_dom *dom = NULL;
 	g_autofree struct domxml *def = NULL;
+	struct virt_dom *dom = NULL;
 
-	if (!opts.config && name && virt_lookup(conn, name, &dom, findings_next(findings)) < 0)
-		return;
+	if (!opts.config && name)
+		dom = virt_validator_find(validator, name);
 	if (read_xml(&opts, id, dom, &xml, findings_next(findings)) < 0)
 		return;
 	def = vm_xml_parse(&opts, xml, strlen(xml), findings);
@@ -157,7 +157,7 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 		return;
 	vm_overlay_check_note(def, json_get_string(request, "overlay"), findings_next(findings));
 	vm_xml_validate_files(&opts, def, json_get_bool(request, "has_disks"), findings);
-	virt_validate(conn, def, xml, strlen(xml), findings);
+	virt_validator_check(validator, def, xml, strlen(xml), findings);
 	note_missing_cds(def, result);
 	note_firmware(xml, result);
 
@@ -167,8 +167,10 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 		digest = digest_definition(def);
 	json_add_string(result, "digest", digest);
 	json_add_bool(result, "defined", !opts.config);
-	if (opts.config && virt_lookup(conn, def->name, &dom, NULL) == 0)
+	if (opts.config) {
+		dom = virt_validator_find(validator, def->name);
 		note_edit(dom, id, xml, result);
+	}
 	note_hot_plugged(dom, def, result);
 }
 
@@ -179,9 +181,13 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 		deadline_reserve(examination->deadline, LAST_SHARE, INT32_MAX);
 	json_auto struct json_object *results = json_object_new_object();
 	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autovalidator struct virt_validator *validator = NULL;
 	const char *text;
 	int r = virt_open(hypervisor_get()->system_uri, &conn, err);
 
+	if (r < 0)
+		return r;
+	r = virt_validator_new(conn, &validator, err);
 	if (r < 0)
 		return r;
 	json_for_each (request, examination->requests) {
@@ -191,7 +197,7 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 		if (json_get_number(request, "kind") != GUEST_VM || deadline_passed(last))
 			continue;
 		result = json_add_object(results, json_get_string(request, "id"));
-		examine_guest(conn, request, result, &findings);
+		examine_guest(validator, request, result, &findings);
 		if (findings_get(&findings, 0))
 			json_add_string(result, "obstacle", findings_get(&findings, 0)->text);
 	}

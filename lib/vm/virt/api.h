@@ -53,7 +53,6 @@
 	X(virDomainIsPersistent) \
 	X(virDomainListAllCheckpoints) \
 	X(virDomainLookupByName) \
-	X(virDomainLookupByUUIDString) \
 	X(virDomainManagedSaveRemove) \
 	X(virDomainMigrateSetMaxDowntime) \
 	X(virDomainMigrateToURI3) \

@@ -3,6 +3,7 @@
 #include "lib/vm/virt/validate.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <libgen.h>
 #include <limits.h>
 #include <net/if.h>
@@ -16,6 +17,60 @@
 #include "lib/vm/virt/virt_priv.h"
 
 #define VALUE_SIZE 256
+
+struct virt_validator {
+	const struct virt_conn *conn;
+	GPtrArray *domains; /* struct virt_dom */
+	GHashTable *capabilities; /* their XML, by the key that get_capabilities() makes */
+};
+
+int virt_validator_new(struct virt_conn *conn, struct virt_validator **ret_validator,
+		       struct ferry_error *err)
+{
+	ferry_autofree virDomainPtr *domains = NULL;
+	const int n = libvirt.virConnectListAllDomains(conn->conn, &domains, 0);
+	struct virt_validator *validator;
+
+	if (n < 0)
+		return virt_api_error(err, "cannot list the domains");
+	validator = g_new(struct virt_validator, 1);
+	validator->conn = conn;
+	validator->domains = g_ptr_array_new_with_free_func((GDestroyNotify)virt_dom_free);
+	validator->capabilities = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free);
+	for (int i = 0; i < n; i++)
+		g_ptr_array_add(validator->domains, virt_dom_wrap(domains[i]));
+	*ret_validator = validator;
+	return 0;
+}
+
+void virt_validator_free(struct virt_validator **validator)
+{
+	if (!*validator)
+		return;
+	g_ptr_array_unref((*validator)->domains);
+	g_hash_table_unref((*validator)->capabilities);
+	g_clear_pointer(validator, g_free);
+}
+
+/* A domain's handle has its name and UUID, so a search does not involve libvirtd. */
+struct virt_dom *virt_validator_find(const struct virt_validator *validator, const char *name)
+{
+	ptr_array_for_each (struct virt_dom, dom, validator->domains)
+		if (strcmp(libvirt.virDomainGetName(dom->dom), name) == 0)
+			return dom;
+	return NULL;
+}
+
+static struct virt_dom *find_by_uuid(const struct virt_validator *validator, const char *wanted)
+{
+	char uuid[VIR_UUID_STRING_BUFLEN];
+
+	ptr_array_for_each (struct virt_dom, dom, validator->domains)
+		if (libvirt.virDomainGetUUIDString(dom->dom, uuid) == 0 &&
+		    strcmp(uuid, wanted) == 0)
+			return dom;
+	return NULL;
+}
 
 static void add_libvirt_error(struct findings *findings)
 {
@@ -31,27 +86,33 @@ static const char *get_attr(const xmlNode *node, const char *name, char buf[VALU
 	return xml_prop(node, name, buf, VALUE_SIZE, NULL) == 0 && buf[0] ? buf : NULL;
 }
 
+/* Whether DOM is transient, or has disappeared since it was listed. */
+static bool lacks_definition(const struct virt_dom *dom)
+{
+	const int r = libvirt.virDomainIsPersistent(dom->dom);
+
+	return r == 0 || (r < 0 && virt_api_errno() == VIR_ERR_NO_DOMAIN);
+}
+
 /* Report an existing domain that has only one of DEF's name and UUID. */
-static void check_identity(const struct virt_conn *conn, const struct domxml *def,
+static void check_identity(const struct virt_validator *validator, const struct domxml *def,
 			   struct findings *findings)
 {
-	virDomainPtr dom = libvirt.virDomainLookupByName(conn->conn, def->name);
+	const struct virt_dom *dom = virt_validator_find(validator, def->name);
 	char uuid[VIR_UUID_STRING_BUFLEN];
 	bool same_uuid;
 
-	if (!dom && def->uuid[0])
-		dom = libvirt.virDomainLookupByUUIDString(conn->conn, def->uuid);
+	if (!dom)
+		dom = find_by_uuid(validator, def->uuid);
 	if (!dom)
 		return;
-	libvirt.virDomainGetUUIDString(dom, uuid);
+	libvirt.virDomainGetUUIDString(dom->dom, uuid);
 	/* XML without a UUID gets a new one at each start, which no definition has. */
-	same_uuid = def->uuid[0] ? strcmp(uuid, def->uuid) == 0
-				 : libvirt.virDomainIsPersistent(dom) == 0;
-	if (!same_uuid || strcmp(libvirt.virDomainGetName(dom), def->name) != 0)
+	same_uuid = def->uuid[0] ? strcmp(uuid, def->uuid) == 0 : lacks_definition(dom);
+	if (!same_uuid || strcmp(libvirt.virDomainGetName(dom->dom), def->name) != 0)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
 			  "libvirt already has '%s' with UUID %s; use both or neither",
-			  libvirt.virDomainGetName(dom), uuid);
-	libvirt.virDomainFree(dom);
+			  libvirt.virDomainGetName(dom->dom), uuid);
 }
 
 static void check_network(const struct virt_conn *conn, const char *name, struct findings *findings)
@@ -182,20 +243,39 @@ static void check_tpm(const char *capabilities, struct findings *findings)
 			  "<tpm>: this node has no TPM emulator; install swtpm-tools");
 }
 
-/* Returns whether this node supports the domain's emulator, architecture, machine and type. */
-static bool check_machine(const struct virt_conn *conn, const xmlNode *domain,
-			  struct findings *findings)
+/* Returns the capabilities of DOMAIN's machine, which VALIDATOR owns; or NULL if libvirt fails. */
+static const char *get_capabilities(struct virt_validator *validator, const xmlNode *domain)
 {
 	char emulator[PATH_MAX], arch[VALUE_SIZE], machine[VALUE_SIZE], type[VALUE_SIZE];
 	const xmlNode *os_type = xml_xpath_node(domain, "os/type");
-	ferry_autofree char *capabilities = NULL;
+	g_autofree char *key = NULL;
+	char *xml;
 
 	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
-	capabilities =
-		libvirt.virConnectGetDomainCapabilities(conn->conn, emulator[0] ? emulator : NULL,
-							get_attr(os_type, "arch", arch),
-							get_attr(os_type, "machine", machine),
-							get_attr(domain, "type", type), 0);
+	get_attr(os_type, "arch", arch);
+	get_attr(os_type, "machine", machine);
+	get_attr(domain, "type", type);
+	/* No XML text contains this separator. */
+	key = g_strjoin("\f", emulator, arch, machine, type, NULL);
+	xml = g_hash_table_lookup(validator->capabilities, key);
+	if (xml)
+		return xml;
+	xml = libvirt.virConnectGetDomainCapabilities(validator->conn->conn,
+						      emulator[0] ? emulator : NULL,
+						      arch[0] ? arch : NULL,
+						      machine[0] ? machine : NULL,
+						      type[0] ? type : NULL, 0);
+	if (xml)
+		g_hash_table_insert(validator->capabilities, take_ptr(key), xml);
+	return xml;
+}
+
+/* Returns whether this node supports the domain's emulator, architecture, machine and type. */
+static bool check_machine(struct virt_validator *validator, const xmlNode *domain,
+			  struct findings *findings)
+{
+	const char *capabilities = get_capabilities(validator, domain);
+
 	if (!capabilities)
 		add_libvirt_error(findings);
 	else if (xml_xpath_node(domain, "devices/tpm/backend[@type='emulator']"))
@@ -231,9 +311,10 @@ static void check_command_line(const struct virt_conn *conn, xmlDoc *doc, struct
 		add_libvirt_error(findings);
 }
 
-void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
-		   struct findings *findings)
+void virt_validator_check(struct virt_validator *validator, const struct domxml *def,
+			  const char *xml, size_t len, struct findings *findings)
 {
+	const struct virt_conn *conn = validator->conn;
 	xml_autodoc xmlDoc *doc = NULL;
 	char context[NAME_SIZE + 8];
 	xmlNode *domain, *devices;
@@ -245,17 +326,29 @@ void virt_validate(struct virt_conn *conn, const struct domxml *def, const char 
 
 	snprintf(context, sizeof context, "domain %s", def->name);
 	findings_context(findings, context);
-	check_identity(conn, def, findings);
+	check_identity(validator, def, findings);
 	domxml_for_each_disk (disk, def)
 		check_disk_type(disk, findings);
 	for (xmlNode *node = xmlFirstElementChild(devices); node;
 	     node = xmlNextElementSibling(node))
 		check_device(conn, node, findings);
-	if (check_machine(conn, domain, findings)) {
+	if (check_machine(validator, domain, findings)) {
 		detach_from_host(devices);
 		check_command_line(conn, doc, findings);
 	}
 	findings_context(findings, NULL);
+}
+
+void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
+		   struct findings *findings)
+{
+	virt_autovalidator struct virt_validator *validator = NULL;
+
+	virt_validator_new(conn, &validator, NULL);
+	if (validator)
+		virt_validator_check(validator, def, xml, len, findings);
+	else
+		add_libvirt_error(findings);
 }
 
 int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_error *err)

@@ -20,6 +20,27 @@ void virt_validate(struct virt_conn *conn, const struct domxml *def, const char 
 		   struct findings *findings);
 
 /*
+ * A validator checks many definitions in a row. It asks libvirt only once for the list of domains,
+ * and once for each kind of machine, so it must not be kept. Free it before closing CONN.
+ */
+struct virt_validator;
+
+/* Returns 0 or -errno. */
+int virt_validator_new(struct virt_conn *conn, struct virt_validator **ret_validator,
+		       struct ferry_error *err);
+
+/* Free *VALIDATOR, which may be NULL, and set it to NULL. */
+void virt_validator_free(struct virt_validator **validator);
+#define virt_autovalidator ferry_cleanup(virt_validator_free)
+
+/* As virt_validate(). */
+void virt_validator_check(struct virt_validator *validator, const struct domxml *def,
+			  const char *xml, size_t len, struct findings *findings);
+
+/* Returns the domain NAME, which VALIDATOR owns, or NULL if libvirt has not listed one. */
+struct virt_dom *virt_validator_find(const struct virt_validator *validator, const char *name);
+
+/*
  * -EINVAL if this node's hypervisor cannot provide the CPU model in XML, and -ENODATA if libvirt
  * cannot tell. Only virt_get_live_xml() shows which model host-model stands for.
  */
