@@ -40,10 +40,14 @@ static void note_missing_cds(const struct domxml *def, struct json_object *resul
 	}
 }
 
-static void note_firmware(const char *xml, struct json_object *result)
+static void note_firmware(const struct domxml *def, const char *xml, struct json_object *result)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	char resource[NAME_SIZE];
 
+	/* A gate replicates the firmware state. Each call below would parse XML to learn that. */
+	if (domxml_find_gate(def, resource))
+		return;
 	if (vm_firmware_check(xml, &cause) < 0)
 		json_add_string(result, "firmware_problem", cause.text);
 	for (int i = 0; i < FIRMWARE_FILES; i++) {
@@ -159,7 +163,7 @@ static void examine_guest(struct virt_validator *validator, struct json_object *
 	vm_xml_validate_files(&opts, def, json_get_bool(request, "has_disks"), findings);
 	virt_validator_check(validator, def, xml, strlen(xml), findings);
 	note_missing_cds(def, result);
-	note_firmware(xml, result);
+	note_firmware(def, xml, result);
 
 	if (opts.config)
 		digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
