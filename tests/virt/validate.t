@@ -200,4 +200,13 @@ report() { node_op report "{\"guests\": $guests, \"readiness\": $1}"; }
 report true | jq -r '.readiness | to_entries[] | "\(.key): \(.value.obstacle)"' >"$tmp/output"
 expect_output "a report judges each guest by its own XML" "good: null" \
 	"machine 'pc-q35-99' is not supported" "twin: libvirt already has 'vm1'"
+rm /twin.xml && mkfifo /twin.xml
+is "a file that hangs is not blamed on libvirtd" \
+	"$(report true | jq -c '[.problems, .readiness]')" '[[],null]'
+libvirtd_kill
+for readiness in true false; do
+	report $readiness >"$tmp/output"
+	expect_output "a dead libvirtd is reported (readiness: $readiness)" \
+		"libvirtd does not answer"
+done
 tap_end

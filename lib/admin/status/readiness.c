@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "lib/admin/cib/inventory.h"
@@ -23,9 +24,11 @@
 
 #define TRIAL_DOMAIN "ferry-trial"
 
-struct examination {
+struct readiness {
+	struct bounded_output output;
 	struct json_object *requests;
 	struct ferry_deadline deadline;
+	int answered_fd; /* an eventfd, which the child signals once libvirtd has answered */
 };
 
 static void note_missing_cds(const struct domxml *def, struct json_object *result)
@@ -180,9 +183,9 @@ static void examine_guest(struct virt_validator *validator, struct json_object *
 
 static int examine_all(void *arg, int fd, struct ferry_error *err)
 {
-	const struct examination *examination = arg;
+	const struct readiness *readiness = arg;
 	const struct ferry_deadline last =
-		deadline_reserve(examination->deadline, LAST_SHARE, INT32_MAX);
+		deadline_reserve(readiness->deadline, LAST_SHARE, INT32_MAX);
 	json_auto struct json_object *results = json_object_new_object();
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autovalidator struct virt_validator *validator = NULL;
@@ -191,10 +194,13 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	r = virt_validator_new(conn, &validator, err);
+	/* Listing the domains locks each of them, so a report that needs no list does without. */
+	if (readiness->requests)
+		r = virt_validator_new(conn, &validator, err);
 	if (r < 0)
 		return r;
-	json_for_each (request, examination->requests) {
+	eventfd_write(readiness->answered_fd, 1);
+	json_for_each (request, readiness->requests) {
 		struct findings findings = FINDINGS_INIT;
 		struct json_object *result;
 
@@ -209,16 +215,36 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 	return io_write_all(fd, text, strlen(text));
 }
 
-struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline)
+struct readiness *readiness_begin(struct json_object *requests, struct ferry_deadline deadline)
 {
-	struct examination examination = { requests, deadline };
-	struct bounded_output output = { .fn = examine_all, .arg = &examination };
-	g_autofree char *text = NULL;
+	struct readiness *readiness = g_new(struct readiness, 1);
 
-	bounded_output_begin("checking the guests", &output);
-	if (bounded_output_end(&output, REPLY_MAX, deadline, &text, NULL) < 0)
-		return NULL;
-	return json_read_object(text, strlen(text), NULL);
+	*readiness = (struct readiness){
+		.output = { .fn = examine_all, .arg = readiness },
+		.requests = requests,
+		.deadline = deadline,
+		.answered_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+	};
+	bounded_output_begin("connecting", &readiness->output);
+	return readiness;
+}
+
+int readiness_end(struct readiness *readiness, struct json_object **ret_results,
+		  struct ferry_error *err)
+{
+	ferry_autoclose int answered_fd = readiness->answered_fd;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	g_autofree char *text = NULL;
+	eventfd_t count;
+	int r = bounded_output_end(&readiness->output, REPLY_MAX, readiness->deadline, &text,
+				   &cause);
+
+	g_free(readiness);
+	*ret_results = r < 0 ? NULL : json_read_object(text, strlen(text), NULL);
+	/* A later failure need not be libvirtd's: a guest's file system may hang too. */
+	if (r < 0 && eventfd_read(answered_fd, &count) < 0)
+		return error_fail(err, -r, "libvirtd does not answer: %s", cause.text);
+	return 0;
 }
 
 /* Make the XML of a trial domain, without the guest's identity or any device with its data. */

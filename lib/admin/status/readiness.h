@@ -6,10 +6,18 @@
 #include "lib/util/deadline.h"
 #include "lib/util/json.h"
 
+struct readiness;
+
 /*
- * Examine each domain in REQUESTS, the array "guests" of a report's arguments. Returns an object
- * with a member for each ID that was examined before DEADLINE, or NULL if libvirt has not answered.
- * The caller releases it. Each member has:
+ * In a child process, connect to libvirt and examine each domain in REQUESTS, the array "guests" of
+ * a report's arguments. If that is NULL, only connect.
+ */
+struct readiness *readiness_begin(struct json_object *requests, struct ferry_deadline deadline);
+
+/*
+ * Wait for the child, and free READINESS. Returns 0, or -errno if libvirtd has not answered.
+ * *RET_RESULTS is an object with a member for each ID that was examined before the deadline, or
+ * NULL if the child has not finished. The caller releases it. Each member has:
  *
  *   obstacle          why a start would fail, or ""
  *   notice            what else needs attention, with a hint; or ""
@@ -20,7 +28,8 @@
  *   firmware_missing  the path of UEFI variables or TPM state that this node lacks, or ""
  *   firmware_shared   true if such a file is on shared storage
  */
-struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline);
+int readiness_end(struct readiness *readiness, struct json_object **ret_results,
+		  struct ferry_error *err);
 
 /*
  * Check that QEMU starts on this node for "xml", or else for the file "config", or else for the

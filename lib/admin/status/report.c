@@ -12,7 +12,6 @@
 #include "lib/colo/colo.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/find.h"
-#include "lib/util/bounded.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/io.h"
 #include "lib/util/proc.h"
@@ -121,13 +120,6 @@ static void report_colo(const struct entry *entry)
 	json_add_int(obj, "percent", status.self.percent);
 	json_add_string(obj, "summary", status.summary);
 	json_add_string(obj, "problem", status.self.problem);
-}
-
-static int ping_libvirt(void *arg, void *reply, struct ferry_error *err)
-{
-	virt_autoconn struct virt_conn *conn = NULL;
-
-	return virt_open(hypervisor_get()->system_uri, &conn, err);
 }
 
 /* DRBD */
@@ -400,18 +392,20 @@ static void add_entry(struct report *report, struct json_object *request,
 	}
 }
 
-static void collect(struct report *report)
+/* Fill in the entries. Returns the results of readiness_end() for EXAMINED, which may be NULL. */
+static struct json_object *collect(struct report *report, struct json_object *examined)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
-	struct bounded *ping = NULL;
+	struct readiness *readiness = NULL;
+	struct json_object *results = NULL;
 
 	array_for_each (entry, report->entries, report->count) {
 		const int64_t kind = json_get_number(entry->request, "kind");
 
 		if (kind == GUEST_CONTAINER)
 			continue;
-		if (!ping)
-			bounded_begin("connecting", ping_libvirt, NULL, NULL, 0, &ping, NULL);
+		if (!readiness)
+			readiness = readiness_begin(examined, report->deadline);
 		if (kind == GUEST_COLO)
 			report_colo(entry);
 		else
@@ -420,10 +414,9 @@ static void collect(struct report *report)
 	report_disks(report);
 	report_checkpoints(report);
 	report_traces(report);
-	if (ping && bounded_end(ping, NULL, report->deadline, &err) < 0) {
-		error_context(&err, "libvirtd does not answer");
+	if (readiness && readiness_end(readiness, &results, &err) < 0)
 		json_append(report->problems, json_object_new_string(err.text));
-	}
+	return results;
 }
 
 static int run_report(struct json_object *args, struct json_object *reply,
@@ -435,6 +428,8 @@ static int run_report(struct json_object *args, struct json_object *reply,
 	g_autoptr(GHashTable) by_id = g_hash_table_new(g_str_hash, g_str_equal);
 	g_autoptr(GHashTable) by_name = g_hash_table_new(g_str_hash, g_str_equal);
 	g_autoptr(GHashTable) by_drbd = g_hash_table_new(g_str_hash, g_str_equal);
+	struct json_object *examined = json_get_bool(args, "readiness") ? requests : NULL;
+	json_auto struct json_object *readiness = NULL;
 	struct report report = {
 		.entries = entries,
 		.by_id = by_id,
@@ -448,11 +443,11 @@ static int run_report(struct json_object *args, struct json_object *reply,
 	json_for_each (request, requests)
 		add_entry(&report, request, guests);
 	json_add_int(reply, "time", wall_ms());
-	collect(&report);
+	readiness = collect(&report, examined);
 	if (!report.log)
 		json_add(reply, "reasons", exit_reason_list());
-	if (json_get_bool(args, "readiness"))
-		json_add(reply, "readiness", readiness_examine(requests, report.deadline));
+	if (examined)
+		json_add(reply, "readiness", take_ptr(readiness));
 	for (size_t i = 0; i < report.count; i++)
 		g_free(entries[i].name);
 	return 0;

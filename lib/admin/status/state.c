@@ -608,7 +608,7 @@ static bool is_still_banned(const struct view *view, const struct managed_guest 
 	       fence_cib_ban(constraints, &rsc, node, node) == FENCE_BAN_SELF;
 }
 
-/* Returns the result of readiness_examine() for GUEST on NODE, or NULL. */
+/* Returns the result of readiness_end() for GUEST on NODE, or NULL. */
 static struct json_object *get_readiness(const struct view_node *node,
 					 const struct managed_guest *guest)
 {
