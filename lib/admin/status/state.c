@@ -593,6 +593,14 @@ static bool has_failed_start(const struct view *view, const struct managed_guest
 	return false;
 }
 
+static bool has_fence_ban(const xmlNode *constraints)
+{
+	xml_for_each_child (location, constraints, "rsc_location")
+		if (g_str_has_prefix(cib_id(location), FENCE_BAN_PREFIX))
+			return true;
+	return false;
+}
+
 /*
  * Whether ferry-fence's constraint bans the disk on NODE. The ban outlasts a resync by a moment, or
  * until the next monitor.
@@ -603,7 +611,8 @@ static bool is_still_banned(const struct view *view, const struct managed_guest 
 	const xmlNode *constraints = xml_child(view->configuration, "constraints");
 	struct fence_resource rsc;
 
-	return guest->drbd[0] &&
+	/* Bans are rare, and finding the resource searches the parameters of every clone. */
+	return guest->drbd[0] && has_fence_ban(constraints) &&
 	       fence_cib_resource(view->configuration->parent, guest->drbd, &rsc, NULL) == 0 &&
 	       fence_cib_ban(constraints, &rsc, node, node) == FENCE_BAN_SELF;
 }

@@ -203,6 +203,17 @@ static void test_forgotten_constraints(void **state)
 	expect("node1 running degraded", "cli-ban-vm1-on-node2 keeps it off");
 }
 
+static void test_ban_outlasts_resync(void **state)
+{
+	(void)state;
+	add_xml(view.cib, "//constraints",
+		"<rsc_location id='drbd-fence-by-handler-r1-c-disk-vm2'/>");
+	expect("node1 running redundant", NULL);
+	add_xml(view.cib, "//constraints",
+		"<rsc_location id='drbd-fence-by-handler-r0-c-disk-vm1'/>");
+	expect("node1 running degraded", "the disk on node2 is in sync but still banned");
+}
+
 static void test_replicas(void **state)
 {
 	(void)state;
@@ -317,6 +328,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_failure_outlasts_its_cleanup, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_forgotten_constraints, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_ban_outlasts_resync, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_replicas, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_unreplicated_disk, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_definitions_differ, set_up, tear_down),
