@@ -194,12 +194,12 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
+	eventfd_write(readiness->answered_fd, 1);
 	/* Listing the domains locks each of them, so a report that needs no list does without. */
 	if (readiness->requests)
 		r = virt_validator_new(conn, &validator, err);
 	if (r < 0)
 		return r;
-	eventfd_write(readiness->answered_fd, 1);
 	json_for_each (request, readiness->requests) {
 		struct findings findings = FINDINGS_INIT;
 		struct json_object *result;

@@ -53,6 +53,7 @@
 	X(virDomainIsPersistent) \
 	X(virDomainListAllCheckpoints) \
 	X(virDomainLookupByName) \
+	X(virDomainLookupByUUIDString) \
 	X(virDomainManagedSaveRemove) \
 	X(virDomainMigrateSetMaxDowntime) \
 	X(virDomainMigrateToURI3) \

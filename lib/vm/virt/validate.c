@@ -24,6 +24,16 @@ struct virt_validator {
 	GHashTable *capabilities; /* their XML, by the key that get_capabilities() makes */
 };
 
+static struct virt_validator *create_validator(const struct virt_conn *conn)
+{
+	struct virt_validator *validator = g_new(struct virt_validator, 1);
+
+	validator->conn = conn;
+	validator->domains = g_ptr_array_new_with_free_func((GDestroyNotify)virt_dom_free);
+	validator->capabilities = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free);
+	return validator;
+}
+
 int virt_validator_new(struct virt_conn *conn, struct virt_validator **ret_validator,
 		       struct ferry_error *err)
 {
@@ -33,10 +43,7 @@ int virt_validator_new(struct virt_conn *conn, struct virt_validator **ret_valid
 
 	if (n < 0)
 		return virt_api_error(err, "cannot list the domains");
-	validator = g_new(struct virt_validator, 1);
-	validator->conn = conn;
-	validator->domains = g_ptr_array_new_with_free_func((GDestroyNotify)virt_dom_free);
-	validator->capabilities = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free);
+	validator = create_validator(conn);
 	for (int i = 0; i < n; i++)
 		g_ptr_array_add(validator->domains, virt_dom_wrap(domains[i]));
 	*ret_validator = validator;
@@ -342,13 +349,15 @@ void virt_validator_check(struct virt_validator *validator, const struct domxml 
 void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
 		   struct findings *findings)
 {
-	virt_autovalidator struct virt_validator *validator = NULL;
+	virt_autovalidator struct virt_validator *validator = create_validator(conn);
+	/* A list would wait for the lock of every domain, even of one whose QEMU cannot exit. */
+	virDomainPtr dom = libvirt.virDomainLookupByName(conn->conn, def->name);
 
-	virt_validator_new(conn, &validator, NULL);
-	if (validator)
-		virt_validator_check(validator, def, xml, len, findings);
-	else
-		add_libvirt_error(findings);
+	if (!dom && def->uuid[0])
+		dom = libvirt.virDomainLookupByUUIDString(conn->conn, def->uuid);
+	if (dom)
+		g_ptr_array_add(validator->domains, virt_dom_wrap(dom));
+	virt_validator_check(validator, def, xml, len, findings);
 }
 
 int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_error *err)
