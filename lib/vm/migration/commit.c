@@ -62,7 +62,7 @@ void migration_finish(struct migration_worker *worker)
 		close(take_fd(&worker->lock));
 	}
 	cleanup_close(&worker->takeover_lock);
-	/* Only libvirt's connections are left to close, and that blocks if libvirtd hangs. */
+	/* Only calls to libvirt are left, which may block. It completes its job without us. */
 	detach_exit_after(CLOSE_S);
 }
 

@@ -14,7 +14,6 @@
 
 #define CANCEL_RETRY_MS 100
 #define EXIT_POLL_MS 100
-#define QEMU_DOWNTIME_LIMIT_MS 300 /* its default */
 
 int migration_advance(struct migration_record *record, enum migration_event event,
 		      struct ferry_error *err)
@@ -46,16 +45,16 @@ void migration_await_exit(const char *domain, struct ferry_deadline deadline)
 {
 	struct migration_record record;
 
-	if (migration_file_read(domain, &record, NULL) == 0 &&
-	    (record.phase == MIGRATION_SENT || record.phase == MIGRATION_COMMITTED))
+	if (migration_file_read(domain, &record, NULL) == 0 && migration_was_sent(&record))
 		call_or_warn(virt_instance_wait_gone, record.source_pid, record.source_start_time,
 			     deadline);
 }
 
 void migration_restore_limit(const struct vm_ctx *vm)
 {
-	if (vm->dom)
-		call_or_warn(virt_set_downtime_limit, vm->dom, QEMU_DOWNTIME_LIMIT_MS);
+	/* The stop of the gate does not know the limit, and must not wait for a hung QEMU. */
+	if (vm->dom && vm->opts->downtime_ms)
+		call_or_warn(virt_set_downtime_limit, vm->dom, vm->opts->downtime_ms);
 }
 
 static bool libvirt_recorded_success(const struct migration_record *record)
@@ -177,8 +176,9 @@ static int recover_on_source(struct vm_ctx *vm, struct migration_record *record,
 	if (r < 0)
 		return r;
 	if (!migrated) {
+		r = migration_advance(record, MIGRATION_EV_FAILED, err);
 		migration_restore_limit(vm);
-		return migration_advance(record, MIGRATION_EV_FAILED, err);
+		return r;
 	}
 	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
 	if (r < 0)

@@ -61,14 +61,22 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 			  state->resource, text);
 }
 
-/* Called when the source QEMU has been killed. Returns true after an early handoff. */
+/* Called when the source QEMU has been killed. Returns true if the guest has been handed off. */
 static bool on_gone(void *arg, const struct virt_progress *last)
 {
 	struct migration_worker *worker = arg;
 
 	trace_precopy_done(last);
 	migration_finish_early(worker);
-	return worker->finished;
+	return worker->finished || !storage_has_handoff(worker->vm.opts);
+}
+
+/* Whether the target may run the guest before libvirt's call has returned. */
+static bool finishes_early(const struct migration_worker *worker)
+{
+	if (worker->relay || !hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return false;
+	return !storage_has_handoff(worker->vm.opts) || migration_hands_off_early(worker->vm.opts);
 }
 
 /*
@@ -170,8 +178,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	};
 	int r = 0;
 
-	if (!worker->relay &&
-	    (!storage_has_handoff(worker->vm.opts) || migration_hands_off_early(worker->vm.opts)))
+	if (finishes_early(worker))
 		mig.gone = on_gone;
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
 	if (storage_has_handoff(worker->vm.opts) && !worker->relay)
@@ -294,7 +301,6 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	if (migrated)
 		return 1;
 
-	migration_restore_limit(&worker->vm);
 	trace_event("rolled-back", "%s", worker->vm.domain);
 	if (storage_has_handoff(worker->vm.opts))
 		call_or_warn(migration_destroy_target, worker, worker->record.id);
@@ -302,6 +308,7 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	if (r < 0)
 		return error_fail(err, -r, "%s; the guest continues on the source; %s", cause->text,
 				  problem.text);
+	migration_restore_limit(&worker->vm);
 	return 0;
 }
 

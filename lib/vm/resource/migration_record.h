@@ -63,6 +63,12 @@ struct migration_record {
 	struct domlog_position log; /* the end of libvirt's domain log when the migration began */
 };
 
+/* Whether the guest has left for the target, so that the source's instance can never run. */
+static inline bool migration_was_sent(const struct migration_record *record)
+{
+	return record->phase == MIGRATION_SENT || record->phase == MIGRATION_COMMITTED;
+}
+
 /* The next phase, or MIGRATION_STATES if EVENT is invalid in PHASE (a bug or an edited record). */
 enum migration_phase migration_next(enum migration_phase phase, enum migration_event event);
 

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/proc.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -202,6 +203,17 @@ static bool read_status(const struct migration_job *job, struct domstatus *ret_s
 }
 
 /*
+ * Whether the target may use the same file for the TPM's state. The source's swtpm can store its
+ * state once more when it ends, after QEMU. So the target must not run until libvirt has returned.
+ */
+static bool may_share_tpm(const struct domstatus *status)
+{
+	const char *path = status->firmware.tpm;
+
+	return path[0] && (!status->gate[0] || io_is_on_file_system(path, IO_SHARED_TYPES));
+}
+
+/*
  * Watch for the moment at which libvirt is done with the source QEMU: it closes the monitor, and
  * deletes that socket (qemuProcessStop() in its src/qemu/qemu_process.c). Until then it may still
  * need QEMU, to hand over SPICE clients. If the socket cannot be watched, QEMU's exit has to do.
@@ -210,9 +222,9 @@ static void watch_source(struct migration_job *job)
 {
 	struct domstatus status;
 
-	job->pidfd = proc_open(job->migration->pid);
-	if (job->pidfd < 0 || !read_status(job, &status))
+	if (!read_status(job, &status) || may_share_tpm(&status))
 		return;
+	job->pidfd = proc_open(job->migration->pid);
 	job->monitor_fd = inotify_init1(IN_CLOEXEC);
 	/* QEMU has the socket open, so its deletion is reported as a change of the link count. */
 	if (job->monitor_fd < 0 ||
@@ -501,7 +513,7 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	job.done_fd = eventfd(0, EFD_CLOEXEC);
 	if (job.done_fd < 0)
 		return error_errno(err, errno, "eventfd");
-	if (migration->gone && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+	if (migration->gone)
 		watch_source(&job);
 
 	r = pthread_create(&thread, NULL, migrate_thread, &job);

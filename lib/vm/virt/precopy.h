@@ -53,7 +53,7 @@ struct precopy_limit precopy_first_limit(unsigned int max_ms);
 /*
  * Update LIMIT from a progress report. It is doubled after each iteration that has not shrunk by a
  * quarter. It goes straight to its maximum if QEMU throttles the guest, if half of the time is
- * used, or before a lower limit would prolong the migration by more than an eighth.
+ * used, or before further iterations would prolong the migration by more than an eighth.
  */
 void precopy_raise_limit(struct precopy_limit *limit, const struct virt_progress *progress);
 

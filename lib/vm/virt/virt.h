@@ -193,10 +193,11 @@ struct virt_migration {
 	 */
 	int (*watch)(void *arg, const struct virt_progress *progress, struct ferry_error *cause);
 	/*
-	 * Optional. Called at most once, in the caller's thread, when libvirt has recorded success
-	 * and the source QEMU has been killed. That can never run or write again, but it exists
-	 * until its memory has been freed, and libvirt's calls on the domain block for as long. If
-	 * this returns true, the job is no longer monitored or aborted. Never called for Xen.
+	 * Optional, and only for QEMU. Called at most once, in the caller's thread, when libvirt
+	 * has recorded success and the source QEMU has been killed. That can never run or write
+	 * again, but it exists until its memory has been freed, and libvirt's calls on the domain
+	 * block for as long. If this returns true, the job is no longer monitored or aborted. It is
+	 * not called for a guest whose TPM state may be shared.
 	 */
 	bool (*gone)(void *arg, const struct virt_progress *last);
 	/*

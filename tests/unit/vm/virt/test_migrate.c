@@ -22,7 +22,7 @@
 static pid_t qemu;
 static enum { SUCCEEDS, FAILS, HANGS } scenario;
 static char *monitor;
-static bool closes_monitor;
+static bool closes_monitor, has_tpm;
 static int qemu_signal; /* that has ended it; libvirt sends SIGTERM */
 static atomic_bool confirmed, locked, gone, cancelled; /* confirmed: in the status file */
 
@@ -41,6 +41,8 @@ int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status)
 	assert_string_equal(domain, "vm1");
 	*ret_status = (struct domstatus){ .pid = qemu, .sent = true, .migrated = confirmed };
 	g_strlcpy(ret_status->monitor, monitor, sizeof ret_status->monitor);
+	if (has_tpm)
+		strcpy(ret_status->firmware.tpm, "/srv/tpm2-00.permall");
 	return 0;
 }
 
@@ -55,13 +57,13 @@ static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr params
 	locked = confirmed = scenario != FAILS;
 	if (closes_monitor)
 		unlink(monitor);
-	if (closes_monitor && confirmed)
+	if (closes_monitor && confirmed && !has_tpm)
 		wait_for(&gone);
 	deadline_sleep(deadline_never(), 500); /* several polling intervals */
 	if (scenario == HANGS)
 		wait_for(&cancelled);
 	kill(qemu, SIGTERM);
-	if (scenario == SUCCEEDS)
+	if (scenario == SUCCEEDS && !has_tpm)
 		wait_for(&gone);
 	else
 		deadline_sleep(deadline_never(), 100);
@@ -193,7 +195,7 @@ static int run_migration(int behavior, int64_t ms)
 	close(fd);
 	unlink(monitor);
 	g_free(monitor);
-	closes_monitor = false;
+	closes_monitor = has_tpm = false;
 	assert_int_equal(waitpid(qemu, &status, 0), qemu);
 	qemu_signal = WTERMSIG(status);
 	return r;
@@ -229,6 +231,13 @@ static void test_not_killed_without_success(void **state)
 	assert_int_equal(qemu_signal, SIGTERM);
 }
 
+static void test_shared_tpm_waits(void **state)
+{
+	closes_monitor = has_tpm = true;
+	assert_int_equal(run_migration(SUCCEEDS, TIMEOUT_MS), 0);
+	assert_false(gone);
+}
+
 /* The deadline applies even after libvirt has recorded success. */
 static void test_hang_after_confirm(void **state)
 {
@@ -261,6 +270,7 @@ int main(void)
 		cmocka_unit_test(test_qemu_exit_after_failure),
 		cmocka_unit_test(test_killed_when_monitor_is_closed),
 		cmocka_unit_test(test_not_killed_without_success),
+		cmocka_unit_test(test_shared_tpm_waits),
 		cmocka_unit_test(test_hang_after_confirm),
 		cmocka_unit_test(test_known_cause_gets_no_guess),
 	};
