@@ -28,7 +28,7 @@ CLEAR = (("run", "crm_resource", "--clear", "-r", "vm1"),)
 
 
 def standby(node, value="on"):
-    return (("run", "crm_standby", "-N", node, "-v", value),)
+    return (("run", "crm_attribute", "-N", node, "-n", "standby", "-v", value),)
 
 
 def shutdown(*nodes):

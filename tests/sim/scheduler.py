@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A cluster in a file: the real crm_simulate schedules and simulates transitions, the real
-crm_resource and crm_standby change the configuration, and this module sets the promotion scores in
-place of the agents."""
+crm_resource and crm_attribute change the configuration, and this module sets the promotion scores
+in place of the agents."""
 import copy
+import functools
+import glob
 import os
 import re
 import shutil
 import subprocess
+import sys
 import xml.etree.ElementTree as ET
 
 from plan import Plan
@@ -19,6 +22,29 @@ ROLES = {
     "promote": "Promoted",
     "demote": "Unpromoted"
 }
+
+
+@functools.cache
+def trixie_root():
+    release = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lab/release")
+    return os.environ.get("FERRY_SIM_ROOT") or subprocess.run(
+        [release, "trixie"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+
+
+def pacemaker(tool, *args):
+    """The command line for one of Pacemaker's tools. With the option --trixie it is that of
+    Pacemaker 3, from the lab's Debian 13, or from the root file system in FERRY_SIM_ROOT."""
+    if "--trixie" not in sys.argv:
+        return [tool, *args]
+    root = trixie_root()
+    loader = glob.glob(f"{root}/usr/lib/*-linux-*/ld-linux*")[0]
+    return ["env", f"PCMK_schema_directory={root}/usr/share/pacemaker", loader, "--library-path",
+            os.path.dirname(loader), f"{root}/usr/sbin/{tool}", *args]
+
+
+def pacemaker_version():
+    return subprocess.run(pacemaker("crm_simulate", "--version"), capture_output=True, text=True,
+                          check=True).stdout.splitlines()[0]
 
 
 class State:
@@ -87,7 +113,7 @@ class Cluster:
 
     def run(self, *argv):
         """One of Pacemaker's own tools on this CIB."""
-        subprocess.run(argv, env={**os.environ, "CIB_file": self.cib}, check=True,
+        subprocess.run(pacemaker(*argv), env={**os.environ, "CIB_file": self.cib}, check=True,
                        stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
 
     def call(self, commands):
@@ -99,7 +125,7 @@ class Cluster:
         out = os.path.join(self.work, "out.xml")
         argv = ["crm_simulate", "--xml-file", self.cib, "--simulate", "--output-as=xml",
                 "--save-output", out, *options]
-        done = subprocess.run(argv, capture_output=True, text=True, check=False)
+        done = subprocess.run(pacemaker(*argv), capture_output=True, text=True, check=False)
         if not done.stdout.startswith("<"):
             raise RuntimeError(f"crm_simulate {' '.join(options)}: {done.stdout}{done.stderr}")
         os.replace(out, self.cib)
@@ -147,7 +173,7 @@ class Cluster:
 
     def _plan_only(self, *options):
         return subprocess.run(
-            ["crm_simulate", "--xml-file", self.cib, "--run", "--output-as=xml", *options],
+            pacemaker("crm_simulate", "--xml-file", self.cib, "--run", "--output-as=xml", *options),
             capture_output=True, text=True, check=True)
 
     @staticmethod

@@ -16,7 +16,7 @@ from typing import Callable
 
 from case import Case, move
 from play import Sim, here
-from scheduler import uptodate_score
+from scheduler import pacemaker, pacemaker_version, uptodate_score
 
 
 class Tap:
@@ -131,7 +131,7 @@ def prepare(sim, tap):
     if done.returncode != 0:
         return False
     sim.play(Case("running", "node1", after="empty"), sim.guests(1))
-    verify = subprocess.run(["crm_verify", "--xml-file", sim.cibs["running"], "-V"],
+    verify = subprocess.run(pacemaker("crm_verify", "--xml-file", sim.cibs["running"], "-V"),
                             capture_output=True, text=True, check=False)
     tap.result("crm_verify has no warnings", verify.stderr.splitlines())
     with open(shape.example, encoding="utf-8") as f:
@@ -179,8 +179,7 @@ def main(shape):
     for tool in ("crm", "crm_simulate", "crm_verify", "unshare"):
         if not shutil.which(tool):
             return skip_all(f"{tool} is not installed")
-    version = subprocess.run(["crm_simulate", "--version"], capture_output=True, text=True,
-                             check=True).stdout.splitlines()[0]
+    version = pacemaker_version()
     tap = Tap()
     with tempfile.TemporaryDirectory() as work:
         sim = Sim(shape, work)
