@@ -67,8 +67,7 @@ static const struct param param_table[] = {
 			    "gate. With during_migration, allow-two-primaries is set at run time "
 			    "before the target is promoted, and cleared after the source is "
 			    "demoted. The guest then has no gate and uses the DRBD device "
-			    "directly. To migrate it, move its placeholder resource, the "
-			    "ocf:pacemaker:Dummy in the example dual-primary.crm.\n"
+			    "directly. It needs the constraints of the example dual-primary.crm.\n"
 			    "This avoids the downtime of the disk handoff, but for some seconds "
 			    "both nodes could write to the disk. Use it only with working fencing.",
 	},

@@ -155,6 +155,18 @@ static enum layout_storage detect_storage(struct guest *guest)
 	return LAYOUT_ACTIVE_PASSIVE;
 }
 
+/*
+ * Keep the memory of a guest that Pacemaker may move by a stop and a start. The default store needs
+ * replicas, because a node that shuts down does not wait until its checkpoint has been fetched.
+ */
+static void default_to_checkpoints(struct guest *guest)
+{
+	default_param(guest, "stop_mode", "checkpoint");
+	if (g_str_equal(get_param(guest, "stop_mode"), "checkpoint") &&
+	    !get_param(guest, "checkpoint_store"))
+		default_param(guest, "checkpoint_peers", "all");
+}
+
 static int choose_storage(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
 	const char *dual_primary = guest->options.dual_primary;
@@ -173,8 +185,9 @@ static int choose_storage(const struct cli *cli, struct guest *guest, struct fer
 		g_strlcpy(guest->drbd_resource, dual_primary, sizeof guest->drbd_resource);
 	if (guest->storage == LAYOUT_SINGLE_PRIMARY)
 		default_param(guest, "gate", guest->drbd_resource);
-	if (guest->storage == LAYOUT_ACTIVE_PASSIVE || domxml_find_cached_disk(guest->def))
-		default_param(guest, "stop_mode", "checkpoint");
+	if (guest->storage == LAYOUT_ACTIVE_PASSIVE || guest->storage == LAYOUT_DUAL_PRIMARY ||
+	    domxml_find_cached_disk(guest->def))
+		default_to_checkpoints(guest);
 	return 0;
 }
 

@@ -163,6 +163,10 @@ static const struct param param_table[] = {
 		.verbs = V_CONFIGURE,
 		.metavar = "RESOURCE",
 		.shortdesc = "Promote this DRBD resource on both nodes to migrate",
+		.longdesc = "Promote this DRBD resource on both nodes during a live migration. A "
+			    "standby or shutdown moves such a guest by checkpoint, so stop_mode "
+			    "defaults to checkpoint and, without a checkpoint_store, "
+			    "checkpoint_peers to all.",
 	},
 	{
 		.name = "colo",

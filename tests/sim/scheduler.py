@@ -103,6 +103,17 @@ def uptodate_score(state, disk, node):
     return "10000" if node in state.roles[disk] and node in state.online else None
 
 
+def dual_primary_score(state, disk, node):
+    """dual_score() of lib/drbd/dual.h, for UpToDate disks: high on the only Primary or, of two, on
+    the guest's node (the agent waits until the cluster is idle; here, until a transition has
+    ended), and low if the peer is stopped."""
+    up = {n: role for n, role in state.roles[disk].items() if n in state.online}
+    promoted = [n for n, role in up.items() if role == "Promoted"]
+    if node in promoted and (len(promoted) == 1 or node in state.roles[disk.removeprefix("disk-")]):
+        return "10000"
+    return "5" if list(up) == [node] and not promoted else None
+
+
 class Cluster:
     def __init__(self, cib, work, score=uptodate_score):
         self.score = score

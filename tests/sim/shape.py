@@ -55,7 +55,6 @@ class Shape:
     names: dict                     # substitutions for guest N: {"vm1": lambda n: f"vm{n}"}
     score: Callable = uptodate_score    # State, disk, node -> promotion score or None
     sizes: tuple = (10, 100)
-    placeholder_prefix: str = ""    # to move vm1, move the resource with this prefix
 
     def __post_init__(self):
         self.example = os.path.join(here, f"../../doc/examples/{self.name}.crm")
@@ -144,8 +143,7 @@ def prepare(sim, tap):
     copied = ids_of(sim.cibs["2-running"])
     tap.result("a copied guest has the same IDs as a loaded one",
                [f"{i} is in only one of them" for i in sorted(loaded ^ copied)])
-    move_vm2 = move(f"{shape.placeholder_prefix}vm2", "node2")
-    sim.play(Case("two-running", "node1", move_vm2, after="2-running"), sim.guests(2))
+    sim.play(Case("two-running", "node1", move("vm2", "node2"), after="2-running"), sim.guests(2))
     return True
 
 

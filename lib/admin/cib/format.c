@@ -127,10 +127,27 @@ static void crm_score(struct output *out, const xmlNode *node)
 	g_string_append_printf(out->text, " %s:", score);
 }
 
+/* Append NODE, which has no children, as XML. This is for options that crmsh has no syntax for. */
+static void crm_xml(struct output *out, const xmlNode *node)
+{
+	g_string_append_printf(out->text, "xml <%s", (const char *)node->name);
+	for (const xmlAttr *attribute = node->properties; attribute; attribute = attribute->next) {
+		const char *name = (const char *)attribute->name;
+		g_autofree char *value = g_markup_escape_text(cib_attr(node, name), -1);
+
+		g_string_append_printf(out->text, " %s=\"%s\"", name, value);
+	}
+	g_string_append(out->text, "/>");
+}
+
 static void crm_constraint(struct output *out, const xmlNode *node)
 {
 	const xmlNode *rule = xml_child(node, "rule");
 
+	if (*cib_attr(node, "influence")) {
+		crm_xml(out, node);
+		return;
+	}
 	g_string_append_printf(out->text, "%s %s", (const char *)node->name + strlen("rsc_"),
 			       cib_attr(node, "id"));
 	if (xml_is(node, "rsc_order")) {
@@ -199,6 +216,7 @@ static void pcs_constraint(struct output *out, const xmlNode *node)
 		put_optional(out, " ", node, "with-rsc");
 		put_optional(out, " ", node, "score");
 		put_attribute(out, node, "id");
+		put_attribute(out, node, "influence");
 	} else if (rule) {
 		g_string_append_printf(out->text, " %s rule constraint-id=%s",
 				       cib_attr(node, "rsc"), cib_attr(node, "id"));

@@ -57,8 +57,23 @@ static void add_part(struct managed_guest *guest, const xmlNode *resource)
 			g_ptr_array_add(guest->parts, (char *)cib_id(resource));
 }
 
+/*
+ * Whether a move of the guest takes its placeholder along; see doc/examples/dual-primary.crm. In
+ * the configuration that earlier versions wrote, the placeholder itself must be moved.
+ */
+static bool placeholder_follows(const struct managed_guest *guest, const struct index *index)
+{
+	for (xmlNode **node = index->colocations; *node; node++)
+		if (g_str_equal(cib_attr(*node, "rsc"), guest->id) &&
+		    g_str_equal(cib_attr(*node, "with-rsc-role"), "Promoted") &&
+		    g_str_equal(cib_attr(*node, "influence"), "false"))
+			return true;
+	return false;
+}
+
 /* Add LEADER, with which a part is colocated, if it is a disk, placeholder or file system. */
-static void add_leader(struct managed_guest *guest, const xmlNode *leader)
+static void add_leader(struct managed_guest *guest, const xmlNode *leader,
+		       const struct index *index)
 {
 	g_autofree char *placeholder = layout_placeholder_id(guest->id);
 
@@ -74,7 +89,8 @@ static void add_leader(struct managed_guest *guest, const xmlNode *leader)
 		}
 		add_part(guest, primitive);
 	} else if (g_str_equal(cib_id(leader), placeholder)) {
-		guest->placed = cib_id(leader);
+		if (!placeholder_follows(guest, index))
+			guest->placed = cib_id(leader);
 		guest->has_placeholder = true;
 		add_part(guest, leader);
 	} else if (inventory_has_agent(leader, "heartbeat", "Filesystem")) {
@@ -98,7 +114,7 @@ static void add_colocated(struct managed_guest *guest, const struct index *index
 			const xmlNode *leader = g_hash_table_lookup(index->resources, with);
 
 			if (leader)
-				add_leader(guest, leader);
+				add_leader(guest, leader, index);
 		}
 	}
 }

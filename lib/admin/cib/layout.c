@@ -175,6 +175,7 @@ static void add_disk(struct builder *b, const char *user)
 	xmlNode *disk = add_primitive(b, clone, b->disk, "ferry", "drbd",
 				      PAIRS(text(b, "drbd_resource=%s", b->layout->drbd_resource),
 					    dual ? "dual_primary=during_migration" : NULL));
+	xmlNode *colocation;
 
 	add_op(b, disk, "start", "0", 240);
 	add_op(b, disk, "stop", "0", 100);
@@ -197,8 +198,11 @@ static void add_disk(struct builder *b, const char *user)
 		xml_set(add_rule(b, text(b, "%s-fit", b->disk), b->clone, "100000",
 				 text(b, CIB_PROMOTION_PREFIX "%s", b->disk), "gte", "10000"),
 			"role", "Promoted");
-	xml_set(add_colocation(b, text(b, "%s-with-disk", user), "INFINITY", user, b->clone),
-		"with-rsc-role", "Promoted");
+	colocation = add_colocation(b, text(b, "%s-with-disk", user), "INFINITY", user, b->clone);
+	xml_set(colocation, "with-rsc-role", "Promoted");
+	/* Pacemaker 2.1.5 would pass the guest's preferences on to its placeholder, inverted. */
+	if (dual)
+		xml_set(colocation, "influence", "false");
 }
 
 static void add_vm(struct builder *b, int stickiness)
@@ -275,7 +279,6 @@ static void add_dual_primary(struct builder *b)
 		"rsc-role", "Unpromoted");
 	add_colocation(b, text(b, "%s-with-placeholder", b->vm), "100000", b->vm, id);
 	xmlUnsetProp(add_promote_then(b, b->vm), BAD_CAST "symmetrical");
-	add_rule(b, text(b, "%s-evacuate", id), id, "-INFINITY", "evacuate", "eq", "1");
 }
 
 static void add_active_passive(struct builder *b)

@@ -51,7 +51,7 @@ static int check_device(const struct vm_ctx *vm, const char *target, struct drbd
 	return error_fail(err, EROFS,
 			  "DRBD resource '%s', disk %s of '%s', is %s locally and %s on %s; "
 			  "migration without a gate needs two Primaries: set "
-			  "dual_primary=during_migration, and move the placeholder resource as in "
+			  "dual_primary=during_migration, and let Pacemaker move the guest as in "
 			  "doc/examples/dual-primary.crm",
 			  name, path, vm->domain, drbd_role_name(state.role),
 			  peer ? drbd_role_name(peer->role) : "absent", target);

@@ -3,10 +3,9 @@
 #
 # Guests without a gate that are dual-primary during migration (doc/examples/dual-primary.crm).
 
-# dual_config VM RESOURCE: print the example, with stop_mode=destroy since the witness ignores ACPI
+# dual_config VM RESOURCE: print the example
 dual_config() {
-	sed -e "s/vm1/$1/g; s/drbd_resource=r0/drbd_resource=$2/" \
-		-e "s/migration_transport=tcp/& stop_mode=destroy/" \
+	sed "s/vm1/$1/g; s/drbd_resource=r0/drbd_resource=$2/" \
 		"$FERRY_LAB/../../doc/examples/dual-primary.crm"
 }
 
@@ -24,11 +23,14 @@ dual_up() {
 	wait_until "the guest $1 to run" 180 test -s "$FERRY_LAB_DIR/witness.$2"
 }
 
-# dual_down VM: stop it and delete its resources
+# dual_down VM: stop it without a checkpoint, and delete its resources, its owner record and ferryd
 dual_down() {
-	admin -t 300 "crm resource clear at-$1; crm resource cleanup c-disk-$1
-		crm resource stop $1; crm_resource --wait --timeout=120s
-		crm -F configure delete $1 at-$1 c-disk-$1 disk-$1" >/dev/null 2>&1
+	admin -t 420 "crm resource clear $1; crm resource cleanup c-disk-$1
+		crm_resource -r $1 -p stop_mode -v destroy; crm_resource --wait --timeout=120s
+		crm resource stop $1; crm resource stop c-receiver
+		crm_resource --wait --timeout=120s
+		crm -F configure delete $1 at-$1 c-disk-$1 disk-$1 c-receiver receiver
+		crm -F configure delete ferry-stamp-$(guest_uuid "$1")" >/dev/null 2>&1
 	wait_cluster_idle 120
 	no prints "<resource id=\"$1\" .* active=\"true\"" admin 'crm_mon -1 --output-as=xml'
 }

@@ -45,9 +45,18 @@ static void test_each_configuration(void **state)
 {
 	(void)state;
 	expect_guest(LAYOUT_SINGLE_PRIMARY, "vm1 disk-vm1 c-disk-vm1 gate-vm1", "vm1", "r0", true);
-	expect_guest(LAYOUT_DUAL_PRIMARY, "vm1 disk-vm1 c-disk-vm1 at-vm1", "at-vm1", "r0", true);
+	expect_guest(LAYOUT_DUAL_PRIMARY, "vm1 disk-vm1 c-disk-vm1 at-vm1", "vm1", "r0", true);
 	expect_guest(LAYOUT_CONTAINER_DRBD, "vm1 fs-vm1 disk-vm1 c-disk-vm1", "vm1", "r0", false);
 	expect_guest(LAYOUT_COLO, "vm1 c-vm1", "c-vm1", "", false);
+}
+
+static void test_earlier_dual_primary_moves_by_its_placeholder(void **state)
+{
+	xml_autodoc xmlDoc *cib = make_cib(LAYOUT_DUAL_PRIMARY);
+
+	(void)state;
+	xmlUnsetProp(select_node(cib, "//*[@id='vm1-with-disk']"), BAD_CAST "influence");
+	assert_string_equal(only_guest(cib)->placed, "at-vm1");
 }
 
 static void test_avoided_disk_is_no_part(void **state)
@@ -104,6 +113,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(test_each_configuration, clear),
+		cmocka_unit_test_teardown(test_earlier_dual_primary_moves_by_its_placeholder,
+					  clear),
 		cmocka_unit_test_teardown(test_avoided_disk_is_no_part, clear),
 		cmocka_unit_test_teardown(test_unsafe_id_is_ignored, clear),
 		cmocka_unit_test_teardown(test_banned_node_may_still_have_the_guest, clear),

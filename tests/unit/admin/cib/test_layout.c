@@ -48,12 +48,15 @@ static char *normalize(const char *crm)
 
 static void expect_example(enum layout_storage storage, const char *id, const char *name)
 {
+	static char *const replicated[] = { "checkpoint_peers=all", NULL };
 	g_autofree char *path = g_strconcat("../../doc/examples/", name, NULL);
 	g_autofree char *example = fixture_read(path, NULL), *expected = normalize(example);
 	g_autofree char *text = NULL, *got = NULL;
 	struct layout layout = make_layout(storage);
 
 	layout.id = id;
+	if (storage == LAYOUT_DUAL_PRIMARY)
+		layout.params = replicated;
 	text = format(&layout, resources_format_crm);
 	got = normalize(text);
 	assert_string_equal(got, expected);
