@@ -38,6 +38,7 @@ dist_check_SCRIPTS = \
 	tests/sim/checkpoint-peers \
 	tests/sim/dual-primary \
 	tests/sim/history \
+	tests/sim/memory \
 	tests/sim/recovery \
 	tests/sim/shared-storage \
 	tests/sim/single-primary \
@@ -77,6 +78,7 @@ EXTRA_DIST += \
 	tests/sim/check.py \
 	tests/quorum_node.awk \
 	tests/sim/cluster.xml \
+	tests/sim/configured \
 	tests/sim/two-nodes.xml \
 	tests/sim/load \
 	tests/sim/plan.py \

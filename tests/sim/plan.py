@@ -21,8 +21,9 @@ class Action:
         primitive = element.find("primitive")
         self.resource = primitive.get("id").split(":")[0] if primitive is not None else None
         attributes = element.find("attributes")
-        self.source = attributes.get("CRM_meta_migrate_source") if attributes is not None else None
-        self.target = attributes.get("CRM_meta_migrate_target") if attributes is not None else None
+        self.params = attributes.attrib if attributes is not None else {}
+        self.source = self.params.get("CRM_meta_migrate_source")
+        self.target = self.params.get("CRM_meta_migrate_target")
 
     def matters(self):
         return self.kind != "pseudo_event" and self.task in TASKS and self.resource != "fencing"

@@ -67,6 +67,17 @@ same_as() {
 	wipe
 }
 
+# simulated_as NAME ARGUMENT...: the text is the one that tests/sim/memory gives to the scheduler
+simulated_as() {
+	name=$1
+	shift
+	statements "$srcdir/tests/sim/configured/$name.crm" >"$tmp/expected"
+	silent "$name is configured as simulated" "$(
+		text "$@" || cat "$tmp/output"
+		statements "$tmp/text" | diff "$tmp/expected" -)"
+}
+statements() { grep -v '^#' "$1" | sed -z 's/\\\n\t//g'; }
+
 maintenance true
 cibadmin -C -o nodes -X '<nodes><node id="2" uname="node2"/><node id="3" uname="node3"/></nodes>'
 tcp=migration_transport=tcp
@@ -75,6 +86,11 @@ cp "$examples/vm1.xml" /etc/ferry/vm1.xml
 same_as "single-primary checkpoint-peers" --params "$tcp checkpoint_peers=all"
 sed 's|/dev/mapper/ferry-r0-0|/dev/drbd0|' "$examples/vm1.xml" >/etc/ferry/vm1.xml
 same_as dual-primary --params $tcp --dual-primary r0
+for choice in stop_mode=shutdown checkpoint_store=volume:r0/1; do
+	text vm1 --dual-primary r0 --params $choice
+	is "dual-primary with $choice needs no ferryd" \
+		"$(grep -oE 'ferry:vm|checkpoint_peers|receiver' "$tmp/text")" ferry:vm
+done
 same_as active-passive --params checkpoint_store=volume:r0/1
 refused "DRBD without a gate or a choice" 6 "--dual-primary RESOURCE" configure vm1
 refused "an unknown DRBD resource" 5 r9 configure vm1 --dual-primary r9
@@ -118,9 +134,8 @@ wipe
 echo "<domain type='xen'><name>vm2</name><uuid>$(domain_uuid vm2)</uuid><devices>
 	<disk type='file'><source file='/srv/vm2.img'/><target dev='xvda'/></disk></devices>
 	</domain>" >/etc/ferry/vm2.xml
-text vm2 --assume-shared xvda --params "$tcp hypervisor=xen:///system"
-is "a Xen guest on an image moves by checkpoint" \
-	"$(grep -oE 'stop_mode=checkpoint|allow-migrate' "$tmp/text")" stop_mode=checkpoint
+simulated_as xen-on-an-image vm2 --assume-shared xvda --params "$tcp hypervisor=xen:///system"
+simulated_as container-without-drbd redis --container --params image=redis
 rm /etc/ferry/vm2.xml
 refused "--peer without --colo" 2 "needs --colo" configure vm1 --peer node2
 refused "a container with COLO" 2 "cannot be combined" configure redis --container --colo
