@@ -19,7 +19,7 @@ scenario() {
 	nonce=$(witness_now $RES | cut -d' ' -f1)
 	fault_time=$(now_ms)
 	inject "$source" ferry-vm "$1" stop
-	admin "crm_resource --move -r at-$VM -N $target -Q" >/dev/null 2>&1
+	admin "crm_resource --move -r $VM -N $target -Q" >/dev/null 2>&1
 	wait_until "the helper to stop" 120 injected "$source" ferry-vm "$1"
 	ok "$what: there are two Primaries" two_primaries
 
@@ -39,7 +39,7 @@ scenario() {
 		ok "$what: $(witness_since $RES "$fault_time")" witness_since $RES "$fault_time"
 
 	restore_nodes
-	admin "crm_resource --clear -r at-$VM -Q" >/dev/null 2>&1
+	admin "crm_resource --clear -r $VM -Q" >/dev/null 2>&1
 	wait_dc_idle 120
 	[ -z "$(failures)" ] || admin 'crm_resource --refresh' >/dev/null 2>&1
 	ok "$what: one Primary, and redundant again" wait_until "$VM to settle" 120 settled

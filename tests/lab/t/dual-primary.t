@@ -2,7 +2,8 @@
 # wants: faults
 # shellcheck shell=sh disable=SC1091,SC2016,SC2154
 # doc/examples/dual-primary.crm: by DRBD's own events, there are two Primaries only during a
-# migration. allow-two-primaries is cleared on both nodes afterwards, also after failures.
+# migration. allow-two-primaries is cleared on both nodes afterwards, also after failures. A move,
+# a standby and a shutdown keep the guest's memory.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin dual-primary
@@ -12,10 +13,10 @@ RES=r1
 moves=
 # record_window [?]: record the time since $since as a window for two Primaries
 record_window() { moves="$moves $since-$(now_ms)${1:-}"; }
-# move_placeholder NODE: move the placeholder resource there, and wait for the guest to follow
-move_placeholder() {
+# migrate_guest NODE: move the guest there, and wait until the source is demoted
+migrate_guest() {
 	since=$(now_ms)
-	on node3 "crm resource migrate at-$VM $1" >/dev/null 2>&1
+	on node3 "crm resource migrate $VM $1" >/dev/null 2>&1
 	wait_migrated "$1"
 }
 wait_migrated() {
@@ -73,35 +74,56 @@ ok "the guest is not sent to a node that is not Primary" \
 # --- migrations ---
 begun=$(now_ms)
 to=$(peer_of "$at")
-move_placeholder "$to"
+migrate_guest "$to"
 ok "migrated to $to: one Primary, no second one allowed" dual_single_primary $VM $RES "$to"
 witness_ticks $RES 5
 ok "the migration was live: $(witness_since $RES "$begun")" witness_since $RES "$begun"
+ok "$at has sent the memory" traced "$begun" "$at ferry-vm migrate-to precopy-done"
 for node in $DATA_NODES; do
 	ok "$node reports how long two Primaries were allowed" \
 		traced "$begun" "$node ferry-drbd .* dual-primary-cleared $RES after [0-9]+ ms"
 done
-move_placeholder "$at"
+migrate_guest "$at"
 ok "the guest migrates back to $at" dual_single_primary $VM $RES "$at"
-on node3 "crm resource clear at-$VM" >/dev/null 2>&1
+on node3 "crm resource clear $VM" >/dev/null 2>&1
+wait_cluster_idle 120
+
+# --- a standby and a shutdown move it by checkpoint, and never with two Primaries ---
+# check_restored WHAT NODE
+check_restored() {
+	ok "$1: the guest moves to $2" wait_until "$VM on $2" 240 is_on $VM "$2"
+	ok "$1: it runs" witness_ticks $RES 5 120
+	ok "$1: it was restored from a checkpoint" traced "$since" "$2 ferry-vm start restored $VM"
+	ok "$1: it kept its memory: $(witness_since $RES "$since")" witness_since $RES "$since"
+	wait_cluster_idle 180
+}
+# check_redundant WHAT NODE: both guests have two replicas again, and $VM has stayed on NODE
+check_redundant() {
+	ok "$1: the node is back in sync, with allow-two-primaries off" \
+		wait_until "$VM settled on $2" 180 dual_single_primary $VM $RES "$2"
+	wait_until "the resync of r0" 180 redundant r0
+	wait_cluster_idle 180
+}
 
 since=$(now_ms)
-on node3 "crm node attribute $at set evacuate 1" >/dev/null 2>&1
-wait_migrated "$to"
 on node3 "crm node standby $at" >/dev/null 2>&1
-wait_cluster_idle 180
-ok "evacuated from $at, which is in standby" is_on $VM "$to"
-on node3 "crm node online $at; crm node attribute $at delete evacuate" >/dev/null 2>&1
-ok "the evacuated node is back in sync, with allow-two-primaries off" \
-	wait_until "$VM settled on $to" 180 dual_single_primary $VM $RES "$to"
-wait_cluster_idle 180
+check_restored standby "$to"
+on node3 "crm node online $at" >/dev/null 2>&1
+check_redundant standby "$to"
+
+since=$(now_ms)
+ok "shutdown: Pacemaker, corosync and libvirtd exit on $to" \
+	on -t 600 "$to" "$FERRY_LAB/node/cluster stop"
+check_restored shutdown "$at"
+on -t 300 "$to" "$FERRY_LAB/node/cluster start"
+wait_cluster_online
+check_redundant shutdown "$at"
+none "no action has failed" failures
 witness_ticks $RES 5
-ok "the guest kept its memory through all migrations: $(witness_since $RES "$begun")" \
+ok "the guest kept its memory through all moves: $(witness_since $RES "$begun")" \
 	witness_since $RES "$begun"
 
 # --- a migration is aborted after allow-two-primaries was set, and no other action follows ---
-at=$to
-to=$(peer_of "$at")
 for node in $DATA_NODES; do
 	notify_promote "$node" OCF_RESKEY_dual_primary=during_migration >/dev/null
 	ok "a monitor clears the allow-two-primaries that $node set" \
@@ -114,7 +136,7 @@ ok "the notification had set allow-two-primaries" \
 since=$(now_ms)
 inject "$at" ferry-drbd dual-primary-allowed
 inject "$to" ferry-drbd promoted
-on node3 "crm resource migrate at-$VM $to" >/dev/null 2>&1
+on node3 "crm resource migrate $VM $to" >/dev/null 2>&1
 ok "the notification was killed on $at" wait_until "the kill" 120 injected "$at" ferry-drbd \
 	dual-primary-allowed
 ok "the promotion was killed on $to" wait_until "the kill" 120 injected "$to" ferry-drbd promoted
@@ -127,14 +149,14 @@ ok "the guest kept its memory: $(witness_since $RES "$begun")" witness_since $RE
 since=$(now_ms)
 on node3 "crm resource cleanup c-disk-$VM" >/dev/null 2>&1
 wait_migrated "$to"
-ok "after a cleanup the guest follows its placeholder" dual_single_primary $VM $RES "$to"
+ok "after a cleanup the guest migrates" dual_single_primary $VM $RES "$to"
 witness_ticks $RES 5
 ok "the migration was live: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 
 # --- the target dies in the window ---
 since=$(now_ms)
 inject "$to" ferry-vm checked hang
-on node3 "crm resource migrate at-$VM $at" >/dev/null 2>&1
+on node3 "crm resource migrate $VM $at" >/dev/null 2>&1
 ok "the migration to $at hangs while there are two Primaries" \
 	wait_until "two Primaries" 120 injected "$to" ferry-vm checked
 kill_node "$at"
@@ -150,7 +172,7 @@ ok "the guest kept its memory: $(witness_since $RES "$begun")" witness_since $RE
 
 # After the failed migration the guest is blocked, until the administrator
 # refreshes it.
-on node3 "crm resource clear at-$VM; crm resource refresh $VM" >/dev/null 2>&1
+on node3 "crm resource clear $VM; crm resource refresh $VM" >/dev/null 2>&1
 with_placeholder() { dual_single_primary $VM $RES "$(locate_resource at-$VM)"; }
 ok "the guest is managed again after the peer's return and a refresh" wait_until "$VM settled" 240 \
 	with_placeholder
