@@ -43,7 +43,10 @@ int drbd_run_drbdadm(const char *file, const char *command, const char *resource
 int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 		   struct drbd_state *ret_state, struct ferry_error *err);
 
-/* Follow events until DONE returns true. On -ETIMEDOUT, *ret_state is the last state seen. */
+/*
+ * Follow events until DONE returns true. On -ETIMEDOUT, *ret_state is the last state seen. DRBD
+ * sends an event for each object that a change affects, so what DONE does not test may lag behind.
+ */
 int drbd_wait(const char *resource, bool (*done)(const struct drbd_state *state, void *arg),
 	      void *arg, struct ferry_deadline deadline, struct drbd_state *ret_state,
 	      struct ferry_error *err);

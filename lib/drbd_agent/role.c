@@ -56,24 +56,23 @@ static bool is_uptodate(const struct drbd_state *state, void *arg)
  * resyncs its last writes to this disk. Refusing the promotion meanwhile would count as a failure,
  * and ban this disk until an administrator cleans up.
  */
-static void wait_for_resync(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
-			    struct drbd_state *state)
+static void wait_for_resync(const struct drbd_agent_opts *opts, struct drbd_state *state)
 {
 	const struct drbd_peer *stalled;
 
 	if (resync_done(state, NULL))
 		return;
 	trace_event("resync-awaited", "%s", opts->resource);
-	drbd_watch_until(watch, resync_done, NULL, deadline_min(opts->deadline, RESYNC_TIMEOUT_MS),
-			 state, NULL);
+	drbd_wait(opts->resource, resync_done, NULL,
+		  deadline_min(opts->deadline, RESYNC_TIMEOUT_MS), state, NULL);
 	/* See "Stalled resyncs" in doc/design/drbd9.md. */
 	stalled = drbd_find_outdated_peer(state);
 	if (stalled && drbd_agent_awaits_peer(state))
 		drbd_restart_connection(opts->resource, stalled, opts->deadline, NULL);
 	/* The disk becomes UpToDate a moment after either side has ended a stalled connection. */
 	if (state->npeers > 1)
-		drbd_watch_until(watch, is_uptodate, NULL,
-				 deadline_min(opts->deadline, CONFIRM_TIMEOUT_MS), state, NULL);
+		drbd_wait(opts->resource, is_uptodate, NULL,
+			  deadline_min(opts->deadline, CONFIRM_TIMEOUT_MS), state, NULL);
 }
 
 static bool no_peer_is_primary(const struct drbd_state *state, void *arg)
@@ -83,17 +82,23 @@ static bool no_peer_is_primary(const struct drbd_state *state, void *arg)
 
 /*
  * Wait until no peer is Primary, and update STATE. A reversed migration may have left the peer
- * Primary after an early handoff. The peer demotes itself once the guest has left it.
+ * Primary after an early handoff. The peer demotes itself once the guest has left it. And
+ * Pacemaker may have fenced a Primary before DRBD notices its loss.
  */
-static void wait_for_peer_demotion(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
-				   struct drbd_state *state)
+static int wait_for_peer_demotion(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
+				  struct drbd_state *state, struct ferry_error *err)
 {
 	if (opts->during_migration || no_peer_is_primary(state, NULL))
-		return;
+		return 0;
 	trace_event("peer-awaited", "%s", opts->resource);
 	drbd_watch_until(watch, no_peer_is_primary, NULL,
 			 deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS), state,
 			 NULL);
+	/*
+	 * One change of state is several events, and the peer's role comes first. The watch has not
+	 * seen yet what the loss of a Primary has done to the local disk, so ask the kernel.
+	 */
+	return drbd_get_state(opts->resource, opts->deadline, state, err);
 }
 
 static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
@@ -117,14 +122,16 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 	/*
 	 * Wait for the demotion before the resync: losing a Primary can leave this disk Consistent.
 	 */
-	wait_for_peer_demotion(opts, watch, &state);
+	r = wait_for_peer_demotion(opts, watch, &state, err);
+	if (r < 0)
+		return r;
 	/* DRBD would not refuse if somebody has set allow-two-primaries. */
 	if (!opts->during_migration && state.role != DRBD_PRIMARY && drbd_any_peer_primary(&state))
 		return error_fail(err, EBUSY,
 				  "%s: cannot promote: a peer is Primary; "
 				  "demote it on the other node first",
 				  opts->resource);
-	wait_for_resync(opts, watch, &state);
+	wait_for_resync(opts, &state);
 	/*
 	 * A Consistent disk passes, because DRBD 9 may be about to make it UpToDate. Otherwise the
 	 * fence-peer handler refuses the promotion.

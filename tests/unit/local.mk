@@ -88,6 +88,7 @@ tests_unit_gate_test_firmware_LDFLAGS = $(call wrap, \
 
 UNIT_TESTS += \
 	tests/unit/drbd_agent/test_handoff_file \
+	tests/unit/drbd_agent/test_role \
 	tests/unit/drbd_agent/test_score \
 	tests/unit/drbd_agent/test_start \
 	tests/unit/drbd_agent/test_takeover_lock
@@ -97,6 +98,10 @@ tests_unit_drbd_agent_test_handoff_file_LDFLAGS = $(call wrap, \
 tests_unit_drbd_agent_test_takeover_lock_LDFLAGS = $(call wrap, \
 	statefile_read_json statefile_write_json statefile_remove statefile_lock \
 	clock_gettime deadline_sleep)
+tests_unit_drbd_agent_test_role_LDFLAGS = $(call wrap, \
+	run_stream_open run_stream_line run_stream_close drbd_get_state drbd_restart_connection \
+	drbd_primary drbd_module_major takeover_exclude takeover_cancel handoff_file_lock \
+	handoff_file_end)
 tests_unit_drbd_agent_test_start_LDFLAGS = $(call wrap, \
 	drbd_load_module drbd_upgrade_exclude drbd_upgrade_explain drbd_get_state \
 	drbd_snapshot_update drbd_snapshot_read)

@@ -42,6 +42,9 @@ ok "node3 is readmitted" wait_until "the ban" 120 replicas_exempt "node1 node3"
 ok "it has all writes" vg_replicas_identical node3
 [ "$tap_failed" = 0 ] || test_end
 
+# Pacemaker is to promote node3 before DRBD has noticed the loss, as happens with quick fencing.
+must "node3 checks its Primary less often" on node3 'drbdsetup net-options vm1 0 --ping-int=25'
+witness_ticks vg0 30
 wait_dc_idle 120
 replicas_fail_over "power loss while node2 is behind" node1 kill_node node1
 [ "$tap_failed" = 0 ] || test_end
@@ -49,5 +52,5 @@ heal_between node1 node2
 ok "node1 rejoins" replicas_rejoin node1
 ok "all replicas are back" replicas_whole
 ok "and identical" vg_replicas_identical node2 node3
-diag "$(matching 'resync-(restarted|forced)' timeline "$start")"
+diag "$(matching 'resync-(restarted|forced)|(peer|resync)-awaited' timeline "$start")"
 test_end
