@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/layout.h"
 #include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/scheduler.h"
 #include "lib/cluster/pacemaker.h"
@@ -116,12 +117,15 @@ int move_release(struct move *move, struct ferry_error *err)
 /*
  * Returns an XPath for the constraints, other than the pin, by which an administrator may have
  * moved the guest off NODE: those of "crm resource ban", and that of a "crm resource move" that
- * named the guest instead of its placeholder or group. The caller frees it.
+ * named another of the guest, its placeholder and its group than the pin does. The caller frees it.
  */
 static char *format_other_moves(const struct move *move, const char *node)
 {
 	const char *id = move->guest->id, *placed = move->guest->placed;
+	g_autofree char *placeholder = layout_placeholder_id(id);
 
+	if (move->guest->has_placeholder && g_str_equal(id, placed))
+		id = placeholder;
 	return g_strdup_printf("/cib/configuration/constraints/rsc_location[@id='cli-ban-%s-on-%s' "
 			       "or "
 			       "@id='cli-ban-%s-on-%s' or @id='" PIN_PREFIX "%s' and @rsc!='%s']",
