@@ -18,13 +18,25 @@
 #include "lib/util/xml.h"
 
 /*
- * Make the container's next stop a shutdown. Whoever uses its files afterwards needs the data that
- * it has only in memory, and by changing the files would make a checkpoint unsafe to restore.
+ * Whether the stop of a running GUEST would save it, although anybody can use its data afterwards.
+ * They would need what it has only in memory, and by changing the data would make the checkpoint
+ * unsafe to restore. A guest whose owner record is on its DRBD resource is saved, so that it
+ * can be configured anew with its memory.
  */
-static int prevent_checkpoint(const struct cli *cli, const xmlNode *container,
-			      struct ferry_error *err)
+static bool must_not_be_saved(const xmlNode *guest)
 {
-	const int r = resources_set_param(cib_attr(container, "id"), "stop_mode", "shutdown",
+	if (strcmp(cib_param(guest, "stop_mode"), "checkpoint") != 0)
+		return false;
+	if (xml_prop_is(guest, "type", "container"))
+		return true;
+	return !cib_param(guest, "gate")[0] &&
+	       !g_str_has_prefix(cib_param(guest, "checkpoint_store"), "volume:");
+}
+
+/* Make the guest's next stop a shutdown. */
+static int prevent_checkpoint(const struct cli *cli, const xmlNode *guest, struct ferry_error *err)
+{
+	const int r = resources_set_param(cib_attr(guest, "id"), "stop_mode", "shutdown",
 					  cli_deadline(cli), err);
 
 	if (r < 0)
@@ -77,13 +89,15 @@ static void report_owner_record(const struct cli *cli, const xmlNode *vm)
 			    cib_attr(vm, "id"), record);
 }
 
-static void report_vm(const struct cli *cli, const xmlNode *vm)
+static void report_vm(const struct cli *cli, const xmlNode *vm, bool was_active)
 {
+	const bool was_shut_down = was_active && must_not_be_saved(vm);
+
 	if (cib_param(vm, "gate")[0])
 		log_info("its XML and the DRBD resource '%s' are kept; to run it again, or before "
 			 "ferry convert --to-plain, run: ferry configure %s --apply",
 			 cib_param(vm, "gate"), cib_attr(vm, "id"));
-	if (strcmp(cib_param(vm, "stop_mode"), "checkpoint") == 0)
+	if (strcmp(cib_param(vm, "stop_mode"), "checkpoint") == 0 && !was_shut_down)
 		log_warning("%s has stop_mode=checkpoint, so its disks may lack what it had only "
 			    "in memory; before you use them otherwise, configure it as before, "
 			    "set stop_mode=shutdown once it runs, and remove it again",
@@ -95,9 +109,7 @@ static void report_vm(const struct cli *cli, const xmlNode *vm)
 static int stop_and_remove(const struct cli *cli, const struct removal *removal, bool active,
 			   struct ferry_error *err)
 {
-	const bool would_save =
-		active && xml_prop_is(removal->primitive, "type", "container") &&
-		strcmp(cib_param(removal->primitive, "stop_mode"), "checkpoint") == 0;
+	const bool would_save = active && must_not_be_saved(removal->primitive);
 	int r = 0;
 
 	if (would_save)
@@ -161,7 +173,7 @@ int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error
 	if (xml_prop_is(removal.primitive, "type", "container"))
 		report_checkpoint(cli, removal.primitive);
 	else if (xml_prop_is(removal.primitive, "type", "vm"))
-		report_vm(cli, removal.primitive);
+		report_vm(cli, removal.primitive, active);
 	else if (xml_is(removal.primitive->parent, "clone"))
 		colo_release(cli, removal.primitive);
 	return 0;

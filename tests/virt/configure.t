@@ -276,7 +276,18 @@ silent "nothing is left in the configuration" \
 
 ferry configure vm1 --apply --params "peers=node1 stop_mode=checkpoint"
 until_true 120 qemu_pid vm1 >/dev/null && crm_resource --wait --timeout=120s
-ferry remove vm1 --yes
+# This guest ignores the request to shut down.
+cibadmin -M -X "<op id='$(cibadmin -Q | xmllint --xpath 'string(//op[@name="stop"]/@id)' -)'
+	timeout='20s'/>"
+check "a guest that would be saved can be removed" ferry remove vm1 --yes
+is "it is not saved, since its disk may be changed now" \
+	"$(tail -n 5 /var/log/libvirt/qemu/vm1.log | grep -o 'reason=.*')" reason=destroyed
+
+ferry configure vm1 --apply --params "peers=node1 stop_mode=checkpoint"
+until_true 120 qemu_pid vm1 >/dev/null && crm_resource --wait --timeout=120s
+crm_resource -r vm1 --meta -p target-role -v Stopped >/dev/null
+crm_resource --wait --timeout=120s
+ferry remove vm1
 expect_output "remove says that a guest was not shut down" "may lack what it had only in memory"
 expect_output "remove mentions an owner record in the CIB" "delete ferry-stamp-$(domain_uuid vm1)"
 # shellcheck disable=SC2046 # a command line
