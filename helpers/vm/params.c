@@ -381,8 +381,9 @@ const struct param vm_param_table[] = {
 		.verbs = MIGRATION_VERBS | V_MIGRATE_FROM,
 		.metavar = "MS",
 		.shortdesc = "Migration downtime limit in milliseconds",
-		.longdesc = "QEMU's downtime limit in milliseconds: it switches over when it "
-			    "expects to send the remaining dirty memory within this time. Device "
+		.longdesc = "The highest downtime limit in milliseconds. QEMU switches over when "
+			    "it expects to send the remaining dirty memory within its limit. That "
+			    "starts at 30, and rises to this value if the guest needs it. Device "
 			    "state, libvirt's protocol and, with a gate, the disk handoff take "
 			    "additional time. The target node logs the limit and the downtime that "
 			    "QEMU reports, which excludes the handoff. 0 means the default, as in "

@@ -26,6 +26,11 @@ int proc_open(pid_t pid)
 	return pidfd < 0 ? -errno : pidfd;
 }
 
+int proc_signal(int pidfd, int signum)
+{
+	return syscall(SYS_pidfd_send_signal, pidfd, signum, NULL, 0) < 0 ? -errno : 0;
+}
+
 /* Returns 1 when the process has exited, 0 at DEADLINE, or -errno. */
 static int wait_for_exit(int pidfd, struct ferry_deadline deadline)
 {
@@ -136,10 +141,10 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
 		return 0;
 	if (pidfd < 0)
 		return error_errno(err, -pidfd, "cannot watch process %ld", (long)pid);
-	syscall(SYS_pidfd_send_signal, pidfd, SIGTERM, NULL, 0);
+	proc_signal(pidfd, SIGTERM);
 	if (wait_for_exit(pidfd, deadline_in(remaining_ms / 3)) > 0)
 		return 0;
-	syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
+	proc_signal(pidfd, SIGKILL);
 	if (wait_for_exit(pidfd, deadline) > 0)
 		return 0;
 	return error_fail(err, ETIMEDOUT, "process %ld survives SIGKILL; is its storage blocked?",

@@ -16,6 +16,9 @@
 /* Returns a pidfd, which becomes readable when the process exits, or -errno. */
 int proc_open(pid_t pid);
 
+/* Send SIGNUM. Returns 0, -ESRCH if the process has been reaped, or another -errno. */
+int proc_signal(int pidfd, int signum);
+
 /* Wait for CHILD to exit, and get its wait status. After -ETIMEDOUT it is still running. */
 int proc_reap(pid_t child, int pidfd, struct ferry_deadline deadline, int *ret_status);
 

@@ -175,6 +175,7 @@ tests_unit_vm_guest_test_shutdown_LDFLAGS = $(call wrap, \
 	virt_instance_wait_gone)
 
 UNIT_TESTS += \
+	tests/unit/vm/resource/test_identity \
 	tests/unit/vm/resource/test_migration_record \
 	tests/unit/vm/resource/test_peer \
 	tests/unit/vm/resource/test_first_boot \
@@ -185,6 +186,8 @@ UNIT_TESTS += \
 tests_unit_vm_resource_test_first_boot_LDFLAGS = $(call wrap, \
 	drbd_device_limits drbd_backing_disk cluster_get_membership cluster_node_of_host \
 	vm_endpoint_open virt_read_file statefile_exists statefile_remove)
+tests_unit_vm_resource_test_identity_LDFLAGS = $(call wrap, \
+	virt_find_instance virt_instance_start virt_status_active migration_file_read)
 tests_unit_vm_resource_test_reboot_LDFLAGS = $(call wrap, \
 	vm_managed_save_rename virt_get_definition virt_get_xml io_replace_file virt_define \
 	config_file_keep config_file_put_back)

@@ -17,7 +17,7 @@ static const struct {
 } table[] = {
 	/* An administrator has given the source up for lost, and has resumed the guest. */
 	{ CROSS_SENDING, ~IS(MEMORY_MOVING), IS(CROSS_COMMITTED), CROSS_COMMITTED },
-	/* The commit point. The source's QEMU has exited, so its disks have nothing newer. */
+	/* The commit point. The source's QEMU was killed, so its disks have nothing newer. */
 	{ CROSS_SENDING, IS(MEMORY_MOVED), IS(CROSS_ARRIVED), CROSS_COMMITTED },
 	/* The memory is lost, but the guest has never run at the destination. */
 	{ CROSS_SENDING, IS(MEMORY_MOVED), IS(CROSS_ABORTED) | IS(CROSS_NONE), CROSS_ABORTED },

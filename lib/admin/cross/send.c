@@ -594,7 +594,7 @@ static int watch(void *arg, const struct virt_progress *progress, struct ferry_e
 }
 
 /*
- * Commit once the source's QEMU has exited, and tell the destination. The guest is paused
+ * Commit once the source's QEMU can never run, and tell the destination. The guest is paused
  * meanwhile, so this must be quick. After any failure, conclude() takes over.
  */
 static void commit(struct sender *sender)

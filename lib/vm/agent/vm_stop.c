@@ -547,6 +547,7 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	int r;
 
 	vm_start_await_guard(vm);
+	migration_await_exit(vm->domain, deadline_half(opts->deadline));
 	vm->guest.stopping = true;
 	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
 	vm->connect_deadline = vm_connect_deadline(opts);

@@ -124,6 +124,9 @@ static int parse_process(const xmlNode *root, struct domstatus *status, struct f
 	/* After a failed migration the phase is "confirm3_cancelled", and the guest resumes. */
 	status->migrated = status->job == VIRT_JOB_MIGRATION_OUT &&
 			   xml_prop_is(xml_child(root, "job"), "phase", "confirm3");
+	status->sent =
+		status->migrated || xml_prop_is(xml_child(root, "job"), "phase", "perform3_done");
+	xml_attr(xml_child(root, "monitor"), "path", status->monitor, sizeof status->monitor, NULL);
 	status->state = domstate_from_status(status->state_name, status->reason_name, status->job);
 	return 0;
 }

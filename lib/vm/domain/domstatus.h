@@ -37,6 +37,8 @@ struct domstatus {
 	int id; /* of the domain; 0 if it has none, or is the host itself */
 	char name[NAME_SIZE];
 	char uuid[UUID_SIZE];
+	char monitor[108]; /* the socket by which libvirt controls QEMU, or "" */
+	bool sent; /* QEMU has sent all of an outgoing migration, which may still fail */
 	bool migrated; /* migrated away: libvirt will kill this QEMU and never resume it */
 	struct run_meta meta;
 	struct origin origin;

@@ -2,8 +2,9 @@
 /*
  * The last step of a live migration on its source: make the target's instance the successor.
  *
- * The order is what keeps the guest from running twice. First the source QEMU is proven gone, then
- * the handoff token is written, and only then is the disk released. See doc/design/handoff.md.
+ * The order is what keeps the guest from running twice. First the source QEMU is made unable to
+ * run, then the handoff token is written, and only then is the disk released. See
+ * doc/design/handoff.md.
  */
 #include <errno.h>
 
@@ -20,8 +21,9 @@
 #define COMMIT_MIN_MS 10000 /* for writing the handoff token */
 
 /*
- * Record that the source instance is gone, and write the handoff token if the guest needs one. Only
- * in that case, *RET_STATE gets DRBD's state after the write. This can be repeated.
+ * Let the target's instance run, now that the source's cannot: resume a guest without a gate, or
+ * write the handoff token. Only in the latter case, *RET_STATE gets DRBD's state after the write.
+ * This can be repeated.
  */
 static int commit(struct migration_worker *worker, const struct drbd_state **ret_state,
 		  struct ferry_error *err)
@@ -37,6 +39,8 @@ static int commit(struct migration_worker *worker, const struct drbd_state **ret
 	if (deadline.at < deadline_in(COMMIT_MIN_MS).at)
 		deadline = deadline_in(COMMIT_MIN_MS);
 	if (worker->record.phase == MIGRATION_SENDING) {
+		if (!handoff && !worker->relay)
+			migration_resume_target(worker);
 		trace_event("source-gone", "%s", worker->vm.domain);
 		r = migration_advance(&worker->record, MIGRATION_EV_SUCCEEDED, err);
 	}
@@ -58,7 +62,7 @@ void migration_finish(struct migration_worker *worker)
 		close(take_fd(&worker->lock));
 	}
 	cleanup_close(&worker->takeover_lock);
-	/* Only libvirt's connections are left to close, and that blocks if libvirtd hangs. */
+	/* Only calls to libvirt are left, which may block. It completes its job without us. */
 	detach_exit_after(CLOSE_S);
 }
 
@@ -90,8 +94,11 @@ void migration_finish_early(struct migration_worker *worker)
 {
 	struct ferry_error problem = FERRY_ERROR_INIT;
 	const struct drbd_state *state;
+	int r = commit(worker, &state, &problem);
 
-	if (commit(worker, &state, &problem) == 0 && drbd_fully_redundant(state))
+	if (!storage_has_handoff(worker->vm.opts))
+		return;
+	if (r == 0 && drbd_fully_redundant(state))
 		release_early(worker, state);
 	if (worker->finished)
 		return;
@@ -117,8 +124,6 @@ int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 				  "%s: libvirt reports success, but the source instance still "
 				  "exists",
 				  worker->vm.domain);
-	if (!handoff && !worker->relay)
-		migration_resume_target(worker);
 	r = commit(worker, &state, err);
 	if (r < 0)
 		return r;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Applies migration_convergence during the pre-copy. */
+/* Applies migration_downtime and migration_convergence during the pre-copy. */
 #include "lib/vm/migration/converge.h"
 
 #include <errno.h>
@@ -38,6 +38,29 @@ static void pause_guest(struct migration_worker *worker, const struct virt_progr
 		 worker->vm.domain, (unsigned long long)(progress->remaining >> 20));
 }
 
+void migration_converge_begin(struct migration_worker *worker)
+{
+	worker->round = (struct precopy_round){ 0 };
+	worker->throttle = 0;
+	worker->limit = precopy_first_limit(worker->vm.opts->downtime_ms);
+	call_or_warn(virt_set_downtime_limit, worker->vm.dom, worker->limit.ms);
+}
+
+static void raise_limit(struct migration_worker *worker, const struct virt_progress *progress)
+{
+	struct precopy_limit next = worker->limit;
+
+	precopy_raise_limit(&next, progress);
+	if (next.ms != worker->limit.ms) {
+		/* After a failure, the next report leads here again. */
+		if (virt_set_downtime_limit(worker->vm.dom, next.ms, NULL) < 0)
+			return;
+		trace_event("limit-raised", "%s: %u ms in iteration %u", worker->vm.domain, next.ms,
+			    progress->iteration);
+	}
+	worker->limit = next;
+}
+
 int migration_converge(struct migration_worker *worker, const struct virt_progress *progress,
 		       struct ferry_error *err)
 {
@@ -55,6 +78,7 @@ int migration_converge(struct migration_worker *worker, const struct virt_progre
 	if (progress->left_ms <= 0)
 		return precopy_timeout_error(&worker->round, progress, convergence,
 					     worker->record.paused, err);
+	raise_limit(worker, progress);
 	/* A guest that is already paused dirties no memory. */
 	if (convergence == VIRT_CONVERGE_PAUSE && !worker->record.paused &&
 	    worker->vm.info.state == VIRT_RUNNING &&

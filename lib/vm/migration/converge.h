@@ -12,9 +12,13 @@
 
 struct migration_worker;
 
+/* Call this before each attempt. It sets the first downtime limit (struct precopy_limit). */
+void migration_converge_begin(struct migration_worker *worker);
+
 /*
- * Call this for each progress report of the pre-copy. It logs throttling, and pauses the guest when
- * that is due. Returns 0, or -ETIMEDOUT with figures and hints in ERR.
+ * Call this for each progress report of the pre-copy. It raises the downtime limit, logs
+ * throttling, and pauses the guest when that is due. Returns 0, or -ETIMEDOUT with figures and
+ * hints in ERR.
  */
 int migration_converge(struct migration_worker *worker, const struct virt_progress *progress,
 		       struct ferry_error *err);

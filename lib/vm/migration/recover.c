@@ -41,6 +41,22 @@ int migration_delete_record(const char *domain, struct ferry_error *err)
 	return migration_advance(&record, MIGRATION_EV_CLOSED, err);
 }
 
+void migration_await_exit(const char *domain, struct ferry_deadline deadline)
+{
+	struct migration_record record;
+
+	if (migration_file_read(domain, &record, NULL) == 0 && migration_was_sent(&record))
+		call_or_warn(virt_instance_wait_gone, record.source_pid, record.source_start_time,
+			     deadline);
+}
+
+void migration_restore_limit(const struct vm_ctx *vm)
+{
+	/* The stop of the gate does not know the limit, and must not wait for a hung QEMU. */
+	if (vm->dom && vm->opts->downtime_ms)
+		call_or_warn(virt_set_downtime_limit, vm->dom, vm->opts->downtime_ms);
+}
+
 static bool libvirt_recorded_success(const struct migration_record *record)
 {
 	struct domstatus status;
@@ -159,8 +175,11 @@ static int recover_on_source(struct vm_ctx *vm, struct migration_record *record,
 
 	if (r < 0)
 		return r;
-	if (!migrated)
-		return migration_advance(record, MIGRATION_EV_FAILED, err);
+	if (!migrated) {
+		r = migration_advance(record, MIGRATION_EV_FAILED, err);
+		migration_restore_limit(vm);
+		return r;
+	}
 	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
 	if (r < 0)
 		return r;

@@ -39,3 +39,16 @@ int migration_advance(struct migration_record *record, enum migration_event even
  * record that may still lead to a handoff token is kept.
  */
 int migration_delete_record(const char *domain, struct ferry_error *err);
+
+/*
+ * After a failed migration, set QEMU's limit to migration_downtime. With the worker's first
+ * limit, a later migration by other means might never converge. A failure is only logged.
+ */
+void migration_restore_limit(const struct vm_ctx *vm);
+
+/*
+ * If the guest has migrated away, wait until its QEMU has exited and so closed the gates, which the
+ * disk's stop may have to remove. An early handoff does not wait for that. A timeout is only
+ * logged.
+ */
+void migration_await_exit(const char *domain, struct ferry_deadline deadline);

@@ -61,14 +61,22 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 			  state->resource, text);
 }
 
-/* Called when the source QEMU has exited. Returns true after an early handoff. */
+/* Called when the source QEMU has been killed. Returns true if the guest has been handed off. */
 static bool on_gone(void *arg, const struct virt_progress *last)
 {
 	struct migration_worker *worker = arg;
 
 	trace_precopy_done(last);
 	migration_finish_early(worker);
-	return worker->finished;
+	return worker->finished || !storage_has_handoff(worker->vm.opts);
+}
+
+/* Whether the target may run the guest before libvirt's call has returned. */
+static bool finishes_early(const struct migration_worker *worker)
+{
+	if (worker->relay || !hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return false;
+	return !storage_has_handoff(worker->vm.opts) || migration_hands_off_early(worker->vm.opts);
 }
 
 /*
@@ -160,7 +168,6 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 		 * libvirt resumes the source if the target's last reply is lost.
 		 */
 		.paused = true,
-		.downtime_ms = worker->vm.opts->downtime_ms,
 		.bandwidth_mib = worker->vm.opts->bandwidth_mib,
 		.parallel = worker->vm.opts->parallel,
 		.convergence = worker->vm.opts->convergence,
@@ -171,7 +178,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	};
 	int r = 0;
 
-	if (worker->watch && migration_hands_off_early(worker->vm.opts))
+	if (finishes_early(worker))
 		mig.gone = on_gone;
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
 	if (storage_has_handoff(worker->vm.opts) && !worker->relay)
@@ -184,15 +191,16 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	if (r < 0)
 		return r;
 	mig.dest_xml = mig.source_xml = dest_xml;
+	migration_converge_begin(worker);
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
 	/*
-	 * Raise the priority for an early handoff, which is downtime. It competes for the CPU with
+	 * Raise the priority for on_gone(), whose work is downtime. It competes for the CPU with
 	 * other migrations, and with Pacemaker's reaction to the result of migrate_to.
 	 */
 	proc_set_urgent(mig.gone != NULL);
 	r = virt_migrate(worker->vm.dom, &mig, deadline, &last, err);
 	proc_set_urgent(false);
-	if (r == 0 && !worker->finished)
+	if (r == 0 && worker->record.phase == MIGRATION_SENDING)
 		trace_precopy_done(&last);
 	return r;
 }
@@ -300,6 +308,7 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	if (r < 0)
 		return error_fail(err, -r, "%s; the guest continues on the source; %s", cause->text,
 				  problem.text);
+	migration_restore_limit(&worker->vm);
 	return 0;
 }
 

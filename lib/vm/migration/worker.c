@@ -7,7 +7,7 @@
  *
  *   check.c    check the guest, its storage and the target node
  *   send.c     send the memory; roll back and retry after a failure
- *   commit.c   prove that QEMU has exited, write the handoff token, and release the disk
+ *   commit.c   prove that QEMU cannot run, write the handoff token, and release the disk
  *
  * The worker keeps a record of its progress, from which recover.c continues if it dies. The
  * target's part is lib/vm/storage/takeover.c.

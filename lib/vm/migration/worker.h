@@ -26,6 +26,7 @@ struct migration_worker {
 	bool relay; /* passing on a held or reserved guest that has not run on this node */
 	int64_t span_ms; /* the time allowed for the pre-copy, including retries */
 	struct precopy_round round;
+	struct precopy_limit limit;
 	unsigned int throttle; /* the highest vCPU throttle logged so far, in percent */
 };
 
@@ -90,9 +91,9 @@ int migration_send_back(struct migration_worker *worker, struct ferry_error *err
 bool migration_hands_off_early(const struct vm_opts *opts);
 
 /*
- * Attempt an early handoff when the source QEMU has exited, but libvirt's call has not returned
- * yet: write the token, report success, release the disk and set WORKER->finished. If this is not
- * possible, migration_complete() continues later.
+ * End the downtime when the source QEMU has been killed, but libvirt's call has not returned yet. A
+ * guest without a gate is resumed. For one with a gate, attempt an early handoff: write the token,
+ * report success, release the disk and set WORKER->finished. migration_complete() does the rest.
  */
 void migration_finish_early(struct migration_worker *worker);
 

@@ -355,9 +355,26 @@ int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err
 			  vm->domain, vm->opts->config);
 }
 
+/* Whether PID is the source of a migration that has succeeded, and so has been killed. */
+static bool has_migrated_away(const char *domain, pid_t pid)
+{
+	struct migration_record record;
+	struct domstatus status;
+	uint64_t start;
+
+	if (migration_file_read(domain, &record, NULL) < 0 || !migration_was_sent(&record) ||
+	    record.source_pid != pid)
+		return false;
+	/* The record outlasts a reboot, after which a live guest could match it by chance. */
+	return virt_instance_start(pid, &start) == 0 && record.source_start_time == start &&
+	       !virt_status_active(domain, &status);
+}
+
 pid_t vm_find_instance(const struct vm_ctx *vm)
 {
-	return virt_find_instance(vm->domain, vm->uuid[0] ? vm->uuid : NULL);
+	const pid_t pid = virt_find_instance(vm->domain, vm->uuid[0] ? vm->uuid : NULL);
+
+	return pid > 0 && has_migrated_away(vm->domain, pid) ? 0 : pid;
 }
 
 bool vm_is_absent(const struct vm_opts *opts)

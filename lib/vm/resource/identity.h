@@ -33,7 +33,10 @@ int vm_identify_effective(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_
 /* -ESTALE if the name or UUID in the XML differs from that of the running guest. */
 int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err);
 
-/* The pid of the guest's QEMU, 0 if there is none, or -errno. */
+/*
+ * The pid of the guest's QEMU, 0 if there is none, or -errno. One that is only freeing its memory
+ * after a migration does not count: the guest may be running on the target already.
+ */
 pid_t vm_find_instance(const struct vm_ctx *vm);
 
 /* True only if no QEMU on this node can be the guest of OPTS. */

@@ -15,7 +15,7 @@ enum migration_phase {
 	MIGRATION_NONE,
 	/* RAM is being sent. The guest runs on the source, unless the switchover went unnoticed. */
 	MIGRATION_SENDING,
-	/* Success, and the source's QEMU is proven gone: the handoff token may be written. */
+	/* Success, and the source's QEMU can never run: the handoff token may be written. */
 	MIGRATION_SENT,
 	/* The token is on disk, and entitles the target's copy to run. */
 	MIGRATION_COMMITTED,
@@ -31,7 +31,7 @@ enum migration_event {
 	MIGRATION_EV_BEGIN,
 	/* The migration failed or was cancelled, and the guest is proven to be on the source. */
 	MIGRATION_EV_FAILED,
-	/* libvirt reported success, or its files prove it, and the source's QEMU is proven gone. */
+	/* libvirt reported success, or its files prove it, and the source's QEMU can never run. */
 	MIGRATION_EV_SUCCEEDED,
 	/* The token is written and flushed, or none is needed. */
 	MIGRATION_EV_COMMITTED,
@@ -62,6 +62,12 @@ struct migration_record {
 	bool paused;
 	struct domlog_position log; /* the end of libvirt's domain log when the migration began */
 };
+
+/* Whether the guest has left for the target, so that the source's instance can never run. */
+static inline bool migration_was_sent(const struct migration_record *record)
+{
+	return record->phase == MIGRATION_SENT || record->phase == MIGRATION_COMMITTED;
+}
 
 /* The next phase, or MIGRATION_STATES if EVENT is invalid in PHASE (a bug or an edited record). */
 enum migration_phase migration_next(enum migration_phase phase, enum migration_event event);

@@ -7,12 +7,15 @@
 #include <glib.h>
 #include <poll.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/inotify.h>
 #include <unistd.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/proc.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -20,7 +23,6 @@
 
 #define LIBVIRT_MESSAGE_MAX 320 /* bytes of libvirt's message, if a hint follows */
 #define ABORT_TIMEOUT_MS 5000
-#define POLL_INTERVAL_MS 200
 #define BEGIN_POLL_MS 10
 
 /*
@@ -30,6 +32,9 @@
  */
 #define ABORT_DELAY_MS 20
 
+/* What the monitoring thread waits for. The last two are watched only for the gone() callback. */
+enum { CALL_RETURNED, MONITOR_CLOSED, QEMU_EXITED, JOB_EVENTS };
+
 struct migration_job {
 	struct virt_dom *dom;
 	virConnectPtr thread_conn; /* see job_connect() */
@@ -38,7 +43,7 @@ struct migration_job {
 	virTypedParameterPtr params;
 	int nparams, maxparams;
 	unsigned int flags;
-	int done_fd;
+	int done_fd, monitor_fd, pidfd; /* for the three events, or negative */
 	int result, error_code; /* of libvirt's call */
 	bool disks_checked; /* the disks were compared after the job had begun */
 	bool sent; /* some memory has been transferred */
@@ -188,17 +193,76 @@ static int get_progress(struct virt_dom *dom, struct virt_progress *ret)
 	return type != VIR_DOMAIN_JOB_NONE;
 }
 
-/*
- * Whether libvirt has recorded success, and so will kill the source QEMU rather than resume it. The
- * status file remains until libvirt has noticed the process exit.
- */
-static bool migration_confirmed(const struct migration_job *job)
+/* Read the source QEMU's status file, which remains until libvirt has noticed the process exit. */
+static bool read_status(const struct migration_job *job, struct domstatus *ret_status)
 {
 	const char *name = libvirt.virDomainGetName(job->dom->dom);
+
+	return name && virt_status_read(name, ret_status) == 0 &&
+	       ret_status->pid == job->migration->pid;
+}
+
+/*
+ * Whether the target may use the same file for the TPM's state. The source's swtpm can store its
+ * state once more when it ends, after QEMU. So the target must not run until libvirt has returned.
+ */
+static bool may_share_tpm(const struct domstatus *status)
+{
+	const char *path = status->firmware.tpm;
+
+	return path[0] && (!status->gate[0] || io_is_on_file_system(path, IO_SHARED_TYPES));
+}
+
+/*
+ * Watch for the moment at which libvirt is done with the source QEMU: it closes the monitor, and
+ * deletes that socket (qemuProcessStop() in its src/qemu/qemu_process.c). Until then it may still
+ * need QEMU, to hand over SPICE clients. If the socket cannot be watched, QEMU's exit has to do.
+ */
+static void watch_source(struct migration_job *job)
+{
 	struct domstatus status;
 
-	return name && virt_status_read(name, &status) == 0 && status.pid == job->migration->pid &&
-	       status.migrated;
+	if (!read_status(job, &status) || may_share_tpm(&status))
+		return;
+	job->pidfd = proc_open(job->migration->pid);
+	job->monitor_fd = inotify_init1(IN_CLOEXEC);
+	/* QEMU has the socket open, so its deletion is reported as a change of the link count. */
+	if (job->monitor_fd < 0 ||
+	    inotify_add_watch(job->monitor_fd, status.monitor, IN_ATTRIB | IN_DONT_FOLLOW) < 0)
+		log_warning("%s: cannot watch '%s': %s; the downtime will include QEMU's exit",
+			    status.name, status.monitor, strerror(errno));
+}
+
+/*
+ * Kill the source QEMU if libvirt has recorded success, and return whether it can never run again.
+ *
+ * Its vCPUs are stopped and its disks are drained, and after SIGKILL no thread can change that. The
+ * exit itself comes only when the kernel has freed the guest's memory, at up to 150 ms per GiB.
+ */
+static bool kill_migrated_source(const struct migration_job *job)
+{
+	struct domstatus status;
+	int r;
+
+	if (!read_status(job, &status) || !status.migrated)
+		return false;
+	r = proc_signal(job->pidfd, SIGKILL);
+	return r == 0 || r == -ESRCH;
+}
+
+/*
+ * Handle MONITOR_CLOSED or QEMU_EXITED, and remove from FDS what needs no more watching. Returns
+ * true if the gone() callback has ended the monitoring.
+ */
+static bool handle_source_event(struct migration_job *job, struct pollfd fds[JOB_EVENTS],
+				const struct virt_progress *last)
+{
+	const bool gone = kill_migrated_source(job);
+
+	fds[MONITOR_CLOSED] = (struct pollfd){ .fd = -1 };
+	if (gone || fds[QEMU_EXITED].revents)
+		fds[QEMU_EXITED] = (struct pollfd){ .fd = -1 };
+	return gone && job->migration->gone(job->migration->arg, last);
 }
 
 /* Append the sources of the writable disks in XML, and of their backing files, to LIST. */
@@ -270,19 +334,20 @@ static bool check_disks(struct migration_job *job, struct ferry_error *cause)
  * Poll FDS for one interval, and return as poll() does. Until the disks have been checked, wake up
  * more often, because a small guest could migrate within one interval.
  */
-static int poll_job(struct migration_job *job, struct pollfd fds[2], struct ferry_error *cause)
+static int poll_job(struct migration_job *job, struct pollfd fds[JOB_EVENTS],
+		    struct ferry_error *cause)
 {
-	const struct ferry_deadline end = deadline_in(POLL_INTERVAL_MS);
+	const struct ferry_deadline end = deadline_in(PRECOPY_POLL_MS);
 
 	if (cause->code)
-		return poll(fds, 2, POLL_INTERVAL_MS);
+		return poll(fds, JOB_EVENTS, PRECOPY_POLL_MS);
 	while (!check_disks(job, cause)) {
-		int r = poll(fds, 2, BEGIN_POLL_MS);
+		int r = poll(fds, JOB_EVENTS, BEGIN_POLL_MS);
 
 		if (r != 0 || deadline_passed(end))
 			return r;
 	}
-	return poll(fds, 2, cause->code ? 0 : POLL_INTERVAL_MS);
+	return poll(fds, JOB_EVENTS, cause->code ? 0 : PRECOPY_POLL_MS);
 }
 
 /*
@@ -303,43 +368,36 @@ static void *watchdog_thread(void *arg)
 static void monitor_job(struct migration_job *job, struct ferry_deadline deadline,
 			struct virt_progress *last, struct ferry_error *cause)
 {
-	ferry_autoclose int pidfd = job->migration->gone ? proc_open(job->migration->pid) : -1;
-	struct pollfd fds[] = { { .fd = job->done_fd, .events = POLLIN },
-				{ .fd = pidfd, .events = POLLIN } };
-	bool cancelled = false, downtime_set = false;
+	struct pollfd fds[JOB_EVENTS] = {
+		[CALL_RETURNED] = { .fd = job->done_fd, .events = POLLIN },
+		[MONITOR_CLOSED] = { .fd = job->monitor_fd, .events = POLLIN },
+		[QEMU_EXITED] = { .fd = job->pidfd, .events = POLLIN },
+	};
+	bool cancelled = false;
 
-	while (poll_job(job, fds, cause) <= 0 || !fds[0].revents) {
+	while (poll_job(job, fds, cause) <= 0 || !fds[CALL_RETURNED].revents) {
 		struct virt_progress progress;
+		struct domstatus status;
+		bool sent;
 		int active = 0;
 
-		/* The source QEMU has exited. */
-		if (fds[1].revents) {
-			if (migration_confirmed(job) &&
-			    job->migration->gone(job->migration->arg, last))
+		if (fds[MONITOR_CLOSED].revents || fds[QEMU_EXITED].revents) {
+			if (handle_source_event(job, fds, last))
 				return;
-			fds[1] = (struct pollfd){ .fd = -1 };
 			continue;
 		}
-		/*
-		 * Queries block while libvirt kills QEMU, which would delay noticing the exit. It
-		 * is also too late to abort.
-		 */
-		if (fds[1].fd >= 0 && !deadline_passed(deadline) && migration_confirmed(job))
+		sent = fds[QEMU_EXITED].fd >= 0 && read_status(job, &status) && status.sent;
+		/* After libvirt's success it is too late to abort. */
+		if (sent && status.migrated && !deadline_passed(deadline))
 			continue;
-		if (hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		/* A query that met libvirt's success would block until QEMU has exited. */
+		if (sent)
+			last->remaining = 0;
+		else if (hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 			active = get_progress(job->dom, &progress);
 
 		if (active == 1)
 			*last = progress;
-		if (active == 1 && !downtime_set && job->migration->downtime_ms) {
-			/* The limit can be changed while the job is running. */
-			if (libvirt.virDomainMigrateSetMaxDowntime(job->dom->dom,
-								   job->migration->downtime_ms,
-								   0) < 0)
-				log_warning(
-					"cannot set the maximum downtime; using QEMU's default");
-			downtime_set = true;
-		}
 		if (active == 1 && !job->sent && progress.processed > 0) {
 			job->sent = true;
 			trace_event("precopy-running", "%llu MiB to send",
@@ -416,6 +474,8 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 static void job_clear(struct migration_job *job)
 {
 	cleanup_close(&job->done_fd);
+	cleanup_close(&job->monitor_fd);
+	cleanup_close(&job->pidfd);
 	libvirt.virTypedParamsFree(job->params, job->nparams);
 	if (job->thread_dom)
 		libvirt.virDomainFree(job->thread_dom);
@@ -431,6 +491,8 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 		.dom = dom,
 		.migration = migration,
 		.done_fd = -1,
+		.monitor_fd = -1,
+		.pidfd = -1,
 	};
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct virt_progress last = { 0 };
@@ -451,8 +513,8 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	job.done_fd = eventfd(0, EFD_CLOEXEC);
 	if (job.done_fd < 0)
 		return error_errno(err, errno, "eventfd");
-	if (migration->downtime_ms && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
-		libvirt.virDomainMigrateSetMaxDowntime(dom->dom, migration->downtime_ms, 0);
+	if (migration->gone)
+		watch_source(&job);
 
 	r = pthread_create(&thread, NULL, migrate_thread, &job);
 	if (r != 0)
@@ -466,6 +528,14 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 
 	if (ret_last)
 		*ret_last = last;
+	return 0;
+}
+
+int virt_set_downtime_limit(struct virt_dom *dom, unsigned int ms, struct ferry_error *err)
+{
+	if (hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) &&
+	    libvirt.virDomainMigrateSetMaxDowntime(dom->dom, ms, 0) < 0)
+		return virt_api_error(err, "cannot set the downtime limit");
 	return 0;
 }
 

@@ -3,9 +3,13 @@
 #include "lib/vm/virt/precopy.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 
 #include "lib/util/units.h"
+
+/* A lower downtime limit may prolong a migration by this fraction of its time. */
+#define EXTRA_TIME_SHARE 8
 
 /* Bytes/s as measured by QEMU, or the overall average until it reports a rate. */
 static uint64_t transfer_rate(const struct virt_progress *progress)
@@ -13,6 +17,48 @@ static uint64_t transfer_rate(const struct virt_progress *progress)
 	if (progress->transfer_rate > 0 || progress->elapsed_ms <= 0)
 		return progress->transfer_rate;
 	return progress->processed / (uint64_t)progress->elapsed_ms * 1000;
+}
+
+struct precopy_limit precopy_first_limit(unsigned int max_ms)
+{
+	return (struct precopy_limit){ .ms = MIN(max_ms, PRECOPY_FIRST_LIMIT_MS),
+				       .max_ms = max_ms,
+				       .smallest = { .iteration = 1, .bytes = UINT64_MAX } };
+}
+
+/* Whether a limit below the maximum would cost too much if it stayed until the next report. */
+static bool needs_max_limit(const struct precopy_limit *limit, const struct virt_progress *progress)
+{
+	const int64_t extra_ms = progress->elapsed_ms + PRECOPY_POLL_MS - limit->reachable_ms;
+
+	if (progress->throttle > 0 || progress->left_ms < progress->elapsed_ms)
+		return true;
+	return limit->reachable_ms > 0 && extra_ms > limit->reachable_ms / EXTRA_TIME_SHARE;
+}
+
+void precopy_raise_limit(struct precopy_limit *limit, const struct virt_progress *progress)
+{
+	struct precopy_round *smallest = &limit->smallest;
+	const double bytes_per_ms = (double)transfer_rate(progress) / 1000;
+
+	/* QEMU has sent everything, so the limit no longer matters. */
+	if (progress->remaining == 0)
+		return;
+	/*
+	 * Only the first report of an iteration tells its size. Later ones lack the pages that have
+	 * been dirtied meanwhile.
+	 */
+	if (progress->iteration > smallest->iteration) {
+		if (progress->remaining > smallest->bytes / 4 * 3)
+			limit->ms = MIN(2 * limit->ms, limit->max_ms);
+		if (!limit->reachable_ms &&
+		    (double)progress->remaining <= bytes_per_ms * limit->max_ms)
+			limit->reachable_ms = progress->elapsed_ms;
+		smallest->iteration = progress->iteration;
+		smallest->bytes = MIN(smallest->bytes, progress->remaining);
+	}
+	if (needs_max_limit(limit, progress))
+		limit->ms = limit->max_ms;
 }
 
 void precopy_update(struct precopy_round *round, const struct virt_progress *progress)

@@ -30,6 +30,33 @@ struct precopy_round {
 /* Pause only in the last third of the timeout, as documented in the manual. */
 #define PRECOPY_PAUSE_SHARE 3
 
+/* The interval between progress reports. */
+#define PRECOPY_POLL_MS 200
+
+/*
+ * QEMU's downtime limit. QEMU switches over as soon as it can keep the limit, even if one more
+ * iteration would leave next to nothing to send. So the limit starts low, and rises only for a
+ * guest that needs it.
+ */
+struct precopy_limit {
+	unsigned int ms, max_ms;
+	struct precopy_round smallest; /* the last iteration that was judged, and the least bytes */
+	int64_t reachable_ms; /* the elapsed time when MAX_MS could first have been kept, or 0 */
+};
+
+/* The manual of migration_downtime names this value. */
+#define PRECOPY_FIRST_LIMIT_MS 30
+
+/* The limit at the start of a migration whose downtime may be up to MAX_MS. */
+struct precopy_limit precopy_first_limit(unsigned int max_ms);
+
+/*
+ * Update LIMIT from a progress report. It is doubled after each iteration that has not shrunk by a
+ * quarter. It goes straight to its maximum if QEMU throttles the guest, if half of the time is
+ * used, or before further iterations would prolong the migration by more than an eighth.
+ */
+void precopy_raise_limit(struct precopy_limit *limit, const struct virt_progress *progress);
+
 /* To be called with every progress report. */
 void precopy_update(struct precopy_round *round, const struct virt_progress *progress);
 

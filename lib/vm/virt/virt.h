@@ -184,7 +184,6 @@ struct virt_migration {
 	const char *const *disks;
 	const char *disks_uri; /* of the target's NBD server, which receives those disks */
 	bool others_shared; /* the other disks are proved to be shared: VIR_MIGRATE_UNSAFE */
-	unsigned int downtime_ms; /* maximum downtime; 0: QEMU's default */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 	unsigned int parallel; /* number of parallel connections; 0: a single stream */
 	enum virt_convergence convergence;
@@ -194,9 +193,11 @@ struct virt_migration {
 	 */
 	int (*watch)(void *arg, const struct virt_progress *progress, struct ferry_error *cause);
 	/*
-	 * Optional. Called at most once, in the caller's thread, when libvirt has recorded success
-	 * and the source QEMU has exited; that is about 200 ms before libvirt's call returns. If it
-	 * returns true, the job is no longer monitored or aborted.
+	 * Optional, and only for QEMU. Called at most once, in the caller's thread, when libvirt
+	 * has recorded success and the source QEMU has been killed. That can never run or write
+	 * again, but it exists until its memory has been freed, and libvirt's calls on the domain
+	 * block for as long. If this returns true, the job is no longer monitored or aborted. It is
+	 * not called for a guest whose TPM state may be shared.
 	 */
 	bool (*gone)(void *arg, const struct virt_progress *last);
 	/*
@@ -217,6 +218,12 @@ struct virt_migration {
 int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 		 struct ferry_deadline deadline, struct virt_progress *ret_last,
 		 struct ferry_error *err);
+
+/*
+ * Set QEMU's downtime limit, before or during a migration. A value that was set before it also
+ * applies to later migrations of this instance. Does nothing for a hypervisor without such a limit.
+ */
+int virt_set_downtime_limit(struct virt_dom *dom, unsigned int ms, struct ferry_error *err);
 
 /* Ask the domain's job to end, if it has one. The caller waits to see whether it does. */
 void virt_abort_job(struct virt_dom *dom);

@@ -36,4 +36,30 @@ ok "all of it live: $(witness_since r0 "$quiet")" witness_since r0 "$quiet"
 ok "$(never_two_primaries r0)" never_two_primaries r0
 crm_load "$FERRY_LAB_DIR/vm1.crm"
 wait_cluster_idle 120
+
+# A large guest's QEMU takes seconds to exit. This one cannot, for as long as a tracer holds one of
+# its threads. 0x4206 is PTRACE_SEIZE, which leaves the thread running.
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
+qemu=$(on "$at" 'cat /run/libvirt/qemu/vm1.pid')
+on -i "$at" 'cat >/tmp/delay-exit.py' <<-END
+	import ctypes, os, signal
+	thread = int(os.listdir("/proc/$qemu/task")[1])
+	if ctypes.CDLL(None).ptrace(0x4206, thread, None, None) == 0: signal.pause()
+END
+tracer=$(on "$at" 'setsid python3 /tmp/delay-exit.py >/dev/null 2>&1 </dev/null & echo $!')
+exit_is_delayed() { on "$at" "grep -qx 'TracerPid:.$tracer' /proc/$qemu/task/*/status"; }
+must "slow exit: QEMU is traced" wait_until "the tracer" 30 exit_is_delayed
+since=$(now_ms)
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+ok "slow exit: the guest is resumed before the source's QEMU has exited" \
+	wait_until "the resume" 30 traced "$since" "$to ferry-vm takeover resumed"
+ok "slow exit: the stop begins on the source" \
+	wait_until "the stop" 30 traced "$since" "$at ferry-vm stop begin"
+witness_ticks r0 20
+ok "slow exit: QEMU still exists" exit_is_delayed
+ok "slow exit: the stop waits for it" no traced "$since" "$at ferry-vm stop end"
+on "$at" "kill $tracer; rm /tmp/delay-exit.py"
+ok "slow exit: the migration completes" migrate_vm "$to"
+ok "slow exit: $(witness_since r0 "$since")" witness_since r0 "$since"
 test_end

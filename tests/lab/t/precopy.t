@@ -47,6 +47,9 @@ ok "none: the migration fails, and reports figures and hints" matches "$(cat "$a
 '(the guest continues on the source|the rollback follows)'
 ok "none: the exit code is 1" matches "$(cat "$answer")" '^code 1$'
 ok "none: the guest was not paused" no traced "$since" "$at ferry-vm migrate-to precopy-paused"
+ok "none: the limit has risen to migration_downtime" \
+	traced "$since" "$at ferry-vm migrate-to limit-raised vm2: 300 ms"
+is "none: no low limit is left behind" "$(on "$at" 'virsh -q migrate-getmaxdowntime vm2')" 300
 check_memory_kept "none: the guest keeps running" r1
 
 # --- killed after the pause
@@ -54,6 +57,8 @@ inject "$at" ferry-vm precopy-paused
 migrate_directly pause
 ok "pause, worker killed: the agent reports where the guest is" matches "$(cat "$answer")" \
 	'vm2: the migration worker died; the guest continues on the source'
+is "pause, worker killed: no low limit is left behind" \
+	"$(on "$at" 'virsh -q migrate-getmaxdowntime vm2')" 300
 check_memory_kept "pause, worker killed: the guest keeps running" r1
 
 # The migration ends just before the pause, so libvirt records a pause by the user, and no helper

@@ -354,7 +354,8 @@ static void test_status_files(void **state)
 	free(xml);
 	xml = fixture_read("libvirt/status-9.0-leaving.xml", &len);
 	assert_int_equal(domstatus_parse(xml, len, &status, NULL), 0);
-	assert_true(status.migrated);
+	assert_true(status.migrated && status.sent);
+	assert_non_null(strstr(status.monitor, "-vm1/monitor.sock"));
 	/* A failed migration has a different phase, and the domain is resumed. */
 	cancelled = with_phase_cancelled(xml);
 	assert_int_equal(domstatus_parse(cancelled, strlen(cancelled), &status, NULL), 0);

@@ -21,6 +21,9 @@
 
 static pid_t qemu;
 static enum { SUCCEEDS, FAILS, HANGS } scenario;
+static char *monitor;
+static bool closes_monitor, has_tpm;
+static int qemu_signal; /* that has ended it; libvirt sends SIGTERM */
 static atomic_bool confirmed, locked, gone, cancelled; /* confirmed: in the status file */
 
 static void wait_for(const atomic_bool *flag)
@@ -36,7 +39,10 @@ int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status);
 int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status)
 {
 	assert_string_equal(domain, "vm1");
-	*ret_status = (struct domstatus){ .pid = qemu, .migrated = confirmed };
+	*ret_status = (struct domstatus){ .pid = qemu, .sent = true, .migrated = confirmed };
+	g_strlcpy(ret_status->monitor, monitor, sizeof ret_status->monitor);
+	if (has_tpm)
+		strcpy(ret_status->firmware.tpm, "/srv/tpm2-00.permall");
 	return 0;
 }
 
@@ -49,11 +55,15 @@ static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr params
 	(void)n;
 	(void)flags;
 	locked = confirmed = scenario != FAILS;
+	if (closes_monitor)
+		unlink(monitor);
+	if (closes_monitor && confirmed && !has_tpm)
+		wait_for(&gone);
 	deadline_sleep(deadline_never(), 500); /* several polling intervals */
 	if (scenario == HANGS)
 		wait_for(&cancelled);
-	kill(qemu, SIGKILL);
-	if (scenario == SUCCEEDS)
+	kill(qemu, SIGTERM);
+	if (scenario == SUCCEEDS && !has_tpm)
 		wait_for(&gone);
 	else
 		deadline_sleep(deadline_never(), 100);
@@ -168,7 +178,7 @@ static int run_migration(int behavior, int64_t ms)
 						  .gone = on_gone,
 						  .pid = qemu = fork() };
 	struct virt_dom d = { (virDomainPtr)&qemu };
-	int r;
+	int r, status, fd;
 
 	if (qemu == 0) {
 		alarm(60); /* in case the test is killed */
@@ -179,8 +189,15 @@ static int run_migration(int behavior, int64_t ms)
 	scenario = behavior;
 	error_clear(&err);
 	confirmed = locked = gone = cancelled = false;
+	fd = g_file_open_tmp(NULL, &monitor, NULL);
+	assert_true(fd >= 0);
 	r = virt_migrate(&d, &migration, deadline_in(ms), NULL, &err);
-	assert_int_equal(waitpid(qemu, NULL, 0), qemu);
+	close(fd);
+	unlink(monitor);
+	g_free(monitor);
+	closes_monitor = has_tpm = false;
+	assert_int_equal(waitpid(qemu, &status, 0), qemu);
+	qemu_signal = WTERMSIG(status);
 	return r;
 }
 
@@ -195,6 +212,29 @@ static void test_qemu_exit_after_failure(void **state)
 {
 	(void)state;
 	assert_true(run_migration(FAILS, TIMEOUT_MS) < 0);
+	assert_false(gone);
+}
+
+static void test_killed_when_monitor_is_closed(void **state)
+{
+	closes_monitor = true;
+	assert_int_equal(run_migration(SUCCEEDS, TIMEOUT_MS), 0);
+	assert_true(gone);
+	assert_int_equal(qemu_signal, SIGKILL);
+}
+
+/* QEMU's user can delete the socket too. */
+static void test_not_killed_without_success(void **state)
+{
+	closes_monitor = true;
+	assert_true(run_migration(FAILS, TIMEOUT_MS) < 0);
+	assert_int_equal(qemu_signal, SIGTERM);
+}
+
+static void test_shared_tpm_waits(void **state)
+{
+	closes_monitor = has_tpm = true;
+	assert_int_equal(run_migration(SUCCEEDS, TIMEOUT_MS), 0);
 	assert_false(gone);
 }
 
@@ -228,6 +268,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_qemu_exit_detected_early),
 		cmocka_unit_test(test_qemu_exit_after_failure),
+		cmocka_unit_test(test_killed_when_monitor_is_closed),
+		cmocka_unit_test(test_not_killed_without_success),
+		cmocka_unit_test(test_shared_tpm_waits),
 		cmocka_unit_test(test_hang_after_confirm),
 		cmocka_unit_test(test_known_cause_gets_no_guess),
 	};

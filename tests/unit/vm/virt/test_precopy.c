@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A migration that does not converge: when the domain is paused, and the timeout messages. */
+/* The downtime limit, when the domain is paused, and the timeout messages. */
 #include <errno.h>
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -152,9 +153,122 @@ static void test_timeout_messages(void **state)
 	}
 }
 
+static unsigned int next_limit(struct precopy_limit *limit, struct virt_progress progress)
+{
+	precopy_raise_limit(limit, &progress);
+	return limit->ms;
+}
+
+static void test_limit_steps(void **state)
+{
+	struct precopy_limit limit = precopy_first_limit(300);
+
+	assert_int_equal(precopy_first_limit(10).ms, 10);
+	assert_int_equal(next_limit(&limit, sample(1, 89000, 1000)), 30);
+	assert_int_equal(next_limit(&limit, sample(1, 80000, 5)), 30);
+	assert_int_equal(next_limit(&limit, sample(2, 79000, 400)), 30);
+	assert_int_equal(next_limit(&limit, sample(2, 76000, 5)), 30);
+	assert_int_equal(next_limit(&limit, sample(3, 75000, 200)), 30);
+	assert_int_equal(next_limit(&limit, sample(4, 73000, 190)), 60);
+	assert_int_equal(next_limit(&limit, sample(4, 72800, 170)), 60);
+	assert_int_equal(next_limit(&limit, sample(5, 71000, 100)), 60);
+	assert_int_equal(next_limit(&limit, sample(6, 70000, 200)), 120);
+	assert_int_equal(next_limit(&limit, sample(7, 68000, 100)), 240);
+	assert_int_equal(next_limit(&limit, sample(8, 67000, 100)), 300);
+	assert_int_equal(next_limit(&limit, sample(9, 66000, 100)), 300);
+}
+
+static void test_limit_jumps(void **state)
+{
+	struct precopy_limit limit = precopy_first_limit(5000);
+	struct virt_progress throttled = sample(2, 79000, 900);
+
+	assert_int_equal(next_limit(&limit, throttled), 30);
+	throttled.throttle = 20;
+	assert_int_equal(next_limit(&limit, throttled), 5000);
+
+	limit = precopy_first_limit(5000);
+	assert_int_equal(next_limit(&limit, sample(1, 46000, 900)), 30);
+	assert_int_equal(next_limit(&limit, sample(1, 44000, 900)), 5000);
+}
+
+/* The unit of memory is what the link sends in one millisecond. */
+struct workload {
+	double memory, working_set, dirty_rate;
+};
+
+struct outcome {
+	double duration_ms, downtime_ms;
+};
+
+/*
+ * Follow QEMU's rule (migration_iteration_run() in its migration/migration.c): when what remains
+ * fits the limit, add the dirty pages; if it still fits, switch over.
+ */
+static struct outcome simulate(struct workload load, struct precopy_limit limit)
+{
+	struct virt_progress progress = { .transfer_rate = 1000 * MIB, .iteration = 1 };
+	double remaining = load.memory, dirty = 0;
+
+	for (progress.left_ms = 600000; progress.left_ms > 0; progress.left_ms--) {
+		if (remaining < limit.ms) {
+			remaining += dirty;
+			dirty = 0;
+			progress.iteration++;
+		}
+		if (remaining < limit.ms)
+			break;
+		remaining--;
+		dirty = MIN(dirty + load.dirty_rate, load.working_set);
+		/* A page that is waiting to be sent cannot become dirty a second time. */
+		if (progress.iteration > 1)
+			dirty = MIN(dirty, MAX(load.working_set - remaining, 0));
+		progress.remaining = (uint64_t)(remaining * MIB);
+		if (++progress.elapsed_ms % PRECOPY_POLL_MS == 0)
+			precopy_raise_limit(&limit, &progress);
+	}
+	return (struct outcome){ (double)progress.elapsed_ms + remaining, remaining };
+}
+
+static const struct precopy_limit fixed_limit = { .ms = 300, .max_ms = 300 };
+
+static void test_limit_costs_little_time(void **state)
+{
+	static const double rates[] = { 0.01, 0.2, 0.5, 0.7, 0.8, 0.95, 1.5, 20 };
+
+	for (int memory = 2000; memory < 100000; memory = memory * 2 + 37) {
+		for (int set = 10; set < memory; set = set * 3 / 2) {
+			for (size_t i = 0; i < G_N_ELEMENTS(rates); i++) {
+				const struct workload load = { memory, set, rates[i] };
+				const double before = simulate(load, fixed_limit).duration_ms;
+				const double now =
+					simulate(load, precopy_first_limit(300)).duration_ms;
+
+				if (now > 1.25 * before)
+					fail_msg("%d, %d, %g: %g ms instead of %g", memory, set,
+						 rates[i], now, before);
+			}
+		}
+	}
+}
+
+static void test_limit_saves_downtime(void **state)
+{
+	const struct workload quiet = { 10000, 500, 0.05 }, small_set = { 10000, 50, 20 };
+
+	assert_true(simulate(quiet, fixed_limit).downtime_ms > 250);
+	assert_true(simulate(quiet, precopy_first_limit(300)).downtime_ms <= 30);
+	assert_true(simulate(small_set, fixed_limit).downtime_ms > 250);
+	assert_true(simulate(small_set, precopy_first_limit(300)).downtime_ms <= 60);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_limit_steps),
+		cmocka_unit_test(test_limit_jumps),
+		cmocka_unit_test(test_limit_costs_little_time),
+		cmocka_unit_test(test_limit_saves_downtime),
 		cmocka_unit_test(test_pause_decision),
 		cmocka_unit_test(test_no_pause_in_first_iteration),
 		cmocka_unit_test(test_unknown_rate),
