@@ -103,7 +103,7 @@ median() {
 
 # bench_line FIGURE OURS PEER UNIT AIM: the line, and whether the aim ("<=0.5", ">=2") was met
 bench_line() {
-	if [ -z "$2" ] || [ "${3:-0}" = 0 ]; then
+	if [ -z "$2" ] || [ "${3:-0}" = 0 ] || [ "${3#-}" != "$3" ]; then
 		bench_none "$1" "ours=$2 peer=$3"
 		return
 	fi
@@ -115,3 +115,12 @@ bench_line() {
 			name, ours, peer, unit, ratio, aim, met ? "" : " MISSED"
 	}'
 }
+
+# bench_medians FIGURE OURS_FILE PEER_FILE UNIT AIM: the line for their medians, and a comment with
+# the largest value of each
+bench_medians() {
+	bench_line "$1" "$(median "$2" 2>/dev/null)" "$(median "$3" 2>/dev/null)" "$4" "$5"
+	[ -s "$2" ] && [ -s "$3" ] || return 0
+	echo "# $bench_name.$1, worst: ours=$(worst "$2") peer=$(worst "$3")"
+}
+worst() { echo "$(sort -n "$1" | tail -n 1) (of $(wc -l <"$1"))"; }

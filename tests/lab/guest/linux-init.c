@@ -10,6 +10,8 @@
  * With server=ADDRESS on the kernel's command line, it takes each step for one byte from a TCP
  * client instead, and replies with the beginning of sector 1 (src/linux_client.c).
  *
+ * There, pattern_mib=N sets the size of the pattern, and interval_us=N the pause after each step.
+ *
  * With --file PATH it is a service of the installed guest (guest/debian), and uses that file.
  */
 #define _GNU_SOURCE
@@ -35,7 +37,7 @@
 #define SLOTS 1024
 #define SERVER_SLOTS 64
 #define SERVER_PORT 7
-#define PATTERN (8 << 20)
+#define PATTERN_MIB 8
 #define PIECE (64 << 10)
 
 struct block {
@@ -48,6 +50,14 @@ struct witness {
 	uint32_t nonce, counter, errors;
 	char rest[496];
 };
+
+/* The kernel passes the parameters that it does not know in the environment. */
+static unsigned int get_parameter(const char *name, unsigned int fallback)
+{
+	const char *value = getenv(name);
+
+	return value ? (unsigned int)atoi(value) : fallback;
+}
 
 static uint64_t mix(uint64_t x)
 {
@@ -118,6 +128,7 @@ static void report_error(const char *what, uint64_t sequence, uint32_t *errors)
 struct workload {
 	int disk;
 	unsigned int slots;
+	size_t pattern_size;
 	uint64_t sequence, written[SLOTS], *pattern;
 	struct block *b, *expected;
 	struct witness *w;
@@ -138,7 +149,7 @@ static void step(struct workload *load)
 {
 	const uint64_t sequence = ++load->sequence;
 	const size_t slot = sequence % load->slots;
-	const size_t piece = sequence % (PATTERN / PIECE) * (PIECE / 8);
+	const size_t piece = sequence % (load->pattern_size / PIECE) * (PIECE / 8);
 	struct witness *w = load->w;
 
 	fill(load->b, sequence, w->nonce);
@@ -181,6 +192,7 @@ static void serve(struct workload *load, const char *address)
 				{ -1, POLLIN, 0 },
 				{ open("/dev/input/event0", O_RDONLY), POLLIN, 0 },
 				{ open("/dev/input/event1", O_RDONLY), POLLIN, 0 } };
+	const unsigned int interval_us = get_parameter("interval_us", 0);
 	char request;
 
 	load->slots = SERVER_SLOTS;
@@ -191,6 +203,8 @@ static void serve(struct workload *load, const char *address)
 		} else if (read(fds[1].fd, &request, 1) == 1) {
 			step(load);
 			send(fds[1].fd, load->w, offsetof(struct witness, rest), MSG_NOSIGNAL);
+			if (interval_us)
+				usleep(interval_us);
 		} else {
 			close(fds[1].fd);
 			fds[1].fd = -1;
@@ -218,7 +232,8 @@ static void run_workload(int disk, uint32_t nonce)
 	static struct workload load = { .slots = SLOTS };
 
 	load.disk = disk;
-	load.pattern = malloc(PATTERN);
+	load.pattern_size = (size_t)get_parameter("pattern_mib", PATTERN_MIB) << 20;
+	load.pattern = malloc(load.pattern_size);
 	if (!load.pattern || posix_memalign((void **)&load.b, 4096, BLOCK) ||
 	    posix_memalign((void **)&load.expected, 4096, BLOCK) ||
 	    posix_memalign((void **)&load.w, 4096, sizeof(*load.w)))
@@ -226,7 +241,7 @@ static void run_workload(int disk, uint32_t nonce)
 	if (getpid() != 1)
 		verify_previous_boot(load);
 	*load.w = (struct witness){ .magic = { 'T', 'I', 'C', 'K' }, .nonce = nonce };
-	for (size_t i = 0; i < PATTERN / 8; i++)
+	for (size_t i = 0; i < load.pattern_size / 8; i++)
 		load.pattern[i] = mix(i ^ nonce);
 	if (getenv("server")) {
 		serve(&load, getenv("server"));
@@ -234,7 +249,7 @@ static void run_workload(int disk, uint32_t nonce)
 	}
 	for (;;) {
 		step(&load);
-		usleep(getenv("interval_us") ? (unsigned int)atoi(getenv("interval_us")) : 5000);
+		usleep(get_parameter("interval_us", 5000));
 	}
 }
 
