@@ -655,9 +655,11 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 		disks[i] = sender->plan.disks[i].target;
 	r = virt_migrate(sender->end.guest.dom, &migration, sender->end.opts->deadline, NULL, err);
 	if (r == 0 && !record->sent) {
+		uint64_t start;
+
 		/* If its QEMU is slow to exit, cross_settle() waits for that. */
 		sender->end.record.sent = true;
-		if (virt_find_instance(record->conv.domain, record->uuid) == 0)
+		if (migration.pid > 0 && virt_instance_start(migration.pid, &start) == -ESRCH)
 			commit(sender);
 	}
 	/* The destination's reason is better than libvirt's "broken pipe". */
