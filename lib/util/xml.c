@@ -209,9 +209,11 @@ int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *err)
 
 bool xml_prop_is(const xmlNode *node, const char *name, const char *value)
 {
-	char text[32];
+	xmlChar *text = xmlGetProp(node, BAD_CAST name);
+	const bool equal = strcmp(text ? (const char *)text : "", value) == 0;
 
-	return xml_prop(node, name, text, sizeof text, NULL) == 0 && strcmp(text, value) == 0;
+	xmlFree(text);
+	return equal;
 }
 
 xmlDoc *xml_new_doc(xmlNode *root)
