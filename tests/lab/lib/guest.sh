@@ -26,10 +26,13 @@ guest_uuid() {
 		sed -E 's/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/\1-\2-4\3-8\4-\5/'
 }
 
-# guest_xml NAME RESOURCE [MIB]: print the domain XML
+# guest_xml NAME RESOURCE [MIB]: print the domain XML. By default the guest has 32 MiB and 8 KiB, a
+# size at which QEMU 7.2 loses no writes in a migration. With MIB, it has the memory that libvirt
+# allocates, without that protection. See Limitations in README.md.
 guest_xml() {
 	sed "s/@NAME@/$1/; s/@UUID@/$(guest_uuid "$1")/; s/@RES@/$2/; s/@MEMORY@/${3:-32}/" \
-		"$FERRY_LAB/guest/witness.xml.in" | sed "s/@NAME@/$1/"
+		"$FERRY_LAB/guest/witness.xml.in" |
+		sed "s/@NAME@/$1/; ${3:+/<commandline/,/<.commandline>/d}"
 }
 
 # wipe_owner_command DEVICE: print a command that zeroes the owner record in its last MiB
