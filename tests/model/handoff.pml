@@ -40,7 +40,8 @@ typedef Instance {
 };
 
 typedef Record { /* lib/owner/record.h; TOKEN is the ID of a migration, or 0 */
-	byte epoch = 1, nonce = 1, token
+	byte epoch = 1, nonce = 1, token;
+	bool provisional
 };
 
 /* Each node. A crash loses all of this but the replica. */
@@ -62,6 +63,12 @@ mtype job = IDLE;
 byte source = NOBODY, migrations, sent_epoch, sent_nonce;
 bool succeeded; /* according to libvirt's files */
 bool worker_alive, worker_killed, replied;
+bool early; /* an early handoff is planned, and has not been given up */
+/*
+ * The confirmation was sent, or is not needed. Its delay or loss needs no state of its own: that
+ * only keeps the target from acting, which it is never obliged to do.
+ */
+bool confirmed;
 
 /* What Pacemaker believes to be active */
 bool vm_active[2], gate_active[2], promoted[2];
@@ -100,12 +107,16 @@ inline replicate(n) {
 	:: connected ->
 		record[peer].epoch = record[n].epoch;
 		record[peer].nonce = record[n].nonce;
-		record[peer].token = record[n].token
+		record[peer].token = record[n].token;
+		record[peer].provisional = record[n].provisional
 	:: else -> outdated[peer] = true
 	fi
 }
 
-/* Without a connection, DRBD calls the fence-peer handler, which must obtain the ban. */
+/*
+ * Without a connection, DRBD calls the fence-peer handler, which must obtain the ban. It refuses if
+ * Pacemaker believes the peer to be promoted, or is still demoting it.
+ */
 inline drbd_primary(n) {
 	d_step {
 		if
@@ -113,7 +124,7 @@ inline drbd_primary(n) {
 #ifdef NO_FENCING
 		:: else -> primary[n] = true
 #else
-		:: !connected && exempt != peer ->
+		:: !connected && exempt != peer && !(up[peer] && promoted[peer]) ->
 			primary[n] = true; exempt = n; outdated[peer] = true
 		:: else
 #endif
@@ -155,11 +166,15 @@ inline hold(n) {
 #define G guest[n]
 #define R record[n]
 
-#ifdef NO_TOKEN
-#define is_successor (G.meta == HELD && G.migration && G.epoch == R.epoch)
+#define final_token (R.token && !R.provisional)
+#if defined(NO_TOKEN)
+#define has_token true
+#elif defined(NO_CONFIRMATION)
+#define has_token (G.migration == R.token)
 #else
-#define is_successor (G.meta == HELD && G.migration && G.epoch == R.epoch && G.migration == R.token)
+#define has_token (G.migration == R.token && (!R.provisional || confirmed))
 #endif
+#define is_successor (G.meta == HELD && G.migration && G.epoch == R.epoch && has_token)
 
 inline get_verdict(n) {
 	if
@@ -167,12 +182,13 @@ inline get_verdict(n) {
 	:: is_successor -> verdict = SUCCESSOR
 	:: G.meta != RESERVED && !is_successor ->
 		if
-		:: G.claim == R.nonce -> verdict = (R.token -> REFUSE : RUN)
+		:: G.claim == R.nonce -> verdict = (final_token -> REFUSE : RUN)
 		:: G.claim != R.nonce && !G.migration && G.nonce == R.nonce ->
-			verdict = (R.token && G.meta == RESUMED -> REFUSE : RUN)
+			verdict = (final_token && G.meta == RESUMED -> REFUSE : RUN)
 		:: else ->
 			/* Stale, or undecided with its source gone: boot instead. */
-			verdict = (!R.token && (G.epoch < R.epoch || !up[peer]) -> REPLACE : REFUSE)
+			verdict = ((G.epoch < R.epoch -> !R.token : !final_token && !up[peer]) ->
+				   REPLACE : REFUSE)
 		fi
 	fi
 }
@@ -193,7 +209,7 @@ inline claim_epoch(n) {
 #ifndef NO_EPOCH
 	d_step { /* 2 */
 		may_write(n);
-		R.epoch++; R.nonce = nonce; R.token = 0;
+		R.epoch++; R.nonce = nonce; R.token = 0; R.provisional = false;
 		replicate(n)
 	}
 #endif
@@ -257,14 +273,32 @@ inline undo_handoff(n) {
 #define migrated succeeded
 #endif
 
-inline write_token(n) {
+inline write_token(n, is_provisional) {
 	if
 	:: may_write(n) && R.nonce == sent_nonce && R.epoch == sent_epoch ->
-		R.token = migrations;
+		R.token = migrations; R.provisional = is_provisional;
 		replicate(n)
 	:: else
 	fi
 }
+
+/* handoff_take_back(): undo the release of the disk */
+inline take_back(n) {
+	if
+	:: gate_handoff[n] == RELEASED && disk_handoff[n] == RELEASED ->
+		drbd_primary(n);
+		gate_open[n] = primary[n];
+		disk_handoff[n] = (primary[n] -> NONE : RELEASED); gate_handoff[n] = disk_handoff[n]
+	:: else
+	fi
+}
+
+/* take_back_if_unclaimed(), for which the fence-peer handler refuses */
+#ifdef NO_CONNECTION_CHECK
+#define target_is_secondary true
+#else
+#define target_is_secondary (connected && !primary[peer])
+#endif
 
 inline forget_migration() {
 	source = NOBODY; succeeded = false; sent_epoch = 0; sent_nonce = 0
@@ -277,13 +311,55 @@ inline recover(n) {
 		if
 		:: source == n ->
 			if
-			:: migrated && gate_open[n] -> write_token(n)
+			:: G.state != OFF || (migrated && target_is_secondary) -> take_back(n)
+			:: else
+			fi;
+			if
+			:: migrated && gate_open[n] -> write_token(n, false)
+			:: migrated && !gate_open[n] -> confirmed = true
 			:: else
 			fi;
 			forget_migration()
 		:: else
 		fi
 	}
+}
+
+/* The worker may notice the switchover late, even after libvirt has resumed the guest. */
+inline release(n) {
+	d_step { job != PRECOPY; write_token(n, true) }
+	d_step {
+		early = connected;
+		if
+		:: early ->
+			begin(gate_handoff[n], RELEASED);
+			begin(disk_handoff[n], RELEASED);
+			gate_open[n] = false
+		:: else
+		fi
+	}
+	primary[n] = primary[n] && !early
+}
+
+inline commit(n) {
+	if
+	:: d_step { migrated && early; confirmed = true }
+	:: migrated /* there is no early handoff, or it is given up */
+	fi;
+	d_step { /* the target may promote before this or after it */
+		if
+		:: !confirmed || target_is_secondary -> take_back(n)
+		:: else
+		fi
+	}
+	d_step {
+		if
+		:: !primary[n] && early -> confirmed = true
+		:: else -> write_token(n, false)
+		fi
+	}
+	undo_handoff(n);
+	replied = acting == n
 }
 
 proctype worker()
@@ -295,30 +371,23 @@ end:	do
 	:: d_step { worker_alive; n = source }
 		{
 			if
-			:: d_step { migrated; write_token(n) }
-				if
-				:: connected && !unconfirmed(n) -> /* the early handoff */
-					replied = true
-					d_step {
-						begin(gate_handoff[n], RELEASED);
-						begin(disk_handoff[n], RELEASED);
-						gate_open[n] = false
-					}
-					primary[n] = false
-				:: else ->
-					undo_handoff(n);
-					replied = true
-				fi
-			:: job == IDLE && !migrated ->
+			:: early -> release(n)
+			:: else
+			fi;
+			if
+			:: commit(n)
+			:: d_step { job == IDLE && !migrated; take_back(n) }
 				/* Roll back: a new epoch makes the target's copy stale. */
 				if
-				:: d_step { G.state == RUNNING; verdict = RUN } claim_epoch(n)
+				:: d_step { G.state == RUNNING && gate_open[n]; verdict = RUN }
+					claim_epoch(n)
 				:: else
 				fi
 			fi
 		} unless { worker_killed };
 		d_step {
 			worker_alive = false; worker_killed = false;
+			early = false;
 			n = 0; nonce = 0; verdict = REFUSE
 		}
 	od
@@ -327,6 +396,11 @@ end:	do
 /* --- The target: lib/vm/storage/takeover.c */
 
 #define has_arrived (G.state == PAUSED && G.meta == HELD && G.migration == takeover[n])
+#ifdef NO_PROMOTION_WAIT
+#define may_take_over true
+#else
+#define may_take_over confirmed
+#endif
 #define source_released (primary[n] || (connected && !primary[peer]))
 
 /* lib/drbd_agent/takeover_lock.h. An action that kills the takeover for its lock is a fault. */
@@ -345,7 +419,7 @@ proctype takeover_process(byte n)
 
 end:	do
 	:: d_step {
-		takeover[n] && has_arrived && source_released && may_lock;
+		takeover[n] && has_arrived && may_take_over && source_released && may_lock;
 		takeover_locked[n] = true;
 		if
 		:: !primary[n] -> begin(disk_handoff[n], ACQUIRED)
@@ -402,7 +476,7 @@ inline gate_stop(n) {
 }
 
 inline demote(n) {
-	d_step { !gate_open[n]; primary[n] = false; disk_handoff[n] = NONE }
+	d_step { !gate_open[n]; primary[n] = false; disk_handoff[n] = NONE; promoted[n] = false }
 }
 
 inline resume_or_reacquire(n) {
@@ -421,9 +495,10 @@ inline migrate_to(n) {
 		source = n; sent_epoch = G.epoch; sent_nonce = G.nonce; succeeded = false;
 		job = PRECOPY; guest[peer].state = INCOMING;
 		worker_alive = true; replied = false;
-		takeover[peer] = migrations
+		takeover[peer] = migrations; early = !unconfirmed(n); confirmed = !early
 	   }
-		d_step { replied || !worker_alive; arriving = (replied -> peer : NOBODY) }
+		d_step { replied || !worker_alive; arriving = (replied -> peer : NOBODY);
+			 replied = false }
 	:: true /* refused */
 	fi
 }
@@ -516,7 +591,7 @@ end:	do
 		ACTION(recover(n); gate_stop(n))
 	   :: schedule(may_promote, promoted[n] = true);
 		ACTION(promote(n))
-	   :: schedule(may_demote, stopping = true; promoted[n] = false);
+	   :: schedule(may_demote, stopping = true);
 		ACTION(demote(n))
 	   fi;
 	   d_step {
@@ -596,6 +671,8 @@ init
 end:	if
 #if defined(REACH_TAKEOVER)
 	:: arriving == 1 && takeover_locked[1] && guest[1].state == RUNNING -> printf("REACHED\n")
+#elif defined(REACH_OVERLAP)
+	:: job == SWITCHOVER && faults == 0 && !primary[0] && migrations == 1 -> printf("REACHED\n")
 #elif defined(REACH_RESCUE)
 	:: unconfirmed(1) && checkpoint.current && checkpoint.nonce > 1 -> printf("REACHED\n")
 #else
