@@ -509,7 +509,8 @@ int owner_settle_claim(const struct owner_store *store, struct run_meta *meta,
 	if (!meta->claim[0])
 		return 0;
 	r = store->backend->read(store, meta, &found, &owner, err);
-	if (r < 0 || !found || owner.has_token || strcmp(owner.nonce, meta->claim) != 0)
+	if (r < 0 || !found || owner_has_final_token(&owner) ||
+	    strcmp(owner.nonce, meta->claim) != 0)
 		return r;
 	/*
 	 * Update the sidecar file before dropping the claim, without which an outdated file would
@@ -565,7 +566,7 @@ int owner_seal(const struct owner_store *store, const struct owner_guest *guest,
 	enum verdict verdict;
 	int r = get_verdict(store, guest, &verdict, &owner, err);
 
-	if (r < 0 || verdict != VERDICT_RUN_ORIGINAL || owner.has_token)
+	if (r < 0 || verdict != VERDICT_RUN_ORIGINAL || owner_has_final_token(&owner))
 		return r;
 	r = record_claim(guest, &meta, err);
 	if (r < 0)
@@ -574,7 +575,7 @@ int owner_seal(const struct owner_store *store, const struct owner_guest *guest,
 	memcpy(owner.nonce, meta.claim, sizeof owner.nonce);
 	g_strlcpy(owner.node, store->node, sizeof owner.node);
 	owner.held = true;
-	owner.saved = false;
+	owner.saved = owner.has_token = false;
 	r = store->backend->write(store, &owner, err);
 	if (r < 0)
 		return r;
@@ -597,9 +598,11 @@ int owner_add_checkpoint(const struct owner_store *store, const struct run_meta 
 	r = store->backend->read(store, meta, &found, &owner, err);
 	if (r < 0 || !found)
 		return r;
-	if (owner.has_token || owner.epoch != meta->epoch || strcmp(owner.nonce, meta->nonce) != 0)
+	if (owner_has_final_token(&owner) || owner.epoch != meta->epoch ||
+	    strcmp(owner.nonce, meta->nonce) != 0)
 		return 0;
 
+	owner.has_token = false; /* the original is here, so that migration has failed */
 	owner.saved = true;
 	g_strlcpy(owner.checkpoint.id, id, sizeof owner.checkpoint.id);
 	g_strlcpy(owner.checkpoint.store, store_name, sizeof owner.checkpoint.store);

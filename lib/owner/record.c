@@ -102,7 +102,7 @@ static int parse_token(struct json_object *obj, struct handoff_token *token,
 	struct json_object *sizes = json_object_object_get(obj, "volume_bytes");
 
 	if (!json_object_is_type(obj, json_type_object))
-		return error_fail(err, EINVAL, "member \"certificate\" is not an object");
+		return error_fail(err, EINVAL, "the handoff token is not an object");
 	if (json_read_fields(obj, token_fields, token, err) < 0)
 		return -EINVAL;
 
@@ -138,6 +138,8 @@ static int parse_payload(struct json_object *obj, struct owner_record *owner,
 
 	/* An invalid optional member invalidates the record: it must not pass for absent. */
 	owner->has_token = json_object_object_get_ex(obj, "certificate", &member);
+	if (!owner->has_token && json_object_object_get_ex(obj, "switchover", &member))
+		owner->has_token = owner->token.provisional = true;
 	if (owner->has_token && parse_token(member, &owner->token, err) < 0)
 		return -EINVAL;
 	if (json_read_fields(obj, storage_fields, owner, err) < 0)
@@ -233,7 +235,8 @@ enum owner_state owner_decode(const void *buf, struct owner_record *ret_owner, c
 
 static void add_token(struct json_object *obj, const struct handoff_token *token)
 {
-	struct json_object *member = json_add_object(obj, "certificate"), *sizes;
+	const char *name = token->provisional ? "switchover" : "certificate";
+	struct json_object *member = json_add_object(obj, name), *sizes;
 
 	json_add_fields(member, token_fields, token);
 	sizes = json_add_array(member, "volume_bytes");

@@ -38,8 +38,14 @@
 /*
  * Names the successor: the migrated instance that may run next. Being complete does not make an
  * instance current, because the source may have resumed. JSON: "certificate".
+ *
+ * A provisional token is written while the source may still resume. It says only that the disk has
+ * every write from before the migration's pause. The migrated instance is the successor once the
+ * source has confirmed the migration to it (run_metadata.h). JSON: "switchover", so that earlier
+ * releases see no token.
  */
 struct handoff_token {
+	bool provisional;
 	char migration[NONCE_SIZE]; /* its random id; JSON: "move" */
 	uint64_t epoch; /* that ended with the migration */
 	char from[NAME_SIZE]; /* the source node, which wrote the token */
@@ -80,6 +86,12 @@ struct owner_record {
 	 */
 	char store[STORE_NAME_SIZE];
 };
+
+/* Whether OWNER alone proves that the instance which ran in its epoch is gone. */
+static inline bool owner_has_final_token(const struct owner_record *owner)
+{
+	return owner->has_token && !owner->token.provisional;
+}
 
 enum owner_state {
 	OWNER_ABSENT, /* both slots are zero: a new resource */

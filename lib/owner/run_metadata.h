@@ -31,6 +31,11 @@ struct run_meta {
 	char migration[NONCE_SIZE]; /* id of the migration that created the instance; XML: "move" */
 	char source[NAME_SIZE]; /* source node of that migration */
 	bool user_paused; /* the user had paused the guest, so Ferry does not resume it */
+	/*
+	 * The source of MIGRATION has confirmed that its instance can never run again. This is read
+	 * from another element (lib/vm/domain/metadata.h), and not written with this one.
+	 */
+	bool confirmed;
 };
 
 /*

@@ -13,6 +13,8 @@ static bool same_id(const char *a, const char *b)
 
 static bool is_successor(const struct owner_record *owner, const struct run_meta *meta)
 {
+	if (owner->token.provisional && !meta->confirmed)
+		return false;
 	return owner->has_token && meta->state == RUN_META_HELD &&
 	       owner->token.epoch == owner->epoch && owner->token.epoch == meta->epoch &&
 	       same_id(meta->migration, owner->token.migration);
@@ -46,20 +48,20 @@ static enum verdict verdict_with_memory(const struct run_meta *meta,
 		if (!sealed && owner->epoch != meta->epoch + 1)
 			return VERDICT_OLD_DISK;
 		/*
-		 * A token is written only once the instance that ran in the claimed epoch is
+		 * A final token is written only once the instance that ran in the claimed epoch is
 		 * provably gone, so this one would be a leftover.
 		 */
-		return owner->has_token ? VERDICT_STALE : VERDICT_RUN_CLAIMED;
+		return owner_has_final_token(owner) ? VERDICT_STALE : VERDICT_RUN_CLAIMED;
 	}
 	/* A migrated instance never qualifies by nonce. */
 	if (meta->migration[0] == '\0' && same_id(meta->nonce, owner->nonce)) {
 		if (owner->epoch != meta->epoch)
 			return VERDICT_OLD_DISK;
 		/*
-		 * A token means that the running instance is gone. One that was held during the
-		 * migration has not run since, so it has the memory that was handed off.
+		 * A final token means that the running instance is gone. One that was held during
+		 * the migration has not run since, so it has the memory that was handed off.
 		 */
-		if (owner->has_token && meta->state == RUN_META_RUNNING)
+		if (owner_has_final_token(owner) && meta->state == RUN_META_RUNNING)
 			return VERDICT_STALE;
 		return VERDICT_RUN_ORIGINAL;
 	}
@@ -71,7 +73,7 @@ static enum verdict verdict_with_memory(const struct run_meta *meta,
 	 */
 	if (meta->migration[0] == '\0')
 		return VERDICT_OLD_DISK;
-	return owner->has_token ? VERDICT_STALE : VERDICT_UNDECIDED;
+	return owner_has_final_token(owner) ? VERDICT_STALE : VERDICT_UNDECIDED;
 }
 
 enum verdict verdict_of(const struct run_meta *meta, const char *uuid,

@@ -5,7 +5,8 @@
  * An instance may run if and only if the record's nonce is its own (or its claim), or the handoff
  * token names its migration. A token ends the epoch: an instance with the record's nonce then still
  * has the memory that was handed off only if it was held during the migration, not if it is marked
- * running.
+ * running. A provisional token (record.h) does not end the epoch, and lets a migrated instance run
+ * only together with the source's confirmation.
  *
  * The record is read after the promotion, and "unreadable" is never "absent". No other node can
  * write it while this one is Primary, so a missing token cannot appear later.

@@ -41,7 +41,7 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 	struct store_name name;
 	int r;
 
-	if (owner->has_token || owner->epoch == 0)
+	if (owner_has_final_token(owner) || owner->epoch == 0)
 		return -ENOENT;
 	if (store_name_parse(checkpoint_location(ctx, owner), &name, NULL) < 0)
 		return -ENOENT;

@@ -235,6 +235,7 @@ static enum verdict predict_verdict(const struct manifest *manifest, const char 
 		memcpy(meta.migration, owner->has_token ? owner->token.migration : manifest->id,
 		       sizeof meta.migration);
 		memcpy(meta.source, manifest->node, sizeof meta.source);
+		meta.confirmed = true;
 	}
 	return verdict_of(&meta, uuid, owner);
 }

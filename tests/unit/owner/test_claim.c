@@ -577,6 +577,63 @@ static void test_intruder_outdates_checkpoint(void **state)
 	assert_false(may_resume(&held));
 }
 
+static void given_token(struct run_meta meta, bool provisional)
+{
+	reset(&single, meta);
+	sim.record.has_token = true;
+	sim.record.token.provisional = provisional;
+}
+
+/* The original withdraws a provisional token, but leaves a final one alone. */
+static void test_seal_with_token(void **state)
+{
+	for (int provisional = 0; provisional <= 1; provisional++) {
+		given_token(held, provisional);
+		assert_int_equal(seal(0), 0);
+		assert_int_equal(sim.record.held, provisional);
+		assert_int_equal(sim.record.has_token, !provisional);
+		assert_true(may_resume(&sim.meta));
+	}
+}
+
+static void test_checkpoint_with_token(void **state)
+{
+	for (int provisional = 0; provisional <= 1; provisional++) {
+		given_token(held, provisional);
+		sim.sealing = true; /* this write also stays in the epoch */
+		assert_int_equal(owner_add_checkpoint(&sim.store, &held, NONCE, "/srv", NULL), 0);
+		assert_int_equal(sim.record.saved, provisional);
+		assert_int_equal(sim.record.has_token, !provisional);
+	}
+}
+
+static void test_settle_with_token(void **state)
+{
+	for (int provisional = 0; provisional <= 1; provisional++) {
+		given_token(run_meta_held(EPOCH - 1, OTHER_NONCE), provisional);
+		strcpy(sim.meta.claim, NONCE);
+		assert_int_equal(owner_settle_claim(&sim.store, &sim.meta, NULL), 0);
+		assert_string_equal(sim.meta.nonce, provisional ? NONCE : OTHER_NONCE);
+		assert_int_equal(may_resume(&sim.meta), provisional);
+	}
+}
+
+static void test_claim_with_provisional_token(void **state)
+{
+	given_token(incoming, true);
+	assert_int_equal(resume(0), -EKEYREJECTED);
+	assert_string_equal(sim.events, "verdict");
+	sim.meta.confirmed = true;
+	assert_int_equal(resume(0), 0);
+	assert_int_equal(sim.destroys, 0);
+	assert_claimed();
+
+	given_token(held, true);
+	assert_int_equal(resume(0), 0);
+	assert_int_equal(sim.destroys, 0);
+	assert_claimed();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -601,6 +658,10 @@ int main(void)
 		cmocka_unit_test(test_every_boot_obeys_on_stale),
 		cmocka_unit_test(test_unrecorded_checkpoint),
 		cmocka_unit_test(test_intruder_outdates_checkpoint),
+		cmocka_unit_test(test_seal_with_token),
+		cmocka_unit_test(test_checkpoint_with_token),
+		cmocka_unit_test(test_settle_with_token),
+		cmocka_unit_test(test_claim_with_provisional_token),
 	};
 
 	trace_set_sink(record_event, NULL);

@@ -84,6 +84,7 @@ static void assert_records_equal(const struct owner_record *a, const struct owne
 	assert_string_equal(a->token.migration, b->token.migration);
 	assert_string_equal(a->token.from, b->token.from);
 	assert_string_equal(a->token.to, b->token.to);
+	assert_int_equal(a->token.provisional, b->token.provisional);
 	assert_true(a->token.epoch == b->token.epoch);
 	assert_int_equal(a->token.volumes, b->token.volumes);
 	for (unsigned int i = 0; i < a->token.volumes; i++)
@@ -283,6 +284,33 @@ static void test_json_round_trip(void **state)
 	assert_int_equal(owner_from_json("{}", 2, &owner, NULL), -EINVAL);
 }
 
+/* Earlier releases must not take a provisional token for a final one. */
+static void test_provisional_token(void **state)
+{
+	struct owner_record owner = with_token, decoded;
+
+	for (int provisional = 1; provisional >= 0; provisional--) {
+		char *text;
+
+		owner.token.provisional = provisional;
+		memset(area, 0, sizeof area);
+		write_slot(&owner);
+		assert_int_equal(owner_decode(area, &decoded, NULL, 0), OWNER_VALID);
+		assert_records_equal(&decoded, &owner);
+		assert_int_equal(owner_has_final_token(&decoded), !provisional);
+
+		text = owner_to_json(&owner);
+		assert_int_equal(strstr(text, "\"switchover\":") != NULL, provisional);
+		assert_int_equal(strstr(text, "\"certificate\":") != NULL, !provisional);
+		assert_int_equal(owner_from_json(text, strlen(text), &decoded, NULL), 0);
+		assert_records_equal(&decoded, &owner);
+		/* An invalid token does not pass for an absent one. */
+		*strstr(text, ID) = 'z';
+		assert_int_equal(owner_from_json(text, strlen(text), &decoded, NULL), -EINVAL);
+		free(text);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -293,6 +321,7 @@ int main(void)
 		cmocka_unit_test(test_largest),
 		cmocka_unit_test(test_to_json),
 		cmocka_unit_test(test_json_round_trip),
+		cmocka_unit_test(test_provisional_token),
 	};
 
 	return cmocka_run_group_tests_name("owner_record", tests, NULL, NULL);

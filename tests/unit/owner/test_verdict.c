@@ -71,7 +71,7 @@ static void check_reserved(const struct run_meta *meta, const struct owner_recor
 static void check_memory(const struct run_meta *meta, const struct owner_record *owner,
 			 enum verdict verdict)
 {
-	bool own, claimed, successor;
+	bool own, claimed, final, successor;
 
 	assert_true(verdict != VERDICT_BOOT && verdict != VERDICT_BOOT_UNCLAIMED &&
 		    verdict != VERDICT_FOREIGN);
@@ -85,28 +85,32 @@ static void check_memory(const struct run_meta *meta, const struct owner_record 
 	/* An interrupted owner_seal() */
 	own |= meta->nonce[0] && strcmp(meta->claim, owner->nonce) == 0 &&
 	       meta->epoch == owner->epoch;
-	successor = owner->has_token && meta->state == RUN_META_HELD &&
-		    strcmp(meta->migration, owner->token.migration) == 0 &&
-		    meta->epoch == owner->epoch;
+	final = owner->has_token && !owner->token.provisional;
+	successor =
+		owner->has_token && (final || meta->confirmed) && meta->state == RUN_META_HELD &&
+		strcmp(meta->migration, owner->token.migration) == 0 && meta->epoch == owner->epoch;
 	if (resumes(verdict))
 		assert_true(own || claimed || successor);
 	if (successor)
 		assert_int_equal(verdict, VERDICT_RUN_SUCCESSOR);
+	/* Until the token is final, the source may still need its guest. */
+	if ((own || claimed) && !final)
+		assert_true(resumes(verdict));
 	/* Memory that is newer than the disk is neither resumed nor discarded. */
 	if (meta->epoch > owner->epoch)
 		assert_int_equal(verdict, VERDICT_OLD_DISK);
 	/* After a handoff the original may resume only if it has been held ever since. */
-	if (owner->has_token && resumes(verdict) && !successor)
+	if (final && resumes(verdict) && !successor)
 		assert_true(own && meta->state == RUN_META_HELD);
 	/* Discarded only if the disk has a later epoch, or another successor. */
 	if (verdict == VERDICT_STALE)
-		assert_true((meta->epoch < owner->epoch || owner->has_token) && !successor);
+		assert_true((meta->epoch < owner->epoch || final) && !successor);
 	/* Memory of epoch 0 never ran on this disk, and is kept for the administrator. */
 	if (meta->epoch > 0 && meta->epoch < owner->epoch &&
 	    strcmp(meta->claim, owner->nonce) != 0 && strcmp(meta->nonce, owner->nonce) != 0)
 		assert_int_equal(verdict, VERDICT_STALE);
 	if (verdict == VERDICT_UNDECIDED)
-		assert_true(meta->migration[0] && meta->epoch == owner->epoch && !owner->has_token);
+		assert_true(meta->migration[0] && meta->epoch == owner->epoch && !final);
 }
 
 static void check(const struct run_meta *meta, const struct owner_record *owner, const char *uuid)
@@ -132,21 +136,24 @@ static void test_every_combination(void **state)
 	(void)state;
 	for (enum run_meta_state run_state = RUN_META_NONE; run_state <= RUN_META_RUNNING;
 	     run_state++)
-		for (size_t i = 0; i < 3 * 3 * 3 * 5; i++) {
-			struct run_meta meta = make_meta(run_state, epochs[i / 27], nonces[i % 3],
-							 nonces[i / 3 % 3], migrations[i / 9 % 3]);
+		for (size_t i = 0; i < 3 * 3 * 3 * 5 * 2; i++) {
+			struct run_meta meta =
+				make_meta(run_state, epochs[i / 27 % 5], nonces[i % 3],
+					  nonces[i / 3 % 3], migrations[i / 9 % 3]);
 
+			meta.confirmed = i >= 27 * 5;
 			check(&meta, NULL, UUID);
-			for (size_t token = 0; token < 3; token++) {
-				struct owner_record ran = make_record(5, migrations[token]),
+			for (size_t token = 0; token < 3 * 2; token++) {
+				struct owner_record ran = make_record(5, migrations[token % 3]),
 						    fresh = make_record(0, "");
 
+				ran.token.provisional = token >= 3;
 				check(&meta, &ran, UUID);
 				check(&meta, &ran, OTHER_UUID);
 				check(&meta, &fresh, UUID);
 				/* A token of another epoch names no successor. */
 				ran.token.epoch = 4;
-				if (token > 0)
+				if (ran.has_token)
 					assert_int_not_equal(verdict_of(&meta, UUID, &ran),
 							     VERDICT_RUN_SUCCESSOR);
 				nvalid += run_meta_valid(&meta);
@@ -218,12 +225,48 @@ static void test_clock_behind(void **state)
 	}
 }
 
+static void test_provisional_token(void **state)
+{
+	static const struct {
+		const char *name;
+		enum run_meta_state run_state;
+		uint64_t epoch;
+		const char *nonce, *claim, *migration;
+		bool confirmed;
+		enum verdict expected;
+	} cases[] = {
+		{ "original", RUN_META_RUNNING, 5, A, "", "", false, VERDICT_RUN_ORIGINAL },
+		{ "held original", RUN_META_HELD, 5, A, "", "", false, VERDICT_RUN_ORIGINAL },
+		{ "claimed", RUN_META_HELD, 4, B, A, "", false, VERDICT_RUN_CLAIMED },
+		{ "confirmed", RUN_META_HELD, 5, "", "", M, true, VERDICT_RUN_SUCCESSOR },
+		{ "not confirmed", RUN_META_HELD, 5, "", "", M, false, VERDICT_UNDECIDED },
+		{ "another migration", RUN_META_HELD, 5, "", "", N, true, VERDICT_UNDECIDED },
+		{ "an earlier epoch", RUN_META_HELD, 4, "", "", M, true, VERDICT_STALE },
+		{ "reserved", RUN_META_RESERVED, 0, "", "", "", false, VERDICT_BOOT_UNCLAIMED },
+	};
+	struct owner_record owner = make_record(5, M);
+
+	owner.token.provisional = true;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct run_meta meta = make_meta(cases[i].run_state, cases[i].epoch, cases[i].nonce,
+						 cases[i].claim, cases[i].migration);
+		enum verdict verdict;
+
+		meta.confirmed = cases[i].confirmed;
+		verdict = verdict_of(&meta, UUID, &owner);
+		if (verdict != cases[i].expected)
+			fail_msg("%s: %s, expected %s", cases[i].name, verdict_name(verdict),
+				 verdict_name(cases[i].expected));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_combination),
 		cmocka_unit_test(test_scenarios),
 		cmocka_unit_test(test_clock_behind),
+		cmocka_unit_test(test_provisional_token),
 	};
 
 	return cmocka_run_group_tests_name("verdict", tests, NULL, NULL);
