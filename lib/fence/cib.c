@@ -152,6 +152,8 @@ static enum fence_role resource_role(const xmlNode *state, const char *primitive
 	op = xml_xpath_node(history, "lrm_rsc_op[@id = concat(../@id, '_last_0')]");
 	if (attr_is(op, "operation", "promote") && attr_is(op, "op-status", "-1"))
 		return FENCE_ROLE_PROMOTING;
+	if (attr_is(op, "operation", "demote") && attr_is(op, "op-status", "-1"))
+		return FENCE_ROLE_DEMOTING;
 	if (!attr_is(op, "op-status", "0"))
 		return FENCE_ROLE_UNPROMOTED;
 	rc = strtol(cib_attr(op, "rc-code"), NULL, 10);

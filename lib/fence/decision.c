@@ -23,6 +23,9 @@ static const struct row {
 	/* A missing ban proves nothing: it may have been lost, or never been written. */
 	{ .local = FENCE_CONSISTENT,
 	  .then = { FENCE_REFUSE, "the peer has not connected, and may have newer data" } },
+	{ .local = FENCE_UPTODATE,
+	  .with = FENCE_HANDED_OFF,
+	  .then = { FENCE_REFUSE, "the peer may have taken over a migrated guest" } },
 	{ .with = FENCE_RIVAL_NEWER,
 	  .then = { FENCE_REFUSE, "a disconnected replica has newer data" } },
 	{ .with = FENCE_NO_QUORUM, .then = { FENCE_WAIT, "this partition has no quorum" } },
@@ -47,7 +50,7 @@ static const struct row {
 	/* The peer is a member, unless corosync has not noticed a partition yet. */
 	{ .without = FENCE_PEER_ANSWERS, .then = { FENCE_WAIT, "the peer does not answer" } },
 	{ .local = FENCE_UPTODATE,
-	  .role = FENCE_ROLE_PROMOTED,
+	  .role = FENCE_ROLE_PROMOTED | FENCE_ROLE_DEMOTING,
 	  .then = { FENCE_REFUSE, "the peer is promoted" } },
 	{ .role = FENCE_ROLE_PROMOTED,
 	  .ban = FENCE_BAN_NONE | FENCE_BAN_OTHERS,

@@ -31,6 +31,7 @@ enum fence_role {
 	FENCE_ROLE_UNPROMOTED = 1 << 1, /* or failed, or unknown */
 	FENCE_ROLE_PROMOTING = 1 << 2,
 	FENCE_ROLE_PROMOTED = 1 << 3,
+	FENCE_ROLE_DEMOTING = 1 << 4,
 };
 
 /* Whom the location constraint bans from the Promoted role. */
@@ -52,6 +53,7 @@ enum fence_flag {
 	FENCE_BLOCKS_USER = 1 << 7, /* fence_may_detach(), and a device is open */
 	FENCE_RIVAL_NEWER = 1 << 8, /* some disconnected replica reports data that this one lacks */
 	FENCE_RIVAL_SILENT = 1 << 9, /* one that could have such data has not reported yet */
+	FENCE_HANDED_OFF = 1 << 10, /* the peer may have promoted ahead of Pacemaker */
 };
 
 struct fence_facts {

@@ -212,6 +212,8 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	    fence_file_is_locked(view->opts->resource, FENCE_FILE_OVERRIDE))
 		facts->local = FENCE_UPTODATE;
 	fence_cib_facts(view->cib, &view->rsc, view->self, view->peer, facts);
+	if (fence_file_is_locked(view->opts->resource, FENCE_FILE_CONNECTED))
+		facts->flags |= FENCE_HANDED_OFF;
 	if (!fence_is_quorate(view->cib))
 		facts->flags |= FENCE_NO_QUORUM;
 	if (facts->node == FENCE_NODE_MEMBER)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The fence handlers' decisions: every combination of facts, and CIBs of Pacemaker 2.1 and 3. */
 #include <errno.h>
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -28,6 +29,7 @@ static void check_safety(const struct fence_facts *facts)
 	assert_false(facts->flags & (FENCE_NO_QUORUM | FENCE_RIVAL_NEWER | FENCE_RIVAL_SILENT));
 	assert_false(facts->ban == FENCE_BAN_SELF || facts->local == FENCE_NO_DATA);
 	assert_false(facts->local == FENCE_CONSISTENT);
+	assert_false(facts->local == FENCE_UPTODATE && (facts->flags & FENCE_HANDED_OFF));
 	if (action == FENCE_REQUEST) {
 		assert_true(facts->node == FENCE_NODE_LOST);
 		assert_int_equal(facts->flags & (FENCE_OVERDUE | FENCE_PENDING), FENCE_OVERDUE);
@@ -36,6 +38,8 @@ static void check_safety(const struct fence_facts *facts)
 	assert_int_equal(action == FENCE_RELEASE, facts->ban == FENCE_BAN_PEER);
 	if (facts->node == FENCE_NODE_MEMBER) {
 		assert_true(facts->flags & FENCE_PEER_ANSWERS);
+		assert_false(facts->local == FENCE_UPTODATE &&
+			     (facts->role & (FENCE_ROLE_PROMOTED | FENCE_ROLE_DEMOTING)));
 		assert_true(action == FENCE_WRITE_BAN || (facts->flags & FENCE_PEER_HAS_BAN));
 	} else {
 		assert_int_equal(facts->node, FENCE_NODE_DOWN);
@@ -45,15 +49,15 @@ static void check_safety(const struct fence_facts *facts)
 static void test_every_combination(void **state)
 {
 	(void)state;
-	for (unsigned int i = 0; i < 4 * 4 * 4 * 4; i++) {
+	for (unsigned int i = 0; i < 4 * 4 * 4 * 5; i++) {
 		struct fence_facts facts = {
 			.local = 1 << i % 4,
-			.role = 1 << i / 4 % 4,
+			.node = 1 << i / 4 % 4,
 			.ban = 1 << i / 16 % 4,
-			.node = 1 << i / 64,
+			.role = 1 << i / 64,
 		};
 
-		for (; facts.flags < 2 * FENCE_RIVAL_SILENT; facts.flags++)
+		for (; facts.flags < 2 * FENCE_HANDED_OFF; facts.flags++)
 			check_safety(&facts);
 	}
 }
@@ -82,6 +86,11 @@ static void test_decisions(void **state)
 	EXPECT(PRIMARY, MEMBER, PROMOTED, PEER, confirmed | FENCE_PEER_FIRST, RELEASE);
 	EXPECT(PRIMARY, MEMBER, UNPROMOTED, OTHERS, FENCE_PEER_ANSWERS, WRITE_BAN);
 	EXPECT(PRIMARY, LOST, UNPROMOTED, PEER, FENCE_OVERDUE, REQUEST);
+	EXPECT(UPTODATE, MEMBER, UNPROMOTED, PEER, confirmed | FENCE_HANDED_OFF, REFUSE);
+	EXPECT(UPTODATE, LOST, UNPROMOTED, NONE, FENCE_HANDED_OFF, REFUSE);
+	EXPECT(PRIMARY, MEMBER, UNPROMOTED, PEER, confirmed | FENCE_HANDED_OFF, RELEASE);
+	EXPECT(UPTODATE, MEMBER, DEMOTING, NONE, FENCE_PEER_ANSWERS, REFUSE);
+	EXPECT(PRIMARY, MEMBER, DEMOTING, NONE, FENCE_PEER_ANSWERS, WRITE_BAN);
 }
 
 static xmlDoc *parse(const char *text)
@@ -158,6 +167,28 @@ static void test_expected_down_is_no_proof(void **state)
 		   BAD_CAST "down");
 	facts = facts_of(doc, &rsc);
 	assert_int_equal(fence_decide(&facts).action, FENCE_WAIT);
+}
+
+/* A peer may be Primary until its demotion has finished. */
+static void test_pending_demotion(void **state)
+{
+	struct fence_resource rsc;
+	xml_autodoc xmlDoc *doc = load_fixture(*state, "banned", &rsc);
+	g_autofree char *path =
+		g_strdup_printf("//node_state[@uname='peer']//lrm_rsc_op[@id='%s_last_0']",
+				rsc.primitive);
+	xmlNode *op = xml_xpath_node(xmlDocGetRootElement(doc), path);
+	struct fence_facts facts;
+
+	assert_non_null(op);
+	xmlSetProp(op, BAD_CAST "operation", BAD_CAST "demote");
+	assert_int_equal(facts_of(doc, &rsc).role, FENCE_ROLE_UNPROMOTED);
+	xmlSetProp(op, BAD_CAST "op-status", BAD_CAST "-1");
+	facts = facts_of(doc, &rsc);
+	assert_int_equal(facts.role, FENCE_ROLE_DEMOTING);
+	facts.local = FENCE_UPTODATE;
+	facts.flags |= FENCE_PEER_ANSWERS;
+	assert_int_equal(fence_decide(&facts).action, FENCE_REFUSE);
 }
 
 static void check_ban(const char *cib, const char *role)
@@ -429,6 +460,8 @@ int main(void)
 		cmocka_unit_test_prestate(test_recorded_cibs, "2.1"),
 		cmocka_unit_test_prestate(test_recorded_cibs, "3.0"),
 		cmocka_unit_test(test_expected_down_is_no_proof),
+		cmocka_unit_test_prestate(test_pending_demotion, "2.1"),
+		cmocka_unit_test_prestate(test_pending_demotion, "3.0"),
 		cmocka_unit_test(test_ban),
 		cmocka_unit_test(test_indirect_parameters),
 		cmocka_unit_test(test_node_names),
