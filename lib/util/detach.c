@@ -19,23 +19,21 @@ struct reply {
 
 struct detached {
 	int fd; /* -1 once the reply is sent */
-	bool success_delivered;
 };
 
-static bool send_reply(struct detached *self, const struct reply *reply)
+static void send_reply(struct detached *self, const struct reply *reply)
 {
-	if (self->fd >= 0) {
-		self->success_delivered = io_write_all(self->fd, reply, sizeof *reply) == 0;
-		close(take_fd(&self->fd));
-	}
-	return self->success_delivered;
+	if (self->fd < 0)
+		return;
+	io_write_all(self->fd, reply, sizeof *reply); /* this fails only if the caller has died */
+	close(take_fd(&self->fd));
 }
 
-bool detach_succeed(struct detached *self)
+void detach_succeed(struct detached *self)
 {
 	const struct reply reply = { 0, FERRY_ERROR_INIT };
 
-	return send_reply(self, &reply);
+	send_reply(self, &reply);
 }
 
 void detach_fail(struct detached *self, const struct ferry_error *err)
@@ -43,7 +41,6 @@ void detach_fail(struct detached *self, const struct ferry_error *err)
 	const struct reply reply = { -EIO, *err };
 
 	send_reply(self, &reply);
-	self->success_delivered = false;
 }
 
 bool detach_is_orphaned(const struct detached *self)
@@ -52,6 +49,11 @@ bool detach_is_orphaned(const struct detached *self)
 
 	/* POLLERR on a pipe's write end means that the read end is closed. */
 	return self->fd >= 0 && poll(&pfd, 1, 0) == 1 && (pfd.revents & POLLERR);
+}
+
+bool detach_is_awaited(const struct detached *self)
+{
+	return self->fd >= 0 && !detach_is_orphaned(self);
 }
 
 void detach_exit_after(unsigned int seconds)

@@ -21,17 +21,17 @@ typedef int (*detach_fn)(void *arg, struct detached *self, struct ferry_error *e
  */
 int detach_run(detach_fn fn, void *arg, struct ferry_error *err);
 
-/*
- * In the worker: reply with success now, and continue in the background. Returns false if the
- * caller did not get this reply, so that its action has failed. May be called repeatedly.
- */
-bool detach_succeed(struct detached *self);
+/* In the worker: reply with success now, unless it has replied, and continue in the background. */
+void detach_succeed(struct detached *self);
 
 /* In the worker: reply with -EIO and ERR now, so that the caller need not wait for cleanup. */
 void detach_fail(struct detached *self, const struct ferry_error *err);
 
 /* In the worker: whether the caller has died before getting a reply. */
 bool detach_is_orphaned(const struct detached *self);
+
+/* In the worker: whether the caller is alive, and has had no reply yet. */
+bool detach_is_awaited(const struct detached *self);
 
 /* In the worker: terminate after SECONDS, even if blocked. */
 void detach_exit_after(unsigned int seconds);

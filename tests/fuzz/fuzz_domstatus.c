@@ -14,6 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(r == 0 || (r < 0 && err.code != 0));
 	if (r == 0)
 		must(status.pid >= 0 && status.id >= 0 && status.name[0] &&
-		     uuid_valid(status.uuid) && run_meta_valid(&status.meta));
+		     uuid_valid(status.uuid) && run_meta_valid(&status.meta) &&
+		     (status.meta.migration[0] || !status.meta.confirmed));
 	return 0;
 }

@@ -13,12 +13,13 @@ static const struct run_meta held = {
 	.migration = "0123456789abcdef0123456789abcdef",
 	.source = "node1",
 };
-static const struct takeover_request new_request = { "node3", "r1", 60 }, no_request;
+static const struct takeover_request new_request = { "node3", "r1", 60, false }, no_request;
+static const struct takeover_request provisional_request = { "node3", "r1", 60, true };
 
 static bool same_request(const struct takeover_request *a, const struct takeover_request *b)
 {
 	return strcmp(a->node, b->node) == 0 && strcmp(a->gate, b->gate) == 0 &&
-	       a->timeout_s == b->timeout_s;
+	       a->timeout_s == b->timeout_s && a->provisional == b->provisional;
 }
 
 /* REQUEST replaces whatever requests XML has, valid or not. */
@@ -78,6 +79,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(same_request(&reparsed.takeover, &def.takeover));
 	check_complete(xml);
 	check_takeover(xml, &new_request);
+	check_takeover(xml, &provisional_request);
 	check_takeover(xml, &no_request);
 	must(domxml_plain(xml, strlen(xml), &plain, &err) == 0 &&
 	     domxml_parse(plain, strlen(plain), &reparsed, &err) == 0);

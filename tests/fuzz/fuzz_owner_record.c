@@ -55,6 +55,8 @@ static void round_trip(void)
 	must(decoded.seq == owner.seq && decoded.epoch == owner.epoch &&
 	     strcmp(decoded.nonce, owner.nonce) == 0 && decoded.has_token == owner.has_token &&
 	     decoded.saved == owner.saved);
+	must(decoded.token.provisional == owner.token.provisional);
+	must(owner.has_token || !owner.token.provisional);
 	free(owner_to_json(&owner));
 }
 
@@ -69,7 +71,8 @@ static void round_trip_text(const uint8_t *data, size_t size)
 	text = owner_to_json(&owner);
 	must(text && owner_from_json(text, strlen(text), &decoded, NULL) == 0);
 	must(decoded.seq == owner.seq && decoded.epoch == owner.epoch &&
-	     decoded.has_sidecar == owner.has_sidecar);
+	     decoded.has_sidecar == owner.has_sidecar &&
+	     decoded.token.provisional == owner.token.provisional);
 	free(text);
 }
 

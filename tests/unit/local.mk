@@ -149,7 +149,7 @@ UNIT_TESTS += \
 	tests/unit/vm/virt/test_save \
 	tests/unit/vm/virt/test_store
 tests_unit_vm_virt_test_migrate_LDFLAGS = $(call wrap, \
-	virt_status_read)
+	virt_status_read inotify_add_watch)
 
 UNIT_TESTS += \
 	tests/unit/vm/guest/test_activate \
@@ -230,7 +230,8 @@ tests_unit_vm_storage_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
 	drbd_secondary gate_list gate_get_info gate_set_state run_checked \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
-	drbd_watch_poll drbd_watch_all_peers virt_find_instance takeover_exclude)
+	drbd_watch_poll drbd_watch_all_peers virt_find_instance takeover_exclude \
+	migration_file_read pacemaker_is_idle)
 tests_unit_vm_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major drbd_get_state \
@@ -245,7 +246,8 @@ tests_unit_vm_storage_test_takeover_LDFLAGS = $(call wrap, \
 	drbd_get_state drbd_primary drbd_secondary quorum_query owner_disk_read gate_list \
 	gate_resource_state gate_open virt_status_active vm_ctx_connect virt_dom_free \
 	guest_resume pacemaker_local_node detach_run detach_succeed \
-	detach_exit_after proc_set_urgent drbd_watch_all_peers)
+	detach_exit_after proc_set_urgent drbd_watch_all_peers virt_status_watch poll \
+	virt_status_changed)
 tests_unit_vm_storage_test_shared_LDFLAGS = $(call wrap, \
 	stat drbd_resource_of drbd_conf_load drbd_get_state owner_disk_read bounded)
 
@@ -254,7 +256,8 @@ UNIT_TESTS += \
 	tests/unit/vm/migration/test_worker
 tests_unit_vm_migration_test_target_LDFLAGS = $(call wrap, \
 	peer_query peer_open virt_destroy cluster_get_membership virt_find_instance \
-	virt_get_live_xml)
+	virt_get_live_xml vm_endpoint_open virt_lookup virt_dom_free virt_confirm_migration \
+	proc_set_urgent virt_close)
 tests_unit_vm_migration_test_worker_LDFLAGS = $(call wrap, \
 	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \
@@ -263,7 +266,13 @@ tests_unit_vm_migration_test_worker_LDFLAGS = $(call wrap, \
 	vm_ctx_connect virt_set_run_meta virt_get_info virt_status_read virt_log_migrated \
 	virt_instance_wait_gone detach_run detach_fail takeover_exclude vm_identify \
 	vm_identity_label vm_await_idle migration_progress_clear migration_progress_write \
-	migration_check_cancel migration_check migration_send)
+	migration_check_cancel migration_check virt_migrate detach_is_awaited drbd_watch_until \
+	gate_start migration_confirm_send migration_confirm_end migration_target_died \
+	migration_confirm_prepare migration_converge_begin migration_destroy_target \
+	migration_is_lost virt_find_instance virt_instance_start virt_instance_alive \
+	virt_get_xml virt_job_active virt_dom_free storage_check_replicated proc_set_urgent \
+	guest_hold firmware_start_replicator fence_file_lock bounded virt_open virt_lookup \
+	virt_confirm_migration cluster_get_membership)
 
 UNIT_TESTS += \
 	tests/unit/vm/agent/test_vm_migrate_from \
@@ -302,7 +311,7 @@ tests_unit_admin_adopt_test_adopt_LDFLAGS = $(call wrap, \
 tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all pacemaker_is_idle \
 	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \
-	migration_file_read scheduler_predict scheduler_pin)
+	migration_file_read scheduler_predict scheduler_pin bounded handoff_file_read)
 
 UNIT_TESTS += \
 	tests/unit/admin/job/test_job \

@@ -8,6 +8,8 @@
 #include "lib/admin/move/predict.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/supervisor.h"
@@ -23,6 +25,8 @@
  * which is not evaluated here.
  */
 #define EVICTION_MIN_S 180
+/* A recovery holds a lock for which the stop of the gate may have to wait. */
+#define RECOVERY_MS 40000
 #define REPLICA_START_S 240
 /* Other processes take the supervisor's lock for a moment, to test whether it is held. */
 #define SUPERVISOR_LOCK_MS 1000
@@ -105,6 +109,30 @@ static bool outcome_is_known(const struct move *move)
 		return false;
 	return record.phase != MIGRATION_SENDING || move_runs_here(move) ||
 	       migration_has_completed(&record, deadline_in(SUPERVISOR_QUERY_MS));
+}
+
+/* Whether the guest waits for a worker's part of an early handoff, or for its rollback. */
+static bool handoff_is_unfinished(const struct move *move)
+{
+	struct migration_record record;
+
+	if (migration_file_read(move->state.name, &record, NULL) < 0 || !record.target_uri[0])
+		return false;
+	return record.phase == MIGRATION_SENT ||
+	       (record.phase == MIGRATION_SENDING &&
+		(!move_runs_here(move) ||
+		 handoff_file_read(HANDOFF_GATE, move->guest->drbd, NULL) == HANDOFF_RELEASED));
+}
+
+static int recover_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct move *move = arg;
+	const struct vm_opts opts = { .gate = move->guest->drbd,
+				      .hypervisor = QEMU_SYSTEM_URI,
+				      .node = move->view.self,
+				      .deadline = deadline_in(RECOVERY_MS) };
+
+	return migration_recover(move->state.name, &opts, err);
 }
 
 /* Refresh the resource, so that Pacemaker retries the migration or starts an evicted guest. */
@@ -229,6 +257,15 @@ static int unblock(struct move *move, struct ferry_error *err)
 	char node[NAME_SIZE];
 	int r;
 
+	/* A refresh would let Pacemaker move the disk, so finish the handoff first. */
+	if (handoff_is_unfinished(move)) {
+		r = bounded("recovering the migration", recover_in_child, move, NULL, 0,
+			    deadline_in(RECOVERY_MS), err);
+		if (r < 0)
+			return r;
+		if (!view_node_is(source, "shutdown"))
+			return -EAGAIN;
+	}
 	if (!outcome_is_known(move)) {
 		move->final = true;
 		return error_fail(err, EPERM,

@@ -130,6 +130,10 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 		return error_copy_as(err, -r, &cause);
 
 	r = gate_find_unclosed(&gates, &open, &leftover, err);
+	/* The worker of an early handoff has closed the gate, but it or its recovery may reopen it.
+	 */
+	if (handoff_file_read(HANDOFF_GATE, opts->resource, NULL) == HANDOFF_RELEASED)
+		open = true;
 	if (open && opts->domain) {
 		if (r == 0)
 			r = recover_migration(opts, err);

@@ -159,6 +159,7 @@ static bool was_released(const struct gate_opts *opts, bool *ret_recent)
 int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
+	struct migration_record record;
 	bool needs_resize, recent;
 	const bool released = was_released(opts, &recent);
 	int r = query_tables(opts, ret_code, &needs_resize, err);
@@ -189,6 +190,10 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 		return r;
 	*ret_code = recent ? OCF_SUCCESS : OCF_DEGRADED;
 	error_clear(err);
+	if (opts->domain && has_migration_record(opts->domain, &record) &&
+	    record.phase != MIGRATION_COMMITTED)
+		check_blocked_migration(opts, ret_code, err);
+	/* An error that is set already takes precedence. */
 	if (!recent)
 		error_set(err, OCF_DEGRADED, 0,
 			  "%s: gate was closed for a migration that Pacemaker has not confirmed "

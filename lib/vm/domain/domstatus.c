@@ -134,6 +134,7 @@ static int parse_process(const xmlNode *root, struct domstatus *status, struct f
 static int parse_domain(const xmlNode *domain, struct domstatus *status, struct ferry_error *err)
 {
 	const xmlNode *devices = xml_child(domain, "devices");
+	int r;
 
 	if (xml_text(xml_child(domain, "name"), status->name, sizeof status->name, err) < 0 ||
 	    xml_text(xml_child(domain, "uuid"), status->uuid, sizeof status->uuid, err) < 0)
@@ -150,7 +151,11 @@ static int parse_domain(const xmlNode *domain, struct domstatus *status, struct 
 	origin_from_domain(domain, status->name, status->uuid, &status->origin);
 	status->frozen = xml_metadata_next(domain, NULL, FROZEN_URI) != NULL;
 	status->incoming = xml_metadata_next(domain, NULL, INCOMING_URI) != NULL;
-	return run_meta_from_domain(domain, &status->meta, err);
+	r = run_meta_from_domain(domain, &status->meta, err);
+	if (r < 0)
+		return r;
+	status->meta.confirmed = confirmation_in_domain(domain, status->meta.migration);
+	return 0;
 }
 
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,

@@ -6,6 +6,7 @@
 #include "lib/vm/domain/metadata.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,7 +14,7 @@
 
 #include "lib/util/xml.h"
 
-#define ORIGIN_MAX 4096 /* bytes of XML */
+#define ELEMENT_MAX 4096 /* bytes of XML */
 
 int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin)
 {
@@ -44,7 +45,7 @@ bool origin_from_xml(const char *xml, const char *name, const char *uuid, struct
 {
 	xml_autodoc xmlDoc *doc = NULL;
 
-	return xml_read_doc(xml, strlen(xml), ORIGIN_MAX, "the origin", &doc, NULL) == 0 &&
+	return xml_read_doc(xml, strlen(xml), ELEMENT_MAX, "the origin", &doc, NULL) == 0 &&
 	       parse_origin(xmlDocGetRootElement(doc), name, uuid, ret_origin);
 }
 
@@ -77,6 +78,11 @@ char *origin_to_xml(const struct origin *origin)
 	return xml_node_to_text(origin_to_node(origin));
 }
 
+static const char *gate_attribute(const struct takeover_request *request)
+{
+	return request->provisional ? "provisional" : "gate";
+}
+
 void takeover_request_from_domain(const xmlNode *domain, struct takeover_request *ret_request)
 {
 	const xmlNode *node = xml_metadata_next(domain, NULL, TAKEOVER_URI);
@@ -84,8 +90,11 @@ void takeover_request_from_domain(const xmlNode *domain, struct takeover_request
 	uint64_t timeout_s;
 
 	memset(ret_request, 0, sizeof *ret_request);
-	if (!node || xml_attr(node, "node", request.node, sizeof request.node, NULL) < 0 ||
-	    xml_attr(node, "gate", request.gate, sizeof request.gate, NULL) < 0 ||
+	if (!node)
+		return;
+	request.provisional = xmlHasProp(node, (const xmlChar *)"provisional") != NULL;
+	if (xml_attr(node, "node", request.node, sizeof request.node, NULL) < 0 ||
+	    xml_attr(node, gate_attribute(&request), request.gate, sizeof request.gate, NULL) < 0 ||
 	    xml_attr_u64(node, "timeout", TAKEOVER_TIMEOUT_MAX, &timeout_s, NULL) < 0 ||
 	    !name_valid(request.node) || !name_valid(request.gate))
 		return;
@@ -100,9 +109,34 @@ xmlNode *takeover_request_to_node(const struct takeover_request *request)
 
 	snprintf(timeout, sizeof timeout, "%u", request->timeout_s);
 	if (node && xmlNewProp(node, (const xmlChar *)"node", (const xmlChar *)request->node) &&
-	    xmlNewProp(node, (const xmlChar *)"gate", (const xmlChar *)request->gate) &&
+	    xmlNewProp(node, (const xmlChar *)gate_attribute(request),
+		       (const xmlChar *)request->gate) &&
 	    xmlNewProp(node, (const xmlChar *)"timeout", (const xmlChar *)timeout))
 		return node;
 	xmlFreeNode(node);
 	return NULL;
+}
+
+static bool is_confirmation(const xmlNode *node, const char *migration)
+{
+	return node && migration[0] && strcmp((const char *)node->name, "confirmation") == 0 &&
+	       xml_prop_is(node, "migration", migration);
+}
+
+bool confirmation_in_domain(const xmlNode *domain, const char *migration)
+{
+	return is_confirmation(xml_metadata_next(domain, NULL, TAKEOVER_URI), migration);
+}
+
+bool confirmation_in_xml(const char *xml, const char *migration)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+
+	return xml_read_doc(xml, strlen(xml), ELEMENT_MAX, "the confirmation", &doc, NULL) == 0 &&
+	       is_confirmation(xmlDocGetRootElement(doc), migration);
+}
+
+char *confirmation_to_xml(const char *migration)
+{
+	return g_markup_printf_escaped("<confirmation migration='%s'/>", migration);
 }

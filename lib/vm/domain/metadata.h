@@ -24,6 +24,15 @@
  *   <ferry-takeover:request xmlns:ferry-takeover="urn:ferry:takeover:1" node="node2" gate="r0"
  *                           timeout="595"/>
  *
+ * If the takeover must wait for the source's confirmation, the attribute "gate" is named
+ * "provisional" instead. Earlier releases, which would not wait, ignore such a request.
+ *
+ * The confirmation replaces the request on the target, once the source instance can never run
+ * again. It is not part of the run metadata, so that it does no harm if the network delivers it
+ * after the guest has resumed:
+ *
+ *   <ferry-takeover:confirmation xmlns:ferry-takeover="urn:ferry:takeover:1" migration="..."/>
+ *
  * The incoming flag tells the target's hook that Ferry sends this guest, which has no gate and so
  * is not held. It arrives paused; if it was running, the element is "resume" instead of "guest".
  * The flag is removed once the source instance is gone:
@@ -58,6 +67,7 @@ struct takeover_request {
 	char node[NAME_SIZE]; /* the target's name in the cluster */
 	char gate[NAME_SIZE]; /* the DRBD resource; "" if there is no request */
 	unsigned int timeout_s; /* what is left of the migration's time, up to the maximum */
+	bool provisional; /* the source demotes before the migration has succeeded */
 };
 
 struct origin {
@@ -88,3 +98,12 @@ void takeover_request_from_domain(const xmlNode *domain, struct takeover_request
 
 /* Returns a new element without namespace, owned by the caller; NULL if out of memory. */
 xmlNode *takeover_request_to_node(const struct takeover_request *request);
+
+/* Whether the <metadata> of a <domain> confirms the migration with the ID MIGRATION. */
+bool confirmation_in_domain(const xmlNode *domain, const char *migration);
+
+/* Likewise for the result of virDomainGetMetadata(). */
+bool confirmation_in_xml(const char *xml, const char *migration);
+
+/* Format for virDomainSetMetadata(). The caller frees the result with g_free(). */
+char *confirmation_to_xml(const char *migration);

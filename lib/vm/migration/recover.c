@@ -5,9 +5,13 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "lib/cluster/cluster.h"
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "lib/vm/resource/endpoint.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -95,10 +99,88 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 	return true;
 }
 
+struct confirmation {
+	const char *uri;
+	const struct migration_record *record;
+};
+
+static int confirm_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct confirmation *confirmation = arg;
+	const struct migration_record *record = confirmation->record;
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	struct virt_info info;
+	int r = virt_open(confirmation->uri, &conn, err);
+
+	if (r < 0)
+		return r;
+	r = virt_lookup(conn, record->domain, &dom, err);
+	if (r < 0 || !dom)
+		return r;
+	r = virt_get_info(dom, &info, err);
+	if (r < 0 || strcmp(info.meta.migration, record->id) != 0)
+		return r;
+	return virt_confirm_migration(dom, record->id, err);
+}
+
+static int confirm_at(const char *uri, const struct migration_record *record,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct confirmation confirmation = { uri, record };
+
+	return bounded("confirming the migration", confirm_in_child, &confirmation, NULL, 0,
+		       deadline_min(deadline, CONFIRM_TIMEOUT_MS), err);
+}
+
+int migration_confirm_late(const struct vm_opts *opts, const struct migration_record *record,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct vm_opts by_name = *opts;
+	struct endpoint endpoint;
+	int r;
+
+	if (!record->target_uri[0])
+		return 0;
+	if (!opts->address_attribute && !opts->network_suffix)
+		return confirm_at(record->target_uri, record, deadline, err);
+	r = confirm_at(record->target_uri, record, deadline_half(deadline), err);
+	if (r == 0)
+		return 0;
+
+	/* The migration network may have failed, so try the node's name too. */
+	by_name.address_attribute = by_name.network_suffix = NULL;
+	if (vm_endpoint(&by_name, record->target, &endpoint, NULL) < 0 ||
+	    confirm_at(endpoint.libvirt_uri, record, deadline, NULL) < 0)
+		return r;
+	return error_ignore(err);
+}
+
+/*
+ * It is too late for the final token, but the disk may have a provisional one. The record is the
+ * only proof that the target's instance may run, so it is kept until the target has been told or is
+ * gone. That is no error, because a stop would fail.
+ */
+static int confirm_or_keep(const struct vm_ctx *vm, struct migration_record *record,
+			   struct ferry_error *err)
+{
+	const struct vm_opts *opts = vm->opts;
+	struct ferry_error problem = FERRY_ERROR_INIT;
+
+	if (migration_confirm_late(opts, record, deadline_half(opts->deadline), &problem) < 0 &&
+	    !cluster_node_has_left(record->target, deadline_half(opts->deadline))) {
+		log_warning("%s: cannot confirm migration %.8s to %s yet: %s", vm->domain,
+			    record->id, record->target, problem.text);
+		return 0;
+	}
+	if (storage_driver(opts)->handoff->was_released(opts))
+		return migration_advance(record, MIGRATION_EV_COMMITTED, err);
+	return migration_advance(record, MIGRATION_EV_CLOSED, err);
+}
+
 /*
  * Write the handoff token for a dead worker. Only the Primary can, and only while the disk is still
- * in the migrated epoch. If this node has crashed since, the others may have decided without it,
- * and the record is obsolete.
+ * in the migrated epoch. If this node has crashed since, the others may have decided without it.
  */
 static int commit_late(struct vm_ctx *vm, struct migration_record *record, struct ferry_error *err)
 {
@@ -111,7 +193,7 @@ static int commit_late(struct vm_ctx *vm, struct migration_record *record, struc
 	if (r == -ESTALE) {
 		log_info("%s: too late for the handoff token of migration %.8s to %s: %s",
 			 vm->domain, record->id, record->target, problem.text);
-		return migration_advance(record, MIGRATION_EV_CLOSED, err);
+		return confirm_or_keep(vm, record, err);
 	}
 	if (r < 0)
 		return error_copy_as(err, -r, &problem);
@@ -120,15 +202,16 @@ static int commit_late(struct vm_ctx *vm, struct migration_record *record, struc
 
 /*
  * Commit the migration and set *RET_COMPLETED if libvirt's files prove a success that the worker
- * did not record. A migration that needs a handoff token can be committed only while the gate is
- * open; afterwards, another node may have used the disk.
+ * did not record. A migration that needs a handoff token can be committed only until Pacemaker
+ * has stopped the gate; afterwards, another node may have used the disk.
  */
 static int commit_if_completed(struct vm_ctx *vm, struct migration_record *record,
 			       bool *ret_completed, struct ferry_error *err)
 {
 	const bool needs_token = storage_has_handoff(vm->opts) && record->nonce[0];
 	/* Query only device-mapper: the record may predate a crash, and DRBD may be down. */
-	const bool may_commit = !needs_token || storage_get_access(vm->opts) == STORAGE_OPEN;
+	const bool may_commit = !needs_token || storage_get_access(vm->opts) == STORAGE_OPEN ||
+				storage_driver(vm->opts)->handoff->was_released(vm->opts);
 	int r;
 
 	*ret_completed = may_commit && migration_has_completed(record, vm->opts->deadline);
@@ -213,6 +296,10 @@ static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 	r = commit_if_completed(vm, record, &completed, err);
 	if (r < 0 || completed)
 		return r;
+	/* A success may come too late for the final token, but not for a provisional one. */
+	if (record->target_uri[0] && migration_has_completed(record, vm->opts->deadline))
+		call_or_warn(migration_confirm_late, vm->opts, record,
+			     deadline_half(vm->opts->deadline));
 	return migration_advance(record, MIGRATION_EV_WORKER_DIED, err);
 }
 

@@ -9,13 +9,15 @@
 
 /* How long QEMU may take to exit after libvirt has reported success. */
 #define QEMU_EXIT_TIMEOUT_MS 10000
+/* How long the target's libvirt may take to accept a confirmation. */
+#define CONFIRM_TIMEOUT_MS 10000
 
 /*
  * Bring an unfinished migration of DOMAIN from this node to a known end. Does nothing without a
  * record, and waits for a running worker. If the worker has died:
  *
  *   QEMU still exists                     cancel the job and claim a new epoch
- *   the record or libvirt proves success  write the handoff token, if still Primary
+ *   the record or libvirt proves success  write the handoff token, or else confirm it
  *   neither                               record it as in doubt; no token is ever written
  *
  * Call before the gate closes, before a stop or start, when the guest returns, and when a monitor
@@ -29,6 +31,13 @@ int migration_recover(const char *domain, const struct vm_opts *opts, struct fer
  * nothing.
  */
 bool migration_has_completed(const struct migration_record *record, struct ferry_deadline deadline);
+
+/*
+ * Confirm the migration of RECORD, which must have succeeded, over a new connection to its target.
+ * This also succeeds if the target has no instance that waits for it.
+ */
+int migration_confirm_late(const struct vm_opts *opts, const struct migration_record *record,
+			   struct ferry_deadline deadline, struct ferry_error *err);
 
 /* Apply EVENT and write the record durably. Reaching MIGRATION_NONE deletes it. */
 int migration_advance(struct migration_record *record, enum migration_event event,

@@ -23,6 +23,7 @@
 /* A quarter of the action's time, up to a minute, is reserved for a rollback. */
 #define ROLLBACK_SHARE 4
 #define ROLLBACK_MAX_MS 60000
+#define ROLLBACK_MIN_MS 20000
 /* How long to wait until the target is ready for a retry. */
 #define RETRY_WAIT_MS 60000
 #define RETRY_POLL_MS 500
@@ -61,6 +62,11 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 			  state->resource, text);
 }
 
+static void on_sent(void *arg)
+{
+	migration_release(arg);
+}
+
 /* Called when the source QEMU has been killed. Returns true if the guest has been handed off. */
 static bool on_gone(void *arg, const struct virt_progress *last)
 {
@@ -71,12 +77,12 @@ static bool on_gone(void *arg, const struct virt_progress *last)
 	return worker->finished || !storage_has_handoff(worker->vm.opts);
 }
 
-/* Whether the target may run the guest before libvirt's call has returned. */
-static bool finishes_early(const struct migration_worker *worker)
+/* Whether the worker itself tells the target that it may run the guest. */
+static bool confirms(const struct migration_worker *worker)
 {
-	if (worker->relay || !hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
-		return false;
-	return !storage_has_handoff(worker->vm.opts) || migration_hands_off_early(worker->vm.opts);
+	if (storage_has_handoff(worker->vm.opts))
+		return worker->handoff == MIGRATION_HANDOFF_PLANNED;
+	return !worker->relay;
 }
 
 /*
@@ -100,10 +106,10 @@ static void on_stuck(void *arg, const struct ferry_error *cause)
 /*
  * Make the target's domain XML for a guest with a gate. Its run metadata says that the instance is
  * held, and names this migration, as the handoff token will. For an early handoff, the XML also
- * asks the target's libvirt hook to start a takeover. The caller frees *RET_XML.
+ * asks the target's libvirt hook to start a takeover. Sets WORKER->handoff. The caller frees
+ * *RET_XML.
  */
-static int make_dest_xml(const struct migration_worker *worker, char **ret_xml,
-			 struct ferry_error *err)
+static int make_dest_xml(struct migration_worker *worker, char **ret_xml, struct ferry_error *err)
 {
 	const struct vm_opts *opts = worker->vm.opts;
 	struct run_meta held = { .state = RUN_META_HELD,
@@ -135,7 +141,13 @@ static int make_dest_xml(const struct migration_worker *worker, char **ret_xml,
 	if (opts->early_handoff && drbd_fully_redundant(state)) {
 		g_strlcpy(request.node, worker->target, sizeof request.node);
 		g_strlcpy(request.gate, opts->gate, sizeof request.gate);
+		/*
+		 * If Pacemaker does not know yet that this node is Primary, nothing could take the
+		 * disk back. The worker then demotes only after the final token.
+		 */
+		request.provisional = !storage_handoff_unconfirmed(opts);
 	}
+	worker->handoff = request.provisional ? MIGRATION_HANDOFF_PLANNED : MIGRATION_HANDOFF_NONE;
 	return domxml_with_takeover(held_xml, strlen(held_xml), &request, ret_xml, err);
 }
 
@@ -153,6 +165,17 @@ static int make_flagged_xml(const struct migration_worker *worker, char **ret_xm
 		return r;
 	return domxml_with_incoming(xml, strlen(xml), worker->vm.info.state == VIRT_RUNNING,
 				    ret_xml, err);
+}
+
+/*
+ * Whether libvirt may resume the domain with this XML behind a closed gate. A disk that was
+ * converted or attached while the guest ran may lack the settings for that, and would lose writes.
+ */
+static bool tolerates_closed_gate(const char *xml)
+{
+	ferry_autofree char *completed = NULL;
+
+	return virt_complete_xml(xml, &completed, NULL) == 0 && !completed;
 }
 
 /* Run libvirt's migration job. After an early handoff, WORKER->finished is set on return. */
@@ -178,8 +201,6 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	};
 	int r = 0;
 
-	if (finishes_early(worker))
-		mig.gone = on_gone;
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
 	if (storage_has_handoff(worker->vm.opts) && !worker->relay)
 		r = make_dest_xml(worker, &dest_xml, err);
@@ -188,8 +209,14 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	/* A snapshot may have been made while the target was being checked. */
 	if (r == 0 && dest_xml)
 		r = storage_check_replicated(&worker->vm, NULL, err);
+	if (r == 0 && confirms(worker))
+		r = migration_confirm_prepare(worker, err);
 	if (r < 0)
 		return r;
+	if (confirms(worker) && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		mig.gone = on_gone;
+	if (worker->handoff == MIGRATION_HANDOFF_PLANNED && tolerates_closed_gate(dest_xml))
+		mig.sent = on_sent;
 	mig.dest_xml = mig.source_xml = dest_xml;
 	migration_converge_begin(worker);
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
@@ -222,6 +249,10 @@ static int begin_record(struct migration_worker *worker, struct ferry_error *err
 	/* A relayed guest has not run, so it needs no new token. */
 	if (!worker->relay)
 		memcpy(record->nonce, worker->vm.info.meta.nonce, sizeof record->nonce);
+	if (storage_has_handoff(worker->vm.opts) && worker->vm.opts->early_handoff &&
+	    !worker->relay)
+		g_strlcpy(record->target_uri, worker->endpoint.libvirt_uri,
+			  sizeof record->target_uri);
 	record->epoch = worker->vm.info.meta.epoch;
 	record->begun_ms = wall_ms();
 	record->log = virt_log_position(worker->vm.domain);
@@ -247,6 +278,8 @@ static int handle_source_gone(struct migration_worker *worker, const struct ferr
 	/* libvirt's files are complete only now that QEMU is gone. */
 	if (migration_has_completed(&worker->record, opts->deadline))
 		return 1;
+	if (storage_has_handoff(opts) && !worker->relay)
+		call_or_warn(storage->handoff->reacquire, &worker->vm);
 	if (!storage_has_handoff(opts))
 		r = storage->confirm_migration(opts, worker->vm.domain, worker->target, cause->text,
 					       err);
@@ -266,6 +299,31 @@ static int handle_source_gone(struct migration_worker *worker, const struct ferr
 }
 
 /*
+ * Let the storage driver decide on the instance that is still on the source. This gets some time
+ * even after the action's deadline, because the guest may be waiting for its released disk.
+ */
+static int recover_source(struct migration_worker *worker, bool *ret_migrated,
+			  struct ferry_error *err)
+{
+	struct vm_ctx *vm = &worker->vm;
+	const bool was_paused = virt_paused_by_user(&vm->info);
+	const struct vm_opts *opts = vm->opts;
+	struct vm_opts extended = *opts;
+	int r = vm_ctx_connect(vm, err);
+
+	if (r < 0)
+		return r;
+	if (storage_has_handoff(opts))
+		extended.deadline.at = MAX(opts->deadline.at, deadline_in(ROLLBACK_MIN_MS).at);
+	vm->opts = &extended;
+	vm->guest.deadline = extended.deadline;
+	r = storage_driver(opts)->recover_migration(vm, &worker->record, was_paused, ret_migrated,
+						    err);
+	vm->opts = opts;
+	return r;
+}
+
+/*
  * Find out where the guest is after libvirt has reported the failure CAUSE, and leave only one
  * instance that may run.
  *
@@ -276,9 +334,8 @@ static int handle_source_gone(struct migration_worker *worker, const struct ferr
 static int roll_back(struct migration_worker *worker, const struct ferry_error *cause,
 		     struct ferry_error *err)
 {
-	const struct storage_driver *storage = storage_driver(worker->vm.opts);
 	struct ferry_error problem = FERRY_ERROR_INIT;
-	bool was_paused, migrated = false;
+	bool migrated = false;
 	int r;
 
 	trace_event("precopy-failed", "%s", cause->text);
@@ -289,11 +346,7 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	if (!virt_instance_alive(worker->record.source_pid, worker->record.source_start_time))
 		return handle_source_gone(worker, cause, err);
 
-	was_paused = virt_paused_by_user(&worker->vm.info);
-	r = vm_ctx_connect(&worker->vm, &problem);
-	if (r == 0)
-		r = storage->recover_migration(&worker->vm, &worker->record, was_paused, &migrated,
-					       &problem);
+	r = recover_source(worker, &migrated, &problem);
 	if (r < 0)
 		return error_fail(err, -r,
 				  "%s; the guest is still on the source, but cannot be resumed: %s",
@@ -363,7 +416,7 @@ static int try_once(struct migration_worker *worker, struct ferry_deadline deadl
 	 * The call may fail after libvirt has recorded its success, and after
 	 * migration_finish_early() has seen that.
 	 */
-	if (r == 0 || worker->finished || worker->record.phase == MIGRATION_SENT)
+	if (r == 0 || migration_was_sent(&worker->record))
 		return 1;
 	*ret_retry = r == -ECONNRESET && !worker->relay;
 	return roll_back(worker, cause, err);

@@ -1,22 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What the source of a live migration does through the target's libvirt: query, resume or destroy
+ * What the source of a live migration does through the target's libvirt: query, confirm or destroy
  * the instance there, or migrate it back. The checks before a migration are in check.c.
  */
 #include <errno.h>
+#include <poll.h>
 #include <string.h>
+#include <sys/eventfd.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "lib/util/proc.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/locate.h"
 #include "lib/vm/resource/peer.h"
+#include "lib/vm/storage/storage.h"
 
 #define POLL_MS 500
-#define RESUME_TIMEOUT_MS 10000
+#define KEEPALIVE_MS 20000
 /* The target's libvirt destroys an incomplete domain within this time. */
 #define TARGET_CLEANUP_MS 10000
 /* corosync notices a dead node within this time. */
@@ -88,24 +92,86 @@ bool migration_target_died(const struct migration_worker *worker)
 	       migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target);
 }
 
-static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
+static int confirm_domain(const struct migration_worker *worker, struct virt_dom *dom,
+			  struct ferry_error *err)
 {
-	const struct migration_worker *worker = arg;
-	ferry_cleanup(peer_close) struct peer peer;
-	int r = peer_open(worker->vm.opts, worker->target, worker->vm.domain, &peer, err);
-
-	if (r < 0 || !peer.dom)
-		return r;
-	return virt_finish_incoming(peer.dom, err);
+	if (!dom)
+		return error_fail(err, ENOENT, "'%s' is not on %s", worker->vm.domain,
+				  worker->target);
+	if (!storage_has_handoff(worker->vm.opts))
+		return virt_finish_incoming(dom, err);
+	return virt_confirm_migration(dom, worker->record.id, err);
 }
 
-void migration_resume_target(struct migration_worker *worker)
+/*
+ * Wait for migration_confirm_send(). Meanwhile look the domain up, which saves a call during the
+ * downtime, and keeps a firewall from dropping the connection.
+ */
+static int await_order(const struct migration_worker *worker, struct peer *peer,
+		       struct ferry_error *err)
 {
-	struct ferry_error err = FERRY_ERROR_INIT;
+	struct pollfd order = { .fd = worker->confirm_fd, .events = POLLIN };
+	eventfd_t count;
 
-	if (bounded("resuming the guest", resume_in_child, worker, NULL, 0,
-		    deadline_in(RESUME_TIMEOUT_MS), &err) < 0)
-		log_warning("%s on %s: %s", worker->vm.domain, worker->target, err.text);
+	while (peer->conn && poll(&order, 1, peer->dom ? KEEPALIVE_MS : PRECOPY_POLL_MS) == 0) {
+		virt_dom_free(take_ptr(peer->dom));
+		virt_lookup(peer->conn, worker->vm.domain, &peer->dom, NULL);
+	}
+	if (TEMP_FAILURE_RETRY(eventfd_read(order.fd, &count)) < 0)
+		return error_errno(err, errno, "cannot wait for the migration");
+	return 0;
+}
+
+static int confirm_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct migration_worker *worker = arg;
+	ferry_cleanup(peer_close) struct peer peer = { 0 };
+	int r;
+
+	vm_endpoint_open(&worker->endpoint, &peer.conn, NULL);
+	proc_set_urgent(true);
+	r = await_order(worker, &peer, err);
+	if (r < 0)
+		return r;
+	/* The connection may have been lost during the pre-copy. */
+	if (confirm_domain(worker, peer.dom, NULL) < 0) {
+		peer_close(&peer);
+		r = peer_open(worker->vm.opts, worker->target, worker->vm.domain, &peer, err);
+		if (r == 0)
+			r = confirm_domain(worker, peer.dom, err);
+	}
+	proc_set_urgent(false);
+	return r;
+}
+
+int migration_confirm_prepare(struct migration_worker *worker, struct ferry_error *err)
+{
+	int r;
+
+	migration_confirm_end(worker, deadline_in(0), NULL); /* that of a failed attempt */
+	worker->confirm_fd = eventfd(0, EFD_CLOEXEC);
+	if (worker->confirm_fd < 0)
+		return error_errno(err, errno, "eventfd");
+	r = bounded_begin("confirming the migration", confirm_in_child, worker, NULL, 0,
+			  &worker->confirmer, err);
+	if (r < 0)
+		close(worker->confirm_fd);
+	return r;
+}
+
+void migration_confirm_send(struct migration_worker *worker)
+{
+	if (worker->confirmer && eventfd_write(worker->confirm_fd, 1) == 0)
+		trace_event("confirmation-sent", "%s to %s", worker->vm.domain, worker->target);
+}
+
+int migration_confirm_end(struct migration_worker *worker, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	if (!worker->confirmer)
+		return error_fail(err, ECHILD, "the migration was not confirmed");
+	close(worker->confirm_fd);
+	return bounded_end(take_ptr(worker->confirmer), NULL, deadline, err);
 }
 
 int migration_destroy_target(struct migration_worker *worker, const char *id,

@@ -7,7 +7,7 @@
  *
  *   check.c    check the guest, its storage and the target node
  *   send.c     send the memory; roll back and retry after a failure
- *   commit.c   prove that QEMU cannot run, write the handoff token, and release the disk
+ *   commit.c   release the disk, prove that QEMU cannot run, and let the target resume
  *
  * The worker keeps a record of its progress, from which recover.c continues if it dies. The
  * target's part is lib/vm/storage/takeover.c.
@@ -193,6 +193,11 @@ static int recover_from_dead_worker(const struct vm_opts *opts, const char *targ
 				  "%s: the migration worker died; the guest continues on the "
 				  "source",
 				  vm.domain);
+	case MIGRATION_SENT:
+		return error_fail(err, EIO,
+				  "%s: the migration worker died; the guest is held on %s until "
+				  "that node can be reached again",
+				  vm.domain, target);
 	case MIGRATION_ROLLING_BACK:
 		return error_fail(err, EIO,
 				  "%s: the migration worker died while rolling back from %s, after "

@@ -13,6 +13,14 @@
 /* For a reply from the target's libvirtd: enough to retransmit a lost packet a few times. */
 #define TARGET_QUERY_MS 30000
 
+/* The source's part of an early handoff, in one attempt to migrate. */
+enum migration_handoff {
+	MIGRATION_HANDOFF_NONE, /* not planned, or the disk could not be released */
+	MIGRATION_HANDOFF_PLANNED,
+	MIGRATION_HANDOFF_RELEASED, /* the provisional token is written, and the disk was demoted */
+	MIGRATION_HANDOFF_CONFIRMED, /* the confirmation was sent too: the target may promote */
+};
+
 struct migration_worker {
 	struct vm_ctx vm;
 	const char *target;
@@ -24,6 +32,9 @@ struct migration_worker {
 	int takeover_lock; /* takeover_exclude(); negative: not held */
 	bool finished; /* the locks are released: nothing may be changed */
 	bool relay; /* passing on a held or reserved guest that has not run on this node */
+	enum migration_handoff handoff;
+	struct bounded *confirmer; /* see migration_confirm_prepare(); may be NULL */
+	int confirm_fd; /* the eventfd on which CONFIRMER waits */
 	int64_t span_ms; /* the time allowed for the pre-copy, including retries */
 	struct precopy_round round;
 	struct precopy_limit limit;
@@ -66,10 +77,17 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 bool migration_target_died(const struct migration_worker *worker);
 
 /*
- * Resume a guest without a gate on the target, once the source instance is gone. A failure is only
- * logged, because migrate_from tries again.
+ * The confirmation tells the target's instance that the source's can never run again. A guest
+ * without a gate is simply resumed. A child process does that, because libvirt's calls can hang.
+ *
+ * _prepare() starts the child before the pre-copy, so that connecting adds no downtime. _send()
+ * lets it act, and does not wait. _end() waits until DEADLINE and ends the child. It returns 0 if
+ * the target has the confirmation; after an error that is unknown, if it was sent.
  */
-void migration_resume_target(struct migration_worker *worker);
+int migration_confirm_prepare(struct migration_worker *worker, struct ferry_error *err);
+void migration_confirm_send(struct migration_worker *worker);
+int migration_confirm_end(struct migration_worker *worker, struct ferry_deadline deadline,
+			  struct ferry_error *err);
 
 /* Destroy the held or reserved instance that migration ID left on the target. Has no timeout. */
 int migration_destroy_leftover(struct migration_worker *worker, const char *id,
@@ -84,16 +102,13 @@ int migration_send_back(struct migration_worker *worker, struct ferry_error *err
 
 /* commit.c */
 
-/*
- * Whether the worker is to release the disks ahead of Pacemaker, after its reply. It does not if
- * this node's own takeover is still unconfirmed: that must be undone before migrate_to returns.
- */
-bool migration_hands_off_early(const struct vm_opts *opts);
+/* Release the disk once QEMU has sent everything, if an early handoff is planned. */
+void migration_release(struct migration_worker *worker);
 
 /*
- * End the downtime when the source QEMU has been killed, but libvirt's call has not returned yet. A
- * guest without a gate is resumed. For one with a gate, attempt an early handoff: write the token,
- * report success, release the disk and set WORKER->finished. migration_complete() does the rest.
+ * End the downtime once the source QEMU can never run again, even if libvirt's call has not
+ * returned. If an early handoff succeeds, this reports success and sets WORKER->finished. Otherwise
+ * migration_complete() does the rest.
  */
 void migration_finish_early(struct migration_worker *worker);
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/fence/file.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/owner/verdict.h"
@@ -14,6 +15,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/locate.h"
 #include "lib/vm/storage/gate_handoff.h"
@@ -21,6 +23,7 @@
 
 #define GATE_RETRY_MS 100
 #define PROMOTION_WAIT_MS 20000
+#define TAKE_BACK_MS 20000 /* for a promotion that needs no fencing */
 
 static void check_params(const struct vm_opts *opts, struct findings *findings)
 {
@@ -273,6 +276,23 @@ static int adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
 }
 
 /*
+ * Take the disk back after a failed migration, and hold the guest. libvirt has resumed it behind
+ * the closed gate, where its first request fails and pauses it. The hold waits for all such
+ * requests, so that none can pause the guest after the next claim has resumed it.
+ */
+static int take_back_for_guest(struct vm_ctx *vm, struct ferry_error *err)
+{
+	const struct guest_ctx without_record = { .owner_minor = -1 };
+	int r = handoff_take_back(vm->opts, vm->opts->deadline, err);
+
+	if (r < 0) {
+		call_or_warn(guest_hold, vm->dom, &without_record);
+		return r;
+	}
+	return guest_hold(vm->dom, &without_record, err);
+}
+
+/*
  * Claim a new epoch, so that any instance on the target is provably stale. A guest that was only
  * being relayed stays held. Behind a closed gate it is held until the gate opens, even if the
  * worker paused it.
@@ -281,10 +301,15 @@ static int recover_migration(struct vm_ctx *vm, const struct migration_record *r
 			     bool user_paused, bool *ret_migrated, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	const int gate = gate_resource_state(vm->opts->gate);
-	int r;
+	int gate, r;
 
 	*ret_migrated = false;
+	if (record->nonce[0] && vm->dom && handoff_was_released(vm->opts)) {
+		r = take_back_for_guest(vm, err);
+		if (r < 0)
+			return r;
+	}
+	gate = gate_resource_state(vm->opts->gate);
 	if (gate < 0)
 		return error_errno(err, -gate, "cannot query the gate of '%s'", vm->opts->gate);
 	if (gate == GATE_OPEN) {
@@ -302,13 +327,18 @@ static int recover_migration(struct vm_ctx *vm, const struct migration_record *r
 			 cause.text);
 		return 0;
 	}
-	return r < 0 ? error_copy_as(err, -r, &cause) : 0;
+	if (r < 0)
+		return error_copy_as(err, -r, &cause);
+	/* Closing the gate has ended it. */
+	call_or_warn(firmware_start_replicator, vm->opts->gate, vm->domain, vm->opts->deadline);
+	return 0;
 }
 
 struct token_request {
 	const struct migration_record *record;
 	const struct drbd_conf *conf;
 	const struct vm_opts *opts;
+	bool provisional;
 };
 
 /*
@@ -325,7 +355,7 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 	if (owner->seq == 0)
 		return error_fail(err, EBADMSG, "the owner record of '%s' is missing",
 				  request->opts->gate);
-	if (owner->has_token && strcmp(owner->token.migration, record->id) == 0)
+	if (owner_has_final_token(owner) && strcmp(owner->token.migration, record->id) == 0)
 		return 0;
 	if (strcmp(owner->nonce, record->nonce) != 0 || owner->epoch != record->epoch ||
 	    strcmp(owner->uuid, record->uuid) != 0)
@@ -342,6 +372,7 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 	memcpy(owner->token.migration, record->id, sizeof owner->token.migration);
 	memcpy(owner->token.from, record->source, sizeof owner->token.from);
 	memcpy(owner->token.to, record->target, sizeof owner->token.to);
+	owner->token.provisional = request->provisional;
 	owner->token.epoch = record->epoch;
 	owner->token.volumes = gates.count;
 	for (unsigned int i = 0; i < gates.count; i++)
@@ -351,39 +382,122 @@ static int add_token(void *arg, struct owner_record *owner, struct ferry_error *
 }
 
 /* Write the handoff token. Returns -ESTALE if the owner record has left the migrated epoch. */
-static int commit(struct vm_ctx *vm, const struct migration_record *record,
-		  struct ferry_deadline deadline, struct ferry_error *err)
+static int write_token(struct vm_ctx *vm, const struct migration_record *record, bool provisional,
+		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct token_request request = { record, &vm->conf, vm->opts };
+	struct token_request request = { record, &vm->conf, vm->opts, provisional };
 	int r = owner_disk_update(vm->conf.minors[0], add_token, &request, deadline, NULL, err);
 
 	if (r <= 0)
 		return r;
-	trace_event("token-written", "migration %.8s epoch %llu to %s", record->id,
-		    (unsigned long long)record->epoch, record->target);
+	trace_event("token-written", "migration %.8s epoch %llu to %s%s", record->id,
+		    (unsigned long long)record->epoch, record->target,
+		    provisional ? ", provisional" : "");
 	return 0;
+}
+
+static int check_redundant(struct drbd_watch *watch, const struct drbd_state **ret_state,
+			   struct ferry_error *err)
+{
+	int r = drbd_watch_poll(watch, ret_state, err);
+
+	if (r == 0 && !drbd_fully_redundant(*ret_state))
+		return error_fail(err, ENOTCONN, "a replica is out of date");
+	return r;
+}
+
+static int release(struct vm_ctx *vm, const struct migration_record *record,
+		   struct drbd_watch *watch, struct ferry_error *err)
+{
+	const struct drbd_state *state;
+	int r = check_redundant(watch, &state, err);
+
+	if (r < 0)
+		return r;
+	r = write_token(vm, record, true, vm->opts->deadline, err);
+	if (r < 0)
+		return r;
+	r = check_redundant(watch, &state, err);
+	if (r < 0)
+		return r;
+	return handoff_release(vm, state, err);
+}
+
+/*
+ * Take a released disk back although the target may promote at any moment. Over a connection, DRBD
+ * lets only one of them win. Without one, the lock makes the fence-peer handler refuse.
+ */
+static int take_back_if_unclaimed(const struct vm_opts *opts, const char *target,
+				  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_autoclose int lock = fence_file_lock(opts->gate, FENCE_FILE_CONNECTED);
+	const struct drbd_peer *peer;
+	struct drbd_state state;
+	int r;
+
+	if (lock < 0)
+		return error_errno(err, -lock, "cannot lock '%s'", opts->gate);
+	r = drbd_get_state(opts->gate, deadline, &state, err);
+	if (r < 0)
+		return r;
+	peer = storage_find_peer(&state, target, deadline);
+	if (drbd_any_peer_primary(&state) || !peer || !peer->connected)
+		return error_fail(err, EBUSY, "the peer of '%s' is Primary or disconnected",
+				  opts->gate);
+	return handoff_take_back(opts, deadline_min(deadline_half(deadline), TAKE_BACK_MS), err);
+}
+
+/* Take a released disk back. Returns -ESTALE unless this node is Primary then. */
+static int ensure_primary(const struct vm_opts *opts, const char *target, bool confirmed,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct drbd_state state;
+	int r;
+
+	/* An error matters only if the role is wrong: the token needs no open gate. */
+	if (!confirmed)
+		handoff_take_back(opts, deadline, &cause);
+	else if (handoff_was_released(opts))
+		take_back_if_unclaimed(opts, target, deadline, &cause);
+	r = drbd_get_state(opts->gate, deadline, &state, err);
+	if (r < 0 || state.role == DRBD_PRIMARY)
+		return r;
+	return error_fail(err, ESTALE, "'%s' is no longer Primary%s%s", opts->gate,
+			  cause.code ? ": " : "", cause.text);
+}
+
+static int commit(struct vm_ctx *vm, const struct migration_record *record, bool confirmed,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	if (handoff_was_released(vm->opts)) {
+		int r = ensure_primary(vm->opts, record->target, confirmed, deadline, err);
+
+		if (r < 0)
+			return r;
+	}
+	return write_token(vm, record, false, deadline, err);
 }
 
 static int commit_late(struct vm_ctx *vm, const struct migration_record *record,
 		       struct ferry_error *err)
 {
-	struct drbd_state state;
-	int r = drbd_get_state(vm->opts->gate, vm->opts->deadline, &state, err);
+	/* Only the dead worker knew whether it has sent the confirmation. */
+	int r = ensure_primary(vm->opts, record->target, true, vm->opts->deadline, err);
 
 	if (r < 0)
 		return r;
-	if (state.role != DRBD_PRIMARY)
-		return error_fail(err, ESTALE, "'%s' is no longer Primary", vm->opts->gate);
 	r = storage_load(vm, err);
 	if (r < 0)
 		return r;
-	return commit(vm, record, vm->opts->deadline, err);
+	return write_token(vm, record, false, vm->opts->deadline, err);
 }
 
 static const struct storage_handoff handoff = {
 	.commit = commit,
 	.commit_late = commit_late,
-	.release = handoff_release,
+	.release = release,
+	.was_released = handoff_was_released,
 	.was_acquired = handoff_was_acquired,
 	.undo = handoff_undo,
 	.reacquire = handoff_reacquire,

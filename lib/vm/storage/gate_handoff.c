@@ -68,17 +68,18 @@ static int release_disk(const struct gate_opts *gate, const struct drbd_state *s
 	return 0;
 }
 
-void handoff_release(struct vm_ctx *vm, const struct drbd_state *state)
+int handoff_release(struct vm_ctx *vm, const struct drbd_state *state, struct ferry_error *err)
 {
 	const struct gate_opts gate =
 		make_gate_opts(vm->opts, vm->domain,
 			       deadline_min(vm->opts->deadline, RELEASE_TIMEOUT_MS));
-	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (release_disk(&gate, state, vm->conf.nhosts > 2, &err) < 0)
-		trace_event("handoff-deferred", "%s: %s", gate.resource, err.text);
-	else
-		trace_event("handoff-released", "%s", gate.resource);
+	return release_disk(&gate, state, vm->conf.nhosts > 2, err);
+}
+
+bool handoff_was_released(const struct vm_opts *opts)
+{
+	return handoff_file_read(HANDOFF_GATE, opts->gate, NULL) == HANDOFF_RELEASED;
 }
 
 bool handoff_was_acquired(const struct vm_opts *opts)
@@ -122,22 +123,36 @@ int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
 	return 0;
 }
 
-int handoff_reacquire(const struct vm_ctx *vm, struct ferry_error *err)
+static int reopen_gate(const struct gate_opts *gate, struct ferry_error *err)
 {
-	const struct gate_opts gate = make_gate_opts(vm->opts, vm->domain, vm->opts->deadline);
 	struct drbd_state state;
 	int r;
 
-	if (handoff_file_read(HANDOFF_GATE, vm->opts->gate, NULL) != HANDOFF_RELEASED)
+	if (handoff_file_read(HANDOFF_GATE, gate->resource, NULL) != HANDOFF_RELEASED)
 		return 0;
 	/*
 	 * If Pacemaker has demoted the disk, or never promoted it, it will promote it and then open
 	 * the gate.
 	 */
-	r = drbd_get_state(vm->opts->gate, vm->opts->deadline, &state, err);
+	r = drbd_get_state(gate->resource, gate->deadline, &state, err);
 	if (r < 0 || (state.role != DRBD_PRIMARY &&
-		      handoff_file_read(HANDOFF_DISK, vm->opts->gate, NULL) != HANDOFF_RELEASED))
+		      handoff_file_read(HANDOFF_DISK, gate->resource, NULL) != HANDOFF_RELEASED))
 		return r;
-	trace_event("handoff-reversed", "%s", vm->opts->gate);
-	return gate_start(&gate, err);
+	trace_event("handoff-reversed", "%s", gate->resource);
+	return gate_start(gate, err);
+}
+
+int handoff_take_back(const struct vm_opts *opts, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	const struct gate_opts gate = make_gate_opts(opts, NULL, deadline);
+
+	return reopen_gate(&gate, err);
+}
+
+int handoff_reacquire(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	const struct gate_opts gate = make_gate_opts(vm->opts, vm->domain, vm->opts->deadline);
+
+	return reopen_gate(&gate, err);
 }

@@ -13,8 +13,15 @@
 #include "lib/drbd/events.h"
 #include "lib/vm/resource/vm.h"
 
-/* On the source, once QEMU is gone and the token is on both disks: close the gate and demote. */
-void handoff_release(struct vm_ctx *vm, const struct drbd_state *state);
+/* On the source, once the provisional token is on both disks: close the gate and demote. */
+int handoff_release(struct vm_ctx *vm, const struct drbd_state *state, struct ferry_error *err);
+
+/* Whether that was begun, and Pacemaker still believes the gate to be open. */
+bool handoff_was_released(const struct vm_opts *opts);
+
+/* Undo handoff_release(): promote and open the gate, but leave the guest as it is. */
+int handoff_take_back(const struct vm_opts *opts, struct ferry_deadline deadline,
+		      struct ferry_error *err);
 
 /*
  * Whether the disk was promoted or the gate opened ahead of Pacemaker. Pacemaker may then not know

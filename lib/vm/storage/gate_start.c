@@ -65,9 +65,9 @@ static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 					      .deadline = opts->deadline };
 	int r;
 
-	/* The handoff may have been killed after demoting only some of the volumes. */
-	if ((state->role != DRBD_SECONDARY && state->nvolumes == 1) ||
-	    handoff_file_read(HANDOFF_DISK, opts->resource, NULL) != HANDOFF_RELEASED)
+	/* Even a Primary needs this: the handoff may have demoted some volumes, and left a record.
+	 */
+	if (handoff_file_read(HANDOFF_DISK, opts->resource, NULL) != HANDOFF_RELEASED)
 		return 0;
 	r = drbd_agent_promote(&disk, err);
 	if (r < 0)
@@ -108,7 +108,8 @@ int gate_start(const struct gate_opts *opts, struct ferry_error *err)
 	r = gate_open(&conf, opts->deadline, err);
 	if (r < 0)
 		return r;
-	r = resume_guest(opts, conf.minors[0], err);
+	if (opts->domain)
+		r = resume_guest(opts, conf.minors[0], err);
 	if (r < 0)
 		return r;
 	handoff_file_end(HANDOFF_GATE, opts->resource);

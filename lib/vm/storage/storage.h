@@ -33,16 +33,27 @@ enum storage_access {
 
 /* Passes write access from the source of a live migration to its target. */
 struct storage_handoff {
-	/* The source's QEMU is gone: write and flush the token that names its successor. */
-	int (*commit)(struct vm_ctx *vm, const struct migration_record *record,
+	/*
+	 * The source's QEMU is gone: write and flush the token that names its successor. Disks that
+	 * were released are taken back for that. If the migration may have been CONFIRMED to the
+	 * target, that fails unless the target is connected and has not taken them.
+	 */
+	int (*commit)(struct vm_ctx *vm, const struct migration_record *record, bool confirmed,
 		      struct ferry_deadline deadline, struct ferry_error *err);
 
 	/* The same for a worker that died. -ESTALE: too late, the disks are no longer ours. */
 	int (*commit_late)(struct vm_ctx *vm, const struct migration_record *record,
 			   struct ferry_error *err);
 
-	/* The early handoff, ahead of Pacemaker's own actions. See gate_handoff.h. */
-	void (*release)(struct vm_ctx *vm, const struct drbd_state *state);
+	/*
+	 * The source's QEMU has sent everything: write a provisional token, and release the disks
+	 * if WATCH shows that the target has it too. After an error they may be partly released.
+	 */
+	int (*release)(struct vm_ctx *vm, const struct migration_record *record,
+		       struct drbd_watch *watch, struct ferry_error *err);
+
+	/* The rest of the early handoff. See gate_handoff.h. */
+	bool (*was_released)(const struct vm_opts *opts);
 	bool (*was_acquired)(const struct vm_opts *opts);
 	int (*undo)(const struct vm_opts *opts, struct ferry_error *err);
 	int (*reacquire)(const struct vm_ctx *vm, struct ferry_error *err);

@@ -3,6 +3,7 @@
 #include "lib/vm/storage/takeover.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <string.h>
 
 #include "lib/cluster/pacemaker.h"
@@ -36,6 +37,8 @@ struct takeover {
 	struct vm_opts opts;
 	struct vm_ctx vm;
 	const char *migration;
+	bool provisional; /* the source's demotion does not mean that the migration has succeeded */
+	int status_fd; /* from virt_status_watch(), or negative */
 	struct ferry_deadline create_deadline; /* expired once the instance has been seen */
 	struct drbd_watch *watch;
 	struct domstatus status;
@@ -45,7 +48,8 @@ enum instance { INSTANCE_INCOMING, INSTANCE_ARRIVED, INSTANCE_GONE };
 
 /*
  * Get the state of this migration's instance from libvirt's status file. An instance that has run
- * counts as gone, because it needs no takeover.
+ * counts as gone, because it needs no takeover. One that lacks a required confirmation counts as
+ * incoming.
  */
 static enum instance get_instance(struct takeover *takeover)
 {
@@ -58,6 +62,8 @@ static enum instance get_instance(struct takeover *takeover)
 	if (strcmp(status->meta.migration, takeover->migration) != 0 ||
 	    strcmp(status->gate, takeover->opts.gate) != 0 || status->state == VIRT_RUNNING)
 		return INSTANCE_GONE;
+	if (takeover->provisional && !status->meta.confirmed)
+		return INSTANCE_INCOMING;
 	return status->state == VIRT_PAUSED_USER ? INSTANCE_ARRIVED : INSTANCE_INCOMING;
 }
 
@@ -66,10 +72,27 @@ static bool source_has_released(const struct drbd_state *state, void *arg)
 	return drbd_agent_peer_released(state);
 }
 
+static bool source_is_primary(const struct takeover *takeover)
+{
+	const struct drbd_state *state;
+
+	return drbd_watch_poll(takeover->watch, &state, NULL) == 0 && drbd_any_peer_primary(state);
+}
+
+/* Wait until libvirt has rewritten the domain's status file, or until DEADLINE. */
+static void await_status_change(const struct takeover *takeover, struct ferry_deadline deadline)
+{
+	struct pollfd event = { .fd = takeover->status_fd, .events = POLLIN };
+
+	while (poll(&event, 1, deadline_poll_ms(deadline)) > 0)
+		if (virt_status_changed(event.fd, takeover->opts.domain))
+			return;
+}
+
 /*
  * Wait until the instance has arrived and the source has demoted. Returns the descriptor of the
- * takeover lock, or -errno. -ESRCH means that there is nothing to do: the instance is gone, or
- * Pacemaker's promote has cancelled the takeover.
+ * takeover lock, or -errno. -ESRCH means that there is nothing to do: the instance is gone, the
+ * source has taken the disk back, or Pacemaker's promote has cancelled the takeover.
  */
 static int await_release(struct takeover *takeover, struct ferry_error *err)
 {
@@ -94,6 +117,8 @@ static int await_release(struct takeover *takeover, struct ferry_error *err)
 		if (r < 0 && r != -ETIMEDOUT && r != -EWOULDBLOCK)
 			return error_copy_as(err, -r, &cause);
 
+		virt_status_changed(takeover->status_fd,
+				    takeover->opts.domain); /* drop old events */
 		switch (get_instance(takeover)) {
 		case INSTANCE_GONE:
 			return -ESRCH;
@@ -104,10 +129,12 @@ static int await_release(struct takeover *takeover, struct ferry_error *err)
 		case INSTANCE_INCOMING:
 			break;
 		}
-		if (lock >= 0) {
-			close(take_fd(&lock));
-			deadline_sleep(next_check, CHECK_INTERVAL_MS);
-		}
+		if (lock < 0)
+			continue;
+		close(take_fd(&lock));
+		await_status_change(takeover, next_check);
+		if (source_is_primary(takeover))
+			return -ESRCH;
 	}
 	return error_fail(err, ETIMEDOUT, "the source has not demoted '%s' in time",
 			  takeover->opts.gate);
@@ -223,16 +250,19 @@ static int take_over(struct takeover *takeover, struct ferry_error *err)
 
 static void takeover_clear(struct takeover *takeover)
 {
+	cleanup_close(&takeover->status_fd);
 	drbd_watch_close(takeover->watch);
 	vm_ctx_clear(&takeover->vm);
 }
 
 int takeover_run(const struct vm_opts *opts, const char *migration, const char *source,
-		 struct ferry_error *err)
+		 bool provisional, struct ferry_error *err)
 {
 	ferry_cleanup(takeover_clear) struct takeover takeover = {
 		.opts = *opts,
 		.migration = migration,
+		.provisional = provisional,
+		.status_fd = virt_status_watch(),
 		.create_deadline = deadline_in(CREATE_TIMEOUT_MS),
 	};
 	ferry_autoclose int lock = -1;
@@ -315,7 +345,8 @@ static int takeover_main(void *arg, struct detached *self, struct ferry_error *e
 
 	r = is_local_node(request->node, job->opts->node, err);
 	if (r > 0)
-		r = takeover_run(&opts, job->def->meta.migration, job->def->meta.source, err);
+		r = takeover_run(&opts, job->def->meta.migration, job->def->meta.source,
+				 request->provisional, err);
 	if (r < 0) {
 		log_warning("%s: takeover left to Pacemaker: %s", opts.domain, err->text);
 		trace_event("handoff-deferred", "%s: %s", opts.gate, err->text);

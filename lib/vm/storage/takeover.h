@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The takeover: the target's half of the early handoff (gate_handoff.h). libvirt's hook starts it
- * when a migration begins, and it waits for DRBD's event that the source has demoted. Then it
- * promotes, verifies the handoff token, opens the gate and resumes the guest, whatever Pacemaker is
- * doing. It never boots or destroys a guest, and what it leaves undone, Pacemaker's actions do.
+ * when a migration begins, and it waits until the source has demoted and has confirmed the
+ * migration. Then it promotes, verifies the handoff token, opens the gate and resumes the guest,
+ * whatever Pacemaker is doing. It never boots or destroys a guest, and what it leaves undone,
+ * Pacemaker's actions do.
  *
  * tests/model/handoff.pml models it; doc/design/handoff.md explains it.
  */
@@ -21,7 +22,8 @@ int takeover_start(const struct vm_opts *opts, const char *xml, size_t len,
 
 /*
  * Run the takeover for the instance of OPTS->domain that the migration with the ID MIGRATION
- * creates. Returns 0 once the instance runs or is gone, or Pacemaker promotes; otherwise -errno.
+ * creates. PROVISIONAL is from the request. Returns 0 once the instance runs or is gone, or
+ * Pacemaker promotes; otherwise -errno.
  */
 int takeover_run(const struct vm_opts *opts, const char *migration, const char *source,
-		 struct ferry_error *err);
+		 bool provisional, struct ferry_error *err);

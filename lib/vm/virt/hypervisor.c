@@ -6,6 +6,7 @@
 #include <glib.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/inotify.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -111,6 +112,36 @@ int virt_undo_suspend(struct virt_dom *dom, struct ferry_error *err)
 char *virt_status_path(const char *domain)
 {
 	return g_strdup_printf("%s/%s.xml", hypervisor_get()->status_dir, domain);
+}
+
+int virt_status_watch(void)
+{
+	ferry_autoclose int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+
+	/* libvirt writes a new file, and renames it. */
+	if (fd < 0 || inotify_add_watch(fd, hypervisor_get()->status_dir, IN_MOVED_TO) < 0)
+		return -errno;
+	return take_fd(&fd);
+}
+
+bool virt_status_changed(int fd, const char *domain)
+{
+	g_autofree char *name = g_strconcat(domain, ".xml", NULL);
+	_Alignas(struct inotify_event) char events[4096];
+	bool changed = false;
+	ssize_t len;
+
+	while ((len = read(fd, events, sizeof events)) > 0) {
+		for (size_t offset = 0; offset < (size_t)len;) {
+			const struct inotify_event *event = (const void *)(events + offset);
+
+			/* An event without a name means that others were lost. */
+			if (event->len == 0 || strcmp(event->name, name) == 0)
+				changed = true;
+			offset += sizeof *event + event->len;
+		}
+	}
+	return changed;
 }
 
 int virt_status_read(const char *domain, struct domstatus *ret_status)

@@ -175,6 +175,12 @@ int virt_undo_suspend(struct virt_dom *dom, struct ferry_error *err);
 /* The path of libvirt's status file, which the caller frees. */
 char *virt_status_path(const char *domain);
 
+/* Returns a descriptor that is readable when any status file has changed, or -errno. Close it. */
+int virt_status_watch(void);
+
+/* Read the pending events of that descriptor, and return whether one concerns DOMAIN. */
+bool virt_status_changed(int fd, const char *domain);
+
 /*
  * Read libvirt's status file. Returns 0 or -errno. An error, which includes unexpected content,
  * says nothing about the domain: the caller should then query libvirtd.

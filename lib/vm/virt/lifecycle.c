@@ -39,6 +39,15 @@ int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct fe
 	return 0;
 }
 
+int virt_confirm_migration(struct virt_dom *dom, const char *migration, struct ferry_error *err)
+{
+	g_autofree char *xml = confirmation_to_xml(migration);
+
+	if (virt_set_metadata(dom->dom, xml, TAKEOVER_KEY, TAKEOVER_URI) < 0)
+		return virt_api_error(err, "cannot confirm the migration");
+	return 0;
+}
+
 int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err)
 {
 	ferry_autofree char *flag = virt_get_metadata(dom->dom, INCOMING_URI);

@@ -32,8 +32,8 @@
  */
 #define ABORT_DELAY_MS 20
 
-/* What the monitoring thread waits for. The last two are watched only for the gone() callback. */
-enum { CALL_RETURNED, MONITOR_CLOSED, QEMU_EXITED, JOB_EVENTS };
+/* What the monitoring thread waits for. All but the first are only for the callbacks. */
+enum { CALL_RETURNED, STATUS_CHANGED, MONITOR_CLOSED, QEMU_EXITED, JOB_EVENTS };
 
 struct migration_job {
 	struct virt_dom *dom;
@@ -43,7 +43,7 @@ struct migration_job {
 	virTypedParameterPtr params;
 	int nparams, maxparams;
 	unsigned int flags;
-	int done_fd, monitor_fd, pidfd; /* for the three events, or negative */
+	int done_fd, status_fd, monitor_fd, pidfd; /* for those events, or negative */
 	int result, error_code; /* of libvirt's call */
 	bool disks_checked; /* the disks were compared after the job had begun */
 	bool sent; /* some memory has been transferred */
@@ -224,6 +224,8 @@ static void watch_source(struct migration_job *job)
 
 	if (!read_status(job, &status) || may_share_tpm(&status))
 		return;
+	if (job->migration->sent)
+		job->status_fd = virt_status_watch();
 	job->pidfd = proc_open(job->migration->pid);
 	job->monitor_fd = inotify_init1(IN_CLOEXEC);
 	/* QEMU has the socket open, so its deletion is reported as a change of the link count. */
@@ -250,6 +252,19 @@ static bool kill_migrated_source(const struct migration_job *job)
 	return r == 0 || r == -ESRCH;
 }
 
+/* Handle STATUS_CHANGED, and stop watching for it once the sent() callback has been called. */
+static void handle_status_event(struct migration_job *job, struct pollfd *event)
+{
+	struct domstatus status;
+
+	if (!virt_status_changed(event->fd, libvirt.virDomainGetName(job->dom->dom)))
+		return;
+	if (!read_status(job, &status) || !status.sent)
+		return;
+	*event = (struct pollfd){ .fd = -1 };
+	job->migration->sent(job->migration->arg);
+}
+
 /*
  * Handle MONITOR_CLOSED or QEMU_EXITED, and remove from FDS what needs no more watching. Returns
  * true if the gone() callback has ended the monitoring.
@@ -259,7 +274,7 @@ static bool handle_source_event(struct migration_job *job, struct pollfd fds[JOB
 {
 	const bool gone = kill_migrated_source(job);
 
-	fds[MONITOR_CLOSED] = (struct pollfd){ .fd = -1 };
+	fds[STATUS_CHANGED] = fds[MONITOR_CLOSED] = (struct pollfd){ .fd = -1 };
 	if (gone || fds[QEMU_EXITED].revents)
 		fds[QEMU_EXITED] = (struct pollfd){ .fd = -1 };
 	return gone && job->migration->gone(job->migration->arg, last);
@@ -331,23 +346,21 @@ static bool check_disks(struct migration_job *job, struct ferry_error *cause)
 }
 
 /*
- * Poll FDS for one interval, and return as poll() does. Until the disks have been checked, wake up
+ * Poll FDS until END, and return as poll() does. Until the disks have been checked, wake up
  * more often, because a small guest could migrate within one interval.
  */
 static int poll_job(struct migration_job *job, struct pollfd fds[JOB_EVENTS],
-		    struct ferry_error *cause)
+		    struct ferry_deadline end, struct ferry_error *cause)
 {
-	const struct ferry_deadline end = deadline_in(PRECOPY_POLL_MS);
-
 	if (cause->code)
-		return poll(fds, JOB_EVENTS, PRECOPY_POLL_MS);
+		return poll(fds, JOB_EVENTS, deadline_poll_ms(end));
 	while (!check_disks(job, cause)) {
 		int r = poll(fds, JOB_EVENTS, BEGIN_POLL_MS);
 
 		if (r != 0 || deadline_passed(end))
 			return r;
 	}
-	return poll(fds, JOB_EVENTS, cause->code ? 0 : PRECOPY_POLL_MS);
+	return poll(fds, JOB_EVENTS, cause->code ? 0 : deadline_poll_ms(end));
 }
 
 /*
@@ -364,28 +377,41 @@ static void *watchdog_thread(void *arg)
 	return NULL;
 }
 
+/* Handle the job's events for one interval. Returns false if the monitoring is over. */
+static bool handle_events(struct migration_job *job, struct pollfd fds[JOB_EVENTS],
+			  const struct virt_progress *last, struct ferry_error *cause)
+{
+	const struct ferry_deadline end = deadline_in(PRECOPY_POLL_MS);
+
+	while (poll_job(job, fds, end, cause) > 0) {
+		if (fds[CALL_RETURNED].revents)
+			return false;
+		if (!fds[MONITOR_CLOSED].revents && !fds[QEMU_EXITED].revents)
+			handle_status_event(job, &fds[STATUS_CHANGED]);
+		else if (handle_source_event(job, fds, last))
+			return false;
+	}
+	return true;
+}
+
 /* Monitor the job until the call returns. Abort it at the deadline or on the callback's error. */
 static void monitor_job(struct migration_job *job, struct ferry_deadline deadline,
 			struct virt_progress *last, struct ferry_error *cause)
 {
 	struct pollfd fds[JOB_EVENTS] = {
 		[CALL_RETURNED] = { .fd = job->done_fd, .events = POLLIN },
+		[STATUS_CHANGED] = { .fd = job->status_fd, .events = POLLIN },
 		[MONITOR_CLOSED] = { .fd = job->monitor_fd, .events = POLLIN },
 		[QEMU_EXITED] = { .fd = job->pidfd, .events = POLLIN },
 	};
 	bool cancelled = false;
 
-	while (poll_job(job, fds, cause) <= 0 || !fds[CALL_RETURNED].revents) {
-		struct virt_progress progress;
+	while (handle_events(job, fds, last, cause)) {
+		struct virt_progress progress = { 0 };
 		struct domstatus status;
 		bool sent;
 		int active = 0;
 
-		if (fds[MONITOR_CLOSED].revents || fds[QEMU_EXITED].revents) {
-			if (handle_source_event(job, fds, last))
-				return;
-			continue;
-		}
 		sent = fds[QEMU_EXITED].fd >= 0 && read_status(job, &status) && status.sent;
 		/* After libvirt's success it is too late to abort. */
 		if (sent && status.migrated && !deadline_passed(deadline))
@@ -413,6 +439,7 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 		if (!cancelled && cause->code) {
 			trace_event("precopy-cancel", "%s", cause->text);
 			cancelled = true;
+			fds[STATUS_CHANGED].fd = -1; /* the disks will probably stay here */
 			job->cause = cause;
 			job->watchdog_started =
 				job->migration->stuck &&
@@ -474,6 +501,7 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 static void job_clear(struct migration_job *job)
 {
 	cleanup_close(&job->done_fd);
+	cleanup_close(&job->status_fd);
 	cleanup_close(&job->monitor_fd);
 	cleanup_close(&job->pidfd);
 	libvirt.virTypedParamsFree(job->params, job->nparams);
@@ -491,6 +519,7 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 		.dom = dom,
 		.migration = migration,
 		.done_fd = -1,
+		.status_fd = -1,
 		.monitor_fd = -1,
 		.pidfd = -1,
 	};

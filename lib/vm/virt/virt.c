@@ -217,14 +217,14 @@ bool virt_migrated_away(const struct virt_info *info)
 	       info->raw_reason == VIR_DOMAIN_SHUTOFF_MIGRATED;
 }
 
-static int get_run_meta(struct virt_dom *dom, struct run_meta *ret_run_meta,
-			struct ferry_error *err)
+/* Get the element in the namespace URI. The caller frees *RET_XML, which is NULL if there is none.
+ */
+static int get_element(struct virt_dom *dom, const char *uri, char **ret_xml,
+		       struct ferry_error *err)
 {
-	ferry_autofree char *xml = virt_get_metadata(dom->dom, RUN_META_URI);
-
-	memset(ret_run_meta, 0, sizeof *ret_run_meta);
-	if (xml)
-		return run_meta_from_xml(xml, ret_run_meta, err);
+	*ret_xml = virt_get_metadata(dom->dom, uri);
+	if (*ret_xml)
+		return 0;
 	switch (virt_api_errno()) {
 	case VIR_ERR_NO_DOMAIN_METADATA:
 	case VIR_ERR_OPERATION_INVALID: /* the domain is not active any more */
@@ -233,6 +233,24 @@ static int get_run_meta(struct virt_dom *dom, struct run_meta *ret_run_meta,
 		return -ENOENT;
 	}
 	return virt_api_error(err, "cannot read the domain's metadata");
+}
+
+static int get_run_meta(struct virt_dom *dom, struct run_meta *ret_meta, struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	ferry_autofree char *confirmation = NULL;
+	int r = get_element(dom, RUN_META_URI, &xml, err);
+
+	memset(ret_meta, 0, sizeof *ret_meta);
+	if (r < 0 || !xml)
+		return r;
+	r = run_meta_from_xml(xml, ret_meta, err);
+	if (r < 0 || !ret_meta->migration[0])
+		return r;
+	r = get_element(dom, TAKEOVER_URI, &confirmation, err);
+	if (confirmation)
+		ret_meta->confirmed = confirmation_in_xml(confirmation, ret_meta->migration);
+	return r;
 }
 
 /*

@@ -131,6 +131,9 @@ bool virt_start_is_ours(const char *domain);
 /* Take the start lock. Returns a descriptor, which the caller closes to release it, or -errno. */
 int virt_lock_start_by_name(const char *domain);
 
+/* Give a migrated domain the confirmation (metadata.h) of the migration with this ID. */
+int virt_confirm_migration(struct virt_dom *dom, const char *migration, struct ferry_error *err);
+
 /* Resume the domain if its incoming flag (metadata.h) asks for that. Then remove the flag. */
 int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err);
 
@@ -200,6 +203,12 @@ struct virt_migration {
 	 * not called for a guest whose TPM state may be shared.
 	 */
 	bool (*gone)(void *arg, const struct virt_progress *last);
+	/*
+	 * Optional, and only with gone(). Called at most once, in the caller's thread, when QEMU
+	 * has sent everything and has stopped using its disks. The migration can still fail, and
+	 * libvirt then resumes the source.
+	 */
+	void (*sent)(void *arg);
 	/*
 	 * Optional. Called once, in another thread, if the job is still active some seconds after
 	 * it was aborted for CAUSE: libvirt may wait minutes for a dead target.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* XPath queries. */
+/* XPath queries and attributes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -53,11 +53,26 @@ static void test_strings(void **state)
 	assert_null(xml_xpath_string(root, "b/@missing"));
 }
 
+#define LONG_VALUE "0123456789abcdef0123456789abcdef0123456789abcdef"
+
+static void test_prop_is(void **state)
+{
+	xmlNode *root = xmlDocGetRootElement(*state);
+
+	xmlSetProp(root, BAD_CAST "long", BAD_CAST LONG_VALUE "a");
+	assert_true(xml_prop_is(root, "long", LONG_VALUE "a"));
+	assert_false(xml_prop_is(root, "long", LONG_VALUE "b"));
+	assert_false(xml_prop_is(root, "long", LONG_VALUE));
+	assert_false(xml_prop_is(root, "missing", "a"));
+	assert_true(xml_prop_is(root, "missing", ""));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_nodes),
 		cmocka_unit_test(test_strings),
+		cmocka_unit_test(test_prop_is),
 	};
 
 	return cmocka_run_group_tests_name("xml", tests, setup, teardown);

@@ -17,6 +17,8 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/drbd_agent/handoff_file.h"
+#include "lib/util/bounded.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
@@ -56,6 +58,9 @@ static struct cluster {
 	bool blocked; /* by a failed migrate_to */
 	int pin_error;
 	unsigned int rounds; /* of the supervisor */
+	struct migration_record record;
+	enum handoff handoff;
+	unsigned int recoveries;
 } cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
@@ -173,7 +178,23 @@ WRAP(int, supervisor_lock, const char *instance, struct ferry_deadline deadline,
 WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_record,
      struct ferry_error *err)
 {
-	*ret_record = (struct migration_record){ .phase = MIGRATION_NONE };
+	*ret_record = cluster.record;
+	return 0;
+}
+
+WRAP(enum handoff, handoff_file_read, enum handoff_object of, const char *resource,
+     bool *ret_recent)
+{
+	return cluster.handoff;
+}
+
+/* The second recovery of a migration succeeds. */
+WRAP(int, bounded, const char *what, bounded_fn fn, void *arg, void *reply, size_t size,
+     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	if (++cluster.recoveries < 2)
+		return error_fail(err, EIO, "simulated");
+	cluster.record.phase = MIGRATION_NONE;
 	return 0;
 }
 
@@ -391,6 +412,30 @@ static void test_supervisor_retries(void **state)
 	}
 }
 
+static void test_supervisor_finishes_the_handoff(void **state)
+{
+	static const struct {
+		struct migration_record record;
+		enum handoff handoff;
+		unsigned int recoveries;
+	} rows[] = {
+		{ { MIGRATION_SENT, .target_uri = "uri" }, HANDOFF_NONE, 2 },
+		{ { MIGRATION_SENDING, .target_uri = "uri" }, HANDOFF_RELEASED, 2 },
+		{ { MIGRATION_SENDING, .target_uri = "uri" }, HANDOFF_NONE, 0 },
+		{ { MIGRATION_COMMITTED, .target_uri = "uri" }, HANDOFF_RELEASED, 0 },
+		{ { MIGRATION_SENT, .target_uri = "" }, HANDOFF_NONE, 0 },
+	};
+
+	cluster.held_uuid = "other"; /* this ends the first round that gets past the handoff */
+	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+		cluster.record = rows[i].record;
+		cluster.handoff = rows[i].handoff;
+		cluster.recoveries = 0;
+		expect_supervisor("vm1", -EEXIST, rows[i].recoveries + 1);
+		assert_int_equal(cluster.recoveries, rows[i].recoveries);
+	}
+}
+
 static void test_supervisor_gives_up(void **state)
 {
 	expect_supervisor("deleted", -ENOENT, 1);
@@ -417,6 +462,7 @@ int main(void)
 		cmocka_unit_test_setup(test_clocks, reset),
 		cmocka_unit_test_setup(test_discard_needs_proof, reset),
 		cmocka_unit_test_setup(test_supervisor_retries, reset),
+		cmocka_unit_test_setup(test_supervisor_finishes_the_handoff, reset),
 		cmocka_unit_test_setup(test_supervisor_gives_up, reset),
 	};
 

@@ -220,13 +220,15 @@ static char *with_takeover(const char *xml, struct takeover_request request)
 	assert_string_equal(dom.takeover.node, request.node);
 	assert_string_equal(dom.takeover.gate, request.gate);
 	assert_int_equal(dom.takeover.timeout_s, request.timeout_s);
+	assert_int_equal(dom.takeover.provisional, request.provisional);
 	return result;
 }
 
 static void test_takeover_request(void **state)
 {
-	const struct takeover_request first = { "first.example.org", "r0", TAKEOVER_TIMEOUT_MAX };
-	const struct takeover_request second = { "node3", "r1", 0 }, none = { "", "", 0 };
+	const struct takeover_request first = { "first.example.org", "r0", TAKEOVER_TIMEOUT_MAX,
+						false };
+	const struct takeover_request second = { "node3", "r1", 0, false }, none = { 0 };
 	ferry_autofree char *original = with_takeover(recorded, none);
 	ferry_autofree char *added = with_takeover(recorded, first);
 	ferry_autofree char *replaced = with_takeover(added, second);
@@ -263,6 +265,8 @@ static void test_invalid_takeover_request(void **state)
 		"node='node2' gate='r0' timeout='-1'",
 		"node='node2' gate='r0' timeout='595s'",
 		"node='node2' gate='r0' timeout='604801'",
+		"node='node2' provisional='../r0' timeout='595'",
+		"node='node2' gate='r0' provisional='' timeout='595'",
 	};
 	g_autofree char *too_long =
 		g_strdup_printf("node='node2' gate='%0*d' timeout='595'", NAME_SIZE, 0);
@@ -366,6 +370,62 @@ static void test_status_files(void **state)
 	assert_true(domstatus_parse(recorded, strlen(recorded), &status, NULL) < 0);
 }
 
+/* Earlier releases would not wait for the confirmation, so they must find no gate. */
+static void test_provisional_request(void **state)
+{
+	const struct takeover_request request = { "node2", "r0", 595, true };
+	ferry_autofree char *xml = with_takeover(recorded, request);
+
+	assert_non_null(strstr(xml, " provisional="));
+	assert_null(strstr(xml, " gate="));
+}
+
+#define MIGRATION "11111111111111111111111111111111"
+#define OTHER "22222222222222222222222222222222"
+#define ELEMENT(name, id) "<t:" name " xmlns:t='" TAKEOVER_URI "' migration='" id "'/>"
+
+/* Whether the status file of MIGRATION's instance is confirmed, with ELEMENT in its metadata. */
+static bool status_is_confirmed(const char *element)
+{
+	g_autofree char *xml = g_strconcat("<domstatus state='paused' reason='user' pid='7'>"
+					   "<domain><name>a</name>"
+					   "<uuid>a8282f87-25c0-42d0-8974-2ae778942970</uuid>"
+					   "<metadata><m:mark xmlns:m='" RUN_META_URI
+					   "' state='held' epoch='5' nonce='' "
+					   "move='" MIGRATION "' source='node1' claim=''/>",
+					   element, "</metadata></domain></domstatus>", NULL);
+	struct domstatus status;
+
+	assert_int_equal(domstatus_parse(xml, strlen(xml), &status, NULL), 0);
+	return status.meta.confirmed;
+}
+
+static void test_confirmation(void **state)
+{
+	static const struct {
+		const char *element;
+		bool confirms;
+	} rows[] = {
+		{ ELEMENT("confirmation", MIGRATION), true },
+		{ ELEMENT("confirmation", OTHER), false },
+		{ ELEMENT("confirmation", MIGRATION "1"), false },
+		{ ELEMENT("confirmation", ""), false },
+		{ ELEMENT("request", MIGRATION), false },
+		{ "<t:confirmation xmlns:t='" TAKEOVER_URI "'/>", false },
+		{ "", false },
+	};
+	g_autofree char *bare = confirmation_to_xml(MIGRATION);
+
+	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+		assert_int_equal(status_is_confirmed(rows[i].element), rows[i].confirms);
+		assert_int_equal(confirmation_in_xml(rows[i].element, MIGRATION), rows[i].confirms);
+		assert_false(confirmation_in_xml(rows[i].element, ""));
+	}
+	/* Only libvirt's API omits the namespace. */
+	assert_true(confirmation_in_xml(bare, MIGRATION));
+	assert_false(status_is_confirmed(bare));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -379,6 +439,8 @@ int main(void)
 		cmocka_unit_test(test_invalid_takeover_request),
 		cmocka_unit_test(test_frozen),
 		cmocka_unit_test(test_status_files),
+		cmocka_unit_test(test_provisional_request),
+		cmocka_unit_test(test_confirmation),
 	};
 
 	return cmocka_run_group_tests_name("domxml", tests, setup, teardown);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Replication was lost at the switchover: is there a guest on the target to migrate back? */
+/* What the source of a migration finds out and does through the target's libvirt. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,16 +8,20 @@
 #include <errno.h>
 #include <glib.h>
 #include <string.h>
+#include <unistd.h>
 #include <cmocka.h>
 
 #include "lib/cluster/cluster.h"
+#include "lib/util/proc.h"
 #include "lib/vm/migration/worker.h"
+#include "lib/vm/resource/endpoint.h"
 #include "lib/vm/resource/peer.h"
 #include "tests/unit/wrap.h"
 
 static bool target_answers;
 static enum virt_state target_state;
 static bool destroyed;
+static struct virt_dom *target_dom;
 
 WRAP(int, peer_query, const struct vm_opts *opts, const char *node, const char *domain,
      struct ferry_deadline deadline, struct virt_info *ret_info, struct remote_checkpoint *remote,
@@ -42,7 +46,8 @@ WRAP(pid_t, virt_find_instance, const char *name, const char *uuid)
 WRAP(int, peer_open, const struct vm_opts *opts, const char *node, const char *domain,
      struct peer *ret_peer, struct ferry_error *err)
 {
-	*ret_peer = (struct peer){ .info = { .state = target_state,
+	*ret_peer = (struct peer){ .dom = target_dom,
+				   .info = { .state = target_state,
 					     .uuid = "a",
 					     .meta = { .state = RUN_META_HELD, .epoch = 2 } } };
 	return 0;
@@ -141,6 +146,81 @@ static void test_xen_needs_block_devices(void **state)
 	assert_true(xen_refuses("type='block'><driver name='qemu' type='raw'/><source dev='/a'/>"));
 }
 
+static int lookup_error;
+static int report[2]; /* a pipe, on which the child tells what it has done */
+
+WRAP(int, vm_endpoint_open, const struct endpoint *endpoint, struct virt_conn **ret_conn,
+     struct ferry_error *err)
+{
+	*ret_conn = (struct virt_conn *)report; /* it is never dereferenced */
+	return 0;
+}
+
+WRAP(void, virt_close, struct virt_conn *conn)
+{
+}
+
+WRAP(int, virt_lookup, struct virt_conn *conn, const char *name, struct virt_dom **ret_dom,
+     struct ferry_error *err)
+{
+	static int lookups; /* by this child */
+
+	if (lookups++ == 0 && write(report[1], "", 1) != 1)
+		return -EIO;
+	*ret_dom = lookup_error ? NULL : target_dom;
+	return lookup_error;
+}
+
+WRAP(int, virt_confirm_migration, struct virt_dom *dom, const char *migration,
+     struct ferry_error *err)
+{
+	return write(report[1], migration, strlen(migration)) > 0 ? 0 : -EIO;
+}
+
+WRAP(void, virt_dom_free, struct virt_dom *dom)
+{
+}
+
+WRAP(void, proc_set_urgent, bool urgent)
+{
+}
+
+/* The child looks the domain up beforehand, but confirms only when it is told to. */
+static void test_confirmation(void **state)
+{
+	static const struct {
+		bool send, exists;
+		int lookup_error, r;
+	} rows[] = {
+		{ true, true, 0, 0 },
+		{ true, true, -EPIPE, 0 }, /* it connects again */
+		{ true, false, 0, -ENOENT },
+		{ false, true, 0, -ETIMEDOUT },
+	};
+	const struct vm_opts opts = { .gate = "r0" };
+	struct migration_worker worker = { .vm.opts = &opts, .target = "node2", .record.id = "17" };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+		char id[NONCE_SIZE] = "";
+		int r;
+
+		target_dom = rows[i].exists ? (struct virt_dom *)&target_dom : NULL;
+		lookup_error = rows[i].lookup_error;
+		assert_int_equal(pipe(report), 0);
+		assert_int_equal(migration_confirm_prepare(&worker, NULL), 0);
+		close(report[1]);
+		assert_int_equal(read(report[0], id, 1), 1);
+		if (rows[i].send)
+			migration_confirm_send(&worker);
+		r = migration_confirm_end(&worker, deadline_in(rows[i].send ? 60000 : 200), NULL);
+		assert_int_equal(r, rows[i].r);
+		assert_true(read(report[0], id, sizeof id - 1) >= 0);
+		assert_string_equal(id, r == 0 ? "17" : "");
+		close(report[0]);
+		assert_int_equal(migration_confirm_end(&worker, deadline_in(0), NULL), -ECHILD);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -149,6 +229,7 @@ int main(void)
 		cmocka_unit_test(test_target_holds_the_guest),
 		cmocka_unit_test(test_xen_needs_block_devices),
 		cmocka_unit_test(test_only_leftovers_are_destroyed),
+		cmocka_unit_test(test_confirmation),
 	};
 
 	return cmocka_run_group_tests_name("migration target", tests, NULL, NULL);

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
@@ -17,6 +18,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/vm/agent/gate.h"
+#include "lib/vm/resource/migration_file.h"
 #include "tests/unit/wrap.h"
 
 /* The simulated node. */
@@ -263,6 +265,20 @@ static int disk_monitor_code(bool probe)
 	return code;
 }
 
+static enum migration_phase migration_phase;
+
+WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_record,
+     struct ferry_error *err)
+{
+	*ret_record = (struct migration_record){ .phase = migration_phase, .target = "node2" };
+	return 0;
+}
+
+WRAP(int, pacemaker_is_idle, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return 1;
+}
+
 static int gate_status_code(bool probe)
 {
 	const struct gate_opts o = { .resource = "r0",
@@ -310,6 +326,32 @@ static void test_pacemaker_does_not_confirm(void **state)
 	assert_int_equal(gate_status_code(false), OCF_DEGRADED);
 	given_node(HANDOFF_RELEASED, DRBD_PRIMARY, GATE_OPEN, false);
 	assert_int_equal(gate_status_code(false), OCF_SUCCESS);
+}
+
+static void test_blocked_after_the_release(void **state)
+{
+	static const struct {
+		enum migration_phase phase;
+		const char *reason;
+	} rows[] = {
+		{ MIGRATION_SENT, "failed after switchover" },
+		{ MIGRATION_COMMITTED, "has not confirmed" },
+		{ MIGRATION_NONE, "has not confirmed" },
+	};
+	const struct gate_opts opts = { .resource = "r0",
+					.domain = "no-such-guest",
+					.deadline = deadline_never() };
+
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		struct ferry_error err = FERRY_ERROR_INIT;
+		int code;
+
+		given_node(HANDOFF_RELEASED, DRBD_SECONDARY, GATE_CLOSED, false);
+		migration_phase = rows[i].phase;
+		assert_int_equal(gate_monitor(&opts, &code, &err), 0);
+		assert_int_equal(code, OCF_DEGRADED);
+		assert_non_null(strstr(err.text, rows[i].reason));
+	}
 }
 
 /* Only the disk was probed and promoted again. Pacemaker believes the closed gate open. */
@@ -400,6 +442,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_monitors_during_handoff),
 		cmocka_unit_test(test_pacemaker_does_not_confirm),
+		cmocka_unit_test(test_blocked_after_the_release),
 		cmocka_unit_test(test_closed_gate_believed_open),
 		cmocka_unit_test(test_probe_deletes_record),
 		cmocka_unit_test(test_a_stop_closes_an_unconfirmed_gate),

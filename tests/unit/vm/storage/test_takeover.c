@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The takeover on a simulated node, with real handoff records and locks. */
 #include <errno.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -44,6 +45,8 @@ static struct node {
 static void (*event)(void);
 static char calls[100];
 static int forks;
+static bool provisional; /* in the request */
+static int status_events; /* that are yet to come; only the last is for this domain */
 
 static int simulated(int r, struct ferry_error *err)
 {
@@ -193,6 +196,27 @@ WRAP(bool, virt_status_active, const char *domain, struct domstatus *ret_status)
 	return node.active;
 }
 
+WRAP(int, virt_status_watch, void)
+{
+	return -ENOENT;
+}
+
+/* This is the wait for a change of the status file. */
+WRAP(int, poll, struct pollfd *fds, nfds_t count, int timeout_ms)
+{
+	if (status_events > 0) {
+		node.status.meta.confirmed = --status_events == 0;
+		return 1;
+	}
+	deadline_sleep(deadline_never(), timeout_ms);
+	return 0;
+}
+
+WRAP(bool, virt_status_changed, int fd, const char *domain)
+{
+	return node.status.meta.confirmed;
+}
+
 WRAP(int, vm_ctx_connect, struct vm_ctx *vm, struct ferry_error *err)
 {
 	vm->dom = node.active ? current_handle() : NULL;
@@ -232,9 +256,8 @@ static int keep_streams(struct ferry_error *err)
 	return 0;
 }
 
-WRAP(bool, detach_succeed, struct detached *self)
+WRAP(void, detach_succeed, struct detached *self)
 {
-	return true;
 }
 
 WRAP(void, detach_exit_after, unsigned int seconds)
@@ -281,7 +304,8 @@ static void reset(void)
 	handoff_file_end(HANDOFF_GATE, "r0");
 	event = NULL;
 	calls[0] = '\0';
-	slept_ms = forks = 0;
+	slept_ms = forks = status_events = 0;
+	provisional = false;
 }
 
 /* Run a takeover on the ready node, changed by the expressions that follow RESULT and STEPS. */
@@ -300,7 +324,7 @@ static int run(void)
 				      .node = "node2",
 				      .deadline = deadline_in(120000) };
 	struct ferry_error err = FERRY_ERROR_INIT;
-	int r = takeover_run(&opts, MIGRATION, "node1", &err);
+	int r = takeover_run(&opts, MIGRATION, "node1", provisional, &err);
 
 	assert_int_equal(err.err, -r);
 	assert_true(node.action_lock >= 0 || !is_locked());
@@ -403,6 +427,41 @@ static void test_instance_is_gone(void **state)
 	assert_true(slept_ms < 12000);
 }
 
+static void released_early(void)
+{
+	provisional = node.owner.token.provisional = true;
+}
+
+static void source_confirms(void)
+{
+	node.status.meta.confirmed = true;
+}
+
+static void test_waits_for_the_confirmation(void **state)
+{
+	EXPECT(-ETIMEDOUT, "", released_early());
+	EXPECT(0, "", released_early(), event = instance_vanishes);
+	EXPECT(0, ALL_STEPS, released_early(), event = source_confirms);
+	EXPECT(0, ALL_STEPS, released_early(), status_events = 2);
+	assert_int_equal(slept_ms, 0);
+	/* A confirmation does not replace the demotion. */
+	EXPECT(-ETIMEDOUT, "", released_early(), source_confirms(),
+	       node.drbd.peers[0].role = DRBD_PRIMARY);
+	/* The token needs the confirmation, whatever the request says. */
+	EXPECT(-EKEYREJECTED, "promote token demote", node.owner.token.provisional = true);
+}
+
+static void source_promotes(void)
+{
+	node.drbd.peers[0].role = DRBD_PRIMARY;
+}
+
+static void test_source_takes_the_disk_back(void **state)
+{
+	EXPECT(0, "", released_early(), event = source_promotes);
+	assert_true(slept_ms < 12000);
+}
+
 static void libvirtd_restarts(void)
 {
 	become_ready();
@@ -447,6 +506,8 @@ static void test_reversed_migration(void **state)
 #define HELD MARK("held", "", MIGRATION, "node1")
 #define REQUEST(node, gate) \
 	"<t:request xmlns:t='" TAKEOVER_URI "' node='" node "' gate='" gate "' timeout='60'/>"
+#define PROVISIONAL \
+	"<t:request xmlns:t='" TAKEOVER_URI "' node='node2' provisional='r0' timeout='60'/>"
 
 static void test_start(void **state)
 {
@@ -457,6 +518,7 @@ static void test_start(void **state)
 	} rows[] = {
 		{ "vm1", HELD REQUEST("node2", "r0"), 0, 1, ALL_STEPS },
 		{ "vm1", HELD REQUEST("node3", "r0"), 0, 1, "" }, /* relayed from there */
+		{ "vm1", HELD PROVISIONAL, -ETIMEDOUT, 1, "" },
 		{ "vm1", HELD, 0, 0, "" },
 		{ "vm1", HELD REQUEST("node2", "../r0"), 0, 0, "" },
 		{ "vm1", REQUEST("node2", "r0"), 0, 0, "" },
@@ -495,6 +557,8 @@ int main(void)
 		TEST(test_failed_step),
 		TEST(test_reversed_migration),
 		TEST(test_start),
+		TEST(test_waits_for_the_confirmation),
+		TEST(test_source_takes_the_disk_back),
 	};
 
 	node.action_lock = -1;

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,6 +17,7 @@
 #include "lib/util/deadline.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/virt/virt_priv.h"
+#include "tests/unit/wrap.h"
 
 #define TIMEOUT_MS 20000
 
@@ -25,6 +27,12 @@ static char *monitor;
 static bool closes_monitor, has_tpm;
 static int qemu_signal; /* that has ended it; libvirt sends SIGTERM */
 static atomic_bool confirmed, locked, gone, cancelled; /* confirmed: in the status file */
+static char *status_dir;
+static const char *rewritten; /* the status file that libvirt rewrites before the end, or NULL */
+static bool copying; /* the status file does not say that everything is sent */
+static bool aborts, expects_sent;
+static atomic_bool sent;
+static int sent_calls;
 
 static void wait_for(const atomic_bool *flag)
 {
@@ -39,11 +47,37 @@ int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status);
 int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status)
 {
 	assert_string_equal(domain, "vm1");
-	*ret_status = (struct domstatus){ .pid = qemu, .sent = true, .migrated = confirmed };
+	*ret_status = (struct domstatus){ .pid = qemu, .sent = !copying, .migrated = confirmed };
 	g_strlcpy(ret_status->monitor, monitor, sizeof ret_status->monitor);
 	if (has_tpm)
 		strcpy(ret_status->firmware.tpm, "/srv/tpm2-00.permall");
 	return 0;
+}
+
+WRAP(int, inotify_add_watch, int fd, const char *path, uint32_t mask)
+{
+	if (strcmp(path, hypervisor_get()->status_dir) == 0)
+		path = status_dir;
+	return __real_inotify_add_watch(fd, path, mask);
+}
+
+/* GLib writes a new file and renames it, as libvirt does. Only the event is needed. */
+static void rewrite_status(const char *name)
+{
+	g_autofree char *path = g_build_filename(status_dir, name, NULL);
+
+	assert_true(g_file_set_contents(path, "", 0, NULL));
+	unlink(path);
+}
+
+static void switch_over(void)
+{
+	if (aborts)
+		wait_for(&cancelled);
+	rewrite_status(rewritten);
+	if (expects_sent)
+		wait_for(&sent);
+	rewrite_status(rewritten);
 }
 
 static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr params, unsigned int n,
@@ -54,6 +88,8 @@ static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr params
 	(void)params;
 	(void)n;
 	(void)flags;
+	if (rewritten)
+		switch_over();
 	locked = confirmed = scenario != FAILS;
 	if (closes_monitor)
 		unlink(monitor);
@@ -171,11 +207,18 @@ static bool on_gone(void *arg, const struct virt_progress *last)
 	return false;
 }
 
+static void on_sent(void *arg)
+{
+	sent_calls++;
+	sent = !confirmed; /* only useful before the success */
+}
+
 static int run_migration(int behavior, int64_t ms)
 {
 	const struct endpoint endpoint = { .transport = ENDPOINT_TCP };
 	const struct virt_migration migration = { .endpoint = &endpoint,
 						  .gone = on_gone,
+						  .sent = on_sent,
 						  .pid = qemu = fork() };
 	struct virt_dom d = { (virDomainPtr)&qemu };
 	int r, status, fd;
@@ -188,14 +231,16 @@ static int run_migration(int behavior, int64_t ms)
 	assert_true(qemu > 0);
 	scenario = behavior;
 	error_clear(&err);
-	confirmed = locked = gone = cancelled = false;
+	confirmed = locked = gone = cancelled = sent = false;
+	sent_calls = 0;
 	fd = g_file_open_tmp(NULL, &monitor, NULL);
 	assert_true(fd >= 0);
 	r = virt_migrate(&d, &migration, deadline_in(ms), NULL, &err);
 	close(fd);
 	unlink(monitor);
 	g_free(monitor);
-	closes_monitor = has_tpm = false;
+	closes_monitor = has_tpm = copying = false;
+	rewritten = NULL;
 	assert_int_equal(waitpid(qemu, &status, 0), qemu);
 	qemu_signal = WTERMSIG(status);
 	return r;
@@ -263,6 +308,77 @@ static void test_known_cause_gets_no_guess(void **state)
 	assert_false(hints_at_ports("Cannot access storage file '/srv/tools.iso'"));
 }
 
+static void test_sent(void **state)
+{
+	static const struct {
+		int scenario;
+		const char *rewritten;
+		bool copying, has_tpm, aborts, sent;
+	} rows[] = {
+		{ SUCCEEDS, "vm1.xml", .sent = true }, { FAILS, "vm1.xml", .sent = true },
+		{ FAILS, "vm2.xml", .sent = false },   { FAILS, "vm1.xml", .copying = true },
+		{ FAILS, "vm1.xml", .aborts = true },  { SUCCEEDS, "vm1.xml", .has_tpm = true },
+	};
+
+	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+		rewritten = rows[i].rewritten;
+		copying = rows[i].copying;
+		has_tpm = rows[i].has_tpm;
+		aborts = rows[i].aborts;
+		expects_sent = rows[i].sent;
+		assert_int_equal(run_migration(rows[i].scenario, aborts ? 0 : TIMEOUT_MS) == 0,
+				 rows[i].scenario == SUCCEEDS);
+		assert_int_equal(sent, rows[i].sent);
+		assert_int_equal(sent_calls, rows[i].sent);
+		assert_int_equal(gone, rows[i].scenario == SUCCEEDS && !rows[i].has_tpm);
+	}
+}
+
+static void test_status_changed(void **state)
+{
+	static const struct {
+		const char *files[4];
+		bool changed;
+	} rows[] = {
+		{ { NULL }, false },
+		{ { "vm1.xml" }, true },
+		{ { "vm10.xml", "vm1.xml.new", "vm1.pid" }, false },
+		{ { "a-domain-with-a-long-name.xml", "vm1.xml", "vm2.xml" }, true },
+	};
+	const struct inotify_event overflow = { .wd = -1, .mask = IN_Q_OVERFLOW };
+	int ends[2], fd = virt_status_watch();
+
+	assert_true(fd >= 0);
+	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+		for (const char *const *file = rows[i].files; *file; file++)
+			rewrite_status(*file);
+		assert_int_equal(virt_status_changed(fd, "vm1"), rows[i].changed);
+		assert_false(virt_status_changed(fd, "vm1"));
+	}
+	close(fd);
+	assert_false(virt_status_changed(-1, "vm1"));
+
+	/* Any domain may be concerned if events were lost. */
+	assert_int_equal(pipe(ends), 0);
+	assert_int_equal(write(ends[1], &overflow, sizeof overflow), sizeof overflow);
+	close(ends[1]);
+	assert_true(virt_status_changed(ends[0], "vm1"));
+	close(ends[0]);
+}
+
+static int setup(void **state)
+{
+	status_dir = g_dir_make_tmp(NULL, NULL);
+	return status_dir ? 0 : -1;
+}
+
+static int teardown(void **state)
+{
+	g_autofree char *dir = status_dir;
+
+	return rmdir(dir);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -273,8 +389,10 @@ int main(void)
 		cmocka_unit_test(test_shared_tpm_waits),
 		cmocka_unit_test(test_hang_after_confirm),
 		cmocka_unit_test(test_known_cause_gets_no_guess),
+		cmocka_unit_test(test_sent),
+		cmocka_unit_test(test_status_changed),
 	};
 
 	libvirt = api;
-	return cmocka_run_group_tests_name("virt_migrate", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("virt_migrate", tests, setup, teardown);
 }
