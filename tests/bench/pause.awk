@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The parts of one downtime: from "MS NODE PROGRAM VERB STEP DETAIL" in order, to one line
 # "MS PART; MS PART; ...". Between two ticks of the guest, every moment belongs to the action that
-# is running on either node, or else to Pacemaker. Once the source's QEMU has exited, an early
+# is running on either node, or else to Pacemaker. Once the source's QEMU is gone, an early
 # handoff does not depend on any action, so those are ignored.
 function spend(now, next_part) {
 	if (on) { if (!(part in sum)) order[++n] = part; sum[part] += now - last }
@@ -21,8 +21,7 @@ $3 == "witness" { spend($1); on = 0; next }
 $3 == "libvirt" && $5 == "suspended" { spend($1, "QEMU's downtime"); next }
 $3 == "libvirt" && $5 == "sent" { spend($1, "libvirt's finish"); next }
 $5 == "resumed" { spend($1, "the first tick"); next }
-$5 == "source-gone" { spend($1, "token"); next }
-early && $5 == "token-written" { spend($1, "ferry-vm migrate-to: close and demote"); next }
+$5 == "source-gone" { spend($1, early ? "confirmation" : "token"); next }
 $5 == "takeover-begin" { spend($1, "ferry-vm takeover: promote and open"); next }
 $4 == "takeover" && $5 == "gate-opened" { spend($1, "ferry-vm takeover: claim and resume"); next }
 early { next }

@@ -457,10 +457,7 @@ on2 sh -c 'virsh destroy vm1; cat >/etc/libvirt/hooks/qemu' >/dev/null 2>&1 \
 	<<EOF
 $(sed "s,@sbindir@,$builddir," "$srcdir/agents/host/libvirt-hook.in")
 EOF
-install /dev/stdin /etc/libvirt/hooks/qemu <<EOF
-#!/bin/sh
-[ "\$2" != stopped ] || nsenter -t $node2 -m virsh -q domstate late >$tmp/state
-EOF
+echo '#!/bin/sh' | install /dev/stdin /etc/libvirt/hooks/qemu
 libvirtd_kill
 # The two hosts share this file.
 sed -i /^host_uuid/d /etc/libvirt/libvirtd.conf
@@ -472,7 +469,9 @@ for state in running paused; do
 	[ $state = running ] || virsh -q suspend late >/dev/null
 	returns "a $state guest migrates" 0 migrate_to config="$tmp/late.xml" \
 		migration_transport=ssh CRM_meta_migrate_source=node1 CRM_meta_migrate_target=node2
-	is "the target waits for the end of the source" "$(cat "$tmp/state")" paused
+	# The reason would be "migrated" if libvirt had resumed it, while the source could still run.
+	[ $state = paused ] || is "the target waits for the end of the source" \
+		"$(on2 virsh -q domstate late --reason)" "running (unpaused)"
 	is "then it is $state" "$(on2 virsh -q domstate late)" $state
 	on2 virsh -q destroy late >/dev/null
 done

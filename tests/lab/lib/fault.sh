@@ -120,7 +120,9 @@ after_target_libvirtd_hangs() {
 
 # If the memory is lost, the guest must boot without an administrator's help.
 check_source_qemu() { guest_recovers; }
-check_target_dies() { [ "$event" != source-gone ] || guest_recovers; }
+check_target_dies() {
+	case $event in source-gone | handoff-begin | demoted | takeover-begin) guest_recovers ;; esac
+}
 guest_recovers() { witness_ticks r0 5 120; }
 
 fault_source_qemu() { on "$source" 'pkill -KILL -f "[g]uest=vm1,"'; }
@@ -140,8 +142,32 @@ migration_aborted() {
 	traced "$fault_time" "$source ferry-vm migrate-to (rolled-back|end code 1)"
 }
 
-# Likewise, but the source dies after the guest has written again. The only remaining copy is
-# stale, and must be refused.
+# Cut libvirt's connections once its migration has succeeded, so that the confirmation is lost. The
+# source must take the disk back, and write the final token.
+fault_libvirt_cut() {
+	wait_until "the source's QEMU to exit" 60 no has_qemu "$source" &&
+		on "$source" "ip rule add priority 77 ipproto tcp dport $LIBVIRT_PORT blackhole"
+}
+check_libvirt_cut() {
+	traced "$since" "$source ferry-vm migrate-to handoff-reversed" && migrated_cleanly
+}
+
+# Replication fails too, after the confirmation was sent. The source can then do nothing but wait.
+fault_both_cut() {
+	fault_libvirt_cut && inject "$source" ferry-vm confirmation-sent stop && cell_continue &&
+		wait_until "the confirmation" 30 injected "$source" ferry-vm confirmation-sent &&
+		fault_replication_cut
+}
+after_both_cut() {
+	wait_until "migrate_to to fail" 150 migration_aborted
+	unblock_ports "$source"
+	wait_until "the late confirmation" 60 \
+		on "$target" 'grep -q :confirmation /run/libvirt/qemu/vm1.xml'
+}
+check_both_cut() { no traced "$since" "$source ferry-vm migrate-to promoted"; }
+
+# As migration_cut, but the source dies after the guest has written again. The only remaining copy
+# is stale, and must be refused.
 fault_stale_copy() {
 	wait_until "the source to abort" 90 migration_aborted && witness_ticks r0 3 &&
 		has_qemu "$target" && lose_power "$source"

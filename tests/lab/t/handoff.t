@@ -62,4 +62,30 @@ ok "slow exit: the stop waits for it" no traced "$since" "$at ferry-vm stop end"
 on "$at" "kill $tracer; rm /tmp/delay-exit.py"
 ok "slow exit: the migration completes" migrate_vm "$to"
 ok "slow exit: $(witness_since r0 "$since")" witness_since r0 "$since"
+
+# The target's libvirtd is stopped, so that the migration cannot finish. Then its QEMU dies.
+at=$to
+to=$(peer_of "$at")
+admin 'crm_resource -r vm1 -p migration_retries -v 0
+	crm_resource -r vm1 -p migration_bandwidth -v 1' >/dev/null
+wait_cluster_idle 120
+since=$(now_ms)
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+must "overlap: the pre-copy runs" \
+	wait_until "the pre-copy" 60 traced "$since" "$at ferry-vm migrate-to precopy-running"
+on "$to" 'pkill -STOP -x libvirtd'
+on "$at" 'virsh -q migrate-setspeed vm1 1000'
+ok "overlap: the source demotes before libvirt has finished" \
+	wait_until "the demotion" 20 traced "$since" "$at ferry-vm migrate-to demoted"
+ok "overlap: its QEMU still exists" has_qemu "$at"
+on "$to" 'pkill -KILL -f "[g]uest=vm1,"; pkill -CONT -x libvirtd'
+ok "overlap: the migration is rolled back" \
+	wait_until "the rollback" 60 traced "$since" "$at ferry-vm migrate-to rolled-back"
+ok "overlap: the guest continues on the source" witness_ticks r0 5
+ok "overlap: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "overlap: the target has not promoted" no traced "$since" "$to ferry-vm takeover promoted"
+admin 'crm resource clear vm1' >/dev/null 2>&1
+wait_dc_idle 120
+wait_until "the supervisor" 120 supervisor_rests "$at"
+ok "overlap: the cluster recovers" admin_recover
 test_end

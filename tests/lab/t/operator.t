@@ -142,7 +142,7 @@ admin "crm resource move vm1 $to" >/dev/null 2>&1
 wait_until "the switchover" 120 injected "$at" ferry-vm precopy-done
 on "$at" ': >/var/log/libvirt/qemu/vm1.log
 	while [ -e /run/libvirt/qemu/vm1.xml ]; do sleep 0.1; done
-	: >/var/log/libvirt/qemu/vm1.log; pkill -KILL -n -x ferry-vm'
+	: >/var/log/libvirt/qemu/vm1.log; pkill -KILL -r T -x ferry-vm'
 wait_cluster_idle 180
 ferry "$at" status
 diag "$output"
