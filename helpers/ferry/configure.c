@@ -19,6 +19,7 @@
 #include "lib/container/shares.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/cib.h"
+#include "lib/owner/cib.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -559,21 +560,11 @@ static int check_sharing(const struct cli *cli, const struct guest *guest, const
 	return r;
 }
 
-/*
- * Refuse a new container that has a checkpoint from an earlier resource. Nothing shows whether its
- * files were changed while it had no resource.
- */
-static int check_old_checkpoint(const struct cli *cli, const struct guest *guest,
-				const xmlNode *wanted, struct ferry_error *err)
+static int check_saved_container(const struct cli *cli, const char *name, struct ferry_error *err)
 {
-	const char *name = guest->options.guest;
 	struct owner_checkpoint saved;
-	int r;
+	const int r = container_find_saved(name, cli_deadline(cli), &saved, err);
 
-	if (guest->options.force ||
-	    !xml_xpath_node(wanted, "resources//primitive[@type='container']"))
-		return 0;
-	r = container_find_saved(name, cli_deadline(cli), &saved, err);
 	if (r < 0 || !saved.id[0])
 		return r;
 	return error_fail(err, EEXIST,
@@ -581,6 +572,41 @@ static int check_old_checkpoint(const struct cli *cli, const struct guest *guest
 			  "are unchanged since, or else run: " DISCARD_COMMAND
 			  " %s --checkpoint-store %s --yes",
 			  name, name, saved.store);
+}
+
+static int check_saved_domain(const struct cli *cli, const struct guest *guest,
+			      struct ferry_error *err)
+{
+	struct owner_record owner;
+	bool found = false;
+	int r;
+
+	if (!guest->def->uuid[0] || guest->storage == LAYOUT_SINGLE_PRIMARY)
+		return 0;
+	r = owner_cib_read(guest->def->uuid, cli_deadline(cli), &found, &owner, err);
+	if (r < 0 || !found || !owner.saved)
+		return r;
+	return error_fail(err, EEXIST,
+			  "%s has a checkpoint from an earlier resource; add --force if its disks "
+			  "are unchanged since, or else run: ferry-vm discard --config '%s' "
+			  "--checkpoint-store %s --yes",
+			  guest->def->name, guest->config, owner.checkpoint.store);
+}
+
+/*
+ * Refuse a new guest whose owner record in the CIB names a checkpoint from an earlier resource.
+ * Nothing shows whether its data was changed while it had no resource.
+ */
+static int check_old_checkpoint(const struct cli *cli, const struct guest *guest,
+				const xmlNode *wanted, struct ferry_error *err)
+{
+	if (guest->options.force)
+		return 0;
+	if (xml_xpath_node(wanted, "resources//primitive[@type='container']"))
+		return check_saved_container(cli, guest->options.guest, err);
+	if (xml_xpath_node(wanted, "resources//primitive[@type='vm']"))
+		return check_saved_domain(cli, guest, err);
+	return 0;
 }
 
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
@@ -707,8 +733,8 @@ static int check_options(const struct params *options, struct ferry_error *err)
 		problem = "--colo cannot be combined with --container or --dual-primary";
 	else if (options->assume_shared && (options->container || options->colo))
 		problem = "--assume-shared does not apply to a container, or with --colo";
-	else if (options->force && !options->container)
-		problem = "--force needs --container";
+	else if (options->force && options->colo)
+		problem = "--force does not apply with --colo";
 	else if (options->peer && !options->colo)
 		problem = "--peer needs --colo; other guests run on the nodes of their storage";
 	else if (!options->container && (options->drbd || options->mount || options->fstype))

@@ -95,8 +95,8 @@ static const struct param param_table[] = {
 		.longdesc = "Accept a reboot or a likely failure; with adopt, lost settings. With "
 			    "recover, resume a guest that has arrived from a host that is lost for "
 			    "good. With convert --to-plain, go on with the images although DRBD "
-			    "may be newer. With configure, restore the checkpoint of a container "
-			    "that was removed, although nothing proves that its files are "
+			    "may be newer. With configure, restore the checkpoint of a guest "
+			    "that was removed, although nothing proves that its data is "
 			    "unchanged. With save, ignore another command that is working on the "
 			    "guest.",
 	},

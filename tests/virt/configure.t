@@ -290,8 +290,14 @@ crm_resource --wait --timeout=120s
 ferry remove vm1
 expect_output "remove says that a guest was not shut down" "may lack what it had only in memory"
 expect_output "remove mentions an owner record in the CIB" "delete ferry-stamp-$(domain_uuid vm1)"
-# shellcheck disable=SC2046 # a command line
-check "its advice can be run" $(sed -n 's/.*for good, run: //p' "$tmp/output")
+delete_record=$(sed -n 's/.*for good, run: //p' "$tmp/output")
+set -- configure vm1 --apply --dry-run --params peers=node1
+refused "a saved guest whose disk may have changed since its removal" 1 "earlier resource" "$@"
+discard=$(sed -n 's/.*or else run: //p' "$tmp/output")
+check "--force accepts its checkpoint" ferry "$@" --force
+check "the checkpoint can be discarded as advised" sh -c "${discard:-false}"
+check "and then the guest is accepted" ferry "$@"
+check "the advice of remove can be run" sh -c "$delete_record"
 is "and deletes the record" "$(cibadmin -Q -o resources | grep -c ferry-stamp)" 0
 
 if [ -e /usr/lib/ocf/resource.d/heartbeat/VirtualDomain ] && needs script "ferry adopt"; then
