@@ -156,12 +156,42 @@ static enum layout_storage detect_storage(struct guest *guest)
 	return LAYOUT_ACTIVE_PASSIVE;
 }
 
+/* Whether Pacemaker may move the domain by a stop and a start. */
+static bool moves_by_restart(const struct guest *guest)
+{
+	return guest->storage == LAYOUT_ACTIVE_PASSIVE || guest->storage == LAYOUT_DUAL_PRIMARY ||
+	       domxml_find_cached_disk(guest->def);
+}
+
+/* Use the choices of the guest's existing resource PRESENT, which may be older than the defaults.
+ */
+static void keep_checkpoint_params(struct guest *guest, const xmlNode *present)
+{
+	static const char *const names[] = { "stop_mode", "checkpoint_peers" };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+		if (cib_param(present, names[i])[0])
+			default_param(guest, names[i], cib_param(present, names[i]));
+	if (!get_param(guest, "stop_mode"))
+		log_warning("%s has no stop_mode, so a standby reboots it; see "
+			    "doc/howto/upgrade.md",
+			    guest->id);
+}
+
 /*
- * Keep the memory of a guest that Pacemaker may move by a stop and a start. The default store needs
- * replicas, because a node that shuts down does not wait until its checkpoint has been fetched.
+ * Keep the guest's memory over a stop and a start. The default store needs replicas, because a node
+ * that shuts down does not wait until its checkpoint has been fetched.
  */
 static void default_to_checkpoints(struct guest *guest)
 {
+	g_autofree char *xpath =
+		g_strdup_printf("resources//primitive[@type='vm'][@id='%s']", guest->id);
+	const xmlNode *present = xml_xpath_node(xmlDocGetRootElement(guest->cib), xpath);
+
+	if (present) {
+		keep_checkpoint_params(guest, present);
+		return;
+	}
 	default_param(guest, "stop_mode", "checkpoint");
 	if (g_str_equal(get_param(guest, "stop_mode"), "checkpoint") &&
 	    !get_param(guest, "checkpoint_store"))
@@ -186,9 +216,6 @@ static int choose_storage(const struct cli *cli, struct guest *guest, struct fer
 		g_strlcpy(guest->drbd_resource, dual_primary, sizeof guest->drbd_resource);
 	if (guest->storage == LAYOUT_SINGLE_PRIMARY)
 		default_param(guest, "gate", guest->drbd_resource);
-	if (guest->storage == LAYOUT_ACTIVE_PASSIVE || guest->storage == LAYOUT_DUAL_PRIMARY ||
-	    domxml_find_cached_disk(guest->def))
-		default_to_checkpoints(guest);
 	return 0;
 }
 
@@ -427,6 +454,8 @@ static int describe_guest(const struct cli *cli, struct guest *guest, struct fer
 	r = resources_read_configuration(cli_deadline(cli), &guest->cib, err);
 	if (r < 0)
 		return r;
+	if (!container && moves_by_restart(guest))
+		default_to_checkpoints(guest);
 	return choose_nodes(cli, guest, err);
 }
 

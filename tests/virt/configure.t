@@ -91,6 +91,19 @@ for choice in stop_mode=shutdown checkpoint_store=volume:r0/1; do
 	is "dual-primary with $choice needs no ferryd" \
 		"$(grep -oE 'ferry:vm|checkpoint_peers|receiver' "$tmp/text")" ferry:vm
 done
+text vm1 --dual-primary r0 --params stop_mode=shutdown
+sed 's/ stop_mode=shutdown//' "$tmp/text" >"$tmp/earlier.crm"
+load "$tmp/earlier.crm" >/dev/null 2>&1
+set -- configure vm1 --apply --dual-primary r0
+ferry "$@"
+expect_output "a guest that is older than the defaults can be configured again" \
+	"configured already" "a standby reboots it"
+crm_resource -r vm1 -p stop_mode -v checkpoint >/dev/null
+check "so can one that is saved without replicas" ferry "$@"
+crm_resource -r vm1 -p checkpoint_peers -v node2 >/dev/null
+ferry "$@"
+expect_output "with checkpoint_peers it gets ferryd" "Added resources: c-receiver"
+wipe
 same_as active-passive --params checkpoint_store=volume:r0/1
 refused "DRBD without a gate or a choice" 6 "--dual-primary RESOURCE" configure vm1
 refused "an unknown DRBD resource" 5 r9 configure vm1 --dual-primary r9
