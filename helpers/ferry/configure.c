@@ -459,6 +459,17 @@ static int describe_guest(const struct cli *cli, struct guest *guest, struct fer
 	return choose_nodes(cli, guest, err);
 }
 
+/* If WANTED adds ferryd to the cluster, check that it can run on this node, and has its key. */
+static int validate_receiver(const struct cli *cli, const xmlNode *wanted, struct ferry_error *err)
+{
+	int r;
+
+	if (!xml_xpath_node(wanted, RECEIVER_XPATH))
+		return 0;
+	r = agent_validate("receiver", (char *[]){ NULL }, 10, cli_deadline(cli), err);
+	return error_wrap(err, r, "checkpoint_peers needs ocf:ferry:receiver");
+}
+
 /* Let the agent of each resource in WANTED validate it on this node. */
 static int validate_resources(const struct cli *cli, const xmlNode *wanted, struct ferry_error *err)
 {
@@ -474,7 +485,7 @@ static int validate_resources(const struct cli *cli, const xmlNode *wanted, stru
 		if (r < 0)
 			return r;
 	}
-	return 0;
+	return validate_receiver(cli, wanted, err);
 }
 
 static void report_section(const struct cli *cli, const xmlNode *wanted, const char *section,
@@ -745,8 +756,10 @@ int configure_converted(const struct cli *cli, const struct conversion *conv, bo
 		return r;
 	doc = build(&guest);
 	r = plan(&guest, xmlDocGetRootElement(doc), err);
-	if (r < 0 || check)
+	if (r < 0)
 		return r;
+	if (check)
+		return validate_receiver(cli, xmlDocGetRootElement(doc), err);
 	return resources_merge(doc, cli_deadline(cli), err);
 }
 

@@ -101,8 +101,12 @@ expect_output "a guest that is older than the defaults can be configured again" 
 crm_resource -r vm1 -p stop_mode -v checkpoint >/dev/null
 check "so can one that is saved without replicas" ferry "$@"
 crm_resource -r vm1 -p checkpoint_peers -v node2 >/dev/null
+rm -f /etc/corosync/authkey
+refused "checkpoint_peers without a key" 5 "/etc/corosync/authkey not found" "$@"
+head -c 256 /dev/urandom | install -m 400 /dev/stdin /etc/corosync/authkey
 ferry "$@"
 expect_output "with checkpoint_peers it gets ferryd" "Added resources: c-receiver"
+rm /etc/corosync/authkey
 wipe
 same_as active-passive --params checkpoint_store=volume:r0/1
 refused "DRBD without a gate or a choice" 6 "--dual-primary RESOURCE" configure vm1

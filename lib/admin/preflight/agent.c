@@ -18,6 +18,8 @@ static char *helper_path(const char *type)
 	g_autofree char *self = g_file_read_link("/proc/self/exe", NULL);
 	g_autofree char *dir = self ? g_path_get_dirname(self) : g_strdup(FERRY_SBINDIR);
 
+	if (g_str_equal(type, "receiver"))
+		return g_strdup_printf("%s/ferryd", dir);
 	return g_strdup_printf("%s/ferry-%s", dir, type);
 }
 
