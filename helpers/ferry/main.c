@@ -347,7 +347,8 @@ static const char remove_text[] = "Stop the guest as its stop_mode says, then it
 				  "The disks, their owner record, the domain XML and any "
 				  "checkpoint are kept, so configure can add the guest again. A "
 				  "running container is shut down instead of saved, and so is a "
-				  "domain that has neither a gate nor a checkpoint volume.";
+				  "domain that has shutdown_if_disabled, or neither a gate nor a "
+				  "checkpoint volume.";
 
 static const char status_text[] =
 	"Print a line for each guest, or for GUEST: its node and state, "

@@ -20,7 +20,7 @@
 /*
  * Whether the stop of a running GUEST would save it, although anybody can use its data afterwards.
  * They would need what it has only in memory, and by changing the data would make the checkpoint
- * unsafe to restore. A guest whose owner record is on its DRBD resource is saved, so that it
+ * unsafe to restore. A guest whose owner record is on its DRBD resource may be saved, so that it
  * can be configured anew with its memory.
  */
 static bool must_not_be_saved(const xmlNode *guest)
@@ -91,7 +91,9 @@ static void report_owner_record(const struct cli *cli, const xmlNode *vm)
 
 static void report_vm(const struct cli *cli, const xmlNode *vm, bool was_active)
 {
-	const bool was_shut_down = was_active && must_not_be_saved(vm);
+	const bool was_shut_down =
+		was_active &&
+		(must_not_be_saved(vm) || cib_is_true(cib_param(vm, "shutdown_if_disabled")));
 
 	if (cib_param(vm, "gate")[0])
 		log_info("its XML and the DRBD resource '%s' are kept; to run it again, or before "

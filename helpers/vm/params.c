@@ -135,6 +135,19 @@ const struct param vm_param_table[] = {
 			    "guest's checkpoint_store.",
 	},
 	{
+		.name = "shutdown_if_disabled",
+		PARAM_BOOL(vm.shutdown_if_disabled),
+		.default_value = "false",
+		.flags = PARAM_RELOADABLE,
+		.verbs = STOP_VERBS,
+		.shortdesc = "Do not save a guest whose resource is disabled",
+		.longdesc = "Whether the guest is shut down despite stop_mode=checkpoint if its "
+			    "resource has been deleted, or if that, its group or its disk has "
+			    "target-role=Stopped, as after crm resource stop or restart. Its disk "
+			    "can then be changed safely. It is also shut down if the CIB cannot be "
+			    "read. A move, a standby and a node's shutdown still save it.",
+	},
+	{
 		.name = "force_stop",
 		PARAM_BOOL(vm.force_stop),
 		.default_value = "false",

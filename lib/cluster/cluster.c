@@ -22,6 +22,9 @@
 
 #define NODES_XPATH "/cib/configuration/nodes"
 #define OVERLAY_XPATH "/cib/configuration/constraints/*[@id='" OVERLAY_BAN_PREFIX "%s']"
+#define STOPPED_XPATH \
+	"meta_attributes/nvpair[@name='target-role']" \
+	"[translate(@value, 'STOPED', 'stoped')='stopped']"
 /* A cached score of this age is compared with the CIB. */
 #define SCORE_MAX_AGE_S 60
 
@@ -105,6 +108,23 @@ bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
 	return RUN(deadline, &role, NULL, "crm_resource", "--resource", rsc, "--meta",
 		   "--get-parameter", "target-role") == 0 &&
 	       strncasecmp(role, "stopped", strlen("stopped")) == 0;
+}
+
+int cluster_resource_wanted(const char *rsc, struct ferry_deadline deadline,
+			    struct ferry_error *err)
+{
+	g_autofree char *xpath = NULL;
+
+	if (strchr(rsc, '\''))
+		return error_fail(err, EINVAL, "invalid resource ID");
+	xpath = g_strdup_printf("/cib/configuration[not(resources/clone[.//" STOPPED_XPATH
+				"]/@id = "
+				"constraints/rsc_colocation[@rsc='%s'][@score='INFINITY']/"
+				"@with-rsc)]"
+				"/resources//"
+				"primitive[@id='%s'][not(ancestor-or-self::*/" STOPPED_XPATH ")]",
+				rsc, rsc);
+	return cluster_cib_has(xpath, deadline, err);
 }
 
 /*

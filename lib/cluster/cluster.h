@@ -60,6 +60,14 @@ bool cluster_controller_online(const char *node, struct ferry_deadline deadline)
 bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 
 /*
+ * Returns 1 if the primitive RSC is configured, and target-role=Stopped is set neither on it, nor
+ * on its group, nor on a clone that it must run with. Otherwise returns 0, or -errno. This takes
+ * one query, and does not evaluate rules or defaults.
+ */
+int cluster_resource_wanted(const char *rsc, struct ferry_deadline deadline,
+			    struct ferry_error *err);
+
+/*
  * This prefix and a resource's ID name the constraint that holds a note of the resource's overlays
  * (lib/vm/agent/vm_overlay.h). Its only expression compares node names with the note, which is no
  * node's name. So it has no effect with the operation "eq", and is a ban from all nodes with "ne".

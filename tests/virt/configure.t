@@ -291,6 +291,30 @@ check "the guest has stopped" not qemu_pid vm1
 silent "nothing is left in the configuration" \
 	"$(cibadmin -Q >/dev/null || echo "the CIB cannot be read"; meaning | grep .)"
 
+# ended_by COMMAND...: once the guest runs, stop it with COMMAND, and print libvirt's reason
+ended_by() {
+	until_true 120 qemu_pid vm1 >/dev/null && crm_resource --wait --timeout=120s &&
+		"$@" >/dev/null && until_true 120 not qemu_pid vm1 >/dev/null &&
+		crm_resource --wait --timeout=120s &&
+		sed -n 's/.*reason=//p' /var/log/libvirt/qemu/vm1.log | tail -n 1
+}
+role() { crm_resource -r "$1" --meta -p target-role -v "$2" >/dev/null; }
+cibadmin -C -o resources -X '<clone id="c-disk">
+	<primitive id="disk" class="ocf" provider="pacemaker" type="Dummy"/></clone>'
+ferry configure vm1 --apply \
+	--params "peers=node1 stop_mode=checkpoint shutdown_if_disabled=true force_stop=true"
+role c-disk Stopped
+is "shutdown_if_disabled: a standby saves the guest" "$(ended_by crm_standby -v on)" saved
+crm_standby -v off
+is "disabling it does not" "$(ended_by role vm1 Stopped)" destroyed
+role c-disk Started
+cibadmin -C -o constraints \
+	-X '<rsc_colocation id="with-disk" rsc="vm1" with-rsc="c-disk" score="INFINITY"/>'
+role vm1 Started
+is "nor does disabling its disk" "$(ended_by role c-disk stopped)" destroyed
+cibadmin -R -o constraints -X '<constraints/>' && cibadmin -D -X '<clone id="c-disk"/>'
+is "nor does deleting it" "$(ended_by cibadmin -D -X '<primitive id="vm1"/>')" destroyed
+
 ferry configure vm1 --apply --params "peers=node1 stop_mode=checkpoint"
 until_true 120 qemu_pid vm1 >/dev/null && crm_resource --wait --timeout=120s
 # This guest ignores the request to shut down.

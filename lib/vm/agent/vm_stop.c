@@ -613,6 +613,24 @@ static bool follows_cleanup(const struct vm_opts *opts)
 					  deadline_min(opts->deadline, QUERY_TIMEOUT_MS));
 }
 
+/*
+ * Whether shutdown_if_disabled applies. It does if the CIB does not answer, because a shutdown
+ * costs only the memory, whereas an unexpected checkpoint may be resumed on a changed disk.
+ */
+static bool may_be_disabled(const struct vm_opts *opts)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int r;
+
+	if (!opts->shutdown_if_disabled || !opts->instance)
+		return false;
+	r = cluster_resource_wanted(opts->instance, deadline_half(opts->deadline), &err);
+	if (r < 0)
+		log_warning("%s: not saved, because it may be disabled: %s", opts->instance,
+			    err.text);
+	return r <= 0;
+}
+
 /* Apply save_config_on_stop by running "ferry save", which can reach the other nodes. */
 static void save_config(const struct vm_ctx *vm)
 {
@@ -655,10 +673,14 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		effective.rescue = true;
 	}
 
-	if (effective.stop_mode == VM_STOP_CHECKPOINT && !opts->must_save && !unconfirmed &&
-	    vm_scripts_have_failed(opts)) {
-		log_warning("%s: not saved, because a monitor script has failed", vm.domain);
-		effective.stop_mode = VM_STOP_SHUTDOWN;
+	if (effective.stop_mode == VM_STOP_CHECKPOINT && !opts->must_save && !unconfirmed) {
+		if (vm_scripts_have_failed(opts)) {
+			log_warning("%s: not saved, because a monitor script has failed",
+				    vm.domain);
+			effective.stop_mode = VM_STOP_SHUTDOWN;
+		} else if (may_be_disabled(opts)) {
+			effective.stop_mode = VM_STOP_SHUTDOWN;
+		}
 	}
 
 	if (identified) {

@@ -41,6 +41,7 @@ struct vm_opts {
 	bool early_handoff; /* see lib/vm/storage/gate_handoff.h */
 	enum vm_stop_mode stop_mode;
 	enum virt_shutdown_mode shutdown_mode;
+	bool shutdown_if_disabled; /* save the guest only if Pacemaker is to start it again */
 	bool force_stop; /* destroy the guest instead of any shutdown */
 	bool save_config; /* before a stop, write the guest's definition to CONFIG on all nodes */
 	const char *monitor_scripts; /* blank-separated paths, or NULL */

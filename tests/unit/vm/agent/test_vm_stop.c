@@ -147,6 +147,12 @@ bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline dea
 	return disabled;
 }
 
+WRAP(int, cluster_resource_wanted, const char *rsc, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	return mock_type(int);
+}
+
 WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline)
 {
 	return -ENOENT;
@@ -246,6 +252,28 @@ static void test_after_cleanup(void **state)
 	}
 }
 
+static void test_disabled_guest_is_not_saved(void **state)
+{
+	static const int answers[] = { 1, 0, -ETIMEDOUT };
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .instance = "test-vm-stop",
+				      .stop_mode = VM_STOP_CHECKPOINT,
+				      .shutdown_if_disabled = true,
+				      .force_stop = true,
+				      .deadline = { INT64_MAX } };
+
+	recover_before = recover_after = 0;
+	run = VIRT_RUNNING;
+	for (size_t i = 0; i < G_N_ELEMENTS(answers); i++) {
+		will_return(__wrap_cluster_resource_wanted, answers[i]);
+		qemu_exists = true;
+		calls[0] = '\0';
+		assert_int_equal(vm_stop(&opts, NULL), 0);
+		assert_string_equal(calls, answers[i] > 0 ? "recover saved" : "recover destroyed");
+	}
+}
+
 /* A held guest may be the only copy of the memory, on its way to another node. */
 static void test_held_guest_is_saved(void **state)
 {
@@ -308,6 +336,7 @@ int main(void)
 		cmocka_unit_test(test_recovery_deferred),
 		cmocka_unit_test(test_recovery_fails),
 		cmocka_unit_test(test_after_cleanup),
+		cmocka_unit_test(test_disabled_guest_is_not_saved),
 		cmocka_unit_test_teardown(test_held_guest_is_saved, reset),
 		cmocka_unit_test_teardown(test_on_full_fail, reset),
 		cmocka_unit_test_teardown(test_unknown_is_not_stopped, reset),
