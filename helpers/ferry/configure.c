@@ -167,7 +167,8 @@ static bool moves_by_restart(const struct guest *guest)
  */
 static void keep_checkpoint_params(struct guest *guest, const xmlNode *present)
 {
-	static const char *const names[] = { "stop_mode", "checkpoint_peers" };
+	static const char *const names[] = { "stop_mode", "shutdown_if_disabled",
+					     "checkpoint_peers" };
 
 	for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
 		if (cib_param(present, names[i])[0])
@@ -192,7 +193,11 @@ static void default_to_checkpoints(struct guest *guest)
 		keep_checkpoint_params(guest, present);
 		return;
 	}
-	default_param(guest, "stop_mode", "checkpoint");
+	if (!get_param(guest, "stop_mode")) {
+		default_param(guest, "stop_mode", "checkpoint");
+		/* Whoever has not asked for checkpoints expects a stopped guest to have none. */
+		default_param(guest, "shutdown_if_disabled", "true");
+	}
 	if (g_str_equal(get_param(guest, "stop_mode"), "checkpoint") &&
 	    !get_param(guest, "checkpoint_store"))
 		default_param(guest, "checkpoint_peers", "all");

@@ -166,7 +166,8 @@ static const struct param param_table[] = {
 		.longdesc = "Promote this DRBD resource on both nodes during a live migration. A "
 			    "standby or shutdown moves such a guest by checkpoint, so stop_mode "
 			    "defaults to checkpoint and, without a checkpoint_store, "
-			    "checkpoint_peers to all.",
+			    "checkpoint_peers to all. Unless stop_mode is given, "
+			    "shutdown_if_disabled defaults to true.",
 	},
 	{
 		.name = "colo",

@@ -50,7 +50,8 @@ on node3 "crm resource clear vm4" >/dev/null 2>&1
 wait_cluster_idle 120
 none "nothing has failed" failures
 
-# --- power loss right after the stop
+# --- power loss right after a stop that has saved the guest
+admin 'crm_resource -r vm4 -p shutdown_if_disabled -v false' >/dev/null && wait_cluster_idle 120
 since=$(now_ms)
 on node3 "crm resource stop vm4" >/dev/null 2>&1
 ok "the guest is stopped" \

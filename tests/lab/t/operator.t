@@ -175,6 +175,7 @@ for disk in r0 r1 r2; do
 	ok "the guest on $disk has kept its memory" witness_since $disk "$since"
 done
 none "no constraint is left" move_constraints
+admin 'crm_resource -r vm4 -p shutdown_if_disabled -v false' >/dev/null && wait_cluster_idle 120
 stop_vm vm4
 is "status shows a checkpoint" "$(status_of vm4 '.state + " " + .checkpoint_node')" "stopped node1"
 for guest in vm2 vm4; do ferry node1 remove $guest --yes; done

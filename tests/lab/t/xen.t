@@ -75,10 +75,11 @@ admin 'crm_attribute -n maintenance-mode -D' >/dev/null && wait_cluster_idle 180
 none "nothing has failed" failures
 
 # --- live, with two Primaries
+admin 'crm_resource -r vm1 -p shutdown_if_disabled -v false' >/dev/null && wait_cluster_idle 180
 ferry node2 remove vm1 --yes
 expect_result "its resources are removed" 0
 ferry node2 configure vm1 --apply --dual-primary vm1 \
-	--params "'migration_transport=tcp stop_mode=checkpoint checkpoint_store=volume:vm1/1'"
+	--params "'migration_transport=tcp checkpoint_store=volume:vm1/1'"
 expect_result "it is configured for two Primaries" 0
 scale_configured_timeouts vm1
 ok "it has its memory and disk" xen_goes_on vg0 "$boot"
