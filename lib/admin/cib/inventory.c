@@ -91,7 +91,7 @@ static void add_leader(struct managed_guest *guest, const xmlNode *leader,
 	} else if (g_str_equal(cib_id(leader), placeholder)) {
 		if (!placeholder_follows(guest, index))
 			guest->placed = cib_id(leader);
-		guest->has_placeholder = true;
+		guest->placeholder = cib_id(leader);
 		add_part(guest, leader);
 	} else if (inventory_has_agent(leader, "heartbeat", "Filesystem")) {
 		add_part(guest, leader);
@@ -140,6 +140,7 @@ static struct managed_guest *guest_new(const xmlNode *primitive, enum guest_kind
 		.kind = kind,
 		.primitive = primitive,
 		.placed = cib_id(is_top ? primitive : primitive->parent),
+		.placeholder = "",
 		.gate = "",
 		.drbd = "",
 		.parts = g_ptr_array_new(),

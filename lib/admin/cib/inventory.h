@@ -21,7 +21,7 @@ struct managed_guest {
 	enum guest_kind kind;
 	const xmlNode *primitive;
 	const char *placed; /* what a move must name: ID, its group or clone, or its placeholder */
-	bool has_placeholder; /* the dual-primary configuration */
+	const char *placeholder; /* of the dual-primary configuration */
 	const char *gate; /* the resource of ocf:ferry:gate */
 	const xmlNode *disk; /* the clone of DRBD, or NULL */
 	const char *drbd; /* its DRBD resource */

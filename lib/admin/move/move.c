@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/admin/cib/layout.h"
 #include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/scheduler.h"
 #include "lib/cluster/pacemaker.h"
@@ -122,10 +121,9 @@ int move_release(struct move *move, struct ferry_error *err)
 static char *format_other_moves(const struct move *move, const char *node)
 {
 	const char *id = move->guest->id, *placed = move->guest->placed;
-	g_autofree char *placeholder = layout_placeholder_id(id);
 
-	if (move->guest->has_placeholder && g_str_equal(id, placed))
-		id = placeholder;
+	if (move->guest->placeholder[0] && g_str_equal(id, placed))
+		id = move->guest->placeholder;
 	return g_strdup_printf("/cib/configuration/constraints/rsc_location[@id='cli-ban-%s-on-%s' "
 			       "or "
 			       "@id='cli-ban-%s-on-%s' or @id='" PIN_PREFIX "%s' and @rsc!='%s']",

@@ -208,7 +208,7 @@ int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
 		      struct ferry_deadline deadline, struct prediction *ret_prediction,
 		      xmlDoc **ret_after, struct ferry_error *err)
 {
-	const int transitions = guest->has_placeholder ? TRANSITIONS_MAX : 1;
+	const int transitions = guest->placeholder[0] ? TRANSITIONS_MAX : 1;
 	xml_autodoc xmlDoc *after = NULL;
 
 	*ret_prediction = (struct prediction){ .leaves = false };

@@ -528,11 +528,37 @@ static bool lacks_node(const struct view *view, const struct managed_guest *gues
 	return false;
 }
 
+/* Warn of the CONSTRAINT of a move or ban of RESOURCE, if it exists. */
+static void warn_of_move(const struct view *view, const char *constraint, const char *resource,
+			 struct guest_state *state)
+{
+	if (view_find_location(view, constraint))
+		attend(state, "a move has left the constraint %s; run: crm resource clear %s",
+		       constraint, resource);
+}
+
+static void warn_of_moves(const struct view *view, const struct managed_guest *guest,
+			  struct guest_state *state)
+{
+	const char *placeholder = guest->placeholder;
+	g_autofree char *pin = g_strconcat(PIN_PREFIX, guest->placed, NULL);
+	g_autofree char *placeholder_pin = g_strconcat(PIN_PREFIX, placeholder, NULL);
+
+	warn_of_move(view, pin, guest->placed, state);
+	if (!placeholder[0] || g_str_equal(placeholder, guest->placed))
+		return;
+	/* These keep the placeholder from following the guest's next move. */
+	warn_of_move(view, placeholder_pin, placeholder, state);
+	view_for_each_node (node, view) {
+		g_autofree char *ban = g_strdup_printf("cli-ban-%s-on-%s", placeholder, node->name);
+
+		warn_of_move(view, ban, placeholder, state);
+	}
+}
+
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
-	g_autofree char *pin = g_strconcat(PIN_PREFIX, guest->placed, NULL);
-
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby"))
 		attend(state,
@@ -559,9 +585,8 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, "it should be running; see crm_mon, and " VIEW_ALONE_GUIDE);
 	else if (state->missing)
 		attend(state, "it should be running; see crm_mon");
-	if (view_find_location(view, pin) && !state->failure[0])
-		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,
-		       guest->placed);
+	if (!state->failure[0])
+		warn_of_moves(view, guest, state);
 }
 
 const char *state_describe_unavailable(const struct view_node *node)

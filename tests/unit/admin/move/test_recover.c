@@ -24,6 +24,7 @@
 #include "lib/util/xml.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/resource/migration_file.h"
+#include "tests/unit/admin/cib/cib_kit.h"
 #include "tests/unit/wrap.h"
 
 static const char cib[] =
@@ -57,6 +58,7 @@ static struct cluster {
 	int held_epoch;
 	bool blocked; /* by a failed migrate_to */
 	int pin_error;
+	xmlDoc *cib; /* replaces the one above, unless it is NULL */
 	unsigned int rounds; /* of the supervisor */
 	struct migration_record record;
 	enum handoff handoff;
@@ -68,7 +70,18 @@ WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_dea
 {
 	g_autofree char *xml = g_strdup_printf(cib, cluster.attributes);
 
+	if (cluster.cib) {
+		*ret_doc = xmlCopyDoc(cluster.cib, 1);
+		return 0;
+	}
 	return xml_read_doc(xml, strlen(xml), strlen(xml) + 1, "cib", ret_doc, err);
+}
+
+WRAP(int, pacemaker_remove, const char *xpath, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	xml_remove_all(xmlDocGetRootElement(cluster.cib), xpath);
+	return 0;
 }
 
 WRAP(int, pacemaker_local_node, struct ferry_deadline deadline, char ret_node[NAME_SIZE],
@@ -142,6 +155,10 @@ WRAP(void, node_call_all, struct node_result *results, size_t count, const struc
 WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_deadline deadline,
      struct ferry_error *err)
 {
+	if (cluster.blocked && g_str_equal(id, "vm1")) {
+		cluster.blocked = false;
+		return 0;
+	}
 	assert_string_equal(id, only_failures ? "disk" : "c-disk");
 	cluster.failure = only_failures ? cluster.after_cleanup : cluster.after_refresh;
 	cluster.refreshes += !only_failures;
@@ -391,6 +408,38 @@ static void test_discard_needs_proof(void **state)
 	assert_int_equal(move_recover(&opts, &result, NULL), -EEXIST);
 }
 
+/* ferry status names the constraint ID, and the recovery of a failed migration removes it. */
+static void expect_placeholder_released(const char *id)
+{
+	g_autofree char *xml = g_strdup_printf(cib, "");
+	g_autofree char *warning =
+		g_strdup_printf("a move has left the constraint %s; run: crm resource clear at-vm1",
+				id);
+	xml_autodoc xmlDoc *doc = parse_xml(xml);
+
+	cluster.cib = doc;
+	set_attribute(doc, "//rsc_colocation", "with-rsc-role", "Promoted");
+	set_attribute(doc, "//rsc_colocation", "influence", "false");
+	add_xml(doc, "//resources", "<primitive id='at-vm1'/>");
+	add_xml(doc, "//constraints",
+		"<rsc_colocation rsc='vm1' with-rsc='at-vm1' score='100000'/>");
+	add_xml(doc, "//constraints", "<rsc_location rsc='at-vm1'/>");
+	set_attribute(doc, "//rsc_location", "id", id);
+	add_xml(doc, "//constraints", "<rsc_location id='own' rsc='at-vm1'/>");
+	expect_attention(warning);
+
+	cluster.blocked = true;
+	assert_int_equal(recover(), 0);
+	expect_attention("");
+	select_node(doc, "//rsc_location[@id='own']");
+}
+
+static void test_move_of_placeholder(void **state)
+{
+	expect_placeholder_released("cli-prefer-at-vm1");
+	expect_placeholder_released("cli-ban-at-vm1-on-node1");
+}
+
 static void expect_supervisor(const char *guest, int result, unsigned int rounds)
 {
 	const struct move_opts opts = { .guest = guest, .deadline = deadline_in(60000) };
@@ -461,6 +510,7 @@ int main(void)
 		cmocka_unit_test_setup(test_obstacle_outlasts_cleanup, reset),
 		cmocka_unit_test_setup(test_clocks, reset),
 		cmocka_unit_test_setup(test_discard_needs_proof, reset),
+		cmocka_unit_test_setup(test_move_of_placeholder, reset),
 		cmocka_unit_test_setup(test_supervisor_retries, reset),
 		cmocka_unit_test_setup(test_supervisor_finishes_the_handoff, reset),
 		cmocka_unit_test_setup(test_supervisor_gives_up, reset),
