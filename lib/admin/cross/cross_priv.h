@@ -185,6 +185,14 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 int cross_create_storage(struct cross_end *end, struct ferry_error *err);
 int cross_delete_storage(struct cross_end *end, struct ferry_error *err);
 
+/* send.c */
+
+/*
+ * Format the parameters for the destination, quoted as in the shell: those of PRIMITIVE, which may
+ * be NULL, overridden by GIVEN. The caller frees the result.
+ */
+char *cross_format_params(const xmlNode *primitive, char *const *given);
+
 /* sockets.c: the UNIX sockets that ssh forwards. Each has the same path at both ends. */
 
 enum cross_socket { SOCKET_LIBVIRT, SOCKET_MEMORY, SOCKET_DISKS, SOCKETS };

@@ -63,36 +63,46 @@ static void sender_clear(struct sender *sender)
 
 /* The guest */
 
-/* Whether a parameter describes this cluster's storage, nodes or networks, and so is not sent. */
-static bool stays_behind(const char *name, const char *value)
+static bool is_volume(const char *store)
 {
-	static const char *const names[] = { "config",
+	return store && g_str_has_prefix(store, "volume:");
+}
+
+/*
+ * Returns a parameter's value for the destination, or NULL if it describes this cluster's storage,
+ * nodes or networks, or if GIVEN overrides it.
+ */
+static const char *translate_param(const char *name, const char *value, char *const *given)
+{
+	static const char *const local[] = { "config",
 					     "domain",
 					     "gate",
 					     "peers",
-					     "checkpoint_peers",
 					     "migration_address_attribute",
 					     "migration_network_suffix",
 					     NULL };
 
-	return g_strv_contains(names, name) ||
-	       (strcmp(name, "checkpoint_store") == 0 && g_str_has_prefix(value, "volume:"));
+	if (!value[0] || g_strv_contains(local, name) || layout_param(given, name))
+		return NULL;
+	if (g_str_equal(name, "checkpoint_store") && is_volume(value))
+		return NULL;
+	/* The nodes are others there, but checkpoints in a directory still need replicas. */
+	if (g_str_equal(name, "checkpoint_peers"))
+		return is_volume(layout_param(given, "checkpoint_store")) ? NULL : "all";
+	return value;
 }
 
-/*
- * Format the parameters for the destination, quoted as in the shell: those of PRIMITIVE, which may
- * be NULL, overridden by GIVEN. The caller frees the result.
- */
-static char *format_params(const xmlNode *primitive, char *const *given)
+char *cross_format_params(const xmlNode *primitive, char *const *given)
 {
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
 	g_auto(GStrv) words = NULL;
 
 	xml_for_each_match (pair, primitive, "instance_attributes[not(rule)]/nvpair") {
-		const char *name = cib_attr(pair, "name"), *value = cib_attr(pair, "value");
+		const char *name = cib_attr(pair, "name");
+		const char *value = translate_param(name, cib_attr(pair, "value"), given);
 		g_autofree char *word = g_strconcat(name, "=", value, NULL);
 
-		if (value[0] && !stays_behind(name, value) && !layout_param(given, name))
+		if (value)
 			g_strv_builder_add(builder, word);
 	}
 	g_strv_builder_addv(builder, (const char **)given);
@@ -173,7 +183,8 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 		return error_fail(err, EBUSY,
 				  "%s has an unfinished migration; run: ferry recover %s",
 				  conv->domain, conv->domain);
-	sender->params = format_params(view.guest ? view.guest->primitive : NULL, request->params);
+	sender->params =
+		cross_format_params(view.guest ? view.guest->primitive : NULL, request->params);
 	if (!view.guest)
 		return 0;
 	g_strlcpy(conv->instance, view.guest->id, sizeof conv->instance);

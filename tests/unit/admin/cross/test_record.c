@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The format of a migration's record, and when a recovery releases the guest's lock. */
+/* A migration's record and parameters, and when a recovery releases the guest's lock. */
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
@@ -14,6 +14,7 @@
 #include "lib/admin/job/job.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/ocf.h"
+#include "tests/unit/admin/cib/cib_kit.h"
 #include "tests/unit/wrap.h"
 
 /* A source that has taken its guest back, as it was written before records had a format */
@@ -151,12 +152,31 @@ static void test_lock_in_doubt(void **state)
 	assert_true(keeps_entry(JOB_CROSS, "node1"));
 }
 
+static void expect_params(char *given, const char *expected)
+{
+	xml_autodoc xmlDoc *doc = parse_xml("<primitive><instance_attributes>"
+					    "<nvpair name='peers' value='node1 node2'/>"
+					    "<nvpair name='checkpoint_peers' value='node2'/>"
+					    "</instance_attributes></primitive>");
+	g_autofree char *params = cross_format_params(xmlDocGetRootElement(doc), STRINGS(given));
+
+	assert_string_equal(params, expected);
+}
+
+static void test_checkpoint_peers(void **state)
+{
+	expect_params(NULL, "'checkpoint_peers=all'");
+	expect_params("checkpoint_peers=far", "'checkpoint_peers=far'");
+	expect_params("checkpoint_store=volume:r0/1", "'checkpoint_store=volume:r0/1'");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_format, reset),
 		cmocka_unit_test_setup(test_lock, reset),
 		cmocka_unit_test_setup(test_lock_in_doubt, reset),
+		cmocka_unit_test(test_checkpoint_peers),
 	};
 
 	return cmocka_run_group_tests_name("record", tests, NULL, NULL);
