@@ -163,8 +163,7 @@ static bool moves_by_restart(const struct guest *guest)
 	       domxml_find_cached_disk(guest->def);
 }
 
-/* Use the choices of the guest's existing resource PRESENT, which may be older than the defaults.
- */
+/* Use the choices of the existing resource PRESENT, which may be older than the defaults. */
 static void keep_checkpoint_params(struct guest *guest, const xmlNode *present)
 {
 	static const char *const names[] = { "stop_mode", "shutdown_if_disabled",

@@ -25,6 +25,11 @@
 #define STOPPED_XPATH \
 	"meta_attributes/nvpair[@name='target-role']" \
 	"[translate(@value, 'STOPED', 'stoped')='stopped']"
+/* Selects a primitive, whose ID is given twice, unless it or a clone that it needs is disabled. */
+#define WANTED_XPATH \
+	"/cib/configuration[not(resources/clone[.//" STOPPED_XPATH "]/@id = " \
+	"constraints/rsc_colocation[@rsc='%s'][@score='INFINITY']/@with-rsc)]" \
+	"/resources//primitive[@id='%s'][not(ancestor-or-self::*/" STOPPED_XPATH ")]"
 /* A cached score of this age is compared with the CIB. */
 #define SCORE_MAX_AGE_S 60
 
@@ -117,13 +122,7 @@ int cluster_resource_wanted(const char *rsc, struct ferry_deadline deadline,
 
 	if (strchr(rsc, '\''))
 		return error_fail(err, EINVAL, "invalid resource ID");
-	xpath = g_strdup_printf("/cib/configuration[not(resources/clone[.//" STOPPED_XPATH
-				"]/@id = "
-				"constraints/rsc_colocation[@rsc='%s'][@score='INFINITY']/"
-				"@with-rsc)]"
-				"/resources//"
-				"primitive[@id='%s'][not(ancestor-or-self::*/" STOPPED_XPATH ")]",
-				rsc, rsc);
+	xpath = g_strdup_printf(WANTED_XPATH, rsc, rsc);
 	return cluster_cib_has(xpath, deadline, err);
 }
 

@@ -469,7 +469,7 @@ for state in running paused; do
 	[ $state = running ] || virsh -q suspend late >/dev/null
 	returns "a $state guest migrates" 0 migrate_to config="$tmp/late.xml" \
 		migration_transport=ssh CRM_meta_migrate_source=node1 CRM_meta_migrate_target=node2
-	# The reason would be "migrated" if libvirt had resumed it, while the source could still run.
+	# The reason would be "migrated" had libvirt resumed it while the source could still run.
 	[ $state = paused ] || is "the target waits for the end of the source" \
 		"$(on2 virsh -q domstate late --reason)" "running (unpaused)"
 	is "then it is $state" "$(on2 virsh -q domstate late)" $state

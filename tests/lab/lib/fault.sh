@@ -121,7 +121,9 @@ after_target_libvirtd_hangs() {
 # If the memory is lost, the guest must boot without an administrator's help.
 check_source_qemu() { guest_recovers; }
 check_target_dies() {
-	case $event in source-gone | handoff-begin | demoted | takeover-begin) guest_recovers ;; esac
+	case $event in
+	source-gone | handoff-begin | demoted | takeover-begin) guest_recovers ;;
+	esac
 }
 guest_recovers() { witness_ticks r0 5 120; }
 
