@@ -149,7 +149,8 @@ UNIT_TESTS += \
 	tests/unit/vm/virt/test_save \
 	tests/unit/vm/virt/test_store
 tests_unit_vm_virt_test_migrate_LDFLAGS = $(call wrap, \
-	virt_status_read inotify_add_watch)
+	virt_status_read inotify_add_watch \
+	io_is_on_file_system)
 
 UNIT_TESTS += \
 	tests/unit/vm/guest/test_activate \

@@ -210,7 +210,7 @@ static bool may_share_tpm(const struct domstatus *status)
 {
 	const char *path = status->firmware.tpm;
 
-	return path[0] && (!status->gate[0] || io_is_on_file_system(path, IO_SHARED_TYPES));
+	return path[0] && io_is_on_file_system(path, IO_SHARED_TYPES);
 }
 
 /*

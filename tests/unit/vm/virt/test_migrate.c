@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "lib/util/deadline.h"
+#include "lib/util/io.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/virt/virt_priv.h"
 #include "tests/unit/wrap.h"
@@ -24,7 +25,7 @@
 static pid_t qemu;
 static enum { SUCCEEDS, FAILS, HANGS } scenario;
 static char *monitor;
-static bool closes_monitor, has_tpm;
+static bool closes_monitor, shares_tpm;
 static int qemu_signal; /* that has ended it; libvirt sends SIGTERM */
 static atomic_bool confirmed, locked, gone, cancelled; /* confirmed: in the status file */
 static char *status_dir;
@@ -49,9 +50,15 @@ int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status)
 	assert_string_equal(domain, "vm1");
 	*ret_status = (struct domstatus){ .pid = qemu, .sent = !copying, .migrated = confirmed };
 	g_strlcpy(ret_status->monitor, monitor, sizeof ret_status->monitor);
-	if (has_tpm)
-		strcpy(ret_status->firmware.tpm, "/srv/tpm2-00.permall");
+	/* A TPM whose state is local makes no difference. */
+	strcpy(ret_status->firmware.tpm,
+	       shares_tpm ? "/srv/tpm2-00.permall" : "/var/tpm2-00.permall");
 	return 0;
+}
+
+WRAP(bool, io_is_on_file_system, const char *path, const char *types)
+{
+	return g_str_has_prefix(path, "/srv/");
 }
 
 WRAP(int, inotify_add_watch, int fd, const char *path, uint32_t mask)
@@ -93,13 +100,13 @@ static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr params
 	locked = confirmed = scenario != FAILS;
 	if (closes_monitor)
 		unlink(monitor);
-	if (closes_monitor && confirmed && !has_tpm)
+	if (closes_monitor && confirmed && !shares_tpm)
 		wait_for(&gone);
 	deadline_sleep(deadline_never(), 500); /* several polling intervals */
 	if (scenario == HANGS)
 		wait_for(&cancelled);
 	kill(qemu, SIGTERM);
-	if (scenario == SUCCEEDS && !has_tpm)
+	if (scenario == SUCCEEDS && !shares_tpm)
 		wait_for(&gone);
 	else
 		deadline_sleep(deadline_never(), 100);
@@ -239,7 +246,7 @@ static int run_migration(int behavior, int64_t ms)
 	close(fd);
 	unlink(monitor);
 	g_free(monitor);
-	closes_monitor = has_tpm = copying = false;
+	closes_monitor = shares_tpm = copying = false;
 	rewritten = NULL;
 	assert_int_equal(waitpid(qemu, &status, 0), qemu);
 	qemu_signal = WTERMSIG(status);
@@ -278,7 +285,7 @@ static void test_not_killed_without_success(void **state)
 
 static void test_shared_tpm_waits(void **state)
 {
-	closes_monitor = has_tpm = true;
+	closes_monitor = shares_tpm = true;
 	assert_int_equal(run_migration(SUCCEEDS, TIMEOUT_MS), 0);
 	assert_false(gone);
 }
@@ -313,24 +320,24 @@ static void test_sent(void **state)
 	static const struct {
 		int scenario;
 		const char *rewritten;
-		bool copying, has_tpm, aborts, sent;
+		bool copying, shares_tpm, aborts, sent;
 	} rows[] = {
 		{ SUCCEEDS, "vm1.xml", .sent = true }, { FAILS, "vm1.xml", .sent = true },
 		{ FAILS, "vm2.xml", .sent = false },   { FAILS, "vm1.xml", .copying = true },
-		{ FAILS, "vm1.xml", .aborts = true },  { SUCCEEDS, "vm1.xml", .has_tpm = true },
+		{ FAILS, "vm1.xml", .aborts = true },  { SUCCEEDS, "vm1.xml", .shares_tpm = true },
 	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
 		rewritten = rows[i].rewritten;
 		copying = rows[i].copying;
-		has_tpm = rows[i].has_tpm;
+		shares_tpm = rows[i].shares_tpm;
 		aborts = rows[i].aborts;
 		expects_sent = rows[i].sent;
 		assert_int_equal(run_migration(rows[i].scenario, aborts ? 0 : TIMEOUT_MS) == 0,
 				 rows[i].scenario == SUCCEEDS);
 		assert_int_equal(sent, rows[i].sent);
 		assert_int_equal(sent_calls, rows[i].sent);
-		assert_int_equal(gone, rows[i].scenario == SUCCEEDS && !rows[i].has_tpm);
+		assert_int_equal(gone, rows[i].scenario == SUCCEEDS && !rows[i].shares_tpm);
 	}
 }
 
