@@ -87,5 +87,6 @@ ok "overlap: the target has not promoted" no traced "$since" "$to ferry-vm takeo
 admin 'crm resource clear vm1' >/dev/null 2>&1
 wait_dc_idle 120
 wait_until "the supervisor" 120 supervisor_rests "$at"
-ok "overlap: the cluster recovers" admin_recover
+admin_recover
+ok "overlap: the cluster recovers" healthy
 test_end
