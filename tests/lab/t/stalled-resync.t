@@ -39,6 +39,12 @@ ok "a block is written only once" on node1 \
 ok "node3 reconnects before its next monitor" on node3 'drbdadm disconnect --force vm1:node1 &&
 	until drbdadm connect vm1:node1; do sleep 0.2; done'
 ok "node3 is readmitted" wait_until "the ban" 120 replicas_exempt "node1 node3"
+# DRBD 9.3 may drop the new connection once more ("peer request with dagtag ... not found"). So
+# compare only when nothing is being written, and DRBD itself calls the replica up to date.
+on -t 120 node1 'virsh -q suspend vm1' >/dev/null
+ok "it is up to date" wait_until "the replica" 120 on node1 'drbdsetup events2 --now vm1 |
+	grep -q "conn-name:node3 .*replication:Established peer-disk:UpToDate"'
+wait_until "the ban" 120 replicas_exempt "node1 node3"
 ok "it has all writes" vg_replicas_identical node3
 [ "$tap_failed" = 0 ] || test_end
 
