@@ -47,6 +47,9 @@ diag() { printf '%s\n' "$*" | sed 's/^/# /'; }
 # command that cannot be run (126, 127) proves nothing.
 no() { "$@"; case $? in 0 | 124 | 125 | 126 | 127) return 1 ;; esac; }
 
+# must DESCRIPTION COMMAND...: like ok, but a failure ends the test
+must() { ok "$@"; [ "$tap_failed" = 0 ] || test_end; }
+
 # test_end: print the plan and exit; collect the logs after a failure
 test_end() {
 	echo "1..$tap_count"

@@ -10,9 +10,6 @@ export FERRY_LAB_BRIDGE=1 FERRY_LAB_DISK_MIB=448
 debian=$(nice "$FERRY_LAB/guest/debian") || { echo "Bail out! no image of the guest"; exit 1; }
 test_lab installed
 
-# must DESCRIPTION COMMAND...: like ok, but a failure ends the test
-must() { ok "$@"; [ "$tap_failed" = 0 ] || test_end; }
-
 debian_start() {
 	on -i -t 600 node1 "cat >$IMAGES/vm1.qcow2 && sync" <"$debian" &&
 		server_xml vm1 none |
