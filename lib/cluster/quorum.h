@@ -9,3 +9,9 @@
 
 /* Returns 1 if this partition has quorum, 0 if not, or -errno if corosync does not reply. */
 int quorum_query(struct ferry_error *err);
+
+/*
+ * Connect now, so that quorum_query() need not, which takes much longer than the query. The
+ * connection lasts until this process exits. A failure is left for quorum_query() to report.
+ */
+void quorum_prepare(void);

@@ -248,7 +248,7 @@ tests_unit_vm_storage_test_takeover_LDFLAGS = $(call wrap, \
 	gate_resource_state gate_open virt_status_active vm_ctx_connect virt_dom_free \
 	guest_resume pacemaker_local_node detach_run detach_succeed \
 	detach_exit_after proc_set_urgent drbd_watch_all_peers virt_status_watch poll \
-	virt_status_changed)
+	virt_status_changed quorum_prepare)
 tests_unit_vm_storage_test_shared_LDFLAGS = $(call wrap, \
 	stat drbd_resource_of drbd_conf_load drbd_get_state owner_disk_read bounded)
 

@@ -275,7 +275,7 @@ int takeover_run(const struct vm_opts *opts, const char *migration, const char *
 	if (r < 0)
 		return r;
 	/* Load the libraries before the downtime, and at the normal priority. */
-	quorum_query(NULL);
+	quorum_prepare();
 	gate_resource_state(opts->gate);
 	virt_api_load(NULL);
 	proc_set_urgent(true);

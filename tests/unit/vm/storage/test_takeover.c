@@ -147,6 +147,10 @@ WRAP(int, drbd_secondary, const struct drbd_state *state, struct ferry_deadline 
 	return step("demote", 0, err);
 }
 
+WRAP(void, quorum_prepare, void)
+{
+}
+
 WRAP(int, quorum_query, struct ferry_error *err)
 {
 	int r = simulated(node.quorum_error, err);
