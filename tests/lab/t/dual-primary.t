@@ -167,11 +167,11 @@ on "$to" 'pkill -KILL -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 node_is_on "$at" || boot_node "$at"
 wait_cluster_online
 witness_ticks $RES 5
-is "the guest is still on the same node" "$(locate_resource $VM)" "$to"
+# The migration's supervisor refreshes the guest, which has no location until it has been probed.
+ok "the guest is still on the same node" wait_until "$VM on $to" 120 is_on $VM "$to"
 ok "the guest kept its memory: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 
-# After the failed migration the guest is blocked, until the administrator
-# refreshes it.
+# An administrator may refresh it too, whether or not the supervisor has finished.
 on node3 "crm resource clear $VM; crm resource refresh $VM" >/dev/null 2>&1
 with_placeholder() { dual_single_primary $VM $RES "$(locate_resource at-$VM)"; }
 ok "the guest is managed again after the peer's return and a refresh" wait_until "$VM settled" 240 \
