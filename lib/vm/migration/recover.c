@@ -297,9 +297,12 @@ static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 	if (r < 0 || completed)
 		return r;
 	/* A success may come too late for the final token, but not for a provisional one. */
-	if (record->target_uri[0] && migration_has_completed(record, vm->opts->deadline))
-		call_or_warn(migration_confirm_late, vm->opts, record,
-			     deadline_half(vm->opts->deadline));
+	if (record->target_uri[0] && migration_has_completed(record, vm->opts->deadline)) {
+		r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
+		if (r < 0)
+			return r;
+		return confirm_or_keep(vm, record, err);
+	}
 	return migration_advance(record, MIGRATION_EV_WORKER_DIED, err);
 }
 

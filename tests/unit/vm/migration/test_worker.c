@@ -773,7 +773,7 @@ static void test_recovery_needs_proof(void **state)
 		{ false, QEMU_PID, GATE_OPEN, MIGRATION_COMMITTED },
 		{ false, 0, GATE_OPEN, MIGRATION_IN_DOUBT },
 		{ false, QEMU_PID + 1, GATE_OPEN, MIGRATION_IN_DOUBT },
-		{ true, 0, GATE_CLOSED, MIGRATION_IN_DOUBT },
+		{ true, 0, GATE_CLOSED, MIGRATION_NONE }, /* it is only confirmed */
 	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
@@ -1062,8 +1062,23 @@ static void test_confirmation_after_the_stop(void **state)
 			record.target_uri[0] = '\0';
 		assert_int_equal(migration_recover("vm1", &opts, NULL), 0);
 		assert_int_equal(strstr(calls, "confirmed-late") != NULL, rows[i].confirmed);
+		assert_int_equal(record.phase == MIGRATION_IN_DOUBT,
+				 rows[i].phase == MIGRATION_SENDING && !rows[i].confirmed);
 		assert_false(disk.has_token);
 	}
+}
+
+/* A probe has deleted the records of the release, and the target cannot be reached at first. */
+static void test_confirmation_after_a_probe(void **state)
+{
+	given_a_released_disk();
+	handoffs[HANDOFF_GATE] = handoffs[HANDOFF_DISK] = HANDOFF_NONE;
+	log_has_success = true;
+	faults.peer = PEER_UNREACHABLE;
+	recover(MIGRATION_SENT);
+	faults.peer = PEER_WAITS;
+	recover(MIGRATION_NONE);
+	assert_string_equal(calls, "confirmed-late");
 }
 
 int main(void)
@@ -1087,6 +1102,7 @@ int main(void)
 		cmocka_unit_test(test_take_back_needs_the_target),
 		cmocka_unit_test(test_confirmation_by_name),
 		cmocka_unit_test(test_confirmation_after_the_stop),
+		cmocka_unit_test(test_confirmation_after_a_probe),
 	};
 
 	return cmocka_run_group_tests_name("hand_over", tests, NULL, NULL);
