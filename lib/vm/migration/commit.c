@@ -131,7 +131,7 @@ static int commit(struct migration_worker *worker, char text[REASON_SIZE], struc
 	if (r < 0 && worker->handoff != MIGRATION_HANDOFF_NONE) {
 		worker->handoff = MIGRATION_HANDOFF_CONFIRMED;
 		if (migration_confirm_end(worker, deadline_in(0), NULL) == 0 ||
-		    migration_confirm_late(opts, &worker->record, deadline_never(), NULL) == 0 ||
+		    migration_confirm_late(&worker->record, deadline_never(), NULL) == 0 ||
 		    migration_target_died(worker)) {
 			error_clear(err);
 			return migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);

@@ -3,6 +3,7 @@
 #include "lib/vm/migration/recover.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -133,27 +134,30 @@ static int confirm_at(const char *uri, const struct migration_record *record,
 		       deadline_min(deadline, CONFIRM_TIMEOUT_MS), err);
 }
 
-int migration_confirm_late(const struct vm_opts *opts, const struct migration_record *record,
-			   struct ferry_deadline deadline, struct ferry_error *err)
+/* Returns the target's URI with the node's name as its host. The caller frees it. */
+static char *make_uri_by_name(const struct migration_record *record)
 {
-	struct vm_opts by_name = *opts;
-	struct endpoint endpoint;
+	g_autoptr(GRegex) host = g_regex_new("://([^/@]*@)?\\K[^/]+", 0, 0, NULL);
+
+	return g_regex_replace_literal(host, record->target_uri, -1, 0, record->target, 0, NULL);
+}
+
+int migration_confirm_late(const struct migration_record *record, struct ferry_deadline deadline,
+			   struct ferry_error *err)
+{
+	g_autofree char *by_name = NULL;
 	int r;
 
 	if (!record->target_uri[0])
 		return 0;
-	if (!opts->address_attribute && !opts->network_suffix)
+	by_name = make_uri_by_name(record);
+	if (!by_name || g_str_equal(by_name, record->target_uri))
 		return confirm_at(record->target_uri, record, deadline, err);
 	r = confirm_at(record->target_uri, record, deadline_half(deadline), err);
-	if (r == 0)
-		return 0;
-
 	/* The migration network may have failed, so try the node's name too. */
-	by_name.address_attribute = by_name.network_suffix = NULL;
-	if (vm_endpoint(&by_name, record->target, &endpoint, NULL) < 0 ||
-	    confirm_at(endpoint.libvirt_uri, record, deadline, NULL) < 0)
-		return r;
-	return error_ignore(err);
+	if (r < 0 && confirm_at(by_name, record, deadline, NULL) == 0)
+		return error_ignore(err);
+	return r;
 }
 
 /*
@@ -167,7 +171,7 @@ static int confirm_or_keep(const struct vm_ctx *vm, struct migration_record *rec
 	const struct vm_opts *opts = vm->opts;
 	struct ferry_error problem = FERRY_ERROR_INIT;
 
-	if (migration_confirm_late(opts, record, deadline_half(opts->deadline), &problem) < 0 &&
+	if (migration_confirm_late(record, deadline_half(opts->deadline), &problem) < 0 &&
 	    !cluster_node_has_left(record->target, deadline_half(opts->deadline))) {
 		log_warning("%s: cannot confirm migration %.8s to %s yet: %s", vm->domain,
 			    record->id, record->target, problem.text);

@@ -36,8 +36,8 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
  * Confirm the migration of RECORD, which must have succeeded, over a new connection to its target.
  * This also succeeds if the target has no instance that waits for it.
  */
-int migration_confirm_late(const struct vm_opts *opts, const struct migration_record *record,
-			   struct ferry_deadline deadline, struct ferry_error *err);
+int migration_confirm_late(const struct migration_record *record, struct ferry_deadline deadline,
+			   struct ferry_error *err);
 
 /* Apply EVENT and write the record durably. Reaching MIGRATION_NONE deletes it. */
 int migration_advance(struct migration_record *record, enum migration_event event,

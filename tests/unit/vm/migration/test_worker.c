@@ -39,7 +39,7 @@
 #define CLAIM "cccccccccccccccccccccccccccccccc"
 #define OTHER "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 #define MIGRATION_ID "11111111111111111111111111111111"
-#define TARGET_URI "qemu+tls://node2-mig/system"
+#define TARGET_URI "qemu+ssh://ferry@[fd00::2]/system?no_tty=1"
 #define QEMU_PID (INT32_MAX - 1) /* no real process */
 
 static struct owner_record disk;
@@ -226,7 +226,7 @@ WRAP(int, bounded, const char *what, bounded_fn fn, void *arg, void *reply, size
 
 WRAP(int, virt_open, const char *uri, struct virt_conn **ret_conn, struct ferry_error *err)
 {
-	const bool by_name = strstr(uri, "://node2/");
+	const bool by_name = g_str_equal(uri, "qemu+ssh://ferry@node2/system?no_tty=1");
 
 	if (by_name)
 		note("by-name");
@@ -872,13 +872,13 @@ static void test_late_confirmation(void **state)
 {
 	static const struct outcome rows[] = {
 		{ { LINK_BREAKS }, CONFIRMED "confirmed-late certified reply" },
-		{ { LINK_BREAKS, .peer = PEER_DEAD }, CONFIRMED "certified reply" },
+		{ { LINK_BREAKS, .peer = PEER_DEAD }, CONFIRMED "by-name certified reply" },
 		{ { .lost_after = "released", .promotion_fails = true },
 		  RELEASED "gone sent confirmed-late certified reply" },
 		/* A failed confirmation may have arrived, so the second attempt needs the lock. */
 		{ { .killed_after = "released", .promotion_fails = true, .peer = PEER_UNREACHABLE },
-		  RELEASED "gone sent locked failed" },
-		{ { LINK_BREAKS, .peer = PEER_UNREACHABLE }, CONFIRMED "failed" },
+		  RELEASED "gone sent by-name locked by-name failed" },
+		{ { LINK_BREAKS, .peer = PEER_UNREACHABLE }, CONFIRMED "by-name by-name failed" },
 	};
 
 	check_outcomes(rows, G_N_ELEMENTS(rows));
@@ -975,8 +975,12 @@ static void test_recovery_keeps_the_record(void **state)
 		{ { .peer = PEER_WAITS }, HANDOFF_NONE, MIGRATION_NONE, "confirmed-late" },
 		{ { .peer = PEER_HAS_OTHER }, HANDOFF_NONE, MIGRATION_NONE, "" },
 		{ { .peer = PEER_HAS_NONE }, HANDOFF_NONE, MIGRATION_NONE, "" },
-		{ { .peer = PEER_DEAD }, HANDOFF_NONE, MIGRATION_NONE, "" },
-		{ { .peer = PEER_UNREACHABLE }, HANDOFF_NONE, MIGRATION_SENT, "" },
+		{ { .peer = PEER_DEAD }, HANDOFF_NONE, MIGRATION_NONE, "by-name" },
+		{ { .peer = PEER_UNREACHABLE }, HANDOFF_NONE, MIGRATION_SENT, "by-name" },
+		{ { .peer = PEER_ONLY_BY_NAME },
+		  HANDOFF_NONE,
+		  MIGRATION_NONE,
+		  "by-name confirmed-late" },
 	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
@@ -1022,17 +1026,13 @@ static void test_confirmation_by_name(void **state)
 		{ { .peer = PEER_ONLY_BY_NAME }, 0, "by-name confirmed-late" },
 		{ { .peer = PEER_UNREACHABLE }, -EHOSTUNREACH, "by-name" },
 	};
-	const struct vm_opts with_suffix = { .hypervisor = "qemu:///system",
-					     .transport = "tls",
-					     .network_suffix = "-mig" };
 
 	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
 		struct ferry_error err = FERRY_ERROR_INIT;
 
 		given_a_migration();
 		faults = rows[i].faults;
-		assert_int_equal(migration_confirm_late(&with_suffix, &record, deadline_never(),
-							&err),
+		assert_int_equal(migration_confirm_late(&record, deadline_never(), &err),
 				 rows[i].r);
 		assert_int_equal(err.err, -rows[i].r);
 		assert_string_equal(calls, rows[i].calls);
