@@ -18,6 +18,7 @@
 #include "lib/vm/virt/hypervisor.h"
 
 #define CANCEL_RETRY_MS 100
+#define CONFIRM_RETRY_MS 1000
 #define EXIT_POLL_MS 100
 
 int migration_advance(struct migration_record *record, enum migration_event event,
@@ -180,6 +181,29 @@ static int confirm_or_keep(const struct vm_ctx *vm, struct migration_record *rec
 	if (storage_driver(opts)->handoff->was_released(opts))
 		return migration_advance(record, MIGRATION_EV_COMMITTED, err);
 	return migration_advance(record, MIGRATION_EV_CLOSED, err);
+}
+
+int migration_await_confirmation(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	do {
+		struct migration_record record;
+		struct endpoint endpoint;
+		int r = migration_file_read(vm->domain, &record, err);
+
+		if (r < 0 || record.phase != MIGRATION_SENT)
+			return r;
+		/* The administrator may have replaced a transport that does not work. */
+		if (vm_endpoint(vm->opts, record.target, &endpoint, NULL) == 0)
+			g_strlcpy(record.target_uri, endpoint.libvirt_uri,
+				  sizeof record.target_uri);
+		r = confirm_or_keep(vm, &record, err);
+		if (r < 0 || record.phase != MIGRATION_SENT)
+			return r;
+	} while (deadline_retry(vm->opts->deadline, CONFIRM_RETRY_MS));
+	return error_fail(err, ETIMEDOUT,
+			  "%s: cannot confirm its last migration to the target; repair libvirtd "
+			  "there, or fence that node",
+			  vm->domain);
 }
 
 /*

@@ -39,6 +39,12 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 int migration_confirm_late(const struct migration_record *record, struct ferry_deadline deadline,
 			   struct ferry_error *err);
 
+/*
+ * Repeat a confirmation that migration_recover() could not deliver, until the target has it or has
+ * left the cluster. A start must not fetch the target's instance earlier, because it could not run.
+ */
+int migration_await_confirmation(const struct vm_ctx *vm, struct ferry_error *err);
+
 /* Apply EVENT and write the record durably. Reaching MIGRATION_NONE deletes it. */
 int migration_advance(struct migration_record *record, enum migration_event event,
 		      struct ferry_error *err);

@@ -72,6 +72,7 @@ static struct faults {
 		PEER_HAS_OTHER,
 		PEER_HAS_NONE,
 		PEER_UNREACHABLE,
+		PEER_RETURNS, /* after one attempt */
 		PEER_DEAD
 	} peer;
 } faults;
@@ -232,6 +233,10 @@ WRAP(int, virt_open, const char *uri, struct virt_conn **ret_conn, struct ferry_
 		note("by-name");
 	else
 		assert_string_equal(uri, TARGET_URI);
+	if (faults.peer == PEER_RETURNS) {
+		faults.peer = PEER_WAITS;
+		return error_fail(err, EHOSTUNREACH, "simulated");
+	}
 	if (faults.peer == PEER_UNREACHABLE || faults.peer == PEER_DEAD ||
 	    (faults.peer == PEER_ONLY_BY_NAME && !by_name))
 		return error_fail(err, EHOSTUNREACH, "simulated");
@@ -1081,6 +1086,28 @@ static void test_confirmation_after_a_probe(void **state)
 	assert_string_equal(calls, "confirmed-late");
 }
 
+static void test_start_awaits_confirmation(void **state)
+{
+	struct vm_opts start = { .gate = "r0",
+				 .hypervisor = "qemu:///system",
+				 .transport = "ssh",
+				 .user = "ferry",
+				 .deadline = deadline_in(0) };
+	const struct vm_ctx vm = { .opts = &start, .domain = "vm1" };
+
+	given_a_migration();
+	record.phase = MIGRATION_SENT;
+	faults.peer = PEER_UNREACHABLE;
+	assert_int_equal(migration_await_confirmation(&vm, NULL), -ETIMEDOUT);
+	assert_int_equal(record.phase, MIGRATION_SENT);
+
+	start.deadline = deadline_never();
+	faults.peer = PEER_RETURNS;
+	assert_int_equal(migration_await_confirmation(&vm, NULL), 0);
+	assert_string_equal(calls, "by-name by-name by-name confirmed-late");
+	assert_int_equal(record.phase, MIGRATION_NONE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -1103,6 +1130,7 @@ int main(void)
 		cmocka_unit_test(test_confirmation_by_name),
 		cmocka_unit_test(test_confirmation_after_the_stop),
 		cmocka_unit_test(test_confirmation_after_a_probe),
+		cmocka_unit_test(test_start_awaits_confirmation),
 	};
 
 	return cmocka_run_group_tests_name("hand_over", tests, NULL, NULL);
