@@ -58,4 +58,5 @@ engine_exec() {
 		con=null con0=null,fd:1 ssl=null ssl0=null,fd:7 7>>"$home/drbd-events.log"
 }
 
-engine_mount_command() { echo "mount -t hostfs -o $1 none $2"; }
+# hostfs takes a bare path as its option only from mount(2), which newer util-linux does not use.
+engine_mount_command() { echo "env LIBMOUNT_FORCE_MOUNT2=always mount -t hostfs -o $1 none $2"; }
