@@ -23,6 +23,11 @@
 #define COMMIT_MIN_MS 10000 /* for writing the handoff token */
 /* How long the target has to promote. This is downtime if no takeover runs there. */
 #define TAKEOVER_MS 5000
+/*
+ * How long the reply to migrate_to is delayed after that promotion. Pacemaker's next actions would
+ * otherwise compete with the rest of the takeover for the target's CPUs, and add to the downtime.
+ */
+#define REPLY_DELAY_MS 300
 
 void migration_finish(struct migration_worker *worker)
 {
@@ -103,6 +108,7 @@ static int hand_off(struct migration_worker *worker, struct ferry_error *err)
 	if (!drbd_any_peer_primary(&state))
 		return error_fail(err, ETIMEDOUT, "%s has not promoted the disk", worker->target);
 	call_or_warn(migration_advance, &worker->record, MIGRATION_EV_COMMITTED);
+	deadline_sleep(worker->vm.opts->deadline, REPLY_DELAY_MS);
 	return 0;
 }
 
