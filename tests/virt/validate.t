@@ -161,7 +161,7 @@ check "uses its own parameters" not ls /srv/new/*.json
 node_op() {
 	jq -cn --arg version "$("$builddir/ferry" --version | awk '{ print $NF }')" --arg op "$1" \
 		--argjson args "$2" '{version: $version, operation: $op, arguments: $args}' |
-		"$builddir/ferry" node | jq -c .reply
+		${tracer:-} "$builddir/ferry" node | jq -c .reply
 }
 # target_says [FEATURE]: what the target makes of the source's reply, if the guest also has that
 target_says() {
@@ -200,6 +200,14 @@ report() { node_op report "{\"guests\": $guests, \"readiness\": $1}"; }
 report true | jq -r '.readiness | to_entries[] | "\(.key): \(.value.obstacle)"' >"$tmp/output"
 expect_output "a report judges each guest by its own XML" "good: null" \
 	"machine 'pc-q35-99' is not supported" "twin: libvirt already has 'vm1'"
+if needs strace "the cost of an inactive domain"; then
+	virsh -q define /good.xml >/dev/null
+	tracer="env ASAN_OPTIONS=detect_leaks=0 strace -DfI1 -o $tmp/trace -e trace=openat"
+	report true >/dev/null
+	tracer=
+	is "a report does not search the processes for an inactive domain" \
+		"$(grep -o '"/good.xml"\|"/proc"' "$tmp/trace" | sort -u)" '"/good.xml"'
+fi
 rm /twin.xml && mkfifo /twin.xml
 is "a file that hangs is not blamed on libvirtd" \
 	"$(report true | jq -c '[.problems, .readiness]')" '[[],null]'

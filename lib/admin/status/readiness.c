@@ -97,7 +97,8 @@ static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
 {
 	g_autofree struct domxml *live = NULL;
 
-	if (!dom || virt_find_instance(def->name, NULL) <= 0 ||
+	/* For an inactive domain, virt_find_instance() would examine every process. */
+	if (!dom || !virt_was_active(dom) || virt_find_instance(def->name, NULL) <= 0 ||
 	    virt_get_live_def(dom, &live, NULL) < 0)
 		return;
 	domxml_for_each_disk (disk, live) {
