@@ -16,7 +16,6 @@ nic_xml() {
 switch_port() { bridge -n "$NETNS" fdb show | awk -v mac=$MAC '$1 == mac { print $3 }'; }
 is_announced() { prints_exactly "m${1#node}" switch_port; }
 migrate_guest() {
-	at=$(peer_of "$at")
 	admin "crm_resource --move -r vm1 -N $at -Q" >/dev/null &&
 		wait_until "vm1 on $at" 120 is_on vm1 "$at" && wait_cluster_idle 120
 }
@@ -26,10 +25,12 @@ wait_cluster_idle 120
 at=$(locate_resource vm1)
 none "the switch does not know the guest" switch_port
 
+at=$(peer_of "$at")
 ok "the guest migrates" migrate_guest
 ok "the switch has learned its port" wait_until "the announcement" 30 is_announced "$at"
 
 must "the administrator suspends the guest" on "$at" 'virsh -q suspend vm1'
+at=$(peer_of "$at")
 ok "the paused guest migrates back" migrate_guest
 ok "it is not announced while it is paused" is_announced "$(peer_of "$at")"
 must "the administrator resumes it" on "$at" 'virsh -q resume vm1'
