@@ -2,7 +2,7 @@
 #
 # The disk of one guest, r0: one volume, two replicas. Install the same file on both nodes as
 # /etc/drbd.d/r0.res, and run "drbdadm create-md r0 && drbdadm up r0" on each. Then run the commands
-# in README once, on the node with the valid data: Ferry promotes and demotes a resource, but does
+# in guests.md once, on the node with the valid data: Ferry promotes and demotes a disk, but does
 # not choose between two disks that are both new. One of these commands, owner-init, is only for a
 # guest behind a gate: a guest whose disk is /dev/drbd0 itself would lose data.
 #
