@@ -13,7 +13,10 @@ nic_xml() {
 	guest_xml "$@" | sed "s|</devices>|$nic<mac address='$MAC'/><rom bar='off'/></interface>&|"
 }
 # switch_port: print the tap behind which the host's bridge believes the guest to be
-switch_port() { bridge -n "$NETNS" fdb show | awk -v mac=$MAC '$1 == mac { print $3 }'; }
+switch_port() {
+	addresses=$(bridge -n "$NETNS" fdb show) || return 125
+	echo "$addresses" | awk -v mac=$MAC '$1 == mac { print $3 }'
+}
 is_announced() { prints_exactly "m${1#node}" switch_port; }
 migrate_guest() {
 	admin "crm_resource --move -r vm1 -N $at -Q" >/dev/null &&
