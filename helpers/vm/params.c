@@ -398,7 +398,7 @@ const struct param vm_param_table[] = {
 			    "it expects to send the remaining dirty memory within its limit. That "
 			    "starts at 30, and rises to this value if the guest needs it. Device "
 			    "state, libvirt's protocol and, with a gate, the disk handoff take "
-			    "additional time. The target node logs this value and the downtime that "
+			    "additional time. The target logs this value and the downtime that "
 			    "QEMU reports, which excludes the handoff. 0 means the default, as in "
 			    "ocf:heartbeat:VirtualDomain.",
 	},
