@@ -14,7 +14,7 @@ nic_xml() {
 }
 # switch_port: print the tap behind which the host's bridge believes the guest to be
 switch_port() {
-	addresses=$(bridge -n "$NETNS" fdb show) || return 125
+	addresses=$(bridge -n "$NETNS" fdb show br br-mgmt) || return 125
 	echo "$addresses" | awk -v mac=$MAC '$1 == mac { print $3 }'
 }
 is_announced() { prints_exactly "m${1#node}" switch_port; }
