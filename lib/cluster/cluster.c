@@ -368,3 +368,31 @@ int cluster_delete_overlay_note(const char *rsc, struct ferry_deadline deadline,
 		return pacemaker_remove(xpath, deadline, err);
 	return r;
 }
+
+int cluster_confirm_migration(const char *node, const char *resource, const char *migration,
+			      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *name = g_strconcat(CONFIRMATION_PREFIX, resource, NULL);
+	int r = pacemaker_set_node_attribute(node, name, migration, deadline, err);
+
+	if (r == 0)
+		trace_event("confirmation-stored", "%s, migration %.8s", resource, migration);
+	return r;
+}
+
+int cluster_migration_is_confirmed(const char *resource, const char *migration,
+				   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *xpath =
+		g_strdup_printf(CONFIRMATION_XPATH "[@value='%s']", resource, migration);
+
+	return cluster_cib_has(xpath, deadline, err);
+}
+
+int cluster_delete_confirmation(const char *resource, struct ferry_deadline deadline,
+				struct ferry_error *err)
+{
+	g_autofree char *xpath = g_strdup_printf(CONFIRMATION_XPATH, resource);
+
+	return pacemaker_remove(xpath, deadline, err);
+}

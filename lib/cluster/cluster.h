@@ -134,3 +134,26 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 #define FAILED_MIGRATION_XPATH \
 	"/cib/configuration/nodes/node/instance_attributes/nvpair[@name='" FAILED_MIGRATION_PREFIX \
 	"%s']"
+
+/*
+ * A source that cannot confirm a migration to its target (doc/design/handoff.md) puts the
+ * migration's ID into a permanent attribute of its NODE, which is named after the DRBD RESOURCE.
+ * RESOURCE must be name_valid(), and MIGRATION nonce_valid(). The XPath is a format that takes
+ * RESOURCE.
+ */
+#define CONFIRMATION_PREFIX "ferry-migrated-"
+#define CONFIRMATION_XPATH \
+	"/cib/configuration/nodes/node/instance_attributes/nvpair[@name='" CONFIRMATION_PREFIX \
+	"%s']"
+
+/* Returns 0 or -errno. */
+int cluster_confirm_migration(const char *node, const char *resource, const char *migration,
+			      struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Returns 1 if MIGRATION was confirmed, 0 if not, or -errno. */
+int cluster_migration_is_confirmed(const char *resource, const char *migration,
+				   struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Delete the attribute from all nodes. Returns 0 or -errno. */
+int cluster_delete_confirmation(const char *resource, struct ferry_deadline deadline,
+				struct ferry_error *err);

@@ -320,11 +320,19 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 			  owner->uuid[0] ? owner->uuid : "none");
 }
 
+/* Whether GUEST would be the successor if it had the confirmation of its migration. */
+static bool lacks_confirmation(const struct owner_guest *guest, const struct owner_record *owner)
+{
+	return owner->has_token && owner->token.provisional && !guest->meta.confirmed &&
+	       strcmp(owner->token.migration, guest->meta.migration) == 0;
+}
+
 /* Read the record, and judge GUEST by it. *RET_OWNER is zeroed if there is no record. */
 static int get_verdict(const struct owner_store *store, const struct owner_guest *guest,
 		       enum verdict *ret_verdict, struct owner_record *ret_owner,
 		       struct ferry_error *err)
 {
+	struct run_meta meta = guest->meta;
 	bool found = false;
 	int r;
 
@@ -333,7 +341,16 @@ static int get_verdict(const struct owner_store *store, const struct owner_guest
 		return r;
 	if (!found)
 		memset(ret_owner, 0, sizeof *ret_owner);
-	*ret_verdict = verdict_of(&guest->meta, guest->uuid, found ? ret_owner : NULL);
+	if (lacks_confirmation(guest, ret_owner)) {
+		r = cluster_migration_is_confirmed(store->resource, meta.migration, store->deadline,
+						   err);
+		if (r < 0)
+			return error_wrap(err, r,
+					  "%s: cannot look for its migration's confirmation",
+					  guest->name);
+		meta.confirmed = r > 0;
+	}
+	*ret_verdict = verdict_of(&meta, guest->uuid, found ? ret_owner : NULL);
 	return 0;
 }
 
@@ -382,7 +399,11 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 				  guest->name, verdict_name(verdict));
 	if (ret_verdict)
 		*ret_verdict = verdict;
-	return apply_verdict(store, guest, policy, verdict, &owner, err);
+	r = apply_verdict(store, guest, policy, verdict, &owner, err);
+	if (r == 0 && verdict == VERDICT_RUN_SUCCESSOR && lacks_confirmation(guest, &owner))
+		call_or_warn(cluster_delete_confirmation, store->resource,
+			     deadline_half(store->deadline));
+	return r;
 }
 
 int owner_resume_untracked(const struct owner_guest *guest, struct ferry_error *err)

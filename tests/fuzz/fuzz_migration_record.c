@@ -27,6 +27,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	     strcmp(reparsed.id, record.id) == 0 && reparsed.source_pid == record.source_pid &&
 	     reparsed.source_start_time == record.source_start_time &&
 	     reparsed.log.size == record.log.size && reparsed.log.sum == record.log.sum);
-	must(strcmp(reparsed.target_uri, record.target_uri) == 0);
+	must(reparsed.early == record.early);
 	return 0;
 }

@@ -74,7 +74,7 @@ UNIT_TESTS += \
 tests_unit_owner_test_by_disk_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node cluster_host_is owner_shared_revoke)
 tests_unit_owner_test_claim_LDFLAGS = $(call wrap, \
-	cluster_get_membership)
+	cluster_get_membership cluster_migration_is_confirmed cluster_delete_confirmation)
 
 UNIT_TESTS += \
 	tests/unit/gate/test_firmware \
@@ -272,8 +272,8 @@ tests_unit_vm_migration_test_worker_LDFLAGS = $(call wrap, \
 	migration_confirm_prepare migration_converge_begin migration_destroy_target \
 	migration_is_lost virt_find_instance virt_instance_start virt_instance_alive \
 	virt_get_xml virt_job_active virt_dom_free storage_check_replicated proc_set_urgent \
-	guest_hold firmware_start_replicator fence_file_lock bounded virt_open virt_lookup \
-	virt_confirm_migration cluster_get_membership)
+	guest_hold firmware_start_replicator fence_file_lock cluster_confirm_migration \
+	cluster_get_membership)
 
 UNIT_TESTS += \
 	tests/unit/vm/agent/test_vm_migrate_from \

@@ -116,7 +116,7 @@ static bool handoff_is_unfinished(const struct move *move)
 {
 	struct migration_record record;
 
-	if (migration_file_read(move->state.name, &record, NULL) < 0 || !record.target_uri[0])
+	if (migration_file_read(move->state.name, &record, NULL) < 0 || !record.early)
 		return false;
 	return record.phase == MIGRATION_SENT ||
 	       (record.phase == MIGRATION_SENDING &&

@@ -19,6 +19,7 @@
 
 #define REASON_SIZE 160
 #define CHILD_EXIT_MS 1000
+#define CONFIRM_TIMEOUT_MS 10000 /* for the target's libvirt, or the CIB */
 #define CLOSE_S 5 /* for closing the connections to libvirt */
 #define COMMIT_MIN_MS 10000 /* for writing the handoff token */
 /* How long the target has to promote. This is downtime if no takeover runs there. */
@@ -137,8 +138,8 @@ static int commit(struct migration_worker *worker, char text[REASON_SIZE], struc
 	if (r < 0 && worker->handoff != MIGRATION_HANDOFF_NONE) {
 		worker->handoff = MIGRATION_HANDOFF_CONFIRMED;
 		if (migration_confirm_end(worker, deadline_in(0), NULL) == 0 ||
-		    migration_confirm_late(&worker->record, deadline_never(), NULL) == 0 ||
-		    migration_target_died(worker)) {
+		    migration_confirm_late(opts->gate, &worker->record,
+					   deadline_in(CONFIRM_TIMEOUT_MS), NULL) == 0) {
 			error_clear(err);
 			return migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
 		}

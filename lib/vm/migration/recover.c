@@ -3,22 +3,17 @@
 #include "lib/vm/migration/recover.h"
 
 #include <errno.h>
-#include <glib.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/vm/resource/endpoint.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/hypervisor.h"
 
 #define CANCEL_RETRY_MS 100
-#define CONFIRM_RETRY_MS 1000
 #define EXIT_POLL_MS 100
 
 int migration_advance(struct migration_record *record, enum migration_event event,
@@ -101,70 +96,19 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 	return true;
 }
 
-struct confirmation {
-	const char *uri;
-	const struct migration_record *record;
-};
-
-static int confirm_in_child(void *arg, void *reply, struct ferry_error *err)
+int migration_confirm_late(const char *resource, const struct migration_record *record,
+			   struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const struct confirmation *confirmation = arg;
-	const struct migration_record *record = confirmation->record;
-	virt_autoconn struct virt_conn *conn = NULL;
-	virt_autodom struct virt_dom *dom = NULL;
-	struct virt_info info;
-	int r = virt_open(confirmation->uri, &conn, err);
-
-	if (r < 0)
-		return r;
-	r = virt_lookup(conn, record->domain, &dom, err);
-	if (r < 0 || !dom)
-		return r;
-	r = virt_get_info(dom, &info, err);
-	if (r < 0 || strcmp(info.meta.migration, record->id) != 0)
-		return r;
-	return virt_confirm_migration(dom, record->id, err);
-}
-
-static int confirm_at(const char *uri, const struct migration_record *record,
-		      struct ferry_deadline deadline, struct ferry_error *err)
-{
-	struct confirmation confirmation = { uri, record };
-
-	return bounded("confirming the migration", confirm_in_child, &confirmation, NULL, 0,
-		       deadline_min(deadline, CONFIRM_TIMEOUT_MS), err);
-}
-
-/* Returns the target's URI with the node's name as its host. The caller frees it. */
-static char *make_uri_by_name(const struct migration_record *record)
-{
-	g_autoptr(GRegex) host = g_regex_new("://([^/@]*@)?\\K[^/]+", 0, 0, NULL);
-
-	return g_regex_replace_literal(host, record->target_uri, -1, 0, record->target, 0, NULL);
-}
-
-int migration_confirm_late(const struct migration_record *record, struct ferry_deadline deadline,
-			   struct ferry_error *err)
-{
-	g_autofree char *by_name = NULL;
-	int r;
-
-	if (!record->target_uri[0])
+	/* A node that was cut off must not make its CIB newer than that of the others. */
+	if (!record->early || cluster_node_has_left(record->target, deadline_half(deadline)))
 		return 0;
-	by_name = make_uri_by_name(record);
-	if (!by_name || g_str_equal(by_name, record->target_uri))
-		return confirm_at(record->target_uri, record, deadline, err);
-	r = confirm_at(record->target_uri, record, deadline_half(deadline), err);
-	/* The migration network may have failed, so try the node's name too. */
-	if (r < 0 && confirm_at(by_name, record, deadline, NULL) == 0)
-		return error_ignore(err);
-	return r;
+	return cluster_confirm_migration(record->source, resource, record->id, deadline, err);
 }
 
 /*
  * It is too late for the final token, but the disk may have a provisional one. The record is the
- * only proof that the target's instance may run, so it is kept until the target has been told or is
- * gone. That is no error, because a stop would fail.
+ * only proof that the target's instance may run, so it is kept until the CIB has the confirmation.
+ * That is no error, because a stop would fail.
  */
 static int confirm_or_keep(const struct vm_ctx *vm, struct migration_record *record,
 			   struct ferry_error *err)
@@ -172,8 +116,8 @@ static int confirm_or_keep(const struct vm_ctx *vm, struct migration_record *rec
 	const struct vm_opts *opts = vm->opts;
 	struct ferry_error problem = FERRY_ERROR_INIT;
 
-	if (migration_confirm_late(record, deadline_half(opts->deadline), &problem) < 0 &&
-	    !cluster_node_has_left(record->target, deadline_half(opts->deadline))) {
+	if (migration_confirm_late(opts->gate, record, deadline_half(opts->deadline), &problem) <
+	    0) {
 		log_warning("%s: cannot confirm migration %.8s to %s yet: %s", vm->domain,
 			    record->id, record->target, problem.text);
 		return 0;
@@ -181,29 +125,6 @@ static int confirm_or_keep(const struct vm_ctx *vm, struct migration_record *rec
 	if (storage_driver(opts)->handoff->was_released(opts))
 		return migration_advance(record, MIGRATION_EV_COMMITTED, err);
 	return migration_advance(record, MIGRATION_EV_CLOSED, err);
-}
-
-int migration_await_confirmation(const struct vm_ctx *vm, struct ferry_error *err)
-{
-	do {
-		struct migration_record record;
-		struct endpoint endpoint;
-		int r = migration_file_read(vm->domain, &record, err);
-
-		if (r < 0 || record.phase != MIGRATION_SENT)
-			return r;
-		/* The administrator may have replaced a transport that does not work. */
-		if (vm_endpoint(vm->opts, record.target, &endpoint, NULL) == 0)
-			g_strlcpy(record.target_uri, endpoint.libvirt_uri,
-				  sizeof record.target_uri);
-		r = confirm_or_keep(vm, &record, err);
-		if (r < 0 || record.phase != MIGRATION_SENT)
-			return r;
-	} while (deadline_retry(vm->opts->deadline, CONFIRM_RETRY_MS));
-	return error_fail(err, ETIMEDOUT,
-			  "%s: cannot confirm its last migration to the target; repair libvirtd "
-			  "there, or fence that node",
-			  vm->domain);
 }
 
 /*
@@ -325,7 +246,7 @@ static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 	if (r < 0 || completed)
 		return r;
 	/* A success may come too late for the final token, but not for a provisional one. */
-	if (record->target_uri[0] && migration_has_completed(record, vm->opts->deadline)) {
+	if (record->early && migration_has_completed(record, vm->opts->deadline)) {
 		r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
 		if (r < 0)
 			return r;

@@ -9,8 +9,6 @@
 
 /* How long QEMU may take to exit after libvirt has reported success. */
 #define QEMU_EXIT_TIMEOUT_MS 10000
-/* How long the target's libvirt may take to accept a confirmation. */
-#define CONFIRM_TIMEOUT_MS 10000
 
 /*
  * Bring an unfinished migration of DOMAIN from this node to a known end. Does nothing without a
@@ -33,17 +31,12 @@ int migration_recover(const char *domain, const struct vm_opts *opts, struct fer
 bool migration_has_completed(const struct migration_record *record, struct ferry_deadline deadline);
 
 /*
- * Confirm the migration of RECORD, which must have succeeded, over a new connection to its target.
- * This also succeeds if the target has no instance that waits for it.
+ * Confirm the migration of RECORD, which must have succeeded, in the CIB. That needs neither the
+ * target's libvirt nor its instance, which may have been saved by now. RESOURCE is the guest's DRBD
+ * resource. Does nothing without an early handoff, or if the target has left the cluster.
  */
-int migration_confirm_late(const struct migration_record *record, struct ferry_deadline deadline,
-			   struct ferry_error *err);
-
-/*
- * Repeat a confirmation that migration_recover() could not deliver, until the target has it or has
- * left the cluster. A start must not fetch the target's instance earlier, because it could not run.
- */
-int migration_await_confirmation(const struct vm_ctx *vm, struct ferry_error *err);
+int migration_confirm_late(const char *resource, const struct migration_record *record,
+			   struct ferry_deadline deadline, struct ferry_error *err);
 
 /* Apply EVENT and write the record durably. Reaching MIGRATION_NONE deletes it. */
 int migration_advance(struct migration_record *record, enum migration_event event,

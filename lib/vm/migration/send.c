@@ -249,10 +249,8 @@ static int begin_record(struct migration_worker *worker, struct ferry_error *err
 	/* A relayed guest has not run, so it needs no new token. */
 	if (!worker->relay)
 		memcpy(record->nonce, worker->vm.info.meta.nonce, sizeof record->nonce);
-	if (storage_has_handoff(worker->vm.opts) && worker->vm.opts->early_handoff &&
-	    !worker->relay)
-		g_strlcpy(record->target_uri, worker->endpoint.libvirt_uri,
-			  sizeof record->target_uri);
+	record->early = storage_has_handoff(worker->vm.opts) && worker->vm.opts->early_handoff &&
+			!worker->relay;
 	record->epoch = worker->vm.info.meta.epoch;
 	record->begun_ms = wall_ms();
 	record->log = virt_log_position(worker->vm.domain);

@@ -54,12 +54,6 @@ const char *migration_phase_name(enum migration_phase phase)
 	return (unsigned int)phase < MIGRATION_STATES ? phase_names[phase] : "unknown";
 }
 
-static bool uri_valid(const char *uri)
-{
-	return g_str_is_ascii(uri) &&
-	       g_regex_match_simple("^qemu\\+(tls|ssh|tcp)://[!-~]+\\z", uri, 0, 0);
-}
-
 /* The nonce is empty if no token is needed. */
 static const struct json_field record_fields[] = {
 	{ "id", JSON_MEMBER(migration_record, id), .valid = nonce_valid },
@@ -69,8 +63,7 @@ static const struct json_field record_fields[] = {
 	{ "target", JSON_MEMBER(migration_record, target), .valid = name_valid },
 	{ "epoch", JSON_MEMBER(migration_record, epoch), .max = UINT64_MAX - 2 },
 	{ "nonce", JSON_MEMBER(migration_record, nonce), .valid = nonce_valid, .or_empty = true },
-	{ "target_uri", JSON_MEMBER(migration_record, target_uri), .valid = uri_valid,
-	  .sparse = true },
+	{ "early", JSON_MEMBER(migration_record, early), .sparse = true },
 	{ "qemu_start", JSON_MEMBER(migration_record, source_start_time) },
 	{ "begun_ms", JSON_MEMBER(migration_record, begun_ms) },
 	{ "paused", JSON_MEMBER(migration_record, paused), .as_number = true, .sparse = true },

@@ -52,9 +52,7 @@ struct migration_record {
 	char domain[NAME_SIZE];
 	char uuid[UUID_SIZE];
 	char source[NAME_SIZE], target[NAME_SIZE];
-	/* The target's libvirt, for a late confirmation; "" without handoff=early, or for a relay.
-	 */
-	char target_uri[3 * NAME_SIZE];
+	bool early; /* the disk may get a provisional token, which needs a confirmation */
 	uint64_t epoch;
 	/* The source instance's nonce; "" if it has none, or if a held guest is only relayed. */
 	char nonce[NONCE_SIZE];

@@ -154,19 +154,21 @@ check_libvirt_cut() {
 	traced "$since" "$source ferry-vm migrate-to handoff-reversed" && migrated_cleanly
 }
 
-# Replication fails too, after the confirmation was sent. The source can then do nothing but wait.
+# Replication fails too, after the confirmation was sent. The source can then reach only the CIB.
 fault_both_cut() {
 	fault_libvirt_cut && inject "$source" ferry-vm confirmation-sent stop && cell_continue &&
 		wait_until "the confirmation" 30 injected "$source" ferry-vm confirmation-sent &&
 		fault_replication_cut
 }
-after_both_cut() {
-	wait_until "migrate_to to fail" 150 migration_aborted
-	unblock_ports "$source"
-	wait_until "the late confirmation" 60 \
-		on "$target" 'grep -q :confirmation /run/libvirt/qemu/vm1.xml'
+check_both_cut() {
+	no traced "$since" "$source ferry-vm migrate-to promoted" &&
+		traced "$since" "$source ferry-vm migrate-to confirmation-stored" &&
+		admin 'cibadmin -Q -o nodes >/tmp/nodes && ! grep -q ferry-migrated- /tmp/nodes'
 }
-check_both_cut() { no traced "$since" "$source ferry-vm migrate-to promoted"; }
+
+# Pacemaker also forgets the migration, or its worker dies.
+fault_both_cut_killed() { fault_both_cut && fault_killed; }
+fault_both_cut_refresh() { fault_both_cut && fault_refresh; }
 
 # As migration_cut, but the source dies after the guest has written again. The only remaining copy
 # is stale, and must be refused.

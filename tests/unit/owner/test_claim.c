@@ -43,6 +43,7 @@ static struct {
 	struct run_meta duplicate; /* the instance as it was before the current call */
 	bool running, sealing;
 	bool source_left; /* node1 is no longer in the cluster */
+	int cib_confirms; /* 1, 0 or -errno */
 	int resumes, destroys;
 	int countdown; /* fault points until the failure; 0 for none */
 	char events[1024];
@@ -201,6 +202,21 @@ WRAP(int, cluster_get_membership, struct ferry_deadline deadline,
 {
 	*ret_members = (struct cluster_membership){ .nnodes = sim.source_left ? 1 : 2,
 						    .nodes = { "node2", "node1" } };
+	return 0;
+}
+
+WRAP(int, cluster_migration_is_confirmed, const char *resource, const char *migration,
+     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	assert_string_equal(migration, sim.record.token.migration);
+	return sim.cib_confirms;
+}
+
+WRAP(int, cluster_delete_confirmation, const char *resource, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	assert_false(sim.record.has_token);
+	sim.cib_confirms = 0;
 	return 0;
 }
 
@@ -634,6 +650,23 @@ static void test_claim_with_provisional_token(void **state)
 	assert_claimed();
 }
 
+static void test_confirmation_in_the_cib(void **state)
+{
+	given_token(incoming, true);
+	assert_int_equal(resume(0), -EKEYREJECTED);
+
+	/* Without a confirmation, this instance would now be destroyed. */
+	sim.source_left = true;
+	sim.cib_confirms = -ETIMEDOUT;
+	assert_int_equal(resume(0), -ETIMEDOUT);
+
+	sim.cib_confirms = 1;
+	assert_int_equal(resume(0), 0);
+	assert_int_equal(sim.destroys, 0);
+	assert_claimed();
+	assert_int_equal(sim.cib_confirms, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -662,6 +695,7 @@ int main(void)
 		cmocka_unit_test(test_checkpoint_with_token),
 		cmocka_unit_test(test_settle_with_token),
 		cmocka_unit_test(test_claim_with_provisional_token),
+		cmocka_unit_test(test_confirmation_in_the_cib),
 	};
 
 	trace_set_sink(record_event, NULL);

@@ -468,11 +468,11 @@ static void test_supervisor_finishes_the_handoff(void **state)
 		enum handoff handoff;
 		unsigned int recoveries;
 	} rows[] = {
-		{ { MIGRATION_SENT, .target_uri = "uri" }, HANDOFF_NONE, 2 },
-		{ { MIGRATION_SENDING, .target_uri = "uri" }, HANDOFF_RELEASED, 2 },
-		{ { MIGRATION_SENDING, .target_uri = "uri" }, HANDOFF_NONE, 0 },
-		{ { MIGRATION_COMMITTED, .target_uri = "uri" }, HANDOFF_RELEASED, 0 },
-		{ { MIGRATION_SENT, .target_uri = "" }, HANDOFF_NONE, 0 },
+		{ { MIGRATION_SENT, .early = true }, HANDOFF_NONE, 2 },
+		{ { MIGRATION_SENDING, .early = true }, HANDOFF_RELEASED, 2 },
+		{ { MIGRATION_SENDING, .early = true }, HANDOFF_NONE, 0 },
+		{ { MIGRATION_COMMITTED, .early = true }, HANDOFF_RELEASED, 0 },
+		{ { MIGRATION_SENT, .early = false }, HANDOFF_NONE, 0 },
 	};
 
 	cluster.held_uuid = "other"; /* this ends the first round that gets past the handoff */

@@ -39,7 +39,6 @@
 #define CLAIM "cccccccccccccccccccccccccccccccc"
 #define OTHER "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 #define MIGRATION_ID "11111111111111111111111111111111"
-#define TARGET_URI "qemu+ssh://ferry@[fd00::2]/system?no_tty=1"
 #define QEMU_PID (INT32_MAX - 1) /* no real process */
 
 static struct owner_record disk;
@@ -65,19 +64,8 @@ static struct faults {
 	bool release_fails, confirmation_fails, promotion_fails, lock_fails;
 	bool incomplete_xml; /* a disk lacks error_policy='stop' */
 	bool slow_call; /* the return of libvirt's call is noted */
-	/* What a new connection to the target finds. */
-	enum {
-		PEER_WAITS,
-		PEER_ONLY_BY_NAME,
-		PEER_HAS_OTHER,
-		PEER_HAS_NONE,
-		PEER_UNREACHABLE,
-		PEER_RETURNS, /* after one attempt */
-		PEER_DEAD
-	} peer;
+	bool cib_fails, target_dead;
 } faults;
-
-static struct virt_dom *const target_dom = (struct virt_dom *)&faults; /* never dereferenced */
 
 int __wrap_owner_disk_update(int minor,
 			     int (*change)(void *arg, struct owner_record *s,
@@ -208,54 +196,26 @@ WRAP(int, migration_confirm_end, struct migration_worker *worker, struct ferry_d
 
 WRAP(bool, migration_target_died, const struct migration_worker *worker)
 {
-	return faults.peer == PEER_DEAD || worker->record.phase == MIGRATION_ROLLING_BACK;
+	return faults.target_dead || worker->record.phase == MIGRATION_ROLLING_BACK;
 }
 
 WRAP(int, cluster_get_membership, struct ferry_deadline deadline,
      struct cluster_membership *ret_members, struct ferry_error *err)
 {
-	*ret_members = (struct cluster_membership){ .nnodes = faults.peer == PEER_DEAD ? 1 : 2,
+	*ret_members = (struct cluster_membership){ .nnodes = faults.target_dead ? 1 : 2,
 						    .nodes = { "node1", "node2" } };
 	return 0;
 }
 
-WRAP(int, bounded, const char *what, bounded_fn fn, void *arg, void *reply, size_t size,
+WRAP(int, cluster_confirm_migration, const char *node, const char *resource, const char *migration,
      struct ferry_deadline deadline, struct ferry_error *err)
 {
-	return fn(arg, reply, err);
-}
-
-WRAP(int, virt_open, const char *uri, struct virt_conn **ret_conn, struct ferry_error *err)
-{
-	const bool by_name = g_str_equal(uri, "qemu+ssh://ferry@node2/system?no_tty=1");
-
-	if (by_name)
-		note("by-name");
-	else
-		assert_string_equal(uri, TARGET_URI);
-	if (faults.peer == PEER_RETURNS) {
-		faults.peer = PEER_WAITS;
-		return error_fail(err, EHOSTUNREACH, "simulated");
-	}
-	if (faults.peer == PEER_UNREACHABLE || faults.peer == PEER_DEAD ||
-	    (faults.peer == PEER_ONLY_BY_NAME && !by_name))
-		return error_fail(err, EHOSTUNREACH, "simulated");
-	*ret_conn = NULL;
-	return 0;
-}
-
-WRAP(int, virt_lookup, struct virt_conn *conn, const char *name, struct virt_dom **ret_dom,
-     struct ferry_error *err)
-{
-	*ret_dom = faults.peer == PEER_HAS_NONE ? NULL : target_dom;
-	return 0;
-}
-
-WRAP(int, virt_confirm_migration, struct virt_dom *dom, const char *migration,
-     struct ferry_error *err)
-{
 	assert_false(qemu_can_run);
+	assert_string_equal(node, "node1");
+	assert_string_equal(resource, "r0");
 	assert_string_equal(migration, record.id);
+	if (faults.cib_fails)
+		return error_fail(err, EIO, "simulated");
 	note("confirmed-late");
 	return 0;
 }
@@ -397,8 +357,6 @@ int __wrap_virt_set_run_meta(struct virt_dom *d, const struct run_meta *m, struc
 
 int __wrap_virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *err)
 {
-	if (d == target_dom)
-		strcpy(ret_info->meta.migration, faults.peer == PEER_HAS_OTHER ? OTHER : record.id);
 	return 0;
 }
 
@@ -471,7 +429,6 @@ WRAP(int, migration_check_cancel, const char *domain, struct ferry_error *err)
 
 WRAP(int, migration_check, struct migration_worker *worker, struct ferry_error *err)
 {
-	strcpy(worker->endpoint.libvirt_uri, TARGET_URI);
 	return 0;
 }
 
@@ -599,7 +556,7 @@ static void given_a_migration(void)
 					    .uuid = UUID,
 					    .source = "node1",
 					    .target = "node2",
-					    .target_uri = TARGET_URI,
+					    .early = true,
 					    .source_pid = QEMU_PID,
 					    .epoch = 5,
 					    .nonce = RUN };
@@ -747,7 +704,7 @@ static void test_worker_waits_for_exit(void **state)
 	record.phase = MIGRATION_NONE;
 	assert_int_equal(migration_run(&late, "node2", &err), 0);
 	assert_string_equal(calls, "sending precopy gone sent token certified reply");
-	assert_string_equal(record.target_uri, "");
+	assert_false(record.early);
 
 	given_a_migration();
 	record.phase = MIGRATION_NONE;
@@ -877,13 +834,13 @@ static void test_late_confirmation(void **state)
 {
 	static const struct outcome rows[] = {
 		{ { LINK_BREAKS }, CONFIRMED "confirmed-late certified reply" },
-		{ { LINK_BREAKS, .peer = PEER_DEAD }, CONFIRMED "by-name certified reply" },
+		{ { LINK_BREAKS, .target_dead = true }, CONFIRMED "certified reply" },
 		{ { .lost_after = "released", .promotion_fails = true },
 		  RELEASED "gone sent confirmed-late certified reply" },
 		/* A failed confirmation may have arrived, so the second attempt needs the lock. */
-		{ { .killed_after = "released", .promotion_fails = true, .peer = PEER_UNREACHABLE },
-		  RELEASED "gone sent by-name locked by-name failed" },
-		{ { LINK_BREAKS, .peer = PEER_UNREACHABLE }, CONFIRMED "by-name by-name failed" },
+		{ { .killed_after = "released", .promotion_fails = true, .cib_fails = true },
+		  RELEASED "gone sent locked failed" },
+		{ { LINK_BREAKS, .cib_fails = true }, CONFIRMED "failed" },
 	};
 
 	check_outcomes(rows, G_N_ELEMENTS(rows));
@@ -964,7 +921,7 @@ static void test_recovery_of_a_released_disk(void **state)
 	}
 }
 
-/* The record is kept, without an error, until the target has been told or is gone. */
+/* The record is kept, without an error, until the CIB has the proof or the target is gone. */
 static void test_recovery_keeps_the_record(void **state)
 {
 	static const struct {
@@ -973,26 +930,20 @@ static void test_recovery_keeps_the_record(void **state)
 		enum migration_phase phase;
 		const char *calls;
 	} rows[] = {
-		{ { .peer = PEER_WAITS },
+		{ { .cib_fails = false },
 		  HANDOFF_RELEASED,
 		  MIGRATION_COMMITTED,
 		  "confirmed-late certified" },
-		{ { .peer = PEER_WAITS }, HANDOFF_NONE, MIGRATION_NONE, "confirmed-late" },
-		{ { .peer = PEER_HAS_OTHER }, HANDOFF_NONE, MIGRATION_NONE, "" },
-		{ { .peer = PEER_HAS_NONE }, HANDOFF_NONE, MIGRATION_NONE, "" },
-		{ { .peer = PEER_DEAD }, HANDOFF_NONE, MIGRATION_NONE, "by-name" },
-		{ { .peer = PEER_UNREACHABLE }, HANDOFF_NONE, MIGRATION_SENT, "by-name" },
-		{ { .peer = PEER_ONLY_BY_NAME },
-		  HANDOFF_NONE,
-		  MIGRATION_NONE,
-		  "by-name confirmed-late" },
+		{ { .cib_fails = false }, HANDOFF_NONE, MIGRATION_NONE, "confirmed-late" },
+		{ { .target_dead = true }, HANDOFF_NONE, MIGRATION_NONE, "" },
+		{ { .cib_fails = true }, HANDOFF_NONE, MIGRATION_SENT, "" },
 	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
 		given_a_released_disk();
 		log_has_success = true;
 		drbd.peers[0].connected = false;
-		faults.peer = PEER_UNREACHABLE;
+		faults.cib_fails = true;
 		recover(MIGRATION_SENT);
 		assert_int_equal(migration_delete_record("vm1", NULL), 0);
 		assert_int_equal(record.phase, MIGRATION_SENT);
@@ -1020,30 +971,6 @@ static void test_take_back_needs_the_target(void **state)
 	}
 }
 
-static void test_confirmation_by_name(void **state)
-{
-	static const struct {
-		struct faults faults;
-		int r;
-		const char *calls;
-	} rows[] = {
-		{ { .peer = PEER_WAITS }, 0, "confirmed-late" },
-		{ { .peer = PEER_ONLY_BY_NAME }, 0, "by-name confirmed-late" },
-		{ { .peer = PEER_UNREACHABLE }, -EHOSTUNREACH, "by-name" },
-	};
-
-	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
-		struct ferry_error err = FERRY_ERROR_INIT;
-
-		given_a_migration();
-		faults = rows[i].faults;
-		assert_int_equal(migration_confirm_late(&record, deadline_never(), &err),
-				 rows[i].r);
-		assert_int_equal(err.err, -rows[i].r);
-		assert_string_equal(calls, rows[i].calls);
-	}
-}
-
 /* After the gate's stop, only a proven success of an early handoff is confirmed. */
 static void test_confirmation_after_the_stop(void **state)
 {
@@ -1063,8 +990,7 @@ static void test_confirmation_after_the_stop(void **state)
 		drbd.role = DRBD_SECONDARY;
 		record.phase = rows[i].phase;
 		log_has_success = rows[i].succeeded;
-		if (!rows[i].early)
-			record.target_uri[0] = '\0';
+		record.early = rows[i].early;
 		assert_int_equal(migration_recover("vm1", &opts, NULL), 0);
 		assert_int_equal(strstr(calls, "confirmed-late") != NULL, rows[i].confirmed);
 		assert_int_equal(record.phase == MIGRATION_IN_DOUBT,
@@ -1073,39 +999,17 @@ static void test_confirmation_after_the_stop(void **state)
 	}
 }
 
-/* A probe has deleted the records of the release, and the target cannot be reached at first. */
+/* A probe has deleted the records of the release, and the CIB cannot be written at first. */
 static void test_confirmation_after_a_probe(void **state)
 {
 	given_a_released_disk();
 	handoffs[HANDOFF_GATE] = handoffs[HANDOFF_DISK] = HANDOFF_NONE;
 	log_has_success = true;
-	faults.peer = PEER_UNREACHABLE;
+	faults.cib_fails = true;
 	recover(MIGRATION_SENT);
-	faults.peer = PEER_WAITS;
+	faults.cib_fails = false;
 	recover(MIGRATION_NONE);
 	assert_string_equal(calls, "confirmed-late");
-}
-
-static void test_start_awaits_confirmation(void **state)
-{
-	struct vm_opts start = { .gate = "r0",
-				 .hypervisor = "qemu:///system",
-				 .transport = "ssh",
-				 .user = "ferry",
-				 .deadline = deadline_in(0) };
-	const struct vm_ctx vm = { .opts = &start, .domain = "vm1" };
-
-	given_a_migration();
-	record.phase = MIGRATION_SENT;
-	faults.peer = PEER_UNREACHABLE;
-	assert_int_equal(migration_await_confirmation(&vm, NULL), -ETIMEDOUT);
-	assert_int_equal(record.phase, MIGRATION_SENT);
-
-	start.deadline = deadline_never();
-	faults.peer = PEER_RETURNS;
-	assert_int_equal(migration_await_confirmation(&vm, NULL), 0);
-	assert_string_equal(calls, "by-name by-name by-name confirmed-late");
-	assert_int_equal(record.phase, MIGRATION_NONE);
 }
 
 int main(void)
@@ -1127,10 +1031,8 @@ int main(void)
 		cmocka_unit_test(test_recovery_of_a_released_disk),
 		cmocka_unit_test(test_recovery_keeps_the_record),
 		cmocka_unit_test(test_take_back_needs_the_target),
-		cmocka_unit_test(test_confirmation_by_name),
 		cmocka_unit_test(test_confirmation_after_the_stop),
 		cmocka_unit_test(test_confirmation_after_a_probe),
-		cmocka_unit_test(test_start_awaits_confirmation),
 	};
 
 	return cmocka_run_group_tests_name("hand_over", tests, NULL, NULL);

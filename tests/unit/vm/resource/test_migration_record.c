@@ -80,7 +80,7 @@ static const struct migration_record sample = {
 	.uuid = "11111111-2222-3333-4444-555555555555",
 	.source = "node1",
 	.target = "node2",
-	.target_uri = "qemu+tls://node2/system",
+	.early = true,
 	.epoch = 7,
 	.nonce = "fedcba9876543210fedcba9876543210",
 	.source_pid = 4711,
@@ -98,8 +98,7 @@ static void test_json_round_trip(void **state)
 
 		record.phase = phase;
 		record.paused = phase == MIGRATION_SENT;
-		if (phase == MIGRATION_COMMITTED)
-			record.target_uri[0] = '\0';
+		record.early = phase != MIGRATION_COMMITTED;
 		json = migration_to_json(&record);
 		assert_non_null(json);
 		assert_int_equal(migration_from_json(json, strlen(json), &parsed, NULL), 0);
@@ -109,7 +108,7 @@ static void test_json_round_trip(void **state)
 		assert_string_equal(parsed.uuid, record.uuid);
 		assert_string_equal(parsed.source, record.source);
 		assert_string_equal(parsed.target, record.target);
-		assert_string_equal(parsed.target_uri, record.target_uri);
+		assert_true(parsed.early == record.early);
 		assert_string_equal(parsed.nonce, record.nonce);
 		assert_true(parsed.epoch == 7 && parsed.source_pid == 4711 &&
 			    parsed.source_start_time == record.source_start_time);
@@ -131,7 +130,7 @@ static void test_invalid_json(void **state)
 		{ "\"vm1\"", "\"\"" },
 		{ "\"node1\"", "\"-node1\"" },
 		{ "\"node2\"", "null" },
-		{ "qemu+tls", "test" },
+		{ "true", "\"yes\"" },
 		{ "\"fedcba9876543210fedcba9876543210\"", "\"FEDCBA9876543210FEDCBA9876543210\"" },
 		{ "0123456789abcdef0123456789abcdef", "0123456789abcdef" },
 		{ "11111111-2222", "11111111_2222" },
