@@ -306,7 +306,19 @@ ferry configure vm1 --apply \
 role c-disk Stopped
 is "shutdown_if_disabled: a standby saves the guest" "$(ended_by crm_standby -v on)" saved
 crm_standby -v off
-is "disabling it does not" "$(ended_by role vm1 Stopped)" destroyed
+disable_during_save() {
+	mkdir -p /run/ferry/test && echo stop >/run/ferry/test/ferry-vm.checkpoint-begin &&
+		crm_standby -v on && until_true 120 pgrep -r T -x ferry-vm && role vm1 Stopped &&
+		pkill -CONT -x ferry-vm
+}
+if grep -q /run/ferry/test "$builddir/ferry-vm"; then
+	is "disabling it during that save ends the save" "$(ended_by disable_during_save)" destroyed
+	is "and leaves no checkpoint" "$(find /var/lib/ferry/checkpoint -name 'vm1.*' 2>&1)" ""
+	crm_standby -v off && role vm1 Started
+else
+	skip "disabling it during a save" "needs --enable-fault-injection"
+fi
+is "disabling a running guest does not save it" "$(ended_by role vm1 Stopped)" destroyed
 role c-disk Started
 cibadmin -C -o constraints \
 	-X '<rsc_colocation id="with-disk" rsc="vm1" with-rsc="c-disk" score="INFINITY"/>'

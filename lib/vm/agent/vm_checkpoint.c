@@ -6,6 +6,7 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/cluster/cluster.h"
 #include "lib/owner/lineage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -112,14 +113,28 @@ struct save_job {
 	const struct vm_ctx *vm;
 	const char *store_name; /* as in checkpoint_store */
 	struct replication *replication;
+	bool held; /* since before this stop */
 	struct domstatus status; /* from before the save, if the disks need a flush; else zeroed */
 };
 
-/* Flush the disks again if the guest could not be held, and wrote until the save suspended it. */
+/* Whether shutdown_if_disabled has come to apply during the save, which can take minutes. */
+static bool was_disabled(const struct vm_opts *opts)
+{
+	return opts->shutdown_if_disabled && opts->instance &&
+	       cluster_resource_wanted(opts->instance,
+				       deadline_min(opts->deadline, RECORD_TIMEOUT_MS), NULL) == 0;
+}
+
+/*
+ * This is the last moment at which a held guest can be resumed instead of saved. One that could not
+ * be held has written until the save suspended it, so flush its disks again.
+ */
 static int on_written(void *arg, struct ferry_error *err)
 {
 	struct save_job *job = arg;
 
+	if (hypervisor_has(HYPERVISOR_HOLD) && !job->held && was_disabled(job->vm->opts))
+		return error_fail(err, ESHUTDOWN, "its resource was disabled during the save");
 	if (hypervisor_has(HYPERVISOR_HOLD) || job->status.ndisks == 0)
 		return 0;
 	return bounded("flushing the disks", flush_in_child, &job->status, NULL, 0,
@@ -167,7 +182,11 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 		      struct ferry_error *err)
 {
 	const struct vm_opts *opts = vm->opts;
-	struct save_job job = { .vm = vm, .store_name = name->is_volume ? opts->store : name->dir };
+	struct save_job job = {
+		.vm = vm,
+		.store_name = name->is_volume ? opts->store : name->dir,
+		.held = held,
+	};
 	const struct checkpoint_opts save_opts = { opts->compress,
 						   opts->checkpoint_bandwidth_mib,
 						   held ? "held" : "stop",

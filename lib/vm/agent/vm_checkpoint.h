@@ -6,7 +6,8 @@
 
 /*
  * Save a guest that is running or paused by its user. On success the domain is gone. On error the
- * guest is resumed if possible, and VM->info has its state.
+ * guest is resumed if possible, and VM->info has its state. -ESHUTDOWN means that
+ * shutdown_if_disabled has come to apply.
  */
 int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err);
 

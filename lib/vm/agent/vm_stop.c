@@ -177,10 +177,11 @@ static int check_and_save(struct vm_ctx *vm, struct ferry_error *err)
 static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int r = check_and_save(vm, &cause);
 
-	if (check_and_save(vm, &cause) == 0)
+	if (r == 0)
 		return 0;
-	if (vm->opts->full_fails && !vm->opts->rescue)
+	if (vm->opts->full_fails && !vm->opts->rescue && r != -ESHUTDOWN)
 		return error_set(err, cause.code, cause.err,
 				 "no checkpoint saved (on_full='fail'): %s", cause.text);
 
@@ -673,7 +674,9 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		effective.rescue = true;
 	}
 
-	if (effective.stop_mode == VM_STOP_CHECKPOINT && !opts->must_save && !unconfirmed) {
+	if (opts->must_save || unconfirmed) {
+		effective.shutdown_if_disabled = false;
+	} else if (effective.stop_mode == VM_STOP_CHECKPOINT) {
 		if (vm_scripts_have_failed(opts)) {
 			log_warning("%s: not saved, because a monitor script has failed",
 				    vm.domain);
