@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/admin/cib/manage.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
@@ -110,6 +111,7 @@ static void append_ids(GString *xpath, const char *section, const GPtrArray *ids
 int removal_run(const struct removal *removal, struct ferry_deadline deadline,
 		struct ferry_error *err)
 {
+	const char *gate = cib_param(removal->primitive, "gate");
 	g_autoptr(GString) xpath = g_string_new(NULL);
 
 	ptr_array_for_each (const char, id, removal->resources) {
@@ -125,5 +127,7 @@ int removal_run(const struct removal *removal, struct ferry_deadline deadline,
 	append_ids(xpath, "constraints", removal->constraints);
 	append_ids(xpath, "resources", removal->resources);
 	g_string_append_printf(xpath, "|" FAILED_MIGRATION_XPATH, removal->vm);
+	if (name_valid(gate))
+		g_string_append_printf(xpath, "|" CONFIRMATION_XPATH, gate);
 	return pacemaker_remove(xpath->str, deadline, err);
 }

@@ -518,14 +518,7 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
-	r = migration_recover(vm.domain, opts, err);
-	if (r < 0)
-		return r;
-	/*
-	 * Delete a migration record that a crash has left. If the next migration's worker died
-	 * early, the record would be mistaken for that worker's.
-	 */
-	r = migration_delete_record(vm.domain, err);
+	r = migration_recover_for_start(vm.domain, opts, err);
 	if (r < 0)
 		return r;
 

@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 
+#include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
@@ -138,8 +139,8 @@ static int commit(struct migration_worker *worker, char text[REASON_SIZE], struc
 	if (r < 0 && worker->handoff != MIGRATION_HANDOFF_NONE) {
 		worker->handoff = MIGRATION_HANDOFF_CONFIRMED;
 		if (migration_confirm_end(worker, deadline_in(0), NULL) == 0 ||
-		    migration_confirm_late(opts->gate, &worker->record,
-					   deadline_in(CONFIRM_TIMEOUT_MS), NULL) == 0) {
+		    cluster_confirm_migration(opts->node, opts->gate, worker->record.id,
+					      deadline_in(CONFIRM_TIMEOUT_MS), NULL) == 0) {
 			error_clear(err);
 			return migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
 		}

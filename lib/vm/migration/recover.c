@@ -14,6 +14,7 @@
 #include "lib/vm/virt/hypervisor.h"
 
 #define CANCEL_RETRY_MS 100
+#define CONFIRM_RETRY_MS 1000
 #define EXIT_POLL_MS 100
 
 int migration_advance(struct migration_record *record, enum migration_event event,
@@ -96,15 +97,6 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 	return true;
 }
 
-int migration_confirm_late(const char *resource, const struct migration_record *record,
-			   struct ferry_deadline deadline, struct ferry_error *err)
-{
-	/* A node that was cut off must not make its CIB newer than that of the others. */
-	if (!record->early || cluster_node_has_left(record->target, deadline_half(deadline)))
-		return 0;
-	return cluster_confirm_migration(record->source, resource, record->id, deadline, err);
-}
-
 /*
  * It is too late for the final token, but the disk may have a provisional one. The record is the
  * only proof that the target's instance may run, so it is kept until the CIB has the confirmation.
@@ -116,8 +108,9 @@ static int confirm_or_keep(const struct vm_ctx *vm, struct migration_record *rec
 	const struct vm_opts *opts = vm->opts;
 	struct ferry_error problem = FERRY_ERROR_INIT;
 
-	if (migration_confirm_late(opts->gate, record, deadline_half(opts->deadline), &problem) <
-	    0) {
+	if (record->early &&
+	    cluster_confirm_migration(record->source, opts->gate, record->id,
+				      deadline_half(opts->deadline), &problem) < 0) {
 		log_warning("%s: cannot confirm migration %.8s to %s yet: %s", vm->domain,
 			    record->id, record->target, problem.text);
 		return 0;
@@ -292,4 +285,24 @@ int migration_recover(const char *domain, const struct vm_opts *opts, struct fer
 	r = recover_locked(&vm, err);
 	vm_ctx_clear(&vm);
 	return r;
+}
+
+int migration_recover_for_start(const char *domain, const struct vm_opts *opts,
+				struct ferry_error *err)
+{
+	do {
+		struct migration_record record;
+		int r = migration_recover(domain, opts, err);
+
+		if (r == 0)
+			r = migration_file_read(domain, &record, err);
+		if (r < 0)
+			return r;
+		if (record.phase != MIGRATION_SENT)
+			return migration_delete_record(domain, err);
+	} while (deadline_retry(opts->deadline, CONFIRM_RETRY_MS));
+	return error_fail(err, ETIMEDOUT,
+			  "%s: cannot confirm its last migration in the CIB; check that Pacemaker "
+			  "runs",
+			  domain);
 }

@@ -31,12 +31,12 @@ int migration_recover(const char *domain, const struct vm_opts *opts, struct fer
 bool migration_has_completed(const struct migration_record *record, struct ferry_deadline deadline);
 
 /*
- * Confirm the migration of RECORD, which must have succeeded, in the CIB. That needs neither the
- * target's libvirt nor its instance, which may have been saved by now. RESOURCE is the guest's DRBD
- * resource. Does nothing without an early handoff, or if the target has left the cluster.
+ * Repeat migration_recover() until no confirmation is owed, because a start would discard an
+ * instance that lacks one. Then delete the record: if the next migration's worker died early, it
+ * would be mistaken for that worker's.
  */
-int migration_confirm_late(const char *resource, const struct migration_record *record,
-			   struct ferry_deadline deadline, struct ferry_error *err);
+int migration_recover_for_start(const char *domain, const struct vm_opts *opts,
+				struct ferry_error *err);
 
 /* Apply EVENT and write the record durably. Reaching MIGRATION_NONE deletes it. */
 int migration_advance(struct migration_record *record, enum migration_event event,

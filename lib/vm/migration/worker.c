@@ -196,7 +196,7 @@ static int recover_from_dead_worker(const struct vm_opts *opts, const char *targ
 	case MIGRATION_SENT:
 		return error_fail(err, EIO,
 				  "%s: the migration worker died; the guest is held on %s until "
-				  "that node can be reached again",
+				  "the migration can be confirmed in the CIB",
 				  vm.domain, target);
 	case MIGRATION_ROLLING_BACK:
 		return error_fail(err, EIO,

@@ -64,7 +64,7 @@ static struct faults {
 	bool release_fails, confirmation_fails, promotion_fails, lock_fails;
 	bool incomplete_xml; /* a disk lacks error_policy='stop' */
 	bool slow_call; /* the return of libvirt's call is noted */
-	bool cib_fails, target_dead;
+	bool cib_fails;
 } faults;
 
 int __wrap_owner_disk_update(int minor,
@@ -196,14 +196,13 @@ WRAP(int, migration_confirm_end, struct migration_worker *worker, struct ferry_d
 
 WRAP(bool, migration_target_died, const struct migration_worker *worker)
 {
-	return faults.target_dead || worker->record.phase == MIGRATION_ROLLING_BACK;
+	return worker->record.phase == MIGRATION_ROLLING_BACK;
 }
 
 WRAP(int, cluster_get_membership, struct ferry_deadline deadline,
      struct cluster_membership *ret_members, struct ferry_error *err)
 {
-	*ret_members = (struct cluster_membership){ .nnodes = faults.target_dead ? 1 : 2,
-						    .nodes = { "node1", "node2" } };
+	*ret_members = (struct cluster_membership){ .nnodes = 2, .nodes = { "node1", "node2" } };
 	return 0;
 }
 
@@ -834,7 +833,6 @@ static void test_late_confirmation(void **state)
 {
 	static const struct outcome rows[] = {
 		{ { LINK_BREAKS }, CONFIRMED "confirmed-late certified reply" },
-		{ { LINK_BREAKS, .target_dead = true }, CONFIRMED "certified reply" },
 		{ { .lost_after = "released", .promotion_fails = true },
 		  RELEASED "gone sent confirmed-late certified reply" },
 		/* A failed confirmation may have arrived, so the second attempt needs the lock. */
@@ -921,7 +919,7 @@ static void test_recovery_of_a_released_disk(void **state)
 	}
 }
 
-/* The record is kept, without an error, until the CIB has the proof or the target is gone. */
+/* The record is kept, without an error, until the CIB has the proof. */
 static void test_recovery_keeps_the_record(void **state)
 {
 	static const struct {
@@ -935,7 +933,6 @@ static void test_recovery_keeps_the_record(void **state)
 		  MIGRATION_COMMITTED,
 		  "confirmed-late certified" },
 		{ { .cib_fails = false }, HANDOFF_NONE, MIGRATION_NONE, "confirmed-late" },
-		{ { .target_dead = true }, HANDOFF_NONE, MIGRATION_NONE, "" },
 		{ { .cib_fails = true }, HANDOFF_NONE, MIGRATION_SENT, "" },
 	};
 
@@ -1012,6 +1009,24 @@ static void test_confirmation_after_a_probe(void **state)
 	assert_string_equal(calls, "confirmed-late");
 }
 
+static void test_start_awaits_confirmation(void **state)
+{
+	struct vm_opts start = opts;
+
+	start.deadline = deadline_in(0);
+	given_a_released_disk();
+	record.phase = MIGRATION_SENT;
+	drbd.peers[0].connected = false;
+	faults.cib_fails = true;
+	assert_int_equal(migration_recover_for_start("vm1", &start, NULL), -ETIMEDOUT);
+	assert_int_equal(record.phase, MIGRATION_SENT);
+
+	faults.cib_fails = false;
+	assert_int_equal(migration_recover_for_start("vm1", &start, NULL), 0);
+	assert_string_equal(calls, "confirmed-late certified");
+	assert_int_equal(record.phase, MIGRATION_NONE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -1033,6 +1048,7 @@ int main(void)
 		cmocka_unit_test(test_take_back_needs_the_target),
 		cmocka_unit_test(test_confirmation_after_the_stop),
 		cmocka_unit_test(test_confirmation_after_a_probe),
+		cmocka_unit_test(test_start_awaits_confirmation),
 	};
 
 	return cmocka_run_group_tests_name("hand_over", tests, NULL, NULL);
