@@ -117,12 +117,23 @@ struct save_job {
 	struct domstatus status; /* from before the save, if the disks need a flush; else zeroed */
 };
 
-/* Whether shutdown_if_disabled has come to apply during the save, which can take minutes. */
-static bool was_disabled(const struct vm_opts *opts)
+/*
+ * Whether shutdown_if_disabled has come to apply during the save, which can take minutes. The image
+ * has the guest's unwritten data, so it is given up only if the guest can still claim an epoch, and
+ * has the time to shut down. Otherwise ferry status warns of the checkpoint.
+ */
+static bool should_shut_down(const struct vm_ctx *vm)
 {
-	return opts->shutdown_if_disabled && opts->instance &&
-	       cluster_resource_wanted(opts->instance,
-				       deadline_min(opts->deadline, RECORD_TIMEOUT_MS), NULL) == 0;
+	const struct vm_opts *opts = vm->opts;
+	const struct ferry_deadline deadline = deadline_min(opts->deadline, RECORD_TIMEOUT_MS);
+
+	if (!opts->shutdown_if_disabled || !opts->instance || opts->full_fails ||
+	    vm->shutdown_deadline.at < deadline_in(SHUTDOWN_MAX_MS).at)
+		return false;
+	if (cluster_resource_wanted(opts->instance, deadline, NULL) != 0)
+		return false;
+	return !vm->guest.shared ||
+	       owner_shared_check_current(vm->guest.shared, deadline, NULL) == 0;
 }
 
 /*
@@ -133,8 +144,8 @@ static int on_written(void *arg, struct ferry_error *err)
 {
 	struct save_job *job = arg;
 
-	if (hypervisor_has(HYPERVISOR_HOLD) && !job->held && was_disabled(job->vm->opts))
-		return error_fail(err, ESHUTDOWN, "its resource was disabled during the save");
+	if (hypervisor_has(HYPERVISOR_HOLD) && !job->held && should_shut_down(job->vm))
+		return error_fail(err, ECANCELED, "its resource was disabled during the save");
 	if (hypervisor_has(HYPERVISOR_HOLD) || job->status.ndisks == 0)
 		return 0;
 	return bounded("flushing the disks", flush_in_child, &job->status, NULL, 0,

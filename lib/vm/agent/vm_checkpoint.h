@@ -6,8 +6,7 @@
 
 /*
  * Save a guest that is running or paused by its user. On success the domain is gone. On error the
- * guest is resumed if possible, and VM->info has its state. -ESHUTDOWN means that
- * shutdown_if_disabled has come to apply.
+ * guest is resumed if possible, and VM->info has its state.
  */
 int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err);
 

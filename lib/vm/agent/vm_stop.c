@@ -177,11 +177,10 @@ static int check_and_save(struct vm_ctx *vm, struct ferry_error *err)
 static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	const int r = check_and_save(vm, &cause);
 
-	if (r == 0)
+	if (check_and_save(vm, &cause) == 0)
 		return 0;
-	if (vm->opts->full_fails && !vm->opts->rescue && r != -ESHUTDOWN)
+	if (vm->opts->full_fails && !vm->opts->rescue)
 		return error_set(err, cause.code, cause.err,
 				 "no checkpoint saved (on_full='fail'): %s", cause.text);
 
