@@ -30,7 +30,7 @@ static void explain(const struct cli *cli, const char *id, const struct guest_st
 		say(cli, "%s is paused on %s, with its memory.\n", id, state->node);
 	else if (state->node[0])
 		say(cli, "%s is %s on %s.\n", id, state_name(state->state), state->node);
-	else if (state->checkpoint_ms)
+	else if (state->checkpoint_ms && !state->checkpoint_stale)
 		say(cli, "%s is not running; %s has a checkpoint of it.\n", id,
 		    state->checkpoint_node);
 	else if (!state->incomplete)

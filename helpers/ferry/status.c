@@ -66,6 +66,8 @@ static char *format_checkpoint(const struct guest_state *state)
 
 	if (!state->checkpoint_ms)
 		return g_strdup("-");
+	if (state->checkpoint_stale)
+		return g_strdup_printf("stale, on %s", state->checkpoint_node);
 	return g_strdup_printf("%s old, on %s", age, state->checkpoint_node);
 }
 
@@ -149,6 +151,7 @@ static void describe_guest(struct json_object *obj, const struct view *view,
 	if (state->checkpoint_ms) {
 		json_add_int(obj, "checkpoint_time", state->checkpoint_ms / 1000);
 		json_add_string(obj, "checkpoint_node", state->checkpoint_node);
+		json_add_bool(obj, "checkpoint_stale", state->checkpoint_stale);
 	}
 	if (state->history.downtime_ms >= 0)
 		json_add_int(obj, "downtime_ms", state->history.downtime_ms);
@@ -193,6 +196,7 @@ static const char *const metrics[METRICS][2] = {
 /* Returns the value of METRIC, which is negative if the metric does not apply to the guest. */
 static double get_metric(enum metric metric, const struct guest_state *state)
 {
+	const bool saved = state->checkpoint_ms && !state->checkpoint_stale;
 	const double values[METRICS] = {
 		[RUNNING] = state->state == STATE_RUNNING || state->state == STATE_MIGRATING,
 		[FAILED] = state->failed,
@@ -202,7 +206,7 @@ static double get_metric(enum metric metric, const struct guest_state *state)
 				      : state->redundancy == REDUNDANCY_FULL,
 		[SYNC] = state->redundancy == REDUNDANCY_SYNCING ? state->sync_percent / 100.0 : -1,
 		[MIGRATION] = state->target[0] ? state_percent(state) / 100.0 : -1,
-		[CHECKPOINT] = state->checkpoint_ms ? (double)state->checkpoint_ms / 1000 : -1,
+		[CHECKPOINT] = saved ? (double)state->checkpoint_ms / 1000 : -1,
 		[DOWNTIME] = (double)state->history.downtime_ms / 1000,
 	};
 

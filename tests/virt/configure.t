@@ -305,6 +305,9 @@ ferry configure vm1 --apply \
 	--params "peers=node1 stop_mode=checkpoint shutdown_if_disabled=true force_stop=true"
 role c-disk Stopped
 is "shutdown_if_disabled: a standby saves the guest" "$(ended_by crm_standby -v on)" saved
+ferry status vm1
+expect_output "status warns of that checkpoint" "old, on node1" "do not change its disks"
+cp -a /var/lib/ferry/checkpoint "$tmp/replica"
 crm_standby -v off
 disable_during_save() {
 	mkdir -p /run/ferry/test && echo stop >/run/ferry/test/ferry-vm.checkpoint-begin &&
@@ -319,6 +322,10 @@ else
 	skip "disabling it during a save" "needs --enable-fault-injection"
 fi
 is "disabling a running guest does not save it" "$(ended_by role vm1 Stopped)" destroyed
+cp -a "$tmp/replica/." /var/lib/ferry/checkpoint
+ferry status vm1
+expect_output "status shows a copy of the used checkpoint as stale" "stale, on node1"
+for file in "$tmp"/replica/*; do rm "/var/lib/ferry/checkpoint/${file##*/}"; done
 role c-disk Started
 cibadmin -C -o constraints \
 	-X '<rsc_colocation id="with-disk" rsc="vm1" with-rsc="c-disk" score="INFINITY"/>'

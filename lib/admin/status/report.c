@@ -210,8 +210,15 @@ static int note_checkpoint(void *arg, const char *id, const struct manifest *man
 	const struct report *report = arg;
 	const struct entry *entry =
 		manifest ? g_hash_table_lookup(report->by_name, manifest->domain) : NULL;
+	uint64_t epoch;
 
-	if (entry && manifest->made_ms > json_get_number(entry->reply, "checkpoint"))
+	if (!entry)
+		return 0;
+	/* An instance whose claim was interrupted may own the next epoch. */
+	epoch = manifest->epoch + (manifest->claim[0] ? 1 : 0);
+	if (epoch > (uint64_t)json_get_number(entry->reply, "saved_epoch"))
+		json_add_u64(entry->reply, "saved_epoch", epoch);
+	if (manifest->made_ms > json_get_number(entry->reply, "checkpoint"))
 		json_add_int(entry->reply, "checkpoint", manifest->made_ms);
 	return 0;
 }
@@ -279,7 +286,7 @@ static bool is_loggable(struct json_object *event)
 	return !g_strv_contains(routine, verb);
 }
 
-/* Whether LINE may be a milestone or belong to a migrate_to. This saves parsing most lines. */
+/* Whether LINE may be of use to note_event() without "log". This saves parsing most lines. */
 static bool may_matter(const char *line)
 {
 	const char *field = strstr(line, "\"step\":\"");
@@ -287,7 +294,18 @@ static bool may_matter(const char *line)
 	char step[32];
 
 	g_strlcpy(step, value, MIN(strcspn(value, "\"") + 1, sizeof step));
-	return timeline_is_milestone(step, " boot") || strstr(line, "\"migrate-to\",");
+	return timeline_is_milestone(step, " boot") || strcmp(step, "epoch-advanced") == 0 ||
+	       strstr(line, "\"migrate-to\",");
+}
+
+/* Keep the latest claim of an epoch. DETAIL is "epoch N". */
+static void note_claim(const struct entry *entry, int64_t wall, const char *detail)
+{
+	if (wall < json_get_number(entry->reply, "claim") || !g_str_has_prefix(detail, "epoch "))
+		return;
+	json_add_int(entry->reply, "claim", wall);
+	json_add_int(entry->reply, "claim_epoch",
+		     g_ascii_strtoll(detail + strlen("epoch "), NULL, 10));
 }
 
 static void note_event(const struct report *report, const char *line)
@@ -305,6 +323,8 @@ static void note_event(const struct report *report, const char *line)
 		if (strcmp(step, "end") == 0 && timeline_failure(detail))
 			json_add_string(entry->reply, "failure", timeline_failure(detail));
 	}
+	if (strcmp(step, "epoch-advanced") == 0)
+		note_claim(entry, json_get_number(event, "wall"), detail);
 	if (report->log && !is_loggable(event))
 		return;
 	if (!report->log && !timeline_is_milestone(step, detail))

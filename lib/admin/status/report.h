@@ -15,8 +15,11 @@
  *   settling    true while the supervisor of a migration from here is at work
  *   unproved    true if vm_is_unproved()
  *   in_doubt    true if the last migration from here is in doubt
- * failure     why the last migrate_to here has failed
+ *   failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970
+ *   saved_epoch the highest epoch in which a local checkpoint may be resumed
+ *   claim       when the guest last claimed an epoch here, by the trace, in ms since 1970
+ *   claim_epoch that epoch
  *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
  *               "cancelled" (drbd_resync_seems_cancelled()), and during a resync "percent"
  *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"

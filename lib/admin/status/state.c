@@ -353,10 +353,6 @@ static void read_report(const char *node, struct json_object *report, struct dom
 		domains->source = node;
 		read_migration(migration, state);
 	}
-	if (json_get_number(report, "checkpoint") > state->checkpoint_ms) {
-		state->checkpoint_ms = json_get_number(report, "checkpoint");
-		state->checkpoint_node = node;
-	}
 	state->settling |= json_get_bool(report, "settling");
 	state->in_doubt |= json_get_bool(report, "in_doubt");
 	read_drbd(json_object_object_get(report, "drbd"), node, state);
@@ -473,6 +469,46 @@ static void read_other_links(const struct view *view, const struct managed_guest
 	}
 }
 
+/*
+ * Whether a later epoch proves that the checkpoints in the report SAVED are stale. The owner record
+ * is not read for this, because the disk of a stopped guest may be down.
+ */
+static bool checkpoints_are_stale(const struct view *view, const struct managed_guest *guest,
+				  struct json_object *saved)
+{
+	const int64_t epoch = json_get_number(saved, "saved_epoch");
+
+	if (epoch == 0) /* an earlier release does not report it */
+		return false;
+	view_for_each_node (node, view) {
+		struct json_object *report = state_report(node, guest);
+
+		if (json_get_number(report, "epoch") > epoch)
+			return true;
+		/* A claim from before the save may be that of a former guest with this name. */
+		if (json_get_number(report, "claim_epoch") > epoch &&
+		    json_get_number(report, "claim") > json_get_number(saved, "checkpoint"))
+			return true;
+	}
+	return false;
+}
+
+/* Find the newest checkpoint among those that are STALE, or among those that are not. */
+static bool find_checkpoint(const struct view *view, const struct managed_guest *guest, bool stale,
+			    struct guest_state *state)
+{
+	view_for_each_node (node, view) {
+		struct json_object *report = state_report(node, guest);
+
+		if (json_get_number(report, "checkpoint") <= state->checkpoint_ms ||
+		    checkpoints_are_stale(view, guest, report) != stale)
+			continue;
+		state->checkpoint_ms = json_get_number(report, "checkpoint");
+		state->checkpoint_node = node->name;
+	}
+	return state->checkpoint_ms > 0;
+}
+
 static void read_reports(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -485,6 +521,8 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 			read_report(node->name, state_report(node, guest), &domains, state);
 	}
 	locate(view, guest, &domains, state);
+	if (!find_checkpoint(view, guest, false, state))
+		state->checkpoint_stale = find_checkpoint(view, guest, true, state);
 	read_other_links(view, guest, state);
 	describe_repair(view, guest, state);
 	state->history = timeline_summarize(timeline);
@@ -556,6 +594,20 @@ static void warn_of_moves(const struct view *view, const struct managed_guest *g
 	}
 }
 
+/*
+ * With shutdown_if_disabled, the administrator expects that a stopped guest's disks may be changed.
+ * But a standby may have saved the guest before it was disabled.
+ */
+static void warn_of_checkpoint(const struct managed_guest *guest, struct guest_state *state)
+{
+	if (state->state == STATE_STOPPED && state->checkpoint_ms && !state->checkpoint_stale &&
+	    cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled")))
+		attend(state,
+		       "it was saved, not shut down, so do not change its disks; to allow that, "
+		       "start and stop it, or see \"Discard checkpoints\" in "
+		       "doc/howto/checkpoints.md");
+}
+
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -571,6 +623,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (state->redundancy == REDUNDANCY_LOST)
 		warn_of_lost_redundancy(state);
 	read_overlay_ban(view, guest, state);
+	warn_of_checkpoint(guest, state);
 	if (adoption_is_unfinished(guest))
 		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
 	else if (state->unmanaged)

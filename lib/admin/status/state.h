@@ -70,6 +70,7 @@ struct guest_state {
 
 	int64_t checkpoint_ms; /* when the newest checkpoint was made, since 1970; or 0 */
 	const char *checkpoint_node;
+	bool checkpoint_stale; /* the guest has run since; any other checkpoint is preferred */
 	struct timeline_summary history;
 
 	GPtrArray *attention; /* texts, each with a hint; those about failed_parts come first */

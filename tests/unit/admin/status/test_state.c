@@ -310,6 +310,40 @@ static void test_resync_without_target(void **state)
 	expect("node1 running syncing", NULL);
 }
 
+static void test_stale_checkpoint(void **state)
+{
+	(void)state;
+	report(NODE1, "{'epoch':8}");
+	report(NODE2, "{'checkpoint':2000}");
+	expect("node1 running redundant", NULL);
+	assert_false(vm.checkpoint_stale);
+	report(NODE2, "{'saved_epoch':7}");
+	expect("node1 running redundant", NULL);
+	assert_true(vm.checkpoint_stale);
+	report(NODE1, "{'checkpoint':1000,'saved_epoch':8}");
+	expect("node1 running redundant", NULL);
+	assert_false(vm.checkpoint_stale);
+	assert_string_equal(vm.checkpoint_node, "node1");
+}
+
+static void test_disabled_but_saved(void **state)
+{
+	(void)state;
+	add_xml(view.cib, "//primitive[@id='vm1']/meta_attributes",
+		"<nvpair name='target-role' value='Stopped'/>");
+	report(NODE1, "{'state':'','checkpoint':2000,'saved_epoch':7}");
+	expect("- stopped redundant", NULL);
+	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
+		"<nvpair name='shutdown_if_disabled' value='true'/>");
+	report(NODE2, "{'claim':3000,'claim_epoch':7}");
+	expect("- stopped redundant", "do not change its disks");
+	report(NODE2, "{'claim':1000,'claim_epoch':8}");
+	expect("- stopped redundant", "do not change its disks");
+	report(NODE2, "{'claim':3000}");
+	expect("- stopped redundant", NULL);
+	assert_true(vm.checkpoint_stale);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -335,6 +369,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_peer_lacks_firmware_state, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_newest_checkpoint, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_colo, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_stale_checkpoint, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_disabled_but_saved, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("state", tests, NULL, NULL);
