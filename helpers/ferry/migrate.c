@@ -71,16 +71,17 @@ static int report_arrival(const struct cli *cli, const char *id, const struct mo
 			  bool may_reboot, struct json_object *answer, struct ferry_error *err)
 {
 	g_autofree char *downtime = format_duration(result->downtime_ms);
+	const char *state = move_result_state(result);
 
 	json_add_bool(answer, "rebooted", result->rebooted);
 	if (result->downtime_ms >= 0)
 		json_add_int(answer, "downtime_ms", result->downtime_ms);
 	if (result->rebooted)
-		say(cli, "%s is running on %s, after a reboot.\n", id, result->node);
+		say(cli, "%s is %s on %s, after a reboot.\n", id, state, result->node);
 	else if (result->downtime_ms >= 0)
-		say(cli, "%s is running on %s; downtime %s.\n", id, result->node, downtime);
+		say(cli, "%s is %s on %s; downtime %s.\n", id, state, result->node, downtime);
 	else
-		say(cli, "%s is running on %s.\n", id, result->node);
+		say(cli, "%s is %s on %s.\n", id, state, result->node);
 	show_pin(cli, id, result);
 	if (result->rebooted && !may_reboot)
 		return error_fail(err, EIO, "%s has lost its memory; see ferry log %s", id, id);
@@ -249,7 +250,8 @@ int cmd_cancel(const struct cli *cli, struct params *options, struct ferry_error
 	if (r < 0)
 		return r;
 	json_add_string(cli_answer(cli), "node", result.node);
-	say(cli, "Cancelled. %s is running on %s.\n", options->guest, result.node);
+	say(cli, "Cancelled. %s is %s on %s.\n", options->guest, move_result_state(&result),
+	    result.node);
 	show_pin(cli, options->guest, &result);
 	return 0;
 }

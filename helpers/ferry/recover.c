@@ -82,8 +82,8 @@ static int recover_in_cluster(const struct cli *cli, const struct params *option
 		return r;
 	json_add_string(cli_answer(cli), "node", result.node);
 	if (result.node[0])
-		say(cli, "Recovered. %s is running on %s%s.\n", opts.guest, result.node,
-		    result.rebooted ? ", after a reboot" : "");
+		say(cli, "Recovered. %s is %s on %s%s.\n", opts.guest, move_result_state(&result),
+		    result.node, result.rebooted ? ", after a reboot" : "");
 	else
 		say(cli, "The failures are cleaned up, but %s is not running; see ferry status.\n",
 		    opts.guest);

@@ -197,7 +197,8 @@ static int report_failure(struct move *move, const char *source, const char *tar
 	else if (recover_on_source(move, source, &cause) < 0)
 		log_warning("%s; run: ferry recover %s", cause.text, id);
 	else
-		log_info("%s is still running on %s, and is managed", id, source);
+		log_info("%s is still %s on %s, and is managed", id,
+			 move_result_state(move->result), source);
 	return error_fail(err, EIO, "%s has not migrated to %s: %s", id, target, reason);
 }
 
@@ -233,9 +234,9 @@ static int await_move(struct move *move, const char *source, const char *target,
 
 			r = cancel(move, source, &cause);
 			if (r >= 0)
-				return error_fail(err, ECANCELED,
-						  "cancelled; %s is still running on %s",
-						  move->guest->id, source);
+				return error_fail(err, ECANCELED, "cancelled; %s is still %s on %s",
+						  move->guest->id, move_result_state(move->result),
+						  source);
 			if (r != -EALREADY)
 				return error_copy_as(err, -r, &cause);
 			log_warning("%s", cause.text);

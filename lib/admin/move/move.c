@@ -17,6 +17,11 @@ void move_clear(struct move *move)
 	view_clear(&move->view);
 }
 
+const char *move_result_state(const struct move_result *result)
+{
+	return state_name(result->paused ? STATE_PAUSED : STATE_RUNNING);
+}
+
 bool move_is_busy(const struct move *move)
 {
 	return move->state.pending || move->state.state == STATE_MIGRATING ||
@@ -38,6 +43,7 @@ int move_load(struct move *move, struct ferry_error *err)
 	move->guest = move->view.guest;
 	state_get(&move->view, move->guest, &move->state);
 	g_strlcpy(move->result->node, move->state.node, sizeof move->result->node);
+	move->result->paused = move->state.state == STATE_PAUSED;
 	move->was_busy |= move_is_busy(move);
 	return 0;
 }

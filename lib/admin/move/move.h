@@ -28,8 +28,12 @@ struct move_result {
 	char node[NAME_SIZE]; /* where the guest is in the end; "" if nowhere */
 	int64_t downtime_ms; /* -1 if unknown */
 	bool rebooted;
+	bool paused;
 	bool pinned; /* the constraint is kept, because the guest would leave NODE without it */
 };
+
+/* Returns "paused" or "running", for a guest that is on RESULT's node. */
+const char *move_result_state(const struct move_result *result);
 
 /*
  * Move the guest to TARGET, wait until Pacemaker has finished, and clear the constraint. If the

@@ -14,6 +14,7 @@
 #include "lib/owner/claim.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
+#include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_firmware.h"
 
 #define FAIL_COUNT "fail-count-"
@@ -223,6 +224,13 @@ static void read_note(const xmlNode *node, const struct managed_guest *guest,
 		attend(state, "a migration from %s has failed: %s", state->noted_node, reason);
 }
 
+/* Whether a monitor's REASON is a pause that has ended, according to its node's REPORT. */
+static bool is_past_pause(const char *reason, struct json_object *report)
+{
+	return strstr(reason, VM_PAUSED_BY_USER) && report &&
+	       strcmp(json_get_string(report, "state"), "paused") != 0;
+}
+
 static void read_failures(const struct view *view, const struct managed_guest *guest,
 			  struct guest_state *state)
 {
@@ -253,7 +261,9 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		if (!reason[0])
 			reason = cib_attr(xml, "exitstatus");
 		state->refused |= strstr(reason, OWNER_REFUSED_HINT) != NULL;
-		if (ocf_is_degraded(atoi(cib_attr(xml, "exitcode"))))
+		if (is_past_pause(reason, state_report(node, guest)))
+			attend(state, "crm_mon still lists an earlier pause on %s", name);
+		else if (ocf_is_degraded(atoi(cib_attr(xml, "exitcode"))))
 			attend(state, "%s was degraded on %s: %s", id, name, reason);
 		else
 			attend(state, "%s of %s has failed on %s: %s", task, id, name, reason);

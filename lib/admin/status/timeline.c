@@ -67,9 +67,10 @@ static bool is_boot(const char *step, const char *detail)
 
 bool timeline_is_milestone(const char *step, const char *detail)
 {
-	static const char *const steps[] = { "downtime",   "handoff-downtime", "checkpoint-begin",
-					     "dump-begin", "restored",	       "resumed",
-					     NULL };
+	static const char *const steps[] = { "downtime",	 "handoff-downtime",
+					     "checkpoint-begin", "dump-begin",
+					     "restored",	 "resumed",
+					     "arrived",		 NULL };
 
 	return g_strv_contains(steps, step) || is_boot(step, detail);
 }
@@ -99,6 +100,10 @@ struct timeline_summary timeline_summarize(const GArray *timeline)
 			restored = true;
 			/* A domain that was reserved before the restore has not booted. */
 			summary.booted = 0;
+			summary.downtime_ms = -1;
+		} else if (is_step(event, "arrived")) {
+			/* No downtime follows an arrival or a restore if the guest stays paused. */
+			summary.downtime_ms = -1;
 		} else if (is_step(event, "resumed") && restored && paused) {
 			summary.downtime_ms = event->wall - paused;
 			summary.resumed = event->wall;

@@ -7,6 +7,9 @@
 
 #include "lib/vm/resource/vm.h"
 
+/* Part of the monitor's exit reason, by which ferry status recognizes it. */
+#define VM_PAUSED_BY_USER "paused by its user"
+
 /*
  * Start the domain, from a held guest or a valid checkpoint if any online node has one. The domain
  * stays paused until its disks are writable; if its gate is closed, the gate's start resumes it.

@@ -159,7 +159,7 @@ static int state_to_ocf(const struct vm_ctx *vm, enum virt_state state, const st
 			  "%s: left by a migration in doubt; do not resume it; see ferry recover",
 			  vm->domain);
 	else if (state == VIRT_PAUSED_USER)
-		error_set(err, code, 0, "%s: paused by its user, until: virsh resume '%s'",
+		error_set(err, code, 0, "%s: " VM_PAUSED_BY_USER ", until: virsh resume '%s'",
 			  vm->domain, vm->domain);
 	else if (code == OCF_DEGRADED || code == OCF_ERR_GENERIC)
 		error_set(err, code, EIO, "%s: %s; see virsh domstate --reason '%s'", vm->domain,

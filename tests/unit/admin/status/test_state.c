@@ -344,6 +344,19 @@ static void test_disabled_but_saved(void **state)
 	assert_true(vm.checkpoint_stale);
 }
 
+static void test_past_pause(void **state)
+{
+	(void)state;
+	add_xml(view.mon, "failures",
+		"<failure op_key='vm1_monitor_10000' task='monitor' node='node1' exitcode='190' "
+		"exitreason='vm1: paused by its user, until: virsh resume vm1'/>");
+	expect("node1 running redundant", "an earlier pause on node1 run: ferry recover vm1");
+	report(NODE1, "{'state':'paused'}");
+	expect("node1 paused redundant", "virsh resume");
+	silence(NODE1);
+	expect("node1 running none", "virsh resume");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -371,6 +384,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_colo, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_stale_checkpoint, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_disabled_but_saved, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_past_pause, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("state", tests, NULL, NULL);

@@ -38,6 +38,7 @@ static void test_live_downtime_includes_the_handoff(void **state)
 		TIMELINE({ 10, "a", "start", "reserved", "x" },
 			 { 20, "b", "takeover", "handoff-downtime", "x: 1: 130 ms" },
 			 { 21, "b", "takeover", "resumed", "x: 1" },
+			 { 29, "b", "migrate-from", "arrived", "x: 1 from a" },
 			 { 30, "b", "migrate-from", "downtime",
 			   "x: 1: 200 ms, migration_downtime 300 ms" });
 	const struct timeline_summary summary = timeline_summarize(timeline);
@@ -119,6 +120,20 @@ static void test_nodes_are_merged_by_time(void **state)
 	assert_int_equal(timeline_summarize(timeline).downtime_ms, 250);
 }
 
+static void test_paused_guest_has_no_downtime(void **state)
+{
+	g_autoptr(GArray) live = TIMELINE({ 30, "b", "migrate-from", "downtime", "x: 200 ms" },
+					  { 90, "a", "migrate-from", "arrived", "" });
+	g_autoptr(GArray) saved = TIMELINE({ 30, "b", "migrate-from", "downtime", "x: 200 ms" },
+					   { 50, "b", "stop", "checkpoint-begin", "" },
+					   { 90, "a", "start", "restored", "" });
+
+	(void)state;
+	assert_true(timeline_is_milestone("arrived", ""));
+	assert_int_equal(timeline_summarize(live).downtime_ms, -1);
+	assert_int_equal(timeline_summarize(saved).downtime_ms, -1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -128,6 +143,7 @@ int main(void)
 		cmocka_unit_test(test_stale_checkpoint_is_a_boot),
 		cmocka_unit_test(test_last_move),
 		cmocka_unit_test(test_nodes_are_merged_by_time),
+		cmocka_unit_test(test_paused_guest_has_no_downtime),
 	};
 
 	return cmocka_run_group_tests_name("timeline", tests, NULL, NULL);
