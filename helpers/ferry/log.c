@@ -33,8 +33,8 @@ static void show_span(const struct cli *cli, const struct span *span, int64_t st
 
 	memset(bar, ' ', BAR_WIDTH);
 	memset(bar + from, span->program ? '=' : '#', (size_t)(to - from));
-	say_line(cli, "%-*s  %-22s |%s| %8s%s", node_width, span->node, label, bar, duration,
-		 describe_end(span));
+	say_line(cli, "%-*s  %-22s |%s| %8s%s%s%s", node_width, span->node, label, bar, duration,
+		 describe_end(span), span->note ? "  " : "", span->note ? span->note : "");
 }
 
 static void describe_span(struct json_object *obj, const struct span *span)
@@ -48,6 +48,8 @@ static void describe_span(struct json_object *obj, const struct span *span)
 		json_add_int(obj, "end", span->end);
 	if (span->failure)
 		json_add_string(obj, "failure", span->failure);
+	if (span->note)
+		json_add_string(obj, "note", span->note);
 }
 
 static void show_spans(const struct cli *cli, const GArray *spans, int node_width)

@@ -404,10 +404,13 @@ static const char recover_text[] =
 	"it, and boots the guest from its old disks unless the migration was committed. If the "
 	"source is, --force at the destination resumes the guest.";
 
-static const char log_text[] = "Show the guest's last migration or stop, and what has followed, "
-			       "from the traces of all nodes: a bar for each action and for each "
-			       "phase, the reasons of failures, and the downtime. The nodes' "
-			       "clocks must agree.";
+static const char log_text[] =
+	"Show the guest's last migration or stop, and what has followed, "
+	"from the traces of all nodes: a bar for each action and for each "
+	"phase, the reasons of failures, and the downtime. The nodes' "
+	"clocks must agree.\nThe downtime of a live migration is QEMU's "
+	"switchover plus the handoff of the disk. Further bars show a raised "
+	"downtime limit, throttling and a forced pause, with their last values.";
 
 static const char save_text[] = "Write the definition of the running guest, with the changes that "
 				"were made by virsh or virt-manager, to its config on every node "

@@ -7,6 +7,15 @@
 
 #define EVENT(timeline, i) (&g_array_index(timeline, struct event, i))
 
+/* These last until the pre-copy ends. Their STEP may recur, with a detail "DOMAIN: NOTE". */
+static const struct {
+	const char *name, *step;
+} convergence_phases[] = {
+	{ "raised limit", "limit-raised" },
+	{ "throttling", "precopy-throttled" },
+	{ "forced pause", "precopy-paused" },
+};
+
 /* A phase lasts from the event FROM to the next event that is named in UNTIL. */
 static const struct {
 	const char *name, *from, *until[3];
@@ -180,8 +189,8 @@ static const struct event *find_end(const GArray *timeline, unsigned int first,
 	return NULL;
 }
 
-static void add_span(GArray *spans, const GArray *timeline, const struct event *begin,
-		     const struct event *end, const char *phase)
+static struct span *add_span(GArray *spans, const GArray *timeline, const struct event *begin,
+			     const struct event *end, const char *phase)
 {
 	const struct span span = {
 		.name = phase ? phase : begin->verb,
@@ -194,6 +203,54 @@ static void add_span(GArray *spans, const GArray *timeline, const struct event *
 	};
 
 	g_array_append_val(spans, span);
+	return &g_array_index(spans, struct span, spans->len - 1);
+}
+
+/* Add a span for each kind of measure that the pre-copy from the event FIRST on has needed. */
+static void add_convergence(GArray *spans, const GArray *timeline, unsigned int first)
+{
+	static const char *const until[] = { "precopy-done", "precopy-failed", NULL };
+	const struct event *end = find_end(timeline, first, until);
+
+	for (size_t p = 0; p < G_N_ELEMENTS(convergence_phases); p++) {
+		struct span *span = NULL;
+
+		for (unsigned int i = first; i < timeline->len && EVENT(timeline, i) != end; i++) {
+			const struct event *event = EVENT(timeline, i);
+			const char *colon = g_strrstr(event->detail, ": ");
+
+			if (!is_step(event, convergence_phases[p].step))
+				continue;
+			if (!span)
+				span = add_span(spans, timeline, event, end,
+						convergence_phases[p].name);
+			span->note = colon ? colon + strlen(": ") : NULL;
+		}
+	}
+}
+
+/*
+ * Add a span for QEMU's downtime, which ends with the pre-copy at the event DONE. No event marks
+ * its beginning, but the target reports its length later.
+ */
+static void add_switchover(GArray *spans, const GArray *timeline, unsigned int done)
+{
+	static const char *const until[] = { "downtime", NULL };
+	const struct event *end = EVENT(timeline, done);
+	const struct event *downtime = find_end(timeline, done, until);
+	struct event begin = *end;
+
+	if (!downtime)
+		return;
+	begin.wall -= parse_ms(downtime->detail);
+	add_span(spans, timeline, &begin, end, "switchover");
+}
+
+static int compare_spans(const void *a, const void *b)
+{
+	const struct span *left = a, *right = b;
+
+	return (left->begin > right->begin) - (left->begin < right->begin);
 }
 
 GArray *timeline_spans(const GArray *timeline)
@@ -206,6 +263,10 @@ GArray *timeline_spans(const GArray *timeline)
 
 		if (is_step(event, "begin"))
 			add_span(spans, timeline, event, find_end(timeline, i, action_end), NULL);
+		else if (is_step(event, "precopy-begin"))
+			add_convergence(spans, timeline, i);
+		else if (is_step(event, "precopy-done"))
+			add_switchover(spans, timeline, i);
 		for (size_t p = 0; p < G_N_ELEMENTS(phases); p++) {
 			const struct event *end;
 
@@ -220,5 +281,6 @@ GArray *timeline_spans(const GArray *timeline)
 				add_span(spans, timeline, event, end, phases[p].name);
 		}
 	}
+	g_array_sort(spans, compare_spans); /* stable */
 	return spans;
 }

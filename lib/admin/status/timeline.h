@@ -23,6 +23,7 @@ struct span {
 	int64_t begin, end;
 	bool finished; /* if false, END is the time of the last event */
 	const char *failure; /* of an action, or NULL */
+	const char *note; /* of a phase: its last figure, such as the throttling; or NULL */
 };
 
 /* Returns an empty array of struct event, which the caller frees. */

@@ -32,7 +32,7 @@ static void pause_guest(struct migration_worker *worker, const struct virt_progr
 		worker->span_ms = 0; /* do not try again */
 		return;
 	}
-	trace_event("precopy-paused", "%s, %llu MiB left", worker->vm.domain,
+	trace_event("precopy-paused", "%s: %llu MiB left", worker->vm.domain,
 		    (unsigned long long)(progress->remaining >> 20));
 	log_info("%s: migration is not converging; paused to send the remaining %llu MiB",
 		 worker->vm.domain, (unsigned long long)(progress->remaining >> 20));
@@ -71,6 +71,7 @@ int migration_converge(struct migration_worker *worker, const struct virt_progre
 				  "migration timed out; raise migrate_to's timeout");
 	if (progress->throttle > worker->throttle) {
 		worker->throttle = progress->throttle;
+		trace_event("precopy-throttled", "%s: %u%%", worker->vm.domain, progress->throttle);
 		log_info("%s: migration is not converging; throttling vCPUs by %u%%",
 			 worker->vm.domain, progress->throttle);
 	}

@@ -60,8 +60,8 @@ ok "the downtime, $downtime ms, is within the guest's longest pause, $pause ms" 
 	test "$downtime" -gt 0 -a "$downtime" -le "$pause"
 ferry "$at" log vm1
 diag "$output"
-for row in "$at +vm migrate-to" "$at +pre-copy" "$at +handoff" "$to +vm migrate-from" \
-	"$to +gate open"; do
+for row in "$at +vm migrate-to" "$at +pre-copy" "$at +switchover" "$at +handoff" \
+	"$to +vm migrate-from" "$to +gate open"; do
 	expect_result "log: $row" 0 "^$row +\| *[=#]+ *\| +[0-9.]+ m?s$"
 done
 ferry "$at" status --prometheus

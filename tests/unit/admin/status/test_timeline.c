@@ -134,6 +134,34 @@ static void test_paused_guest_has_no_downtime(void **state)
 	assert_int_equal(timeline_summarize(saved).downtime_ms, -1);
 }
 
+static void test_convergence_and_switchover(void **state)
+{
+	g_autoptr(GArray) timeline =
+		TIMELINE({ 10, "a", "migrate-to", "precopy-begin", "" },
+			 { 11, "a", "migrate-to", "precopy-throttled", "x: 20%" },
+			 { 12, "a", "migrate-to", "precopy-throttled", "x: 30%" },
+			 { 13, "a", "migrate-to", "precopy-failed", "" },
+			 { 14, "a", "migrate-to", "rolled-back", "" },
+			 { 20, "a", "migrate-to", "precopy-begin", "" },
+			 { 30, "a", "migrate-to", "limit-raised", "x: 1: 60 ms" },
+			 { 41, "a", "migrate-to", "precopy-paused", "x: 9 MiB left" },
+			 { 90, "a", "migrate-to", "precopy-done", "" },
+			 { 99, "b", "migrate-from", "downtime", "x: 50 ms" });
+	g_autoptr(GArray) spans = timeline_spans(timeline);
+	g_autoptr(GString) text = g_string_new(NULL);
+
+	(void)state;
+	for (unsigned int i = 0; i < spans->len; i++) {
+		const struct span *span = &g_array_index(spans, struct span, i);
+
+		g_string_append_printf(text, "%s %d-%d %s|", span->name, (int)span->begin,
+				       (int)span->end, span->note ? span->note : "");
+	}
+	assert_string_equal(text->str, "pre-copy 10-13 |throttling 11-13 30%|rollback 13-14 |"
+				       "pre-copy 20-90 |raised limit 30-90 60 ms|switchover 40-90 |"
+				       "forced pause 41-90 9 MiB left|");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -144,6 +172,7 @@ int main(void)
 		cmocka_unit_test(test_last_move),
 		cmocka_unit_test(test_nodes_are_merged_by_time),
 		cmocka_unit_test(test_paused_guest_has_no_downtime),
+		cmocka_unit_test(test_convergence_and_switchover),
 	};
 
 	return cmocka_run_group_tests_name("timeline", tests, NULL, NULL);
