@@ -7,9 +7,6 @@
 #include "helpers/ferry/progress.h"
 #include "lib/admin/job/lock.h"
 #include "lib/util/log.h"
-#include "lib/util/units.h"
-
-#define BAR_WIDTH 20
 
 static volatile sig_atomic_t interrupted;
 
@@ -19,44 +16,12 @@ struct meter {
 	int64_t shown_ms;
 };
 
-static char *format_precopy(const struct guest_state *state)
-{
-	const int percent = state_percent(state), filled = percent * BAR_WIDTH / 100;
-	GString *text = g_string_new("[");
-
-	for (int i = 0; i < BAR_WIDTH; i++)
-		g_string_append_c(text, i < filled ? '#' : '.');
-	g_string_append_printf(text, "] %d%% of %.0f MiB", percent, (double)state->total / MIB);
-	if (state->rate > 0)
-		progress_append_rate(text, (double)state->rate,
-				     (double)state->remaining / (double)state->rate);
-	if (state->iteration > 1)
-		g_string_append_printf(text, ", iteration %u", state->iteration);
-	return g_string_free(text, FALSE);
-}
-
-static const char *get_phase(const struct guest_state *state, const char *target)
-{
-	const bool running = state->state == STATE_RUNNING;
-
-	if (interrupted)
-		return "cancelling";
-	if (state->total > 0)
-		return "pre-copy";
-	if (strcmp(state->node, target) == 0)
-		return running ? "running on the target; waiting for Pacemaker"
-			       : "starting on the target";
-	if (state->state == STATE_MIGRATING)
-		return "migrating";
-	return running ? "waiting for Pacemaker" : "stopping on the source";
-}
-
 /* Update one line in place on a terminal. Otherwise print each phase, and the bar at intervals. */
 static void show_progress(void *arg, const struct guest_state *state)
 {
 	struct meter *meter = arg;
-	const char *phase = get_phase(state, meter->target);
-	g_autofree char *bar = state->total > 0 ? format_precopy(state) : NULL;
+	const char *phase = interrupted ? "cancelling" : progress_get_phase(state, meter->target);
+	g_autofree char *bar = state->total > 0 ? progress_format_precopy(state) : NULL;
 	g_autofree char *text = g_strjoin(" ", phase, bar, NULL);
 
 	if (!isatty(STDERR_FILENO) && phase == meter->phase &&

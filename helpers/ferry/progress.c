@@ -3,9 +3,13 @@
 #include "helpers/ferry/progress.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "lib/admin/status/state.h"
 #include "lib/util/units.h"
+
+#define BAR_WIDTH 20
 
 static volatile sig_atomic_t *interrupted;
 
@@ -15,6 +19,56 @@ void progress_append_rate(GString *text, double rate, double seconds)
 
 	g_string_append_printf(text, ", %.1f MiB/s, %u:%02u left", rate / MIB, left / 60,
 			       left % 60);
+}
+
+/* Nothing tells how many iterations will follow the first, so this gives no estimate. */
+static char *format_iteration(const struct guest_state *state)
+{
+	GString *text = g_string_new(NULL);
+
+	g_string_printf(text, "iteration %u, %.1f MiB dirty", state->iteration,
+			(double)state->remaining / MIB);
+	if (state->rate > 0)
+		g_string_append_printf(text, ", %.1f MiB/s", (double)state->rate / MIB);
+	if (state->throttle > 0)
+		g_string_append_printf(text, ", throttled by %u%%", state->throttle);
+	return g_string_free(text, FALSE);
+}
+
+static char *format_bar(const struct guest_state *state)
+{
+	const int percent = state_percent(state), filled = percent * BAR_WIDTH / 100;
+	GString *text = g_string_new("[");
+
+	for (int i = 0; i < BAR_WIDTH; i++)
+		g_string_append_c(text, i < filled ? '#' : '.');
+	g_string_append_printf(text, "] %d%% of %.0f MiB", percent, (double)state->total / MIB);
+	if (state->rate > 0)
+		progress_append_rate(text, (double)state->rate,
+				     (double)state->remaining / (double)state->rate);
+	return g_string_free(text, FALSE);
+}
+
+char *progress_format_precopy(const struct guest_state *state)
+{
+	if (state->iteration > 1)
+		return format_iteration(state);
+	return format_bar(state);
+}
+
+const char *progress_get_phase(const struct guest_state *state, const char *target)
+{
+	const bool arrived = strcmp(state->node, target) == 0;
+
+	if (state->total > 0)
+		return "pre-copy";
+	if (arrived && state->state == STATE_RUNNING)
+		return "running on the target; waiting for Pacemaker";
+	if (state->state == STATE_RUNNING || state->state == STATE_PAUSED)
+		return "waiting for Pacemaker";
+	if (arrived)
+		return "starting on the target";
+	return state->state == STATE_MIGRATING ? "migrating" : "stopping on the source";
 }
 
 void progress_show(const char *subject, const char *text)

@@ -5,11 +5,19 @@
 #include <glib.h>
 #include <signal.h>
 
+struct guest_state;
+
 /* The time between two lines of progress if stderr is not a terminal */
 #define PROGRESS_LOG_INTERVAL_MS 5000
 
 /* Append the RATE, in bytes per second, and the SECONDS that are left to TEXT. */
 void progress_append_rate(GString *text, double rate, double seconds);
+
+/* Returns the progress of the pre-copy in STATE, which the caller frees. */
+char *progress_format_precopy(const struct guest_state *state);
+
+/* Returns a static phrase for the phase of a move to TARGET. */
+const char *progress_get_phase(const struct guest_state *state, const char *target);
 
 /* Print "SUBJECT: TEXT" to stderr. On a terminal, the next output overwrites that line. */
 void progress_show(const char *subject, const char *text);

@@ -46,6 +46,9 @@ static const char *kind_name(const struct managed_guest *guest)
 
 static char *format_state(const struct guest_state *state)
 {
+	if (state->iteration > 1)
+		return g_strdup_printf("migrating to %s, iteration %u", state->target,
+				       state->iteration);
 	if (state->target[0])
 		return g_strdup_printf("migrating to %s, %d%%", state->target,
 				       state_percent(state));

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The directories mirror lib/; ferryd/ is for helpers/ferryd. One cmocka group per program.
+# The directories mirror lib/; ferry/ and ferryd/ are for helpers/. One cmocka group per program.
 
 # $(call wrap,FUNCTION...): calls from other files go to the test's __wrap_FUNCTION().
 WRAP_OPTION = -Wl,--wrap=
@@ -364,6 +364,10 @@ tests_unit_admin_cross_test_record_LDFLAGS = $(call wrap, \
 	node_call pacemaker_create pacemaker_is_stopped pacemaker_local_node pacemaker_remove \
 	resources_read_configuration statefile_exists statefile_lock statefile_read_json \
 	statefile_write_json)
+
+UNIT_TESTS += \
+	tests/unit/ferry/test_progress
+tests_unit_ferry_test_progress_SOURCES = tests/unit/ferry/test_progress.c helpers/ferry/progress.c
 
 UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \

@@ -283,6 +283,7 @@ static void read_migration(struct json_object *migration, struct guest_state *st
 	state->remaining = (uint64_t)json_get_number(migration, "remaining");
 	state->rate = (uint64_t)json_get_number(migration, "rate");
 	state->iteration = (unsigned int)json_get_number(migration, "iteration");
+	state->throttle = (unsigned int)json_get_number(migration, "throttle");
 }
 
 static void read_drbd(struct json_object *drbd, const char *node, struct guest_state *state)

@@ -66,7 +66,7 @@ struct guest_state {
 	/* While a migration worker runs on NODE; see struct virt_progress. */
 	const char *target;
 	uint64_t total, remaining, rate;
-	unsigned int iteration;
+	unsigned int iteration, throttle;
 
 	int64_t checkpoint_ms; /* when the newest checkpoint was made, since 1970; or 0 */
 	const char *checkpoint_node;

@@ -90,6 +90,7 @@ void migration_progress_write(const char *domain, const char *target,
 		json_add_u64(obj, "remaining", progress->remaining);
 		json_add_u64(obj, "rate", progress->transfer_rate);
 		json_add_u64(obj, "iteration", progress->iteration);
+		json_add_u64(obj, "throttle", progress->throttle);
 	}
 	statefile_write_json(&progress_file, domain, obj, NULL);
 }

@@ -37,7 +37,7 @@ void migration_progress_clear(const char *domain);
 
 /*
  * NULL if no worker is running. Otherwise the caller releases an object with "target" and, once
- * memory is sent, "total", "remaining", "rate" and "iteration" as in struct virt_progress.
+ * memory is sent, "total", "remaining", "rate", "iteration" and "throttle" (struct virt_progress).
  */
 struct json_object *migration_progress_read(const char *domain);
 

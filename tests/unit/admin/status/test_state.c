@@ -147,9 +147,10 @@ static void test_second_domain(void **state)
 	report(NODE2, "{'state':'paused'}");
 	expect("node1 running redundant", "it has a domain on 2 nodes");
 	assert_string_equal(vm.stale_node, "");
-	report(NODE1, "{'migration':{'target':'node2','total':400,'remaining':100}}");
+	report(NODE1, "{'migration':{'target':'node2','total':400,'remaining':100,'throttle':20}}");
 	expect("node1 migrating redundant", NULL);
 	assert_int_equal(state_percent(&vm), 75);
+	assert_int_equal(vm.throttle, 20);
 }
 
 static void test_unproved_domain_is_in_doubt(void **state)
