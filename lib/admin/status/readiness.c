@@ -96,9 +96,9 @@ static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
 			     struct json_object *result)
 {
 	g_autofree struct domxml *live = NULL;
+	struct domstatus status;
 
-	/* For an inactive domain, virt_find_instance() would examine every process. */
-	if (!dom || !virt_was_active(dom) || virt_find_instance(def->name, NULL) <= 0 ||
+	if (!dom || !virt_status_active(def->name, &status) ||
 	    virt_get_live_def(dom, &live, NULL) < 0)
 		return;
 	domxml_for_each_disk (disk, live) {

@@ -68,11 +68,6 @@ struct virt_dom *virt_validator_find(const struct virt_validator *validator, con
 	return NULL;
 }
 
-bool virt_was_active(const struct virt_dom *dom)
-{
-	return libvirt.virDomainGetID(dom->dom) != (unsigned int)-1;
-}
-
 static struct virt_dom *find_by_uuid(const struct virt_validator *validator, const char *wanted)
 {
 	char uuid[VIR_UUID_STRING_BUFLEN];

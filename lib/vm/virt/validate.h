@@ -40,9 +40,6 @@ void virt_validator_check(struct virt_validator *validator, const struct domxml 
 /* Returns the domain NAME, which VALIDATOR owns, or NULL if libvirt has not listed one. */
 struct virt_dom *virt_validator_find(const struct virt_validator *validator, const char *name);
 
-/* Whether DOM was active when it was listed. This does not involve libvirtd. */
-bool virt_was_active(const struct virt_dom *dom);
-
 /*
  * -EINVAL if this node's hypervisor cannot provide the CPU model in XML, and -ENODATA if libvirt
  * cannot tell. Only virt_get_live_xml() shows which model host-model stands for.
