@@ -24,6 +24,7 @@
 #define ROLLBACK_SHARE 4
 #define ROLLBACK_MAX_MS 60000
 #define ROLLBACK_MIN_MS 20000
+#define CRASH_MS 2000 /* how long to wait for the exit of a QEMU that has failed a rollback */
 /* How long to wait until the target is ready for a retry. */
 #define RETRY_WAIT_MS 60000
 #define RETRY_POLL_MS 500
@@ -345,6 +346,11 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 		return handle_source_gone(worker, cause, err);
 
 	r = recover_source(worker, &migrated, &problem);
+	/* QEMU may crash when it resumes. libvirt notices that before the process has exited. */
+	if (r < 0 &&
+	    virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
+				    deadline_in(CRASH_MS), NULL) == 0)
+		return handle_source_gone(worker, cause, err);
 	if (r < 0)
 		return error_fail(err, -r,
 				  "%s; the guest is still on the source, but cannot be resumed: %s",

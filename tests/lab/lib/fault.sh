@@ -127,6 +127,15 @@ check_target_dies() {
 }
 guest_recovers() { witness_ticks r0 5 120; }
 
+# The migration is cancelled, and the source's QEMU crashes while the worker rolls it back.
+fault_rollback_crash() {
+	inject "$source" ferry-vm claim-recorded stop && fault_agent_killed && cell_continue &&
+		wait_until "the rollback" 60 injected "$source" ferry-vm claim-recorded &&
+		wait_until "the worker to stop" 20 on "$source" 'pgrep -r T -x ferry-vm' &&
+		fault_source_qemu
+}
+check_rollback_crash() { guest_recovers; }
+
 fault_source_qemu() { on "$source" 'pkill -KILL -f "[g]uest=vm1,"'; }
 fault_target_qemu() { on "$target" 'pkill -KILL -f "[g]uest=vm1,"'; }
 

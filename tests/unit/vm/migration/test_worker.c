@@ -65,6 +65,7 @@ static struct faults {
 	bool incomplete_xml; /* a disk lacks error_policy='stop' */
 	bool slow_call; /* the return of libvirt's call is noted */
 	bool cib_fails;
+	bool rollback_crashes; /* QEMU does, after libvirt has resumed it */
 } faults;
 
 int __wrap_owner_disk_update(int minor,
@@ -327,7 +328,11 @@ int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct
 {
 	(void)dom;
 	(void)w;
-	(void)err;
+	if (faults.rollback_crashes) {
+		qemu_can_run = false;
+		qemu_lingers = 0;
+		return error_fail(err, EIO, "simulated");
+	}
 	note("reclaimed");
 	return 0;
 }
@@ -866,6 +871,8 @@ static void test_no_confirmation(void **state)
 		{ { .qemu = QEMU_RESUMES },
 		  RELEASED "taken-back held reclaimed replicator failed" },
 		{ { .qemu = QEMU_RESUMES, .promotion_fails = true }, RELEASED "held failed" },
+		{ { .qemu = QEMU_RESUMES, .unnoticed = true, .rollback_crashes = true },
+		  "lost-sight failed" },
 		{ { .qemu = QEMU_RESUMES, .unnoticed = true }, "reclaimed replicator failed" },
 	};
 
