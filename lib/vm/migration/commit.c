@@ -194,9 +194,11 @@ int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 	char text[REASON_SIZE];
 	int r;
 
-	/* There is nothing to commit after an early handoff, or if the guest is lost. */
-	if (worker->finished || worker->record.phase == MIGRATION_IN_DOUBT)
+	if (worker->finished) /* by an early handoff */
 		return 0;
+	/* The guest is on neither node. Without a record, the supervisor may boot it. */
+	if (worker->record.phase == MIGRATION_IN_DOUBT)
+		return migration_advance(&worker->record, MIGRATION_EV_CLOSED, err);
 	r = virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
 				    deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS),
 				    err);
