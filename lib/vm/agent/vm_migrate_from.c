@@ -102,6 +102,8 @@ static int close_old_record(const struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0 || (old.phase != MIGRATION_SENT && old.phase != MIGRATION_COMMITTED &&
 		      old.phase != MIGRATION_IN_DOUBT))
 		return r;
+	if (old.phase == MIGRATION_SENT && old.early) /* its confirmation is still owed */
+		return 0;
 	return migration_advance(&old, MIGRATION_EV_CLOSED, err);
 }
 

@@ -195,9 +195,13 @@ static int recover_on_source(struct vm_ctx *vm, struct migration_record *record,
 	/* Now that the job is cancelled, only the user or the worker can have paused the guest. */
 	const bool user_paused = vm->info.state == VIRT_PAUSED_USER && !record->paused;
 	bool migrated = false;
-	int r = storage_driver(vm->opts)->recover_migration(vm, record, user_paused, &migrated,
-							    err);
+	int r;
 
+	if (vm->info.state == VIRT_OFF)
+		return error_fail(err, ESRCH,
+				  "%s: libvirt has lost the domain, which has not exited yet",
+				  vm->domain);
+	r = storage_driver(vm->opts)->recover_migration(vm, record, user_paused, &migrated, err);
 	if (r < 0)
 		return r;
 	if (!migrated) {

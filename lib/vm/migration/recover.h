@@ -19,7 +19,8 @@
  *   neither                               record it as in doubt; no token is ever written
  *
  * Call before the gate closes, before a stop or start, when the guest returns, and when a monitor
- * finds it gone. OPTS needs only gate, hypervisor, node, transport and deadline.
+ * finds it gone. OPTS needs only gate, hypervisor, node and deadline; without a gate, also
+ * transport.
  */
 int migration_recover(const char *domain, const struct vm_opts *opts, struct ferry_error *err);
 

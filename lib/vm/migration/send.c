@@ -312,6 +312,8 @@ static int recover_source(struct migration_worker *worker, bool *ret_migrated,
 
 	if (r < 0)
 		return r;
+	if (vm->info.state == VIRT_OFF)
+		return error_fail(err, ESRCH, "libvirt has lost the domain");
 	if (storage_has_handoff(opts))
 		extended.deadline.at = MAX(opts->deadline.at, deadline_in(ROLLBACK_MIN_MS).at);
 	vm->opts = &extended;
@@ -350,7 +352,7 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	if (r < 0 &&
 	    virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
 				    deadline_in(CRASH_MS), NULL) == 0)
-		return handle_source_gone(worker, cause, err);
+		return migrated ? 1 : handle_source_gone(worker, cause, err);
 	if (r < 0)
 		return error_fail(err, -r,
 				  "%s; the guest is still on the source, but cannot be resumed: %s",

@@ -65,6 +65,7 @@ static struct faults {
 	bool incomplete_xml; /* a disk lacks error_policy='stop' */
 	bool slow_call; /* the return of libvirt's call is noted */
 	bool cib_fails;
+	bool domain_vanishes; /* just before the rollback looks it up */
 	bool rollback_crashes; /* QEMU does, after libvirt has resumed it */
 } faults;
 
@@ -340,7 +341,13 @@ int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct
 /* The worker had paused it. */
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *err)
 {
-	(void)err;
+	if (faults.domain_vanishes && strstr(calls, "released")) {
+		qemu_can_run = false;
+		qemu_lingers = 0;
+		v->dom = NULL;
+		v->info = (struct virt_info){ .state = VIRT_OFF };
+		return 0;
+	}
 	v->dom = (struct virt_dom *)&drbd; /* it is never dereferenced */
 	v->info = (struct virt_info){
 		.state = VIRT_PAUSED_USER,
@@ -873,6 +880,8 @@ static void test_no_confirmation(void **state)
 		{ { .qemu = QEMU_RESUMES, .promotion_fails = true }, RELEASED "held failed" },
 		{ { .qemu = QEMU_RESUMES, .unnoticed = true, .rollback_crashes = true },
 		  "lost-sight failed" },
+		{ { .qemu = QEMU_RESUMES, .domain_vanishes = true },
+		  RELEASED "taken-back lost-sight failed" },
 		{ { .qemu = QEMU_RESUMES, .unnoticed = true }, "reclaimed replicator failed" },
 	};
 
