@@ -130,6 +130,8 @@ static bool should_shut_down(const struct vm_ctx *vm)
 	if (!opts->shutdown_if_disabled || !opts->instance || opts->full_fails ||
 	    vm->shutdown_deadline.at < deadline_in(SHUTDOWN_MAX_MS).at)
 		return false;
+	if (vm->info.state != VIRT_RUNNING || storage_get_access(opts) == STORAGE_CLOSED)
+		return false;
 	if (cluster_resource_wanted(opts->instance, deadline, NULL) != 0)
 		return false;
 	return !vm->guest.shared ||
