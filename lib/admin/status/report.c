@@ -254,7 +254,9 @@ static void report_checkpoints(struct report *report)
 		if (store_name_parse(json_get_string(entry->request, "store"), &name, NULL) < 0)
 			continue;
 		path = name.is_volume ? get_volume_path(report, entry, &name) : g_strdup(name.dir);
-		if (path && g_hash_table_add(seen, path))
+		if (!path)
+			json_add_bool(entry->reply, "store_down", true);
+		else if (g_hash_table_add(seen, path))
 			store_each(&(struct store){ name.is_volume ? STORE_VOLUME : STORE_DIRECTORY,
 						    path },
 				   NULL, note_checkpoint, report, NULL);

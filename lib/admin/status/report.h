@@ -17,6 +17,7 @@
  *   in_doubt    true if the last migration from here is in doubt
  *   failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970
+ *   store_down  true if its checkpoint volume was not read here
  *   saved_epoch the highest epoch in which a local checkpoint may be resumed
  *   claim       when the guest last claimed an epoch here, by the trace, in ms since 1970
  *   claim_epoch that epoch

@@ -605,18 +605,39 @@ static void warn_of_moves(const struct view *view, const struct managed_guest *g
 	}
 }
 
+/* Whether the guest may have a checkpoint on a node, or on a volume, that could not be read. */
+static bool may_have_unseen_checkpoint(const struct view *view, const struct managed_guest *guest)
+{
+	bool store_read = false;
+
+	view_for_each_node (node, view) {
+		struct json_object *report = state_report(node, guest);
+
+		if (!report && inventory_may_run(guest, node->name))
+			return true;
+		store_read |= report && !json_get_bool(report, "store_down");
+	}
+	return !store_read;
+}
+
 /*
  * With shutdown_if_disabled, the administrator expects that a stopped guest's disks may be changed.
  * But a standby may have saved the guest before it was disabled.
  */
-static void warn_of_checkpoint(const struct managed_guest *guest, struct guest_state *state)
+static void warn_of_checkpoint(const struct view *view, const struct managed_guest *guest,
+			       struct guest_state *state)
 {
-	if (state->state == STATE_STOPPED && state->checkpoint_ms && !state->checkpoint_stale &&
-	    cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled")))
+	if (state->state != STATE_STOPPED ||
+	    !cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled")))
+		return;
+	if (state->checkpoint_ms && !state->checkpoint_stale)
 		attend(state,
 		       "it was saved, not shut down, so do not change its disks; to allow that, "
 		       "start and stop it, or see \"Discard checkpoints\" in "
 		       "doc/howto/checkpoints.md");
+	else if (may_have_unseen_checkpoint(view, guest))
+		attend(state, "it may have been saved, so do not change its disks until all of its "
+			      "nodes and its DRBD resource are up");
 }
 
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
@@ -634,7 +655,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (state->redundancy == REDUNDANCY_LOST)
 		warn_of_lost_redundancy(state);
 	read_overlay_ban(view, guest, state);
-	warn_of_checkpoint(guest, state);
+	warn_of_checkpoint(view, guest, state);
 	if (adoption_is_unfinished(guest))
 		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
 	else if (state->unmanaged)

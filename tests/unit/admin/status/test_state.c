@@ -343,6 +343,14 @@ static void test_disabled_but_saved(void **state)
 	report(NODE2, "{'claim':3000}");
 	expect("- stopped redundant", NULL);
 	assert_true(vm.checkpoint_stale);
+
+	report(NODE2, "{'store_down':true}");
+	expect("- stopped redundant", NULL);
+	report(NODE1, "{'store_down':true}");
+	expect("- stopped redundant", "may have been saved");
+	report(NODE1, "{'store_down':false,'checkpoint':0}");
+	silence(NODE2);
+	expect("- stopped redundant", "may have been saved");
 }
 
 static void test_past_pause(void **state)
