@@ -6,6 +6,7 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -24,6 +25,10 @@
 	"(@id=concat(../@id,'_last_failure_0') and @operation='monitor' and @rc-code='0')]"
 
 #define OBSOLETE_XPATH "//node_state//lrm_resource[@id='%s']/" OBSOLETE_ENTRIES
+/* The migrate_to of a source that was probed instead of stopped. */
+#define UNFINISHED_XPATH \
+	OBSOLETE_XPATH "[@operation='migrate_to']" \
+		       "[../lrm_rsc_op[@id=concat(../@id,'_last_0')]/@operation='monitor']"
 #define NODE_XPATH "/cib/status/node_state[@uname='%s']"
 #define RESOURCE_XPATH NODE_XPATH "//lrm_resource[@id='%s']"
 #define IS_ARRIVAL "[@operation='migrate_from']"
@@ -102,6 +107,22 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	statefile_remove(&history_file, instance, NULL);
 	trace_event("migration-history-pruned", "%s", instance);
 	return 0;
+}
+
+int history_end_restarts(const char *instance, struct ferry_deadline deadline)
+{
+	g_autofree char *xpath = NULL;
+	int r;
+
+	if (!instance || !name_valid(instance))
+		return 0;
+	xpath = g_strdup_printf(UNFINISHED_XPATH, instance);
+	r = cluster_cib_has(xpath, deadline, NULL);
+	if (r <= 0)
+		return r;
+	trace_event("migration-unfinished", "%s", instance);
+	call_or_warn(pacemaker_remove, xpath, deadline);
+	return 1;
 }
 
 int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,

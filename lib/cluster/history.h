@@ -50,6 +50,13 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 void history_monitor(const char *instance, bool probe, struct ferry_deadline deadline);
 
 /*
+ * For the stop of an active guest. If the source's controller has restarted during migrate_to,
+ * every transition restarts the guest, and a busy cluster may never be idle for a monitor. So this
+ * deletes that entry at once. Returns 1 if there was one, 0 if not, or -errno.
+ */
+int history_end_restarts(const char *instance, struct ferry_deadline deadline);
+
+/*
  * Before a migration with a takeover: make sure that Pacemaker will consider the guest active on
  * TARGET once migrate_to has succeeded. If not, it might start the guest on the source.
  *

@@ -290,7 +290,7 @@ tests_unit_vm_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	virt_find_instance migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
 	cluster_resource_disabled proc_terminate takeover_exclude vm_checkpoint_held \
-	cluster_resource_wanted)
+	cluster_resource_wanted history_end_restarts)
 
 UNIT_TESTS += \
 	tests/unit/admin/setup/test_certificate \

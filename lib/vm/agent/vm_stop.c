@@ -605,10 +605,20 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	return migration_delete_record(vm->domain, err);
 }
 
-/* Whether the stop is only a side effect of a cleanup after a migration (lib/cluster/history.h). */
-static bool follows_cleanup(const struct vm_opts *opts)
+/*
+ * Whether the stop is only a side effect of a migration's history (lib/cluster/history.h). Behind a
+ * gate a suspicion is enough, because the owner record there protects against a stale checkpoint.
+ */
+static bool is_caused_by_history(const struct vm_opts *opts)
 {
-	return storage_has_handoff(opts) && history_get(opts->instance) == HISTORY_PROBED &&
+	const struct ferry_deadline deadline =
+		deadline_min(deadline_half(opts->deadline), QUERY_TIMEOUT_MS);
+	const int restarts = history_end_restarts(opts->instance, deadline);
+	const enum history history = history_get(opts->instance);
+	const bool suspected =
+		history == HISTORY_PROBED || (history == HISTORY_DUE && restarts == -ETIMEDOUT);
+
+	return (restarts > 0 || (suspected && storage_has_handoff(opts))) &&
 	       !cluster_resource_disabled(opts->instance,
 					  deadline_min(opts->deadline, QUERY_TIMEOUT_MS));
 }
@@ -653,7 +663,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };
-	bool identified, unconfirmed;
+	bool identified, unconfirmed, side_effect;
 	int r;
 
 	effective.use_cached_config = vm_config_hangs(opts);
@@ -666,9 +676,10 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	 * stop_mode=checkpoint with on_full=fail.
 	 */
 	unconfirmed = storage_handoff_unconfirmed(opts);
+	side_effect = identified && vm_find_instance(&vm) > 0 && is_caused_by_history(opts);
 	if (!(opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails) &&
-	    (unconfirmed || supervisor_get_eviction(opts->instance) == EVICTION_CHECKPOINT ||
-	     follows_cleanup(opts))) {
+	    (unconfirmed || side_effect ||
+	     supervisor_get_eviction(opts->instance) == EVICTION_CHECKPOINT)) {
 		effective.stop_mode = VM_STOP_CHECKPOINT;
 		effective.rescue = true;
 	}

@@ -228,6 +228,28 @@ after_target_isolated() { wait_fenced "$target"; }
 fault_source_controller() { on "$source" 'pkill -KILL -f "[p]acemaker-controld"'; }
 fault_target_controller() { on "$target" 'pkill -KILL -f "[p]acemaker-controld"'; }
 
+# The new controller reports the result of migrate_to, and then that of its probe. Pacemaker
+# restarts the guest in every transition after that, so cause one before a monitor can prune.
+# The scheduler is held meanwhile: if it is quick, migrate_to is sent again to the dead controller,
+# which is the other outcome of source_controller.
+fault_source_reprobed() {
+	signal_schedulers STOP && fault_source_controller &&
+		wait_until "the controller" 30 source_history "[not(.//*[@id='vm1_migrate_to_0'])]"
+	signal_schedulers CONT &&
+		wait_until "a pending probe" 60 source_history "//*[@id='vm1_last_0'][@call-id=-1]"
+}
+signal_schedulers() {
+	for member in $NODES; do
+		on "$member" "pkill -$1 -f '[p]acemaker-schedulerd'" || return 1
+	done
+}
+source_history() { admin "cibadmin -Q --xpath \"//node_state[@uname='$source']$1\""; }
+after_source_reprobed() {
+	wait_until "the gate" 120 traced "$fault_time" " ferry-gate open end" &&
+		fault_attribute
+}
+check_source_reprobed() { traced "$fault_time" "$target ferry-vm stop migration-unfinished"; }
+
 # --- DRBD
 
 # An open device cannot be demoted.

@@ -32,6 +32,7 @@ static int recover_before, recover_after;
 static char calls[100];
 static enum history history;
 static bool disabled;
+static int unfinished; /* the result of history_end_restarts() */
 
 pid_t __wrap_virt_find_instance(const char *name, const char *uuid);
 int __wrap_proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
@@ -147,6 +148,11 @@ bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline dea
 	return disabled;
 }
 
+WRAP(int, history_end_restarts, const char *instance, struct ferry_deadline deadline)
+{
+	return unfinished;
+}
+
 WRAP(int, cluster_resource_wanted, const char *rsc, struct ferry_deadline deadline,
      struct ferry_error *err)
 {
@@ -224,13 +230,19 @@ static void test_after_cleanup(void **state)
 	static const struct {
 		enum history history;
 		bool disabled;
+		int unfinished;
 		const char *calls;
 	} cases[] = {
-		{ HISTORY_CLEAN, false, "recover destroyed" },
-		{ HISTORY_LEAVING, false, "recover destroyed" },
-		{ HISTORY_DUE, false, "recover destroyed" },
-		{ HISTORY_PROBED, false, "recover saved" },
-		{ HISTORY_PROBED, true, "recover destroyed" }, /* crm resource stop */
+		{ HISTORY_CLEAN, false, 0, "recover destroyed" },
+		{ HISTORY_LEAVING, false, 0, "recover destroyed" },
+		{ HISTORY_DUE, false, 0, "recover destroyed" },
+		{ HISTORY_DUE, false, 1, "recover saved" },
+		{ HISTORY_CLEAN, false, 1, "recover saved" },
+		{ HISTORY_DUE, false, -ETIMEDOUT, "recover saved" },
+		{ HISTORY_CLEAN, false, -ETIMEDOUT, "recover destroyed" },
+		{ HISTORY_DUE, true, 1, "recover destroyed" },
+		{ HISTORY_PROBED, false, 0, "recover saved" },
+		{ HISTORY_PROBED, true, 0, "recover destroyed" }, /* crm resource stop */
 	};
 	const struct vm_opts opts = { .domain = "vm1",
 				      .node = "node1",
@@ -245,6 +257,7 @@ static void test_after_cleanup(void **state)
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		history = cases[i].history;
 		disabled = cases[i].disabled;
+		unfinished = cases[i].unfinished;
 		qemu_exists = true;
 		calls[0] = '\0';
 		assert_int_equal(vm_stop(&opts, NULL), 0);
