@@ -138,7 +138,10 @@ static int commit(struct migration_worker *worker, char text[REASON_SIZE], struc
 						  err);
 	if (r < 0 && worker->handoff != MIGRATION_HANDOFF_NONE) {
 		worker->handoff = MIGRATION_HANDOFF_CONFIRMED;
-		if (migration_confirm_end(worker, deadline_in(0), NULL) == 0 ||
+		/* Use libvirt too: a node that is cut off writes only its own copy of the CIB. */
+		if (!confirmed && detach_is_awaited(worker->self))
+			migration_confirm_send(worker);
+		if ((confirmed && migration_confirm_end(worker, deadline_in(0), NULL) == 0) ||
 		    cluster_confirm_migration(opts->node, opts->gate, worker->record.id,
 					      deadline_in(CONFIRM_TIMEOUT_MS), NULL) == 0) {
 			error_clear(err);

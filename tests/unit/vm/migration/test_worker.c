@@ -64,7 +64,7 @@ static struct faults {
 	bool release_fails, confirmation_fails, promotion_fails, lock_fails;
 	bool incomplete_xml; /* a disk lacks error_policy='stop' */
 	bool slow_call; /* the return of libvirt's call is noted */
-	bool cib_fails;
+	bool cib_fails, cib_recovers; /* after one failure */
 	bool domain_vanishes; /* just before the rollback looks it up */
 	bool rollback_crashes; /* QEMU does, after libvirt has resumed it */
 } faults;
@@ -215,8 +215,10 @@ WRAP(int, cluster_confirm_migration, const char *node, const char *resource, con
 	assert_string_equal(node, "node1");
 	assert_string_equal(resource, "r0");
 	assert_string_equal(migration, record.id);
-	if (faults.cib_fails)
+	if (faults.cib_fails) {
+		faults.cib_fails = !faults.cib_recovers;
 		return error_fail(err, EIO, "simulated");
+	}
 	note("confirmed-late");
 	return 0;
 }
@@ -846,7 +848,7 @@ static void test_late_confirmation(void **state)
 	static const struct outcome rows[] = {
 		{ { LINK_BREAKS }, CONFIRMED "confirmed-late certified reply" },
 		{ { .lost_after = "released", .promotion_fails = true },
-		  RELEASED "gone sent confirmed-late certified reply" },
+		  RELEASED "gone sent confirmation confirmed-late certified reply" },
 		/* A failed confirmation may have arrived, so the second attempt needs the lock. */
 		{ { .killed_after = "released", .promotion_fails = true, .cib_fails = true },
 		  RELEASED "gone sent locked failed" },
@@ -1037,7 +1039,8 @@ static void test_start_awaits_confirmation(void **state)
 	assert_int_equal(migration_recover_for_start("vm1", &start, NULL), -ETIMEDOUT);
 	assert_int_equal(record.phase, MIGRATION_SENT);
 
-	faults.cib_fails = false;
+	start.deadline = deadline_never();
+	faults.cib_recovers = true;
 	assert_int_equal(migration_recover_for_start("vm1", &start, NULL), 0);
 	assert_string_equal(calls, "confirmed-late certified");
 	assert_int_equal(record.phase, MIGRATION_NONE);
