@@ -21,6 +21,8 @@
 #include "lib/util/xml.h"
 
 #define NODES_XPATH "/cib/configuration/nodes"
+#define CONFIRMATION_PREFIX "ferry-migrated-"
+#define CONFIRMATION_XPATH NODE_ATTRIBUTE_XPATH(CONFIRMATION_PREFIX "%s")
 #define OVERLAY_XPATH "/cib/configuration/constraints/*[@id='" OVERLAY_BAN_PREFIX "%s']"
 #define STOPPED_XPATH \
 	"meta_attributes/nvpair[@name='target-role']" \

@@ -125,28 +125,23 @@ void cluster_recheck_promotion(const char *rsc);
 int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Selects a permanent attribute on all nodes. */
+#define NODE_ATTRIBUTE_XPATH(name) \
+	"/cib/configuration/nodes/node/instance_attributes/nvpair[@name='" name "']"
+
 /*
  * This prefix and a resource's ID name the node attribute that has the reason of a failed migration
  * from that node. It is permanent, because the node is often rebooted next. The XPath is a format
  * that takes the ID.
  */
 #define FAILED_MIGRATION_PREFIX "ferry-failed-migration-"
-#define FAILED_MIGRATION_XPATH \
-	"/cib/configuration/nodes/node/instance_attributes/nvpair[@name='" FAILED_MIGRATION_PREFIX \
-	"%s']"
+#define FAILED_MIGRATION_XPATH NODE_ATTRIBUTE_XPATH(FAILED_MIGRATION_PREFIX "%s")
 
 /*
  * A source that cannot confirm a migration to its target (doc/design/handoff.md) puts the
  * migration's ID into a permanent attribute of its NODE, which is named after the DRBD RESOURCE.
- * RESOURCE must be name_valid(), and MIGRATION nonce_valid(). The XPath is a format that takes
- * RESOURCE.
+ * RESOURCE must be name_valid(), and MIGRATION nonce_valid(). Returns 0 or -errno.
  */
-#define CONFIRMATION_PREFIX "ferry-migrated-"
-#define CONFIRMATION_XPATH \
-	"/cib/configuration/nodes/node/instance_attributes/nvpair[@name='" CONFIRMATION_PREFIX \
-	"%s']"
-
-/* Returns 0 or -errno. */
 int cluster_confirm_migration(const char *node, const char *resource, const char *migration,
 			      struct ferry_deadline deadline, struct ferry_error *err);
 

@@ -111,7 +111,6 @@ static void append_ids(GString *xpath, const char *section, const GPtrArray *ids
 int removal_run(const struct removal *removal, struct ferry_deadline deadline,
 		struct ferry_error *err)
 {
-	const char *gate = cib_param(removal->primitive, "gate");
 	g_autoptr(GString) xpath = g_string_new(NULL);
 
 	ptr_array_for_each (const char, id, removal->resources) {
@@ -127,7 +126,5 @@ int removal_run(const struct removal *removal, struct ferry_deadline deadline,
 	append_ids(xpath, "constraints", removal->constraints);
 	append_ids(xpath, "resources", removal->resources);
 	g_string_append_printf(xpath, "|" FAILED_MIGRATION_XPATH, removal->vm);
-	if (name_valid(gate))
-		g_string_append_printf(xpath, "|" CONFIRMATION_XPATH, gate);
 	return pacemaker_remove(xpath->str, deadline, err);
 }
