@@ -115,7 +115,7 @@ ok "shared: the guest was paused for the migration" \
 	traced "$since" "node1 ferry-vm migrate-to precopy-paused"
 ok "shared: the guest runs on the target" is_running node2 vm3
 ok "shared: the downtime is logged" matches "$(run_helper node2 migrate-from --source node1)" \
-	'vm3: migration downtime [0-9]+ ms .limit'
+	'vm3: migration downtime [0-9]+ ms .the limit'
 check_memory_kept "shared: the guest kept its memory" vm3
 
 # --- auto-converge, the default. The throttling needed depends on the host
