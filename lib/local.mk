@@ -539,12 +539,16 @@ libferry_a_SOURCES += \
 	lib/admin/job/lock.h
 
 libferry_a_SOURCES += \
+	lib/admin/status/checkpoints.c \
+	lib/admin/status/checkpoints.h \
 	lib/admin/status/readiness.c \
 	lib/admin/status/readiness.h \
 	lib/admin/status/report.c \
 	lib/admin/status/report.h \
 	lib/admin/status/state.c \
 	lib/admin/status/state.h \
+	lib/admin/status/stores.c \
+	lib/admin/status/stores.h \
 	lib/admin/status/timeline.c \
 	lib/admin/status/timeline.h \
 	lib/admin/status/view.c \

@@ -359,7 +359,7 @@ static const char status_text[] =
 	"daemon that does not answer is named in a warning, and the rest "
 	"is shown.\nA guest is redundant if its replica is up to date, and another node could "
 	"start it now. That is unknown if the node or its libvirt does not answer.\n"
-	"A checkpoint is shown as stale if the guest has run since.\n"
+	"A checkpoint is shown as stale if the guest is proved to be in a later epoch.\n"
 	"A warning names each unfinished job, such as a conversion, and how to finish it.";
 
 static const char check_text[] = "Say whether a move to TARGET would be live, by checkpoint or a "

@@ -7,8 +7,8 @@
 
 #include "lib/admin/cib/inventory.h"
 #include "lib/admin/status/readiness.h"
+#include "lib/admin/status/stores.h"
 #include "lib/admin/status/timeline.h"
-#include "lib/checkpoint/store.h"
 #include "lib/colo/colo.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/find.h"
@@ -16,7 +16,6 @@
 #include "lib/util/io.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
-#include "lib/util/store_name.h"
 #include "lib/util/trace.h"
 #include "lib/vm/guest/definition.h"
 #include "lib/vm/migration/supervisor.h"
@@ -204,62 +203,14 @@ static void report_disks(struct report *report)
 
 /* Checkpoints */
 
-static int note_checkpoint(void *arg, const char *id, const struct manifest *manifest,
-			   const struct ferry_error *cause)
+static void report_checkpoints(const struct report *report)
 {
-	const struct report *report = arg;
-	const struct entry *entry =
-		manifest ? g_hash_table_lookup(report->by_name, manifest->domain) : NULL;
-	uint64_t epoch;
-
-	if (!entry)
-		return 0;
-	/* An instance whose claim was interrupted may own the next epoch. */
-	epoch = manifest->epoch + (manifest->claim[0] ? 1 : 0);
-	if (epoch > (uint64_t)json_get_number(entry->reply, "saved_epoch"))
-		json_add_u64(entry->reply, "saved_epoch", epoch);
-	if (manifest->made_ms > json_get_number(entry->reply, "checkpoint"))
-		json_add_int(entry->reply, "checkpoint", manifest->made_ms);
-	return 0;
-}
-
-/*
- * Returns the backing device of a volume store, which the caller frees; or NULL if the replica is
- * not UpToDate or the domain is active here. Opening the DRBD device could make a demotion fail.
- */
-static char *get_volume_path(const struct report *report, const struct entry *entry,
-			     const struct store_name *store)
-{
-	char path[PATH_MAX];
-
-	if (!drbd_all_uptodate(&entry->drbd) || json_get_string(entry->reply, "state")[0] ||
-	    drbd_backing_disk(store->resource, store->volume, report->deadline, path, sizeof path,
-			      NULL) < 0)
-		return NULL;
-	return g_strdup(path);
-}
-
-static void report_checkpoints(struct report *report)
-{
-	g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-
-	store_each(&(struct store){ STORE_DIRECTORY, STORE_DEFAULT }, NULL, note_checkpoint, report,
-		   NULL);
-	store_each(&(struct store){ STORE_DIRECTORY, STORE_FALLBACK }, NULL, note_checkpoint,
-		   report, NULL);
 	array_for_each (entry, report->entries, report->count) {
-		struct store_name name;
-		char *path;
+		const struct entry *owner =
+			g_hash_table_lookup(report->by_drbd, entry->drbd.resource);
 
-		if (store_name_parse(json_get_string(entry->request, "store"), &name, NULL) < 0)
-			continue;
-		path = name.is_volume ? get_volume_path(report, entry, &name) : g_strdup(name.dir);
-		if (!path)
-			json_add_bool(entry->reply, "store_down", true);
-		else if (g_hash_table_add(seen, path))
-			store_each(&(struct store){ name.is_volume ? STORE_VOLUME : STORE_DIRECTORY,
-						    path },
-				   NULL, note_checkpoint, report, NULL);
+		stores_report(entry->request, owner ? &owner->drbd : &entry->drbd, report->deadline,
+			      entry->reply);
 	}
 }
 
@@ -296,18 +247,7 @@ static bool may_matter(const char *line)
 	char step[32];
 
 	g_strlcpy(step, value, MIN(strcspn(value, "\"") + 1, sizeof step));
-	return timeline_is_milestone(step, " boot") || strcmp(step, "epoch-advanced") == 0 ||
-	       strstr(line, "\"migrate-to\",");
-}
-
-/* Keep the latest claim of an epoch. DETAIL is "epoch N". */
-static void note_claim(const struct entry *entry, int64_t wall, const char *detail)
-{
-	if (wall < json_get_number(entry->reply, "claim") || !g_str_has_prefix(detail, "epoch "))
-		return;
-	json_add_int(entry->reply, "claim", wall);
-	json_add_int(entry->reply, "claim_epoch",
-		     g_ascii_strtoll(detail + strlen("epoch "), NULL, 10));
+	return timeline_is_milestone(step, " boot") || strstr(line, "\"migrate-to\",");
 }
 
 static void note_event(const struct report *report, const char *line)
@@ -325,8 +265,6 @@ static void note_event(const struct report *report, const char *line)
 		if (strcmp(step, "end") == 0 && timeline_failure(detail))
 			json_add_string(entry->reply, "failure", timeline_failure(detail));
 	}
-	if (strcmp(step, "epoch-advanced") == 0)
-		note_claim(entry, json_get_number(event, "wall"), detail);
 	if (report->log && !is_loggable(event))
 		return;
 	if (!report->log && !timeline_is_milestone(step, detail))

@@ -6,8 +6,9 @@
 
 /*
  * "guests" is an array of objects with "id", "kind" (enum guest_kind), and the parameters "name",
- * "config", "store" and "drbd", which may be "". The reply has "problems", an array of texts, and
- * "guests", an object with a member for each ID. Of its members, only the first is always there:
+ * "config", "store", "gate" and "drbd", which may be "". The reply has "problems", an array of
+ * texts, and "guests", an object with a member for each ID. Of its members, only the first is
+ * always there:
  *
  *   name        of the domain or container
  *   state       of the local domain: "running", "paused", "held" or "incoming"
@@ -18,9 +19,11 @@
  *   failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970
  *   store_down  true if its checkpoint volume was not read here
+ *   store_error why one of its stores or checkpoints could not be read
  *   saved_epoch the highest epoch in which a local checkpoint may be resumed
- *   claim       when the guest last claimed an epoch here, by the trace, in ms since 1970
- *   claim_epoch that epoch
+ *   saved_uuid  the UUID in the local checkpoints, or "" if they differ in it
+ *   owner_uuid  of the owner record on DRBD, if a checkpoint is here and all replicas are in sync
+ *   owner_epoch of that record
  *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
  *               "cancelled" (drbd_resync_seems_cancelled()), and during a resync "percent"
  *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
@@ -28,8 +31,8 @@
  *   events      the latest milestones (timeline.h) or, with the argument "log", trace events
  *
  * The reply also has "time", the node's clock in ms since 1970; and with the argument "readiness",
- * that member (readiness.h), for which each guest needs "gate" and "has_disks". Without "log", it
- * has "reasons": see exit_reason_list().
+ * that member (readiness.h), for which each guest needs "has_disks". Without "log", it has
+ * "reasons": see exit_reason_list().
  */
 extern const struct node_op report_op;
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/admin/status/checkpoints.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/colo/rules.h"
@@ -68,9 +69,7 @@ static void attend(struct guest_state *state, const char *fmt, ...)
 
 struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest)
 {
-	if (!node)
-		return NULL;
-	return json_object_object_get(json_object_object_get(node->report, "guests"), guest->id);
+	return node ? view_report(node, guest) : NULL;
 }
 
 struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest)
@@ -480,46 +479,6 @@ static void read_other_links(const struct view *view, const struct managed_guest
 	}
 }
 
-/*
- * Whether a later epoch proves that the checkpoints in the report SAVED are stale. The owner record
- * is not read for this, because the disk of a stopped guest may be down.
- */
-static bool checkpoints_are_stale(const struct view *view, const struct managed_guest *guest,
-				  struct json_object *saved)
-{
-	const int64_t epoch = json_get_number(saved, "saved_epoch");
-
-	if (epoch == 0) /* an earlier release does not report it */
-		return false;
-	view_for_each_node (node, view) {
-		struct json_object *report = state_report(node, guest);
-
-		if (json_get_number(report, "epoch") > epoch)
-			return true;
-		/* A claim from before the save may be that of a former guest with this name. */
-		if (json_get_number(report, "claim_epoch") > epoch &&
-		    json_get_number(report, "claim") > json_get_number(saved, "checkpoint"))
-			return true;
-	}
-	return false;
-}
-
-/* Find the newest checkpoint among those that are STALE, or among those that are not. */
-static bool find_checkpoint(const struct view *view, const struct managed_guest *guest, bool stale,
-			    struct guest_state *state)
-{
-	view_for_each_node (node, view) {
-		struct json_object *report = state_report(node, guest);
-
-		if (json_get_number(report, "checkpoint") <= state->checkpoint_ms ||
-		    checkpoints_are_stale(view, guest, report) != stale)
-			continue;
-		state->checkpoint_ms = json_get_number(report, "checkpoint");
-		state->checkpoint_node = node->name;
-	}
-	return state->checkpoint_ms > 0;
-}
-
 static void read_reports(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -532,8 +491,7 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 			read_report(node->name, state_report(node, guest), &domains, state);
 	}
 	locate(view, guest, &domains, state);
-	if (!find_checkpoint(view, guest, false, state))
-		state->checkpoint_stale = find_checkpoint(view, guest, true, state);
+	checkpoints_find(view, guest, state);
 	read_other_links(view, guest, state);
 	describe_repair(view, guest, state);
 	state->history = timeline_summarize(timeline);
@@ -605,44 +563,11 @@ static void warn_of_moves(const struct view *view, const struct managed_guest *g
 	}
 }
 
-/* Whether the guest may have a checkpoint on a node, or on a volume, that could not be read. */
-static bool may_have_unseen_checkpoint(const struct view *view, const struct managed_guest *guest)
-{
-	bool store_read = false;
-
-	view_for_each_node (node, view) {
-		struct json_object *report = state_report(node, guest);
-
-		if (!report && inventory_may_run(guest, node->name))
-			return true;
-		store_read |= report && !json_get_bool(report, "store_down");
-	}
-	return !store_read;
-}
-
-/*
- * With shutdown_if_disabled, the administrator expects that a stopped guest's disks may be changed.
- * But a standby may have saved the guest before it was disabled.
- */
-static void warn_of_checkpoint(const struct view *view, const struct managed_guest *guest,
-			       struct guest_state *state)
-{
-	if (state->state != STATE_STOPPED ||
-	    !cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled")))
-		return;
-	if (state->checkpoint_ms && !state->checkpoint_stale)
-		attend(state,
-		       "it was saved, not shut down, so do not change its disks; to allow that, "
-		       "start and stop it, or see \"Discard checkpoints\" in "
-		       "doc/howto/checkpoints.md");
-	else if (may_have_unseen_checkpoint(view, guest))
-		attend(state, "it may have been saved, so do not change its disks until all of its "
-			      "nodes and its DRBD resource are up");
-}
-
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
+	g_autofree char *saved = checkpoints_warning(view, guest, state);
+
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby"))
 		attend(state,
@@ -655,7 +580,8 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (state->redundancy == REDUNDANCY_LOST)
 		warn_of_lost_redundancy(state);
 	read_overlay_ban(view, guest, state);
-	warn_of_checkpoint(view, guest, state);
+	if (saved)
+		attend(state, "%s", saved);
 	if (adoption_is_unfinished(guest))
 		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
 	else if (state->unmanaged)

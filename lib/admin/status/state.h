@@ -70,7 +70,7 @@ struct guest_state {
 
 	int64_t checkpoint_ms; /* when the newest checkpoint was made, since 1970; or 0 */
 	const char *checkpoint_node;
-	bool checkpoint_stale; /* the guest has run since; any other checkpoint is preferred */
+	bool checkpoint_stale; /* a later epoch proves that; any other checkpoint is preferred */
 	struct timeline_summary history;
 
 	GPtrArray *attention; /* texts, each with a hint; those about failed_parts come first */
@@ -83,7 +83,7 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 void state_clear(struct guest_state *state);
 #define state_auto ferry_cleanup(state_clear)
 
-/* Returns NODE's report on GUEST (report.h), owned by the view; or NULL. NODE may be NULL. */
+/* Like view_report(), but NODE may be NULL. */
 struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest);
 
 /* Returns the member "drbd" of state_report(), or NULL. */

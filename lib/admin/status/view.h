@@ -62,6 +62,13 @@ void view_clear(struct view *view);
 #define view_for_each_node(node, view) \
 	indexed_for_each(struct view_node, node, (view)->nodes->len, VIEW_NODE(view, node##_index))
 
+/* Returns NODE's report on GUEST (report.h), owned by the view; or NULL. */
+static inline struct json_object *view_report(const struct view_node *node,
+					      const struct managed_guest *guest)
+{
+	return json_object_object_get(json_object_object_get(node->report, "guests"), guest->id);
+}
+
 /* Returns the node NAME, owned by VIEW, or NULL if the cluster has no such node. */
 const struct view_node *view_find_node(const struct view *view, const char *name);
 

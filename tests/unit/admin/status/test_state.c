@@ -9,6 +9,7 @@
 
 #include "lib/admin/status/state.h"
 #include "lib/colo/rules.h"
+#include "lib/owner/record.h"
 #include "tests/unit/admin/cib/cib_kit.h"
 
 enum { NODE1, NODE2 };
@@ -314,14 +315,17 @@ static void test_resync_without_target(void **state)
 static void test_stale_checkpoint(void **state)
 {
 	(void)state;
-	report(NODE1, "{'epoch':8}");
+	report(NODE1, "{'epoch':8,'uuid':'a'}");
 	report(NODE2, "{'checkpoint':2000}");
 	expect("node1 running redundant", NULL);
 	assert_false(vm.checkpoint_stale);
-	report(NODE2, "{'saved_epoch':7}");
+	report(NODE2, "{'saved_epoch':7,'saved_uuid':'b'}");
+	expect("node1 running redundant", NULL);
+	assert_false(vm.checkpoint_stale);
+	report(NODE2, "{'saved_uuid':'a'}");
 	expect("node1 running redundant", NULL);
 	assert_true(vm.checkpoint_stale);
-	report(NODE1, "{'checkpoint':1000,'saved_epoch':8}");
+	report(NODE1, "{'checkpoint':1000,'saved_epoch':8,'saved_uuid':'a'}");
 	expect("node1 running redundant", NULL);
 	assert_false(vm.checkpoint_stale);
 	assert_string_equal(vm.checkpoint_node, "node1");
@@ -336,11 +340,14 @@ static void test_disabled_but_saved(void **state)
 	expect("- stopped redundant", NULL);
 	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
 		"<nvpair name='shutdown_if_disabled' value='true'/>");
-	report(NODE2, "{'claim':3000,'claim_epoch':7}");
+	/* An earlier release reports no UUID, and claims from its trace, which prove nothing. */
+	report(NODE2, "{'claim':3000,'claim_epoch':8}");
 	expect("- stopped redundant", "do not change its disks");
-	report(NODE2, "{'claim':1000,'claim_epoch':8}");
+	report(NODE1, "{'saved_uuid':'a','owner_uuid':'a','owner_epoch':7}");
 	expect("- stopped redundant", "do not change its disks");
-	report(NODE2, "{'claim':3000}");
+	report(NODE1, "{'owner_uuid':'b','owner_epoch':8}");
+	expect("- stopped redundant", "do not change its disks");
+	report(NODE1, "{'owner_uuid':'a'}");
 	expect("- stopped redundant", NULL);
 	assert_true(vm.checkpoint_stale);
 
@@ -351,6 +358,63 @@ static void test_disabled_but_saved(void **state)
 	report(NODE1, "{'store_down':false,'checkpoint':0}");
 	silence(NODE2);
 	expect("- stopped redundant", "may have been saved");
+}
+
+static void disable_with_shutdown(void)
+{
+	add_xml(view.cib, "//primitive[@id='vm1']/meta_attributes",
+		"<nvpair name='target-role' value='Stopped'/>");
+	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
+		"<nvpair name='shutdown_if_disabled' value='true'/>");
+	report(NODE1, "{'state':''}");
+}
+
+static void test_unreadable_store(void **state)
+{
+	(void)state;
+	disable_with_shutdown();
+	expect("- stopped redundant", NULL);
+	report(NODE2, "{'store_error':'/srv: I/O error'}");
+	expect("- stopped redundant", "do not change its disks; on node2, /srv: I/O error");
+}
+
+#define SAVED_UUID "11111111-2222-3333-4444-555555555555"
+
+static void test_owner_in_cib(void **state)
+{
+	const struct owner_record owner = {
+		.seq = 1,
+		.resource = "vm1",
+		.domain = "vm1",
+		.uuid = SAVED_UUID,
+		.epoch = 8,
+		.nonce = "00112233445566778899aabbccddeeff",
+		.node = "node1",
+	};
+	g_autofree char *json = owner_to_json(&owner);
+
+	(void)state;
+	disable_with_shutdown();
+	add_xml(view.cib, "//resources",
+		"<template id='ferry-stamp-" SAVED_UUID "'>"
+		"<meta_attributes><nvpair name='stamp'/></meta_attributes></template>");
+	set_attribute(view.cib, "//nvpair[@name='stamp']", "value", json);
+	report(NODE1, "{'checkpoint':2000,'saved_epoch':7,'saved_uuid':'" SAVED_UUID "'}");
+	/* The record counts only for a guest that has neither a gate nor a checkpoint volume. */
+	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
+		"<nvpair name='gate' value='r0'/>");
+	expect("- stopped redundant", "do not change its disks");
+	set_attribute(view.cib, "//primitive[@id='vm1']//nvpair[@name='gate']", "name",
+		      "checkpoint_store");
+	set_attribute(view.cib, "//nvpair[@name='checkpoint_store']", "value", "volume:r0/1");
+	expect("- stopped redundant", "do not change its disks");
+	set_attribute(view.cib, "//nvpair[@name='checkpoint_store']", "value", "");
+	expect("- stopped redundant", NULL);
+	assert_true(vm.checkpoint_stale);
+	report(NODE1, "{'saved_epoch':8}");
+	expect("- stopped redundant", "do not change its disks");
+	report(NODE1, "{'saved_epoch':7,'saved_uuid':'b'}");
+	expect("- stopped redundant", "do not change its disks");
 }
 
 static void test_past_pause(void **state)
@@ -393,6 +457,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_colo, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_stale_checkpoint, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_disabled_but_saved, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_unreadable_store, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_owner_in_cib, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_past_pause, set_up, tear_down),
 	};
 

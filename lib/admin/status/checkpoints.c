@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether a guest has a checkpoint that may be resumed. One counts as stale only on proof. */
+/* Pure: no I/O, no clock. */
+#include "lib/admin/status/checkpoints.h"
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/owner/cib.h"
+#include "lib/util/store_name.h"
+
+/* Whether the guest UUID, by reaching EPOCH, has made all checkpoints in the report SAVED stale. */
+static bool supersedes(const char *uuid, int64_t epoch, struct json_object *saved)
+{
+	const int64_t saved_epoch = json_get_number(saved, "saved_epoch");
+
+	return uuid[0] && g_str_equal(uuid, json_get_string(saved, "saved_uuid")) &&
+	       saved_epoch > 0 && epoch > saved_epoch;
+}
+
+/* This follows storage_driver(). For other guests, a record in the CIB is a leftover. */
+static bool has_owner_in_cib(const struct managed_guest *guest)
+{
+	const char *configured = cib_param(guest->primitive, "checkpoint_store");
+	struct store_name store;
+
+	if (cib_param(guest->primitive, "gate")[0])
+		return false;
+	return store_name_parse(configured, &store, NULL) < 0 || !store.is_volume;
+}
+
+static bool cib_supersedes(const struct view *view, struct json_object *saved)
+{
+	g_autoptr(GArray) records = owner_cib_find_by_disks(view->configuration, NULL);
+
+	for (unsigned int i = 0; i < records->len; i++) {
+		const struct owner_record *owner = &g_array_index(records, struct owner_record, i);
+
+		if (supersedes(owner->uuid, (int64_t)owner->epoch, saved))
+			return true;
+	}
+	return false;
+}
+
+/* Whether the owner record, or the running guest, proves the checkpoints in SAVED stale. */
+static bool are_stale(const struct view *view, const struct managed_guest *guest,
+		      struct json_object *saved)
+{
+	view_for_each_node (node, view) {
+		struct json_object *report = view_report(node, guest);
+
+		if (supersedes(json_get_string(report, "owner_uuid"),
+			       json_get_number(report, "owner_epoch"), saved))
+			return true;
+		/* A domain runs only after it has written its epoch to the record. */
+		if (g_str_equal(json_get_string(report, "state"), "running") &&
+		    supersedes(json_get_string(report, "uuid"), json_get_number(report, "epoch"),
+			       saved))
+			return true;
+	}
+	/* Without Pacemaker, the CIB is a copy on disk, which another node's may replace. */
+	return view->mon && has_owner_in_cib(guest) && cib_supersedes(view, saved);
+}
+
+/* Find the newest checkpoint among those that are STALE, or among those that are not. */
+static bool find_newest(const struct view *view, const struct managed_guest *guest, bool stale,
+			struct guest_state *state)
+{
+	view_for_each_node (node, view) {
+		struct json_object *report = view_report(node, guest);
+
+		if (json_get_number(report, "checkpoint") <= state->checkpoint_ms ||
+		    are_stale(view, guest, report) != stale)
+			continue;
+		state->checkpoint_ms = json_get_number(report, "checkpoint");
+		state->checkpoint_node = node->name;
+	}
+	return state->checkpoint_ms > 0;
+}
+
+void checkpoints_find(const struct view *view, const struct managed_guest *guest,
+		      struct guest_state *state)
+{
+	if (!find_newest(view, guest, false, state))
+		state->checkpoint_stale = find_newest(view, guest, true, state);
+}
+
+/* Returns a warning if a node or a store that may have a checkpoint was not read, or else NULL. */
+static char *describe_unread(const struct view *view, const struct managed_guest *guest)
+{
+	bool node_missing = false, store_read = false;
+
+	view_for_each_node (node, view) {
+		struct json_object *report = view_report(node, guest);
+		const char *error = json_get_string(report, "store_error");
+
+		if (error[0])
+			return g_strdup_printf("it may have been saved, so do not change its "
+					       "disks; on %s, %s",
+					       node->name, error);
+		node_missing |= !report && inventory_may_run(guest, node->name);
+		store_read |= report && !json_get_bool(report, "store_down");
+	}
+	if (store_read && !node_missing)
+		return NULL;
+	return g_strdup("it may have been saved, so do not change its disks until all of its "
+			"nodes and its DRBD resource are up");
+}
+
+/*
+ * With shutdown_if_disabled, the administrator expects that a stopped guest's disks may be changed.
+ * But a standby may have saved the guest before it was disabled.
+ */
+char *checkpoints_warning(const struct view *view, const struct managed_guest *guest,
+			  const struct guest_state *state)
+{
+	if (state->state != STATE_STOPPED ||
+	    !cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled")))
+		return NULL;
+	if (!state->checkpoint_ms || state->checkpoint_stale)
+		return describe_unread(view, guest);
+	return g_strdup("its checkpoint may be resumed, so do not change its disks; to allow that, "
+			"start and stop it with all nodes online, or see \"Discard checkpoints\" "
+			"in doc/howto/checkpoints.md");
+}
