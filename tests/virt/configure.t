@@ -8,7 +8,9 @@ set -u
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
 # shellcheck source=tests/agents.sh
 . "$srcdir/tests/agents.sh"
-for tool in crm pcs drbdadm python3 jq; do needs $tool "ferry configure" || tap_end; done
+for tool in crm pcs drbdadm python3 jq x86_64-linux-gnu-as; do
+	needs $tool "ferry configure" || tap_end
+done
 
 examples=$srcdir/doc/examples
 install_agents /usr/lib/ocf/resource.d/ferry "$builddir" || exit 99
@@ -293,7 +295,7 @@ silent "nothing is left in the configuration" \
 
 # ended_by COMMAND...: once the guest runs, stop it with COMMAND, and print libvirt's reason
 ended_by() {
-	until_true 120 qemu_pid vm1 >/dev/null && crm_resource --wait --timeout=120s &&
+	until_true 120 booted >/dev/null 2>&1 && crm_resource --wait --timeout=120s &&
 		"$@" >/dev/null && until_true 120 not qemu_pid vm1 >/dev/null &&
 		crm_resource --wait --timeout=120s &&
 		sed -n 's/.*reason=//p' /var/log/libvirt/qemu/vm1.log | tail -n 1
@@ -301,8 +303,8 @@ ended_by() {
 role() { crm_resource -r "$1" --meta -p target-role -v "$2" >/dev/null; }
 cibadmin -C -o resources -X '<clone id="c-disk">
 	<primitive id="disk" class="ocf" provider="pacemaker" type="Dummy"/></clone>'
-ferry configure vm1 --apply \
-	--params "peers=node1 stop_mode=checkpoint shutdown_if_disabled=true force_stop=true"
+button_disk /srv/vm1.img 1
+ferry configure vm1 --apply --params "peers=node1 stop_mode=checkpoint shutdown_if_disabled=true"
 role c-disk Stopped
 is "shutdown_if_disabled: a standby saves the guest" "$(ended_by crm_standby -v on)" saved
 ferry status vm1
@@ -315,13 +317,13 @@ disable_during_save() {
 		pkill -CONT -x ferry-vm
 }
 if grep -q /run/ferry/test "$builddir/ferry-vm"; then
-	is "disabling it during that save ends the save" "$(ended_by disable_during_save)" destroyed
+	is "disabling it during that save ends the save" "$(ended_by disable_during_save)" shutdown
 	is "and leaves no checkpoint" "$(find /var/lib/ferry/checkpoint -name 'vm1.*' 2>&1)" ""
 	crm_standby -v off && role vm1 Started
 else
 	skip "disabling it during a save" "needs --enable-fault-injection"
 fi
-is "disabling a running guest does not save it" "$(ended_by role vm1 Stopped)" destroyed
+is "disabling a running guest does not save it" "$(ended_by role vm1 Stopped)" shutdown
 cp -a "$tmp/replica/." /var/lib/ferry/checkpoint
 ferry status vm1
 expect_output "status shows a copy of the used checkpoint as stale" "stale, on node1"
@@ -330,10 +332,11 @@ role c-disk Started
 cibadmin -C -o constraints \
 	-X '<rsc_colocation id="with-disk" rsc="vm1" with-rsc="c-disk" score="INFINITY"/>'
 role vm1 Started
-is "nor does disabling its disk" "$(ended_by role c-disk stopped)" destroyed
+is "nor does disabling its disk" "$(ended_by role c-disk stopped)" shutdown
 cibadmin -R -o constraints -X '<constraints/>' && cibadmin -D -X '<clone id="c-disk"/>'
-is "nor does deleting it" "$(ended_by cibadmin -D -X '<primitive id="vm1"/>')" destroyed
+is "nor does deleting it" "$(ended_by cibadmin -D -X '<primitive id="vm1"/>')" shutdown
 
+head -c 1M /dev/zero >/srv/vm1.img
 ferry configure vm1 --apply --params "peers=node1 stop_mode=checkpoint"
 until_true 120 qemu_pid vm1 >/dev/null && crm_resource --wait --timeout=120s
 # This guest ignores the request to shut down.

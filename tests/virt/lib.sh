@@ -71,6 +71,14 @@ EOF
 }
 domain_uuid() { echo "0b1c2d3e-4f50-4617-8829-$(printf %s "$1" | md5sum | cut -c1-12)"; }
 
+# button_disk FILE PRESSES: writes a system that powers off after PRESSES shutdown requests
+button_disk() {
+	x86_64-linux-gnu-as --32 --defsym PRESSES="$2" -o "$tmp/o" "$srcdir/tests/virt/button.S" &&
+		x86_64-linux-gnu-objcopy -O binary -j .text "$tmp/o" "$1" && truncate -s 1M "$1"
+}
+# booted: whether that system, as vm1, is ready for a request
+booted() { virsh qemu-monitor-command vm1 --hmp 'i/h 0x602' | grep -q '= 0x0100'; }
+
 # qemu_pid NAME: prints the pid of the domain's QEMU, bypassing libvirtd; fails if there is none
 qemu_pid() { pgrep -f "^[^ ]*qemu-system[^ ]* -name guest=$1,"; }
 

@@ -10,16 +10,12 @@ needs x86_64-linux-gnu-as "a guest with a power button" || tap_end
 
 xml=$tmp/vm1.xml
 hmp() { virsh qemu-monitor-command vm1 --hmp "$1"; }
-booted() { hmp 'i/h 0x602' | grep -q '= 0x0100'; }
 state_is() { virsh domstate --reason vm1 | grep -qF "$1"; }
 expect_state() { check "the guest is $1" until_true 30 state_is "$1"; }
 # start_fresh [PRESSES]: vm1 runs, and powers off after PRESSES shutdown requests
 start_fresh() {
 	virsh destroy vm1 >/dev/null 2>&1
-	x86_64-linux-gnu-as --32 --defsym PRESSES="${1:-1}" -o "$tmp/o" \
-		"$srcdir/tests/virt/button.S"
-	x86_64-linux-gnu-objcopy -O binary -j .text "$tmp/o" "$tmp/disk"
-	truncate -s 1M "$tmp/disk"
+	button_disk "$tmp/disk" "${1:-1}"
 	domain_xml vm1 "<disk type='file'><source file='$tmp/disk'/><target dev='vda'/></disk>
 		<panic model='isa'/>" | sed 's,<devices>,<on_crash>preserve</on_crash>&,' >"$xml"
 	agent start config="$xml" && until_true 60 booted && return
