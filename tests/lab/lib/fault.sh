@@ -179,6 +179,13 @@ check_both_cut() {
 fault_both_cut_killed() { fault_both_cut && fault_killed; }
 fault_both_cut_refresh() { fault_both_cut && fault_refresh; }
 
+# migrate_from fails too, so the confirmation must be found for a checkpoint of the held guest.
+fault_both_cut_saved() { inject "$target" ferry-vm arrived kill && fault_both_cut; }
+check_both_cut_saved() {
+	traced "$since" "$source ferry-vm migrate-to confirmation-stored" &&
+		traced "$since" " ferry-vm start restored vm1"
+}
+
 # As migration_cut, but the source dies after the guest has written again. The only remaining copy
 # is stale, and must be refused.
 fault_stale_copy() {
