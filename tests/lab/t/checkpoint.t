@@ -35,6 +35,7 @@ is "the checkpoint is accessible only to root" \
 ok "checkpoint list shows the checkpoint" \
 	on "$at" "ferry-vm checkpoint list | grep -q ' vm1 epoch .* on $at (stop)'"
 ok "the checkpoint matches its manifest" on "$at" "ferry-vm checkpoint verify --domain vm1"
+ok "ferry status shows the checkpoint" matches "$(on "$at" 'ferry status vm1 2>&1')" "old, on $at"
 on "$at" "mv $STORE /var/lib/ferry/copied"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 "crm resource ban vm1 $at" >/dev/null 2>&1
@@ -47,6 +48,8 @@ on "$at" "cp -a /var/lib/ferry/copied $STORE"
 witness_ticks r0 5
 set_stop_mode destroy
 ok "the guest stops without a checkpoint" stop_vm
+ok "the owner record proves to ferry status that the checkpoint is stale" \
+	matches "$(on "$at" 'ferry status vm1 2>&1')" "stale, on $at"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 "crm resource ban vm1 $to" >/dev/null 2>&1
 since=$(now_ms)
