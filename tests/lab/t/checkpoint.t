@@ -9,6 +9,7 @@ start_guest() {
 	on node3 "crm resource start vm1" >/dev/null 2>&1; wait_until "vm1 to be up" 240 healthy &&
 		wait_cluster_idle 120
 }
+status_shows() { on "$at" 'ferry status vm1 2>&1' | tee /dev/stderr | grep -F "$1"; }
 
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
@@ -35,7 +36,7 @@ is "the checkpoint is accessible only to root" \
 ok "checkpoint list shows the checkpoint" \
 	on "$at" "ferry-vm checkpoint list | grep -q ' vm1 epoch .* on $at (stop)'"
 ok "the checkpoint matches its manifest" on "$at" "ferry-vm checkpoint verify --domain vm1"
-ok "ferry status shows the checkpoint" matches "$(on "$at" 'ferry status vm1 2>&1')" "old, on $at"
+ok "ferry status shows the checkpoint" status_shows "old, on $at"
 on "$at" "mv $STORE /var/lib/ferry/copied"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 "crm resource ban vm1 $at" >/dev/null 2>&1
@@ -49,7 +50,7 @@ witness_ticks r0 5
 set_stop_mode destroy
 ok "the guest stops without a checkpoint" stop_vm
 ok "the owner record proves to ferry status that the checkpoint is stale" \
-	matches "$(on "$at" 'ferry status vm1 2>&1')" "stale, on $at"
+	status_shows "stale, on $at"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 "crm resource ban vm1 $to" >/dev/null 2>&1
 since=$(now_ms)
