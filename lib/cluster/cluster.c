@@ -248,28 +248,27 @@ static int write_score(const char *rsc, const char *value, struct ferry_deadline
 	return 0;
 }
 
-/* Whether the CIB has VALUE as this node's promotion score. False if it cannot be read. */
-static bool score_is_in_cib(const char *rsc, const char *value, struct ferry_deadline deadline)
-{
-	g_autofree char *name = g_strconcat(CIB_PROMOTION_PREFIX, rsc, NULL);
-	g_autofree char *current = NULL;
-	char node[NAME_SIZE];
-
-	return pacemaker_local_node(deadline, node, NULL) == 0 &&
-	       get_attribute(node, name, TRANSIENT, deadline, &current, NULL) == 0 &&
-	       strcmp(current, value) == 0;
-}
-
 /*
  * When a controller dies, its node's scores are erased from the CIB, but not from pacemaker-attrd.
  * Setting the same score again then has no effect, and nothing is ever promoted on that node. A
- * refresh makes pacemaker-attrd write all its attributes.
+ * refresh makes pacemaker-attrd write all its attributes. That would add to the load of a CIB that
+ * is too busy to answer, so it is done only if the score is known to differ from VALUE.
  */
 static int restore_score(const char *rsc, const char *value, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
-	int r = RUN(deadline, NULL, err, "attrd_updater", "--refresh");
+	g_autofree char *name = g_strconcat(CIB_PROMOTION_PREFIX, rsc, NULL);
+	g_autofree char *current = NULL;
+	char node[NAME_SIZE];
+	int r = pacemaker_local_node(deadline, node, err);
 
+	if (r == 0)
+		r = get_attribute(node, name, TRANSIENT, deadline, &current, err);
+	if (r < 0)
+		return error_wrap(err, r, "%s: cannot check its promotion score", rsc);
+	if (g_strcmp0(current, value) == 0)
+		return 0;
+	r = RUN(deadline, NULL, err, "attrd_updater", "--refresh");
 	if (r < 0)
 		return r;
 	return write_score(rsc, value, deadline, err);
@@ -288,7 +287,7 @@ int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline dead
 		r = write_score(rsc, score == -1 ? NULL : value, deadline, err);
 	else if (statefile_is_recent(&score_cache, rsc, SCORE_MAX_AGE_S))
 		return 0;
-	else if (score != -1 && !score_is_in_cib(rsc, value, deadline))
+	else if (score != -1)
 		r = restore_score(rsc, value, deadline, err);
 	if (r < 0)
 		return r;

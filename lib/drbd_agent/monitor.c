@@ -14,6 +14,11 @@
 #include "lib/util/ocf.h"
 
 #define REFRESH_TIMEOUT_MS 8000
+/*
+ * Work that does not decide a monitor's result leaves a third of its time unused. An overloaded
+ * node needs seconds just to give that work up, and a late monitor makes Pacemaker stop the guest.
+ */
+#define UPKEEP_RESERVE_SHARE 3
 
 int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error *err)
 {
@@ -168,15 +173,18 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
 	const struct handoff_record before = read_handoff(opts);
 	bool primary, overdue, lingering = false;
+	struct drbd_agent_opts upkeep = *opts;
 	struct drbd_conf conf;
-	int r = drbd_get_state(opts->resource, opts->deadline, ret_state, err);
+	int r;
 
+	upkeep.deadline = deadline_reserve(opts->deadline, UPKEEP_RESERVE_SHARE, INT32_MAX);
+	r = drbd_get_state(opts->resource, opts->deadline, ret_state, err);
 	if (r < 0)
 		return r;
 	if (!ret_state->exists) {
 		/* It will start as Secondary, which is what Pacemaker expects. */
 		handoff_file_end(HANDOFF_DISK, opts->resource);
-		drbd_agent_report_redundancy(opts, NULL);
+		drbd_agent_report_redundancy(&upkeep, NULL);
 		*ret_code = OCF_NOT_RUNNING;
 		return 0;
 	}
@@ -185,12 +193,12 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	if (opts->probe && opts->instance)
 		cluster_recheck_promotion(opts->instance);
 	drbd_read_last_attempt(ret_state);
-	refresh_config_and_connection(opts, ret_state);
+	refresh_config_and_connection(&upkeep, ret_state);
 	if (opts->instance && (opts->probe || ret_state->role == DRBD_PRIMARY))
-		restore_safety(opts);
+		restore_safety(&upkeep);
 	/* DRBD never retries a fencing handler, so make up for a failed or missed call. */
 	if (opts->instance && fence_file_reconcile_due(ret_state))
-		call_or_warn(drbd_agent_run_fence, opts, "reconcile", opts->deadline);
+		call_or_warn(drbd_agent_run_fence, opts, "reconcile", upkeep.deadline);
 	r = check_health(opts, ret_state, err);
 	if (r < 0) {
 		/* Pacemaker chooses the next Primary as soon as it hears of this failure. */
@@ -203,11 +211,11 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	}
 
 	if (opts->during_migration)
-		lingering = drbd_agent_dual_monitor(opts, ret_state,
+		lingering = drbd_agent_dual_monitor(&upkeep, ret_state,
 						    drbd_agent_base_score(opts, ret_state), err);
 	else
-		drbd_agent_update_score(opts, ret_state, "");
-	drbd_agent_report_redundancy(opts, ret_state);
+		drbd_agent_update_score(&upkeep, ret_state, "");
+	drbd_agent_report_redundancy(&upkeep, ret_state);
 	/* The background process would inherit a probe's lock. A monitor follows the probe. */
 	if (!opts->probe)
 		drbd_agent_follow_resync(opts, ret_state);
@@ -215,7 +223,7 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY &&
 	    !drbd_is_tiebreaker(ret_state)) {
 		drbd_conf_from_state(ret_state, &conf);
-		call_or_warn(gate_resize, &conf, false, opts->deadline);
+		call_or_warn(gate_resize, &conf, false, upkeep.deadline);
 	}
 
 	*ret_code = primary ? OCF_RUNNING_PROMOTED : OCF_SUCCESS;

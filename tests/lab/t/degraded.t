@@ -44,6 +44,14 @@ ok "the Secondary regains its promotion score after the resync, without a notifi
 ok "the degradation attribute is cleared automatically" \
 	wait_until "the attribute's removal" 60 degradation_is "$at" r0 none
 
+# --- the CIB does not answer when the monitor checks the promotion score
+run_on "$at" 'cib=$(pidof pacemaker-based); kill -STOP $cib
+	touch -d "1 hour ago" /run/ferry/score/disk-vm1
+	ferry-drbd monitor --drbd-resource r0 --instance disk-vm1 --timeout 8000
+	code=$?; kill -CONT $cib; exit $code'
+expect_result "a silent CIB neither fails the monitor, nor counts as a lost score" 8 \
+	'cannot check its promotion score'
+
 # --- the guest: paused by its user, and not by Ferry
 on "$at" 'virsh -q suspend vm1'
 ok "a guest that its user has paused reports 190, and how to resume it" \

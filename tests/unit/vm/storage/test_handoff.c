@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd_agent/actions.h"
@@ -265,6 +266,35 @@ static int disk_monitor_code(bool probe)
 	return code;
 }
 
+static struct ferry_deadline score_deadline;
+
+WRAP(int, cluster_set_promotion, const char *rsc, int score, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	score_deadline = deadline;
+	return error_fail(err, ETIMEDOUT, "simulated");
+}
+
+WRAP(int, cluster_set_attribute, const char *name, const char *value, bool force,
+     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return 0;
+}
+
+static void test_monitor_outlasts_a_silent_cib(void **state)
+{
+	const struct drbd_agent_opts o = { .resource = "r0",
+					   .instance = "disk-vm1",
+					   .deadline = deadline_in(400000) };
+	struct drbd_state s;
+	int code = -1;
+
+	become_secondary();
+	assert_int_equal(drbd_agent_monitor(&o, &code, &s, NULL), 0);
+	assert_int_equal(code, OCF_SUCCESS);
+	assert_in_range(score_deadline.at, 1, o.deadline.at - 100000);
+}
+
 static enum migration_phase migration_phase;
 
 WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_record,
@@ -440,6 +470,7 @@ static void test_pacemaker_comes_first(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_monitor_outlasts_a_silent_cib),
 		cmocka_unit_test(test_monitors_during_handoff),
 		cmocka_unit_test(test_pacemaker_does_not_confirm),
 		cmocka_unit_test(test_blocked_after_the_release),
