@@ -232,7 +232,8 @@ tests_unit_vm_storage_test_handoff_LDFLAGS = $(call wrap, \
 	drbd_secondary gate_list gate_get_info gate_set_state run_checked \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
 	drbd_watch_poll drbd_watch_all_peers virt_find_instance takeover_exclude \
-	migration_file_read pacemaker_is_idle cluster_set_promotion cluster_set_attribute)
+	migration_file_read pacemaker_is_idle cluster_set_promotion cluster_set_attribute \
+	fence_file_reconcile_due)
 tests_unit_vm_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major drbd_get_state \

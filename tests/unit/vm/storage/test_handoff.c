@@ -15,6 +15,7 @@
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
+#include "lib/fence/file.h"
 #include "lib/gate/device.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -279,6 +280,11 @@ WRAP(int, cluster_set_attribute, const char *name, const char *value, bool force
      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	return 0;
+}
+
+WRAP(bool, fence_file_reconcile_due, const struct drbd_state *state)
+{
+	return false;
 }
 
 static void test_monitor_outlasts_a_silent_cib(void **state)
