@@ -163,6 +163,7 @@ void history_monitor(const char *instance, bool probe, struct ferry_deadline dea
 	if (probe)
 		history_set(instance, HISTORY_PROBED);
 	else if ((history == HISTORY_DUE || history == HISTORY_PROBED) &&
-		 history_prune(instance, deadline_min(deadline, PRUNE_TIMEOUT_MS), &err) < 0)
+		 history_prune(instance, deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS),
+			       &err) < 0)
 		log_info("%s: cannot prune the migration history yet: %s", instance, err.text);
 }

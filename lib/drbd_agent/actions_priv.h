@@ -6,6 +6,12 @@
 
 #include "lib/drbd_agent/actions.h"
 
+/*
+ * Work that does not decide an action's result leaves a third of the time unused. An overloaded
+ * node needs seconds just to give that work up, and a late action makes Pacemaker stop the guest.
+ */
+#define UPKEEP_RESERVE_SHARE 3
+
 /* validate.c */
 
 /*

@@ -211,7 +211,7 @@ int drbd_agent_dual_notify(const struct drbd_agent_opts *opts, const char *notif
 static bool query_idle(const struct drbd_agent_opts *opts)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = pacemaker_is_idle(opts->deadline, &cause);
+	int r = pacemaker_is_idle(deadline_half(opts->deadline), &cause);
 
 	if (r < 0)
 		log_warning("%s: cluster state unknown, so two Primaries remain allowed: %s",

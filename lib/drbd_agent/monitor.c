@@ -14,11 +14,6 @@
 #include "lib/util/ocf.h"
 
 #define REFRESH_TIMEOUT_MS 8000
-/*
- * Work that does not decide a monitor's result leaves a third of its time unused. An overloaded
- * node needs seconds just to give that work up, and a late monitor makes Pacemaker stop the guest.
- */
-#define UPKEEP_RESERVE_SHARE 3
 
 int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error *err)
 {

@@ -61,20 +61,23 @@ void drbd_agent_set_score(const struct drbd_agent_opts *opts, int score)
 {
 	if (!opts->instance || score == DUAL_SCORE_KEEP)
 		return;
-	call_or_warn(cluster_set_promotion, opts->instance, score, opts->deadline);
+	/* The next monitor makes up for a failure, whereas an action that is late has failed. */
+	call_or_warn(cluster_set_promotion, opts->instance, score,
+		     deadline_reserve(opts->deadline, UPKEEP_RESERVE_SHARE, INT32_MAX));
 }
 
 unsigned int drbd_agent_count_members(const struct drbd_agent_opts *opts,
 				      const struct drbd_conf *conf)
 {
+	const struct ferry_deadline deadline = deadline_half(opts->deadline);
 	struct cluster_membership membership;
 	unsigned int members = 0;
 
 	if (!opts->instance || conf->nhosts == 0 ||
-	    cluster_get_membership(opts->deadline, &membership, NULL) < 0)
+	    cluster_get_membership(deadline, &membership, NULL) < 0)
 		return DRBD_MAX_HOSTS; /* so that a start waits */
 	for (unsigned int i = 0; i < conf->nhosts; i++)
-		members += cluster_has_host(&membership, conf->hosts[i], opts->deadline);
+		members += cluster_has_host(&membership, conf->hosts[i], deadline);
 	return members;
 }
 

@@ -298,7 +298,7 @@ static void test_monitor_outlasts_a_silent_cib(void **state)
 	become_secondary();
 	assert_int_equal(drbd_agent_monitor(&o, &code, &s, NULL), 0);
 	assert_int_equal(code, OCF_SUCCESS);
-	assert_in_range(score_deadline.at, 1, o.deadline.at - 100000);
+	assert_in_range(score_deadline.at, 1, o.deadline.at - 200000);
 }
 
 static enum migration_phase migration_phase;
