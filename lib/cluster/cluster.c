@@ -240,8 +240,10 @@ static int write_score(const char *rsc, const char *value, struct ferry_deadline
 				     action,	      value,	     NULL };
 	g_autofree char *instance = g_strconcat("OCF_RESOURCE_INSTANCE=", rsc, NULL);
 	const char *const env[] = { instance, NULL };
-	int r = run_checked_env(argv, env, deadline, NULL, err);
+	int r;
 
+	cluster_invalidate_promotion(rsc); /* a write that times out may still take effect */
+	r = run_checked_env(argv, env, deadline, NULL, err);
 	if (r < 0)
 		return r;
 	trace_event("promotion-score", "%s %s", rsc, value ? value : "removed");
@@ -320,6 +322,8 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 	changed = !is_cached(&attribute_cache, name, value ? value : "");
 	if (!changed && !(force && value))
 		return 0;
+	/* A write that times out may still take effect, and no file would mean "deleted". */
+	statefile_write(&attribute_cache, name, "?", NULL);
 	r = RUN(deadline, NULL, err, "attrd_updater", "--name", name, action, value);
 	if (r < 0)
 		return r;
