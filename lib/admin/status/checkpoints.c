@@ -40,6 +40,22 @@ static bool cib_supersedes(const struct view *view, struct json_object *saved)
 	return false;
 }
 
+/*
+ * Whether REPORT has a domain whose epoch is in every copy of the owner record. A domain runs only
+ * after it has written its epoch. But a disconnected DRBD replica may lack that write, and may be
+ * the one that the administrator keeps after a split brain.
+ */
+static bool domain_proves_epoch(const struct managed_guest *guest, struct json_object *report)
+{
+	struct json_object *drbd = json_object_object_get(report, "drbd");
+
+	if (!g_str_equal(json_get_string(report, "state"), "running"))
+		return false;
+	if (!guest->drbd[0] && has_owner_in_cib(guest))
+		return true;
+	return drbd && !json_get_string(drbd, "problem")[0];
+}
+
 /* Whether the owner record, or the running guest, proves the checkpoints in SAVED stale. */
 static bool are_stale(const struct view *view, const struct managed_guest *guest,
 		      struct json_object *saved)
@@ -50,8 +66,7 @@ static bool are_stale(const struct view *view, const struct managed_guest *guest
 		if (supersedes(json_get_string(report, "owner_uuid"),
 			       json_get_number(report, "owner_epoch"), saved))
 			return true;
-		/* A domain runs only after it has written its epoch to the record. */
-		if (g_str_equal(json_get_string(report, "state"), "running") &&
+		if (domain_proves_epoch(guest, report) &&
 		    supersedes(json_get_string(report, "uuid"), json_get_number(report, "epoch"),
 			       saved))
 			return true;

@@ -331,6 +331,40 @@ static void test_stale_checkpoint(void **state)
 	assert_string_equal(vm.checkpoint_node, "node1");
 }
 
+static bool checkpoint_is_stale(void)
+{
+	state_get(&view, view.guests->pdata[0], &vm);
+	return vm.checkpoint_stale;
+}
+
+static void test_checkpoint_in_split_brain(void **state)
+{
+	(void)state;
+	report(NODE1, "{'epoch':8,'uuid':'a'}");
+	report(NODE2, "{'checkpoint':2000,'saved_epoch':7,'saved_uuid':'a'}");
+	assert_true(checkpoint_is_stale());
+	report(NODE1, "{'drbd':{'primary':true,'problem':'node2 is not connected'}}");
+	assert_false(checkpoint_is_stale());
+	assert_string_equal(vm.checkpoint_node, "node2");
+}
+
+static void test_checkpoint_without_drbd_report(void **state)
+{
+	struct managed_guest *guest = view.guests->pdata[0];
+
+	(void)state;
+	report(NODE1, "{'epoch':8,'uuid':'a'}");
+	json_object_object_del(view_report(VIEW_NODE(&view, NODE1), guest), "drbd");
+	report(NODE2, "{'checkpoint':2000,'saved_epoch':7,'saved_uuid':'a'}");
+	assert_false(checkpoint_is_stale());
+	/* Shared storage has no replicas that could differ. */
+	guest->drbd = "";
+	assert_true(checkpoint_is_stale());
+	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
+		"<nvpair name='gate' value='r0'/>");
+	assert_false(checkpoint_is_stale());
+}
+
 static void test_disabled_but_saved(void **state)
 {
 	(void)state;
@@ -456,6 +490,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_newest_checkpoint, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_colo, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_stale_checkpoint, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_checkpoint_in_split_brain, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_checkpoint_without_drbd_report, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(test_disabled_but_saved, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_unreadable_store, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_owner_in_cib, set_up, tear_down),
