@@ -117,7 +117,7 @@ static char *describe_unread(const struct view *view, const struct managed_guest
 	if (store_read && !node_missing)
 		return NULL;
 	return g_strdup("it may have been saved, so do not change its disks until all of its "
-			"nodes and its DRBD resource are up");
+			"nodes and its DRBD resource are up and its checkpoint store exists");
 }
 
 /*

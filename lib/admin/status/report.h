@@ -18,7 +18,7 @@
  *   in_doubt    true if the last migration from here is in doubt
  *   failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970
- *   store_down  true if its checkpoint volume was not read here
+ *   store_down  true if its checkpoint volume was not read here, or its own directory is missing
  *   store_error why one of its stores or checkpoints could not be read
  *   saved_epoch the highest epoch in which a local checkpoint may be resumed
  *   saved_uuid  the UUID in the local checkpoints, or "" if they differ in it

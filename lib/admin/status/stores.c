@@ -44,6 +44,14 @@ static void search(enum store_kind kind, const char *path, struct json_object *r
 		json_add_string(reply, "store_error", err.text);
 }
 
+/* A directory that is missing may be on a file system that is not mounted here. */
+static void search_configured_dir(const char *path, struct json_object *reply)
+{
+	if (!g_file_test(path, G_FILE_TEST_EXISTS))
+		json_add_bool(reply, "store_down", true);
+	search(STORE_DIRECTORY, path, reply);
+}
+
 /*
  * Search the backing device, unless the replica is not UpToDate or the domain is active here.
  * Opening the DRBD device could make a demotion fail.
@@ -102,7 +110,7 @@ void stores_report(struct json_object *request, const struct drbd_state *drbd,
 	else if (store.is_volume)
 		search_volume(&store, drbd, deadline, reply);
 	else if (!g_str_equal(store.dir, STORE_DEFAULT))
-		search(STORE_DIRECTORY, store.dir, reply);
+		search_configured_dir(store.dir, reply);
 
 	if (!json_get_number(reply, "checkpoint"))
 		return;

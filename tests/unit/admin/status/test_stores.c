@@ -123,6 +123,16 @@ static void test_unread_store(void **state)
 	assert_string_equal(report("", "memory", "store_error"), "checkpoint_store is invalid");
 }
 
+static void test_missing_directory(void **state)
+{
+	report("", "/nonexistent/memory", "name");
+	assert_true(json_get_bool(node.reply, "store_down"));
+	report("", "/tmp", "name");
+	assert_false(json_get_bool(node.reply, "store_down"));
+	report("", "", "name");
+	assert_false(json_get_bool(node.reply, "store_down"));
+}
+
 static void test_several_checkpoints(void **state)
 {
 	node.saved[0] = (struct manifest){ .made_ms = 1, .uuid = "a", .epoch = 7, .claim = "c" };
@@ -162,6 +172,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_unread_store, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_missing_directory, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_several_checkpoints, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_owner_record, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_split_brain, set_up, tear_down),
