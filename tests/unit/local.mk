@@ -313,7 +313,7 @@ tests_unit_admin_status_test_stores_LDFLAGS = $(call wrap, \
 tests_unit_admin_adopt_test_adopt_LDFLAGS = $(call wrap, \
 	agent_validate cluster_node_attribute history_prune job_lock_take pacemaker_query \
 	pacemaker_remove pacemaker_replace_configuration preflight_require_connection \
-	resources_await_idle resources_refresh state_get state_report view_call view_load)
+	resources_await_idle resources_refresh state_get view_call view_load)
 tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all pacemaker_is_idle \
 	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \

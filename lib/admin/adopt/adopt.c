@@ -41,7 +41,7 @@ void adoption_clear(struct adoption *adoption)
 static const char *find_primary(const struct adoption *adoption)
 {
 	view_for_each_node (node, &adoption->view) {
-		struct json_object *report = state_report(node, adoption->guest);
+		struct json_object *report = view_report(node, adoption->guest);
 
 		if (json_get_bool(json_object_object_get(report, "drbd"), "primary"))
 			return node->name;

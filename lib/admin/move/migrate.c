@@ -171,7 +171,7 @@ static const char *describe_failure(const struct move *move, const char *source)
 {
 	const struct guest_state *state = &move->state;
 	const struct view_node *node = view_find_node(&move->view, source);
-	const char *traced = json_get_string(state_report(node, move->guest), "failure");
+	const char *traced = json_get_string(view_report(node, move->guest), "failure");
 
 	if (state->failure[0])
 		return state->failure;

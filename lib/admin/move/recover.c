@@ -167,9 +167,9 @@ static int discard(const struct move *move, const char *node, struct ferry_error
  */
 static bool is_superseded(const struct move *move, const char *node)
 {
-	struct json_object *held = state_report(view_find_node(&move->view, node), move->guest);
+	struct json_object *held = view_report(view_find_node(&move->view, node), move->guest);
 	struct json_object *running =
-		state_report(view_find_node(&move->view, move->state.node), move->guest);
+		view_report(view_find_node(&move->view, move->state.node), move->guest);
 	const int64_t held_epoch = json_get_number(held, "epoch");
 	const int64_t epoch = json_get_number(running, "epoch");
 

@@ -194,7 +194,7 @@ static const char *find_missing_replica(const struct move *move)
 {
 	view_for_each_node (node, &move->view)
 		if (node->online && !state_describe_unavailable(node) &&
-		    inventory_may_run(move->guest, node->name) && state_report(node, move->guest) &&
+		    inventory_may_run(move->guest, node->name) && view_report(node, move->guest) &&
 		    !state_replica(node, move->guest))
 			return node->name;
 	return NULL;

@@ -67,14 +67,9 @@ static void attend(struct guest_state *state, const char *fmt, ...)
 	va_end(ap);
 }
 
-struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest)
-{
-	return node ? view_report(node, guest) : NULL;
-}
-
 struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest)
 {
-	return json_object_object_get(state_report(node, guest), "drbd");
+	return json_object_object_get(view_report(node, guest), "drbd");
 }
 
 bool state_has_current_replica(const struct view_node *node, const struct managed_guest *guest)
@@ -90,7 +85,7 @@ GArray *state_timeline(const struct view *view, const struct managed_guest *gues
 
 	view_for_each_node (node, view)
 		timeline_add(timeline, node->name,
-			     json_object_object_get(state_report(node, guest), "events"));
+			     json_object_object_get(view_report(node, guest), "events"));
 	return timeline;
 }
 
@@ -249,7 +244,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		if (!g_ptr_array_find(state->failed_parts, id, NULL))
 			g_ptr_array_add(state->failed_parts, (char *)id);
 		if (strcmp(task, "migrate_to") == 0) {
-			const char *traced = json_get_string(state_report(node, guest), "failure");
+			const char *traced = json_get_string(view_report(node, guest), "failure");
 
 			if (traced[0])
 				reason = traced;
@@ -260,7 +255,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		if (!reason[0])
 			reason = cib_attr(xml, "exitstatus");
 		state->refused |= strstr(reason, OWNER_REFUSED_HINT) != NULL;
-		if (is_past_pause(reason, state_report(node, guest)))
+		if (is_past_pause(reason, view_report(node, guest)))
 			attend(state, "crm_mon still lists an earlier pause on %s", name);
 		else if (ocf_is_degraded(atoi(cib_attr(xml, "exitcode"))))
 			attend(state, "%s was degraded on %s: %s", id, name, reason);
@@ -487,8 +482,8 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 
 	view_for_each_node (node, view) {
 		state->incomplete |= node->silent && inventory_may_have(guest, node->name);
-		if (state_report(node, guest))
-			read_report(node->name, state_report(node, guest), &domains, state);
+		if (view_report(node, guest))
+			read_report(node->name, view_report(node, guest), &domains, state);
 	}
 	locate(view, guest, &domains, state);
 	checkpoints_find(view, guest, state);
@@ -772,7 +767,7 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 {
 	enum redundancy best = REDUNDANCY_LOST;
 	const struct view_node *home = view_find_node(view, state->node);
-	const char *off_drbd = json_get_string(state_report(home, guest), "off_drbd");
+	const char *off_drbd = json_get_string(view_report(home, guest), "off_drbd");
 	const char *obstacle = "";
 
 	view_for_each_node (node, view) {

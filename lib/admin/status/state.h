@@ -83,10 +83,7 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 void state_clear(struct guest_state *state);
 #define state_auto ferry_cleanup(state_clear)
 
-/* Like view_report(), but NODE may be NULL. */
-struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest);
-
-/* Returns the member "drbd" of state_report(), or NULL. */
+/* Returns the member "drbd" of view_report(), or NULL. */
 struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest);
 
 /*

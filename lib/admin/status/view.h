@@ -62,10 +62,12 @@ void view_clear(struct view *view);
 #define view_for_each_node(node, view) \
 	indexed_for_each(struct view_node, node, (view)->nodes->len, VIEW_NODE(view, node##_index))
 
-/* Returns NODE's report on GUEST (report.h), owned by the view; or NULL. */
+/* Returns NODE's report on GUEST (report.h), owned by the view; or NULL. NODE may be NULL. */
 static inline struct json_object *view_report(const struct view_node *node,
 					      const struct managed_guest *guest)
 {
+	if (!node)
+		return NULL;
 	return json_object_object_get(json_object_object_get(node->report, "guests"), guest->id);
 }
 

@@ -124,12 +124,6 @@ WRAP(void, state_get, const struct view *view, const struct managed_guest *guest
 					   .redundancy = REDUNDANCY_FULL };
 }
 
-WRAP(struct json_object *, state_report, const struct view_node *node,
-     const struct managed_guest *guest)
-{
-	return answer;
-}
-
 WRAP(int, cluster_node_attribute, const char *node, const char *name,
      struct ferry_deadline deadline, char *value, size_t size, struct ferry_error *err)
 {
@@ -176,7 +170,8 @@ static int setup(void **state)
 {
 	configuration = g_string_new(original);
 	calls = g_string_new(NULL);
-	answer = json_tokener_parse("{ 'drbd': { 'primary': true }, 'hosts': [ 'a', 'b' ] }");
+	answer = json_tokener_parse("{ 'guests': { 'vm1': { 'drbd': { 'primary': true } } }, "
+				    "'hosts': [ 'a', 'b' ] }");
 	json_add_string(answer, "xml", DOMAIN_XML);
 	json_add_string(answer, "gated_xml", DOMAIN_XML);
 	changes_before_lock = false;
