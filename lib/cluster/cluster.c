@@ -266,6 +266,9 @@ static int restore_score(const char *rsc, const char *value, struct ferry_deadli
 
 	if (r == 0)
 		r = get_attribute(node, name, TRANSIENT, deadline, &current, err);
+	/* Let a busy CIB rest, instead of asking again in every monitor. */
+	if (r == -ETIMEDOUT)
+		statefile_write(&score_cache, rsc, value, NULL);
 	if (r < 0)
 		return error_wrap(err, r, "%s: cannot check its promotion score", rsc);
 	if (g_strcmp0(current, value) == 0)
