@@ -121,17 +121,19 @@ static char *describe_unread(const struct view *view, const struct managed_guest
 }
 
 /*
- * With shutdown_if_disabled, the administrator expects that a stopped guest's disks may be changed.
- * But a standby may have saved the guest before it was disabled.
+ * Unless every stop saves the guest, the administrator expects that a stopped guest's disks may be
+ * changed. But a standby or a failed migration may have saved it before it was disabled.
  */
 char *checkpoints_warning(const struct view *view, const struct managed_guest *guest,
 			  const struct guest_state *state)
 {
-	if (state->state != STATE_STOPPED ||
-	    !cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled")))
+	const bool saves = g_str_equal(cib_param(guest->primitive, "stop_mode"), "checkpoint");
+	const bool shuts_down = cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled"));
+
+	if (state->state != STATE_STOPPED || (saves && !shuts_down))
 		return NULL;
 	if (!state->checkpoint_ms || state->checkpoint_stale)
-		return describe_unread(view, guest);
+		return shuts_down ? describe_unread(view, guest) : NULL;
 	return g_strdup("its checkpoint may be resumed, so do not change its disks; to allow that, "
 			"start and stop it with all nodes online, or see \"Discard checkpoints\" "
 			"in doc/howto/checkpoints.md");

@@ -371,6 +371,9 @@ static void test_disabled_but_saved(void **state)
 	add_xml(view.cib, "//primitive[@id='vm1']/meta_attributes",
 		"<nvpair name='target-role' value='Stopped'/>");
 	report(NODE1, "{'state':'','checkpoint':2000,'saved_epoch':7}");
+	expect("- stopped redundant", "do not change its disks");
+	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
+		"<nvpair name='stop_mode' value='checkpoint'/>");
 	expect("- stopped redundant", NULL);
 	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
 		"<nvpair name='shutdown_if_disabled' value='true'/>");
