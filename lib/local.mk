@@ -468,6 +468,8 @@ libferry_a_SOURCES += \
 	lib/vm/agent/vm_overlay.h \
 	lib/vm/agent/vm_scripts.c \
 	lib/vm/agent/vm_scripts.h \
+	lib/vm/agent/vm_standby.c \
+	lib/vm/agent/vm_standby.h \
 	lib/vm/agent/vm_start.c \
 	lib/vm/agent/vm_stop.c \
 	lib/vm/agent/vm_utilization.c \

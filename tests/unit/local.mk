@@ -279,6 +279,7 @@ tests_unit_vm_migration_test_worker_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/vm/agent/test_vm_migrate_from \
 	tests/unit/vm/agent/test_vm_monitor \
+	tests/unit/vm/agent/test_vm_standby \
 	tests/unit/vm/agent/test_vm_stop
 tests_unit_vm_agent_test_vm_migrate_from_LDFLAGS = $(call wrap, \
 	takeover_wait takeover_exclude vm_identify vm_ctx_connect migration_recover \
@@ -290,7 +291,7 @@ tests_unit_vm_agent_test_vm_monitor_LDFLAGS = $(call wrap, \
 tests_unit_vm_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	virt_find_instance migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
-	cluster_resource_disabled proc_terminate takeover_exclude vm_checkpoint_held \
+	vm_standby_is_early proc_terminate takeover_exclude vm_checkpoint_held \
 	cluster_resource_wanted history_end_restarts)
 
 UNIT_TESTS += \

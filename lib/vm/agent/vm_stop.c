@@ -25,6 +25,7 @@
 #include "lib/vm/agent/vm_firmware.h"
 #include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/agent/vm_scripts.h"
+#include "lib/vm/agent/vm_standby.h"
 #include "lib/vm/agent/vm_utilization.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/guest/qemu_ga.h"
@@ -45,6 +46,9 @@
 
 #define SAVE_CONFIG_SHARE 4 /* of the action's time, at most */
 #define REPLICATOR_SHARE 8 /* likewise */
+
+/* For each question to a busy CIB about the stop's reason; at most a quarter of the time left. */
+#define REASON_TIMEOUT_MS 20000
 
 /* A fifth of the action's time, up to a limit, is reserved for destroying the guest. */
 #define DESTROY_SHARE 5
@@ -605,22 +609,22 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	return migration_delete_record(vm->domain, err);
 }
 
+static struct ferry_deadline get_reason_deadline(const struct vm_opts *opts)
+{
+	return deadline_min(deadline_half(deadline_half(opts->deadline)), REASON_TIMEOUT_MS);
+}
+
 /*
  * Whether the stop is only a side effect of a migration's history (lib/cluster/history.h). Behind a
  * gate a suspicion is enough, because the owner record there protects against a stale checkpoint.
  */
 static bool is_caused_by_history(const struct vm_opts *opts)
 {
-	const struct ferry_deadline deadline =
-		deadline_min(deadline_half(opts->deadline), QUERY_TIMEOUT_MS);
-	const int restarts = history_end_restarts(opts->instance, deadline);
-	const enum history history = history_get(opts->instance);
 	const bool suspected =
-		history == HISTORY_PROBED || (history == HISTORY_DUE && restarts == -ETIMEDOUT);
+		history_get(opts->instance) == HISTORY_PROBED && storage_has_handoff(opts);
 
-	return (restarts > 0 || (suspected && storage_has_handoff(opts))) &&
-	       !cluster_resource_disabled(opts->instance,
-					  deadline_min(opts->deadline, QUERY_TIMEOUT_MS));
+	return (history_end_restarts(opts->instance, get_reason_deadline(opts)) > 0 || suspected) &&
+	       call_or_warn(cluster_resource_wanted, opts->instance, get_reason_deadline(opts)) > 0;
 }
 
 /*
@@ -639,6 +643,35 @@ static bool may_be_disabled(const struct vm_opts *opts)
 		log_warning("%s: not saved, because it may be disabled: %s", opts->instance,
 			    err.text);
 	return r <= 0;
+}
+
+/*
+ * Make OPTS keep the memory of a guest that nobody has meant to stop. A stop while the handoff is
+ * UNCONFIRMED is the recovery of a failed migration.
+ */
+static void override_stop_mode(struct vm_opts *opts, bool may_be_active, bool unconfirmed)
+{
+	const enum eviction eviction = supervisor_get_eviction(opts->instance);
+	const bool side_effect = may_be_active && opts->instance && is_caused_by_history(opts);
+
+	/* A rescue never fails the stop, so it must not override on_full=fail. */
+	if (insists_on_checkpoint(opts))
+		return;
+	if (unconfirmed || side_effect || eviction == EVICTION_CHECKPOINT) {
+		opts->stop_mode = VM_STOP_CHECKPOINT;
+		opts->rescue = true;
+		return;
+	}
+	if (!may_be_active || eviction != EVICTION_NONE || opts->full_fails ||
+	    opts->stop_mode == VM_STOP_CHECKPOINT ||
+	    !vm_standby_is_early(opts, get_reason_deadline(opts)))
+		return;
+	/* This is no rescue, which may save to /run: the node is likely to be rebooted. */
+	log_info("%s: the standby has come before another node can take it", opts->instance);
+	opts->force_stop |= opts->stop_mode == VM_STOP_DESTROY;
+	opts->stop_mode = VM_STOP_CHECKPOINT;
+	opts->shutdown_if_disabled = true;
+	opts->early_standby = true;
 }
 
 /* Apply save_config_on_stop by running "ferry save", which can reach the other nodes. */
@@ -663,26 +696,15 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };
-	bool identified, unconfirmed, side_effect;
+	bool identified, unconfirmed;
 	int r;
 
 	effective.use_cached_config = vm_config_hangs(opts);
 	identified = vm_identify_effective(&vm, &effective, &cause) == 0;
 	opts = &effective;
 
-	/*
-	 * A stop before Pacemaker has confirmed the handoff is the recovery of a failed migration:
-	 * rescue the guest's memory. A rescue never fails the stop, so it must not override
-	 * stop_mode=checkpoint with on_full=fail.
-	 */
 	unconfirmed = storage_handoff_unconfirmed(opts);
-	side_effect = identified && vm_find_instance(&vm) > 0 && is_caused_by_history(opts);
-	if (!(opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails) &&
-	    (unconfirmed || side_effect ||
-	     supervisor_get_eviction(opts->instance) == EVICTION_CHECKPOINT)) {
-		effective.stop_mode = VM_STOP_CHECKPOINT;
-		effective.rescue = true;
-	}
+	override_stop_mode(&effective, identified && vm_find_instance(&vm) != 0, unconfirmed);
 
 	if (opts->must_save || unconfirmed) {
 		effective.shutdown_if_disabled = false;

@@ -20,6 +20,7 @@
 #include "lib/util/proc.h"
 #include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_checkpoint.h"
+#include "lib/vm/agent/vm_standby.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "tests/unit/wrap.h"
@@ -31,7 +32,8 @@ static int find_error; /* the result of a search that finds no QEMU */
 static int recover_before, recover_after;
 static char calls[100];
 static enum history history;
-static bool disabled;
+static bool early_standby;
+static int wanted; /* the result of cluster_resource_wanted() */
 static int unfinished; /* the result of history_end_restarts() */
 
 pid_t __wrap_virt_find_instance(const char *name, const char *uuid);
@@ -46,7 +48,6 @@ int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 			 struct ferry_deadline deadline, struct ferry_error *err);
 int __wrap_migration_delete_record(const char *domain, struct ferry_error *err);
 enum history __wrap_history_get(const char *instance);
-bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 
 static void record_call(const char *name)
 {
@@ -141,11 +142,9 @@ enum history __wrap_history_get(const char *instance)
 	return history;
 }
 
-bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
+WRAP(bool, vm_standby_is_early, const struct vm_opts *opts, struct ferry_deadline deadline)
 {
-	(void)rsc;
-	(void)deadline;
-	return disabled;
+	return early_standby;
 }
 
 WRAP(int, history_end_restarts, const char *instance, struct ferry_deadline deadline)
@@ -156,7 +155,7 @@ WRAP(int, history_end_restarts, const char *instance, struct ferry_deadline dead
 WRAP(int, cluster_resource_wanted, const char *rsc, struct ferry_deadline deadline,
      struct ferry_error *err)
 {
-	return mock_type(int);
+	return wanted;
 }
 
 WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline)
@@ -225,24 +224,26 @@ static void test_recovery_fails(void **state)
 	assert_string_equal(calls, "recover saved recover");
 }
 
-static void test_after_cleanup(void **state)
+static void test_unintended_stop_saves(void **state)
 {
 	static const struct {
 		enum history history;
-		bool disabled;
-		int unfinished;
+		int wanted, unfinished;
+		bool early_standby;
 		const char *calls;
 	} cases[] = {
-		{ HISTORY_CLEAN, false, 0, "recover destroyed" },
-		{ HISTORY_LEAVING, false, 0, "recover destroyed" },
-		{ HISTORY_DUE, false, 0, "recover destroyed" },
-		{ HISTORY_DUE, false, 1, "recover saved" },
-		{ HISTORY_CLEAN, false, 1, "recover saved" },
-		{ HISTORY_DUE, false, -ETIMEDOUT, "recover saved" },
-		{ HISTORY_CLEAN, false, -ETIMEDOUT, "recover destroyed" },
-		{ HISTORY_DUE, true, 1, "recover destroyed" },
-		{ HISTORY_PROBED, false, 0, "recover saved" },
-		{ HISTORY_PROBED, true, 0, "recover destroyed" }, /* crm resource stop */
+		{ HISTORY_CLEAN, 1, 0, true, "recover saved" },
+		{ HISTORY_CLEAN, 0, 0, true, "recover destroyed" },
+		{ HISTORY_CLEAN, 1, 0, false, "recover destroyed" },
+		{ HISTORY_LEAVING, 1, 0, false, "recover destroyed" },
+		{ HISTORY_DUE, 1, 0, false, "recover destroyed" },
+		{ HISTORY_DUE, 1, 1, false, "recover saved" },
+		{ HISTORY_CLEAN, 1, 1, false, "recover saved" },
+		{ HISTORY_DUE, -ETIMEDOUT, -ETIMEDOUT, false, "recover destroyed" },
+		{ HISTORY_DUE, 0, 1, false, "recover destroyed" },
+		{ HISTORY_PROBED, 1, 0, false, "recover saved" },
+		{ HISTORY_PROBED, -ETIMEDOUT, 0, false, "recover destroyed" },
+		{ HISTORY_PROBED, 0, 0, false, "recover destroyed" }, /* crm resource stop */
 	};
 	const struct vm_opts opts = { .domain = "vm1",
 				      .node = "node1",
@@ -256,7 +257,8 @@ static void test_after_cleanup(void **state)
 	run = VIRT_RUNNING;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		history = cases[i].history;
-		disabled = cases[i].disabled;
+		wanted = cases[i].wanted;
+		early_standby = cases[i].early_standby;
 		unfinished = cases[i].unfinished;
 		qemu_exists = true;
 		calls[0] = '\0';
@@ -279,7 +281,7 @@ static void test_disabled_guest_is_not_saved(void **state)
 	recover_before = recover_after = 0;
 	run = VIRT_RUNNING;
 	for (size_t i = 0; i < G_N_ELEMENTS(answers); i++) {
-		will_return(__wrap_cluster_resource_wanted, answers[i]);
+		wanted = answers[i];
 		qemu_exists = true;
 		calls[0] = '\0';
 		assert_int_equal(vm_stop(&opts, NULL), 0);
@@ -348,7 +350,7 @@ int main(void)
 		cmocka_unit_test(test_recovered),
 		cmocka_unit_test(test_recovery_deferred),
 		cmocka_unit_test(test_recovery_fails),
-		cmocka_unit_test(test_after_cleanup),
+		cmocka_unit_test(test_unintended_stop_saves),
 		cmocka_unit_test(test_disabled_guest_is_not_saved),
 		cmocka_unit_test_teardown(test_held_guest_is_saved, reset),
 		cmocka_unit_test_teardown(test_on_full_fail, reset),
