@@ -80,10 +80,11 @@ many_redundant() {
 		grep -c '^UpToDate/UpToDate$')" = "$FERRY_LAB_MANY" ]
 }
 
-# many_promotable: true if they also have the full promotion score
+# many_promotable: true if they also have the full promotion score, and none is banned
 many_promotable() {
 	many_redundant && [ "$(admin 'crm_mon -1 -A --include=none,attributes' |
-		grep -c 'master-disk-vm.*: 10000')" = $((FERRY_LAB_MANY * 2)) ]
+		grep -c 'master-disk-vm.*: 10000')" = $((FERRY_LAB_MANY * 2)) ] &&
+		prints_nothing matching drbd-fence-by-handler admin 'cibadmin -Q -o constraints'
 }
 
 many_running() {
