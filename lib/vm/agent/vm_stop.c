@@ -633,12 +633,14 @@ static bool is_caused_by_history(const struct vm_opts *opts)
  */
 static bool may_be_disabled(const struct vm_opts *opts)
 {
+	const struct ferry_deadline deadline =
+		opts->early_standby ? get_reason_deadline(opts) : deadline_half(opts->deadline);
 	struct ferry_error err = FERRY_ERROR_INIT;
 	int r;
 
 	if (!opts->shutdown_if_disabled || !opts->instance)
 		return false;
-	r = cluster_resource_wanted(opts->instance, deadline_half(opts->deadline), &err);
+	r = cluster_resource_wanted(opts->instance, deadline, &err);
 	if (r < 0)
 		log_warning("%s: not saved, because it may be disabled: %s", opts->instance,
 			    err.text);
