@@ -9,6 +9,7 @@
 #include "helpers/ferry/ferry.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/job/lock.h"
+#include "lib/admin/status/checkpoints.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/container/container.h"
 #include "lib/owner/cib.h"
@@ -107,6 +108,25 @@ static void report_vm(const struct cli *cli, const xmlNode *vm, bool was_active)
 	report_owner_record(cli, vm);
 }
 
+/* A standby or a failed migration may have saved an inactive VM, whatever its stop_mode says. */
+static void warn_if_saved(const struct cli *cli, const xmlNode *vm)
+{
+	const struct ferry_deadline deadline = deadline_half(cli_deadline(cli));
+	view_auto struct view view = { 0 };
+	state_auto struct guest_state state = { 0 };
+
+	if (!cib_param(vm, "gate")[0] || g_str_equal(cib_param(vm, "stop_mode"), "checkpoint"))
+		return;
+	if (call_or_warn(view_load, &view, cib_id(vm), VIEW_LIVE, deadline) == 0) {
+		state_get(&view, view.guest, &state);
+		if (!checkpoints_may_resume(&view, view.guest, &state))
+			return;
+	}
+	log_warning("%s may have a checkpoint, with data that its disks lack; before you use them "
+		    "otherwise, let the cluster start and stop it with all nodes online",
+		    cib_id(vm));
+}
+
 /* Stop the guest, and delete its resources. ACTIVE says whether it is running. */
 static int stop_and_remove(const struct cli *cli, const struct removal *removal, bool active,
 			   struct ferry_error *err)
@@ -153,6 +173,8 @@ int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error
 	r = removal_check(&removal, cli_deadline(cli), &active, err);
 	if (r < 0)
 		return r;
+	if (!active)
+		warn_if_saved(cli, removal.primitive);
 
 	if (!options->dry_run) {
 		if (active && !options->yes)

@@ -120,6 +120,14 @@ static char *describe_unread(const struct view *view, const struct managed_guest
 			"nodes and its DRBD resource are up and its checkpoint store exists");
 }
 
+bool checkpoints_may_resume(const struct view *view, const struct managed_guest *guest,
+			    const struct guest_state *state)
+{
+	g_autofree char *unread = describe_unread(view, guest);
+
+	return unread || (state->checkpoint_ms && !state->checkpoint_stale);
+}
+
 /*
  * Unless every stop saves the guest, the administrator expects that a stopped guest's disks may be
  * changed. But a standby or a failed migration may have saved it before it was disabled.
@@ -129,11 +137,12 @@ char *checkpoints_warning(const struct view *view, const struct managed_guest *g
 {
 	const bool saves = g_str_equal(cib_param(guest->primitive, "stop_mode"), "checkpoint");
 	const bool shuts_down = cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled"));
+	const bool has_gate = cib_param(guest->primitive, "gate")[0];
 
 	if (state->state != STATE_STOPPED || (saves && !shuts_down))
 		return NULL;
 	if (!state->checkpoint_ms || state->checkpoint_stale)
-		return shuts_down ? describe_unread(view, guest) : NULL;
+		return shuts_down || has_gate ? describe_unread(view, guest) : NULL;
 	return g_strdup("its checkpoint may be resumed, so do not change its disks; to allow that, "
 			"start and stop it with all nodes online, or see \"Discard checkpoints\" "
 			"in doc/howto/checkpoints.md");

@@ -104,6 +104,8 @@ on node3 "crm node standby $at" >/dev/null 2>&1
 wait_until "the disk's stop" 120 traced "$since" "$at ferry-drbd stop disk-stopped"
 wait_cluster_idle 120
 none "while the ban stays, the guest runs nowhere" locate_resource vm1
+ferry "$at" remove vm1 --dry-run
+expect_result "ferry remove would warn of its checkpoint" 0 "may have a checkpoint"
 on node3 "crm node online $at" >/dev/null 2>&1
 check_resumed "$at"
 release_lock

@@ -397,6 +397,18 @@ static void test_disabled_but_saved(void **state)
 	expect("- stopped redundant", "may have been saved");
 }
 
+static void test_may_be_saved_on_silent_node(void **state)
+{
+	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
+		"<nvpair name='gate' value='r0'/>");
+	add_xml(view.cib, "//primitive[@id='vm1']/meta_attributes",
+		"<nvpair name='target-role' value='Stopped'/>");
+	report(NODE1, "{'state':''}");
+	expect("- stopped redundant", NULL);
+	silence(NODE2);
+	expect("- stopped redundant", "may have been saved");
+}
+
 static void disable_with_shutdown(void)
 {
 	add_xml(view.cib, "//primitive[@id='vm1']/meta_attributes",
@@ -497,6 +509,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_checkpoint_without_drbd_report, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_disabled_but_saved, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_may_be_saved_on_silent_node, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(test_unreadable_store, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_owner_in_cib, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_past_pause, set_up, tear_down),
