@@ -5,14 +5,14 @@
 # shellcheck disable=SC2154 # lib.sh sets them
 
 # peer_config VM RESOURCE MONITOR_SECONDS: with peer.crm's symmetrical order, a standby would stop
-# the guests instead of migrating them.
+# the guests instead of migrating them. Its agents need long timeouts when many run at once.
 peer_config() {
 	sed -e "s|/etc/libvirt/qemu/|/etc/ferry/|; s/vm1/$1/g; s/=r0/=$2/" \
 		-e 's/hypervisor=[^ ]*/& migration_transport=tcp force_stop=true/' \
 		-e 's/^order .*/& symmetrical=false/' \
 		-e "s/op monitor interval=10s/op monitor interval=$3s/" \
 		-e "s/op monitor interval=20s/op monitor interval=$(($3 + 1))s/" \
-		-e 's/timeout=\(90\|1[0-9]0\)s/timeout=600s/' \
+		-e 's/timeout=\([239]0\|1[0-9]0\)s/timeout=600s/' \
 		"$bench_top/tests/bench/peer.crm"
 	echo "order $1-stop-then-demote Mandatory: $1:stop c-disk-$1:demote symmetrical=false"
 }
