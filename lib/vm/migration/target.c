@@ -104,8 +104,8 @@ static int confirm_domain(const struct migration_worker *worker, struct virt_dom
 }
 
 /*
- * Wait for migration_confirm_send(). Meanwhile look the domain up, which saves a call during the
- * downtime, and keeps a firewall from dropping the connection.
+ * Wait for migration_confirm_send(), and look the domain up. A lookup now and then also keeps a
+ * firewall from dropping the connection. Frequent ones would slow a target that takes many guests.
  */
 static int await_order(const struct migration_worker *worker, struct peer *peer,
 		       struct ferry_error *err)
@@ -113,12 +113,14 @@ static int await_order(const struct migration_worker *worker, struct peer *peer,
 	struct pollfd order = { .fd = worker->confirm_fd, .events = POLLIN };
 	eventfd_t count;
 
-	while (peer->conn && poll(&order, 1, peer->dom ? KEEPALIVE_MS : PRECOPY_POLL_MS) == 0) {
+	while (peer->conn && poll(&order, 1, KEEPALIVE_MS) == 0) {
 		virt_dom_free(take_ptr(peer->dom));
 		virt_lookup(peer->conn, worker->vm.domain, &peer->dom, NULL);
 	}
 	if (TEMP_FAILURE_RETRY(eventfd_read(order.fd, &count)) < 0)
 		return error_errno(err, errno, "cannot wait for the migration");
+	if (peer->conn && !peer->dom)
+		virt_lookup(peer->conn, worker->vm.domain, &peer->dom, NULL);
 	return 0;
 }
 

@@ -153,7 +153,7 @@ WRAP(int, vm_endpoint_open, const struct endpoint *endpoint, struct virt_conn **
      struct ferry_error *err)
 {
 	*ret_conn = (struct virt_conn *)report; /* it is never dereferenced */
-	return 0;
+	return write(report[1], "", 1) == 1 ? 0 : -EIO;
 }
 
 WRAP(void, virt_close, struct virt_conn *conn)
@@ -163,10 +163,6 @@ WRAP(void, virt_close, struct virt_conn *conn)
 WRAP(int, virt_lookup, struct virt_conn *conn, const char *name, struct virt_dom **ret_dom,
      struct ferry_error *err)
 {
-	static int lookups; /* by this child */
-
-	if (lookups++ == 0 && write(report[1], "", 1) != 1)
-		return -EIO;
 	*ret_dom = lookup_error ? NULL : target_dom;
 	return lookup_error;
 }
@@ -185,7 +181,7 @@ WRAP(void, proc_set_urgent, bool urgent)
 {
 }
 
-/* The child looks the domain up beforehand, but confirms only when it is told to. */
+/* The child connects beforehand, but confirms only when it is told to. */
 static void test_confirmation(void **state)
 {
 	static const struct {
