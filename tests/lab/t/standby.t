@@ -104,11 +104,25 @@ on node3 "crm node standby $at" >/dev/null 2>&1
 wait_until "the disk's stop" 120 traced "$since" "$at ferry-drbd stop disk-stopped"
 wait_cluster_idle 120
 none "while the ban stays, the guest runs nowhere" locate_resource vm1
-ferry "$at" remove vm1 --dry-run
-expect_result "ferry remove would warn of its checkpoint" 0 "may have a checkpoint"
+stop_vm
 on node3 "crm node online $at" >/dev/null 2>&1
-check_resumed "$at"
+wait_until "r0 to be redundant" 120 redundant r0
+wait_cluster_idle 120
 release_lock
+wait_until "no ban" 60 ban_exempts node3 r0 ""
+wait_cluster_idle 120
+ssh_up || bail_out "ssh does not work"
+ferry "$at" status vm1
+expect_result "once it is disabled, ferry status warns" 0 "checkpoint may be resumed"
+ferry "$at" remove vm1 --dry-run
+expect_result "so does ferry remove" 0 "may have a checkpoint"
+admin 'crm resource start vm1' >/dev/null 2>&1
+check_resumed "$at"
+
+stop_vm
+none "after an ordinary stop it does not" \
+	matching checkpoint on "$at" 'ferry remove vm1 --dry-run 2>&1'
+admin 'crm resource start vm1' >/dev/null 2>&1
 ok "the cluster is healthy in the end" wait_until "a healthy cluster" 120 healthy
 
 none "nothing has failed" failures
