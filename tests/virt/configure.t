@@ -311,6 +311,7 @@ ferry status vm1
 expect_output "status warns of that checkpoint" "old, on node1" "do not change its disks"
 cp -a /var/lib/ferry/checkpoint "$tmp/replica"
 crm_standby -v off
+# shellcheck disable=SC2317 # ended_by calls it
 disable_during_save() {
 	mkdir -p /run/ferry/test && echo stop >/run/ferry/test/ferry-vm.checkpoint-begin &&
 		crm_standby -v on && until_true 120 pgrep -r T -x ferry-vm && role vm1 Stopped &&
