@@ -70,7 +70,9 @@ libferry_a_SOURCES += \
 	lib/cluster/pacemaker.c \
 	lib/cluster/pacemaker.h \
 	lib/cluster/quorum.c \
-	lib/cluster/quorum.h
+	lib/cluster/quorum.h \
+	lib/cluster/simulate.c \
+	lib/cluster/simulate.h
 
 libferry_a_SOURCES += \
 	lib/drbd/change.c \

@@ -2,8 +2,8 @@
 /*
  * Cluster membership, controller state, node attributes and promotion scores.
  *
- * Pacemaker's tools are run only where it has no public API: to reach pacemaker-attrd, and to
- * evaluate a meta-attribute with its inheritance and rules.
+ * Pacemaker's tools are run only where it has no public API: to reach pacemaker-attrd, to refresh a
+ * resource, and to evaluate a meta-attribute with its inheritance and rules.
  */
 #include "lib/cluster/cluster.h"
 
@@ -32,6 +32,7 @@
 	"/cib/configuration[not(resources/clone[.//" STOPPED_XPATH "]/@id = " \
 	"constraints/rsc_colocation[@rsc='%s'][@score='INFINITY']/@with-rsc)]" \
 	"/resources//primitive[@id='%s'][not(ancestor-or-self::*/" STOPPED_XPATH ")]"
+#define REFRESH_TIMEOUT_MS 600000
 /* A cached score of this age is compared with the CIB. */
 #define SCORE_MAX_AGE_S 60
 
@@ -126,6 +127,13 @@ int cluster_resource_wanted(const char *rsc, struct ferry_deadline deadline,
 		return error_fail(err, EINVAL, "invalid resource ID");
 	xpath = g_strdup_printf(WANTED_XPATH, rsc, rsc);
 	return cluster_cib_has(xpath, deadline, err);
+}
+
+int cluster_refresh_on(const char *rsc, const char *node, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	return RUN(deadline_min(deadline, REFRESH_TIMEOUT_MS), NULL, err, "crm_resource",
+		   "--refresh", "--force", "--resource", rsc, "--node", node);
 }
 
 /*

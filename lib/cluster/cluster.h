@@ -68,6 +68,13 @@ int cluster_resource_wanted(const char *rsc, struct ferry_deadline deadline,
 			    struct ferry_error *err);
 
 /*
+ * Make Pacemaker forget the history of the resource RSC on NODE alone, and probe it there again.
+ * Does not wait for the probe. Returns 0 or -errno.
+ */
+int cluster_refresh_on(const char *rsc, const char *node, struct ferry_deadline deadline,
+		       struct ferry_error *err);
+
+/*
  * This prefix and a resource's ID name the constraint that holds a note of the resource's overlays
  * (lib/vm/agent/vm_overlay.h). Its only expression compares node names with the note, which is no
  * node's name. So it has no effect with the operation "eq", and is a ban from all nodes with "ne".

@@ -82,13 +82,6 @@ int resources_refresh(const char *id, bool only_failures, struct ferry_deadline 
 		   only_failures ? "--cleanup" : "--refresh", "--force", "--resource", id);
 }
 
-int resources_refresh_on(const char *id, const char *node, struct ferry_deadline deadline,
-			 struct ferry_error *err)
-{
-	return RUN(deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err, "crm_resource",
-		   "--refresh", "--force", "--resource", id, "--node", node);
-}
-
 int resources_force(const char *action, const char *id, const char *node, uint64_t timeout_s,
 		    struct ferry_error *err)
 {

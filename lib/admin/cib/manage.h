@@ -19,10 +19,6 @@ int resources_await_idle(struct ferry_deadline deadline, struct ferry_error *err
 int resources_refresh(const char *id, bool only_failures, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
-/* Make Pacemaker forget the resource's history on NODE alone, and probe it there again. */
-int resources_refresh_on(const char *id, const char *node, struct ferry_deadline deadline,
-			 struct ferry_error *err);
-
 /*
  * Run the ACTION "start" or "stop" on this node, whose name is NODE, bypassing Pacemaker. This is
  * for an action that is blocked. Pacemaker does not learn of the result until a refresh.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Runs crm_simulate on a copy of the CIB, and reads its transition graph. */
+/* Edits a copy of the CIB, and reads the scheduler's transition graph for it. */
 #include "lib/admin/move/scheduler.h"
 
 #include <errno.h>
@@ -8,13 +8,9 @@
 #include "lib/admin/cib/manage.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/util/io.h"
-#include "lib/util/run.h"
-#include "lib/util/statefile.h"
+#include "lib/cluster/simulate.h"
 #include "lib/util/xml.h"
 
-#define XML_MAX (64 * 1024 * 1024)
-#define SIMULATE_TIMEOUT_MS 120000
 #define TRANSITIONS_MAX 3 /* with a placeholder, the promotion may get one of its own */
 
 static xmlNode *get_constraints(xmlDoc *cib)
@@ -71,62 +67,6 @@ int scheduler_pin(const struct view *view, const struct managed_guest *guest, co
 		return 0;
 	add_pin(xmlDocGetRootElement(doc), guest, node);
 	return resources_merge(doc, deadline, err);
-}
-
-static int read_doc(const char *path, xmlDoc **ret_doc, struct ferry_error *err)
-{
-	g_autofree char *xml = NULL;
-	size_t len;
-	int r = io_read_file(path, XML_MAX, &xml, &len);
-
-	if (r < 0)
-		return error_fail(err, -r, "crm_simulate has written no result");
-	return xml_read_doc(xml, len, XML_MAX, "crm_simulate's result", ret_doc, err);
-}
-
-static int simulate_in(const char *dir, xmlDoc *cib, struct ferry_deadline deadline,
-		       xmlDoc **ret_graph, xmlDoc **ret_after, struct ferry_error *err)
-{
-	g_autofree char *input = g_build_filename(dir, "input", NULL);
-	g_autofree char *graph = g_build_filename(dir, "graph", NULL);
-	g_autofree char *output = g_build_filename(dir, "output", NULL);
-	const char *const argv[] = {
-		"crm_simulate", "--quiet", "--simulate",    "--xml-file", input,
-		"--save-graph", graph,	   "--save-output", output,	  NULL
-	};
-	g_autofree char *xml = NULL;
-	int r = xml_print(cib, &xml, err);
-
-	if (r < 0)
-		return r;
-	r = io_replace_file(input, xml, strlen(xml), 0600);
-	if (r < 0)
-		return file_error(input, r, err);
-	r = run_with_stdio(argv, NULL, (int[]){ -1, -1, -1 },
-			   deadline_min(deadline, SIMULATE_TIMEOUT_MS), err);
-	/* The code is not passed on, because -ELOOP promises the caller a graph. */
-	if (r < 0 || read_doc(graph, ret_graph, err) < 0)
-		return -EIO;
-	if (r > 0)
-		return error_fail(err, ELOOP, "the scheduler finds no valid order for the actions");
-	if (!ret_after)
-		return 0;
-	return read_doc(output, ret_after, err);
-}
-
-/* Simulate one transition. The files are in a private directory, as a CIB may have passwords. */
-static int simulate(xmlDoc *cib, struct ferry_deadline deadline, xmlDoc **ret_graph,
-		    xmlDoc **ret_after, struct ferry_error *err)
-{
-	char dir[] = STATEFILE_RUN "/simulate.XXXXXX";
-	int r;
-
-	io_make_dirs(STATEFILE_RUN, 0700);
-	if (!g_mkdtemp(dir))
-		return file_error(dir, -errno, err);
-	r = simulate_in(dir, cib, deadline, ret_graph, ret_after, err);
-	io_remove_tree(dir);
-	return r;
 }
 
 /* Returns the ID of the resource on which ACTION, an <rsc_op> of the graph, operates. */
@@ -215,12 +155,12 @@ int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
 	for (int i = 0; i < transitions && !ret_prediction->leaves; i++) {
 		xml_autodoc xmlDoc *before = take_ptr(after), *graph = NULL;
 		g_autofree xmlNode **actions = NULL;
-		int r = simulate(before ? before : cib, deadline, &graph,
-				 ret_after || transitions > 1 ? &after : NULL, err);
+		int r = simulate_transition(before ? before : cib, deadline, &graph,
+					    ret_after || transitions > 1 ? &after : NULL, err);
 
 		if (r < 0 && r != -ELOOP)
 			return r;
-		actions = xml_xpath_nodes(xmlDocGetRootElement(graph), "synapse/action_set/rsc_op");
+		actions = xml_xpath_nodes(xmlDocGetRootElement(graph), SIMULATE_ACTIONS_XPATH);
 		for (xmlNode **action = actions; *action; action++)
 			read_action(*action, actions, guest, ret_prediction);
 		if (r < 0)

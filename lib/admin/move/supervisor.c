@@ -184,7 +184,7 @@ static int run_start_replica(struct json_object *args, struct json_object *reply
 	r = resources_force("start", id, node, REPLICA_START_S, err);
 	if (r < 0)
 		return r;
-	return resources_refresh_on(id, node, deadline, err);
+	return cluster_refresh_on(id, node, deadline, err);
 }
 
 const struct node_op move_op_start_replica = { "start-replica", run_start_replica };
@@ -235,7 +235,7 @@ static int strand(struct move *move, struct ferry_error *err)
 
 		if (!node->online || move_is_on(move, node->name))
 			continue;
-		r = resources_refresh_on(move->guest->id, node->name, move->opts->deadline, err);
+		r = cluster_refresh_on(move->guest->id, node->name, move->opts->deadline, err);
 		if (r < 0)
 			return r;
 	}
