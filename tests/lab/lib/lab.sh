@@ -255,13 +255,19 @@ lab_down() {
 	progress_end
 }
 
-# lab_trap: call lab_down when the script exits or is interrupted
-lab_trap() {
-	trap 'trap "" HUP INT TERM; lab_down' EXIT
-	trap 'exit 129' HUP
-	trap 'exit 130' INT
-	trap 'exit 143' TERM
+# at_exit COMMAND: run it to its end when the script exits or is interrupted. Signals come in pairs:
+# one to the process group, and one that the parent passes on. An exit for the second would abandon
+# COMMAND, even before its first word, so the first signal's handler already ignores the others.
+at_exit() {
+	# shellcheck disable=SC2064 # COMMAND is meant to be inserted now
+	trap "trap '' HUP INT TERM; $1" EXIT
+	trap 'trap "" HUP INT TERM; exit 129' HUP
+	trap 'trap "" HUP INT TERM; exit 130' INT
+	trap 'trap "" HUP INT TERM; exit 143' TERM
 }
+
+# lab_trap: call lab_down when the script exits or is interrupted
+lab_trap() { at_exit lab_down; }
 
 # queue_pop FILE ITEM...: print and remove the next item of a queue that several labs share; fail if
 # it is empty. The first caller creates it from the ITEMs.
