@@ -22,7 +22,7 @@ endpoints_down() {
 # endpoints_up MIB: create them, with a tmpfs of MIB; build wire.c as "$wire"
 endpoints_up() {
 	tmp=$bench_work/memory	# of this benchmark alone
-	trap endpoints_down EXIT
+	at_exit endpoints_down
 	mkdir "$tmp"
 	mount -t tmpfs -o size="$1"m,mode=700 tmpfs "$tmp" || bench_fail "no tmpfs for the dump"
 	{ ip netns add "$here" && ip netns add "$there" &&

@@ -15,7 +15,6 @@ bench_began=$(date +%s)
 
 # shellcheck disable=SC2317 # called by the trap
 bench_leave() {
-	trap '' INT TERM HUP	# whoever is impatient must not leave half of a lab behind
 	# its first process takes all the others along before it is gone itself
 	if [ -n "${bench_alone:-}" ]; then
 		pkill -KILL -P "$bench_alone"
@@ -32,9 +31,7 @@ bench_workdir() {
 	bench_name=$1
 	"$bench_top/tests/setup" lab || exit 1
 	bench_work=$(mktemp -d "${TMPDIR:-/tmp}/ferry-bench.XXXXXX") || exit 1
-	trap bench_leave EXIT
-	trap 'exit 130' INT
-	trap 'exit 143' TERM HUP
+	at_exit bench_leave
 }
 
 # bench_build NAME: the same, and builds this tree into $bench_work/stage. FERRY_STAGE, if it is
