@@ -682,7 +682,8 @@ static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 	if (r < 0)
 		return r;
 	if (!xml_xpath_node(wanted, "*/*")) {
-		const bool stopped = cluster_resource_disabled(guest->id, cli_deadline(cli));
+		const bool stopped =
+			cluster_resource_disabled(guest->id, cli_deadline(cli), NULL) > 0;
 		const char *note = stopped ? ", with target-role=Stopped" : "";
 
 		say(cli, "%s is configured already%s\n", guest->id, note);

@@ -45,6 +45,19 @@ const char *cib_param(const xmlNode *primitive, const char *name)
 	return cib_nvpair(primitive, "instance_attributes", name);
 }
 
+const xmlNode *cib_node_state(const xmlNode *cib, const char *node)
+{
+	return cib_child(xml_child(cib, "status"), "node_state", "uname", node);
+}
+
+const xmlNode *cib_find_primitive(const xmlNode *configuration, const char *id)
+{
+	xml_for_each_match (primitive, configuration, "resources//primitive")
+		if (g_str_equal(cib_id(primitive), id))
+			return primitive;
+	return NULL;
+}
+
 const char *cib_meta(const xmlNode *resource, const char *name)
 {
 	for (; resource; resource = resource->parent) {

@@ -56,6 +56,12 @@ const char *cib_nvpair(const xmlNode *parent, const char *set, const char *name)
 /* cib_nvpair() for a parameter of PRIMITIVE. */
 const char *cib_param(const xmlNode *primitive, const char *name);
 
+/* The <node_state> of NODE in CIB, the <cib> element; or NULL. */
+const xmlNode *cib_node_state(const xmlNode *cib, const char *node);
+
+/* The primitive ID, also in a group or clone, in CONFIGURATION, the CIB's element; or NULL. */
+const xmlNode *cib_find_primitive(const xmlNode *configuration, const char *id);
+
 /* A meta-attribute of RESOURCE, else of its group or clone, else from rsc_defaults; or "". */
 const char *cib_meta(const xmlNode *resource, const char *name);
 

@@ -24,14 +24,19 @@
 #define CONFIRMATION_PREFIX "ferry-migrated-"
 #define CONFIRMATION_XPATH NODE_ATTRIBUTE_XPATH(CONFIRMATION_PREFIX "%s")
 #define OVERLAY_XPATH "/cib/configuration/constraints/*[@id='" OVERLAY_BAN_PREFIX "%s']"
+/* The following two are relative to a resource. */
 #define STOPPED_XPATH \
-	"meta_attributes/nvpair[@name='target-role']" \
+	"(ancestor::* | descendant-or-self::*)/meta_attributes/nvpair[@name='target-role']" \
 	"[translate(@value, 'STOPED', 'stoped')='stopped']"
-/* Selects a primitive, whose ID is given twice, unless it or a clone that it needs is disabled. */
-#define WANTED_XPATH \
-	"/cib/configuration[not(resources/clone[.//" STOPPED_XPATH "]/@id = " \
-	"constraints/rsc_colocation[@rsc='%s'][@score='INFINITY']/@with-rsc)]" \
-	"/resources//primitive[@id='%s'][not(ancestor-or-self::*/" STOPPED_XPATH ")]"
+/* Matches if target-role may depend on a default, a template, a reference or a rule. */
+#define INDIRECT_ROLE_XPATH \
+	"(ancestor::configuration/rsc_defaults | ancestor::resources/template)" \
+	"/meta_attributes/nvpair[@name='target-role'] | ancestor-or-self::*/meta_attributes" \
+	"[@id-ref or nvpair/@id-ref or (rule and nvpair/@name='target-role')]"
+/* In <configuration>, selects the clones that a resource must run with. */
+#define NEEDED_CLONES_XPATH \
+	"resources/clone[@id = ancestor::configuration/constraints" \
+	"/rsc_colocation[@rsc='%s'][@score='INFINITY']/@with-rsc]"
 #define REFRESH_TIMEOUT_MS 600000
 /* A cached score of this age is compared with the CIB. */
 #define SCORE_MAX_AGE_S 60
@@ -109,24 +114,55 @@ bool cluster_controller_online(const char *node, struct ferry_deadline deadline)
 	return cluster_cib_has(xpath, deadline, NULL) != 0;
 }
 
-bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
+int cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline,
+			      struct ferry_error *err)
 {
 	g_autofree char *role = NULL;
+	const int r = RUN(deadline, &role, err, "crm_resource", "--resource", rsc, "--meta",
+			  "--get-parameter", "target-role");
 
-	return RUN(deadline, &role, NULL, "crm_resource", "--resource", rsc, "--meta",
-		   "--get-parameter", "target-role") == 0 &&
-	       strncasecmp(role, "stopped", strlen("stopped")) == 0;
+	if (r < 0)
+		return r;
+	return strncasecmp(role, "stopped", strlen("stopped")) == 0;
+}
+
+/* Like cluster_resource_disabled(), but asks Pacemaker only if the XML does not tell. */
+static int is_disabled(const xmlNode *resource, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	if (xml_xpath_node(resource, INDIRECT_ROLE_XPATH))
+		return cluster_resource_disabled(cib_id(resource), deadline, err);
+	return xml_xpath_node(resource, STOPPED_XPATH) != NULL;
+}
+
+int cluster_resource_wanted_in(const xmlNode *configuration, const char *rsc,
+			       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const xmlNode *primitive = cib_find_primitive(configuration, rsc);
+	g_autofree char *clones = NULL;
+	int disabled;
+
+	if (!primitive)
+		return 0;
+	if (strchr(rsc, '\''))
+		return error_fail(err, EINVAL, "invalid resource ID");
+	clones = g_strdup_printf(NEEDED_CLONES_XPATH, rsc);
+	disabled = is_disabled(primitive, deadline, err);
+	xml_for_each_match (clone, configuration, clones)
+		if (disabled == 0)
+			disabled = is_disabled(clone, deadline, err);
+	return disabled < 0 ? disabled : !disabled;
 }
 
 int cluster_resource_wanted(const char *rsc, struct ferry_deadline deadline,
 			    struct ferry_error *err)
 {
-	g_autofree char *xpath = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	const int r = pacemaker_query(NULL, "/cib/configuration", deadline, &doc, err);
 
-	if (strchr(rsc, '\''))
-		return error_fail(err, EINVAL, "invalid resource ID");
-	xpath = g_strdup_printf(WANTED_XPATH, rsc, rsc);
-	return cluster_cib_has(xpath, deadline, err);
+	if (r < 0)
+		return r;
+	return cluster_resource_wanted_in(xmlDocGetRootElement(doc), rsc, deadline, err);
 }
 
 int cluster_refresh_on(const char *rsc, const char *node, struct ferry_deadline deadline,

@@ -2,6 +2,7 @@
 /* Cluster membership, controller state, node attributes and promotion scores. */
 #pragma once
 
+#include <libxml/tree.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -54,16 +55,21 @@ bool cluster_host_is(const char *host, const char *node, struct ferry_deadline d
 bool cluster_controller_online(const char *node, struct ferry_deadline deadline);
 
 /*
- * Whether the resource RSC has target-role=Stopped, as set by `crm resource stop` and `restart`.
- * False if the CIB cannot be read.
+ * Returns 1 if the resource RSC has target-role=Stopped, as set by `crm resource stop` and
+ * `restart`, 0 if it has not, or -errno. Inheritance, defaults and rules count.
  */
-bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
+int cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline,
+			      struct ferry_error *err);
 
 /*
- * Returns 1 if the primitive RSC is configured, and target-role=Stopped is set neither on it, nor
- * on its group, nor on a clone that it must run with. Otherwise returns 0, or -errno. This takes
- * one query, and does not evaluate rules or defaults.
+ * Returns 1 if the primitive RSC is in CONFIGURATION, the CIB's element of that name, and neither
+ * it nor a clone that it must run with is disabled. Otherwise returns 0, or -errno. The live
+ * cluster is asked only if target-role is set indirectly, as by a default or a rule.
  */
+int cluster_resource_wanted_in(const xmlNode *configuration, const char *rsc,
+			       struct ferry_deadline deadline, struct ferry_error *err);
+
+/* The same for the live CIB. */
 int cluster_resource_wanted(const char *rsc, struct ferry_deadline deadline,
 			    struct ferry_error *err);
 

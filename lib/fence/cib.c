@@ -124,14 +124,9 @@ int fence_cib_require_fencing(const xmlNode *configuration, struct ferry_error *
 	return 0;
 }
 
-static const xmlNode *node_state(const xmlNode *cib, const char *node)
-{
-	return cib_child(xml_child(cib, "status"), "node_state", "uname", node);
-}
-
 bool fence_cib_has_history(const xmlNode *cib, const char *node)
 {
-	return xml_xpath_node(node_state(cib, node), "lrm/*/lrm_resource") != NULL;
+	return xml_xpath_node(cib_node_state(cib, node), "lrm/*/lrm_resource") != NULL;
 }
 
 /*
@@ -189,7 +184,7 @@ static enum fence_node classify_node(const xmlNode *state, enum fence_role role)
 void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const char *self,
 		     const char *peer, struct fence_facts *facts)
 {
-	const xmlNode *state = node_state(cib, peer);
+	const xmlNode *state = cib_node_state(cib, peer);
 	g_autofree char *name = g_strdup_printf(CIB_PROMOTION_PREFIX "%s", rsc->primitive);
 	const char *score;
 
@@ -205,7 +200,7 @@ const char *fence_cib_generation(const xmlNode *cib, const char *drbd_resource, 
 {
 	g_autofree char *name = g_strconcat(FENCE_GENERATION_PREFIX, drbd_resource, NULL);
 
-	return cib_nvpair(xml_child(node_state(cib, node), "transient_attributes"),
+	return cib_nvpair(xml_child(cib_node_state(cib, node), "transient_attributes"),
 			  "instance_attributes", name);
 }
 
@@ -214,7 +209,7 @@ bool fence_cib_migrating(const xmlNode *cib, const char *node)
 	static const char pending[] = "lrm/*/*/"
 				      "lrm_rsc_op[@operation='migrate_to'][@op-status='-1']";
 
-	return xml_xpath_node(node_state(cib, node), pending) != NULL;
+	return xml_xpath_node(cib_node_state(cib, node), pending) != NULL;
 }
 
 static bool is_exempt(const xmlNode *ban, const char *node)

@@ -275,6 +275,40 @@ static void test_lost_score_is_restored(void **state)
 	WAIT_UNTIL(!CIB_HAS(score));
 }
 
+#define ROLE(id, value) "<nvpair id='" id "' name='target-role' value='" value "'/>"
+#define META(id, body) "<meta_attributes id='" id "'>" body "</meta_attributes>"
+#define UNTIL(id, year) \
+	"<rule id='" id "' score='0'><date_expression id='" id "-date' operation='lt' end='" year \
+	"-01-01'/></rule>"
+
+/* Configure a guest with the meta-attributes META, and return whether it is wanted. */
+static int wanted_with(const char *meta)
+{
+	g_autofree char *xml = g_strdup_printf("<primitive id='w' class='ocf' provider='pacemaker' "
+					       "type='Dummy'>%s</primitive>",
+					       meta);
+	int r;
+
+	add_to_cib("resources", xml);
+	r = cluster_resource_wanted("w", DEADLINE, NULL);
+	assert_int_equal(TOOL("cibadmin", "--delete", "--xpath", "//primitive[@id='w']"), 0);
+	return r;
+}
+
+static void test_wanted_follows_rules_and_defaults(void **state)
+{
+	assert_int_equal(cluster_resource_wanted("w", DEADLINE, NULL), 0);
+	assert_int_equal(wanted_with(""), 1);
+	assert_int_equal(wanted_with(META("m", ROLE("r", "Stopped"))), 0);
+	assert_int_equal(wanted_with(META("m", UNTIL("u", "2001") ROLE("r", "Stopped"))), 1);
+	assert_int_equal(wanted_with(META("m", UNTIL("u", "2999") ROLE("r", "Stopped"))), 0);
+
+	add_to_cib("rsc_defaults", META("defaults", ROLE("default-role", "Stopped")));
+	assert_int_equal(wanted_with(""), 0);
+	assert_int_equal(wanted_with(META("m", ROLE("r", "Started"))), 1);
+	assert_int_equal(TOOL("cibadmin", "--delete", "--xpath", "//*[@id='defaults']"), 0);
+}
+
 static void test_history_is_pruned_when_idle(void **state)
 {
 	pid_t scheduler = pid_of("pacemaker-schedulerd");
@@ -572,6 +606,7 @@ int main(void)
 		cmocka_unit_test(test_node_attributes),
 		cmocka_unit_test(test_lost_score_is_restored),
 		cmocka_unit_test(test_history_is_pruned_when_idle),
+		cmocka_unit_test(test_wanted_follows_rules_and_defaults),
 		cmocka_unit_test(test_controller_online),
 		cmocka_unit_test(test_old_arrival_is_deleted_before_a_migration),
 		cmocka_unit_test(test_clock_of_the_target_is_ahead),
