@@ -119,23 +119,25 @@ const struct param vm_param_table[] = {
 		.flags = PARAM_RELOADABLE,
 		.verbs = STOP_VERBS,
 		.shortdesc = "How to stop the guest",
-		.longdesc = "shutdown requests a graceful shutdown every 3 seconds, and destroys "
-			    "the domain when a fifth of the timeout (at most 30 seconds) remains. "
-			    "checkpoint saves the guest's memory to checkpoint_store; the next "
-			    "start resumes from it unless the guest has run since. destroy stops "
-			    "the domain immediately. A domain that is held for an unfinished "
-			    "migration is saved in every mode. If saving fails, on_full applies.\n"
-			    "A guest with a gate and allow-migrate is also saved if a standby "
-			    "stops it although its disk runs on another node, unless it has "
-			    "on_full=fail.\n"
-			    "While a guest is checkpointed, nothing may write to its disk: Ferry "
-			    "cannot detect that. The stop and start timeouts (with a volume, also "
-			    "the gate's start timeout) must allow for writing and reading the "
-			    "memory.\n"
-			    "On shared storage the disk's owner record is in the CIB. After "
-			    "reverting the CIB (from a backup, an older file or an old shadow "
-			    "CIB), delete earlier checkpoints with ferry-vm discard, passing the "
-			    "guest's checkpoint_store.",
+		.longdesc =
+			"shutdown requests a graceful shutdown every 3 seconds, and destroys "
+			"the domain when a fifth of the timeout (at most 30 seconds) remains. "
+			"checkpoint saves the guest's memory to checkpoint_store; the next "
+			"start resumes from it unless the guest has run since. destroy stops "
+			"the domain immediately. A domain that is held for an unfinished "
+			"migration is saved in every mode. If saving fails, on_full applies.\n"
+			"If a standby or a node's shutdown stops a guest with a gate and "
+			"allow-migrate because the other replica is still catching up, the stop "
+			"first uses up to half of its timeout to wait for that and migrate the "
+			"guest, unless it has on_full=fail.\n"
+			"While a guest is checkpointed, nothing may write to its disk: Ferry "
+			"cannot detect that. The stop and start timeouts (with a volume, also "
+			"the gate's start timeout) must allow for writing and reading the "
+			"memory.\n"
+			"On shared storage the disk's owner record is in the CIB. After "
+			"reverting the CIB (from a backup, an older file or an old shadow "
+			"CIB), delete earlier checkpoints with ferry-vm discard, passing the "
+			"guest's checkpoint_store.",
 	},
 	{
 		.name = "shutdown_if_disabled",

@@ -109,20 +109,18 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	return 0;
 }
 
-int history_end_restarts(const char *instance, struct ferry_deadline deadline)
+bool history_end_restarts(const xmlNode *cib, const char *instance, struct ferry_deadline deadline)
 {
 	g_autofree char *xpath = NULL;
-	int r;
 
 	if (!instance || !name_valid(instance))
-		return 0;
+		return false;
 	xpath = g_strdup_printf(UNFINISHED_XPATH, instance);
-	r = cluster_cib_has(xpath, deadline, NULL);
-	if (r <= 0)
-		return r;
+	if (!xml_xpath_node(cib, xpath))
+		return false;
 	trace_event("migration-unfinished", "%s", instance);
 	call_or_warn(pacemaker_remove, xpath, deadline);
-	return 1;
+	return true;
 }
 
 int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,

@@ -19,6 +19,7 @@
  */
 #pragma once
 
+#include <libxml/tree.h>
 #include <stdbool.h>
 
 #include "lib/util/deadline.h"
@@ -52,9 +53,9 @@ void history_monitor(const char *instance, bool probe, struct ferry_deadline dea
 /*
  * For the stop of an active guest. If the source's controller has restarted during migrate_to,
  * every transition restarts the guest, and a busy cluster may never be idle for a monitor. So this
- * deletes that entry at once. Returns 1 if there was one, 0 if not, or -errno.
+ * deletes that entry at once. Returns whether CIB, the <cib> element, has one.
  */
-int history_end_restarts(const char *instance, struct ferry_deadline deadline);
+bool history_end_restarts(const xmlNode *cib, const char *instance, struct ferry_deadline deadline);
 
 /*
  * Before a migration with a takeover: make sure that Pacemaker will consider the guest active on

@@ -249,9 +249,6 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	if (opts->deadline.at != INT64_MAX)
 		ctx.deadline = vm_reserve_time(opts, FALLBACK_SHARE,
 					       held ? DESTROY_MAX_MS : SHUTDOWN_MAX_MS);
-	/* The timeout was chosen for a shutdown, and the node's other guests are saving too. */
-	if (opts->early_standby && !held)
-		ctx.deadline = deadline_half(ctx.deadline);
 	r = checkpoint_save(vm->dom, &ctx, &save_opts, &writer, err);
 	replicate_end(job.replication, r == 0, vm_reserve_time(opts, FINISH_SHARE, FINISH_MAX_MS));
 	if (r < 0)

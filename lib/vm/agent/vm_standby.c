@@ -1,72 +1,227 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Recognition of a standby that comes too early for a migration. */
+/* The migration of a guest whose node has left too early for Pacemaker to schedule one. */
 #include "lib/vm/agent/vm_standby.h"
 
+#include <errno.h>
 #include <glib.h>
 #include <stdlib.h>
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/cluster/simulate.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/fence/cib.h"
+#include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
+#include "lib/vm/migration/supervisor.h"
+#include "lib/vm/migration/worker.h"
 
-/* Matches if any node may be in standby. That spares most stops a query of the whole CIB. */
-#define STANDBY_XPATH \
-	"(/cib/configuration/nodes/node | /cib/status/node_state/transient_attributes)" \
-	"/*/nvpair[@name='standby'][@value!='off']"
+#define POLL_MS 2000
+/* A third of the time, or more if the target is ready sooner, is for the migration itself. */
+#define MIGRATION_SHARE 3
 
-enum node_mode { NODE_ONLINE, NODE_STANDBY, NODE_SHUTDOWN };
-
-static enum node_mode get_mode(const xmlNode *cib, const char *name)
+static bool is_leaving(const xmlNode *cib, const char *name)
 {
 	const xmlNode *node = cib_child(fence_cib_section(cib, "nodes"), "node", "uname", name);
-	const xmlNode *state = cib_child(xml_child(cib, "status"), "node_state", "uname", name);
-	const xmlNode *transient = xml_child(state, "transient_attributes");
+	const xmlNode *transient = xml_child(cib_node_state(cib, name), "transient_attributes");
 
-	/* The attribute is the time of the request, or 0. */
-	if (strtoll(cib_param(transient, "shutdown"), NULL, 10) > 0)
-		return NODE_SHUTDOWN;
-	if (cib_is_true(cib_param(node, "standby")) || cib_is_true(cib_param(transient, "standby")))
-		return NODE_STANDBY;
-	return NODE_ONLINE;
+	/* The attribute shutdown is the time of the request, or 0. */
+	return strtoll(cib_param(transient, "shutdown"), NULL, 10) > 0 ||
+	       cib_is_true(cib_param(node, "standby")) ||
+	       cib_is_true(cib_param(transient, "standby"));
 }
 
-static bool allows_migration(const xmlNode *cib, const char *instance)
+enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_opts *opts,
+					  const char *node)
 {
-	xml_for_each_match (primitive, fence_cib_section(cib, "resources"), ".//primitive")
-		if (g_str_equal(cib_id(primitive), instance))
-			return cib_is_true(cib_meta(primitive, "allow-migrate"));
-	return false;
-}
-
-bool vm_standby_is_early_in(const xmlNode *cib, const struct vm_opts *opts)
-{
+	const xmlNode *vm = cib_find_primitive(xml_child(cib, "configuration"), opts->instance);
+	struct fence_facts facts = { .flags = 0 };
 	struct fence_resource disk;
 
-	if (get_mode(cib, opts->node) != NODE_STANDBY || !allows_migration(cib, opts->instance) ||
+	if (!opts->gate || !cib_is_true(cib_meta(vm, "allow-migrate")) ||
+	    !is_leaving(cib, opts->node) || is_leaving(cib, node) ||
 	    fence_cib_resource(cib, opts->gate, &disk, NULL) < 0)
-		return false;
-	xml_for_each_child (node, fence_cib_section(cib, "nodes"), "node") {
-		const char *peer = cib_attr(node, "uname");
-		struct fence_facts facts = { .flags = 0 };
-
-		fence_cib_facts(cib, &disk, opts->node, peer, &facts);
-		if (facts.node == FENCE_NODE_MEMBER && facts.role != FENCE_ROLE_STOPPED &&
-		    get_mode(cib, peer) == NODE_ONLINE)
-			return true;
-	}
-	return false;
+		return STANDBY_NO_TARGET;
+	fence_cib_facts(cib, &disk, opts->node, node, &facts);
+	if (facts.node != FENCE_NODE_MEMBER || facts.role == FENCE_ROLE_STOPPED)
+		return STANDBY_NO_TARGET;
+	if ((facts.flags & FENCE_PEER_UPTODATE) &&
+	    (facts.ban == FENCE_BAN_NONE || facts.ban == FENCE_BAN_OTHERS))
+		return STANDBY_TARGET_READY;
+	return STANDBY_TARGET_BEHIND;
 }
 
-bool vm_standby_is_early(const struct vm_opts *opts, struct ferry_deadline deadline)
+static enum standby_target get_best_target(xmlDoc *doc, const struct vm_opts *opts)
 {
-	xml_autodoc xmlDoc *doc = NULL;
+	const xmlNode *cib = xmlDocGetRootElement(doc);
+	enum standby_target best = STANDBY_NO_TARGET;
 
-	if (!opts->gate || !opts->instance)
-		return false;
-	return call_or_warn(cluster_cib_has, STANDBY_XPATH, deadline) > 0 &&
-	       call_or_warn(pacemaker_query, NULL, NULL, deadline, &doc) == 0 &&
-	       vm_standby_is_early_in(xmlDocGetRootElement(doc), opts);
+	xml_for_each_child (node, fence_cib_section(cib, "nodes"), "node") {
+		const enum standby_target target =
+			vm_standby_get_target(cib, opts, cib_attr(node, "uname"));
+
+		best = MAX(best, target);
+	}
+	return best;
+}
+
+/* Edit CIB to what it will be once the replicas that are behind have caught up. */
+static void assume_caught_up(xmlNode *cib, const struct vm_opts *opts)
+{
+	g_autofree char *name = NULL, *ban = NULL;
+	struct fence_resource disk;
+
+	if (fence_cib_resource(cib, opts->gate, &disk, NULL) < 0)
+		return;
+	name = g_strconcat(CIB_PROMOTION_PREFIX, disk.primitive, NULL);
+	xml_for_each_child (state, xml_child(cib, "status"), "node_state") {
+		g_autofree char *id = g_strconcat("status-", cib_id(state), "-", name, NULL);
+		xmlNode *set;
+
+		if (vm_standby_get_target(cib, opts, cib_attr(state, "uname")) !=
+		    STANDBY_TARGET_BEHIND)
+			continue;
+		set = xml_need_child(xml_need_child(state, "transient_attributes"),
+				     "instance_attributes");
+		xml_remove((xmlNode *)cib_child(set, "nvpair", "name", name));
+		xml_add(set, "nvpair", "id", id, "name", name, "value",
+			G_STRINGIFY(DRBD_AGENT_SCORE_UPTODATE), NULL);
+	}
+	ban = g_strdup_printf("configuration/constraints/*[@id='%s']", disk.ban_id);
+	xml_remove_all(cib, ban);
+}
+
+/*
+ * Ask the scheduler where it would start the guest after this stop, as soon as it can. Returns 1
+ * with that node, 0 if there is none, or -errno.
+ */
+static int predict_target(const struct vm_opts *opts, xmlDoc *cib, char ret_node[NAME_SIZE],
+			  struct ferry_error *err)
+{
+	g_autofree char *history =
+		g_strdup_printf("status//lrm_resource[@id='%s']", opts->instance);
+	g_autofree char *start =
+		g_strdup_printf(SIMULATE_ACTIONS_XPATH "[@operation='start'][primitive/@id='%s']",
+				opts->instance);
+	xml_autodoc xmlDoc *copy = xmlCopyDoc(cib, 1), *graph = NULL;
+	const char *node;
+	int r;
+
+	xml_remove_all(xmlDocGetRootElement(copy), history);
+	if (get_best_target(cib, opts) == STANDBY_TARGET_BEHIND)
+		assume_caught_up(xmlDocGetRootElement(copy), opts);
+	r = simulate_transition(copy, opts->deadline, &graph, NULL, err);
+	/* After -ELOOP, the graph still shows where the guest belongs. */
+	if (r < 0 && r != -ELOOP)
+		return r;
+	error_clear(err);
+	node = cib_attr(xml_xpath_node(xmlDocGetRootElement(graph), start), "on_node");
+	if (!name_valid(node) ||
+	    vm_standby_get_target(xmlDocGetRootElement(cib), opts, node) == STANDBY_NO_TARGET)
+		return 0;
+	g_strlcpy(ret_node, node, NAME_SIZE);
+	return 1;
+}
+
+/*
+ * Wait until a target is ready, and it is this guest's turn. Guests take turns because a stop has
+ * little time: if they shared the network, all of them might be too late. Returns the lock of the
+ * turn, or -errno. The caller frees *RET_CIB, the latest CIB, in either case.
+ */
+static int await_target(const struct vm_opts *opts, xmlDoc **ret_cib, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline =
+		deadline_reserve(opts->deadline, MIGRATION_SHARE, INT32_MAX);
+	enum standby_target target;
+
+	do {
+		int r;
+
+		xmlFreeDoc(take_ptr(*ret_cib));
+		r = pacemaker_query(NULL, NULL, opts->deadline, ret_cib, err);
+		if (r < 0)
+			return r;
+		target = get_best_target(*ret_cib, opts);
+		if (target == STANDBY_NO_TARGET)
+			return error_fail(err, EHOSTDOWN,
+					  "the standby has ended, or the other node is leaving "
+					  "too");
+		if (target == STANDBY_TARGET_READY) {
+			r = supervisor_take_turn(err);
+			if (r != -EWOULDBLOCK)
+				return r;
+			error_clear(err);
+		}
+	} while (deadline_retry(deadline, POLL_MS));
+	if (target == STANDBY_TARGET_READY)
+		return error_fail(err, ETIMEDOUT, "other guests have taken all the time");
+	return error_fail(err, ETIMEDOUT, "the other replica cannot be promoted yet");
+}
+
+struct migration_job {
+	struct vm_opts opts;
+	char target[NAME_SIZE];
+	int turn;
+};
+
+/* For bounded(), because a stop must not wait for a worker that hangs. An orphan rolls back. */
+static int migrate_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct migration_job *job = arg;
+
+	close(job->turn); /* or the worker would inherit it */
+	return migration_run(&job->opts, job->target, err);
+}
+
+/* Returns 1 if the guest has migrated, 0 if Pacemaker would start it nowhere, or -errno. */
+static int migrate_when_ready(struct migration_job *job, const char *domain, xmlDoc *cib,
+			      struct ferry_error *err)
+{
+	const struct vm_opts *opts = &job->opts;
+	xml_autodoc xmlDoc *latest = NULL;
+	ferry_autoclose int turn = -1;
+	int r;
+
+	/* Do not delay the stop of a guest that is disabled, or that a constraint ties to its node.
+	 */
+	if (get_best_target(cib, opts) == STANDBY_TARGET_BEHIND) {
+		r = predict_target(opts, cib, job->target, err);
+		if (r <= 0)
+			return r;
+		log_info("%s: waiting until its disk can be promoted on %s", domain, job->target);
+		trace_event("awaiting-replica", "%s on %s", domain, job->target);
+	}
+	job->turn = turn = await_target(opts, &latest, err);
+	if (turn < 0)
+		return turn;
+	r = predict_target(opts, latest, job->target, err);
+	if (r <= 0)
+		return r;
+	log_info("%s: migrating to %s instead of stopping", domain, job->target);
+	r = bounded("the migration", migrate_in_child, job, NULL, 0, opts->deadline, err);
+	return r < 0 ? r : 1;
+}
+
+void vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib)
+{
+	struct migration_job job = { .opts = *opts };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int r;
+
+	if (!name_valid(opts->instance) || get_best_target(cib, opts) == STANDBY_NO_TARGET)
+		return;
+	job.opts.deadline = deadline_half(opts->deadline);
+	/* A takeover is safe only if Pacemaker knows of the migration. */
+	job.opts.early_handoff = false;
+	/* Any downtime is better than a shutdown. */
+	job.opts.convergence = VIRT_CONVERGE_PAUSE;
+	r = migrate_when_ready(&job, domain, cib, &err);
+	if (r < 0)
+		log_warning("%s: not migrated, so stop_mode applies: %s", domain, err.text);
+	/* Without a probe there, Pacemaker would not stop the guest if it never got to start it. */
+	if (r > 0)
+		call_or_warn(cluster_refresh_on, opts->instance, job.target,
+			     deadline_half(opts->deadline));
 }

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A standby of the guest's node that comes before the other replica can be promoted.
+ * A standby or shutdown of the guest's node that comes before another replica can be promoted.
  *
- * After a node has returned, its replica stays banned during the resync, and until ferry-fence has
- * removed the constraint. If the guest's node leaves in that time, as in a hasty rolling upgrade,
- * Pacemaker stops the guest instead of migrating it. That stop should keep the guest's memory.
+ * After a node has returned, its replica cannot be promoted during the resync, and until
+ * ferry-fence has removed its ban. If the guest's node leaves in that time, as in a hasty rolling
+ * upgrade, Pacemaker stops the guest instead of migrating it. That stop waits for the replica, and
+ * then migrates the guest itself. The guest stays held on the target until Pacemaker has promoted
+ * the disk there, as with handoff=ordered.
  *
- * A node that shuts down does not wait until a checkpoint has been fetched from it. So stop_mode
- * applies there, and the guest can boot on the other node from a clean disk.
+ * A checkpoint would be worse. The guest would be gone before the target had shown that it can run
+ * it, and a node that shuts down does not wait until a checkpoint has been fetched.
  */
 #pragma once
 
@@ -15,12 +17,24 @@
 
 #include "lib/vm/resource/vm.h"
 
-/*
- * Whether a stop takes the place of a migration, according to CIB, the <cib> element: the guest
- * has a gate and allow-migrate, this node is in standby, and the disk runs on a node that is not.
- * The ban is not looked for, because it may have been removed since the stop was scheduled.
- */
-bool vm_standby_is_early_in(const xmlNode *cib, const struct vm_opts *opts);
+/* From worst to best. */
+enum standby_target {
+	STANDBY_NO_TARGET,
+	STANDBY_TARGET_BEHIND, /* its replica is being synchronized, or is still banned */
+	STANDBY_TARGET_READY,
+};
 
-/* The same according to the live CIB. Logs a warning and returns false if that cannot be read. */
-bool vm_standby_is_early(const struct vm_opts *opts, struct ferry_deadline deadline);
+/*
+ * Whether NODE could take the guest from a node that is leaving, according to CIB, the <cib>
+ * element: the guest has a gate and allow-migrate, its node is in standby or shuts down, and the
+ * disk runs on NODE, which stays. Other constraints are not considered.
+ */
+enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_opts *opts,
+					  const char *node);
+
+/*
+ * For the stop of the running DOMAIN: if the stop takes the place of a migration according to CIB,
+ * migrate the guest to the node on which the scheduler would start it. This takes at most half of
+ * the action's time. Failures are logged, and leave the guest to the rest of the stop.
+ */
+void vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib);

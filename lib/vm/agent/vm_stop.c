@@ -12,6 +12,7 @@
 #include "lib/catalog/command.h"
 #include "lib/checkpoint/store.h"
 #include "lib/cluster/history.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
@@ -20,6 +21,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
+#include "lib/util/xml.h"
 #include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_checkpoint.h"
 #include "lib/vm/agent/vm_firmware.h"
@@ -47,8 +49,8 @@
 #define SAVE_CONFIG_SHARE 4 /* of the action's time, at most */
 #define REPLICATOR_SHARE 8 /* likewise */
 
-/* For each question to a busy CIB about the stop's reason; at most a quarter of the time left. */
-#define REASON_TIMEOUT_MS 20000
+/* For asking a busy CIB why the guest is stopped; at most a quarter of the action's time. */
+#define REASON_TIMEOUT_MS 45000
 
 /* A fifth of the action's time, up to a limit, is reserved for destroying the guest. */
 #define DESTROY_SHARE 5
@@ -609,71 +611,87 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	return migration_delete_record(vm->domain, err);
 }
 
-static struct ferry_deadline get_reason_deadline(const struct vm_opts *opts)
+/* What the cluster says about the stop of an active guest. */
+struct stop_reason {
+	xmlDoc *cib; /* NULL if it was not read */
+	bool wanted; /* the guest is known not to be disabled */
+	bool side_effect; /* of a migration's history: see lib/cluster/history.h */
+};
+
+static void stop_reason_clear(struct stop_reason *reason)
 {
-	return deadline_min(deadline_half(deadline_half(opts->deadline)), REASON_TIMEOUT_MS);
+	xmlFreeDoc(reason->cib);
 }
 
 /*
- * Whether the stop is only a side effect of a migration's history (lib/cluster/history.h). Behind a
- * gate a suspicion is enough, because the owner record there protects against a stale checkpoint.
+ * If the CIB does not answer, the guest counts as disabled. A shutdown costs only its memory,
+ * whereas a checkpoint that nobody expects may be resumed on a changed disk.
  */
-static bool is_caused_by_history(const struct vm_opts *opts)
-{
-	const bool suspected =
-		history_get(opts->instance) == HISTORY_PROBED && storage_has_handoff(opts);
-
-	return (history_end_restarts(opts->instance, get_reason_deadline(opts)) > 0 || suspected) &&
-	       call_or_warn(cluster_resource_wanted, opts->instance, get_reason_deadline(opts)) > 0;
-}
-
-/*
- * Whether shutdown_if_disabled applies. It does if the CIB does not answer, because a shutdown
- * costs only the memory, whereas an unexpected checkpoint may be resumed on a changed disk.
- */
-static bool may_be_disabled(const struct vm_opts *opts)
+static void read_reason(const struct vm_opts *opts, struct stop_reason *reason)
 {
 	const struct ferry_deadline deadline =
-		opts->early_standby ? get_reason_deadline(opts) : deadline_half(opts->deadline);
+		deadline_min(deadline_half(deadline_half(opts->deadline)), REASON_TIMEOUT_MS);
 	struct ferry_error err = FERRY_ERROR_INIT;
-	int r;
+	const xmlNode *cib;
+	int r = pacemaker_query(NULL, NULL, deadline, &reason->cib, &err);
 
-	if (!opts->shutdown_if_disabled || !opts->instance)
-		return false;
-	r = cluster_resource_wanted(opts->instance, deadline, &err);
+	cib = xmlDocGetRootElement(reason->cib);
+	if (r == 0)
+		r = cluster_resource_wanted_in(xml_child(cib, "configuration"), opts->instance,
+					       deadline, &err);
 	if (r < 0)
-		log_warning("%s: not saved, because it may be disabled: %s", opts->instance,
-			    err.text);
-	return r <= 0;
+		log_warning("%s: may be disabled: %s", opts->instance, err.text);
+	reason->wanted = r > 0;
+	/* Behind a gate a suspicion is enough: the owner record refuses a stale checkpoint. */
+	reason->side_effect =
+		history_end_restarts(cib, opts->instance, deadline) ||
+		(history_get(opts->instance) == HISTORY_PROBED && storage_has_handoff(opts));
 }
 
 /*
- * Make OPTS keep the memory of a guest that nobody has meant to stop. A stop while the handoff is
- * UNCONFIRMED is the recovery of a failed migration.
+ * Make OPTS keep the memory of a guest that nobody has meant to stop, and give up that of a guest
+ * that is disabled or sick. A stop while the handoff is UNCONFIRMED is the recovery of a failed
+ * migration.
  */
-static void override_stop_mode(struct vm_opts *opts, bool may_be_active, bool unconfirmed)
+static void override_stop_mode(struct vm_opts *opts, const char *domain,
+			       const struct stop_reason *reason, bool unconfirmed)
 {
-	const enum eviction eviction = supervisor_get_eviction(opts->instance);
-	const bool side_effect = may_be_active && opts->instance && is_caused_by_history(opts);
-
 	/* A rescue never fails the stop, so it must not override on_full=fail. */
-	if (insists_on_checkpoint(opts))
-		return;
-	if (unconfirmed || side_effect || eviction == EVICTION_CHECKPOINT) {
+	if (!insists_on_checkpoint(opts) &&
+	    (unconfirmed || (reason->wanted && reason->side_effect) ||
+	     supervisor_get_eviction(opts->instance) == EVICTION_CHECKPOINT)) {
 		opts->stop_mode = VM_STOP_CHECKPOINT;
 		opts->rescue = true;
-		return;
 	}
-	if (!may_be_active || eviction != EVICTION_NONE || opts->full_fails ||
-	    opts->stop_mode == VM_STOP_CHECKPOINT ||
-	    !vm_standby_is_early(opts, get_reason_deadline(opts)))
-		return;
-	/* This is no rescue, which may save to /run: the node is likely to be rebooted. */
-	log_info("%s: the standby has come before another node can take it", opts->instance);
-	opts->force_stop |= opts->stop_mode == VM_STOP_DESTROY;
-	opts->stop_mode = VM_STOP_CHECKPOINT;
-	opts->shutdown_if_disabled = true;
-	opts->early_standby = true;
+	if (opts->must_save || unconfirmed) {
+		opts->shutdown_if_disabled = false;
+	} else if (opts->stop_mode == VM_STOP_CHECKPOINT) {
+		if (vm_scripts_have_failed(opts)) {
+			log_warning("%s: not saved, because a monitor script has failed", domain);
+			opts->stop_mode = VM_STOP_SHUTDOWN;
+		} else if (opts->shutdown_if_disabled && opts->instance && !reason->wanted) {
+			opts->stop_mode = VM_STOP_SHUTDOWN;
+		}
+	}
+}
+
+/* Whether the stop may migrate the guest, should Pacemaker have been unable to (vm_standby.h). */
+static bool may_migrate(const struct vm_ctx *vm, const struct stop_reason *reason)
+{
+	const struct vm_opts *opts = vm->opts;
+	struct domstatus status;
+
+	if (!reason->wanted || reason->side_effect || vm_scripts_have_failed(opts))
+		return false;
+	/* With on_full=fail, a save that is short of time would get the node fenced. */
+	if (opts->must_save || opts->full_fails)
+		return false;
+	/* After a failed migration, the supervisor or the administrator wants a real stop. */
+	if (history_get(opts->instance) == HISTORY_LEAVING ||
+	    supervisor_get_eviction(opts->instance) != EVICTION_NONE)
+		return false;
+	return virt_status_active(vm->domain, &status) && status.meta.state == RUN_META_RUNNING &&
+	       (status.state == VIRT_RUNNING || status.state == VIRT_PAUSED_USER);
 }
 
 /* Apply save_config_on_stop by running "ferry save", which can reach the other nodes. */
@@ -698,6 +716,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };
+	ferry_cleanup(stop_reason_clear) struct stop_reason reason = { .cib = NULL };
 	bool identified, unconfirmed;
 	int r;
 
@@ -706,19 +725,11 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	opts = &effective;
 
 	unconfirmed = storage_handoff_unconfirmed(opts);
-	override_stop_mode(&effective, identified && vm_find_instance(&vm) != 0, unconfirmed);
-
-	if (opts->must_save || unconfirmed) {
-		effective.shutdown_if_disabled = false;
-	} else if (effective.stop_mode == VM_STOP_CHECKPOINT) {
-		if (vm_scripts_have_failed(opts)) {
-			log_warning("%s: not saved, because a monitor script has failed",
-				    vm.domain);
-			effective.stop_mode = VM_STOP_SHUTDOWN;
-		} else if (may_be_disabled(opts)) {
-			effective.stop_mode = VM_STOP_SHUTDOWN;
-		}
-	}
+	if (identified && opts->instance && vm_find_instance(&vm) != 0)
+		read_reason(opts, &reason);
+	if (!unconfirmed && may_migrate(&vm, &reason))
+		vm_standby_migrate(opts, vm.domain, reason.cib);
+	override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
 
 	if (identified) {
 		save_config(&vm);

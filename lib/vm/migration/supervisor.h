@@ -42,8 +42,9 @@ bool supervisor_is_dismissed(int fd);
 int supervisor_lock(const char *instance, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * Try to take the lock that lets only one supervisor on this node save a guest at a time. Returns
- * as statefile_lock().
+ * Try to take the lock that lets only one guest at a time leave this node by way of a stop, whose
+ * timeout is short: in an eviction, or as in lib/vm/agent/vm_standby.h. Returns as
+ * statefile_lock().
  */
 int supervisor_take_turn(struct ferry_error *err);
 

@@ -55,7 +55,6 @@ struct vm_opts {
 	bool stale_fails; /* a checkpoint that cannot be used is an error; else the guest boots */
 	bool full_fails; /* a failed save fails the stop; else the guest is shut down */
 	bool rescue; /* stop after a failed migration: save the guest if at all possible */
-	bool early_standby; /* the save replaces a shutdown: see lib/vm/agent/vm_standby.h */
 	bool must_save; /* explicit save: fail if the guest is absent or cannot be saved */
 	bool dry_run; /* only check whether a migration could begin */
 	struct ferry_deadline deadline;

@@ -149,6 +149,11 @@ documented() {
 	grep -qF "    $2" "$FERRY_LAB/../../doc/howto/recover.md" && on "$1" "$2"
 }
 
+# has_score NODE: true if vm1's disk has its promotion score there
+has_score() {
+	prints_exactly 10000 admin "crm_attribute -N $1 -l reboot -n master-disk-vm1 -G -q -d none"
+}
+
 cstate_is() { prints_exactly "$2" on "$1" 'drbdadm cstate r0'; }
 
 # The first node to see it may hang up before the other has.

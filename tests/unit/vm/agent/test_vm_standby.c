@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which stops take the place of a migration. The guest is on node1, and node3 has no disk. */
+#include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,8 +11,15 @@
 #include <glib.h>
 #include <cmocka.h>
 
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/cluster/simulate.h"
+#include "lib/util/bounded.h"
 #include "lib/util/xml.h"
 #include "lib/vm/agent/vm_standby.h"
+#include "lib/vm/migration/supervisor.h"
+#include "lib/vm/migration/worker.h"
+#include "tests/unit/wrap.h"
 
 #define ATTRIBUTE(name, value) \
 	"<instance_attributes><nvpair name='" name "' value='" value "'/></instance_attributes>"
@@ -18,74 +27,229 @@
 #define SHUTDOWN ATTRIBUTE("shutdown", "1700000000")
 #define MEMBER "in_ccm='true' crmd='online' join='member' expected='member'"
 
-/* NULL stands for the usual value. */
+#define SCORE ATTRIBUTE("master-disk", "10000")
+#define BAN(exempt) \
+	"<rsc_location id='drbd-fence-by-handler-r0-c-disk'><rule>" exempt "</rule></" \
+	"rsc_location>"
+#define EXEMPT(node) "<expression attribute='#uname' operation='ne' value='" node "'/>"
+
+/* NULL stands for the usual value: node1 is in standby, and node2 can be promoted. */
 struct cluster {
 	const char *own, *own_transient, *peer, *peer_transient; /* node attributes */
-	const char *allow_migrate, *peer_state, *peer_operation;
+	const char *allow_migrate, *peer_state, *peer_operation, *constraints;
 };
+
+static const struct cluster ready = { NULL }, syncing = { .peer_transient = "" },
+			    banned = { .constraints = BAN(EXEMPT("node1")) },
+			    leaving = { .peer = STANDBY };
+
+/* The CIB after each query in turn, of which the last one stays. */
+static const struct cluster *const *future;
+static bool pinned;
+static unsigned int others_turns;
+static int migration_result;
+static char calls[200];
 
 static const char *value_or(const char *value, const char *usual)
 {
 	return value ? value : usual;
 }
 
-static bool is_early(struct cluster c)
+static xmlDoc *parse(const char *xml)
 {
-	const struct vm_opts opts = { .node = "node1", .instance = "vm1", .gate = "r0" };
+	xmlDoc *doc = NULL;
+
+	assert_int_equal(xml_read_doc(xml, strlen(xml), INT32_MAX, "XML", &doc, NULL), 0);
+	return doc;
+}
+
+static xmlDoc *make_cib(const struct cluster *c)
+{
 	g_autofree char *xml = g_strdup_printf(
 		"<cib><configuration><nodes><node uname='node1'>%s</node>"
 		"<node uname='node2'>%s</node><node uname='node3'/></nodes><resources>"
 		"<clone id='c-disk'><primitive id='disk'>%s</primitive></clone>"
 		"<primitive id='vm1'><meta_attributes><nvpair name='allow-migrate' value='%s'/>"
-		"</meta_attributes></primitive></resources></configuration><status>"
+		"</meta_attributes></primitive></resources><constraints>%s</constraints>"
+		"</configuration><status>"
 		"<node_state uname='node1' %s><transient_attributes>%s</transient_attributes>"
 		"</node_state><node_state uname='node3' %s/>"
 		"<node_state uname='node2' %s><transient_attributes>%s</transient_attributes>"
 		"<lrm><lrm_resources><lrm_resource id='disk'>"
 		"<lrm_rsc_op id='disk_last_0' operation='%s' op-status='0' rc-code='0'/>"
 		"</lrm_resource></lrm_resources></lrm></node_state></status></cib>",
-		value_or(c.own, ""), value_or(c.peer, ""), ATTRIBUTE("drbd_resource", "r0"),
-		value_or(c.allow_migrate, "true"), MEMBER, value_or(c.own_transient, ""), MEMBER,
-		value_or(c.peer_state, MEMBER), value_or(c.peer_transient, ""),
-		value_or(c.peer_operation, "start"));
-	xml_autodoc xmlDoc *doc = NULL;
+		value_or(c->own, STANDBY), value_or(c->peer, ""), ATTRIBUTE("drbd_resource", "r0"),
+		value_or(c->allow_migrate, "true"), value_or(c->constraints, ""), MEMBER,
+		value_or(c->own_transient, ""), MEMBER, value_or(c->peer_state, MEMBER),
+		value_or(c->peer_transient, SCORE), value_or(c->peer_operation, "start"));
 
-	assert_int_equal(xml_read_doc(xml, strlen(xml), INT32_MAX, "CIB", &doc, NULL), 0);
-	return vm_standby_is_early_in(xmlDocGetRootElement(doc), &opts);
+	return parse(xml);
 }
 
-#define IS_EARLY(...) is_early((struct cluster){ __VA_ARGS__ })
+static const struct vm_opts guest = { .node = "node1", .instance = "vm1", .gate = "r0" };
 
-static void test_node_must_be_in_standby(void **state)
+static enum standby_target get_target(struct cluster c)
 {
-	assert_true(IS_EARLY(.own = STANDBY));
-	assert_true(IS_EARLY(.own_transient = STANDBY));
-	assert_true(IS_EARLY(.own = STANDBY, .own_transient = ATTRIBUTE("shutdown", "0")));
-	assert_false(IS_EARLY(.own = ""));
-	assert_false(IS_EARLY(.own = ATTRIBUTE("standby", "off")));
-	assert_false(IS_EARLY(.own = STANDBY, .own_transient = SHUTDOWN));
+	xml_autodoc xmlDoc *doc = make_cib(&c);
+
+	assert_int_equal(vm_standby_get_target(xmlDocGetRootElement(doc), &guest, "node1"),
+			 STANDBY_NO_TARGET);
+	assert_int_equal(vm_standby_get_target(xmlDocGetRootElement(doc), &guest, "node3"),
+			 STANDBY_NO_TARGET);
+	return vm_standby_get_target(xmlDocGetRootElement(doc), &guest, "node2");
+}
+
+#define assert_target(expected, ...) \
+	assert_int_equal(get_target((struct cluster){ __VA_ARGS__ }), STANDBY_##expected)
+
+static void test_node_must_be_leaving(void **state)
+{
+	assert_target(TARGET_READY, .own = STANDBY);
+	assert_target(TARGET_READY, .own = "", .own_transient = STANDBY);
+	assert_target(TARGET_READY, .own = "", .own_transient = SHUTDOWN);
+	assert_target(NO_TARGET, .own = "");
+	assert_target(NO_TARGET, .own = "", .own_transient = ATTRIBUTE("shutdown", "0"));
+	assert_target(NO_TARGET, .own = ATTRIBUTE("standby", "off"));
 }
 
 static void test_guest_must_allow_migration(void **state)
 {
-	assert_false(IS_EARLY(.own = STANDBY, .allow_migrate = "false"));
+	assert_target(NO_TARGET, .allow_migrate = "false");
 }
 
 static void test_another_replica_must_stay(void **state)
 {
-	assert_false(IS_EARLY(.own = STANDBY, .peer = STANDBY));
-	assert_false(IS_EARLY(.own = STANDBY, .peer_transient = SHUTDOWN));
-	assert_false(IS_EARLY(.own = STANDBY, .peer_operation = "stop"));
-	assert_false(IS_EARLY(.own = STANDBY, .peer_state = "in_ccm='false'"));
+	assert_target(NO_TARGET, .peer = STANDBY);
+	assert_target(NO_TARGET, .peer_transient = SCORE SHUTDOWN);
+	assert_target(NO_TARGET, .peer_operation = "stop");
+	assert_target(NO_TARGET, .peer_state = "in_ccm='false'");
+}
+
+static void test_replica_must_be_promotable(void **state)
+{
+	assert_target(TARGET_BEHIND, .peer_transient = "");
+	assert_target(TARGET_BEHIND, .constraints = BAN(EXEMPT("node1")));
+	assert_target(TARGET_READY, .constraints = BAN(EXEMPT("node1") EXEMPT("node2")));
+}
+
+static void record_call(const char *name)
+{
+	g_strlcat(calls, calls[0] ? " " : "", sizeof calls);
+	g_strlcat(calls, name, sizeof calls);
+}
+
+WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
+     xmlDoc **ret_doc, struct ferry_error *err)
+{
+	*ret_doc = make_cib(*future);
+	future += future[1] != NULL;
+	return 0;
+}
+
+/* Like the scheduler, this starts the guest only where its disk can be promoted. */
+WRAP(int, simulate_transition, xmlDoc *cib, struct ferry_deadline deadline, xmlDoc **ret_graph,
+     xmlDoc **ret_after, struct ferry_error *err)
+{
+	const bool starts = !pinned && vm_standby_get_target(xmlDocGetRootElement(cib), &guest,
+							     "node2") == STANDBY_TARGET_READY;
+
+	*ret_graph =
+		parse(!starts ? "<transition_graph/>"
+			      : "<transition_graph><synapse><action_set>"
+				"<rsc_op operation='start' on_node='node2'><primitive id='vm1'/>"
+				"</rsc_op></action_set></synapse></transition_graph>");
+	return 0;
+}
+
+WRAP(int, supervisor_take_turn, struct ferry_error *err)
+{
+	if (others_turns == 0)
+		return open("/dev/null", O_RDONLY | O_CLOEXEC);
+	others_turns--;
+	return error_fail(err, EWOULDBLOCK, "locked");
+}
+
+WRAP(void, deadline_sleep, struct ferry_deadline deadline, int64_t ms)
+{
+	if (!g_str_has_suffix(calls, "wait"))
+		record_call("wait");
+}
+
+WRAP(int, migration_run, const struct vm_opts *opts, const char *target, struct ferry_error *err)
+{
+	assert_false(opts->early_handoff);
+	assert_string_equal(target, "node2");
+	record_call("migrate");
+	return migration_result;
+}
+
+WRAP(int, cluster_refresh_on, const char *rsc, const char *node, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	assert_string_equal(node, "node2");
+	record_call("refresh");
+	return 0;
+}
+
+static const char *stop_with(const struct cluster *const *cibs, int64_t timeout_ms)
+{
+	xml_autodoc xmlDoc *cib = make_cib(cibs[0]);
+	struct vm_opts opts = guest;
+
+	opts.early_handoff = true;
+	opts.deadline = deadline_in(timeout_ms);
+	future = cibs;
+	calls[0] = '\0';
+	vm_standby_migrate(&opts, "vm1", cib);
+	return calls;
+}
+
+#define CIBS(...) ((const struct cluster *const[]){ __VA_ARGS__, NULL })
+#define STOP(...) stop_with(CIBS(__VA_ARGS__), 180000)
+
+static void test_waits_for_the_replica(void **state)
+{
+	assert_string_equal(STOP(&ready), "migrate refresh");
+	assert_string_equal(STOP(&syncing, &banned, &ready), "wait migrate refresh");
+	assert_string_equal(STOP(&banned, &leaving), "wait");
+	assert_string_equal(STOP(&leaving), "");
+	assert_null(strstr(stop_with(CIBS(&banned), 300), "migrate"));
+}
+
+static void test_guests_take_turns(void **state)
+{
+	others_turns = 2;
+	assert_string_equal(STOP(&ready), "wait migrate refresh");
+}
+
+static void test_pinned_guest_is_stopped_at_once(void **state)
+{
+	pinned = true;
+	assert_string_equal(STOP(&ready), "");
+	assert_string_equal(STOP(&banned, &ready), "");
+	pinned = false;
+}
+
+static void test_failed_migration(void **state)
+{
+	migration_result = -EIO;
+	assert_string_equal(STOP(&ready), "migrate");
+	migration_result = 0;
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_node_must_be_in_standby),
+		cmocka_unit_test(test_node_must_be_leaving),
 		cmocka_unit_test(test_guest_must_allow_migration),
 		cmocka_unit_test(test_another_replica_must_stay),
+		cmocka_unit_test(test_replica_must_be_promotable),
+		cmocka_unit_test(test_waits_for_the_replica),
+		cmocka_unit_test(test_guests_take_turns),
+		cmocka_unit_test(test_pinned_guest_is_stopped_at_once),
+		cmocka_unit_test(test_failed_migration),
 	};
 
+	bounded_inline_nested(); /* do not fork, so that calls are recorded */
 	return cmocka_run_group_tests_name("vm_standby", tests, NULL, NULL);
 }

@@ -13,7 +13,9 @@
 
 #include <cmocka.h>
 
+#include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
@@ -23,6 +25,7 @@
 #include "lib/vm/agent/vm_standby.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/checkpoint.h"
+#include "lib/vm/virt/hypervisor.h"
 #include "tests/unit/wrap.h"
 
 static enum virt_state run;
@@ -32,9 +35,11 @@ static int find_error; /* the result of a search that finds no QEMU */
 static int recover_before, recover_after;
 static char calls[100];
 static enum history history;
-static bool early_standby;
-static int wanted; /* the result of cluster_resource_wanted() */
-static int unfinished; /* the result of history_end_restarts() */
+static enum { NO_STANDBY, STANDBY_MIGRATES, STANDBY_FAILS } standby;
+static int wanted; /* the result of cluster_resource_wanted_in() */
+static bool unfinished; /* the result of history_end_restarts() */
+static int query_error;
+static unsigned int queries; /* of the whole CIB */
 
 pid_t __wrap_virt_find_instance(const char *name, const char *uuid);
 int __wrap_proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
@@ -142,18 +147,37 @@ enum history __wrap_history_get(const char *instance)
 	return history;
 }
 
-WRAP(bool, vm_standby_is_early, const struct vm_opts *opts, struct ferry_deadline deadline)
+WRAP(void, vm_standby_migrate, const struct vm_opts *opts, const char *domain, xmlDoc *cib)
 {
-	return early_standby;
+	if (standby != NO_STANDBY)
+		record_call("migrate");
+	if (standby == STANDBY_MIGRATES)
+		qemu_exists = false;
 }
 
-WRAP(int, history_end_restarts, const char *instance, struct ferry_deadline deadline)
+WRAP(bool, virt_status_active, const char *domain, struct domstatus *ret_status)
+{
+	*ret_status = (struct domstatus){ .state = run,
+					  .meta.state = held ? RUN_META_HELD : RUN_META_RUNNING };
+	return standby != NO_STANDBY && qemu_exists;
+}
+
+WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
+     xmlDoc **ret_doc, struct ferry_error *err)
+{
+	queries += !xpath;
+	*ret_doc = NULL;
+	return query_error;
+}
+
+WRAP(bool, history_end_restarts, const xmlNode *cib, const char *instance,
+     struct ferry_deadline deadline)
 {
 	return unfinished;
 }
 
-WRAP(int, cluster_resource_wanted, const char *rsc, struct ferry_deadline deadline,
-     struct ferry_error *err)
+WRAP(int, cluster_resource_wanted_in, const xmlNode *configuration, const char *rsc,
+     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	return wanted;
 }
@@ -228,22 +252,20 @@ static void test_unintended_stop_saves(void **state)
 {
 	static const struct {
 		enum history history;
-		int wanted, unfinished;
-		bool early_standby;
+		int wanted;
+		bool unfinished;
 		const char *calls;
 	} cases[] = {
-		{ HISTORY_CLEAN, 1, 0, true, "recover saved" },
-		{ HISTORY_CLEAN, 0, 0, true, "recover destroyed" },
-		{ HISTORY_CLEAN, 1, 0, false, "recover destroyed" },
-		{ HISTORY_LEAVING, 1, 0, false, "recover destroyed" },
-		{ HISTORY_DUE, 1, 0, false, "recover destroyed" },
-		{ HISTORY_DUE, 1, 1, false, "recover saved" },
-		{ HISTORY_CLEAN, 1, 1, false, "recover saved" },
-		{ HISTORY_DUE, -ETIMEDOUT, -ETIMEDOUT, false, "recover destroyed" },
-		{ HISTORY_DUE, 0, 1, false, "recover destroyed" },
-		{ HISTORY_PROBED, 1, 0, false, "recover saved" },
-		{ HISTORY_PROBED, -ETIMEDOUT, 0, false, "recover destroyed" },
-		{ HISTORY_PROBED, 0, 0, false, "recover destroyed" }, /* crm resource stop */
+		{ HISTORY_CLEAN, 1, false, "recover destroyed" },
+		{ HISTORY_LEAVING, 1, false, "recover destroyed" },
+		{ HISTORY_DUE, 1, false, "recover destroyed" },
+		{ HISTORY_DUE, 1, true, "recover saved" },
+		{ HISTORY_CLEAN, 1, true, "recover saved" },
+		{ HISTORY_DUE, -ETIMEDOUT, false, "recover destroyed" },
+		{ HISTORY_DUE, 0, true, "recover destroyed" },
+		{ HISTORY_PROBED, 1, false, "recover saved" },
+		{ HISTORY_PROBED, -ETIMEDOUT, false, "recover destroyed" },
+		{ HISTORY_PROBED, 0, false, "recover destroyed" }, /* crm resource stop */
 	};
 	const struct vm_opts opts = { .domain = "vm1",
 				      .node = "node1",
@@ -258,13 +280,74 @@ static void test_unintended_stop_saves(void **state)
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		history = cases[i].history;
 		wanted = cases[i].wanted;
-		early_standby = cases[i].early_standby;
 		unfinished = cases[i].unfinished;
 		qemu_exists = true;
 		calls[0] = '\0';
+		queries = 0;
 		assert_int_equal(vm_stop(&opts, NULL), 0);
 		assert_string_equal(calls, cases[i].calls);
+		assert_int_equal(queries, 1);
 	}
+}
+
+/* Return the calls that a stop with OPTS makes for an active guest. */
+static const char *stop_active(const struct vm_opts *opts)
+{
+	qemu_exists = true;
+	calls[0] = '\0';
+	assert_int_equal(vm_stop(opts, NULL), 0);
+	return calls;
+}
+
+static void test_early_standby_migrates(void **state)
+{
+	struct vm_opts opts = { .domain = "vm1",
+				.node = "node1",
+				.instance = "test-vm-stop",
+				.gate = "test-vm-stop",
+				.stop_mode = VM_STOP_DESTROY,
+				.deadline = { INT64_MAX } };
+
+	standby = STANDBY_MIGRATES;
+	assert_string_equal(stop_active(&opts), "migrate recover");
+	standby = STANDBY_FAILS;
+	assert_string_equal(stop_active(&opts), "migrate recover destroyed");
+
+	history = HISTORY_LEAVING;
+	assert_string_equal(stop_active(&opts), "recover destroyed");
+	history = HISTORY_PROBED;
+	assert_string_equal(stop_active(&opts), "recover saved");
+	history = HISTORY_CLEAN;
+	wanted = 0;
+	assert_string_equal(stop_active(&opts), "recover destroyed");
+	wanted = 1;
+	query_error = -ETIMEDOUT;
+	assert_string_equal(stop_active(&opts), "recover destroyed");
+	query_error = 0;
+
+	opts.stop_mode = VM_STOP_CHECKPOINT;
+	assert_string_equal(stop_active(&opts), "migrate recover saved");
+	opts.full_fails = true;
+	assert_string_equal(stop_active(&opts), "recover saved");
+	opts.full_fails = false;
+	run = VIRT_PAUSED_USER;
+	held = true;
+	assert_string_equal(stop_active(&opts), "recover saved-held");
+}
+
+/* This stop is part of the downtime of an ordered handoff. */
+static void test_stop_after_a_migration_reads_no_cib(void **state)
+{
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .instance = "test-vm-stop",
+				      .stop_mode = VM_STOP_CHECKPOINT,
+				      .shutdown_if_disabled = true,
+				      .deadline = { INT64_MAX } };
+
+	qemu_exists = false;
+	assert_int_equal(vm_stop(&opts, NULL), 0);
+	assert_int_equal(queries, 0);
 }
 
 static void test_disabled_guest_is_not_saved(void **state)
@@ -317,8 +400,13 @@ static void test_unknown_is_not_stopped(void **state)
 
 static int reset(void **state)
 {
-	held = false;
-	find_error = 0;
+	held = unfinished = false;
+	find_error = query_error = recover_before = recover_after = 0;
+	queries = 0;
+	run = VIRT_RUNNING;
+	history = HISTORY_CLEAN;
+	standby = NO_STANDBY;
+	wanted = 1;
 	return 0;
 }
 
@@ -351,6 +439,8 @@ int main(void)
 		cmocka_unit_test(test_recovery_deferred),
 		cmocka_unit_test(test_recovery_fails),
 		cmocka_unit_test(test_unintended_stop_saves),
+		cmocka_unit_test_setup_teardown(test_early_standby_migrates, reset, reset),
+		cmocka_unit_test_setup(test_stop_after_a_migration_reads_no_cib, reset),
 		cmocka_unit_test(test_disabled_guest_is_not_saved),
 		cmocka_unit_test_teardown(test_held_guest_is_saved, reset),
 		cmocka_unit_test_teardown(test_on_full_fail, reset),
