@@ -275,22 +275,27 @@ static bool is_cached(const struct statefile *cache, const char *key, const char
 	return strcmp(cached ? cached : "", value) == 0;
 }
 
-/* A NULL VALUE deletes the score. */
+/* Set the score, and cache it. The VALUE "-1" deletes the score. */
 static int write_score(const char *rsc, const char *value, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
-	const char *action = value ? "--update" : "--delete";
+	const char *score = g_str_equal(value, "-1") ? NULL : value;
+	const char *action = score ? "--update" : "--delete";
 	const char *const argv[] = { "crm_attribute", "--promotion", "--lifetime=reboot",
-				     action,	      value,	     NULL };
+				     action,	      score,	     NULL };
 	g_autofree char *instance = g_strconcat("OCF_RESOURCE_INSTANCE=", rsc, NULL);
 	const char *const env[] = { instance, NULL };
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
 	cluster_invalidate_promotion(rsc); /* a write that times out may still take effect */
 	r = run_checked_env(argv, env, deadline, NULL, err);
 	if (r < 0)
 		return r;
-	trace_event("promotion-score", "%s %s", rsc, value ? value : "removed");
+	trace_event("promotion-score", "%s %s", rsc, score ? score : "removed");
+	/* Without the cache, the next call sets the score again. */
+	if (statefile_write(&score_cache, rsc, value, &cause) < 0)
+		log_debug("%s", cause.text);
 	return 0;
 }
 
@@ -310,12 +315,13 @@ static int restore_score(const char *rsc, const char *value, struct ferry_deadli
 
 	if (r == 0)
 		r = get_attribute(node, name, TRANSIENT, deadline, &current, err);
-	/* Let a busy CIB rest, instead of asking again in every monitor. */
-	if (r == -ETIMEDOUT)
-		statefile_write(&score_cache, rsc, value, NULL);
+	/* After a timeout too, let a busy CIB rest, instead of asking again in every monitor. */
+	if (r == -ETIMEDOUT || g_strcmp0(current, value) == 0)
+		statefile_renew(&score_cache, rsc);
 	if (r < 0)
 		return error_wrap(err, r, "%s: cannot check its promotion score", rsc);
-	if (g_strcmp0(current, value) == 0)
+	/* If another process has set the score during the query, VALUE is obsolete. */
+	if (g_strcmp0(current, value) == 0 || !is_cached(&score_cache, rsc, value))
 		return 0;
 	r = RUN(deadline, NULL, err, "attrd_updater", "--refresh");
 	if (r < 0)
@@ -326,25 +332,15 @@ static int restore_score(const char *rsc, const char *value, struct ferry_deadli
 int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline deadline,
 			  struct ferry_error *err)
 {
-	struct ferry_error cause = FERRY_ERROR_INIT;
 	g_autofree char *value = g_strdup_printf("%d", score);
-	int r = 0;
 
 	if (strchr(rsc, '/'))
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid resource name '%s'", rsc);
 	if (!is_cached(&score_cache, rsc, value))
-		r = write_score(rsc, score == -1 ? NULL : value, deadline, err);
-	else if (statefile_is_recent(&score_cache, rsc, SCORE_MAX_AGE_S))
+		return write_score(rsc, value, deadline, err);
+	if (score == -1 || statefile_is_recent(&score_cache, rsc, SCORE_MAX_AGE_S))
 		return 0;
-	else if (score != -1)
-		r = restore_score(rsc, value, deadline, err);
-	if (r < 0)
-		return r;
-
-	/* Without the cache, the next call sets the score again. */
-	if (statefile_write(&score_cache, rsc, value, &cause) < 0)
-		log_debug("%s", cause.text);
-	return 0;
+	return restore_score(rsc, value, deadline, err);
 }
 
 void cluster_invalidate_promotion(const char *rsc)

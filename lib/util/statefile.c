@@ -134,6 +134,14 @@ void statefile_expire(const struct statefile *file, const char *key)
 		utimensat(AT_FDCWD, path, epoch, 0);
 }
 
+void statefile_renew(const struct statefile *file, const char *key)
+{
+	ferry_autofree char *path = statefile_path(file, key, NULL);
+
+	if (path)
+		utimensat(AT_FDCWD, path, NULL, 0);
+}
+
 int statefile_lock(const struct statefile *file, const char *key, int mode,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {

@@ -74,8 +74,11 @@ bool statefile_exists(const struct statefile *file, const char *key);
 /* Whether the file's mtime is less than SECONDS from now, either way: the clock may be set back. */
 bool statefile_is_recent(const struct statefile *file, const char *key, int64_t seconds);
 
-/* Make statefile_is_recent() false until the file is written again. */
+/* Make statefile_is_recent() false until the file is written again or renewed. */
 void statefile_expire(const struct statefile *file, const char *key);
+
+/* Set the file's mtime to now, if it exists. Unlike a write, this undoes nobody's change. */
+void statefile_renew(const struct statefile *file, const char *key);
 
 /*
  * Take a flock(2) lock; MODE is LOCK_EX or LOCK_SH. Returns a descriptor that holds the lock until

@@ -43,6 +43,14 @@ tests_unit_util_test_trace_LDFLAGS = $(call wrap, \
 	open)
 
 UNIT_TESTS += \
+	tests/unit/cluster/test_promotion
+tests_unit_cluster_test_promotion_LDFLAGS = $(call wrap, \
+	statefile_read_json statefile_write_json statefile_remove statefile_lock \
+	clock_gettime deadline_sleep statefile_read statefile_write statefile_is_recent \
+	statefile_expire statefile_renew pacemaker_local_node pacemaker_query run_checked \
+	run_checked_env)
+
+UNIT_TESTS += \
 	tests/unit/drbd/test_conf \
 	tests/unit/drbd/test_drbd \
 	tests/unit/drbd/test_drbd9 \
