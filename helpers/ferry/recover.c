@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "helpers/ferry/ferry.h"
+#include "lib/admin/status/checkpoints.h"
 #include "lib/util/log.h"
 
 struct recovery {
@@ -21,6 +22,8 @@ static void show_step(void *arg, const char *command)
 
 static void explain(const struct cli *cli, const char *id, const struct guest_state *state)
 {
+	g_autofree char *memory = checkpoints_describe(state);
+
 	ptr_array_for_each (const char, text, state->attention) {
 		/* Leave out the advice to run this very command. */
 		if (!g_str_has_prefix(text, "run: "))
@@ -30,11 +33,10 @@ static void explain(const struct cli *cli, const char *id, const struct guest_st
 		say(cli, "%s is paused on %s, with its memory.\n", id, state->node);
 	else if (state->node[0])
 		say(cli, "%s is %s on %s.\n", id, state_name(state->state), state->node);
-	else if (state->checkpoint_ms && !state->checkpoint_stale)
-		say(cli, "%s is not running; %s has a checkpoint of it.\n", id,
-		    state->checkpoint_node);
-	else if (!state->incomplete)
-		say(cli, "%s is not running, and no node has its memory.\n", id);
+	else if (state->incomplete)
+		say(cli, "%s is not known to be running; %s.\n", id, memory);
+	else
+		say(cli, "%s is not running; %s.\n", id, memory);
 }
 
 static int recover_in_cluster(const struct cli *cli, const struct params *options,

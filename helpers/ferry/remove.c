@@ -9,7 +9,7 @@
 #include "helpers/ferry/ferry.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/job/lock.h"
-#include "lib/admin/status/checkpoints.h"
+#include "lib/admin/status/state.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/container/container.h"
 #include "lib/owner/cib.h"
@@ -119,7 +119,7 @@ static void warn_if_saved(const struct cli *cli, const xmlNode *vm)
 		return;
 	if (call_or_warn(view_load, &view, cib_id(vm), VIEW_LIVE, deadline) == 0) {
 		state_get(&view, view.guest, &state);
-		if (!checkpoints_may_resume(&view, view.guest, &state))
+		if (state.saved == SAVED_NO)
 			return;
 	}
 	log_warning("%s may have a checkpoint, with data that its disks lack; before you use them "

@@ -199,7 +199,7 @@ static const char *const metrics[METRICS][2] = {
 /* Returns the value of METRIC, which is negative if the metric does not apply to the guest. */
 static double get_metric(enum metric metric, const struct guest_state *state)
 {
-	const bool saved = state->checkpoint_ms && !state->checkpoint_stale;
+	const bool saved = state->saved == SAVED_YES;
 	const double values[METRICS] = {
 		[RUNNING] = state->state == STATE_RUNNING || state->state == STATE_MIGRATING,
 		[FAILED] = state->failed,

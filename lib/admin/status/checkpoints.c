@@ -91,49 +91,56 @@ static bool find_newest(const struct view *view, const struct managed_guest *gue
 	return state->checkpoint_ms > 0;
 }
 
-void checkpoints_find(const struct view *view, const struct managed_guest *guest,
-		      struct guest_state *state)
+/* Whether all nodes and stores that may have a checkpoint were read. STATE gets the cause. */
+static bool all_were_read(const struct view *view, const struct managed_guest *guest,
+			  struct guest_state *state)
 {
-	if (!find_newest(view, guest, false, state))
-		state->checkpoint_stale = find_newest(view, guest, true, state);
-}
-
-/* Returns a warning if a node or a store that may have a checkpoint was not read, or else NULL. */
-static char *describe_unread(const struct view *view, const struct managed_guest *guest)
-{
-	bool node_missing = false, store_read = false;
+	bool store_read = false;
 
 	view_for_each_node (node, view) {
 		struct json_object *report = view_report(node, guest);
-		const char *error = json_get_string(report, "store_error");
 
-		if (error[0])
-			return g_strdup_printf("it may have been saved, so do not change its "
-					       "disks; on %s, %s",
-					       node->name, error);
-		node_missing |= !report && inventory_may_run(guest, node->name);
+		state->store_error = json_get_string(report, "store_error");
+		if (state->store_error[0] || (!report && inventory_may_have(guest, node->name)))
+			state->unread_node = node->name;
+		if (state->store_error[0])
+			return false;
 		store_read |= report && !json_get_bool(report, "store_down");
 	}
-	if (store_read && !node_missing)
-		return NULL;
-	return g_strdup("it may have been saved, so do not change its disks until all of its "
-			"nodes and its DRBD resource are up and its checkpoint store exists");
+	return store_read && !state->unread_node[0];
 }
 
-bool checkpoints_may_resume(const struct view *view, const struct managed_guest *guest,
-			    const struct guest_state *state)
+void checkpoints_find(const struct view *view, const struct managed_guest *guest,
+		      struct guest_state *state)
 {
-	g_autofree char *unread = describe_unread(view, guest);
+	if (find_newest(view, guest, false, state)) {
+		state->saved = SAVED_YES;
+		return;
+	}
+	state->checkpoint_stale = find_newest(view, guest, true, state);
+	state->saved = all_were_read(view, guest, state) ? SAVED_NO : SAVED_UNKNOWN;
+}
 
-	return unread || (state->checkpoint_ms && !state->checkpoint_stale);
+char *checkpoints_describe(const struct guest_state *state)
+{
+	if (state->saved == SAVED_YES)
+		return g_strdup_printf("%s has a checkpoint of it", state->checkpoint_node);
+	if (state->saved == SAVED_NO)
+		return g_strdup("no node has its memory");
+	if (state->store_error[0])
+		return g_strdup_printf("it may have a checkpoint: on %s, %s", state->unread_node,
+				       state->store_error);
+	if (state->unread_node[0])
+		return g_strdup_printf("its memory may be on %s, which has not answered",
+				       state->unread_node);
+	return g_strdup("it may have a checkpoint: no node could read its store");
 }
 
 /*
  * Unless every stop saves the guest, the administrator expects that a stopped guest's disks may be
  * changed. But a standby or a failed migration may have saved it before it was disabled.
  */
-char *checkpoints_warning(const struct view *view, const struct managed_guest *guest,
-			  const struct guest_state *state)
+char *checkpoints_warning(const struct managed_guest *guest, const struct guest_state *state)
 {
 	const bool saves = g_str_equal(cib_param(guest->primitive, "stop_mode"), "checkpoint");
 	const bool shuts_down = cib_is_true(cib_param(guest->primitive, "shutdown_if_disabled"));
@@ -141,9 +148,16 @@ char *checkpoints_warning(const struct view *view, const struct managed_guest *g
 
 	if (state->state != STATE_STOPPED || (saves && !shuts_down))
 		return NULL;
-	if (!state->checkpoint_ms || state->checkpoint_stale)
-		return shuts_down || has_gate ? describe_unread(view, guest) : NULL;
-	return g_strdup("its checkpoint may be resumed, so do not change its disks; to allow that, "
-			"start and stop it with all nodes online, or see \"Discard checkpoints\" "
-			"in doc/howto/checkpoints.md");
+	if (state->saved == SAVED_YES)
+		return g_strdup("its checkpoint may be resumed, so do not change its disks; to "
+				"allow that, start and stop it with all nodes online, or see "
+				"\"Discard checkpoints\" in doc/howto/checkpoints.md");
+	if (state->saved == SAVED_NO || !(shuts_down || has_gate))
+		return NULL;
+	if (state->store_error[0])
+		return g_strdup_printf("it may have been saved, so do not change its disks; on %s, "
+				       "%s",
+				       state->unread_node, state->store_error);
+	return g_strdup("it may have been saved, so do not change its disks until all of its "
+			"nodes and its DRBD resource are up and its checkpoint store exists");
 }

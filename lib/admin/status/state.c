@@ -561,7 +561,7 @@ static void warn_of_moves(const struct view *view, const struct managed_guest *g
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
-	g_autofree char *saved = checkpoints_warning(view, guest, state);
+	g_autofree char *saved = checkpoints_warning(guest, state);
 
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby"))
@@ -828,6 +828,8 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		.repair_peer = "",
 		.target = "",
 		.checkpoint_node = "",
+		.unread_node = "",
+		.store_error = "",
 		.attention = g_ptr_array_new_with_free_func(g_free),
 	};
 	read_resources(view, guest, ret_state);

@@ -26,6 +26,13 @@ enum redundancy {
 	REDUNDANCY_UNKNOWN, /* its replica is up to date, but that node has not been examined */
 };
 
+/* Whether a guest has a checkpoint that a start may resume. */
+enum saved {
+	SAVED_UNKNOWN, /* none was found, but a node or a store was not read */
+	SAVED_NO,
+	SAVED_YES,
+};
+
 /* Strings are borrowed from the view. Those that do not apply are "". */
 struct guest_state {
 	const char *name; /* of the domain or container */
@@ -71,6 +78,9 @@ struct guest_state {
 	int64_t checkpoint_ms; /* when the newest checkpoint was made, since 1970; or 0 */
 	const char *checkpoint_node;
 	bool checkpoint_stale; /* a later epoch proves that; any other checkpoint is preferred */
+	enum saved saved;
+	const char *unread_node; /* with SAVED_UNKNOWN: one that has not reported on all stores */
+	const char *store_error; /* from UNREAD_NODE, if that has answered */
 	struct timeline_summary history;
 
 	GPtrArray *attention; /* texts, each with a hint; those about failed_parts come first */

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "lib/admin/status/checkpoints.h"
 #include "lib/admin/status/state.h"
 #include "lib/colo/rules.h"
 #include "lib/owner/record.h"
@@ -427,6 +428,33 @@ static void test_unreadable_store(void **state)
 	expect("- stopped redundant", "do not change its disks; on node2, /srv: I/O error");
 }
 
+static void expect_clause(const char *clause)
+{
+	g_autofree char *got = NULL;
+
+	state_get(&view, view.guests->pdata[0], &vm);
+	got = checkpoints_describe(&vm);
+	assert_string_equal(got, clause);
+}
+
+static void test_unread_is_not_lost(void **state)
+{
+	(void)state;
+	report(NODE1, "{'state':'','store_down':true}");
+	expect_clause("no node has its memory");
+	report(NODE2, "{'store_down':true}");
+	expect_clause("it may have a checkpoint: no node could read its store");
+	report(NODE1, "{'store_down':false,'store_error':'/srv: I/O error'}");
+	expect_clause("it may have a checkpoint: on node1, /srv: I/O error");
+	/* A node that is offline is not even asked. */
+	report(NODE1, "{'store_error':''}");
+	silence(NODE2);
+	VIEW_NODE(&view, NODE2)->online = VIEW_NODE(&view, NODE2)->silent = false;
+	expect_clause("its memory may be on node2, which has not answered");
+	report(NODE1, "{'checkpoint':2000}");
+	expect_clause("node1 has a checkpoint of it");
+}
+
 #define SAVED_UUID "11111111-2222-3333-4444-555555555555"
 
 static void test_owner_in_cib(void **state)
@@ -505,6 +533,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_newest_checkpoint, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_colo, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_stale_checkpoint, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_unread_is_not_lost, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_checkpoint_in_split_brain, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_checkpoint_without_drbd_report, set_up,
 						tear_down),
