@@ -90,41 +90,33 @@ static void report_owner_record(const struct cli *cli, const xmlNode *vm)
 			    cib_attr(vm, "id"), record);
 }
 
-static void report_vm(const struct cli *cli, const xmlNode *vm, bool was_active)
+static void report_vm(const struct cli *cli, const xmlNode *vm)
 {
-	const bool was_shut_down =
-		was_active &&
-		(must_not_be_saved(vm) || cib_is_true(cib_param(vm, "shutdown_if_disabled")));
-
 	if (cib_param(vm, "gate")[0])
 		log_info("its XML and the DRBD resource '%s' are kept; to run it again, or before "
 			 "ferry convert --to-plain, run: ferry configure %s --apply",
 			 cib_param(vm, "gate"), cib_attr(vm, "id"));
-	if (strcmp(cib_param(vm, "stop_mode"), "checkpoint") == 0 && !was_shut_down)
-		log_warning("%s has stop_mode=checkpoint, so its disks may lack what it had only "
-			    "in memory; before you use them otherwise, configure it as before, "
-			    "set stop_mode=shutdown once it runs, and remove it again",
-			    cib_attr(vm, "id"));
 	report_owner_record(cli, vm);
 }
 
-/* A standby or a failed migration may have saved an inactive VM, whatever its stop_mode says. */
-static void warn_if_saved(const struct cli *cli, const xmlNode *vm)
+/* Whether the removal of VM, which may be ACTIVE, may leave a checkpoint. Call this before it. */
+static bool may_stay_saved(const struct cli *cli, const xmlNode *vm, bool active)
 {
 	const struct ferry_deadline deadline = deadline_half(cli_deadline(cli));
+	const bool shuts_down =
+		must_not_be_saved(vm) || cib_is_true(cib_param(vm, "shutdown_if_disabled"));
 	view_auto struct view view = { 0 };
 	state_auto struct guest_state state = { 0 };
 
-	if (!cib_param(vm, "gate")[0] || g_str_equal(cib_param(vm, "stop_mode"), "checkpoint"))
-		return;
-	if (call_or_warn(view_load, &view, cib_id(vm), VIEW_LIVE, deadline) == 0) {
-		state_get(&view, view.guest, &state);
-		if (state.saved == SAVED_NO)
-			return;
-	}
-	log_warning("%s may have a checkpoint, with data that its disks lack; before you use them "
-		    "otherwise, let the cluster start and stop it with all nodes online",
-		    cib_id(vm));
+	if (g_str_equal(cib_param(vm, "stop_mode"), "checkpoint"))
+		return !(active && shuts_down);
+	if (active || !cib_param(vm, "gate")[0])
+		return false;
+	/* A standby or a failed migration may have saved it, whatever its stop_mode says. */
+	if (call_or_warn(view_load, &view, cib_id(vm), VIEW_LIVE, deadline) < 0)
+		return true;
+	state_get(&view, view.guest, &state);
+	return state.saved != SAVED_NO;
 }
 
 /* Stop the guest, and delete its resources. ACTIVE says whether it is running. */
@@ -155,7 +147,7 @@ int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	const char *id;
-	bool active = false;
+	bool active = false, saved;
 	int r = resources_read_configuration(cli_deadline(cli), &cib, err);
 
 	if (r < 0)
@@ -173,8 +165,8 @@ int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error
 	r = removal_check(&removal, cli_deadline(cli), &active, err);
 	if (r < 0)
 		return r;
-	if (!active)
-		warn_if_saved(cli, removal.primitive);
+	saved = xml_prop_is(removal.primitive, "type", "vm") &&
+		may_stay_saved(cli, removal.primitive, active);
 
 	if (!options->dry_run) {
 		if (active && !options->yes)
@@ -192,12 +184,18 @@ int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error
 		   "resources", removal.resources);
 	report_ids(cli, options->dry_run ? "Would remove constraints" : "Removed constraints",
 		   "constraints", removal.constraints);
+	if (saved)
+		log_warning("once removed, %s may have a checkpoint, so its disks may lack what it "
+			    "had only in memory; before you use them otherwise, let the cluster "
+			    "run it as before, with all nodes online, and remove it with "
+			    "stop_mode=shutdown",
+			    removal.vm);
 	if (options->dry_run)
 		return 0;
 	if (xml_prop_is(removal.primitive, "type", "container"))
 		report_checkpoint(cli, removal.primitive);
 	else if (xml_prop_is(removal.primitive, "type", "vm"))
-		report_vm(cli, removal.primitive, active);
+		report_vm(cli, removal.primitive);
 	else if (xml_is(removal.primitive->parent, "clone"))
 		colo_release(cli, removal.primitive);
 	return 0;
