@@ -321,7 +321,7 @@ UNIT_TESTS += \
 	tests/unit/admin/status/test_stores \
 	tests/unit/admin/status/test_timeline
 tests_unit_admin_status_test_stores_LDFLAGS = $(call wrap, \
-	store_each drbd_backing_disk drbd_device_limits owner_disk_peek)
+	store_each drbd_backing_disk drbd_device_limits owner_disk_peek setmntent mountinfo_read)
 tests_unit_admin_adopt_test_adopt_LDFLAGS = $(call wrap, \
 	agent_validate cluster_node_attribute history_prune job_lock_take pacemaker_query \
 	pacemaker_remove pacemaker_replace_configuration preflight_require_connection \

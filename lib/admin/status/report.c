@@ -40,7 +40,7 @@ struct report {
 	struct entry *entries;
 	size_t count;
 	GHashTable *by_id, *by_name, *by_drbd;
-	struct json_object *problems;
+	struct json_object *filesystems, *problems;
 	bool log;
 	struct ferry_deadline deadline;
 };
@@ -209,8 +209,8 @@ static void report_checkpoints(const struct report *report)
 		const struct entry *owner =
 			g_hash_table_lookup(report->by_drbd, entry->drbd.resource);
 
-		stores_report(entry->request, owner ? &owner->drbd : &entry->drbd, report->deadline,
-			      entry->reply);
+		stores_report(entry->request, report->filesystems,
+			      owner ? &owner->drbd : &entry->drbd, report->deadline, entry->reply);
 	}
 }
 
@@ -395,6 +395,7 @@ static int run_report(struct json_object *args, struct json_object *reply,
 		.by_id = by_id,
 		.by_name = by_name,
 		.by_drbd = by_drbd,
+		.filesystems = json_object_object_get(args, "filesystems"),
 		.problems = json_add_array(reply, "problems"),
 		.log = json_get_bool(args, "log"),
 		.deadline = deadline_min(deadline, QUERY_TIMEOUT_MS),

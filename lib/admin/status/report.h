@@ -6,9 +6,9 @@
 
 /*
  * "guests" is an array of objects with "id", "kind" (enum guest_kind), and the parameters "name",
- * "config", "store", "gate" and "drbd", which may be "". The reply has "problems", an array of
- * texts, and "guests", an object with a member for each ID. Of its members, only the first is
- * always there:
+ * "config", "store", "gate" and "drbd", which may be "". "filesystems" is for stores_report(). The
+ * reply has "problems", an array of texts, and "guests", an object with a member for each ID. Of
+ * its members, only the first is always there:
  *
  *   name        of the domain or container
  *   state       of the local domain: "running", "paused", "held" or "incoming"
@@ -18,7 +18,8 @@
  *   in_doubt    true if the last migration from here is in doubt
  *   failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970
- *   store_down  true if its checkpoint volume was not read here, or its own directory is missing
+ *   store_down  true if its checkpoint volume was not read here, or its own directory is missing,
+ *               or a Filesystem resource with one of its stores is not mounted here
  *   store_error why one of its stores or checkpoints could not be read
  *   saved_epoch the highest epoch in which a local checkpoint may be resumed
  *   saved_uuid  the UUID in the local checkpoints, or "" if they differ in it

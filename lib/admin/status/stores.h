@@ -9,6 +9,8 @@
 /*
  * Search the stores that a start of the guest in REQUEST would search, and add the results to
  * REPLY, which already has "name" and any "state". DRBD is the state of the guest's resource.
+ * FILESYSTEMS is an array of the directories of the cluster's Filesystem resources, or NULL.
  */
-void stores_report(struct json_object *request, const struct drbd_state *drbd,
-		   struct ferry_deadline deadline, struct json_object *reply);
+void stores_report(struct json_object *request, struct json_object *filesystems,
+		   const struct drbd_state *drbd, struct ferry_deadline deadline,
+		   struct json_object *reply);

@@ -215,7 +215,10 @@ static struct json_object *make_request(const struct view *view, bool log)
 {
 	struct json_object *args = json_object_new_object(),
 			   *guests = json_add_array(args, "guests");
+	struct json_object *filesystems = json_add_array(args, "filesystems");
 
+	xml_for_each_match (mount, view->configuration, "resources//primitive[@type='Filesystem']")
+		json_append(filesystems, json_object_new_string(cib_param(mount, "directory")));
 	ptr_array_for_each (const struct managed_guest, guest, view->guests) {
 		struct json_object *obj = json_append_object(guests);
 

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include <errno.h>
+#include <mntent.h>
 #include <string.h>
 #include <cmocka.h>
 
@@ -13,6 +14,7 @@
 #include "lib/checkpoint/store.h"
 #include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
+#include "lib/util/mountinfo.h"
 #include "tests/unit/wrap.h"
 
 static struct {
@@ -21,8 +23,20 @@ static struct {
 	struct drbd_state drbd;
 	enum owner_state owner_state;
 	int peeks, peek_result;
+	const char *fstab, *mountinfo, *filesystem; /* NULL if there is none */
 	struct json_object *reply;
 } node;
+
+WRAP(FILE *, setmntent, const char *file, const char *mode)
+{
+	errno = ENOENT;
+	return node.fstab ? fmemopen((char *)node.fstab, strlen(node.fstab), "r") : NULL;
+}
+
+WRAP(GPtrArray *, mountinfo_read, const char *path, struct ferry_error *err)
+{
+	return mountinfo_parse(node.mountinfo ? node.mountinfo : "");
+}
 
 WRAP(int, store_each, const struct store *store, const char *domain, store_each_fn fn, void *arg,
      struct ferry_error *err)
@@ -94,10 +108,13 @@ static int tear_down(void **state)
 static const char *report(const char *gate, const char *store, const char *key)
 {
 	json_auto struct json_object *request = JSON_STRINGS({ "gate", gate }, { "store", store });
+	json_auto struct json_object *filesystems = json_object_new_array();
 
+	if (node.filesystem)
+		json_append(filesystems, json_object_new_string(node.filesystem));
 	json_object_put(node.reply);
 	node.reply = JSON_STRINGS({ "name", "vm1" });
-	stores_report(request, &node.drbd, deadline_in(10000), node.reply);
+	stores_report(request, filesystems, &node.drbd, deadline_in(10000), node.reply);
 	return json_get_string(node.reply, key);
 }
 
@@ -130,6 +147,35 @@ static void test_missing_directory(void **state)
 	report("", "/tmp", "name");
 	assert_false(json_get_bool(node.reply, "store_down"));
 	report("", "", "name");
+	assert_false(json_get_bool(node.reply, "store_down"));
+}
+
+#define TMP_MOUNTED "30 1 8:2 / /tmp rw - ext4 /dev/sda2 rw\n"
+
+static void test_unmounted_in_fstab(void **state)
+{
+	node.fstab = "/dev/sda1 / ext4 defaults\n/dev/sda2 /tmp/ ext4 nofail\n"
+		     "/dev/sda3 none swap sw\n";
+	assert_string_equal(report("", "/tmp", "store_error"),
+			    "/tmp: /tmp/ is in /etc/fstab, but not mounted");
+	assert_string_not_equal(report("", "/tmp/memory", "store_error"), "");
+	assert_string_equal(report("", "/tmp2", "store_error"), "");
+	assert_string_equal(report("", "", "store_error"), "");
+	node.mountinfo = TMP_MOUNTED;
+	assert_string_equal(report("", "/tmp", "store_error"), "");
+	node.fstab = "/dev/sda4 /var/lib/ferry ext4 nofail\n";
+	assert_string_not_equal(report("", "", "store_error"), "");
+}
+
+static void test_unmounted_resource(void **state)
+{
+	node.filesystem = "/tmp";
+	assert_string_equal(report("", "/tmp", "store_error"), "");
+	assert_true(json_get_bool(node.reply, "store_down"));
+	report("", "", "name");
+	assert_false(json_get_bool(node.reply, "store_down"));
+	node.mountinfo = TMP_MOUNTED;
+	report("", "/tmp", "name");
 	assert_false(json_get_bool(node.reply, "store_down"));
 }
 
@@ -173,6 +219,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_unread_store, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_missing_directory, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_unmounted_in_fstab, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_unmounted_resource, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_several_checkpoints, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_owner_record, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_split_brain, set_up, tear_down),
