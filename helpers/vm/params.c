@@ -119,25 +119,24 @@ const struct param vm_param_table[] = {
 		.flags = PARAM_RELOADABLE,
 		.verbs = STOP_VERBS,
 		.shortdesc = "How to stop the guest",
-		.longdesc =
-			"shutdown requests a graceful shutdown every 3 seconds, and destroys "
-			"the domain when a fifth of the timeout (at most 30 seconds) remains. "
-			"checkpoint saves the guest's memory to checkpoint_store; the next "
-			"start resumes from it unless the guest has run since. destroy stops "
-			"the domain immediately. A domain that is held for an unfinished "
-			"migration is saved in every mode. If saving fails, on_full applies.\n"
-			"If a standby or a node's shutdown stops a guest with a gate and "
-			"allow-migrate because the other replica is still catching up, the stop "
-			"first uses up to half of its timeout to wait for that and migrate the "
-			"guest, unless it has on_full=fail.\n"
-			"While a guest is checkpointed, nothing may write to its disk: Ferry "
-			"cannot detect that. The stop and start timeouts (with a volume, also "
-			"the gate's start timeout) must allow for writing and reading the "
-			"memory.\n"
-			"On shared storage the disk's owner record is in the CIB. After "
-			"reverting the CIB (from a backup, an older file or an old shadow "
-			"CIB), delete earlier checkpoints with ferry-vm discard, passing the "
-			"guest's checkpoint_store.",
+		.longdesc = "shutdown requests a graceful shutdown every 3 seconds, and destroys "
+			    "the domain when a fifth of the timeout (at most 30 seconds) remains. "
+			    "checkpoint saves the guest's memory to checkpoint_store; the next "
+			    "start resumes from it unless the guest has run since. destroy stops "
+			    "the domain immediately. A domain that is held for an unfinished "
+			    "migration is saved in every mode. If saving fails, on_full applies.\n"
+			    "If a standby or a node's shutdown stops a guest with a gate and "
+			    "allow-migrate although its disk runs on another node, the stop first "
+			    "uses up to half of its timeout to wait for that replica and migrate "
+			    "the guest. That is not done for a guest node, or with on_full=fail.\n"
+			    "While a guest is checkpointed, nothing may write to its disk: Ferry "
+			    "cannot detect that. The stop and start timeouts (with a volume, also "
+			    "the gate's start timeout) must allow for writing and reading the "
+			    "memory.\n"
+			    "On shared storage the disk's owner record is in the CIB. After "
+			    "reverting the CIB (from a backup, an older file or an old shadow "
+			    "CIB), delete earlier checkpoints with ferry-vm discard, passing the "
+			    "guest's checkpoint_store.",
 	},
 	{
 		.name = "shutdown_if_disabled",
@@ -396,7 +395,7 @@ const struct param vm_param_table[] = {
 		PARAM_INT(vm.downtime_ms, 0, 2000000),
 		.default_value = G_STRINGIFY(DEFAULT_DOWNTIME_MS),
 		.flags = PARAM_RELOADABLE,
-		.verbs = MIGRATION_VERBS | V_MIGRATE_FROM,
+		.verbs = MIGRATION_VERBS | V_STOP | V_MIGRATE_FROM,
 		.metavar = "MS",
 		.shortdesc = "Migration downtime limit in milliseconds",
 		.longdesc = "The highest downtime limit in milliseconds. QEMU switches over when "
@@ -412,7 +411,7 @@ const struct param vm_param_table[] = {
 		PARAM_INT(vm.bandwidth_mib, 0, 1000000),
 		.default_value = "0",
 		.flags = PARAM_RELOADABLE,
-		.verbs = MIGRATION_VERBS,
+		.verbs = MIGRATION_VERBS | V_STOP,
 		.shortdesc = "Migration bandwidth limit in MiB/s",
 		.longdesc = "Maximum migration bandwidth in MiB/s, for all connections together. 0 "
 			    "means unlimited.",
@@ -440,7 +439,7 @@ const struct param vm_param_table[] = {
 		PARAM_INT(vm.parallel, 0, 255),
 		.default_value = "0",
 		.flags = PARAM_RELOADABLE,
-		.verbs = MIGRATION_VERBS,
+		.verbs = MIGRATION_VERBS | V_STOP,
 		.shortdesc = "Number of parallel migration connections",
 		.longdesc = "Number of parallel migration connections (multifd); 0 disables "
 			    "multifd. This helps if one connection cannot saturate the network, "
@@ -453,7 +452,7 @@ const struct param vm_param_table[] = {
 		PARAM_INT(vm.retries, 0, 100),
 		.default_value = "1",
 		.flags = PARAM_RELOADABLE,
-		.verbs = MIGRATION_VERBS,
+		.verbs = MIGRATION_VERBS | V_STOP,
 		.shortdesc = "Number of migration retries",
 		.longdesc = "How often a migration is rolled back and retried after its connection "
 			    "or target has failed, within the migrate_to timeout. The guest keeps "

@@ -23,7 +23,7 @@ struct detached {
 
 static void send_reply(struct detached *self, const struct reply *reply)
 {
-	if (self->fd < 0)
+	if (!self || self->fd < 0)
 		return;
 	io_write_all(self->fd, reply, sizeof *reply); /* this fails only if the caller has died */
 	close(take_fd(&self->fd));
@@ -45,15 +45,15 @@ void detach_fail(struct detached *self, const struct ferry_error *err)
 
 bool detach_is_orphaned(const struct detached *self)
 {
-	struct pollfd pfd = { .fd = self->fd };
+	struct pollfd pfd = { .fd = self ? self->fd : -1 };
 
 	/* POLLERR on a pipe's write end means that the read end is closed. */
-	return self->fd >= 0 && poll(&pfd, 1, 0) == 1 && (pfd.revents & POLLERR);
+	return pfd.fd >= 0 && poll(&pfd, 1, 0) == 1 && (pfd.revents & POLLERR);
 }
 
 bool detach_is_awaited(const struct detached *self)
 {
-	return self->fd >= 0 && !detach_is_orphaned(self);
+	return !self || (self->fd >= 0 && !detach_is_orphaned(self));
 }
 
 void detach_exit_after(unsigned int seconds)

@@ -9,7 +9,10 @@
 
 #include "lib/util/error.h"
 
-/* The worker's connection to its caller. */
+/*
+ * The worker's connection to its caller. NULL stands for a caller that waits until the function
+ * returns, and takes no early reply.
+ */
 struct detached;
 
 typedef int (*detach_fn)(void *arg, struct detached *self, struct ferry_error *err);

@@ -300,6 +300,19 @@ static int query_state(struct vm_ctx *vm, const struct domstatus *status, bool d
 	return query_libvirt(vm, result, err);
 }
 
+/*
+ * Once a probe has found a guest that is held after a migration, Pacemaker runs neither its start
+ * nor migrate_from. So leave the state for its resume and its monitors that those would have left.
+ */
+static void record_unannounced_arrival(const struct vm_ctx *vm, const struct domstatus *status)
+{
+	if (!vm->opts->probe || !vm->opts->gate || status->meta.state != RUN_META_HELD ||
+	    vm_identity_recorded(vm->opts))
+		return;
+	vm_write_resume_policy(vm);
+	call_or_warn(vm_scripts_begin, vm, false);
+}
+
 static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *result,
 			 struct ferry_error *err)
 {
@@ -333,6 +346,7 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 	}
 
 	if (active && !vm_is_unproved(vm->opts->instance, vm->domain)) {
+		record_unannounced_arrival(vm, &status);
 		vm_identity_record(vm);
 		vm_overlay_watch(vm);
 		vm_firmware_protect(vm, &status);

@@ -12,15 +12,17 @@
 #include "lib/cluster/simulate.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/fence/cib.h"
-#include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/migration/worker.h"
+#include "lib/vm/resource/migration_file.h"
 
 #define POLL_MS 2000
 /* A third of the time, or more if the target is ready sooner, is for the migration itself. */
 #define MIGRATION_SHARE 3
+/* With stop_mode=checkpoint, whatever exceeds the usual timeout is needed for the save. */
+#define BEFORE_SAVE_MAX_MS 90000
 
 static bool is_leaving(const xmlNode *cib, const char *name)
 {
@@ -40,6 +42,9 @@ enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_op
 	struct fence_facts facts = { .flags = 0 };
 	struct fence_resource disk;
 
+	/* Pacemaker fences a guest node by this very stop, so that guest must really end. */
+	if (cib_meta(vm, "remote-node")[0])
+		return STANDBY_NO_TARGET;
 	if (!opts->gate || !cib_is_true(cib_meta(vm, "allow-migrate")) ||
 	    !is_leaving(cib, opts->node) || is_leaving(cib, node) ||
 	    fence_cib_resource(cib, opts->gate, &disk, NULL) < 0)
@@ -53,18 +58,12 @@ enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_op
 	return STANDBY_TARGET_BEHIND;
 }
 
-static enum standby_target get_best_target(xmlDoc *doc, const struct vm_opts *opts)
+static bool has_target(const xmlNode *cib, const struct vm_opts *opts)
 {
-	const xmlNode *cib = xmlDocGetRootElement(doc);
-	enum standby_target best = STANDBY_NO_TARGET;
-
-	xml_for_each_child (node, fence_cib_section(cib, "nodes"), "node") {
-		const enum standby_target target =
-			vm_standby_get_target(cib, opts, cib_attr(node, "uname"));
-
-		best = MAX(best, target);
-	}
-	return best;
+	xml_for_each_child (node, fence_cib_section(cib, "nodes"), "node")
+		if (vm_standby_get_target(cib, opts, cib_attr(node, "uname")) != STANDBY_NO_TARGET)
+			return true;
+	return false;
 }
 
 /* Edit CIB to what it will be once the replicas that are behind have caught up. */
@@ -94,11 +93,11 @@ static void assume_caught_up(xmlNode *cib, const struct vm_opts *opts)
 }
 
 /*
- * Ask the scheduler where it would start the guest after this stop, as soon as it can. Returns 1
- * with that node, 0 if there is none, or -errno.
+ * Ask the scheduler where it would start the guest after this stop; with CAUGHT_UP, once all
+ * replicas have caught up. Returns 1 with that node, 0 if there is none, or -errno.
  */
-static int predict_target(const struct vm_opts *opts, xmlDoc *cib, char ret_node[NAME_SIZE],
-			  struct ferry_error *err)
+static int predict_target(const struct vm_opts *opts, xmlDoc *cib, bool caught_up,
+			  char ret_node[NAME_SIZE], struct ferry_error *err)
 {
 	g_autofree char *history =
 		g_strdup_printf("status//lrm_resource[@id='%s']", opts->instance);
@@ -106,31 +105,32 @@ static int predict_target(const struct vm_opts *opts, xmlDoc *cib, char ret_node
 		g_strdup_printf(SIMULATE_ACTIONS_XPATH "[@operation='start'][primitive/@id='%s']",
 				opts->instance);
 	xml_autodoc xmlDoc *copy = xmlCopyDoc(cib, 1), *graph = NULL;
+	xmlNode *root = xmlDocGetRootElement(copy);
 	const char *node;
 	int r;
 
-	xml_remove_all(xmlDocGetRootElement(copy), history);
-	if (get_best_target(cib, opts) == STANDBY_TARGET_BEHIND)
-		assume_caught_up(xmlDocGetRootElement(copy), opts);
+	xml_remove_all(root, history);
+	if (caught_up)
+		assume_caught_up(root, opts);
 	r = simulate_transition(copy, opts->deadline, &graph, NULL, err);
 	/* After -ELOOP, the graph still shows where the guest belongs. */
 	if (r < 0 && r != -ELOOP)
 		return r;
 	error_clear(err);
 	node = cib_attr(xml_xpath_node(xmlDocGetRootElement(graph), start), "on_node");
-	if (!name_valid(node) ||
-	    vm_standby_get_target(xmlDocGetRootElement(cib), opts, node) == STANDBY_NO_TARGET)
+	if (!name_valid(node) || vm_standby_get_target(root, opts, node) != STANDBY_TARGET_READY)
 		return 0;
 	g_strlcpy(ret_node, node, NAME_SIZE);
 	return 1;
 }
 
 /*
- * Wait until a target is ready, and it is this guest's turn. Guests take turns because a stop has
+ * Wait until NODE is ready, and it is this guest's turn. Guests take turns because a stop has
  * little time: if they shared the network, all of them might be too late. Returns the lock of the
  * turn, or -errno. The caller frees *RET_CIB, the latest CIB, in either case.
  */
-static int await_target(const struct vm_opts *opts, xmlDoc **ret_cib, struct ferry_error *err)
+static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **ret_cib,
+			struct ferry_error *err)
 {
 	const struct ferry_deadline deadline =
 		deadline_reserve(opts->deadline, MIGRATION_SHARE, INT32_MAX);
@@ -143,11 +143,11 @@ static int await_target(const struct vm_opts *opts, xmlDoc **ret_cib, struct fer
 		r = pacemaker_query(NULL, NULL, opts->deadline, ret_cib, err);
 		if (r < 0)
 			return r;
-		target = get_best_target(*ret_cib, opts);
+		target = vm_standby_get_target(xmlDocGetRootElement(*ret_cib), opts, node);
 		if (target == STANDBY_NO_TARGET)
 			return error_fail(err, EHOSTDOWN,
-					  "the standby has ended, or the other node is leaving "
-					  "too");
+					  "%s can no longer take it, or the standby has ended",
+					  node);
 		if (target == STANDBY_TARGET_READY) {
 			r = supervisor_take_turn(err);
 			if (r != -EWOULDBLOCK)
@@ -157,71 +157,59 @@ static int await_target(const struct vm_opts *opts, xmlDoc **ret_cib, struct fer
 	} while (deadline_retry(deadline, POLL_MS));
 	if (target == STANDBY_TARGET_READY)
 		return error_fail(err, ETIMEDOUT, "other guests have taken all the time");
-	return error_fail(err, ETIMEDOUT, "the other replica cannot be promoted yet");
+	return error_fail(err, ETIMEDOUT, "the replica on %s cannot be promoted yet", node);
 }
 
-struct migration_job {
-	struct vm_opts opts;
-	char target[NAME_SIZE];
-	int turn;
-};
-
-/* For bounded(), because a stop must not wait for a worker that hangs. An orphan rolls back. */
-static int migrate_in_child(void *arg, void *reply, struct ferry_error *err)
-{
-	const struct migration_job *job = arg;
-
-	close(job->turn); /* or the worker would inherit it */
-	return migration_run(&job->opts, job->target, err);
-}
-
-/* Returns 1 if the guest has migrated, 0 if Pacemaker would start it nowhere, or -errno. */
-static int migrate_when_ready(struct migration_job *job, const char *domain, xmlDoc *cib,
+/* Returns 0 if the guest has migrated or Pacemaker would start it nowhere, or -errno. */
+static int migrate_when_ready(const struct vm_opts *opts, const char *domain, xmlDoc *cib,
 			      struct ferry_error *err)
 {
-	const struct vm_opts *opts = &job->opts;
 	xml_autodoc xmlDoc *latest = NULL;
 	ferry_autoclose int turn = -1;
-	int r;
+	char node[NAME_SIZE];
+	int r = predict_target(opts, cib, false, node, err);
 
-	/* Do not delay the stop of a guest that is disabled, or that a constraint ties to its node.
-	 */
-	if (get_best_target(cib, opts) == STANDBY_TARGET_BEHIND) {
-		r = predict_target(opts, cib, job->target, err);
-		if (r <= 0)
-			return r;
-		log_info("%s: waiting until its disk can be promoted on %s", domain, job->target);
-		trace_event("awaiting-replica", "%s on %s", domain, job->target);
-	}
-	job->turn = turn = await_target(opts, &latest, err);
-	if (turn < 0)
-		return turn;
-	r = predict_target(opts, latest, job->target, err);
+	if (r == 0)
+		r = predict_target(opts, cib, true, node, err);
 	if (r <= 0)
 		return r;
-	log_info("%s: migrating to %s instead of stopping", domain, job->target);
-	r = bounded("the migration", migrate_in_child, job, NULL, 0, opts->deadline, err);
-	return r < 0 ? r : 1;
+	log_info("%s: waiting until it can migrate to %s, instead of stopping", domain, node);
+	trace_event("awaiting-replica", "%s on %s", domain, node);
+	turn = await_target(opts, node, &latest, err);
+	if (turn < 0)
+		return turn;
+	/* The guest may have been disabled or banned meanwhile. */
+	r = predict_target(opts, latest, false, node, err);
+	if (r <= 0)
+		return r;
+	return migration_run_bounded(opts, node, err);
 }
 
-void vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib)
+bool vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib)
 {
-	struct migration_job job = { .opts = *opts };
 	struct ferry_error err = FERRY_ERROR_INIT;
-	int r;
+	struct vm_opts effective = *opts;
 
-	if (!name_valid(opts->instance) || get_best_target(cib, opts) == STANDBY_NO_TARGET)
-		return;
-	job.opts.deadline = deadline_half(opts->deadline);
+	if (!name_valid(opts->instance) || !has_target(xmlDocGetRootElement(cib), opts))
+		return false;
+	effective.deadline = deadline_half(opts->deadline);
+	if (opts->stop_mode == VM_STOP_CHECKPOINT)
+		effective.deadline = deadline_min(effective.deadline, BEFORE_SAVE_MAX_MS);
 	/* A takeover is safe only if Pacemaker knows of the migration. */
-	job.opts.early_handoff = false;
+	effective.early_handoff = false;
 	/* Any downtime is better than a shutdown. */
-	job.opts.convergence = VIRT_CONVERGE_PAUSE;
-	r = migrate_when_ready(&job, domain, cib, &err);
-	if (r < 0)
-		log_warning("%s: not migrated, so stop_mode applies: %s", domain, err.text);
-	/* Without a probe there, Pacemaker would not stop the guest if it never got to start it. */
-	if (r > 0)
-		call_or_warn(cluster_refresh_on, opts->instance, job.target,
+	effective.convergence = VIRT_CONVERGE_PAUSE;
+	if (migrate_when_ready(&effective, domain, cib, &err) < 0)
+		log_warning("%s: cannot migrate instead of stopping: %s", domain, err.text);
+	return true;
+}
+
+void vm_standby_announce(const struct vm_opts *opts, const char *domain)
+{
+	struct migration_record record;
+
+	if (call_or_warn(migration_file_read, domain, &record) == 0 &&
+	    (migration_was_sent(&record) || record.phase == MIGRATION_ROLLING_BACK))
+		call_or_warn(cluster_refresh_on, opts->instance, record.target,
 			     deadline_half(opts->deadline));
 }

@@ -17,7 +17,6 @@
 
 #include "lib/vm/resource/vm.h"
 
-/* From worst to best. */
 enum standby_target {
 	STANDBY_NO_TARGET,
 	STANDBY_TARGET_BEHIND, /* its replica is being synchronized, or is still banned */
@@ -26,15 +25,22 @@ enum standby_target {
 
 /*
  * Whether NODE could take the guest from a node that is leaving, according to CIB, the <cib>
- * element: the guest has a gate and allow-migrate, its node is in standby or shuts down, and the
- * disk runs on NODE, which stays. Other constraints are not considered.
+ * element: the guest has a gate and allow-migrate, and is no guest node; its node is in standby or
+ * shuts down; and the disk runs on NODE, which stays. Other constraints are not considered.
  */
 enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_opts *opts,
 					  const char *node);
 
 /*
- * For the stop of the running DOMAIN: if the stop takes the place of a migration according to CIB,
- * migrate the guest to the node on which the scheduler would start it. This takes at most half of
- * the action's time. Failures are logged, and leave the guest to the rest of the stop.
+ * For the stop of the running DOMAIN. Returns false if CIB shows no target. Otherwise this tries to
+ * migrate the guest to the node on which the scheduler would start it, for at most half of the
+ * action's time, and returns true. Failures are logged. The rest of the stop must then recover the
+ * migration, stop the guest if it is still here, and call vm_standby_announce().
  */
-void vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib);
+bool vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib);
+
+/*
+ * If the migration's record says that DOMAIN has left, have Pacemaker probe it on the target. It
+ * would otherwise know nothing of that domain unless it got to start the guest there.
+ */
+void vm_standby_announce(const struct vm_opts *opts, const char *domain);

@@ -544,7 +544,7 @@ static void revoke_memory(struct vm_ctx *vm)
 		log_warning("%s: cannot update the owner record: %s", vm->domain, err.text);
 }
 
-/* Stop the guest, verify that its QEMU is gone, and close its migration record. */
+/* Stop the guest, verify that its QEMU is gone, and recover an unfinished migration. */
 static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err)
 {
 	bool needs_recovery = false, unrecorded;
@@ -608,7 +608,7 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	}
 	if (unrecorded)
 		revoke_memory(vm);
-	return migration_delete_record(vm->domain, err);
+	return 0;
 }
 
 /* What the cluster says about the stop of an active guest. */
@@ -676,15 +676,13 @@ static void override_stop_mode(struct vm_opts *opts, const char *domain,
 }
 
 /* Whether the stop may migrate the guest, should Pacemaker have been unable to (vm_standby.h). */
-static bool may_migrate(const struct vm_ctx *vm, const struct stop_reason *reason)
+static bool may_migrate(const struct vm_ctx *vm)
 {
 	const struct vm_opts *opts = vm->opts;
 	struct domstatus status;
 
-	if (!reason->wanted || reason->side_effect || vm_scripts_have_failed(opts))
-		return false;
 	/* With on_full=fail, a save that is short of time would get the node fenced. */
-	if (opts->must_save || opts->full_fails)
+	if (opts->must_save || opts->full_fails || vm_scripts_have_failed(opts))
 		return false;
 	/* After a failed migration, the supervisor or the administrator wants a real stop. */
 	if (history_get(opts->instance) == HISTORY_LEAVING ||
@@ -717,7 +715,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };
 	ferry_cleanup(stop_reason_clear) struct stop_reason reason = { .cib = NULL };
-	bool identified, unconfirmed;
+	bool identified, unconfirmed, may_have_left = false;
 	int r;
 
 	effective.use_cached_config = vm_config_hangs(opts);
@@ -727,13 +725,18 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	unconfirmed = storage_handoff_unconfirmed(opts);
 	if (identified && opts->instance && vm_find_instance(&vm) != 0)
 		read_reason(opts, &reason);
-	if (!unconfirmed && may_migrate(&vm, &reason))
-		vm_standby_migrate(opts, vm.domain, reason.cib);
 	override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
+	if (reason.wanted && !unconfirmed && may_migrate(&vm))
+		may_have_left = vm_standby_migrate(opts, vm.domain, reason.cib);
 
 	if (identified) {
 		save_config(&vm);
 		r = stop_guest(&vm, &effective, err);
+		if (r < 0)
+			return r;
+		if (may_have_left)
+			vm_standby_announce(opts, vm.domain);
+		r = migration_delete_record(vm.domain, err);
 		if (r < 0)
 			return r;
 	} else if ((opts->config || cause.err == EEXIST) && !opts->must_save) {

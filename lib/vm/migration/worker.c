@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "lib/drbd_agent/takeover_lock.h"
+#include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/vm/migration/recover.h"
 #include "lib/vm/resource/identity.h"
@@ -235,6 +236,18 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
 		return r;
 	undo_handoff(opts);
 	return 0;
+}
+
+static int worker_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	return worker_main(arg, NULL, err);
+}
+
+int migration_run_bounded(const struct vm_opts *opts, const char *target, struct ferry_error *err)
+{
+	struct job job = { opts, target };
+
+	return bounded("the migration", worker_in_child, &job, NULL, 0, opts->deadline, err);
 }
 
 int migration_dry_run(const struct vm_opts *opts, const char *target, struct ferry_error *err)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A live migration on its source; worker.c gives an overview. Other directories need only the first
- * two functions. Functions that take ERR return 0 or -errno.
+ * three functions. Functions that take ERR return 0 or -errno.
  */
 #pragma once
 
@@ -43,6 +43,12 @@ struct migration_worker {
 
 /* Migrate the guest to TARGET in a detached worker. If the worker dies, recover at once. */
 int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
+
+/*
+ * Like migration_run(), for an action that must not fail: the worker is killed at the deadline, so
+ * that it cannot keep the migration's lock. After an error, call migration_recover().
+ */
+int migration_run_bounded(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
 /* Fail where migration_run() would refuse to begin, or would have to wait. Changes nothing. */
 int migration_dry_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);

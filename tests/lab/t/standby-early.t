@@ -33,7 +33,17 @@ come_back_banned() {
 release_lock() { on "$at" 'pkill -f "^sleep 100001"'; }
 
 stop_has() { traced "$since" "$at ferry-vm stop $1" "$at"; }
-await_stop() { wait_until "the stop: $1" 120 stop_has "$1"; }
+await_stop() { must "the stop gets to: $1" wait_until "the stop" 60 stop_has "$1"; }
+
+# reach_precopy: begin the standby, and stop the migration's worker during a slow pre-copy
+reach_precopy() {
+	on "$at" 'virsh -q migrate-setspeed vm1 1'
+	inject "$at" ferry-vm precopy-running stop
+	node_command "$at" on
+	await_stop awaiting-replica
+	release_lock
+	wait_until "the pre-copy" 120 injected "$at" ferry-vm precopy-running
+}
 
 check_migrated() {
 	ok "the guest runs on $to" wait_until "the gate on $to" 120 is_on gate-vm1 "$to"
@@ -71,7 +81,7 @@ wait_until "the resync" 60 prints SyncSource on "$at" 'drbdsetup events2 --now r
 wait_cluster_idle 120
 since=$(now_ms)
 node_command "$at" on
-ok "the stop waits for the resync" await_stop awaiting-replica
+await_stop awaiting-replica
 ok "the guest runs meanwhile" witness_ticks r0 5
 ok "and the resync is still in progress" prints SyncSource on "$at" 'drbdsetup events2 --now r0'
 set_resync_rate 200M
@@ -80,16 +90,19 @@ end_standby
 
 # --- A node's shutdown, while the other is still banned
 
+admin 'crm_resource -r vm1 -p sync_time -v false' >/dev/null
 come_back_banned
+on "$to" 'rm -f /run/ferry/resume/vm1'
 on -t 320 "$at" "$FERRY_LAB/node/cluster stop" &
 stopping=$!
-ok "the stop of a node that shuts down waits too" await_stop awaiting-replica
+await_stop awaiting-replica
 release_lock
 wait $stopping
 is "the node leaves" $? 0
 on "$at" sync
 kill_node "$at"
 check_migrated
+ok "sync_time has applied there" prints '"keep_clock": *1' on "$to" 'cat /run/ferry/resume/vm1'
 boot_node "$at"
 wait_cluster_online
 end_standby
@@ -142,25 +155,30 @@ set_op '@name="stop" and ../../@id="vm1"' timeout 60s
 come_back_banned
 node_command "$at" on
 check_stopped
-ok "the log says why" log_contains "$at" "stop_mode applies: the other replica cannot be promoted"
+ok "the log says why" log_contains "$at" "the replica on $to cannot be promoted yet"
 release_lock
+end_standby
+
+# --- The source's libvirtd hangs
+
+come_back_banned
+reach_precopy
+on "$at" 'pkill -STOP -x libvirtd'
+continue_helper "$at" ferry-vm
+check_stopped
+on "$at" 'pkill -CONT -x libvirtd'
 end_standby
 set_op '@name="stop" and ../../@id="vm1"' timeout 180s
 
 # --- The target's QEMU fails
 
 come_back_banned
-on "$at" 'virsh -q migrate-setspeed vm1 1'
-node_command "$at" on
-await_stop awaiting-replica
-inject "$at" ferry-vm precopy-running stop
-release_lock
-wait_until "the pre-copy" 120 injected "$at" ferry-vm precopy-running
+reach_precopy
+inject "$at" ferry-vm stopped stop
 libvirtd_kill "$to"
 on "$to" 'pkill -KILL -f "[g]uest=vm1,"'
 continue_helper "$at" ferry-vm
-ok "the migration is rolled back" await_stop rolled-back
-inject "$at" ferry-vm stopped stop
+await_stop rolled-back
 wait_until "the end of the stop" 120 injected "$at" ferry-vm stopped
 libvirtd_start "$to"
 continue_helper "$at" ferry-vm
@@ -173,12 +191,7 @@ none "no node was fenced" fencing_requests
 # --- The target loses power
 
 come_back_banned
-on "$at" 'virsh -q migrate-setspeed vm1 1'
-node_command "$at" on
-await_stop awaiting-replica
-inject "$at" ferry-vm precopy-running stop
-release_lock
-wait_until "the pre-copy" 120 injected "$at" ferry-vm precopy-running
+reach_precopy
 admin_on "$at"
 lose_power "$to"
 continue_helper "$at" ferry-vm

@@ -14,11 +14,11 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/simulate.h"
-#include "lib/util/bounded.h"
 #include "lib/util/xml.h"
 #include "lib/vm/agent/vm_standby.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/migration/worker.h"
+#include "lib/vm/resource/migration_file.h"
 #include "tests/unit/wrap.h"
 
 #define ATTRIBUTE(name, value) \
@@ -36,7 +36,7 @@
 /* NULL stands for the usual value: node1 is in standby, and node2 can be promoted. */
 struct cluster {
 	const char *own, *own_transient, *peer, *peer_transient; /* node attributes */
-	const char *allow_migrate, *peer_state, *peer_operation, *constraints;
+	const char *allow_migrate, *remote_node, *peer_state, *peer_operation, *constraints;
 };
 
 static const struct cluster ready = { NULL }, syncing = { .peer_transient = "" },
@@ -47,7 +47,9 @@ static const struct cluster ready = { NULL }, syncing = { .peer_transient = "" }
 static const struct cluster *const *future;
 static bool pinned;
 static unsigned int others_turns;
-static int migration_result;
+static int migration_ms; /* the time that the migration was given */
+static enum vm_stop_mode stop_mode;
+static enum migration_phase phase;
 static char calls[200];
 
 static const char *value_or(const char *value, const char *usual)
@@ -70,6 +72,7 @@ static xmlDoc *make_cib(const struct cluster *c)
 		"<node uname='node2'>%s</node><node uname='node3'/></nodes><resources>"
 		"<clone id='c-disk'><primitive id='disk'>%s</primitive></clone>"
 		"<primitive id='vm1'><meta_attributes><nvpair name='allow-migrate' value='%s'/>"
+		"<nvpair name='remote-node' value='%s'/>"
 		"</meta_attributes></primitive></resources><constraints>%s</constraints>"
 		"</configuration><status>"
 		"<node_state uname='node1' %s><transient_attributes>%s</transient_attributes>"
@@ -79,9 +82,10 @@ static xmlDoc *make_cib(const struct cluster *c)
 		"<lrm_rsc_op id='disk_last_0' operation='%s' op-status='0' rc-code='0'/>"
 		"</lrm_resource></lrm_resources></lrm></node_state></status></cib>",
 		value_or(c->own, STANDBY), value_or(c->peer, ""), ATTRIBUTE("drbd_resource", "r0"),
-		value_or(c->allow_migrate, "true"), value_or(c->constraints, ""), MEMBER,
-		value_or(c->own_transient, ""), MEMBER, value_or(c->peer_state, MEMBER),
-		value_or(c->peer_transient, SCORE), value_or(c->peer_operation, "start"));
+		value_or(c->allow_migrate, "true"), value_or(c->remote_node, ""),
+		value_or(c->constraints, ""), MEMBER, value_or(c->own_transient, ""), MEMBER,
+		value_or(c->peer_state, MEMBER), value_or(c->peer_transient, SCORE),
+		value_or(c->peer_operation, "start"));
 
 	return parse(xml);
 }
@@ -115,6 +119,7 @@ static void test_node_must_be_leaving(void **state)
 static void test_guest_must_allow_migration(void **state)
 {
 	assert_target(NO_TARGET, .allow_migrate = "false");
+	assert_target(NO_TARGET, .remote_node = "guest1");
 }
 
 static void test_another_replica_must_stay(void **state)
@@ -175,12 +180,21 @@ WRAP(void, deadline_sleep, struct ferry_deadline deadline, int64_t ms)
 		record_call("wait");
 }
 
-WRAP(int, migration_run, const struct vm_opts *opts, const char *target, struct ferry_error *err)
+WRAP(int, migration_run_bounded, const struct vm_opts *opts, const char *target,
+     struct ferry_error *err)
 {
 	assert_false(opts->early_handoff);
 	assert_string_equal(target, "node2");
 	record_call("migrate");
-	return migration_result;
+	migration_ms = deadline_poll_ms(opts->deadline);
+	return 0;
+}
+
+WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_record,
+     struct ferry_error *err)
+{
+	*ret_record = (struct migration_record){ .phase = phase, .target = "node2" };
+	return 0;
 }
 
 WRAP(int, cluster_refresh_on, const char *rsc, const char *node, struct ferry_deadline deadline,
@@ -197,6 +211,7 @@ static const char *stop_with(const struct cluster *const *cibs, int64_t timeout_
 	struct vm_opts opts = guest;
 
 	opts.early_handoff = true;
+	opts.stop_mode = stop_mode;
 	opts.deadline = deadline_in(timeout_ms);
 	future = cibs;
 	calls[0] = '\0';
@@ -209,8 +224,8 @@ static const char *stop_with(const struct cluster *const *cibs, int64_t timeout_
 
 static void test_waits_for_the_replica(void **state)
 {
-	assert_string_equal(STOP(&ready), "migrate refresh");
-	assert_string_equal(STOP(&syncing, &banned, &ready), "wait migrate refresh");
+	assert_string_equal(STOP(&ready), "migrate");
+	assert_string_equal(STOP(&syncing, &banned, &ready), "wait migrate");
 	assert_string_equal(STOP(&banned, &leaving), "wait");
 	assert_string_equal(STOP(&leaving), "");
 	assert_null(strstr(stop_with(CIBS(&banned), 300), "migrate"));
@@ -219,7 +234,7 @@ static void test_waits_for_the_replica(void **state)
 static void test_guests_take_turns(void **state)
 {
 	others_turns = 2;
-	assert_string_equal(STOP(&ready), "wait migrate refresh");
+	assert_string_equal(STOP(&ready), "wait migrate");
 }
 
 static void test_pinned_guest_is_stopped_at_once(void **state)
@@ -230,11 +245,27 @@ static void test_pinned_guest_is_stopped_at_once(void **state)
 	pinned = false;
 }
 
-static void test_failed_migration(void **state)
+static void test_time_is_left_for_stop_mode(void **state)
 {
-	migration_result = -EIO;
-	assert_string_equal(STOP(&ready), "migrate");
-	migration_result = 0;
+	stop_with(CIBS(&ready), 1000000);
+	assert_in_range(migration_ms, 250000, 500000);
+	stop_mode = VM_STOP_CHECKPOINT;
+	stop_with(CIBS(&ready), 1000000);
+	assert_in_range(migration_ms, 1, 90000);
+	stop_mode = VM_STOP_SHUTDOWN;
+}
+
+/* A probe that found the leftover of a rollback would take it for the guest. */
+static void test_only_an_arrival_is_announced(void **state)
+{
+	for (phase = MIGRATION_NONE; phase < MIGRATION_STATES; phase++) {
+		const bool arrived = phase == MIGRATION_SENT || phase == MIGRATION_COMMITTED ||
+				     phase == MIGRATION_ROLLING_BACK;
+
+		calls[0] = '\0';
+		vm_standby_announce(&guest, "vm1");
+		assert_string_equal(calls, arrived ? "refresh" : "");
+	}
 }
 
 int main(void)
@@ -247,9 +278,9 @@ int main(void)
 		cmocka_unit_test(test_waits_for_the_replica),
 		cmocka_unit_test(test_guests_take_turns),
 		cmocka_unit_test(test_pinned_guest_is_stopped_at_once),
-		cmocka_unit_test(test_failed_migration),
+		cmocka_unit_test(test_time_is_left_for_stop_mode),
+		cmocka_unit_test(test_only_an_arrival_is_announced),
 	};
 
-	bounded_inline_nested(); /* do not fork, so that calls are recorded */
 	return cmocka_run_group_tests_name("vm_standby", tests, NULL, NULL);
 }

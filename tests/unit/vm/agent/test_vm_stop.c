@@ -147,12 +147,18 @@ enum history __wrap_history_get(const char *instance)
 	return history;
 }
 
-WRAP(void, vm_standby_migrate, const struct vm_opts *opts, const char *domain, xmlDoc *cib)
+WRAP(bool, vm_standby_migrate, const struct vm_opts *opts, const char *domain, xmlDoc *cib)
 {
 	if (standby != NO_STANDBY)
 		record_call("migrate");
 	if (standby == STANDBY_MIGRATES)
 		qemu_exists = false;
+	return standby != NO_STANDBY;
+}
+
+WRAP(void, vm_standby_announce, const struct vm_opts *opts, const char *domain)
+{
+	record_call("announce");
 }
 
 WRAP(bool, virt_status_active, const char *domain, struct domstatus *ret_status)
@@ -309,14 +315,14 @@ static void test_early_standby_migrates(void **state)
 				.deadline = { INT64_MAX } };
 
 	standby = STANDBY_MIGRATES;
-	assert_string_equal(stop_active(&opts), "migrate recover");
+	assert_string_equal(stop_active(&opts), "migrate recover announce");
 	standby = STANDBY_FAILS;
-	assert_string_equal(stop_active(&opts), "migrate recover destroyed");
+	assert_string_equal(stop_active(&opts), "migrate recover destroyed announce");
 
 	history = HISTORY_LEAVING;
 	assert_string_equal(stop_active(&opts), "recover destroyed");
 	history = HISTORY_PROBED;
-	assert_string_equal(stop_active(&opts), "recover saved");
+	assert_string_equal(stop_active(&opts), "migrate recover saved announce");
 	history = HISTORY_CLEAN;
 	wanted = 0;
 	assert_string_equal(stop_active(&opts), "recover destroyed");
@@ -326,7 +332,7 @@ static void test_early_standby_migrates(void **state)
 	query_error = 0;
 
 	opts.stop_mode = VM_STOP_CHECKPOINT;
-	assert_string_equal(stop_active(&opts), "migrate recover saved");
+	assert_string_equal(stop_active(&opts), "migrate recover saved announce");
 	opts.full_fails = true;
 	assert_string_equal(stop_active(&opts), "recover saved");
 	opts.full_fails = false;
