@@ -300,7 +300,8 @@ tests_unit_vm_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	virt_find_instance migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
 	vm_standby_migrate proc_terminate takeover_exclude vm_checkpoint_held pacemaker_query \
-	cluster_resource_wanted_in history_end_restarts virt_status_active vm_standby_announce)
+	cluster_resource_wanted_in history_end_restarts virt_status_active vm_standby_announce \
+	cluster_resource_wanted)
 tests_unit_vm_agent_test_vm_standby_LDFLAGS = $(call wrap, \
 	pacemaker_query simulate_transition supervisor_take_turn migration_run_bounded \
 	migration_file_read cluster_refresh_on deadline_sleep)

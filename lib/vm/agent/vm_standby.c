@@ -12,7 +12,9 @@
 #include "lib/cluster/simulate.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/fence/cib.h"
+#include "lib/fence/file.h"
 #include "lib/util/log.h"
+#include "lib/util/run.h"
 #include "lib/util/xml.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/migration/worker.h"
@@ -125,9 +127,24 @@ static int predict_target(const struct vm_opts *opts, xmlDoc *cib, bool caught_u
 }
 
 /*
+ * Have ferry-fence look at the CIB again if it believes that its ban is gone. crmsh writes back the
+ * configuration that it has read, so "crm node standby" can restore a ban that was just removed.
+ */
+static void recheck_ban(const struct vm_opts *opts)
+{
+	if (fence_file_is_marked(opts->gate, FENCE_FILE_CLEAR) &&
+	    !fence_file_is_locked(opts->gate, FENCE_FILE_ACTIVE))
+		call_or_warn(run_checked,
+			     ARGV((FERRY_SBINDIR "/ferry-fence"), "reconcile", "--drbd-resource",
+				  opts->gate),
+			     opts->deadline, NULL);
+}
+
+/*
  * Wait until NODE is ready, and it is this guest's turn. Guests take turns because a stop has
  * little time: if they shared the network, all of them might be too late. Returns the lock of the
- * turn, or -errno. The caller frees *RET_CIB, the latest CIB, in either case.
+ * turn, -ECANCELED if the standby has ended, or another -errno. The caller frees *RET_CIB, the
+ * latest CIB, in any case.
  */
 static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **ret_cib,
 			struct ferry_error *err)
@@ -143,12 +160,15 @@ static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **r
 		r = pacemaker_query(NULL, NULL, opts->deadline, ret_cib, err);
 		if (r < 0)
 			return r;
+		if (!is_leaving(xmlDocGetRootElement(*ret_cib), opts->node))
+			return error_fail(err, ECANCELED, "the standby has ended");
 		target = vm_standby_get_target(xmlDocGetRootElement(*ret_cib), opts, node);
 		if (target == STANDBY_NO_TARGET)
-			return error_fail(err, EHOSTDOWN,
-					  "%s can no longer take it, or the standby has ended",
+			return error_fail(err, EHOSTDOWN, "%s is leaving too, or has lost its disk",
 					  node);
-		if (target == STANDBY_TARGET_READY) {
+		if (target == STANDBY_TARGET_BEHIND) {
+			recheck_ban(opts);
+		} else {
 			r = supervisor_take_turn(err);
 			if (r != -EWOULDBLOCK)
 				return r;
@@ -160,7 +180,7 @@ static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **r
 	return error_fail(err, ETIMEDOUT, "the replica on %s cannot be promoted yet", node);
 }
 
-/* Returns 0 if the guest has migrated or Pacemaker would start it nowhere, or -errno. */
+/* Returns 0 if the guest has migrated or would be started nowhere, or fails as await_target(). */
 static int migrate_when_ready(const struct vm_opts *opts, const char *domain, xmlDoc *cib,
 			      struct ferry_error *err)
 {
@@ -182,16 +202,18 @@ static int migrate_when_ready(const struct vm_opts *opts, const char *domain, xm
 	r = predict_target(opts, latest, false, node, err);
 	if (r <= 0)
 		return r;
-	return migration_run_bounded(opts, node, err);
+	/* The code is not passed on: a migration can be cancelled while the standby lasts. */
+	return migration_run_bounded(opts, node, err) < 0 ? -EIO : 0;
 }
 
-bool vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib)
+enum standby_result vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
+	int r;
 
 	if (!name_valid(opts->instance) || !has_target(xmlDocGetRootElement(cib), opts))
-		return false;
+		return STANDBY_NOT_TRIED;
 	effective.deadline = deadline_half(opts->deadline);
 	if (opts->stop_mode == VM_STOP_CHECKPOINT)
 		effective.deadline = deadline_min(effective.deadline, BEFORE_SAVE_MAX_MS);
@@ -199,9 +221,12 @@ bool vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *
 	effective.early_handoff = false;
 	/* Any downtime is better than a shutdown. */
 	effective.convergence = VIRT_CONVERGE_PAUSE;
-	if (migrate_when_ready(&effective, domain, cib, &err) < 0)
+	r = migrate_when_ready(&effective, domain, cib, &err);
+	if (r < 0) {
 		log_warning("%s: cannot migrate instead of stopping: %s", domain, err.text);
-	return true;
+		trace_event("not-migrated", "%s: %s", domain, err.text);
+	}
+	return r == -ECANCELED ? STANDBY_ENDED : STANDBY_TRIED;
 }
 
 void vm_standby_announce(const struct vm_opts *opts, const char *domain)

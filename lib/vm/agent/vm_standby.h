@@ -31,13 +31,19 @@ enum standby_target {
 enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_opts *opts,
 					  const char *node);
 
+enum standby_result {
+	STANDBY_NOT_TRIED, /* the CIB shows no target */
+	STANDBY_TRIED, /* the guest may have left */
+	STANDBY_ENDED, /* during the wait, so that nobody wants the stop any more */
+};
+
 /*
- * For the stop of the running DOMAIN. Returns false if CIB shows no target. Otherwise this tries to
- * migrate the guest to the node on which the scheduler would start it, for at most half of the
- * action's time, and returns true. Failures are logged. The rest of the stop must then recover the
- * migration, stop the guest if it is still here, and call vm_standby_announce().
+ * For the stop of the running DOMAIN. If CIB shows a target, try to migrate the guest to the node
+ * on which the scheduler would start it, for at most half of the action's time. Failures are
+ * logged. After STANDBY_TRIED, the rest of the stop must recover the migration, stop the guest if
+ * it is still here, and call vm_standby_announce().
  */
-bool vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib);
+enum standby_result vm_standby_migrate(const struct vm_opts *opts, const char *domain, xmlDoc *cib);
 
 /*
  * If the migration's record says that DOMAIN has left, have Pacemaker probe it on the target. It

@@ -615,12 +615,17 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 struct stop_reason {
 	xmlDoc *cib; /* NULL if it was not read */
 	bool wanted; /* the guest is known not to be disabled */
-	bool side_effect; /* of a migration's history: see lib/cluster/history.h */
+	bool side_effect; /* of a migration's history (history.h), or of a standby that ended */
 };
 
 static void stop_reason_clear(struct stop_reason *reason)
 {
 	xmlFreeDoc(reason->cib);
+}
+
+static struct ferry_deadline get_reason_deadline(const struct vm_opts *opts)
+{
+	return deadline_min(deadline_half(deadline_half(opts->deadline)), REASON_TIMEOUT_MS);
 }
 
 /*
@@ -629,8 +634,7 @@ static void stop_reason_clear(struct stop_reason *reason)
  */
 static void read_reason(const struct vm_opts *opts, struct stop_reason *reason)
 {
-	const struct ferry_deadline deadline =
-		deadline_min(deadline_half(deadline_half(opts->deadline)), REASON_TIMEOUT_MS);
+	const struct ferry_deadline deadline = get_reason_deadline(opts);
 	struct ferry_error err = FERRY_ERROR_INIT;
 	const xmlNode *cib;
 	int r = pacemaker_query(NULL, NULL, deadline, &reason->cib, &err);
@@ -715,7 +719,8 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };
 	ferry_cleanup(stop_reason_clear) struct stop_reason reason = { .cib = NULL };
-	bool identified, unconfirmed, may_have_left = false;
+	enum standby_result standby = STANDBY_NOT_TRIED;
+	bool identified, unconfirmed;
 	int r;
 
 	effective.use_cached_config = vm_config_hangs(opts);
@@ -727,14 +732,21 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		read_reason(opts, &reason);
 	override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
 	if (reason.wanted && !unconfirmed && may_migrate(&vm))
-		may_have_left = vm_standby_migrate(opts, vm.domain, reason.cib);
+		standby = vm_standby_migrate(opts, vm.domain, reason.cib);
+	/* Pacemaker starts the guest again after this stop, unless it was disabled meanwhile. */
+	if (standby == STANDBY_ENDED) {
+		reason.wanted = call_or_warn(cluster_resource_wanted, opts->instance,
+					     get_reason_deadline(opts)) > 0;
+		reason.side_effect = true;
+		override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
+	}
 
 	if (identified) {
 		save_config(&vm);
 		r = stop_guest(&vm, &effective, err);
 		if (r < 0)
 			return r;
-		if (may_have_left)
+		if (standby == STANDBY_TRIED)
 			vm_standby_announce(opts, vm.domain);
 		r = migration_delete_record(vm.domain, err);
 		if (r < 0)

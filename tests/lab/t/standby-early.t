@@ -107,6 +107,34 @@ boot_node "$at"
 wait_cluster_online
 end_standby
 
+# --- crmsh writes back a ban that has just been lifted
+
+peer_leaves
+admin "cibadmin -Q --xpath '//rsc_location[starts-with(@id, \"drbd-fence\")]' >/tmp/ban.xml"
+node_command "$to" off
+wait_until "no ban" 60 ban_exempts "$at" r0 ""
+wait_cluster_idle 120
+admin 'cibadmin -C -o constraints -x /tmp/ban.xml'
+ok "the ban is back" ban_exempts "$at" r0 "$at"
+since=$(now_ms)
+node_command "$at" on
+await_stop awaiting-replica
+check_migrated
+end_standby
+
+# --- The standby ends during the wait
+
+wait_until "the end of the pruning" 60 on "$to" '! test -e /run/ferry/history/vm1'
+come_back_banned
+node_command "$at" on
+await_stop awaiting-replica
+node_command "$at" off
+await_stop "end code 0"
+release_lock
+end_standby
+witness_ticks r0 5
+ok "the guest has kept its memory" witness_since r0 "$since"
+
 # --- The guest is disabled before Pacemaker has started it on the target
 
 come_back_banned

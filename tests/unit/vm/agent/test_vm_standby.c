@@ -41,7 +41,7 @@ struct cluster {
 
 static const struct cluster ready = { NULL }, syncing = { .peer_transient = "" },
 			    banned = { .constraints = BAN(EXEMPT("node1")) },
-			    leaving = { .peer = STANDBY };
+			    leaving = { .peer = STANDBY }, online = { .own = "" };
 
 /* The CIB after each query in turn, of which the last one stays. */
 static const struct cluster *const *future;
@@ -215,7 +215,8 @@ static const char *stop_with(const struct cluster *const *cibs, int64_t timeout_
 	opts.deadline = deadline_in(timeout_ms);
 	future = cibs;
 	calls[0] = '\0';
-	vm_standby_migrate(&opts, "vm1", cib);
+	if (vm_standby_migrate(&opts, "vm1", cib) == STANDBY_ENDED)
+		record_call("ended");
 	return calls;
 }
 
@@ -227,6 +228,7 @@ static void test_waits_for_the_replica(void **state)
 	assert_string_equal(STOP(&ready), "migrate");
 	assert_string_equal(STOP(&syncing, &banned, &ready), "wait migrate");
 	assert_string_equal(STOP(&banned, &leaving), "wait");
+	assert_string_equal(STOP(&banned, &online), "wait ended");
 	assert_string_equal(STOP(&leaving), "");
 	assert_null(strstr(stop_with(CIBS(&banned), 300), "migrate"));
 }

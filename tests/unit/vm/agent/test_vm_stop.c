@@ -35,7 +35,8 @@ static int find_error; /* the result of a search that finds no QEMU */
 static int recover_before, recover_after;
 static char calls[100];
 static enum history history;
-static enum { NO_STANDBY, STANDBY_MIGRATES, STANDBY_FAILS } standby;
+static enum { NO_STANDBY, STANDBY_MIGRATES, STANDBY_FAILS, STANDBY_ENDS } standby;
+static int still_wanted; /* the result of cluster_resource_wanted() */
 static int wanted; /* the result of cluster_resource_wanted_in() */
 static bool unfinished; /* the result of history_end_restarts() */
 static int query_error;
@@ -147,13 +148,22 @@ enum history __wrap_history_get(const char *instance)
 	return history;
 }
 
-WRAP(bool, vm_standby_migrate, const struct vm_opts *opts, const char *domain, xmlDoc *cib)
+WRAP(enum standby_result, vm_standby_migrate, const struct vm_opts *opts, const char *domain,
+     xmlDoc *cib)
 {
 	if (standby != NO_STANDBY)
 		record_call("migrate");
 	if (standby == STANDBY_MIGRATES)
 		qemu_exists = false;
-	return standby != NO_STANDBY;
+	if (standby == STANDBY_ENDS)
+		return STANDBY_ENDED;
+	return standby == NO_STANDBY ? STANDBY_NOT_TRIED : STANDBY_TRIED;
+}
+
+WRAP(int, cluster_resource_wanted, const char *rsc, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	return still_wanted;
 }
 
 WRAP(void, vm_standby_announce, const struct vm_opts *opts, const char *domain)
@@ -316,6 +326,11 @@ static void test_early_standby_migrates(void **state)
 
 	standby = STANDBY_MIGRATES;
 	assert_string_equal(stop_active(&opts), "migrate recover announce");
+	standby = STANDBY_ENDS;
+	still_wanted = 1;
+	assert_string_equal(stop_active(&opts), "migrate recover saved");
+	still_wanted = 0;
+	assert_string_equal(stop_active(&opts), "migrate recover destroyed");
 	standby = STANDBY_FAILS;
 	assert_string_equal(stop_active(&opts), "migrate recover destroyed announce");
 
