@@ -35,20 +35,24 @@ release_lock() { on "$at" 'pkill -f "^sleep 100001"'; }
 stop_has() { traced "$since" "$at ferry-vm stop $1" "$at"; }
 await_stop() { must "the stop gets to: $1" wait_until "the stop" 60 stop_has "$1"; }
 
-# reach_precopy: begin the standby, and stop the migration's worker during a slow pre-copy
-reach_precopy() {
-	on "$at" 'virsh -q migrate-setspeed vm1 1'
-	inject "$at" ferry-vm precopy-running stop
+# reach EVENT: begin the standby, and stop the migration's worker at that event
+reach() {
+	[ "$1" != precopy-running ] || on "$at" 'virsh -q migrate-setspeed vm1 1'
+	inject "$at" ferry-vm "$1" stop
 	node_command "$at" on
 	await_stop awaiting-replica
 	release_lock
-	wait_until "the pre-copy" 120 injected "$at" ferry-vm precopy-running
+	must "the migration gets to: $1" wait_until "the worker" 60 injected "$at" ferry-vm "$1"
+}
+
+check_kept() {
+	ok "the guest writes again" witness_ticks r0 5
+	ok "it has kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 }
 
 check_migrated() {
 	ok "the guest runs on $to" wait_until "the gate on $to" 120 is_on gate-vm1 "$to"
-	witness_ticks r0 5
-	ok "it has kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
+	check_kept
 }
 
 # check_stopped: stop_mode has applied, and has left nothing behind
@@ -124,7 +128,8 @@ end_standby
 
 # --- The standby ends during the wait
 
-wait_until "the end of the pruning" 60 on "$to" '! test -e /run/ferry/history/vm1'
+must "no probe explains a save" wait_until "the pruning" 60 \
+	on "$to" '! test -e /run/ferry/history/vm1'
 come_back_banned
 node_command "$at" on
 await_stop awaiting-replica
@@ -132,8 +137,7 @@ node_command "$at" off
 await_stop "end code 0"
 release_lock
 end_standby
-witness_ticks r0 5
-ok "the guest has kept its memory" witness_since r0 "$since"
+check_kept
 
 # --- The guest is disabled before Pacemaker has started it on the target
 
@@ -158,8 +162,7 @@ ferry "$at" remove vm1 --dry-run
 expect_result "so does ferry remove" 0 "may have a checkpoint"
 admin 'crm resource start vm1' >/dev/null 2>&1
 ok "the cluster is healthy again" wait_until "a healthy cluster" 120 healthy
-witness_ticks r0 5
-ok "the guest has kept its memory" witness_since r0 "$since"
+check_kept
 stop_vm
 none "after an ordinary stop, ferry remove does not warn" \
 	matching checkpoint on "$at" 'ferry remove vm1 --dry-run 2>&1'
@@ -190,7 +193,7 @@ end_standby
 # --- The source's libvirtd hangs
 
 come_back_banned
-reach_precopy
+reach precopy-running
 on "$at" 'pkill -STOP -x libvirtd'
 continue_helper "$at" ferry-vm
 check_stopped
@@ -201,7 +204,7 @@ set_op '@name="stop" and ../../@id="vm1"' timeout 180s
 # --- The target's QEMU fails
 
 come_back_banned
-reach_precopy
+reach precopy-running
 inject "$at" ferry-vm stopped stop
 libvirtd_kill "$to"
 on "$to" 'pkill -KILL -f "[g]uest=vm1,"'
@@ -216,18 +219,20 @@ end_standby
 none "nothing has failed" failures
 none "no node was fenced" fencing_requests
 
-# --- The target loses power
+# --- The target loses power: during the pre-copy, and before the token is written
 
-come_back_banned
-reach_precopy
-admin_on "$at"
-lose_power "$to"
-continue_helper "$at" ferry-vm
-check_stopped
-wait_dc_idle 120
-rejoin "$to"
-end_standby
-none "the source was not fenced" matching "$at\$" fencing_requests
+for event in precopy-running source-gone; do
+	come_back_banned
+	reach $event
+	admin_on "$at"
+	lose_power "$to"
+	continue_helper "$at" ferry-vm
+	check_stopped
+	wait_dc_idle 120
+	rejoin "$to"
+	end_standby
+	is "the source was not fenced" "$(power_count "$since" "asks: (reboot|off) $at")" 0
+done
 
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end
