@@ -151,15 +151,12 @@ static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **r
 {
 	const struct ferry_deadline deadline =
 		deadline_reserve(opts->deadline, MIGRATION_SHARE, INT32_MAX);
-	enum standby_target target;
+	enum standby_target target = STANDBY_TARGET_BEHIND;
 
 	do {
-		int r;
-
 		xmlFreeDoc(take_ptr(*ret_cib));
-		r = pacemaker_query(NULL, NULL, opts->deadline, ret_cib, err);
-		if (r < 0)
-			return r;
+		if (call_or_warn(pacemaker_query, NULL, NULL, opts->deadline, ret_cib) < 0)
+			continue;
 		if (!is_leaving(xmlDocGetRootElement(*ret_cib), opts->node))
 			return error_fail(err, ECANCELED, "the standby has ended");
 		target = vm_standby_get_target(xmlDocGetRootElement(*ret_cib), opts, node);
@@ -169,7 +166,8 @@ static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **r
 		if (target == STANDBY_TARGET_BEHIND) {
 			recheck_ban(opts);
 		} else {
-			r = supervisor_take_turn(err);
+			const int r = supervisor_take_turn(err);
+
 			if (r != -EWOULDBLOCK)
 				return r;
 			error_clear(err);

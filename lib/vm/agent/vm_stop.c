@@ -730,7 +730,6 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	unconfirmed = storage_handoff_unconfirmed(opts);
 	if (identified && opts->instance && vm_find_instance(&vm) != 0)
 		read_reason(opts, &reason);
-	override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
 	if (reason.wanted && !unconfirmed && may_migrate(&vm))
 		standby = vm_standby_migrate(opts, vm.domain, reason.cib);
 	/* Pacemaker starts the guest again after this stop, unless it was disabled meanwhile. */
@@ -738,8 +737,8 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		reason.wanted = call_or_warn(cluster_resource_wanted, opts->instance,
 					     get_reason_deadline(opts)) > 0;
 		reason.side_effect = true;
-		override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
 	}
+	override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
 
 	if (identified) {
 		save_config(&vm);
