@@ -303,7 +303,8 @@ static void test_wanted_follows_rules_and_defaults(void **state)
 	assert_int_equal(wanted_with(META("m", UNTIL("u", "2001") ROLE("r", "Stopped"))), 1);
 	assert_int_equal(wanted_with(META("m", UNTIL("u", "2999") ROLE("r", "Stopped"))), 0);
 
-	add_to_cib("rsc_defaults", META("defaults", ROLE("default-role", "Stopped")));
+	add_to_cib("configuration",
+		   "<rsc_defaults>" META("defaults", ROLE("role", "Stopped")) "</rsc_defaults>");
 	assert_int_equal(wanted_with(""), 0);
 	assert_int_equal(wanted_with(META("m", ROLE("r", "Started"))), 1);
 	assert_int_equal(TOOL("cibadmin", "--delete", "--xpath", "//*[@id='defaults']"), 0);
