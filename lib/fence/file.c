@@ -5,12 +5,19 @@
 #include <errno.h>
 #include <glib.h>
 
+#include "lib/fence/cib.h"
 #include "lib/fence/decision.h"
+#include "lib/util/io.h"
 #include "lib/util/statefile.h"
+#include "lib/util/units.h"
 
 /* The CIB can be replaced, by an administrator or a joining node, so the markers expire. */
 #define CLEAR_VALID_S 900
 #define BANNED_VALID_S 60
+
+/* Where Pacemaker's CIB manager saves the configuration, on each node and after each change. */
+#define SAVED_CIB "/var/lib/pacemaker/cib/cib.xml"
+#define SAVED_CIB_MAX (64 * MIB)
 
 static const struct statefile files[] = {
 	[FENCE_FILE_ACTIVE] = { STATEFILE_LOCK, ".fence-active", name_valid },
@@ -102,12 +109,25 @@ bool fence_file_is_recent(const char *resource, enum fence_file kind, int second
 	return statefile_is_recent(&files[kind], resource, seconds);
 }
 
+/*
+ * A ban that was removed can come back: crmsh, for example, writes back the configuration that it
+ * has read. A query would cost many times the rest of a monitor, so this searches the saved copy.
+ * That is only a hint; ferry-fence asks the CIB manager before it acts.
+ */
+static bool saved_cib_has_ban(const char *resource)
+{
+	g_autofree char *id = g_strconcat(FENCE_BAN_PREFIX, resource, "-", NULL);
+
+	return io_file_contains(SAVED_CIB, SAVED_CIB_MAX, g_strdelimit(id, "+", '_'));
+}
+
 static bool has_work(const struct drbd_state *state)
 {
 	const char *resource = state->resource;
 
 	if (drbd_fully_redundant(state))
-		return !fence_file_is_recent(resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
+		return !fence_file_is_recent(resource, FENCE_FILE_CLEAR, CLEAR_VALID_S) ||
+		       saved_cib_has_ban(resource);
 	if (fence_is_suspended(state))
 		return true;
 	if (fence_is_ahead(state) || fence_file_is_marked(resource, FENCE_FILE_BANNED))

@@ -129,6 +129,7 @@ static int predict_target(const struct vm_opts *opts, xmlDoc *cib, bool caught_u
 /*
  * Have ferry-fence look at the CIB again if it believes that its ban is gone. crmsh writes back the
  * configuration that it has read, so "crm node standby" can restore a ban that was just removed.
+ * The disk's monitor would notice that, but Pacemaker has cancelled it for the demotion.
  */
 static void recheck_ban(const struct vm_opts *opts)
 {
