@@ -248,6 +248,8 @@ lab_down() {
 		"$FERRY_LAB/power" off "$node" >/dev/null ||
 			lab_fail "$node could not be killed" || lab_leftovers=1
 	done
+	# A command that a test ran in the background does not notice that its node has lost power.
+	pkill -f "^$FERRY_LAB_DIR/bin/on "
 	net_down || lab_leftovers=1
 	# The state directory is needed to identify leftovers.
 	[ -n "${lab_leftovers:-}" ] || rm -rf "$FERRY_LAB_DIR"
