@@ -71,9 +71,11 @@ end_standby() {
 
 # --- During a resync
 
+# DRBD 9 exceeds resync-rate when its requests are answered early, up to c-max-rate.
 set_resync_rate() {
 	for node in $DATA_NODES; do
-		on "$node" "sed -i 's/resync-rate .*;/resync-rate $1;/' /etc/drbd.d/r0.res &&
+		on "$node" "sed -i 's/resync-rate .*;/resync-rate $1; c-max-rate $1;/' \
+			/etc/drbd.d/r0.res &&
 			{ ! drbdsetup status r0 || drbdadm adjust r0; }" >/dev/null 2>&1
 	done
 }
@@ -119,9 +121,15 @@ node_command "$to" off
 wait_until "no ban" 60 ban_exempts "$at" r0 ""
 wait_cluster_idle 120
 admin 'cibadmin -C -o constraints -x /tmp/ban.xml'
-ok "the ban is back" ban_exempts "$at" r0 "$at"
+is "the ban is written back" $? 0
+ok "the monitor removes it again" wait_until "no ban" 60 ban_exempts "$at" r0 ""
+wait_cluster_idle 120
 since=$(now_ms)
-node_command "$at" on
+admin "cd /tmp && cibadmin -Q >old.xml && cp old.xml new.xml &&
+	CIB_file=new.xml cibadmin -C -o constraints -x ban.xml &&
+	CIB_file=new.xml crm_attribute -N $at -n standby -v on &&
+	crm_diff -u -o old.xml -n new.xml | cibadmin -P -p"
+is "it is written back with a standby" $? 0
 await_stop awaiting-replica
 check_migrated
 end_standby
