@@ -620,7 +620,7 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	r = publish_hostname(&view, err);
 	if (r < 0)
 		return r;
-	fence_file_mark(resource, FENCE_FILE_CLEAR);
+	fence_file_mark_clear(resource, view.rsc.ban_id);
 	return 0;
 }
 

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <glib.h>
 
-#include "lib/fence/cib.h"
 #include "lib/fence/decision.h"
 #include "lib/util/io.h"
 #include "lib/util/statefile.h"
@@ -64,6 +63,13 @@ void fence_file_mark(const char *resource, enum fence_file kind)
 		statefile_remove(&files[FENCE_FILE_CLEAR], resource, NULL);
 }
 
+void fence_file_mark_clear(const char *resource, const char *ban_id)
+{
+	if (statefile_write(&files[FENCE_FILE_CLEAR], resource, ban_id, NULL) < 0)
+		fence_file_mark(resource, FENCE_FILE_CLEAR);
+	statefile_remove(&files[FENCE_FILE_BANNED], resource, NULL);
+}
+
 /* The node IDs of the peers that are behind. The caller frees the result. */
 static char *list_peers_behind(const struct drbd_state *state)
 {
@@ -116,9 +122,12 @@ bool fence_file_is_recent(const char *resource, enum fence_file kind, int second
  */
 static bool saved_cib_has_ban(const char *resource)
 {
-	g_autofree char *id = g_strconcat(FENCE_BAN_PREFIX, resource, "-", NULL);
+	g_autofree char *id = NULL, *quoted = NULL;
 
-	return io_file_contains(SAVED_CIB, SAVED_CIB_MAX, g_strdelimit(id, "+", '_'));
+	if (statefile_read(&files[FENCE_FILE_CLEAR], resource, &id, NULL, NULL) < 0 || !id[0])
+		return false;
+	quoted = g_strconcat("\"", id, "\"", NULL);
+	return io_file_contains(SAVED_CIB, SAVED_CIB_MAX, quoted);
 }
 
 static bool has_work(const struct drbd_state *state)

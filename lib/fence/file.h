@@ -38,6 +38,9 @@ bool fence_file_is_locked(const char *resource, enum fence_file kind);
 /* Set a marker; CLEAR and BANNED remove each other. Best effort. */
 void fence_file_mark(const char *resource, enum fence_file kind);
 
+/* Set FENCE_FILE_CLEAR, with the ID of the ban, so that the monitor notices if it comes back. */
+void fence_file_mark_clear(const char *resource, const char *ban_id);
+
 /*
  * Set FENCE_FILE_BANNED, with a list of the peers that are behind, so that the monitor notices if
  * another falls behind.
