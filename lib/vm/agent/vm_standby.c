@@ -21,6 +21,7 @@
 #include "lib/vm/resource/migration_file.h"
 
 #define POLL_MS 2000
+#define RECHECK_BAN_S 10
 /* A third of the time, or more if the target is ready sooner, is for the migration itself. */
 #define MIGRATION_SHARE 3
 /* With stop_mode=checkpoint, whatever exceeds the usual timeout is needed for the save. */
@@ -127,13 +128,13 @@ static int predict_target(const struct vm_opts *opts, xmlDoc *cib, bool caught_u
 }
 
 /*
- * Have ferry-fence look at the CIB again if it believes that its ban is gone. crmsh writes back the
- * configuration that it has read, so "crm node standby" can restore a ban that was just removed.
- * The disk's monitor would notice that, but Pacemaker has cancelled it for the demotion.
+ * Have ferry-fence remove a ban that is no longer needed: DRBD may not have called it, or crmsh may
+ * have written back the ban together with the standby. This is the job of the disk's monitor, but
+ * Pacemaker has cancelled that for the demotion.
  */
 static void recheck_ban(const struct vm_opts *opts)
 {
-	if (fence_file_is_marked(opts->gate, FENCE_FILE_CLEAR) &&
+	if (!fence_file_is_recent(opts->gate, FENCE_FILE_BANNED, RECHECK_BAN_S) &&
 	    !fence_file_is_locked(opts->gate, FENCE_FILE_ACTIVE))
 		call_or_warn(run_checked,
 			     ARGV((FERRY_SBINDIR "/ferry-fence"), "reconcile", "--drbd-resource",

@@ -732,12 +732,13 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		read_reason(opts, &reason);
 	if (reason.wanted && !unconfirmed && may_migrate(&vm))
 		standby = vm_standby_migrate(opts, vm.domain, reason.cib);
-	/* Pacemaker starts the guest again after this stop, unless it was disabled meanwhile. */
-	if (standby == STANDBY_ENDED) {
+	/* The guest may have been disabled during the wait. */
+	if (standby != STANDBY_NOT_TRIED && vm_find_instance(&vm) != 0)
 		reason.wanted = call_or_warn(cluster_resource_wanted, opts->instance,
 					     get_reason_deadline(opts)) > 0;
+	/* Otherwise, after a standby that has ended, Pacemaker starts it again. */
+	if (standby == STANDBY_ENDED)
 		reason.side_effect = true;
-	}
 	override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
 
 	if (identified) {

@@ -102,6 +102,8 @@ on "$to" 'rm -f /run/ferry/resume/vm1'
 on -t 320 "$at" "$FERRY_LAB/node/cluster stop" &
 stopping=$!
 await_stop awaiting-replica
+# The handler dies, so only the stop itself is left to remove the ban.
+on "$at" 'pkill -KILL -x ferry-fence'
 release_lock
 wait $stopping
 is "the node leaves" $? 0
@@ -176,6 +178,22 @@ none "after an ordinary stop, ferry remove does not warn" \
 	matching checkpoint on "$at" 'ferry remove vm1 --dry-run 2>&1'
 admin 'crm resource start vm1' >/dev/null 2>&1
 wait_until "a healthy cluster" 120 healthy
+
+# --- The guest is disabled during the wait
+
+admin 'crm_resource -r vm1 -p stop_mode -v checkpoint &&
+	crm_resource -r vm1 -p shutdown_if_disabled -v true' >/dev/null
+wait_cluster_idle 120
+come_back_banned
+node_command "$at" on
+await_stop awaiting-replica
+admin 'crm_resource --meta -r vm1 -p target-role -v Stopped' >/dev/null
+release_lock
+check_stopped
+wait_cluster_idle 120
+admin 'crm_resource -r vm1 -d stop_mode && crm_resource -r vm1 -d shutdown_if_disabled &&
+	crm resource start vm1' >/dev/null 2>&1
+end_standby
 
 # --- A constraint ties the guest to its node
 
