@@ -283,6 +283,13 @@ class Run:
         return 3 if self.left else 0
 
 
+def interrupt(*_):
+    """Raises KeyboardInterrupt only once: a second one would abandon the labs half taken down."""
+    for number in STOP_SIGNALS:
+        signal.signal(number, lambda *_: None)
+    raise KeyboardInterrupt
+
+
 def list_suites(table):
     for suite in table.values():
         name = "--full" if suite.name == ONLY_FULL else suite.name
@@ -317,7 +324,7 @@ def main():
         run.count_earlier(earlier)
 
     for number in STOP_SIGNALS:
-        signal.signal(number, signal.default_int_handler)
+        signal.signal(number, interrupt)
     with tempfile.TemporaryDirectory(prefix="ferry-check.") as work:
         logs = Path(f"{work}.logs")
         logs.mkdir()
