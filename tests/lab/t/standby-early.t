@@ -181,17 +181,18 @@ wait_until "a healthy cluster" 120 healthy
 
 # --- The guest is disabled during the wait
 
-admin 'crm_resource -r vm1 -p stop_mode -v checkpoint &&
-	crm_resource -r vm1 -p shutdown_if_disabled -v true' >/dev/null
-wait_cluster_idle 120
+# The witness ignores ACPI, so force_stop stands in for its shutdown.
+admin 'crm_resource -r vm1 -p shutdown_if_disabled -v true &&
+	crm_resource -r vm1 -p force_stop -v true' >/dev/null
+set_stop_mode checkpoint
 come_back_banned
 node_command "$at" on
 await_stop awaiting-replica
 admin 'crm_resource --meta -r vm1 -p target-role -v Stopped' >/dev/null
 release_lock
 check_stopped
-wait_cluster_idle 120
-admin 'crm_resource -r vm1 -d stop_mode && crm_resource -r vm1 -d shutdown_if_disabled &&
+set_stop_mode destroy
+admin 'crm_resource -r vm1 -d shutdown_if_disabled && crm_resource -r vm1 -d force_stop &&
 	crm resource start vm1' >/dev/null 2>&1
 end_standby
 
