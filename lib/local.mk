@@ -461,6 +461,7 @@ libferry_a_SOURCES += \
 	lib/vm/agent/vm.h \
 	lib/vm/agent/vm_checkpoint.c \
 	lib/vm/agent/vm_checkpoint.h \
+	lib/vm/agent/vm_discard.c \
 	lib/vm/agent/vm_firmware.c \
 	lib/vm/agent/vm_firmware.h \
 	lib/vm/agent/vm_migrate_from.c \
