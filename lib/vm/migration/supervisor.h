@@ -32,7 +32,10 @@ enum eviction {
  */
 int supervisor_start(const char *instance);
 
-/* Report that the migration has succeeded. Accepts -1, and does not close FD. */
+/*
+ * Report that the migration has succeeded. The supervisor then acts only if Pacemaker blocks the
+ * guest all the same. Accepts -1, and does not close FD.
+ */
 void supervisor_dismiss(int fd);
 
 /* In the supervisor: wait on its end FD, and return whether it was dismissed. */

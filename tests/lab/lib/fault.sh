@@ -61,6 +61,14 @@ reach_refused() { fail_migration promotion_refused; }
 fault_none() { :; }
 fault_killed() { on "$node" "pkill -KILL -x $program"; }
 
+# migrate_to fails after it has reported its success to the supervisor, which must still clean up.
+# After the switchover, it needs ssh for that. In rows without ssh, the guest may stay blocked.
+fault_killed_late() { ssh_up && fault_killed; }
+check_killed_late() {
+	wait_until "the supervisor" 60 traced "$since" "$source ferry settle settled" &&
+		migrated_cleanly
+}
+
 # The migration worker survives its agent. Before the switchover it must roll back; afterwards it
 # completes the migration.
 fault_agent_killed() { on "$node" "pkill -KILL -o -x $program"; }
@@ -231,16 +239,18 @@ after_target_corosync_cut() { wait_fenced "$target"; }
 after_source_isolated() { wait_fenced "$source"; }
 after_target_isolated() { wait_fenced "$target"; }
 
-# How Pacemaker recovers its controller is not checked.
-fault_source_controller() { on "$source" 'pkill -KILL -f "[p]acemaker-controld"'; }
-fault_target_controller() { on "$target" 'pkill -KILL -f "[p]acemaker-controld"'; }
+# How Pacemaker recovers its controller is not checked. If it sends migrate_to again, to the dead
+# one, the guest is blocked without an exit reason, until the supervisor has cleaned up.
+kill_controller() { on "$1" 'pkill -KILL -f "[p]acemaker-controld"'; }
+fault_source_controller() { ssh_up && kill_controller "$source"; }
+fault_target_controller() { kill_controller "$target"; }
 
 # The new controller reports the result of migrate_to, and then that of its probe. Pacemaker
 # restarts the guest in every transition after that, so cause one before a monitor can prune.
 # The scheduler is held meanwhile: if it is quick, migrate_to is sent again to the dead controller,
 # which is the other outcome of source_controller.
 fault_source_reprobed() {
-	signal_schedulers STOP && fault_source_controller &&
+	signal_schedulers STOP && kill_controller "$source" &&
 		wait_until "the controller" 30 source_history "[not(.//*[@id='vm1_migrate_to_0'])]"
 	signal_schedulers CONT &&
 		wait_until "a pending probe" 60 source_history "//*[@id='vm1_last_0'][@call-id=-1]"
@@ -315,6 +325,7 @@ clear_faults() {
 		on -t 60 "$node" 'rm -rf /run/ferry/test
 			pkill -CONT "^(ferry-|libvirtd$)"
 			pkill -f "^sleep 100000"
+			pkill -x sshd
 			'"$UNBLOCK_PORTS"'
 			[[ $(</proc/mounts) != *"full '"$STORE"'"* ]] || umount -l '"$STORE"'
 			[ ! -e '$DRBDSETUP'.real ] || mv '$DRBDSETUP'.real '$DRBDSETUP'
