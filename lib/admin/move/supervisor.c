@@ -18,8 +18,7 @@
 
 /* The supervisor's interval while the guest can neither stay nor leave. */
 #define STRANDED_POLL_MS 10000
-/* After a migrate_to that has succeeded: how often to look for the stop, and at the cluster. */
-#define STOP_POLL_MS 1000
+/* After a migrate_to that has succeeded, the cluster is busy with the handoff. Ask it rarely. */
 #define STOP_OVERDUE_MS 10000
 #define SUPERVISOR_QUERY_MS 120000
 /* A query or a change can fail in an election, or while many guests are migrating. */
@@ -35,31 +34,26 @@
 /* Other processes take the supervisor's lock for a moment, to test whether it is held. */
 #define SUPERVISOR_LOCK_MS 1000
 
-/* Returns 1 if the cluster is idle, else 0, or -errno if Pacemaker on this node does not answer. */
-static int poll_idle(struct ferry_error *err)
-{
-	const int idle = pacemaker_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), NULL);
-	char node[NAME_SIZE];
-
-	if (idle >= 0)
-		return idle > 0;
-	return pacemaker_local_node(deadline_in(SUPERVISOR_QUERY_MS), node, err);
-}
-
 /*
  * Wait until the cluster is idle. Unlike resources_await_idle(), this has no time limit, and fails
  * when Pacemaker on this node no longer answers.
  */
 static int await_idle_while_member(struct ferry_error *err)
 {
+	char node[NAME_SIZE];
+
 	for (int idle_polls = 0; idle_polls < MOVE_IDLE_POLLS;) {
 		int idle;
 
 		deadline_sleep(deadline_never(), MOVE_POLL_MS);
-		idle = poll_idle(err);
-		if (idle < 0)
-			return idle;
-		idle_polls = idle ? idle_polls + 1 : 0;
+		idle = pacemaker_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), NULL);
+		if (idle < 0) {
+			int r = pacemaker_local_node(deadline_in(SUPERVISOR_QUERY_MS), node, err);
+
+			if (r < 0)
+				return r;
+		}
+		idle_polls = idle > 0 ? idle_polls + 1 : 0;
 	}
 	return 0;
 }
@@ -67,24 +61,22 @@ static int await_idle_while_member(struct ferry_error *err)
 /*
  * Pacemaker can count a migrate_to as failed although it has succeeded: the agent may time out as
  * it exits, or its result may be lost with the controller. So wait for the stop on this node, which
- * shows that Pacemaker has gone on. Returns 0 after that stop, 1 if the cluster is idle without it,
- * or -errno. The cluster is rarely asked, because it is busy with the guest's handoff.
+ * shows that Pacemaker has gone on. Returns false if Pacemaker is idle or gone without that stop.
  */
-static int await_stop(const char *id, struct ferry_error *err)
+static bool await_stop(const char *id)
 {
 	const struct vm_opts opts = { .instance = id };
-	int idle = 0;
 
-	while (idle == 0) {
+	do {
 		const struct ferry_deadline overdue = deadline_in(STOP_OVERDUE_MS);
 
 		do {
 			if (!vm_identity_recorded(&opts))
-				return 0;
-		} while (deadline_retry(overdue, STOP_POLL_MS));
-		idle = poll_idle(err);
-	}
-	return idle;
+				return true;
+		} while (deadline_retry(overdue, MOVE_POLL_MS));
+	} while (pacemaker_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), NULL) <= 0 &&
+		 !pacemaker_is_stopped());
+	return false;
 }
 
 static bool is_blocked(const struct move *move)
@@ -365,15 +357,9 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 
 	if (lock < 0)
 		return lock;
-	if (supervisor_is_dismissed(fd)) {
-		int r;
-
+	if (supervisor_is_dismissed(fd) && await_stop(opts->guest)) {
 		close(take_fd(&lock));
-		call_or_warn(forget_failure, opts->guest);
-		r = await_stop(opts->guest, err);
-		if (r <= 0)
-			return r;
-		lock = supervisor_lock(opts->guest, deadline_in(SUPERVISOR_LOCK_MS), err);
+		return forget_failure(opts->guest, err);
 	}
 	while (lock >= 0) {
 		int r = await_idle_while_member(err);
