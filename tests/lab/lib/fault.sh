@@ -63,7 +63,7 @@ fault_killed() { on "$node" "pkill -KILL -x $program"; }
 
 # migrate_to fails after it has reported its success to the supervisor, which must still clean up.
 # After the switchover, it needs ssh for that. In rows without ssh, the guest may stay blocked.
-fault_killed_late() { ssh_up && fault_killed; }
+fault_killed_late() { (ssh_up) && fault_killed; }
 check_killed_late() {
 	wait_until "the supervisor" 60 traced "$since" "$source ferry settle settled" &&
 		migrated_cleanly
@@ -242,7 +242,7 @@ after_target_isolated() { wait_fenced "$target"; }
 # How Pacemaker recovers its controller is not checked. If it sends migrate_to again, to the dead
 # one, the guest is blocked without an exit reason, until the supervisor has cleaned up.
 kill_controller() { on "$1" 'pkill -KILL -f "[p]acemaker-controld"'; }
-fault_source_controller() { ssh_up && kill_controller "$source"; }
+fault_source_controller() { (ssh_up) && kill_controller "$source"; }
 fault_target_controller() { kill_controller "$target"; }
 
 # The new controller reports the result of migrate_to, and then that of its probe. Pacemaker
