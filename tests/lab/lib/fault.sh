@@ -53,7 +53,13 @@ fail_migration() {
 	[ -n "$(failures)" ] ||
 		wait_until "the supervisor" 120 traced "$since" "$source ferry settle settled"
 }
-reach_killed() { fail_migration killed; }
+# On the target the takeover is stopped, and migrate_from can be killed only once it has begun.
+reach_killed() {
+	if [ "$node" = "$target" ]; then
+		wait_until "migrate_from" 60 traced "$since" " migrate-from begin" || return 1
+	fi
+	fail_migration killed
+}
 reach_refused() { fail_migration promotion_refused; }
 
 # --- Helpers
