@@ -337,6 +337,9 @@ static void test_early_standby_migrates(void **state)
 	history = HISTORY_LEAVING;
 	assert_string_equal(stop_active(&opts), "recover destroyed");
 	history = HISTORY_PROBED;
+	/* A guest that was disabled during the wait is not saved. */
+	assert_string_equal(stop_active(&opts), "migrate recover destroyed announce");
+	still_wanted = 1;
 	assert_string_equal(stop_active(&opts), "migrate recover saved announce");
 	history = HISTORY_CLEAN;
 	wanted = 0;
