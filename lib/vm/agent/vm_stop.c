@@ -728,10 +728,10 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		read_reason(opts, &reason);
 	if (reason.wanted && !unconfirmed && may_migrate(&vm))
 		standby = vm_standby_migrate(opts, vm.domain, reason.cib);
-	/* The guest may have been disabled during the wait. */
+	/* The guest may have been disabled during the wait. Without an answer, it is wanted. */
 	if (standby != STANDBY_NOT_TRIED && vm_find_instance(&vm) != 0)
 		reason.wanted = call_or_warn(cluster_resource_wanted, opts->instance,
-					     get_reason_deadline(opts)) > 0;
+					     get_reason_deadline(opts)) != 0;
 	/* Otherwise, after a standby that has ended, Pacemaker starts it again. */
 	if (standby == STANDBY_ENDED)
 		reason.side_effect = true;

@@ -341,6 +341,8 @@ static void test_early_standby_migrates(void **state)
 	assert_string_equal(stop_active(&opts), "migrate recover destroyed announce");
 	still_wanted = 1;
 	assert_string_equal(stop_active(&opts), "migrate recover saved announce");
+	still_wanted = -ETIMEDOUT;
+	assert_string_equal(stop_active(&opts), "migrate recover saved announce");
 	history = HISTORY_CLEAN;
 	wanted = 0;
 	assert_string_equal(stop_active(&opts), "recover destroyed");
