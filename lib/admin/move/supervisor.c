@@ -63,15 +63,13 @@ static int await_idle_while_member(struct ferry_error *err)
  * it exits, or its result may be lost with the controller. So wait for the stop on this node, which
  * shows that Pacemaker has gone on. Returns false if Pacemaker is idle or gone without that stop.
  */
-static bool await_stop(const char *id)
+static bool await_stop(const struct vm_opts *opts)
 {
-	const struct vm_opts opts = { .instance = id };
-
 	do {
 		const struct ferry_deadline overdue = deadline_in(STOP_OVERDUE_MS);
 
 		do {
-			if (!vm_identity_recorded(&opts))
+			if (!vm_identity_recorded(opts))
 				return true;
 		} while (deadline_retry(overdue, MOVE_POLL_MS));
 	} while (pacemaker_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), NULL) <= 0 &&
@@ -352,12 +350,15 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 	ferry_cleanup(move_clear) struct move move = { .opts = opts,
 						       .result = &result,
 						       .supervising = true };
+	const struct vm_opts vm_opts = { .instance = opts->guest };
+	/* The stop deletes this record. If it could not be written, its absence proves nothing. */
+	const bool recorded = vm_identity_recorded(&vm_opts);
 	ferry_autoclose int lock = supervisor_lock(opts->guest, opts->deadline, err);
 	unsigned int errors = 0;
 
 	if (lock < 0)
 		return lock;
-	if (supervisor_is_dismissed(fd) && await_stop(opts->guest)) {
+	if (supervisor_is_dismissed(fd) && recorded && await_stop(&vm_opts)) {
 		close(take_fd(&lock));
 		return forget_failure(opts->guest, err);
 	}
