@@ -54,20 +54,25 @@ bool fence_file_is_locked(const char *resource, enum fence_file kind)
 	return statefile_is_locked(&files[kind], resource, conflicting);
 }
 
-void fence_file_mark(const char *resource, enum fence_file kind)
+static void write_marker(const char *resource, enum fence_file kind, const char *text)
 {
-	statefile_write(&files[kind], resource, "", NULL);
+	/* If the file system is full, set the marker without its text: an empty file fits. */
+	if (statefile_write(&files[kind], resource, text, NULL) < 0)
+		statefile_write(&files[kind], resource, "", NULL);
 	if (kind == FENCE_FILE_CLEAR)
 		statefile_remove(&files[FENCE_FILE_BANNED], resource, NULL);
 	if (kind == FENCE_FILE_BANNED)
 		statefile_remove(&files[FENCE_FILE_CLEAR], resource, NULL);
 }
 
+void fence_file_mark(const char *resource, enum fence_file kind)
+{
+	write_marker(resource, kind, "");
+}
+
 void fence_file_mark_clear(const char *resource, const char *ban_id)
 {
-	if (statefile_write(&files[FENCE_FILE_CLEAR], resource, ban_id, NULL) < 0)
-		fence_file_mark(resource, FENCE_FILE_CLEAR);
-	statefile_remove(&files[FENCE_FILE_BANNED], resource, NULL);
+	write_marker(resource, FENCE_FILE_CLEAR, ban_id);
 }
 
 /* The node IDs of the peers that are behind. The caller frees the result. */
@@ -85,10 +90,7 @@ void fence_file_mark_banned(const struct drbd_state *state)
 {
 	g_autofree char *ids = list_peers_behind(state);
 
-	/* If the file system is full, set the marker without the list: an empty file fits. */
-	if (statefile_write(&files[FENCE_FILE_BANNED], state->resource, ids, NULL) < 0)
-		fence_file_mark(state->resource, FENCE_FILE_BANNED);
-	statefile_remove(&files[FENCE_FILE_CLEAR], state->resource, NULL);
+	write_marker(state->resource, FENCE_FILE_BANNED, ids);
 }
 
 bool fence_file_ban_is_current(const struct drbd_state *state)
