@@ -331,7 +331,7 @@ tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all pacemaker_is_idle \
 	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \
 	migration_file_read scheduler_predict scheduler_pin bounded handoff_file_read \
-	pacemaker_remove)
+	pacemaker_remove vm_identity_recorded)
 
 UNIT_TESTS += \
 	tests/unit/admin/job/test_job \

@@ -8,6 +8,8 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -23,6 +25,7 @@
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
 #include "lib/vm/migration/supervisor.h"
+#include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
 #include "tests/unit/admin/cib/cib_kit.h"
 #include "tests/unit/wrap.h"
@@ -63,6 +66,7 @@ static struct cluster {
 	struct migration_record record;
 	enum handoff handoff;
 	unsigned int recoveries;
+	int identity_reads; /* that find the guest's record, before the stop deletes it */
 } cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
@@ -190,6 +194,11 @@ WRAP(int, supervisor_lock, const char *instance, struct ferry_deadline deadline,
 {
 	cluster.rounds++;
 	return open("/dev/null", O_RDONLY | O_CLOEXEC);
+}
+
+WRAP(bool, vm_identity_recorded, const struct vm_opts *opts)
+{
+	return cluster.identity_reads-- > 0;
 }
 
 WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_record,
@@ -492,6 +501,31 @@ static void test_supervisor_gives_up(void **state)
 	expect_supervisor("vm1", -EEXIST, 1);
 }
 
+static void settle_after_success(void)
+{
+	const struct move_opts opts = { .guest = "vm1", .deadline = deadline_in(60000) };
+	int fds[2];
+
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
+	supervisor_dismiss(fds[0]);
+	assert_int_equal(move_settle(&opts, fds[1], NULL), 0);
+	close(fds[0]);
+	close(fds[1]);
+}
+
+/* Only a record that disappears shows the stop, after which the supervisor has nothing to do. */
+static void test_supervisor_awaits_the_stop(void **state)
+{
+	cluster.blocked = true;
+	cluster.identity_reads = 2;
+	settle_after_success();
+	assert_true(cluster.blocked);
+
+	cluster.identity_reads = 0;
+	settle_after_success();
+	assert_false(cluster.blocked);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -514,6 +548,7 @@ int main(void)
 		cmocka_unit_test_setup(test_supervisor_retries, reset),
 		cmocka_unit_test_setup(test_supervisor_finishes_the_handoff, reset),
 		cmocka_unit_test_setup(test_supervisor_gives_up, reset),
+		cmocka_unit_test_setup(test_supervisor_awaits_the_stop, reset),
 	};
 
 	return cmocka_run_group_tests_name("recover", tests, NULL, NULL);
