@@ -192,6 +192,15 @@ void migration_finish_early(struct migration_worker *worker)
 	migration_finish(worker);
 }
 
+/*
+ * Delete the record of a guest that is on neither node. If migrate_to has failed already, that is
+ * how the supervisor learns that it may boot the guest.
+ */
+static int record_loss(struct migration_worker *worker, struct ferry_error *err)
+{
+	return migration_advance(&worker->record, MIGRATION_EV_CLOSED, err);
+}
+
 int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 {
 	char text[REASON_SIZE];
@@ -199,9 +208,8 @@ int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 
 	if (worker->finished) /* by an early handoff */
 		return 0;
-	/* The guest is on neither node. Without a record, the supervisor may boot it. */
 	if (worker->record.phase == MIGRATION_IN_DOUBT)
-		return migration_advance(&worker->record, MIGRATION_EV_CLOSED, err);
+		return record_loss(worker, err);
 	r = virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
 				    deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS),
 				    err);
@@ -223,8 +231,10 @@ int migration_complete(struct migration_worker *worker, struct ferry_error *err)
 	/* The target has the memory, but its replica is out of date, so the guest must return. */
 	trace_event("replica-behind", "%s", text);
 	r = migration_advance(&worker->record, MIGRATION_EV_NO_REPLICA, err);
-	if (r < 0 || migration_target_died(worker))
+	if (r < 0)
 		return r;
+	if (migration_target_died(worker))
+		return record_loss(worker, err);
 	r = migration_send_back(worker, err);
 	if (r < 0)
 		return error_wrap(err, r,

@@ -41,7 +41,7 @@ enum migration_event {
 	MIGRATION_EV_ROLLED_BACK,
 	/* The record has no worker, or the worker does not know where the guest is. */
 	MIGRATION_EV_WORKER_DIED,
-	/* The guest has left completely or has returned, or it is too late for a token. */
+	/* The guest has left completely, has returned or is lost, or it is too late for a token. */
 	MIGRATION_EV_CLOSED,
 	MIGRATION_EVENTS,
 };

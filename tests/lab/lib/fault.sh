@@ -38,6 +38,9 @@ reach_switchover() {
 }
 leave_switchover() { unblock_ports "$target"; }
 
+# libvirt has finished the migration before the worker has released the disk.
+reach_finished() { wait_until "the source's QEMU to exit" 60 no has_qemu "$source"; }
+
 # The takeover has resumed the guest, and Pacemaker waits for an unrelated action (busy.sh).
 reach_unconfirmed() {
 	fault_attribute && cell_continue &&
@@ -170,7 +173,7 @@ migration_aborted() {
 # Cut libvirt's connections once its migration has succeeded, so that the confirmation is lost. The
 # source must take the disk back, and write the final token.
 fault_libvirt_cut() {
-	wait_until "the source's QEMU to exit" 60 no has_qemu "$source" &&
+	reach_finished &&
 		on "$source" "ip rule add priority 77 ipproto tcp dport $LIBVIRT_PORT blackhole"
 }
 check_libvirt_cut() {

@@ -781,6 +781,8 @@ static void check_outcomes(const struct outcome *rows, size_t count)
 		assert_string_equal(calls, expected);
 		assert_int_equal(err.err, -r);
 		assert_false(is_locked());
+		/* This record would keep the supervisor from booting a guest that is lost. */
+		assert_int_not_equal(record.phase, MIGRATION_ROLLING_BACK);
 	}
 }
 
