@@ -155,7 +155,7 @@ witness_since() {
 	$1 < since { nonce = $3; counter = $4; last = $1; next }
 	{
 		if (from == "") from = counter == "" ? $4 : counter
-		if (nonce != "" && $3 != nonce) lost = "rebooted: nonce " nonce " became " $3
+		if (nonce != "" && $3 "" != nonce) lost = "rebooted: nonce " nonce " became " $3
 		nonce = $3
 		if ($4 > counter) {
 			if (last != "" && $1 - last > pause) pause = $1 - last

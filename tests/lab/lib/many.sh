@@ -115,7 +115,7 @@ many_downtimes() {
 		    $1 - last[$2] > gap[$2])
 			gap[$2] = $1 - last[$2]
 		if (($2 in left) && $1 > left[$2] && !($2 in running)) running[$2] = $1
-		counter[$2] = $4; last[$2] = $1; nonce[$2] = $3
+		counter[$2] = $4; last[$2] = $1; nonce[$2] = $3 ""
 	}
 	END {
 		n = split(all, r, " ")

@@ -10,7 +10,7 @@
 witness_summary() {
 	awk -v since="$1" -v fault="$2" '
 	$1 < since { nonce = $3; counter = $4; last = $1; next }
-	$3 != nonce { if (nonce != "") boots++; nonce = $3; counter = 0; split("", seen) }
+	$3 "" != nonce { if (nonce != "") boots++; nonce = $3; counter = 0; split("", seen) }
 	$5 > 0 { broken = 1 }
 	$4 < seen[$2] { broken = 1 }
 	{ seen[$2] = $4 }

@@ -29,7 +29,7 @@ stored_sector() {
 has_all_writes() {
 	printf '%s\n' "$1" "$2" | cat - "$FERRY_LAB_DIR/sector.before" | awk '
 		NR == 1 { nonce = $1; counter = $2; bad = NF != 3 || $3 != 0 }
-		$1 == nonce && $2 > counter || NR == 3 && $1 != nonce { bad = 1 }
+		$1 "" == nonce && $2 > counter || NR == 3 && $1 "" != nonce { bad = 1 }
 		{ print } END { exit bad }'
 }
 

@@ -44,7 +44,7 @@ kept_on() {
 
 # last_write NODE: the highest counter of this scenario's first boot that reached that disk
 last_write() {
-	awk -v node="$1" -v nonce="$nonce" '$2 == node && $3 == nonce && $4 > n { n = $4 }
+	awk -v node="$1" -v nonce="$nonce" '$2 == node && $3 "" == nonce && $4 > n { n = $4 }
 		END { print n + 0 }' "$FERRY_LAB_DIR/witness.r0"
 }
 
