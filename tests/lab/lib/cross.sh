@@ -34,7 +34,8 @@ sector_on() { read_sector "$1" "$(disk_on "$1")"; }
 # has_ticked NODE NONCE COUNTER: it is past COUNTER there, without an error; "" is any NONCE
 has_ticked() {
 	sector_on "$1" | awk -v nonce="$2" -v counter="$3" \
-		'{ ok = (nonce == "" || $1 "" == nonce) && $2 > counter && $3 == 0 } END { exit !ok }'
+		'{ ok = (nonce == "" || $1 "" == nonce) && $2 > counter && $3 == 0 }
+		END { exit !ok }'
 }
 
 # running_on: print the nodes on which it is running. One that is off has none, but one must be on.
