@@ -266,6 +266,8 @@ at_exit() {
 	trap 'trap "" HUP INT TERM; exit 129' HUP
 	trap 'trap "" HUP INT TERM; exit 130' INT
 	trap 'trap "" HUP INT TERM; exit 143' TERM
+	# The reader of the output may leave, as head does, and COMMAND may still write to it.
+	trap 'trap "" HUP INT TERM; trap : PIPE; exit 141' PIPE
 }
 
 # lab_trap: call lab_down when the script exits or is interrupted
