@@ -94,3 +94,7 @@ bool drbd_agent_awaits_peer(const struct drbd_state *state);
  * survivors of a lost Primary are Consistent only until all of them have noticed the loss.
  */
 bool drbd_agent_is_catching_up(const struct drbd_state *state);
+
+/* Run "ferry-fence VERB" for the resource. Returns as run_checked() does. */
+int drbd_agent_run_fence(const struct drbd_agent_opts *opts, const char *verb,
+			 struct ferry_deadline deadline, struct ferry_error *err);

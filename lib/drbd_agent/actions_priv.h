@@ -85,10 +85,6 @@ int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error
 
 /* role.c */
 
-/* Run "ferry-fence VERB" for the resource. Returns as run_checked() does. */
-int drbd_agent_run_fence(const struct drbd_agent_opts *opts, const char *verb,
-			 struct ferry_deadline deadline, struct ferry_error *err);
-
 /*
  * On a Primary that is about to lose its role, make sure that the replicas which are behind are
  * banned. A peer that has lost the link still calls its disk UpToDate, so Pacemaker could otherwise

@@ -14,7 +14,6 @@
 #include "lib/fence/cib.h"
 #include "lib/fence/file.h"
 #include "lib/util/log.h"
-#include "lib/util/run.h"
 #include "lib/util/xml.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/migration/worker.h"
@@ -134,12 +133,11 @@ static int predict_target(const struct vm_opts *opts, xmlDoc *cib, bool caught_u
  */
 static void recheck_ban(const struct vm_opts *opts)
 {
+	const struct drbd_agent_opts disk = { .resource = opts->gate };
+
 	if (!fence_file_is_recent(opts->gate, FENCE_FILE_BANNED, RECHECK_BAN_S) &&
 	    !fence_file_is_locked(opts->gate, FENCE_FILE_ACTIVE))
-		call_or_warn(run_checked,
-			     ARGV((FERRY_SBINDIR "/ferry-fence"), "reconcile", "--drbd-resource",
-				  opts->gate),
-			     opts->deadline, NULL);
+		call_or_warn(drbd_agent_run_fence, &disk, "reconcile", opts->deadline);
 }
 
 /*
