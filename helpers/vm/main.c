@@ -134,6 +134,12 @@ static int verb_migrate_to(const struct cli *cli, struct params *params, struct 
 	return r;
 }
 
+static int verb_migrate_recover(const struct cli *cli, struct params *params,
+				struct ferry_error *err)
+{
+	return migration_recover_abandoned(&params->vm, err);
+}
+
 static int verb_migrate_from(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	int r = vm_migrate_from(&params->vm, params->source, err);
@@ -286,6 +292,17 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "Check the preconditions of migrate-to, and change nothing",
 	},
 	{
+		.name = "migrate-recover",
+		.id = V_MIGRATE_RECOVER,
+		.flags = VERB_LENIENT,
+		.run = verb_migrate_recover,
+		.shortdesc = "Internal: end a migration whose migrate-to was killed",
+		.longdesc = "If both migrate-to and its worker have died, libvirt continues the "
+			    "migration of --domain. Cancel it, or complete it if libvirt has "
+			    "recorded its success. The supervisor, ferry settle, runs this before "
+			    "it returns the guest to Pacemaker.",
+	},
+	{
 		.name = "migrate-from",
 		.id = V_MIGRATE_FROM,
 		.flags = VERB_LENIENT,
@@ -429,6 +446,7 @@ static const struct cli_action actions[] = {
 	{ .name = "migrate_to", .verb = V_MIGRATE_TO, .timeout = 600 },
 	{ .name = "migrate_from", .verb = V_MIGRATE_FROM, .timeout = 120 },
 	{ .name = "migrate_check", .verb = V_MIGRATE_CHECK }, /* for ferry check */
+	{ .name = "migrate_recover", .verb = V_MIGRATE_RECOVER }, /* for ferry settle */
 	{ .name = "reload-agent", .verb = V_RELOAD, .timeout = 20 },
 	{ .name = "validate-all", .verb = V_VALIDATE, .timeout = 30 },
 	{ 0 },

@@ -21,7 +21,8 @@
 #define SOURCE_VERBS (V_MIGRATE_TO | V_MIGRATE_CHECK)
 /* Verbs that act on a domain, and not only on a checkpoint store */
 #define DOMAIN_VERBS \
-	(V_START | STOP_VERBS | SOURCE_VERBS | V_DISCARD | V_CHECKPOINT_SAVE | V_CHECKPOINT_RESTORE)
+	(V_START | STOP_VERBS | SOURCE_VERBS | V_MIGRATE_RECOVER | V_DISCARD | V_CHECKPOINT_SAVE | \
+	 V_CHECKPOINT_RESTORE)
 /* Verbs that report invalid settings, whichever action will use them */
 #define CHECK_VERBS (V_MONITOR | V_RELOAD | V_VALIDATE)
 #define START_VERBS (V_START | CHECK_VERBS)
@@ -65,7 +66,7 @@ const struct param vm_param_table[] = {
 	{
 		.name = "domain",
 		PARAM_STRING(vm.domain, param_domain),
-		.required_by = CHECKPOINT_ID_VERBS,
+		.required_by = CHECKPOINT_ID_VERBS | V_MIGRATE_RECOVER,
 		.shortdesc = "Domain name",
 		.longdesc = "Name of a persistent domain that is defined on every node that may "
 			    "run the guest. Not needed with config. Up to 127 bytes, without "
@@ -395,7 +396,7 @@ const struct param vm_param_table[] = {
 		PARAM_INT(vm.downtime_ms, 0, 2000000),
 		.default_value = G_STRINGIFY(DEFAULT_DOWNTIME_MS),
 		.flags = PARAM_RELOADABLE,
-		.verbs = MIGRATION_VERBS | V_STOP | V_MIGRATE_FROM,
+		.verbs = MIGRATION_VERBS | V_STOP | V_MIGRATE_FROM | V_MIGRATE_RECOVER,
 		.metavar = "MS",
 		.shortdesc = "Migration downtime limit in milliseconds",
 		.longdesc = "The highest downtime limit in milliseconds. QEMU switches over when "

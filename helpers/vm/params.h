@@ -24,6 +24,7 @@ enum {
 	V_TAKEOVER = 1 << 14,
 	V_MIGRATE_CHECK = 1 << 15,
 	V_WATCH = 1 << 16,
+	V_MIGRATE_RECOVER = 1 << 17,
 };
 
 struct params {

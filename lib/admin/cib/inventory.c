@@ -200,6 +200,17 @@ const char *inventory_name(const struct managed_guest *guest)
 	return cib_param(guest->primitive, guest->kind == GUEST_CONTAINER ? "name" : "domain");
 }
 
+GPtrArray *inventory_params(const struct managed_guest *guest, const char *node)
+{
+	GPtrArray *params = g_ptr_array_new_with_free_func(g_free);
+
+	xml_for_each_match (pair, guest->primitive, "instance_attributes/nvpair")
+		g_ptr_array_add(params, g_strconcat(cib_attr(pair, "name"), "=",
+						    cib_attr(pair, "value"), NULL));
+	g_ptr_array_add(params, g_strconcat("CRM_meta_on_node=", node, NULL));
+	return params;
+}
+
 bool inventory_migrates(const struct managed_guest *guest)
 {
 	return guest->kind != GUEST_COLO &&

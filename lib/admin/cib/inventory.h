@@ -51,6 +51,12 @@ bool inventory_may_have(const struct managed_guest *guest, const char *node);
 /* Returns the name of the domain or container if a parameter gives it, and otherwise "". */
 const char *inventory_name(const struct managed_guest *guest);
 
+/*
+ * Returns the parameters that Pacemaker passes to the guest's agent on NODE, as NAME=VALUE. Rules
+ * are not evaluated. The caller frees the array.
+ */
+GPtrArray *inventory_params(const struct managed_guest *guest, const char *node);
+
 /* Whether Pacemaker moves the guest with migrate_to. */
 bool inventory_migrates(const struct managed_guest *guest);
 

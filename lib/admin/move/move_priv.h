@@ -93,9 +93,9 @@ int move_acknowledge(const struct move *move, struct ferry_error *err);
 
 /*
  * Whether this node, the source of the migration, knows without an answer from the target that the
- * guest has not left.
+ * guest has stayed, has left or is lost. In each case Pacemaker's probes can do the rest.
  */
-bool move_has_stayed(const struct move *move);
+bool move_knows_outcome(const struct move *move);
 
 /* Whether a cleanup would stop the guest only because its node is in standby, and no other fits. */
 bool move_has_nowhere_to_go(const struct move *move);

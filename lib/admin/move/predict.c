@@ -290,12 +290,8 @@ static void check_configuration(const struct check *check)
 static int collect_facts(const struct check *check, const char *node, struct preflight preflight,
 			 struct json_object **ret_facts, struct ferry_error *err)
 {
-	g_autoptr(GPtrArray) params = g_ptr_array_new_with_free_func(g_free);
+	g_autoptr(GPtrArray) params = inventory_params(check->guest, node);
 
-	xml_for_each_match (pair, check->guest->primitive, "instance_attributes/nvpair")
-		g_ptr_array_add(params, g_strconcat(cib_attr(pair, "name"), "=",
-						    cib_attr(pair, "value"), NULL));
-	g_ptr_array_add(params, g_strconcat("CRM_meta_on_node=", node, NULL));
 	g_ptr_array_add(params, g_strconcat("CRM_meta_migrate_target=", check->target->name, NULL));
 	g_ptr_array_add(params, NULL);
 	preflight.params = (char **)params->pdata;

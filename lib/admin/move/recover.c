@@ -217,14 +217,14 @@ int move_acknowledge(const struct move *move, struct ferry_error *err)
 	return pacemaker_remove(xpath, move->opts->deadline, err);
 }
 
-bool move_has_stayed(const struct move *move)
+bool move_knows_outcome(const struct move *move)
 {
 	struct migration_record record;
 
 	if (move_runs_here(move))
 		return true;
 	return migration_file_read(move->state.name, &record, NULL) == 0 &&
-	       record.phase == MIGRATION_NONE;
+	       (record.phase == MIGRATION_NONE || migration_was_sent(&record));
 }
 
 bool move_has_nowhere_to_go(const struct move *move)
@@ -249,7 +249,7 @@ int move_recover_guest(struct move *move, struct ferry_error *err)
 		return error_fail(err, EBUSY,
 				  "Pacemaker is still working on %s; wait, or see ferry cancel",
 				  id);
-	if (state->incomplete && !(move->supervising && move_has_stayed(move)))
+	if (state->incomplete && !(move->supervising && move_knows_outcome(move)))
 		return error_fail(err, EHOSTUNREACH,
 				  "the state of %s is unknown on a node that does not answer; "
 				  "repair ssh, or see \"A failed migration\" in " DRBD_REPAIR_GUIDE,

@@ -6,12 +6,10 @@
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/predict.h"
+#include "lib/admin/preflight/agent.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/drbd_agent/handoff_file.h"
-#include "lib/util/bounded.h"
 #include "lib/util/log.h"
-#include "lib/vm/migration/recover.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
@@ -120,41 +118,54 @@ static int forget_failure(const char *id, struct ferry_error *err)
 }
 
 /*
- * Whether it is known how the migration has ended. Its record still says MIGRATION_SENDING if both
- * the worker and the agent were killed, because nothing has then examined the domain.
+ * Whether the migration lacks what its dead worker would have done. While the record says
+ * MIGRATION_SENDING, libvirt's job may still be running, and may yet move a guest that runs here.
  */
-static bool outcome_is_known(const struct move *move)
+static bool is_unfinished(const struct migration_record *record)
 {
-	struct migration_record record;
-
-	if (migration_file_read(move->state.name, &record, NULL) < 0)
-		return false;
-	return record.phase != MIGRATION_SENDING || move_runs_here(move) ||
-	       migration_has_completed(&record, deadline_in(SUPERVISOR_QUERY_MS));
+	return record->phase == MIGRATION_SENDING ||
+	       (record->phase == MIGRATION_SENT && record->early);
 }
 
-/* Whether the guest waits for a worker's part of an early handoff, or for its rollback. */
-static bool handoff_is_unfinished(const struct move *move)
+/* Have the agent recover the migration, with the resource's parameters. */
+static int run_recovery(const struct move *move, struct ferry_error *err)
 {
-	struct migration_record record;
+	g_autoptr(GPtrArray) params = inventory_params(move->guest, move->view.self);
 
-	if (migration_file_read(move->state.name, &record, NULL) < 0 || !record.early)
-		return false;
-	return record.phase == MIGRATION_SENT ||
-	       (record.phase == MIGRATION_SENDING &&
-		(!move_runs_here(move) ||
-		 handoff_file_read(HANDOFF_GATE, move->guest->drbd, NULL) == HANDOFF_RELEASED));
+	/* The first of two assignments counts. */
+	g_ptr_array_insert(params, 0, g_strconcat("domain=", move->state.name, NULL));
+	g_ptr_array_insert(params, 0, g_strdup("CRM_meta_timeout=" G_STRINGIFY(RECOVERY_MS)));
+	g_ptr_array_add(params, NULL);
+	return agent_run("vm", "migrate_recover", (char **)params->pdata, 0, agent_log_message,
+			 NULL, deadline_in(RECOVERY_MS), err);
 }
 
-static int recover_in_child(void *arg, void *reply, struct ferry_error *err)
+/*
+ * Finish the migration before a refresh lets Pacemaker probe the guest and move its disk. Returns 0
+ * if the caller may go on, -ERESTART if the state must be read again, -EAGAIN or another -errno.
+ */
+static int finish_migration(struct move *move, struct ferry_error *err)
 {
-	const struct move *move = arg;
-	const struct vm_opts opts = { .gate = move->guest->drbd,
-				      .hypervisor = QEMU_SYSTEM_URI,
-				      .node = move->view.self,
-				      .deadline = deadline_in(RECOVERY_MS) };
+	struct migration_record record;
+	int r = migration_file_read(move->state.name, &record, NULL);
 
-	return migration_recover(move->state.name, &opts, err);
+	if (r < 0) {
+		move->final = true;
+		return error_fail(err, EPERM,
+				  "the outcome of the migration is unknown; see ferry recover %s",
+				  move->guest->id);
+	}
+	if (!is_unfinished(&record))
+		return 0;
+	r = run_recovery(move, err);
+	if (migration_file_read(move->state.name, &record, NULL) == 0 && !is_unfinished(&record))
+		return -ERESTART;
+	/* Never abandon a running guest: libvirtd, for example, may be back at any time. */
+	if (r < 0 && !move_runs_here(move))
+		return r;
+	error_clear(err);
+	/* A shutdown cannot wait. Its eviction runs the stop, which tries the recovery again. */
+	return view_node_is(view_find_node(&move->view, move->view.self), "shutdown") ? 0 : -EAGAIN;
 }
 
 /* Refresh the resource, so that Pacemaker retries the migration or starts an evicted guest. */
@@ -268,7 +279,7 @@ static int strand(struct move *move, struct ferry_error *err)
 
 /*
  * Recover the blocked guest on this node if it may stay, and otherwise evict it. Returns 0, -EAGAIN
- * if nothing can be done yet, or another -errno.
+ * if nothing can be done yet, -ERESTART if the state must be read again, or another -errno.
  */
 static int unblock(struct move *move, struct ferry_error *err)
 {
@@ -277,24 +288,11 @@ static int unblock(struct move *move, struct ferry_error *err)
 	ferry_autoclose int turn = -1;
 	enum acceptance acceptance;
 	char node[NAME_SIZE];
-	int r;
+	int r = finish_migration(move, err);
 
-	/* A refresh would let Pacemaker move the disk, so finish the handoff first. */
-	if (handoff_is_unfinished(move)) {
-		r = bounded("recovering the migration", recover_in_child, move, NULL, 0,
-			    deadline_in(RECOVERY_MS), err);
-		if (r < 0)
-			return r;
-		if (!view_node_is(source, "shutdown"))
-			return -EAGAIN;
-	}
-	if (!outcome_is_known(move)) {
-		move->final = true;
-		return error_fail(err, EPERM,
-				  "the outcome of the migration is unknown; see ferry recover %s",
-				  move->guest->id);
-	}
-	if (move->state.incomplete && !move_has_stayed(move))
+	if (r < 0)
+		return r;
+	if (move->state.incomplete && !move_knows_outcome(move))
 		return -EAGAIN;
 	if (!move_is_on(move, self) || !move_is_active(move) || move->state.copies > 1)
 		return move_recover_guest(move, err);
@@ -368,6 +366,10 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 		if (r < 0)
 			return r;
 		r = settle_once(&move, err);
+		if (r == -ERESTART) {
+			error_clear(err);
+			continue;
+		}
 		errors = r == -EAGAIN ? 0 : errors + 1;
 		if (r == 0 || move.final || errors == SUPERVISOR_ERRORS_MAX)
 			return r;

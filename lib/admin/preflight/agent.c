@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Checks by the resource agents' helpers, which are installed beside this program. */
+/* Runs the resource agents' helpers, which are installed beside this program. */
 #include "lib/admin/preflight/agent.h"
 
 #include <errno.h>
@@ -77,10 +77,10 @@ int agent_run(const char *type, const char *action, char *const *params, int lev
 	int r;
 
 	g_ptr_array_add(env, g_strdup_printf("OCF_CHECK_LEVEL=%d", level));
-	g_ptr_array_add(env,
-			g_strdup("OCF_RESKEY_CRM_meta_timeout=" G_STRINGIFY(VALIDATE_TIMEOUT_MS)));
 	for (; *params; params++)
 		g_ptr_array_add(env, g_strconcat("OCF_RESKEY_", *params, NULL));
+	g_ptr_array_add(env,
+			g_strdup("OCF_RESKEY_CRM_meta_timeout=" G_STRINGIFY(VALIDATE_TIMEOUT_MS)));
 	g_ptr_array_add(env, NULL);
 	r = run(argv, (const char *const *)env->pdata, deadline, &result, err);
 	if (r < 0)
@@ -88,7 +88,7 @@ int agent_run(const char *type, const char *action, char *const *params, int lev
 	return report(&result, fn, arg, err);
 }
 
-static void log_message(void *arg, enum log_level level, const char *text)
+void agent_log_message(void *arg, enum log_level level, const char *text)
 {
 	log_msg(level, "%s", text);
 }
@@ -101,5 +101,6 @@ int agent_validate(const char *type, char *const *params, int level, struct ferr
 
 	if (r < 0)
 		return r;
-	return agent_run(type, "validate-all", params, level, log_message, NULL, deadline, err);
+	return agent_run(type, "validate-all", params, level, agent_log_message, NULL, deadline,
+			 err);
 }

@@ -8,9 +8,12 @@
 
 typedef void (*agent_message_fn)(void *arg, enum log_level level, const char *text);
 
+/* An agent_message_fn that logs the message. */
+void agent_log_message(void *arg, enum log_level level, const char *text);
+
 /*
  * Run any ACTION as agent_validate() does, but pass its messages to FN, and do not check the names
- * of the parameters.
+ * of the parameters. They may include CRM_meta_timeout, which is otherwise two minutes.
  */
 int agent_run(const char *type, const char *action, char *const *params, int level,
 	      agent_message_fn fn, void *arg, struct ferry_deadline deadline,

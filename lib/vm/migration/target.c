@@ -146,6 +146,21 @@ static int confirm_in_child(void *arg, void *reply, struct ferry_error *err)
 	return r;
 }
 
+int migration_confirm_late(const struct vm_opts *opts, const struct migration_record *record,
+			   struct ferry_error *err)
+{
+	ferry_cleanup(peer_close) struct peer peer = { 0 };
+	int r = peer_query(opts, record->target, record->domain, deadline_half(opts->deadline),
+			   &peer.info, NULL, err);
+
+	if (r < 0)
+		return r;
+	r = peer_open(opts, record->target, record->domain, &peer, err);
+	if (r < 0 || peer.info.state == VIRT_OFF || strcmp(peer.info.uuid, record->uuid) != 0)
+		return r;
+	return virt_finish_incoming(peer.dom, err);
+}
+
 int migration_confirm_prepare(struct migration_worker *worker, struct ferry_error *err)
 {
 	int r;

@@ -238,6 +238,24 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
 	return 0;
 }
 
+int migration_recover_abandoned(const struct vm_opts *opts, struct ferry_error *err)
+{
+	struct migration_record before, after;
+	int r = migration_file_read(opts->domain, &before, err);
+
+	if (r < 0)
+		return r;
+	r = migration_recover(opts->domain, opts, err);
+	/* In any later phase, the worker has sent the confirmation. */
+	if (r < 0 || storage_has_handoff(opts) || before.phase != MIGRATION_SENDING)
+		return r;
+	r = migration_file_read(opts->domain, &after, err);
+	if (r < 0 || after.phase != MIGRATION_COMMITTED)
+		return r;
+	r = migration_confirm_late(opts, &after, err);
+	return error_wrap(err, r, "%s may be left paused on %s", after.domain, after.target);
+}
+
 static int worker_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	return worker_main(arg, NULL, err);

@@ -50,6 +50,13 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
  */
 int migration_run_bounded(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
+/*
+ * Recover the migration of OPTS->domain after both migrate_to and its worker have died. Unlike
+ * migration_recover(), this also resumes a guest without a gate that has reached the target, since
+ * no migrate_from will follow.
+ */
+int migration_recover_abandoned(const struct vm_opts *opts, struct ferry_error *err);
+
 /* Fail where migration_run() would refuse to begin, or would have to wait. Changes nothing. */
 int migration_dry_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
@@ -94,6 +101,10 @@ int migration_confirm_prepare(struct migration_worker *worker, struct ferry_erro
 void migration_confirm_send(struct migration_worker *worker);
 int migration_confirm_end(struct migration_worker *worker, struct ferry_deadline deadline,
 			  struct ferry_error *err);
+
+/* Confirm the migration of RECORD, of a guest without a gate, for a worker that has died. */
+int migration_confirm_late(const struct vm_opts *opts, const struct migration_record *record,
+			   struct ferry_error *err);
 
 /* Destroy the held or reserved instance that migration ID left on the target. Has no timeout. */
 int migration_destroy_leftover(struct migration_worker *worker, const char *id,

@@ -70,9 +70,16 @@ reach_refused() { fail_migration promotion_refused; }
 fault_none() { :; }
 fault_killed() { on "$node" "pkill -KILL -x $program"; }
 
+# The guest must not stay blocked. libvirt's job outlives a worker that is killed in the pre-copy,
+# and the supervisor must end it before the cleanup.
+check_killed() {
+	[ "$event$advance" != precopy-running ] ||
+		traced "$since" "$source ferry-vm migrate-recover migration-phase" || return 1
+	guest_recovers
+}
+
 # migrate_to fails after it has reported its success to the supervisor, which must still clean up.
-# After the switchover, it needs ssh for that. In rows without ssh, the guest may stay blocked.
-fault_killed_late() { (ssh_up) && fault_killed; }
+fault_killed_late() { fault_killed; }
 check_killed_late() {
 	wait_until "the supervisor" 60 traced "$since" "$source ferry settle settled" &&
 		migrated_cleanly
@@ -83,7 +90,8 @@ check_killed_late() {
 fault_agent_killed() { on "$node" "pkill -KILL -o -x $program"; }
 check_agent_killed() {
 	[ "$event$advance" != precopy-running ] ||
-		{ traced "$since" "$source ferry-vm migrate-to rolled-back" && witness_ticks r0 5; }
+		traced "$since" "$source ferry-vm migrate-to rolled-back" || return 1
+	guest_recovers
 }
 
 # Only the takeover, not a migrate_from that is waiting for it. A stopped one is not continued.

@@ -16,11 +16,10 @@
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/move/move.h"
 #include "lib/admin/move/scheduler.h"
+#include "lib/admin/preflight/agent.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
-#include "lib/drbd_agent/handoff_file.h"
-#include "lib/util/bounded.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
@@ -30,6 +29,9 @@
 #include "tests/unit/admin/cib/cib_kit.h"
 #include "tests/unit/wrap.h"
 
+/* After this many rounds of a supervisor, a newer one has taken its lock. */
+#define ROUNDS_MAX 20
+
 static const char cib[] =
 	"<cib><configuration><nodes><node id='1' uname='node1'/><node id='2' "
 	"uname='node2'/></nodes>"
@@ -37,7 +39,8 @@ static const char cib[] =
 	"type='drbd'>"
 	"<instance_attributes><nvpair name='drbd_resource' value='r0'/></instance_attributes>"
 	"</primitive></clone><primitive id='vm1' class='ocf' provider='ferry' "
-	"type='vm'><operations><op name='migrate_to' on-fail='block'/></operations>"
+	"type='vm'><instance_attributes><nvpair name='migration_transport' value='ssh'/>"
+	"</instance_attributes><operations><op name='migrate_to' on-fail='block'/></operations>"
 	"</primitive></resources>"
 	"<constraints><rsc_colocation rsc='vm1' with-rsc='c-disk' score='INFINITY'/></constraints>"
 	"</configuration><status><node_state uname='node1' crmd='online'/>"
@@ -64,8 +67,7 @@ static struct cluster {
 	xmlDoc *cib; /* replaces the one above, unless it is NULL */
 	unsigned int rounds; /* of the supervisor */
 	struct migration_record record;
-	enum handoff handoff;
-	unsigned int recoveries;
+	unsigned int recoveries, failing_recoveries; /* of that migration */
 	int identity_reads; /* that find the guest's record, before the stop deletes it */
 } cluster;
 
@@ -192,7 +194,8 @@ WRAP(void, deadline_sleep, struct ferry_deadline deadline, int64_t ms)
 WRAP(int, supervisor_lock, const char *instance, struct ferry_deadline deadline,
      struct ferry_error *err)
 {
-	cluster.rounds++;
+	if (++cluster.rounds == ROUNDS_MAX)
+		return -EWOULDBLOCK;
 	return open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
@@ -208,17 +211,14 @@ WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_
 	return 0;
 }
 
-WRAP(enum handoff, handoff_file_read, enum handoff_object of, const char *resource,
-     bool *ret_recent)
+WRAP(int, agent_run, const char *type, const char *action, char *const *params, int level,
+     agent_message_fn fn, void *arg, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	return cluster.handoff;
-}
-
-/* The second recovery of a migration succeeds. */
-WRAP(int, bounded, const char *what, bounded_fn fn, void *arg, void *reply, size_t size,
-     struct ferry_deadline deadline, struct ferry_error *err)
-{
-	if (++cluster.recoveries < 2)
+	assert_string_equal(action, "migrate_recover");
+	assert_true(g_strv_contains((const char *const *)params, "domain=vm1"));
+	assert_true(g_strv_contains((const char *const *)params, "migration_transport=ssh"));
+	assert_true(cluster.blocked);
+	if (++cluster.recoveries <= cluster.failing_recoveries)
 		return error_fail(err, EIO, "simulated");
 	cluster.record.phase = MIGRATION_NONE;
 	return 0;
@@ -470,28 +470,55 @@ static void test_supervisor_retries(void **state)
 	}
 }
 
-static void test_supervisor_finishes_the_handoff(void **state)
+/* The guest runs on the source, but libvirt's job may not have ended. */
+static void test_supervisor_finishes_the_migration(void **state)
 {
 	static const struct {
 		struct migration_record record;
-		enum handoff handoff;
 		unsigned int recoveries;
 	} rows[] = {
-		{ { MIGRATION_SENT, .early = true }, HANDOFF_NONE, 2 },
-		{ { MIGRATION_SENDING, .early = true }, HANDOFF_RELEASED, 2 },
-		{ { MIGRATION_SENDING, .early = true }, HANDOFF_NONE, 0 },
-		{ { MIGRATION_COMMITTED, .early = true }, HANDOFF_RELEASED, 0 },
-		{ { MIGRATION_SENT, .early = false }, HANDOFF_NONE, 0 },
+		{ { MIGRATION_SENT, .early = true }, 1 },
+		{ { MIGRATION_SENDING, .early = true }, 1 },
+		{ { MIGRATION_SENDING, .early = false }, 1 },
+		{ { MIGRATION_COMMITTED, .early = true }, 0 },
+		{ { MIGRATION_SENT, .early = false }, 0 },
 	};
 
-	cluster.held_uuid = "other"; /* this ends the first round that gets past the handoff */
 	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
 		cluster.record = rows[i].record;
-		cluster.handoff = rows[i].handoff;
 		cluster.recoveries = 0;
-		expect_supervisor("vm1", -EEXIST, rows[i].recoveries + 1);
+		expect_supervisor("vm1", 0, 1);
 		assert_int_equal(cluster.recoveries, rows[i].recoveries);
+		assert_false(cluster.blocked);
 	}
+}
+
+static void test_supervisor_repeats_the_recovery(void **state)
+{
+	cluster.failing_recoveries = 7;
+	cluster.record.phase = MIGRATION_SENDING;
+	expect_supervisor("vm1", 0, 8);
+	assert_false(cluster.blocked);
+
+	/* It gives up only if the guest does not run here. */
+	cluster.recoveries = 0;
+	cluster.record.phase = MIGRATION_SENDING;
+	cluster.stopped = true;
+	expect_supervisor("vm1", -EIO, 5);
+	assert_true(cluster.blocked);
+}
+
+/* Without ssh, the target never answers. The source's record shows that the guest is there. */
+static void test_supervisor_without_the_target(void **state)
+{
+	cluster.stopped = cluster.node2_silent = true;
+	cluster.record.phase = MIGRATION_COMMITTED;
+	expect_supervisor("vm1", 0, 1);
+	assert_false(cluster.blocked);
+
+	cluster.record.phase = MIGRATION_IN_DOUBT;
+	expect_supervisor("vm1", 0, ROUNDS_MAX);
+	assert_true(cluster.blocked);
 }
 
 static void test_supervisor_gives_up(void **state)
@@ -546,7 +573,9 @@ int main(void)
 		cmocka_unit_test_setup(test_discard_needs_proof, reset),
 		cmocka_unit_test_setup(test_move_of_placeholder, reset),
 		cmocka_unit_test_setup(test_supervisor_retries, reset),
-		cmocka_unit_test_setup(test_supervisor_finishes_the_handoff, reset),
+		cmocka_unit_test_setup(test_supervisor_finishes_the_migration, reset),
+		cmocka_unit_test_setup(test_supervisor_repeats_the_recovery, reset),
+		cmocka_unit_test_setup(test_supervisor_without_the_target, reset),
 		cmocka_unit_test_setup(test_supervisor_gives_up, reset),
 		cmocka_unit_test_setup(test_supervisor_awaits_the_stop, reset),
 	};
