@@ -299,8 +299,9 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "Internal: end a migration whose migrate-to was killed",
 		.longdesc = "If both migrate-to and its worker have died, libvirt continues the "
 			    "migration of --domain. Cancel it, or complete it if libvirt has "
-			    "recorded its success. The supervisor, ferry settle, runs this before "
-			    "it returns the guest to Pacemaker.",
+			    "recorded its success. A domain without a gate that has arrived on the "
+			    "target is resumed there. The supervisor, ferry settle, runs this "
+			    "before it returns the guest to Pacemaker.",
 	},
 	{
 		.name = "migrate-from",

@@ -19,6 +19,7 @@ struct move {
 	struct move_result *result;
 	bool supervising; /* this process is the supervisor of the migration */
 	bool noted; /* the supervisor has recorded the reason of the failure */
+	bool recovered; /* the supervisor has had the agent finish the migration */
 	bool stranded; /* the supervisor has found that the guest can neither stay nor leave */
 	bool replica_tried; /* the supervisor has tried to start the missing replica */
 	bool final; /* the last error needs an administrator, or the resource has been deleted */

@@ -127,12 +127,23 @@ static bool is_unfinished(const struct migration_record *record)
 	       (record->phase == MIGRATION_SENT && record->early);
 }
 
+/* A guest without a gate arrives paused, and no migrate_from will resume it now. */
+static bool may_await_resume(const struct move *move, const struct migration_record *record)
+{
+	const struct view_node *target = view_find_node(&move->view, record->target);
+
+	return !move->guest->gate[0] && migration_was_sent(record) && !move->recovered && target &&
+	       target->online;
+}
+
 /* Have the agent recover the migration, with the resource's parameters. */
 static int run_recovery(const struct move *move, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) params = inventory_params(move->guest, move->view.self);
 
 	/* The first of two assignments counts. */
+	if (move->guest->gate[0])
+		g_ptr_array_insert(params, 0, g_strconcat("gate=", move->guest->drbd, NULL));
 	g_ptr_array_insert(params, 0, g_strconcat("domain=", move->state.name, NULL));
 	g_ptr_array_insert(params, 0, g_strdup("CRM_meta_timeout=" G_STRINGIFY(RECOVERY_MS)));
 	g_ptr_array_add(params, NULL);
@@ -155,17 +166,18 @@ static int finish_migration(struct move *move, struct ferry_error *err)
 				  "the outcome of the migration is unknown; see ferry recover %s",
 				  move->guest->id);
 	}
-	if (!is_unfinished(&record))
+	if (!is_unfinished(&record) && !may_await_resume(move, &record))
 		return 0;
-	r = run_recovery(move, err);
-	if (migration_file_read(move->state.name, &record, NULL) == 0 && !is_unfinished(&record))
+	r = call_or_warn(run_recovery, move);
+	move->recovered = r == 0 && migration_file_read(move->state.name, &record, NULL) == 0 &&
+			  !is_unfinished(&record);
+	if (move->recovered)
 		return -ERESTART;
-	/* Never abandon a running guest: libvirtd, for example, may be back at any time. */
-	if (r < 0 && !move_runs_here(move))
-		return r;
-	error_clear(err);
 	/* A shutdown cannot wait. Its eviction runs the stop, which tries the recovery again. */
-	return view_node_is(view_find_node(&move->view, move->view.self), "shutdown") ? 0 : -EAGAIN;
+	if (view_node_is(view_find_node(&move->view, move->view.self), "shutdown") &&
+	    (r == 0 || move_runs_here(move)))
+		return 0;
+	return -EAGAIN;
 }
 
 /* Refresh the resource, so that Pacemaker retries the migration or starts an evicted guest. */
@@ -366,10 +378,8 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 		if (r < 0)
 			return r;
 		r = settle_once(&move, err);
-		if (r == -ERESTART) {
-			error_clear(err);
+		if (r == -ERESTART)
 			continue;
-		}
 		errors = r == -EAGAIN ? 0 : errors + 1;
 		if (r == 0 || move.final || errors == SUPERVISOR_ERRORS_MAX)
 			return r;

@@ -107,13 +107,13 @@ static int thaw_guest(const struct vm_ctx *vm, struct ferry_error *err)
 }
 
 /*
- * Try to resume a guest that a failed migration paused to force convergence. Returns true, and sets
- * *RET_CODE, if it remains paused for that reason. Otherwise VM->info is up to date.
+ * Try to end a pre-copy that has lost its worker, and that may have paused the guest. Returns true,
+ * and sets *RET_CODE, if the migration remains unfinished. Otherwise VM->info is up to date.
  */
-static bool still_paused_for_migration(struct vm_ctx *vm, int *ret_code, struct ferry_error *err)
+static bool precopy_is_unfinished(struct vm_ctx *vm, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = migration_recover_pause(vm, &cause);
+	int r = migration_recover_precopy(vm, &cause);
 
 	if (r == 0)
 		return false;
@@ -122,7 +122,7 @@ static bool still_paused_for_migration(struct vm_ctx *vm, int *ret_code, struct 
 	error_clear(err);
 	if (r != -EBUSY)
 		error_set(err, OCF_DEGRADED, 0,
-			  "%s: cannot resume yet after a failed migration: %s", vm->domain,
+			  "%s: cannot recover from a failed migration yet: %s", vm->domain,
 			  cause.text);
 	return true;
 }
@@ -190,7 +190,7 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	result->state = vm->info.state;
-	if (still_paused_for_migration(vm, &result->code, &result->reason))
+	if (precopy_is_unfinished(vm, &result->code, &result->reason))
 		return 0;
 	result->state = vm->info.state;
 	if (result->state == VIRT_RUNNING) {
@@ -244,7 +244,8 @@ static bool result_from_status(const struct vm_ctx *vm, const struct domstatus *
 	const bool held = is_paused_by_ferry(status->state, &status->meta);
 
 	if ((!held && domstate_monitor_code(status->state) != OCF_SUCCESS) ||
-	    (status->state == VIRT_RUNNING && status->frozen))
+	    (status->state == VIRT_RUNNING && status->frozen) ||
+	    (status->job == VIRT_JOB_MIGRATION_OUT && migration_is_abandoned(vm->domain)))
 		return false;
 	result->state = held ? VIRT_RUNNING : status->state;
 	result->code = OCF_SUCCESS;

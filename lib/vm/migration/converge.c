@@ -88,15 +88,22 @@ int migration_converge(struct migration_worker *worker, const struct virt_progre
 	return 0;
 }
 
-int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err)
+static bool is_paused_by_worker(const struct vm_ctx *vm)
+{
+	struct migration_record record;
+
+	return vm->info.state == VIRT_PAUSED_USER && !run_meta_is_waiting(&vm->info.meta) &&
+	       migration_file_read(vm->domain, &record, NULL) == 0 &&
+	       record.phase == MIGRATION_SENDING && record.paused;
+}
+
+int migration_recover_precopy(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct vm_opts opts = *vm->opts;
-	struct migration_record record;
 	int r;
 
-	if (vm->info.state != VIRT_PAUSED_USER || run_meta_is_waiting(&vm->info.meta) ||
-	    migration_file_read(vm->domain, &record, NULL) < 0 ||
-	    record.phase != MIGRATION_SENDING || !record.paused)
+	if (vm->info.state == VIRT_RUNNING ? !migration_is_abandoned(vm->domain)
+					   : !is_paused_by_worker(vm))
 		return 0;
 	opts.deadline = deadline_min(opts.deadline, RECOVER_TIMEOUT_MS);
 	r = migration_recover(vm->domain, &opts, err);

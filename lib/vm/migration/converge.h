@@ -24,7 +24,8 @@ int migration_converge(struct migration_worker *worker, const struct virt_progre
 		       struct ferry_error *err);
 
 /*
- * For the monitor: recover a guest that is still paused because worker and agent were killed.
- * Returns 0 with VM up to date, -EBUSY while a worker is running, or another -errno.
+ * For the monitor: end a pre-copy whose worker and agent were killed, and resume the guest if the
+ * worker had paused it. Returns 0 with VM up to date, -EBUSY while a worker is running, or another
+ * -errno.
  */
-int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err);
+int migration_recover_precopy(struct vm_ctx *vm, struct ferry_error *err);

@@ -240,20 +240,17 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
 
 int migration_recover_abandoned(const struct vm_opts *opts, struct ferry_error *err)
 {
-	struct migration_record before, after;
-	int r = migration_file_read(opts->domain, &before, err);
+	struct migration_record record;
+	int r = migration_recover(opts->domain, opts, err);
 
-	if (r < 0)
+	if (r < 0 || storage_has_handoff(opts))
 		return r;
-	r = migration_recover(opts->domain, opts, err);
-	/* In any later phase, the worker has sent the confirmation. */
-	if (r < 0 || storage_has_handoff(opts) || before.phase != MIGRATION_SENDING)
+	r = migration_file_read(opts->domain, &record, err);
+	/* If the guest is here, the record is from an earlier migration. */
+	if (r < 0 || !migration_was_sent(&record) || virt_find_instance(opts->domain, NULL) != 0)
 		return r;
-	r = migration_file_read(opts->domain, &after, err);
-	if (r < 0 || after.phase != MIGRATION_COMMITTED)
-		return r;
-	r = migration_confirm_late(opts, &after, err);
-	return error_wrap(err, r, "%s may be left paused on %s", after.domain, after.target);
+	r = migration_confirm_late(opts, &record, err);
+	return error_wrap(err, r, "%s may be left paused on %s", record.domain, record.target);
 }
 
 static int worker_in_child(void *arg, void *reply, struct ferry_error *err)

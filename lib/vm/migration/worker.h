@@ -51,7 +51,7 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
 int migration_run_bounded(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
 /*
- * Recover the migration of OPTS->domain after both migrate_to and its worker have died. Unlike
+ * Recover the migration of OPTS->domain after migrate_to has failed or was killed. Unlike
  * migration_recover(), this also resumes a guest without a gate that has reached the target, since
  * no migrate_from will follow.
  */
@@ -102,7 +102,7 @@ void migration_confirm_send(struct migration_worker *worker);
 int migration_confirm_end(struct migration_worker *worker, struct ferry_deadline deadline,
 			  struct ferry_error *err);
 
-/* Confirm the migration of RECORD, of a guest without a gate, for a worker that has died. */
+/* Confirm the migration of RECORD, of a guest without a gate. This can be repeated. */
 int migration_confirm_late(const struct vm_opts *opts, const struct migration_record *record,
 			   struct ferry_error *err);
 

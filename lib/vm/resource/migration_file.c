@@ -80,6 +80,15 @@ int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_
 	return 0;
 }
 
+bool migration_is_abandoned(const char *domain)
+{
+	struct migration_record record;
+
+	return migration_file_read(domain, &record, NULL) == 0 &&
+	       record.phase == MIGRATION_SENDING &&
+	       !statefile_is_locked(&lock_file, domain, LOCK_SH);
+}
+
 void migration_progress_write(const char *domain, const char *target,
 			      const struct virt_progress *progress)
 {

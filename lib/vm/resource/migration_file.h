@@ -28,6 +28,9 @@ int migration_file_remove(const char *domain, struct ferry_error *err);
 int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
 		   struct ferry_error *err);
 
+/* Whether the record says MIGRATION_SENDING, but no process holds the lock. */
+bool migration_is_abandoned(const char *domain);
+
 /* Publish the worker's progress. PROGRESS is NULL until memory is sent. Errors are ignored. */
 void migration_progress_write(const char *domain, const char *target,
 			      const struct virt_progress *progress);

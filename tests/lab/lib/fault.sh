@@ -78,8 +78,21 @@ check_killed() {
 	guest_recovers
 }
 
+# The supervisor dies too, and the administrator cleans up while libvirt's job is stalled. The probe
+# must cancel that job.
+fault_all_killed() {
+	block_ports "$target" 49152-49215 &&
+		on "$source" 'pkill -KILL -f "[f]erry settle"' && fault_killed &&
+		wait_dc_idle 60 && fault_clear && admin 'crm_resource --refresh -r vm1'
+}
+check_all_killed() {
+	traced "$since" "$source ferry-vm monitor recovery-cancel" && guest_recovers &&
+		wait_until "the guest to stay" 60 back_on_source
+}
+
 # migrate_to fails after it has reported its success to the supervisor, which must still clean up.
-fault_killed_late() { fault_killed; }
+# Unlike in the other rows, the target can answer it by ssh.
+fault_killed_late() { (ssh_up) && fault_killed; }
 check_killed_late() {
 	wait_until "the supervisor" 60 traced "$since" "$source ferry settle settled" &&
 		migrated_cleanly
@@ -259,7 +272,7 @@ after_target_isolated() { wait_fenced "$target"; }
 # How Pacemaker recovers its controller is not checked. If it sends migrate_to again, to the dead
 # one, the guest is blocked without an exit reason, until the supervisor has cleaned up.
 kill_controller() { on "$1" 'pkill -KILL -f "[p]acemaker-controld"'; }
-fault_source_controller() { (ssh_up) && kill_controller "$source"; }
+fault_source_controller() { kill_controller "$source"; }
 fault_target_controller() { kill_controller "$target"; }
 
 # The new controller reports the result of migrate_to, and then that of its probe. Pacemaker

@@ -220,7 +220,8 @@ WRAP(int, agent_run, const char *type, const char *action, char *const *params, 
 	assert_true(cluster.blocked);
 	if (++cluster.recoveries <= cluster.failing_recoveries)
 		return error_fail(err, EIO, "simulated");
-	cluster.record.phase = MIGRATION_NONE;
+	if (cluster.record.phase != MIGRATION_COMMITTED)
+		cluster.record.phase = MIGRATION_NONE;
 	return 0;
 }
 
@@ -499,13 +500,17 @@ static void test_supervisor_repeats_the_recovery(void **state)
 	cluster.record.phase = MIGRATION_SENDING;
 	expect_supervisor("vm1", 0, 8);
 	assert_false(cluster.blocked);
+}
 
-	/* It gives up only if the guest does not run here. */
-	cluster.recoveries = 0;
-	cluster.record.phase = MIGRATION_SENDING;
+/* This guest has no gate, so it may be paused on the target. */
+static void test_supervisor_resumes_on_the_target(void **state)
+{
+	cluster.failing_recoveries = 7;
 	cluster.stopped = true;
-	expect_supervisor("vm1", -EIO, 5);
-	assert_true(cluster.blocked);
+	cluster.record = (struct migration_record){ MIGRATION_COMMITTED, .target = "node2" };
+	expect_supervisor("vm1", 0, 8);
+	assert_int_equal(cluster.recoveries, 8);
+	assert_false(cluster.blocked);
 }
 
 /* Without ssh, the target never answers. The source's record shows that the guest is there. */
@@ -575,6 +580,7 @@ int main(void)
 		cmocka_unit_test_setup(test_supervisor_retries, reset),
 		cmocka_unit_test_setup(test_supervisor_finishes_the_migration, reset),
 		cmocka_unit_test_setup(test_supervisor_repeats_the_recovery, reset),
+		cmocka_unit_test_setup(test_supervisor_resumes_on_the_target, reset),
 		cmocka_unit_test_setup(test_supervisor_without_the_target, reset),
 		cmocka_unit_test_setup(test_supervisor_gives_up, reset),
 		cmocka_unit_test_setup(test_supervisor_awaits_the_stop, reset),
