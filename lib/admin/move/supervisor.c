@@ -132,8 +132,11 @@ static bool may_await_resume(const struct move *move, const struct migration_rec
 {
 	const struct view_node *target = view_find_node(&move->view, record->target);
 
-	return !move->guest->gate[0] && migration_was_sent(record) && !move->recovered && target &&
-	       target->online;
+	if (move->guest->gate[0] || move->recovered || !migration_was_sent(record))
+		return false;
+	/* Only a node's own report shows that the guest runs; Pacemaker merely assumes it. */
+	return target && target->online &&
+	       (move->state.incomplete || move->state.state != STATE_RUNNING);
 }
 
 /* Have the agent recover the migration, with the resource's parameters. */
@@ -175,7 +178,7 @@ static int finish_migration(struct move *move, struct ferry_error *err)
 		return -ERESTART;
 	/* A shutdown cannot wait. Its eviction runs the stop, which tries the recovery again. */
 	if (view_node_is(view_find_node(&move->view, move->view.self), "shutdown") &&
-	    (r == 0 || move_runs_here(move)))
+	    (r == 0 || move_runs_here(move) || !is_unfinished(&record)))
 		return 0;
 	return -EAGAIN;
 }

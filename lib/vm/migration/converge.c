@@ -102,8 +102,9 @@ int migration_recover_precopy(struct vm_ctx *vm, struct ferry_error *err)
 	struct vm_opts opts = *vm->opts;
 	int r;
 
-	if (vm->info.state == VIRT_RUNNING ? !migration_is_abandoned(vm->domain)
-					   : !is_paused_by_worker(vm))
+	if (vm->info.state != VIRT_RUNNING && vm->info.state != VIRT_PAUSED_USER)
+		return 0;
+	if (!migration_is_abandoned(vm->domain) && !is_paused_by_worker(vm))
 		return 0;
 	opts.deadline = deadline_min(opts.deadline, RECOVER_TIMEOUT_MS);
 	r = migration_recover(vm->domain, &opts, err);
