@@ -196,7 +196,8 @@ tests_unit_vm_resource_test_first_boot_LDFLAGS = $(call wrap, \
 	drbd_device_limits drbd_backing_disk cluster_get_membership cluster_node_of_host \
 	vm_endpoint_open virt_read_file statefile_exists statefile_remove)
 tests_unit_vm_resource_test_identity_LDFLAGS = $(call wrap, \
-	virt_find_instance virt_instance_start virt_status_active migration_file_read)
+	virt_find_instance virt_instance_start virt_status_active migration_file_read \
+	statefile_read)
 tests_unit_vm_resource_test_reboot_LDFLAGS = $(call wrap, \
 	vm_managed_save_rename virt_get_definition virt_get_xml io_replace_file virt_define \
 	config_file_keep config_file_put_back)
@@ -331,7 +332,7 @@ tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all pacemaker_is_idle \
 	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \
 	migration_file_read scheduler_predict scheduler_pin agent_run \
-	pacemaker_remove vm_identity_recorded)
+	pacemaker_remove vm_identity_missing)
 
 UNIT_TESTS += \
 	tests/unit/admin/job/test_job \

@@ -61,13 +61,13 @@ static int await_idle_while_member(struct ferry_error *err)
  * it exits, or its result may be lost with the controller. So wait for the stop on this node, which
  * shows that Pacemaker has gone on. Returns false if Pacemaker is idle or gone without that stop.
  */
-static bool await_stop(const struct vm_opts *opts)
+static bool await_stop(const char *id)
 {
 	do {
 		const struct ferry_deadline overdue = deadline_in(STOP_OVERDUE_MS);
 
 		do {
-			if (!vm_identity_recorded(opts))
+			if (vm_identity_missing(id))
 				return true;
 		} while (deadline_retry(overdue, MOVE_POLL_MS));
 	} while (pacemaker_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), NULL) <= 0 &&
@@ -363,15 +363,16 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 	ferry_cleanup(move_clear) struct move move = { .opts = opts,
 						       .result = &result,
 						       .supervising = true };
-	const struct vm_opts vm_opts = { .instance = opts->guest };
 	/* The stop deletes this record. If it could not be written, its absence proves nothing. */
-	const bool recorded = vm_identity_recorded(&vm_opts);
+	const bool recorded = !vm_identity_missing(opts->guest);
 	ferry_autoclose int lock = supervisor_lock(opts->guest, opts->deadline, err);
 	unsigned int errors = 0;
+	bool succeeded;
 
 	if (lock < 0)
 		return lock;
-	if (supervisor_is_dismissed(fd) && recorded && await_stop(&vm_opts)) {
+	succeeded = supervisor_is_dismissed(fd);
+	if (succeeded && recorded && await_stop(opts->guest)) {
 		close(take_fd(&lock));
 		return forget_failure(opts->guest, err);
 	}
@@ -383,6 +384,8 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 		r = settle_once(&move, err);
 		if (r == -ERESTART)
 			continue;
+		if (r == 0 && succeeded && !move.noted)
+			return forget_failure(opts->guest, err);
 		errors = r == -EAGAIN ? 0 : errors + 1;
 		if (r == 0 || move.final || errors == SUPERVISOR_ERRORS_MAX)
 			return r;

@@ -96,6 +96,13 @@ bool vm_identity_recorded(const struct vm_opts *opts)
 	return has_instance(opts) && record_read(opts->instance, &identity);
 }
 
+bool vm_identity_missing(const char *instance)
+{
+	ferry_autofree char *text = NULL;
+
+	return statefile_read(&record_file, instance, &text, NULL, NULL) == -ENOENT;
+}
+
 bool vm_identity_proved(const struct vm_opts *opts)
 {
 	struct identity identity;

@@ -47,6 +47,9 @@ void vm_identity_record(const struct vm_ctx *vm);
 void vm_identity_delete(const struct vm_opts *opts);
 bool vm_identity_recorded(const struct vm_opts *opts);
 
+/* True only if that record does not exist, and not if it is unreadable. */
+bool vm_identity_missing(const char *instance);
+
 /*
  * Whether the instance on this node is the one that was recorded. The record outlasts a guest that
  * has left without a stop, and then says nothing about a domain that arrives later.

@@ -69,6 +69,7 @@ static struct cluster {
 	struct migration_record record;
 	unsigned int recoveries, failing_recoveries; /* of that migration */
 	int identity_reads; /* that find the guest's record, before the stop deletes it */
+	unsigned int removals; /* from the CIB */
 } cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
@@ -86,6 +87,7 @@ WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_dea
 WRAP(int, pacemaker_remove, const char *xpath, struct ferry_deadline deadline,
      struct ferry_error *err)
 {
+	cluster.removals++;
 	xml_remove_all(xmlDocGetRootElement(cluster.cib), xpath);
 	return 0;
 }
@@ -199,9 +201,9 @@ WRAP(int, supervisor_lock, const char *instance, struct ferry_deadline deadline,
 	return open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-WRAP(bool, vm_identity_recorded, const struct vm_opts *opts)
+WRAP(bool, vm_identity_missing, const char *instance)
 {
-	return cluster.identity_reads-- > 0;
+	return cluster.identity_reads-- <= 0;
 }
 
 WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_record,
@@ -558,6 +560,13 @@ static void test_supervisor_awaits_the_stop(void **state)
 	assert_false(cluster.blocked);
 }
 
+/* A success deletes the note of an earlier failure, even if the stop could not be seen. */
+static void test_supervisor_forgets_the_failure(void **state)
+{
+	settle_after_success();
+	assert_int_equal(cluster.removals, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -584,6 +593,7 @@ int main(void)
 		cmocka_unit_test_setup(test_supervisor_without_the_target, reset),
 		cmocka_unit_test_setup(test_supervisor_gives_up, reset),
 		cmocka_unit_test_setup(test_supervisor_awaits_the_stop, reset),
+		cmocka_unit_test_setup(test_supervisor_forgets_the_failure, reset),
 	};
 
 	return cmocka_run_group_tests_name("recover", tests, NULL, NULL);

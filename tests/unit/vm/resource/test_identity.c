@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A QEMU that is still exiting after its migration is not the guest. */
+/* Which QEMU is the guest, and whether the guest's record exists. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "lib/util/statefile.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -17,6 +19,7 @@
 
 static struct migration_record record;
 static bool active;
+static int read_error;
 
 WRAP(pid_t, virt_find_instance, const char *domain, const char *uuid)
 {
@@ -41,6 +44,12 @@ WRAP(int, migration_file_read, const char *domain, struct migration_record *ret_
 	return 0;
 }
 
+WRAP(int, statefile_read, const struct statefile *file, const char *key, char **ret_text,
+     size_t *ret_len, struct ferry_error *err)
+{
+	return read_error;
+}
+
 static pid_t find(enum migration_phase phase, pid_t pid, uint64_t start)
 {
 	const struct vm_ctx vm = { .domain = "vm1" };
@@ -51,6 +60,7 @@ static pid_t find(enum migration_phase phase, pid_t pid, uint64_t start)
 	return vm_find_instance(&vm);
 }
 
+/* A QEMU that is still exiting after its migration is not the guest. */
 static void test_exiting_source(void **state)
 {
 	assert_int_equal(find(MIGRATION_SENT, PID, START), 0);
@@ -63,9 +73,20 @@ static void test_exiting_source(void **state)
 	assert_int_equal(find(MIGRATION_COMMITTED, PID, START), PID);
 }
 
+static void test_unreadable_is_not_missing(void **state)
+{
+	read_error = -ENOENT;
+	assert_true(vm_identity_missing("vm1"));
+	read_error = -ENFILE;
+	assert_false(vm_identity_missing("vm1"));
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(test_exiting_source) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_exiting_source),
+		cmocka_unit_test(test_unreadable_is_not_missing),
+	};
 
 	return cmocka_run_group_tests_name("identity", tests, NULL, NULL);
 }
