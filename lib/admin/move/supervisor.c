@@ -134,9 +134,15 @@ static bool may_await_resume(const struct move *move, const struct migration_rec
 
 	if (move->guest->gate[0] || move->recovered || !migration_was_sent(record))
 		return false;
-	/* Only a node's own report shows that the guest runs; Pacemaker merely assumes it. */
-	return target && target->online &&
-	       (move->state.incomplete || move->state.state != STATE_RUNNING);
+	if (!target || !target->online)
+		return false;
+	/* Only a node's own report shows that the guest runs, or that it is gone. */
+	if (move->state.incomplete)
+		return true;
+	/* If it was seen on the source, the migration may have finished since. */
+	if (move->state.state == STATE_RUNNING)
+		return !move_is_on(move, record->target);
+	return move->state.state != STATE_STOPPED;
 }
 
 /* Have the agent recover the migration, with the resource's parameters. */

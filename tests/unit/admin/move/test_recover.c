@@ -508,11 +508,21 @@ static void test_supervisor_repeats_the_recovery(void **state)
 static void test_supervisor_resumes_on_the_target(void **state)
 {
 	cluster.failing_recoveries = 7;
-	cluster.stopped = true;
+	cluster.stopped = cluster.node2_silent = true;
 	cluster.record = (struct migration_record){ MIGRATION_COMMITTED, .target = "node2" };
 	expect_supervisor("vm1", 0, 8);
 	assert_int_equal(cluster.recoveries, 8);
 	assert_false(cluster.blocked);
+
+	/* The target reports that the guest is gone, so nothing needs its libvirtd. */
+	cluster.node2_silent = false;
+	expect_supervisor("vm1", 0, 1);
+	assert_int_equal(cluster.recoveries, 8);
+
+	/* The guest was seen on the source just before the migration finished. */
+	cluster.stopped = false;
+	expect_supervisor("vm1", 0, 1);
+	assert_int_equal(cluster.recoveries, 9);
 }
 
 /* Without ssh, the target never answers. The source's record shows that the guest is there. */
