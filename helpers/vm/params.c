@@ -29,8 +29,8 @@
 #define STOP_VERBS (V_STOP | V_MIGRATE_FROM | CHECK_VERBS)
 #define SAVE_VERBS (STOP_VERBS | V_CHECKPOINT_SAVE)
 #define MIGRATION_VERBS (SOURCE_VERBS | CHECK_VERBS)
-/* Verbs that connect to other nodes */
-#define PEER_VERBS (DOMAIN_VERBS & ~(V_MONITOR | V_MIGRATE_FROM | V_DISCARD))
+/* Verbs that connect to other nodes; a monitor does so to recover a migration */
+#define PEER_VERBS (DOMAIN_VERBS & ~(V_MIGRATE_FROM | V_DISCARD))
 #define CHECKPOINT_ID_VERBS (V_CHECKPOINT_SHOW | V_CHECKPOINT_VERIFY | V_CHECKPOINT_DISCARD)
 
 static bool paths_valid(const char *value)

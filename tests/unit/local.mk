@@ -296,7 +296,8 @@ tests_unit_vm_agent_test_vm_migrate_from_LDFLAGS = $(call wrap, \
 	storage_load storage_resume_guest vm_identity_record vm_write_resume_policy \
 	vm_config_recreate guest_log_downtime)
 tests_unit_vm_agent_test_vm_monitor_LDFLAGS = $(call wrap, \
-	virt_find_instance vm_ctx_connect)
+	virt_find_instance vm_ctx_connect virt_status_active migration_is_abandoned \
+	migration_recover qemu_ga_thaw)
 tests_unit_vm_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	virt_find_instance migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \

@@ -245,7 +245,7 @@ static bool result_from_status(const struct vm_ctx *vm, const struct domstatus *
 
 	if ((!held && domstate_monitor_code(status->state) != OCF_SUCCESS) ||
 	    (status->state == VIRT_RUNNING && status->frozen) ||
-	    (status->job == VIRT_JOB_MIGRATION_OUT && migration_is_abandoned(vm->domain)))
+	    (hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) && migration_is_abandoned(vm->domain)))
 		return false;
 	result->state = held ? VIRT_RUNNING : status->state;
 	result->code = OCF_SUCCESS;
