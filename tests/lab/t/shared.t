@@ -118,11 +118,16 @@ on node3 'crm resource clear vm3' >/dev/null 2>&1
 wait_cluster_idle 120
 
 # --- migrate_to and its worker are killed, and libvirt's job runs on
-# abandon_migration EVENT
-abandon_migration() {
+# prepare_migration BANDWIDTH
+prepare_migration() {
+	on node3 "crm_resource -r vm3 -p migration_bandwidth -v $1" >/dev/null 2>&1
+	wait_cluster_idle 120
 	at=$(locate_resource vm3)
 	to=$(peer_of "$at")
 	since=$(now_ms)
+}
+# abandon_migration EVENT
+abandon_migration() {
 	inject "$at" ferry-vm "$1" stop
 	on node3 "crm resource migrate vm3 $to" >/dev/null 2>&1
 	wait_until "the worker to stop" 120 on "$at" 'pgrep -r T -x ferry-vm' || return 1
@@ -130,15 +135,13 @@ abandon_migration() {
 	on "$at" 'pkill -KILL -x ferry-vm' &&
 		wait_until "the supervisor" 120 traced "$since" "$at ferry settle settled"
 }
-on node3 'crm_resource -r vm3 -p migration_bandwidth -v 1' >/dev/null 2>&1
-wait_cluster_idle 120
+prepare_migration 1
 ok "killed in the pre-copy: the supervisor unblocks the guest" abandon_migration precopy-running
 ok "it has ended libvirt's job" traced "$since" "$at ferry-vm migrate-recover migration-phase"
 ok "the guest runs" witness_ticks vm3 5
 ok "it has kept its memory: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 ok "it has one QEMU" shared_runs_on "$(locate_resource vm3)"
-on node3 'crm_resource -r vm3 -p migration_bandwidth -v 1000' >/dev/null 2>&1
-wait_cluster_idle 120
+prepare_migration 1000
 ok "killed after the pre-copy: the supervisor unblocks the guest" abandon_migration precopy-done
 ok "the guest was resumed" witness_ticks vm3 5
 ok "it has kept its memory: $(witness_since vm3 "$since")" witness_since vm3 "$since"
