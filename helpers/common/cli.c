@@ -207,6 +207,16 @@ int cli_read_params(const struct cli *cli, struct params *dest, struct ferry_err
 	return r;
 }
 
+int cli_read_leniently(const struct cli *cli, struct params *dest, struct ferry_error *err)
+{
+	struct cli_verb verb = *cli->verb;
+	struct cli lenient = *cli;
+
+	verb.flags |= VERB_LENIENT;
+	lenient.verb = &verb;
+	return cli->program->read_params(&lenient, dest, err);
+}
+
 void cli_collect_params(const struct cli *cli, struct params *dest, struct findings *findings)
 {
 	for (const struct param *param = cli->program->params; param->name; param++)

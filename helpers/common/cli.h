@@ -121,6 +121,9 @@ int cli_read_params(const struct cli *cli, struct params *dest, struct ferry_err
 /* The same, adding every invalid value to FINDINGS. */
 void cli_collect_params(const struct cli *cli, struct params *dest, struct findings *findings);
 
+/* Call the program's read_params() as if the verb had VERB_LENIENT, and return its result. */
+int cli_read_leniently(const struct cli *cli, struct params *dest, struct ferry_error *err);
+
 /* The unvalidated value of a parameter, its default, or NULL. Aborts if NAME is unknown. */
 const char *cli_get(const struct cli *cli, const char *name);
 

@@ -19,6 +19,7 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_overlay.h"
+#include "lib/vm/agent/vm_standby.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/migration/worker.h"
 #include "lib/vm/resource/identity.h"
@@ -117,15 +118,34 @@ static int verb_migrate_check(const struct cli *cli, struct params *params, stru
 	return migration_dry_run(&params->vm, params->target, err);
 }
 
+/*
+ * An invalid setting refuses the migration, and the guest runs on until it is corrected. A shutdown
+ * of the node cannot wait for that, and would stop the guest, so the setting is then ignored.
+ */
+static int read_migration_params(const struct cli *cli, struct params *params,
+				 struct ferry_error *err)
+{
+	int r = vm_params_read(cli, params, err);
+
+	if (r == 0)
+		r = vm_params_check_migration(cli, params, err);
+	if (r == 0 || !vm_node_is_shutting_down(&params->vm))
+		return r;
+	log_warning("%s; trying to migrate anyway, because this node is shutting down", err->text);
+	error_clear(err);
+	r = cli_read_leniently(cli, params, err);
+	if (r < 0)
+		return r;
+	vm_params_drop_conflicts(params);
+	return 0;
+}
+
 static int verb_migrate_to(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	/* Start the supervisor first: Pacemaker also blocks the guest after a bad parameter. */
 	ferry_autoclose int supervisor = supervisor_start(cli_get(cli, "instance"));
-	int r = vm_params_read(cli, params, err);
+	int r = read_migration_params(cli, params, err);
 
-	if (r < 0)
-		return r;
-	r = vm_params_check_migration(cli, params, err);
 	if (r < 0)
 		return r;
 	r = vm_migrate_to(&params->vm, params->target, err);

@@ -17,6 +17,9 @@
 
 #include "lib/vm/resource/vm.h"
 
+/* True only if the CIB answers, and says that Pacemaker on this node is shutting down. */
+bool vm_node_is_shutting_down(const struct vm_opts *opts);
+
 enum standby_target {
 	STANDBY_NO_TARGET,
 	STANDBY_TARGET_BEHIND, /* its replica is being synchronized, or is still banned */

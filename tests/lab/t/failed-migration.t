@@ -133,6 +133,19 @@ ok "restart: it becomes redundant" wait_until "that" 120 status_is vm1 '.redunda
 ok "restart: with its memory" kept
 
 locate
+admin_on "$to"
+wait_until "no ban" 60 ban_exempts "$at" r0 ""
+admin 'crm_resource -r vm1 -p migration_downtime -v 50ms' >/dev/null && wait_cluster_idle
+ok "a typo: Pacemaker exits" stop_pacemaker "$at"
+ok "a typo: the log names it" log_contains "$at" "50ms.*trying to migrate anyway"
+ok "a typo: the guest has kept its memory" kept
+admin 'crm_resource -r vm1 -d migration_downtime' >/dev/null
+rejoin "$at"
+wait_until "redundancy" 120 status_is vm1 '.redundancy == "redundant"'
+wait_until "no ban" 60 ban_exempts "$to" r0 ""
+wait_cluster_idle
+
+locate
 nonce=$(witness_now r0 | cut -d' ' -f1)
 close_ports
 admin_on "$to"
