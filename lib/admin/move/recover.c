@@ -13,22 +13,29 @@
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
 
-/* Wait until Pacemaker has acted on a cleanup, and reload the state. */
-static int await_cleanup(struct move *move, struct ferry_error *err)
+/* Delete the entries of the operation history that could restart the guest (history.h). */
+static int prune_history(const struct move *move, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = move->opts->deadline;
 	int r = resources_await_idle(deadline, err);
 
 	if (r < 0)
 		return r;
-	/*
-	 * A probe that finds the guest running leaves an entry in the operation history with which
-	 * any change of a parameter restarts the guest. Delete it (lib/cluster/history.h).
-	 */
 	r = history_prune(move->guest->id, deadline, err);
 	if (r < 0)
 		return r;
-	r = resources_await_idle(deadline, err);
+	return resources_await_idle(deadline, err);
+}
+
+/* Wait until Pacemaker has acted on a cleanup, and reload the state. */
+static int await_cleanup(struct move *move, struct ferry_error *err)
+{
+	/*
+	 * A probe that finds the guest running leaves an entry in the operation history with which
+	 * any change of a parameter restarts the guest.
+	 */
+	int r = prune_history(move, err);
+
 	if (r < 0)
 		return r;
 	r = move_load(move, err);
@@ -50,6 +57,13 @@ static int clean_up_parts(struct move *move, struct ferry_error *err)
 		state->failure[0] || (state->failed && id_list_has(state->failed_parts, id));
 	int r;
 
+	/* A cleanup of one node would leave half of a recent migration, which restarts the guest.
+	 */
+	if (!refresh && id_list_has(state->failed_parts, id) && !move->opts->dry_run) {
+		r = prune_history(move, err);
+		if (r < 0)
+			return r;
+	}
 	if (refresh && move_announce(move, "crm resource refresh %s", id)) {
 		r = resources_refresh(id, false, move->opts->deadline, err);
 		if (r < 0)

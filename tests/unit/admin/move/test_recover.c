@@ -63,6 +63,8 @@ static struct cluster {
 	const char *held_uuid; /* of a domain that is held there, or NULL */
 	int held_epoch;
 	bool blocked; /* by a failed migrate_to */
+	bool degraded; /* crm_mon lists such a monitor of the guest */
+	bool pruned; /* the history of its last migration */
 	int pin_error;
 	xmlDoc *cib; /* replaces the one above, unless it is NULL */
 	unsigned int rounds; /* of the supervisor */
@@ -113,6 +115,9 @@ WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[
 		dprintf(stdio[1],
 			"<failure op_key='vm1_migrate_to_0' task='migrate_to' "
 			"node='node1' exitcode='1' exitreason='" MIGRATION_CANCELLED "'/>");
+	if (cluster.degraded)
+		dprintf(stdio[1], "<failure op_key='vm1_monitor_10000' task='monitor' node='node1' "
+				  "exitcode='190' exitreason='a typo'/>");
 	if (cluster.failure)
 		dprintf(stdio[1],
 			"<failure op_key='disk_start_0' task='start' node='node2' exitcode='1' "
@@ -167,6 +172,11 @@ WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_de
 		cluster.blocked = false;
 		return 0;
 	}
+	if (cluster.degraded) {
+		assert_true(cluster.pruned);
+		cluster.degraded = false;
+		return 0;
+	}
 	assert_string_equal(id, only_failures ? "disk" : "c-disk");
 	cluster.failure = only_failures ? cluster.after_cleanup : cluster.after_refresh;
 	cluster.refreshes += !only_failures;
@@ -186,6 +196,7 @@ WRAP(int, resources_await_idle, struct ferry_deadline deadline, struct ferry_err
 WRAP(int, history_prune, const char *instance, struct ferry_deadline deadline,
      struct ferry_error *err)
 {
+	cluster.pruned = true;
 	return 0;
 }
 
@@ -276,6 +287,13 @@ static void test_cleanup_is_enough(void **state)
 	assert_int_equal(recover(), 0);
 	assert_int_equal(cluster.refreshes, 0);
 	assert_int_equal(expect_attention(""), 0);
+}
+
+static void test_history_is_pruned_first(void **state)
+{
+	cluster.degraded = true;
+	assert_int_equal(recover(), 0);
+	assert_false(cluster.degraded);
 }
 
 static void test_stopped_without_a_failure(void **state)
@@ -581,6 +599,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_cleanup_is_enough, reset),
+		cmocka_unit_test_setup(test_history_is_pruned_first, reset),
 		cmocka_unit_test_setup(test_stopped_without_a_failure, reset),
 		cmocka_unit_test_setup(test_refresh_is_needed, reset),
 		cmocka_unit_test_setup(test_failure_returns, reset),
