@@ -142,7 +142,9 @@ static bool may_await_resume(const struct move *move, const struct migration_rec
 	/* If it was seen on the source, the migration may have finished since. */
 	if (move->state.state == STATE_RUNNING)
 		return !move_is_on(move, record->target);
-	return move->state.state != STATE_STOPPED;
+	/* A domain that was still incoming does not count for the guest's state. */
+	return move->state.state != STATE_STOPPED ||
+	       json_get_string(view_report(target, move->guest), "state")[0];
 }
 
 /* Have the agent recover the migration, with the resource's parameters. */

@@ -53,6 +53,7 @@ static struct cluster {
 	const char *after_cleanup, *after_refresh; /* what these leave of it */
 	const char *long_reason; /* which node2 has kept of the disk's start, or NULL */
 	bool stopped, node2_silent;
+	bool incoming; /* node2 has such a domain */
 	const char *problem; /* of DRBD */
 	size_t primary; /* the index of the node that has that role */
 	enum drbd_repair repair[2];
@@ -127,10 +128,14 @@ WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[
 	return 0;
 }
 
+static struct json_object *get_guest(struct json_object *reply)
+{
+	return json_object_object_get(json_object_object_get(reply, "guests"), "vm1");
+}
+
 static void add_instance(struct json_object *reply, bool held)
 {
-	struct json_object *guest =
-		json_object_object_get(json_object_object_get(reply, "guests"), "vm1");
+	struct json_object *guest = get_guest(reply);
 
 	json_add_string(guest, "state", held ? "held" : "running");
 	json_add_string(guest, "uuid", held ? cluster.held_uuid : "same");
@@ -154,6 +159,8 @@ WRAP(void, node_call_all, struct node_result *results, size_t count, const struc
 		results[i].reply = json_read_object(text, strlen(text), NULL);
 		json_add(results[i].reply, "time",
 			 json_object_new_int64(wall_ms() + (i == 0 ? 0 : cluster.skew_ms)));
+		if (i == 1 && cluster.incoming)
+			json_add_string(get_guest(results[i].reply), "state", "incoming");
 		if (cluster.held_uuid)
 			add_instance(results[i].reply, i == 1);
 		if (i == 1 && cluster.long_reason) {
@@ -541,6 +548,11 @@ static void test_supervisor_resumes_on_the_target(void **state)
 	cluster.stopped = false;
 	expect_supervisor("vm1", 0, 1);
 	assert_int_equal(cluster.recoveries, 9);
+
+	/* It finished between the reports of the two nodes. */
+	cluster.stopped = cluster.incoming = true;
+	expect_supervisor("vm1", 0, 1);
+	assert_int_equal(cluster.recoveries, 10);
 }
 
 /* Without ssh, the target never answers. The source's record shows that the guest is there. */
