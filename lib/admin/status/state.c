@@ -82,10 +82,15 @@ bool state_has_current_replica(const struct view_node *node, const struct manage
 GArray *state_timeline(const struct view *view, const struct managed_guest *guest)
 {
 	GArray *timeline = timeline_new();
+	bool partial = false;
 
-	view_for_each_node (node, view)
+	view_for_each_node (node, view) {
+		partial |= !node->report && inventory_may_have(guest, node->name);
 		timeline_add(timeline, node->name,
 			     json_object_object_get(view_report(node, guest), "events"));
+	}
+	if (partial)
+		timeline_keep_since_return(timeline);
 	return timeline;
 }
 

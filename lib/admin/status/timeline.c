@@ -93,6 +93,11 @@ static int64_t parse_ms(const char *detail)
 	return CLAMP(ms, 0, INT32_MAX);
 }
 
+static bool begins_save(const struct event *event)
+{
+	return is_step(event, "checkpoint-begin") || is_step(event, "dump-begin");
+}
+
 struct timeline_summary timeline_summarize(const GArray *timeline)
 {
 	struct timeline_summary summary = { .downtime_ms = -1 };
@@ -102,7 +107,7 @@ struct timeline_summary timeline_summarize(const GArray *timeline)
 	for (unsigned int i = 0; i < timeline->len; i++) {
 		const struct event *event = EVENT(timeline, i);
 
-		if (is_step(event, "checkpoint-begin") || is_step(event, "dump-begin")) {
+		if (begins_save(event)) {
 			paused = event->wall;
 			restored = false;
 		} else if (is_step(event, "restored")) {
@@ -141,11 +146,16 @@ static bool begins_move(const struct event *event)
 		(strcmp(event->verb, "demote") == 0 && strcmp(event->program, "ferry-colo") == 0));
 }
 
+/* Whether EVENT is from the guest's own agent, and not from that of its disk or gate. */
+static bool is_of_guest(const struct event *event)
+{
+	return strcmp(event->program, "ferry-vm") == 0 ||
+	       strcmp(event->program, "ferry-container") == 0;
+}
+
 static bool begins_stop(const struct event *event)
 {
-	return is_step(event, "begin") && strcmp(event->verb, "stop") == 0 &&
-	       (strcmp(event->program, "ferry-vm") == 0 ||
-		strcmp(event->program, "ferry-container") == 0);
+	return is_step(event, "begin") && strcmp(event->verb, "stop") == 0 && is_of_guest(event);
 }
 
 void timeline_keep_last_move(GArray *timeline)
@@ -160,6 +170,38 @@ void timeline_keep_last_move(GArray *timeline)
 			first = i;
 		if (begins_move(event) || begins_stop(event))
 			migrating = begins_move(event);
+	}
+	g_array_remove_range(timeline, 0, first);
+}
+
+static bool begins_departure(const struct event *event)
+{
+	return begins_move(event) || begins_stop(event) || begins_save(event);
+}
+
+static bool begins_arrival(const struct event *event)
+{
+	static const char *const verbs[] = { "start", "takeover", "migrate-from", NULL };
+
+	return is_step(event, "restored") || (is_step(event, "begin") && is_of_guest(event) &&
+					      g_strv_contains(verbs, event->verb));
+}
+
+void timeline_keep_since_return(GArray *timeline)
+{
+	const char *left = NULL; /* the node that the guest has left, until it arrives somewhere */
+	unsigned int first = 0;
+
+	for (unsigned int i = 0; i < timeline->len; i++) {
+		const struct event *event = EVENT(timeline, i);
+
+		if (begins_departure(event)) {
+			left = event->node;
+		} else if (left && begins_arrival(event)) {
+			if (strcmp(left, event->node) == 0)
+				first = i;
+			left = NULL;
+		}
 	}
 	g_array_remove_range(timeline, 0, first);
 }

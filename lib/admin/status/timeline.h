@@ -46,6 +46,12 @@ struct timeline_summary timeline_summarize(const GArray *timeline);
 /* Drop all that precedes the last migration or stop of the guest, if there is one. */
 void timeline_keep_last_move(GArray *timeline);
 
+/*
+ * For a timeline that lacks a node's events: drop all that precedes the guest's last return to the
+ * node that it had left. It may have run on the missing node meanwhile, so these may be two moves.
+ */
+void timeline_keep_since_return(GArray *timeline);
+
 /* Returns an array of struct span, sorted by their beginnings, which the caller frees. */
 GArray *timeline_spans(const GArray *timeline);
 

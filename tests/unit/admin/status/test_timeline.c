@@ -59,6 +59,29 @@ static void test_checkpoint_downtime(void **state)
 	assert_int_equal(timeline_summarize(timeline).downtime_ms, 2500);
 }
 
+/* Node b is offline. The guest has moved there and back, which must not look like one move. */
+static void test_missing_node(void **state)
+{
+	g_autoptr(GArray) saved = TIMELINE({ 1000, "a", "stop", "checkpoint-begin", "" },
+					   { 59000, "a", "start", "restored", "" },
+					   { 59500, "a", "start", "resumed", "" });
+	g_autoptr(GArray) live =
+		TIMELINE({ 10, "a", "migrate-to", "begin", "" }, { 20, "a", "stop", "begin", "" },
+			 { 900, "a", "takeover", "begin", "" },
+			 { 910, "a", "migrate-from", "begin", "" });
+	g_autoptr(GArray) elsewhere = TIMELINE({ 1000, "a", "stop", "checkpoint-begin", "" },
+					       { 3000, "c", "start", "restored", "" },
+					       { 3500, "c", "start", "resumed", "" });
+
+	(void)state;
+	timeline_keep_since_return(saved);
+	assert_int_equal(timeline_summarize(saved).downtime_ms, -1);
+	timeline_keep_since_return(live);
+	assert_int_equal(g_array_index(live, struct event, 0).wall, 900);
+	timeline_keep_since_return(elsewhere);
+	assert_int_equal(timeline_summarize(elsewhere).downtime_ms, 2500);
+}
+
 static void test_boot_ends_the_downtime_of_a_move(void **state)
 {
 	g_autoptr(GArray) timeline = TIMELINE({ 30, "b", "migrate-from", "downtime", "x: 200 ms" },
@@ -167,6 +190,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_live_downtime_includes_the_handoff),
 		cmocka_unit_test(test_checkpoint_downtime),
+		cmocka_unit_test(test_missing_node),
 		cmocka_unit_test(test_boot_ends_the_downtime_of_a_move),
 		cmocka_unit_test(test_stale_checkpoint_is_a_boot),
 		cmocka_unit_test(test_last_move),
