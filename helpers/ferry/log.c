@@ -33,8 +33,9 @@ static void show_span(const struct cli *cli, const struct span *span, int64_t st
 
 	memset(bar, ' ', BAR_WIDTH);
 	memset(bar + from, span->program ? '=' : '#', (size_t)(to - from));
-	say_line(cli, "%-*s  %-22s |%s| %8s%s%s%s", node_width, span->node, label, bar, duration,
-		 describe_end(span), span->note ? "  " : "", span->note ? span->note : "");
+	say_line(cli, "%-*s  %-22s |%s| %8s%s%s%s", node_width, span->node, label, bar,
+		 span->finished ? duration : "", describe_end(span), span->note ? "  " : "",
+		 span->note ? span->note : "");
 }
 
 static void describe_span(struct json_object *obj, const struct span *span)

@@ -60,11 +60,15 @@ int state_percent(const struct guest_state *state)
 G_GNUC_PRINTF(2, 3)
 static void attend(struct guest_state *state, const char *fmt, ...)
 {
+	g_autofree char *text = NULL;
 	va_list ap;
 
 	va_start(ap, fmt);
-	g_ptr_array_add(state->attention, g_strdup_vprintf(fmt, ap));
+	text = g_strdup_vprintf(fmt, ap);
 	va_end(ap);
+	/* A probe and a recurring monitor often report the same. */
+	if (!g_ptr_array_find_with_equal_func(state->attention, text, g_str_equal, NULL))
+		g_ptr_array_add(state->attention, g_steal_pointer(&text));
 }
 
 struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest)
@@ -230,6 +234,12 @@ static bool is_past_pause(const char *reason, struct json_object *report)
 	       strcmp(json_get_string(report, "state"), "paused") != 0;
 }
 
+/* STATUS is Pacemaker's execution status of an action that has given no reason. */
+static const char *describe_status(const char *status)
+{
+	return g_str_equal(status, "Error") ? "the agent was killed, or could not be run" : status;
+}
+
 static void read_failures(const struct view *view, const struct managed_guest *guest,
 			  struct guest_state *state)
 {
@@ -254,7 +264,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 			if (traced[0])
 				reason = traced;
 			else if (!reason[0])
-				reason = cib_attr(xml, "status");
+				reason = describe_status(cib_attr(xml, "status"));
 			state->failure = reason;
 		}
 		if (!reason[0])

@@ -435,7 +435,7 @@ void guest_log_downtime(struct virt_dom *dom, unsigned int limit_ms)
 		return;
 	trace_event("downtime", "%s: %lld ms, migration_downtime %u ms", info.name, (long long)ms,
 		    limit_ms);
-	log_info("%s: migration downtime %lld ms (the limit could rise to %u ms)", info.name,
+	log_info("%s: migration downtime %lld ms (the limit was at most %u ms)", info.name,
 		 (long long)ms, limit_ms);
 }
 
