@@ -142,9 +142,13 @@ static int locate_on_node(struct vm_ctx *vm, const char *node, struct remote_che
 	int r;
 
 	trace_event("locate", "%s on %s", vm->domain, node);
-	while ((r = locate_with_fallback(vm, node, remote, &cause)) == -EAGAIN &&
-	       deadline_retry(vm->opts->deadline, RETRY_MS))
+	r = locate_with_fallback(vm, node, remote, &cause);
+	if (r == -EAGAIN)
+		log_info("%s: waiting for an answer from %s: %s", vm->domain, node, cause.text);
+	while (r == -EAGAIN && deadline_retry(vm->opts->deadline, RETRY_MS)) {
 		error_clear(&cause);
+		r = locate_with_fallback(vm, node, remote, &cause);
+	}
 	if (r < 0)
 		error_fail(err, -r, "%s", cause.text);
 	if (r == -EAGAIN)

@@ -90,9 +90,14 @@ int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
 		if (strcmp(peer, vm->opts->node) == 0 || !peers_allow_node(vm->opts, peer))
 			continue;
 		trace_event("locate", "%s on %s", vm->domain, peer);
-		while ((r = check_peer(vm, peer, deadline, remote, &cause)) == -EAGAIN &&
-		       deadline_retry(deadline, RETRY_MS))
+		r = check_peer(vm, peer, deadline, remote, &cause);
+		if (r == -EAGAIN)
+			log_info("%s: waiting for an answer from %s: %s", vm->domain, peer,
+				 cause.text);
+		while (r == -EAGAIN && deadline_retry(deadline, RETRY_MS)) {
 			error_clear(&cause);
+			r = check_peer(vm, peer, deadline, remote, &cause);
+		}
 		if (r == 0)
 			continue;
 		error_fail(err, -r, "%s", cause.text);
