@@ -13,7 +13,8 @@ event() { wait_until "$1" 240 traced "$since" "$at ferry settle $1" "$at"; }
 attempts() { timeline "$since" | grep -c "ferry-vm migrate-to checked"; }
 # Another program has the port on which the target's QEMU is to listen, which no check foresees.
 close_ports() {
-	on "$to" 'setsid socat TCP-LISTEN:49999,fork /dev/null </dev/null >/dev/null 2>&1 &
+	on "$to" 'setsid socat TCP-LISTEN:49999,fork,reuseaddr /dev/null \
+			</dev/null >/dev/null 2>&1 &
 		echo $! >/run/socat.pid' &&
 		wait_until "the listener" 30 prints :49999 on "$to" 'ss -ltn'
 }
