@@ -35,6 +35,16 @@
 #define OBSOLETE_ARRIVALS_XPATH \
 	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES IS_ARRIVAL
 
+/*
+ * A migrate_to whose source has not been stopped, or only in the transition of the target's pending
+ * stop. A transition key is ACTION:TRANSITION:CODE:DC, and a pending action has call-id -1.
+ */
+#define DANGLING_XPATH \
+	"//lrm_resource[@id='%s']/lrm_rsc_op[@operation='migrate_to'][@rc-code='0']" \
+	"[@migrate_target='%s'][not(../lrm_rsc_op[substring-after(@transition-key,':')!=" \
+	"substring-after(" RESOURCE_XPATH "/lrm_rsc_op[@operation='stop'][@call-id=-1]" \
+	"/@transition-key,':')]/@call-id>@call-id)]"
+
 static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
 
@@ -121,6 +131,16 @@ bool history_end_restarts(const xmlNode *cib, const char *instance, struct ferry
 	trace_event("migration-unfinished", "%s", instance);
 	call_or_warn(pacemaker_remove, xpath, deadline);
 	return true;
+}
+
+bool history_is_dangling(const xmlNode *cib, const char *instance, const char *node)
+{
+	g_autofree char *xpath = NULL;
+
+	if (!instance || !name_valid(instance) || !name_valid(node))
+		return false;
+	xpath = g_strdup_printf(DANGLING_XPATH, instance, node, node, instance);
+	return xml_xpath_node(cib, xpath) != NULL;
 }
 
 int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,

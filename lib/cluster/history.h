@@ -58,6 +58,13 @@ void history_monitor(const char *instance, bool probe, struct ferry_deadline dea
 bool history_end_restarts(const xmlNode *cib, const char *instance, struct ferry_deadline deadline);
 
 /*
+ * For the stop of an active guest on NODE: whether CIB, the <cib> element or NULL, shows that the
+ * stop was scheduled before the guest's migration to NODE had ended with the stop on its source.
+ * Pacemaker calls that migration dangling, and moves such a guest by a restart.
+ */
+bool history_is_dangling(const xmlNode *cib, const char *instance, const char *node);
+
+/*
  * Before a migration with a takeover: make sure that Pacemaker will consider the guest active on
  * TARGET once migrate_to has succeeded. If not, it might start the guest on the source.
  *

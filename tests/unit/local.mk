@@ -43,6 +43,7 @@ tests_unit_util_test_trace_LDFLAGS = $(call wrap, \
 	open)
 
 UNIT_TESTS += \
+	tests/unit/cluster/test_history \
 	tests/unit/cluster/test_promotion
 tests_unit_cluster_test_promotion_LDFLAGS = $(call wrap, \
 	statefile_read_json statefile_write_json statefile_remove statefile_lock \

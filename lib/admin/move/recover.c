@@ -57,8 +57,7 @@ static int clean_up_parts(struct move *move, struct ferry_error *err)
 		state->failure[0] || (state->failed && id_list_has(state->failed_parts, id));
 	int r;
 
-	/* A cleanup of one node would leave half of a recent migration, which restarts the guest.
-	 */
+	/* A cleanup would leave half of a recent migration, which restarts the guest. */
 	if (!refresh && id_list_has(state->failed_parts, id) && !move->opts->dry_run) {
 		r = prune_history(move, err);
 		if (r < 0)

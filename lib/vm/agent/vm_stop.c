@@ -643,9 +643,10 @@ static void read_reason(const struct vm_opts *opts, struct stop_reason *reason)
 		log_warning("%s: may be disabled: %s", opts->instance, err.text);
 	reason->wanted = r > 0;
 	/* Behind a gate a suspicion is enough: the owner record refuses a stale checkpoint. */
-	reason->side_effect =
-		history_end_restarts(cib, opts->instance, deadline) ||
-		(history_get(opts->instance) == HISTORY_PROBED && storage_has_handoff(opts));
+	reason->side_effect = history_end_restarts(cib, opts->instance, deadline) ||
+			      (storage_has_handoff(opts) &&
+			       (history_get(opts->instance) == HISTORY_PROBED ||
+				history_is_dangling(cib, opts->instance, opts->node)));
 }
 
 /*

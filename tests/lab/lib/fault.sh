@@ -324,6 +324,17 @@ fault_reversed() {
 	admin "crm_resource --clear -r vm1 -Q; crm_resource --ban -r vm1 -N $target -Q"
 }
 
+# The guest returns to its open gate, and is sent away again before that migration has ended with a
+# stop. Pacemaker then restarts it. A short resync does the same, with its ban.
+fault_reversed_twice() {
+	inject "$source" ferry-vm resumed stop && fault_reversed &&
+		cell_continue &&
+		wait_until "the return" 30 injected "$source" ferry-vm resumed &&
+		admin "crm_resource --clear -r vm1 -Q; crm_resource --ban -r vm1 -N $source -Q" &&
+		continue_helper "$source" ferry-vm
+}
+check_reversed_twice() { traced "$since" "$source ferry-vm stop checkpoint-stored"; }
+
 # Edit the constraint as pcs does: crm_resource refuses while it considers the guest on the source.
 fault_second_move() {
 	admin "cibadmin -M -o constraints \
