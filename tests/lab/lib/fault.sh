@@ -57,10 +57,9 @@ fail_migration() {
 		wait_until "the supervisor" 120 traced "$since" "$source ferry settle settled"
 }
 # On the target the takeover is stopped, and migrate_from can be killed only once it has begun.
+await_migrate_from() { wait_until "migrate_from" 60 traced "$since" " migrate-from begin"; }
 reach_killed() {
-	if [ "$node" = "$target" ]; then
-		wait_until "migrate_from" 60 traced "$since" " migrate-from begin" || return 1
-	fi
+	[ "$node" != "$target" ] || await_migrate_from || return 1
 	fail_migration killed
 }
 reach_refused() { fail_migration promotion_refused; }
@@ -239,7 +238,7 @@ check_stale_copy() {
 # full. The checkpoint must go to the fallback store.
 fault_store_full() {
 	on "$target" "mkdir -p $STORE && mount -t tmpfs -o size=1m,mode=700 full $STORE" &&
-		fault_killed
+		await_migrate_from && fault_killed
 }
 check_store_full() {
 	pacemaker_log "$target" "$fault_time" | grep -q 'saving to /run/ferry/checkpoint instead'
