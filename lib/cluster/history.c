@@ -45,6 +45,10 @@
 	"substring-after(" RESOURCE_XPATH "/lrm_rsc_op[@operation='stop'][@call-id=-1]" \
 	"/@transition-key,':')]/@call-id>@call-id)]"
 
+#define UNSTOPPED_SOURCE_XPATH \
+	RESOURCE_XPATH "/lrm_rsc_op[@operation='migrate_to']" \
+		       "[not(../lrm_rsc_op[@operation='stop'][@rc-code='0']/@call-id>@call-id)]"
+
 static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
 
@@ -141,6 +145,13 @@ bool history_is_dangling(const xmlNode *cib, const char *instance, const char *n
 		return false;
 	xpath = g_strdup_printf(DANGLING_XPATH, instance, node, node, instance);
 	return xml_xpath_node(cib, xpath) != NULL;
+}
+
+bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node)
+{
+	g_autofree char *xpath = g_strdup_printf(UNSTOPPED_SOURCE_XPATH, node, instance);
+
+	return !name_valid(instance) || !name_valid(node) || xml_xpath_node(cib, xpath);
 }
 
 int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,

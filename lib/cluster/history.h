@@ -64,6 +64,9 @@ bool history_end_restarts(const xmlNode *cib, const char *instance, struct ferry
  */
 bool history_is_dangling(const xmlNode *cib, const char *instance, const char *node);
 
+/* Whether CIB shows that NODE, as the source of a migration, has yet to complete its stop. */
+bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node);
+
 /*
  * Before a migration with a takeover: make sure that Pacemaker will consider the guest active on
  * TARGET once migrate_to has succeeded. If not, it might start the guest on the source.

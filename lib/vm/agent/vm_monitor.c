@@ -25,6 +25,7 @@
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/libvirt_jobs.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/resource/reboot.h"
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/hypervisor.h"
 
@@ -312,17 +313,33 @@ static int query_state(struct vm_ctx *vm, const struct domstatus *status, bool d
 	return query_libvirt(vm, result, err);
 }
 
-/*
- * Once a probe has found a guest that is held after a migration, Pacemaker runs neither its start
- * nor migrate_from. So leave the state for its resume and its monitors that those would have left.
- */
-static void record_unannounced_arrival(const struct vm_ctx *vm, const struct domstatus *status)
+/* For bounded(). */
+static int prepare_definition(void *arg, void *reply, struct ferry_error *err)
 {
-	if (!vm->opts->probe || !vm->opts->gate || status->meta.state != RUN_META_HELD ||
-	    vm_identity_recorded(vm->opts))
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
+	const int r = vm_ctx_connect(vm, err);
+
+	if (r < 0 || vm->info.state == VIRT_OFF)
+		return r;
+	vm_config_recreate(vm);
+	return vm_reboot_prepare(vm, err);
+}
+
+/*
+ * Once a probe has found a guest that a migration has brought, Pacemaker runs neither its start nor
+ * migrate_from. So leave the state for its resume and its monitors that those would have left.
+ */
+static void record_unannounced_arrival(struct vm_ctx *vm, const struct domstatus *status)
+{
+	const enum run_meta_state arrived = vm->opts->gate ? RUN_META_HELD : RUN_META_RUNNING;
+
+	if (!vm->opts->probe || status->meta.state != arrived || vm_identity_recorded(vm->opts))
 		return;
 	vm_write_resume_policy(vm);
 	call_or_warn(vm_scripts_begin, vm, false);
+	if (!vm->opts->gate)
+		call_or_warn(bounded, "preparing the definition", prepare_definition, vm, NULL, 0,
+			     deadline_half(vm->opts->deadline));
 }
 
 static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *result,

@@ -8,11 +8,13 @@
 
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
+#include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/simulate.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/fence/cib.h"
 #include "lib/fence/file.h"
+#include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
 #include "lib/vm/migration/supervisor.h"
@@ -26,7 +28,7 @@
 /* With stop_mode=checkpoint, whatever exceeds the usual timeout is needed for the save. */
 #define BEFORE_SAVE_MAX_MS 90000
 
-bool vm_standby_is_shutdown(const xmlNode *cib, const char *name)
+static bool is_shutting_down(const xmlNode *cib, const char *name)
 {
 	const xmlNode *transient = xml_child(cib_node_state(cib, name), "transient_attributes");
 
@@ -41,7 +43,7 @@ bool vm_node_is_shutting_down(const struct vm_opts *opts)
 	return opts->instance && !pacemaker_is_stopped() &&
 	       call_or_warn(pacemaker_query, NULL, NULL, deadline_half(opts->deadline), &cib) ==
 		       0 &&
-	       vm_standby_is_shutdown(xmlDocGetRootElement(cib), opts->node);
+	       is_shutting_down(xmlDocGetRootElement(cib), opts->node);
 }
 
 static bool is_leaving(const xmlNode *cib, const char *name)
@@ -49,7 +51,7 @@ static bool is_leaving(const xmlNode *cib, const char *name)
 	const xmlNode *node = cib_child(fence_cib_section(cib, "nodes"), "node", "uname", name);
 	const xmlNode *transient = xml_child(cib_node_state(cib, name), "transient_attributes");
 
-	return vm_standby_is_shutdown(cib, name) || cib_is_true(cib_param(node, "standby")) ||
+	return is_shutting_down(cib, name) || cib_is_true(cib_param(node, "standby")) ||
 	       cib_is_true(cib_param(transient, "standby"));
 }
 
@@ -63,9 +65,14 @@ enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_op
 	/* Pacemaker fences a guest node by this very stop, so that guest must really end. */
 	if (cib_meta(vm, "remote-node")[0])
 		return STANDBY_NO_TARGET;
-	if (!opts->gate || !cib_is_true(cib_meta(vm, "allow-migrate")) ||
-	    !is_leaving(cib, opts->node) || is_leaving(cib, node) ||
-	    fence_cib_resource(cib, opts->gate, &disk, NULL) < 0)
+	if (!cib_is_true(cib_meta(vm, "allow-migrate")) || g_str_equal(node, opts->node) ||
+	    is_leaving(cib, node))
+		return STANDBY_NO_TARGET;
+	/* The stop on the earlier source would end a guest that returned before it. */
+	if (!opts->gate)
+		return history_awaits_stop(cib, opts->instance, node) ? STANDBY_TARGET_BEHIND
+								      : STANDBY_TARGET_READY;
+	if (!is_leaving(cib, opts->node) || fence_cib_resource(cib, opts->gate, &disk, NULL) < 0)
 		return STANDBY_NO_TARGET;
 	fence_cib_facts(cib, &disk, opts->node, node, &facts);
 	if (facts.node != FENCE_NODE_MEMBER || facts.role == FENCE_ROLE_STOPPED)
@@ -78,6 +85,9 @@ enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_op
 
 static bool has_target(const xmlNode *cib, const struct vm_opts *opts)
 {
+	if (!opts->gate && (opts->stop_mode == VM_STOP_CHECKPOINT ||
+			    !history_is_dangling(cib, opts->instance, opts->node)))
+		return false;
 	xml_for_each_child (node, fence_cib_section(cib, "nodes"), "node")
 		if (vm_standby_get_target(cib, opts, cib_attr(node, "uname")) != STANDBY_NO_TARGET)
 			return true;
@@ -151,7 +161,7 @@ static void recheck_ban(const struct vm_opts *opts)
 {
 	const struct drbd_agent_opts disk = { .resource = opts->gate };
 
-	if (!fence_file_is_recent(opts->gate, FENCE_FILE_BANNED, RECHECK_BAN_S) &&
+	if (opts->gate && !fence_file_is_recent(opts->gate, FENCE_FILE_BANNED, RECHECK_BAN_S) &&
 	    !fence_file_is_locked(opts->gate, FENCE_FILE_ACTIVE))
 		call_or_warn(drbd_agent_run_fence, &disk, "reconcile", opts->deadline);
 }
@@ -173,7 +183,7 @@ static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **r
 		xmlFreeDoc(take_ptr(*ret_cib));
 		if (call_or_warn(pacemaker_query, NULL, NULL, opts->deadline, ret_cib) < 0)
 			continue;
-		if (!is_leaving(xmlDocGetRootElement(*ret_cib), opts->node))
+		if (opts->gate && !is_leaving(xmlDocGetRootElement(*ret_cib), opts->node))
 			return error_fail(err, ECANCELED, "the standby has ended");
 		target = vm_standby_get_target(xmlDocGetRootElement(*ret_cib), opts, node);
 		if (target == STANDBY_NO_TARGET)
@@ -191,6 +201,8 @@ static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **r
 	} while (deadline_retry(deadline, POLL_MS));
 	if (target == STANDBY_TARGET_READY)
 		return error_fail(err, ETIMEDOUT, "other guests have taken all the time");
+	if (!opts->gate)
+		return error_fail(err, ETIMEDOUT, "its stop on %s has not ended", node);
 	return error_fail(err, ETIMEDOUT, "the replica on %s cannot be promoted yet", node);
 }
 
@@ -203,7 +215,7 @@ static int migrate_when_ready(const struct vm_opts *opts, const char *domain, xm
 	char node[NAME_SIZE];
 	int r = predict_target(opts, cib, false, node, err);
 
-	if (r == 0)
+	if (r == 0 && opts->gate)
 		r = predict_target(opts, cib, true, node, err);
 	if (r <= 0)
 		return r;
@@ -243,12 +255,38 @@ enum standby_result vm_standby_migrate(const struct vm_opts *opts, const char *d
 	return r == -ECANCELED ? STANDBY_ENDED : STANDBY_TRIED;
 }
 
+/* For bounded(). No migrate_from will resume a guest whose confirmation was lost. */
+static int resume_on_target(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct vm_opts *opts = arg;
+	int r;
+
+	while ((r = migration_recover_abandoned(opts, err)) < 0 &&
+	       deadline_retry(opts->deadline, POLL_MS))
+		error_clear(err);
+	return r;
+}
+
+/* Behind a gate, what a migration in doubt has left can never run, and the next start ends it. */
+static bool may_have_arrived(const struct vm_opts *opts, const struct migration_record *record)
+{
+	return migration_was_sent(record) || record->phase == MIGRATION_ROLLING_BACK ||
+	       (!opts->gate && record->phase == MIGRATION_IN_DOUBT);
+}
+
 void vm_standby_announce(const struct vm_opts *opts, const char *domain)
 {
+	struct vm_opts effective = *opts;
 	struct migration_record record;
 
-	if (call_or_warn(migration_file_read, domain, &record) == 0 &&
-	    (migration_was_sent(&record) || record.phase == MIGRATION_ROLLING_BACK))
-		call_or_warn(cluster_refresh_on, opts->instance, record.target,
-			     deadline_half(opts->deadline));
+	if (call_or_warn(migration_file_read, domain, &record) < 0 ||
+	    !may_have_arrived(opts, &record))
+		return;
+	effective.domain = domain;
+	effective.deadline = deadline_half(opts->deadline);
+	if (!opts->gate)
+		call_or_warn(bounded, "resuming the guest", resume_on_target, &effective, NULL, 0,
+			     effective.deadline);
+	call_or_warn(cluster_refresh_on, opts->instance, record.target,
+		     deadline_half(opts->deadline));
 }

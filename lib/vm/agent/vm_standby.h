@@ -8,6 +8,10 @@
  * then migrates the guest itself. The guest stays held on the target until Pacemaker has promoted
  * the disk there, as with handoff=ordered.
  *
+ * A guest without a gate meets such a stop if it must move on while its last migration is dangling
+ * (lib/cluster/history.h). Unless its stop_mode keeps the memory anyway, that stop waits for the
+ * one on the earlier source, and then migrates the guest too.
+ *
  * A checkpoint would be worse. The guest would be gone before the target had shown that it can run
  * it, and a node that shuts down does not wait until a checkpoint has been fetched.
  */
@@ -17,22 +21,19 @@
 
 #include "lib/vm/resource/vm.h"
 
-/* Whether CIB, the <cib> element, says that Pacemaker on the node NAME is shutting down. */
-bool vm_standby_is_shutdown(const xmlNode *cib, const char *name);
-
 /* True only if the CIB answers, and says that Pacemaker on this node is shutting down. */
 bool vm_node_is_shutting_down(const struct vm_opts *opts);
 
 enum standby_target {
 	STANDBY_NO_TARGET,
-	STANDBY_TARGET_BEHIND, /* its replica is being synchronized, or is still banned */
+	STANDBY_TARGET_BEHIND, /* its replica is behind or banned, or its stop is still due */
 	STANDBY_TARGET_READY,
 };
 
 /*
- * Whether NODE could take the guest from a node that is leaving, according to CIB, the <cib>
- * element: the guest has a gate and allow-migrate, and is no guest node; its node is in standby or
- * shuts down; and the disk runs on NODE, which stays. Other constraints are not considered.
+ * Whether NODE, which must not be leaving, could take the guest according to CIB, the <cib>
+ * element. The guest must have allow-migrate, and be no guest node. With a gate, its node must be
+ * in standby or shut down, and the disk must run on NODE. Other constraints are not considered.
  */
 enum standby_target vm_standby_get_target(const xmlNode *cib, const struct vm_opts *opts,
 					  const char *node);

@@ -646,8 +646,8 @@ static bool is_caused_by_history(const struct vm_opts *opts, const xmlNode *cib,
 	/* Behind a gate a suspicion is enough: the owner record refuses a stale checkpoint. */
 	if (storage_has_handoff(opts))
 		return dangling || history_get(opts->instance) == HISTORY_PROBED;
-	/* A checkpoint cannot be fetched from a node that has left; a clean shutdown is safer. */
-	return dangling && !vm_standby_is_shutdown(cib, opts->node);
+	/* Nothing says that the next node could restore any other guest: see vm_standby.h. */
+	return dangling && opts->stop_mode == VM_STOP_CHECKPOINT;
 }
 
 /*
@@ -714,14 +714,18 @@ static bool may_migrate(const struct vm_ctx *vm)
 	struct domstatus status;
 
 	/* With on_full=fail, a save that is short of time would get the node fenced. */
-	if (opts->must_save || opts->full_fails || vm_scripts_have_failed(opts) || is_hung(vm))
+	if (opts->must_save || (opts->full_fails && opts->gate) || vm_scripts_have_failed(opts) ||
+	    is_hung(vm))
 		return false;
 	/* After a failed migration, the supervisor or the administrator wants a real stop. */
 	if (history_get(opts->instance) == HISTORY_LEAVING ||
 	    supervisor_get_eviction(opts->instance) != EVICTION_NONE)
 		return false;
-	return virt_status_active(vm->domain, &status) && status.meta.state == RUN_META_RUNNING &&
-	       (status.state == VIRT_RUNNING || status.state == VIRT_PAUSED_USER);
+	if (!virt_status_active(vm->domain, &status) ||
+	    (status.state != VIRT_RUNNING && status.state != VIRT_PAUSED_USER))
+		return false;
+	return status.meta.state == RUN_META_RUNNING ||
+	       (status.meta.state == RUN_META_NONE && !storage_has_handoff(opts));
 }
 
 /* Apply save_config_on_stop by running "ferry save", which can reach the other nodes. */

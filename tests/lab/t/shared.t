@@ -149,20 +149,31 @@ ok "Pacemaker manages it on $to" wait_active_on "$to"
 none "no failure is left" failures
 
 # --- sent back before the source's stop: Pacemaker restarts a guest whose migration is dangling
-prepare_migration 1000
-inject "$to" ferry-vm arrived stop
-on node3 "crm resource migrate vm3 $to" >/dev/null 2>&1
-ok "migrate_from has begun" wait_until "the arrival" 120 injected "$to" ferry-vm arrived
-admin "crm_resource --clear -r vm3 -Q; crm_resource --ban -r vm3 -N $to -Q"
-continue_helper "$to" ferry-vm
-ok "the stop saves the guest" \
-	wait_until "the checkpoint" 120 traced "$since" "$to ferry-vm stop checkpoint-stored"
-ok "it returns to $at" wait_active_on "$at"
-ok "it runs there" witness_ticks vm3 5
-ok "it has kept its memory: $(witness_since vm3 "$since")" witness_since vm3 "$since"
-none "nothing has failed" failures
-admin 'crm_resource --clear -r vm3 -Q'
-wait_cluster_idle 120
+ban_target() { admin "crm_resource --ban -r vm3 -N $to -Q"; }
+shut_down_target() {
+	on "$to" 'pkill -TERM -x pacemakerd'
+	wait_until "the request" 60 admin "cibadmin -Q -A \"//nvpair[@name='shutdown'][@value>0]\""
+}
+for cause in ban_target shut_down_target; do
+	prepare_migration 1000
+	inject "$to" ferry-vm arrived stop
+	on node3 "crm resource migrate vm3 $to" >/dev/null 2>&1
+	ok "$cause: migrate_from has begun" \
+		wait_until "the arrival" 120 injected "$to" ferry-vm arrived
+	admin "crm_resource --clear -r vm3 -Q"
+	"$cause" >/dev/null
+	continue_helper "$to" ferry-vm
+	ok "the stop migrates the guest" \
+		wait_until "the migration" 120 traced "$since" "$to ferry-vm stop precopy-done"
+	ok "it returns to $at" wait_active_on "$at"
+	ok "it runs there" witness_ticks vm3 5
+	ok "it has kept its memory: $(witness_since vm3 "$since")" witness_since vm3 "$since"
+	none "nothing has failed" failures
+	admin 'crm_resource --clear -r vm3 -Q'
+done
+ok "the shutdown ends" wait_until "Pacemaker to exit" 300 no on "$to" 'pgrep -x pacemakerd'
+rejoin "$to"
+wait_cluster_idle 180
 
 # --- the node dies
 at=$(locate_resource vm3)

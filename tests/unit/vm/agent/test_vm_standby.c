@@ -137,6 +137,29 @@ static void test_replica_must_be_promotable(void **state)
 	assert_target(TARGET_READY, .constraints = BAN(EXEMPT("node1") EXEMPT("node2")));
 }
 
+/* A guest without a gate has migrated from node2, whose last stop has this call-id and result. */
+static enum standby_target get_earlier_source(const char *call, const char *code)
+{
+	const struct vm_opts opts = { .node = "node1", .instance = "vm1" };
+	xml_autodoc xmlDoc *doc = make_cib(&online);
+	xmlNode *cib = xmlDocGetRootElement(doc);
+	xmlNode *history =
+		xml_add(xml_xpath_node(cib, "//lrm_resources"), "lrm_resource", "id", "vm1", NULL);
+
+	xml_add(history, "lrm_rsc_op", "operation", "migrate_to", "call-id", "20", NULL);
+	xml_add(history, "lrm_rsc_op", "operation", "stop", "call-id", call, "rc-code", code, NULL);
+	assert_int_equal(vm_standby_get_target(cib, &opts, "node1"), STANDBY_NO_TARGET);
+	return vm_standby_get_target(cib, &opts, "node2");
+}
+
+static void test_earlier_source_must_have_stopped(void **state)
+{
+	assert_int_equal(get_earlier_source("21", "0"), STANDBY_TARGET_READY);
+	assert_int_equal(get_earlier_source("10", "0"), STANDBY_TARGET_BEHIND);
+	assert_int_equal(get_earlier_source("-1", "193"), STANDBY_TARGET_BEHIND);
+	assert_int_equal(get_earlier_source("21", "1"), STANDBY_TARGET_BEHIND);
+}
+
 static void record_call(const char *name)
 {
 	g_strlcat(calls, calls[0] ? " " : "", sizeof calls);
@@ -277,6 +300,7 @@ int main(void)
 		cmocka_unit_test(test_guest_must_allow_migration),
 		cmocka_unit_test(test_another_replica_must_stay),
 		cmocka_unit_test(test_replica_must_be_promotable),
+		cmocka_unit_test(test_earlier_source_must_have_stopped),
 		cmocka_unit_test(test_waits_for_the_replica),
 		cmocka_unit_test(test_guests_take_turns),
 		cmocka_unit_test(test_pinned_guest_is_stopped_at_once),
