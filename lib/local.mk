@@ -90,6 +90,8 @@ libferry_a_SOURCES += \
 	lib/drbd/find.h \
 	lib/drbd/generation.c \
 	lib/drbd/generation.h \
+	lib/drbd/hosts.c \
+	lib/drbd/hosts.h \
 	lib/drbd/metadata.c \
 	lib/drbd/metadata.h \
 	lib/drbd/module.c \

@@ -214,6 +214,23 @@ static void search_commands(const xmlNode *node, const char *pattern, char *buf,
 	xmlFree(commands);
 }
 
+static int read_devices(const xmlNode *vol, unsigned int i, struct drbd_conf *conf,
+			struct ferry_error *err)
+{
+	const xmlNode *meta = xml_xpath_node(vol, "(meta-disk|flexible-meta-disk)[.!='internal']");
+	char index[16] = "", path[sizeof conf->meta_disks[i] - sizeof index - 2] = "";
+	int r = meta ? xml_text(meta, path, sizeof path, err) : 0;
+
+	if (r < 0)
+		return r;
+	if (meta && xml_attr(meta, "index", index, sizeof index, NULL) == 0 &&
+	    g_ascii_isdigit(index[0]))
+		snprintf(conf->meta_disks[i], sizeof conf->meta_disks[i], "%s[%s]", path, index);
+	else
+		strcpy(conf->meta_disks[i], path);
+	return xml_text(xml_child(vol, "disk"), conf->disks[i], sizeof conf->disks[i], err);
+}
+
 /* Read the per-host settings. read_volumes() has validated HOST and returned MINORS. */
 static int read_local_host(const xmlNode *host, const int *minors, struct drbd_conf *conf,
 			   struct ferry_error *err)
@@ -229,8 +246,7 @@ static int read_local_host(const xmlNode *host, const int *minors, struct drbd_c
 
 		for (unsigned int i = 0; r == 0 && i < conf->nvolumes; i++)
 			if (conf->volumes[i] == (int)number)
-				r = xml_text(xml_child(vol, "disk"), conf->disks[i],
-					     sizeof conf->disks[i], err);
+				r = read_devices(vol, i, conf, err);
 		if (r < 0)
 			return r;
 

@@ -33,6 +33,8 @@ struct drbd_conf {
 	int volumes[DRBD_MAX_VOLUMES]; /* volume numbers, ascending */
 	int minors[DRBD_MAX_VOLUMES]; /* minor of each, on this host */
 	char disks[DRBD_MAX_VOLUMES][256]; /* backing device of each, on this host */
+	/* Likewise the external metadata, followed by any "[INDEX]"; "" if it is internal. */
+	char meta_disks[DRBD_MAX_VOLUMES][256];
 	char address[128]; /* this host's, numeric; "" if only its connections have one */
 	char protocol; /* 'A', 'B', 'C'; 'C' if not set, which is DRBD's default */
 	char fencing[32]; /* "dont-care" if not set, which is DRBD's default */

@@ -125,9 +125,14 @@ int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *pee
 	drbd_for_each_volume (vol, state) {
 		g_autofree char *volume = g_strdup_printf("%d", vol->volume);
 		g_autofree char *line = NULL;
-		const int r = RUN(deadline, &line, err, "drbdsetup", "get-gi", state->resource, id,
-				  volume);
+		g_autofree char *minor = g_strdup_printf("%d", vol->minor);
+		int r;
 
+		if (drbd_module_major() == 8)
+			r = RUN(deadline, &line, err, drbd_setup_program(), "get-gi", minor);
+		else
+			r = RUN(deadline, &line, err, "drbdsetup", "get-gi", state->resource, id,
+				volume);
 		if (r < 0)
 			return r;
 		g_string_append_printf(history, "%s\n", g_strchomp(line));

@@ -164,7 +164,7 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_text,
 	      struct ferry_error *err);
 
-/* DRBD 9 only: this node's history (generation.h), as kept for PEER. The caller frees it. */
+/* This node's history (generation.h), as kept for PEER. The caller frees it. */
 int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *peer,
 		     struct ferry_deadline deadline, char **ret_history, struct ferry_error *err);
 

@@ -364,6 +364,18 @@ static int parse_local(const char *xml, const char *resource, struct drbd_conf *
 	return r;
 }
 
+int drbd_files_parse(const char *text, const char *resource, const char *host,
+		     struct ferry_deadline deadline, struct drbd_conf *ret_conf,
+		     struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	int r = drbd_files_dump(text, resource, NULL, deadline, &xml, err);
+
+	if (r < 0)
+		return r;
+	return drbd_conf_parse(xml, strlen(xml), resource, host, ret_conf, err);
+}
+
 int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 		    struct drbd_conf *ret_conf, struct ferry_error *err)
 {

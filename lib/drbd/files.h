@@ -51,6 +51,11 @@ int drbd_files_dry_run(const char *text, const char *resource, struct ferry_dead
 int drbd_files_dump(const char *text, const char *resource, const char *const env[],
 		    struct ferry_deadline deadline, char **ret_xml, struct ferry_error *err);
 
+/* drbd_conf_parse() of the snapshot TEXT. */
+int drbd_files_parse(const char *text, const char *resource, const char *host,
+		     struct ferry_deadline deadline, struct drbd_conf *ret_conf,
+		     struct ferry_error *err);
+
 /* The path of the file that defines RESOURCE, which the caller frees; or NULL. */
 char *drbd_files_find(const char *resource);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The comparison of DRBD 9's data generations. */
+/* The comparison of DRBD's data generations. */
 /* Pure: no I/O, no clock. */
 #include "lib/drbd/generation.h"
 
@@ -66,4 +66,22 @@ bool drbd_history_includes(const char *history, const char *generation)
 		if (!volume_includes(volumes[i], parse_uuid(uuids[i])))
 			return false;
 	return true;
+}
+
+bool drbd_histories_unrelated(const char *history, const char *other)
+{
+	g_auto(GStrv) volumes = split_volumes(history), others = split_volumes(other);
+	g_autofree char *generation = drbd_generation_of(history),
+			*theirs = drbd_generation_of(other);
+
+	for (size_t i = 0; generation && theirs && volumes[i] && others[i]; i++) {
+		g_auto(GStrv) fields = g_strsplit(volumes[i], ":", 0);
+		bool related = false;
+
+		for (size_t j = 0; j < UUIDS_PER_VOLUME && fields[j]; j++)
+			related |= volume_includes(others[i], parse_uuid(fields[j]));
+		if (!related)
+			return true;
+	}
+	return false;
 }

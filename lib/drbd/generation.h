@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * DRBD 9's data generations, for replicas that cannot connect to compare them. Source: "Generation
+ * DRBD's data generations, for replicas that cannot connect to compare them. Source: "Generation
  * identifiers" in the User's Guide, and get-gi in drbdsetup(8).
  *
  * A history has one line of "drbdsetup get-gi" for each volume: CURRENT:BITMAP:OLDER:OLDEST:FLAGS,
@@ -15,3 +15,6 @@ char *drbd_generation_of(const char *history);
 
 /* Whether a replica with HISTORY has all writes of GENERATION. False if either is malformed. */
 bool drbd_history_includes(const char *history, const char *generation);
+
+/* Whether some volume has no generation in both histories. False if either is malformed. */
+bool drbd_histories_unrelated(const char *history, const char *other);

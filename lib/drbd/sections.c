@@ -135,19 +135,54 @@ bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 	return true;
 }
 
+bool drbd_section_find(const char *text, const char *resource, struct drbd_section *ret_section)
+{
+	struct drbd_span rest = { text, text + strlen(text) };
+
+	while (drbd_section_next(&rest, ret_section))
+		if (ret_section->kind == (resource ? DRBD_SECTION_RESOURCE : DRBD_SECTION_COMMON) &&
+		    ret_section->body && (!resource || drbd_span_is(ret_section->name, resource)))
+			return true;
+	return false;
+}
+
+char *drbd_section_get(const char *text, const char *resource)
+{
+	struct drbd_section section;
+
+	if (!drbd_section_find(text, resource, &section))
+		return g_strdup("");
+	return g_strndup(section.text.begin, (size_t)(section.text.end - section.text.begin));
+}
+
+bool drbd_statement_next(struct drbd_span *rest, struct drbd_statement *ret_statement)
+{
+	struct drbd_span token = next_token(rest);
+	struct drbd_statement statement = { .key = token, .value = peek_value(*rest) };
+
+	for (int depth = 0; token.begin != token.end && depth >= 0; token = next_token(rest)) {
+		if (drbd_span_is(token, "{") && depth++ == 0)
+			statement.body.begin = token.end;
+		if (drbd_span_is(token, "}") && --depth == 0)
+			statement.body.end = token.begin;
+		if (depth == 0 && (statement.body.end || drbd_span_is(token, ";"))) {
+			statement.text = (struct drbd_span){ statement.key.begin, token.end };
+			*ret_statement = statement;
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Find the text after the opening brace of RESOURCE, or of the common section if that is NULL. */
 static bool find_body(const char *text, const char *resource, struct drbd_span *ret_body)
 {
-	struct drbd_span rest = { text, text + strlen(text) };
 	struct drbd_section section;
 
-	while (drbd_section_next(&rest, &section)) {
-		*ret_body = (struct drbd_span){ section.body, section.text.end };
-		if (section.kind == (resource ? DRBD_SECTION_RESOURCE : DRBD_SECTION_COMMON) &&
-		    section.body && (!resource || drbd_span_is(section.name, resource)))
-			return true;
-	}
-	return false;
+	if (!drbd_section_find(text, resource, &section))
+		return false;
+	*ret_body = (struct drbd_span){ section.body, section.text.end };
+	return true;
 }
 
 /* Consume the rest of a statement. */

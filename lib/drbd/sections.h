@@ -39,6 +39,22 @@ struct drbd_section {
  */
 bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section);
 
+/* Find RESOURCE in TEXT, or the common section if that is NULL. */
+bool drbd_section_find(const char *text, const char *resource, struct drbd_section *ret_section);
+
+/* Returns the text of that section, which the caller frees; "" if there is none. */
+char *drbd_section_get(const char *text, const char *resource);
+
+/* A statement within a section: "KEY VALUE ...;" or "KEY VALUE ... { BODY }". */
+struct drbd_statement {
+	struct drbd_span text, key;
+	struct drbd_span value; /* the token after KEY, without quotes */
+	struct drbd_span body; /* NULLs if it has none */
+};
+
+/* Consume the next statement of REST, the body of a section. False at its end or closing brace. */
+bool drbd_statement_next(struct drbd_span *rest, struct drbd_statement *ret_statement);
+
 /*
  * Returns a copy of TEXT in which the option KEY of RESOURCE is deleted wherever it is set, and
  * then, unless VALUE is NULL, set in SUBSECTION. A NULL RESOURCE selects the common section. The

@@ -3,9 +3,19 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/drbd/hosts.h"
 #include "lib/drbd/metadata.h"
 #include "lib/drbd/sections.h"
 #include "tests/fuzz/fuzz.h"
+
+static void edit_hosts(const char *original)
+{
+	g_autoptr(GString) text = g_string_new(original);
+
+	drbd_hosts_set_disk(text, "r0", "node1", 0, "/dev/vg1/a");
+	drbd_hosts_add(text, "r0", "node1", "node3", "192.0.2.3");
+	drbd_hosts_replace(text, "r0", "node2", "node4", "fd00::4");
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -28,6 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	edited = drbd_section_set_option(text, "r0", "net", "protocol", "C");
 	must(!edited || strstr(text, "r0"));
 	g_free(drbd_section_upgrade(text, "r0", 0));
+	edit_hosts(text);
 	/* The other text that an upgrade edits */
 	drbd_metadata_parse(text, &(struct drbd_metadata){ 0 });
 	g_free(drbd_metadata_complete(text, text, 0, 1));
