@@ -97,11 +97,19 @@ uint64_t replica_device_bytes(const struct replica *replica, unsigned int volume
 	return replica->bytes[volume] + (volume == replica->owner_volume ? OWNER_AREA : 0);
 }
 
+uint64_t replica_size_with_metadata(uint64_t device_bytes)
+{
+	return ((device_bytes + device_bytes / BYTES_PER_BITMAP_BYTE) / MIB + 2) * MIB;
+}
+
+uint64_t replica_size_of_metadata(uint64_t device_bytes)
+{
+	return (device_bytes / BYTES_PER_BITMAP_BYTE / MIB + 2) * MIB;
+}
+
 uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volume)
 {
-	const uint64_t bytes = replica_device_bytes(replica, volume);
-
-	return ((bytes + bytes / BYTES_PER_BITMAP_BYTE) / MIB + 2) * MIB;
+	return replica_size_with_metadata(replica_device_bytes(replica, volume));
 }
 
 char *replica_lv(const struct replica *replica, unsigned int volume)
@@ -111,7 +119,7 @@ char *replica_lv(const struct replica *replica, unsigned int volume)
 
 uint64_t replica_metadata_bytes(const struct replica *replica, unsigned int volume)
 {
-	return (replica_device_bytes(replica, volume) / BYTES_PER_BITMAP_BYTE / MIB + 2) * MIB;
+	return replica_size_of_metadata(replica_device_bytes(replica, volume));
 }
 
 char *replica_metadata_lv(const struct replica *replica, unsigned int volume)
@@ -192,12 +200,11 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 	if (replica->bandwidth_mib)
 		g_string_append_printf(text, "\t\tc-max-rate %uM;\n", replica->bandwidth_mib);
 	/*
-	 * The first resync competes with the guest's I/O, and by default DRBD would slow it down to
-	 * 250 KiB/s.
+	 * With DRBD's defaults, a resync or a verification has only 50 KiB in flight, and slows
+	 * down to 250 KiB/s while the guest is busy. A large disk would then lack redundancy for
+	 * days.
 	 */
-	if (replica->nkept)
-		g_string_append(text, "\t\tc-min-rate 20M;\n");
-	g_string_append(text, "\t}\n");
+	g_string_append(text, "\t\tc-fill-target 1M;\n\t\tc-min-rate 20M;\n\t}\n");
 	for (unsigned int i = 0; i < replica->nvolumes; i++) {
 		g_autofree char *lv = replica_lv(replica, i);
 		g_autofree char *meta = i < replica->nkept ? replica_metadata_lv(replica, i) : NULL;

@@ -42,6 +42,10 @@ struct json_object *replica_to_json(const struct replica *replica);
 int replica_from_json(struct json_object *obj, struct replica *ret_replica,
 		      struct ferry_error *err);
 
+/* The bytes to allocate for a DRBD device of DEVICE_BYTES, and for external metadata of one. */
+uint64_t replica_size_with_metadata(uint64_t device_bytes);
+uint64_t replica_size_of_metadata(uint64_t device_bytes);
+
 /* The size of a volume's DRBD device, and of its logical volume before LVM rounds it up. */
 uint64_t replica_device_bytes(const struct replica *replica, unsigned int volume);
 uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volume);
