@@ -37,6 +37,7 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/progress.h \
 	helpers/ferry/recover.c \
 	helpers/ferry/remove.c \
+	helpers/ferry/repair.c \
 	helpers/ferry/report.c \
 	helpers/ferry/save.c \
 	helpers/ferry/settle.c \

@@ -586,6 +586,19 @@ libferry_a_SOURCES += \
 	lib/admin/preflight/shared_disks.h
 
 libferry_a_SOURCES += \
+	lib/admin/repair/files.c \
+	lib/admin/repair/nodes.c \
+	lib/admin/repair/ops.c \
+	lib/admin/repair/ops.h \
+	lib/admin/repair/placement.c \
+	lib/admin/repair/plan.c \
+	lib/admin/repair/repair.h \
+	lib/admin/repair/repair_priv.h \
+	lib/admin/repair/resync.c \
+	lib/admin/repair/sides.c \
+	lib/admin/repair/sides.h \
+	lib/admin/repair/steps.c \
+	lib/admin/repair/volumes.c \
 	lib/admin/replica/allocate.c \
 	lib/admin/replica/allocate.h \
 	lib/admin/replica/lvm.c \

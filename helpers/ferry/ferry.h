@@ -43,6 +43,10 @@ struct params {
 	const char *firmware_from; /* adopt */
 	const char *resource; /* upgrade-drbd */
 
+	/* repair */
+	const char *node, *keep, *files_from, *save, *overwrite, *replace;
+	bool add;
+
 	/* migrate --to-cluster */
 	const char *to_cluster, *pool, *map_network;
 
@@ -65,6 +69,7 @@ int cmd_migrate(const struct cli *cli, struct params *options, struct ferry_erro
 int cmd_node(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_recover(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_repair(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_report(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_save(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_settle(const struct cli *cli, struct params *options, struct ferry_error *err);

@@ -23,6 +23,7 @@ enum {
 	V_UPGRADE_DRBD = 1 << 17,
 	V_VERIFY = 1 << 18,
 	V_REPORT = 1 << 19,
+	V_REPAIR = 1 << 20,
 };
 
 #define GUEST_VERBS \
@@ -33,7 +34,7 @@ static const struct param param_table[] = {
 		.name = "guest",
 		PARAM_STRING(guest, param_domain),
 		.verbs = GUEST_VERBS,
-		.required_by = GUEST_VERBS & ~(V_STATUS | V_RECOVER | V_VERIFY),
+		.required_by = GUEST_VERBS & ~(V_STATUS | V_RECOVER | V_VERIFY | V_REPAIR),
 		.shortdesc = "Domain or container name, usually given as the argument GUEST",
 	},
 	{
@@ -263,15 +264,64 @@ static const struct param param_table[] = {
 		.shortdesc = "Node that takes part in DRBD 9's quorum, without a disk",
 	},
 	{
+		.name = "node",
+		PARAM_STRING(node, param_name),
+		.verbs = V_REPAIR,
+		.metavar = "NODE",
+		.shortdesc = "Repair only the replicas on this node",
+	},
+	{
+		.name = "replace",
+		PARAM_STRING(replace, param_name),
+		.verbs = V_REPAIR,
+		.metavar = "NODE",
+		.shortdesc = "The lost node whose replicas --node takes over",
+	},
+	{
+		.name = "add",
+		PARAM_FLAG(add),
+		.verbs = V_REPAIR,
+		.shortdesc = "Give --node a further replica (DRBD 9)",
+	},
+	{
+		.name = "keep",
+		PARAM_STRING(keep, param_name),
+		.verbs = V_REPAIR,
+		.metavar = "NODE",
+		.shortdesc = "The node whose data is right, after a split brain or a verification",
+	},
+	{
+		.name = "files_from",
+		PARAM_STRING(files_from, param_name),
+		.verbs = V_REPAIR,
+		.metavar = "NODE",
+		.shortdesc = "The node whose DRBD file and domain XML are right",
+	},
+	{
+		.name = "save",
+		PARAM_STRING(save, param_path),
+		.verbs = V_REPAIR,
+		.metavar = "DIR",
+		.shortdesc = "First copy each replica that --keep gives up into this directory on "
+			     "its node",
+	},
+	{
+		.name = "overwrite",
+		PARAM_STRING(overwrite, param_path),
+		.verbs = V_REPAIR,
+		.metavar = "DEVICE,...",
+		.shortdesc = "Backing devices on --node whose content may be lost",
+	},
+	{
 		.name = "vg",
 		PARAM_STRING(vg, param_name),
-		.verbs = V_CONVERT | V_MIGRATE,
-		.shortdesc = "LVM volume group for the copies, if there is more than one",
+		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR,
+		.shortdesc = "LVM volume group for the new volumes, if there is more than one",
 	},
 	{
 		.name = "network",
 		PARAM_STRING(network, param_text),
-		.verbs = V_CONVERT | V_MIGRATE,
+		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR,
 		.metavar = "ADDRESS/PREFIX",
 		.shortdesc = "Network for DRBD, if not that of the nodes' names",
 	},
@@ -292,8 +342,8 @@ static const struct param param_table[] = {
 	{
 		.name = "no_wait",
 		PARAM_FLAG(no_wait),
-		.verbs = V_CONVERT,
-		.shortdesc = "Copy locally, and let DRBD synchronize in the background",
+		.verbs = V_CONVERT | V_REPAIR,
+		.shortdesc = "Let DRBD synchronize in the background",
 	},
 	{
 		.name = "to_plain",
@@ -323,7 +373,7 @@ static const struct param param_table[] = {
 	},
 	{
 		PARAM_YES("Stop a running guest (remove), or do not ask first"),
-		.verbs = V_REMOVE | V_SETUP | V_ADOPT,
+		.verbs = V_REMOVE | V_SETUP | V_ADOPT | V_REPAIR,
 	},
 	{ 0 },
 };
@@ -421,6 +471,18 @@ static const char cancel_text[] = "Cancel a live migration before its switchover
 				  "started. The guest keeps running on its node, and the move's "
 				  "constraint and the failed action are cleaned up. A move by "
 				  "checkpoint can be cancelled only until Pacemaker has begun it.";
+
+static const char repair_text[] =
+	"Restore the redundancy of GUEST, or of all guests, while they run. The command finds the "
+	"good replica, shows its plan and asks. It copies DRBD files and domain XML that are "
+	"missing or differ, creates logical volumes that are missing, starts and connects the "
+	"replicas, and shows the progress of the resync. It refuses if no replica is provably "
+	"good, and never writes to the good one. If it is interrupted, run it again.\n"
+	"After a split brain, or if a verification has found differences, it describes each "
+	"replica, and does nothing without --keep. If the guest runs on data that is given up, it "
+	"is stopped and booted again.\n"
+	"With --vg, the replicas that are stopped get new volumes in that group. The exit status "
+	"is 0 if each guest could fail over afterwards. See doc/howto/recover.md.";
 
 static const char recover_text[] =
 	"Say what has failed and where the guest is. Then make "
@@ -532,6 +594,16 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_recover,
 		.shortdesc = "Explain a failure, and take the safe steps",
 		.longdesc = recover_text,
+	},
+	{
+		.name = "repair",
+		.id = V_REPAIR,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "guest" },
+		.run = cmd_repair,
+		.shortdesc =
+			"Restore redundancy after the loss of a disk or a node, or a split brain",
+		.longdesc = repair_text,
 	},
 	{
 		.name = "log",

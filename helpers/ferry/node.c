@@ -16,6 +16,7 @@
 #include "lib/admin/preflight/facts.h"
 #include "lib/admin/preflight/shared_disks.h"
 #include "lib/admin/remote/call.h"
+#include "lib/admin/repair/ops.h"
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/admin/setup/setup.h"
 #include "lib/admin/status/readiness.h"
@@ -65,6 +66,16 @@ static const struct node_op *const operations[] = {
 	&move_op_discard,
 	&move_op_start_replica,
 	&readiness_op_try_start,
+	&repair_op_connect,
+	&repair_op_forget,
+	&repair_op_inspect,
+	&repair_op_invalidate,
+	&repair_op_network,
+	&repair_op_restart_resync,
+	&repair_op_save,
+	&repair_op_state,
+	&repair_op_volumes,
+	&repair_op_write,
 	&report_op,
 	&report_op_cancel,
 	&settle_op,

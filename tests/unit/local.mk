@@ -377,6 +377,7 @@ tests_unit_admin_convert_test_journal_LDFLAGS = $(call wrap, \
 
 UNIT_TESTS += \
 	tests/unit/admin/convert/test_image \
+	tests/unit/admin/repair/test_sides \
 	tests/unit/admin/replica/test_replica \
 	tests/unit/drbd/test_hosts
 

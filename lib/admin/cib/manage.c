@@ -159,6 +159,14 @@ bool resources_has_hold(const xmlNode *resource)
 	return xml_xpath_node(resource, "ancestor-or-self::*/meta_attributes[" IS_HOLD "]") != NULL;
 }
 
+bool resources_hold_sets(const xmlNode *resource, const char *name)
+{
+	xml_for_each_match (pair, resource, "meta_attributes[" IS_HOLD "]/nvpair[" IS_OUR_PAIR "]")
+		if (xml_prop_is(pair, "name", name))
+			return true;
+	return false;
+}
+
 bool resources_is_held(const xmlNode *resource)
 {
 	return xml_xpath_node(resource, "ancestor-or-self::*/meta_attributes[" IS_HOLD "]/"

@@ -42,6 +42,9 @@ void resources_add_hold(xmlNode *resource, const char *name, const char *value);
 /* Whether RESOURCE or its parent has a hold, even one whose pair was changed or deleted. */
 bool resources_has_hold(const xmlNode *resource);
 
+/* Whether a hold of RESOURCE itself has Ferry's pair NAME. */
+bool resources_hold_sets(const xmlNode *resource, const char *name);
+
 /* Whether a hold still keeps RESOURCE in maintenance. */
 bool resources_is_held(const xmlNode *resource);
 

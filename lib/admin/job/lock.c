@@ -37,6 +37,7 @@ static const struct {
 	[JOB_ADOPT] = { "adopt", "adopt", NULL },
 	[JOB_CONFIGURE] = { "configure", "configure", NULL },
 	[JOB_REMOVE] = { "remove", "remove", NULL },
+	[JOB_REPAIR] = { "repair", "repair", NULL },
 	[JOB_SAVE] = { "save", "save", NULL },
 	[JOB_UNKNOWN] = { "command of a newer version", "status", NULL },
 };

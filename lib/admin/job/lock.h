@@ -33,6 +33,7 @@ enum job_kind {
 	JOB_ADOPT,
 	JOB_CONFIGURE,
 	JOB_REMOVE,
+	JOB_REPAIR,
 	JOB_SAVE,
 	JOB_UNKNOWN, /* of a newer version of Ferry */
 };

@@ -1,0 +1,523 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a repair does to one node's files, connections and checkpoints. */
+#include "lib/admin/repair/ops.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <ifaddrs.h>
+
+#include "lib/checkpoint/store.h"
+#include "lib/drbd/drbd.h"
+#include "lib/drbd/files.h"
+#include "lib/drbd/sections.h"
+#include "lib/util/address.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/run.h"
+#include "lib/util/store_name.h"
+#include "lib/vm/domain/domxml.h"
+
+#define FILE_MAX (NODE_REQUEST_MAX / 4)
+#define DISCONNECT_TIMEOUT_MS 30000
+
+static int read_state(struct json_object *args, struct ferry_deadline deadline,
+		      struct drbd_state *ret_state, struct ferry_error *err)
+{
+	char resource[NAME_SIZE];
+	int r = json_read_string(args, "resource", name_valid, resource, sizeof resource, err);
+
+	if (r < 0)
+		return r;
+	return drbd_get_state(resource, deadline, ret_state, err);
+}
+
+/* Inspection */
+
+static int add_events(const struct drbd_state *state, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *events = NULL;
+	int r = 0;
+
+	if (state->exists)
+		r = RUN(deadline, &events, err, drbd_setup_program(), "events2", "--now",
+			"--statistics", state->resource);
+	json_add_string(reply, "events", events);
+	return r;
+}
+
+static bool is_redundant(const struct drbd_state *state, void *arg)
+{
+	return drbd_fully_redundant(state);
+}
+
+static int report_state(struct json_object *args, struct json_object *reply,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const int64_t wait_ms = json_get_number(args, "wait_ms");
+	struct drbd_state state, later;
+	int r = read_state(args, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (state.exists && wait_ms > 0)
+		drbd_wait(state.resource, is_redundant, NULL, deadline_min(deadline, wait_ms),
+			  &later, NULL);
+	return add_events(&state, reply, deadline, err);
+}
+
+const struct node_op repair_op_state = { "repair-state", report_state };
+
+/* Add the text of PATH to REPLY as KEY, unless there is no such file. */
+static int add_file(struct json_object *reply, const char *key, const char *path,
+		    struct ferry_error *err)
+{
+	g_autofree char *text = NULL;
+	const int r = io_read_file(path, MAX(FILE_MAX, DOMXML_MAX), &text, NULL);
+
+	json_add_string(reply, key, text);
+	return r == -ENOENT ? 0 : file_error(path, r, err);
+}
+
+/* Returns the path of the file with the common section, or NULL. The caller frees it. */
+static char *find_common(void)
+{
+	g_auto(GStrv) paths = drbd_files_list();
+	struct drbd_section section;
+
+	for (char **path = paths; *path; path++) {
+		g_autofree char *text = io_try_read(FILE_MAX, "%s", *path);
+
+		if (text && drbd_section_find(text, NULL, &section))
+			return g_strdup(*path);
+	}
+	return NULL;
+}
+
+static int add_config(const char *resource, struct json_object *reply, struct ferry_error *err)
+{
+	g_autofree char *path = drbd_files_find(resource), *snapshot = NULL;
+	g_autofree char *common_path = find_common();
+	g_autofree char *text = common_path ? io_try_read(FILE_MAX, "%s", common_path) : NULL;
+	g_autofree char *common = text ? drbd_section_get(text, NULL) : NULL;
+	int r;
+
+	json_add_string(reply, "common", common);
+	if (!path)
+		return 0;
+	r = drbd_files_extract(NULL, resource, &snapshot, err);
+	if (r < 0)
+		return r;
+	json_add_string(reply, "snapshot", snapshot);
+	json_add_string(reply, "path", path);
+	return add_file(reply, "file", path, err);
+}
+
+static int add_disks(const struct drbd_state *state, struct json_object *reply,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct json_object *volumes = json_add_array(reply, "volumes");
+	struct json_object *histories = json_add_object(reply, "histories");
+
+	drbd_for_each_volume (volume, state) {
+		struct json_object *obj;
+		unsigned int block_size;
+		uint64_t bytes;
+
+		if (volume->disk < DRBD_INCONSISTENT ||
+		    drbd_device_limits(volume->minor, &bytes, &block_size, NULL) < 0)
+			return 0;
+		obj = json_append_object(volumes);
+		json_add_int(obj, "number", volume->volume);
+		json_add_u64(obj, "bytes", bytes);
+		json_add_u64(obj, "block_size", block_size);
+	}
+	drbd_for_each_peer (peer, state) {
+		g_autofree char *history = NULL;
+		const int r = peer->connected
+				      ? 0
+				      : drbd_get_history(state, peer, deadline, &history, err);
+
+		if (r < 0)
+			return r;
+		json_add_string(histories, peer->name, history);
+	}
+	return 0;
+}
+
+static int inspect(struct json_object *args, struct json_object *reply,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = add_file(reply, "xml", json_get_string(args, "config"), err);
+
+	json_add_string(reply, "host", g_get_host_name());
+	if (r < 0 || !json_get_optional(args, "resource"))
+		return r;
+	r = read_state(args, deadline, &state, err);
+	if (r < 0)
+		return r;
+	drbd_read_last_attempt(&state);
+	json_add_bool(reply, "split_brain", state.last_attempt == DRBD_ATTEMPT_SPLIT_BRAIN);
+	json_add_int(reply, "drbd_major", drbd_module_major());
+	r = add_config(state.resource, reply, err);
+	if (r < 0)
+		return r;
+	r = add_disks(&state, reply, deadline, err);
+	if (r < 0)
+		return r;
+	return add_events(&state, reply, deadline, err);
+}
+
+const struct node_op repair_op_inspect = { "repair-inspect", inspect };
+
+static void add_network(const char *address, struct json_object *reply)
+{
+	const int family = strchr(address, ':') ? AF_INET6 : AF_INET;
+	const unsigned int bits = family == AF_INET ? 32 : 128;
+	unsigned char binary[sizeof(struct in6_addr)];
+	struct ifaddrs *all = NULL;
+
+	if (inet_pton(family, address, binary) != 1 || getifaddrs(&all) < 0)
+		return;
+	for (const struct ifaddrs *entry = all; entry; entry = entry->ifa_next) {
+		g_autofree char *network = NULL;
+		const unsigned char *mask;
+		int prefix = 0;
+
+		if (!entry->ifa_netmask ||
+		    !address_in_network(entry->ifa_addr, family, binary, bits))
+			continue;
+		mask = address_bytes(entry->ifa_netmask);
+		for (unsigned int i = 0; i < bits / 8; i++)
+			prefix += __builtin_popcount(mask[i]);
+		network = g_strdup_printf("%s/%d", address, prefix);
+		json_add_string(reply, "network", network);
+	}
+	freeifaddrs(all);
+}
+
+static int report_network(struct json_object *args, struct json_object *reply,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	struct drbd_conf conf;
+	int r = read_state(args, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	r = drbd_conf_load(state.resource, deadline, &conf, err);
+	if (r < 0)
+		return r;
+	add_network(conf.address, reply);
+	return 0;
+}
+
+const struct node_op repair_op_network = { "repair-network", report_network };
+
+/* Files */
+
+/* Only root may read DRBD's files, because they have the shared secret. */
+static int write_file(const char *path, const char *text, struct ferry_error *err)
+{
+	return file_error(path, io_replace_file(path, text, strlen(text), 0600), err);
+}
+
+static int write_backup(const char *path, const char *text, struct ferry_error *err)
+{
+	g_autofree char *backup = g_strconcat(path, "~", NULL);
+	const int r = file_error(backup, io_make_way(backup), err);
+
+	if (r < 0)
+		return r;
+	return write_file(backup, text, err);
+}
+
+/* Copy RESOURCE, or the common section if that is NULL, from the text MODEL to the file GIVEN. */
+static int copy_section(const char *model, const char *resource, const char *given,
+			struct ferry_error *err)
+{
+	g_autofree char *wanted = drbd_section_get(model, resource), *old = NULL, *text = NULL;
+	g_autofree char *real = realpath(given, NULL);
+	struct drbd_span rest = { model, model + strlen(model) };
+	const char *path = real ? real : given;
+	struct drbd_section section, first;
+	int r = io_read_file(path, FILE_MAX, &old, NULL);
+
+	if (r < 0 && r != -ENOENT)
+		return file_error(path, r, err);
+	if (path[0] != '/' || !wanted[0] || !drbd_section_next(&rest, &first))
+		return error_fail(err, EINVAL, "%s: invalid path or section", path);
+	if (!old) /* The comments at the top have the ID by which Ferry knows its own volumes. */
+		text = g_strdup_printf("%.*s%s\n", (int)(first.text.begin - model), model, wanted);
+	else if (drbd_section_find(old, resource, &section))
+		text = g_strdup_printf("%.*s%s%s", (int)(section.text.begin - old), old, wanted,
+				       section.text.end);
+	else
+		text = g_strdup_printf("%s\n%s\n", old, wanted);
+	if (g_strcmp0(old, text) == 0)
+		return 0;
+	r = old ? write_backup(path, old, err) : 0;
+	if (r < 0)
+		return r;
+	return write_file(path, text, err);
+}
+
+static int write_config(struct json_object *args, struct json_object *reply,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_autoclose int lock = drbd_files_lock(deadline, err);
+	const char *path = json_get_string(args, "path");
+	g_autofree char *own_path = NULL, *common_path = find_common();
+	char resource[NAME_SIZE];
+	struct drbd_conf conf;
+	int r;
+
+	if (lock < 0)
+		return lock;
+	r = json_read_string(args, "resource", name_valid, resource, sizeof resource, err);
+	if (r == 0 && json_get_optional(args, "common"))
+		r = copy_section(json_get_string(args, "common"), NULL,
+				 common_path ? common_path : "/etc/drbd.d/global_common.conf", err);
+	if (r < 0)
+		return r;
+	own_path = drbd_files_find(resource);
+	r = copy_section(json_get_string(args, "file"), resource, own_path ? own_path : path, err);
+	if (r < 0)
+		return r;
+	trace_event("config-written", "%s", resource);
+	return drbd_files_read(resource, deadline, &conf, err);
+}
+
+const struct node_op repair_op_write = { "repair-write", write_config };
+
+/* Connections */
+
+static int require_secondary(const struct drbd_state *state, struct ferry_error *err)
+{
+	if (state->role == DRBD_SECONDARY)
+		return 0;
+	return error_fail(err, EBUSY, "%s is not Secondary, so its data is kept; see ferry status",
+			  state->resource);
+}
+
+static bool is_standalone(const struct drbd_state *state, void *arg)
+{
+	const struct drbd_peer *wanted = arg;
+
+	drbd_for_each_peer (peer, state)
+		if (peer->node_id == wanted->node_id)
+			return g_str_equal(peer->connection, "StandAlone");
+	return true;
+}
+
+/* Disconnect from PEER, and connect again with OPTION, which may be NULL. */
+static int reconnect(const struct drbd_state *state, const struct drbd_peer *peer,
+		     const char *option, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	const bool drbd9 = drbd_module_major() >= 9;
+	char buf[DRBD_SNAPSHOT_PATH_SIZE];
+	const char *file = drbd_snapshot_path(state->resource, buf);
+	struct drbd_state later;
+	int r;
+
+	/* This fails if the connection is StandAlone already. The wait finds any other failure. */
+	if (drbd9)
+		drbd_disconnect_peer(state->resource, peer, false, deadline, NULL);
+	else
+		drbd_run_drbdadm(file, "disconnect", state->resource, deadline, NULL);
+	r = drbd_wait(state->resource, is_standalone, (void *)peer,
+		      deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &later, err);
+	if (r < 0)
+		return r;
+	trace_event("disconnected", "%s", state->resource);
+	if (drbd9)
+		return RUN(deadline, NULL, err, "drbdsetup", "connect", state->resource, id,
+			   option);
+	return RUN(deadline, NULL, err, "drbdadm", "--config-file", file, "connect",
+		   state->resource, option);
+}
+
+/*
+ * Do what "drbdadm adjust" would for the connections. A change to the disks that is pending in the
+ * files could resize or detach the good replica. DRBD 8.4 has no option to skip those.
+ */
+static int adjust_network(const struct drbd_state *state, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	char buf[DRBD_SNAPSHOT_PATH_SIZE];
+	const char *file = drbd_snapshot_path(state->resource, buf);
+	g_autofree char *commands = NULL;
+	g_auto(GStrv) old = NULL;
+	int r;
+
+	if (drbd_module_major() >= 9)
+		return RUN(deadline, NULL, err, "drbdadm", "--config-file", file, "adjust",
+			   "--skip-disk", state->resource);
+	r = RUN(deadline, &commands, err, "drbdadm", "--config-file", file, "--dry-run", "adjust",
+		state->resource);
+	if (r < 0 || !strstr(commands, " connect "))
+		return r;
+	/* A connection is known by its two addresses, of which the files have only the new ones. */
+	old = g_regex_split_simple(" disconnect (\\S+) (\\S+)", commands, 0, 0);
+	if (g_strv_length(old) >= 3)
+		r = RUN(deadline, NULL, err, drbd_setup_program(), "disconnect", old[1], old[2]);
+	if (r < 0)
+		return r;
+	return drbd_run_drbdadm(file, "connect", state->resource, deadline, err);
+}
+
+static int connect_peers(struct json_object *args, struct json_object *reply,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = read_state(args, deadline, &state, err);
+
+	if (r < 0 || !state.exists)
+		return r;
+	r = drbd_snapshot_update(state.resource, deadline, err);
+	if (r < 0)
+		return r;
+	if (!json_object_object_get(args, "discard"))
+		return adjust_network(&state, deadline, err);
+	r = require_secondary(&state, err);
+	/* DRBD 9 would keep the option for a peer that is away, and then revert to its old data. */
+	drbd_for_each_peer (peer, &state)
+		if (r == 0 && !peer->connected &&
+		    json_get_bool(json_object_object_get(args, "discard"), peer->name))
+			r = reconnect(&state, peer, "--discard-my-data", deadline, err);
+	return r;
+}
+
+const struct node_op repair_op_connect = { "repair-connect", connect_peers };
+
+/* Like read_state(), but keep only the peer "node_id", which must be connected. */
+static int read_link(struct json_object *args, struct ferry_deadline deadline,
+		     struct drbd_state *ret_state, struct ferry_error *err)
+{
+	unsigned int id;
+	int r = json_read_uint(args, "node_id", DRBD_MAX_HOSTS, &id, err);
+
+	if (r < 0)
+		return r;
+	r = read_state(args, deadline, ret_state, err);
+	if (r < 0)
+		return r;
+	drbd_state_select_peer(ret_state, (int)id);
+	if (!drbd_all_peers_connected(ret_state))
+		return error_fail(err, ENOTCONN, "%s has lost its connection; see ferry status",
+				  ret_state->resource);
+	return 0;
+}
+
+static int invalidate(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const bool full = json_get_bool(args, "full"), drbd9 = drbd_module_major() >= 9;
+	g_autofree char *source = NULL;
+	struct drbd_state state;
+	int r = read_link(args, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	r = require_secondary(&state, err);
+	if (r < 0)
+		return r;
+	drbd_for_each_volume (volume, &state.peers[0])
+		if (volume->disk != DRBD_UPTODATE)
+			return error_fail(err, EIO, "%s: the replica to keep is no longer UpToDate",
+					  state.resource);
+	/* DRBD 8.4 copies only the marked blocks if a Primary has begun a new generation. */
+	if (!drbd9 && !full && drbd_any_peer_primary(&state))
+		return reconnect(&state, &state.peers[0], NULL, deadline, err);
+	source = g_strdup_printf("--sync-from-peer-node-id=%d", state.peers[0].node_id);
+	drbd_for_each_volume (volume, &state) {
+		g_autofree char *minor = g_strdup_printf("%d", volume->minor);
+
+		if (r == 0 && volume->disk == DRBD_UPTODATE)
+			r = RUN(deadline, NULL, err, drbd_setup_program(), "invalidate", minor,
+				drbd9 ? source : NULL, full ? NULL : "--reset-bitmap=no");
+	}
+	return r;
+}
+
+const struct node_op repair_op_invalidate = { "repair-invalidate", invalidate };
+
+static int restart_resync(struct json_object *args, struct json_object *reply,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = read_link(args, deadline, &state, err);
+
+	if (r < 0 || state.role != DRBD_PRIMARY || !drbd_all_uptodate(&state))
+		return r;
+	drbd_for_each_volume (volume, &state.peers[0]) {
+		g_autofree char *id = g_strdup_printf("%d", state.peers[0].node_id);
+		g_autofree char *number = g_strdup_printf("%d", volume->volume);
+
+		if (r == 0 && volume->disk == DRBD_OUTDATED &&
+		    g_str_equal(volume->replication, "Established"))
+			r = RUN(deadline, NULL, err, "drbdsetup", "invalidate-remote",
+				state.resource, id, number, "--reset-bitmap=no");
+	}
+	return r;
+}
+
+const struct node_op repair_op_restart_resync = { "repair-restart-resync", restart_resync };
+
+/* Checkpoints */
+
+struct selection {
+	char name[NAME_SIZE], resource[NAME_SIZE], saved_by[NAME_SIZE];
+	GPtrArray *ids;
+};
+
+static int select_checkpoint(void *arg, const char *id, const struct manifest *manifest,
+			     const struct ferry_error *cause)
+{
+	const struct selection *selection = arg;
+
+	if (manifest && g_str_equal(manifest->resource, selection->resource) &&
+	    g_str_equal(manifest->node, selection->saved_by))
+		g_ptr_array_add(selection->ids, g_strdup(id));
+	return 0;
+}
+
+static int forget_in(const char *dir, struct selection *selection, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) ids = selection->ids = g_ptr_array_new_with_free_func(g_free);
+	const struct store store = { STORE_DIRECTORY, dir };
+	int r = store_each(&store, selection->name, select_checkpoint, selection, err);
+
+	ptr_array_for_each (const char, id, ids)
+		if (r == 0)
+			r = store_remove(&store, selection->name, id, err);
+	return r;
+}
+
+static int forget(struct json_object *args, struct json_object *reply,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct store_name store = { .dir = STORE_DEFAULT };
+	struct selection selection;
+	int r;
+
+	if (json_read_string(args, "name", domain_name_valid, selection.name, NAME_SIZE, err) < 0 ||
+	    json_read_string(args, "resource", name_valid, selection.resource, NAME_SIZE, err) <
+		    0 ||
+	    json_read_string(args, "saved_by", name_valid, selection.saved_by, NAME_SIZE, err) <
+		    0 ||
+	    (json_get_optional(args, "store") &&
+	     store_name_parse(json_get_string(args, "store"), &store, err) < 0))
+		return -EINVAL;
+	r = forget_in(STORE_DEFAULT, &selection, err);
+	if (r == 0)
+		r = forget_in(STORE_FALLBACK, &selection, err);
+	if (r == 0 && !store.is_volume)
+		r = forget_in(store.dir, &selection, err);
+	return r;
+}
+
+const struct node_op repair_op_forget = { "repair-forget", forget };

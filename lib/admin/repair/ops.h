@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The node operations (lib/admin/remote/call.h) of ferry repair. Each takes "resource", the name of
+ * a DRBD resource, and can be repeated. Sizes are in bytes.
+ */
+#pragma once
+
+#include "lib/admin/remote/call.h"
+
+/* ops.c */
+
+/*
+ * Replies with "events", the lines for drbd_state_feed(). It first waits for at most "wait_ms"
+ * until the resource is redundant.
+ */
+extern const struct node_op repair_op_state;
+
+/*
+ * Only reads. "resource" may be "", and so may "config", the path of a domain XML. Replies with:
+ *
+ *   host         uname -n
+ *   xml          the text of "config", if that exists
+ *   drbd_major   of the loaded module
+ *   path, file   the name and the text of the file that defines the resource, if any does
+ *   snapshot     from drbd_files_extract()
+ *   common       the text of the common section, or ""
+ *   events       as above
+ *   split_brain  true if the kernel's log gives that as the reason for StandAlone
+ *   histories    by the name of each disconnected peer, drbd_get_history()
+ *   volumes      an array of "number", "bytes" and "block_size" of those that are attached
+ */
+extern const struct node_op repair_op_inspect;
+
+/*
+ * Replies with "network", the ADDRESS/PREFIX of the interface by which this node replicates, if
+ * that is known.
+ */
+extern const struct node_op repair_op_network;
+
+/*
+ * Make the resource's section equal to that in the text "file", and the common section to "common"
+ * unless that is "". A section that is missing goes into the file "path". A file that changes is
+ * kept as PATH~.
+ */
+extern const struct node_op repair_op_write;
+
+/*
+ * Apply the files' hosts and network options, and connect. With "discard", an object with the names
+ * of peers, this Secondary instead becomes the victim of a split brain with those.
+ */
+extern const struct node_op repair_op_connect;
+
+/* Overwrite this Secondary from the peer "node_id": the marked blocks, or with "full" all. */
+extern const struct node_op repair_op_invalidate;
+
+/* On the Primary, begin the resync of the peer "node_id" that DRBD 9 has cancelled. */
+extern const struct node_op repair_op_restart_resync;
+
+/*
+ * Delete those checkpoints of the guest "name" that belong to the resource and were saved by the
+ * node "saved_by". "store" is the guest's checkpoint_store.
+ */
+extern const struct node_op repair_op_forget;
+
+/* volumes.c */
+
+/*
+ * Provide the backing devices that the configuration "snapshot" gives this node, for the good
+ * replica's "volumes". Logical volumes that are missing are created, with the tag of "id". A device
+ * that exists is written only if "overwrite", a list with commas, names it, or if it is Ferry's own
+ * external metadata of a volume whose data is gone. Unless this host "is_new" to the resource, a
+ * device with metadata is left to DRBD.
+ *
+ * Without "apply", this only checks, and with "config_only" just the configuration. It then replies
+ * with "changes", an array of one line each. Any file "template" must exist.
+ */
+extern const struct node_op repair_op_volumes;
+
+/*
+ * Copy "bytes" at "offset" of the backing device of "volume" to the new file "path", which has the
+ * suffix ".part" until all of "size" is there. With 0 bytes, only check that "size" would fit.
+ */
+extern const struct node_op repair_op_save;

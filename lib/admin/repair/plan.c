@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Decides what a repair must do on each node. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "lib/admin/repair/repair_priv.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/util/xml.h"
+
+static void describe_side(struct repair *repair, const struct side *side)
+{
+	const bool split = repair->sides.dispute == DISPUTE_SPLIT_BRAIN;
+	struct json_object *report =
+		view_report(view_find_node(&repair->view, side->name), repair->view.guest);
+	GString *text = g_string_new(NULL);
+
+	g_string_printf(text, "%s is %s and %s", side->name, drbd_role_name(side->drbd.role),
+			drbd_disk_name(side->drbd.volumes[0].disk));
+	for_each_side (other, &repair->sides) {
+		const uint64_t kib = side_marked_kib(side, other);
+
+		if (split && side_has_data(other) && !side_is_linked(side, other))
+			g_string_append_printf(text,
+					       "; it has changed up to %" PRIu64 " KiB without %s",
+					       kib, other->name);
+		else if (side_has_data(other) && kib > 0)
+			g_string_append_printf(text, "; %" PRIu64 " KiB differ from %s", kib,
+					       other->name);
+	}
+	if (g_str_equal(repair->state.node, side->name))
+		g_string_append_printf(text, "; the guest is %s there",
+				       state_name(repair->state.state));
+	if (json_get_number(report, "checkpoint"))
+		g_string_append(text, "; it has a checkpoint");
+	g_ptr_array_add(repair->notes, g_string_free(text, false));
+}
+
+static int choose_sides(struct repair *repair, struct ferry_error *err)
+{
+	const struct repair_opts *opts = repair->opts;
+	struct side *named = repair_find_side(repair, opts->node);
+	int r;
+
+	if (opts->overwrite && named->drbd.role == DRBD_PRIMARY)
+		return error_fail(err, EBUSY, "--overwrite: the replica on %s is in use as Primary",
+				  named->name);
+	/* After an interruption, the resync that has begun must not begin again. */
+	if (opts->overwrite)
+		named->to_overwrite = !drbd_any_peer_primary(&named->drbd) &&
+				      !drbd_all_peers_connected(&named->drbd);
+	if (opts->overwrite && !named->to_overwrite)
+		g_ptr_array_add(repair->notes,
+				g_strdup_printf("%s is connected, so --overwrite is ignored",
+						named->name));
+	r = sides_choose(&repair->sides, repair_find_side(repair, opts->keep), err);
+	if (repair->sides.dispute == DISPUTE_NONE)
+		return r;
+	for_each_side (side, &repair->sides) {
+		if (side_has_data(side))
+			describe_side(repair, side);
+		if (r == 0 && drbd_is_verifying(&side->drbd))
+			r = error_fail(err, EBUSY,
+				       "its replicas are being compared; let that end first");
+	}
+	if (r == 0 && repair->sides.must_stop && repair->state.unmanaged)
+		return error_fail(err, EBUSY,
+				  "it must be stopped for that, but Pacemaker does not manage it");
+	return r;
+}
+
+static int plan_victim(struct repair *repair, const struct side *side, struct ferry_error *err)
+{
+	const char *source = repair->sides.source->name;
+
+	if (side->drbd.role == DRBD_PRIMARY)
+		repair_add_task(repair, side, 0,
+				"STOP the guest, and discard the memory that is saved there");
+	if (repair->opts->save) {
+		const int r = repair_save(repair, side, false, err);
+
+		if (r < 0)
+			return r;
+	}
+	if (repair->sides.dispute == DISPUTE_SPLIT_BRAIN)
+		repair_add_task(repair, side, 0,
+				"DISCARD what was written without %s, and the checkpoints saved "
+				"there",
+				source);
+	else
+		repair_add_task(repair, side, 0, "OVERWRITE the blocks that differ from %s",
+				source);
+	if (!repair->opts->save)
+		g_ptr_array_add(repair->notes,
+				g_strdup_printf("To copy the data of %s first, add --save DIR",
+						side->name));
+	return 0;
+}
+
+static int plan_volumes(struct repair *repair, const struct side *side, struct ferry_error *err)
+{
+	json_auto struct json_object *reply = NULL;
+	const int r = repair_call_volumes(repair, side, false, &reply, err);
+	struct json_object *changes = json_object_object_get(reply, "changes");
+
+	for (size_t i = 0; i < json_array_length(changes); i++)
+		repair_add_task(repair, side, TASK_VOLUMES, "%s", json_string_at(changes, i));
+	if (r == 0 && side->to_overwrite && !(TASKS(repair, side) & TASK_VOLUMES))
+		return error_fail(err, EINVAL,
+				  "--overwrite \"%s\": not a backing device on %s; write it as "
+				  "drbdadm sh-ll-dev %s does there",
+				  repair->opts->overwrite, side->name, repair->conf.resource);
+	return r;
+}
+
+static int plan_replica(struct repair *repair, const struct side *side, struct ferry_error *err)
+{
+	const bool covered = repair_covers(repair, side);
+	const char *unavailable =
+		state_describe_unavailable(view_find_node(&repair->view, side->name));
+	int r = 0;
+
+	if ((TASKS(repair, side) & TASK_CONFIG) || (covered && !side->drbd.exists) ||
+	    side->to_overwrite)
+		r = plan_volumes(repair, side, err);
+	if (r == 0 && side->is_victim)
+		r = plan_victim(repair, side, err);
+	if (r < 0 || !covered || (side->drbd.exists && !(TASKS(repair, side) & TASK_VOLUMES)))
+		return r;
+	if (unavailable)
+		error_fail(&repair->obstacle, EHOSTDOWN,
+			   "its replica cannot start, because %s %s; run this again when that has "
+			   "ended",
+			   side->name, unavailable);
+	else
+		repair_add_task(repair, side, TASK_START, "start the replica");
+	return 0;
+}
+
+/* Whether SIDE is a host whose replica runs, or will. */
+static bool takes_part(const struct repair *repair, const struct side *side)
+{
+	return repair_find_host(repair, side->name) &&
+	       (side->drbd.exists || (TASKS(repair, side) & TASK_START));
+}
+
+/* Even a connection that is waiting may have the address of a node that has been replaced. */
+static bool must_connect(const struct repair *repair, const struct side *side,
+			 const struct side *other)
+{
+	if (!side->drbd.exists || (TASKS(repair, side) & TASK_START) || side_is_linked(side, other))
+		return false;
+	if (!repair_covers(repair, side) && !repair_covers(repair, other))
+		return false;
+	/* A node in standby must find its peers ready when it starts. */
+	return other->facts && repair_find_host(repair, other->name);
+}
+
+static void plan_resync(struct repair *repair, const struct side *side)
+{
+	const struct side *source = repair->sides.source;
+	const bool is_behind = side->is_victim || !side_is_linked(side, source) ||
+			       !(drbd_all_uptodate(&side->drbd) || drbd_is_tiebreaker(&side->drbd));
+
+	if (side != source && is_behind && (side->is_victim || repair_covers(repair, side)))
+		repair_add_task(repair, side, TASK_AWAIT, "synchronize from %s", source->name);
+}
+
+static void note_absent_hosts(struct repair *repair)
+{
+	array_for_each (host, repair->conf.hosts, repair->conf.nhosts) {
+		const xmlNode *node =
+			cib_node_of_host(xml_child(repair->view.configuration, "nodes"), *host);
+		const struct side *side = repair_find_side(repair, cib_attr(node, "uname"));
+		const char *name = side ? side->name : *host;
+
+		if (!side || !side->facts)
+			error_fail(&repair->obstacle, EHOSTDOWN,
+				   "the replica on %s is offline; start that node, or run: ferry "
+				   "repair --node NEW --replace %s",
+				   name, name);
+	}
+}
+
+static int plan_disk(struct repair *repair, struct ferry_error *err)
+{
+	int r = choose_sides(repair, err);
+
+	if (r == 0)
+		r = repair_plan_config(repair, err);
+	for_each_side (side, &repair->sides)
+		if (r == 0 && side->facts && repair_find_host(repair, side->name))
+			r = plan_replica(repair, side, err);
+	if (r < 0)
+		return r;
+	for_each_side (side, &repair->sides)
+		for_each_side (other, &repair->sides)
+			if (takes_part(repair, side) && must_connect(repair, side, other))
+				repair_add_task(repair, side, TASK_CONNECT, "connect to %s",
+						other->name);
+	for_each_side (side, &repair->sides)
+		if (takes_part(repair, side))
+			plan_resync(repair, side);
+	if (repair->sides.must_stop || repair_is_holding(repair))
+		repair_add_task(repair, repair->sides.source, 0,
+				"afterwards, let Pacemaker boot the guest from this data");
+	if (!repair->opts->node || !repair_find_host(repair, repair->opts->node))
+		note_absent_hosts(repair);
+	return 0;
+}
+
+static int require_online(const struct repair *repair, const char *option, const char *name,
+			  struct ferry_error *err)
+{
+	const struct side *side = repair_find_side(repair, name);
+
+	if (!name || (side && side->facts))
+		return 0;
+	return error_fail(err, EHOSTDOWN,
+			  "--%s \"%s\": not an online node of this guest; see crm_mon", option,
+			  name);
+}
+
+int repair_plan(struct repair *repair, const char *guest, struct ferry_error *err)
+{
+	int r = repair_observe(repair, guest, err);
+
+	if (r == 0)
+		r = require_online(repair, "node", repair->opts->node, err);
+	if (r == 0)
+		r = require_online(repair, "keep", repair->opts->keep, err);
+	if (r == 0)
+		r = require_online(repair, "files-from", repair->opts->files_from, err);
+	if (r < 0)
+		return r;
+	if (repair->view.guest->drbd[0])
+		r = plan_disk(repair, err);
+	if (r == 0)
+		r = repair_place(repair, false, err);
+	if (r < 0)
+		return r;
+	repair_plan_xml(repair);
+	/* On the guest's own node a cleanup could restart it, so that is left to ferry recover. */
+	for_each_side (side, &repair->sides)
+		if ((TASKS(repair, side) & (TASK_XML | TASK_START | TASK_AWAIT)) &&
+		    !g_str_equal(side->name, repair->state.node))
+			TASKS(repair, side) |= TASK_CLEANUP;
+	repair->planned_ms = now_ms();
+	return 0;
+}

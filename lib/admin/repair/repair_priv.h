@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the files of this directory share. Functions return 0 or -errno. */
+#pragma once
+
+#include "lib/admin/repair/ops.h"
+#include "lib/admin/repair/repair.h"
+
+#define TASKS(repair, side) ((repair)->tasks[(side) - (repair)->sides.nodes])
+
+/* nodes.c */
+
+/* Load the view, and ask the nodes. Waits while Pacemaker is dealing with a failed disk. */
+int repair_observe(struct repair *repair, const char *guest, struct ferry_error *err);
+
+/* Run OP on SIDE for the guest's DRBD resource. Releases ARGS, which may be NULL. */
+int repair_call(const struct repair *repair, const struct side *side, const struct node_op *op,
+		struct json_object *args, struct json_object **ret_reply, struct ferry_error *err);
+
+/* Renew SIDE->drbd, after waiting for at most WAIT_MS until the resource is redundant there. */
+int repair_update_state(const struct repair *repair, struct side *side, int wait_ms,
+			struct ferry_error *err);
+
+/* Returns the node NAME, or NULL. NAME may be NULL. */
+struct side *repair_find_side(const struct repair *repair, const char *name);
+
+/* Returns the host in REPAIR->conf that is the node NAME, even one that has left; or NULL. */
+const char *repair_find_host(const struct repair *repair, const char *name);
+
+/* Whether --node includes SIDE, and that node has answered. */
+bool repair_covers(const struct repair *repair, const struct side *side);
+
+/* Add TASK on SIDE to the plan. FMT says what is done, in the imperative. */
+void repair_add_task(struct repair *repair, const struct side *side, unsigned int task,
+		     const char *fmt, ...) G_GNUC_PRINTF(4, 5);
+
+/* Call repair_op_volumes. */
+int repair_call_volumes(const struct repair *repair, const struct side *side, bool apply,
+			struct json_object **ret_reply, struct ferry_error *err);
+
+/* Whether a repair has had the guest's disk demoted everywhere, and has yet to release it. */
+bool repair_is_holding(const struct repair *repair);
+
+/* files.c */
+
+/* Choose the DRBD file and the domain XML, edit the former, and plan to copy them. */
+int repair_plan_config(struct repair *repair, struct ferry_error *err);
+void repair_plan_xml(struct repair *repair);
+
+/* placement.c */
+
+/* Let Pacemaker use the node of --add or --replace. Without APPLY, only plan that. */
+int repair_place(struct repair *repair, bool apply, struct ferry_error *err);
+
+/* resync.c */
+
+/* Copy the volumes of the victim SIDE for --save. Without APPLY, only check and plan that. */
+int repair_save(struct repair *repair, const struct side *side, bool apply,
+		struct ferry_error *err);
+
+/* Wait until the nodes with TASK_AWAIT have the data of the source. */
+int repair_await_resync(struct repair *repair, struct ferry_error *err);

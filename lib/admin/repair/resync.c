@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The parts of a repair that take long: the copy of a victim, and the resync. */
+#include <errno.h>
+
+#include "lib/admin/repair/repair_priv.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/drbd/find.h"
+#include "lib/util/log.h"
+#include "lib/util/units.h"
+
+#define SAVE_CHUNK (512 * (uint64_t)MIB) /* well within the time limit of node_call() */
+#define POLL_MS 3000
+#define POLL_MIN_MS 250
+/* For a connection, or for its resync to begin. The time counts only while Pacemaker is idle. */
+#define STALL_TIMEOUT_MS 90000
+#define CANCELLED_AFTER_MS 15000
+
+static uint64_t count_bytes(const struct side *side)
+{
+	uint64_t bytes = 0;
+
+	json_for_each (volume, json_object_object_get(side->facts, "volumes"))
+		bytes += (uint64_t)json_get_number(volume, "bytes");
+	return bytes;
+}
+
+struct chunk {
+	const char *path;
+	int64_t volume;
+	uint64_t size, offset, bytes;
+};
+
+static int save_chunk(const struct repair *repair, const struct side *side,
+		      const struct chunk *chunk, struct ferry_error *err)
+{
+	struct json_object *args = JSON_STRINGS({ "path", chunk->path });
+
+	json_add_int(args, "volume", chunk->volume);
+	json_add_u64(args, "size", chunk->size);
+	json_add_u64(args, "offset", chunk->offset);
+	json_add_u64(args, "bytes", chunk->bytes);
+	return repair_call(repair, side, &repair_op_save, args, NULL, err);
+}
+
+int repair_save(struct repair *repair, const struct side *side, bool apply, struct ferry_error *err)
+{
+	struct repair_progress progress = { repair->view.guest->id, "saved",
+					    .total = count_bytes(side) };
+	struct json_object *volumes = json_object_object_get(side->facts, "volumes");
+	g_autoptr(GDateTime) now = g_date_time_new_now_local();
+	g_autofree char *time = g_date_time_format(now, "%Y%m%d-%H%M%S");
+	g_autofree char *stem =
+		g_strdup_printf("%s/%s-%s", repair->opts->save, repair->conf.resource, side->name);
+	const int64_t began = now_ms();
+
+	if (json_array_length(volumes) != repair->conf.nvolumes)
+		return error_fail(err, ENODATA, "--save: the size of the volumes on %s is unknown",
+				  side->name);
+	if (!apply) {
+		repair_add_task(repair, side, 0, "save the replica as %s-DATE-TIME-VOLUME.raw",
+				stem);
+		return save_chunk(repair, side, &(struct chunk){ stem, .size = progress.total },
+				  err);
+	}
+	json_for_each (volume, volumes) {
+		const int64_t number = json_get_number(volume, "number");
+		g_autofree char *path = g_strdup_printf("%s-%s-%d.raw", stem, time, (int)number);
+		struct chunk chunk = { path, number,
+				       .size = (uint64_t)json_get_number(volume, "bytes") };
+
+		for (; chunk.offset < chunk.size; chunk.offset += chunk.bytes) {
+			int r;
+
+			chunk.bytes = MIN(SAVE_CHUNK, chunk.size - chunk.offset);
+			r = save_chunk(repair, side, &chunk, err);
+			if (r < 0)
+				return r;
+			progress.done += chunk.bytes;
+			progress.rate =
+				(double)progress.done * 1000 / (double)MAX(now_ms() - began, 1);
+			repair->opts->progress(&progress);
+		}
+	}
+	return 0;
+}
+
+enum link { LINK_DONE, LINK_WAITING, LINK_SYNCING, LINK_QUEUED };
+
+static enum link get_link(const struct drbd_peer *peer)
+{
+	enum link link = LINK_DONE;
+
+	if (!peer || !peer->connected)
+		return LINK_WAITING;
+	drbd_for_each_volume (volume, peer) {
+		/* With resync-after, this can last as long as the resyncs of all other guests. */
+		if (g_str_has_prefix(volume->replication, "PausedSync"))
+			return LINK_QUEUED;
+		/* An Inconsistent peer may also be synchronized by a third replica. */
+		if (volume->disk == DRBD_INCONSISTENT &&
+		    !g_str_has_prefix(volume->replication, "WF"))
+			return LINK_SYNCING;
+		if (!volume->client &&
+		    (volume->disk != DRBD_UPTODATE || volume->out_of_sync_kib > 0 ||
+		     !g_str_equal(volume->replication, "Established")))
+			link = LINK_WAITING;
+	}
+	return link;
+}
+
+/* Say why the replica on SIDE does not run. */
+static int explain_stop(const struct repair *repair, const struct side *side,
+			struct ferry_error *err)
+{
+	state_auto struct guest_state state = { 0 };
+	view_auto struct view view = { 0 };
+	int r = view_load(&view, repair->view.guest->id, VIEW_LIVE, repair->opts->deadline, err);
+
+	if (r < 0)
+		return r;
+	state_get(&view, view.guest, &state);
+	return error_fail(err, EIO, "Pacemaker does not run the replica on %s: %s", side->name,
+			  state.failed_parts->len > 0 ? problems_text(state.attention, 0)
+						      : "see ferry verify, and the constraints");
+}
+
+/* The link to SIDE has made no progress for WAITED_MS, in an idle cluster. Fail if it never will.
+ */
+static int check_stall(const struct repair *repair, struct side *side, int64_t waited_ms,
+		       struct ferry_error *err)
+{
+	const struct side *source = repair->sides.source;
+	const struct drbd_peer *peer = side_find_peer(source, side),
+			       *back = side_find_peer(side, source);
+
+	if (waited_ms < CANCELLED_AFTER_MS)
+		return 0;
+	if (!side->drbd.exists)
+		return explain_stop(repair, side, err);
+	if (peer && back &&
+	    (g_str_equal(peer->connection, "StandAlone") ||
+	     g_str_equal(back->connection, "StandAlone")))
+		return error_fail(err, ECONNREFUSED, "DRBD refuses to connect %s and %s; %s",
+				  source->name, side->name,
+				  side->is_victim ? "see the kernel's log on both"
+						  : "run this again to look for a split brain, and "
+						    "see the kernel's log");
+	if (waited_ms > STALL_TIMEOUT_MS)
+		return error_fail(err, ETIMEDOUT,
+				  "%s does not synchronize from %s; check the replication network, "
+				  "and see ferry status",
+				  side->name, source->name);
+	/* See "Stalled resyncs" in doc/design/drbd9.md. */
+	if (peer && drbd_resync_seems_cancelled(&source->drbd) &&
+	    drbd_resync_seems_cancelled(&side->drbd)) {
+		struct json_object *args = json_object_new_object();
+
+		json_add_int(args, "node_id", peer->node_id);
+		return repair_call(repair, source, &repair_op_restart_resync, args, NULL, err);
+	}
+	return 0;
+}
+
+static void show_resync(const struct repair *repair, struct repair_progress *progress,
+			uint64_t left, int64_t elapsed_ms)
+{
+	const uint64_t done = progress->total - MIN(left, progress->total);
+
+	progress->rate = 0;
+	if (progress->done > 0 && done > progress->done)
+		progress->rate =
+			(double)(done - progress->done) * 1000 / (double)MAX(elapsed_ms, 1);
+	progress->done = done;
+	repair->opts->progress(progress);
+}
+
+static int await_side(struct repair *repair, struct side *side, struct ferry_error *err)
+{
+	struct side *source = repair_find_side(repair, repair->sides.source->name);
+	struct repair_progress progress = { repair->view.guest->id, .total = count_bytes(source) };
+	int64_t active_ms = now_ms();
+	uint64_t left_kib = 0;
+
+	do {
+		int r = repair_update_state(repair, source, POLL_MS, err);
+		enum link link = get_link(side_find_peer(source, side));
+		const bool advances =
+			link == LINK_SYNCING && side_marked_kib(source, side) != left_kib;
+
+		if (r == 0 && !advances)
+			r = repair_update_state(repair, side, 0, err);
+		if (r < 0)
+			return r;
+		if (!side_has_data(source))
+			return error_fail(err, EIO,
+					  "the replica on %s has been stopped or has failed; see "
+					  "ferry status",
+					  source->name);
+		if (link == LINK_DONE &&
+		    (drbd_all_uptodate(&side->drbd) || drbd_is_tiebreaker(&side->drbd)))
+			return 0;
+		left_kib = side_marked_kib(source, side);
+		progress.activity = link == LINK_QUEUED ? "resync paused at" : "synchronized";
+		if (advances || link == LINK_QUEUED)
+			show_resync(repair, &progress, left_kib * 1024, now_ms() - active_ms);
+		if (advances || link == LINK_QUEUED ||
+		    pacemaker_is_idle(repair->opts->deadline, NULL) == 0)
+			active_ms = now_ms();
+		r = check_stall(repair, side, now_ms() - active_ms, err);
+		if (r < 0)
+			return r;
+	} while (deadline_retry(repair->opts->deadline, POLL_MIN_MS));
+	return error_fail(err, ETIMEDOUT,
+			  "the time is up; the resync goes on, and this command can be run again");
+}
+
+int repair_await_resync(struct repair *repair, struct ferry_error *err)
+{
+	for_each_side (side, &repair->sides) {
+		const int r = TASKS(repair, side) & TASK_AWAIT ? await_side(repair, side, err) : 0;
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Which replica of a DRBD resource is good, and which must give up its data. See
+ * doc/design/repair.md.
+ */
+#pragma once
+
+#include "lib/drbd/events.h"
+#include "lib/util/json.h"
+
+/* A node of the cluster. */
+struct side {
+	const char *name;
+	struct json_object *facts; /* from repair_op_inspect; NULL if the node was not asked */
+	struct drbd_state drbd;
+	bool to_overwrite; /* the administrator has given up its devices, so it has no say */
+	bool is_victim; /* set by sides_choose() */
+};
+
+enum dispute { DISPUTE_NONE, DISPUTE_SPLIT_BRAIN, DISPUTE_MISMATCH };
+
+struct sides {
+	struct side *nodes;
+	unsigned int count;
+	/* Set by sides_choose() */
+	const struct side *source;
+	enum dispute dispute;
+	bool must_stop; /* a victim is Primary */
+};
+
+#define for_each_side(side, sides) array_for_each (side, (sides)->nodes, (sides)->count)
+
+/* Returns what SIDE knows about OTHER, or NULL if that is none of its peers. */
+const struct drbd_peer *side_find_peer(const struct side *side, const struct side *other);
+
+/* Whether they are the same or connected. */
+bool side_is_linked(const struct side *side, const struct side *other);
+
+/* The KiB that SIDE has marked as out of sync with OTHER. */
+uint64_t side_marked_kib(const struct side *side, const struct side *other);
+
+/* Whether all its volumes have a consistent copy of the disk, however old. */
+bool side_has_data(const struct side *side);
+
+/*
+ * Choose the source and the victims. KEEP is the administrator's choice, or NULL. Returns 0;
+ * -ENOTUNIQ if there is a dispute, and no choice; or -ENODATA if no replica is provably good, or
+ * KEEP is not.
+ */
+int sides_choose(struct sides *sides, const struct side *keep, struct ferry_error *err);

@@ -1,0 +1,351 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Carries out the plan of a repair. */
+#include <errno.h>
+
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/definition/definition.h"
+#include "lib/admin/job/job.h"
+#include "lib/admin/repair/repair_priv.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/fence/cib.h"
+#include "lib/util/log.h"
+#include "lib/util/xml.h"
+
+#define PLAN_VALID_MS 5000
+#define UNBAN_TIMEOUT_MS 90000
+#define POLL_MS 500
+
+static int write_config(const struct repair *repair, const struct side *side,
+			struct ferry_error *err)
+{
+	struct json_object *facts = repair->model->facts;
+
+	if (!(TASKS(repair, side) & TASK_CONFIG))
+		return 0;
+	return repair_call(repair, side, &repair_op_write,
+			   JSON_STRINGS({ "file", repair->file->str },
+					{ "path", json_get_string(facts, "path") },
+					{ "common", TASKS(repair, side) & TASK_COMMON
+							    ? json_get_string(facts, "common")
+							    : "" }),
+			   NULL, err);
+}
+
+static int copy_files(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	const char *path = cib_param(repair->view.guest->primitive, "config");
+	/* The model comes first, so that the next run spreads an edit instead of undoing it. */
+	int r = repair->model ? write_config(repair, repair->model, err) : 0;
+
+	for_each_side (side, &repair->sides) {
+		if (r == 0 && repair->model && side != repair->model)
+			r = write_config(repair, side, err);
+		if (r == 0 && (TASKS(repair, side) & TASK_XML))
+			r = repair_call(repair, side, &definition_op_write,
+					JSON_STRINGS({ "path", path }, { "xml", repair->xml }),
+					NULL, err);
+	}
+	return r;
+}
+
+static int create_volumes(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	int r = 0;
+
+	for_each_side (side, &repair->sides)
+		if (r == 0 && (TASKS(repair, side) & TASK_VOLUMES))
+			r = repair_call_volumes(repair, side, true, NULL, err);
+	return r;
+}
+
+/* Pacemaker stops whatever uses the disk, and the administrator's target-role stays as it is. */
+static int demote(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	const xmlNode *clone = repair->view.guest->disk;
+	xmlNode *section = xmlNewNode(NULL, BAD_CAST "resources");
+	xml_autodoc xmlDoc *doc = xml_new_doc(section);
+	int r;
+
+	if (!repair->sides.must_stop)
+		return 0;
+	resources_add_hold(xml_add(section, (const char *)clone->name, "id", cib_id(clone), NULL),
+			   "target-role", "Unpromoted");
+	r = resources_merge(doc, repair->opts->deadline, err);
+	if (r == 0)
+		r = resources_await_idle(repair->opts->deadline, err);
+	for_each_side (side, &repair->sides) {
+		if (r == 0 && side->is_victim)
+			r = repair_update_state(repair, side, 0, err);
+		if (r == 0 && side->is_victim && side->drbd.role != DRBD_SECONDARY)
+			r = error_fail(err, EBUSY,
+				       "Pacemaker has not demoted %s; see crm_mon, and run this "
+				       "again",
+				       side->name);
+	}
+	return r;
+}
+
+static int save_victims(void *data, struct ferry_error *err)
+{
+	struct repair *repair = data;
+	int r = 0;
+
+	for_each_side (side, &repair->sides)
+		if (r == 0 && side->is_victim && repair->opts->save)
+			r = repair_save(repair, side, true, err);
+	return r;
+}
+
+/* A start would fetch a victim's checkpoint if it had the highest epoch, and then stay paused. */
+static int forget_memory(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	const char *store = cib_param(repair->view.guest->primitive, "checkpoint_store");
+	int r = 0;
+
+	if (repair->sides.dispute != DISPUTE_SPLIT_BRAIN && !repair->sides.must_stop &&
+	    !repair_is_holding(repair))
+		return 0;
+	for_each_side (victim, &repair->sides)
+		for_each_side (side, &repair->sides)
+			if (r == 0 && victim->is_victim && side->facts)
+				r = repair_call(repair, side, &repair_op_forget,
+						JSON_STRINGS({ "name", repair->state.name },
+							     { "store", store },
+							     { "saved_by", victim->name }),
+						NULL, err);
+	return r;
+}
+
+static int discard_victim(const struct repair *repair, const struct side *side, bool full,
+			  struct ferry_error *err)
+{
+	const struct drbd_peer *source = side_find_peer(side, repair->sides.source);
+	struct json_object *args = json_object_new_object();
+
+	if (repair->sides.dispute == DISPUTE_SPLIT_BRAIN) {
+		struct json_object *winners = json_add_object(args, "discard");
+
+		for_each_side (other, &repair->sides)
+			if (side_find_peer(side, other) &&
+			    side_is_linked(other, repair->sides.source))
+				json_add_bool(winners, side_find_peer(side, other)->name, true);
+		return repair_call(repair, side, &repair_op_connect, args, NULL, err);
+	}
+	json_add_int(args, "node_id", source ? source->node_id : -1);
+	json_add_bool(args, "full", full);
+	return repair_call(repair, side, &repair_op_invalidate, args, NULL, err);
+}
+
+/* Victims without marks come first, because only the others' marks show the dispute to a later run.
+ */
+static int discard_data(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	const struct side *source = repair->sides.source;
+	int r = 0;
+
+	for (int marked = 0; marked <= 1; marked++)
+		for_each_side (side, &repair->sides)
+			if (r == 0 && side->is_victim &&
+			    marked ==
+				    (side_marked_kib(side, source) + side_marked_kib(source, side) >
+				     0))
+				r = discard_victim(repair, side, !marked, err);
+	return r;
+}
+
+static int connect_nodes(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	int r = 0;
+
+	for_each_side (side, &repair->sides)
+		if (r == 0 && (TASKS(repair, side) & TASK_CONNECT) &&
+		    !(side->is_victim && repair->sides.dispute == DISPUTE_SPLIT_BRAIN))
+			r = repair_call(repair, side, &repair_op_connect, NULL, NULL, err);
+	return r;
+}
+
+static int place(void *data, struct ferry_error *err)
+{
+	return repair_place(data, true, err);
+}
+
+/* A refresh is needed, because a cleanup can miss a stopped instance of a clone. */
+static int start_replicas(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	const xmlNode *clone = repair->view.guest->disk;
+	const char *disk = cib_id(xml_child(clone, "primitive"));
+	int r = 0;
+
+	for_each_side (side, &repair->sides) {
+		ptr_array_for_each (const char, part, repair->state.failed_parts)
+			if (r == 0 && (TASKS(repair, side) & TASK_CLEANUP) &&
+			    !g_str_equal(part, disk))
+				r = cluster_refresh_on(part, side->name, repair->opts->deadline,
+						       err);
+		if (r == 0 && (TASKS(repair, side) & TASK_START))
+			r = cluster_refresh_on(cib_id(clone), side->name, repair->opts->deadline,
+					       err);
+	}
+	return r;
+}
+
+static int release(void *data, struct ferry_error *err)
+{
+	struct repair *repair = data;
+	g_autoptr(GPtrArray) ids = g_ptr_array_new();
+	const struct removal held = { repair->view.guest->id, .resources = ids };
+	int r;
+
+	if (!repair->sides.must_stop && !repair_is_holding(repair))
+		return 0;
+	r = repair_await_resync(repair, err);
+	if (r < 0)
+		return r;
+	g_ptr_array_add(ids, (char *)cib_id(repair->view.guest->disk));
+	return resources_release(&held, repair->opts->deadline, err);
+}
+
+static const struct job_step steps[] = {
+	{ "files", .run = copy_files },
+	{ "volumes", .run = create_volumes },
+	{ "demote", .run = demote },
+	{ "save", .run = save_victims },
+	{ "forget", .run = forget_memory },
+	{ "discard", .run = discard_data },
+	{ "connect", .run = connect_nodes },
+	{ "place", .run = place },
+	{ "start", .run = start_replicas },
+	{ "release", .run = release },
+	{ 0 },
+};
+
+static void trace_step(void *arg, const struct job_step *step)
+{
+	const struct repair *repair = arg;
+	g_autofree char *event = g_strconcat("repair-", step->name, NULL);
+
+	trace_event(event, "%s", repair->view.guest->id);
+}
+
+/* The question may have been open for hours. What the administrator has not seen is not done. */
+static int renew_plan(struct repair *repair, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) agreed = g_ptr_array_ref(repair->plan);
+	const int r = repair_plan(repair, repair->view.guest->id, err);
+
+	if (r < 0)
+		return r;
+	ptr_array_for_each (const char, line, repair->plan)
+		if (!id_list_has(agreed, line))
+			return error_fail(err, ESTALE,
+					  "its state has changed since the plan was made; run this "
+					  "again");
+	return 0;
+}
+
+int repair_begin(struct repair *repair, struct ferry_error *err)
+{
+	const struct job job = { steps, repair, .announce = trace_step, .arg = repair };
+	const char *name = repair->state.name[0] ? repair->state.name : repair->view.guest->id;
+	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
+	int r;
+
+	if (repair->plan->len == 0)
+		return 0;
+	r = job_lock_take(&lock, name, JOB_REPAIR, false, repair->opts->deadline, err);
+	if (r == 0 && now_ms() - repair->planned_ms > PLAN_VALID_MS)
+		r = renew_plan(repair, err);
+	if (r < 0)
+		return r;
+	r = job_run(&job, err);
+	if (r < 0 && (repair->sides.must_stop || repair_is_holding(repair)))
+		log_warning("%s may stay stopped until this command succeeds; see \"A split "
+			    "brain\" in " DRBD_REPAIR_GUIDE,
+			    repair->view.guest->id);
+	return r;
+}
+
+/* A replica can take over once it has its promotion score, and ferry-fence has lifted its ban. */
+static int await_promotable(const struct repair *repair, const struct side *side,
+			    struct ferry_error *err)
+{
+	const struct ferry_deadline deadline =
+		deadline_min(repair->opts->deadline, UNBAN_TIMEOUT_MS);
+	/* Without a gate, a Secondary need not have a score: see lib/drbd/dual.h. */
+	const bool needs_score = repair->view.guest->gate[0];
+
+	do {
+		struct fence_facts facts = { .flags = 0 };
+		xml_autodoc xmlDoc *doc = NULL;
+		struct fence_resource disk;
+		int r = pacemaker_query(NULL, NULL, repair->opts->deadline, &doc, err);
+
+		if (r == 0)
+			r = fence_cib_resource(xmlDocGetRootElement(doc), repair->conf.resource,
+					       &disk, err);
+		if (r < 0)
+			return r;
+		fence_cib_facts(xmlDocGetRootElement(doc), &disk, repair->sides.source->name,
+				side->name, &facts);
+		if ((!needs_score || (facts.flags & FENCE_PEER_UPTODATE)) &&
+		    (facts.ban == FENCE_BAN_NONE || facts.ban == FENCE_BAN_OTHERS))
+			return 0;
+	} while (deadline_retry(deadline, POLL_MS));
+	return error_fail(err, ETIMEDOUT,
+			  "%s is up to date, but Pacemaker may not promote it yet; see ferry "
+			  "verify",
+			  side->name);
+}
+
+static int check_result(const struct repair *repair, struct ferry_error *err)
+{
+	state_auto struct guest_state state = { 0 };
+	view_auto struct view view = { 0 };
+	const struct view_node *named = NULL;
+	int r = view_load(&view, repair->view.guest->id, VIEW_LIVE | VIEW_READINESS,
+			  repair->opts->deadline, err);
+
+	if (r < 0)
+		return r;
+	state_get(&view, view.guest, &state);
+	if (repair->opts->node)
+		named = view_find_node(&view, repair->opts->node);
+	if (state.obstacle[0])
+		return error_fail(err, ENOTCONN, "it cannot fail over yet: %s", state.obstacle);
+	/* With --node, a third replica may stay away. */
+	if (state.redundancy == REDUNDANCY_LOST &&
+	    !(named && state_has_current_replica(named, view.guest)))
+		return error_fail(err, ENOTCONN, "it is still not redundant: %s; see ferry status",
+				  state.redundancy_problem);
+	if (state.missing || state.failed)
+		return error_fail(err, EIO,
+				  "its replicas and files are in order, but it has failed or is "
+				  "not running; run: ferry recover %s",
+				  view.guest->id);
+	return 0;
+}
+
+int repair_finish(struct repair *repair, struct ferry_error *err)
+{
+	int r = repair_await_resync(repair, err);
+
+	for_each_side (side, &repair->sides)
+		if (r == 0 && (TASKS(repair, side) & TASK_AWAIT) &&
+		    !drbd_is_tiebreaker(&side->drbd) && !repair->state.unmanaged)
+			r = await_promotable(repair, side, err);
+	if (r == 0 && !repair->state.node[0] && repair->plan->len > 0)
+		r = resources_await_idle(repair->opts->deadline, err);
+	if (r < 0)
+		return r;
+	if (repair->obstacle.code)
+		return error_copy(err, &repair->obstacle);
+	return check_result(repair, err);
+}

@@ -1,0 +1,680 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The backing devices of a replica that is being rebuilt.
+ *
+ * DRBD trusts any metadata that it finds, even beside an empty disk, and the extents of a new
+ * logical volume may still have that of the old one. So a volume is created under a temporary name,
+ * and gets its real one only after new metadata has been written.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/fs.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+
+#include "lib/admin/repair/ops.h"
+#include "lib/admin/replica/allocate.h"
+#include "lib/admin/replica/lvm.h"
+#include "lib/drbd/drbd.h"
+#include "lib/drbd/files.h"
+#include "lib/drbd/sections.h"
+#include "lib/drbd_agent/actions.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+#include "lib/util/units.h"
+
+#define NEW_SUFFIX "-ferry-new"
+#define BLOCK 4096
+#define FIXED_METADATA (36 * 1024) /* the superblock and the activity log */
+
+static const struct statefile lock_file = { STATEFILE_LOCK, ".rebuild", name_valid };
+
+struct device {
+	const char *path; /* "" for internal metadata */
+	char vg[NAME_SIZE], lv[2 * NAME_SIZE]; /* "VG/NAME"; both are "" if PATH has another form */
+	uint64_t bytes; /* to allocate */
+	bool missing, may_overwrite;
+};
+
+struct volume {
+	int number, minor;
+	uint64_t bytes; /* of the DRBD device */
+	unsigned int block_size;
+	struct device data, meta;
+	bool rebuild;
+};
+
+struct rebuild {
+	struct drbd_conf conf;
+	struct drbd_state state;
+	struct volume volumes[DRBD_MAX_VOLUMES];
+	char id[NONCE_SIZE];
+	char **overwrite;
+	bool is_new;
+	struct json_object *changes;
+	struct ferry_deadline deadline;
+};
+
+static void rebuild_clear(struct rebuild *rebuild)
+{
+	g_strfreev(rebuild->overwrite);
+}
+
+G_GNUC_PRINTF(2, 3)
+static void add_change(const struct rebuild *rebuild, const char *fmt, ...)
+{
+	g_autofree char *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	json_append(rebuild->changes, json_object_new_string(text));
+}
+
+/* Examination */
+
+static void parse_lv(struct device *device)
+{
+	g_autoptr(GString) name = NULL;
+	g_auto(GStrv) parts = NULL;
+
+	if (!g_str_has_prefix(device->path, "/dev/"))
+		return;
+	name = g_string_new(device->path + strlen("/dev/"));
+	if (g_str_has_prefix(name->str, "mapper/")) {
+		g_string_erase(name, 0, strlen("mapper/"));
+		g_string_replace(name, "-", "/", 0);
+		g_string_replace(name, "//", "-", 0);
+	}
+	parts = g_strsplit(name->str, "/", 0);
+	if (g_strv_length(parts) != 2 || !lvm_name_valid(parts[0]) || !lvm_name_valid(parts[1]))
+		return;
+	g_strlcpy(device->vg, parts[0], sizeof device->vg);
+	g_strlcpy(device->lv, name->str, sizeof device->lv);
+}
+
+/* Get a FIELD of the logical volume of DEVICE, or NULL if there is none. The caller frees it. */
+static int query_lv(const struct rebuild *rebuild, const struct device *device, const char *suffix,
+		    const char *field, char **ret_value, struct ferry_error *err)
+{
+	g_autofree char *selection = g_strdup_printf("lv_full_name=\"%s%s\"", device->lv, suffix);
+	g_auto(GStrv) rows = NULL;
+	int r;
+
+	if (!device->lv[0])
+		return 0;
+	r = lvm_report("lvs", field, selection, rebuild->deadline, &rows, err);
+	if (r == 0)
+		*ret_value = g_strdup(rows[0]);
+	return r;
+}
+
+static int find_device(const struct rebuild *rebuild, struct device *device,
+		       struct ferry_error *err)
+{
+	g_autofree char *name = NULL;
+	int r;
+
+	parse_lv(device);
+	if (!device->path[0] || access(device->path, F_OK) == 0)
+		return 0;
+	if (!device->lv[0])
+		return error_fail(err, ENOENT,
+				  "%s does not exist; create it and name it with --overwrite, or "
+				  "use --vg",
+				  device->path);
+	r = query_lv(rebuild, device, "", "lv_name", &name, err);
+	if (r < 0)
+		return r;
+	if (name)
+		return error_fail(err, ENXIO,
+				  "%s is not active; run lvchange -ay if it has its data, and "
+				  "otherwise lvremove, or use --vg",
+				  device->lv);
+	device->missing = true;
+	return 0;
+}
+
+static bool has_metadata(const struct rebuild *rebuild, const struct volume *volume)
+{
+	const bool external = volume->meta.path[0];
+
+	for (const char *const *format = ARGV("v09", "v08"); *format; format++)
+		if (RUN(rebuild->deadline, NULL, NULL, "drbdmeta", "-", *format,
+			external ? volume->meta.path : volume->data.path,
+			external ? "flex-external" : "internal", "dstate") == 0)
+			return true;
+	return false;
+}
+
+/* Returns 1 if DEVICE has the tag of this resource, else 0 or -errno. */
+static int is_ours(const struct rebuild *rebuild, const struct device *device, const char *suffix,
+		   struct ferry_error *err)
+{
+	g_autofree char *tags = NULL;
+	const int r = query_lv(rebuild, device, suffix, "lv_tags", &tags, err);
+
+	return r < 0 ? r : tags && strstr(tags, rebuild->id);
+}
+
+static int refuse_device(const struct device *device, const char *reason, struct ferry_error *err)
+{
+	return error_fail(err, EEXIST,
+			  "%s %s; if its disk has failed, delete it or use --vg; if it works and "
+			  "its content may be lost, add: --node NODE --overwrite %s",
+			  device->path, reason, device->path);
+}
+
+/* External metadata would also vouch for a device that has been put in the place of the data. */
+static int check_same_data(const struct rebuild *rebuild, const struct volume *volume,
+			   struct ferry_error *err)
+{
+	g_autofree char *data_time = NULL, *meta_time = NULL;
+	int r = is_ours(rebuild, &volume->data, "", err);
+
+	if (r != 0)
+		return MIN(r, 0);
+	r = query_lv(rebuild, &volume->data, "", "lv_time", &data_time, err);
+	if (r == 0)
+		r = query_lv(rebuild, &volume->meta, "", "lv_time", &meta_time, err);
+	if (r < 0 || (data_time && meta_time && strcmp(data_time, meta_time) <= 0))
+		return r;
+	return refuse_device(&volume->data,
+			     "may be newer than its metadata; if it still has its data, run ferry "
+			     "recover",
+			     err);
+}
+
+/*
+ * Returns the number of peers for which internal metadata fits into the device PATH, at most
+ * DRBD_PEER_SLOTS, or -errno. Source: "Estimating metadata size" in the DRBD User's Guide.
+ */
+static int check_fit(const struct rebuild *rebuild, const struct volume *volume, const char *path,
+		     struct ferry_error *err)
+{
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+	uint64_t size, bitmap, slots = 0;
+	int block_size;
+
+	if (fd < 0 || ioctl(fd, BLKGETSIZE64, &size) < 0 || ioctl(fd, BLKSSZGET, &block_size) < 0)
+		return error_errno(err, errno, "%s", path);
+	if ((unsigned int)block_size > volume->block_size)
+		return error_fail(err, EINVAL,
+				  "%s has sectors of %d bytes, but the guest's disk has %u; use "
+				  "another disk",
+				  volume->data.path, block_size, volume->block_size);
+	bitmap = round_to_extents(size, 8 * BLOCK * BLOCK) / (8 * BLOCK);
+	if (volume->meta.path[0] && size >= volume->bytes)
+		return DRBD_PEER_SLOTS;
+	size -= size % BLOCK;
+	if (size > volume->bytes + FIXED_METADATA)
+		slots = (size - volume->bytes - FIXED_METADATA) / bitmap;
+	if (slots + 1 < rebuild->conf.nhosts)
+		return error_fail(err, ENOSPC, "%s is too small; give it %" PRIu64 " MiB",
+				  volume->data.path, volume->data.bytes / MIB);
+	return (int)MIN(slots, DRBD_PEER_SLOTS);
+}
+
+/* Decide whether VOLUME needs new metadata, and check that this would destroy nothing. */
+static int examine(const struct rebuild *rebuild, struct volume *volume, struct ferry_error *err)
+{
+	struct device *data = &volume->data, *meta = &volume->meta;
+	int r;
+
+	if (rebuild->state.exists && !data->may_overwrite)
+		return 0;
+	if (strchr(meta->path, '['))
+		return error_fail(err, ENOTSUP,
+				  "%s has the metadata of several volumes; use --vg, or ferry "
+				  "recover if the disk has its data",
+				  meta->path);
+	r = find_device(rebuild, data, err);
+	if (r == 0)
+		r = find_device(rebuild, meta, err);
+	if (r < 0)
+		return r;
+	if (!data->missing && !data->may_overwrite) {
+		if (rebuild->is_new)
+			return refuse_device(data, "exists already", err);
+		if (!has_metadata(rebuild, volume))
+			return refuse_device(data, "has no DRBD metadata that can be read", err);
+		return meta->path[0] ? check_same_data(rebuild, volume, err) : 0;
+	}
+	if (meta->path[0] && !meta->missing && !meta->may_overwrite) {
+		r = is_ours(rebuild, meta, "", err);
+		if (r == 0)
+			return refuse_device(meta, "was not created by Ferry", err);
+	}
+	if (r >= 0 && !data->missing)
+		r = check_fit(rebuild, volume, data->path, err);
+	volume->rebuild = true;
+	return MIN(r, 0);
+}
+
+/* Check that the volume group of DEVICE has room, also for the devices that come before it. */
+static int plan_device(const struct rebuild *rebuild, const struct device *device,
+		       struct json_object *needs, struct ferry_error *err)
+{
+	g_autoptr(GString) names = g_string_new(NULL);
+	struct lvm_group group;
+	uint64_t needed;
+	int r;
+
+	if (!device->missing) {
+		if (device->path[0])
+			add_change(rebuild, "overwrite %s", device->path);
+		return 0;
+	}
+	add_change(rebuild, "create the logical volume %s (%" PRIu64 " MiB)", device->lv,
+		   device->bytes / MIB);
+	r = lvm_find_group(device->vg, rebuild->deadline, &group, names, err);
+	if (r == 0)
+		return error_fail(err, ENOENT,
+				  "there is no volume group %s; create it with vgcreate, or name "
+				  "another with --vg (this node has:%s)",
+				  device->vg, names->len ? names->str : " none");
+	if (r < 0)
+		return r;
+	needed = (uint64_t)json_get_number(needs, device->vg) +
+		 round_to_extents(device->bytes, group.extent_bytes);
+	/* An interrupted run may have allocated it already. */
+	r = is_ours(rebuild, device, NEW_SUFFIX, err);
+	if (r != 0)
+		return MIN(r, 0);
+	json_add_u64(needs, device->vg, needed);
+	return require_space(device->vg, group.free_bytes, rebuild->conf.resource, needed,
+			     "extend it, or name another with --vg", err);
+}
+
+/* Rebuilding */
+
+/* Get the path under which DEVICE is to be formatted, which the caller frees. */
+static int provide(const struct rebuild *rebuild, const struct device *device, char **ret_path,
+		   struct ferry_error *err)
+{
+	g_autofree char *lv = g_strconcat(device->lv, NEW_SUFFIX, NULL);
+	int r;
+
+	*ret_path = device->missing ? g_strconcat("/dev/", lv, NULL) : g_strdup(device->path);
+	if (!device->missing)
+		return 0;
+	r = is_ours(rebuild, device, NEW_SUFFIX, err);
+	if (r > 0) /* It has never had data, and the guest may have grown since. */
+		r = RUN(rebuild->deadline, NULL, err, "lvremove", "--yes", lv);
+	if (r == 0)
+		r = lvm_create(lv, device->bytes, rebuild->id, rebuild->deadline, err);
+	if (r == 0)
+		trace_event("volume-created", "%s", lv);
+	return r;
+}
+
+static int publish(const struct rebuild *rebuild, const struct device *device,
+		   struct ferry_error *err)
+{
+	g_autofree char *lv = g_strconcat(device->lv, NEW_SUFFIX, NULL);
+
+	return device->missing ? RUN(rebuild->deadline, NULL, err, "lvrename", lv, device->lv) : 0;
+}
+
+/* Zero the last and then the first MiB of PATH, which must not be in use. */
+static int wipe_ends(const char *path, struct ferry_error *err)
+{
+	ferry_autoclose int fd = open(path, O_WRONLY | O_EXCL | O_CLOEXEC);
+	uint64_t size = 0, range[2];
+
+	if (fd < 0 || ioctl(fd, BLKGETSIZE64, &size) < 0)
+		return error_errno(err, errno, "%s", path);
+	range[1] = MIN(size, MIB);
+	range[0] = size - range[1];
+	if (ioctl(fd, BLKZEROOUT, range) < 0 || fsync(fd) < 0)
+		return error_errno(err, errno, "%s", path);
+	range[0] = 0;
+	if (ioctl(fd, BLKZEROOUT, range) < 0 || fsync(fd) < 0)
+		return error_errno(err, errno, "%s", path);
+	return 0;
+}
+
+/*
+ * "create-md --force" would convert metadata of another version, or fetch it from where the device
+ * used to end, and so keep its claim to have data. Hence the wipe, and the deletion of that hint.
+ */
+static int format_metadata(const struct rebuild *rebuild, const struct volume *volume,
+			   const char *path, int slots, struct ferry_error *err)
+{
+	g_autofree char *hint = g_strdup_printf("/var/lib/drbd/drbd-minor-%d.lkbd", volume->minor);
+	g_autofree char *minor = g_strdup_printf("%d", volume->minor);
+	g_autofree char *peers = g_strdup_printf("%d", slots);
+	const bool drbd9 = drbd_module_major() >= 9;
+	int r = file_error(hint, io_remove_file(hint), err);
+
+	if (r == 0)
+		r = wipe_ends(path, err);
+	if (r < 0)
+		return r;
+	return RUN(rebuild->deadline, NULL, err, "drbdmeta", "--force", minor,
+		   drbd9 ? "v09" : "v08", path, volume->meta.path[0] ? "flex-external" : "internal",
+		   "create-md", drbd9 ? peers : NULL);
+}
+
+static int rebuild_volume(const struct rebuild *rebuild, const struct volume *volume,
+			  struct ferry_error *err)
+{
+	g_autofree char *data = NULL, *meta = NULL;
+	int slots, r = provide(rebuild, &volume->data, &data, err);
+
+	if (r == 0)
+		r = provide(rebuild, &volume->meta, &meta, err);
+	if (r < 0)
+		return r;
+	slots = check_fit(rebuild, volume, data, err);
+	if (slots < 0)
+		return slots;
+	r = format_metadata(rebuild, volume, meta[0] ? meta : data, slots, err);
+	if (r < 0)
+		return r;
+	trace_event("metadata-created", "%s/%d", rebuild->conf.resource, volume->number);
+	/* The data comes last, because the next run would not touch data without metadata. */
+	r = publish(rebuild, &volume->meta, err);
+	if (r < 0)
+		return r;
+	return publish(rebuild, &volume->data, err);
+}
+
+static int take_down(const struct rebuild *rebuild, struct ferry_error *err)
+{
+	const struct drbd_agent_opts disk = { .resource = rebuild->conf.resource,
+					      .deadline = rebuild->deadline };
+
+	if (!rebuild->state.exists)
+		return 0;
+	if (rebuild->state.role != DRBD_SECONDARY)
+		return error_fail(err, EBUSY, "%s is Primary, so its data is kept", disk.resource);
+	return drbd_agent_stop(&disk, err);
+}
+
+/* The configuration */
+
+/* Whether COMMANDS, from a dry run of drbdadm, attach VOLUME with a size that would truncate it. */
+static bool is_truncated(const char *commands, const struct volume *volume)
+{
+	g_autofree char *pattern =
+		g_strdup_printf(" attach %d .*--size=([0-9]+)([sKMG]?)", volume->minor);
+	g_auto(GStrv) parts = g_regex_split_simple(pattern, commands, G_REGEX_CASELESS, 0);
+	uint64_t size, unit = 512;
+
+	if (g_strv_length(parts) < 3)
+		return false;
+	size = g_ascii_strtoull(parts[1], NULL, 10);
+	switch (g_ascii_toupper(parts[2][0])) {
+	case 'K':
+		unit = 1024;
+		break;
+	case 'M':
+		unit = MIB;
+		break;
+	case 'G':
+		unit = 1024 * (uint64_t)MIB;
+		break;
+	}
+	return size > 0 && size * unit < volume->bytes;
+}
+
+/* A node could not attach its disk again if its files had more peers than its metadata. */
+static int check_slots(const struct drbd_conf *conf, unsigned int i, int64_t peers,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const bool external = conf->meta_disks[i][0];
+	struct drbd_metadata metadata;
+	g_autofree char *dump = NULL;
+	/* --force lets drbdmeta read a device that is attached. */
+	int r = RUN(deadline, &dump, err, "drbdmeta", "--force", "-", "v09",
+		    external ? conf->meta_disks[i] : conf->disks[i],
+		    external ? "flex-external" : "internal", "dump-md");
+
+	if (r < 0)
+		return r;
+	if (drbd_metadata_parse(dump, &metadata) < 0 || metadata.max_peers < peers)
+		return error_fail(err, ENOSPC,
+				  "the metadata of %s/%d has no room for another peer; put this "
+				  "node into standby, and run there: ferry upgrade-drbd",
+				  conf->resource, conf->volumes[i]);
+	return 0;
+}
+
+/* Whether RUNNING, from drbd_show(), has the minor and the devices of VOLUME. */
+static bool runs_as_configured(const char *running, const struct volume *volume)
+{
+	const char *meta = volume->meta.path[0] ? volume->meta.path : "internal";
+	g_autofree char *words =
+		drbd_span_normalize((struct drbd_span){ running, running + strlen(running) });
+	g_autofree char *wanted =
+		g_strdup_printf(" volume %d { device minor %d ; disk %s ; meta-disk %.*s ",
+				volume->number, volume->minor, volume->data.path,
+				(int)strcspn(meta, "["), meta);
+
+	return strstr(words, wanted);
+}
+
+/* Whether the COMMANDS of a dry run give this node the ID that it has. DRBD 8.4 has none. */
+static bool keeps_node_id(const char *running, const char *commands)
+{
+	g_auto(GStrv) has =
+		g_regex_split_simple("_this_host \\{\\s+node-id\\s+([0-9]+)", running, 0, 0);
+	g_auto(GStrv) gets = g_regex_split_simple(" new-resource \\S+ ([0-9]+)", commands, 0, 0);
+
+	return g_strv_length(has) < 2 || (g_strv_length(gets) >= 2 && g_str_equal(has[1], gets[1]));
+}
+
+/* Fail if this node could not start the resource again with the configuration SNAPSHOT. */
+static int check_config(const struct rebuild *rebuild, const char *snapshot,
+			struct ferry_error *err)
+{
+	const char *resource = rebuild->conf.resource;
+	g_autofree char *commands = NULL, *running = NULL;
+	int r = drbd_conf_check_local(&rebuild->conf, err);
+
+	if (r == 0)
+		r = drbd_files_dry_run(snapshot, resource, rebuild->deadline, &commands, err);
+	if (r == 0 && rebuild->state.exists)
+		r = drbd_show(resource, rebuild->deadline, &running, err);
+	if (r < 0 || rebuild->conf.is_tiebreaker)
+		return r;
+	array_for_each (volume, rebuild->volumes, rebuild->conf.nvolumes) {
+		if (is_truncated(commands, volume))
+			return error_fail(err, EINVAL,
+					  "the option size would truncate %s/%d; delete it from "
+					  "DRBD's files",
+					  resource, volume->number);
+		if (running &&
+		    (!runs_as_configured(running, volume) || !keeps_node_id(running, commands)))
+			return error_fail(err, EINVAL,
+					  "%s/%d runs with other devices or another node-id than "
+					  "the file to copy has; correct that file, or choose "
+					  "another with --files-from",
+					  resource, volume->number);
+	}
+	if (running && rebuild->conf.nhosts > 2 &&
+	    rebuild->conf.nhosts + rebuild->conf.ntiebreakers > rebuild->state.npeers + 1)
+		for (unsigned int i = 0; r == 0 && i < rebuild->conf.nvolumes; i++)
+			r = check_slots(&rebuild->conf, i, rebuild->conf.nhosts - 1,
+					rebuild->deadline, err);
+	return r;
+}
+
+/* drbdadm refuses all work if a new resource has the minor or the port of another. */
+static int check_no_conflict(const struct rebuild *rebuild, const char *snapshot,
+			     struct ferry_error *err)
+{
+	g_autofree char *path = drbd_files_find(rebuild->conf.resource), *xml = NULL;
+	g_autofree char *section = drbd_section_get(snapshot, rebuild->conf.resource);
+	g_autofree char *text = g_strconcat("include \"/etc/drbd.conf\";\n", section, "\n", NULL);
+
+	return path ? 0
+		    : drbd_files_dump(text, rebuild->conf.resource, NULL, rebuild->deadline, &xml,
+				      err);
+}
+
+static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_object *good,
+		       struct ferry_error *err)
+{
+	const char *const *overwrite = (const char *const *)rebuild->overwrite;
+	struct volume *volume = &rebuild->volumes[i];
+
+	volume->number = rebuild->conf.volumes[i];
+	volume->minor = rebuild->conf.minors[i];
+	if (json_array_length(good) != rebuild->conf.nvolumes ||
+	    json_get_number(json_object_array_get_idx(good, i), "number") != volume->number)
+		return error_fail(err, EINVAL,
+				  "the file to copy has other volumes than the running resource "
+				  "%s; correct it, or choose another with --files-from",
+				  rebuild->conf.resource);
+	good = json_object_array_get_idx(good, i);
+	if (json_read_u64(good, "bytes", INT64_MAX, &volume->bytes, err) < 0 ||
+	    json_read_uint(good, "block_size", INT_MAX, &volume->block_size, err) < 0)
+		return -EINVAL;
+	volume->data.path = rebuild->conf.disks[i];
+	volume->data.bytes = replica_size_with_metadata(volume->bytes);
+	volume->data.may_overwrite = g_strv_contains(overwrite, volume->data.path);
+	volume->meta.path = rebuild->conf.meta_disks[i];
+	volume->meta.bytes = replica_size_of_metadata(volume->bytes);
+	volume->meta.may_overwrite = g_strv_contains(overwrite, volume->meta.path);
+	return 0;
+}
+
+static int load(struct rebuild *rebuild, const char *resource, struct json_object *args,
+		struct ferry_error *err)
+{
+	const char *snapshot = json_get_string(args, "snapshot");
+	const char *template = json_get_optional(args, "template");
+	int r = drbd_load_module(rebuild->deadline, err);
+
+	rebuild->is_new = json_get_bool(args, "is_new");
+	rebuild->overwrite = g_strsplit(json_get_string(args, "overwrite"), ",", 0);
+	if (r == 0)
+		r = drbd_files_parse(snapshot, resource, g_get_host_name(), rebuild->deadline,
+				     &rebuild->conf, err);
+	if (r == 0)
+		r = drbd_get_state(resource, rebuild->deadline, &rebuild->state, err);
+	for (unsigned int i = 0; r == 0 && i < rebuild->conf.nvolumes; i++)
+		r = read_volume(rebuild, i, json_object_object_get(args, "volumes"), err);
+	if (r < 0 || json_get_bool(args, "apply"))
+		return r;
+	if (template && access(template, R_OK) < 0)
+		return error_fail(err, ENOENT,
+				  "the template-file %s is missing; copy it from another node",
+				  template);
+	r = check_config(rebuild, snapshot, err);
+	if (r < 0)
+		return r;
+	return check_no_conflict(rebuild, snapshot, err);
+}
+
+static int provide_volumes(struct json_object *args, struct json_object *reply,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(rebuild_clear) struct rebuild rebuild = {
+		.changes = json_add_array(reply, "changes"),
+		.deadline = deadline
+	};
+	json_auto struct json_object *needs = json_object_new_object();
+	ferry_autoclose int lock = -1;
+	char resource[NAME_SIZE];
+	int r;
+
+	if (json_read_string(args, "resource", name_valid, resource, sizeof resource, err) < 0 ||
+	    json_read_string(args, "id", nonce_valid, rebuild.id, sizeof rebuild.id, err) < 0)
+		return -EINVAL;
+	/* This operation outlives a command that was interrupted on another node. */
+	lock = statefile_lock(&lock_file, resource, LOCK_EX, deadline, err);
+	if (lock < 0)
+		return lock;
+	r = load(&rebuild, resource, args, err);
+	if (r < 0 || rebuild.conf.is_tiebreaker || json_get_bool(args, "config_only"))
+		return r;
+	array_for_each (volume, rebuild.volumes, rebuild.conf.nvolumes) {
+		r = examine(&rebuild, volume, err);
+		if (r < 0)
+			return r;
+		if (!volume->rebuild)
+			continue;
+		if (json_get_bool(args, "apply")) {
+			r = take_down(&rebuild, err);
+			if (r == 0)
+				r = rebuild_volume(&rebuild, volume, err);
+		} else {
+			r = plan_device(&rebuild, &volume->data, needs, err);
+			if (r == 0)
+				r = plan_device(&rebuild, &volume->meta, needs, err);
+		}
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+const struct node_op repair_op_volumes = { "repair-volumes", provide_volumes };
+
+/* The copy of a victim */
+
+static int copy_range(const char *disk, const char *image, uint64_t offset, uint64_t bytes,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *from = g_strconcat("if=", disk, NULL),
+			*to = g_strconcat("of=", image, NULL);
+	g_autofree char *skip = g_strdup_printf("skip=%" PRIu64, offset);
+	g_autofree char *seek = g_strdup_printf("seek=%" PRIu64, offset);
+	g_autofree char *count = g_strdup_printf("count=%" PRIu64, bytes);
+
+	/* DRBD writes past the page cache of its backing device, so that must not be read. */
+	return RUN(deadline, NULL, err, "dd", from, to, skip, seek, count, "bs=1M", "status=none",
+		   "iflag=direct,fullblock,skip_bytes,count_bytes", "oflag=seek_bytes,nofollow",
+		   "conv=nocreat,notrunc,sparse,fsync");
+}
+
+static int save_volume(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *path = json_get_string(args, "path");
+	g_autofree char *dir = g_path_get_dirname(path), *part = g_strconcat(path, ".part", NULL);
+	char resource[NAME_SIZE], disk[PATH_MAX];
+	uint64_t offset, bytes, size;
+	unsigned int number;
+	int r;
+
+	if (json_read_string(args, "resource", name_valid, resource, sizeof resource, err) < 0 ||
+	    json_read_uint(args, "volume", INT_MAX, &number, err) < 0 ||
+	    json_read_u64(args, "size", INT64_MAX, &size, err) < 0 ||
+	    json_read_u64(args, "offset", size, &offset, err) < 0 ||
+	    json_read_u64(args, "bytes", size - offset, &bytes, err) < 0)
+		return -EINVAL;
+	if (path[0] != '/' || !g_file_test(dir, G_FILE_TEST_IS_DIR))
+		return error_fail(err, ENOENT, "--save \"%s\": no such directory on this node",
+				  dir);
+	if (bytes == 0)
+		return require_space(dir, io_free_space(dir), resource, size,
+				     "name another directory with --save", err);
+	if (offset == 0) {
+		ferry_autoclose int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+		if (fd < 0 || ftruncate(fd, (off_t)size) < 0)
+			return error_errno(err, errno, "%s", part);
+	}
+	r = drbd_backing_disk(resource, (int)number, deadline, disk, sizeof disk, err);
+	if (r == 0)
+		r = copy_range(disk, part, offset, bytes, deadline, err);
+	if (r < 0 || offset + bytes < size)
+		return r;
+	r = file_error(path, io_make_way(path), err);
+	if (r < 0)
+		return r;
+	if (rename(part, path) < 0)
+		return error_errno(err, errno, "%s", path);
+	return file_error(dir, io_sync(dir), err);
+}
+
+const struct node_op repair_op_save = { "repair-save", save_volume };
