@@ -10,24 +10,8 @@ test_lab diskless-primary
 { ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
 vg_watch
 ok "convert" convert_guest node1 vm1 --peer node2 --network 10.78.0.0/24
-ok "a third replica is added, as in doc/howto/drbd9.md" on -i -t 300 node1 'sh -e' <<'END'
-file=/etc/drbd.d/vm1.res
-size=$(lvs --units b --noheadings -o lv_size vg0/vm1-drbd0)
-port=$(sed -n 's/.*address 10.78.0.1:\([0-9]*\);/\1/p' $file)
-ssh -n node3 lvcreate -q -y -L $size -n vm1-drbd0 vg0
-sed -i "s/connection-mesh/on node3 { node-id 2; address 10.78.0.3:$port; } &/
-	s/hosts node1 node2/& node3/; s/quorum off/quorum majority/
-	s,handlers {,& quorum-lost \"/usr/sbin/ferry-fence quorum-lost\";," $file
-for node in node2 node3; do scp -p $file $node:$file; done
-ssh -n node3 mkdir -p /etc/ferry
-scp -p /etc/ferry/vm1.xml node3:/etc/ferry
-ssh -n node3 'drbdadm create-md --force --max-peers=3 vm1 && drbdadm up vm1'
-drbdadm adjust vm1
-ssh -n node2 drbdadm adjust vm1
-crm resource meta c-disk-vm1 set clone-max 3
-crm configure delete disk-vm1-not-node3
-crm configure delete gate-vm1-not-node3 vm1-not-node3
-END
+ok "a third replica is added, as in doc/howto/drbd9.md" \
+	on -t 300 node1 'ferry repair vm1 --node node3 --add --yes'
 ok "it has three replicas" replicas_whole
 [ "$tap_failed" = 0 ] || test_end
 
