@@ -39,6 +39,7 @@ nobase_dist_doc_DATA = \
 	doc/design/firmware.md \
 	doc/design/handoff.md \
 	doc/design/jobs.md \
+	doc/design/repair.md \
 	doc/design/operation.md \
 	doc/design/storage.md \
 	doc/design/transfer.md \
