@@ -80,7 +80,7 @@ bench_fail() {
 
 # bench_none FIGURE WHY: there is no such figure, but there may be others
 bench_none() {
-	echo "bench $bench_name.$1: FAILED: $2"
+	echo "bench $bench_name${1:+.$1}: FAILED: $2"
 	bench_missing=1
 }
 
@@ -98,13 +98,15 @@ median() {
 		}'
 }
 
-# bench_line FIGURE OURS PEER UNIT AIM: the line, and whether the aim ("<=0.5", ">=2") was met
+# bench_line FIGURE OURS PEER UNIT AIM: the line, and whether the aim ("<=0.5", ">=2") was met.
+# A benchmark's only FIGURE may be empty.
 bench_line() {
 	if [ -z "$2" ] || [ "${3:-0}" = 0 ] || [ "${3#-}" != "$3" ]; then
 		bench_none "$1" "ours=$2 peer=$3"
 		return
 	fi
-	awk -v name="$bench_name.$1" -v ours="$2" -v peer="$3" -v unit="$4" -v aim="$5" 'BEGIN {
+	awk -v name="$bench_name${1:+.$1}" -v ours="$2" -v peer="$3" -v unit="$4" -v aim="$5" '
+	BEGIN {
 		ratio = ours / peer
 		limit = substr(aim, 3) + 0
 		met = substr(aim, 1, 2) == "<=" ? ratio <= limit : ratio >= limit
