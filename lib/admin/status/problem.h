@@ -7,6 +7,8 @@
 
 #include <glib.h>
 
+#include "lib/util/json.h"
+
 enum problem_code {
 	PROBLEM_ADVICE, /* a hint in ferry status, which is not a finding of ferry verify */
 
@@ -65,7 +67,9 @@ enum problem_code {
 struct problem {
 	enum problem_code code;
 	char *node; /* that it is about, or "" */
-	char *text; /* "problem; hint", or only the problem */
+	char *message;
+	char *hint; /* what to do about it, or "" */
+	char *text; /* "message; hint", or only the message */
 };
 
 /* Returns an empty array of struct problem, which the caller frees. */
@@ -75,5 +79,23 @@ GPtrArray *problems_new(void);
 void problems_add(GPtrArray *problems, enum problem_code code, const char *node, const char *fmt,
 		  ...) G_GNUC_PRINTF(4, 5);
 
+/* Give the last of PROBLEMS a hint, which may be empty. */
+void problems_advise(GPtrArray *problems, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
+
+/*
+ * Take apart the TEXT of a struct ferry_error, which has the form "object: problem; hint". Returns
+ * the hint within TEXT, or "". The caller frees *RET_MESSAGE.
+ */
+const char *problem_split_error(const char *text, char **ret_message);
+
 /* Returns the text of problem number INDEX, which must exist. PROBLEMS owns it. */
 const char *problems_text(const GPtrArray *problems, unsigned int index);
+
+/*
+ * Returns an array of objects with "code", "message" and "hint", which the caller releases. It is
+ * for the replies of a node, which has the same version, and so the same numbers for the codes.
+ */
+struct json_object *problems_to_json(const GPtrArray *problems);
+
+/* Returns the code in such an object, or PROBLEM_NO_ANSWER if that is invalid. */
+enum problem_code problem_read_code(struct json_object *problem);

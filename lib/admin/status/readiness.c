@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/admin/cib/inventory.h"
+#include "lib/admin/status/problem.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
@@ -31,16 +32,12 @@ struct readiness {
 	int answered_fd; /* an eventfd, which the child signals once libvirtd has answered */
 };
 
-static void note_missing_cds(const struct domxml *def, struct json_object *result)
+static void note_missing_cds(const struct domxml *def, GPtrArray *problems)
 {
-	domxml_for_each_disk (disk, def) {
-		g_autofree char *text = NULL;
-
-		if (!disk->droppable || !disk->source[0] || access(disk->source, R_OK) == 0)
-			continue;
-		text = g_strdup_printf("lacks %s, and would leave that drive empty", disk->source);
-		json_add_string(result, "missing_cd", text);
-	}
+	domxml_for_each_disk (disk, def)
+		if (disk->droppable && disk->source[0] && access(disk->source, R_OK) < 0)
+			problems_add(problems, PROBLEM_CD_IMAGE, "",
+				     "lacks %s, and would leave that drive empty", disk->source);
 }
 
 static void note_firmware(const struct domxml *def, const char *xml, struct json_object *result)
@@ -67,33 +64,33 @@ static void note_firmware(const struct domxml *def, const char *xml, struct json
  * Add a notice if libvirt has a definition of DOM that differs from FILE, the text of its XML file.
  * Ferry's domains are transient, but virsh edit and virt-manager make them persistent.
  */
-static void note_edit(struct virt_dom *dom, const char *id, const char *file,
-		      struct json_object *result)
+static void note_edit(struct virt_dom *dom, const char *id, const char *file, GPtrArray *problems)
 {
-	g_autofree char *defined = NULL, *text = NULL;
+	g_autofree char *defined = NULL;
 	struct virt_info info;
 
 	if (!dom || virt_get_info(dom, &info, NULL) < 0 || !info.persistent ||
 	    definition_read(dom, &defined, NULL) < 0 || strcmp(defined, file) == 0)
 		return;
-	if (info.state == VIRT_OFF)
-		text = g_strdup_printf("has a definition in libvirt that the cluster does not use; "
-				       "copy what you need to its file, and run there: virsh "
-				       "undefine --keep-nvram --keep-tpm '%s'",
-				       info.name);
-	else
-		text = g_strdup_printf("has a definition in libvirt that differs from its file; to "
-				       "keep that, run: ferry save %s",
-				       id);
-	json_add_string(result, "notice", text);
+	if (info.state == VIRT_OFF) {
+		problems_add(problems, PROBLEM_UNSAVED_CHANGE, "",
+			     "has a definition in libvirt that the cluster does not use");
+		problems_advise(problems,
+				"copy what you need to its file, and run there: virsh undefine "
+				"--keep-nvram --keep-tpm '%s'",
+				info.name);
+	} else {
+		problems_add(problems, PROBLEM_UNSAVED_CHANGE, "",
+			     "has a definition in libvirt that differs from its file");
+		problems_advise(problems, "to keep that, run: ferry save %s", id);
+	}
 }
 
 /*
  * Add a notice if the running domain has a disk that DEF lacks. A failover would leave that disk
  * behind, and a migration may be refused.
  */
-static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
-			     struct json_object *result)
+static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def, GPtrArray *problems)
 {
 	g_autofree struct domxml *live = NULL;
 	struct domstatus status;
@@ -102,14 +99,13 @@ static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def,
 	    virt_get_live_def(dom, &live, NULL) < 0)
 		return;
 	domxml_for_each_disk (disk, live) {
-		g_autofree char *text = NULL;
-
 		if (!disk->source[0] || domxml_find_disk(def, disk->target))
 			continue;
-		text = g_strdup_printf("runs it with %s (%s), which its XML lacks; if all nodes "
-				       "share that, add it to the XML on each, else detach it",
-				       disk->target, disk->source);
-		json_add_string(result, "hot_plugged", text);
+		problems_add(problems, PROBLEM_UNSAVED_CHANGE, "",
+			     "runs it with %s (%s), which its XML lacks", disk->target,
+			     disk->source);
+		problems_advise(problems, "if all nodes share that, add it to the XML on each, "
+					  "else detach it");
 	}
 }
 
@@ -154,6 +150,7 @@ static void examine_guest(struct virt_validator *validator, struct json_object *
 	const char *id = json_get_string(request, "id"), *name = json_get_optional(request, "name");
 	g_autofree char *xml = NULL, *digest = NULL;
 	g_autofree struct domxml *def = NULL;
+	g_autoptr(GPtrArray) problems = problems_new();
 	struct virt_dom *dom = NULL;
 
 	if (!opts.config && name)
@@ -166,7 +163,7 @@ static void examine_guest(struct virt_validator *validator, struct json_object *
 	vm_overlay_check_note(def, json_get_string(request, "overlay"), findings_next(findings));
 	vm_xml_validate_files(&opts, def, json_get_bool(request, "has_disks"), findings);
 	virt_validator_check(validator, def, xml, strlen(xml), findings);
-	note_missing_cds(def, result);
+	note_missing_cds(def, problems);
 	note_firmware(def, xml, result);
 
 	if (opts.config)
@@ -177,9 +174,10 @@ static void examine_guest(struct virt_validator *validator, struct json_object *
 	json_add_bool(result, "defined", !opts.config);
 	if (opts.config) {
 		dom = virt_validator_find(validator, def->name);
-		note_edit(dom, id, xml, result);
+		note_edit(dom, id, xml, problems);
 	}
-	note_hot_plugged(dom, def, result);
+	note_hot_plugged(dom, def, problems);
+	json_add(result, "problems", problems_to_json(problems));
 }
 
 static int examine_all(void *arg, int fd, struct ferry_error *err)

@@ -20,9 +20,7 @@ struct readiness *readiness_begin(struct json_object *requests, struct ferry_dea
  * NULL if the child has not finished. The caller releases it. Each member has:
  *
  *   obstacle          why a start would fail, or ""
- *   missing_cd        a message about the image of a CD drive, or ""
- *   notice            likewise, with a hint, about a definition that differs from the file
- *   hot_plugged       likewise, about a disk that the running guest has and its XML lacks
+ *   problems          lesser ones, from problems_to_json(); each message follows the node's name
  *   digest            of the domain XML file, or of a definition's UUID and writable disks; or ""
  *   defined           true if the digest is that of a definition in libvirt
  *   firmware_problem  the error of vm_firmware_check(), or ""

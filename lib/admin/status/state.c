@@ -58,6 +58,18 @@ int state_percent(const struct guest_state *state)
 
 /* Add a message to the list of what needs the administrator's attention. */
 #define attend(state, ...) problems_add((state)->attention, __VA_ARGS__)
+#define advise(state, ...) problems_advise((state)->attention, __VA_ARGS__)
+
+/* Likewise for the text of an ERROR that a node has reported, after some CONTEXT. */
+static void attend_to_error(struct guest_state *state, enum problem_code code, const char *node,
+			    const char *context, const char *error)
+{
+	g_autofree char *message = NULL;
+	const char *hint = problem_split_error(error, &message);
+
+	attend(state, code, node, "%s %s", context, message);
+	advise(state, "%s", hint);
+}
 
 struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest)
 {
@@ -505,12 +517,13 @@ static void read_overlay_ban(const struct view *view, const struct managed_guest
 {
 	const xmlNode *note = view_overlay_note(view, guest);
 
-	if (strcmp(cib_attr(note, "operation"), "ne") == 0)
+	if (strcmp(cib_attr(note, "operation"), "ne") == 0) {
 		attend(state, PROBLEM_OFF_DRBD, "",
-		       "the constraint " OVERLAY_BAN_PREFIX "%s prevents its start, because it was "
-		       "writing to %s when it ended; see \"External snapshots\" in "
-		       "doc/howto/backup.md",
+		       "the constraint " OVERLAY_BAN_PREFIX
+		       "%s prevents its start, because it was writing to %s when it ended",
 		       guest->id, cib_attr(note, "value"));
+		advise(state, "see \"External snapshots\" in doc/howto/backup.md");
+	}
 }
 
 static enum problem_code classify_lost_redundancy(enum drbd_repair repair)
@@ -531,9 +544,7 @@ static void warn_of_lost_redundancy(struct guest_state *state)
 {
 	const enum problem_code code = classify_lost_redundancy(state->repair);
 	const bool is_damaged = code == PROBLEM_MISMATCH || code == PROBLEM_SPLIT_BRAIN;
-	const char *reporter = state->problem_node, *hint = state->repair_hint;
-	g_autofree char *text =
-		g_strconcat(state->redundancy_problem, hint[0] ? "; " : "", hint, NULL);
+	const char *reporter = state->problem_node, *text = state->redundancy_problem;
 
 	/* A problem may speak of "the peer", so name its reporter unless the guest is there. */
 	if (state->has_spare)
@@ -543,6 +554,7 @@ static void warn_of_lost_redundancy(struct guest_state *state)
 		attend(state, code, "", "not redundant: as %s sees it, %s", reporter, text);
 	else
 		attend(state, code, "", "not redundant: %s", text);
+	advise(state, "%s", state->repair_hint);
 }
 
 /* Whether a node that may have the guest is offline or unavailable. */
@@ -559,10 +571,11 @@ static bool lacks_node(const struct view *view, const struct managed_guest *gues
 static void warn_of_move(const struct view *view, const char *constraint, const char *resource,
 			 struct guest_state *state)
 {
-	if (view_find_location(view, constraint))
-		attend(state, PROBLEM_CONSTRAINT, "",
-		       "a move has left the constraint %s; run: crm resource clear %s", constraint,
-		       resource);
+	if (view_find_location(view, constraint)) {
+		attend(state, PROBLEM_CONSTRAINT, "", "a move has left the constraint %s",
+		       constraint);
+		advise(state, "run: crm resource clear %s", resource);
+	}
 }
 
 static void warn_of_moves(const struct view *view, const struct managed_guest *guest,
@@ -594,20 +607,20 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, PROBLEM_ADVICE, "",
 		       "it stays on %s until the cause is mended, or until: crm node online %s",
 		       state->node, state->node);
-	else if (state->refused && state->state != STATE_RUNNING)
-		attend(state, PROBLEM_NOT_RUNNING, "",
-		       "it cannot run with its memory; " OWNER_REFUSED_HINT);
-	else if (state->failed_parts->len > 0 || state->noted_node[0])
+	else if (state->refused && state->state != STATE_RUNNING) {
+		attend(state, PROBLEM_NOT_RUNNING, "", "it cannot run with its memory");
+		advise(state, OWNER_REFUSED_HINT);
+	} else if (state->failed_parts->len > 0 || state->noted_node[0])
 		attend(state, PROBLEM_ADVICE, "", "run: ferry recover %s", guest->id);
 	if (state->redundancy == REDUNDANCY_LOST)
 		warn_of_lost_redundancy(state);
 	read_overlay_ban(view, guest, state);
 	if (saved)
 		attend(state, PROBLEM_ADVICE, "", "%s", saved);
-	if (adoption_is_unfinished(guest))
-		attend(state, PROBLEM_JOB, "", "its adoption is unfinished; run: ferry adopt %s",
-		       guest->id);
-	else if (state->unmanaged)
+	if (adoption_is_unfinished(guest)) {
+		attend(state, PROBLEM_JOB, "", "its adoption is unfinished");
+		advise(state, "run: ferry adopt %s", guest->id);
+	} else if (state->unmanaged)
 		attend(state, PROBLEM_UNMANAGED, "", "Pacemaker does not manage it");
 	if (state->pending || state->state == STATE_MIGRATING)
 		return;
@@ -615,11 +628,13 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, PROBLEM_FAILED, "", "it has a domain on %u nodes", state->copies);
 	state->missing =
 		state->state == STATE_STOPPED && !state->disabled && !state->unmanaged && view->mon;
-	if (state->missing && lacks_node(view, guest))
-		attend(state, PROBLEM_NOT_RUNNING, "",
-		       "it should be running; see crm_mon, and " VIEW_ALONE_GUIDE);
-	else if (state->missing)
-		attend(state, PROBLEM_NOT_RUNNING, "", "it should be running; see crm_mon");
+	if (state->missing && lacks_node(view, guest)) {
+		attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
+		advise(state, "see crm_mon, and " VIEW_ALONE_GUIDE);
+	} else if (state->missing) {
+		attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
+		advise(state, "see crm_mon");
+	}
 	if (!state->failure[0])
 		warn_of_moves(view, guest, state);
 }
@@ -694,30 +709,28 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 	struct json_object *result = get_readiness(node, guest);
 	g_autofree char *ban = g_strdup_printf("cli-ban-%s-on-%s", guest->placed, node->name);
 
-	if (json_get_string(result, "missing_cd")[0])
-		attend(state, PROBLEM_CD_IMAGE, node->name, "%s %s", node->name,
-		       json_get_string(result, "missing_cd"));
-	if (json_get_string(result, "notice")[0])
-		attend(state, PROBLEM_UNSAVED_CHANGE, node->name, "%s %s", node->name,
-		       json_get_string(result, "notice"));
-	if (json_get_string(result, "hot_plugged")[0])
-		attend(state, PROBLEM_UNSAVED_CHANGE, node->name, "%s %s", node->name,
-		       json_get_string(result, "hot_plugged"));
+	json_for_each (problem, json_object_object_get(result, "problems")) {
+		attend(state, problem_read_code(problem), node->name, "%s %s", node->name,
+		       json_get_string(problem, "message"));
+		advise(state, "%s", json_get_string(problem, "hint"));
+	}
 	if (json_get_string(result, "obstacle")[0]) {
-		attend(state, PROBLEM_CANNOT_START, node->name, "it could not start on %s: %s",
-		       node->name, json_get_string(result, "obstacle"));
+		g_autofree char *context = g_strdup_printf("it could not start on %s:", node->name);
+
+		attend_to_error(state, PROBLEM_CANNOT_START, node->name, context,
+				json_get_string(result, "obstacle"));
 		return REDUNDANCY_LOST;
 	}
 	if (view_find_location(view, ban)) {
 		attend(state, PROBLEM_CONSTRAINT, node->name,
-		       "the constraint %s keeps it off that node; run: crm resource clear %s", ban,
-		       guest->placed);
+		       "the constraint %s keeps it off that node", ban);
+		advise(state, "run: crm resource clear %s", guest->placed);
 		return REDUNDANCY_LOST;
 	}
 	if (state->redundancy == REDUNDANCY_FULL && is_still_banned(view, guest, node->name)) {
 		attend(state, PROBLEM_DISK_BANNED, node->name,
-		       "the disk on %s is in sync but still banned; see ferry-fence(8)",
-		       node->name);
+		       "the disk on %s is in sync but still banned", node->name);
+		advise(state, "see ferry-fence(8)");
 		return REDUNDANCY_LOST;
 	}
 	if (has_failed_start(view, guest, node->name)) {
@@ -752,15 +765,16 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 			continue;
 		if (json_get_bool(result, "defined")) {
 			attend(state, PROBLEM_XML_DIFFERS, node->name,
-			       "its UUID or disks differ between its definitions on %s and %s; "
+			       "its UUID or disks differ between its definitions on %s and %s",
+			       first, node->name);
+			advise(state,
 			       "compare them with virsh dumpxml --inactive %s, and define the "
 			       "right one",
-			       first, node->name, inventory_name(guest));
+			       inventory_name(guest));
 		} else {
 			attend(state, PROBLEM_XML_DIFFERS, node->name,
-			       "its XML file differs between %s and %s; copy the right one, or "
-			       "run: ferry save %s",
-			       first, node->name, guest->id);
+			       "its XML file differs between %s and %s", first, node->name);
+			advise(state, "copy the right one, or run: ferry save %s", guest->id);
 		}
 	}
 }
@@ -779,8 +793,11 @@ static bool compare_firmware(const struct view *view, const struct managed_guest
 		if (!inventory_may_run(guest, node->name))
 			continue;
 		if (problem[0]) {
-			attend(state, PROBLEM_FIRMWARE_STATE, node->name,
-			       "not redundant: on %s, %s", node->name, problem);
+			g_autofree char *context =
+				g_strdup_printf("not redundant: on %s,", node->name);
+
+			attend_to_error(state, PROBLEM_FIRMWARE_STATE, node->name, context,
+					problem);
 			return false;
 		}
 		if (json_get_string(result, "firmware_missing")[0]) {
@@ -792,8 +809,8 @@ static bool compare_firmware(const struct view *view, const struct managed_guest
 	}
 	if (!shared || !lacking)
 		return true;
-	attend(state, PROBLEM_FIRMWARE_STATE, lacking, "not redundant: %s lacks %s; " FIRMWARE_HINT,
-	       lacking, path);
+	attend(state, PROBLEM_FIRMWARE_STATE, lacking, "not redundant: %s lacks %s", lacking, path);
+	advise(state, FIRMWARE_HINT);
 	return false;
 }
 
@@ -833,7 +850,7 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 		obstacle = problems_text(state->attention, state->attention->len - 1);
 	}
 	if (off_drbd[0]) {
-		attend(state, PROBLEM_OFF_DRBD, "", "not redundant: %s", off_drbd);
+		attend_to_error(state, PROBLEM_OFF_DRBD, "", "not redundant:", off_drbd);
 		best = REDUNDANCY_LOST;
 		obstacle = off_drbd;
 	}

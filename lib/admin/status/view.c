@@ -381,10 +381,11 @@ static void index_status(struct view *view)
 	}
 	view_for_each_node (node, view)
 		node->status = cib_child(xml_child(root, "nodes"), "node", "name", node->name);
-	if (!xml_xpath_node(root, "summary/current_dc[@with_quorum='true']"))
+	if (!xml_xpath_node(root, "summary/current_dc[@with_quorum='true']")) {
 		problems_add(view->problems, PROBLEM_QUORUM, "",
-			     "the cluster has no quorum, or no DC yet; if a node stays "
-			     "away, see " VIEW_ALONE_GUIDE);
+			     "the cluster has no quorum, or no DC yet");
+		problems_advise(view->problems, "if a node stays away, see " VIEW_ALONE_GUIDE);
+	}
 }
 
 /* Load everything but crm_mon's output. Returns as load_cib() does, or -ENOENT for the guest. */

@@ -15,7 +15,7 @@
 static const struct {
 	const char *name;
 	enum health severity;
-	const char *fix; /* with GUEST and NODE to be replaced; if NULL, each text has its own */
+	const char *fix; /* the default, with GUEST or NODE to be replaced; or NULL */
 } codes[PROBLEM_CODES] = {
 	[PROBLEM_FENCING] = { "fencing", HEALTH_CRITICAL, NULL },
 	[PROBLEM_QUORUM] = { "quorum", HEALTH_CRITICAL, NULL },
@@ -117,29 +117,41 @@ static char *expand_fix(const char *template, const struct verify_finding *findi
 void verify_add(GPtrArray *findings, enum problem_code code, const char *guest, const char *node,
 		const char *fmt, ...)
 {
-	struct verify_finding *finding;
-	char *hint;
+	struct verify_finding *finding = g_new(struct verify_finding, 1);
 	va_list ap;
 
-	if (code == PROBLEM_ADVICE)
-		return;
-	finding = g_new(struct verify_finding, 1);
 	*finding = (struct verify_finding){ code, codes[code].severity, .guest = g_strdup(guest),
 					    .node = g_strdup(node) };
 	va_start(ap, fmt);
 	finding->message = g_strdup_vprintf(fmt, ap);
 	va_end(ap);
-
-	hint = strstr(finding->message, "; ");
-	if (codes[code].fix) {
-		finding->fix = expand_fix(codes[code].fix, finding);
-	} else if (hint) {
-		finding->fix = g_strdup(hint + strlen("; "));
-		*hint = '\0';
-	} else {
-		finding->fix = expand_fix(GENERAL_FIX, finding);
-	}
+	finding->fix = expand_fix(codes[code].fix ? codes[code].fix : GENERAL_FIX, finding);
 	g_ptr_array_add(findings, finding);
+}
+
+void verify_advise(GPtrArray *findings, const char *fmt, ...)
+{
+	struct verify_finding *finding = findings->pdata[findings->len - 1];
+	g_autofree char *fix = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	fix = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	if (!fix[0])
+		return;
+	g_free(finding->fix);
+	finding->fix = g_steal_pointer(&fix);
+}
+
+void verify_add_error(GPtrArray *findings, enum problem_code code, const char *guest,
+		      const char *node, const char *error)
+{
+	g_autofree char *message = NULL;
+	const char *hint = problem_split_error(error, &message);
+
+	verify_add(findings, code, guest, node, "%s", message);
+	verify_advise(findings, "%s", hint);
 }
 
 int verify_ignore(GPtrArray *findings, const char *list, struct ferry_error *err)

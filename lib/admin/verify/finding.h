@@ -22,12 +22,16 @@ struct verify_finding {
 /* Returns an empty array of struct verify_finding, which the caller frees. */
 GPtrArray *verify_findings_new(void);
 
-/*
- * Append a finding, unless CODE is PROBLEM_ADVICE. If CODE has no standard fix, the text has the
- * form "problem; fix".
- */
+/* Append a finding with the default fix of CODE, which must not be PROBLEM_ADVICE. */
 void verify_add(GPtrArray *findings, enum problem_code code, const char *guest, const char *node,
 		const char *fmt, ...) G_GNUC_PRINTF(5, 6);
+
+/* Replace the fix of the last of FINDINGS, unless the new one is empty. */
+void verify_advise(GPtrArray *findings, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
+
+/* Append a finding for ERROR, the text of a struct ferry_error. Its hint is the fix. */
+void verify_add_error(GPtrArray *findings, enum problem_code code, const char *guest,
+		      const char *node, const char *error);
 
 /*
  * Mark the findings that LIST selects as ignored. It has CODE, CODE:GUEST and CODE:NODE, separated

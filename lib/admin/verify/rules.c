@@ -59,6 +59,16 @@ static struct difference compare(const struct verify_facts *facts,
 	return found;
 }
 
+static void add_problems(GPtrArray *findings, const char *guest, const GPtrArray *problems)
+{
+	ptr_array_for_each (const struct problem, problem, problems) {
+		if (problem->code == PROBLEM_ADVICE)
+			continue;
+		verify_add(findings, problem->code, guest, problem->node, "%s", problem->message);
+		verify_advise(findings, "%s", problem->hint);
+	}
+}
+
 /* The cluster */
 
 static const char *get_property(const struct verify_facts *facts, const char *name)
@@ -102,26 +112,28 @@ static void judge_fencing(const struct verify_facts *facts, GPtrArray *findings)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (fence_cib_require_fencing(facts->view->configuration, &cause) < 0) {
-		verify_add(findings, PROBLEM_FENCING, "", "", "%s", cause.text);
+		verify_add_error(findings, PROBLEM_FENCING, "", "", cause.text);
 		return;
 	}
 	view_for_each_node (node, facts->view)
-		if (!watchdog_suffices(facts) && lacks_fence_device(facts, node))
+		if (!watchdog_suffices(facts) && lacks_fence_device(facts, node)) {
 			verify_add(findings, PROBLEM_FENCING, "", node->name,
-				   "no other host of guests has a device that can fence it; add or "
-				   "enable "
-				   "one, or correct its pcmk_host_list, until this names it there: "
-				   "stonith_admin --list %s",
-				   node->name);
+				   "no other host of guests has a device that can fence it");
+			verify_advise(findings,
+				      "add or enable one, or correct its pcmk_host_list, until "
+				      "this names it there: stonith_admin --list %s",
+				      node->name);
+		}
 	xml_for_each_match (device, mon, inactive) {
 		g_autofree char *start = g_strconcat(cib_id(device), "_start_0", NULL);
 
 		if (cib_is_true(cib_attr(device, "failed")) ||
-		    cib_child(xml_child(mon, "failures"), "failure", "op_key", start))
+		    cib_child(xml_child(mon, "failures"), "failure", "op_key", start)) {
 			verify_add(findings, PROBLEM_FENCING, "", "",
-				   "the fence device %s has failed; repair it, and run: crm "
-				   "resource cleanup %s",
-				   cib_id(device), cib_id(device));
+				   "the fence device %s has failed", cib_id(device));
+			verify_advise(findings, "repair it, and run: crm resource cleanup %s",
+				      cib_id(device));
+		}
 	}
 }
 
@@ -147,22 +159,24 @@ static void judge_quorum(const struct verify_facts *facts, GPtrArray *findings)
 			most = MAX(most, votes);
 		}
 	}
-	if (members > 1 && total < needed + most)
+	if (members > 1 && total < needed + most) {
 		verify_add(findings, PROBLEM_QUORUM, "", "",
 			   "the loss of a node would end the quorum, which needs %" PRIu64
-			   " of the present %" PRIu64
-			   " votes; bring back the missing node or quorum device, or for two nodes "
-			   "set two_node in corosync.conf",
+			   " of the present %" PRIu64 " votes",
 			   needed, total);
+		verify_advise(findings, "bring back the missing node or quorum device, or for two "
+					"nodes set two_node in corosync.conf");
+	}
 }
 
 static void judge_version(const char *component, struct difference found, GPtrArray *findings)
 {
-	if (found.other)
+	if (found.other) {
 		verify_add(findings, PROBLEM_VERSION, "", found.other,
-			   "it has %s %s, and %s has %s; upgrade the older one: see "
-			   "doc/howto/upgrade.md",
-			   component, found.other_value, found.node, found.value);
+			   "it has %s %s, and %s has %s", component, found.other_value, found.node,
+			   found.value);
+		verify_advise(findings, "upgrade the older one: see doc/howto/upgrade.md");
+	}
 }
 
 static void judge_sameness(const struct verify_facts *facts, GPtrArray *findings)
@@ -177,16 +191,19 @@ static void judge_sameness(const struct verify_facts *facts, GPtrArray *findings
 	for (const char *const *name = hypervisor; *name; name++)
 		judge_version(*name, COMPARE(facts, NULL, "hypervisor", "versions", *name),
 			      findings);
-	if (key.other)
+	if (key.other) {
 		verify_add(findings, PROBLEM_AUTHKEY, "", key.other,
-			   "its /etc/corosync/authkey differs from that of %s; copy the one with "
-			   "which corosync was started to all nodes",
-			   key.node);
-	if (common.other)
+			   "its /etc/corosync/authkey differs from that of %s", key.node);
+		verify_advise(findings,
+			      "copy the one with which corosync was started to all nodes");
+	}
+	if (common.other) {
 		verify_add(findings, PROBLEM_DRBD_FILE_DIFFERS, "", common.other,
-			   "the common section of DRBD's files differs from that on %s; copy the "
-			   "right file, usually /etc/drbd.d/global_common.conf",
+			   "the common section of DRBD's files differs from that on %s",
 			   common.node);
+		verify_advise(findings,
+			      "copy the right file, usually /etc/drbd.d/global_common.conf");
+	}
 }
 
 /* Nodes */
@@ -217,16 +234,20 @@ static void judge_node(const struct verify_facts *facts, const struct view_node 
 		const int code = verify_find_code(json_get_string(problem, "code"));
 		const char *guest = json_get_string(problem, "guest");
 
-		if (!guest[0] || concerns(facts, guest, node->name))
-			verify_add(findings, code < 0 ? PROBLEM_NO_ANSWER : (enum problem_code)code,
-				   guest, node->name, "%s", json_get_string(problem, "text"));
+		if (guest[0] && !concerns(facts, guest, node->name))
+			continue;
+		verify_add(findings, code < 0 ? PROBLEM_NO_ANSWER : (enum problem_code)code, guest,
+			   node->name, "%s", json_get_string(problem, "text"));
+		verify_advise(findings, "%s", json_get_string(problem, "hint"));
 	}
-	for (size_t i = 0; !facts->has_jobs && i < json_array_length(unused); i++)
+	for (size_t i = 0; !facts->has_jobs && i < json_array_length(unused); i++) {
 		verify_add(findings, PROBLEM_UNUSED_VOLUME, "", node->name,
-			   "no resource of the cluster uses %s; it may be the only copy of a "
-			   "removed guest's disk, so only if you are sure that nothing needs it, "
-			   "run there: lvremove %s",
-			   json_string_at(unused, i), json_string_at(unused, i));
+			   "no resource of the cluster uses %s", json_string_at(unused, i));
+		verify_advise(findings,
+			      "it may be the only copy of a removed guest's disk, so only if you "
+			      "are sure that nothing needs it, run there: lvremove %s",
+			      json_string_at(unused, i));
+	}
 }
 
 /* Check that TARGET has the memory for the guests that it would get from LOST. */
@@ -261,12 +282,13 @@ static void judge_memory(const struct verify_facts *facts, const char *lost, con
 		pools[0].available =
 			CLAMP(get_mib(memory, "total") - resident, 0, pools[0].available);
 	array_for_each (pool, pools, G_N_ELEMENTS(pools))
-		if (memory && pool->needed > pool->available)
+		if (memory && pool->needed > pool->available) {
 			verify_add(findings, PROBLEM_MEMORY, "", target,
 				   "the guests of %s would need %" PRId64
-				   " MiB of %s here, and %" PRId64
-				   " are available; add some, or shrink or stop a guest",
+				   " MiB of %s here, and %" PRId64 " are available",
 				   lost, pool->needed, pool->name, pool->available);
+			verify_advise(findings, "add some, or shrink or stop a guest");
+		}
 }
 
 const char *verify_checkpoint_dir(const struct managed_guest *guest)
@@ -293,11 +315,13 @@ static void judge_stores(const struct verify_facts *facts, const char *node, GPt
 		if (!domain || !dir[0] || !g_str_equal(facts->states[guest_index].node, node))
 			continue;
 		json_add_int(needs, dir, needed);
-		if (needed > get_mib(domain, "store_free"))
+		if (needed > get_mib(domain, "store_free")) {
 			verify_add(findings, PROBLEM_SPACE, guest->id, node,
 				   "checkpoints may need %" PRId64 " MiB in %s, which has %" PRId64
-				   " free; make room, or set another checkpoint_store",
+				   " free",
 				   needed, dir, get_mib(domain, "store_free"));
+			verify_advise(findings, "make room, or set another checkpoint_store");
+		}
 	}
 }
 
@@ -308,31 +332,33 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 {
 	const struct difference files = COMPARE(facts, guest, "drbd_files", guest->drbd);
 
-	if (files.other)
+	if (files.other) {
 		verify_add(findings, PROBLEM_DRBD_FILE_DIFFERS, guest->id, files.other,
-			   "the file of its DRBD resource differs from that on %s; copy the right "
-			   "one, after comparing: drbdadm dump %s",
-			   files.node, guest->drbd);
+			   "the file of its DRBD resource differs from that on %s", files.node);
+		verify_advise(findings, "copy the right one, after comparing: drbdadm dump %s",
+			      guest->drbd);
+	}
 	view_for_each_node (node, facts->view) {
 		struct json_object *digests = FACT(facts, node->name, "drbd_files");
 		const char *change =
 			json_get_optional(FACT(facts, node->name, "drbd_changes"), guest->drbd);
 
 		if (digests && !json_get_optional(digests, guest->drbd) &&
-		    inventory_may_run(guest, node->name))
+		    inventory_may_run(guest, node->name)) {
 			verify_add(findings, PROBLEM_DRBD_FILE, guest->id, node->name,
-				   "DRBD's files lack the resource %s; copy its file from another "
-				   "node's /etc/drbd.d",
-				   guest->drbd);
+				   "DRBD's files lack the resource %s", guest->drbd);
+			verify_advise(findings, "copy its file from another node's /etc/drbd.d");
+		}
 		/* While the files differ, it is unknown which of them should be applied. */
 		if (!change || files.other)
 			continue;
 		/* A stale size in the file would truncate a volume that has grown. */
 		verify_add(findings, PROBLEM_DRBD_OPTIONS, guest->id, node->name,
-			   "DRBD runs with other settings than its file has (%s); correct the "
-			   "file, or if it is right, apply what this lists there: drbdadm "
-			   "--dry-run adjust %s",
-			   change, guest->drbd);
+			   "DRBD runs with other settings than its file has (%s)", change);
+		verify_advise(findings,
+			      "correct the file, or if it is right, apply what this lists there: "
+			      "drbdadm --dry-run adjust %s",
+			      guest->drbd);
 	}
 }
 
@@ -351,12 +377,14 @@ static void judge_failover(const struct verify_facts *facts, const struct manage
 			json_object_object_get(facts->placements, lost->name);
 
 		if (json_object_object_get(placement, guest->id) &&
-		    !json_get_optional(placement, guest->id))
+		    !json_get_optional(placement, guest->id)) {
 			verify_add(findings, PROBLEM_NO_FAILOVER, guest->id, lost->name,
-				   "without this node, Pacemaker would run it nowhere; make "
-				   "another node available, and check the utilization and the "
-				   "constraints: crm_resource --stack --resource %s",
-				   guest->id);
+				   "without this node, Pacemaker would run it nowhere");
+			verify_advise(findings,
+				      "make another node available, and check the utilization and "
+				      "the constraints: crm_resource --stack --resource %s",
+				      guest->id);
+		}
 	}
 }
 
@@ -365,16 +393,16 @@ static void judge_guest(const struct verify_facts *facts, const struct managed_g
 {
 	const struct difference cpu = COMPARE(facts, guest, "hypervisor", "cpu");
 
-	ptr_array_for_each (const struct problem, problem, state->attention)
-		verify_add(findings, problem->code, guest->id, problem->node, "%s", problem->text);
+	add_problems(findings, guest->id, state->attention);
 	if (state->failed)
 		verify_add(findings, PROBLEM_FAILED, guest->id, "",
 			   "one of its resources is failed or blocked");
 	if ((state->state == STATE_HELD || state->state == STATE_PAUSED) && !state->pending &&
-	    !state->settling)
-		verify_add(findings, PROBLEM_NOT_RUNNING, guest->id, state->node,
-			   "it is paused; unless you have suspended it, run: ferry recover %s",
-			   guest->id);
+	    !state->settling) {
+		verify_add(findings, PROBLEM_NOT_RUNNING, guest->id, state->node, "it is paused");
+		verify_advise(findings, "unless you have suspended it, run: ferry recover %s",
+			      guest->id);
+	}
 	if (state->redundancy == REDUNDANCY_SYNCING)
 		verify_add(findings, state->has_spare ? PROBLEM_LESS_REDUNDANT : PROBLEM_RESYNC,
 			   guest->id, "", "a replica is being synchronized, and is at %d%%",
@@ -382,12 +410,13 @@ static void judge_guest(const struct verify_facts *facts, const struct managed_g
 	if (guest->drbd[0])
 		judge_drbd(facts, guest, findings);
 	if (cpu.other &&
-	    json_get_bool(FACT(facts, cpu.node, "hypervisor", "domains", guest->id), "host_cpu"))
+	    json_get_bool(FACT(facts, cpu.node, "hypervisor", "domains", guest->id), "host_cpu")) {
 		verify_add(findings, PROBLEM_HOST_CPU, guest->id, cpu.other,
 			   "it takes its CPU from the host, which is %s here and %s on %s, so it "
-			   "may be unable to migrate; give it a model from: virsh "
-			   "hypervisor-cpu-baseline",
+			   "may be unable to migrate",
 			   cpu.other_value, cpu.value, cpu.node);
+		verify_advise(findings, "give it a model from: virsh hypervisor-cpu-baseline");
+	}
 	judge_failover(facts, guest, state, findings);
 }
 
@@ -395,8 +424,7 @@ void verify_judge(const struct verify_facts *facts, GPtrArray *findings)
 {
 	const struct view *view = facts->view;
 
-	ptr_array_for_each (const struct problem, problem, view->problems)
-		verify_add(findings, problem->code, "", problem->node, "%s", problem->text);
+	add_problems(findings, "", view->problems);
 	judge_fencing(facts, findings);
 	judge_quorum(facts, findings);
 	judge_sameness(facts, findings);

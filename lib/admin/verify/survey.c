@@ -55,6 +55,30 @@ static void note(const struct survey *survey, enum problem_code code, const char
 						   { "guest", guest }, { "text", text }));
 }
 
+/* Give the last problem a hint. */
+G_GNUC_PRINTF(2, 3)
+static void advise(const struct survey *survey, const char *fmt, ...)
+{
+	const size_t last = json_array_length(survey->problems) - 1;
+	g_autofree char *hint = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	hint = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	json_add_string(json_object_array_get_idx(survey->problems, last), "hint", hint);
+}
+
+static void note_error(const struct survey *survey, enum problem_code code, const char *guest,
+		       const struct ferry_error *error)
+{
+	g_autofree char *message = NULL;
+	const char *hint = problem_split_error(error->text, &message);
+
+	note(survey, code, guest, "%s", message);
+	advise(survey, "%s", hint);
+}
+
 /* The free space of the absolute path DIR, or of the file system in which it would be created. */
 static uint64_t get_free_mib(const char *dir)
 {
@@ -77,16 +101,20 @@ static void note_drift(const struct survey *survey, const char *id,
 	g_autofree char *save = g_strconcat("run: ferry save ", id, NULL);
 	const char *keep = persistent ? "change its XML likewise on all nodes" : save;
 
-	if (stale)
+	if (stale) {
 		note(survey, PROBLEM_STALE_DISK, id,
-		     "a start would use %s as %s, but the guest writes to another image; do not "
-		     "restart it, but merge that image back, or if all nodes share it, %s",
-		     stale->source, stale->target, keep);
-	else if (part)
+		     "a start would use %s as %s, but the guest writes to another image",
+		     stale->source, stale->target);
+		advise(survey,
+		       "do not restart it, but merge that image back, or if all nodes share it, %s",
+		       keep);
+	} else if (part) {
 		note(survey, PROBLEM_UNSAVED_CHANGE, id,
-		     "the running guest and its XML differ in the %s; shut it down and start it to "
-		     "apply the XML, or to keep what runs, %s",
-		     part, keep);
+		     "the running guest and its XML differ in the %s", part);
+		advise(survey,
+		       "shut it down and start it to apply the XML, or to keep what runs, %s",
+		       keep);
+	}
 }
 
 static int compare_with_running(const struct survey *survey, struct virt_conn *conn, const char *id,
@@ -279,10 +307,10 @@ static int survey_drbd_options(const struct survey *survey, struct ferry_error *
 
 		/* An error in any file makes drbdadm refuse all resources. */
 		if (r == -EIO) {
-			note(survey, PROBLEM_DRBD_FILE, "",
-			     "drbdadm refuses its files; correct what this reports there: drbdadm "
-			     "--dry-run adjust %s",
-			     *name);
+			note(survey, PROBLEM_DRBD_FILE, "", "drbdadm refuses its files");
+			advise(survey,
+			       "correct what this reports there: drbdadm --dry-run adjust %s",
+			       *name);
 			return error_ignore(err);
 		}
 		if (r < 0)
@@ -315,8 +343,8 @@ static int survey_drbd_safety(const struct survey *survey, struct ferry_error *e
 			return r;
 		}
 		for (size_t i = 0; findings_get(&faults, i); i++)
-			note(survey, PROBLEM_DRBD_FILE, json_get_string(disk, "id"), "%s",
-			     findings_get(&faults, i)->text);
+			note_error(survey, PROBLEM_DRBD_FILE, json_get_string(disk, "id"),
+				   findings_get(&faults, i));
 	}
 	return 0;
 }
@@ -326,10 +354,12 @@ static int survey_lvm_filter(const struct survey *survey, struct ferry_error *er
 	struct lvm_scan scan = { 0 };
 	const int r = first_resource(survey) ? lvm_scan_read(survey->deadline, &scan, err) : 0;
 
-	if (scan.lacks_filter || scan.accepts_all)
+	if (scan.lacks_filter || scan.accepts_all) {
 		note(survey, PROBLEM_LVM_FILTER, "",
-		     "LVM's global_filter accepts the guests' disks; %s",
-		     scan.lacks_filter ? "run: ferry setup" : "remove its pattern \"a|.*|\"");
+		     "LVM's global_filter accepts the guests' disks");
+		advise(survey, "%s",
+		       scan.lacks_filter ? "run: ferry setup" : "remove its pattern \"a|.*|\"");
+	}
 	return r;
 }
 
@@ -368,13 +398,13 @@ static int survey_volumes(const struct survey *survey, struct ferry_error *err)
 
 		if (g_strv_length(fields) < 3)
 			continue;
-		if (fields[1][0] == 't')
+		if (fields[1][0] == 't') {
 			note(survey, PROBLEM_SPACE, "",
-			     "the thin pool %s is over " THIN_POOL_MAX_PERCENT
-			     "%% full; run there: lvextend --extents +20%%LV %s",
-			     fields[0], fields[0]);
-		else if (fields[3] && lvm_has_our_tag(fields[3]) && !may_be_used(survey, path) &&
-			 !may_be_used(survey, fields[2]))
+			     "the thin pool %s is over " THIN_POOL_MAX_PERCENT "%% full",
+			     fields[0]);
+			advise(survey, "run there: lvextend --extents +20%%LV %s", fields[0]);
+		} else if (fields[3] && lvm_has_our_tag(fields[3]) && !may_be_used(survey, path) &&
+			   !may_be_used(survey, fields[2]))
 			json_append(unused, json_object_new_string(fields[0]));
 	}
 	return r;
@@ -422,12 +452,15 @@ static int survey_certificates(const struct survey *survey, struct ferry_error *
 		int64_t expiry;
 		const char *path = tls_find_first_expiry(identity, &expiry);
 
-		if (path && expiry <= now)
+		if (path && expiry <= now) {
 			note(survey, PROBLEM_CERTIFICATE, "",
-			     "%s has expired, or is not a certificate; %s", path, fix);
-		else if (path && expiry < now + EXPIRY_DAYS * CERTIFICATE_DAY)
-			note(survey, PROBLEM_CERTIFICATE, "", "%s expires in %" PRId64 " days; %s",
-			     path, (expiry - now) / CERTIFICATE_DAY, fix);
+			     "%s has expired, or is not a certificate", path);
+			advise(survey, "%s", fix);
+		} else if (path && expiry < now + EXPIRY_DAYS * CERTIFICATE_DAY) {
+			note(survey, PROBLEM_CERTIFICATE, "", "%s expires in %" PRId64 " days",
+			     path, (expiry - now) / CERTIFICATE_DAY);
+			advise(survey, "%s", fix);
+		}
 	}
 	return 0;
 }
@@ -440,11 +473,12 @@ static int survey_space(const struct survey *survey, struct ferry_error *err)
 	for (const char *const *dir = dirs; *dir; dir++) {
 		const uint64_t free_mib = get_free_mib(*dir);
 
-		if (free_mib < STATE_MIN_FREE_MIB)
-			note(survey, PROBLEM_SPACE, "",
-			     "%s has %" PRIu64
-			     " MiB free; make room in the file system that this shows there: df %s",
-			     *dir, free_mib, *dir);
+		if (free_mib < STATE_MIN_FREE_MIB) {
+			note(survey, PROBLEM_SPACE, "", "%s has %" PRIu64 " MiB free", *dir,
+			     free_mib);
+			advise(survey, "make room in the file system that this shows there: df %s",
+			       *dir);
+		}
 	}
 	return 0;
 }

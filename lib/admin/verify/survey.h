@@ -21,7 +21,7 @@
  * The reply has the following members. Sizes are in MiB. If one cannot be collected, it is missing,
  * and a problem says why.
  *
- *   problems      an array of objects with "code" (verify_code_name()), "guest" and "text"
+ *   problems      an array of objects with "code" (verify_code_name()), "guest", "text", "hint"
  *   versions      an object with a text for each component that is installed
  *   authkey       a digest of corosync's key, or "" if there is none
  *   fences        an object that says for each node in "fence" whether a device here can fence it

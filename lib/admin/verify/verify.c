@@ -188,8 +188,8 @@ static void check_jobs(struct verification *verification)
 
 		verification->facts.has_jobs |= state != JOB_STALE;
 		if (state != JOB_STALE && state != JOB_RUNNING)
-			verify_add(verification->findings, PROBLEM_JOB, "", entry->node, "%s",
-				   json_get_string(job, "message"));
+			verify_add_error(verification->findings, PROBLEM_JOB, "", entry->node,
+					 json_get_string(job, "message"));
 	}
 }
 

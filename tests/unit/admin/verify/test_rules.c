@@ -105,6 +105,11 @@ static void expect(const char *expected)
 	assert_string_equal(g_strchug(got->str), expected);
 }
 
+static const char *first_fix(void)
+{
+	return ((const struct verify_finding *)findings->pdata[0])->fix;
+}
+
 static void test_memory_follows_the_placement(void **state)
 {
 	(void)state;
@@ -253,6 +258,15 @@ static void test_each_code_has_its_own_name(void **state)
 		assert_int_equal(verify_find_code(verify_code_name((enum problem_code)code)), code);
 }
 
+static void test_message_is_not_a_fix(void **state)
+{
+	(void)state;
+	problems_add(states[0].attention, PROBLEM_STANDALONE, "", "one fault; another");
+	problems_advise(states[0].attention, "mend both");
+	expect("standalone:vm1:");
+	assert_string_equal(first_fix(), "mend both");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -274,6 +288,7 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_severities_and_ignoring, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_each_code_has_its_own_name, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_message_is_not_a_fix, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("rules", tests, NULL, NULL);
