@@ -352,13 +352,20 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 		/* While the files differ, it is unknown which of them should be applied. */
 		if (!change || files.other)
 			continue;
-		/* A stale size in the file would truncate a volume that has grown. */
 		verify_add(findings, PROBLEM_DRBD_OPTIONS, guest->id, node->name,
 			   "DRBD runs with other settings than its file has (%s)", change);
-		verify_advise(findings,
-			      "correct the file, or if it is right, apply what this lists there: "
-			      "drbdadm --dry-run adjust %s",
-			      guest->drbd);
+		/* Anything else resizes, detaches or disconnects a replica of a running guest. */
+		if (g_str_has_suffix(change, "-options"))
+			verify_advise(findings,
+				      "correct the file, or if it is right, apply what this lists "
+				      "there: drbdadm --dry-run adjust %s",
+				      guest->drbd);
+		else
+			verify_advise(findings,
+				      "do not apply the file, which could truncate or drop a "
+				      "replica; make its sizes, disks and addresses agree with "
+				      "what this shows there: drbdsetup show %s",
+				      guest->drbd);
 	}
 }
 

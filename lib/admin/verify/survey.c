@@ -264,9 +264,27 @@ static int survey_drbd_files(const struct survey *survey, struct ferry_error *er
 }
 
 /*
- * Returns 1 if drbdadm would adjust one of the RESOURCES, with the name of its first command. The
- * arguments are left out, because they may have the shared secret. Otherwise returns 0 or -errno.
+ * Get the name of a command in the dry run COMMANDS: if possible one that does more than set
+ * options. The arguments are left out, because they may have the shared secret.
  */
+static bool find_gravest_command(const char *commands, char ret_command[NAME_SIZE])
+{
+	g_auto(GStrv) lines = g_strsplit(commands, "\n", 0);
+	bool found = false;
+
+	for (char **line = lines; *line; line++) {
+		if (sscanf(*line, "%*s %127s", ret_command) != 1)
+			continue;
+		found = true;
+		if (strstr(*line, " --size="))
+			g_strlcpy(ret_command, "resize", NAME_SIZE);
+		if (!g_str_has_suffix(ret_command, "-options"))
+			break;
+	}
+	return found;
+}
+
+/* Returns 1 if drbdadm would adjust one of the RESOURCES, with such a name; or 0, or -errno. */
 static int find_adjustment(const struct survey *survey, const char *const *resources,
 			   char ret_command[NAME_SIZE], struct ferry_error *err)
 {
@@ -281,7 +299,7 @@ static int find_adjustment(const struct survey *survey, const char *const *resou
 	r = run_checked((const char *const *)argv, survey->deadline, &commands, err);
 	if (r < 0)
 		return r;
-	return sscanf(commands, "%*s %127s", ret_command) == 1;
+	return find_gravest_command(commands, ret_command);
 }
 
 static int survey_drbd_options(const struct survey *survey, struct ferry_error *err)

@@ -42,6 +42,13 @@ without() {
 
 change() { admin "$1" >/dev/null 2>&1 && wait_cluster_idle; }
 
+# advises CODE PATTERN: the fix of each such finding in the last run matches
+advises() {
+	ok "... with the fix: $2" jq -e --arg code "$1" --arg pattern "$2" \
+		'[.findings[] | select(.code == $code).fix] | debug |
+		length > 0 and all(test($pattern))' "$FERRY_LAB_DIR/verify.json"
+}
+
 # apply_fix CODE: run the command at the end of that finding's fix, as an administrator would
 apply_fix() {
 	change "$(jq -r "[.findings[] | select(.code == \"$1\")][0].fix | sub(\".*: \"; \"\")" \
@@ -102,6 +109,10 @@ with_edit node2 $RES '1i # a comment' "a comment in DRBD's file" 0
 with_edit node2 $RES 's/crc32c/md5/' "an option on one node" "1 drbd-file-differs:vm1:node2"
 with_edit "$DATA_NODES" $RES 's/protocol C;/& max-buffers 4000;/' "an option that is not applied" \
 	"1 drbd-options:vm1:node1 drbd-options:vm1:node2"
+advises drbd-options 'adjust vm1$'
+with_edit "$DATA_NODES" $RES 's/protocol C;/& max-buffers 4000;/; s/size [0-9]*s/size 8192s/' \
+	"a stale size besides" "1 drbd-options:vm1:node1 drbd-options:vm1:node2"
+advises drbd-options '^do not apply'
 with_edit node2 /etc/drbd.d/r0.res 's/protocol/protocl/' "a typo in another resource" \
 	"2 drbd-file::node2"
 with_edit "$DATA_NODES" $RES '/\sfence-peer /d' "no fence-peer handler" \

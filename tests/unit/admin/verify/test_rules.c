@@ -267,6 +267,17 @@ static void test_message_is_not_a_fix(void **state)
 	assert_string_equal(first_fix(), "mend both");
 }
 
+static void test_only_options_may_be_applied(void **state)
+{
+	(void)state;
+	survey("a", "{'drbd_changes':{'r0':'net-options'}}");
+	expect("drbd-options:vm1:a");
+	assert_contains(first_fix(), "adjust r0");
+	survey("a", "{'drbd_changes':{'r0':'resize'}}");
+	expect("drbd-options:vm1:a");
+	assert_null(strstr(first_fix(), "adjust"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -289,6 +300,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_severities_and_ignoring, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_each_code_has_its_own_name, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_message_is_not_a_fix, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_only_options_may_be_applied, set_up,
+						tear_down),
 	};
 
 	return cmocka_run_group_tests_name("rules", tests, NULL, NULL);
