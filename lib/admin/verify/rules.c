@@ -242,7 +242,7 @@ static void judge_node(const struct verify_facts *facts, const struct view_node 
 	}
 	for (size_t i = 0; !facts->has_jobs && i < json_array_length(unused); i++) {
 		verify_add(findings, PROBLEM_UNUSED_VOLUME, "", node->name,
-			   "no resource of the cluster uses %s", json_string_at(unused, i));
+			   "no DRBD resource or domain uses %s", json_string_at(unused, i));
 		verify_advise(findings,
 			      "it may be the only copy of a removed guest's disk, so only if you "
 			      "are sure that nothing needs it, run there: lvremove %s",

@@ -381,20 +381,54 @@ static int survey_lvm_filter(const struct survey *survey, struct ferry_error *er
 	return r;
 }
 
-/*
- * Whether a DRBD resource in the CIB uses the device PATH, or may do so because its file is lost.
- */
-static bool may_be_used(const struct survey *survey, const char *path)
+/* Whether a definition in libvirt has TEXT, or cannot be read. This does not need libvirtd. */
+static bool may_be_in_definition(const char *text)
 {
-	g_autofree char *word = g_strconcat(" ", path, " ", NULL);
+	const char *path = hypervisor_get()->config_dir, *name;
+	g_autoptr(GError) error = NULL;
+	g_autoptr(GDir) dir = g_dir_open(path, 0, &error);
 
-	for (struct lh_entry *e = first_resource(survey); e; e = e->next) {
-		const char *text = g_hash_table_lookup(survey->drbd_sections, lh_entry_k(e));
+	if (!dir)
+		return error->code != G_FILE_ERROR_NOENT;
+	while ((name = g_dir_read_name(dir))) {
+		g_autofree char *xml = NULL;
 
-		if (text ? strstr(text, word) : strstr(path, lh_entry_k(e)))
+		if (!g_str_has_suffix(name, ".xml"))
+			continue;
+		xml = io_try_read(DOMXML_MAX, "%s/%s", path, name);
+		if (!xml || strstr(xml, text))
 			return true;
 	}
 	return false;
+}
+
+static gboolean section_has(void *name, void *section, void *text)
+{
+	return strstr(section, text) != NULL;
+}
+
+/* Whether a DRBD resource or a domain, in the cluster or not, may use the volume at PATH. */
+static bool may_be_used(const struct survey *survey, const char *path)
+{
+	/* A storage pool names a volume without its group. */
+	g_autofree char *name = g_path_get_basename(path);
+
+	/* A resource in the CIB may have lost its file. */
+	for (struct lh_entry *e = first_resource(survey); e; e = e->next)
+		if (!g_hash_table_contains(survey->drbd_sections, lh_entry_k(e)) &&
+		    strstr(name, lh_entry_k(e)))
+			return true;
+	return g_hash_table_find(survey->drbd_sections, section_has, name) ||
+	       may_be_in_definition(name);
+}
+
+/*
+ * Whether Ferry has made the volume NAME for DRBD. Its other volumes are the disks of ordinary
+ * guests, of which no trace need exist on this node while they are stopped.
+ */
+static bool is_replica(const char *name, const char *tags)
+{
+	return tags && lvm_has_our_tag(tags) && g_regex_match_simple("-drbd[0-9]+$", name, 0, 0);
 }
 
 static int survey_volumes(const struct survey *survey, struct ferry_error *err)
@@ -412,7 +446,6 @@ static int survey_volumes(const struct survey *survey, struct ferry_error *err)
 		       survey->deadline, &rows, err);
 	for (size_t i = 0; r == 0 && rows[i]; i++) {
 		g_auto(GStrv) fields = g_strsplit(rows[i], " ", 0);
-		g_autofree char *path = g_strconcat("/dev/", fields[0], NULL);
 
 		if (g_strv_length(fields) < 3)
 			continue;
@@ -421,7 +454,7 @@ static int survey_volumes(const struct survey *survey, struct ferry_error *err)
 			     "the thin pool %s is over " THIN_POOL_MAX_PERCENT "%% full",
 			     fields[0]);
 			advise(survey, "run there: lvextend --extents +20%%LV %s", fields[0]);
-		} else if (fields[3] && lvm_has_our_tag(fields[3]) && !may_be_used(survey, path) &&
+		} else if (is_replica(fields[0], fields[3]) && !may_be_used(survey, fields[0]) &&
 			   !may_be_used(survey, fields[2]))
 			json_append(unused, json_object_new_string(fields[0]));
 	}

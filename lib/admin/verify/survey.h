@@ -28,7 +28,7 @@
  *   memory        "available", "total" (0 if unknown) and "huge_pages" (those that are free)
  *   drbd_files    an object with a digest for each resource in the files, and for SURVEY_COMMON
  *   drbd_changes  an object with the gravest command that "drbdadm adjust" would run, by resource
- *   unused        an array of Ferry's logical volumes that are neither open nor used by "drbd"
+ *   unused        an array of the logical volumes that Ferry has made for DRBD, and nothing uses
  *   hypervisor    "versions" as above, "cpu", and "domains": by ID, "memory", "huge_pages" and
  *                 "host_cpu" (booleans), and "store_free" if it was given a "store"
  */

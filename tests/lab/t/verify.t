@@ -126,10 +126,14 @@ with_edit node2 /etc/lvm/lvmlocal.conf 's/drbd/other/' "LVM's filter" "1 lvm-fil
 pki_sign soon DNS:node2 10 && pki_install node2 libvirt soon
 finds "a certificate for ten days" "1 certificate::node2"
 on node2 'rm -r /etc/pki/libvirt /etc/pki/CA'
-on node2 "lvcreate -qq -y -L 4M -n theirs vg0 &&
-	lvcreate -qq -y -L 4M -n old --addtag ferry-$(printf %032d 1) vg0" 2>/dev/null
+create="lvcreate -qq -y -L 4M vg0" tag="--addtag ferry-$(printf %032d 1)"
+on node2 "$create -n theirs-drbd0 && $create -n web-vda $tag && $create -n old-drbd0 $tag" \
+	2>/dev/null
 finds "a volume that is left over" "1 unused-volume::node2"
-on node2 'lvremove -qq -y vg0/old'
+advises unused-volume 'lvremove vg0/old-drbd0$'
+guest_xml vm2 none | plain_define node2 "$(plain_disk vda raw /dev/vg0/old-drbd0)"
+finds "the volumes of stopped ordinary guests" 0
+on node2 'virsh -q undefine vm2 && lvremove -qq -y vg0/old-drbd0' >/dev/null
 # Both nodes have the same packages, so one of them is made to show another patch level.
 on node2 'sed "s/$/.1/" /sys/module/drbd/version >/tmp/version &&
 	mount --bind /tmp/version /sys/module/drbd/version'
