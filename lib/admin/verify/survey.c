@@ -253,6 +253,9 @@ static int survey_drbd_files(const struct survey *survey, struct ferry_error *er
 	GHashTableIter iter;
 	void *name, *text;
 
+	/* To have no common section is a difference too, unless the node does not use DRBD. */
+	if (g_hash_table_size(survey->drbd_sections) > 0)
+		json_add_string(digests, SURVEY_COMMON, "none");
 	g_hash_table_iter_init(&iter, survey->drbd_sections);
 	while (g_hash_table_iter_next(&iter, &name, &text)) {
 		g_autofree char *digest =

@@ -113,6 +113,10 @@ advises drbd-options 'adjust vm1$'
 with_edit "$DATA_NODES" $RES 's/protocol C;/& max-buffers 4000;/; s/size [0-9]*s/size 8192s/' \
 	"a stale size besides" "1 drbd-options:vm1:node1 drbd-options:vm1:node2"
 advises drbd-options '^do not apply'
+on node2 "echo 'common { startup { wfc-timeout 5; } }' >/etc/drbd.d/common.res"
+with_edit "$DATA_NODES" /etc/drbd.d/global_common.conf '/^common/,/^}/d' \
+	"a common section on one node only" "1 drbd-file-differs::node2"
+on node2 'rm /etc/drbd.d/common.res'
 with_edit node2 /etc/drbd.d/r0.res 's/protocol/protocl/' "a typo in another resource" \
 	"2 drbd-file::node2"
 with_edit "$DATA_NODES" $RES '/\sfence-peer /d' "no fence-peer handler" \
