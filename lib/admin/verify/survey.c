@@ -375,11 +375,10 @@ static int survey_lvm_filter(const struct survey *survey, struct ferry_error *er
 	struct lvm_scan scan = { 0 };
 	const int r = first_resource(survey) ? lvm_scan_read(survey->deadline, &scan, err) : 0;
 
-	if (scan.lacks_filter || scan.accepts_all) {
+	if (lvm_scan_hint(&scan)) {
 		note(survey, PROBLEM_LVM_FILTER, "",
 		     "LVM's global_filter accepts the guests' disks");
-		advise(survey, "%s",
-		       scan.lacks_filter ? "run: ferry setup" : "remove its pattern \"a|.*|\"");
+		advise(survey, "%s", lvm_scan_hint(&scan));
 	}
 	return r;
 }

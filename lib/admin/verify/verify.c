@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/move/scheduler.h"
 #include "lib/admin/preflight/check_target.h"
 #include "lib/admin/preflight/facts.h"
 #include "lib/admin/verify/failover.h"
@@ -37,7 +38,6 @@ static void verification_clear(struct verification *verification)
 static bool is_at_rest(const struct view *view, const struct managed_guest *guest,
 		       const struct guest_state *state)
 {
-	g_autofree char *pin = g_strconcat(PIN_PREFIX, guest->placed, NULL);
 	unsigned int primaries = 0;
 
 	view_for_each_node (node, view)
@@ -45,7 +45,7 @@ static bool is_at_rest(const struct view *view, const struct managed_guest *gues
 	/*
 	 * A move allows two Primaries before the guest migrates, and forbids them some time later.
 	 */
-	if (primaries > 1 || (guest->placeholder[0] && view_find_location(view, pin)))
+	if (primaries > 1 || (guest->placeholder[0] && scheduler_get_pin(view, guest)[0]))
 		return false;
 	return !state->pending && state->state != STATE_MIGRATING && !state->redundancy_problem[0];
 }

@@ -36,6 +36,13 @@ int lvm_scan_read(struct ferry_deadline deadline, struct lvm_scan *ret_scan,
 	return 0;
 }
 
+const char *lvm_scan_hint(const struct lvm_scan *scan)
+{
+	if (scan->lacks_filter)
+		return "run: ferry setup";
+	return scan->accepts_all ? "remove its pattern \"a|.*|\"" : NULL;
+}
+
 static bool is_on_drbd(const struct domxml *def)
 {
 	char resource[NAME_SIZE];
@@ -57,11 +64,10 @@ int lvm_scan_check(const struct domxml *def, struct ferry_deadline deadline,
 	r = lvm_scan_read(deadline, &scan, warning);
 	if (r < 0)
 		return error_wrap(warning, r, "LVM's filter is unknown");
-	if (!scan.lacks_filter && !scan.accepts_all)
+	if (!lvm_scan_hint(&scan))
 		return 0;
 	return error_set(warning, OCF_ERR_INSTALLED, EINVAL,
 			 "LVM's global_filter accepts the disks of %s, and a volume group that is "
 			 "activated on them would block a move; %s",
-			 def->name,
-			 scan.lacks_filter ? "run: ferry setup" : "remove its pattern \"a|.*|\"");
+			 def->name, lvm_scan_hint(&scan));
 }

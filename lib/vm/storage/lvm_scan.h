@@ -16,6 +16,9 @@ struct lvm_scan {
 int lvm_scan_read(struct ferry_deadline deadline, struct lvm_scan *ret_scan,
 		  struct ferry_error *err);
 
+/* Returns a static hint if LVM scans the guests' disks, and otherwise NULL. */
+const char *lvm_scan_hint(const struct lvm_scan *scan);
+
 /*
  * Fails if LVM may find a volume group in DEF's disks on DRBD, or if that is unknown. It is only a
  * warning: a guest may have none, and to refuse its start or move would protect nothing.
