@@ -360,10 +360,15 @@ static void start_watchdog(const struct cli *cli)
 		.resource = resource ? resource : get_if_declared(cli, "gate"),
 		.domain = get_if_declared(cli, "domain"),
 	};
+	const bool is_plugin = cli->verb->flags & VERB_PLUGIN;
+	const struct watchdog_exit how = {
+		.code = is_plugin ? CLI_PLUGIN_UNKNOWN : OCF_ERR_GENERIC,
+		.prefix = error_prefix(cli),
+		.json = cli->json,
+		.is_plugin = is_plugin,
+	};
 
-	watchdog_start(&trace, cli->timeout_ms - timeout_margin(cli->timeout_ms) / 2,
-		       (cli->verb->flags & VERB_PLUGIN) ? CLI_PLUGIN_UNKNOWN : OCF_ERR_GENERIC,
-		       error_prefix(cli), cli->json);
+	watchdog_start(&trace, cli->timeout_ms - timeout_margin(cli->timeout_ms) / 2, &how);
 }
 
 static int run_traced(struct cli *cli, int *ret_code, struct ferry_error *err)

@@ -19,9 +19,7 @@
 static struct {
 	struct trace trace;
 	int64_t timeout_ms;
-	int exit_code;
-	const char *prefix;
-	bool json;
+	struct watchdog_exit how;
 	char event[2][64];
 	volatile sig_atomic_t current;
 	pid_t pid; /* of the main process */
@@ -81,20 +79,26 @@ static void on_timeout(int sig)
 {
 	struct line line = { "", 0 };
 
-	if (watchdog.json) {
+	if (watchdog.how.json) {
 		append(&line, "{\"code\":");
-		append_number(&line, watchdog.exit_code);
+		append_number(&line, watchdog.how.code);
+		if (watchdog.how.is_plugin)
+			append(&line, ",\"status\":\"unknown\"");
 		append(&line, ",\"reason\":\"");
 		append_reason(&line);
 		append(&line, "\"}\n");
-		(void)io_write_all(STDOUT_FILENO, line.text, line.len);
-		line.len = 0;
+	} else if (watchdog.how.is_plugin) {
+		append(&line, "UNKNOWN: ");
+		append_reason(&line);
+		append(&line, "\n");
 	}
-	append(&line, watchdog.prefix);
+	(void)io_write_all(STDOUT_FILENO, line.text, line.len);
+	line.len = 0;
+	append(&line, watchdog.how.prefix);
 	append_reason(&line);
 	append(&line, "\n");
 	(void)io_write_all(STDERR_FILENO, line.text, line.len);
-	_exit(watchdog.exit_code);
+	_exit(watchdog.how.code);
 }
 
 static void arm(int64_t timeout_ms)
@@ -166,14 +170,11 @@ static void on_trace_event(void *arg, const char *name, const char *detail)
 #endif
 }
 
-void watchdog_start(const struct trace *trace, int64_t timeout_ms, int exit_code,
-		    const char *prefix, bool json)
+void watchdog_start(const struct trace *trace, int64_t timeout_ms, const struct watchdog_exit *how)
 {
-	watchdog.prefix = prefix;
+	watchdog.how = *how;
 	watchdog.trace = *trace;
 	watchdog.timeout_ms = timeout_ms;
-	watchdog.exit_code = exit_code;
-	watchdog.json = json;
 	watchdog.pid = getpid();
 	trace_set_sink(on_trace_event, NULL);
 	arm(timeout_ms);

@@ -7,13 +7,19 @@
 
 #include "lib/util/trace.h"
 
+/* How the process ends at the timeout. */
+struct watchdog_exit {
+	int code;
+	const char *prefix; /* of the reason on stderr */
+	bool json; /* the reason also goes to stdout, as JSON */
+	bool is_plugin; /* stdout also gets the status "unknown", for a monitoring system */
+};
+
 /*
- * Write trace events to TRACE, whose strings must live until exit, and exit with EXIT_CODE
- * after TIMEOUT_MS. The reason goes to stderr after PREFIX, and with JSON to stdout too. Forked
- * children do not inherit the timer (fork(2)).
+ * Write trace events to TRACE, and exit as HOW says after TIMEOUT_MS. The strings of both must live
+ * until exit. Forked children do not inherit the timer (fork(2)).
  */
-void watchdog_start(const struct trace *trace, int64_t timeout_ms, int exit_code,
-		    const char *prefix, bool json);
+void watchdog_start(const struct trace *trace, int64_t timeout_ms, const struct watchdog_exit *how);
 
 /* Cancel the timer; tracing continues. For verbs that have no time limit. */
 void watchdog_disarm(void);

@@ -81,6 +81,16 @@ ferry node1 verify --ignore clock,clocks
 expect_result "an unknown code" 3 "--ignore.*there is no code 'clocks'"
 ferry node1 verify --repair
 expect_result "an unknown option is not a critical finding" 3 "^UNKNOWN: .*--repair"
+# The signal is that of the watchdog's timer. It is sent while the command waits for libvirt.
+expire() {
+	run_on node1 "pkill -STOP -x libvirtd
+		timeout --foreground --preserve-status -s ALRM 3 ferry verify $* >/tmp/out 2>/tmp/e
+		code=\$?; pkill -CONT -x libvirtd; cat /tmp/out; exit \$code"
+}
+expire
+expect_result "the watchdog's timeout" 3 '^UNKNOWN: ferry verify: no answer within'
+expire --json
+expect_result "... and in JSON" 3 '"status":"unknown"'
 
 # --- the guest's XML
 on node2 "echo '<!-- edited -->' >>$XML"
