@@ -121,9 +121,7 @@ static int read_xml(const struct vm_opts *opts, const char *id, struct virt_dom 
 		return virt_get_definition(dom, ret_xml, err);
 	r = io_read_file(opts->config, DOMXML_MAX, ret_xml, NULL);
 	if (r < 0)
-		return error_set(err, OCF_ERR_INSTALLED, -r,
-				 "%s: %s; copy it from another node, or while the guest runs: "
-				 "ferry save %s",
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s; run: ferry repair %s",
 				 opts->config, strerror(-r), id);
 	return 0;
 }

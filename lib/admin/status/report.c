@@ -166,9 +166,6 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	json_add_string(obj, "problem", problem);
 	json_add_int(obj, "repair", drbd_repair_needed(&owner->drbd));
 	json_add_bool(obj, "cancelled", drbd_resync_seems_cancelled(&owner->drbd));
-	for (unsigned int i = 0; owner->drbd.npeers > 1 && i < owner->drbd.npeers; i++)
-		if (g_str_equal(owner->drbd.peers[i].connection, "StandAlone"))
-			json_add_string(obj, "standalone", owner->drbd.peers[i].name);
 	if (get_resync_left(&owner->drbd) >= 0 && owner->size_kib > 0) {
 		const uint64_t left = MIN((uint64_t)get_resync_left(&owner->drbd), owner->size_kib);
 

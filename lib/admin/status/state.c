@@ -56,6 +56,11 @@ int state_percent(const struct guest_state *state)
 	return (int)(100.0 * (double)(state->total - state->remaining) / (double)state->total);
 }
 
+const char *state_keep_option(const struct guest_state *state)
+{
+	return state->node[0] ? "" : " --keep NODE";
+}
+
 /* Add a message to the list of what needs the administrator's attention. */
 #define attend(state, ...) problems_add((state)->attention, __VA_ARGS__)
 #define advise(state, ...) problems_advise((state)->attention, __VA_ARGS__)
@@ -306,11 +311,8 @@ static void read_drbd(struct json_object *drbd, const char *node, struct guest_s
 	 * Take the most serious repair that any node reports: the first node to detect a split
 	 * brain may disconnect before the other has detected it.
 	 */
-	if (json_get_number(drbd, "repair") > state->repair) {
+	if (json_get_number(drbd, "repair") > state->repair)
 		state->repair = (enum drbd_repair)json_get_number(drbd, "repair");
-		state->repair_node = node;
-		state->repair_peer = json_get_string(drbd, "standalone");
-	}
 	/* For everything else, use the Primary's report, or without a Primary the first one. */
 	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
 		return;
@@ -458,17 +460,13 @@ static void describe_repair(const struct view *view, const struct managed_guest 
 	}
 	if (state->redundancy != REDUNDANCY_LOST)
 		return;
-	if (state->repair == DRBD_REPAIR_MISMATCH)
-		snprintf(hint, size,
-			 "resynchronize the replicas: see \"Replicas that differ\" "
-			 "in " DRBD_REPAIR_GUIDE);
-	else if (state->repair == DRBD_REPAIR_STANDALONE)
-		snprintf(hint, size, "on %s, run: drbdadm connect %s%s%s", state->repair_node,
-			 guest->drbd, state->repair_peer[0] ? ":" : "", state->repair_peer);
+	if (state->repair == DRBD_REPAIR_MISMATCH || state->repair == DRBD_REPAIR_STANDALONE)
+		snprintf(hint, size, "run: ferry repair %s", guest->id);
 	else if (state->repair == DRBD_REPAIR_SPLIT_BRAIN)
 		snprintf(hint, size,
-			 "DRBD has detected a split brain: see \"A split brain\" "
-			 "in " DRBD_REPAIR_GUIDE);
+			 "DRBD has detected a split brain, so choose the data to keep, and run: "
+			 "ferry repair %s --keep NODE",
+			 guest->id);
 	else if (resync_is_cancelled(view, guest))
 		snprintf(hint, size, "see \"A resync that does not begin\" in " DRBD_REPAIR_GUIDE);
 }
@@ -540,7 +538,18 @@ static enum problem_code classify_lost_redundancy(enum drbd_repair repair)
 	}
 }
 
-static void warn_of_lost_redundancy(struct guest_state *state)
+/* Whether a node that may have the guest is offline or unavailable. */
+static bool lacks_node(const struct view *view, const struct managed_guest *guest)
+{
+	view_for_each_node (node, view)
+		if (inventory_may_have(guest, node->name) &&
+		    (!node->online || state_describe_unavailable(node)))
+			return true;
+	return false;
+}
+
+static void warn_of_lost_redundancy(const struct view *view, const struct managed_guest *guest,
+				    struct guest_state *state)
 {
 	const enum problem_code code = classify_lost_redundancy(state->repair);
 	const bool is_damaged = code == PROBLEM_MISMATCH || code == PROBLEM_SPLIT_BRAIN;
@@ -554,17 +563,10 @@ static void warn_of_lost_redundancy(struct guest_state *state)
 		attend(state, code, "", "not redundant: as %s sees it, %s", reporter, text);
 	else
 		attend(state, code, "", "not redundant: %s", text);
-	advise(state, "%s", state->repair_hint);
-}
-
-/* Whether a node that may have the guest is offline or unavailable. */
-static bool lacks_node(const struct view *view, const struct managed_guest *guest)
-{
-	view_for_each_node (node, view)
-		if (inventory_may_have(guest, node->name) &&
-		    (!node->online || state_describe_unavailable(node)))
-			return true;
-	return false;
+	if (state->repair_hint[0])
+		advise(state, "%s", state->repair_hint);
+	else if (guest->drbd[0] && !lacks_node(view, guest))
+		advise(state, "if that lasts, run: ferry repair %s", guest->id);
 }
 
 /* Warn of the CONSTRAINT of a move or ban of RESOURCE, if it exists. */
@@ -613,7 +615,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	} else if (state->failed_parts->len > 0 || state->noted_node[0])
 		attend(state, PROBLEM_ADVICE, "", "run: ferry recover %s", guest->id);
 	if (state->redundancy == REDUNDANCY_LOST)
-		warn_of_lost_redundancy(state);
+		warn_of_lost_redundancy(view, guest, state);
 	read_overlay_ban(view, guest, state);
 	if (saved)
 		attend(state, PROBLEM_ADVICE, "", "%s", saved);
@@ -774,7 +776,8 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 		} else {
 			attend(state, PROBLEM_XML_DIFFERS, node->name,
 			       "its XML file differs between %s and %s", first, node->name);
-			advise(state, "copy the right one, or run: ferry save %s", guest->id);
+			advise(state, "run: ferry repair %s%s", guest->id,
+			       state_keep_option(state));
 		}
 	}
 }
@@ -882,8 +885,6 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		.redundancy_problem = "",
 		.problem_node = "",
 		.obstacle = "",
-		.repair_node = "",
-		.repair_peer = "",
 		.target = "",
 		.checkpoint_node = "",
 		.unread_node = "",

@@ -66,8 +66,6 @@ struct guest_state {
 	bool has_spare; /* some Secondary is state_has_current_replica() */
 	const char *obstacle; /* with VIEW_READINESS: why no other node could start it */
 	enum drbd_repair repair; /* the highest that a node reports */
-	const char *repair_node; /* the node that reports REPAIR */
-	const char *repair_peer; /* if REPAIR_NODE has several peers, one that is StandAlone */
 	char repair_hint[256]; /* if redundancy is lost, and only an administrator can restore it */
 
 	/* While a migration worker runs on NODE; see struct virt_progress. */
@@ -110,6 +108,9 @@ const char *state_describe_unavailable(const struct view_node *node);
 
 /* The percentage of its memory that a migrating guest has sent. */
 int state_percent(const struct guest_state *state);
+
+/* Returns what ferry repair needs if files differ: a stopped guest does not show which is right. */
+const char *state_keep_option(const struct guest_state *state);
 
 /* These return static strings. */
 const char *state_name(enum run_state state);

@@ -193,13 +193,10 @@ int verify_data(const char *wanted, void (*show)(const struct data_progress *pro
 				   "its replicas have not been compared completely: %s",
 				   cause.text);
 		/* A reconnect may clear DRBD's marks before the other guests are done. */
-		if (comparison.differing_kib > 0) {
+		if (comparison.differing_kib > 0)
 			verify_add(findings, PROBLEM_MISMATCH, guest->id, "",
 				   "the comparison has found %" G_GINT64_FORMAT " KiB that differ",
 				   comparison.differing_kib);
-			verify_advise(findings,
-				      "see \"Replicas that differ\" in " DRBD_REPAIR_GUIDE);
-		}
 	}
 	return 0;
 }

@@ -11,6 +11,8 @@
 #include "lib/util/ocf.h"
 
 #define GENERAL_FIX "correct that, and run: ferry verify GUEST"
+#define REDUNDANCY_FIX \
+	"bring back any node that is away, or see the first table in " DRBD_REPAIR_GUIDE
 
 static const struct {
 	const char *name;
@@ -38,15 +40,12 @@ static const struct {
 	[PROBLEM_LVM_FILTER] = { "lvm-filter", HEALTH_WARNING, NULL },
 	[PROBLEM_SPACE] = { "space", HEALTH_WARNING, NULL },
 	[PROBLEM_UNUSED_VOLUME] = { "unused-volume", HEALTH_WARNING, NULL },
-	[PROBLEM_NOT_REDUNDANT] = { "not-redundant", HEALTH_CRITICAL,
-				    "see the first table in " DRBD_REPAIR_GUIDE },
-	[PROBLEM_LESS_REDUNDANT] = { "less-redundant", HEALTH_WARNING,
-				     "see the first table in " DRBD_REPAIR_GUIDE },
-	[PROBLEM_RESYNC] = { "resync", HEALTH_CRITICAL, "wait for it: ferry status --watch GUEST" },
+	[PROBLEM_NOT_REDUNDANT] = { "not-redundant", HEALTH_CRITICAL, REDUNDANCY_FIX },
+	[PROBLEM_LESS_REDUNDANT] = { "less-redundant", HEALTH_WARNING, REDUNDANCY_FIX },
+	[PROBLEM_RESYNC] = { "resync", HEALTH_CRITICAL, NULL },
 	[PROBLEM_STANDALONE] = { "standalone", HEALTH_CRITICAL, NULL },
-	[PROBLEM_SPLIT_BRAIN] = { "split-brain", HEALTH_CRITICAL,
-				  "see \"A split brain\" in " DRBD_REPAIR_GUIDE },
-	[PROBLEM_MISMATCH] = { "mismatch", HEALTH_CRITICAL, NULL },
+	[PROBLEM_SPLIT_BRAIN] = { "split-brain", HEALTH_CRITICAL, NULL },
+	[PROBLEM_MISMATCH] = { "mismatch", HEALTH_CRITICAL, "run: ferry repair GUEST" },
 	[PROBLEM_UNVERIFIED] = { "unverified", HEALTH_UNKNOWN,
 				 "once that is mended, run: ferry verify --data GUEST" },
 	[PROBLEM_DISK_BANNED] = { "disk-banned", HEALTH_CRITICAL, NULL },

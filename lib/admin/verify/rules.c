@@ -328,15 +328,15 @@ static void judge_stores(const struct verify_facts *facts, const char *node, GPt
 /* Guests */
 
 static void judge_drbd(const struct verify_facts *facts, const struct managed_guest *guest,
-		       GPtrArray *findings)
+		       const struct guest_state *state, GPtrArray *findings)
 {
 	const struct difference files = COMPARE(facts, guest, "drbd_files", guest->drbd);
 
 	if (files.other) {
 		verify_add(findings, PROBLEM_DRBD_FILE_DIFFERS, guest->id, files.other,
 			   "the file of its DRBD resource differs from that on %s", files.node);
-		verify_advise(findings, "copy the right one, after comparing: drbdadm dump %s",
-			      guest->drbd);
+		verify_advise(findings, "run: ferry repair %s%s", guest->id,
+			      state_keep_option(state));
 	}
 	view_for_each_node (node, facts->view) {
 		struct json_object *digests = FACT(facts, node->name, "drbd_files");
@@ -347,7 +347,7 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 		    inventory_may_run(guest, node->name)) {
 			verify_add(findings, PROBLEM_DRBD_FILE, guest->id, node->name,
 				   "DRBD's files lack the resource %s", guest->drbd);
-			verify_advise(findings, "copy its file from another node's /etc/drbd.d");
+			verify_advise(findings, "run: ferry repair %s", guest->id);
 		}
 		/* While the files differ, it is unknown which of them should be applied. */
 		if (!change || files.other)
@@ -410,12 +410,14 @@ static void judge_guest(const struct verify_facts *facts, const struct managed_g
 		verify_advise(findings, "unless you have suspended it, run: ferry recover %s",
 			      guest->id);
 	}
-	if (state->redundancy == REDUNDANCY_SYNCING)
+	if (state->redundancy == REDUNDANCY_SYNCING) {
 		verify_add(findings, state->has_spare ? PROBLEM_LESS_REDUNDANT : PROBLEM_RESYNC,
 			   guest->id, "", "a replica is being synchronized, and is at %d%%",
 			   state->sync_percent);
+		verify_advise(findings, "wait for it: ferry status --watch %s", guest->id);
+	}
 	if (guest->drbd[0])
-		judge_drbd(facts, guest, findings);
+		judge_drbd(facts, guest, state, findings);
 	if (cpu.other &&
 	    json_get_bool(FACT(facts, cpu.node, "hypervisor", "domains", guest->id), "host_cpu")) {
 		verify_add(findings, PROBLEM_HOST_CPU, guest->id, cpu.other,

@@ -40,18 +40,18 @@ ok "the monitor publishes a mismatch" \
 wait_until "the verification's end" 60 cstate_is "$peer" Connected
 ferry "$at" status
 expect_result "status reports it" 0 \
-	"^vm1 .* degraded .*64 KiB are out of sync.*Replicas that differ"
+	"^vm1 .* degraded .*64 KiB are out of sync.*ferry repair vm1"
 ferry "$at" status --prometheus
 expect_result "so do its metrics" 0 '^ferry_guest_redundant\{guest="vm1"\} 0$'
 ferry "$at" check vm1
-expect_result "so does check" 1 "64 KiB are out of sync.*Replicas that differ"
+expect_result "so does check" 1 "64 KiB are out of sync.*ferry repair vm1"
 since=$(now_ms)
 admin "crm resource move vm1 $peer" >/dev/null 2>&1
 ok "the agent refuses to migrate" wait_until "the refusal" 60 \
 	traced "$since" "$at ferry-vm migrate-to end .*out of sync"
 wait_cluster_idle 120
 ferry "$at" recover vm1
-expect_result "recover cleans up, but claims no success" 1 "^error: .*Replicas that differ"
+expect_result "recover cleans up, but claims no success" 1 "^error: .*ferry repair vm1"
 ok "the Secondary disconnects" documented "$peer" 'drbdadm disconnect r0'
 ok "the Secondary connects" documented "$peer" 'drbdadm connect r0'
 ok "the mismatch is repaired" is_repaired
@@ -61,13 +61,13 @@ is "the Secondary has the Primary's blocks" "$(checksum "$peer")" "$intact"
 on "$peer" 'drbdadm disconnect r0 && drbdadm new-current-uuid r0/0'
 witness_ticks r0 5
 ferry "$at" status
-expect_result "status says how to end StandAlone" 0 "on $peer, run: drbdadm connect r0"
+expect_result "status says how to end StandAlone" 0 "; run: ferry repair vm1"
 on "$peer" 'drbdadm connect r0'
 ok "the monitor publishes a split brain" wait_until "the attribute" 60 split_is_published
 ferry "$at" status
-expect_result "status names it" 0 "^vm1 .* degraded .*split brain.*recover.md"
+expect_result "status names it" 0 "^vm1 .* degraded .*split brain.*ferry repair vm1 --keep"
 ferry "$at" recover vm1
-expect_result "so does recover" 1 "^error: .*split brain.*recover.md"
+expect_result "so does recover" 1 "^error: .*split brain.*ferry repair vm1 --keep"
 ferry "$at" verify
 expect_result "so does verify" 2 '^critical \[split-brain\] vm1: '
 ok "the victim discards its data" repair_split_brain "$peer" "$at"

@@ -73,7 +73,7 @@ cut_between node2 node3
 ok "between the Secondaries: status shows it" replicas_report 'on node2, peer node3 is not conn'
 heal_between node2 node3
 on node2 'drbdadm disconnect vm1:node3'
-ok "between the Secondaries: StandAlone has a hint" replicas_report 'drbdadm connect vm1:node3'
+ok "between the Secondaries: StandAlone has a hint" replicas_report '; run: ferry repair vm1'
 on node2 'drbdadm connect vm1:node3'
 ok "between the Secondaries: it heals" replicas_whole
 

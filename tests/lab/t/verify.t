@@ -98,8 +98,10 @@ finds "an edit on one node" "1 xml-differs:vm1:node2"
 is "it can be ignored for this guest" "$(findings --ignore xml-differs:vm1)" 0
 is "... which another name does not do" "$(findings vm1 --ignore xml-differs:vm2,clock)" \
 	"1 xml-differs:vm1:node2"
-apply_fix xml-differs
+advises xml-differs '^run: ferry repair vm1$'
+change 'ferry save vm1'
 without node2 $XML "no XML" "2 cannot-start:vm1:node2"
+advises cannot-start '^run: ferry repair vm1$'
 with_edit "$DATA_NODES" $XML 's,>1</vcpu,>2</vcpu,' "another CPU in the XML" \
 	"1 unsaved-change:vm1:node1"
 with_edit node2 $XML \
@@ -117,6 +119,7 @@ with_edit "$DATA_NODES" $XML "/<cpu /,/<.cpu>/d; s,</os>,&$model," "a CPU that n
 # --- DRBD's files
 with_edit node2 $RES '1i # a comment' "a comment in DRBD's file" 0
 with_edit node2 $RES 's/crc32c/md5/' "an option on one node" "1 drbd-file-differs:vm1:node2"
+advises drbd-file-differs '^run: ferry repair vm1$'
 with_edit "$DATA_NODES" $RES 's/protocol C;/& max-buffers 4000;/' "an option that is not applied" \
 	"1 drbd-options:vm1:node1 drbd-options:vm1:node2"
 advises drbd-options 'adjust vm1$'
@@ -132,6 +135,7 @@ with_edit node2 /etc/drbd.d/r0.res 's/protocol/protocl/' "a typo in another reso
 with_edit "$DATA_NODES" $RES '/\sfence-peer /d' "no fence-peer handler" \
 	"2 drbd-file:vm1:node1 drbd-file:vm1:node2"
 without node2 $RES "a missing file" "2 drbd-file:vm1:node2"
+advises drbd-file '^run: ferry repair vm1$'
 change 'crm_resource --cleanup' # a monitor may have seen that file
 
 # --- the host
@@ -195,6 +199,7 @@ on_each "$DATA_NODES" 'corosync-cmapctl -s quorum.two_node u8 1'
 # --- the replicas
 on node2 'drbdadm disconnect vm1'
 comes_to "a disconnected replica" "2 standalone:vm1:"
+advises standalone '^run: ferry repair vm1$'
 on node2 'drbdadm connect vm1'
 comes_to "it is connected again" 0
 change 'crm node standby node2'

@@ -363,23 +363,25 @@ static void test_problem_of_another_node(void **state)
 {
 	cluster.problem = "the peer is Diskless";
 	cluster.primary = 1;
-	expect_attention("not redundant: as node2 sees it, the peer is Diskless");
+	expect_attention("not redundant: as node2 sees it, the peer is Diskless; if that lasts, "
+			 "run: ferry repair vm1");
 }
 
 static void test_repairs(void **state)
 {
 	cluster.problem = "lost";
-	assert_int_equal(expect_attention("not redundant: lost"), 0);
+	assert_int_equal(expect_attention(
+				 "not redundant: lost; if that lasts, run: ferry repair vm1"),
+			 0);
 	cluster.repair[1] = DRBD_REPAIR_STANDALONE;
-	assert_int_equal(expect_attention("not redundant: lost; on node2, run: drbdadm connect r0"),
-			 -ENOTCONN);
+	assert_int_equal(expect_attention("not redundant: lost; run: ferry repair vm1"), -ENOTCONN);
 
 	/* Only the Secondary has seen it. */
 	cluster.repair[0] = DRBD_REPAIR_STANDALONE;
 	cluster.repair[1] = DRBD_REPAIR_SPLIT_BRAIN;
 	assert_int_equal(expect_attention(
-				 "not redundant: lost; DRBD has detected a split brain: see "
-				 "\"A split brain\" in doc/howto/recover.md"),
+				 "not redundant: lost; DRBD has detected a split brain, so choose "
+				 "the data to keep, and run: ferry repair vm1 --keep NODE"),
 			 -ENOTCONN);
 	cluster.failure = "old";
 	assert_int_equal(recover(), -ENOTCONN);
