@@ -177,6 +177,14 @@ int verify_ignore(GPtrArray *findings, const char *list, struct ferry_error *err
 	return 0;
 }
 
+bool verify_has(const GPtrArray *findings, enum problem_code code, const char *guest)
+{
+	ptr_array_for_each (const struct verify_finding, finding, findings)
+		if (finding->code == code && g_str_equal(finding->guest, guest))
+			return true;
+	return false;
+}
+
 enum health verify_health(const GPtrArray *findings, const char *guest)
 {
 	enum health worst = HEALTH_OK;

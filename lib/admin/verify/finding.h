@@ -39,6 +39,9 @@ void verify_add_error(GPtrArray *findings, enum problem_code code, const char *g
  */
 int verify_ignore(GPtrArray *findings, const char *list, struct ferry_error *err);
 
+/* Whether GUEST has a finding with CODE. */
+bool verify_has(const GPtrArray *findings, enum problem_code code, const char *guest);
+
 /* The highest severity that is not ignored, among all findings or, unless NULL, those of GUEST. */
 enum health verify_health(const GPtrArray *findings, const char *guest);
 

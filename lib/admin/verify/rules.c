@@ -64,6 +64,9 @@ static void add_problems(GPtrArray *findings, const char *guest, const GPtrArray
 	ptr_array_for_each (const struct problem, problem, problems) {
 		if (problem->code == PROBLEM_ADVICE)
 			continue;
+		/* These are the blocks that verify_data() has just reported. */
+		if (problem->code == PROBLEM_MISMATCH && verify_has(findings, problem->code, guest))
+			continue;
 		verify_add(findings, problem->code, guest, problem->node, "%s", problem->message);
 		verify_advise(findings, "%s", problem->hint);
 	}

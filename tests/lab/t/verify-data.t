@@ -64,8 +64,10 @@ last=$(($(on "$at" 'cat /sys/block/drbd0/size') / 8 - 1))
 on "$peer" "for block in 1023 1024 3071 3072 $last; do
 	dd if=/dev/urandom of=/dev/ubdb bs=4k seek=\$block count=1 oflag=direct status=none; done"
 ferry node1 "$verify" vm1
-expect_result "all five blocks are found" 2 '^critical \[mismatch\] vm1: .* 20 KiB are out of sync'
-expect_result "... which the comparison itself reports too" 2 'has found 20 KiB that differ'
+expect_result "all five blocks are found" 2 '^critical \[mismatch\] vm1: .* 20 KiB that differ'
+is "... and reported once" "$(echo "$output" | grep -c '\[mismatch\]')" 1
+ferry node1 verify vm1
+expect_result "DRBD keeps them marked" 2 '^critical \[mismatch\] vm1: .* 20 KiB are out of sync'
 if has_drbd9 node1; then
 	documented "$peer" 'drbdadm invalidate --reset-bitmap=no r0'
 else
