@@ -550,6 +550,10 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/admin/status/checkpoints.c \
 	lib/admin/status/checkpoints.h \
+	lib/admin/status/details.c \
+	lib/admin/status/details.h \
+	lib/admin/status/drift.c \
+	lib/admin/status/drift.h \
 	lib/admin/status/problem.c \
 	lib/admin/status/problem.h \
 	lib/admin/status/readiness.c \
@@ -674,8 +678,6 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/admin/verify/data.c \
 	lib/admin/verify/data.h \
-	lib/admin/verify/drift.c \
-	lib/admin/verify/drift.h \
 	lib/admin/verify/failover.c \
 	lib/admin/verify/failover.h \
 	lib/admin/verify/finding.c \

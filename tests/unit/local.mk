@@ -324,11 +324,11 @@ UNIT_TESTS += \
 	tests/unit/admin/cib/test_layout \
 	tests/unit/admin/cib/test_plan \
 	tests/unit/admin/move/test_recover \
+	tests/unit/admin/status/test_drift \
 	tests/unit/admin/status/test_state \
 	tests/unit/admin/status/test_stores \
 	tests/unit/admin/status/test_timeline \
 	tests/unit/admin/diagnostics/test_redact \
-	tests/unit/admin/verify/test_drift \
 	tests/unit/admin/verify/test_failover \
 	tests/unit/admin/verify/test_rules
 tests_unit_admin_verify_test_failover_LDFLAGS = $(call wrap, io_make_dirs g_mkdtemp)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/admin/cib/inventory.h"
+#include "lib/admin/status/details.h"
 #include "lib/admin/status/problem.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -28,6 +29,7 @@
 struct readiness {
 	struct bounded_output output;
 	struct json_object *requests;
+	bool with_details;
 	struct ferry_deadline deadline;
 	int answered_fd; /* an eventfd, which the child signals once libvirtd has answered */
 };
@@ -90,14 +92,9 @@ static void note_edit(struct virt_dom *dom, const char *id, const char *file, GP
  * Add a notice if the running domain has a disk that DEF lacks. A failover would leave that disk
  * behind, and a migration may be refused.
  */
-static void note_hot_plugged(struct virt_dom *dom, const struct domxml *def, GPtrArray *problems)
+static void note_hot_plugged(const struct domxml *def, const struct domxml *live,
+			     GPtrArray *problems)
 {
-	g_autofree struct domxml *live = NULL;
-	struct domstatus status;
-
-	if (!dom || !virt_status_active(def->name, &status) ||
-	    virt_get_live_def(dom, &live, NULL) < 0)
-		return;
 	domxml_for_each_disk (disk, live) {
 		if (!disk->source[0] || domxml_find_disk(def, disk->target))
 			continue;
@@ -140,16 +137,18 @@ static char *digest_definition(const struct domxml *def)
 	return g_compute_checksum_for_string(G_CHECKSUM_SHA256, text->str, -1);
 }
 
-static void examine_guest(struct virt_validator *validator, struct json_object *request,
+static void examine_guest(const struct readiness *readiness, struct virt_conn *conn,
+			  struct virt_validator *validator, struct json_object *request,
 			  struct json_object *result, struct findings *findings)
 {
 	const struct vm_opts opts = { .config = json_get_optional(request, "config"),
 				      .gate = json_get_optional(request, "gate") };
 	const char *id = json_get_string(request, "id"), *name = json_get_optional(request, "name");
-	g_autofree char *xml = NULL, *digest = NULL;
-	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL, *live_xml = NULL, *digest = NULL;
+	g_autofree struct domxml *def = NULL, *live = NULL;
 	g_autoptr(GPtrArray) problems = problems_new();
 	struct virt_dom *dom = NULL;
+	struct domstatus status;
 
 	if (!opts.config && name)
 		dom = virt_validator_find(validator, name);
@@ -174,7 +173,15 @@ static void examine_guest(struct virt_validator *validator, struct json_object *
 		dom = virt_validator_find(validator, def->name);
 		note_edit(dom, id, xml, problems);
 	}
-	note_hot_plugged(dom, def, problems);
+	if (dom && virt_status_active(def->name, &status) &&
+	    virt_get_live_xml(dom, &live_xml, NULL) == 0 &&
+	    domxml_new(live_xml, strlen(live_xml), &live, NULL) == 0)
+		note_hot_plugged(def, live, problems);
+	if (readiness->with_details) {
+		const struct guest_definition guest = { request, dom, xml, def, live_xml, live };
+
+		details_examine(conn, &guest, result, problems);
+	}
 	json_add(result, "problems", problems_to_json(problems));
 }
 
@@ -183,7 +190,8 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 	const struct readiness *readiness = arg;
 	const struct ferry_deadline last =
 		deadline_reserve(readiness->deadline, LAST_SHARE, INT32_MAX);
-	json_auto struct json_object *results = json_object_new_object();
+	json_auto struct json_object *reply = json_object_new_object();
+	struct json_object *results = json_add_object(reply, "readiness");
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autovalidator struct virt_validator *validator = NULL;
 	const char *text;
@@ -197,6 +205,10 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 		r = virt_validator_new(conn, &validator, err);
 	if (r < 0)
 		return r;
+	if (readiness->with_details)
+		r = details_describe_host(conn, json_add_object(reply, "hypervisor"), err);
+	if (r < 0)
+		return r;
 	json_for_each (request, readiness->requests) {
 		struct findings findings = FINDINGS_INIT;
 		struct json_object *result;
@@ -204,40 +216,44 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 		if (json_get_number(request, "kind") != GUEST_VM || deadline_passed(last))
 			continue;
 		result = json_add_object(results, json_get_string(request, "id"));
-		examine_guest(validator, request, result, &findings);
+		examine_guest(readiness, conn, validator, request, result, &findings);
 		if (findings_get(&findings, 0))
 			json_add_string(result, "obstacle", findings_get(&findings, 0)->text);
 	}
-	text = json_object_to_json_string(results);
+	text = json_object_to_json_string(reply);
 	return io_write_all(fd, text, strlen(text));
 }
 
-struct readiness *readiness_begin(struct json_object *requests, struct ferry_deadline deadline)
+struct readiness *readiness_begin(struct json_object *args, struct ferry_deadline deadline)
 {
 	struct readiness *readiness = g_new(struct readiness, 1);
 
 	*readiness = (struct readiness){
 		.output = { .fn = examine_all, .arg = readiness },
-		.requests = requests,
+		.with_details = json_get_bool(args, "details"),
 		.deadline = deadline,
 		.answered_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
 	};
+	if (json_get_bool(args, "readiness"))
+		readiness->requests = json_object_object_get(args, "guests");
 	bounded_output_begin("connecting", &readiness->output);
 	return readiness;
 }
 
-int readiness_end(struct readiness *readiness, struct json_object **ret_results,
-		  struct ferry_error *err)
+int readiness_end(struct readiness *readiness, struct json_object *reply, struct ferry_error *err)
 {
 	ferry_autoclose int answered_fd = readiness->answered_fd;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	g_autofree char *text = NULL;
+	json_auto struct json_object *results = NULL;
 	eventfd_t count;
 	int r = bounded_output_end(&readiness->output, REPLY_MAX, readiness->deadline, &text,
 				   &cause);
 
 	g_free(readiness);
-	*ret_results = r < 0 ? NULL : json_read_object(text, strlen(text), NULL);
+	results = r < 0 ? NULL : json_read_object(text, strlen(text), NULL);
+	if (results)
+		json_add_all(reply, results);
 	/* A later failure need not be libvirtd's: a guest's file system may hang too. */
 	if (r < 0 && eventfd_read(answered_fd, &count) < 0)
 		return error_fail(err, -r, "libvirtd does not answer: %s", cause.text);

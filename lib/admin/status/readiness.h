@@ -9,15 +9,15 @@
 struct readiness;
 
 /*
- * In a child process, connect to libvirt and examine each domain in REQUESTS, the array "guests" of
- * a report's arguments. If that is NULL, only connect.
+ * In a child process, connect to libvirt. If ARGS, the arguments of a report, ask for "readiness",
+ * also examine each domain.
  */
-struct readiness *readiness_begin(struct json_object *requests, struct ferry_deadline deadline);
+struct readiness *readiness_begin(struct json_object *args, struct ferry_deadline deadline);
 
 /*
  * Wait for the child, and free READINESS. Returns 0, or -errno if libvirtd has not answered.
- * *RET_RESULTS is an object with a member for each ID that was examined before the deadline, or
- * NULL if the child has not finished. The caller releases it. Each member has:
+ * If the child has finished, REPLY gets the object "readiness", with a member for each ID that was
+ * examined before the deadline. Each member has:
  *
  *   obstacle          why a start would fail, or ""
  *   problems          lesser ones, from problems_to_json(); each message follows the node's name
@@ -26,9 +26,11 @@ struct readiness *readiness_begin(struct json_object *requests, struct ferry_dea
  *   firmware_problem  the error of vm_firmware_check(), or ""
  *   firmware_missing  the path of UEFI variables or TPM state that this node lacks, or ""
  *   firmware_shared   true if such a file is on shared storage
+ *
+ * With the argument "details", each has those of details_examine() too, and REPLY also gets the
+ * object "hypervisor" from details_describe_host().
  */
-int readiness_end(struct readiness *readiness, struct json_object **ret_results,
-		  struct ferry_error *err);
+int readiness_end(struct readiness *readiness, struct json_object *reply, struct ferry_error *err);
 
 /*
  * Check that QEMU starts on this node for "xml", or else for the file "config", or else for the

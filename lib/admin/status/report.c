@@ -349,12 +349,11 @@ static void add_entry(struct report *report, struct json_object *request,
 	}
 }
 
-/* Fill in the entries. Returns the results of readiness_end() for EXAMINED, which may be NULL. */
-static struct json_object *collect(struct report *report, struct json_object *examined)
+/* Fill in the entries, and add the readiness to REPLY. */
+static void collect(struct report *report, struct json_object *args, struct json_object *reply)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct readiness *readiness = NULL;
-	struct json_object *results = NULL;
 
 	array_for_each (entry, report->entries, report->count) {
 		const int64_t kind = json_get_number(entry->request, "kind");
@@ -362,7 +361,7 @@ static struct json_object *collect(struct report *report, struct json_object *ex
 		if (kind == GUEST_CONTAINER)
 			continue;
 		if (!readiness)
-			readiness = readiness_begin(examined, report->deadline);
+			readiness = readiness_begin(args, report->deadline);
 		if (kind == GUEST_COLO)
 			report_colo(entry);
 		else
@@ -371,9 +370,8 @@ static struct json_object *collect(struct report *report, struct json_object *ex
 	report_disks(report);
 	report_checkpoints(report);
 	report_traces(report);
-	if (readiness && readiness_end(readiness, &results, &err) < 0)
+	if (readiness && readiness_end(readiness, reply, &err) < 0)
 		json_append(report->problems, json_object_new_string(err.text));
-	return results;
 }
 
 static int run_report(struct json_object *args, struct json_object *reply,
@@ -385,8 +383,6 @@ static int run_report(struct json_object *args, struct json_object *reply,
 	g_autoptr(GHashTable) by_id = g_hash_table_new(g_str_hash, g_str_equal);
 	g_autoptr(GHashTable) by_name = g_hash_table_new(g_str_hash, g_str_equal);
 	g_autoptr(GHashTable) by_drbd = g_hash_table_new(g_str_hash, g_str_equal);
-	struct json_object *examined = json_get_bool(args, "readiness") ? requests : NULL;
-	json_auto struct json_object *readiness = NULL;
 	struct report report = {
 		.entries = entries,
 		.by_id = by_id,
@@ -401,11 +397,9 @@ static int run_report(struct json_object *args, struct json_object *reply,
 	json_for_each (request, requests)
 		add_entry(&report, request, guests);
 	json_add_int(reply, "time", wall_ms());
-	readiness = collect(&report, examined);
+	collect(&report, args, reply);
 	if (!report.log)
 		json_add(reply, "reasons", exit_reason_list());
-	if (examined)
-		json_add(reply, "readiness", take_ptr(readiness));
 	for (size_t i = 0; i < report.count; i++)
 		g_free(entries[i].name);
 	return 0;

@@ -701,6 +701,16 @@ static struct json_object *get_readiness(const struct view_node *node,
 	return json_object_object_get(json_object_object_get(node->report, "readiness"), guest->id);
 }
 
+static void read_problems(const struct managed_guest *guest, const struct view_node *node,
+			  struct guest_state *state)
+{
+	json_for_each (problem, json_object_object_get(get_readiness(node, guest), "problems")) {
+		attend(state, problem_read_code(problem), node->name, "%s %s", node->name,
+		       json_get_string(problem, "message"));
+		advise(state, "%s", json_get_string(problem, "hint"));
+	}
+}
+
 /*
  * Returns REDUNDANCY_FULL if the guest could start on NODE, by that node's report and by the
  * constraints. Otherwise the reason is the last message in STATE's attention.
@@ -711,11 +721,6 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 	struct json_object *result = get_readiness(node, guest);
 	g_autofree char *ban = g_strdup_printf("cli-ban-%s-on-%s", guest->placed, node->name);
 
-	json_for_each (problem, json_object_object_get(result, "problems")) {
-		attend(state, problem_read_code(problem), node->name, "%s %s", node->name,
-		       json_get_string(problem, "message"));
-		advise(state, "%s", json_get_string(problem, "hint"));
-	}
 	if (json_get_string(result, "obstacle")[0]) {
 		g_autofree char *context = g_strdup_printf("it could not start on %s:", node->name);
 
@@ -834,6 +839,7 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 
 		if (!node->online || !inventory_may_run(guest, node->name))
 			continue;
+		read_problems(guest, node, state);
 		if (state_describe_unavailable(node)) {
 			attend(state, PROBLEM_ADVICE, node->name, "%s %s", node->name,
 			       state_describe_unavailable(node));

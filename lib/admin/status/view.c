@@ -222,7 +222,7 @@ const xmlNode *view_overlay_note(const struct view *view, const struct managed_g
 	return xml_child(xml_child(view_find_location(view, id), "rule"), "expression");
 }
 
-static struct json_object *make_request(const struct view *view, bool log)
+static struct json_object *make_request(const struct view *view, unsigned int flags)
 {
 	struct json_object *args = json_object_new_object(),
 			   *guests = json_add_array(args, "guests");
@@ -247,7 +247,8 @@ static struct json_object *make_request(const struct view *view, bool log)
 		 */
 		json_add_bool(obj, "has_disks", guest->parts->len == 1);
 	}
-	json_add_bool(args, "log", log);
+	json_add_bool(args, "log", flags & VIEW_LOG);
+	json_add_bool(args, "details", flags & VIEW_DETAILS);
 	json_add_bool(args, "readiness", view->has_readiness);
 	return args;
 }
@@ -297,7 +298,7 @@ static void load_reports(struct view *view, unsigned int flags, struct ferry_dea
 {
 	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len + 1);
 	g_autoptr(GPtrArray) asked = g_ptr_array_new();
-	json_auto struct json_object *args = make_request(view, flags & VIEW_LOG);
+	json_auto struct json_object *args = make_request(view, flags);
 	const int64_t asked_ms = wall_ms();
 
 	view_for_each_node (node, view) {

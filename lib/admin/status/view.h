@@ -44,6 +44,7 @@ enum view_flags {
 	VIEW_READINESS = 1 << 3, /* reports say whether the node could start each guest */
 	VIEW_NO_REPORTS = 1 << 4, /* ask only Pacemaker */
 	VIEW_BY_NAME = 1 << 5, /* GUEST is not a resource ID */
+	VIEW_DETAILS = 1 << 6, /* with VIEW_READINESS: reports have what details.h describes */
 };
 
 /*

@@ -14,7 +14,7 @@
 #include "lib/util/store_name.h"
 #include "lib/util/xml.h"
 
-/* The member of NODE's survey that the further arguments lead to, or NULL. */
+/* The member of NODE's survey or report that the further arguments lead to, or NULL. */
 #define FACT(facts, node, ...) find_fact(facts, node, (const char *const[]){ __VA_ARGS__, NULL })
 
 static struct json_object *find_fact(const struct verify_facts *facts, const char *node,
@@ -22,6 +22,8 @@ static struct json_object *find_fact(const struct verify_facts *facts, const cha
 {
 	struct json_object *obj = json_object_object_get(facts->surveys, node);
 
+	if (obj && !json_object_object_get(obj, *path))
+		obj = view_find_node(facts->view, node)->report;
 	while (*path)
 		obj = json_object_object_get(obj, *path++);
 	return obj;
@@ -269,8 +271,7 @@ static void judge_memory(const struct verify_facts *facts, const char *lost, con
 	};
 
 	ptr_array_for_each (const struct managed_guest, guest, facts->view->guests) {
-		struct json_object *domain =
-			FACT(facts, target, "hypervisor", "domains", guest->id);
+		struct json_object *domain = FACT(facts, target, "readiness", guest->id);
 
 		if (!g_str_equal(json_get_string(placement, guest->id), target))
 			continue;
@@ -294,7 +295,8 @@ static void judge_memory(const struct verify_facts *facts, const char *lost, con
 		}
 }
 
-const char *verify_checkpoint_dir(const struct managed_guest *guest)
+/* Returns the directory in which a stop saves GUEST, or "". */
+static const char *get_checkpoint_dir(const struct managed_guest *guest)
 {
 	const char *store = cib_param(guest->primitive, "checkpoint_store");
 
@@ -311,8 +313,8 @@ static void judge_stores(const struct verify_facts *facts, const char *node, GPt
 	json_auto struct json_object *needs = json_object_new_object();
 
 	ptr_array_for_each (const struct managed_guest, guest, facts->view->guests) {
-		struct json_object *domain = FACT(facts, node, "hypervisor", "domains", guest->id);
-		const char *dir = verify_checkpoint_dir(guest);
+		struct json_object *domain = FACT(facts, node, "readiness", guest->id);
+		const char *dir = get_checkpoint_dir(guest);
 		const int64_t needed = get_mib(needs, dir) + get_mib(domain, "memory");
 
 		if (!domain || !dir[0] || !g_str_equal(facts->states[guest_index].node, node))
@@ -421,8 +423,7 @@ static void judge_guest(const struct verify_facts *facts, const struct managed_g
 	}
 	if (guest->drbd[0])
 		judge_drbd(facts, guest, state, findings);
-	if (cpu.other &&
-	    json_get_bool(FACT(facts, cpu.node, "hypervisor", "domains", guest->id), "host_cpu")) {
+	if (cpu.other && json_get_bool(FACT(facts, cpu.node, "readiness", guest->id), "host_cpu")) {
 		verify_add(findings, PROBLEM_HOST_CPU, guest->id, cpu.other,
 			   "it takes its CPU from the host, which is %s here and %s on %s, so it "
 			   "may be unable to migrate",

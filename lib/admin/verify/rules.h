@@ -7,7 +7,7 @@
 
 /* What is known about the cluster. A member that is missing has been reported as no-answer. */
 struct verify_facts {
-	const struct view *view; /* of all guests, with VIEW_READINESS */
+	const struct view *view; /* of all guests, with VIEW_DETAILS */
 	const struct guest_state *states; /* one for each of its guests */
 	struct json_object *surveys; /* by node, the reply of survey_op */
 	struct json_object
@@ -18,6 +18,3 @@ struct verify_facts {
 
 /* Append to FINDINGS, which is from verify_findings_new(). */
 void verify_judge(const struct verify_facts *facts, GPtrArray *findings);
-
-/* Returns the directory in which a stop saves GUEST, owned by the CIB or static; or "". */
-const char *verify_checkpoint_dir(const struct managed_guest *guest);

@@ -9,11 +9,10 @@
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/setup/certificate.h"
 #include "lib/admin/setup/tls.h"
-#include "lib/admin/verify/drift.h"
+#include "lib/admin/status/details.h"
 #include "lib/admin/verify/finding.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
-#include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
@@ -21,12 +20,8 @@
 #include "lib/util/secret.h"
 #include "lib/util/statefile.h"
 #include "lib/util/units.h"
-#include "lib/util/xml.h"
-#include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/storage/lvm_scan.h"
-#include "lib/vm/virt/host_info.h"
 #include "lib/vm/virt/hypervisor.h"
-#include "lib/vm/virt/validate.h"
 
 #define CHECK_TIMEOUT_MS 30000 /* for each check, so that one that hangs does not hide the rest */
 #define MEMINFO "/proc/meminfo"
@@ -77,164 +72,6 @@ static void note_error(const struct survey *survey, enum problem_code code, cons
 
 	note(survey, code, guest, "%s", message);
 	advise(survey, "%s", hint);
-}
-
-/* The free space of the absolute path DIR, or of the file system in which it would be created. */
-static uint64_t get_free_mib(const char *dir)
-{
-	g_autofree char *parent = g_path_get_dirname(dir);
-
-	if (access(dir, F_OK) < 0 && errno == ENOENT)
-		return get_free_mib(parent);
-	return io_free_space(dir) / MIB;
-}
-
-/* The domains. This part runs in a child, because libvirt and network file systems may hang. */
-
-/* ferry save takes a PERSISTENT domain's definition, and not what runs. */
-static void note_drift(const struct survey *survey, const char *id,
-		       const struct parsed_domain *saved, const struct parsed_domain *live,
-		       bool persistent)
-{
-	const struct domxml_disk *stale = drift_find_stale_disk(saved->def, live->def);
-	const char *part = drift_find(saved, live);
-	g_autofree char *save = g_strconcat("run: ferry save ", id, NULL);
-	const char *keep = persistent ? "change its XML likewise on all nodes" : save;
-
-	if (stale) {
-		note(survey, PROBLEM_STALE_DISK, id,
-		     "a start would use %s as %s, but the guest writes to another image",
-		     stale->source, stale->target);
-		advise(survey,
-		       "do not restart it, but merge that image back, or if all nodes share it, %s",
-		       keep);
-	} else if (part) {
-		note(survey, PROBLEM_UNSAVED_CHANGE, id,
-		     "the running guest and its XML differ in the %s", part);
-		advise(survey,
-		       "shut it down and start it to apply the XML, or to keep what runs, %s",
-		       keep);
-	}
-}
-
-static int compare_with_running(const struct survey *survey, struct virt_conn *conn, const char *id,
-				const struct parsed_domain *saved, struct ferry_error *err)
-{
-	ferry_cleanup(parsed_domain_clear) struct parsed_domain live = { 0 };
-	virt_autodom struct virt_dom *dom = NULL;
-	g_autofree char *xml = NULL;
-	struct domstatus status;
-	struct virt_info info;
-	int r;
-
-	if (!virt_status_active(saved->def->name, &status) || status.job == VIRT_JOB_MIGRATION_IN)
-		return 0;
-	r = virt_lookup(conn, saved->def->name, &dom, err);
-	if (r < 0 || !dom)
-		return r;
-	r = virt_get_live_xml(dom, &xml, err);
-	if (r < 0)
-		return r;
-	r = parsed_domain_read(&live, xml, err);
-	if (r < 0)
-		return r;
-	r = virt_get_info(dom, &info, err);
-	if (r < 0)
-		return r;
-	note_drift(survey, id, saved, &live, info.persistent);
-	return 0;
-}
-
-static int examine_domain(const struct survey *survey, struct virt_conn *conn,
-			  struct json_object *request, struct json_object *results,
-			  struct ferry_error *err)
-{
-	const char *id = json_get_string(request, "id"), *store = json_get_string(request, "store");
-	const char *config = json_get_optional(request, "config");
-	const char *name = json_get_string(request, "name");
-	ferry_cleanup(parsed_domain_clear) struct parsed_domain saved = { 0 };
-	g_autofree char *xml = config || domain_name_valid(name) ? vm_xml_read(config, name) : NULL;
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct json_object *result;
-
-	/* The node's report for ferry status says what is wrong with such XML. */
-	if (!xml || parsed_domain_read(&saved, xml, NULL) < 0)
-		return 0;
-	result = json_add_object(results, id);
-	json_add_u64(result, "memory", saved.def->memory_mib);
-	json_add_bool(result, "huge_pages",
-		      xml_xpath_node(xmlDocGetRootElement(saved.doc), "memoryBacking/hugepages") !=
-			      NULL);
-	json_add_bool(result, "host_cpu",
-		      g_str_equal(saved.def->domain_type, "kvm") && saved.def->cpu_mode[0] &&
-			      !g_str_equal(saved.def->cpu_mode, "custom"));
-	if (store[0] == '/')
-		json_add_u64(result, "store_free", get_free_mib(store));
-	if (virt_validate_cpu(conn, xml, &cause) < 0)
-		note(survey, cause.err == EINVAL ? PROBLEM_CPU : PROBLEM_NO_ANSWER, id, "%s",
-		     cause.text);
-	return compare_with_running(survey, conn, id, &saved, err);
-}
-
-static void add_version(struct json_object *versions, const char *name, uint64_t number)
-{
-	g_autofree char *text =
-		g_strdup_printf("%" PRIu64 ".%" PRIu64 ".%" PRIu64, number / 1000000,
-				number / 1000 % 1000, number % 1000);
-
-	json_add_string(versions, name, text);
-}
-
-static int examine_hypervisor(void *args, int fd, struct ferry_error *err)
-{
-	json_auto struct json_object *reply = json_object_new_object();
-	const struct survey survey = { .problems = json_add_array(reply, "problems") };
-	struct json_object *versions = json_add_object(reply, "versions");
-	struct json_object *results = json_add_object(reply, "domains");
-	virt_autoconn struct virt_conn *conn = NULL;
-	struct virt_host_info host;
-	const char *text;
-	int r = virt_open(hypervisor_get()->system_uri, &conn, err);
-
-	if (r < 0)
-		return r;
-	r = virt_get_host_info(conn, &host, err);
-	if (r < 0)
-		return r;
-	add_version(versions, hypervisor_get()->name, host.qemu);
-	add_version(versions, "libvirt", host.libvirt);
-	json_add_string(reply, "cpu", host.host_cpu);
-	json_for_each (request, json_object_object_get(args, "domains")) {
-		struct ferry_error cause = FERRY_ERROR_INIT;
-
-		if (examine_domain(&survey, conn, request, results, &cause) < 0)
-			note(&survey, PROBLEM_NO_ANSWER, json_get_string(request, "id"), "%s",
-			     cause.text);
-	}
-	text = json_object_to_json_string(reply);
-	return io_write_all(fd, text, strlen(text));
-}
-
-static int survey_domains(const struct survey *survey, struct ferry_error *err)
-{
-	struct bounded_output output = { .fn = examine_hypervisor, .arg = survey->args };
-	g_autofree char *text = NULL;
-	struct json_object *result;
-	int r;
-
-	if (json_array_length(json_object_object_get(survey->args, "domains")) == 0)
-		return 0;
-	bounded_output_begin("libvirt", &output);
-	r = bounded_output_end(&output, RUN_OUTPUT_MAX, survey->deadline, &text, err);
-	if (r < 0)
-		return r;
-	result = json_read_object(text, strlen(text), err);
-	if (!json_add(survey->reply, "hypervisor", result))
-		return -EPROTO;
-	json_for_each (problem, json_object_object_get(result, "problems"))
-		json_append(survey->problems, json_object_get(problem));
-	json_object_object_del(result, "problems");
-	return 0;
 }
 
 /* DRBD and LVM */
@@ -524,7 +361,7 @@ static int survey_space(const struct survey *survey, struct ferry_error *err)
 					    NULL };
 
 	for (const char *const *dir = dirs; *dir; dir++) {
-		const uint64_t free_mib = get_free_mib(*dir);
+		const uint64_t free_mib = details_free_mib(*dir);
 
 		if (free_mib < STATE_MIN_FREE_MIB) {
 			note(survey, PROBLEM_SPACE, "", "%s has %" PRIu64 " MiB free", *dir,
@@ -609,7 +446,6 @@ static const struct {
 	{ "LVM's filter", survey_lvm_filter },
 	{ "the logical volumes", survey_volumes },
 	{ "the fence devices", survey_fencing },
-	{ "the domains", survey_domains },
 };
 
 static int run_survey(struct json_object *args, struct json_object *reply,

@@ -12,7 +12,6 @@
 /*
  * Takes these arguments:
  *
- *   domains    an array of objects with "id", and the parameters "name", "config" and "store"
  *   drbd       an object with a member for each DRBD resource in the CIB. It is true if the
  *              resource is at rest on all of its nodes, so that its options can be compared.
  *   disks      an array of objects with a guest's "id" and the "resource" of its ocf:ferry:drbd
@@ -29,7 +28,5 @@
  *   drbd_files    an object with a digest for each resource in the files, and for SURVEY_COMMON
  *   drbd_changes  an object with the gravest command that "drbdadm adjust" would run, by resource
  *   unused        an array of the logical volumes that Ferry has made for DRBD, and nothing uses
- *   hypervisor    "versions" as above, "cpu", and "domains": by ID, "memory", "huge_pages" and
- *                 "host_cpu" (booleans), and "store_free" if it was given a "store"
  */
 extern const struct node_op survey_op;

@@ -50,11 +50,10 @@ static bool is_at_rest(const struct view *view, const struct managed_guest *gues
 	return !state->pending && state->state != STATE_MIGRATING && !state->redundancy_problem[0];
 }
 
-static struct json_object *make_request(const struct verify_facts *facts, bool with_libvirt)
+static struct json_object *make_request(const struct verify_facts *facts)
 {
 	const struct view *view = facts->view;
 	struct json_object *args = json_object_new_object();
-	struct json_object *domains = json_add_array(args, "domains");
 	struct json_object *drbd = json_add_object(args, "drbd");
 	struct json_object *disks = json_add_array(args, "disks");
 	struct json_object *fence = json_add_array(args, "fence");
@@ -68,38 +67,22 @@ static struct json_object *make_request(const struct verify_facts *facts, bool w
 		if (inventory_has_agent(guest->disk, "ferry", "drbd"))
 			json_append(disks,
 				    JSON_STRINGS({ "id", guest->id }, { "resource", guest->drbd }));
-		if (guest->kind == GUEST_VM && with_libvirt)
-			json_append(domains,
-				    JSON_STRINGS({ "id", guest->id },
-						 { "name", inventory_name(guest) },
-						 { "config",
-						   cib_param(guest->primitive, "config") },
-						 { "store", verify_checkpoint_dir(guest) }));
 	}
 	view_for_each_node (node, view)
 		json_append(fence, json_object_new_string(node->name));
 	return args;
 }
 
-/*
- * A libvirtd that has not answered for the node's report has been reported, and is not asked again.
- */
-static bool has_libvirt(const struct view_node *node)
-{
-	return json_object_object_get(node->report, "readiness") != NULL;
-}
-
-static void survey_nodes(const struct verification *verification, bool with_libvirt)
+static void survey_nodes(const struct verification *verification)
 {
 	const struct view *view = &verification->view;
 	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len);
-	json_auto struct json_object *args = make_request(&verification->facts, with_libvirt);
+	json_auto struct json_object *args = make_request(&verification->facts);
 	size_t count = 0;
 
 	/* Before the first guest exists, any node may be meant for guests. */
 	view_for_each_node (node, view)
-		if ((node->report || (node->online && view->guests->len == 0)) &&
-		    has_libvirt(node) == with_libvirt)
+		if (node->report || (node->online && view->guests->len == 0))
 			results[count++].node = node_if_remote(node->name, view->self);
 	node_call_all(results, count, &survey_op, args,
 		      deadline_min(verification->deadline, SURVEY_TIMEOUT_MS));
@@ -140,17 +123,12 @@ static void predict_failover(const struct verification *verification, const char
 		json_add(verification->facts.placements, node, take_ptr(placement));
 }
 
-/*
- * Whether the guest may migrate to NODE, and that has a libvirtd that has answered in its survey.
- */
-static bool can_host(const struct verification *verification, const struct managed_guest *guest,
-		     const struct view_node *node)
+/* Whether the guest may migrate to NODE, and the libvirtd there has answered. */
+static bool can_host(const struct managed_guest *guest, const struct view_node *node)
 {
-	struct json_object *survey =
-		json_object_object_get(verification->facts.surveys, node->name);
-
 	return guest->kind == GUEST_VM && inventory_migrates(guest) &&
-	       inventory_may_run(guest, node->name) && json_object_object_get(survey, "hypervisor");
+	       inventory_may_run(guest, node->name) &&
+	       json_object_object_get(node->report, "hypervisor");
 }
 
 /* Connect from one node to another, once for each way in which the guests do that. */
@@ -164,7 +142,7 @@ static void check_connections(const struct verification *verification, const str
 		struct ferry_error err = FERRY_ERROR_INIT;
 
 		g_ptr_array_add(params, NULL);
-		if (!can_host(verification, guest, from) || !can_host(verification, guest, to) ||
+		if (!can_host(guest, from) || !can_host(guest, to) ||
 		    !g_hash_table_add(tried, preflight_describe_route((char **)params->pdata)))
 			continue;
 		if (preflight_require_connection(node_if_remote(from->name,
@@ -213,7 +191,7 @@ static int load_states(struct verification *verification, struct ferry_error *er
 {
 	struct view *view = &verification->view;
 	/* A node that hangs must leave time for examining the others. */
-	int r = view_load(view, NULL, VIEW_LIVE | VIEW_READINESS,
+	int r = view_load(view, NULL, VIEW_LIVE | VIEW_READINESS | VIEW_DETAILS,
 			  deadline_half(verification->deadline), err);
 
 	if (r < 0)
@@ -267,8 +245,7 @@ int verify_cluster(const char *guest, GPtrArray *findings, struct ferry_deadline
 		if (!only)
 			return -ENOENT;
 	}
-	survey_nodes(&verification, true);
-	survey_nodes(&verification, false);
+	survey_nodes(&verification);
 	view_for_each_node (node, &verification.view) {
 		if (node->online)
 			predict_failover(&verification, node->name);

@@ -67,8 +67,8 @@ static int set_up(void **state)
 		g_array_append_val(view.nodes, node);
 		json_add_object(facts.surveys, *name);
 		survey(*name, "{'memory':{'available':1500,'total':4000},'drbd_files':{'r0':'1'},"
-			      "'hypervisor':{'cpu':'x','versions':{'QEMU':'7.2.0'},"
-			      "'domains':{'vm1':{'memory':1000},'vm2':{'memory':1000}}}}");
+			      "'hypervisor':{'cpu':'x','versions':{'QEMU':'7.2.0'}},"
+			      "'readiness':{'vm1':{'memory':1000},'vm2':{'memory':1000}}}");
 	}
 	array_for_each (guest, states, G_N_ELEMENTS(states))
 		*guest = (struct guest_state){ .node = "a",
@@ -133,7 +133,7 @@ static void test_untouched_memory_is_not_available(void **state)
 static void test_huge_pages(void **state)
 {
 	(void)state;
-	survey("b", "{'hypervisor':{'domains':{'vm1':{'huge_pages':true}}}}");
+	survey("b", "{'readiness':{'vm1':{'huge_pages':true}}}");
 	expect("memory::b");
 	survey("b", "{'memory':{'huge_pages':1000,'available':1}}");
 	expect("");
@@ -199,7 +199,7 @@ static void test_different_hosts(void **state)
 	(void)state;
 	survey("c", "{'hypervisor':{'cpu':'y','versions':{'QEMU':'10.0.0'}}}");
 	expect("version::c");
-	survey("a", "{'hypervisor':{'domains':{'vm2':{'host_cpu':true}}}}");
+	survey("a", "{'readiness':{'vm2':{'host_cpu':true}}}");
 	expect("version::c host-cpu:vm2:c");
 }
 

@@ -10,16 +10,11 @@
 
 #include "lib/vm/domain/domxml.h"
 
-/* A domain's XML in both of its parsed forms. Zeroed, it is empty. */
+/* A domain's XML in both of its parsed forms, which are borrowed. */
 struct parsed_domain {
 	xmlDoc *doc;
 	struct domxml *def;
 };
-
-/* Returns 0 or -errno. The caller clears DOMAIN in any case. */
-int parsed_domain_read(struct parsed_domain *domain, const char *xml, struct ferry_error *err);
-
-void parsed_domain_clear(struct parsed_domain *domain);
 
 /* Returns a disk of SAVED in whose place LIVE writes to another image, as after a copy; or NULL. */
 const struct domxml_disk *drift_find_stale_disk(const struct domxml *saved,

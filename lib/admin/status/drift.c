@@ -1,27 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Compares a running domain with its XML. */
 /* Pure: no I/O, no clock. */
-#include "lib/admin/verify/drift.h"
+#include "lib/admin/status/drift.h"
 
 #include <glib.h>
 #include <string.h>
 
 #include "lib/util/xml.h"
-
-int parsed_domain_read(struct parsed_domain *domain, const char *xml, struct ferry_error *err)
-{
-	int r = domxml_read_doc(xml, strlen(xml), &domain->doc, err);
-
-	if (r < 0)
-		return r;
-	return domxml_new(xml, strlen(xml), &domain->def, err);
-}
-
-void parsed_domain_clear(struct parsed_domain *domain)
-{
-	g_clear_pointer(&domain->doc, xmlFreeDoc);
-	g_clear_pointer(&domain->def, free);
-}
 
 static uint64_t count_vcpus(const xmlNode *domain)
 {

@@ -7,8 +7,7 @@
 
 #include <cmocka.h>
 
-#include "lib/admin/verify/drift.h"
-#include "lib/util/cleanup.h"
+#include "lib/admin/status/drift.h"
 #include "tests/unit/admin/cib/cib_kit.h"
 
 static const char saved_xml[] =
@@ -27,17 +26,33 @@ static const char live_xml[] =
 	"<source network='lan' bridge='br0'/></interface>"
 	"</devices></domain>";
 
+static struct parsed_domain parse(const char *xml)
+{
+	struct parsed_domain domain = { .doc = parse_xml(xml) };
+
+	assert_int_equal(domxml_new(xml, strlen(xml), &domain.def, NULL), 0);
+	return domain;
+}
+
+static void release(struct parsed_domain domain)
+{
+	xmlFreeDoc(domain.doc);
+	g_free(domain.def);
+}
+
 static void expect(const char *old, const char *new, const char *expected)
 {
-	ferry_cleanup(parsed_domain_clear) struct parsed_domain saved = { 0 }, live = { 0 };
+	struct parsed_domain saved, live;
 	g_autoptr(GString) xml = g_string_new(live_xml);
 	const char *part;
 
 	assert_int_equal(g_string_replace(xml, old, new, 1), 1);
-	assert_int_equal(parsed_domain_read(&saved, saved_xml, NULL), 0);
-	assert_int_equal(parsed_domain_read(&live, xml->str, NULL), 0);
+	saved = parse(saved_xml);
+	live = parse(xml->str);
 	part = drift_find_stale_disk(saved.def, live.def) ? "stale" : drift_find(&saved, &live);
 	assert_string_equal(part ? part : "", expected);
+	release(saved);
+	release(live);
 }
 
 static void test_changes(void **state)

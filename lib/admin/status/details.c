@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The checks of a domain that only ferry verify asks for. */
+#include "lib/admin/status/details.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/admin/status/drift.h"
+#include "lib/util/io.h"
+#include "lib/util/store_name.h"
+#include "lib/util/units.h"
+#include "lib/util/xml.h"
+#include "lib/vm/virt/host_info.h"
+#include "lib/vm/virt/hypervisor.h"
+#include "lib/vm/virt/validate.h"
+
+uint64_t details_free_mib(const char *dir)
+{
+	g_autofree char *parent = g_path_get_dirname(dir);
+
+	if (access(dir, F_OK) < 0 && errno == ENOENT)
+		return details_free_mib(parent);
+	return io_free_space(dir) / MIB;
+}
+
+/* ferry save takes a PERSISTENT domain's definition, and not what runs. */
+static void note_drift(const char *id, const struct parsed_domain *saved,
+		       const struct parsed_domain *live, bool persistent, GPtrArray *problems)
+{
+	const struct domxml_disk *stale = drift_find_stale_disk(saved->def, live->def);
+	const char *part = drift_find(saved, live);
+	g_autofree char *save = g_strconcat("run: ferry save ", id, NULL);
+	const char *keep = persistent ? "change its XML likewise on all nodes" : save;
+
+	if (stale) {
+		problems_add(problems, PROBLEM_STALE_DISK, "",
+			     "would start it with %s as %s, but the guest writes to another image",
+			     stale->source, stale->target);
+		problems_advise(problems,
+				"do not restart it, but merge that image back, or if all nodes "
+				"share it, %s",
+				keep);
+	} else if (part) {
+		problems_add(problems, PROBLEM_UNSAVED_CHANGE, "",
+			     "runs a domain that differs from its XML in the %s", part);
+		problems_advise(problems,
+				"shut it down and start it to apply the XML, or to keep what runs, "
+				"%s",
+				keep);
+	}
+}
+
+/* Examine the domain that libvirt has. DOC is parsed from the guest's XML. */
+static int examine_domain(const struct guest_definition *guest, xmlDoc *doc, GPtrArray *problems,
+			  struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *live_doc = NULL;
+	struct domstatus status;
+	struct virt_info info;
+	int r = virt_get_info(guest->dom, &info, err);
+
+	if (r < 0)
+		return r;
+	if (!virt_status_active(guest->def->name, &status) || status.job == VIRT_JOB_MIGRATION_IN)
+		return 0;
+	if (!guest->live)
+		return error_fail(err, EIO, "libvirt has not described the running domain");
+	r = domxml_read_doc(guest->live_xml, strlen(guest->live_xml), &live_doc, err);
+	if (r < 0)
+		return r;
+	note_drift(json_get_string(guest->request, "id"),
+		   &(struct parsed_domain){ doc, guest->def },
+		   &(struct parsed_domain){ live_doc, guest->live }, info.persistent, problems);
+	return 0;
+}
+
+static void check_cpu(struct virt_conn *conn, const char *xml, GPtrArray *problems)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	g_autofree char *message = NULL;
+	const int r = virt_validate_cpu(conn, xml, &cause);
+	const char *hint = problem_split_error(cause.text, &message);
+
+	if (r == -EINVAL) {
+		problems_add(problems, PROBLEM_CPU, "", "lacks its CPU model: %s", message);
+		problems_advise(problems, "%s", hint);
+	} else if (r < 0) {
+		problems_add(problems, PROBLEM_NO_ANSWER, "", "cannot check its CPU model: %s",
+			     message);
+	}
+}
+
+static void describe_needs(const struct guest_definition *guest, const xmlNode *root,
+			   struct json_object *result)
+{
+	const char *store = json_get_string(guest->request, "store");
+	const struct domxml *def = guest->def;
+
+	json_add_u64(result, "memory", def->memory_mib);
+	json_add_bool(result, "huge_pages",
+		      xml_child(xml_child(root, "memoryBacking"), "hugepages") != NULL);
+	json_add_bool(result, "host_cpu",
+		      g_str_equal(def->domain_type, "kvm") && def->cpu_mode[0] &&
+			      !g_str_equal(def->cpu_mode, "custom"));
+	if (!store[0])
+		store = STORE_DEFAULT;
+	if (store[0] == '/')
+		json_add_u64(result, "store_free", details_free_mib(store));
+}
+
+void details_examine(struct virt_conn *conn, const struct guest_definition *guest,
+		     struct json_object *result, GPtrArray *problems)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = domxml_read_doc(guest->xml, strlen(guest->xml), &doc, &cause);
+
+	describe_needs(guest, xmlDocGetRootElement(doc), result);
+	check_cpu(conn, guest->xml, problems);
+	if (r == 0 && guest->dom)
+		r = examine_domain(guest, doc, problems, &cause);
+	if (r < 0)
+		problems_add(problems, PROBLEM_NO_ANSWER, "", "cannot examine its domain: %s",
+			     cause.text);
+}
+
+static void add_version(struct json_object *versions, const char *name, uint64_t number)
+{
+	g_autofree char *text =
+		g_strdup_printf("%" PRIu64 ".%" PRIu64 ".%" PRIu64, number / 1000000,
+				number / 1000 % 1000, number % 1000);
+
+	json_add_string(versions, name, text);
+}
+
+int details_describe_host(struct virt_conn *conn, struct json_object *result,
+			  struct ferry_error *err)
+{
+	struct json_object *versions = json_add_object(result, "versions");
+	struct virt_host_info host;
+	const int r = virt_get_host_info(conn, &host, err);
+
+	if (r < 0)
+		return r;
+	add_version(versions, hypervisor_get()->name, host.qemu);
+	add_version(versions, "libvirt", host.libvirt);
+	json_add_string(result, "cpu", host.host_cpu);
+	return 0;
+}
