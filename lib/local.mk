@@ -556,6 +556,8 @@ libferry_a_SOURCES += \
 	lib/admin/status/drift.h \
 	lib/admin/status/problem.c \
 	lib/admin/status/problem.h \
+	lib/admin/status/reach.c \
+	lib/admin/status/reach.h \
 	lib/admin/status/readiness.c \
 	lib/admin/status/readiness.h \
 	lib/admin/status/report.c \

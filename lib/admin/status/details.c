@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/admin/status/drift.h"
+#include "lib/admin/status/reach.h"
 #include "lib/util/io.h"
 #include "lib/util/store_name.h"
 #include "lib/util/units.h"
@@ -63,6 +64,11 @@ static int examine_domain(const struct guest_definition *guest, xmlDoc *doc, GPt
 
 	if (r < 0)
 		return r;
+	if (info.autostart) {
+		problems_add(problems, PROBLEM_AUTOSTART, "",
+			     "would start it at boot, bypassing the cluster");
+		problems_advise(problems, "run there: virsh autostart --disable '%s'", info.name);
+	}
 	if (!virt_status_active(guest->def->name, &status) || status.job == VIRT_JOB_MIGRATION_IN)
 		return 0;
 	if (!guest->live)
@@ -110,8 +116,9 @@ static void describe_needs(const struct guest_definition *guest, const xmlNode *
 		json_add_u64(result, "store_free", details_free_mib(store));
 }
 
-void details_examine(struct virt_conn *conn, const struct guest_definition *guest,
-		     struct json_object *result, GPtrArray *problems)
+void details_examine(struct virt_conn *conn, struct json_object *servers,
+		     const struct guest_definition *guest, struct json_object *result,
+		     GPtrArray *problems)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	xml_autodoc xmlDoc *doc = NULL;
@@ -119,6 +126,7 @@ void details_examine(struct virt_conn *conn, const struct guest_definition *gues
 
 	describe_needs(guest, xmlDocGetRootElement(doc), result);
 	check_cpu(conn, guest->xml, problems);
+	reach_check(xmlDocGetRootElement(doc), servers, problems);
 	if (r == 0 && guest->dom)
 		r = examine_domain(guest, doc, problems, &cause);
 	if (r < 0)

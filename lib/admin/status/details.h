@@ -23,9 +23,12 @@ struct guest_definition {
  *   huge_pages  true if that consists of huge pages
  *   host_cpu    true if it sees the CPU of its host
  *   store_free  the MiB that are free for its checkpoints, if those go to a directory
+ *
+ * SERVERS is for reach_check().
  */
-void details_examine(struct virt_conn *conn, const struct guest_definition *guest,
-		     struct json_object *result, GPtrArray *problems);
+void details_examine(struct virt_conn *conn, struct json_object *servers,
+		     const struct guest_definition *guest, struct json_object *result,
+		     GPtrArray *problems);
 
 /* Add the host's "cpu", and "versions" with a text for each component. Returns 0 or -errno. */
 int details_describe_host(struct virt_conn *conn, struct json_object *result,

@@ -34,6 +34,14 @@ struct readiness {
 	int answered_fd; /* an eventfd, which the child signals once libvirtd has answered */
 };
 
+/* What the child uses for all guests. */
+struct examiner {
+	struct virt_conn *conn;
+	struct virt_validator *validator;
+	bool with_details;
+	struct json_object *servers;
+};
+
 static void note_missing_cds(const struct domxml *def, GPtrArray *problems)
 {
 	domxml_for_each_disk (disk, def)
@@ -137,13 +145,13 @@ static char *digest_definition(const struct domxml *def)
 	return g_compute_checksum_for_string(G_CHECKSUM_SHA256, text->str, -1);
 }
 
-static void examine_guest(const struct readiness *readiness, struct virt_conn *conn,
-			  struct virt_validator *validator, struct json_object *request,
+static void examine_guest(const struct examiner *examiner, struct json_object *request,
 			  struct json_object *result, struct findings *findings)
 {
 	const struct vm_opts opts = { .config = json_get_optional(request, "config"),
 				      .gate = json_get_optional(request, "gate") };
 	const char *id = json_get_string(request, "id"), *name = json_get_optional(request, "name");
+	struct virt_validator *validator = examiner->validator;
 	g_autofree char *xml = NULL, *live_xml = NULL, *digest = NULL;
 	g_autofree struct domxml *def = NULL, *live = NULL;
 	g_autoptr(GPtrArray) problems = problems_new();
@@ -177,10 +185,10 @@ static void examine_guest(const struct readiness *readiness, struct virt_conn *c
 	    virt_get_live_xml(dom, &live_xml, NULL) == 0 &&
 	    domxml_new(live_xml, strlen(live_xml), &live, NULL) == 0)
 		note_hot_plugged(def, live, problems);
-	if (readiness->with_details) {
+	if (examiner->with_details) {
 		const struct guest_definition guest = { request, dom, xml, def, live_xml, live };
 
-		details_examine(conn, &guest, result, problems);
+		details_examine(examiner->conn, examiner->servers, &guest, result, problems);
 	}
 	json_add(result, "problems", problems_to_json(problems));
 }
@@ -192,6 +200,7 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 		deadline_reserve(readiness->deadline, LAST_SHARE, INT32_MAX);
 	json_auto struct json_object *reply = json_object_new_object();
 	struct json_object *results = json_add_object(reply, "readiness");
+	json_auto struct json_object *servers = json_object_new_object();
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autovalidator struct virt_validator *validator = NULL;
 	const char *text;
@@ -210,13 +219,15 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	json_for_each (request, readiness->requests) {
+		const struct examiner examiner = { conn, validator, readiness->with_details,
+						   servers };
 		struct findings findings = FINDINGS_INIT;
 		struct json_object *result;
 
 		if (json_get_number(request, "kind") != GUEST_VM || deadline_passed(last))
 			continue;
 		result = json_add_object(results, json_get_string(request, "id"));
-		examine_guest(readiness, conn, validator, request, result, &findings);
+		examine_guest(&examiner, request, result, &findings);
 		if (findings_get(&findings, 0))
 			json_add_string(result, "obstacle", findings_get(&findings, 0)->text);
 	}

@@ -62,6 +62,8 @@ static const struct {
 				"resource manage ID" },
 	[PROBLEM_CONSTRAINT] = { "constraint", HEALTH_WARNING, NULL },
 	[PROBLEM_CANNOT_START] = { "cannot-start", HEALTH_CRITICAL, NULL },
+	[PROBLEM_NO_LINK] = { "no-link", HEALTH_CRITICAL, NULL },
+	[PROBLEM_AUTOSTART] = { "autostart", HEALTH_CRITICAL, NULL },
 	[PROBLEM_CPU] = { "cpu", HEALTH_CRITICAL, NULL },
 	[PROBLEM_HOST_CPU] = { "host-cpu", HEALTH_WARNING, NULL },
 	[PROBLEM_FIRMWARE_STATE] = { "firmware-state", HEALTH_CRITICAL, NULL },

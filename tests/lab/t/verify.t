@@ -104,9 +104,27 @@ without node2 $XML "no XML" "2 cannot-start:vm1:node2"
 advises cannot-start '^run: ferry repair vm1$'
 with_edit "$DATA_NODES" $XML 's,>1</vcpu,>2</vcpu,' "another CPU in the XML" \
 	"1 unsaved-change:vm1:node1"
-with_edit node2 $XML \
-	"s,</devices>,<interface type='bridge'><source bridge='br9'/></interface>&," \
-	"a missing bridge" "2 cannot-start:vm1:node2 xml-differs:vm1:node2"
+bridge="s,</devices>,<interface type='bridge'><source bridge='br9'/></interface>&,"
+with_edit node2 $XML "$bridge" "a missing bridge" "2 cannot-start:vm1:node2 xml-differs:vm1:node2"
+on node2 'modprobe tun && ip link add br9 type bridge'
+with_edit node2 $XML "$bridge" "a bridge that is down" "2 no-link:vm1:node2 xml-differs:vm1:node2"
+ok "it gets a port" on node2 'ip link set br9 up &&
+	ip link add port0 up master br9 type veth peer name cable0'
+with_edit node2 $XML "$bridge" "... without a carrier" "2 no-link:vm1:node2 xml-differs:vm1:node2"
+on node2 'ip link set cable0 up'
+with_edit node2 $XML "$bridge" "... and with one" "1 xml-differs:vm1:node2"
+# network_disk PORT: print a script that adds one
+network_disk() {
+	echo "s,</devices>,<disk type='network'><driver type='raw'/><source protocol='nbd'" \
+		"name='x'><host name='node1' port='$1'/></source><target dev='vdb'/><readonly/>" \
+		"</disk>&,"
+}
+with_edit "$DATA_NODES" $XML "$(network_disk 22)" "a network disk whose port is open" 0
+with_edit "$DATA_NODES" $XML "$(network_disk 23)" "... and one whose port is closed" \
+	"2 cannot-start:vm1:node1 cannot-start:vm1:node2"
+on node2 "virsh -q define $XML && virsh -q autostart vm1" >/dev/null
+finds "autostart on the peer" "2 autostart:vm1:node2"
+on node2 'virsh -q undefine vm1' >/dev/null
 on node1 'truncate -s 1M /srv/image'
 with_edit "$DATA_NODES" $XML "s,</os>,<loader type='rom'>/srv/image</loader>&," \
 	"missing firmware" "2 cannot-start:vm1:node2"
