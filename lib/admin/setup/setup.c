@@ -704,16 +704,27 @@ static int apply_driver(struct host *host, struct ferry_error *err)
 	return systemctl(host, "restart", host->driver->service, err);
 }
 
+static const char *get_hook(void)
+{
+	return hypervisor_has(HYPERVISOR_HOLD) ? HOOK : XEN_HOOK;
+}
+
+const char *setup_describe_missing_hook(void)
+{
+	if (g_file_test(get_hook(), G_FILE_TEST_IS_EXECUTABLE))
+		return NULL;
+	if (hypervisor_has(HYPERVISOR_HOLD))
+		return HOOK " is missing, so migrations have more downtime";
+	return XEN_HOOK " is missing, so nothing refuses virsh start";
+}
+
 static int check_hook(struct host *host, struct ferry_error *err)
 {
-	static const char missing[] = HOOK " is missing, so migrations have more downtime";
-	static const char xen_missing[] = XEN_HOOK " is missing, so nothing refuses virsh start";
-	const bool has_gates = hypervisor_has(HYPERVISOR_HOLD);
-	const char *hook = has_gates ? HOOK : XEN_HOOK;
+	const char *hook = get_hook(), *missing = setup_describe_missing_hook();
 	g_autofree char *stamp = NULL;
 
-	if (!g_file_test(hook, G_FILE_TEST_IS_EXECUTABLE))
-		return add_warning(host, has_gates ? missing : xen_missing);
+	if (missing)
+		return add_warning(host, missing);
 	if (!host->driver || host->restarted == host->driver ||
 	    !runs_since_before(host->driver, hook))
 		return 0;

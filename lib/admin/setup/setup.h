@@ -27,3 +27,6 @@ extern const struct node_op setup_host_op;
 
 /* Takes "peer", a node name, and connects to its libvirtd by TLS. */
 extern const struct node_op setup_connect_op;
+
+/* Returns a static message if this node lacks libvirt's hook, and otherwise NULL. */
+const char *setup_describe_missing_hook(void);

@@ -33,6 +33,10 @@ static const struct {
 				       "run: crm node ready NODE" },
 	[PROBLEM_CLOCK] = { "clock", HEALTH_WARNING, "run on each node: timedatectl set-ntp true" },
 	[PROBLEM_VERSION] = { "version", HEALTH_WARNING, NULL },
+	[PROBLEM_AGENT] = { "agent", HEALTH_CRITICAL, "reinstall Ferry there" },
+	[PROBLEM_HOOK] = { "hook", HEALTH_WARNING,
+			   "reinstall Ferry there, with its configuration files, and run: ferry "
+			   "setup" },
 	[PROBLEM_AUTHKEY] = { "authkey", HEALTH_CRITICAL, NULL },
 	[PROBLEM_CERTIFICATE] = { "certificate", HEALTH_WARNING, NULL },
 	[PROBLEM_CONNECTION] = { "connection", HEALTH_WARNING,

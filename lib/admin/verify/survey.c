@@ -8,6 +8,7 @@
 
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/setup/certificate.h"
+#include "lib/admin/setup/setup.h"
 #include "lib/admin/setup/tls.h"
 #include "lib/admin/status/details.h"
 #include "lib/admin/verify/finding.h"
@@ -317,6 +318,29 @@ static int survey_versions(const struct survey *survey, struct ferry_error *err)
 	return r;
 }
 
+/* The action meta-data needs the agent, its helper and their libraries. */
+static int survey_agents(const struct survey *survey, struct ferry_error *err)
+{
+	struct json_object *types = json_object_object_get(survey->args, "agents");
+	const char *missing_hook = setup_describe_missing_hook();
+
+	for (size_t i = 0; i < json_array_length(types); i++) {
+		const char *type = json_string_at(types, i);
+		g_autofree char *path = g_strconcat(FERRY_AGENTDIR "/", type, NULL);
+		struct ferry_error cause = FERRY_ERROR_INIT;
+
+		if (g_str_equal(type, "vm") && missing_hook)
+			note(survey, PROBLEM_HOOK, "", "%s", missing_hook);
+		if (!name_valid(type) ||
+		    RUN(survey->deadline, NULL, &cause, path, "meta-data") == 0)
+			continue;
+		if (cause.err == ETIMEDOUT)
+			return error_copy(err, &cause);
+		note(survey, PROBLEM_AGENT, "", "ocf:ferry:%s does not run: %s", type, cause.text);
+	}
+	return 0;
+}
+
 static int survey_authkey(const struct survey *survey, struct ferry_error *err)
 {
 	ferry_cleanup(secret_clear) struct secret key = { 0 };
@@ -435,17 +459,12 @@ static const struct {
 	const char *subject;
 	int (*run)(const struct survey *survey, struct ferry_error *err);
 } checks[] = {
-	{ "the memory", survey_memory },
-	{ "the free space", survey_space },
-	{ "the versions", survey_versions },
-	{ "corosync's key", survey_authkey },
-	{ "the certificates", survey_certificates },
-	{ "DRBD's files", survey_drbd_files },
-	{ "DRBD's safety", survey_drbd_safety },
-	{ "DRBD's options", survey_drbd_options },
-	{ "LVM's filter", survey_lvm_filter },
-	{ "the logical volumes", survey_volumes },
-	{ "the fence devices", survey_fencing },
+	{ "the memory", survey_memory },	   { "the free space", survey_space },
+	{ "the versions", survey_versions },	   { "the agents", survey_agents },
+	{ "corosync's key", survey_authkey },	   { "the certificates", survey_certificates },
+	{ "DRBD's files", survey_drbd_files },	   { "DRBD's safety", survey_drbd_safety },
+	{ "DRBD's options", survey_drbd_options }, { "LVM's filter", survey_lvm_filter },
+	{ "the logical volumes", survey_volumes }, { "the fence devices", survey_fencing },
 };
 
 static int run_survey(struct json_object *args, struct json_object *reply,

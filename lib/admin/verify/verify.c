@@ -50,6 +50,16 @@ static bool is_at_rest(const struct view *view, const struct managed_guest *gues
 	return !state->pending && state->state != STATE_MIGRATING && !state->redundancy_problem[0];
 }
 
+static void list_agents(const struct view *view, struct json_object *types)
+{
+	g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
+
+	xml_for_each_match (primitive, view->configuration,
+			    "resources//primitive[@provider='ferry']")
+		if (g_hash_table_add(seen, (char *)cib_attr(primitive, "type")))
+			json_append(types, json_object_new_string(cib_attr(primitive, "type")));
+}
+
 static struct json_object *make_request(const struct verify_facts *facts)
 {
 	const struct view *view = facts->view;
@@ -70,6 +80,7 @@ static struct json_object *make_request(const struct verify_facts *facts)
 	}
 	view_for_each_node (node, view)
 		json_append(fence, json_object_new_string(node->name));
+	list_agents(view, json_add_array(args, "agents"));
 	return args;
 }
 

@@ -157,6 +157,9 @@ advises drbd-file '^run: ferry repair vm1$'
 change 'crm_resource --cleanup' # a monitor may have seen that file
 
 # --- the host
+without node2 /usr/lib/ocf/resource.d/ferry/vm "no agent" "2 agent::node2"
+without node2 /usr/sbin/ferry-vm "an agent without its helper" "2 agent::node2"
+without node2 /etc/libvirt/hooks/qemu.d/ferry "no hook" "1 hook::node2"
 with_edit node2 /etc/corosync/authkey '1i x' "another key" "2 authkey::node2"
 with_edit node2 /etc/lvm/lvmlocal.conf 's/drbd/other/' "LVM's filter" "1 lvm-filter::node2"
 pki_sign soon DNS:node2 10 && pki_install node2 libvirt soon
