@@ -100,8 +100,8 @@ static int verb_validate(const struct cli *cli, struct params *params, struct fe
 
 	collect_all(cli, params, &findings);
 	container_check_saveable(&params->container, &findings);
-	if (params->level >= 10 && findings_count(&findings) == 0)
-		container_check_host(&params->container, &findings);
+	if (params->level >= 5 && findings_count(&findings) == 0)
+		container_check_host(&params->container, params->level >= 10, &findings);
 	return findings_report(&findings, err);
 }
 
@@ -184,11 +184,12 @@ static const struct cli_verb verbs[] = {
 		.id = V_VALIDATE,
 		.flags = VERB_QUIET | VERB_SLOW,
 		.run = verb_validate,
-		.shortdesc = "Validate the parameters and, at level 10, the host",
-		.longdesc = "Validate the parameters. At --level 10, also check the image or "
-			    "bundle and the checkpoint store, and have the runtime dump and "
-			    "restore a small trial container with an established TCP connection. "
-			    "That finds a CRIU that does not work with this kernel or runtime, but "
+		.shortdesc = "Validate the parameters and, from level 5, the host",
+		.longdesc = "Validate the parameters. At --level 5, also check the programs, the "
+			    "image or bundle and the checkpoint store. At --level 10, also have "
+			    "the runtime dump and restore a small trial container with an "
+			    "established TCP connection. That finds a CRIU that does not work with "
+			    "this kernel or runtime, but "
 			    "not what CRIU cannot dump in your container. Run it on every node.",
 	},
 	{

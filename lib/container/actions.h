@@ -28,5 +28,6 @@ void container_check_params(const struct container_opts *opts, struct findings *
 /* Report parameters that would prevent a checkpoint, although they allow a start. */
 void container_check_saveable(const struct container_opts *opts, struct findings *findings);
 
-/* Check the host, which includes dumping and restoring a trial container. */
-void container_check_host(const struct container_opts *opts, struct findings *findings);
+/* Check the host. WITH_TRIAL, also dump and restore a trial container. */
+void container_check_host(const struct container_opts *opts, bool with_trial,
+			  struct findings *findings);

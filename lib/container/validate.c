@@ -277,7 +277,8 @@ static bool check_installed(const char *program, const char *package, struct fin
 	return false;
 }
 
-void container_check_host(const struct container_opts *opts, struct findings *findings)
+void container_check_host(const struct container_opts *opts, bool with_trial,
+			  struct findings *findings)
 {
 	struct container ct;
 	char fingerprint[FINGERPRINT_SIZE];
@@ -308,6 +309,6 @@ void container_check_host(const struct container_opts *opts, struct findings *fi
 	complete &= check_installed("criu", "criu", findings);
 	complete &= check_installed("nft", "nftables", findings);
 	complete &= check_installed("ip", "iproute2", findings);
-	if (complete)
+	if (complete && with_trial)
 		check_criu(&ct, findings_next(findings));
 }

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/admin/preflight/agent.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/setup/certificate.h"
 #include "lib/admin/setup/setup.h"
@@ -28,6 +29,7 @@
 #define MEMINFO "/proc/meminfo"
 
 #define EXPIRY_DAYS 30
+#define CONTAINER_CHECK_LEVEL 5 /* examines the host, but runs no trial container */
 #define STATE_MIN_FREE_MIB 16
 #define THIN_POOL_MAX_PERCENT "90"
 
@@ -341,6 +343,31 @@ static int survey_agents(const struct survey *survey, struct ferry_error *err)
 	return 0;
 }
 
+static void drop_message(void *arg, enum log_level level, const char *text)
+{
+}
+
+static int survey_containers(const struct survey *survey, struct ferry_error *err)
+{
+	json_for_each (container, json_object_object_get(survey->args, "containers")) {
+		struct json_object *list = json_object_object_get(container, "params");
+		g_autofree char **params = g_new0(char *, json_array_length(list) + 1);
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		int r;
+
+		for (size_t i = 0; i < json_array_length(list); i++)
+			params[i] = (char *)json_string_at(list, i);
+		r = agent_run("container", "validate-all", params, CONTAINER_CHECK_LEVEL,
+			      drop_message, NULL, survey->deadline, &cause);
+		if (r == -EINVAL)
+			note_error(survey, PROBLEM_CANNOT_START, json_get_string(container, "id"),
+				   &cause);
+		else if (r < 0)
+			return error_copy(err, &cause);
+	}
+	return 0;
+}
+
 static int survey_authkey(const struct survey *survey, struct ferry_error *err)
 {
 	ferry_cleanup(secret_clear) struct secret key = { 0 };
@@ -465,6 +492,7 @@ static const struct {
 	{ "DRBD's files", survey_drbd_files },	   { "DRBD's safety", survey_drbd_safety },
 	{ "DRBD's options", survey_drbd_options }, { "LVM's filter", survey_lvm_filter },
 	{ "the logical volumes", survey_volumes }, { "the fence devices", survey_fencing },
+	{ "the containers", survey_containers },
 };
 
 static int run_survey(struct json_object *args, struct json_object *reply,

@@ -13,6 +13,7 @@
  * Takes these arguments:
  *
  *   agents     an array of the types of Ferry's agents that the cluster uses
+ *   containers an array of objects with "id" and "params", an array of NAME=VALUE
  *   drbd       an object with a member for each DRBD resource in the CIB. It is true if the
  *              resource is at rest on all of its nodes, so that its options can be compared.
  *   disks      an array of objects with a guest's "id" and the "resource" of its ocf:ferry:drbd

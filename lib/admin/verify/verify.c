@@ -60,17 +60,30 @@ static void list_agents(const struct view *view, struct json_object *types)
 			json_append(types, json_object_new_string(cib_attr(primitive, "type")));
 }
 
+static void describe_container(const struct managed_guest *guest, struct json_object *obj)
+{
+	g_autoptr(GPtrArray) params = inventory_params(guest, "");
+	struct json_object *list = json_add_array(obj, "params");
+
+	json_add_string(obj, "id", guest->id);
+	ptr_array_for_each (const char, param, params)
+		json_append(list, json_object_new_string(param));
+}
+
 static struct json_object *make_request(const struct verify_facts *facts)
 {
 	const struct view *view = facts->view;
 	struct json_object *args = json_object_new_object();
 	struct json_object *drbd = json_add_object(args, "drbd");
 	struct json_object *disks = json_add_array(args, "disks");
+	struct json_object *containers = json_add_array(args, "containers");
 	struct json_object *fence = json_add_array(args, "fence");
 
 	xml_for_each_match (pair, view->configuration, "resources//nvpair[@name='drbd_resource']")
 		json_add_bool(drbd, cib_attr(pair, "value"), false);
 	ptr_array_for_each (const struct managed_guest, guest, view->guests) {
+		if (guest->kind == GUEST_CONTAINER)
+			describe_container(guest, json_append_object(containers));
 		if (guest->drbd[0])
 			json_add_bool(drbd, guest->drbd,
 				      is_at_rest(view, guest, &facts->states[guest_index]));

@@ -217,6 +217,15 @@ on_each "$DATA_NODES" 'corosync-cmapctl -s quorum.two_node u8 0'
 comes_to "two nodes without two_node" "2 quorum::"
 on_each "$DATA_NODES" 'corosync-cmapctl -s quorum.two_node u8 1'
 
+# --- a container. The programs are only looked for, so any file will do.
+on_each "$DATA_NODES" 'for program in runc criu nft; do
+	command -v $program || ln -s /bin/true /usr/sbin/$program; done' >/dev/null
+change 'crm configure primitive ct ocf:ferry:container params name=ct bundle=/srv/ct runtime=runc \
+	meta target-role=Stopped'
+finds "a container that both nodes could run" 0
+without node2 "$(on node2 'command -v runc')" "no runtime on the peer" "2 cannot-start:ct:node2"
+change 'crm configure delete ct'
+
 # --- the replicas
 on node2 'drbdadm disconnect vm1'
 comes_to "a disconnected replica" "2 standalone:vm1:"
