@@ -22,6 +22,11 @@ bool inventory_has_agent(const xmlNode *resource, const char *provider, const ch
 	       g_str_equal(cib_attr(primitive, "provider"), provider);
 }
 
+const char *inventory_drbd(const xmlNode *disk)
+{
+	return cib_param(xml_child(disk, "primitive"), "drbd_resource");
+}
+
 bool id_list_has(GPtrArray *list, const char *id)
 {
 	return g_ptr_array_find_with_equal_func(list, id, g_str_equal, NULL);
@@ -85,8 +90,10 @@ static void add_leader(struct managed_guest *guest, const xmlNode *leader,
 			return;
 		if (!guest->disk) {
 			guest->disk = leader;
-			guest->drbd = cib_param(primitive, "drbd_resource");
+			guest->drbd = inventory_drbd(leader);
 		}
+		if (!g_ptr_array_find(guest->disks, leader, NULL))
+			g_ptr_array_add(guest->disks, (xmlNode *)leader);
 		add_part(guest, primitive);
 	} else if (g_str_equal(cib_id(leader), placeholder)) {
 		if (!placeholder_follows(guest, index))
@@ -123,6 +130,7 @@ static void guest_free(void *arg)
 {
 	struct managed_guest *guest = arg;
 
+	g_ptr_array_unref(guest->disks);
 	g_ptr_array_unref(guest->parts);
 	g_ptr_array_unref(guest->banned);
 	g_free(guest);
@@ -143,6 +151,7 @@ static struct managed_guest *guest_new(const xmlNode *primitive, enum guest_kind
 		.placeholder = "",
 		.gate = "",
 		.drbd = "",
+		.disks = g_ptr_array_new(),
 		.parts = g_ptr_array_new(),
 		.banned = g_ptr_array_new(),
 	};

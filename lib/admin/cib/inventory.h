@@ -25,6 +25,7 @@ struct managed_guest {
 	const char *gate; /* the resource of ocf:ferry:gate */
 	const xmlNode *disk; /* the clone of DRBD, or NULL */
 	const char *drbd; /* its DRBD resource */
+	GPtrArray *disks; /* DISK, and then any further clones of DRBD with which it is colocated */
 	GPtrArray *parts; /* the IDs of all its resources, with their groups and clones */
 	GPtrArray *banned; /* nodes excluded by constraints, other than "crm resource ban" */
 };
@@ -37,6 +38,9 @@ GPtrArray *inventory_list(const xmlNode *configuration);
 
 /* Whether RESOURCE (may be NULL), or the first primitive in it, has the agent PROVIDER:TYPE. */
 bool inventory_has_agent(const xmlNode *resource, const char *provider, const char *type);
+
+/* Returns the DRBD resource of the clone DISK. */
+const char *inventory_drbd(const xmlNode *disk);
 
 /* Whether LIST, an array of resource IDs or node names, contains ID. */
 bool id_list_has(GPtrArray *list, const char *id);

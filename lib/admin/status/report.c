@@ -173,6 +173,31 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	}
 }
 
+/* Ferry gives a guest one resource, so further ones are rare enough to be queried singly. */
+static void report_more_drbd(const struct report *report, const struct entry *entry)
+{
+	struct json_object *names = json_object_object_get(entry->request, "more_drbd");
+
+	for (size_t i = 0; i < json_array_length(names); i++) {
+		const char *name = json_string_at(names, i);
+		struct ferry_error err = FERRY_ERROR_INIT;
+		g_autofree char *text = NULL;
+		struct drbd_state state;
+		char problem[200] = "";
+
+		if (!name_valid(name))
+			continue;
+		if (drbd_get_state(name, report->deadline, &state, &err) < 0)
+			json_append(report->problems, json_object_new_string(err.text));
+		else if (state.exists)
+			drbd_redundancy_text(&state, problem, sizeof problem);
+		if (!problem[0])
+			continue;
+		text = g_strdup_printf("DRBD resource %s: %s", name, problem);
+		json_add_string(entry->reply, "more_drbd", text);
+	}
+}
+
 static void report_disks(struct report *report)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
@@ -195,6 +220,7 @@ static void report_disks(struct report *report)
 
 		if (owner && owner->drbd.exists)
 			report_drbd(entry, owner);
+		report_more_drbd(report, entry);
 	}
 }
 

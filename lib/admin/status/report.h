@@ -27,6 +27,7 @@
  *   owner_epoch of that record
  *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
  *               "cancelled" (drbd_resync_seems_cancelled()), and during a resync "percent"
+ *   more_drbd   a message, if a resource in the guest's array of that name is not redundant
  *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
  *   off_drbd    a message, if the domain writes to a disk that DRBD does not replicate
  *   events      the latest milestones (timeline.h) or, with the argument "log", trace events

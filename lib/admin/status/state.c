@@ -492,6 +492,24 @@ static void read_other_links(const struct view *view, const struct managed_guest
 	}
 }
 
+/* A guest is no more redundant than the further DRBD resources with which it is colocated. */
+static void read_more_drbd(const struct view *view, const struct managed_guest *guest,
+			   struct guest_state *state)
+{
+	view_for_each_node (node, view) {
+		const char *problem = json_get_optional(view_report(node, guest), "more_drbd");
+
+		if (!problem)
+			continue;
+		state->has_spare = false;
+		if (state->redundancy != REDUNDANCY_FULL)
+			continue;
+		state->redundancy = REDUNDANCY_LOST;
+		state->redundancy_problem = problem;
+		state->problem_node = node->name;
+	}
+}
+
 static void read_reports(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -506,6 +524,7 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 	locate(view, guest, &domains, state);
 	checkpoints_find(view, guest, state);
 	read_other_links(view, guest, state);
+	read_more_drbd(view, guest, state);
 	describe_repair(view, guest, state);
 	state->history = timeline_summarize(timeline);
 }
@@ -565,7 +584,7 @@ static void warn_of_lost_redundancy(const struct view *view, const struct manage
 		attend(state, code, "", "not redundant: %s", text);
 	if (state->repair_hint[0])
 		advise(state, "%s", state->repair_hint);
-	else if (guest->drbd[0] && !lacks_node(view, guest))
+	else if (guest->disks->len == 1 && !lacks_node(view, guest))
 		advise(state, "if that lasts, run: ferry repair %s", guest->id);
 }
 

@@ -232,6 +232,7 @@ static struct json_object *make_request(const struct view *view, unsigned int fl
 		json_append(filesystems, json_object_new_string(cib_param(mount, "directory")));
 	ptr_array_for_each (const struct managed_guest, guest, view->guests) {
 		struct json_object *obj = json_append_object(guests);
+		struct json_object *more_drbd = json_add_array(obj, "more_drbd");
 
 		json_add_string(obj, "id", guest->id);
 		json_add_int(obj, "kind", guest->kind);
@@ -239,6 +240,10 @@ static struct json_object *make_request(const struct view *view, unsigned int fl
 		json_add_string(obj, "config", cib_param(guest->primitive, "config"));
 		json_add_string(obj, "store", cib_param(guest->primitive, "checkpoint_store"));
 		json_add_string(obj, "drbd", guest->drbd);
+		ptr_array_for_each (const xmlNode, disk, guest->disks)
+			if (disk != guest->disk)
+				json_append(more_drbd,
+					    json_object_new_string(inventory_drbd(disk)));
 		json_add_string(obj, "gate", cib_param(guest->primitive, "gate"));
 		json_add_string(obj, "overlay", cib_attr(view_overlay_note(view, guest), "value"));
 		/*

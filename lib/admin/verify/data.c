@@ -25,6 +25,7 @@
 struct comparison {
 	const struct view *view;
 	const struct managed_guest *guest;
+	const char *resource;
 	void (*show)(const struct data_progress *progress);
 	struct ferry_deadline deadline;
 	char node[NAME_SIZE]; /* that verifies */
@@ -78,7 +79,7 @@ static int call_primary(struct comparison *comparison, const struct node_op *op,
 			struct json_object *args, struct json_object **ret_reply,
 			struct ferry_error *err)
 {
-	json_add_string(args, "resource", comparison->guest->drbd);
+	json_add_string(args, "resource", comparison->resource);
 	for (int moves = 0;; moves++) {
 		int r = await_idle(comparison, err);
 
@@ -141,7 +142,7 @@ static uint64_t get_slice_max(int64_t min_rate)
 	return min_rate > 0 ? CLAMP(bytes, SLICE_MIN, SLICE_MAX) : SLICE_MAX;
 }
 
-static int compare_guest(struct comparison *comparison, struct ferry_error *err)
+static int compare_resource(struct comparison *comparison, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
 	int r = call_primary(comparison, &slice_op_list, args, &reply, err);
@@ -163,6 +164,21 @@ static int compare_guest(struct comparison *comparison, struct ferry_error *err)
 	return 0;
 }
 
+static void compare_and_report(struct comparison *comparison, GPtrArray *findings)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const char *id = comparison->guest->id;
+
+	if (compare_resource(comparison, &cause) < 0)
+		verify_add(findings, PROBLEM_UNVERIFIED, id, "",
+			   "its replicas have not been compared completely: %s", cause.text);
+	/* A reconnect may clear DRBD's marks before the other guests are done. */
+	if (comparison->differing_kib > 0)
+		verify_add(findings, PROBLEM_MISMATCH, id, "",
+			   "the comparison of %s has found %" G_GINT64_FORMAT " KiB that differ",
+			   comparison->resource, comparison->differing_kib);
+}
+
 int verify_data(const char *wanted, void (*show)(const struct data_progress *progress),
 		GPtrArray *findings, struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -178,25 +194,21 @@ int verify_data(const char *wanted, void (*show)(const struct data_progress *pro
 				  "--data",
 				  view.guest->id);
 	ptr_array_for_each (const struct managed_guest, guest, view.guests) {
-		struct comparison comparison = { &view,
-						 guest,
-						 show,
-						 deadline,
-						 .slice_bytes = SLICE_MIN,
-						 .progress.guest = guest->id };
-		struct ferry_error cause = FERRY_ERROR_INIT;
+		ptr_array_for_each (const xmlNode, disk, guest->disks) {
+			struct comparison comparison = {
+				.view = &view,
+				.guest = guest,
+				.resource = inventory_drbd(disk),
+				.show = show,
+				.deadline = deadline,
+				.slice_bytes = SLICE_MIN,
+				.progress.guest = guest->id,
+			};
 
-		/* Containers can share a DRBD resource. */
-		if (guest->drbd[0] && g_hash_table_add(compared, (char *)guest->drbd) &&
-		    compare_guest(&comparison, &cause) < 0)
-			verify_add(findings, PROBLEM_UNVERIFIED, guest->id, "",
-				   "its replicas have not been compared completely: %s",
-				   cause.text);
-		/* A reconnect may clear DRBD's marks before the other guests are done. */
-		if (comparison.differing_kib > 0)
-			verify_add(findings, PROBLEM_MISMATCH, guest->id, "",
-				   "the comparison has found %" G_GINT64_FORMAT " KiB that differ",
-				   comparison.differing_kib);
+			/* Containers can share a DRBD resource. */
+			if (g_hash_table_add(compared, (char *)comparison.resource))
+				compare_and_report(&comparison, findings);
+		}
 	}
 	return 0;
 }

@@ -333,25 +333,26 @@ static void judge_stores(const struct verify_facts *facts, const char *node, GPt
 /* Guests */
 
 static void judge_drbd(const struct verify_facts *facts, const struct managed_guest *guest,
-		       const struct guest_state *state, GPtrArray *findings)
+		       const struct guest_state *state, const char *resource, GPtrArray *findings)
 {
-	const struct difference files = COMPARE(facts, guest, "drbd_files", guest->drbd);
+	const struct difference files = COMPARE(facts, guest, "drbd_files", resource);
 
 	if (files.other) {
 		verify_add(findings, PROBLEM_DRBD_FILE_DIFFERS, guest->id, files.other,
-			   "the file of its DRBD resource differs from that on %s", files.node);
+			   "the file of its DRBD resource %s differs from that on %s", resource,
+			   files.node);
 		verify_advise(findings, "run: ferry repair %s%s", guest->id,
 			      state_keep_option(state));
 	}
 	view_for_each_node (node, facts->view) {
 		struct json_object *digests = FACT(facts, node->name, "drbd_files");
 		const char *change =
-			json_get_optional(FACT(facts, node->name, "drbd_changes"), guest->drbd);
+			json_get_optional(FACT(facts, node->name, "drbd_changes"), resource);
 
-		if (digests && !json_get_optional(digests, guest->drbd) &&
+		if (digests && !json_get_optional(digests, resource) &&
 		    inventory_may_run(guest, node->name)) {
 			verify_add(findings, PROBLEM_DRBD_FILE, guest->id, node->name,
-				   "DRBD's files lack the resource %s", guest->drbd);
+				   "DRBD's files lack the resource %s", resource);
 			verify_advise(findings, "run: ferry repair %s", guest->id);
 		}
 		/* While the files differ, it is unknown which of them should be applied. */
@@ -364,13 +365,13 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 			verify_advise(findings,
 				      "correct the file, or if it is right, apply what this lists "
 				      "there: drbdadm --dry-run adjust %s",
-				      guest->drbd);
+				      resource);
 		else
 			verify_advise(findings,
 				      "do not apply the file, which could truncate or drop a "
 				      "replica; make its sizes, disks and addresses agree with "
 				      "what this shows there: drbdsetup show %s",
-				      guest->drbd);
+				      resource);
 	}
 }
 
@@ -421,8 +422,8 @@ static void judge_guest(const struct verify_facts *facts, const struct managed_g
 			   state->sync_percent);
 		verify_advise(findings, "wait for it: ferry status --watch %s", guest->id);
 	}
-	if (guest->drbd[0])
-		judge_drbd(facts, guest, state, findings);
+	ptr_array_for_each (const xmlNode, disk, guest->disks)
+		judge_drbd(facts, guest, state, inventory_drbd(disk), findings);
 	if (cpu.other && json_get_bool(FACT(facts, cpu.node, "readiness", guest->id), "host_cpu")) {
 		verify_add(findings, PROBLEM_HOST_CPU, guest->id, cpu.other,
 			   "it takes its CPU from the host, which is %s here and %s on %s, so it "

@@ -84,12 +84,15 @@ static struct json_object *make_request(const struct verify_facts *facts)
 	ptr_array_for_each (const struct managed_guest, guest, view->guests) {
 		if (guest->kind == GUEST_CONTAINER)
 			describe_container(guest, json_append_object(containers));
-		if (guest->drbd[0])
-			json_add_bool(drbd, guest->drbd,
+		ptr_array_for_each (const xmlNode, disk, guest->disks) {
+			const char *name = inventory_drbd(disk);
+
+			json_add_bool(drbd, name,
 				      is_at_rest(view, guest, &facts->states[guest_index]));
-		if (inventory_has_agent(guest->disk, "ferry", "drbd"))
-			json_append(disks,
-				    JSON_STRINGS({ "id", guest->id }, { "resource", guest->drbd }));
+			if (inventory_has_agent(disk, "ferry", "drbd"))
+				json_append(disks, JSON_STRINGS({ "id", guest->id },
+								{ "resource", name }));
+		}
 	}
 	view_for_each_node (node, view)
 		json_append(fence, json_object_new_string(node->name));

@@ -226,6 +226,28 @@ finds "a container that both nodes could run" 0
 without node2 "$(on node2 'command -v runc')" "no runtime on the peer" "2 cannot-start:ct:node2"
 change 'crm configure delete ct'
 
+# --- a second DRBD resource. It is tied to the guest once it is Primary on that node.
+change 'crm configure <<END
+primitive data ocf:ferry:drbd params drbd_resource=r0 \
+	op monitor interval=2s role=Promoted op monitor interval=3s role=Unpromoted
+clone c-data data meta promotable=true
+location data-home c-data role=Promoted 1000000: node1
+commit force
+END'
+must "a second disk is promoted" wait_until "that" 120 promoted_on c-data node1
+change 'crm configure order data-first Mandatory: c-data:promote vm1:start
+	crm configure colocation with-data inf: vm1 c-data:Promoted'
+comes_to "two DRBD resources" 0
+with_edit node2 /etc/drbd.d/r0.res 's/md5/crc32c/' "the second one's file" \
+	"1 drbd-file-differs:vm1:node2"
+ferry node1 verify --data
+expect_result "its data is compared too" 0 'compared 100% of 64 MiB'
+on node2 'drbdadm disconnect r0'
+comes_to "it is disconnected" "2 not-redundant:vm1:"
+on node2 'drbdadm connect r0'
+comes_to "it is connected again" 0
+change 'crm configure delete with-data data-first && crm resource stop c-data'
+
 # --- the replicas
 on node2 'drbdadm disconnect vm1'
 comes_to "a disconnected replica" "2 standalone:vm1:"
