@@ -678,6 +678,8 @@ libferry_a_SOURCES += \
 	lib/admin/cross/source.c
 
 libferry_a_SOURCES += \
+	lib/admin/verify/constraints.c \
+	lib/admin/verify/constraints.h \
 	lib/admin/verify/data.c \
 	lib/admin/verify/data.h \
 	lib/admin/verify/failover.c \

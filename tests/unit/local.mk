@@ -329,6 +329,7 @@ UNIT_TESTS += \
 	tests/unit/admin/status/test_stores \
 	tests/unit/admin/status/test_timeline \
 	tests/unit/admin/diagnostics/test_redact \
+	tests/unit/admin/verify/test_constraints \
 	tests/unit/admin/verify/test_failover \
 	tests/unit/admin/verify/test_rules
 tests_unit_admin_verify_test_failover_LDFLAGS = $(call wrap, io_make_dirs g_mkdtemp)

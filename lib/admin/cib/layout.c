@@ -237,7 +237,8 @@ static xmlNode *add_promote_then(struct builder *b, const char *resource)
 
 static void add_single_primary(struct builder *b)
 {
-	const char *vm = b->vm, *id = text(b, "gate-%s", vm);
+	const char *vm = b->vm;
+	const char *id = b->layout->gate_id ? b->layout->gate_id : text(b, "gate-%s", vm);
 	xmlNode *gate;
 
 	add_disk(b, b->vm);

@@ -29,7 +29,7 @@ enum layout_storage {
 struct layout {
 	enum layout_storage storage;
 	const char *id; /* from layout_id() */
-	const char *disk_id, *clone_id; /* NULL: derived from ID */
+	const char *disk_id, *clone_id, *gate_id; /* NULL: derived from ID */
 	const char *domain;
 	const char *drbd_resource; /* NULL on shared storage */
 	uint64_t memory_mib;

@@ -110,6 +110,9 @@ static void describe_needs(const struct guest_definition *guest, const xmlNode *
 	json_add_bool(result, "host_cpu",
 		      g_str_equal(def->domain_type, "kvm") && def->cpu_mode[0] &&
 			      !g_str_equal(def->cpu_mode, "custom"));
+	domxml_for_each_disk (disk, def)
+		if (domstatus_is_drbd(disk->source))
+			json_add_bool(result, "on_drbd", true);
 	if (!store[0])
 		store = STORE_DEFAULT;
 	if (store[0] == '/')

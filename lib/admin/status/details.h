@@ -22,6 +22,7 @@ struct guest_definition {
  *   memory      that the guest may use, in MiB
  *   huge_pages  true if that consists of huge pages
  *   host_cpu    true if it sees the CPU of its host
+ *   on_drbd     true if one of its disks is a DRBD device
  *   store_free  the MiB that are free for its checkpoints, if those go to a directory
  *
  * SERVERS is for reach_check().

@@ -65,6 +65,7 @@ static const struct {
 				"ID that crm_mon marks: crm resource maintenance ID off, or crm "
 				"resource manage ID" },
 	[PROBLEM_CONSTRAINT] = { "constraint", HEALTH_WARNING, NULL },
+	[PROBLEM_MISSING_CONSTRAINT] = { "missing-constraint", HEALTH_CRITICAL, NULL },
 	[PROBLEM_CANNOT_START] = { "cannot-start", HEALTH_CRITICAL, NULL },
 	[PROBLEM_NO_LINK] = { "no-link", HEALTH_CRITICAL, NULL },
 	[PROBLEM_AUTOSTART] = { "autostart", HEALTH_CRITICAL, NULL },

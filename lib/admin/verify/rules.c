@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/admin/verify/constraints.h"
 #include "lib/admin/verify/survey.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/fence/cib.h"
@@ -422,6 +423,14 @@ static void judge_guest(const struct verify_facts *facts, const struct managed_g
 			   state->sync_percent);
 		verify_advise(findings, "wait for it: ferry status --watch %s", guest->id);
 	}
+	if (!guest->disk &&
+	    json_get_bool(FACT(facts, state->node, "readiness", guest->id), "on_drbd") &&
+	    !verify_has(findings, PROBLEM_MISSING_CONSTRAINT, guest->id)) {
+		verify_add(findings, PROBLEM_MISSING_CONSTRAINT, guest->id, "",
+			   "it uses a DRBD device, but is not colocated with DRBD's clone");
+		verify_advise(findings,
+			      "add the constraints, as in doc/examples/active-passive.crm");
+	}
 	ptr_array_for_each (const xmlNode, disk, guest->disks)
 		judge_drbd(facts, guest, state, inventory_drbd(disk), findings);
 	if (cpu.other && json_get_bool(FACT(facts, cpu.node, "readiness", guest->id), "host_cpu")) {
@@ -442,6 +451,7 @@ void verify_judge(const struct verify_facts *facts, GPtrArray *findings)
 	judge_fencing(facts, findings);
 	judge_quorum(facts, findings);
 	judge_sameness(facts, findings);
+	constraints_judge(view->configuration, view->guests, findings);
 	view_for_each_node (node, view) {
 		judge_node(facts, node, findings);
 		judge_stores(facts, node->name, findings);

@@ -210,6 +210,12 @@ finds "no capacity on node2" "2 no-failover:vm1:node1"
 change 'crm_attribute -n placement-strategy -D; crm_resource --ban -r vm1 -N node2'
 finds "a forgotten ban" "2 constraint:vm1:node2 no-failover:vm1:node1"
 apply_fix constraint
+for constraint in vm1-stop-then-demote gate-with-vm1; do
+	change "crm_resource -r gate-vm1 --meta -p resource-stickiness -v 1
+		crm configure delete $constraint"
+	finds "without $constraint" "2 missing-constraint:vm1:"
+	apply_fix missing-constraint
+done
 change 'crm_attribute -n maintenance-mode -v true'
 finds "maintenance mode" "2 unmanaged:vm1:"
 change 'crm_attribute -n maintenance-mode -D'

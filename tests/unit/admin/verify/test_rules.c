@@ -49,6 +49,8 @@ static int set_up(void **state)
 {
 	(void)state;
 	view.cib = make_cib(LAYOUT_SINGLE_PRIMARY);
+	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
+		"<nvpair name='gate' value='r0'/>");
 	add_xml(view.cib, "//resources",
 		"<primitive id='vm2' class='ocf' provider='ferry' type='vm'/>");
 	add_xml(view.cib, "//resources", "<primitive id='ipmi' class='stonith'/>");
@@ -278,6 +280,13 @@ static void test_only_options_may_be_applied(void **state)
 	assert_null(strstr(first_fix(), "adjust"));
 }
 
+static void test_drbd_without_a_clone(void **state)
+{
+	(void)state;
+	survey("a", "{'readiness':{'vm1':{'on_drbd':true},'vm2':{'on_drbd':true}}}");
+	expect("missing-constraint:vm2:");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -302,6 +311,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_message_is_not_a_fix, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_only_options_may_be_applied, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(test_drbd_without_a_clone, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("rules", tests, NULL, NULL);
