@@ -251,6 +251,7 @@ int move_run(const struct move_opts *opts, const char *target, struct move_resul
 {
 	ferry_cleanup(move_clear) struct move move = { .opts = opts, .result = ret_result };
 	g_autofree char *source = NULL;
+	ferry_autoclose int announcement = -1;
 	struct timeline_summary before;
 	int r;
 
@@ -260,6 +261,7 @@ int move_run(const struct move_opts *opts, const char *target, struct move_resul
 		return r;
 	source = g_strdup(move.state.node);
 	before = move.state.history;
+	announcement = report_announce_move(move.guest->id);
 	r = move_pin(&move, target, err);
 	if (r < 0)
 		return r;

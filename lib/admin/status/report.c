@@ -16,6 +16,7 @@
 #include "lib/util/io.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
+#include "lib/util/statefile.h"
 #include "lib/util/trace.h"
 #include "lib/vm/guest/definition.h"
 #include "lib/vm/migration/supervisor.h"
@@ -25,6 +26,7 @@
 #include "lib/vm/virt/virt.h"
 
 #define QUERY_TIMEOUT_MS 10000
+#define MOVE_LOCK_TIMEOUT_MS 200 /* a report takes that lock for a moment to test it */
 #define MILESTONES_MAX 4 /* per guest and program; enough for one end of a move */
 #define LOG_EVENTS_MAX 120 /* for each program; the reply must fit into RUN_REPLY_MAX */
 
@@ -44,6 +46,13 @@ struct report {
 	bool log;
 	struct ferry_deadline deadline;
 };
+
+static const struct statefile move_lock = { STATEFILE_LOCK, ".move", name_valid };
+
+int report_announce_move(const char *id)
+{
+	return statefile_lock(&move_lock, id, LOCK_EX, deadline_in(MOVE_LOCK_TIMEOUT_MS), NULL);
+}
 
 static char *read_name(const char *config)
 {
@@ -366,6 +375,8 @@ static void add_entry(struct report *report, struct json_object *request,
 	}
 	json_add_string(entry->reply, "name", entry->name);
 	json_add_array(entry->reply, "events");
+	if (statefile_is_locked(&move_lock, id, LOCK_SH))
+		json_add_bool(entry->reply, "moving", true);
 
 	g_hash_table_insert(report->by_id, (char *)id, entry);
 	g_hash_table_insert(report->by_name, entry->name, entry);

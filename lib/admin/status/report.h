@@ -13,6 +13,7 @@
  *   name        of the domain or container
  *   state       of the local domain: "running", "paused", "held" or "incoming"
  *   migration   see migration_progress_read()
+ *   moving      true while ferry migrate runs for it on this node
  *   settling    true while the supervisor of a migration from here is at work
  *   unproved    true if vm_is_unproved()
  *   in_doubt    true if the last migration from here is in doubt
@@ -37,6 +38,9 @@
  * "reasons": see exit_reason_list().
  */
 extern const struct node_op report_op;
+
+/* Have reports say "moving" for the guest ID until the result is closed. It may be -errno. */
+int report_announce_move(const char *id);
 
 /* Cancel the outgoing migration of the domain "name". */
 extern const struct node_op report_op_cancel;

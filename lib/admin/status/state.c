@@ -380,6 +380,7 @@ static void read_report(const char *node, struct json_object *report, struct dom
 		domains->source = node;
 		read_migration(migration, state);
 	}
+	state->moving |= json_get_bool(report, "moving");
 	state->settling |= json_get_bool(report, "settling");
 	state->in_doubt |= json_get_bool(report, "in_doubt");
 	read_drbd(json_object_object_get(report, "drbd"), node, state);
@@ -656,7 +657,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
 		advise(state, "see crm_mon");
 	}
-	if (!state->failure[0])
+	if (!state->failure[0] && !state->moving)
 		warn_of_moves(view, guest, state);
 }
 

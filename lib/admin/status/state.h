@@ -55,6 +55,7 @@ struct guest_state {
 	const char *stale_node; /* where a held domain is left although it runs on NODE */
 	bool in_doubt; /* its last migration is in doubt, or its paused domain is unproved */
 	const char *failure; /* why migrate_to has failed, until that is cleaned up */
+	bool moving; /* ferry migrate is at work, and will remove its constraint */
 	bool settling; /* the supervisor of its migration is at work */
 	const char *noted_node; /* a node with the attribute FAILED_MIGRATION_PREFIX for it */
 

@@ -205,6 +205,8 @@ static void test_forgotten_constraints(void **state)
 	(void)state;
 	add_xml(view.cib, "//constraints", "<rsc_location id='cli-prefer-vm1'/>");
 	expect("node1 running redundant", "run: crm resource clear vm1");
+	report(NODE2, "{'moving':true}");
+	expect("node1 running redundant", NULL);
 	add_xml(view.cib, "//constraints", "<rsc_location id='cli-ban-vm1-on-node2'/>");
 	expect("node1 running degraded", "cli-ban-vm1-on-node2 keeps it off");
 }
