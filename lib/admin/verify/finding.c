@@ -58,6 +58,8 @@ static const struct {
 	[PROBLEM_DRBD_OPTIONS] = { "drbd-options", HEALTH_WARNING, NULL },
 	[PROBLEM_OFF_DRBD] = { "off-drbd", HEALTH_CRITICAL, NULL },
 	[PROBLEM_NOT_RUNNING] = { "not-running", HEALTH_CRITICAL, NULL },
+	[PROBLEM_IN_TRANSITION] = { "in-transition", HEALTH_UNKNOWN,
+				    "run this again after: crm_resource --wait" },
 	[PROBLEM_FAILED] = { "failed", HEALTH_CRITICAL, "run: ferry recover GUEST" },
 	[PROBLEM_PAST_FAILURE] = { "past-failure", HEALTH_WARNING, "run: ferry recover GUEST" },
 	[PROBLEM_UNMANAGED] = { "unmanaged", HEALTH_CRITICAL,

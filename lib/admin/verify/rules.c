@@ -376,12 +376,27 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 	}
 }
 
+/* Whether what the scheduler would do with the guest depends on the very moment. */
+static bool is_in_transition(const struct guest_state *state)
+{
+	if (state->pending || state->moving || state->state == STATE_MIGRATING)
+		return true;
+	/* Pacemaker has not learned yet where it runs. */
+	return state->state == STATE_RUNNING && !state->placed && !state->failed;
+}
+
 static void judge_failover(const struct verify_facts *facts, const struct managed_guest *guest,
 			   const struct guest_state *state, GPtrArray *findings)
 {
 	const bool is_degraded =
 		state->redundancy == REDUNDANCY_LOST || state->redundancy == REDUNDANCY_SYNCING;
 
+	if (is_in_transition(state)) {
+		verify_add(findings, PROBLEM_IN_TRANSITION, guest->id, "",
+			   "Pacemaker is at work on it, so it is unknown whether it would fail "
+			   "over");
+		return;
+	}
 	/* Another finding says already that it would not survive, and has the better fix. */
 	if (is_degraded && !state->has_spare &&
 	    verify_health(findings, guest->id) == HEALTH_CRITICAL)

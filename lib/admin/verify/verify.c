@@ -136,8 +136,8 @@ static void predict_failover(const struct verification *verification, const char
 	ptr_array_for_each (const struct managed_guest, guest, view->guests) {
 		const struct guest_state *state = &verification->facts.states[guest_index];
 
-		/* The outcome for a guest that is moving depends on the very moment. */
-		if (state->placed && !state->pending && !state->disabled)
+		/* A guest in transition is not judged, but it competes for memory. */
+		if (state->node[0] && !state->disabled)
 			json_add_string(placement, guest->id, state->node);
 	}
 	if (json_object_object_length(placement) == 0)
@@ -250,6 +250,13 @@ static void drop_other_guests(GPtrArray *findings, const char *id)
 	}
 }
 
+static int count_checked(const GPtrArray *findings, int guests)
+{
+	ptr_array_for_each (const struct verify_finding, finding, findings)
+		guests -= finding->code == PROBLEM_IN_TRANSITION;
+	return guests;
+}
+
 int verify_cluster(const char *guest, GPtrArray *findings, struct ferry_deadline deadline,
 		   struct ferry_error *err)
 {
@@ -287,5 +294,5 @@ int verify_cluster(const char *guest, GPtrArray *findings, struct ferry_deadline
 	if (only)
 		drop_other_guests(findings, only->id);
 	g_ptr_array_sort(findings, compare_severities); /* stable */
-	return only ? 1 : (int)verification.view.guests->len;
+	return count_checked(findings, only ? 1 : (int)verification.view.guests->len);
 }

@@ -10,7 +10,7 @@
 
 /*
  * Examine the cluster, and append to FINDINGS, the most severe first. Unless GUEST is NULL, the
- * findings about other guests are left out. Returns the number of guests that this covers, -ENOENT
+ * findings about other guests are left out. Returns the number of guests that are checked, -ENOENT
  * for an unknown GUEST, or -EIO if Pacemaker does not answer. Any other failure is a finding.
  */
 int verify_cluster(const char *guest, GPtrArray *findings, struct ferry_deadline deadline,

@@ -223,6 +223,19 @@ on_each "$DATA_NODES" 'corosync-cmapctl -s quorum.two_node u8 0'
 comes_to "two nodes without two_node" "2 quorum::"
 on_each "$DATA_NODES" 'corosync-cmapctl -s quorum.two_node u8 1'
 
+# --- a migration, whose command is stopped until the guest has arrived
+on node1 'setsid ferry migrate vm1 node2 </dev/null >/dev/null 2>&1 & echo $! >/tmp/pid'
+must "a migration begins" wait_until "its constraint" 60 prints cli-prefer move_constraints
+on node1 'kill -STOP $(cat /tmp/pid)'
+must "the guest arrives" wait_until "that" 120 is_on gate-vm1 node2
+wait_cluster_idle
+comes_to "a running ferry migrate" "3 in-transition:vm1:"
+is "... whose guest does not count as checked" "$(jq .guests "$FERRY_LAB_DIR/verify.json")" 0
+on node1 'kill -KILL $(cat /tmp/pid)'
+comes_to "one that was killed" "1 constraint:vm1:"
+ferry node1 migrate vm1 node1
+comes_to "the guest is back" 0
+
 # --- a container. The programs are only looked for, so any file will do.
 on_each "$DATA_NODES" 'for program in runc criu nft; do
 	command -v $program || ln -s /bin/true /usr/sbin/$program; done' >/dev/null

@@ -287,6 +287,16 @@ static void test_drbd_without_a_clone(void **state)
 	expect("missing-constraint:vm2:");
 }
 
+static void test_pending_guest_is_unknown(void **state)
+{
+	(void)state;
+	states[0].pending = true;
+	place("vm1", "");
+	expect("in-transition:vm1:");
+	place("vm1", "c");
+	expect("memory::c in-transition:vm1:");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -312,6 +322,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_only_options_may_be_applied, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_drbd_without_a_clone, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_pending_guest_is_unknown, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("rules", tests, NULL, NULL);
