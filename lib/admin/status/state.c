@@ -19,6 +19,7 @@
 #include "lib/vm/agent/vm_firmware.h"
 
 #define FAIL_COUNT "fail-count-"
+#define BAN_PREFIX "cli-ban-"
 
 const char *state_name(enum run_state state)
 {
@@ -613,10 +614,44 @@ static void warn_of_moves(const struct view *view, const struct managed_guest *g
 	/* These keep the placeholder from following the guest's next move. */
 	warn_of_move(view, placeholder_pin, placeholder, state);
 	view_for_each_node (node, view) {
-		g_autofree char *ban = g_strdup_printf("cli-ban-%s-on-%s", placeholder, node->name);
+		g_autofree char *ban =
+			g_strdup_printf(BAN_PREFIX "%s-on-%s", placeholder, node->name);
 
 		warn_of_move(view, ban, placeholder, state);
 	}
+}
+
+/* Returns the ID of a part of the guest that its target-role keeps from serving it, or NULL. */
+static const char *find_disabled_part(const struct view *view, const struct managed_guest *guest)
+{
+	static const char *const roles[] = { "stopped", "unpromoted", "slave", NULL };
+
+	ptr_array_for_each (const char, id, guest->parts) {
+		const xmlNode *primitive = cib_find_primitive(view->configuration, id);
+		g_autofree char *role = NULL;
+
+		if (!primitive)
+			continue;
+		role = g_ascii_strdown(cib_meta(primitive, "target-role"), -1);
+		if (g_strv_contains(roles, role))
+			return xml_is(primitive->parent, "resources") ? id
+								      : cib_id(primitive->parent);
+	}
+	return NULL;
+}
+
+static void warn_of_missing(const struct view *view, const struct managed_guest *guest,
+			    struct guest_state *state)
+{
+	const char *disabled = find_disabled_part(view, guest);
+
+	attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
+	if (disabled)
+		advise(state, "%s is disabled, so run: crm resource start %s", disabled, disabled);
+	else if (lacks_node(view, guest))
+		advise(state, "see crm_mon, and " VIEW_ALONE_GUIDE);
+	else
+		advise(state, "see crm_mon");
 }
 
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
@@ -650,13 +685,8 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, PROBLEM_FAILED, "", "it has a domain on %u nodes", state->copies);
 	state->missing =
 		state->state == STATE_STOPPED && !state->disabled && !state->unmanaged && view->mon;
-	if (state->missing && lacks_node(view, guest)) {
-		attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
-		advise(state, "see crm_mon, and " VIEW_ALONE_GUIDE);
-	} else if (state->missing) {
-		attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
-		advise(state, "see crm_mon");
-	}
+	if (state->missing)
+		warn_of_missing(view, guest, state);
 	if (!state->failure[0] && !state->moving)
 		warn_of_moves(view, guest, state);
 }
@@ -714,6 +744,41 @@ static bool is_still_banned(const struct view *view, const struct managed_guest 
 	       fence_cib_ban(constraints, &rsc, node, node) == FENCE_BAN_SELF;
 }
 
+/* Returns the part of the guest that "crm resource ban" keeps off NODE, or NULL. */
+static const char *find_banned_part(const struct view *view, const struct managed_guest *guest,
+				    const char *node)
+{
+	g_autofree char *suffix = g_strconcat("-on-", node, NULL);
+
+	xml_for_each_child (xml, xml_child(view->configuration, "constraints"), "rsc_location") {
+		const char *id = cib_id(xml), *part;
+
+		if (!g_str_has_prefix(id, BAN_PREFIX) || !g_str_has_suffix(id, suffix))
+			continue;
+		part = find_part(guest, id + strlen(BAN_PREFIX), suffix);
+		/* The guest can do without a placeholder that only follows it. */
+		if (part &&
+		    (g_str_equal(part, guest->placed) || !g_str_equal(part, guest->placeholder)))
+			return part;
+	}
+	return NULL;
+}
+
+/* Name the bans in the hint of the last message. */
+static void advise_of_bans(const struct view *view, const struct managed_guest *guest,
+			   struct guest_state *state)
+{
+	g_autoptr(GString) ids = g_string_new(NULL);
+
+	xml_for_each_match (ban, view->configuration,
+			    "constraints/rsc_location[@score='-INFINITY']")
+		if (inventory_is_part(guest, cib_attr(ban, "rsc")))
+			g_string_append_printf(ids, " %s", cib_id(ban));
+	if (ids->len > 0)
+		advise(state, "delete the ban that is not meant, among: crm configure show%s",
+		       ids->str);
+}
+
 /* Returns the result of readiness_end() for GUEST on NODE, or NULL. */
 static struct json_object *get_readiness(const struct view_node *node,
 					 const struct managed_guest *guest)
@@ -739,7 +804,7 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 				      const struct view_node *node, struct guest_state *state)
 {
 	struct json_object *result = get_readiness(node, guest);
-	g_autofree char *ban = g_strdup_printf("cli-ban-%s-on-%s", guest->placed, node->name);
+	const char *banned = find_banned_part(view, guest, node->name);
 
 	if (json_get_string(result, "obstacle")[0]) {
 		g_autofree char *context = g_strdup_printf("it could not start on %s:", node->name);
@@ -748,10 +813,11 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 				json_get_string(result, "obstacle"));
 		return REDUNDANCY_LOST;
 	}
-	if (view_find_location(view, ban)) {
+	if (banned) {
 		attend(state, PROBLEM_CONSTRAINT, node->name,
-		       "the constraint %s keeps it off that node", ban);
-		advise(state, "run: crm resource clear %s", guest->placed);
+		       "the constraint " BAN_PREFIX "%s-on-%s keeps it off that node", banned,
+		       node->name);
+		advise(state, "run: crm resource clear %s", banned);
 		return REDUNDANCY_LOST;
 	}
 	if (state->redundancy == REDUNDANCY_FULL && is_still_banned(view, guest, node->name)) {
@@ -891,9 +957,12 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 	/* Pacemaker does not fail over what it does not manage, and no node runs refused memory. */
 	if (state->unmanaged || (state->refused && state->state != STATE_RUNNING))
 		state->redundancy = REDUNDANCY_LOST;
-	if (best == REDUNDANCY_LOST && !obstacle[0])
-		attend(state, PROBLEM_NOT_REDUNDANT, "",
-		       "not redundant: no other node that may run it is available");
+	if (best != REDUNDANCY_LOST || obstacle[0])
+		return;
+	attend(state, PROBLEM_NOT_REDUNDANT, "",
+	       "not redundant: no other node that may run it is available");
+	if (!lacks_node(view, guest))
+		advise_of_bans(view, guest, state);
 }
 
 void state_get(const struct view *view, const struct managed_guest *guest,

@@ -210,6 +210,9 @@ finds "no capacity on node2" "2 no-failover:vm1:node1"
 change 'crm_attribute -n placement-strategy -D; crm_resource --ban -r vm1 -N node2'
 finds "a forgotten ban" "2 constraint:vm1:node2 no-failover:vm1:node1"
 apply_fix constraint
+change 'crm_resource --ban -r gate-vm1 -N node2'
+finds "a ban of the gate" "2 constraint:vm1:node2 no-failover:vm1:node1"
+apply_fix constraint
 for constraint in vm1-stop-then-demote gate-with-vm1; do
 	change "crm_resource -r gate-vm1 --meta -p resource-stickiness -v 1
 		crm configure delete $constraint"
@@ -278,6 +281,11 @@ comes_to "a standby" "2 node-standby::node2 not-redundant:vm1:"
 apply_fix node-standby
 comes_to "everything has been repaired" 0
 ok "the guest has run throughout" witness_since vg0 "$start"
+
+change 'crm resource stop c-disk-vm1'
+comes_to "a stopped disk" "2 not-running:vm1:"
+apply_fix not-running
+comes_to "the guest runs again" 0
 
 admin_on node1
 lose_power node2

@@ -515,6 +515,28 @@ static void test_past_pause(void **state)
 	expect("node1 running none", "virsh resume");
 }
 
+static void test_banned_gate(void **state)
+{
+	const struct managed_guest *guest = view.guests->pdata[0];
+
+	(void)state;
+	add_xml(view.cib, "//constraints", "<rsc_location id='cli-ban-gate-vm1-on-node2'/>");
+	expect("node1 running degraded", "run: crm resource clear gate-vm1");
+	add_xml(view.cib, "//constraints",
+		"<rsc_location id='mine' rsc='gate-vm1' score='-INFINITY'/>");
+	g_ptr_array_add(guest->banned, "node2");
+	expect("node1 running degraded", "crm configure show mine");
+}
+
+static void test_stopped_disk(void **state)
+{
+	(void)state;
+	add_xml(view.cib, "//clone/meta_attributes",
+		"<nvpair name='target-role' value='Stopped'/>");
+	report(NODE1, "{'state':''}");
+	expect("- stopped redundant", "run: crm resource start c-disk-vm1");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -551,6 +573,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_unreadable_store, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_owner_in_cib, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_past_pause, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_banned_gate, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_stopped_disk, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("state", tests, NULL, NULL);
