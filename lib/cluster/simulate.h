@@ -17,3 +17,10 @@
  */
 int simulate_transition(xmlDoc *cib, struct ferry_deadline deadline, xmlDoc **ret_graph,
 			xmlDoc **ret_after, struct ferry_error *err);
+
+/*
+ * Likewise, without the resulting CIB. In a large cluster this is many times faster, because
+ * crm_simulate would update the CIB for each action.
+ */
+int simulate_plan(xmlDoc *cib, struct ferry_deadline deadline, xmlDoc **ret_graph,
+		  struct ferry_error *err);

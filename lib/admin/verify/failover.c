@@ -6,9 +6,6 @@
 #include "lib/cluster/simulate.h"
 #include "lib/util/xml.h"
 
-/* Some configurations need a promotion first, and start the guest in the next transition. */
-#define TRANSITIONS 2
-
 static void mark_fenced(xmlDoc *cib, const char *node)
 {
 	xmlNode *state = (xmlNode *)cib_node_state(xmlDocGetRootElement(cib), node);
@@ -44,31 +41,46 @@ static void follow_guest(xmlNode *const *actions, const struct managed_guest *gu
 	}
 }
 
+/* Apply the next transition of CIB to PLACEMENT. Returns how many guests run nowhere, or -errno. */
+static int follow_transition(xmlDoc *cib, const GPtrArray *guests, struct json_object *placement,
+			     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree xmlNode **actions = NULL;
+	xml_autodoc xmlDoc *graph = NULL;
+	const int r = simulate_plan(cib, deadline, &graph, err);
+	int stopped = 0;
+
+	if (r < 0)
+		return r;
+	actions = xml_xpath_nodes(xmlDocGetRootElement(graph), SIMULATE_ACTIONS_XPATH);
+	ptr_array_for_each (const struct managed_guest, guest, guests) {
+		if (!json_object_object_get(placement, guest->id))
+			continue;
+		follow_guest(actions, guest, placement);
+		stopped += !json_get_optional(placement, guest->id);
+	}
+	return stopped;
+}
+
 int failover_predict(const xmlDoc *cib, const char *node, const GPtrArray *guests,
 		     struct json_object *placement, struct ferry_deadline deadline,
 		     struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *next = xmlCopyDoc((xmlDoc *)cib, 1);
-	bool complete = false;
+	xml_autodoc xmlDoc *fenced = xmlCopyDoc((xmlDoc *)cib, 1), *graph = NULL, *next = NULL;
+	int r;
 
-	mark_fenced(next, node);
-	for (int i = 0; i < TRANSITIONS && !complete; i++) {
-		xml_autodoc xmlDoc *input = take_ptr(next), *graph = NULL;
-		g_autofree xmlNode **actions = NULL;
-		const int r = simulate_transition(input, deadline, &graph, &next, err);
-
-		if (r < 0)
-			return r;
-		actions = xml_xpath_nodes(xmlDocGetRootElement(graph), SIMULATE_ACTIONS_XPATH);
-		complete = true;
-		ptr_array_for_each (const struct managed_guest, guest, guests) {
-			if (!json_object_object_get(placement, guest->id))
-				continue;
-			if (g_str_equal(json_get_string(placement, guest->id), node))
-				json_add_string(placement, guest->id, "");
-			follow_guest(actions, guest, placement);
-			complete &= json_get_optional(placement, guest->id) != NULL;
-		}
-	}
-	return 0;
+	mark_fenced(fenced, node);
+	ptr_array_for_each (const struct managed_guest, guest, guests)
+		if (g_str_equal(json_get_string(placement, guest->id), node))
+			json_add_string(placement, guest->id, "");
+	r = follow_transition(fenced, guests, placement, deadline, err);
+	if (r <= 0)
+		return r;
+	/* Some configurations need a promotion first, and start the guest in the next transition.
+	 */
+	r = simulate_transition(fenced, deadline, &graph, &next, err);
+	if (r < 0)
+		return r;
+	r = follow_transition(next, guests, placement, deadline, err);
+	return r < 0 ? r : 0;
 }

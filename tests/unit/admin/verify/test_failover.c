@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The loss of a node under the real scheduler, in each configuration that Ferry writes. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -116,11 +117,29 @@ static void test_dependency_on_another_node(void **state)
 	expect_target(cib, "node2", "");
 }
 
+static void test_loop_is_no_plan(void **state)
+{
+	xml_autodoc xmlDoc *cib = NULL, *planned = NULL, *simulated = NULL;
+
+	(void)state;
+	if (!run_is_installed("crm_simulate"))
+		skip();
+	cib = start_cluster(LAYOUT_SHARED);
+	add_xml(cib, "//resources", "<primitive id='a' class='systemd' type='a'/>");
+	add_xml(cib, "//resources", "<primitive id='b' class='systemd' type='b'/>");
+	add_xml(cib, "//constraints", "<rsc_order id='ab' first='a' then='b'/>");
+	add_xml(cib, "//constraints", "<rsc_order id='ba' first='b' then='a'/>");
+	assert_int_equal(simulate_transition(cib, deadline_never(), &simulated, NULL, NULL),
+			 -ELOOP);
+	assert_int_equal(simulate_plan(cib, deadline_never(), &planned, NULL), -ELOOP);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_layout),
 		cmocka_unit_test(test_dependency_on_another_node),
+		cmocka_unit_test(test_loop_is_no_plan),
 	};
 
 	return cmocka_run_group_tests_name("failover", tests, NULL, NULL);
