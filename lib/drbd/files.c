@@ -27,6 +27,7 @@
 #define FILE_MAX (8 * 1024 * 1024)
 #define ORIGIN "# from line " /* precedes each section of a snapshot */
 #define NO_IP_CHECK " disable-ip-verification;"
+#define BEYOND_DUMP "floating|volume.*fencing" /* matches what dump-xml omits: see conf.h */
 
 struct extraction {
 	const char *resource;
@@ -337,7 +338,7 @@ int drbd_files_dump(const char *text, const char *resource, const char *const en
 	char *end = r < 0 ? NULL : g_strrstr(*ret_xml, "</config>");
 
 	/* Add the element <up> only if the dump may lack something: see conf.h. */
-	if (!end || !g_regex_match_simple("floating|volume.*fencing", text, G_REGEX_DOTALL, 0))
+	if (!end || !g_regex_match_simple(BEYOND_DUMP, text, G_REGEX_DOTALL, 0))
 		return r;
 	r = run_with_config(text, "up", resource, env, deadline, &commands, &cause);
 	if (r == -EINVAL) /* It cannot be brought up on this host. */
@@ -388,6 +389,33 @@ int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 	if (r < 0)
 		return r;
 	return parse_local(xml, resource, ret_conf, err);
+}
+
+char *drbd_files_dump_all(struct ferry_deadline deadline)
+{
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+
+	/* Unlike run(), this takes the output for hundreds of resources. */
+	if (run_with_input(ARGV("drbdadm", "dump-xml"), "", deadline, &result, NULL) < 0 ||
+	    result.status != 0)
+		return NULL;
+	return take_ptr(result.out);
+}
+
+bool drbd_files_read_dumped(const char *dump, const char *resource, const char *section,
+			    struct drbd_conf *ret_conf)
+{
+	g_autofree char *tag = g_strdup_printf("<resource name=\"%s\"", resource), *xml = NULL;
+	const char *begin = dump ? strstr(dump, tag) : NULL;
+	const char *end = begin ? strstr(begin, "</resource>") : NULL;
+
+	if (!end || g_regex_match_simple(BEYOND_DUMP "|template-file|stacked-on", section, 0, 0))
+		return false;
+	/* The common section precedes the resources, and the others need not be parsed. */
+	xml = g_strdup_printf("%.*s%.*s</resource></config>",
+			      (int)(strstr(dump, "<resource ") - dump), dump, (int)(end - begin),
+			      begin);
+	return parse_local(xml, resource, ret_conf, NULL) == 0;
 }
 
 int drbd_files_dry_run(const char *text, const char *resource, struct ferry_deadline deadline,

@@ -69,6 +69,16 @@ int drbd_files_lock(struct ferry_deadline deadline, struct ferry_error *err);
 int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 		    struct drbd_conf *ret_conf, struct ferry_error *err);
 
+/* Returns drbdadm's dump of all files, which the caller frees, or NULL if it refuses any. */
+char *drbd_files_dump_all(struct ferry_deadline deadline);
+
+/*
+ * Read RESOURCE from that DUMP (may be NULL), without I/O. SECTION is its text from
+ * drbd_files_read_sections(). Returns false if only drbd_files_read() can tell.
+ */
+bool drbd_files_read_dumped(const char *dump, const char *resource, const char *section,
+			    struct drbd_conf *ret_conf);
+
 /* -EINVAL if VOLUME is not attached and has no valid metadata, or its disk is in use. */
 int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline deadline,
 			      struct ferry_error *err);

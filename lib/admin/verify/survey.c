@@ -185,15 +185,19 @@ static int survey_drbd_options(const struct survey *survey, struct ferry_error *
 /* Apply the rules by which ocf:ferry:drbd validates a resource's file. */
 static int survey_drbd_safety(const struct survey *survey, struct ferry_error *err)
 {
+	g_autofree char *dump = drbd_files_dump_all(survey->deadline);
+
 	json_for_each (disk, json_object_object_get(survey->args, "disks")) {
 		const char *name = json_get_string(disk, "resource");
+		const char *section = g_hash_table_lookup(survey->drbd_sections, name);
 		struct findings faults = FINDINGS_INIT;
 		struct drbd_conf conf;
-		int r;
+		int r = 0;
 
-		if (!name_valid(name) || !g_hash_table_contains(survey->drbd_sections, name))
+		if (!name_valid(name) || !section)
 			continue;
-		r = drbd_files_read(name, survey->deadline, &conf, err);
+		if (!drbd_files_read_dumped(dump, name, section, &conf))
+			r = drbd_files_read(name, survey->deadline, &conf, err);
 		if (r == 0) {
 			drbd_conf_findings(&conf, drbd_module_major() >= 9, &faults);
 			drbd_conf_handler_findings(&conf, &faults);
