@@ -74,6 +74,8 @@ ok "between the Secondaries: status shows it" replicas_report 'on node2, peer no
 heal_between node2 node3
 on node2 'drbdadm disconnect vm1:node3'
 ok "between the Secondaries: StandAlone has a hint" replicas_report '; run: ferry repair vm1'
+ferry node1 verify
+expect_result "between the Secondaries: verify warns" 1 '^warning \[less-redundant\] vm1'
 on node2 'drbdadm connect vm1:node3'
 ok "between the Secondaries: it heals" replicas_whole
 

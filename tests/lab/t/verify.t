@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # ferry verify finds nothing in a healthy cluster. Then each thing that it checks is broken, and it
-# must report exactly that. tests/unit/admin/verify has what two equal nodes cannot show.
+# must report exactly that. verify-data.t has mismatch and unverified, three-replicas.t has
+# less-redundant, and tests/unit/admin/verify has host-cpu, which needs KVM and different CPUs.
 # lab: two-node
 # wants: faults
 
@@ -219,6 +220,14 @@ for constraint in vm1-stop-then-demote gate-with-vm1; do
 	finds "without $constraint" "2 missing-constraint:vm1:"
 	apply_fix missing-constraint
 done
+change 'crm node maintenance node2'
+finds "a node in maintenance" "2 node-maintenance::node2 not-redundant:vm1:"
+apply_fix node-maintenance
+change 'crm_attribute -N node2 -l reboot -n "fail-count-vm1#monitor_10000" -v 1'
+comes_to "a fail count" "1 past-failure:vm1:node2"
+change 'crm_attribute -N node2 -l reboot -n "fail-count-vm1#start_0" -v INFINITY'
+comes_to "a failed start" "2 failed:vm1:node2 past-failure:vm1:node2"
+apply_fix failed
 change 'crm_attribute -n maintenance-mode -v true'
 finds "maintenance mode" "2 unmanaged:vm1:"
 change 'crm_attribute -n maintenance-mode -D'
@@ -228,9 +237,9 @@ on_each "$DATA_NODES" 'corosync-cmapctl -s quorum.two_node u8 1'
 
 # --- a migration, whose command is stopped until the guest has arrived
 on node1 'setsid ferry migrate vm1 node2 </dev/null >/dev/null 2>&1 & echo $! >/tmp/pid'
-must "a migration begins" wait_until "its constraint" 60 prints cli-prefer move_constraints
+ok "a migration begins" wait_until "its constraint" 60 prints cli-prefer move_constraints
 on node1 'kill -STOP $(cat /tmp/pid)'
-must "the guest arrives" wait_until "that" 120 is_on gate-vm1 node2
+ok "the guest arrives" wait_until "that" 120 is_on gate-vm1 node2
 wait_cluster_idle
 comes_to "a running ferry migrate" "3 in-transition:vm1:"
 is "... whose guest does not count as checked" "$(jq .guests "$FERRY_LAB_DIR/verify.json")" 0
@@ -238,6 +247,33 @@ on node1 'kill -KILL $(cat /tmp/pid)'
 comes_to "one that was killed" "1 constraint:vm1:"
 ferry node1 migrate vm1 node1
 comes_to "the guest is back" 0
+
+# --- a guest without a gate, whose UEFI variables are on one node
+on_each "$DATA_NODES" 'truncate -s 1M /srv/code'
+uefi="<loader type='pflash' readonly='yes'>/srv/code</loader><nvram>/srv/image</nvram>"
+for node in $DATA_NODES; do
+	guest_xml vm2 none | sed "/<disk /,/<.disk>/d; s,</os>,$uefi&," |
+		on -i "$node" 'cat >/etc/ferry/vm2.xml'
+done
+change 'crm configure primitive vm2 ocf:ferry:vm params config=/etc/ferry/vm2.xml \
+	meta target-role=Stopped'
+finds "local UEFI variables" "2 firmware-state:vm2:node1"
+change 'crm configure delete vm2'
+
+# --- states that the next monitor would end, or record as a failure
+monitors() { change "cibadmin -Q -o resources | sed 's/ enabled=\"[a-z]*\"//
+	s/name=\"monitor\"/& enabled=\"$1\"/' | cibadmin --replace -o resources --xml-pipe"; }
+monitors false
+ban=drbd-fence-by-handler-vm1-c-disk-vm1
+change "crm configure location $ban c-disk-vm1 rule role=Promoted -inf: '#uname' ne node1"
+finds "a ban that has outlasted its resync" "2 disk-banned:vm1:node2"
+change "crm configure delete $ban"
+on node1 'virsh -q snapshot-create-as vm1 --disk-only --no-metadata --diskspec vda,file=/srv/top'
+comes_to "an overlay, once its watcher has noted it in the CIB" \
+	"2 cannot-start:vm1:node1 cannot-start:vm1:node2 off-drbd:vm1: stale-disk:vm1:node1"
+on -t 120 node1 'virsh -q blockcommit vm1 vda --active --pivot' >/dev/null
+monitors true
+comes_to "it is merged" 0
 
 # --- a container. The programs are only looked for, so any file will do.
 on_each "$DATA_NODES" 'for program in runc criu nft; do
@@ -256,7 +292,7 @@ clone c-data data meta promotable=true
 location data-home c-data role=Promoted 1000000: node1
 commit force
 END'
-must "a second disk is promoted" wait_until "that" 120 promoted_on c-data node1
+ok "a second disk is promoted" wait_until "that" 120 promoted_on c-data node1
 change 'crm configure order data-first Mandatory: c-data:promote vm1:start
 	crm configure colocation with-data inf: vm1 c-data:Promoted'
 comes_to "two DRBD resources" 0
@@ -276,6 +312,24 @@ comes_to "a disconnected replica" "2 standalone:vm1:"
 advises standalone '^run: ferry repair vm1$'
 on node2 'drbdadm connect vm1'
 comes_to "it is connected again" 0
+on node2 'drbdadm disconnect vm1 && drbdadm new-current-uuid vm1/0'
+witness_ticks vg0 5
+on node2 'drbdadm connect vm1'
+comes_to "a split brain" "2 split-brain:vm1:"
+advises split-brain 'run: ferry repair vm1 --keep NODE$'
+on node2 'drbdadm disconnect vm1; drbdadm connect --discard-my-data vm1' 2>/dev/null
+on node1 'drbdadm cstate vm1 | grep -qv StandAlone || drbdadm connect vm1'
+comes_to "it is resolved" 0
+on node2 'drbdadm pause-sync vm1 && drbdadm invalidate vm1'
+comes_to "a resync" "2 resync:vm1:"
+on node2 'drbdadm resume-sync vm1'
+comes_to "it has ended" 0
+on node2 'drbdadm detach vm1'
+comes_to "a replica without a disk" "2 not-redundant:vm1: past-failure:vm1:node2"
+advises not-redundant 'run: ferry repair vm1$'
+wait_cluster_idle
+apply_fix past-failure
+comes_to "it has its disk again" 0
 change 'crm node standby node2'
 comes_to "a standby" "2 node-standby::node2 not-redundant:vm1:"
 apply_fix node-standby
