@@ -660,15 +660,16 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	g_autofree char *saved = checkpoints_warning(guest, state);
 
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
-	    view_node_is(view_find_node(view, state->node), "standby"))
+	    view_node_is(view_find_node(view, state->node), "standby")) {
 		attend(state, PROBLEM_ADVICE, "",
 		       "it stays on %s until the cause is mended, or until: crm node online %s",
 		       state->node, state->node);
-	else if (state->refused && state->state != STATE_RUNNING) {
+	} else if (state->refused && state->state != STATE_RUNNING) {
 		attend(state, PROBLEM_NOT_RUNNING, "", "it cannot run with its memory");
 		advise(state, OWNER_REFUSED_HINT);
-	} else if (state->failed_parts->len > 0 || state->noted_node[0])
+	} else if (state->failed_parts->len > 0 || state->noted_node[0]) {
 		attend(state, PROBLEM_ADVICE, "", "run: ferry recover %s", guest->id);
+	}
 	if (state->redundancy == REDUNDANCY_LOST)
 		warn_of_lost_redundancy(view, guest, state);
 	read_overlay_ban(view, guest, state);
@@ -677,8 +678,9 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (adoption_is_unfinished(guest)) {
 		attend(state, PROBLEM_JOB, "", "its adoption is unfinished");
 		advise(state, "run: ferry adopt %s", guest->id);
-	} else if (state->unmanaged)
+	} else if (state->unmanaged) {
 		attend(state, PROBLEM_UNMANAGED, "", "Pacemaker does not manage it");
+	}
 	if (state->pending || state->state == STATE_MIGRATING)
 		return;
 	if (state->copies > 1)

@@ -301,8 +301,9 @@ static int survey_volumes(const struct survey *survey, struct ferry_error *err)
 			     fields[0]);
 			advise(survey, "run there: lvextend --extents +20%%LV %s", fields[0]);
 		} else if (is_replica(fields[0], fields[3]) && !may_be_used(survey, fields[0]) &&
-			   !may_be_used(survey, fields[2]))
+			   !may_be_used(survey, fields[2])) {
 			json_append(unused, json_object_new_string(fields[0]));
+		}
 	}
 	return r;
 }
