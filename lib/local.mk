@@ -59,6 +59,8 @@ libferry_a_SOURCES += \
 	lib/util/xxh3.h
 
 libferry_a_SOURCES += \
+	lib/cluster/attrd.c \
+	lib/cluster/attrd.h \
 	lib/cluster/cib_nodes.c \
 	lib/cluster/cib_nodes.h \
 	lib/cluster/cluster.c \
