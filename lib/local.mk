@@ -77,6 +77,10 @@ libferry_a_SOURCES += \
 	lib/cluster/simulate.h
 
 libferry_a_SOURCES += \
+	lib/alert/note.c \
+	lib/alert/note.h
+
+libferry_a_SOURCES += \
 	lib/drbd/change.c \
 	lib/drbd/conf.c \
 	lib/drbd/conf.h \

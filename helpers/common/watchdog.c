@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/alert/note.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 
@@ -165,6 +166,7 @@ static void on_trace_event(void *arg, const char *name, const char *detail)
 	snprintf(watchdog.event[unused], sizeof watchdog.event[unused], "%s", name);
 	watchdog.current = unused;
 	trace_append(&watchdog.trace, name, detail);
+	alert_note_event(name, detail);
 #ifdef FERRY_FAULT_INJECTION
 	inject_fault(watchdog.trace.program, name);
 #endif

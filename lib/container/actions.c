@@ -305,6 +305,7 @@ static int restore_or_boot(struct container *ct, bool no_boot, struct ferry_erro
 	r = container_discard_dump(ct, err);
 	if (r < 0)
 		return r;
+	trace_event("memory-abandoned", "%s: CRIU could not restore it", ct->opts->name);
 	return container_resume(ct, false, err);
 }
 
@@ -556,6 +557,7 @@ static int stop(struct container *ct, struct ferry_error *err)
 	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || is_held(ct)))
 		return error_fail(err, -r, "on_full='fail': cannot save it: %s", cause.text);
 	log_warning("%s: cannot save it, so it is shut down: %s", ct->opts->name, cause.text);
+	trace_event("memory-abandoned", "%s: it could not be saved", ct->opts->name);
 	return shut_down(ct, err);
 }
 

@@ -354,6 +354,24 @@ static int get_verdict(const struct owner_store *store, const struct owner_guest
 	return 0;
 }
 
+/* After VERDICT has been applied: tell the alert agent if GUEST has booted instead of resuming. */
+static void trace_abandoned_memory(const struct owner_guest *guest,
+				   const struct owner_policy *policy, enum verdict verdict,
+				   const struct owner_record *owner)
+{
+	const char *reason = NULL;
+
+	if (verdict == VERDICT_BOOT && (owner->saved || owner->held))
+		reason = "its saved memory was not restored";
+	else if (verdict == VERDICT_STALE || (verdict == VERDICT_BOOT && policy->restored_from))
+		reason = "its memory was older than its disk";
+	else if (verdict == VERDICT_BOOT_UNCLAIMED || verdict == VERDICT_UNDECIDED)
+		reason = "its migration was not completed";
+	if (reason)
+		trace_event("memory-abandoned", "%s: it was booted, because %s", guest->name,
+			    reason);
+}
+
 int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 		 const struct owner_policy *policy, enum verdict *ret_verdict,
 		 struct ferry_error *err)
@@ -400,6 +418,8 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 	if (ret_verdict)
 		*ret_verdict = verdict;
 	r = apply_verdict(store, guest, policy, verdict, &owner, err);
+	if (r == 0)
+		trace_abandoned_memory(guest, policy, verdict, &owner);
 	if (r == 0 && verdict == VERDICT_RUN_SUCCESSOR && lacks_confirmation(guest, &owner))
 		call_or_warn(cluster_delete_confirmation, store->resource,
 			     deadline_half(store->deadline));

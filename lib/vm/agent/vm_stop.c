@@ -189,6 +189,9 @@ static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 				 "no checkpoint saved (on_full='fail'): %s", cause.text);
 
 	log_warning("%s: no checkpoint saved, shutting down instead: %s", vm->domain, cause.text);
+	/* A held guest may still be saved. If it is not, its next start reports the loss. */
+	if (vm->info.meta.state != RUN_META_HELD)
+		trace_event("memory-abandoned", "%s: it could not be saved", vm->domain);
 	if (!vm->dom || vm->info.state == VIRT_OFF)
 		return 0;
 	if (vm->info.state == VIRT_RUNNING)

@@ -504,8 +504,27 @@ static void test_stale_is_replaced(void **state)
 	reset(&single, run_meta_held(EPOCH - 1, OTHER_NONCE));
 	assert_int_equal(resume(0), 0);
 	assert_string_equal(sim.events, "verdict DESTROY stale-discarded RECREATE META "
-					"claim-recorded RECORD epoch-advanced RESUME resumed META");
+					"claim-recorded RECORD epoch-advanced RESUME resumed META "
+					"memory-abandoned");
 	assert_claimed();
+}
+
+static bool boot_abandons_memory(bool saved, bool was_held, bool has_token)
+{
+	reset(&single, reserved);
+	sim.record.saved = saved;
+	sim.record.held = was_held;
+	sim.record.has_token = has_token;
+	assert_int_equal(resume(0), 0);
+	return g_str_has_suffix(sim.events, "resumed META memory-abandoned");
+}
+
+static void test_abandoned_memory(void **state)
+{
+	assert_false(boot_abandons_memory(false, false, false));
+	assert_true(boot_abandons_memory(true, false, false));
+	assert_true(boot_abandons_memory(false, true, false));
+	assert_true(boot_abandons_memory(false, false, true));
 }
 
 static void test_old_disk_changes_nothing(void **state)
@@ -684,6 +703,7 @@ int main(void)
 		cmocka_unit_test(test_resumed_by_hand_outdates_checkpoint),
 		cmocka_unit_test(test_user_pause_is_kept),
 		cmocka_unit_test(test_stale_is_replaced),
+		cmocka_unit_test(test_abandoned_memory),
 		cmocka_unit_test(test_old_disk_changes_nothing),
 		cmocka_unit_test(test_same_epoch_is_not_called_older),
 		cmocka_unit_test(test_migrated_outside_ferry),
