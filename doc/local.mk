@@ -3,7 +3,7 @@
 
 MAN_PAGES = doc/man/ferry.8 doc/man/ferry-colo.8 doc/man/ferry-container.8 doc/man/ferry-drbd.8 \
 	doc/man/ferry-fence.8 doc/man/ferry-gate.8 doc/man/ferry-vm.8 doc/man/ferry-xfer.8 \
-	doc/man/ferryd.8
+	doc/man/ferryd.8 doc/man/ferry-alert.8
 AGENT_MAN_PAGES = doc/man/ocf_ferry_colo.7 doc/man/ocf_ferry_container.7 doc/man/ocf_ferry_drbd.7 \
 	doc/man/ocf_ferry_gate.7 doc/man/ocf_ferry_receiver.7 doc/man/ocf_ferry_vm.7
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # One directory per program, and common/ for their command line.
 
-sbin_PROGRAMS += ferry ferry-colo ferry-container ferry-drbd ferry-fence ferry-gate ferry-vm \
-	ferry-xfer ferryd
+sbin_PROGRAMS += ferry ferry-alert ferry-colo ferry-container ferry-drbd ferry-fence ferry-gate \
+	ferry-vm ferry-xfer ferryd
 
 HELPER_COMMON = \
 	helpers/common/background.c \
@@ -48,6 +48,9 @@ ferry_SOURCES = $(HELPER_COMMON) \
 
 completiondir = $(datadir)/bash-completion/completions
 dist_completion_DATA = helpers/ferry/completion/ferry
+
+ferry_alert_SOURCES = $(HELPER_COMMON) \
+	helpers/alert/main.c
 
 ferry_colo_SOURCES = $(HELPER_COMMON) \
 	helpers/colo/main.c

@@ -78,7 +78,13 @@ libferry_a_SOURCES += \
 
 libferry_a_SOURCES += \
 	lib/alert/note.c \
-	lib/alert/note.h
+	lib/alert/note.h \
+	lib/alert/notify.c \
+	lib/alert/notify.h \
+	lib/alert/rules.c \
+	lib/alert/rules.h \
+	lib/alert/send.c \
+	lib/alert/send.h
 
 libferry_a_SOURCES += \
 	lib/drbd/change.c \

@@ -339,6 +339,8 @@ bool cli_verb_is(const struct cli *cli, const char *name)
  */
 static int check_root(const struct cli *cli, struct ferry_error *err)
 {
+	if (cli->verb->flags & VERB_ANY_USER)
+		return 0;
 	if (geteuid() == 0 || (cli_verb_is(cli, "validate") && atoi(cli_get(cli, "level")) < 10))
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM, "%s %s: must be run as root", cli->program->name,

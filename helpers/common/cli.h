@@ -44,6 +44,8 @@ enum cli_verb_flags {
 	VERB_INTERNAL = 1 << 4,
 	/* A monitoring plugin, which exits with CLI_PLUGIN_UNKNOWN after any error. */
 	VERB_PLUGIN = 1 << 5,
+	/* Does not need root. */
+	VERB_ANY_USER = 1 << 6,
 };
 
 struct cli_verb {

@@ -138,6 +138,9 @@ void cluster_recheck_promotion(const char *rsc);
 int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err);
 
+/* This prefix and a DRBD resource name the transient attribute that says why it is degraded. */
+#define DEGRADED_PREFIX "ferry-degraded-"
+
 /* Selects a permanent attribute on all nodes. */
 #define NODE_ATTRIBUTE_XPATH(name) \
 	"/cib/configuration/nodes/node/instance_attributes/nvpair[@name='" name "']"

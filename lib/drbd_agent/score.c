@@ -156,7 +156,7 @@ void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 	if (!opts->instance)
 		return;
 	report_generation(opts, state);
-	snprintf(name, sizeof name, "ferry-degraded-%s", opts->resource);
+	snprintf(name, sizeof name, DEGRADED_PREFIX "%s", opts->resource);
 	r = call_or_warn(cluster_set_attribute, name, value, opts->probe,
 			 deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS));
 	if (r == 0 || !state)

@@ -128,6 +128,9 @@ tests_unit_checkpoint_test_image_LDFLAGS = $(call wrap, \
 	pthread_create)
 
 UNIT_TESTS += \
+	tests/unit/alert/test_rules
+
+UNIT_TESTS += \
 	tests/unit/catalog/test_catalog
 
 UNIT_TESTS += \
