@@ -261,6 +261,23 @@ static int report_redundancy(const struct alert_opts *opts, enum alert_class wha
 	return report_disk(opts, xml_xpath_node(xmlDocGetRootElement(doc), "//primitive"), err);
 }
 
+/* Give the reported losses to a node that has joined, because the others may leave next. */
+static int share_losses(const struct alert_opts *opts, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = pacemaker_query(NULL, PRIMITIVES ALERT_IS_DISK, opts->deadline, &doc, err);
+
+	if (r < 0)
+		return r;
+	xml_for_each_match (disk, xmlDocGetRootElement(doc), "//primitive") {
+		g_autofree char *key = make_key(opts, "alerted", cib_id(disk));
+
+		if (call_or_warn(attrd_get_flag, key, opts->deadline) > 0)
+			call_or_warn(report_disk, opts, disk);
+	}
+	return 0;
+}
+
 int alert_notify(const struct alert_opts *opts, const struct alert_event *event,
 		 struct ferry_error *err)
 {
@@ -273,6 +290,8 @@ int alert_notify(const struct alert_opts *opts, const struct alert_event *event,
 	case ALERT_DEGRADED:
 	case ALERT_SCORE:
 		return report_redundancy(opts, what, name, err);
+	case ALERT_JOINED:
+		return share_losses(opts, err);
 	case ALERT_FENCED:
 		return report_failover(opts, event, err);
 	case ALERT_MIGRATION_FAILED:

@@ -33,8 +33,15 @@ static enum alert_class classify_action(const struct alert_event *event)
 	return event->rc == OCF_NOT_RUNNING ? ALERT_GONE : ALERT_MONITOR_FAILED;
 }
 
-static enum alert_class classify_attribute(const char *attribute, const char **ret_name)
+static enum alert_class classify_attribute(const struct alert_event *event, const char **ret_name)
 {
+	const char *attribute = event->attribute_name;
+
+	/* A controller sets this as it joins. A node alert comes before Pacemaker runs there. */
+	if (g_str_equal(attribute, "#feature-set")) {
+		*ret_name = event->node;
+		return ALERT_JOINED;
+	}
 	if (g_str_has_prefix(attribute, DEGRADED_PREFIX)) {
 		*ret_name = attribute + strlen(DEGRADED_PREFIX);
 		return ALERT_DEGRADED;
@@ -55,7 +62,7 @@ enum alert_class alert_classify(const struct alert_event *event, const char **re
 		*ret_name = event->rsc;
 		result = classify_action(event);
 	} else if (g_str_equal(event->kind, "attribute")) {
-		result = classify_attribute(event->attribute_name, ret_name);
+		result = classify_attribute(event, ret_name);
 	} else if (g_str_equal(event->kind, "fencing")) {
 		*ret_name = event->node;
 		/* Only the description tells unfencing from fencing. */

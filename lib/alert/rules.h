@@ -24,6 +24,7 @@ enum alert_class {
 	ALERT_IGNORE,
 	ALERT_DEGRADED, /* ferry-degraded-* was written; the name is a DRBD resource */
 	ALERT_SCORE, /* a promotion score was written; the name is a resource ID */
+	ALERT_JOINED, /* the name is a node, which may have joined long ago */
 	ALERT_FENCED, /* the name is a node */
 	/* For these the name is a resource ID, which need not be a guest's. */
 	ALERT_MIGRATION_FAILED,

@@ -28,6 +28,7 @@ done
 locate() { at=$(locate_resource vm1) && to=$(peer_of "$at"); }
 codes() { cat "$box/$1".* | cut -d' ' -f1 | sort | xargs; }
 said() { prints "$1" cat "$box"/page.*; }
+losses_from() { grep -c ^redundancy-lost "$box/page.$1"; }
 arrived() { [ "$(codes page | wc -w)" -ge "$(echo "$expected" | wc -w)" ]; }
 agents_done() { for n in $alive; do no on "$n" 'pgrep -x ferry-alert' >/dev/null || return; done; }
 # adds WHAT CODE...: these alerts come, and no others. All are counted, so that a late one is seen.
@@ -104,6 +105,7 @@ heal_link "$to" data
 adds "a repaired link" redundancy-restored
 
 wait_until "no ban" 60 ban_exempts "$at" r0 ""
+losses=$(losses_from "$to")
 lose_power "$at"
 alive="$to node3"
 adds "a dead node" failover redundancy-lost
@@ -112,15 +114,14 @@ ok "the guest has failed over" is_on vm1 "$to"
 
 # The node that has reported the loss leaves, so that another one must report its end.
 sender=node3
-if [ "$(grep ^redundancy "$box/page.$to" | tail -n 1 | cut -d' ' -f1)" = redundancy-lost ]
-then
-	sender=$to
-fi
+[ "$(losses_from "$to")" = "$losses" ] || sender=$to
 admin "crm node standby $at" >/dev/null 2>&1
 rejoin "$at"
 shared_mount "$at"
 alive=$NODES
 adds "its return, in standby"
+flag=ferry-alerted-$(printf %s admin@example.com | sha256sum | cut -c1-12)-disk-vm1
+ok "it would remember the loss alone" prints 'value="1"' on "$at" "attrd_updater -Q -n $flag -N $at"
 admin_on "$at"
 ok "the sender shuts down" stop_pacemaker "$sender"
 rejoin "$sender"

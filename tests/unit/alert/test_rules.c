@@ -60,6 +60,9 @@ static void test_attributes(void **state)
 	assert_string_equal(name, "disk-vm1");
 	event.attribute_name = "ferry-degraded-']|//*['";
 	assert_int_equal(alert_classify(&event, &name), ALERT_IGNORE);
+	event.attribute_name = "#feature-set";
+	event.node = "a";
+	assert_int_equal(alert_classify(&event, &name), ALERT_JOINED);
 	event.attribute_name = "shutdown";
 	assert_int_equal(alert_classify(&event, &name), ALERT_IGNORE);
 }
