@@ -16,17 +16,35 @@
 
 struct item {
 	const char *id;
+	char *label; /* ID, and the DRBD resource if the guest has several */
 	struct repair repair;
 	struct ferry_error error;
 	struct json_object *answer;
 	bool has_changes;
 };
 
+static struct item *item_new(const struct managed_guest *guest, unsigned int disk_index,
+			     const struct repair_opts *opts, struct json_object *answers)
+{
+	const char *resource = guest->disk ? inventory_drbd(guest->disks->pdata[disk_index]) : "";
+	struct item *item = g_new0(struct item, 1);
+
+	item->id = guest->id;
+	item->label = guest->disks->len > 1 ? g_strdup_printf("%s (%s)", guest->id, resource)
+					    : g_strdup(guest->id);
+	item->repair.opts = opts;
+	item->repair.disk_index = disk_index;
+	item->answer = JSON_STRINGS({ "guest", guest->id }, { "resource", resource });
+	json_append(answers, item->answer);
+	return item;
+}
+
 static void item_free(void *data)
 {
 	struct item *item = data;
 
 	repair_clear(&item->repair);
+	g_free(item->label);
 	g_free(item);
 }
 
@@ -119,13 +137,12 @@ static void plan_item(const struct cli *cli, struct item *item)
 	if (repair_plan(&item->repair, item->id, &item->error) < 0)
 		g_ptr_array_set_size(repair->plan, 0);
 	item->has_changes = repair->plan->len > 0;
-	json_add_string(item->answer, "guest", item->id);
 	add_strings(item->answer, "notes", repair->notes);
 	add_strings(item->answer, "changes", repair->plan);
 	ptr_array_for_each (const char, line, repair->notes)
-		say_line(cli, "%s: %s.", item->id, line);
+		say_line(cli, "%s: %s.", item->label, line);
 	if (item->has_changes)
-		say(cli, "The plan for %s:\n", item->id);
+		say(cli, "The plan for %s:\n", item->label);
 	ptr_array_for_each (const char, line, repair->plan)
 		say_line(cli, "    %s", line);
 }
@@ -156,7 +173,7 @@ static void finish_item(const struct cli *cli, const struct params *options, str
 	}
 	progress_end();
 	if (!item->error.code)
-		say(cli, "%s %s.\n", item->id, outcome);
+		say(cli, "%s %s.\n", item->label, outcome);
 }
 
 static int report_errors(const GPtrArray *items, struct ferry_error *err)
@@ -170,12 +187,12 @@ static int report_errors(const GPtrArray *items, struct ferry_error *err)
 			continue;
 		json_add_string(item->answer, "error", text);
 		if (items->len == 1)
-			return error_set(err, item->error.code, EIO, "%s: %s", item->id, text);
-		log_error("%s: %s", item->id, text);
+			return error_set(err, item->error.code, EIO, "%s: %s", item->label, text);
+		log_error("%s: %s", item->label, text);
 		failures++;
 	}
 	if (failures > 0)
-		return error_fail(err, EIO, "%u of %u guests still need a repair", failures,
+		return error_fail(err, EIO, "%u of %u repairs are not complete", failures,
 				  items->len);
 	return 0;
 }
@@ -240,14 +257,9 @@ int cmd_repair(const struct cli *cli, struct params *options, struct ferry_error
 		r = check_replaced(&view, options->replace, err);
 	if (r < 0)
 		return r;
-	ptr_array_for_each (const struct managed_guest, guest, view.guests) {
-		struct item *item = g_new0(struct item, 1);
-
-		item->id = guest->id;
-		item->repair.opts = &opts;
-		item->answer = json_append_object(answers);
-		g_ptr_array_add(items, item);
-	}
+	ptr_array_for_each (const struct managed_guest, guest, view.guests)
+		for (unsigned int i = 0; i < MAX(guest->disks->len, 1); i++)
+			g_ptr_array_add(items, item_new(guest, i, &opts, answers));
 	return run_items(cli, options, items,
 			 options->node && needs_setup(&view, options->node, opts.deadline), err);
 }

@@ -29,7 +29,7 @@ static char *get_words(const char *text, const char *resource)
 static int parse_snapshot(const struct repair *repair, const char *host, struct drbd_conf *ret_conf,
 			  struct ferry_error *err)
 {
-	const int r = drbd_files_parse(repair->snapshot->str, repair->view.guest->drbd, host,
+	const int r = drbd_files_parse(repair->snapshot->str, repair->resource, host,
 				       repair->opts->deadline, ret_conf, err);
 
 	return error_wrap(err, r,
@@ -49,7 +49,7 @@ static int choose_model(struct repair *repair, struct ferry_error *err)
 		return error_fail(err, ENOENT,
 				  "no node has a file that defines DRBD resource %s; restore one "
 				  "from a backup, or from /run/ferry/drbd",
-				  repair->view.guest->drbd);
+				  repair->resource);
 	repair->file = g_string_new(json_get_string(repair->model->facts, "file"));
 	repair->snapshot = g_string_new(json_get_string(repair->model->facts, "snapshot"));
 	return parse_snapshot(repair, NULL, &repair->conf, err);

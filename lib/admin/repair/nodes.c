@@ -27,7 +27,7 @@ void repair_clear(struct repair *repair)
 	g_clear_pointer(&repair->plan, g_ptr_array_unref);
 	state_clear(&repair->state);
 	view_clear(&repair->view);
-	*repair = (struct repair){ .opts = repair->opts };
+	*repair = (struct repair){ .opts = repair->opts, .disk_index = repair->disk_index };
 }
 
 int repair_call(const struct repair *repair, const struct side *side, const struct node_op *op,
@@ -37,7 +37,7 @@ int repair_call(const struct repair *repair, const struct side *side, const stru
 
 	if (!args)
 		args = json_object_new_object();
-	json_add_string(args, "resource", repair->view.guest->drbd);
+	json_add_string(args, "resource", repair->resource);
 	r = view_call(&repair->view, side->name, op, args, repair->opts->deadline, ret_reply, err);
 	/* Only the errors of other nodes have a name already. */
 	if (g_str_equal(side->name, repair->view.self))
@@ -51,7 +51,7 @@ static int read_events(const struct repair *repair, struct side *side, struct js
 	g_auto(GStrv) lines = g_strsplit(json_get_string(reply, "events"), "\n", 0);
 	int r = 0;
 
-	drbd_state_init(&side->drbd, repair->view.guest->drbd);
+	drbd_state_init(&side->drbd, repair->resource);
 	for (char **line = lines; r == 0 && *line; line++)
 		if (**line)
 			r = drbd_state_feed(&side->drbd, *line, strlen(*line), err);
@@ -96,6 +96,10 @@ static int observe_once(struct repair *repair, const char *guest, struct ferry_e
 	r = view_load(&repair->view, guest, VIEW_LIVE, repair->opts->deadline, err);
 	if (r < 0)
 		return r;
+	if (repair->disk_index < repair->view.guest->disks->len)
+		repair->disk = repair->view.guest->disks->pdata[repair->disk_index];
+	repair->resource = inventory_drbd(repair->disk);
+	repair->is_last = repair->disk_index + 1 >= repair->view.guest->disks->len;
 	state_get(&repair->view, repair->view.guest, &repair->state);
 	repair->sides.nodes = g_new0(struct side, repair->view.nodes->len);
 	repair->tasks = g_new0(unsigned int, repair->view.nodes->len);
@@ -245,6 +249,5 @@ int repair_call_volumes(const struct repair *repair, const struct side *side, bo
 
 bool repair_is_holding(const struct repair *repair)
 {
-	return repair->view.guest->disk &&
-	       resources_hold_sets(repair->view.guest->disk, "target-role");
+	return repair->disk && resources_hold_sets(repair->disk, "target-role");
 }

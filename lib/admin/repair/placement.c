@@ -51,7 +51,7 @@ static int lift_bans(const struct placement *p, struct ferry_error *err)
 		if (!g_str_has_suffix(cib_id(ban), suffix) ||
 		    !xml_prop_is(ban, "node", p->side->name) ||
 		    !inventory_is_part(p->guest, cib_attr(ban, "rsc")) ||
-		    (p->is_tiebreaker && !xml_prop_is(ban, "rsc", cib_id(p->guest->disk))))
+		    (p->is_tiebreaker && !xml_prop_is(ban, "rsc", cib_id(p->repair->disk))))
 			continue;
 		if (!p->apply)
 			repair_add_task(p->repair, p->side, TASK_CONSTRAINTS,
@@ -65,17 +65,17 @@ static int lift_bans(const struct placement *p, struct ferry_error *err)
 static int raise_clone_max(const struct placement *p, struct ferry_error *err)
 {
 	const unsigned int count = p->repair->conf.nhosts + p->repair->conf.ntiebreakers;
-	const char *value = p->guest->disk ? cib_meta(p->guest->disk, "clone-max") : "";
+	const char *value = p->repair->disk ? cib_meta(p->repair->disk, "clone-max") : "";
 	g_autofree char *wanted = g_strdup_printf("%u", count);
 
 	if (!value[0] || g_ascii_strtoull(value, NULL, 10) >= count)
 		return 0;
 	if (p->apply)
 		return RUN(p->deadline, NULL, err, "crm_resource", "--resource",
-			   cib_id(p->guest->disk), "--meta", "--set-parameter", "clone-max",
+			   cib_id(p->repair->disk), "--meta", "--set-parameter", "clone-max",
 			   "--parameter-value", wanted);
 	repair_add_task(p->repair, p->side, TASK_CONSTRAINTS, "set clone-max=%s for %s", wanted,
-			cib_id(p->guest->disk));
+			cib_id(p->repair->disk));
 	return 0;
 }
 
@@ -121,13 +121,13 @@ int repair_place(struct repair *repair, bool apply, struct ferry_error *err)
 
 	if ((!opts->add && !opts->replace) || guest->kind == GUEST_COLO)
 		return 0;
-	if (guest->disk ? !host : !ran_on_old_node(repair))
+	if (repair->disk ? !host : !ran_on_old_node(repair))
 		return 0;
 	for (unsigned int i = 0; i < repair->conf.ntiebreakers; i++)
 		p.is_tiebreaker |= host == repair->conf.tiebreakers[i];
-	if (guest->disk)
-		r = ban_old_node(&p, cib_id(xml_child(guest->disk, "primitive")),
-				 cib_id(guest->disk), err);
+	if (repair->disk)
+		r = ban_old_node(&p, cib_id(xml_child(repair->disk, "primitive")),
+				 cib_id(repair->disk), err);
 	if (r == 0)
 		r = update_list(&p, "checkpoint_peers", err);
 	if (r == 0)

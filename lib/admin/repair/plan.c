@@ -232,13 +232,14 @@ int repair_plan(struct repair *repair, const char *guest, struct ferry_error *er
 		r = require_online(repair, "files-from", repair->opts->files_from, err);
 	if (r < 0)
 		return r;
-	if (repair->view.guest->drbd[0])
+	if (repair->resource[0])
 		r = plan_disk(repair, err);
 	if (r == 0)
 		r = repair_place(repair, false, err);
 	if (r < 0)
 		return r;
-	repair_plan_xml(repair);
+	if (repair->is_last)
+		repair_plan_xml(repair);
 	/* On the guest's own node a cleanup could restart it, so that is left to ferry recover. */
 	for_each_side (side, &repair->sides)
 		if ((TASKS(repair, side) & (TASK_XML | TASK_START | TASK_AWAIT)) &&

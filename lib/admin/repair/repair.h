@@ -42,7 +42,12 @@ enum repair_task {
 
 struct repair {
 	const struct repair_opts *opts;
+	unsigned int disk_index; /* a guest with several DRBD resources gets a repair for each */
+
 	struct view view; /* of one guest */
+	const xmlNode *disk; /* that clone, or NULL if the guest has none */
+	const char *resource; /* its DRBD resource, or "" */
+	bool is_last; /* it also deals with what concerns the whole guest */
 	struct guest_state state;
 	int64_t planned_ms; /* by now_ms() */
 
@@ -60,8 +65,8 @@ struct repair {
 
 /*
  * Look at GUEST, a resource ID or a name, and plan its repair. This changes nothing. REPAIR must
- * have OPTS, and be otherwise zeroed or planned already. The caller clears it in any case, and can
- * show its notes after an error too.
+ * have OPTS and DISK_INDEX, and be otherwise zeroed or planned already. The caller clears it in any
+ * case, and can show its notes after an error too.
  */
 int repair_plan(struct repair *repair, const char *guest, struct ferry_error *err);
 

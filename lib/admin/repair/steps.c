@@ -65,7 +65,7 @@ static int create_volumes(void *data, struct ferry_error *err)
 static int demote(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
-	const xmlNode *clone = repair->view.guest->disk;
+	const xmlNode *clone = repair->disk;
 	xmlNode *section = xmlNewNode(NULL, BAD_CAST "resources");
 	xml_autodoc xmlDoc *doc = xml_new_doc(section);
 	int r;
@@ -180,7 +180,7 @@ static int place(void *data, struct ferry_error *err)
 static int start_replicas(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
-	const xmlNode *clone = repair->view.guest->disk;
+	const xmlNode *clone = repair->disk;
 	const char *disk = cib_id(xml_child(clone, "primitive"));
 	int r = 0;
 
@@ -209,7 +209,7 @@ static int release(void *data, struct ferry_error *err)
 	r = repair_await_resync(repair, err);
 	if (r < 0)
 		return r;
-	g_ptr_array_add(ids, (char *)cib_id(repair->view.guest->disk));
+	g_ptr_array_add(ids, (char *)cib_id(repair->disk));
 	return resources_release(&held, repair->opts->deadline, err);
 }
 
@@ -261,7 +261,7 @@ int repair_begin(struct repair *repair, struct ferry_error *err)
 	if (repair->plan->len == 0)
 		return 0;
 	r = job_lock_take(&lock, name, JOB_REPAIR, false, repair->opts->deadline, err);
-	if (r == 0 && now_ms() - repair->planned_ms > PLAN_VALID_MS)
+	if (r == 0 && (repair->disk_index > 0 || now_ms() - repair->planned_ms > PLAN_VALID_MS))
 		r = renew_plan(repair, err);
 	if (r < 0)
 		return r;
@@ -347,5 +347,5 @@ int repair_finish(struct repair *repair, struct ferry_error *err)
 		return r;
 	if (repair->obstacle.code)
 		return error_copy(err, &repair->obstacle);
-	return check_result(repair, err);
+	return repair->is_last ? check_result(repair, err) : 0;
 }

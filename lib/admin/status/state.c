@@ -57,9 +57,9 @@ int state_percent(const struct guest_state *state)
 	return (int)(100.0 * (double)(state->total - state->remaining) / (double)state->total);
 }
 
-const char *state_keep_option(const struct guest_state *state)
+const char *state_files_option(const struct guest_state *state)
 {
-	return state->node[0] ? "" : " --keep NODE";
+	return state->node[0] ? "" : " --files-from NODE";
 }
 
 /* Add a message to the list of what needs the administrator's attention. */
@@ -586,7 +586,7 @@ static void warn_of_lost_redundancy(const struct view *view, const struct manage
 		attend(state, code, "", "not redundant: %s", text);
 	if (state->repair_hint[0])
 		advise(state, "%s", state->repair_hint);
-	else if (guest->disks->len == 1 && !lacks_node(view, guest))
+	else if (!lacks_node(view, guest))
 		advise(state, "if that lasts, run: ferry repair %s", guest->id);
 }
 
@@ -870,7 +870,7 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 			attend(state, PROBLEM_XML_DIFFERS, node->name,
 			       "its XML file differs between %s and %s", first, node->name);
 			advise(state, "run: ferry repair %s%s", guest->id,
-			       state_keep_option(state));
+			       state_files_option(state));
 		}
 	}
 }

@@ -111,7 +111,7 @@ const char *state_describe_unavailable(const struct view_node *node);
 int state_percent(const struct guest_state *state);
 
 /* Returns what ferry repair needs if files differ: a stopped guest does not show which is right. */
-const char *state_keep_option(const struct guest_state *state);
+const char *state_files_option(const struct guest_state *state);
 
 /* These return static strings. */
 const char *state_name(enum run_state state);

@@ -343,7 +343,7 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 			   "the file of its DRBD resource %s differs from that on %s", resource,
 			   files.node);
 		verify_advise(findings, "run: ferry repair %s%s", guest->id,
-			      state_keep_option(state));
+			      state_files_option(state));
 	}
 	view_for_each_node (node, facts->view) {
 		struct json_object *digests = FACT(facts, node->name, "drbd_files");

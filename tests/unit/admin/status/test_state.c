@@ -249,7 +249,7 @@ static void test_definitions_differ(void **state)
 	expect("node1 running redundant", "its XML file differs between node1 and node2");
 	assert_true(g_str_has_suffix(problems_text(vm.attention, 0), "; run: ferry repair vm1"));
 	report(NODE1, "{'state':''}");
-	expect("- stopped redundant", "run: ferry repair vm1 --keep NODE");
+	expect("- stopped redundant", "run: ferry repair vm1 --files-from NODE");
 }
 
 static void test_peer_lacks_firmware_state(void **state)
