@@ -197,6 +197,31 @@ static int report_errors(const GPtrArray *items, struct ferry_error *err)
 	return 0;
 }
 
+/* A guest is stopped and started only if all of its disks get the data of the same side. */
+static bool may_proceed(const GPtrArray *items, struct item *item)
+{
+	ptr_array_for_each (const struct item, other, items)
+		if (other->id == item->id && other->error.code && repair_stops_guest(&item->repair))
+			error_fail(&item->error, EBUSY, "this must wait for the repair of %s",
+				   other->label);
+	return !item->error.code;
+}
+
+static void begin_items(const GPtrArray *items)
+{
+	ptr_array_for_each (struct item, item, items)
+		if (may_proceed(items, item))
+			repair_begin(&item->repair, &item->error);
+	ptr_array_for_each (struct item, item, items) {
+		if (may_proceed(items, item))
+			repair_release(&item->repair, &item->error);
+		if (item->error.code && repair_stops_guest(&item->repair))
+			log_warning("%s may stay stopped until this command succeeds; see \"A "
+				    "split brain\" in " DRBD_REPAIR_GUIDE,
+				    item->id);
+	}
+}
+
 /* One guest's failure must not leave the others without redundancy. All resyncs run at once. */
 static int run_items(const struct cli *cli, const struct params *options, const GPtrArray *items,
 		     bool setup, struct ferry_error *err)
@@ -214,8 +239,7 @@ static int run_items(const struct cli *cli, const struct params *options, const 
 		r = confirm(options, err);
 		if (r < 0)
 			return r;
-		ptr_array_for_each (struct item, item, items)
-			repair_begin(&item->repair, &item->error);
+		begin_items(items);
 		/* It comes after the DRBD files, in which it looks for shared secrets. */
 		if (setup)
 			r = cmd_setup(cli, &(struct params){ .yes = options->yes }, err);

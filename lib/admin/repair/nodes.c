@@ -247,7 +247,8 @@ int repair_call_volumes(const struct repair *repair, const struct side *side, bo
 	return repair_call(repair, side, &repair_op_volumes, args, ret_reply, err);
 }
 
-bool repair_is_holding(const struct repair *repair)
+bool repair_stops_guest(const struct repair *repair)
 {
-	return repair->disk && resources_hold_sets(repair->disk, "target-role");
+	return repair->sides.must_stop ||
+	       (repair->disk && resources_hold_sets(repair->disk, "target-role"));
 }

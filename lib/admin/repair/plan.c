@@ -200,7 +200,7 @@ static int plan_disk(struct repair *repair, struct ferry_error *err)
 	for_each_side (side, &repair->sides)
 		if (takes_part(repair, side))
 			plan_resync(repair, side);
-	if (repair->sides.must_stop || repair_is_holding(repair))
+	if (repair_stops_guest(repair))
 		repair_add_task(repair, repair->sides.source, 0,
 				"afterwards, let Pacemaker boot the guest from this data");
 	if (!repair->opts->node || !repair_find_host(repair, repair->opts->node))

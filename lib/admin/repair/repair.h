@@ -71,10 +71,19 @@ struct repair {
 int repair_plan(struct repair *repair, const char *guest, struct ferry_error *err);
 
 /*
- * Take the guest's lock, and make the changes. This does not wait for the resync, unless the guest
- * has been stopped for it. Returns -ESTALE if the plan has gained a change since it was made.
+ * Take the guest's lock, and make the changes, without waiting for the resync. Returns -ESTALE if
+ * the plan has gained a change since it was made.
  */
 int repair_begin(struct repair *repair, struct ferry_error *err);
+
+/* Whether this repair, or one that was interrupted, keeps the disk demoted on all nodes. */
+bool repair_stops_guest(const struct repair *repair);
+
+/*
+ * If so, wait for the resync, and let the guest start. The repairs of all its disks must have
+ * begun, or it could boot with one disk of each side.
+ */
+int repair_release(struct repair *repair, struct ferry_error *err);
 
 /* Wait for the resync, and fail unless the guest could then run on the repaired nodes. */
 int repair_finish(struct repair *repair, struct ferry_error *err);

@@ -37,9 +37,6 @@ void repair_add_task(struct repair *repair, const struct side *side, unsigned in
 int repair_call_volumes(const struct repair *repair, const struct side *side, bool apply,
 			struct json_object **ret_reply, struct ferry_error *err);
 
-/* Whether a repair has had the guest's disk demoted everywhere, and has yet to release it. */
-bool repair_is_holding(const struct repair *repair);
-
 /* files.c */
 
 /* Choose the DRBD file and the domain XML, edit the former, and plan to copy them. */

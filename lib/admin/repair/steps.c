@@ -107,8 +107,7 @@ static int forget_memory(void *data, struct ferry_error *err)
 	const char *store = cib_param(repair->view.guest->primitive, "checkpoint_store");
 	int r = 0;
 
-	if (repair->sides.dispute != DISPUTE_SPLIT_BRAIN && !repair->sides.must_stop &&
-	    !repair_is_holding(repair))
+	if (repair->sides.dispute != DISPUTE_SPLIT_BRAIN && !repair_stops_guest(repair))
 		return 0;
 	for_each_side (victim, &repair->sides)
 		for_each_side (side, &repair->sides)
@@ -197,15 +196,15 @@ static int start_replicas(void *data, struct ferry_error *err)
 	return r;
 }
 
-static int release(void *data, struct ferry_error *err)
+int repair_release(struct repair *repair, struct ferry_error *err)
 {
-	struct repair *repair = data;
 	g_autoptr(GPtrArray) ids = g_ptr_array_new();
 	const struct removal held = { repair->view.guest->id, .resources = ids };
 	int r;
 
-	if (!repair->sides.must_stop && !repair_is_holding(repair))
+	if (!repair_stops_guest(repair))
 		return 0;
+	trace_event("repair-release", "%s", repair->view.guest->id);
 	r = repair_await_resync(repair, err);
 	if (r < 0)
 		return r;
@@ -214,17 +213,11 @@ static int release(void *data, struct ferry_error *err)
 }
 
 static const struct job_step steps[] = {
-	{ "files", .run = copy_files },
-	{ "volumes", .run = create_volumes },
-	{ "demote", .run = demote },
-	{ "save", .run = save_victims },
-	{ "forget", .run = forget_memory },
-	{ "discard", .run = discard_data },
-	{ "connect", .run = connect_nodes },
-	{ "place", .run = place },
-	{ "start", .run = start_replicas },
-	{ "release", .run = release },
-	{ 0 },
+	{ "files", .run = copy_files },	     { "volumes", .run = create_volumes },
+	{ "demote", .run = demote },	     { "save", .run = save_victims },
+	{ "forget", .run = forget_memory },  { "discard", .run = discard_data },
+	{ "connect", .run = connect_nodes }, { "place", .run = place },
+	{ "start", .run = start_replicas },  { 0 },
 };
 
 static void trace_step(void *arg, const struct job_step *step)
@@ -265,12 +258,7 @@ int repair_begin(struct repair *repair, struct ferry_error *err)
 		r = renew_plan(repair, err);
 	if (r < 0)
 		return r;
-	r = job_run(&job, err);
-	if (r < 0 && (repair->sides.must_stop || repair_is_holding(repair)))
-		log_warning("%s may stay stopped until this command succeeds; see \"A split "
-			    "brain\" in " DRBD_REPAIR_GUIDE,
-			    repair->view.guest->id);
-	return r;
+	return job_run(&job, err);
 }
 
 /* A replica can take over once it has its promotion score, and ferry-fence has lifted its ban. */
@@ -320,6 +308,10 @@ static int check_result(const struct repair *repair, struct ferry_error *err)
 		named = view_find_node(&view, repair->opts->node);
 	if (state.obstacle[0])
 		return error_fail(err, ENOTCONN, "it cannot fail over yet: %s", state.obstacle);
+	if (state.redundancy == REDUNDANCY_UNKNOWN)
+		return error_fail(err, EHOSTUNREACH,
+				  "no other node has confirmed that it could start it; see ferry "
+				  "verify");
 	/* With --node, a third replica may stay away. */
 	if (state.redundancy == REDUNDANCY_LOST &&
 	    !(named && state_has_current_replica(named, view.guest)))

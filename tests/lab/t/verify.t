@@ -302,7 +302,8 @@ ferry node1 verify --data
 expect_result "its data is compared too" 0 'compared 100% of 64 MiB'
 on node2 'drbdadm disconnect r0'
 comes_to "it is disconnected" "2 not-redundant:vm1:"
-on node2 'drbdadm connect r0'
+ferry node1 repair vm1 --yes
+expect_result "ferry repair deals with it too" 0 '^vm1 \(r0\) is repaired'
 comes_to "it is connected again" 0
 change 'crm configure delete with-data data-first && crm resource stop c-data'
 
