@@ -191,6 +191,16 @@ static int send_redundancy(const struct alert_opts *opts, const xmlNode *disk, b
 	return alert_send(opts, &(struct alert){ code, cib_id(disk), summary, advice->str }, err);
 }
 
+static bool runs_on_two_nodes(const xmlNode *disk, struct ferry_deadline deadline)
+{
+	g_autofree char *xpath = g_strdup_printf("/cib/status[count(.//"
+						 "lrm_rsc_op[@id='%s_last_0'][@operation!='stop'][@"
+						 "rc-code!='7'])>1]",
+						 cib_id(disk));
+
+	return call_or_warn(cluster_cib_has, xpath, deadline) > 0;
+}
+
 /*
  * Compare the present state of DISK with what was reported last. The event's own value is useless:
  * pacemaker-attrd repeats events, and their agents run in any order. A reported loss is kept in a
@@ -220,6 +230,10 @@ static int report_disk(const struct alert_opts *opts, const xmlNode *disk, struc
 	if (r < 0)
 		return r;
 	state = alert_judge_redundancy(degraded, scores, dual);
+	/* A lone dual-primary disk that restarts has its one score before its first monitor. */
+	if (dual && reported && state == ALERT_REDUNDANT &&
+	    !runs_on_two_nodes(disk, opts->deadline))
+		state = ALERT_UNDECIDED;
 	lost = state == ALERT_NOT_REDUNDANT || (state == ALERT_UNDECIDED && reported);
 	/* When a disk is stopped on request, a monitor may see that the peer has stopped first. */
 	if (!reported &&

@@ -777,6 +777,10 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	if (standby == STANDBY_ENDED)
 		reason.side_effect = true;
 	override_stop_mode(&effective, vm.domain, &reason, unconfirmed);
+	if (standby == STANDBY_TRIED && reason.wanted && opts->stop_mode != VM_STOP_CHECKPOINT &&
+	    vm_find_instance(&vm) > 0)
+		trace_event("memory-abandoned", "%s: it had to leave, and could not migrate",
+			    vm.domain);
 	if (identified && is_hung(&vm)) {
 		log_warning("%s: QEMU hangs, destroying the domain", vm.domain);
 		effective.stop_mode = VM_STOP_DESTROY;
