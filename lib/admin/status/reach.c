@@ -14,6 +14,7 @@
 
 #define NET_DIR "/sys/class/net"
 #define CONNECT_TIMEOUT_MS 1500 /* allows for one lost packet; the whole report has ten seconds */
+#define HURRIED_TIMEOUT_MS 250 /* once a server has failed, because all may be unreachable */
 
 /* The ports that QEMU tries if the XML names none */
 static const struct {
@@ -45,7 +46,8 @@ static bool has_link(const char *interface)
 	if (!ports)
 		return read_attribute(interface, "carrier");
 	while ((port = g_dir_read_name(ports))) {
-		if (read_attribute(port, "tun_flags") || g_str_has_prefix(port, "vif"))
+		if (read_attribute(port, "tun_flags") || g_str_has_prefix(port, "vif") ||
+		    g_str_has_prefix(port, "veth"))
 			continue;
 		if (read_attribute(port, "carrier"))
 			return true;
@@ -54,12 +56,13 @@ static bool has_link(const char *interface)
 	return !has_uplink;
 }
 
-static void check_link(const xmlNode *attribute, GPtrArray *problems)
+static void check_link(const xmlNode *attribute, GHashTable *seen, GPtrArray *problems)
 {
 	g_autofree char *name = xml_xpath_string(attribute, ".");
 
 	/* virt_validate() reports an interface that is missing. */
-	if (!name || if_nametoindex(name) == 0 || has_link(name))
+	if (!name || !g_hash_table_add(seen, g_strdup(name)) || if_nametoindex(name) == 0 ||
+	    has_link(name))
 		return;
 	problems_add(problems, PROBLEM_NO_LINK, "", "has no link on %s", name);
 	problems_advise(problems, "check its ports and cables, and run there: ip link set %s up",
@@ -70,11 +73,14 @@ static bool accepts(const char *host, const char *port, struct json_object *serv
 {
 	g_autofree char *key = g_strconcat(host, " ", port, NULL);
 	ferry_autoclose int fd = -1;
+	int timeout_ms = CONNECT_TIMEOUT_MS;
 
+	for (struct lh_entry *e = json_object_get_object(servers)->head; e; e = e->next)
+		if (!json_object_get_boolean(lh_entry_v(e)))
+			timeout_ms = HURRIED_TIMEOUT_MS;
 	if (!json_object_object_get(servers, key))
 		json_add_bool(servers, key,
-			      connect_to(host, port, CONNECT_TIMEOUT_MS, deadline_never(), &fd,
-					 NULL) == 0);
+			      connect_to(host, port, timeout_ms, deadline_never(), &fd, NULL) == 0);
 	return json_get_bool(servers, key);
 }
 
@@ -117,9 +123,10 @@ void reach_check(const xmlNode *domain, struct json_object *servers, GPtrArray *
 	static const char links[] =
 		"devices/interface[@type='bridge'][not(virtualport)]/source/@bridge | "
 		"devices/interface[@type='direct']/source/@dev";
+	g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
 
 	xml_for_each_match (attribute, domain, links)
-		check_link(attribute, problems);
+		check_link(attribute, seen, problems);
 	xml_for_each_match (source, domain, "devices/disk//source[@protocol != 'tftp']")
 		check_source(source, servers, problems);
 }

@@ -354,7 +354,11 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 		    inventory_may_run(guest, node->name)) {
 			verify_add(findings, PROBLEM_DRBD_FILE, guest->id, node->name,
 				   "DRBD's files lack the resource %s", resource);
-			verify_advise(findings, "run: ferry repair %s", guest->id);
+			verify_advise(findings,
+				      "if this node has never had a replica, ban the guest from "
+				      "it, or see --add in ferry(8); otherwise run: ferry repair "
+				      "%s",
+				      guest->id);
 		}
 		/* While the files differ, it is unknown which of them should be applied. */
 		if (!change || files.other)
