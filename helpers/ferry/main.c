@@ -288,7 +288,7 @@ static const struct param param_table[] = {
 		PARAM_STRING(keep, param_name),
 		.verbs = V_REPAIR,
 		.metavar = "NODE",
-		.shortdesc = "The node whose data is right, after a split brain or a verification",
+		.shortdesc = "The node whose data is right, if the replicas differ",
 	},
 	{
 		.name = "files_from",
@@ -302,8 +302,7 @@ static const struct param param_table[] = {
 		PARAM_STRING(save, param_path),
 		.verbs = V_REPAIR,
 		.metavar = "DIR",
-		.shortdesc = "First copy each replica that --keep gives up into this directory on "
-			     "its node",
+		.shortdesc = "First copy the data that --keep gives up to this directory",
 	},
 	{
 		.name = "overwrite",
@@ -316,7 +315,7 @@ static const struct param param_table[] = {
 		.name = "vg",
 		PARAM_STRING(vg, param_name),
 		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR,
-		.shortdesc = "LVM volume group for the new volumes, if there is more than one",
+		.shortdesc = "LVM volume group for new volumes, if there is more than one",
 	},
 	{
 		.name = "network",

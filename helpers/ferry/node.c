@@ -67,6 +67,8 @@ static const struct node_op *const operations[] = {
 	&move_op_start_replica,
 	&readiness_op_try_start,
 	&repair_op_connect,
+	&repair_op_declare_current,
+	&repair_op_disconnect,
 	&repair_op_forget,
 	&repair_op_inspect,
 	&repair_op_invalidate,

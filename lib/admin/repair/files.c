@@ -243,6 +243,10 @@ int repair_plan_config(struct repair *repair, struct ferry_error *err)
 {
 	int r = choose_model(repair, err);
 
+	for_each_side (side, &repair->sides)
+		if (r == 0 && !side->facts && repair_find_host(repair, side->name) &&
+		    view_find_node(&repair->view, side->name)->online)
+			r = repair_inspect(repair, side, err);
 	if (r == 0)
 		r = edit_hosts(repair, err);
 	for_each_side (side, &repair->sides) {

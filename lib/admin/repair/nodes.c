@@ -72,7 +72,7 @@ int repair_update_state(const struct repair *repair, struct side *side, int wait
 	return read_events(repair, side, reply, err);
 }
 
-static int inspect(const struct repair *repair, struct side *side, struct ferry_error *err)
+int repair_inspect(const struct repair *repair, struct side *side, struct ferry_error *err)
 {
 	const struct managed_guest *guest = repair->view.guest;
 	const char *config = guest->kind == GUEST_VM ? cib_param(guest->primitive, "config") : "";
@@ -113,7 +113,7 @@ static int observe_once(struct repair *repair, const char *guest, struct ferry_e
 					  node->name);
 		if (node->online && (node->report || node->silent ||
 				     g_strcmp0(node->name, repair->opts->node) == 0))
-			r = inspect(repair, side, err);
+			r = repair_inspect(repair, side, err);
 		if (r < 0)
 			return r;
 	}

@@ -312,33 +312,54 @@ static bool is_standalone(const struct drbd_state *state, void *arg)
 	return true;
 }
 
+static int disconnect(const struct drbd_state *state, const struct drbd_peer *peer,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	char buf[DRBD_SNAPSHOT_PATH_SIZE];
+	struct drbd_state later;
+
+	/* This fails if the connection is StandAlone already. The wait finds any other failure. */
+	if (drbd_module_major() >= 9)
+		drbd_disconnect_peer(state->resource, peer, false, deadline, NULL);
+	else
+		drbd_run_drbdadm(drbd_snapshot_path(state->resource, buf), "disconnect",
+				 state->resource, deadline, NULL);
+	return drbd_wait(state->resource, is_standalone, (void *)peer,
+			 deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &later, err);
+}
+
 /* Disconnect from PEER, and connect again with OPTION, which may be NULL. */
 static int reconnect(const struct drbd_state *state, const struct drbd_peer *peer,
 		     const char *option, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-	const bool drbd9 = drbd_module_major() >= 9;
 	char buf[DRBD_SNAPSHOT_PATH_SIZE];
-	const char *file = drbd_snapshot_path(state->resource, buf);
-	struct drbd_state later;
-	int r;
+	const int r = disconnect(state, peer, deadline, err);
 
-	/* This fails if the connection is StandAlone already. The wait finds any other failure. */
-	if (drbd9)
-		drbd_disconnect_peer(state->resource, peer, false, deadline, NULL);
-	else
-		drbd_run_drbdadm(file, "disconnect", state->resource, deadline, NULL);
-	r = drbd_wait(state->resource, is_standalone, (void *)peer,
-		      deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &later, err);
 	if (r < 0)
 		return r;
-	trace_event("disconnected", "%s", state->resource);
-	if (drbd9)
+	if (drbd_module_major() >= 9)
 		return RUN(deadline, NULL, err, "drbdsetup", "connect", state->resource, id,
 			   option);
-	return RUN(deadline, NULL, err, "drbdadm", "--config-file", file, "connect",
-		   state->resource, option);
+	return RUN(deadline, NULL, err, "drbdadm", "--config-file",
+		   drbd_snapshot_path(state->resource, buf), "connect", state->resource, option);
 }
+
+static int disconnect_peers(struct json_object *args, struct json_object *reply,
+			    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = read_state(args, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	drbd_for_each_peer (peer, &state)
+		if (r == 0 && json_get_bool(json_object_object_get(args, "peers"), peer->name))
+			r = disconnect(&state, peer, deadline, err);
+	return r;
+}
+
+const struct node_op repair_op_disconnect = { "repair-disconnect", disconnect_peers };
 
 /*
  * Do what "drbdadm adjust" would for the connections. A change to the disks that is pending in the
@@ -392,6 +413,32 @@ static int connect_peers(struct json_object *args, struct json_object *reply,
 }
 
 const struct node_op repair_op_connect = { "repair-connect", connect_peers };
+
+/* Only a forced promotion makes a disk UpToDate without a resync. Nothing is written meanwhile. */
+static int declare_current(struct json_object *args, struct json_object *reply,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	bool is_outdated = false;
+	int r = read_state(args, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	drbd_for_each_volume (volume, &state) {
+		if (volume->disk < DRBD_OUTDATED)
+			return error_fail(err, EIO, "%s: the replica to keep is no longer complete",
+					  state.resource);
+		is_outdated |= volume->disk == DRBD_OUTDATED;
+	}
+	if (!is_outdated || state.role != DRBD_SECONDARY)
+		return 0;
+	r = drbd_force_primary(state.resource, deadline, err);
+	if (r < 0)
+		return r;
+	return drbd_secondary(&state, deadline, err);
+}
+
+const struct node_op repair_op_declare_current = { "repair-declare-current", declare_current };
 
 /* Like read_state(), but keep only the peer "node_id", which must be connected. */
 static int read_link(struct json_object *args, struct ferry_deadline deadline,

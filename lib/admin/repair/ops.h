@@ -44,11 +44,17 @@ extern const struct node_op repair_op_network;
  */
 extern const struct node_op repair_op_write;
 
+/* Disconnect from the "peers", an object with their names. */
+extern const struct node_op repair_op_disconnect;
+
 /*
  * Apply the files' hosts and network options, and connect. With "discard", an object with the names
  * of peers, this Secondary instead becomes the victim of a split brain with those.
  */
 extern const struct node_op repair_op_connect;
+
+/* Make this Secondary UpToDate, if it is Outdated. It must be disconnected from other replicas. */
+extern const struct node_op repair_op_declare_current;
 
 /* Overwrite this Secondary from the peer "node_id": the marked blocks, or with "full" all. */
 extern const struct node_op repair_op_invalidate;

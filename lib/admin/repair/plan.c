@@ -73,8 +73,8 @@ static int plan_victim(struct repair *repair, const struct side *side, struct fe
 	const char *source = repair->sides.source->name;
 
 	if (side->drbd.role == DRBD_PRIMARY)
-		repair_add_task(repair, side, 0,
-				"STOP the guest, and discard the memory that is saved there");
+		repair_add_task(repair, side, 0, "%sdiscard the memory that is saved there",
+				repair->state.node[0] ? "STOP the guest, and " : "");
 	if (repair->opts->save) {
 		const int r = repair_save(repair, side, false, err);
 
@@ -128,8 +128,8 @@ static int plan_replica(struct repair *repair, const struct side *side, struct f
 		return r;
 	if (unavailable)
 		error_fail(&repair->obstacle, EHOSTDOWN,
-			   "its replica cannot start, because %s %s; run this again when that has "
-			   "ended",
+			   "its replica cannot start, because %s %s; end that, and see ferry "
+			   "status",
 			   side->name, unavailable);
 	else
 		repair_add_task(repair, side, TASK_START, "start the replica");
@@ -202,7 +202,7 @@ static int plan_disk(struct repair *repair, struct ferry_error *err)
 			plan_resync(repair, side);
 	if (repair_stops_guest(repair))
 		repair_add_task(repair, repair->sides.source, 0,
-				"afterwards, let Pacemaker boot the guest from this data");
+				"afterwards, let Pacemaker use the disk again");
 	if (!repair->opts->node || !repair_find_host(repair, repair->opts->node))
 		note_absent_hosts(repair);
 	return 0;

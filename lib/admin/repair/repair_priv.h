@@ -12,6 +12,9 @@
 /* Load the view, and ask the nodes. Waits while Pacemaker is dealing with a failed disk. */
 int repair_observe(struct repair *repair, const char *guest, struct ferry_error *err);
 
+/* Ask a node that repair_observe() has left out, because the guest cannot run there. */
+int repair_inspect(const struct repair *repair, struct side *side, struct ferry_error *err);
+
 /* Run OP on SIDE for the guest's DRBD resource. Releases ARGS, which may be NULL. */
 int repair_call(const struct repair *repair, const struct side *side, const struct node_op *op,
 		struct json_object *args, struct json_object **ret_reply, struct ferry_error *err);

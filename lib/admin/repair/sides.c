@@ -154,6 +154,47 @@ static void choose_damaged(struct sides *sides, const struct side *keep)
 				   side_is_linked(side, keep));
 }
 
+static bool are_in_sync(const struct side *a, const struct side *b)
+{
+	return side_is_linked(a, b) && drbd_all_uptodate(&a->drbd) && drbd_all_uptodate(&b->drbd);
+}
+
+/*
+ * A connection does not show that two replicas are on one side. DRBD 9 ignores a split brain with a
+ * Secondary for as long as that follows a Primary, and then settles it by a resync of its own.
+ */
+static bool is_ally(const struct sides *sides, const struct side *side, const struct side *keep)
+{
+	for_each_side (other, sides)
+		if (side != keep && are_split(other, keep) && are_in_sync(side, other))
+			return false;
+	return side == keep || are_in_sync(side, keep);
+}
+
+static void choose_diverged(struct sides *sides, const struct side *keep)
+{
+	for_each_side (side, sides) {
+		if (!is_ally(sides, side, keep))
+			side->is_victim = side_has_data(side) && !side->to_overwrite;
+		else if (side->drbd.role == DRBD_PRIMARY)
+			sides->source = side;
+	}
+}
+
+/* DRBD would refuse to discard such data, but only after the guest had been stopped. */
+static int check_related(const struct sides *sides, struct ferry_error *err)
+{
+	for_each_side (a, sides)
+		for_each_side (b, sides)
+			if (are_split(a, b) &&
+			    drbd_histories_unrelated(get_history(a, b), get_history(b, a)))
+				return error_fail(err, ENODATA,
+						  "%s and %s have no data generation in common; "
+						  "see \"Unrelated data\" in " DRBD_REPAIR_GUIDE,
+						  a->name, b->name);
+	return 0;
+}
+
 int sides_choose(struct sides *sides, const struct side *keep, struct ferry_error *err)
 {
 	sides->dispute = find_dispute(sides);
@@ -168,6 +209,8 @@ int sides_choose(struct sides *sides, const struct side *keep, struct ferry_erro
 					  keep->name, sides->source->name);
 		return r;
 	}
+	if (check_related(sides, err) < 0)
+		return -ENODATA;
 	if (!keep)
 		return error_fail(err, ENOTUNIQ,
 				  "%s; name the node whose data is right with --keep NODE, and add "
@@ -177,21 +220,16 @@ int sides_choose(struct sides *sides, const struct side *keep, struct ferry_erro
 					  : "the replicas differ, and DRBD cannot tell which is "
 					    "damaged");
 	if (sides->dispute == DISPUTE_SPLIT_BRAIN ? !side_has_data(keep) : !is_good(keep))
-		return error_fail(err, ENODATA, "--keep \"%s\": that node has no complete replica",
+		return error_fail(err, ENODATA,
+				  "--keep \"%s\": its replica is incomplete, or not connected to "
+				  "all others; see ferry status",
 				  keep->name);
 	sides->source = keep;
 	if (sides->dispute == DISPUTE_MISMATCH)
 		choose_damaged(sides, keep);
-	for_each_side (side, sides) {
-		side->is_victim |= are_split(side, keep);
-		/* DRBD would refuse, but only after the guest had been stopped. */
-		if (side->is_victim &&
-		    drbd_histories_unrelated(get_history(side, keep), get_history(keep, side)))
-			return error_fail(err, ENODATA,
-					  "%s and %s have no data generation in common; see "
-					  "\"Unrelated data\" in " DRBD_REPAIR_GUIDE,
-					  keep->name, side->name);
+	else
+		choose_diverged(sides, keep);
+	for_each_side (side, sides)
 		sides->must_stop |= side->is_victim && side->drbd.role == DRBD_PRIMARY;
-	}
 	return 0;
 }

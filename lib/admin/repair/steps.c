@@ -13,7 +13,8 @@
 #include "lib/util/xml.h"
 
 #define PLAN_VALID_MS 5000
-#define UNBAN_TIMEOUT_MS 90000
+#define SETTLE_TIMEOUT_MS 90000
+#define RESULT_POLL_MS 3000
 #define POLL_MS 500
 
 static int write_config(const struct repair *repair, const struct side *side,
@@ -58,6 +59,56 @@ static int create_volumes(void *data, struct ferry_error *err)
 	for_each_side (side, &repair->sides)
 		if (r == 0 && (TASKS(repair, side) & TASK_VOLUMES))
 			r = repair_call_volumes(repair, side, true, NULL, err);
+	return r;
+}
+
+static int disconnect_from_victims(const struct repair *repair, const struct side *side,
+				   struct ferry_error *err)
+{
+	struct json_object *args = json_object_new_object();
+	struct json_object *peers = json_add_object(args, "peers");
+
+	for_each_side (victim, &repair->sides)
+		if (victim->is_victim && side_find_peer(side, victim))
+			json_add_bool(peers, side_find_peer(side, victim)->name, true);
+	return repair_call(repair, side, &repair_op_disconnect, args, NULL, err);
+}
+
+/* After a demotion, DRBD 9 would overwrite the side to keep from any victim that it is connected
+ * to. */
+static int separate_sides(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	int r = 0;
+
+	for_each_side (side, &repair->sides)
+		if (r == 0 && repair->sides.dispute == DISPUTE_SPLIT_BRAIN &&
+		    side->drbd.npeers > 1 && side_has_data(side) && !side->is_victim) {
+			TASKS(repair, side) |= TASK_CONNECT;
+			r = disconnect_from_victims(repair, side, err);
+		}
+	return r;
+}
+
+/* Unless they all follow a Primary, victims would synchronize from each other. */
+static bool must_separate_victims(const struct repair *repair)
+{
+	unsigned int count = 0;
+
+	for_each_side (side, &repair->sides)
+		count += side->is_victim;
+	return count > 1 && (repair->sides.dispute == DISPUTE_SPLIT_BRAIN ||
+			     repair->sides.source->drbd.role != DRBD_PRIMARY);
+}
+
+static int separate_victims(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	int r = 0;
+
+	for_each_side (side, &repair->sides)
+		if (r == 0 && side->is_victim && must_separate_victims(repair))
+			r = disconnect_from_victims(repair, side, err);
 	return r;
 }
 
@@ -120,6 +171,17 @@ static int forget_memory(void *data, struct ferry_error *err)
 	return r;
 }
 
+/* A resync from an Outdated replica would leave all of them Outdated. */
+static int declare_current(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+
+	if (repair->sides.dispute != DISPUTE_SPLIT_BRAIN)
+		return 0;
+	return repair_call(repair, repair->sides.source, &repair_op_declare_current, NULL, NULL,
+			   err);
+}
+
 static int discard_victim(const struct repair *repair, const struct side *side, bool full,
 			  struct ferry_error *err)
 {
@@ -130,7 +192,7 @@ static int discard_victim(const struct repair *repair, const struct side *side, 
 		struct json_object *winners = json_add_object(args, "discard");
 
 		for_each_side (other, &repair->sides)
-			if (side_find_peer(side, other) &&
+			if (!other->is_victim && side_find_peer(side, other) &&
 			    side_is_linked(other, repair->sides.source))
 				json_add_bool(winners, side_find_peer(side, other)->name, true);
 		return repair_call(repair, side, &repair_op_connect, args, NULL, err);
@@ -164,8 +226,7 @@ static int connect_nodes(void *data, struct ferry_error *err)
 	int r = 0;
 
 	for_each_side (side, &repair->sides)
-		if (r == 0 && (TASKS(repair, side) & TASK_CONNECT) &&
-		    !(side->is_victim && repair->sides.dispute == DISPUTE_SPLIT_BRAIN))
+		if (r == 0 && (TASKS(repair, side) & TASK_CONNECT) && !side->is_victim)
 			r = repair_call(repair, side, &repair_op_connect, NULL, NULL, err);
 	return r;
 }
@@ -196,6 +257,22 @@ static int start_replicas(void *data, struct ferry_error *err)
 	return r;
 }
 
+/* A victim gets its other links back only when it has nothing of its own left to spread. */
+static int rejoin_victims(void *data, struct ferry_error *err)
+{
+	struct repair *repair = data;
+	int r = 0;
+
+	for_each_side (side, &repair->sides) {
+		if (r < 0 || !side->is_victim || side->drbd.npeers < 2)
+			continue;
+		r = repair_await_resync(repair, err);
+		if (r == 0)
+			r = repair_call(repair, side, &repair_op_connect, NULL, NULL, err);
+	}
+	return r;
+}
+
 int repair_release(struct repair *repair, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) ids = g_ptr_array_new();
@@ -213,11 +290,20 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 }
 
 static const struct job_step steps[] = {
-	{ "files", .run = copy_files },	     { "volumes", .run = create_volumes },
-	{ "demote", .run = demote },	     { "save", .run = save_victims },
-	{ "forget", .run = forget_memory },  { "discard", .run = discard_data },
-	{ "connect", .run = connect_nodes }, { "place", .run = place },
-	{ "start", .run = start_replicas },  { 0 },
+	{ "files", .run = copy_files },
+	{ "volumes", .run = create_volumes },
+	{ "separate-sides", .run = separate_sides },
+	{ "demote", .run = demote },
+	{ "save", .run = save_victims },
+	{ "forget", .run = forget_memory },
+	{ "separate-victims", .run = separate_victims },
+	{ "declare-current", .run = declare_current },
+	{ "discard", .run = discard_data },
+	{ "connect", .run = connect_nodes },
+	{ "place", .run = place },
+	{ "start", .run = start_replicas },
+	{ "rejoin", .run = rejoin_victims },
+	{ 0 },
 };
 
 static void trace_step(void *arg, const struct job_step *step)
@@ -266,7 +352,7 @@ static int await_promotable(const struct repair *repair, const struct side *side
 			    struct ferry_error *err)
 {
 	const struct ferry_deadline deadline =
-		deadline_min(repair->opts->deadline, UNBAN_TIMEOUT_MS);
+		deadline_min(repair->opts->deadline, SETTLE_TIMEOUT_MS);
 	/* Without a gate, a Secondary need not have a score: see lib/drbd/dual.h. */
 	const bool needs_score = repair->view.guest->gate[0];
 
@@ -307,7 +393,7 @@ static int check_result(const struct repair *repair, struct ferry_error *err)
 	if (repair->opts->node)
 		named = view_find_node(&view, repair->opts->node);
 	if (state.obstacle[0])
-		return error_fail(err, ENOTCONN, "it cannot fail over yet: %s", state.obstacle);
+		return error_fail(err, ENOENT, "it cannot fail over yet: %s", state.obstacle);
 	if (state.redundancy == REDUNDANCY_UNKNOWN)
 		return error_fail(err, EHOSTUNREACH,
 				  "no other node has confirmed that it could start it; see ferry "
@@ -325,6 +411,21 @@ static int check_result(const struct repair *repair, struct ferry_error *err)
 	return 0;
 }
 
+/* The link between two Secondaries may need one of their monitors after a resync. */
+static int await_result(const struct repair *repair, struct ferry_error *err)
+{
+	const bool may_settle =
+		repair->plan->len > 0 && repair->conf.nhosts + repair->conf.ntiebreakers > 2;
+	const struct ferry_deadline deadline =
+		deadline_min(repair->opts->deadline, SETTLE_TIMEOUT_MS);
+	int r;
+
+	while ((r = check_result(repair, err)) == -ENOTCONN && may_settle &&
+	       deadline_retry(deadline, RESULT_POLL_MS))
+		error_clear(err);
+	return r;
+}
+
 int repair_finish(struct repair *repair, struct ferry_error *err)
 {
 	int r = repair_await_resync(repair, err);
@@ -339,5 +440,5 @@ int repair_finish(struct repair *repair, struct ferry_error *err)
 		return r;
 	if (repair->obstacle.code)
 		return error_copy(err, &repair->obstacle);
-	return repair->is_last ? check_result(repair, err) : 0;
+	return repair->is_last ? await_result(repair, err) : 0;
 }

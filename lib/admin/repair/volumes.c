@@ -28,6 +28,8 @@
 #include "lib/util/units.h"
 
 #define NEW_SUFFIX "-ferry-new"
+#define RELEASE_TIMEOUT_MS 10000
+#define POLL_MS 200
 #define BLOCK 4096
 #define FIXED_METADATA (36 * 1024) /* the superblock and the activity log */
 
@@ -165,9 +167,9 @@ static int is_ours(const struct rebuild *rebuild, const struct device *device, c
 static int refuse_device(const struct device *device, const char *reason, struct ferry_error *err)
 {
 	return error_fail(err, EEXIST,
-			  "%s %s; if its disk has failed, delete it or use --vg; if it works and "
-			  "its content may be lost, add: --node NODE --overwrite %s",
-			  device->path, reason, device->path);
+			  "%s %s; if its disk has failed, replace that or use --vg; if it works "
+			  "and its content may be lost, add: --node %s --overwrite %s",
+			  device->path, reason, g_get_host_name(), device->path);
 }
 
 /* External metadata would also vouch for a device that has been put in the place of the data. */
@@ -324,9 +326,14 @@ static int publish(const struct rebuild *rebuild, const struct device *device,
 /* Zero the last and then the first MiB of PATH, which must not be in use. */
 static int wipe_ends(const char *path, struct ferry_error *err)
 {
-	ferry_autoclose int fd = open(path, O_WRONLY | O_EXCL | O_CLOEXEC);
+	const struct ferry_deadline deadline = deadline_in(RELEASE_TIMEOUT_MS);
+	ferry_autoclose int fd = -1;
 	uint64_t size = 0, range[2];
 
+	/* A backing device can stay busy for a moment after "drbdsetup down" has returned. */
+	do
+		fd = open(path, O_WRONLY | O_EXCL | O_CLOEXEC);
+	while (fd < 0 && errno == EBUSY && deadline_retry(deadline, POLL_MS));
 	if (fd < 0 || ioctl(fd, BLKGETSIZE64, &size) < 0)
 		return error_errno(err, errno, "%s", path);
 	range[1] = MIN(size, MIB);

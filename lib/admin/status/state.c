@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/admin/cib/manage.h"
 #include "lib/admin/status/checkpoints.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
@@ -646,6 +647,14 @@ static void warn_of_missing(const struct view *view, const struct managed_guest 
 	const char *disabled = find_disabled_part(view, guest);
 
 	attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
+	ptr_array_for_each (const xmlNode, disk, guest->disks)
+		if (resources_hold_sets(disk, "target-role")) {
+			advise(state,
+			       "a repair has stopped it; if that was interrupted, run it again: "
+			       "ferry repair %s",
+			       guest->id);
+			return;
+		}
 	if (disabled)
 		advise(state, "%s is disabled, so run: crm resource start %s", disabled, disabled);
 	else if (lacks_node(view, guest))

@@ -35,6 +35,12 @@ killed_at() {
 	ok "killed: $killed" injected $killed
 }
 
+for options in '--keep node1' 'vm1 --save /root' "vm1 --overwrite $data" '--replace node2' --add \
+	'--node node2 --network 10.78.0.0/24'; do
+	ferry node1 repair "$options"
+	expect_result "an incomplete request: $options" 6 '^error: --'
+done
+
 # --- files
 good=$(sum node1 $file) xml=$(sum node1 /etc/ferry/vm1.xml)
 on node2 "sed -i 's/protocol C;/& ko-count 9;/' $file; rm /etc/ferry/vm1.xml"
@@ -101,6 +107,8 @@ on node2 'echo damaged | dd of=/dev/vg1/vm1-drbd1 bs=4k conv=sync oflag=direct s
 ferry node1 verify --data
 for event in repair-save repair-release; do killed_at node1 $event --keep node1; done
 none "the guest stays stopped" locate_resource vm1
+ferry node1 status
+expect_result "status says why" 0 "a repair has stopped it"
 repairs "the next run releases it" node1 vm1 --keep node1
 has_data
 ok "the guest runs" witness_ticks vg0 5

@@ -30,12 +30,6 @@ await_boot() {
 	witness_ticks vg0 5
 	since=$(now_ms)
 }
-# The guest does not use this block.
-mark() { on "$1" "echo $3 | dd of=$2 bs=4k seek=6000 conv=sync oflag=direct status=none"; }
-read_mark() {
-	on "$1" "dd if=${2:-/dev/vg0/vm1-drbd0} bs=4k skip=6000 count=1 iflag=direct status=none |
-		tr -d '\\0'"
-}
 
 ferry node1 repair
 expect_result "a healthy guest is left alone" 0 '^vm1 needs no repair\.$'

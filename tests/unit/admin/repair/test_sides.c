@@ -130,8 +130,14 @@ static void test_split_brain_of_three(void **state)
 		lose(i, C, NEW);
 		lose(C, i, OTHER);
 	}
-	assert_string_equal(choose(B), "b>c");
+	assert_string_equal(choose(B), "a>c");
 	assert_string_equal(choose(C), "c>ab!");
+	/* The Primary's follower lets the other side connect. */
+	peer_of(B, C)->connected = peer_of(C, B)->connected = true;
+	assert_string_equal(choose(C), "c>ab!");
+	nodes[C].drbd.volumes[0].disk = DRBD_OUTDATED;
+	assert_string_equal(choose(C), "c>ab!");
+	assert_string_equal(choose(B), "a>c");
 }
 
 static void test_mismatch_needs_a_choice(void **state)

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Of three replicas, ferry repair keeps the one that is named, although DRBD 9 would rather
+# synchronize it from the other two, and those from each other.
+# lab: three-hosts
+# drbd: 9
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab repair-replicas
+{ ssh_up && vg_up && plain_witness node1 vm1 24; } || bail_out "the ordinary guest does not start"
+vg_watch
+must "convert" convert_guest node1 vm1 --peer node2 --peer node3 --network 10.78.0.0/24
+
+# scenario: the guest is on $at, with the Secondaries $second and $third
+scenario() {
+	must "all three replicas are in order" replicas_whole
+	at=$(locate_resource vm1)
+	second=node$((${at#node} % 3 + 1))
+	third=node$((${second#node} % 3 + 1))
+	must "the guest runs" witness_ticks vg0 5
+}
+marks() { for node in $DATA_NODES; do read_mark "$node"; done | xargs; }
+# diverge TEXT: $third writes that on its own, and then meets the other Secondary first
+diverge() {
+	enter_maintenance
+	on "$third" 'set -e; drbdadm down vm1; drbdadm new-resource --quorum=off vm1
+		drbdadm new-minor vm1; drbdadm attach vm1; drbdadm primary --force vm1'
+	mark "$third" '$(drbdadm sh-dev vm1/0)' "$1"
+	witness_ticks vg0 5
+	on "$at" "drbdadm disconnect vm1:$third"
+	on "$third" 'drbdadm down vm1 && drbdadm up vm1'
+	must "the sides are connected" wait_until "that" 60 \
+		prints_exactly Connected on "$third" "drbdadm cstate vm1:$second"
+	admin 'crm_attribute --name maintenance-mode --delete' >/dev/null
+	wait_dc_idle 60
+	is "... but still differ" "$(read_mark "$third")" "$1"
+}
+
+scenario
+mark "$third" /dev/vg0/vm1-drbd0 right
+ferry "$at" verify --data
+repairs "a verification's minority is kept" "$second" vm1 --keep "$third"
+is "all have its block" "$(marks)" "right right right"
+
+scenario
+diverge minority
+repairs "a split brain's minority is kept" "$second" vm1 --keep "$third"
+is "all have its write" "$(marks)" "minority minority minority"
+
+scenario
+since=$(now_ms)
+mark "$at" /dev/mapper/ferry-vm1-0 majority
+diverge lost
+repairs "the majority is kept" "$third" vm1 --keep "$second"
+is "all have its write" "$(marks)" "majority majority majority"
+scenario
+ok "that has kept the memory: $(witness_since vg0 "$since")" witness_since vg0 "$since"
+ferry "$at" verify --data --ignore lvm-filter
+expect_result "the replicas are identical" 0 '^OK: '
+test_end
