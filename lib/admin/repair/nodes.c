@@ -124,6 +124,12 @@ static int check_settled(const struct repair *repair, struct ferry_error *err)
 {
 	if (repair->state.pending)
 		return error_fail(err, EBUSY, "Pacemaker is still working on it; see crm_mon");
+	for_each_side (side, &repair->sides)
+		if (side->drbd.role == DRBD_PRIMARY && side->drbd.suspended)
+			return error_fail(err, EBUSY,
+					  "its I/O on %s is suspended until the peer is fenced or "
+					  "banned; see ferry status",
+					  side->name);
 	/* A change of its connections could make it UpToDate: see drbd_resync_left_behind(). */
 	for_each_side (side, &repair->sides)
 		if (drbd_find_unfollowed_primary(&side->drbd))
