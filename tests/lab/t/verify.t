@@ -318,8 +318,7 @@ witness_ticks vg0 5
 on node2 'drbdadm connect vm1'
 comes_to "a split brain" "2 split-brain:vm1:"
 advises split-brain 'run: ferry repair vm1 --keep NODE$'
-on node2 'drbdadm disconnect vm1; drbdadm connect --discard-my-data vm1' 2>/dev/null
-on node1 'drbdadm cstate vm1 | grep -qv StandAlone || drbdadm connect vm1'
+ferry node1 repair vm1 --keep node1 --yes
 comes_to "it is resolved" 0
 on node2 'drbdadm pause-sync vm1 && drbdadm invalidate vm1'
 comes_to "a resync" "2 resync:vm1:"
