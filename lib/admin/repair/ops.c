@@ -407,7 +407,7 @@ static int connect_peers(struct json_object *args, struct json_object *reply,
 	/* DRBD 9 would keep the option for a peer that is away, and then revert to its old data. */
 	drbd_for_each_peer (peer, &state)
 		if (r == 0 && !peer->connected &&
-		    json_get_bool(json_object_object_get(args, "discard"), peer->name))
+		    g_str_equal(json_get_string(args, "discard"), peer->name))
 			r = reconnect(&state, peer, "--discard-my-data", deadline, err);
 	return r;
 }

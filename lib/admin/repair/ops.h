@@ -48,8 +48,8 @@ extern const struct node_op repair_op_write;
 extern const struct node_op repair_op_disconnect;
 
 /*
- * Apply the files' hosts and network options, and connect. With "discard", an object with the names
- * of peers, this Secondary instead becomes the victim of a split brain with those.
+ * Apply the files' hosts and network options, and connect. With "discard", the name of a peer, this
+ * Secondary instead becomes the victim of a split brain with that one.
  */
 extern const struct node_op repair_op_connect;
 

@@ -123,6 +123,16 @@ static bool is_good(const struct side *side)
 	       (side->drbd.role == DRBD_PRIMARY || drbd_any_peer_primary(&side->drbd) || sees_all);
 }
 
+/* No replica that is away can have been Primary since an earlier run has taken its hold. */
+static bool may_keep(const struct sides *sides, const struct side *keep)
+{
+	bool is_undisputed = sides->is_held && drbd_all_uptodate(&keep->drbd);
+
+	for_each_side (side, sides)
+		is_undisputed &= side_is_linked(side, keep) || !side_has_data(side);
+	return is_undisputed || is_good(keep);
+}
+
 static int find_source(struct sides *sides, struct ferry_error *err)
 {
 	for_each_side (side, sides)
@@ -150,8 +160,8 @@ static void choose_damaged(struct sides *sides, const struct side *keep)
 		}
 	for_each_side (side, sides)
 		side->is_victim = differ(side, sides->source) ||
-				  (!follows_primary && side != keep && side_has_data(side) &&
-				   side_is_linked(side, keep));
+				  (!follows_primary && side != keep &&
+				   !drbd_is_tiebreaker(&side->drbd) && side_is_linked(side, keep));
 }
 
 static bool are_in_sync(const struct side *a, const struct side *b)
@@ -195,13 +205,29 @@ static int check_related(const struct sides *sides, struct ferry_error *err)
 	return 0;
 }
 
+/* Such a replica could become a complete copy of a victim, without being treated as one. */
+static int check_no_follower(const struct sides *sides, struct ferry_error *err)
+{
+	for_each_side (side, sides)
+		for_each_side (victim, sides)
+			if (victim->is_victim && side_is_linked(side, victim) &&
+			    !side_has_data(side) && !drbd_is_tiebreaker(&side->drbd))
+				return error_fail(err, EBUSY,
+						  "%s is being synchronized, perhaps from %s; let "
+						  "that end first",
+						  side->name, victim->name);
+	return 0;
+}
+
 int sides_choose(struct sides *sides, const struct side *keep, struct ferry_error *err)
 {
 	sides->dispute = find_dispute(sides);
+	if (keep && sides->is_held && may_keep(sides, keep))
+		sides->source = keep;
 	if (sides->dispute == DISPUTE_NONE) {
 		const int r = find_source(sides, err);
 
-		if (r == 0 && keep && !is_good(keep))
+		if (r == 0 && keep && !may_keep(sides, keep))
 			return error_fail(err, ENODATA,
 					  "--keep \"%s\": that replica is not up to date, and "
 					  "there is no split brain; leave out --keep to repair it "
@@ -219,7 +245,7 @@ int sides_choose(struct sides *sides, const struct side *keep, struct ferry_erro
 					  ? "split brain"
 					  : "the replicas differ, and DRBD cannot tell which is "
 					    "damaged");
-	if (sides->dispute == DISPUTE_SPLIT_BRAIN ? !side_has_data(keep) : !is_good(keep))
+	if (sides->dispute == DISPUTE_SPLIT_BRAIN ? !side_has_data(keep) : !may_keep(sides, keep))
 		return error_fail(err, ENODATA,
 				  "--keep \"%s\": its replica is incomplete, or not connected to "
 				  "all others; see ferry status",
@@ -231,5 +257,5 @@ int sides_choose(struct sides *sides, const struct side *keep, struct ferry_erro
 		choose_diverged(sides, keep);
 	for_each_side (side, sides)
 		sides->must_stop |= side->is_victim && side->drbd.role == DRBD_PRIMARY;
-	return 0;
+	return sides->dispute == DISPUTE_SPLIT_BRAIN ? check_no_follower(sides, err) : 0;
 }

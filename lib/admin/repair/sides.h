@@ -22,6 +22,7 @@ enum dispute { DISPUTE_NONE, DISPUTE_SPLIT_BRAIN, DISPUTE_MISMATCH };
 struct sides {
 	struct side *nodes;
 	unsigned int count;
+	bool is_held; /* an earlier run keeps all replicas demoted */
 	/* Set by sides_choose() */
 	const struct side *source;
 	enum dispute dispute;

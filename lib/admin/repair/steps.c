@@ -62,12 +62,15 @@ static int create_volumes(void *data, struct ferry_error *err)
 	return r;
 }
 
-static int disconnect_from_victims(const struct repair *repair, const struct side *side,
-				   struct ferry_error *err)
+/* Disconnect SIDE from the victims, or from ALL. */
+static int disconnect(const struct repair *repair, const struct side *side, bool all,
+		      struct ferry_error *err)
 {
 	struct json_object *args = json_object_new_object();
 	struct json_object *peers = json_add_object(args, "peers");
 
+	drbd_for_each_peer (peer, &side->drbd)
+		json_add_bool(peers, peer->name, all);
 	for_each_side (victim, &repair->sides)
 		if (victim->is_victim && side_find_peer(side, victim))
 			json_add_bool(peers, side_find_peer(side, victim)->name, true);
@@ -85,30 +88,26 @@ static int separate_sides(void *data, struct ferry_error *err)
 		if (r == 0 && repair->sides.dispute == DISPUTE_SPLIT_BRAIN &&
 		    side->drbd.npeers > 1 && side_has_data(side) && !side->is_victim) {
 			TASKS(repair, side) |= TASK_CONNECT;
-			r = disconnect_from_victims(repair, side, err);
+			r = disconnect(repair, side, false, err);
 		}
 	return r;
 }
 
-/* Unless they all follow a Primary, victims would synchronize from each other. */
-static bool must_separate_victims(const struct repair *repair)
-{
-	unsigned int count = 0;
-
-	for_each_side (side, &repair->sides)
-		count += side->is_victim;
-	return count > 1 && (repair->sides.dispute == DISPUTE_SPLIT_BRAIN ||
-			     repair->sides.source->drbd.role != DRBD_PRIMARY);
-}
-
+/*
+ * Unless they follow a Primary, victims would synchronize from each other. After a split brain,
+ * DRBD 9 would also favour a victim that has the quorum, for which a tiebreaker is enough.
+ */
 static int separate_victims(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
+	const bool split = repair->sides.dispute == DISPUTE_SPLIT_BRAIN;
 	int r = 0;
 
+	if (!split && repair->sides.source->drbd.role == DRBD_PRIMARY)
+		return 0;
 	for_each_side (side, &repair->sides)
-		if (r == 0 && side->is_victim && must_separate_victims(repair))
-			r = disconnect_from_victims(repair, side, err);
+		if (r == 0 && side->is_victim && side->drbd.npeers > 1)
+			r = disconnect(repair, side, split, err);
 	return r;
 }
 
@@ -189,12 +188,7 @@ static int discard_victim(const struct repair *repair, const struct side *side, 
 	struct json_object *args = json_object_new_object();
 
 	if (repair->sides.dispute == DISPUTE_SPLIT_BRAIN) {
-		struct json_object *winners = json_add_object(args, "discard");
-
-		for_each_side (other, &repair->sides)
-			if (!other->is_victim && side_find_peer(side, other) &&
-			    side_is_linked(other, repair->sides.source))
-				json_add_bool(winners, side_find_peer(side, other)->name, true);
+		json_add_string(args, "discard", source ? source->name : "");
 		return repair_call(repair, side, &repair_op_connect, args, NULL, err);
 	}
 	json_add_int(args, "node_id", source ? source->node_id : -1);
@@ -220,13 +214,21 @@ static int discard_data(void *data, struct ferry_error *err)
 	return r;
 }
 
+/* After an interruption, a former victim is known only by its resync. */
+static bool may_be_victim(const struct repair *repair, const struct side *side)
+{
+	return side->is_victim ||
+	       ((TASKS(repair, side) & TASK_AWAIT) && (TASKS(repair, side) & TASK_CONNECT) &&
+		side_is_linked(side, repair->sides.source));
+}
+
 static int connect_nodes(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
 	int r = 0;
 
 	for_each_side (side, &repair->sides)
-		if (r == 0 && (TASKS(repair, side) & TASK_CONNECT) && !side->is_victim)
+		if (r == 0 && (TASKS(repair, side) & TASK_CONNECT) && !may_be_victim(repair, side))
 			r = repair_call(repair, side, &repair_op_connect, NULL, NULL, err);
 	return r;
 }
@@ -264,7 +266,7 @@ static int rejoin_victims(void *data, struct ferry_error *err)
 	int r = 0;
 
 	for_each_side (side, &repair->sides) {
-		if (r < 0 || !side->is_victim || side->drbd.npeers < 2)
+		if (r < 0 || !may_be_victim(repair, side) || side->drbd.npeers < 2)
 			continue;
 		r = repair_await_resync(repair, err);
 		if (r == 0)

@@ -4,6 +4,7 @@
 # synchronize it from the other two, and those from each other.
 # lab: three-hosts
 # drbd: 9
+# wants: faults
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab repair-replicas
@@ -48,6 +49,16 @@ repairs "a split brain's minority is kept" "$second" vm1 --keep "$third"
 is "all have its write" "$(marks)" "minority minority minority"
 
 scenario
+diverge again
+for event in repair-demote repair-discard repair-connect repair-rejoin; do
+	inject "$second" ferry $event
+	ferry "$second" repair vm1 --keep "$third" --yes
+	ok "killed at $event" injected "$second" ferry $event
+done
+repairs "the next run completes it" "$at" vm1 --keep "$third"
+is "all have its write" "$(marks)" "again again again"
+
+scenario
 since=$(now_ms)
 mark "$at" /dev/mapper/ferry-vm1-0 majority
 diverge lost
@@ -57,4 +68,18 @@ scenario
 ok "that has kept the memory: $(witness_since vg0 "$since")" witness_since vg0 "$since"
 ferry "$at" verify --data --ignore lvm-filter
 expect_result "the replicas are identical" 0 '^OK: '
+
+# --- two replicas, where the victim has the quorum by a tiebreaker
+on -t 300 node1 'ferry remove vm1 --yes' >/dev/null 2>&1
+on_each "$DATA_NODES" 'rm -f /etc/drbd.d/vm1.res /etc/ferry/vm1.xml; lvremove -qy vg0' >/dev/null
+plain_witness node1 vm1 24
+must "convert with a tiebreaker" convert_guest node1 vm1 --peer node2 --tiebreaker node3
+on node3 'rm /etc/drbd.d/vm1.res'
+repairs "the tiebreaker's file is repaired" node1 vm1
+ok "... and is there" on node3 'test -s /etc/drbd.d/vm1.res'
+at=node1 second=node3 third=node2
+diverge kept
+repairs "the Secondary is kept" node1 vm1 --keep node2
+is "both have its write" "$(DATA_NODES="node1 node2" && marks)" "kept kept"
+ok "the guest runs" witness_ticks vg0 5
 test_end

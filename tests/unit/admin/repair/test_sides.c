@@ -15,6 +15,7 @@ enum { A, B, C, NOBODY };
 static const char *const names[] = { "a", "b", "c" };
 static struct side nodes[3];
 static unsigned int count;
+static bool held;
 
 static struct drbd_peer *peer_of(unsigned int node, unsigned int other)
 {
@@ -32,6 +33,7 @@ static void set_role(unsigned int node, enum drbd_role role)
 static void begin(unsigned int replicas)
 {
 	count = replicas;
+	held = false;
 	for (unsigned int i = 0; i < count; i++) {
 		json_object_put(nodes[i].facts);
 		nodes[i] = (struct side){ names[i], JSON_STRINGS({ "host", names[i] }),
@@ -70,7 +72,7 @@ static void lose(unsigned int node, unsigned int other, const char *history)
 static const char *choose(unsigned int keep)
 {
 	static char text[16];
-	struct sides sides = { nodes, .count = count };
+	struct sides sides = { nodes, .count = count, .is_held = held };
 	int r;
 
 	for_each_side (side, &sides)
@@ -138,6 +140,21 @@ static void test_split_brain_of_three(void **state)
 	nodes[C].drbd.volumes[0].disk = DRBD_OUTDATED;
 	assert_string_equal(choose(C), "c>ab!");
 	assert_string_equal(choose(B), "a>c");
+	nodes[B].drbd.volumes[0].disk = DRBD_INCONSISTENT;
+	assert_string_equal(choose(C), "refuse");
+}
+
+static void test_a_hold_can_end_without_the_third(void **state)
+{
+	begin(3);
+	set_role(A, DRBD_SECONDARY);
+	lose(A, C, NEW);
+	lose(B, C, NEW);
+	drbd_state_init(&nodes[C].drbd, "r0");
+	assert_string_equal(choose(B), "refuse");
+	held = true;
+	assert_string_equal(choose(B), "b>");
+	assert_string_equal(choose(C), "refuse");
 }
 
 static void test_mismatch_needs_a_choice(void **state)
@@ -150,6 +167,9 @@ static void test_mismatch_needs_a_choice(void **state)
 	assert_string_equal(choose(A), "a>c");
 	assert_string_equal(choose(B), "a>c");
 	assert_string_equal(choose(C), "c>ab!");
+	/* An interrupted run may have invalidated only some of its volumes. */
+	nodes[B].drbd.volumes[0].disk = DRBD_INCONSISTENT;
+	assert_string_equal(choose(C), "c>ab!");
 }
 
 int main(void)
@@ -159,6 +179,7 @@ int main(void)
 		cmocka_unit_test(test_uptodate_alone_proves_nothing),
 		cmocka_unit_test(test_split_brain_needs_a_choice),
 		cmocka_unit_test(test_split_brain_of_three),
+		cmocka_unit_test(test_a_hold_can_end_without_the_third),
 		cmocka_unit_test(test_mismatch_needs_a_choice),
 	};
 
