@@ -21,6 +21,9 @@
 #define NOTE_MAX_AGE_S 3600
 /* Pacemaker and DRBD's handler may both have a node fenced. */
 #define FENCING_REPEAT_S 60
+/* For all replicas of a disk to start; well within the timeout that the manual gives the alert. */
+#define START_TIMEOUT_MS 90000
+#define POLL_MS 5000
 
 static const struct statefile lock_file = { STATE_DIR, ".lock", NULL };
 static const struct statefile sent_file = { STATE_DIR, ".sent", NULL };
@@ -191,6 +194,24 @@ static int send_redundancy(const struct alert_opts *opts, const xmlNode *disk, b
 	return alert_send(opts, &(struct alert){ code, cib_id(disk), summary, advice->str }, err);
 }
 
+/* Replace the two tables for alert_judge_redundancy(). */
+static int read_attributes(const struct alert_opts *opts, const xmlNode *disk,
+			   GHashTable **degraded, GHashTable **scores, struct ferry_error *err)
+{
+	g_autofree char *name =
+		g_strconcat(DEGRADED_PREFIX, cib_param(disk, "drbd_resource"), NULL);
+	g_autofree char *score = g_strconcat(CIB_PROMOTION_PREFIX, cib_id(disk), NULL);
+	int r;
+
+	g_clear_pointer(degraded, g_hash_table_unref);
+	g_clear_pointer(scores, g_hash_table_unref);
+	/* A stop deletes the score first, so in this order it cannot look like redundancy. */
+	r = attrd_query(name, opts->deadline, degraded, err);
+	if (r < 0)
+		return r;
+	return attrd_query(score, opts->deadline, scores, err);
+}
+
 static bool runs_on_two_nodes(const xmlNode *disk, struct ferry_deadline deadline)
 {
 	g_autofree char *xpath = g_strdup_printf("/cib/status[count(.//"
@@ -210,9 +231,7 @@ static int report_disk(const struct alert_opts *opts, const xmlNode *disk, struc
 {
 	const bool dual = g_str_equal(cib_param(disk, "dual_primary"), "during_migration");
 	g_autofree char *key = make_key(opts, "alerted", cib_id(disk));
-	g_autofree char *name =
-		g_strconcat(DEGRADED_PREFIX, cib_param(disk, "drbd_resource"), NULL);
-	g_autofree char *score = g_strconcat(CIB_PROMOTION_PREFIX, cib_id(disk), NULL);
+	const struct ferry_deadline started = deadline_min(opts->deadline, START_TIMEOUT_MS);
 	ferry_autoclose int lock = statefile_lock(&lock_file, key, LOCK_EX, opts->deadline, NULL);
 	g_autoptr(GHashTable) degraded = NULL, scores = NULL;
 	const int reported = attrd_get_flag(key, opts->deadline, err);
@@ -222,11 +241,12 @@ static int report_disk(const struct alert_opts *opts, const xmlNode *disk, struc
 
 	if (reported < 0)
 		return reported;
-	/* A stop deletes the score first, so in this order it cannot look like redundancy. */
-	r = attrd_query(name, opts->deadline, &degraded, err);
-	if (r < 0)
-		return r;
-	r = attrd_query(score, opts->deadline, &scores, err);
+	r = read_attributes(opts, disk, &degraded, &scores, err);
+	/* Without any score the disk may be starting, and one node is often ahead of the other. */
+	if (r == 0 && !reported && g_hash_table_size(scores) == 0)
+		while (r == 0 && g_hash_table_size(degraded) > 0 &&
+		       deadline_retry(started, POLL_MS))
+			r = read_attributes(opts, disk, &degraded, &scores, err);
 	if (r < 0)
 		return r;
 	state = alert_judge_redundancy(degraded, scores, dual);

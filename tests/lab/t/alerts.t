@@ -61,7 +61,10 @@ ok "vm1 migrates" migrate_vm "$to"
 admin 'crm resource clear vm1' >/dev/null 2>&1
 ok "it stops" stop_vm
 ok "so does its disk" stop_vm c-disk-vm1
-admin 'crm resource start c-disk-vm1' >/dev/null 2>&1
+admin "crm node standby $at; crm resource start c-disk-vm1" >/dev/null 2>&1
+ok "one replica starts well before the other" \
+	wait_until "its monitor" 60 degradation_is "$to" r0 disconnected
+admin "crm node online $at" >/dev/null 2>&1
 ok "it starts" start_vm
 set_stop_mode checkpoint
 ok "it is saved" stop_vm
