@@ -20,7 +20,12 @@ ferry node2 verify
 expect_result "verify finds nothing" 0 '^OK: '
 
 on node2 'echo damaged | dd of=/dev/vg0/vm1-drbd0 bs=4k seek=99 conv=sync oflag=direct status=none'
-ok "ferry-verify.service fails" no on -t 600 node1 'systemctl -q start ferry-verify.service'
+on node1 'mkdir -p /run/systemd/system/ferry-verify.timer.d &&
+	printf "[Timer]\nOnActiveSec=1\nAccuracySec=1\n" \
+		>/run/systemd/system/ferry-verify.timer.d/now.conf &&
+	systemctl daemon-reload && systemctl start ferry-verify.timer'
+ok "the timer's service fails" \
+	wait_until "that" 120 on node1 'systemctl -q is-failed ferry-verify.service'
 ok "... and logs the damage" wait_until "the journal" 30 \
 	prints mismatch on node1 'journalctl -q -u ferry-verify.service'
 repairs "it is repaired" node2 vm1 --keep node1
