@@ -93,7 +93,8 @@ ok "it gives the reason" said "^memory-lost vm1: .* on $at: it has crashed"
 
 locate
 since=$(now_ms)
-admin 'crm_resource -r vm1 -p migration_downtime -v soon' >/dev/null && wait_cluster_idle
+# Pacemaker 3.0 lists a monitor as pending for as long as it has only returned "degraded".
+admin 'crm_resource -r vm1 -p migration_downtime -v soon' >/dev/null && wait_dc_idle 120
 admin "crm resource move vm1 $to" >/dev/null 2>&1
 wait_until "the failure to be settled" 120 traced "$since" "$at ferry settle settled" "$at"
 admin 'crm_resource -r vm1 -d migration_downtime' >/dev/null

@@ -154,7 +154,7 @@ with_edit node2 /etc/drbd.d/r0.res 's/protocol/protocl/' "a typo in another reso
 with_edit "$DATA_NODES" $RES '/\sfence-peer /d' "no fence-peer handler" \
 	"2 drbd-file:vm1:node1 drbd-file:vm1:node2"
 without node2 $RES "a missing file" "2 drbd-file:vm1:node2"
-advises drbd-file '^run: ferry repair vm1$'
+advises drbd-file 'otherwise run: ferry repair vm1$'
 change 'crm_resource --cleanup' # a monitor may have seen that file
 
 # --- the host
