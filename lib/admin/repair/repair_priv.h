@@ -59,3 +59,6 @@ int repair_save(struct repair *repair, const struct side *side, bool apply,
 
 /* Wait until the nodes with TASK_AWAIT have the data of the source. */
 int repair_await_resync(struct repair *repair, struct ferry_error *err);
+
+/* Afterwards, wait for the links that do not involve the source, such as a tiebreaker's. */
+int repair_await_links(struct repair *repair, struct ferry_error *err);

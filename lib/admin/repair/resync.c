@@ -224,3 +224,40 @@ int repair_await_resync(struct repair *repair, struct ferry_error *err)
 	}
 	return 0;
 }
+
+static const struct side *find_unconnected(const struct repair *repair, const struct side *side)
+{
+	for_each_side (other, &repair->sides) {
+		const struct drbd_peer *peer = side_find_peer(side, other);
+
+		if (peer && !peer->connected && other->drbd.exists &&
+		    (repair_covers(repair, side) || repair_covers(repair, other)))
+			return other;
+	}
+	return NULL;
+}
+
+int repair_await_links(struct repair *repair, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline =
+		deadline_min(repair->opts->deadline, STALL_TIMEOUT_MS);
+
+	for_each_side (side, &repair->sides) {
+		const struct side *other;
+
+		if (side->drbd.npeers < 2 || !(TASKS(repair, side) & (TASK_AWAIT | TASK_CONNECT)))
+			continue;
+		while ((other = find_unconnected(repair, side))) {
+			const int r = repair_update_state(repair, side, 0, err);
+
+			if (r < 0)
+				return r;
+			if (!deadline_retry(deadline, POLL_MIN_MS))
+				return error_fail(err, ETIMEDOUT,
+						  "%s does not connect to %s; check the "
+						  "replication network",
+						  side->name, other->name);
+		}
+	}
+	return 0;
+}

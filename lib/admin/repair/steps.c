@@ -432,6 +432,8 @@ int repair_finish(struct repair *repair, struct ferry_error *err)
 {
 	int r = repair_await_resync(repair, err);
 
+	if (r == 0)
+		r = repair_await_links(repair, err);
 	for_each_side (side, &repair->sides)
 		if (r == 0 && (TASKS(repair, side) & TASK_AWAIT) &&
 		    !drbd_is_tiebreaker(&side->drbd) && !repair->state.unmanaged)

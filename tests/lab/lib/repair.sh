@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Damage for `ferry repair`, to the guest vm1 that `ferry convert` has put on vg0.
+# shellcheck disable=SC2016,SC2034 # expanded on the node; DATA_NODES is for the library
 
 # break_disk NODE: all I/O to vm1's first backing device fails from now on
 break_disk() {
