@@ -275,6 +275,24 @@ static int rejoin_victims(void *data, struct ferry_error *err)
 	return r;
 }
 
+/* DRBD 9 does not tell a tiebreaker that a handshake with a victim has made the source UpToDate. */
+static int reconnect_tiebreakers(struct repair *repair, struct ferry_error *err)
+{
+	int r = 0;
+
+	for_each_side (side, &repair->sides) {
+		if (r < 0 || !drbd_is_tiebreaker(&side->drbd))
+			continue;
+		TASKS(repair, side) |= TASK_CONNECT;
+		r = disconnect(repair, side, true, err);
+		if (r == 0)
+			r = repair_call(repair, side, &repair_op_connect, NULL, NULL, err);
+		if (r == 0)
+			r = repair_update_state(repair, side, 0, err);
+	}
+	return r;
+}
+
 int repair_release(struct repair *repair, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) ids = g_ptr_array_new();
@@ -285,6 +303,10 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 		return 0;
 	trace_event("repair-release", "%s", repair->view.guest->id);
 	r = repair_await_resync(repair, err);
+	if (r == 0)
+		r = reconnect_tiebreakers(repair, err);
+	if (r == 0)
+		r = repair_await_links(repair, err);
 	if (r < 0)
 		return r;
 	g_ptr_array_add(ids, (char *)cib_id(repair->disk));
