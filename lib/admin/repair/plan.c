@@ -159,10 +159,11 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 static void plan_resync(struct repair *repair, const struct side *side)
 {
 	const struct side *source = repair->sides.source;
-	const bool is_behind = side->is_victim || !side_is_linked(side, source) ||
-			       !(drbd_all_uptodate(&side->drbd) || drbd_is_tiebreaker(&side->drbd));
+	const bool is_behind =
+		side->is_victim || !side_is_linked(side, source) || !drbd_all_uptodate(&side->drbd);
 
-	if (side != source && is_behind && (side->is_victim || repair_covers(repair, side)))
+	if (side != source && !drbd_is_tiebreaker(&side->drbd) && is_behind &&
+	    (side->is_victim || repair_covers(repair, side)))
 		repair_add_task(repair, side, TASK_AWAIT, "synchronize from %s", source->name);
 }
 

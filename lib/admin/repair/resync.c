@@ -10,6 +10,7 @@
 
 #define SAVE_CHUNK (512 * (uint64_t)MIB) /* well within the time limit of node_call() */
 #define POLL_MS 3000
+#define LINK_POLL_MS 1000
 #define POLL_MIN_MS 250
 /* For a connection, or for its resync to begin. The time counts only while Pacemaker is idle. */
 #define STALL_TIMEOUT_MS 90000
@@ -237,6 +238,23 @@ static const struct side *find_unconnected(const struct repair *repair, const st
 	return NULL;
 }
 
+/*
+ * A tiebreaker remembers the generation of the last Primary. If that was a victim, it refuses the
+ * other replicas until it has met that node again.
+ */
+static void retry_tiebreaker(const struct repair *repair, const struct side *side,
+			     const struct side *other)
+{
+	const struct drbd_peer *peer = side_find_peer(side, other);
+
+	if (!peer || peer->connected ||
+	    (!drbd_is_tiebreaker(&side->drbd) && !drbd_is_tiebreaker(&other->drbd)))
+		return;
+	/* Either may fail because the connection has just changed, and is then repeated. */
+	repair_call(repair, side, &repair_op_connect, NULL, NULL, NULL);
+	repair_call(repair, other, &repair_op_connect, NULL, NULL, NULL);
+}
+
 int repair_await_links(struct repair *repair, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline =
@@ -252,7 +270,8 @@ int repair_await_links(struct repair *repair, struct ferry_error *err)
 
 			if (r < 0)
 				return r;
-			if (!deadline_retry(deadline, POLL_MIN_MS))
+			retry_tiebreaker(repair, side, other);
+			if (!deadline_retry(deadline, LINK_POLL_MS))
 				return error_fail(err, ETIMEDOUT,
 						  "%s does not connect to %s; check the "
 						  "replication network",
