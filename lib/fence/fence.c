@@ -23,6 +23,7 @@
 
 /* A round that takes longer is killed and repeated. */
 #define ROUND_TIMEOUT_MS 90000
+#define RESYNC_END_MS 2000
 #define ROUND_INTERVAL_MS 1000
 /*
  * The time limit of before-resync-source, for which the guest's writes may have to wait. After a
@@ -669,8 +670,17 @@ int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)
 	const struct ferry_deadline deadline = deadline_in(ROUND_TIMEOUT_MS);
 	const struct drbd_peer *marked;
 	struct drbd_state state;
-	const int r = drbd_get_state(opts->resource, deadline, &state, err);
+	int r = drbd_get_state(opts->resource, deadline, &state, err);
 
+	/*
+	 * A source learns of the end of its resync only after the handler has returned, and no
+	 * event here says when. If it is disconnected before that, it begins another resync, during
+	 * which this replica misses the Primary's writes.
+	 */
+	if (r == 0 && drbd_find_marked_peer(&state)) {
+		deadline_sleep(deadline, RESYNC_END_MS);
+		r = drbd_get_state(opts->resource, deadline, &state, err);
+	}
 	if (r < 0)
 		return r;
 	/*
