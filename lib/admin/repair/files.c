@@ -226,7 +226,8 @@ static void plan_copy(struct repair *repair, const struct side *side)
 
 	if (g_str_equal(own, wanted))
 		return;
-	/* A new installation has a common section without options. Any other is not for one guest.
+	/*
+	 * A new installation has a common section without options. Any other is not for one guest.
 	 */
 	if (!own[0] && strchr(wanted_common, ';') && !strchr(own_common, ';'))
 		repair_add_task(repair, side, TASK_COMMON, "copy DRBD's common section from %s",

@@ -125,7 +125,8 @@ static int explain_stop(const struct repair *repair, const struct side *side,
 						      : "see ferry verify, and the constraints");
 }
 
-/* The link to SIDE has made no progress for WAITED_MS, in an idle cluster. Fail if it never will.
+/*
+ * The link to SIDE has made no progress for WAITED_MS, in an idle cluster. Fail if it never will.
  */
 static int check_stall(const struct repair *repair, struct side *side, int64_t waited_ms,
 		       struct ferry_error *err)

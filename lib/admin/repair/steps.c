@@ -77,8 +77,10 @@ static int disconnect(const struct repair *repair, const struct side *side, bool
 	return repair_call(repair, side, &repair_op_disconnect, args, NULL, err);
 }
 
-/* After a demotion, DRBD 9 would overwrite the side to keep from any victim that it is connected
- * to. */
+/*
+ * After a demotion, DRBD 9 would overwrite the side to keep from any victim that it is connected
+ * to.
+ */
 static int separate_sides(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
@@ -196,7 +198,8 @@ static int discard_victim(const struct repair *repair, const struct side *side, 
 	return repair_call(repair, side, &repair_op_invalidate, args, NULL, err);
 }
 
-/* Victims without marks come first, because only the others' marks show the dispute to a later run.
+/*
+ * Victims without marks come first, because only the others' marks show the dispute to a later run.
  */
 static int discard_data(void *data, struct ferry_error *err)
 {

@@ -76,7 +76,8 @@ int failover_predict(const xmlDoc *cib, const char *node, const GPtrArray *guest
 	r = follow_transition(fenced, guests, placement, deadline, err);
 	if (r <= 0)
 		return r;
-	/* Some configurations need a promotion first, and start the guest in the next transition.
+	/*
+	 * Some configurations need a promotion first, and start the guest in the next transition.
 	 */
 	r = simulate_transition(fenced, deadline, &graph, &next, err);
 	if (r < 0)
