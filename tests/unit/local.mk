@@ -310,7 +310,7 @@ tests_unit_vm_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
 	vm_standby_migrate proc_terminate takeover_exclude vm_checkpoint_held pacemaker_query \
 	cluster_resource_wanted_in history_end_restarts virt_status_active vm_standby_announce \
-	cluster_resource_wanted)
+	cluster_resource_wanted history_is_dangling vm_standby_is_shutdown)
 tests_unit_vm_agent_test_vm_standby_LDFLAGS = $(call wrap, \
 	pacemaker_query simulate_transition supervisor_take_turn migration_run_bounded \
 	migration_file_read cluster_refresh_on deadline_sleep)

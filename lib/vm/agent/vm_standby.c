@@ -28,7 +28,7 @@
 /* With stop_mode=checkpoint, whatever exceeds the usual timeout is needed for the save. */
 #define BEFORE_SAVE_MAX_MS 90000
 
-static bool is_shutting_down(const xmlNode *cib, const char *name)
+bool vm_standby_is_shutdown(const xmlNode *cib, const char *name)
 {
 	const xmlNode *transient = xml_child(cib_node_state(cib, name), "transient_attributes");
 
@@ -43,7 +43,7 @@ bool vm_node_is_shutting_down(const struct vm_opts *opts)
 	return opts->instance && !pacemaker_is_stopped() &&
 	       call_or_warn(pacemaker_query, NULL, NULL, deadline_half(opts->deadline), &cib) ==
 		       0 &&
-	       is_shutting_down(xmlDocGetRootElement(cib), opts->node);
+	       vm_standby_is_shutdown(xmlDocGetRootElement(cib), opts->node);
 }
 
 static bool is_leaving(const xmlNode *cib, const char *name)
@@ -51,7 +51,7 @@ static bool is_leaving(const xmlNode *cib, const char *name)
 	const xmlNode *node = cib_child(fence_cib_section(cib, "nodes"), "node", "uname", name);
 	const xmlNode *transient = xml_child(cib_node_state(cib, name), "transient_attributes");
 
-	return is_shutting_down(cib, name) || cib_is_true(cib_param(node, "standby")) ||
+	return vm_standby_is_shutdown(cib, name) || cib_is_true(cib_param(node, "standby")) ||
 	       cib_is_true(cib_param(transient, "standby"));
 }
 

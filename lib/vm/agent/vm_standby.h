@@ -21,6 +21,9 @@
 
 #include "lib/vm/resource/vm.h"
 
+/* Whether CIB, the <cib> element, says that Pacemaker on the node NAME is shutting down. */
+bool vm_standby_is_shutdown(const xmlNode *cib, const char *name);
+
 /* True only if the CIB answers, and says that Pacemaker on this node is shutting down. */
 bool vm_node_is_shutting_down(const struct vm_opts *opts);
 

@@ -649,6 +649,9 @@ static bool is_caused_by_history(const struct vm_opts *opts, const xmlNode *cib,
 	/* Behind a gate a suspicion is enough: the owner record refuses a stale checkpoint. */
 	if (storage_has_handoff(opts))
 		return dangling || history_get(opts->instance) == HISTORY_PROBED;
+	/* A rescue may use a local store, from which nothing is fetched once this node has left. */
+	if (vm_standby_is_shutdown(cib, opts->node))
+		return false;
 	/* Nothing says that the next node could restore any other guest: see vm_standby.h. */
 	return dangling && opts->stop_mode == VM_STOP_CHECKPOINT;
 }

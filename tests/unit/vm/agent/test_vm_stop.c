@@ -39,6 +39,7 @@ static enum { NO_STANDBY, STANDBY_MIGRATES, STANDBY_FAILS, STANDBY_ENDS } standb
 static int still_wanted; /* the result of cluster_resource_wanted() */
 static int wanted; /* the result of cluster_resource_wanted_in() */
 static bool unfinished; /* the result of history_end_restarts() */
+static bool dangling, shutting_down, rescued;
 static int query_error;
 static unsigned int queries; /* of the whole CIB */
 
@@ -116,8 +117,8 @@ int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 
 int __wrap_vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)
 {
-	(void)vm;
 	(void)err;
+	rescued = vm->opts->rescue;
 	record_call("saved");
 	qemu_exists = false;
 	return 0;
@@ -196,6 +197,16 @@ WRAP(int, cluster_resource_wanted_in, const xmlNode *configuration, const char *
      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	return wanted;
+}
+
+WRAP(bool, history_is_dangling, const xmlNode *cib, const char *instance, const char *node)
+{
+	return dangling;
+}
+
+WRAP(bool, vm_standby_is_shutdown, const xmlNode *cib, const char *name)
+{
+	return shutting_down;
 }
 
 WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline)
@@ -361,6 +372,22 @@ static void test_early_standby_migrates(void **state)
 	assert_string_equal(stop_active(&opts), "recover saved-held");
 }
 
+static void test_no_rescue_without_a_gate_during_a_shutdown(void **state)
+{
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .instance = "test-vm-stop",
+				      .stop_mode = VM_STOP_CHECKPOINT,
+				      .deadline = { INT64_MAX } };
+
+	dangling = true;
+	assert_string_equal(stop_active(&opts), "recover saved");
+	assert_true(rescued);
+	shutting_down = true;
+	assert_string_equal(stop_active(&opts), "recover saved");
+	assert_false(rescued);
+}
+
 /* This stop is part of the downtime of an ordered handoff. */
 static void test_stop_after_a_migration_reads_no_cib(void **state)
 {
@@ -426,7 +453,7 @@ static void test_unknown_is_not_stopped(void **state)
 
 static int reset(void **state)
 {
-	held = unfinished = false;
+	held = unfinished = dangling = shutting_down = false;
 	find_error = query_error = recover_before = recover_after = 0;
 	queries = 0;
 	run = VIRT_RUNNING;
@@ -466,6 +493,7 @@ int main(void)
 		cmocka_unit_test(test_recovery_fails),
 		cmocka_unit_test(test_unintended_stop_saves),
 		cmocka_unit_test_setup_teardown(test_early_standby_migrates, reset, reset),
+		cmocka_unit_test_setup(test_no_rescue_without_a_gate_during_a_shutdown, reset),
 		cmocka_unit_test_setup(test_stop_after_a_migration_reads_no_cib, reset),
 		cmocka_unit_test(test_disabled_guest_is_not_saved),
 		cmocka_unit_test_teardown(test_held_guest_is_saved, reset),
