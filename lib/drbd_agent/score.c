@@ -129,7 +129,7 @@ static char *format_generation(const struct drbd_state *state, const char *histo
 static void report_generation(const struct drbd_agent_opts *opts, const struct drbd_state *state)
 {
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS);
-	const struct drbd_peer *rival = state ? fence_find_rival(state) : NULL;
+	const struct drbd_peer *rival = fence_find_rival(state);
 	g_autofree char *name = g_strconcat(FENCE_GENERATION_PREFIX, opts->resource, NULL);
 	g_autofree char *history = NULL, *generation = NULL;
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -155,7 +155,9 @@ void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 
 	if (!opts->instance)
 		return;
-	report_generation(opts, state);
+	/* The last report stays true while the disk is stopped, as after a refused promotion. */
+	if (state)
+		report_generation(opts, state);
 	snprintf(name, sizeof name, DEGRADED_PREFIX "%s", opts->resource);
 	r = call_or_warn(cluster_set_attribute, name, value, opts->probe,
 			 deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS));

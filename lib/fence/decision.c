@@ -30,6 +30,8 @@ static const struct row {
 	  .then = { FENCE_REFUSE, "a disconnected replica has newer data" } },
 	{ .with = FENCE_NO_QUORUM, .then = { FENCE_WAIT, "this partition has no quorum" } },
 	{ .node = FENCE_NODE_JOINING, .then = { FENCE_WAIT, "the peer is joining the cluster" } },
+	{ .with = FENCE_RIVAL_TIED,
+	  .then = { FENCE_WAIT, "a disconnected replica may have newer data; connect it" } },
 	{ .with = FENCE_RIVAL_SILENT,
 	  .then = { FENCE_WAIT, "a disconnected replica has not reported its data generation; "
 				"connect it, or end any maintenance of its node" } },
@@ -80,6 +82,19 @@ struct fence_decision fence_decide(const struct fence_facts *facts)
 		    (facts->flags & row->with) == row->with && (facts->flags & row->without) == 0)
 			return row->then;
 	return (struct fence_decision){ FENCE_WAIT, "the peer has not confirmed the ban yet" };
+}
+
+unsigned int fence_compare_marks(struct fence_marks ours, struct fence_marks theirs)
+{
+	if (theirs.for_rival == 0)
+		return 0;
+	/* Each has a prefix of the same writes, so more blocks prove a longer prefix. */
+	if (ours.for_primary != theirs.for_primary)
+		return ours.for_primary < theirs.for_primary ? FENCE_RIVAL_NEWER : 0;
+	/* The same number proves nothing, because a block may have been written again. */
+	if (ours.for_primary > 0 && ours.for_rival > 0)
+		return FENCE_RIVAL_TIED;
+	return ours.for_rival < theirs.for_rival ? FENCE_RIVAL_NEWER : 0;
 }
 
 bool fence_may_give_up(const struct fence_facts *facts)

@@ -54,6 +54,13 @@ enum fence_flag {
 	FENCE_RIVAL_NEWER = 1 << 8, /* some disconnected replica reports data that this one lacks */
 	FENCE_RIVAL_SILENT = 1 << 9, /* one that could have such data has not reported yet */
 	FENCE_HANDED_OFF = 1 << 10, /* the peer may have promoted ahead of Pacemaker */
+	FENCE_RIVAL_TIED = 1 << 11, /* a replica's report does not show which of the two is newer */
+};
+
+/* What one of two disconnected Secondaries has marked as out of sync, in KiB. */
+struct fence_marks {
+	uint64_t for_rival;
+	uint64_t for_primary; /* nonzero if the lost Primary has written without its disk */
 };
 
 struct fence_facts {
@@ -80,6 +87,12 @@ struct fence_decision {
 
 /* Returns what the fence-peer handler must do next, given FACTS. */
 struct fence_decision fence_decide(const struct fence_facts *facts);
+
+/*
+ * Compare two Secondaries of the same data generation. Returns FENCE_RIVAL_NEWER, FENCE_RIVAL_TIED,
+ * or 0 if the one with the marks OURS has every acknowledged write of the one with THEIRS.
+ */
+unsigned int fence_compare_marks(struct fence_marks ours, struct fence_marks theirs);
 
 /* Whether the administrator may discard the peer's data: its disk is known not to be running. */
 bool fence_may_give_up(const struct fence_facts *facts);

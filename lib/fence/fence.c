@@ -231,22 +231,35 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	return r;
 }
 
-/* Returns how many KiB this node lacks, according to the WORDS of a peer's generation attribute. */
-static uint64_t find_missed_kib(const struct view *view, char *const words[])
+/* Compare the local marks with those in the WORDS of the generation attribute of RIVAL. */
+static unsigned int compare_marks(const struct view *view, const struct drbd_peer *rival,
+				  char *const words[])
 {
+	struct fence_marks ours = { .for_rival = drbd_peer_out_of_sync_kib(rival) }, theirs = { 0 };
+
 	for (size_t i = 0; words[i]; i++) {
 		g_auto(GStrv) pair = g_strsplit(words[i], "=", 2);
 		char node[NAME_SIZE];
+		uint64_t kib;
 
-		if (g_strv_length(pair) == 2 && cib_node_name(view->nodes, pair[0], node) &&
-		    strcmp(node, view->self) == 0)
-			return g_ascii_strtoull(pair[1], NULL, 10);
+		if (g_strv_length(pair) != 2)
+			continue;
+		kib = g_ascii_strtoull(pair[1], NULL, 10);
+		if (cib_node_name(view->nodes, pair[0], node) && g_str_equal(node, view->self))
+			theirs.for_rival = kib;
+		/* The Primary was the third replica. */
+		drbd_for_each_peer (peer, &view->drbd) {
+			if (!g_str_equal(peer->name, pair[0]))
+				continue;
+			ours.for_primary += drbd_peer_out_of_sync_kib(peer);
+			theirs.for_primary += kib;
+		}
 	}
-	return 0;
+	return fence_compare_marks(ours, theirs);
 }
 
 /*
- * Set FENCE_RIVAL_NEWER in FACTS if PEER has data that this node lacks. REPORT is the value of its
+ * Set a flag in FACTS if PEER may have data that this node lacks. REPORT is the value of its
  * attribute FENCE_GENERATION_PREFIX, and is not empty.
  */
 static int compare_generation(const struct view *view, const struct drbd_peer *peer,
@@ -261,14 +274,10 @@ static int compare_generation(const struct view *view, const struct drbd_peer *p
 		return r;
 	if (!drbd_history_includes(history, words[0]))
 		facts->flags |= FENCE_RIVAL_NEWER;
-	/*
-	 * DRBD begins no new generation if the last has had no write yet. So within the same
-	 * generation, the replica that has marked more blocks is the newer one.
-	 */
+	/* DRBD begins no new generation until all peers have confirmed a write of the last. */
 	ours = drbd_generation_of(history);
-	if (g_strcmp0(ours, words[0]) == 0 &&
-	    find_missed_kib(view, words) > drbd_peer_out_of_sync_kib(peer))
-		facts->flags |= FENCE_RIVAL_NEWER;
+	if (g_strcmp0(ours, words[0]) == 0)
+		facts->flags |= compare_marks(view, peer, words);
 	return 0;
 }
 
@@ -285,7 +294,8 @@ static int compare_with_rivals(const struct view *view, struct fence_facts *fact
 {
 	bool any_missing = false, any_silent = false;
 
-	if (!fence_find_rival(&view->drbd))
+	if (!fence_find_rival(&view->drbd) ||
+	    fence_file_is_locked(view->opts->resource, FENCE_FILE_OVERRIDE))
 		return 0;
 	drbd_for_each_peer (peer, &view->drbd) {
 		struct fence_facts other = { .flags = 0 };

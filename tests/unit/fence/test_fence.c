@@ -26,7 +26,8 @@ static void check_safety(const struct fence_facts *facts)
 		assert_true(facts->ban == FENCE_BAN_SELF && (facts->flags & FENCE_BLOCKS_USER));
 		return;
 	}
-	assert_false(facts->flags & (FENCE_NO_QUORUM | FENCE_RIVAL_NEWER | FENCE_RIVAL_SILENT));
+	assert_false(facts->flags &
+		     (FENCE_NO_QUORUM | FENCE_RIVAL_NEWER | FENCE_RIVAL_SILENT | FENCE_RIVAL_TIED));
 	assert_false(facts->ban == FENCE_BAN_SELF || facts->local == FENCE_NO_DATA);
 	assert_false(facts->local == FENCE_CONSISTENT);
 	assert_false(facts->local == FENCE_UPTODATE && (facts->flags & FENCE_HANDED_OFF));
@@ -57,7 +58,7 @@ static void test_every_combination(void **state)
 			.role = 1 << i / 64,
 		};
 
-		for (; facts.flags < 2 * FENCE_HANDED_OFF; facts.flags++)
+		for (; facts.flags < 2 * FENCE_RIVAL_TIED; facts.flags++)
 			check_safety(&facts);
 	}
 }
@@ -452,6 +453,33 @@ static void test_require_fencing(void **state)
 	assert_int_equal(require_fencing("fencing-watchdog-timeout", "-1", ""), 0);
 }
 
+static void test_marks(void **state)
+{
+	static const struct {
+		struct fence_marks first, second;
+		unsigned int of_first, of_second;
+	} cases[] = {
+		/* The Primary had its disk, so it wrote to both or banned one. */
+		{ { 0, 0 }, { 0, 0 }, 0, 0 },
+		{ { 4, 0 }, { 4, 0 }, 0, 0 },
+		/* It had none, and went on without the first. */
+		{ { 0, 0 }, { 4, 4 }, FENCE_RIVAL_NEWER, 0 },
+		{ { 0, 4 }, { 4, 4 }, FENCE_RIVAL_NEWER, 0 },
+		/* The Secondaries were apart before that. */
+		{ { 4, 0 }, { 4, 4 }, FENCE_RIVAL_NEWER, 0 },
+		{ { 64, 4 }, { 8, 8 }, FENCE_RIVAL_NEWER, 0 },
+		{ { 4, 4 }, { 4, 4 }, FENCE_RIVAL_TIED, FENCE_RIVAL_TIED },
+		{ { 8, 4 }, { 4, 4 }, FENCE_RIVAL_TIED, FENCE_RIVAL_TIED },
+	};
+
+	for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+		assert_int_equal(fence_compare_marks(cases[i].first, cases[i].second),
+				 cases[i].of_first);
+		assert_int_equal(fence_compare_marks(cases[i].second, cases[i].first),
+				 cases[i].of_second);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -462,6 +490,7 @@ int main(void)
 		cmocka_unit_test(test_expected_down_is_no_proof),
 		cmocka_unit_test_prestate(test_pending_demotion, "2.1"),
 		cmocka_unit_test_prestate(test_pending_demotion, "3.0"),
+		cmocka_unit_test(test_marks),
 		cmocka_unit_test(test_ban),
 		cmocka_unit_test(test_indirect_parameters),
 		cmocka_unit_test(test_node_names),
