@@ -20,7 +20,7 @@ ok "it has three replicas" replicas_whole
 leave_behind() {
 	admin "crm configure location prefer c-disk-vm1 role=Promoted 100: $3" >/dev/null
 	enter_maintenance
-	if [ "$1" = idle ]; then
+	if [ "$1" = idle ] || [ "$1" = apart ]; then
 		# An I/O error begins a generation. Until it has had a write, DRBD begins no other.
 		on "$2" 'virsh -q suspend vm1; dmsetup wipe_table --force vg0-vm1--drbd0
 			dd if=/dev/mapper/ferry-vm1-0 count=1 iflag=direct' >/dev/null 2>&1
@@ -31,7 +31,7 @@ leave_behind() {
 	cut_link "$3" data
 	ok "$1: the Primary loses $3" wait_until "that" 60 \
 		prints_exactly Connecting on "$2" "drbdadm cstate vm1:$3"
-	[ "$1" != idle ] || on "$2" 'virsh -q resume vm1' >/dev/null
+	case $1 in idle | apart) on "$2" 'virsh -q resume vm1' >/dev/null ;; esac
 	ok "$1: the guest writes on" witness_ticks vg0 20
 	ok "$1: $3 calls itself UpToDate" wait_until "that" 60 \
 		prints '^UpToDate/DUnknown' on "$3" 'drbdadm dstate vm1'
@@ -39,6 +39,11 @@ leave_behind() {
 }
 leave_maintenance() { admin 'crm_attribute -n maintenance-mode -D -q'; }
 lose_primary() { kill_node "$1" && wait_until "the change" 60 leave_maintenance; }
+part_secondaries() {
+	cut_between "$(peer_of "$at")" node3
+	ok "$1: the Secondaries are apart" replicas_report 'peer node3 is not conn'
+	witness_ticks vg0 20
+}
 repair() {
 	admin 'crm configure delete prefer && crm resource cleanup' >/dev/null
 	ok "$1: all replicas are back" replicas_whole
@@ -54,22 +59,40 @@ none "monitor: nobody has been fenced" fencing_requests
 heal_all
 repair "monitor"
 
-for guest in idle busy; do
+for guest in idle busy apart; do
 	at=$(locate_resource vm1)
+	[ $guest != apart ] || part_secondaries $guest
 	leave_behind $guest "$at" node3
 	start=$(now_ms)
 	diag "$(on_each "$(peer_of "$at") node3" 'drbdadm get-gi vm1')"
 	replicas_fail_over "$guest" "$at" lose_primary "$at"
 	ok "$guest: node3 has refused its promotion" \
 		traced "$start" 'fence-peer waiting.*newer data' node3
+	[ $guest != apart ] || heal_between "$(peer_of "$at")" node3
 	ok "$guest: $at rejoins" replicas_rejoin "$at"
 	repair $guest
 done
 
+# Both survivors have marked the same blocks, so only DRBD can tell which is newer.
+lose_primary_and_connect() {
+	lose_primary "$at"
+	ok "tied: the promotion waits" wait_until "that" 120 \
+		traced "$start" 'fence-peer waiting.*may have newer' "$(peer_of "$at")"
+	heal_between "$(peer_of "$at")" node3
+}
+at=$(locate_resource vm1) start=$(now_ms)
+part_secondaries tied
+admin "crm configure location prefer c-disk-vm1 role=Promoted 100: $(peer_of "$at")" >/dev/null
+enter_maintenance
+on "$at" 'drbdadm detach --force vm1'
+ok "tied: the guest writes on" witness_ticks vg0 20
+replicas_fail_over tied "$at" lose_primary_and_connect
+ok "tied: $at rejoins" replicas_rejoin "$at"
+repair tied
+
 # With a healthy disk the survivors are equal, and either may take over without the other.
 at=$(locate_resource vm1)
-cut_between "$(peer_of "$at")" node3
-ok "equal: the Secondaries are apart" replicas_report 'peer node3 is not conn'
+part_secondaries equal
 replicas_fail_over "equal" "$at" kill_node "$at"
 none "equal: no promotion has failed" failures
 heal_between "$(peer_of "$at")" node3
