@@ -621,6 +621,8 @@ libferry_a_SOURCES += \
 	lib/admin/replica/allocate.h \
 	lib/admin/replica/lvm.c \
 	lib/admin/replica/lvm.h \
+	lib/admin/replica/metadata.c \
+	lib/admin/replica/metadata.h \
 	lib/admin/replica/ops.c \
 	lib/admin/replica/ops.h \
 	lib/admin/replica/replica.c \

@@ -16,6 +16,7 @@
 #include "lib/admin/repair/ops.h"
 #include "lib/admin/replica/allocate.h"
 #include "lib/admin/replica/lvm.h"
+#include "lib/admin/replica/metadata.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/sections.h"
@@ -28,8 +29,6 @@
 #include "lib/util/units.h"
 
 #define NEW_SUFFIX "-ferry-new"
-#define RELEASE_TIMEOUT_MS 10000
-#define POLL_MS 200
 #define BLOCK 4096
 #define FIXED_METADATA (36 * 1024) /* the superblock and the activity log */
 
@@ -323,51 +322,6 @@ static int publish(const struct rebuild *rebuild, const struct device *device,
 	return device->missing ? RUN(rebuild->deadline, NULL, err, "lvrename", lv, device->lv) : 0;
 }
 
-/* Zero the last and then the first MiB of PATH, which must not be in use. */
-static int wipe_ends(const char *path, struct ferry_error *err)
-{
-	const struct ferry_deadline deadline = deadline_in(RELEASE_TIMEOUT_MS);
-	ferry_autoclose int fd = -1;
-	uint64_t size = 0, range[2];
-
-	/* A backing device can stay busy for a moment after "drbdsetup down" has returned. */
-	do
-		fd = open(path, O_WRONLY | O_EXCL | O_CLOEXEC);
-	while (fd < 0 && errno == EBUSY && deadline_retry(deadline, POLL_MS));
-	if (fd < 0 || ioctl(fd, BLKGETSIZE64, &size) < 0)
-		return error_errno(err, errno, "%s", path);
-	range[1] = MIN(size, MIB);
-	range[0] = size - range[1];
-	if (ioctl(fd, BLKZEROOUT, range) < 0 || fsync(fd) < 0)
-		return error_errno(err, errno, "%s", path);
-	range[0] = 0;
-	if (ioctl(fd, BLKZEROOUT, range) < 0 || fsync(fd) < 0)
-		return error_errno(err, errno, "%s", path);
-	return 0;
-}
-
-/*
- * "create-md --force" would convert metadata of another version, or fetch it from where the device
- * used to end, and so keep its claim to have data. Hence the wipe, and the deletion of that hint.
- */
-static int format_metadata(const struct rebuild *rebuild, const struct volume *volume,
-			   const char *path, int slots, struct ferry_error *err)
-{
-	g_autofree char *hint = g_strdup_printf("/var/lib/drbd/drbd-minor-%d.lkbd", volume->minor);
-	g_autofree char *minor = g_strdup_printf("%d", volume->minor);
-	g_autofree char *peers = g_strdup_printf("%d", slots);
-	const bool drbd9 = drbd_module_major() >= 9;
-	int r = file_error(hint, io_remove_file(hint), err);
-
-	if (r == 0)
-		r = wipe_ends(path, err);
-	if (r < 0)
-		return r;
-	return RUN(rebuild->deadline, NULL, err, "drbdmeta", "--force", minor,
-		   drbd9 ? "v09" : "v08", path, volume->meta.path[0] ? "flex-external" : "internal",
-		   "create-md", drbd9 ? peers : NULL);
-}
-
 static int rebuild_volume(const struct rebuild *rebuild, const struct volume *volume,
 			  struct ferry_error *err)
 {
@@ -381,7 +335,8 @@ static int rebuild_volume(const struct rebuild *rebuild, const struct volume *vo
 	slots = check_fit(rebuild, volume, data, err);
 	if (slots < 0)
 		return slots;
-	r = format_metadata(rebuild, volume, meta[0] ? meta : data, slots, err);
+	r = replica_create_metadata(meta[0] ? meta : data, meta[0] != '\0', volume->minor, slots,
+				    rebuild->deadline, err);
 	if (r < 0)
 		return r;
 	trace_event("metadata-created", "%s/%d", rebuild->conf.resource, volume->number);

@@ -13,6 +13,7 @@
 
 #include "lib/admin/replica/allocate.h"
 #include "lib/admin/replica/lvm.h"
+#include "lib/admin/replica/metadata.h"
 #include "lib/drbd/sections.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
@@ -248,11 +249,10 @@ static int provide_lv(const char *lv, uint64_t bytes, const char *id, char **exi
 static int create_volume(const struct replica *replica, unsigned int volume, char **existing,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const bool drbd9 = drbd_module_major() >= 9, kept = volume < replica->nkept;
+	const bool kept = volume < replica->nkept;
 	g_autofree char *lv = replica_lv(replica, volume);
 	g_autofree char *meta_lv = replica_metadata_lv(replica, volume);
 	g_autofree char *device = g_strconcat("/dev/", kept ? meta_lv : lv, NULL);
-	g_autofree char *minor = g_strdup_printf("%u", replica->minors[volume]);
 	int r = 0;
 
 	/* On the first host, a kept volume is the guest's own, and exists already. */
@@ -264,10 +264,8 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 			       existing, deadline, err);
 	if (r < 0)
 		return r;
-	/* drbdadm would need the configuration file, and may report the new device to LINBIT. */
-	return RUN(deadline, NULL, err, "drbdmeta", "--force", minor, drbd9 ? "v09" : "v08", device,
-		   kept ? "flex-external" : "internal", "create-md",
-		   drbd9 ? G_STRINGIFY(DRBD_PEER_SLOTS) : NULL);
+	return replica_create_metadata(device, kept, (int)replica->minors[volume], DRBD_PEER_SLOTS,
+				       deadline, err);
 }
 
 /*
