@@ -37,19 +37,27 @@ static int parse_snapshot(const struct repair *repair, const char *host, struct 
 			  repair->model->name);
 }
 
+static bool has_file(const struct side *side)
+{
+	return json_get_optional(side->facts, "file");
+}
+
 static int choose_model(struct repair *repair, struct ferry_error *err)
 {
 	const struct side *named = repair_find_side(repair, repair->opts->files_from);
 
 	repair->model = named ? named : repair->sides.source;
+	/* Only a connection proves that another node's resource is more than a namesake. */
 	for_each_side (side, &repair->sides)
-		if (!json_get_optional(repair->model->facts, "file"))
+		if (!named && !has_file(repair->model) && has_file(side) &&
+		    side_is_linked(side, repair->sides.source))
 			repair->model = side;
-	if (!json_get_optional(repair->model->facts, "file"))
+	if (!has_file(repair->model))
 		return error_fail(err, ENOENT,
-				  "no node has a file that defines DRBD resource %s; restore one "
-				  "from a backup, or from /run/ferry/drbd",
-				  repair->resource);
+				  "%s has no file that defines DRBD resource %s; name a node that "
+				  "has with --files-from, or restore it from a backup or from "
+				  "/run/ferry/drbd",
+				  repair->model->name, repair->resource);
 	repair->file = g_string_new(json_get_string(repair->model->facts, "file"));
 	repair->snapshot = g_string_new(json_get_string(repair->model->facts, "snapshot"));
 	return parse_snapshot(repair, NULL, &repair->conf, err);
@@ -181,9 +189,9 @@ static int edit_hosts(struct repair *repair, struct ferry_error *err)
 		return refuse_edit(repair, err);
 	if (opts->add)
 		add_quorum(repair);
-	repair_add_task(repair, side, TASK_JOIN, "join DRBD resource %s at the address %s%s%s",
-			repair->conf.resource, address, opts->add ? "" : ", in place of ",
-			opts->add ? "" : opts->replace);
+	repair_add_task(repair, side, TASK_NEW_DEVICES,
+			"join DRBD resource %s at the address %s%s%s", repair->conf.resource,
+			address, opts->add ? "" : ", in place of ", opts->add ? "" : opts->replace);
 	return parse_snapshot(repair, NULL, &repair->conf, err);
 }
 
@@ -206,8 +214,8 @@ static int edit_disks(struct repair *repair, const struct side *side, const char
 		    !drbd_hosts_set_disk(repair->snapshot, conf.resource, host, conf.volumes[i],
 					 disk))
 			return refuse_edit(repair, err);
-		repair_add_task(repair, side, 0, "use %s, and leave %s as it is", disk,
-				conf.disks[i]);
+		repair_add_task(repair, side, TASK_NEW_DEVICES, "use %s, and leave %s as it is",
+				disk, conf.disks[i]);
 	}
 	return r;
 }

@@ -208,14 +208,17 @@ void repair_add_task(struct repair *repair, const struct side *side, unsigned in
 }
 
 /* New volumes get the tag that ferry convert has given the others, or else one of the resource. */
-static char *get_volume_id(const struct repair *repair)
+static void add_volume_id(const struct repair *repair, struct json_object *args)
 {
+	g_autofree char *digest =
+		g_compute_checksum_for_string(G_CHECKSUM_MD5, repair->conf.resource, -1);
 	char id[NONCE_SIZE];
+	const bool is_unique =
+		sscanf(repair->file->str, "# Made by ferry convert (%32[0-9a-f]", id) == 1 &&
+		nonce_valid(id);
 
-	if (sscanf(repair->file->str, "# Made by ferry convert (%32[0-9a-f]", id) == 1 &&
-	    nonce_valid(id))
-		return g_strdup(id);
-	return g_compute_checksum_for_string(G_CHECKSUM_MD5, repair->conf.resource, -1);
+	json_add_string(args, "id", is_unique ? id : digest);
+	json_add_bool(args, "id_is_unique", is_unique);
 }
 
 /* A snapshot includes its template-file, but the section that is copied only refers to it. */
@@ -238,17 +241,17 @@ static void add_template(const struct repair *repair, struct json_object *args)
 int repair_call_volumes(const struct repair *repair, const struct side *side, bool apply,
 			struct json_object **ret_reply, struct ferry_error *err)
 {
-	g_autofree char *id = get_volume_id(repair);
 	struct json_object *args =
-		JSON_STRINGS({ "snapshot", repair->snapshot->str }, { "id", id },
+		JSON_STRINGS({ "snapshot", repair->snapshot->str },
 			     { "overwrite", side->to_overwrite ? repair->opts->overwrite : "" });
 
 	json_add(args, "volumes",
 		 json_object_get(json_object_object_get(repair->sides.source->facts, "volumes")));
 	json_add_bool(args, "config_only",
 		      !repair_covers(repair, side) || side == repair->sides.source);
+	add_volume_id(repair, args);
 	add_template(repair, args);
-	json_add_bool(args, "is_new", TASKS(repair, side) & TASK_JOIN);
+	json_add_bool(args, "is_new", TASKS(repair, side) & TASK_NEW_DEVICES);
 	json_add_bool(args, "apply", apply);
 	return repair_call(repair, side, &repair_op_volumes, args, ret_reply, err);
 }

@@ -28,7 +28,7 @@ struct repair_opts {
 
 /* What is to be done on a node. */
 enum repair_task {
-	TASK_JOIN = 1 << 0, /* it becomes a host of the resource */
+	TASK_NEW_DEVICES = 1 << 0, /* the file gives it other backing devices, or its first */
 	TASK_COMMON = 1 << 1, /* write DRBD's common section */
 	TASK_CONFIG = 1 << 2, /* write the resource's section */
 	TASK_XML = 1 << 3, /* write the domain XML */

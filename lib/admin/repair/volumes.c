@@ -55,7 +55,7 @@ struct rebuild {
 	struct volume volumes[DRBD_MAX_VOLUMES];
 	char id[NONCE_SIZE];
 	char **overwrite;
-	bool is_new;
+	bool is_new, id_is_unique;
 	struct json_object *changes;
 	struct ferry_deadline deadline;
 };
@@ -248,8 +248,12 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 	}
 	if (meta->path[0] && !meta->missing && !meta->may_overwrite) {
 		r = is_ours(rebuild, meta, "", err);
+		/* A tag made from a name counts only while the rebuild that gave it is unfinished.
+		 */
+		if (r > 0 && !rebuild->id_is_unique)
+			r = is_ours(rebuild, data, NEW_SUFFIX, err);
 		if (r == 0)
-			return refuse_device(meta, "was not created by Ferry", err);
+			return refuse_device(meta, "may belong to another resource", err);
 	}
 	if (r >= 0 && !data->missing)
 		r = check_fit(rebuild, volume, data->path, err);
@@ -515,6 +519,7 @@ static int load(struct rebuild *rebuild, const char *resource, struct json_objec
 	const char *template = json_get_optional(args, "template");
 	int r = drbd_load_module(rebuild->deadline, err);
 
+	rebuild->id_is_unique = json_get_bool(args, "id_is_unique");
 	rebuild->is_new = json_get_bool(args, "is_new");
 	rebuild->overwrite = g_strsplit(json_get_string(args, "overwrite"), ",", 0);
 	if (r == 0)

@@ -79,6 +79,8 @@ has_data
 # --- interruptions; the metadata has survived the data
 must "the replica fails again" fail_replica
 on node2 "yes 2>&- | head -c 8M >$data && sync && lvremove -qy $data && rm $file" >/dev/null
+ferry node1 repair vm1 --files-from node2 --yes
+expect_result "no other file is taken for the one that was named" 1 'node2 has no file that defines'
 for event in config-written volume-created metadata-created; do
 	killed_at node2 $event
 	ok "no volume could be attached yet" no on node2 "test -e $data"
@@ -94,6 +96,11 @@ ferry node1 repair vm1 --vg vg1 --yes
 expect_result "a missing group is an error" 1 'node2: there is no volume group vg1.* has: vg0'
 is "... that changes no file" "$(sum node1 $file)" "$good"
 on node2 'rm /etc/drbd.d/r2.res && wipefs -qa /dev/ubdd && vgcreate -q vg1 /dev/ubdd' >/dev/null
+on node2 'lvcreate -qy -L 8M -n vm1-drbd0 vg1 &&
+	drbdmeta --force 99 v08 /dev/vg1/vm1-drbd0 internal create-md' >/dev/null 2>&1
+ferry node1 repair vm1 --vg vg1 --yes
+expect_result "a namesake there is refused, though it has metadata" 1 'vm1-drbd0 exists already'
+on node2 'lvremove -qy vg1/vm1-drbd0' >/dev/null
 killed_at node1 config-written --vg vg1
 repairs "the replica moves to it" node1 vm1 --vg vg1
 is "node2 uses it" "$(on node2 'drbdadm sh-ll-dev vm1/1')" /dev/vg1/vm1-drbd1
