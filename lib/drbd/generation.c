@@ -85,3 +85,15 @@ bool drbd_histories_unrelated(const char *history, const char *other)
 	}
 	return false;
 }
+
+bool drbd_history_supersedes(const char *history, unsigned int index, const char *line)
+{
+	g_auto(GStrv) volumes = split_volumes(history), fields = g_strsplit(line, ":", 0);
+
+	if (g_strv_length(fields) <= UUIDS_PER_VOLUME)
+		return false;
+	/* The first flag says whether the data is consistent. */
+	return g_str_equal(fields[UUIDS_PER_VOLUME], "0") ||
+	       (index < g_strv_length(volumes) &&
+		volume_includes(volumes[index], parse_uuid(fields[0])));
+}

@@ -18,3 +18,9 @@ bool drbd_history_includes(const char *history, const char *generation);
 
 /* Whether some volume has no generation in both histories. False if either is malformed. */
 bool drbd_histories_unrelated(const char *history, const char *other);
+
+/*
+ * Whether nothing is lost if volume INDEX of a replica with HISTORY overwrites a volume whose own
+ * history is LINE: that is Inconsistent, or in an included generation. False if LINE is malformed.
+ */
+bool drbd_history_supersedes(const char *history, unsigned int index, const char *line);

@@ -249,6 +249,7 @@ int repair_call_volumes(const struct repair *repair, const struct side *side, bo
 		 json_object_get(json_object_object_get(repair->sides.source->facts, "volumes")));
 	json_add_bool(args, "config_only",
 		      !repair_covers(repair, side) || side == repair->sides.source);
+	json_add_string(args, "history", side_get_history(repair->sides.source, side));
 	add_volume_id(repair, args);
 	add_template(repair, args);
 	json_add_bool(args, "is_new", TASKS(repair, side) & TASK_NEW_DEVICES);

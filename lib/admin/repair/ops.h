@@ -78,7 +78,8 @@ extern const struct node_op repair_op_forget;
  * its place in the configuration "is_new", a device with metadata is left to DRBD.
  *
  * Without "apply", this only checks, and with "config_only" just the configuration. It then replies
- * with "changes", an array of one line each. Any file "template" must exist.
+ * with "changes", an array of one line each. Any file "template" must exist. With DRBD's quorum,
+ * "diverged" says that a stopped volume has data which the good replica's "history" lacks.
  */
 extern const struct node_op repair_op_volumes;
 

@@ -97,7 +97,27 @@ static int plan_victim(struct repair *repair, const struct side *side, struct fe
 	return 0;
 }
 
-static int plan_volumes(struct repair *repair, const struct side *side, struct ferry_error *err)
+/*
+ * With its quorum, DRBD would overwrite this replica as soon as it connected. Started without its
+ * connections, it is a side of an ordinary split brain.
+ */
+static int plan_isolation(struct repair *repair, struct side *side, struct ferry_error *err)
+{
+	if (repair->sides.dispute != DISPUTE_NONE || (TASKS(repair, side) & TASK_VOLUMES))
+		return error_fail(err, EEXIST,
+				  "the stopped replica on %s has data that %s lacks; copy its "
+				  "devices if you need that, and give them up with --overwrite",
+				  side->name, repair->sides.source->name);
+	side->has_diverged = true;
+	repair_add_task(repair, side, 0, "keep it disconnected, because it has data that %s lacks",
+			repair->sides.source->name);
+	error_fail(&repair->obstacle, ENOTUNIQ,
+		   "split brain; once the replica on %s runs, run this again to choose a side",
+		   side->name);
+	return 0;
+}
+
+static int plan_volumes(struct repair *repair, struct side *side, struct ferry_error *err)
 {
 	json_auto struct json_object *reply = NULL;
 	const int r = repair_call_volumes(repair, side, false, &reply, err);
@@ -110,10 +130,12 @@ static int plan_volumes(struct repair *repair, const struct side *side, struct f
 				  "--overwrite \"%s\": not a backing device on %s; write it as "
 				  "drbdadm sh-ll-dev %s does there",
 				  repair->opts->overwrite, side->name, repair->conf.resource);
+	if (r == 0 && json_get_bool(reply, "diverged"))
+		return plan_isolation(repair, side, err);
 	return r;
 }
 
-static int plan_replica(struct repair *repair, const struct side *side, struct ferry_error *err)
+static int plan_replica(struct repair *repair, struct side *side, struct ferry_error *err)
 {
 	const bool covered = repair_covers(repair, side);
 	const char *unavailable =
@@ -183,6 +205,19 @@ static void note_absent_hosts(struct repair *repair)
 	}
 }
 
+/* Another replica that starts would connect to SIDE. */
+static int check_isolation(const struct repair *repair, const struct side *side,
+			   struct ferry_error *err)
+{
+	for_each_side (other, &repair->sides)
+		if (other != side && (TASKS(repair, other) & TASK_START))
+			return error_fail(err, EBUSY,
+					  "the stopped replica on %s has data that %s lacks; "
+					  "repair that first, with --node %s",
+					  side->name, repair->sides.source->name, side->name);
+	return 0;
+}
+
 static int plan_disk(struct repair *repair, struct ferry_error *err)
 {
 	int r = choose_sides(repair, err);
@@ -194,6 +229,10 @@ static int plan_disk(struct repair *repair, struct ferry_error *err)
 			r = plan_replica(repair, side, err);
 	if (r < 0)
 		return r;
+	/* A node makes all of its connections at once, so the others must wait too. */
+	for_each_side (side, &repair->sides)
+		if (side->has_diverged)
+			return check_isolation(repair, side, err);
 	for_each_side (side, &repair->sides)
 		for_each_side (other, &repair->sides)
 			if (takes_part(repair, side) && must_connect(repair, side, other))

@@ -42,7 +42,7 @@ bool side_has_data(const struct side *side)
 	return side->drbd.nvolumes > 0;
 }
 
-static const char *get_history(const struct side *side, const struct side *other)
+const char *side_get_history(const struct side *side, const struct side *other)
 {
 	const struct drbd_peer *peer = side_find_peer(side, other);
 
@@ -53,9 +53,9 @@ static const char *get_history(const struct side *side, const struct side *other
 /* Whether SIDE is known to be in a generation that OTHER has never had. */
 static bool is_ahead(const struct side *side, const struct side *other)
 {
-	g_autofree char *generation = drbd_generation_of(get_history(side, other));
+	g_autofree char *generation = drbd_generation_of(side_get_history(side, other));
 
-	return generation && !drbd_history_includes(get_history(other, side), generation);
+	return generation && !drbd_history_includes(side_get_history(other, side), generation);
 }
 
 /* The kernel's log alone would not do: it wraps, and a disconnect hides the verdict. */
@@ -196,8 +196,8 @@ static int check_related(const struct sides *sides, struct ferry_error *err)
 {
 	for_each_side (a, sides)
 		for_each_side (b, sides)
-			if (are_split(a, b) &&
-			    drbd_histories_unrelated(get_history(a, b), get_history(b, a)))
+			if (are_split(a, b) && drbd_histories_unrelated(side_get_history(a, b),
+									side_get_history(b, a)))
 				return error_fail(err, ENODATA,
 						  "%s and %s have no data generation in common; "
 						  "see \"Unrelated data\" in " DRBD_REPAIR_GUIDE,

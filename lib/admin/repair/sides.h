@@ -14,6 +14,7 @@ struct side {
 	struct json_object *facts; /* from repair_op_inspect; NULL if the node was not asked */
 	struct drbd_state drbd;
 	bool to_overwrite; /* the administrator has given up its devices, so it has no say */
+	bool has_diverged; /* it is stopped, and has writes that the source lacks */
 	bool is_victim; /* set by sides_choose() */
 };
 
@@ -39,6 +40,9 @@ bool side_is_linked(const struct side *side, const struct side *other);
 
 /* The KiB that SIDE has marked as out of sync with OTHER. */
 uint64_t side_marked_kib(const struct side *side, const struct side *other);
+
+/* The generations (lib/drbd/generation.h) that SIDE has for OTHER while they are apart, or "". */
+const char *side_get_history(const struct side *side, const struct side *other);
 
 /* Whether all its volumes have a consistent copy of the disk, however old. */
 bool side_has_data(const struct side *side);

@@ -62,7 +62,7 @@ static int create_volumes(void *data, struct ferry_error *err)
 	return r;
 }
 
-/* Disconnect SIDE from the victims, or from ALL. */
+/* Disconnect SIDE from the victims and from replicas that have diverged, or from ALL. */
 static int disconnect(const struct repair *repair, const struct side *side, bool all,
 		      struct ferry_error *err)
 {
@@ -72,9 +72,21 @@ static int disconnect(const struct repair *repair, const struct side *side, bool
 	drbd_for_each_peer (peer, &side->drbd)
 		json_add_bool(peers, peer->name, all);
 	for_each_side (victim, &repair->sides)
-		if (victim->is_victim && side_find_peer(side, victim))
+		if ((victim->is_victim || victim->has_diverged) && side_find_peer(side, victim))
 			json_add_bool(peers, side_find_peer(side, victim)->name, true);
 	return repair_call(repair, side, &repair_op_disconnect, args, NULL, err);
+}
+
+static int isolate_diverged(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	int r = 0;
+
+	for_each_side (diverged, &repair->sides)
+		for_each_side (side, &repair->sides)
+			if (r == 0 && diverged->has_diverged && side->drbd.exists)
+				r = disconnect(repair, side, false, err);
+	return r;
 }
 
 /*
@@ -317,6 +329,7 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 }
 
 static const struct job_step steps[] = {
+	{ "isolate", .run = isolate_diverged },
 	{ "files", .run = copy_files },
 	{ "volumes", .run = create_volumes },
 	{ "separate-sides", .run = separate_sides },

@@ -19,6 +19,7 @@
 #include "lib/admin/replica/metadata.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
+#include "lib/drbd/generation.h"
 #include "lib/drbd/sections.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/util/cleanup.h"
@@ -151,6 +152,26 @@ static bool has_metadata(const struct rebuild *rebuild, const struct volume *vol
 			external ? "flex-external" : "internal", "dstate") == 0)
 			return true;
 	return false;
+}
+
+/*
+ * Set "diverged" in REPLY if the stopped volume I has complete data of a generation that is not in
+ * HISTORY, which is that of the good replica.
+ */
+static int compare_generation(const struct rebuild *rebuild, unsigned int i, const char *history,
+			      struct json_object *reply, struct ferry_error *err)
+{
+	const struct volume *volume = &rebuild->volumes[i];
+	const bool external = volume->meta.path[0];
+	g_autofree char *own = NULL;
+	/* The generation and the flag that matter here are the same for every peer. */
+	const int r = RUN(rebuild->deadline, &own, err, "drbdmeta", "-", "v09",
+			  external ? volume->meta.path : volume->data.path,
+			  external ? "flex-external" : "internal", "get-gi", "--node-id=0");
+
+	if (r == 0 && !drbd_history_supersedes(history, i, own))
+		json_add_bool(reply, "diverged", true);
+	return r;
 }
 
 /* Returns 1 if DEVICE has the tag of this resource, else 0 or -errno. */
@@ -565,6 +586,10 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 		return r;
 	array_for_each (volume, rebuild.volumes, rebuild.conf.nvolumes) {
 		r = examine(&rebuild, volume, err);
+		if (r == 0 && !volume->rebuild && !rebuild.state.exists &&
+		    drbd_conf_has_quorum(&rebuild.conf))
+			r = compare_generation(&rebuild, (unsigned int)(volume - rebuild.volumes),
+					       json_get_string(args, "history"), reply, err);
 		if (r < 0)
 			return r;
 		if (!volume->rebuild)

@@ -21,13 +21,17 @@ scenario() {
 	must "the guest runs" witness_ticks vg0 5
 }
 marks() { for node in $DATA_NODES; do read_mark "$node"; done | xargs; }
-# diverge TEXT: $third writes that on its own, and then meets the other Secondary first
-diverge() {
-	enter_maintenance
+# write_alone TEXT: $third writes that on its own
+write_alone() {
 	on "$third" 'set -e; drbdadm down vm1; drbdadm new-resource --quorum=off vm1
 		drbdadm new-minor vm1; drbdadm attach vm1; drbdadm primary --force vm1'
 	mark "$third" '$(drbdadm sh-dev vm1/0)' "$1"
 	witness_ticks vg0 5
+}
+# diverge TEXT: it then meets the other Secondary first
+diverge() {
+	enter_maintenance
+	write_alone "$1"
 	on "$at" "drbdadm disconnect vm1:$third"
 	on "$third" 'drbdadm down vm1 && drbdadm up vm1'
 	must "the sides are connected" wait_until "that" 60 \
@@ -64,6 +68,27 @@ mark "$at" /dev/mapper/ferry-vm1-0 majority
 diverge lost
 repairs "the majority is kept" "$third" vm1 --keep "$second"
 is "all have its write" "$(marks)" "majority majority majority"
+scenario
+
+# --- a stopped replica, which DRBD would overwrite when it starts
+stop_third() {
+	on "$third" 'drbdadm detach vm1' &&
+		await_disk_only_on "$(printf '%s\n' "$at" "$second" | sort | xargs)"
+}
+must "a replica fails" stop_third
+repairs "it is started if it is only behind" "$at" vm1
+scenario
+must "it fails again" stop_third
+write_alone stopped
+on "$third" 'drbdadm down vm1'
+ferry "$at" repair vm1 --yes
+expect_result "one that has diverged stays disconnected" 1 "$third: keep it disconnected"
+must "it starts" await_disk_only_on "$DATA_NODES"
+ferry "$at" repair vm1 --yes
+expect_result "the administrator must choose" 1 'split brain; .*--keep'
+is "it still has its write" "$(read_mark "$third")" stopped
+repairs "it is given up" "$at" vm1 --keep "$at"
+is "all have the majority's write" "$(marks)" "majority majority majority"
 scenario
 ok "that has kept the memory: $(witness_since vg0 "$since")" witness_since vg0 "$since"
 ferry "$at" verify --data --ignore lvm-filter
