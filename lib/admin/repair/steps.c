@@ -120,7 +120,7 @@ static int separate_victims(void *data, struct ferry_error *err)
 	if (!split && repair->sides.source->drbd.role == DRBD_PRIMARY)
 		return 0;
 	for_each_side (side, &repair->sides)
-		if (r == 0 && side->is_victim && side->drbd.npeers > 1)
+		if (r == 0 && side->is_victim && (split || side->drbd.npeers > 1))
 			r = disconnect(repair, side, split, err);
 	return r;
 }
@@ -193,6 +193,19 @@ static int declare_current(void *data, struct ferry_error *err)
 		return 0;
 	return repair_call(repair, repair->sides.source, &repair_op_declare_current, NULL, NULL,
 			   err);
+}
+
+/*
+ * DRBD 9 remembers --discard-my-data until a handshake. If the source were not listening yet, an
+ * interruption would leave that option to a run that may want to keep the other side.
+ */
+static int connect_source(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+
+	if (repair->sides.dispute != DISPUTE_SPLIT_BRAIN)
+		return 0;
+	return repair_call(repair, repair->sides.source, &repair_op_connect, NULL, NULL, err);
 }
 
 static int discard_victim(const struct repair *repair, const struct side *side, bool full,
@@ -338,6 +351,7 @@ static const struct job_step steps[] = {
 	{ "forget", .run = forget_memory },
 	{ "separate-victims", .run = separate_victims },
 	{ "declare-current", .run = declare_current },
+	{ "listen", .run = connect_source },
 	{ "discard", .run = discard_data },
 	{ "connect", .run = connect_nodes },
 	{ "place", .run = place },
