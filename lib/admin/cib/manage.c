@@ -140,7 +140,7 @@ static int delete_meta(const struct removal *resources, const char *child,
 	int r;
 
 	for (unsigned int i = 0; i < resources->resources->len; i++)
-		g_string_append_printf(xpath, "%s/cib/configuration/resources/*[@id='%s']/%s",
+		g_string_append_printf(xpath, "%s/cib/configuration/resources//*[@id='%s']/%s",
 				       i ? "|" : "", (const char *)resources->resources->pdata[i],
 				       child);
 	r = pacemaker_remove(xpath->str, deadline, err);

@@ -101,6 +101,7 @@ static int observe_once(struct repair *repair, const char *guest, struct ferry_e
 	repair->resource = inventory_drbd(repair->disk);
 	repair->is_last = repair->disk_index + 1 >= repair->view.guest->disks->len;
 	state_get(&repair->view, repair->view.guest, &repair->state);
+	repair->sides.is_held = repair->disk && resources_hold_sets(repair->disk, "target-role");
 	repair->sides.nodes = g_new0(struct side, repair->view.nodes->len);
 	repair->tasks = g_new0(unsigned int, repair->view.nodes->len);
 	view_for_each_node (node, &repair->view) {
@@ -259,6 +260,6 @@ int repair_call_volumes(const struct repair *repair, const struct side *side, bo
 
 bool repair_stops_guest(const struct repair *repair)
 {
-	return repair->sides.must_stop ||
-	       (repair->disk && resources_hold_sets(repair->disk, "target-role"));
+	return repair->sides.must_stop || repair->sides.is_held ||
+	       (repair->disk && resources_hold_sets(repair->view.guest->primitive, "target-role"));
 }

@@ -17,6 +17,7 @@
 #include "lib/util/run.h"
 #include "lib/util/store_name.h"
 #include "lib/vm/domain/domxml.h"
+#include "lib/vm/guest/checkpoint.h"
 
 #define FILE_MAX (NODE_REQUEST_MAX / 4)
 #define DISCONNECT_TIMEOUT_MS 30000
@@ -532,12 +533,23 @@ static int select_checkpoint(void *arg, const char *id, const struct manifest *m
 	return 0;
 }
 
-static int forget_in(const char *dir, struct selection *selection, struct ferry_error *err)
+static int forget_in(const char *store_name, struct selection *selection,
+		     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) ids = selection->ids = g_ptr_array_new_with_free_func(g_free);
-	const struct store store = { STORE_DIRECTORY, dir };
-	int r = store_each(&store, selection->name, select_checkpoint, selection, err);
+	char path[STORE_NAME_SIZE];
+	struct drbd_state state;
+	struct store_name name;
+	struct store store;
+	int r = store_name_parse(store_name, &name, err);
 
+	if (r == 0 && name.is_volume)
+		r = drbd_get_state(name.resource, deadline, &state, err);
+	if (r < 0 || (name.is_volume && state.role != DRBD_PRIMARY))
+		return r;
+	r = checkpoint_store(&name, deadline, path, &store, err);
+	if (r == 0)
+		r = store_each(&store, selection->name, select_checkpoint, selection, err);
 	ptr_array_for_each (const char, id, ids)
 		if (r == 0)
 			r = store_remove(&store, selection->name, id, err);
@@ -547,23 +559,18 @@ static int forget_in(const char *dir, struct selection *selection, struct ferry_
 static int forget(struct json_object *args, struct json_object *reply,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct store_name store = { .dir = STORE_DEFAULT };
+	const char *store = json_get_optional(args, "store");
 	struct selection selection;
-	int r;
+	int r = 0;
 
 	if (json_read_string(args, "name", domain_name_valid, selection.name, NAME_SIZE, err) < 0 ||
 	    json_read_string(args, "resource", name_valid, selection.resource, NAME_SIZE, err) <
 		    0 ||
-	    json_read_string(args, "saved_by", name_valid, selection.saved_by, NAME_SIZE, err) <
-		    0 ||
-	    (json_get_optional(args, "store") &&
-	     store_name_parse(json_get_string(args, "store"), &store, err) < 0))
+	    json_read_string(args, "saved_by", name_valid, selection.saved_by, NAME_SIZE, err) < 0)
 		return -EINVAL;
-	r = forget_in(STORE_DEFAULT, &selection, err);
-	if (r == 0)
-		r = forget_in(STORE_FALLBACK, &selection, err);
-	if (r == 0 && !store.is_volume)
-		r = forget_in(store.dir, &selection, err);
+	for (const char *const *name = ARGV(STORE_DEFAULT, STORE_FALLBACK, store); r == 0 && *name;
+	     name++)
+		r = forget_in(*name, &selection, deadline, err);
 	return r;
 }
 

@@ -64,7 +64,7 @@ extern const struct node_op repair_op_restart_resync;
 
 /*
  * Delete those checkpoints of the guest "name" that belong to the resource and were saved by the
- * node "saved_by". "store" is the guest's checkpoint_store.
+ * node "saved_by". "store" is its checkpoint_store, or "". A volume counts only on its Primary.
  */
 extern const struct node_op repair_op_forget;
 

@@ -52,7 +52,6 @@ static int choose_sides(struct repair *repair, struct ferry_error *err)
 		g_ptr_array_add(repair->notes,
 				g_strdup_printf("%s is connected, so --overwrite is ignored",
 						named->name));
-	repair->sides.is_held = repair_stops_guest(repair);
 	r = sides_choose(&repair->sides, repair_find_side(repair, opts->keep), err);
 	if (repair->sides.dispute == DISPUTE_NONE)
 		return r;

@@ -76,7 +76,7 @@ int repair_plan(struct repair *repair, const char *guest, struct ferry_error *er
  */
 int repair_begin(struct repair *repair, struct ferry_error *err);
 
-/* Whether this repair, or one that was interrupted, keeps the disk demoted on all nodes. */
+/* Whether this repair, or one that was interrupted, keeps the guest from running. */
 bool repair_stops_guest(const struct repair *repair);
 
 /*

@@ -10,6 +10,7 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
 #include "lib/util/log.h"
+#include "lib/util/store_name.h"
 #include "lib/util/xml.h"
 
 #define PLAN_VALID_MS 5000
@@ -125,22 +126,82 @@ static int separate_victims(void *data, struct ferry_error *err)
 	return r;
 }
 
-/* Pacemaker stops whatever uses the disk, and the administrator's target-role stays as it is. */
+/* Have Pacemaker bring RESOURCE to ROLE. The administrator's target-role stays as it is. */
+static int hold(const struct repair *repair, const xmlNode *resource, const char *role,
+		struct ferry_error *err)
+{
+	xmlNode *parent = xmlNewNode(NULL, BAD_CAST "resources");
+	xml_autodoc xmlDoc *doc = xml_new_doc(parent);
+	int r;
+
+	if (!xml_is(resource->parent, "resources"))
+		parent = xml_add(parent, (const char *)resource->parent->name, "id",
+				 cib_id(resource->parent), NULL);
+	resources_add_hold(xml_add(parent, (const char *)resource->name, "id", cib_id(resource),
+				   NULL),
+			   "target-role", role);
+	r = resources_merge(doc, repair->opts->deadline, err);
+	if (r < 0)
+		return r;
+	return resources_await_idle(repair->opts->deadline, err);
+}
+
+/* Delete the victims' checkpoints from the default stores, and from STORE unless that is "". */
+static int delete_checkpoints(const struct repair *repair, const char *store,
+			      struct ferry_error *err)
+{
+	int r = 0;
+
+	for_each_side (victim, &repair->sides)
+		for_each_side (side, &repair->sides)
+			if (r == 0 && victim->is_victim && side->facts)
+				r = repair_call(repair, side, &repair_op_forget,
+						JSON_STRINGS({ "name", repair->state.name },
+							     { "store", store },
+							     { "saved_by", victim->name }),
+						NULL, err);
+	return r;
+}
+
+static const char *get_store(const struct repair *repair)
+{
+	return cib_param(repair->view.guest->primitive, "checkpoint_store");
+}
+
+static bool has_volume_store(const struct repair *repair)
+{
+	struct store_name name;
+
+	return store_name_parse(get_store(repair), &name, NULL) == 0 && name.is_volume;
+}
+
+/*
+ * Between connected replicas, a checkpoint on a volume reaches the side to keep. Only a Primary can
+ * delete it, so the guest must stop before the demotion.
+ */
+static int forget_replicated_memory(void *data, struct ferry_error *err)
+{
+	const struct repair *repair = data;
+	int r;
+
+	if (!repair->sides.must_stop || repair->sides.dispute != DISPUTE_MISMATCH ||
+	    !has_volume_store(repair))
+		return 0;
+	r = hold(repair, repair->view.guest->primitive, "Stopped", err);
+	if (r < 0)
+		return r;
+	return delete_checkpoints(repair, get_store(repair), err);
+}
+
+/* Pacemaker first stops whatever uses the disk. */
 static int demote(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
-	const xmlNode *clone = repair->disk;
-	xmlNode *section = xmlNewNode(NULL, BAD_CAST "resources");
-	xml_autodoc xmlDoc *doc = xml_new_doc(section);
 	int r;
 
 	if (!repair->sides.must_stop)
 		return 0;
-	resources_add_hold(xml_add(section, (const char *)clone->name, "id", cib_id(clone), NULL),
-			   "target-role", "Unpromoted");
-	r = resources_merge(doc, repair->opts->deadline, err);
-	if (r == 0)
-		r = resources_await_idle(repair->opts->deadline, err);
+	r = hold(repair, repair->disk, "Unpromoted", err);
 	for_each_side (side, &repair->sides) {
 		if (r == 0 && side->is_victim)
 			r = repair_update_state(repair, side, 0, err);
@@ -168,20 +229,10 @@ static int save_victims(void *data, struct ferry_error *err)
 static int forget_memory(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
-	const char *store = cib_param(repair->view.guest->primitive, "checkpoint_store");
-	int r = 0;
 
 	if (repair->sides.dispute != DISPUTE_SPLIT_BRAIN && !repair_stops_guest(repair))
 		return 0;
-	for_each_side (victim, &repair->sides)
-		for_each_side (side, &repair->sides)
-			if (r == 0 && victim->is_victim && side->facts)
-				r = repair_call(repair, side, &repair_op_forget,
-						JSON_STRINGS({ "name", repair->state.name },
-							     { "store", store },
-							     { "saved_by", victim->name }),
-						NULL, err);
-	return r;
+	return delete_checkpoints(repair, has_volume_store(repair) ? "" : get_store(repair), err);
 }
 
 /* A resync from an Outdated replica would leave all of them Outdated. */
@@ -338,6 +389,7 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	g_ptr_array_add(ids, (char *)cib_id(repair->disk));
+	g_ptr_array_add(ids, (char *)repair->view.guest->id);
 	return resources_release(&held, repair->opts->deadline, err);
 }
 
@@ -346,6 +398,7 @@ static const struct job_step steps[] = {
 	{ "files", .run = copy_files },
 	{ "volumes", .run = create_volumes },
 	{ "separate-sides", .run = separate_sides },
+	{ "forget-replicated", .run = forget_replicated_memory },
 	{ "demote", .run = demote },
 	{ "save", .run = save_victims },
 	{ "forget", .run = forget_memory },
