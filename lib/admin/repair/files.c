@@ -42,11 +42,39 @@ static bool has_file(const struct side *side)
 	return json_get_optional(side->facts, "file");
 }
 
+/* Returns a node with the DRBD file, provided that all which have one agree; otherwise NULL. */
+static const struct side *find_undisputed_file(const struct repair *repair)
+{
+	g_autofree char *agreed = NULL;
+	const struct side *found = NULL;
+
+	for_each_side (side, &repair->sides) {
+		g_autofree char *words =
+			get_words(json_get_string(side->facts, "file"), repair->resource);
+
+		if (!has_file(side))
+			continue;
+		if (!found)
+			agreed = g_strdup(words);
+		else if (!g_str_equal(words, agreed))
+			return NULL;
+		found = side;
+	}
+	return found;
+}
+
 static int choose_model(struct repair *repair, struct ferry_error *err)
 {
 	const struct side *named = repair_find_side(repair, repair->opts->files_from);
 
 	repair->model = named ? named : repair->sides.source;
+	if (!repair->model)
+		repair->model = find_undisputed_file(repair);
+	if (!repair->model)
+		return error_fail(err, ENOTUNIQ,
+				  "no replica is provably up to date, and the nodes' DRBD files "
+				  "differ or are missing; start its disk, or name the right file's "
+				  "node with --files-from");
 	/* Only a connection proves that another node's resource is more than a namesake. */
 	for_each_side (side, &repair->sides)
 		if (!named && !has_file(repair->model) && has_file(side) &&

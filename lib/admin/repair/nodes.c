@@ -242,15 +242,18 @@ static void add_template(const struct repair *repair, struct json_object *args)
 int repair_call_volumes(const struct repair *repair, const struct side *side, bool apply,
 			struct json_object **ret_reply, struct ferry_error *err)
 {
+	const struct side *source = repair->sides.source;
 	struct json_object *args =
 		JSON_STRINGS({ "snapshot", repair->snapshot->str },
 			     { "overwrite", side->to_overwrite ? repair->opts->overwrite : "" });
 
-	json_add(args, "volumes",
-		 json_object_get(json_object_object_get(repair->sides.source->facts, "volumes")));
+	if (source) {
+		json_add(args, "volumes",
+			 json_object_get(json_object_object_get(source->facts, "volumes")));
+		json_add_string(args, "history", side_get_history(source, side));
+	}
 	json_add_bool(args, "config_only",
-		      !repair_covers(repair, side) || side == repair->sides.source);
-	json_add_string(args, "history", side_get_history(repair->sides.source, side));
+		      !source || side == source || !repair_covers(repair, side));
 	add_volume_id(repair, args);
 	add_template(repair, args);
 	json_add_bool(args, "is_new", TASKS(repair, side) & TASK_NEW_DEVICES);

@@ -217,12 +217,46 @@ static int check_isolation(const struct repair *repair, const struct side *side,
 	return 0;
 }
 
+/*
+ * No replica is provably good, as REFUSAL says, but a lost file may be why the good one cannot
+ * start. Files are copied, and no device is touched.
+ */
+static int plan_files_only(struct repair *repair, const struct ferry_error *refusal,
+			   struct ferry_error *err)
+{
+	int r = repair_plan_config(repair, err);
+
+	for_each_side (side, &repair->sides)
+		if (r == 0 && (TASKS(repair, side) & TASK_CONFIG))
+			r = plan_volumes(repair, side, err);
+	if (repair->plan->len > 0)
+		error_fail(&repair->obstacle, ENODATA,
+			   "no replica is provably up to date, so only files can be repaired; to "
+			   "start the disks with them, run: ferry recover %s",
+			   repair->view.guest->id);
+	else
+		error_copy(&repair->obstacle, refusal);
+	return r;
+}
+
+static bool needs_source(const struct repair *repair)
+{
+	const struct repair_opts *opts = repair->opts;
+
+	return opts->keep || opts->overwrite || opts->vg || opts->add || opts->replace ||
+	       repair->sides.dispute != DISPUTE_NONE || repair_stops_guest(repair);
+}
+
 static int plan_disk(struct repair *repair, struct ferry_error *err)
 {
-	int r = choose_sides(repair, err);
+	struct ferry_error refusal = FERRY_ERROR_INIT;
+	int r = choose_sides(repair, &refusal);
 
-	if (r == 0)
-		r = repair_plan_config(repair, err);
+	if (r == -ENODATA && !needs_source(repair))
+		return plan_files_only(repair, &refusal, err);
+	if (r < 0)
+		return error_copy(err, &refusal);
+	r = repair_plan_config(repair, err);
 	for_each_side (side, &repair->sides)
 		if (r == 0 && side->facts && repair_find_host(repair, side->name))
 			r = plan_replica(repair, side, err);

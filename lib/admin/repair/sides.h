@@ -25,7 +25,7 @@ struct sides {
 	unsigned int count;
 	bool is_held; /* an earlier run keeps all replicas demoted */
 	/* Set by sides_choose() */
-	const struct side *source;
+	const struct side *source; /* NULL if no replica is provably good */
 	enum dispute dispute;
 	bool must_stop; /* a victim is Primary */
 };

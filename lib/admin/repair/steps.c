@@ -118,7 +118,8 @@ static int separate_victims(void *data, struct ferry_error *err)
 	const bool split = repair->sides.dispute == DISPUTE_SPLIT_BRAIN;
 	int r = 0;
 
-	if (!split && repair->sides.source->drbd.role == DRBD_PRIMARY)
+	if (repair->sides.dispute == DISPUTE_NONE ||
+	    (!split && repair->sides.source->drbd.role == DRBD_PRIMARY))
 		return 0;
 	for_each_side (side, &repair->sides)
 		if (r == 0 && side->is_victim && (split || side->drbd.npeers > 1))

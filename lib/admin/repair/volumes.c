@@ -56,7 +56,7 @@ struct rebuild {
 	struct volume volumes[DRBD_MAX_VOLUMES];
 	char id[NONCE_SIZE];
 	char **overwrite;
-	bool is_new, id_is_unique;
+	bool is_new, id_is_unique, config_only;
 	struct json_object *changes;
 	struct ferry_deadline deadline;
 };
@@ -514,6 +514,10 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 
 	volume->number = rebuild->conf.volumes[i];
 	volume->minor = rebuild->conf.minors[i];
+	volume->data.path = rebuild->conf.disks[i];
+	volume->meta.path = rebuild->conf.meta_disks[i];
+	if (!good && rebuild->config_only)
+		return 0;
 	if (json_array_length(good) != rebuild->conf.nvolumes ||
 	    json_get_number(json_object_array_get_idx(good, i), "number") != volume->number)
 		return error_fail(err, EINVAL,
@@ -524,10 +528,8 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	if (json_read_u64(good, "bytes", INT64_MAX, &volume->bytes, err) < 0 ||
 	    json_read_uint(good, "block_size", INT_MAX, &volume->block_size, err) < 0)
 		return -EINVAL;
-	volume->data.path = rebuild->conf.disks[i];
 	volume->data.bytes = replica_size_with_metadata(volume->bytes);
 	volume->data.may_overwrite = g_strv_contains(overwrite, volume->data.path);
-	volume->meta.path = rebuild->conf.meta_disks[i];
 	volume->meta.bytes = replica_size_of_metadata(volume->bytes);
 	volume->meta.may_overwrite = g_strv_contains(overwrite, volume->meta.path);
 	return 0;
@@ -541,6 +543,7 @@ static int load(struct rebuild *rebuild, const char *resource, struct json_objec
 	int r = drbd_load_module(rebuild->deadline, err);
 
 	rebuild->id_is_unique = json_get_bool(args, "id_is_unique");
+	rebuild->config_only = json_get_bool(args, "config_only");
 	rebuild->is_new = json_get_bool(args, "is_new");
 	rebuild->overwrite = g_strsplit(json_get_string(args, "overwrite"), ",", 0);
 	if (r == 0)
@@ -582,7 +585,7 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 	if (lock < 0)
 		return lock;
 	r = load(&rebuild, resource, args, err);
-	if (r < 0 || rebuild.conf.is_tiebreaker || json_get_bool(args, "config_only"))
+	if (r < 0 || rebuild.conf.is_tiebreaker || rebuild.config_only)
 		return r;
 	array_for_each (volume, rebuild.volumes, rebuild.conf.nvolumes) {
 		r = examine(&rebuild, volume, err);

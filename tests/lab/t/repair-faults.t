@@ -127,4 +127,9 @@ admin "crm node standby $at" >/dev/null 2>&1
 await_disk_only_on "$(peer_of "$at")"
 ferry node1 repair vm1 --node "$at" --overwrite "$(on "$at" 'drbdadm sh-ll-dev vm1/1')" --yes
 expect_result "the only current replica is not overwritten" 1 'no replica is provably up to date'
+good=$(sum "$at" $file)
+on "$at" "rm $file"
+ferry node1 repair vm1 --yes
+expect_result "the file without which it cannot start is copied" 1 'only files can be repaired'
+is "... and is the old one" "$(sum "$at" $file)" "$good"
 test_end
