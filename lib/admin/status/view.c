@@ -69,6 +69,19 @@ bool view_node_is(const struct view_node *node, const char *name)
 	return node && cib_is_true(cib_attr(node->status, name));
 }
 
+bool view_clone_is_on(const struct view *view, const xmlNode *clone, const char *node)
+{
+	const GPtrArray *instances =
+		view->instances ? g_hash_table_lookup(view->instances,
+						      cib_id(xml_child(clone, "primitive")))
+				: NULL;
+
+	for (unsigned int i = 0; instances && i < instances->len; i++)
+		if (xml_prop_is(xml_child(instances->pdata[i], "node"), "name", node))
+			return true;
+	return false;
+}
+
 int view_call(const struct view *view, const char *node, const struct node_op *op,
 	      struct json_object *args, struct ferry_deadline deadline,
 	      struct json_object **ret_reply, struct ferry_error *err)

@@ -41,18 +41,28 @@ struct difference {
 	const char *other, *other_value; /* NULL if all agree */
 };
 
-/* Compare a text in the surveys of the nodes that may run GUEST, or of all if that is NULL. */
-#define COMPARE(facts, guest, ...) compare(facts, guest, (const char *const[]){ __VA_ARGS__, NULL })
+/* Whether NODE may run GUEST, or is a tiebreaker of DISK, which may be NULL. */
+static bool is_host(const struct verify_facts *facts, const struct managed_guest *guest,
+		    const xmlNode *disk, const char *node)
+{
+	return inventory_may_run(guest, node) ||
+	       (disk && view_clone_is_on(facts->view, disk, node));
+}
 
+/* Compare a text in the surveys of all nodes. */
+#define COMPARE(facts, ...) compare(facts, NULL, NULL, (const char *const[]){ __VA_ARGS__, NULL })
+
+/* With GUEST, only the nodes for which is_host() holds are compared. */
 static struct difference compare(const struct verify_facts *facts,
-				 const struct managed_guest *guest, const char *const *path)
+				 const struct managed_guest *guest, const xmlNode *disk,
+				 const char *const *path)
 {
 	struct difference found = { 0 };
 
 	view_for_each_node (node, facts->view) {
 		const char *value = json_object_get_string(find_fact(facts, node->name, path));
 
-		if (!value || (guest && !inventory_may_run(guest, node->name)))
+		if (!value || (guest && !is_host(facts, guest, disk, node->name)))
 			continue;
 		if (!found.node)
 			found = (struct difference){ .node = node->name, .value = value };
@@ -189,14 +199,13 @@ static void judge_sameness(const struct verify_facts *facts, GPtrArray *findings
 {
 	static const char *const host[] = { "Pacemaker", "DRBD", NULL };
 	static const char *const hypervisor[] = { "libvirt", "QEMU", "Xen", NULL };
-	const struct difference key = COMPARE(facts, NULL, "authkey");
-	const struct difference common = COMPARE(facts, NULL, "drbd_files", SURVEY_COMMON);
+	const struct difference key = COMPARE(facts, "authkey");
+	const struct difference common = COMPARE(facts, "drbd_files", SURVEY_COMMON);
 
 	for (const char *const *name = host; *name; name++)
-		judge_version(*name, COMPARE(facts, NULL, "versions", *name), findings);
+		judge_version(*name, COMPARE(facts, "versions", *name), findings);
 	for (const char *const *name = hypervisor; *name; name++)
-		judge_version(*name, COMPARE(facts, NULL, "hypervisor", "versions", *name),
-			      findings);
+		judge_version(*name, COMPARE(facts, "hypervisor", "versions", *name), findings);
 	if (key.other) {
 		verify_add(findings, PROBLEM_AUTHKEY, "", key.other,
 			   "its /etc/corosync/authkey differs from that of %s", key.node);
@@ -334,9 +343,11 @@ static void judge_stores(const struct verify_facts *facts, const char *node, GPt
 /* Guests */
 
 static void judge_drbd(const struct verify_facts *facts, const struct managed_guest *guest,
-		       const struct guest_state *state, const char *resource, GPtrArray *findings)
+		       const struct guest_state *state, const xmlNode *disk, GPtrArray *findings)
 {
-	const struct difference files = COMPARE(facts, guest, "drbd_files", resource);
+	const char *resource = inventory_drbd(disk);
+	const char *const path[] = { "drbd_files", resource, NULL };
+	const struct difference files = compare(facts, guest, disk, path);
 
 	if (files.other) {
 		verify_add(findings, PROBLEM_DRBD_FILE_DIFFERS, guest->id, files.other,
@@ -351,7 +362,7 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 			json_get_optional(FACT(facts, node->name, "drbd_changes"), resource);
 
 		if (digests && !json_get_optional(digests, resource) &&
-		    inventory_may_run(guest, node->name)) {
+		    is_host(facts, guest, disk, node->name)) {
 			verify_add(findings, PROBLEM_DRBD_FILE, guest->id, node->name,
 				   "DRBD's files lack the resource %s", resource);
 			verify_advise(findings,
@@ -424,7 +435,8 @@ static void judge_failover(const struct verify_facts *facts, const struct manage
 static void judge_guest(const struct verify_facts *facts, const struct managed_guest *guest,
 			const struct guest_state *state, GPtrArray *findings)
 {
-	const struct difference cpu = COMPARE(facts, guest, "hypervisor", "cpu");
+	static const char *const cpu_path[] = { "hypervisor", "cpu", NULL };
+	const struct difference cpu = compare(facts, guest, NULL, cpu_path);
 
 	add_problems(findings, guest->id, state->attention);
 	if (state->failed)
@@ -451,7 +463,7 @@ static void judge_guest(const struct verify_facts *facts, const struct managed_g
 			      "add the constraints, as in doc/examples/active-passive.crm");
 	}
 	ptr_array_for_each (const xmlNode, disk, guest->disks)
-		judge_drbd(facts, guest, state, inventory_drbd(disk), findings);
+		judge_drbd(facts, guest, state, disk, findings);
 	if (cpu.other && json_get_bool(FACT(facts, cpu.node, "readiness", guest->id), "host_cpu")) {
 		verify_add(findings, PROBLEM_HOST_CPU, guest->id, cpu.other,
 			   "it takes its CPU from the host, which is %s here and %s on %s, so it "

@@ -490,14 +490,21 @@ static int survey_fencing(const struct survey *survey, struct ferry_error *err)
 static const struct {
 	const char *subject;
 	int (*run)(const struct survey *survey, struct ferry_error *err);
+	bool is_for_tiebreakers;
 } checks[] = {
-	{ "the memory", survey_memory },	   { "the free space", survey_space },
-	{ "the versions", survey_versions },	   { "the agents", survey_agents },
-	{ "corosync's key", survey_authkey },	   { "the certificates", survey_certificates },
-	{ "DRBD's files", survey_drbd_files },	   { "DRBD's safety", survey_drbd_safety },
-	{ "DRBD's options", survey_drbd_options }, { "LVM's filter", survey_lvm_filter },
-	{ "the logical volumes", survey_volumes }, { "the fence devices", survey_fencing },
-	{ "the containers", survey_containers },
+	{ "the memory", survey_memory, false },
+	{ "the free space", survey_space, true },
+	{ "the versions", survey_versions, true },
+	{ "the agents", survey_agents, false },
+	{ "corosync's key", survey_authkey, true },
+	{ "the certificates", survey_certificates, false },
+	{ "DRBD's files", survey_drbd_files, true },
+	{ "DRBD's safety", survey_drbd_safety, false },
+	{ "DRBD's options", survey_drbd_options, true },
+	{ "LVM's filter", survey_lvm_filter, false },
+	{ "the logical volumes", survey_volumes, false },
+	{ "the fence devices", survey_fencing, true },
+	{ "the containers", survey_containers, false },
 };
 
 static int run_survey(struct json_object *args, struct json_object *reply,
@@ -510,6 +517,8 @@ static int run_survey(struct json_object *args, struct json_object *reply,
 	array_for_each (check, checks, G_N_ELEMENTS(checks)) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
+		if (json_get_bool(args, "tiebreaker") && !check->is_for_tiebreakers)
+			continue;
 		survey.deadline = deadline_min(deadline, CHECK_TIMEOUT_MS);
 		if (check->run(&survey, &cause) < 0)
 			note(&survey, PROBLEM_NO_ANSWER, "", "cannot check %s: %s", check->subject,

@@ -18,6 +18,7 @@
  *              resource is at rest on all of its nodes, so that its options can be compared.
  *   disks      an array of objects with a guest's "id" and the "resource" of its ocf:ferry:drbd
  *   fence      an array of the nodes for which a fence device is needed
+ *   tiebreaker true if no guest may run on this node, so that only DRBD and corosync matter
  *
  * The reply has the following members. Sizes are in MiB. If one cannot be collected, it is missing,
  * and a problem says why.

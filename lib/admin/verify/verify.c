@@ -100,16 +100,33 @@ static struct json_object *make_request(const struct verify_facts *facts)
 	return args;
 }
 
-static void survey_nodes(const struct verification *verification)
+/* Before the first guest exists, any node may be meant for guests. */
+static bool is_for_guests(const struct view *view, const struct view_node *node)
+{
+	return node->report || (node->online && view->guests->len == 0);
+}
+
+static bool is_only_tiebreaker(const struct view *view, const struct view_node *node)
+{
+	if (node->report || node->silent || !node->online)
+		return false;
+	ptr_array_for_each (const struct managed_guest, guest, view->guests)
+		ptr_array_for_each (const xmlNode, disk, guest->disks)
+			if (view_clone_is_on(view, disk, node->name))
+				return true;
+	return false;
+}
+
+static void survey_nodes(const struct verification *verification, bool tiebreakers)
 {
 	const struct view *view = &verification->view;
 	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len);
 	json_auto struct json_object *args = make_request(&verification->facts);
 	size_t count = 0;
 
-	/* Before the first guest exists, any node may be meant for guests. */
+	json_add_bool(args, "tiebreaker", tiebreakers);
 	view_for_each_node (node, view)
-		if (node->report || (node->online && view->guests->len == 0))
+		if (tiebreakers ? is_only_tiebreaker(view, node) : is_for_guests(view, node))
 			results[count++].node = node_if_remote(node->name, view->self);
 	node_call_all(results, count, &survey_op, args,
 		      deadline_min(verification->deadline, SURVEY_TIMEOUT_MS));
@@ -279,7 +296,8 @@ int verify_cluster(const char *guest, GPtrArray *findings, struct ferry_deadline
 		if (!only)
 			return -ENOENT;
 	}
-	survey_nodes(&verification);
+	survey_nodes(&verification, false);
+	survey_nodes(&verification, true);
 	view_for_each_node (node, &verification.view) {
 		if (node->online)
 			predict_failover(&verification, node->name);

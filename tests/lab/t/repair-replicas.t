@@ -99,7 +99,12 @@ on -t 300 node1 'ferry remove vm1 --yes' >/dev/null 2>&1
 on_each "$DATA_NODES" 'rm -f /etc/drbd.d/vm1.res /etc/ferry/vm1.xml; lvremove -qy vg0' >/dev/null
 plain_witness node1 vm1 24
 must "convert with a tiebreaker" convert_guest node1 vm1 --peer node2 --tiebreaker node3
+must "it is in order" replicas_whole
+ferry node1 verify --ignore lvm-filter
+expect_result "verify finds nothing" 0 '^OK: '
 on node3 'rm /etc/drbd.d/vm1.res'
+ferry node1 verify
+expect_result "it finds the tiebreaker's lost file" 2 "node3.*lack the resource vm1"
 repairs "the tiebreaker's file is repaired" node1 vm1
 ok "... and is there" on node3 'test -s /etc/drbd.d/vm1.res'
 at=node1 second=node3 third=node2
