@@ -151,6 +151,13 @@ static void test_generations(void **state)
 	assert_false(drbd_history_includes(history, "A5D1C0FFEE000010"));
 	assert_false(drbd_history_includes("", ""));
 	assert_null(drbd_generation_of("Device has no disk\n"));
+
+	assert_true(drbd_history_supersedes(history, 0, "7B00000000000022:0:0:0:1:1"));
+	assert_false(drbd_history_supersedes(history, 1, "7B00000000000022:0:0:0:1:1"));
+	assert_false(drbd_history_supersedes(history, 0, "EE00:7B00000000000022:0:0:1:1"));
+	assert_true(drbd_history_supersedes("", 0, "0000000000000004:0:0:0:0:0"));
+	assert_false(drbd_history_supersedes("", 0, "7B00000000000022:0:0:0:1:1"));
+	assert_false(drbd_history_supersedes(history, 0, ""));
 }
 
 static void test_configuration(void **state)
