@@ -7,6 +7,9 @@
 #include <inttypes.h>
 
 #define UUIDS_PER_VOLUME 4
+/* The positions of flags in a line, the latter for DRBD 9. Source: drbdadm show-gi. */
+#define FIELD_CONSISTENT 4
+#define FIELD_CRASHED_PRIMARY 7
 
 /*
  * Parse a generation's UUID, without its lowest bit, which only gives the role. Returns 0, which
@@ -90,10 +93,17 @@ bool drbd_history_supersedes(const char *history, unsigned int index, const char
 {
 	g_auto(GStrv) volumes = split_volumes(history), fields = g_strsplit(line, ":", 0);
 
-	if (g_strv_length(fields) <= UUIDS_PER_VOLUME)
+	if (g_strv_length(fields) <= FIELD_CONSISTENT)
 		return false;
-	/* The first flag says whether the data is consistent. */
-	return g_str_equal(fields[UUIDS_PER_VOLUME], "0") ||
+	return g_str_equal(fields[FIELD_CONSISTENT], "0") ||
 	       (index < g_strv_length(volumes) &&
 		volume_includes(volumes[index], parse_uuid(fields[0])));
+}
+
+bool drbd_history_has_crash(const char *history)
+{
+	g_auto(GStrv) fields = g_strsplit(history, ":", 0);
+
+	return g_strv_length(fields) > FIELD_CRASHED_PRIMARY &&
+	       g_str_equal(fields[FIELD_CRASHED_PRIMARY], "1");
 }

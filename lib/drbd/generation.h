@@ -24,3 +24,6 @@ bool drbd_histories_unrelated(const char *history, const char *other);
  * history is LINE: that is Inconsistent, or in an included generation. False if LINE is malformed.
  */
 bool drbd_history_supersedes(const char *history, unsigned int index, const char *line);
+
+/* With DRBD 9: whether a Secondary has crashed as Primary, and has not met its peers since. */
+bool drbd_history_has_crash(const char *history);

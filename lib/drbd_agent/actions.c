@@ -286,6 +286,7 @@ int drbd_agent_stop(const struct drbd_agent_opts *opts, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
+	drbd_agent_report_last_generation(opts);
 	r = drbd_down(opts->resource, opts->deadline, err);
 	if (r < 0)
 		return r;

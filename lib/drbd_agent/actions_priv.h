@@ -59,6 +59,12 @@ void drbd_agent_follow_resync(const struct drbd_agent_opts *opts, const struct d
 void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 				  const struct drbd_state *state);
 
+/*
+ * Publish the data generation before a stop. That report stays in the CIB, because a replica that
+ * is stopped, as after a promotion that has timed out, may still have the newest data.
+ */
+void drbd_agent_report_last_generation(const struct drbd_agent_opts *opts);
+
 /* dual_primary.c */
 
 /*

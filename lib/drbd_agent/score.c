@@ -8,6 +8,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
+#include "lib/drbd/files.h"
 #include "lib/drbd/generation.h"
 #include "lib/drbd_agent/actions_priv.h"
 #include "lib/fence/cib.h"
@@ -111,14 +112,14 @@ static char *format_generation(const struct drbd_state *state, const char *histo
 	if (!generation)
 		return NULL;
 	text = g_string_new(generation);
-	/*
-	 * Only an UpToDate disk reports the blocks that its peers lack. A Primary that is back from
-	 * a crash has marked its whole activity log, but has no newer data.
+	/* A Primary that is back from a crash has marked its activity log, but has no newer data.
 	 */
-	for (unsigned int i = 0; drbd_all_uptodate(state) && i < state->npeers; i++)
-		if (!state->peers[i].connected)
-			g_string_append_printf(text, " %s=%" PRIu64, state->peers[i].name,
-					       drbd_peer_out_of_sync_kib(&state->peers[i]));
+	if (!drbd_all_uptodate(state) && drbd_history_has_crash(history))
+		return g_string_free(text, FALSE);
+	drbd_for_each_peer (peer, state)
+		if (!fence_peer_in_sync(peer))
+			g_string_append_printf(text, " %s=%" PRIu64, peer->name,
+					       drbd_peer_out_of_sync_kib(peer));
 	return g_string_free(text, FALSE);
 }
 
@@ -141,6 +142,18 @@ static void report_generation(const struct drbd_agent_opts *opts, const struct d
 		log_warning("%s", cause.text);
 }
 
+void drbd_agent_report_last_generation(const struct drbd_agent_opts *opts)
+{
+	struct drbd_state state;
+	struct drbd_conf conf;
+
+	if (opts->instance && drbd_snapshot_read(opts->resource, &conf) == 0 && conf.nhosts > 2 &&
+	    call_or_warn(drbd_get_state, opts->resource,
+			 deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS), &state) == 0 &&
+	    state.exists)
+		report_generation(opts, &state);
+}
+
 /*
  * This uses a node attribute, because Pacemaker records a degraded exit code as a failed action. If
  * the lost peer was the DC, the new DC then does not find that monitor in the history, and waits
@@ -155,7 +168,6 @@ void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
 
 	if (!opts->instance)
 		return;
-	/* The last report stays true while the disk is stopped, as after a refused promotion. */
 	if (state)
 		report_generation(opts, state);
 	snprintf(name, sizeof name, DEGRADED_PREFIX "%s", opts->resource);

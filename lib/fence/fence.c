@@ -949,6 +949,10 @@ int fence_outdate_peer(const struct fence_opts *opts,
 	if (r < 0)
 		return r;
 	r = for_each_lost_peer(opts, &state, give_up_peer, err);
+	/* Only a ban makes Pacemaker's promotion ignore the report of a stopped replica. */
+	if (r == 0 && drbd_all_uptodate(&state) && fence_find_rival(&state))
+		r = bounded("writing the ban", ban_in_child, (void *)opts, NULL, 0, opts->deadline,
+			    err);
 	if (r < 0 || drbd_all_uptodate(&state))
 		return r;
 	/* Only a promotion makes DRBD call the handler, and record its answer. */
