@@ -193,7 +193,7 @@ static int check_new_host(const struct repair *repair, const struct side *side,
 static int edit_hosts(struct repair *repair, struct ferry_error *err)
 {
 	const struct repair_opts *opts = repair->opts;
-	const struct side *side = repair_find_side(repair, opts->node);
+	struct side *side = repair_find_side(repair, opts->node);
 	const char *model =
 		repair_find_host(repair, opts->add ? repair->sides.source->name : opts->replace);
 	__typeof__(drbd_hosts_add) *edit = opts->add ? drbd_hosts_add : drbd_hosts_replace;
@@ -217,14 +217,15 @@ static int edit_hosts(struct repair *repair, struct ferry_error *err)
 		return refuse_edit(repair, err);
 	if (opts->add)
 		add_quorum(repair);
-	repair_add_task(repair, side, TASK_NEW_DEVICES,
-			"join DRBD resource %s at the address %s%s%s", repair->conf.resource,
-			address, opts->add ? "" : ", in place of ", opts->add ? "" : opts->replace);
+	side->new_volumes = INT64_MAX;
+	repair_add_task(repair, side, 0, "join DRBD resource %s at the address %s%s%s",
+			repair->conf.resource, address, opts->add ? "" : ", in place of ",
+			opts->add ? "" : opts->replace);
 	return parse_snapshot(repair, NULL, &repair->conf, err);
 }
 
 /* Apply --vg to the stopped replica on HOST. */
-static int edit_disks(struct repair *repair, const struct side *side, const char *host,
+static int edit_disks(struct repair *repair, struct side *side, const char *host,
 		      struct ferry_error *err)
 {
 	g_autofree char *dir = g_strdup_printf("/dev/%s/", repair->opts->vg);
@@ -242,8 +243,9 @@ static int edit_disks(struct repair *repair, const struct side *side, const char
 		    !drbd_hosts_set_disk(repair->snapshot, conf.resource, host, conf.volumes[i],
 					 disk))
 			return refuse_edit(repair, err);
-		repair_add_task(repair, side, TASK_NEW_DEVICES, "use %s, and leave %s as it is",
-				disk, conf.disks[i]);
+		side->new_volumes |= INT64_C(1) << i;
+		repair_add_task(repair, side, 0, "use %s, and leave %s as it is", disk,
+				conf.disks[i]);
 	}
 	return r;
 }

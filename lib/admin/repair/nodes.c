@@ -256,7 +256,7 @@ int repair_call_volumes(const struct repair *repair, const struct side *side, bo
 		      !source || side == source || !repair_covers(repair, side));
 	add_volume_id(repair, args);
 	add_template(repair, args);
-	json_add_bool(args, "is_new", TASKS(repair, side) & TASK_NEW_DEVICES);
+	json_add_int(args, "new_volumes", side->new_volumes);
 	json_add_bool(args, "apply", apply);
 	return repair_call(repair, side, &repair_op_volumes, args, ret_reply, err);
 }

@@ -75,7 +75,7 @@ extern const struct node_op repair_op_forget;
  * replica's "volumes". Logical volumes that are missing are created, with the tag of "id". A device
  * that exists is written only if "overwrite", a list with commas, names it, or if it is Ferry's own
  * external metadata of a volume whose data is gone; the tag proves that if "id_is_unique". Unless
- * its place in the configuration "is_new", a device with metadata is left to DRBD.
+ * it is among the "new_volumes" (struct side), a device with metadata is left to DRBD.
  *
  * Without "apply", this only checks, and with "config_only" just the configuration. It then replies
  * with "changes", an array of one line each. Any file "template" must exist. With DRBD's quorum,

@@ -105,7 +105,7 @@ static int plan_isolation(struct repair *repair, struct side *side, struct ferry
 	if (repair->sides.dispute != DISPUTE_NONE || (TASKS(repair, side) & TASK_VOLUMES))
 		return error_fail(err, EEXIST,
 				  "the stopped replica on %s has data that %s lacks; copy its "
-				  "devices if you need that, and give them up with --overwrite",
+				  "volumes if you need that, and then delete them",
 				  side->name, repair->sides.source->name);
 	side->has_diverged = true;
 	repair_add_task(repair, side, 0, "keep it disconnected, because it has data that %s lacks",
@@ -129,7 +129,7 @@ static int plan_volumes(struct repair *repair, struct side *side, struct ferry_e
 				  "--overwrite \"%s\": not a backing device on %s; write it as "
 				  "drbdadm sh-ll-dev %s does there",
 				  repair->opts->overwrite, side->name, repair->conf.resource);
-	if (r == 0 && json_get_bool(reply, "diverged"))
+	if (r == 0 && repair->sides.source && json_get_bool(reply, "diverged"))
 		return plan_isolation(repair, side, err);
 	return r;
 }
@@ -141,8 +141,9 @@ static int plan_replica(struct repair *repair, struct side *side, struct ferry_e
 		state_describe_unavailable(view_find_node(&repair->view, side->name));
 	int r = 0;
 
-	if ((TASKS(repair, side) & TASK_CONFIG) || (covered && !side->drbd.exists) ||
-	    side->to_overwrite)
+	/* With DRBD's quorum, even a replica outside --node must be known not to have diverged. */
+	if ((TASKS(repair, side) & TASK_CONFIG) || side->to_overwrite ||
+	    (!side->drbd.exists && (covered || drbd_conf_has_quorum(&repair->conf))))
 		r = plan_volumes(repair, side, err);
 	if (r == 0 && side->is_victim)
 		r = plan_victim(repair, side, err);
@@ -208,12 +209,18 @@ static void note_absent_hosts(struct repair *repair)
 static int check_isolation(const struct repair *repair, const struct side *side,
 			   struct ferry_error *err)
 {
-	for_each_side (other, &repair->sides)
-		if (other != side && (TASKS(repair, other) & TASK_START))
+	for_each_side (other, &repair->sides) {
+		if (other == side || other->drbd.exists || !repair_find_host(repair, other->name))
+			continue;
+		if (TASKS(repair, other) & TASK_START)
 			return error_fail(err, EBUSY,
 					  "the stopped replica on %s has data that %s lacks; "
 					  "repair that first, with --node %s",
 					  side->name, repair->sides.source->name, side->name);
+		g_ptr_array_add(repair->notes, g_strdup_printf("Do not start the replica on %s "
+							       "before you have chosen a side",
+							       other->name));
+	}
 	return 0;
 }
 

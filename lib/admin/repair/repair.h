@@ -28,16 +28,15 @@ struct repair_opts {
 
 /* What is to be done on a node. */
 enum repair_task {
-	TASK_NEW_DEVICES = 1 << 0, /* the file gives it other backing devices, or its first */
-	TASK_COMMON = 1 << 1, /* write DRBD's common section */
-	TASK_CONFIG = 1 << 2, /* write the resource's section */
-	TASK_XML = 1 << 3, /* write the domain XML */
-	TASK_VOLUMES = 1 << 4, /* create or overwrite backing devices */
-	TASK_CONNECT = 1 << 5, /* apply the network options, and connect */
-	TASK_CONSTRAINTS = 1 << 6, /* let Pacemaker use it */
-	TASK_CLEANUP = 1 << 7, /* forget the guest's failures there */
-	TASK_START = 1 << 8, /* have Pacemaker start the replica */
-	TASK_AWAIT = 1 << 9, /* wait for its resync */
+	TASK_COMMON = 1 << 0, /* write DRBD's common section */
+	TASK_CONFIG = 1 << 1, /* write the resource's section */
+	TASK_XML = 1 << 2, /* write the domain XML */
+	TASK_VOLUMES = 1 << 3, /* create or overwrite backing devices */
+	TASK_CONNECT = 1 << 4, /* apply the network options, and connect */
+	TASK_CONSTRAINTS = 1 << 5, /* let Pacemaker use it */
+	TASK_CLEANUP = 1 << 6, /* forget the guest's failures there */
+	TASK_START = 1 << 7, /* have Pacemaker start the replica */
+	TASK_AWAIT = 1 << 8, /* wait for its resync */
 };
 
 struct repair {

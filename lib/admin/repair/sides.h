@@ -14,6 +14,7 @@ struct side {
 	struct json_object *facts; /* from repair_op_inspect; NULL if the node was not asked */
 	struct drbd_state drbd;
 	bool to_overwrite; /* the administrator has given up its devices, so it has no say */
+	int64_t new_volumes; /* bit I: this repair gives volume I another device, or its first */
 	bool has_diverged; /* it is stopped, and has writes that the source lacks */
 	bool is_victim; /* set by sides_choose() */
 };

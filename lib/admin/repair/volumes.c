@@ -47,7 +47,8 @@ struct volume {
 	uint64_t bytes; /* of the DRBD device */
 	unsigned int block_size;
 	struct device data, meta;
-	bool rebuild;
+	char *history; /* NULL unless it is stopped, and has data and metadata to keep */
+	bool is_new, rebuild;
 };
 
 struct rebuild {
@@ -56,13 +57,15 @@ struct rebuild {
 	struct volume volumes[DRBD_MAX_VOLUMES];
 	char id[NONCE_SIZE];
 	char **overwrite;
-	bool is_new, id_is_unique, config_only;
+	bool id_is_unique, config_only;
 	struct json_object *changes;
 	struct ferry_deadline deadline;
 };
 
 static void rebuild_clear(struct rebuild *rebuild)
 {
+	array_for_each (volume, rebuild->volumes, DRBD_MAX_VOLUMES)
+		g_free(volume->history);
 	g_strfreev(rebuild->overwrite);
 }
 
@@ -142,36 +145,47 @@ static int find_device(const struct rebuild *rebuild, struct device *device,
 	return 0;
 }
 
-static bool has_metadata(const struct rebuild *rebuild, const struct volume *volume)
+/*
+ * Returns the output of drbdmeta's COMMAND, get-gi or show-gi, which the caller frees; or NULL if
+ * VOLUME has no metadata that can be read. What matters here is the same for every peer.
+ */
+static char *read_metadata(const struct rebuild *rebuild, const struct volume *volume,
+			   const char *command)
 {
 	const bool external = volume->meta.path[0];
 
-	for (const char *const *format = ARGV("v09", "v08"); *format; format++)
-		if (RUN(rebuild->deadline, NULL, NULL, "drbdmeta", "-", *format,
+	for (const char *const *format = ARGV("v09", "v08"); *format; format++) {
+		g_autofree char *output = NULL;
+
+		/* --force lets drbdmeta read a device that is attached. */
+		if (RUN(rebuild->deadline, &output, NULL, "drbdmeta", "--force", "-", *format,
 			external ? volume->meta.path : volume->data.path,
-			external ? "flex-external" : "internal", "dstate") == 0)
-			return true;
-	return false;
+			external ? "flex-external" : "internal", command,
+			g_str_equal(*format, "v09") ? "--node-id=0" : NULL) == 0)
+			return take_ptr(output);
+	}
+	return NULL;
 }
 
-/*
- * Set "diverged" in REPLY if the stopped volume I has complete data of a generation that is not in
- * HISTORY, which is that of the good replica.
- */
-static int compare_generation(const struct rebuild *rebuild, unsigned int i, const char *history,
-			      struct json_object *reply, struct ferry_error *err)
+/* The size that the metadata gives the DRBD device, or 0. */
+static uint64_t read_last_size(const struct rebuild *rebuild, const struct volume *volume)
 {
-	const struct volume *volume = &rebuild->volumes[i];
-	const bool external = volume->meta.path[0];
-	g_autofree char *own = NULL;
-	/* The generation and the flag that matter here are the same for every peer. */
-	const int r = RUN(rebuild->deadline, &own, err, "drbdmeta", "-", "v09",
-			  external ? volume->meta.path : volume->data.path,
-			  external ? "flex-external" : "internal", "get-gi", "--node-id=0");
+	g_autofree char *text = read_metadata(rebuild, volume, "show-gi");
+	g_auto(GStrv) parts = g_regex_split_simple("([0-9]+) sectors", text ? text : "", 0, 0);
 
-	if (r == 0 && !drbd_history_supersedes(history, i, own))
-		json_add_bool(reply, "diverged", true);
-	return r;
+	return g_strv_length(parts) < 2 ? 0 : g_ascii_strtoull(parts[1], NULL, 10) * 512;
+}
+
+/* Whether a volume that is to be attached has data which is not in the good replica's HISTORY. */
+static bool has_diverged(const struct rebuild *rebuild, const char *history)
+{
+	for (unsigned int i = 0; i < rebuild->conf.nvolumes; i++) {
+		const struct volume *volume = &rebuild->volumes[i];
+
+		if (volume->history && !drbd_history_supersedes(history, i, volume->history))
+			return true;
+	}
+	return false;
 }
 
 /* Returns 1 if DEVICE has the tag of this resource, else 0 or -errno. */
@@ -261,9 +275,9 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 	if (r < 0)
 		return r;
 	if (!data->missing && !data->may_overwrite) {
-		if (rebuild->is_new)
+		if (volume->is_new)
 			return refuse_device(data, "exists already", err);
-		if (!has_metadata(rebuild, volume))
+		if (!volume->history)
 			return refuse_device(data, "has no DRBD metadata that can be read", err);
 		return meta->path[0] ? check_same_data(rebuild, volume, err) : 0;
 	}
@@ -506,18 +520,22 @@ static int check_no_conflict(const struct rebuild *rebuild, const char *snapshot
 				      err);
 }
 
-static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_object *good,
+static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_object *args,
 		       struct ferry_error *err)
 {
 	const char *const *overwrite = (const char *const *)rebuild->overwrite;
+	struct json_object *good = json_object_object_get(args, "volumes");
 	struct volume *volume = &rebuild->volumes[i];
 
+	volume->is_new = json_get_number(args, "new_volumes") >> i & 1;
 	volume->number = rebuild->conf.volumes[i];
 	volume->minor = rebuild->conf.minors[i];
 	volume->data.path = rebuild->conf.disks[i];
 	volume->meta.path = rebuild->conf.meta_disks[i];
-	if (!good && rebuild->config_only)
+	if (!good && rebuild->config_only) {
+		volume->bytes = read_last_size(rebuild, volume);
 		return 0;
+	}
 	if (json_array_length(good) != rebuild->conf.nvolumes ||
 	    json_get_number(json_object_array_get_idx(good, i), "number") != volume->number)
 		return error_fail(err, EINVAL,
@@ -532,6 +550,9 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	volume->data.may_overwrite = g_strv_contains(overwrite, volume->data.path);
 	volume->meta.bytes = replica_size_of_metadata(volume->bytes);
 	volume->meta.may_overwrite = g_strv_contains(overwrite, volume->meta.path);
+	if (!rebuild->state.exists && !volume->data.may_overwrite &&
+	    access(volume->data.path, F_OK) == 0)
+		volume->history = read_metadata(rebuild, volume, "get-gi");
 	return 0;
 }
 
@@ -544,7 +565,6 @@ static int load(struct rebuild *rebuild, const char *resource, struct json_objec
 
 	rebuild->id_is_unique = json_get_bool(args, "id_is_unique");
 	rebuild->config_only = json_get_bool(args, "config_only");
-	rebuild->is_new = json_get_bool(args, "is_new");
 	rebuild->overwrite = g_strsplit(json_get_string(args, "overwrite"), ",", 0);
 	if (r == 0)
 		r = drbd_files_parse(snapshot, resource, g_get_host_name(), rebuild->deadline,
@@ -552,7 +572,7 @@ static int load(struct rebuild *rebuild, const char *resource, struct json_objec
 	if (r == 0)
 		r = drbd_get_state(resource, rebuild->deadline, &rebuild->state, err);
 	for (unsigned int i = 0; r == 0 && i < rebuild->conf.nvolumes; i++)
-		r = read_volume(rebuild, i, json_object_object_get(args, "volumes"), err);
+		r = read_volume(rebuild, i, args, err);
 	if (r < 0 || json_get_bool(args, "apply"))
 		return r;
 	if (template && access(template, R_OK) < 0)
@@ -585,14 +605,13 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 	if (lock < 0)
 		return lock;
 	r = load(&rebuild, resource, args, err);
+	if (r == 0 && drbd_conf_has_quorum(&rebuild.conf))
+		json_add_bool(reply, "diverged",
+			      has_diverged(&rebuild, json_get_string(args, "history")));
 	if (r < 0 || rebuild.conf.is_tiebreaker || rebuild.config_only)
 		return r;
 	array_for_each (volume, rebuild.volumes, rebuild.conf.nvolumes) {
 		r = examine(&rebuild, volume, err);
-		if (r == 0 && !volume->rebuild && !rebuild.state.exists &&
-		    drbd_conf_has_quorum(&rebuild.conf))
-			r = compare_generation(&rebuild, (unsigned int)(volume - rebuild.volumes),
-					       json_get_string(args, "history"), reply, err);
 		if (r < 0)
 			return r;
 		if (!volume->rebuild)

@@ -129,6 +129,10 @@ ferry node1 repair vm1 --node "$at" --overwrite "$(on "$at" 'drbdadm sh-ll-dev v
 expect_result "the only current replica is not overwritten" 1 'no replica is provably up to date'
 good=$(sum "$at" $file)
 on "$at" "rm $file"
+on "$(peer_of "$at")" "sed -i 's/size 16384s/size 4M/' $file"
+ferry node1 repair vm1 --yes
+expect_result "nor is it given a file with an old size" 1 'size would truncate vm1/1'
+on "$(peer_of "$at")" "sed -i 's/size 4M/size 16384s/' $file"
 ferry node1 repair vm1 --yes
 expect_result "the file without which it cannot start is copied" 1 'only files can be repaired'
 is "... and is the old one" "$(sum "$at" $file)" "$good"

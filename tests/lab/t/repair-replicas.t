@@ -23,7 +23,7 @@ scenario() {
 marks() { for node in $DATA_NODES; do read_mark "$node"; done | xargs; }
 # write_alone TEXT: $third writes that on its own
 write_alone() {
-	on "$third" 'set -e; drbdadm down vm1; drbdadm new-resource --quorum=off vm1
+	on "$third" 'drbdadm down vm1; set -e; drbdadm new-resource --quorum=off vm1
 		drbdadm new-minor vm1; drbdadm attach vm1; drbdadm primary --force vm1'
 	mark "$third" '$(drbdadm sh-dev vm1/0)' "$1"
 	witness_ticks vg0 5
@@ -81,8 +81,10 @@ scenario
 must "it fails again" stop_third
 write_alone stopped
 on "$third" 'drbdadm down vm1'
+ferry "$at" repair vm1 --node "$at" --dry-run
+expect_result "the repair of another node would not connect to it" 1 "$third: keep it disconnected"
 ferry "$at" repair vm1 --yes
-expect_result "one that has diverged stays disconnected" 1 "$third: keep it disconnected"
+expect_result "one that has diverged stays disconnected" 1 "once the replica on $third runs"
 must "it starts" await_disk_only_on "$DATA_NODES"
 ferry "$at" repair vm1 --yes
 expect_result "the administrator must choose" 1 'split brain; .*--keep'
