@@ -648,7 +648,8 @@ static void warn_of_missing(const struct view *view, const struct managed_guest 
 
 	attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
 	ptr_array_for_each (const xmlNode, disk, guest->disks)
-		if (resources_hold_sets(disk, "target-role")) {
+		if (resources_hold_sets(disk, "target-role") ||
+		    resources_hold_sets(guest->primitive, "target-role")) {
 			advise(state,
 			       "a repair has stopped it; if that was interrupted, run it again: "
 			       "ferry repair %s",
@@ -1002,7 +1003,8 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		read_failures(view, guest, ret_state);
 	read_reports(view, guest, ret_state);
 	ret_state->disabled =
-		g_ascii_strcasecmp(cib_meta(guest->primitive, "target-role"), "Stopped") == 0;
+		g_ascii_strcasecmp(cib_meta(guest->primitive, "target-role"), "Stopped") == 0 &&
+		!resources_hold_sets(guest->primitive, "target-role");
 	if (ret_state->failed && is_in_maintenance(view, guest, ret_state->node))
 		ret_state->unmanaged = true;
 	add_warnings(view, guest, ret_state);

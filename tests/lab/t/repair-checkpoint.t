@@ -18,6 +18,8 @@ expect_result "the comparison finds damage" 2 '\[mismatch\]'
 inject "$at" ferry repair-demote
 ferry "$at" repair vm1 --keep "$peer" --yes
 ok "a repair is killed before the demotion" injected "$at" ferry repair-demote
+ferry "$at" status
+expect_result "status says why the guest is stopped" 0 "a repair has stopped it"
 ferry "$at" repair vm1 --keep "$peer" --yes
 expect_result "the next run completes it" 0 '^vm1 is repaired'
 ok "the guest was saved" traced "$since" "$at ferry-vm stop checkpoint-stored"
