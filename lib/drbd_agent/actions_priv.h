@@ -45,9 +45,9 @@ void drbd_agent_update_score(const struct drbd_agent_opts *opts, const struct dr
 
 /*
  * If the disk is not UpToDate, start a background process that sets the score as soon as it is.
- * Until the next monitor, Pacemaker would otherwise stop a guest that it could migrate here. The
- * process also exits if the resource goes down. The caller must hold no lock, because the process
- * would inherit it.
+ * Until the next monitor, Pacemaker would otherwise stop a guest that it could migrate here. Such a
+ * process also withdraws a published generation as soon as a Primary makes it obsolete. It exits if
+ * the resource goes down. The caller must hold no lock, because the process would inherit it.
  */
 void drbd_agent_follow_resync(const struct drbd_agent_opts *opts, const struct drbd_state *state);
 

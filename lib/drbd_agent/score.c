@@ -187,6 +187,18 @@ static bool is_uptodate_or_down(const struct drbd_state *state, void *arg)
 	return !state->exists || drbd_all_uptodate(state) || drbd_is_tiebreaker(state);
 }
 
+/* Whether the disk is UpToDate, and has published a generation that a Primary will make obsolete.
+ */
+static bool has_report(const struct drbd_state *state)
+{
+	return drbd_all_uptodate(state) && fence_find_rival(state);
+}
+
+static bool lacks_report(const struct drbd_state *state, void *arg)
+{
+	return !has_report(state);
+}
+
 /* The background process of drbd_agent_follow_resync(). */
 static int follower_main(void *arg, struct detached *self, struct ferry_error *err)
 {
@@ -203,7 +215,10 @@ static int follower_main(void *arg, struct detached *self, struct ferry_error *e
 			      deadline_in(FOLLOWER_EXIT_MS), err);
 	if (lock < 0)
 		return lock;
-	r = drbd_wait(opts->resource, is_uptodate_or_down, NULL, deadline_never(), &state, err);
+	r = drbd_wait(opts->resource, lacks_report, NULL, deadline_never(), &state, err);
+	if (r == 0)
+		r = drbd_wait(opts->resource, is_uptodate_or_down, NULL, deadline_never(), &state,
+			      err);
 	if (r < 0 || !state.exists)
 		return r;
 
@@ -223,7 +238,8 @@ void drbd_agent_follow_resync(const struct drbd_agent_opts *opts, const struct d
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_agent_opts copy = *opts;
 
-	if (opts->instance && opts->daemonize && !is_uptodate_or_down(state, NULL) &&
+	if (opts->instance && opts->daemonize &&
+	    (!is_uptodate_or_down(state, NULL) || has_report(state)) &&
 	    detach_run(follower_main, &copy, &cause) < 0)
 		log_warning("%s: %s", opts->resource, cause.text);
 }
