@@ -501,7 +501,8 @@ static int check_result(const struct repair *repair, struct ferry_error *err)
 	if (repair->opts->node)
 		named = view_find_node(&view, repair->opts->node);
 	if (state.obstacle[0])
-		return error_fail(err, ENOENT, "it cannot fail over yet: %s", state.obstacle);
+		return error_fail(err, ENOENT, "it cannot fail over yet (see ferry verify): %s",
+				  state.obstacle);
 	if (state.redundancy == REDUNDANCY_UNKNOWN)
 		return error_fail(err, EHOSTUNREACH,
 				  "no other node has confirmed that it could start it; see ferry "

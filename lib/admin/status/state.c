@@ -819,7 +819,7 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 	const char *banned = find_banned_part(view, guest, node->name);
 
 	if (json_get_string(result, "obstacle")[0]) {
-		g_autofree char *context = g_strdup_printf("it could not start on %s:", node->name);
+		g_autofree char *context = g_strdup_printf("it would not start on %s:", node->name);
 
 		attend_to_error(state, PROBLEM_CANNOT_START, node->name, context,
 				json_get_string(result, "obstacle"));

@@ -366,9 +366,9 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 			verify_add(findings, PROBLEM_DRBD_FILE, guest->id, node->name,
 				   "DRBD's files lack the resource %s", resource);
 			verify_advise(findings,
-				      "if this node has never had a replica, ban the guest from "
-				      "it, or see --add in ferry(8); otherwise run: ferry repair "
-				      "%s",
+				      "if this node was never its replica or tiebreaker, ban the "
+				      "guest from it, or see --add in ferry(8); otherwise run: "
+				      "ferry repair %s",
 				      guest->id);
 		}
 		/* While the files differ, it is unknown which of them should be applied. */
@@ -425,8 +425,9 @@ static void judge_failover(const struct verify_facts *facts, const struct manage
 			verify_add(findings, PROBLEM_NO_FAILOVER, guest->id, lost->name,
 				   "without this node, Pacemaker would run it nowhere");
 			verify_advise(findings,
-				      "make another node available, and check the utilization and "
-				      "the constraints: crm_resource --stack --resource %s",
+				      "mend its other findings, make another node available, and "
+				      "check the utilization and the constraints: crm_resource "
+				      "--stack --resource %s",
 				      guest->id);
 		}
 	}

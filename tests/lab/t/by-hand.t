@@ -79,7 +79,7 @@ witness_ticks r0 5
 ok "... with its memory" witness_since r0 "$since"
 
 on "$to" "rm $XML"
-ok "a peer without the XML is reported" says "could not start on $to: $XML.*ferry repair vm1"
+ok "a peer without the XML is reported" says "would not start on $to: $XML.*ferry repair vm1"
 ok "... and is no redundancy" status_is vm1 '.redundancy == "degraded"'
 ferry "$at" recover vm1
 expect_result "... which ferry recover does not call recovered" 1 "ferry repair vm1"

@@ -416,7 +416,7 @@ static void test_obstacle_outlasts_cleanup(void **state)
 	cluster.obstacle = "no XML";
 	assert_int_equal(recover(), -ENOTCONN);
 	assert_string_equal(error.text,
-			    "vm1 is not redundant: it could not start on node2: no XML");
+			    "vm1 is not redundant: it would not start on node2: no XML");
 }
 
 static void test_clocks(void **state)
