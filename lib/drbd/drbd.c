@@ -13,6 +13,7 @@
 #include "lib/drbd/dual.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/find.h"
+#include "lib/drbd/generation.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -139,6 +140,33 @@ int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *pee
 	}
 	*ret_history = g_strdup(history->str);
 	return 0;
+}
+
+int drbd_leave_shared_generation(const struct drbd_state *state, struct ferry_deadline deadline,
+				 struct ferry_error *err)
+{
+	bool shared = false;
+	int r = 0;
+
+	if (state->npeers < 2 || drbd_any_peer_connected(state))
+		return 0;
+	drbd_for_each_peer (peer, state) {
+		g_autofree char *history = NULL;
+
+		if (drbd_peer_is_tiebreaker(peer))
+			continue;
+		r = drbd_get_history(state, peer, deadline, &history, err);
+		if (r < 0)
+			return r;
+		shared |= drbd_history_shares_current(history);
+	}
+	drbd_for_each_volume (volume, state) {
+		g_autofree char *minor = g_strdup_printf("%d", volume->minor);
+
+		if (r == 0 && shared)
+			r = RUN(deadline, NULL, err, "drbdsetup", "new-current-uuid", minor);
+	}
+	return r;
 }
 
 int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline, bool *ret_allowed,

@@ -169,6 +169,13 @@ int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *pee
 		     struct ferry_deadline deadline, char **ret_history, struct ferry_error *err);
 
 /*
+ * On a new Primary without connections, begin the generation that DRBD 9 may omit. See "A failed
+ * disk" in doc/design/fencing.md.
+ */
+int drbd_leave_shared_generation(const struct drbd_state *state, struct ferry_deadline deadline,
+				 struct ferry_error *err);
+
+/*
  * Set the fencing policy, the protocol and auto-promote as in the snapshot (files.h), if the kernel
  * has weaker ones. A file may have been corrected without "drbdadm adjust".
  */

@@ -27,3 +27,6 @@ bool drbd_history_supersedes(const char *history, unsigned int index, const char
 
 /* With DRBD 9: whether a Secondary has crashed as Primary, and has not met its peers since. */
 bool drbd_history_has_crash(const char *history);
+
+/* Whether, for some volume, the peer's bitmap counts from the current generation itself. */
+bool drbd_history_shares_current(const char *history);

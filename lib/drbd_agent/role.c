@@ -154,7 +154,7 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 	r = drbd_watch_until(watch, is_promoted, NULL,
 			     deadline_min(opts->deadline, CONFIRM_TIMEOUT_MS), &state, NULL);
 	if (r == 0 && state.exists)
-		return 0;
+		return drbd_leave_shared_generation(&state, opts->deadline, err);
 	r = error_fail(err, EIO,
 		       "%s: disk is not up to date after promotion (role %s); demoted again",
 		       opts->resource, drbd_role_name(state.role));
