@@ -112,7 +112,8 @@ static char *format_generation(const struct drbd_state *state, const char *histo
 	if (!generation)
 		return NULL;
 	text = g_string_new(generation);
-	/* A Primary that is back from a crash has marked its activity log, but has no newer data.
+	/*
+	 * A Primary that is back from a crash has marked its activity log, but has no newer data.
 	 */
 	if (!drbd_all_uptodate(state) && drbd_history_has_crash(history))
 		return g_string_free(text, FALSE);
@@ -187,7 +188,8 @@ static bool is_uptodate_or_down(const struct drbd_state *state, void *arg)
 	return !state->exists || drbd_all_uptodate(state) || drbd_is_tiebreaker(state);
 }
 
-/* Whether the disk is UpToDate, and has published a generation that a Primary will make obsolete.
+/*
+ * Whether the disk is UpToDate, and has published a generation that a Primary will make obsolete.
  */
 static bool has_report(const struct drbd_state *state)
 {

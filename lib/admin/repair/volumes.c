@@ -283,7 +283,8 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 	}
 	if (meta->path[0] && !meta->missing && !meta->may_overwrite) {
 		r = is_ours(rebuild, meta, "", err);
-		/* A tag made from a name counts only while the rebuild that gave it is unfinished.
+		/*
+		 * A tag made from a name counts only while the rebuild that gave it is unfinished.
 		 */
 		if (r > 0 && !rebuild->id_is_unique)
 			r = is_ours(rebuild, data, NEW_SUFFIX, err);
