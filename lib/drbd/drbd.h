@@ -129,7 +129,10 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 /* Drop what the monitors have noted about the connections of a resource that goes down. */
 void drbd_forget_connections(const char *resource);
 
-/* Detect and end a stall: see "Stalled resyncs" in doc/design/drbd9.md. Each monitor calls this. */
+/*
+ * Detect and end a stall: see "Stalled resyncs" in doc/design/drbd9.md. With DRBD 8.4, end a resync
+ * that only its target has finished. Each monitor calls this.
+ */
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err);
 

@@ -187,3 +187,15 @@ const struct drbd_peer *drbd_find_marked_peer(const struct drbd_state *state)
 {
 	return drbd_follows_primary(state) ? find_secondary(state, keeps_marks) : NULL;
 }
+
+static bool has_nothing_to_send(const struct drbd_peer_volume *volume)
+{
+	return volume->out_of_sync_kib == 0 && strcmp(volume->replication, "SyncSource") == 0;
+}
+
+const struct drbd_peer *drbd_find_finished_target(const struct drbd_state *state)
+{
+	const struct drbd_peer *peer = find_peer(state, DRBD_SECONDARY, has_nothing_to_send);
+
+	return peer && drbd_peer_out_of_sync_kib(peer) == 0 ? peer : NULL;
+}

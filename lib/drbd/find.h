@@ -44,3 +44,6 @@ const struct drbd_peer *drbd_find_outdated_peer(const struct drbd_state *state);
 
 /* Another Secondary for which blocks are marked, although both are in sync with the Primary. */
 const struct drbd_peer *drbd_find_marked_peer(const struct drbd_state *state);
+
+/* A Secondary for which this node is still SyncSource, although no block is left; or NULL. */
+const struct drbd_peer *drbd_find_finished_target(const struct drbd_state *state);

@@ -29,7 +29,7 @@
 static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnect", NULL };
 
 /*
- * The node ID of a peer with which a resync does not begin. The mtime is when that was first seen.
+ * The node ID of a peer with which a resync is stuck. The mtime is when that was first seen.
  */
 static const struct statefile stalled_file = { STATEFILE_RUN "/drbd", ".stalled", NULL };
 /* The node ID of a peer that was disconnected to end a stall, until it is connected again. */
@@ -189,27 +189,66 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 	return 0;
 }
 
+/* Note that PEER (NULL: none) seems stuck. Returns 1 if that has lasted, else 0 or -errno. */
+static int note_stall(const char *resource, const struct drbd_peer *peer, struct ferry_error *err)
+{
+	if (!peer)
+		return statefile_remove(&stalled_file, resource, err);
+	if (!names_peer(&stalled_file, resource, peer)) {
+		g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+
+		return statefile_write(&stalled_file, resource, id, err);
+	}
+	if (statefile_is_recent(&stalled_file, resource, STALL_TIMEOUT_S))
+		return 0;
+	statefile_remove(&stalled_file, resource, NULL);
+	return 1;
+}
+
+/*
+ * DRBD 8.4 ignores its target's report of the end of a resync if that overtakes the last
+ * acknowledgement. It then stays SyncSource, and the peer stays banned. The next handshake corrects
+ * that, and copies what was written meanwhile. Source: receive_state() and drbd_uuid_compare().
+ */
+static int end_finished_resync(const struct drbd_state *state, struct ferry_deadline deadline,
+			       struct ferry_error *err)
+{
+	const char *resource = state->resource;
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	int r = 0;
+
+	if (statefile_exists(&restart_file, resource)) {
+		if (drbd_standalone(state))
+			r = drbd_connect(state, deadline, err);
+		return r < 0 ? r : statefile_remove(&restart_file, resource, err);
+	}
+	r = note_stall(resource, drbd_find_finished_target(state), err);
+	if (r <= 0)
+		return r;
+	r = statefile_write(&restart_file, resource, "0", err);
+	if (r < 0)
+		return r;
+	log_warning("%s has missed the end of its resync; reconnecting", resource);
+	trace_event("resync-restarted", "%s", resource);
+	return drbd_run_drbdadm(drbd_snapshot_path(resource, path), "disconnect", resource,
+				deadline, err);
+}
+
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err)
 {
 	const struct drbd_peer *peer = drbd_find_stalled_peer(state);
+	int r;
 
 	if (state->npeers < 2)
-		return 0;
+		return drbd_module_major() == 8 ? end_finished_resync(state, deadline, err) : 0;
 	if (drbd_find_unfollowed_primary(state))
 		return drbd_resync_left_behind(state, deadline, err);
 	if (statefile_exists(&restart_file, state->resource))
 		return finish_restart(state, deadline, err);
-	if (!peer)
-		return statefile_remove(&stalled_file, state->resource, err);
-	if (!names_peer(&stalled_file, state->resource, peer)) {
-		g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-
-		return statefile_write(&stalled_file, state->resource, id, err);
-	}
-	if (statefile_is_recent(&stalled_file, state->resource, STALL_TIMEOUT_S))
-		return 0;
-	statefile_remove(&stalled_file, state->resource, NULL);
+	r = note_stall(state->resource, peer, err);
+	if (r <= 0)
+		return r;
 	return drbd_restart_connection(state->resource, peer, deadline, err);
 }
 
