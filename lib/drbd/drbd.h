@@ -90,7 +90,11 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
  */
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Disconnect from PEER (DRBD 9 only). With FORCE, the peer is not asked to agree. */
+/* Disconnect from PEER, and wait until the connection is StandAlone. Idempotent. */
+int drbd_make_standalone(const char *resource, const struct drbd_peer *peer,
+			 struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Begin to disconnect from PEER. With FORCE, DRBD 9 does not ask the peer to agree. */
 int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
 			 struct ferry_deadline deadline, struct ferry_error *err);
 
@@ -115,7 +119,7 @@ void drbd_read_last_attempt(struct drbd_state *state);
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);
 
-/* Disconnect from PEER, another Secondary. drbd_restart_stalled_resync() connects it again. */
+/* Disconnect from PEER, a Secondary. drbd_restart_stalled_resync() connects it again. */
 int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err);
 

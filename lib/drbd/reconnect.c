@@ -36,6 +36,7 @@ static const struct statefile stalled_file = { STATEFILE_RUN "/drbd", ".stalled"
 static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart", NULL };
 
 #define STALL_TIMEOUT_S 15
+#define DISCONNECT_TIMEOUT_MS 30000
 
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
@@ -55,9 +56,34 @@ int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, boo
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
 
+	if (drbd_module_major() == 8)
+		return drbd_run_drbdadm(drbd_snapshot_path(resource, path), "disconnect", resource,
+					deadline, err);
 	return RUN(deadline, NULL, err, "drbdsetup", "disconnect", resource, id,
 		   force ? "--force" : NULL);
+}
+
+static bool is_standalone(const struct drbd_state *state, void *arg)
+{
+	const struct drbd_peer *wanted = arg;
+
+	drbd_for_each_peer (peer, state)
+		if (peer->node_id == wanted->node_id)
+			return g_str_equal(peer->connection, "StandAlone");
+	return true;
+}
+
+int drbd_make_standalone(const char *resource, const struct drbd_peer *peer,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+
+	/* This fails if the connection is StandAlone already. The wait finds any other failure. */
+	drbd_disconnect_peer(resource, peer, false, deadline, NULL);
+	return drbd_wait(resource, is_standalone, (void *)peer,
+			 deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &state, err);
 }
 
 int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
@@ -136,8 +162,11 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 		if (peer->connected &&
 		    statefile_is_recent(&restart_file, state->resource, STALL_TIMEOUT_S))
 			return 0;
-		r = connect_peer(state->resource, peer, deadline, err);
+		if (state->npeers > 1)
+			r = connect_peer(state->resource, peer, deadline, err);
 	}
+	if (state->npeers <= 1 && drbd_standalone(state))
+		r = drbd_connect(state, deadline, err);
 	if (r < 0)
 		return r;
 	return statefile_remove(&restart_file, state->resource, err);
@@ -210,39 +239,20 @@ static int note_stall(const char *resource, const struct drbd_peer *peer, struct
  * acknowledgement. It then stays SyncSource, and the peer stays banned. The next handshake corrects
  * that, and copies what was written meanwhile. Source: receive_state() and drbd_uuid_compare().
  */
-static int end_finished_resync(const struct drbd_state *state, struct ferry_deadline deadline,
-			       struct ferry_error *err)
+static const struct drbd_peer *find_stuck_peer(const struct drbd_state *state)
 {
-	const char *resource = state->resource;
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
-	int r = 0;
-
-	if (statefile_exists(&restart_file, resource)) {
-		if (drbd_standalone(state))
-			r = drbd_connect(state, deadline, err);
-		return r < 0 ? r : statefile_remove(&restart_file, resource, err);
-	}
-	r = note_stall(resource, drbd_find_finished_target(state), err);
-	if (r <= 0)
-		return r;
-	r = statefile_write(&restart_file, resource, "0", err);
-	if (r < 0)
-		return r;
-	log_warning("%s has missed the end of its resync; reconnecting", resource);
-	trace_event("resync-restarted", "%s", resource);
-	return drbd_run_drbdadm(drbd_snapshot_path(resource, path), "disconnect", resource,
-				deadline, err);
+	return state->npeers < 2 ? drbd_find_finished_target(state) : drbd_find_stalled_peer(state);
 }
 
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err)
 {
-	const struct drbd_peer *peer = drbd_find_stalled_peer(state);
+	const struct drbd_peer *peer = find_stuck_peer(state);
 	int r;
 
-	if (state->npeers < 2)
-		return drbd_module_major() == 8 ? end_finished_resync(state, deadline, err) : 0;
-	if (drbd_find_unfollowed_primary(state))
+	if (state->npeers < 2 && drbd_module_major() != 8)
+		return 0;
+	if (state->npeers > 1 && drbd_find_unfollowed_primary(state))
 		return drbd_resync_left_behind(state, deadline, err);
 	if (statefile_exists(&restart_file, state->resource))
 		return finish_restart(state, deadline, err);

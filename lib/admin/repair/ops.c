@@ -20,7 +20,6 @@
 #include "lib/vm/guest/checkpoint.h"
 
 #define FILE_MAX (NODE_REQUEST_MAX / 4)
-#define DISCONNECT_TIMEOUT_MS 30000
 
 static int read_state(struct json_object *args, struct ferry_deadline deadline,
 		      struct drbd_state *ret_state, struct ferry_error *err)
@@ -303,39 +302,13 @@ static int require_secondary(const struct drbd_state *state, struct ferry_error 
 			  state->resource);
 }
 
-static bool is_standalone(const struct drbd_state *state, void *arg)
-{
-	const struct drbd_peer *wanted = arg;
-
-	drbd_for_each_peer (peer, state)
-		if (peer->node_id == wanted->node_id)
-			return g_str_equal(peer->connection, "StandAlone");
-	return true;
-}
-
-static int disconnect(const struct drbd_state *state, const struct drbd_peer *peer,
-		      struct ferry_deadline deadline, struct ferry_error *err)
-{
-	char buf[DRBD_SNAPSHOT_PATH_SIZE];
-	struct drbd_state later;
-
-	/* This fails if the connection is StandAlone already. The wait finds any other failure. */
-	if (drbd_module_major() >= 9)
-		drbd_disconnect_peer(state->resource, peer, false, deadline, NULL);
-	else
-		drbd_run_drbdadm(drbd_snapshot_path(state->resource, buf), "disconnect",
-				 state->resource, deadline, NULL);
-	return drbd_wait(state->resource, is_standalone, (void *)peer,
-			 deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &later, err);
-}
-
 /* Disconnect from PEER, and connect again with OPTION, which may be NULL. */
 static int reconnect(const struct drbd_state *state, const struct drbd_peer *peer,
 		     const char *option, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
 	char buf[DRBD_SNAPSHOT_PATH_SIZE];
-	const int r = disconnect(state, peer, deadline, err);
+	const int r = drbd_make_standalone(state->resource, peer, deadline, err);
 
 	if (r < 0)
 		return r;
@@ -356,7 +329,7 @@ static int disconnect_peers(struct json_object *args, struct json_object *reply,
 		return r;
 	drbd_for_each_peer (peer, &state)
 		if (r == 0 && json_get_bool(json_object_object_get(args, "peers"), peer->name))
-			r = disconnect(&state, peer, deadline, err);
+			r = drbd_make_standalone(state.resource, peer, deadline, err);
 	return r;
 }
 
