@@ -39,13 +39,6 @@ static int deliver(const char *const argv[], const char *input, struct ferry_dea
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 	int r = run_with_input(argv, input, deadline, &result, err);
 
-	if (r == -EACCES) {
-		error_clear(err);
-		return error_fail(err, EACCES,
-				  "the user %s may not execute %s; see its mode, and that of its "
-				  "directories",
-				  g_get_user_name(), argv[0]);
-	}
 	if (r < 0)
 		return r;
 	if (result.status != 0)

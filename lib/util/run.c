@@ -199,6 +199,11 @@ static int child_spawn(const char *const argv[], const char *const extra_env[], 
 		env[i] = *extra_env;
 	}
 	r = find_program(argv[0], path, sizeof path);
+	if (r == -EACCES)
+		return error_set(err, OCF_ERR_INSTALLED, EACCES,
+				 "the user %s may not execute %s; see its mode, and that of its "
+				 "directories",
+				 g_get_user_name(), argv[0]);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s is not installed: %s", argv[0],
 				 strerror(-r));

@@ -18,7 +18,7 @@ for recipient in -oQ/tmp '|sh' a@b,c@d 'a b' a@ bin/page '/bin/echo x' 'A <a@b>'
 	expect 6 err 'expected one mail address' test "--recipient=$recipient"
 done
 expect 5 err 'cannot send .* to /no/such/program' test /no/such/program
-expect 1 err 'may not execute /etc/passwd' test /etc/passwd
+expect 5 err 'may not execute /etc/passwd' test /etc/passwd
 expect 1 err '/bin/false has exited with 1$' test /bin/false
 expect 0 err 'sent to /bin/true' test /bin/true
 
