@@ -97,7 +97,8 @@ int gate_start(const struct gate_opts *opts, struct ferry_error *err)
 	/* Check the role first: with auto-promote, opening the device would promote DRBD 9. */
 	if (state.role != DRBD_PRIMARY || !drbd_all_uptodate(&state))
 		return error_fail(err, EROFS,
-				  "the gate of '%s' stays closed: DRBD is %s%s; promote it first",
+				  "the gate of '%s' stays closed: DRBD is %s%s, and a gate opens "
+				  "only on an UpToDate Primary",
 				  opts->resource, drbd_role_name(state.role),
 				  state.role == DRBD_PRIMARY ? " with a disk that is not UpToDate"
 							     : "");

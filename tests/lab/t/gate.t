@@ -46,7 +46,7 @@ linear="0 $sectors linear 147:1 0"
 gate monitor ''
 expect_result "a closed gate: monitor says 7" 7
 gate open
-expect_result "the gate is not opened on a Secondary" 1 'Secondary; promote it first'
+expect_result "the gate is not opened on a Secondary" 1 'closed: DRBD is Secondary'
 is "the refused open leaves the gate closed" "$(gate_state)" closed
 run_on node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=512 count=1 iflag=direct"
 expect_result "a read through a closed gate fails" 1 'Input/output error'
@@ -199,7 +199,7 @@ is "the oversized gate is still closed, not suspended, with no inactive table" \
 	"$(gate_state)" closed
 set_gate_state closed
 run_on node2 "ferry-gate open --drbd-resource r1 --domain gatetest"
-expect_result "the peer does not open while this node is Primary" 1 'promote it first'
+expect_result "the peer does not open while this node is Primary" 1 'closed: DRBD is Secondary'
 gate close ''
 expect_result "close needs no --domain" 0
 gate open "--domain ../x"
