@@ -319,6 +319,11 @@ static int reconnect(const struct drbd_state *state, const struct drbd_peer *pee
 		   drbd_snapshot_path(state->resource, buf), "connect", state->resource, option);
 }
 
+static bool is_listed(struct json_object *args, const char *list, const struct drbd_peer *peer)
+{
+	return json_get_bool(json_object_object_get(args, list), peer->name);
+}
+
 static int disconnect_peers(struct json_object *args, struct json_object *reply,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -328,7 +333,7 @@ static int disconnect_peers(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	drbd_for_each_peer (peer, &state)
-		if (r == 0 && json_get_bool(json_object_object_get(args, "peers"), peer->name))
+		if (r == 0 && is_listed(args, "peers", peer))
 			r = drbd_make_standalone(state.resource, peer, deadline, err);
 	return r;
 }
@@ -364,6 +369,53 @@ static int adjust_network(const struct drbd_state *state, struct ferry_deadline 
 	return drbd_run_drbdadm(file, "connect", state->resource, deadline, err);
 }
 
+/* Of DRBD 9's commands, only del-peer withdraws --discard-my-data. The metadata stays as it is. */
+static int delete_connections(const struct drbd_state *state, struct ferry_deadline deadline,
+			      struct ferry_error *err)
+{
+	int r = 0;
+
+	drbd_for_each_peer (peer, state) {
+		g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+
+		if (r == 0 && g_str_equal(peer->connection, "StandAlone"))
+			r = RUN(deadline, NULL, err, "drbdsetup", "del-peer", state->resource, id);
+	}
+	return r;
+}
+
+/* drbdadm connects all peers. Undo that for those that were StandAlone BEFORE, and may not be. */
+static int keep_apart(struct json_object *args, const struct drbd_state *before,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = read_state(args, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	drbd_for_each_peer (old, before) {
+		if (!g_str_equal(old->connection, "StandAlone") || drbd_peer_is_tiebreaker(old) ||
+		    is_listed(args, "examined", old))
+			continue;
+		drbd_for_each_peer (peer, &state)
+			if (r == 0 && g_str_equal(peer->name, old->name))
+				r = drbd_make_standalone(state.resource, peer, deadline, err);
+	}
+	return r;
+}
+
+static int connect_as_victim(const struct drbd_state *state, const char *source,
+			     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r = require_secondary(state, err);
+
+	/* DRBD 9 would keep the option for a peer that is away, and then revert to its old data. */
+	drbd_for_each_peer (peer, state)
+		if (r == 0 && !peer->connected && g_str_equal(source, peer->name))
+			r = reconnect(state, peer, "--discard-my-data", deadline, err);
+	return r;
+}
+
 static int connect_peers(struct json_object *args, struct json_object *reply,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -375,15 +427,16 @@ static int connect_peers(struct json_object *args, struct json_object *reply,
 	r = drbd_snapshot_update(state.resource, deadline, err);
 	if (r < 0)
 		return r;
-	if (!json_object_object_get(args, "discard"))
-		return adjust_network(&state, deadline, err);
-	r = require_secondary(&state, err);
-	/* DRBD 9 would keep the option for a peer that is away, and then revert to its old data. */
-	drbd_for_each_peer (peer, &state)
-		if (r == 0 && !peer->connected &&
-		    g_str_equal(json_get_string(args, "discard"), peer->name))
-			r = reconnect(&state, peer, "--discard-my-data", deadline, err);
-	return r;
+	if (json_object_object_get(args, "discard"))
+		return connect_as_victim(&state, json_get_string(args, "discard"), deadline, err);
+	if (json_get_bool(args, "was_chosen") && state.role == DRBD_SECONDARY &&
+	    drbd_module_major() >= 9)
+		r = delete_connections(&state, deadline, err);
+	if (r == 0)
+		r = adjust_network(&state, deadline, err);
+	if (r < 0 || !json_object_object_get(args, "examined"))
+		return r;
+	return keep_apart(args, &state, deadline, err);
 }
 
 const struct node_op repair_op_connect = { "repair-connect", connect_peers };

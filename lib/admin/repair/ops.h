@@ -49,7 +49,9 @@ extern const struct node_op repair_op_disconnect;
 
 /*
  * Apply the files' hosts and network options, and connect. With "discard", the name of a peer, this
- * Secondary instead becomes the victim of a split brain with that one.
+ * Secondary instead becomes the victim of a split brain with that one. With "was_chosen", it
+ * withdraws that, in case an earlier run has chosen the other side. With "examined", an object with
+ * names of peers, any other replica stays StandAlone if it is.
  */
 extern const struct node_op repair_op_connect;
 
@@ -79,7 +81,8 @@ extern const struct node_op repair_op_forget;
  *
  * Without "apply", this only checks, and with "config_only" just the configuration. It then replies
  * with "changes", an array of one line each. Any file "template" must exist. With DRBD's quorum,
- * "diverged" says that a stopped volume has data which the good replica's "history" lacks.
+ * "diverged" says that a stopped volume has data which the good replica's "history" lacks, and
+ * "unreadable" that this is unknown.
  */
 extern const struct node_op repair_op_volumes;
 

@@ -129,6 +129,7 @@ static int plan_volumes(struct repair *repair, struct side *side, struct ferry_e
 				  "--overwrite \"%s\": not a backing device on %s; write it as "
 				  "drbdadm sh-ll-dev %s does there",
 				  repair->opts->overwrite, side->name, repair->conf.resource);
+	side->is_unreadable = json_get_bool(reply, "unreadable");
 	if (r == 0 && repair->sides.source && json_get_bool(reply, "diverged"))
 		return plan_isolation(repair, side, err);
 	return r;
@@ -175,7 +176,7 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 	if (!repair_covers(repair, side) && !repair_covers(repair, other))
 		return false;
 	/* A node in standby must find its peers ready when it starts. */
-	return other->facts && repair_find_host(repair, other->name);
+	return other->facts && !other->is_unreadable && repair_find_host(repair, other->name);
 }
 
 static void plan_resync(struct repair *repair, const struct side *side)

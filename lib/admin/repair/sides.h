@@ -16,6 +16,7 @@ struct side {
 	bool to_overwrite; /* the administrator has given up its devices, so it has no say */
 	int64_t new_volumes; /* bit I: this repair gives volume I another device, or its first */
 	bool has_diverged; /* it is stopped, and has writes that the source lacks */
+	bool is_unreadable; /* it is stopped, stays so, and may have such writes */
 	bool is_victim; /* set by sides_choose() */
 };
 

@@ -92,7 +92,7 @@ static int isolate_diverged(void *data, struct ferry_error *err)
 
 /*
  * After a demotion, DRBD 9 would overwrite the side to keep from any victim that it is connected
- * to.
+ * to. And an earlier run may have left that side waiting to discard its data.
  */
 static int separate_sides(void *data, struct ferry_error *err)
 {
@@ -100,8 +100,8 @@ static int separate_sides(void *data, struct ferry_error *err)
 	int r = 0;
 
 	for_each_side (side, &repair->sides)
-		if (r == 0 && repair->sides.dispute == DISPUTE_SPLIT_BRAIN &&
-		    side->drbd.npeers > 1 && side_has_data(side) && !side->is_victim) {
+		if (r == 0 && repair->sides.dispute == DISPUTE_SPLIT_BRAIN && side_has_data(side) &&
+		    !side->is_victim) {
 			TASKS(repair, side) |= TASK_CONNECT;
 			r = disconnect(repair, side, false, err);
 		}
@@ -257,7 +257,7 @@ static int connect_source(void *data, struct ferry_error *err)
 
 	if (repair->sides.dispute != DISPUTE_SPLIT_BRAIN)
 		return 0;
-	return repair_call(repair, repair->sides.source, &repair_op_connect, NULL, NULL, err);
+	return repair_connect(repair, repair->sides.source, err);
 }
 
 static int discard_victim(const struct repair *repair, const struct side *side, bool full,
@@ -309,7 +309,7 @@ static int connect_nodes(void *data, struct ferry_error *err)
 
 	for_each_side (side, &repair->sides)
 		if (r == 0 && (TASKS(repair, side) & TASK_CONNECT) && !may_be_victim(repair, side))
-			r = repair_call(repair, side, &repair_op_connect, NULL, NULL, err);
+			r = repair_connect(repair, side, err);
 	return r;
 }
 
@@ -350,7 +350,7 @@ static int rejoin_victims(void *data, struct ferry_error *err)
 			continue;
 		r = repair_await_resync(repair, err);
 		if (r == 0)
-			r = repair_call(repair, side, &repair_op_connect, NULL, NULL, err);
+			r = repair_connect(repair, side, err);
 	}
 	return r;
 }
@@ -366,7 +366,7 @@ static int reconnect_tiebreakers(struct repair *repair, struct ferry_error *err)
 		TASKS(repair, side) |= TASK_CONNECT;
 		r = disconnect(repair, side, true, err);
 		if (r == 0)
-			r = repair_call(repair, side, &repair_op_connect, NULL, NULL, err);
+			r = repair_connect(repair, side, err);
 		if (r == 0)
 			r = repair_update_state(repair, side, 0, err);
 	}

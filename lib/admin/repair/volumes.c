@@ -167,13 +167,13 @@ static char *read_metadata(const struct rebuild *rebuild, const struct volume *v
 	return NULL;
 }
 
-/* The size that the metadata gives the DRBD device, or 0. */
+/* The size that the metadata gives the DRBD device, or UINT64_MAX if that is unknown. */
 static uint64_t read_last_size(const struct rebuild *rebuild, const struct volume *volume)
 {
 	g_autofree char *text = read_metadata(rebuild, volume, "show-gi");
 	g_auto(GStrv) parts = g_regex_split_simple("([0-9]+) sectors", text ? text : "", 0, 0);
 
-	return g_strv_length(parts) < 2 ? 0 : g_ascii_strtoull(parts[1], NULL, 10) * 512;
+	return g_strv_length(parts) < 2 ? UINT64_MAX : g_ascii_strtoull(parts[1], NULL, 10) * 512;
 }
 
 /* Whether a volume that is to be attached has data which is not in the good replica's HISTORY. */
@@ -185,6 +185,17 @@ static bool has_diverged(const struct rebuild *rebuild, const char *history)
 		if (volume->history && !drbd_history_supersedes(history, i, volume->history))
 			return true;
 	}
+	return false;
+}
+
+/* Whether a stopped volume that is left as it is has no metadata that can be read. */
+static bool is_unreadable(const struct rebuild *rebuild)
+{
+	if (rebuild->state.exists || !rebuild->config_only || rebuild->conf.is_tiebreaker)
+		return false;
+	for (unsigned int i = 0; i < rebuild->conf.nvolumes; i++)
+		if (!rebuild->volumes[i].history)
+			return true;
 	return false;
 }
 
@@ -489,7 +500,7 @@ static int check_config(const struct rebuild *rebuild, const char *snapshot,
 	array_for_each (volume, rebuild->volumes, rebuild->conf.nvolumes) {
 		if (is_truncated(commands, volume))
 			return error_fail(err, EINVAL,
-					  "the option size would truncate %s/%d; delete it from "
+					  "the option size could truncate %s/%d; delete it from "
 					  "DRBD's files",
 					  resource, volume->number);
 		if (running &&
@@ -606,9 +617,11 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 	if (lock < 0)
 		return lock;
 	r = load(&rebuild, resource, args, err);
-	if (r == 0 && drbd_conf_has_quorum(&rebuild.conf))
+	if (r == 0 && drbd_conf_has_quorum(&rebuild.conf)) {
 		json_add_bool(reply, "diverged",
 			      has_diverged(&rebuild, json_get_string(args, "history")));
+		json_add_bool(reply, "unreadable", is_unreadable(&rebuild));
+	}
 	if (r < 0 || rebuild.conf.is_tiebreaker || rebuild.config_only)
 		return r;
 	array_for_each (volume, rebuild.volumes, rebuild.conf.nvolumes) {

@@ -83,6 +83,15 @@ write_alone stopped
 on "$third" 'drbdadm down vm1'
 ferry "$at" repair vm1 --node "$at" --dry-run
 expect_result "the repair of another node would not connect to it" 1 "$third: keep it disconnected"
+on "$third" 'lvchange -an vg0/vm1-drbd0'
+on "$at" "drbdadm disconnect vm1:$third"
+on "$second" 'drbdadm disconnect vm1'
+ferry "$at" repair vm1 --node "$second" --yes
+expect_result "another node is repaired while its metadata cannot be read" 0 'is repaired'
+for node in "$at" "$second"; do
+	is "... and $node stays apart" "$(on "$node" "drbdadm cstate vm1:$third")" StandAlone
+done
+on "$third" 'lvchange -ay vg0/vm1-drbd0'
 ferry "$at" repair vm1 --yes
 expect_result "one that has diverged stays disconnected" 1 "once the replica on $third runs"
 must "it starts" await_disk_only_on "$DATA_NODES"

@@ -119,6 +119,14 @@ check_and_swap
 split second
 set_stop_mode checkpoint
 nonce=$(witness_now vg0 | cut -d' ' -f1)
+# Without the network, the victim of a first choice still waits to discard its data.
+choice=$(now_ms)
+cut_link "$peer" data
+ferry "$at" repair vm1 --keep "$at" --yes --timeout 20
+expect_result "a repair without the network does not end" 1 'time'
+ok "... but has told the victim" traced "$choice" repair-rejoin
+choice=$(now_ms)
+(wait_until "the new choice" 120 traced "$choice" repair-demote; heal_link "$peer" data) &
 repairs "the other side is kept" "$at" vm1 --keep "$peer"
 is "the victim has its data" "$(read_mark "$at")" "second-$peer"
 ok "the victim has saved the guest" traced "$since" "$at ferry-vm stop checkpoint-stored"
