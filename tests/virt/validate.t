@@ -197,7 +197,8 @@ domain_xml machine | sed "s/'pc'/'pc-q35-99'/" >/machine.xml
 domain_xml vm1 | sed 's/>vm1</>twin</' >/twin.xml
 guests=$(jq -cn '["good", "machine", "twin"] | map({id: ., kind: 0, config: "/\(.).xml"})')
 report() { node_op report "{\"guests\": $guests, \"readiness\": $1}"; }
-report true | jq -r '.readiness | to_entries[] | "\(.key): \(.value.obstacle)"' >"$tmp/output"
+report true |
+	jq -r '.readiness | to_entries[] | "\(.key): \(.value.obstacles[0])"' >"$tmp/output"
 expect_output "a report judges each guest by its own XML" "good: null" \
 	"machine 'pc-q35-99' is not supported" "twin: libvirt already has 'vm1'"
 if needs strace "the cost of an inactive domain"; then

@@ -222,14 +222,17 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 		const struct examiner examiner = { conn, validator, readiness->with_details,
 						   servers };
 		struct findings findings = FINDINGS_INIT;
-		struct json_object *result;
+		struct json_object *result, *obstacles;
 
 		if (json_get_number(request, "kind") != GUEST_VM || deadline_passed(last))
 			continue;
 		result = json_add_object(results, json_get_string(request, "id"));
 		examine_guest(&examiner, request, result, &findings);
-		if (findings_get(&findings, 0))
-			json_add_string(result, "obstacle", findings_get(&findings, 0)->text);
+		obstacles = json_add_array(result, "obstacles");
+		for (size_t i = 0;
+		     findings_get(&findings, i) && (i == 0 || readiness->with_details); i++)
+			json_append(obstacles,
+				    json_object_new_string(findings_get(&findings, i)->text));
 	}
 	text = json_object_to_json_string(reply);
 	return io_write_all(fd, text, strlen(text));

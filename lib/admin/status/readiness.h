@@ -19,7 +19,7 @@ struct readiness *readiness_begin(struct json_object *args, struct ferry_deadlin
  * If the child has finished, REPLY gets the object "readiness", with a member for each ID that was
  * examined before the deadline. Each member has:
  *
- *   obstacle          why a start would fail, or ""
+ *   obstacles         an array of the reasons why a start would fail; without details, the first
  *   problems          lesser ones, from problems_to_json(); each message follows the node's name
  *   digest            of the domain XML file, or of a definition's UUID and writable disks; or ""
  *   defined           true if the digest is that of a definition in libvirt

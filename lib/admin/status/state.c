@@ -817,12 +817,14 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 {
 	struct json_object *result = get_readiness(node, guest);
 	const char *banned = find_banned_part(view, guest, node->name);
+	struct json_object *obstacles = json_object_object_get(result, "obstacles");
 
-	if (json_get_string(result, "obstacle")[0]) {
+	if (json_array_length(obstacles) > 0) {
 		g_autofree char *context = g_strdup_printf("it would not start on %s:", node->name);
 
-		attend_to_error(state, PROBLEM_CANNOT_START, node->name, context,
-				json_get_string(result, "obstacle"));
+		for (size_t i = 0; i < json_array_length(obstacles); i++)
+			attend_to_error(state, PROBLEM_CANNOT_START, node->name, context,
+					json_string_at(obstacles, i));
 		return REDUNDANCY_LOST;
 	}
 	if (banned) {

@@ -107,6 +107,9 @@ with_edit "$DATA_NODES" $XML 's,>1</vcpu,>2</vcpu,' "another CPU in the XML" \
 	"1 unsaved-change:vm1:node1"
 bridge="s,</devices>,<interface type='bridge'><source bridge='br9'/></interface>&,"
 with_edit node2 $XML "$bridge" "a missing bridge" "2 cannot-start:vm1:node2 xml-differs:vm1:node2"
+with_edit node2 $XML "$bridge; s/br9/br8/; $bridge" "two of them" \
+	"2 cannot-start:vm1:node2 xml-differs:vm1:node2"
+ok "... are both named" jq -e 'tostring | test("br8") and test("br9")' "$FERRY_LAB_DIR/verify.json"
 on node2 'modprobe tun && ip link add br9 type bridge'
 with_edit node2 $XML "$bridge" "a bridge that is down" "2 no-link:vm1:node2 xml-differs:vm1:node2"
 ok "it gets a port" on node2 'ip link set br9 up &&

@@ -151,7 +151,7 @@ WRAP(void, node_call_all, struct node_result *results, size_t count, const struc
 			g_strdup_printf("{\"guests\":{\"vm1\":{\"name\":\"vm1\",\"state\":\"%s\","
 					"\"drbd\":"
 					"{\"primary\":%s,\"problem\":\"%s\",\"repair\":%d}}},"
-					"\"readiness\":{\"vm1\":{\"obstacle\":\"%s\"}}}",
+					"\"readiness\":{\"vm1\":{\"obstacles\":[%s]}}}",
 					i == 0 && !cluster.stopped ? "running" : "",
 					i == cluster.primary ? "true" : "false", cluster.problem,
 					(int)cluster.repair[i], i == 0 ? "" : cluster.obstacle);
@@ -413,7 +413,7 @@ static void test_failed_start_on_peer(void **state)
 static void test_obstacle_outlasts_cleanup(void **state)
 {
 	cluster.failure = "old";
-	cluster.obstacle = "no XML";
+	cluster.obstacle = "\"no XML\"";
 	assert_int_equal(recover(), -ENOTCONN);
 	assert_string_equal(error.text,
 			    "vm1 is not redundant: it would not start on node2: no XML");
