@@ -313,8 +313,10 @@ static void read_drbd(struct json_object *drbd, const char *node, struct guest_s
 	 * Take the most serious repair that any node reports: the first node to detect a split
 	 * brain may disconnect before the other has detected it.
 	 */
-	if (json_get_number(drbd, "repair") > state->repair)
+	if (json_get_number(drbd, "repair") > state->repair) {
 		state->repair = (enum drbd_repair)json_get_number(drbd, "repair");
+		state->repair_node = node;
+	}
 	/* For everything else, use the Primary's report, or without a Primary the first one. */
 	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
 		return;
@@ -576,15 +578,16 @@ static void warn_of_lost_redundancy(const struct view *view, const struct manage
 	const enum problem_code code = classify_lost_redundancy(state->repair);
 	const bool is_damaged = code == PROBLEM_MISMATCH || code == PROBLEM_SPLIT_BRAIN;
 	const char *reporter = state->problem_node, *text = state->redundancy_problem;
+	const char *node = code == PROBLEM_STANDALONE ? state->repair_node : "";
 
 	/* A problem may speak of "the peer", so name its reporter unless the guest is there. */
 	if (state->has_spare)
-		attend(state, is_damaged ? code : PROBLEM_LESS_REDUNDANT, "",
+		attend(state, is_damaged ? code : PROBLEM_LESS_REDUNDANT, node,
 		       "less redundant: on %s, %s", reporter, text);
 	else if (reporter[0] && state->node[0] && strcmp(reporter, state->node) != 0)
-		attend(state, code, "", "not redundant: as %s sees it, %s", reporter, text);
+		attend(state, code, node, "not redundant: as %s sees it, %s", reporter, text);
 	else
-		attend(state, code, "", "not redundant: %s", text);
+		attend(state, code, node, "not redundant: %s", text);
 	if (state->repair_hint[0])
 		advise(state, "%s", state->repair_hint);
 	else if (!lacks_node(view, guest))
@@ -993,6 +996,7 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		.noted_node = "",
 		.redundancy_problem = "",
 		.problem_node = "",
+		.repair_node = "",
 		.obstacle = "",
 		.target = "",
 		.checkpoint_node = "",

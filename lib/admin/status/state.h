@@ -67,6 +67,7 @@ struct guest_state {
 	bool has_spare; /* some Secondary is state_has_current_replica() */
 	const char *obstacle; /* with VIEW_READINESS: why no other node could start it */
 	enum drbd_repair repair; /* the highest that a node reports */
+	const char *repair_node; /* the first node that reports it, or "" */
 	char repair_hint[256]; /* if redundancy is lost, and only an administrator can restore it */
 
 	/* While a migration worker runs on NODE; see struct virt_progress. */

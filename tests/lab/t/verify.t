@@ -312,7 +312,7 @@ change 'crm configure delete with-data data-first && crm resource stop c-data'
 
 # --- the replicas
 on node2 'drbdadm disconnect vm1'
-comes_to "a disconnected replica" "2 standalone:vm1:"
+comes_to "a disconnected replica" "2 standalone:vm1:node2"
 advises standalone '^run: ferry repair vm1$'
 on node2 'drbdadm connect vm1'
 comes_to "it is connected again" 0
