@@ -69,7 +69,26 @@ bool view_node_is(const struct view_node *node, const char *name)
 	return node && cib_is_true(cib_attr(node->status, name));
 }
 
-bool view_clone_is_on(const struct view *view, const xmlNode *clone, const char *node)
+/* Whether CLONE has an instance for a third node, and for each from which it is not banned. */
+static bool has_instance_for(const struct view *view, const xmlNode *clone, const char *name)
+{
+	const int64_t instances = g_ascii_strtoll(cib_meta(clone, "clone-max"), NULL, 10);
+	int64_t allowed = view->nodes->len;
+
+	if (instances <= 2)
+		return false;
+	xml_for_each_child (ban, xml_child(view->configuration, "constraints"), "rsc_location") {
+		if (!xml_prop_is(ban, "rsc", cib_id(clone)) ||
+		    !xml_prop_is(ban, "score", "-INFINITY") || xml_prop_is(ban, "role", "Promoted"))
+			continue;
+		if (xml_prop_is(ban, "node", name))
+			return false;
+		allowed--;
+	}
+	return instances >= allowed;
+}
+
+bool view_clone_belongs_on(const struct view *view, const xmlNode *clone, const char *node)
 {
 	const GPtrArray *instances =
 		view->instances ? g_hash_table_lookup(view->instances,
@@ -79,7 +98,7 @@ bool view_clone_is_on(const struct view *view, const xmlNode *clone, const char 
 	for (unsigned int i = 0; instances && i < instances->len; i++)
 		if (xml_prop_is(xml_child(instances->pdata[i], "node"), "name", node))
 			return true;
-	return false;
+	return has_instance_for(view, clone, node);
 }
 
 int view_call(const struct view *view, const char *node, const struct node_op *op,

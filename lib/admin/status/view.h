@@ -90,8 +90,8 @@ const struct managed_guest *view_require_guest(const struct view *view, const ch
 /* Whether crm_mon shows the flag NAME, such as "standby", for NODE, which may be NULL. */
 bool view_node_is(const struct view_node *node, const char *name);
 
-/* Whether crm_mon shows an instance of CLONE, an element of the configuration, on NODE. */
-bool view_clone_is_on(const struct view *view, const xmlNode *clone, const char *node);
+/* Whether an instance of CLONE, an element of the configuration, runs on NODE or ought to. */
+bool view_clone_belongs_on(const struct view *view, const xmlNode *clone, const char *node);
 
 /* node_call() for a node of the cluster, which may be the local one. Releases ARGS. */
 int view_call(const struct view *view, const char *node, const struct node_op *op,

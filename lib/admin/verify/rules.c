@@ -46,7 +46,7 @@ static bool is_host(const struct verify_facts *facts, const struct managed_guest
 		    const xmlNode *disk, const char *node)
 {
 	return inventory_may_run(guest, node) ||
-	       (disk && view_clone_is_on(facts->view, disk, node));
+	       (disk && view_clone_belongs_on(facts->view, disk, node));
 }
 
 /* Compare a text in the surveys of all nodes. */

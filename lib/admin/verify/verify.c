@@ -112,16 +112,16 @@ static bool is_only_tiebreaker(const struct view *view, const struct view_node *
 		return false;
 	ptr_array_for_each (const struct managed_guest, guest, view->guests)
 		ptr_array_for_each (const xmlNode, disk, guest->disks)
-			if (view_clone_is_on(view, disk, node->name))
+			if (view_clone_belongs_on(view, disk, node->name))
 				return true;
 	return false;
 }
 
-static void survey_nodes(const struct verification *verification, bool tiebreakers)
+static void survey_nodes(const struct verification *verification, struct json_object *args,
+			 bool tiebreakers)
 {
 	const struct view *view = &verification->view;
 	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len);
-	json_auto struct json_object *args = make_request(&verification->facts);
 	size_t count = 0;
 
 	json_add_bool(args, "tiebreaker", tiebreakers);
@@ -285,6 +285,7 @@ int verify_cluster(const char *guest, GPtrArray *findings, struct ferry_deadline
 		.deadline = deadline,
 	};
 	const struct managed_guest *only = NULL;
+	json_auto struct json_object *request = NULL;
 	g_autofree char *votes = NULL;
 	/* Even one guest's fate depends on all others, with which it competes for memory. */
 	int r = load_states(&verification, err);
@@ -296,8 +297,9 @@ int verify_cluster(const char *guest, GPtrArray *findings, struct ferry_deadline
 		if (!only)
 			return -ENOENT;
 	}
-	survey_nodes(&verification, false);
-	survey_nodes(&verification, true);
+	request = make_request(&verification.facts);
+	survey_nodes(&verification, request, false);
+	survey_nodes(&verification, request, true);
 	view_for_each_node (node, &verification.view) {
 		if (node->online)
 			predict_failover(&verification, node->name);

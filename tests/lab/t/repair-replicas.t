@@ -116,6 +116,10 @@ expect_result "verify finds nothing" 0 '^OK: '
 on node3 'rm /etc/drbd.d/vm1.res'
 ferry node1 verify
 expect_result "it finds the tiebreaker's lost file" 2 "node3.*lack the resource vm1"
+on node3 'drbdsetup down vm1'
+must "it cannot start without that" await_disk_only_on "node1 node2"
+ferry node1 verify
+expect_result "... which is still found" 2 "node3.*lack the resource vm1"
 repairs "the tiebreaker's file is repaired" node1 vm1
 ok "... and is there" on node3 'test -s /etc/drbd.d/vm1.res'
 at=node1 second=node3 third=node2
