@@ -261,21 +261,16 @@ int repair_call_volumes(const struct repair *repair, const struct side *side, bo
 	return repair_call(repair, side, &repair_op_volumes, args, ret_reply, err);
 }
 
-int repair_connect(const struct repair *repair, const struct side *side, struct ferry_error *err)
+int repair_connect(const struct repair *repair, const struct side *side, struct json_object *args,
+		   struct ferry_error *err)
 {
-	struct json_object *args = json_object_new_object();
+	struct json_object *except;
 
-	json_add_bool(args, "was_chosen",
-		      side == repair->sides.source && repair->sides.dispute == DISPUTE_SPLIT_BRAIN);
-	/* With its quorum, DRBD would overwrite a replica that has diverged as soon as it started.
-	 */
-	if (drbd_conf_has_quorum(&repair->conf)) {
-		struct json_object *examined = json_add_object(args, "examined");
-
-		for_each_side (other, &repair->sides)
-			if (other->facts && !other->is_unreadable && side_find_peer(side, other))
-				json_add_bool(examined, side_find_peer(side, other)->name, true);
-	}
+	if (!args)
+		args = json_object_new_object();
+	except = json_add_object(args, "except");
+	drbd_for_each_peer (peer, &side->drbd)
+		json_add_bool(except, peer->name, side->kept_apart >> peer->node_id & 1);
 	return repair_call(repair, side, &repair_op_connect, args, NULL, err);
 }
 

@@ -324,18 +324,27 @@ static bool is_listed(struct json_object *args, const char *list, const struct d
 	return json_get_bool(json_object_object_get(args, list), peer->name);
 }
 
+static int disconnect_listed(struct json_object *args, const char *list,
+			     const struct drbd_state *state, struct ferry_deadline deadline,
+			     struct ferry_error *err)
+{
+	int r = 0;
+
+	drbd_for_each_peer (peer, state)
+		if (r == 0 && is_listed(args, list, peer))
+			r = drbd_make_standalone(state->resource, peer, deadline, err);
+	return r;
+}
+
 static int disconnect_peers(struct json_object *args, struct json_object *reply,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct drbd_state state;
-	int r = read_state(args, deadline, &state, err);
+	const int r = read_state(args, deadline, &state, err);
 
 	if (r < 0)
 		return r;
-	drbd_for_each_peer (peer, &state)
-		if (r == 0 && is_listed(args, "peers", peer))
-			r = drbd_make_standalone(state.resource, peer, deadline, err);
-	return r;
+	return disconnect_listed(args, "peers", &state, deadline, err);
 }
 
 const struct node_op repair_op_disconnect = { "repair-disconnect", disconnect_peers };
@@ -370,38 +379,24 @@ static int adjust_network(const struct drbd_state *state, struct ferry_deadline 
 }
 
 /* Of DRBD 9's commands, only del-peer withdraws --discard-my-data. The metadata stays as it is. */
-static int delete_connections(const struct drbd_state *state, struct ferry_deadline deadline,
-			      struct ferry_error *err)
+static int delete_connections(struct json_object *args, const struct drbd_state *state,
+			      struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = 0;
-
+	if (state->role != DRBD_SECONDARY || drbd_module_major() < 9)
+		return 0;
 	drbd_for_each_peer (peer, state) {
 		g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+		int r;
 
-		if (r == 0 && g_str_equal(peer->connection, "StandAlone"))
-			r = RUN(deadline, NULL, err, "drbdsetup", "del-peer", state->resource, id);
-	}
-	return r;
-}
-
-/* drbdadm connects all peers. Undo that for those that were StandAlone BEFORE, and may not be. */
-static int keep_apart(struct json_object *args, const struct drbd_state *before,
-		      struct ferry_deadline deadline, struct ferry_error *err)
-{
-	struct drbd_state state;
-	int r = read_state(args, deadline, &state, err);
-
-	if (r < 0)
-		return r;
-	drbd_for_each_peer (old, before) {
-		if (!g_str_equal(old->connection, "StandAlone") || drbd_peer_is_tiebreaker(old) ||
-		    is_listed(args, "examined", old))
+		if (!is_listed(args, "victims", peer) ||
+		    !g_str_equal(peer->connection, "StandAlone"))
 			continue;
-		drbd_for_each_peer (peer, &state)
-			if (r == 0 && g_str_equal(peer->name, old->name))
-				r = drbd_make_standalone(state.resource, peer, deadline, err);
+		r = RUN(deadline, NULL, err, "drbdsetup", "del-peer", state->resource, id);
+		if (r < 0)
+			return r;
+		trace_event("peer-deleted", "%s: %s", state->resource, peer->name);
 	}
-	return r;
+	return 0;
 }
 
 static int connect_as_victim(const struct drbd_state *state, const char *source,
@@ -420,7 +415,7 @@ static int connect_peers(struct json_object *args, struct json_object *reply,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct drbd_state state;
-	int r = read_state(args, deadline, &state, err);
+	int undone, r = read_state(args, deadline, &state, err);
 
 	if (r < 0 || !state.exists)
 		return r;
@@ -429,14 +424,13 @@ static int connect_peers(struct json_object *args, struct json_object *reply,
 		return r;
 	if (json_object_object_get(args, "discard"))
 		return connect_as_victim(&state, json_get_string(args, "discard"), deadline, err);
-	if (json_get_bool(args, "was_chosen") && state.role == DRBD_SECONDARY &&
-	    drbd_module_major() >= 9)
-		r = delete_connections(&state, deadline, err);
-	if (r == 0)
-		r = adjust_network(&state, deadline, err);
-	if (r < 0 || !json_object_object_get(args, "examined"))
+	r = delete_connections(args, &state, deadline, err);
+	if (r < 0)
 		return r;
-	return keep_apart(args, &state, deadline, err);
+	/* drbdadm cannot leave out a peer, and may have connected it before a failure. */
+	r = adjust_network(&state, deadline, err);
+	undone = disconnect_listed(args, "except", &state, deadline, err);
+	return r < 0 ? r : undone;
 }
 
 const struct node_op repair_op_connect = { "repair-connect", connect_peers };

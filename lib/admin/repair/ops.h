@@ -49,9 +49,9 @@ extern const struct node_op repair_op_disconnect;
 
 /*
  * Apply the files' hosts and network options, and connect. With "discard", the name of a peer, this
- * Secondary instead becomes the victim of a split brain with that one. With "was_chosen", it
- * withdraws that, in case an earlier run has chosen the other side. With "examined", an object with
- * names of peers, any other replica stays StandAlone if it is.
+ * Secondary instead becomes the victim of a split brain with that one. Two objects have names of
+ * peers: towards the "victims", an earlier run's "discard" is withdrawn, and those in "except" end
+ * up StandAlone.
  */
 extern const struct node_op repair_op_connect;
 

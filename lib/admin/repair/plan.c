@@ -225,6 +225,40 @@ static int check_isolation(const struct repair *repair, const struct side *side,
 	return 0;
 }
 
+/* Whether PEER of SIDE stays a host, and nothing is known of its data. */
+static bool is_unexamined(const struct repair *repair, const struct side *side,
+			  const struct drbd_peer *peer)
+{
+	for_each_side (other, &repair->sides)
+		if (other->facts && side_find_peer(side, other) == peer)
+			return other->is_unreadable;
+	array_for_each (host, repair->conf.hosts, repair->conf.nhosts)
+		if (g_str_equal(*host, peer->name))
+			return true;
+	return false;
+}
+
+/* Such a replica may have been disconnected because it has diverged: see plan_isolation(). */
+static int keep_unexamined_apart(struct repair *repair, struct side *side, struct ferry_error *err)
+{
+	drbd_for_each_peer (peer, &side->drbd) {
+		if (!g_str_equal(peer->connection, "StandAlone") ||
+		    !is_unexamined(repair, side, peer))
+			continue;
+		side->kept_apart |= UINT64_C(1) << peer->node_id;
+		for_each_side (other, &repair->sides)
+			if (TASKS(repair, other) & TASK_START)
+				return error_fail(err, EBUSY,
+						  "%s would connect to %s, whose replica cannot be "
+						  "examined; repair that too, or if its data may "
+						  "be overwritten, run on %s: drbdadm connect "
+						  "%s:%s",
+						  other->name, peer->name, side->name,
+						  repair->conf.resource, peer->name);
+	}
+	return 0;
+}
+
 /*
  * No replica is provably good, as REFUSAL says, but a lost file may be why the good one cannot
  * start. Files are copied, and no device is touched.
@@ -268,6 +302,9 @@ static int plan_disk(struct repair *repair, struct ferry_error *err)
 	for_each_side (side, &repair->sides)
 		if (r == 0 && side->facts && repair_find_host(repair, side->name))
 			r = plan_replica(repair, side, err);
+	for_each_side (side, &repair->sides)
+		if (r == 0 && drbd_conf_has_quorum(&repair->conf))
+			r = keep_unexamined_apart(repair, side, err);
 	if (r < 0)
 		return r;
 	/* A node makes all of its connections at once, so the others must wait too. */

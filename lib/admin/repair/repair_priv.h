@@ -36,8 +36,9 @@ bool repair_covers(const struct repair *repair, const struct side *side);
 void repair_add_task(struct repair *repair, const struct side *side, unsigned int task,
 		     const char *fmt, ...) G_GNUC_PRINTF(4, 5);
 
-/* Connect SIDE to its peers, except those of which it is unknown whether they have diverged. */
-int repair_connect(const struct repair *repair, const struct side *side, struct ferry_error *err);
+/* Call repair_op_connect, except for the peers that SIDE keeps apart. ARGS is as above. */
+int repair_connect(const struct repair *repair, const struct side *side, struct json_object *args,
+		   struct ferry_error *err);
 
 /* Call repair_op_volumes. */
 int repair_call_volumes(const struct repair *repair, const struct side *side, bool apply,

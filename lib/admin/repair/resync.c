@@ -252,8 +252,8 @@ static void retry_tiebreaker(const struct repair *repair, const struct side *sid
 	    (!drbd_is_tiebreaker(&side->drbd) && !drbd_is_tiebreaker(&other->drbd)))
 		return;
 	/* Either may fail because the connection has just changed, and is then repeated. */
-	repair_connect(repair, side, NULL);
-	repair_connect(repair, other, NULL);
+	repair_connect(repair, side, NULL, NULL);
+	repair_connect(repair, other, NULL, NULL);
 }
 
 int repair_await_links(struct repair *repair, struct ferry_error *err)

@@ -58,12 +58,26 @@ static bool is_ahead(const struct side *side, const struct side *other)
 	return generation && !drbd_history_includes(side_get_history(other, side), generation);
 }
 
+/*
+ * Whether a repair was interrupted while SIDE had deleted its connection to the victim OTHER. DRBD
+ * shows no generations without one.
+ */
+static bool lacks_connection(const struct side *side, const struct side *other)
+{
+	return json_get_number(side->facts, "drbd_major") >= 9 &&
+	       side->drbd.role == DRBD_SECONDARY && !drbd_any_peer_primary(&side->drbd) &&
+	       !side_find_peer(side, other) &&
+	       (side->drbd.npeers == 0 || side_find_peer(other, side));
+}
+
 /* The kernel's log alone would not do: it wraps, and a disconnect hides the verdict. */
 static bool are_split(const struct side *a, const struct side *b)
 {
 	if (side_is_linked(a, b) || !side_has_data(a) || !side_has_data(b) || a->to_overwrite ||
 	    b->to_overwrite)
 		return false;
+	if (lacks_connection(a, b) || lacks_connection(b, a))
+		return true;
 	return (is_ahead(a, b) && is_ahead(b, a)) || json_get_bool(a->facts, "split_brain") ||
 	       json_get_bool(b->facts, "split_brain");
 }

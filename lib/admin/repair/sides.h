@@ -17,6 +17,7 @@ struct side {
 	int64_t new_volumes; /* bit I: this repair gives volume I another device, or its first */
 	bool has_diverged; /* it is stopped, and has writes that the source lacks */
 	bool is_unreadable; /* it is stopped, stays so, and may have such writes */
+	uint64_t kept_apart; /* bit I: the peer with that node ID stays StandAlone */
 	bool is_victim; /* set by sides_choose() */
 };
 

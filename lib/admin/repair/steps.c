@@ -63,7 +63,16 @@ static int create_volumes(void *data, struct ferry_error *err)
 	return r;
 }
 
-/* Disconnect SIDE from the victims and from replicas that have diverged, or from ALL. */
+/* Add to PEERS the names by which SIDE knows the victims, and the replicas that have diverged. */
+static void list_victims(const struct repair *repair, const struct side *side,
+			 struct json_object *peers)
+{
+	for_each_side (victim, &repair->sides)
+		if ((victim->is_victim || victim->has_diverged) && side_find_peer(side, victim))
+			json_add_bool(peers, side_find_peer(side, victim)->name, true);
+}
+
+/* Disconnect SIDE from those, or from ALL. */
 static int disconnect(const struct repair *repair, const struct side *side, bool all,
 		      struct ferry_error *err)
 {
@@ -72,9 +81,7 @@ static int disconnect(const struct repair *repair, const struct side *side, bool
 
 	drbd_for_each_peer (peer, &side->drbd)
 		json_add_bool(peers, peer->name, all);
-	for_each_side (victim, &repair->sides)
-		if ((victim->is_victim || victim->has_diverged) && side_find_peer(side, victim))
-			json_add_bool(peers, side_find_peer(side, victim)->name, true);
+	list_victims(repair, side, peers);
 	return repair_call(repair, side, &repair_op_disconnect, args, NULL, err);
 }
 
@@ -247,17 +254,17 @@ static int declare_current(void *data, struct ferry_error *err)
 			   err);
 }
 
-/*
- * DRBD 9 remembers --discard-my-data until a handshake. If the source were not listening yet, an
- * interruption would leave that option to a run that may want to keep the other side.
- */
+/* The source listens first, so that a victim waits to discard its data as briefly as possible. */
 static int connect_source(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
+	struct json_object *args;
 
 	if (repair->sides.dispute != DISPUTE_SPLIT_BRAIN)
 		return 0;
-	return repair_connect(repair, repair->sides.source, err);
+	args = json_object_new_object();
+	list_victims(repair, repair->sides.source, json_add_object(args, "victims"));
+	return repair_connect(repair, repair->sides.source, args, err);
 }
 
 static int discard_victim(const struct repair *repair, const struct side *side, bool full,
@@ -309,7 +316,7 @@ static int connect_nodes(void *data, struct ferry_error *err)
 
 	for_each_side (side, &repair->sides)
 		if (r == 0 && (TASKS(repair, side) & TASK_CONNECT) && !may_be_victim(repair, side))
-			r = repair_connect(repair, side, err);
+			r = repair_connect(repair, side, NULL, err);
 	return r;
 }
 
@@ -350,7 +357,7 @@ static int rejoin_victims(void *data, struct ferry_error *err)
 			continue;
 		r = repair_await_resync(repair, err);
 		if (r == 0)
-			r = repair_connect(repair, side, err);
+			r = repair_connect(repair, side, NULL, err);
 	}
 	return r;
 }
@@ -366,7 +373,7 @@ static int reconnect_tiebreakers(struct repair *repair, struct ferry_error *err)
 		TASKS(repair, side) |= TASK_CONNECT;
 		r = disconnect(repair, side, true, err);
 		if (r == 0)
-			r = repair_connect(repair, side, err);
+			r = repair_connect(repair, side, NULL, err);
 		if (r == 0)
 			r = repair_update_state(repair, side, 0, err);
 	}
@@ -381,6 +388,10 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 
 	if (!repair_stops_guest(repair))
 		return 0;
+	/* The hold stays for the next run, in which the administrator chooses a side. */
+	for_each_side (side, &repair->sides)
+		if (side->has_diverged)
+			return 0;
 	trace_event("repair-release", "%s", repair->view.guest->id);
 	r = repair_await_resync(repair, err);
 	if (r == 0)
@@ -426,10 +437,16 @@ static void trace_step(void *arg, const struct job_step *step)
 static int renew_plan(struct repair *repair, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) agreed = g_ptr_array_ref(repair->plan);
+	const enum dispute dispute = repair->sides.dispute;
 	const int r = repair_plan(repair, repair->view.guest->id, err);
 
 	if (r < 0)
 		return r;
+	if (dispute != DISPUTE_NONE && repair->sides.dispute == DISPUTE_NONE)
+		return error_fail(err, ESTALE,
+				  "the replicas are no longer in dispute, so --keep has had no "
+				  "effect; the "
+				  "kernel's log shows the direction of any resync");
 	ptr_array_for_each (const char, line, repair->plan)
 		if (!id_list_has(agreed, line))
 			return error_fail(err, ESTALE,

@@ -498,9 +498,15 @@ static int check_config(const struct rebuild *rebuild, const char *snapshot,
 	if (r < 0 || rebuild->conf.is_tiebreaker)
 		return r;
 	array_for_each (volume, rebuild->volumes, rebuild->conf.nvolumes) {
+		if (volume->bytes == UINT64_MAX && is_truncated(commands, volume))
+			return error_fail(err, EIO,
+					  "the metadata of %s cannot be read, so the option size "
+					  "cannot be checked; activate that device, or first "
+					  "repair another node with --node",
+					  volume->data.path);
 		if (is_truncated(commands, volume))
 			return error_fail(err, EINVAL,
-					  "the option size could truncate %s/%d; delete it from "
+					  "the option size would truncate %s/%d; delete it from "
 					  "DRBD's files",
 					  resource, volume->number);
 		if (running &&
@@ -545,7 +551,8 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	volume->data.path = rebuild->conf.disks[i];
 	volume->meta.path = rebuild->conf.meta_disks[i];
 	if (!good && rebuild->config_only) {
-		volume->bytes = read_last_size(rebuild, volume);
+		find_device(rebuild, &volume->data, NULL);
+		volume->bytes = volume->data.missing ? 0 : read_last_size(rebuild, volume);
 		return 0;
 	}
 	if (json_array_length(good) != rebuild->conf.nvolumes ||

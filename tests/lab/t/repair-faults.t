@@ -50,7 +50,7 @@ ok "... of which the old one is kept" on node2 "grep -q ko-count $file~"
 is "the XML" "$(sum node2 /etc/ferry/vm1.xml)" "$xml"
 on node1 "sed -i 's/size 16384s/size 4M/' $file"
 ferry node1 repair vm1 --yes
-expect_result "a size that would truncate the disk is not spread" 1 'size could truncate vm1/1'
+expect_result "a size that would truncate the disk is not spread" 1 'size would truncate vm1/1'
 on node1 "sed -i 's/size 4M/size 16384s/; s,/dev/vg0/vm1-meta1,internal,' $file"
 ferry node1 repair vm1 --yes
 expect_result "nor is a wrong meta-disk" 1 'vm1/1 runs with other devices'
@@ -131,7 +131,7 @@ good=$(sum "$at" $file)
 on "$at" "rm $file"
 on "$(peer_of "$at")" "sed -i 's/size 16384s/size 4M/' $file"
 ferry node1 repair vm1 --yes
-expect_result "nor is it given a file with an old size" 1 'size could truncate vm1/1'
+expect_result "nor is it given a file with an old size" 1 'size would truncate vm1/1'
 on "$(peer_of "$at")" "sed -i 's/size 4M/size 16384s/' $file"
 ferry node1 repair vm1 --yes
 expect_result "the file without which it cannot start is copied" 1 'only files can be repaired'

@@ -124,6 +124,9 @@ repairs "the tiebreaker's file is repaired" node1 vm1
 ok "... and is there" on node3 'test -s /etc/drbd.d/vm1.res'
 at=node1 second=node3 third=node2
 diverge kept
+inject node2 ferry peer-deleted
+ferry node2 repair vm1 --keep node2 --yes
+ok "killed without a connection to the victim" injected node2 ferry peer-deleted
 repairs "the Secondary is kept" node1 vm1 --keep node2
 is "both have its write" "$(DATA_NODES="node1 node2" && marks)" "kept kept"
 ok "the guest runs" witness_ticks vg0 5
