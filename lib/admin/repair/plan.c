@@ -135,6 +135,15 @@ static int plan_volumes(struct repair *repair, struct side *side, struct ferry_e
 	return r;
 }
 
+/* This holds also while its disk is stopped. */
+static bool is_tiebreaker(const struct repair *repair, const struct side *side)
+{
+	array_for_each (host, repair->conf.tiebreakers, repair->conf.ntiebreakers)
+		if (g_strcmp0(*host, repair_find_host(repair, side->name)) == 0)
+			return true;
+	return false;
+}
+
 static int plan_replica(struct repair *repair, struct side *side, struct ferry_error *err)
 {
 	const bool covered = repair_covers(repair, side);
@@ -156,7 +165,8 @@ static int plan_replica(struct repair *repair, struct side *side, struct ferry_e
 			   "status",
 			   side->name, unavailable);
 	else
-		repair_add_task(repair, side, TASK_START, "start the replica");
+		repair_add_task(repair, side, TASK_START, "start the %s",
+				is_tiebreaker(repair, side) ? "tiebreaker" : "replica");
 	return 0;
 }
 
@@ -187,7 +197,10 @@ static void plan_resync(struct repair *repair, const struct side *side)
 
 	if (side != source && !drbd_is_tiebreaker(&side->drbd) && is_behind &&
 	    (side->is_victim || repair_covers(repair, side)))
-		repair_add_task(repair, side, TASK_AWAIT, "synchronize from %s", source->name);
+		repair_add_task(repair, side, TASK_AWAIT, "%s %s",
+				is_tiebreaker(repair, side) ? "wait for the connection to"
+							    : "synchronize from",
+				source->name);
 }
 
 static void note_absent_hosts(struct repair *repair)

@@ -779,6 +779,25 @@ static const char *find_banned_part(const struct view *view, const struct manage
 	return NULL;
 }
 
+static void warn_of_ban(const char *part, const char *node, struct guest_state *state)
+{
+	attend(state, PROBLEM_CONSTRAINT, node,
+	       "the constraint " BAN_PREFIX "%s-on-%s keeps it off that node", part, node);
+	advise(state, "run: crm resource clear %s", part);
+}
+
+/* A tiebreaker needs the disk, although the guest may not run there. */
+static void warn_of_banned_tiebreaker(const struct view *view, const struct managed_guest *guest,
+				      const char *node, struct guest_state *state)
+{
+	ptr_array_for_each (const xmlNode, disk, guest->disks) {
+		g_autofree char *ban = g_strdup_printf(BAN_PREFIX "%s-on-%s", cib_id(disk), node);
+
+		if (state->redundancy == REDUNDANCY_LOST && view_find_location(view, ban))
+			warn_of_ban(cib_id(disk), node, state);
+	}
+}
+
 /* Name the bans in the hint of the last message. */
 static void advise_of_bans(const struct view *view, const struct managed_guest *guest,
 			   struct guest_state *state)
@@ -831,10 +850,7 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 		return REDUNDANCY_LOST;
 	}
 	if (banned) {
-		attend(state, PROBLEM_CONSTRAINT, node->name,
-		       "the constraint " BAN_PREFIX "%s-on-%s keeps it off that node", banned,
-		       node->name);
-		advise(state, "run: crm resource clear %s", banned);
+		warn_of_ban(banned, node->name, state);
 		return REDUNDANCY_LOST;
 	}
 	if (state->redundancy == REDUNDANCY_FULL && is_still_banned(view, guest, node->name)) {
@@ -940,6 +956,8 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 	view_for_each_node (node, view) {
 		enum redundancy found;
 
+		if (!inventory_may_run(guest, node->name))
+			warn_of_banned_tiebreaker(view, guest, node->name, state);
 		if (!node->online || !inventory_may_run(guest, node->name))
 			continue;
 		read_problems(guest, node, state);

@@ -40,7 +40,8 @@ static const struct {
 	[PROBLEM_AUTHKEY] = { "authkey", HEALTH_CRITICAL, NULL },
 	[PROBLEM_CERTIFICATE] = { "certificate", HEALTH_WARNING, NULL },
 	[PROBLEM_CONNECTION] = { "connection", HEALTH_WARNING,
-				 "for the transport tls, run: ferry setup" },
+				 "check the network and the migration_* parameters of that guest; "
+				 "if its transport is tls, run: ferry setup" },
 	[PROBLEM_LVM_FILTER] = { "lvm-filter", HEALTH_WARNING, NULL },
 	[PROBLEM_SPACE] = { "space", HEALTH_WARNING, NULL },
 	[PROBLEM_UNUSED_VOLUME] = { "unused-volume", HEALTH_WARNING, NULL },

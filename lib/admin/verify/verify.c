@@ -194,7 +194,8 @@ static void check_connections(const struct verification *verification, const str
 						 to->name, (char **)params->pdata,
 						 verification->deadline, &err) < 0)
 			verify_add(verification->findings, PROBLEM_CONNECTION, "", to->name,
-				   "%s cannot migrate guests here: %s", from->name, err.text);
+				   "%s cannot migrate %s, or guests with the same route, here: %s",
+				   from->name, guest->id, err.text);
 	}
 }
 

@@ -113,6 +113,12 @@ must "convert with a tiebreaker" convert_guest node1 vm1 --peer node2 --tiebreak
 must "it is in order" replicas_whole
 ferry node1 verify --ignore lvm-filter
 expect_result "verify finds nothing" 0 '^OK: '
+admin 'crm resource ban c-disk-vm1 node3' >/dev/null 2>&1
+await_disk_only_on "node1 node2"
+ferry node1 verify
+expect_result "it finds a ban of the tiebreaker" 1 'crm resource clear c-disk-vm1'
+admin 'crm resource clear c-disk-vm1' >/dev/null 2>&1
+must "that is the fix" replicas_whole
 on node3 'rm /etc/drbd.d/vm1.res'
 ferry node1 verify
 expect_result "it finds the tiebreaker's lost file" 2 "node3.*lack the resource vm1"
