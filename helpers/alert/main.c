@@ -116,6 +116,21 @@ static int send_test(const struct alert_opts *opts, struct ferry_error *err)
 			  err);
 }
 
+/* Like Pacemaker, go on after a recipient has failed. Returns the first error. */
+static int test_recipients(struct alert_opts *opts, const xmlNode *alert, struct ferry_error *err)
+{
+	int r = 0;
+
+	xml_for_each_child (recipient, alert, "recipient") {
+		opts->recipient = cib_attr(recipient, "value");
+		if (r == 0)
+			r = send_test(opts, err);
+		else
+			call_or_warn(send_test, opts);
+	}
+	return r;
+}
+
 static int test_configured(struct alert_opts *opts, const xmlNode *alert, struct ferry_error *err)
 {
 	if (access(cib_attr(alert, "path"), X_OK) < 0)
@@ -129,15 +144,12 @@ static int test_configured(struct alert_opts *opts, const xmlNode *alert, struct
 	if (!xml_child(alert, "recipient"))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "alert %s has no recipient; see ferry-alert(8)", cib_id(alert));
-	xml_for_each_child (recipient, alert, "recipient") {
-		int r;
-
-		opts->recipient = cib_attr(recipient, "value");
-		r = send_test(opts, err);
-		if (r < 0)
-			return r;
-	}
-	return 0;
+	if (!xml_xpath_node(alert, ".//meta_attributes/nvpair[@name='timeout']"))
+		log_warning("alert %s has Pacemaker's default timeout, which can end it before it "
+			    "has "
+			    "reported a loss of redundancy; set meta timeout=300s",
+			    cib_id(alert));
+	return test_recipients(opts, alert, err);
 }
 
 static int verb_test(const struct cli *cli, struct params *params, struct ferry_error *err)
@@ -156,11 +168,12 @@ static int verb_test(const struct cli *cli, struct params *params, struct ferry_
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
 				 "no alert of the cluster uses ferry-alert; see ferry-alert(8)");
 	xml_for_each_match (alert, xmlDocGetRootElement(doc), "//alert") {
-		r = test_configured(&params->alert, alert, err);
-		if (r < 0)
-			return r;
+		if (r == 0)
+			r = test_configured(&params->alert, alert, err);
+		else
+			call_or_warn(test_configured, &params->alert, alert);
 	}
-	return 0;
+	return r;
 }
 
 static const struct cli_verb verbs[] = {

@@ -94,13 +94,14 @@ static int report_action(const struct alert_opts *opts, const struct alert_event
 	const char *id = event->rsc;
 	g_autofree char *xpath = g_strdup_printf(PRIMITIVES ALERT_IS_GUEST "[@id='%s']", id);
 	g_autofree char *summary = NULL, *advice = NULL;
-	const char *code;
+	const char *code, *outlook = "";
 
 	/* If the CIB does not answer, the resource may be a guest. */
 	if (call_or_warn(cluster_cib_has, xpath, opts->deadline) == 0)
 		return 0;
 	if (what == ALERT_MIGRATION_FAILED) {
 		code = "migration-failed";
+		outlook = "Another alert follows if the guest loses its memory.\n";
 		summary = g_strdup_printf("%s has failed to migrate %s %s", id,
 					  g_str_equal(event->task, "migrate_to") ? "from" : "to",
 					  event->node);
@@ -114,10 +115,10 @@ static int report_action(const struct alert_opts *opts, const struct alert_event
 		summary = g_strdup_printf("%s has failed on %s, and may be restarted", id,
 					  event->node);
 	}
-	advice = g_strdup_printf("The result of %s was: %s\n"
+	advice = g_strdup_printf("The result of %s was: %s\n%s"
 				 "For the guest's state and the reason, run: ferry status\n"
 				 "To clean up, run: ferry recover %s\n",
-				 event->task, event->desc, id);
+				 event->task, event->desc, outlook, id);
 	return alert_send(opts, &(struct alert){ code, id, summary, advice }, err);
 }
 
@@ -188,7 +189,8 @@ static int send_redundancy(const struct alert_opts *opts, const xmlNode *disk, b
 
 	g_hash_table_iter_init(&iter, degraded);
 	while (g_hash_table_iter_next(&iter, &node, &value))
-		g_string_append_printf(advice, "%s reports: %s\n", (char *)node, (char *)value);
+		g_string_append_printf(advice, "Seen from %s, the replication is: %s\n",
+				       (char *)node, (char *)value);
 	g_string_append(advice, lost ? "For the cause and its fix, run: ferry verify\n"
 				     : "Its replicas are UpToDate.\n");
 	return alert_send(opts, &(struct alert){ code, cib_id(disk), summary, advice->str }, err);

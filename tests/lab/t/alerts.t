@@ -51,6 +51,12 @@ admin 'crm configure alert other /usr/sbin/ferry-alert to root'
 run_on node1 'ferry-alert test'
 expect_result "or that it would miss events" 6 "must select all attributes"
 admin 'cibadmin --delete --xpath //alert'
+admin 'crm configure alert other /usr/sbin/ferry-alert select fencing resources attributes { } \
+	to /bin/false to /bin/true'
+run_on node1 'ferry-alert test'
+expect_result "a bad recipient does not hide the next" 1 "sent to /bin/true"
+expect_result "the default timeout is too short" 1 "set meta timeout"
+admin 'cibadmin --delete --xpath //alert'
 command=$(sed -n '/^    crm configure alert/,/^$/p' "$FERRY_LAB/../../doc/howto/monitor.md")
 ok "the documented command works" admin "$command to /usr/local/bin/page"
 ok "a test is sent" on node1 'ferry-alert test'
