@@ -235,7 +235,7 @@ static void output_join_lines(const GString *output, char *buf, size_t size)
 {
 	size_t n = 0, len = output->len;
 
-	while (len > 0 && (output->str[len - 1] == '\n' || output->str[len - 1] == ' '))
+	while (len > 0 && g_ascii_isspace(output->str[len - 1]))
 		len--;
 	for (size_t i = 0; i < len && n + 3 < size; i++) {
 		const unsigned char c = (unsigned char)output->str[i];
