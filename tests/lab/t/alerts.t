@@ -99,6 +99,13 @@ ok "it gives the reason" said "^memory-lost vm1: .* on $at: it has crashed"
 
 locate
 since=$(now_ms)
+on "$at" 'kill -STOP $(cat /run/libvirt/qemu/vm1.pid)'
+ok "a hung QEMU is saved and restored" wait_until "that" 180 traced "$since" ' restored vm1'
+adds "a hung QEMU" guest-failed
+admin 'crm resource cleanup vm1' >/dev/null 2>&1 && wait_cluster_idle
+
+locate
+since=$(now_ms)
 # Pacemaker 3.0 lists a monitor as pending for as long as it has only returned "degraded".
 admin 'crm_resource -r vm1 -p migration_downtime -v soon' >/dev/null && wait_dc_idle 120
 admin "crm resource move vm1 $to" >/dev/null 2>&1
