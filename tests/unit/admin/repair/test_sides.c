@@ -125,6 +125,17 @@ static void test_split_brain_needs_a_choice(void **state)
 	assert_string_equal(choose(B), "refuse");
 }
 
+static void test_split_brain_outlasts_a_deleted_connection(void **state)
+{
+	begin(2);
+	set_role(A, DRBD_SECONDARY);
+	lose(A, B, NEW);
+	nodes[B].drbd.npeers = 0;
+	json_add_int(nodes[B].facts, "drbd_major", 9);
+	assert_string_equal(choose(NOBODY), "ask");
+	assert_string_equal(choose(B), "b>a");
+}
+
 static void test_split_brain_of_three(void **state)
 {
 	begin(3);
@@ -178,6 +189,7 @@ int main(void)
 		cmocka_unit_test(test_the_primary_is_the_source),
 		cmocka_unit_test(test_uptodate_alone_proves_nothing),
 		cmocka_unit_test(test_split_brain_needs_a_choice),
+		cmocka_unit_test(test_split_brain_outlasts_a_deleted_connection),
 		cmocka_unit_test(test_split_brain_of_three),
 		cmocka_unit_test(test_a_hold_can_end_without_the_third),
 		cmocka_unit_test(test_mismatch_needs_a_choice),
