@@ -324,27 +324,18 @@ static bool is_listed(struct json_object *args, const char *list, const struct d
 	return json_get_bool(json_object_object_get(args, list), peer->name);
 }
 
-static int disconnect_listed(struct json_object *args, const char *list,
-			     const struct drbd_state *state, struct ferry_deadline deadline,
-			     struct ferry_error *err)
-{
-	int r = 0;
-
-	drbd_for_each_peer (peer, state)
-		if (r == 0 && is_listed(args, list, peer))
-			r = drbd_make_standalone(state->resource, peer, deadline, err);
-	return r;
-}
-
 static int disconnect_peers(struct json_object *args, struct json_object *reply,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct drbd_state state;
-	const int r = read_state(args, deadline, &state, err);
+	int r = read_state(args, deadline, &state, err);
 
 	if (r < 0)
 		return r;
-	return disconnect_listed(args, "peers", &state, deadline, err);
+	drbd_for_each_peer (peer, &state)
+		if (r == 0 && is_listed(args, "peers", peer))
+			r = drbd_make_standalone(state.resource, peer, deadline, err);
+	return r;
 }
 
 const struct node_op repair_op_disconnect = { "repair-disconnect", disconnect_peers };
@@ -399,11 +390,59 @@ static int delete_connections(struct json_object *args, const struct drbd_state 
 	return 0;
 }
 
-static int connect_as_victim(const struct drbd_state *state, const char *source,
+static bool has_peer(const struct drbd_state *state, const char *host)
+{
+	drbd_for_each_peer (peer, state)
+		if (g_str_equal(peer->name, host))
+			return true;
+	return false;
+}
+
+/* Create the connection to HOST, as StandAlone, if it has been deleted. Updates STATE. */
+static int restore_connection(struct drbd_state *state, const char *host,
+			      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *resource = g_strdup(state->resource);
+	g_autofree char *connection = g_strconcat(resource, ":", host, NULL);
+	char buf[DRBD_SNAPSHOT_PATH_SIZE];
+	int r = drbd_get_state(resource, deadline, state, err);
+
+	if (r < 0 || drbd_module_major() < 9 || has_peer(state, host))
+		return r;
+	for (const char *const *command = ARGV("new-peer", "new-path", "peer-device-options");
+	     *command; command++) {
+		r = RUN(deadline, NULL, err, "drbdadm", "--config-file",
+			drbd_snapshot_path(resource, buf), *command, connection);
+		if (r < 0)
+			return r;
+	}
+	return drbd_get_state(resource, deadline, state, err);
+}
+
+/* "drbdadm adjust" cannot leave out a peer. */
+static int connect_all_except(struct json_object *args, struct drbd_state *state,
+			      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_conf conf;
+	int r = drbd_conf_load(state->resource, deadline, &conf, err);
+
+	for (unsigned int i = 0; r == 0 && i < conf.nhosts; i++)
+		if (!g_str_equal(conf.hosts[i], g_get_host_name()))
+			r = restore_connection(state, conf.hosts[i], deadline, err);
+	drbd_for_each_peer (peer, state)
+		if (r == 0 && g_str_equal(peer->connection, "StandAlone") &&
+		    !is_listed(args, "except", peer))
+			r = reconnect(state, peer, NULL, deadline, err);
+	return r;
+}
+
+static int connect_as_victim(struct drbd_state *state, const char *source,
 			     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	int r = require_secondary(state, err);
 
+	if (r == 0)
+		r = restore_connection(state, source, deadline, err);
 	/* DRBD 9 would keep the option for a peer that is away, and then revert to its old data. */
 	drbd_for_each_peer (peer, state)
 		if (r == 0 && !peer->connected && g_str_equal(source, peer->name))
@@ -415,7 +454,7 @@ static int connect_peers(struct json_object *args, struct json_object *reply,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct drbd_state state;
-	int undone, r = read_state(args, deadline, &state, err);
+	int r = read_state(args, deadline, &state, err);
 
 	if (r < 0 || !state.exists)
 		return r;
@@ -427,10 +466,10 @@ static int connect_peers(struct json_object *args, struct json_object *reply,
 	r = delete_connections(args, &state, deadline, err);
 	if (r < 0)
 		return r;
-	/* drbdadm cannot leave out a peer, and may have connected it before a failure. */
-	r = adjust_network(&state, deadline, err);
-	undone = disconnect_listed(args, "except", &state, deadline, err);
-	return r < 0 ? r : undone;
+	drbd_for_each_peer (peer, &state)
+		if (is_listed(args, "except", peer))
+			return connect_all_except(args, &state, deadline, err);
+	return adjust_network(&state, deadline, err);
 }
 
 const struct node_op repair_op_connect = { "repair-connect", connect_peers };

@@ -50,8 +50,8 @@ extern const struct node_op repair_op_disconnect;
 /*
  * Apply the files' hosts and network options, and connect. With "discard", the name of a peer, this
  * Secondary instead becomes the victim of a split brain with that one. Two objects have names of
- * peers: towards the "victims", an earlier run's "discard" is withdrawn, and those in "except" end
- * up StandAlone.
+ * peers: towards the "victims", an earlier run's "discard" is withdrawn, and those in "except" are
+ * left alone. With any of the latter, the options are not applied.
  */
 extern const struct node_op repair_op_connect;
 

@@ -274,7 +274,9 @@ static int discard_victim(const struct repair *repair, const struct side *side, 
 	struct json_object *args = json_object_new_object();
 
 	if (repair->sides.dispute == DISPUTE_SPLIT_BRAIN) {
-		json_add_string(args, "discard", source ? source->name : "");
+		json_add_string(args, "discard",
+				source ? source->name
+				       : json_get_string(repair->sides.source->facts, "host"));
 		return repair_call(repair, side, &repair_op_connect, args, NULL, err);
 	}
 	json_add_int(args, "node_id", source ? source->node_id : -1);

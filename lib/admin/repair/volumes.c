@@ -194,7 +194,7 @@ static bool is_unreadable(const struct rebuild *rebuild)
 	if (rebuild->state.exists || !rebuild->config_only || rebuild->conf.is_tiebreaker)
 		return false;
 	for (unsigned int i = 0; i < rebuild->conf.nvolumes; i++)
-		if (!rebuild->volumes[i].history)
+		if (!rebuild->volumes[i].history && !rebuild->volumes[i].data.missing)
 			return true;
 	return false;
 }
@@ -550,8 +550,10 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	volume->minor = rebuild->conf.minors[i];
 	volume->data.path = rebuild->conf.disks[i];
 	volume->meta.path = rebuild->conf.meta_disks[i];
-	if (!good && rebuild->config_only) {
+	/* After a failure the device does not count as missing, which is the safe answer. */
+	if (rebuild->config_only)
 		find_device(rebuild, &volume->data, NULL);
+	if (!good && rebuild->config_only) {
 		volume->bytes = volume->data.missing ? 0 : read_last_size(rebuild, volume);
 		return 0;
 	}

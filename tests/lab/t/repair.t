@@ -111,6 +111,8 @@ expect_result "it wants to be told which side to keep" 1 'split brain; .*--keep'
 expect_result "it shows the Primary" 1 "$at is Primary.* KiB without $peer; the guest is running"
 expect_result "... and the Secondary" 1 "$peer is Secondary.* KiB without $at"
 is "nothing is discarded" "$(read_mark "$peer")" "first-$peer"
+# A run that was to keep the other side can leave that without a connection, on DRBD 9.
+on "$peer" 'grep -q ^8 /sys/module/drbd/version || drbdadm del-peer vm1'
 repairs "the running side is kept" "$peer" vm1 --keep "$at" --save /root
 is "the victim has its data" "$(read_mark "$peer")" "first-$at"
 is "the copy has the victim's" "$(read_mark "$peer" '$(echo /root/vm1-*.raw)')" "first-$peer"
