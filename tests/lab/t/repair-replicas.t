@@ -122,7 +122,7 @@ must "that is the fix" replicas_whole
 on node3 'rm /etc/drbd.d/vm1.res'
 ferry node1 verify
 expect_result "it finds the tiebreaker's lost file" 2 "node3.*lack the resource vm1"
-on node3 'drbdsetup down vm1'
+must "its disk goes down" on node3 'ferry-drbd stop --drbd-resource vm1'
 must "it cannot start without that" await_disk_only_on "node1 node2"
 ferry node1 verify
 expect_result "... which is still found" 2 "node3.*lack the resource vm1"
