@@ -192,6 +192,7 @@ libferry_a_SOURCES += \
 	lib/drbd_agent/monitor.c \
 	lib/drbd_agent/role.c \
 	lib/drbd_agent/score.c \
+	lib/drbd_agent/shared_generation.c \
 	lib/drbd_agent/takeover_lock.c \
 	lib/drbd_agent/takeover_lock.h \
 	lib/drbd_agent/validate.c

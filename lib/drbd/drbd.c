@@ -13,7 +13,6 @@
 #include "lib/drbd/dual.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/find.h"
-#include "lib/drbd/generation.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -142,28 +141,15 @@ int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *pee
 	return 0;
 }
 
-int drbd_leave_shared_generation(const struct drbd_state *state, struct ferry_deadline deadline,
-				 struct ferry_error *err)
+int drbd_begin_generation(const struct drbd_state *state, struct ferry_deadline deadline,
+			  struct ferry_error *err)
 {
-	bool shared = false;
 	int r = 0;
 
-	if (state->npeers < 2 || drbd_any_peer_connected(state))
-		return 0;
-	drbd_for_each_peer (peer, state) {
-		g_autofree char *history = NULL;
-
-		if (drbd_peer_is_tiebreaker(peer))
-			continue;
-		r = drbd_get_history(state, peer, deadline, &history, err);
-		if (r < 0)
-			return r;
-		shared |= drbd_history_shares_current(history);
-	}
 	drbd_for_each_volume (volume, state) {
 		g_autofree char *minor = g_strdup_printf("%d", volume->minor);
 
-		if (r == 0 && shared)
+		if (r == 0)
 			r = RUN(deadline, NULL, err, "drbdsetup", "new-current-uuid", minor);
 	}
 	return r;

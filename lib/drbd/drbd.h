@@ -175,12 +175,9 @@ int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_t
 int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *peer,
 		     struct ferry_deadline deadline, char **ret_history, struct ferry_error *err);
 
-/*
- * On a new Primary without connections, begin the generation that DRBD 9 may omit. See "A failed
- * disk" in doc/design/fencing.md.
- */
-int drbd_leave_shared_generation(const struct drbd_state *state, struct ferry_deadline deadline,
-				 struct ferry_error *err);
+/* Begin a new data generation (DRBD 9 only). DRBD refuses that while a peer is connected. */
+int drbd_begin_generation(const struct drbd_state *state, struct ferry_deadline deadline,
+			  struct ferry_error *err);
 
 /*
  * Set the fencing policy, the protocol and auto-promote as in the snapshot (files.h), if the kernel

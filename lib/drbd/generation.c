@@ -108,6 +108,20 @@ bool drbd_history_has_crash(const char *history)
 	       g_str_equal(fields[FIELD_CRASHED_PRIMARY], "1");
 }
 
+bool drbd_history_seems_ahead(const char *history)
+{
+	g_auto(GStrv) volumes = split_volumes(history);
+
+	for (char **line = volumes; *line; line++) {
+		g_auto(GStrv) fields = g_strsplit(*line, ":", 0);
+
+		if (parse_uuid(fields[0]) != 0 && parse_uuid(fields[1]) != 0 &&
+		    !g_str_equal(fields[0], fields[1]))
+			return true;
+	}
+	return false;
+}
+
 bool drbd_history_shares_current(const char *history)
 {
 	g_auto(GStrv) volumes = split_volumes(history);

@@ -28,5 +28,11 @@ bool drbd_history_supersedes(const char *history, unsigned int index, const char
 /* With DRBD 9: whether a Secondary has crashed as Primary, and has not met its peers since. */
 bool drbd_history_has_crash(const char *history);
 
+/*
+ * Whether DRBD 9 takes the peer of some volume to be in an older generation, and so begins no new
+ * one for it. Another role bit is enough for that. Source: rotate_current_into_bitmap().
+ */
+bool drbd_history_seems_ahead(const char *history);
+
 /* Whether, for some volume, the peer's bitmap counts from the current generation itself. */
 bool drbd_history_shares_current(const char *history);

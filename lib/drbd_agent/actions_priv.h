@@ -65,6 +65,20 @@ void drbd_agent_report_redundancy(const struct drbd_agent_opts *opts,
  */
 void drbd_agent_report_last_generation(const struct drbd_agent_opts *opts);
 
+/* shared_generation.c */
+
+/* Publish DRBD's note that a lost replica has the current generation, before DRBD overwrites it. */
+void drbd_agent_report_shared_generation(const struct drbd_agent_opts *opts,
+					 const struct drbd_state *state,
+					 struct ferry_deadline deadline);
+
+/*
+ * On a new Primary, begin the generation that DRBD 9 may omit. STATE has all peers. Returns
+ * -EISCONN if that is needed while one of them is connected.
+ */
+int drbd_agent_leave_shared_generation(const struct drbd_agent_opts *opts,
+				       const struct drbd_state *state, struct ferry_error *err);
+
 /* dual_primary.c */
 
 /*

@@ -117,7 +117,7 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 	 * promotion may have left some Secondary.
 	 */
 	if (is_promoted(&state, NULL) && state.nvolumes == 1)
-		return 0;
+		return drbd_agent_leave_shared_generation(opts, drbd_watch_all_peers(watch), err);
 
 	/*
 	 * Wait for the demotion before the resync: losing a Primary can leave this disk Consistent.
@@ -154,11 +154,14 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 	r = drbd_watch_until(watch, is_promoted, NULL,
 			     deadline_min(opts->deadline, CONFIRM_TIMEOUT_MS), &state, NULL);
 	if (r == 0 && state.exists)
-		return drbd_leave_shared_generation(&state, opts->deadline, err);
-	r = error_fail(err, EIO,
-		       "%s: disk is not up to date after promotion (role %s); demoted again",
-		       opts->resource, drbd_role_name(state.role));
-	drbd_secondary(&state, opts->deadline, NULL);
+		r = drbd_agent_leave_shared_generation(opts, drbd_watch_all_peers(watch), err);
+	else
+		r = error_fail(err, EIO,
+			       "%s: disk is not up to date after promotion (role %s); demoted "
+			       "again",
+			       opts->resource, drbd_role_name(state.role));
+	if (r < 0)
+		drbd_secondary(&state, opts->deadline, NULL);
 	return r;
 }
 

@@ -136,6 +136,8 @@ static void report_generation(const struct drbd_agent_opts *opts, const struct d
 	g_autofree char *history = NULL, *generation = NULL;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
+	if (rival)
+		drbd_agent_report_shared_generation(opts, state, deadline);
 	if (rival && drbd_get_history(state, rival, deadline, &history, &cause) == 0)
 		generation = format_generation(state, history);
 	cluster_set_attribute(name, generation, opts->probe, deadline, &cause);

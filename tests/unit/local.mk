@@ -110,7 +110,7 @@ tests_unit_drbd_agent_test_takeover_lock_LDFLAGS = $(call wrap, \
 tests_unit_drbd_agent_test_role_LDFLAGS = $(call wrap, \
 	run_stream_open run_stream_line run_stream_close drbd_get_state drbd_restart_connection \
 	drbd_primary drbd_module_major takeover_exclude takeover_cancel handoff_file_lock \
-	handoff_file_end)
+	handoff_file_end drbd_secondary run_checked)
 tests_unit_drbd_agent_test_start_LDFLAGS = $(call wrap, \
 	drbd_load_module drbd_upgrade_exclude drbd_upgrade_explain drbd_get_state \
 	drbd_snapshot_update drbd_snapshot_read)

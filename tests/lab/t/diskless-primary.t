@@ -59,6 +59,25 @@ none "monitor: nobody has been fenced" fencing_requests
 heal_all
 repair "monitor"
 
+# The former Primary has its disk back before anybody is promoted.
+at=$(locate_resource vm1) start=$(now_ms)
+part_secondaries connected
+leave_behind apart "$at" node3
+admin 'crm resource demote c-disk-vm1' >/dev/null 2>&1
+leave_maintenance
+ok "connected: the failed disk is stopped" await_disk_only_on "$(peer_of "$at") node3"
+on "$at" 'lvchange --refresh vg0 && crm resource refresh c-disk-vm1' >/dev/null
+ok "connected: it is back" wait_until "that" 60 prints ^UpToDate on "$at" 'drbdadm dstate vm1'
+wait_dc_idle 60
+admin 'crm resource start c-disk-vm1' >/dev/null 2>&1
+ok "connected: the guest starts" wait_until "that" 120 prints ^node locate_resource gate-vm1
+ok "connected: the shared generation was noticed" traced "$start" generation-shared
+ok "connected: it writes" witness_ticks vg0 20
+heal_all
+heal_between "$(peer_of "$at")" node3
+repair connected
+ok "connected: all replicas are identical" vg_replicas_identical node2 node3
+
 for guest in idle busy apart; do
 	at=$(locate_resource vm1)
 	[ $guest != apart ] || part_secondaries $guest

@@ -159,6 +159,8 @@ static void test_generations(void **state)
 	assert_false(drbd_history_supersedes("", 0, "7B00000000000022:0:0:0:1:1"));
 	assert_false(drbd_history_supersedes(history, 0, ""));
 	assert_true(drbd_history_shares_current("AA00:0:0:0\nEE08:EE09:0:0\n"));
+	assert_false(drbd_history_seems_ahead("EE08:EE08:0:0\nAA00:0:0:0\n"));
+	assert_true(drbd_history_seems_ahead("EE08:EE09:0:0\n"));
 	assert_false(drbd_history_shares_current(history));
 	assert_true(drbd_history_has_crash("EE00:0:0:0:1:1:0:1:0:0:0:0:0:1:0:1\n"));
 	assert_false(drbd_history_has_crash("EE00:0:0:0:1:1:1:0:0:0:0:1:0:1:0:1\n"));

@@ -94,6 +94,23 @@ WRAP(int, drbd_primary, const struct drbd_state *state, struct ferry_deadline de
 	return 0;
 }
 
+WRAP(int, drbd_secondary, const struct drbd_state *state, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	kernel = RECONNECTED;
+	return 0;
+}
+
+static const char *generations = "EE08:0:0:0";
+
+WRAP(int, run_checked, const char *const argv[], struct ferry_deadline deadline, char **ret_out,
+     struct ferry_error *err)
+{
+	assert_string_equal(argv[1], "get-gi");
+	*ret_out = g_strdup(generations);
+	return 0;
+}
+
 WRAP(int, drbd_module_major, void)
 {
 	return 9;
@@ -127,9 +144,25 @@ static void test_primary_lost_during_promotion(void **state)
 	assert_int_equal(kernel, PROMOTED);
 }
 
+static void test_no_promotion_in_a_shared_generation(void **state)
+{
+	const struct drbd_agent_opts opts = { .resource = "r0", .deadline = deadline_in(90000) };
+
+	generations = "EE08:EE09:0:0";
+	kernel = RECONNECTED;
+	assert_int_equal(drbd_agent_promote(&opts, NULL), -EISCONN);
+	assert_int_equal(kernel, RECONNECTED);
+	/* An earlier attempt was killed before it could check. */
+	kernel = PROMOTED;
+	assert_int_equal(drbd_agent_promote(&opts, NULL), -EISCONN);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(test_primary_lost_during_promotion) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_primary_lost_during_promotion),
+		cmocka_unit_test(test_no_promotion_in_a_shared_generation),
+	};
 
 	return cmocka_run_group_tests_name("role", tests, NULL, NULL);
 }
