@@ -120,6 +120,10 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 		   struct ferry_error *err);
 
 /* Disconnect from PEER, a Secondary. drbd_restart_stalled_resync() connects it again. */
+int drbd_disconnect_briefly(const char *resource, const struct drbd_peer *peer,
+			    struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Do that to end a resync that is stuck, and log it. */
 int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err);
 

@@ -129,7 +129,8 @@ bool drbd_history_shares_current(const char *history)
 	for (char **line = volumes; *line; line++) {
 		g_auto(GStrv) fields = g_strsplit(*line, ":", 0);
 
-		if (parse_uuid(fields[0]) != 0 && parse_uuid(fields[0]) == parse_uuid(fields[1]))
+		if (parse_uuid(fields[0]) != 0 && parse_uuid(fields[0]) == parse_uuid(fields[1]) &&
+		    !g_str_equal(fields[0], fields[1]))
 			return true;
 	}
 	return false;

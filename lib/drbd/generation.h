@@ -34,5 +34,8 @@ bool drbd_history_has_crash(const char *history);
  */
 bool drbd_history_seems_ahead(const char *history);
 
-/* Whether, for some volume, the peer's bitmap counts from the current generation itself. */
+/*
+ * Whether some volume has DRBD's note that the peer was sent the current generation too. That has
+ * the Primary's role bit, unlike the copy that a resync leaves in the same place.
+ */
 bool drbd_history_shares_current(const char *history);

@@ -32,7 +32,7 @@ static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnec
  * The node ID of a peer with which a resync is stuck. The mtime is when that was first seen.
  */
 static const struct statefile stalled_file = { STATEFILE_RUN "/drbd", ".stalled", NULL };
-/* The node ID of a peer that was disconnected to end a stall, until it is connected again. */
+/* The node ID of a peer that was disconnected briefly, until it is connected again. */
 static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart", NULL };
 
 #define STALL_TIMEOUT_S 15
@@ -126,7 +126,7 @@ void drbd_read_last_attempt(struct drbd_state *state)
 }
 
 /* drbdsetup may return before the connection is StandAlone, so the next monitor connects. */
-int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
+int drbd_disconnect_briefly(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
@@ -134,9 +134,15 @@ int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 
 	if (r < 0)
 		return r;
+	return drbd_disconnect_peer(resource, peer, true, deadline, err);
+}
+
+int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
+			    struct ferry_deadline deadline, struct ferry_error *err)
+{
 	log_warning("%s: the resync with %s is stuck; reconnecting", resource, peer->name);
 	trace_event("resync-restarted", "%s: %s", resource, peer->name);
-	return drbd_disconnect_peer(resource, peer, true, deadline, err);
+	return drbd_disconnect_briefly(resource, peer, deadline, err);
 }
 
 static bool names_peer(const struct statefile *file, const char *resource,
@@ -147,7 +153,7 @@ static bool names_peer(const struct statefile *file, const char *resource,
 	return statefile_read(file, resource, &id, NULL, NULL) == 0 && atoi(id) == peer->node_id;
 }
 
-/* Connect the peer that drbd_restart_connection() has disconnected, once it is StandAlone. */
+/* Connect the peer that drbd_disconnect_briefly() has disconnected, once it is StandAlone. */
 static int finish_restart(const struct drbd_state *state, struct ferry_deadline deadline,
 			  struct ferry_error *err)
 {

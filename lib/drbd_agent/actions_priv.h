@@ -73,6 +73,13 @@ void drbd_agent_report_shared_generation(const struct drbd_agent_opts *opts,
 					 struct ferry_deadline deadline);
 
 /*
+ * Before a promotion that must begin a generation, disconnect from the other Secondary until the
+ * next monitor, and update STATE.
+ */
+int drbd_agent_prepare_generation(const struct drbd_agent_opts *opts, struct drbd_state *state,
+				  struct ferry_error *err);
+
+/*
  * On a new Primary, begin the generation that DRBD 9 may omit. STATE has all peers. Returns
  * -EISCONN if that is needed while one of them is connected.
  */

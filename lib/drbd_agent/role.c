@@ -143,6 +143,9 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 				  "wait for the resync, or promote the other node",
 				  opts->resource, text);
 	}
+	r = drbd_agent_prepare_generation(opts, &state, err);
+	if (r < 0)
+		return r;
 	r = drbd_primary(&state, opts->deadline, err);
 	if (r < 0) {
 		/* DRBD 8.4 promotes volume by volume: do not leave some of them promoted. */

@@ -136,7 +136,7 @@ static void report_generation(const struct drbd_agent_opts *opts, const struct d
 	g_autofree char *history = NULL, *generation = NULL;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (rival)
+	if (state->npeers > 1 && state->role == DRBD_SECONDARY && drbd_all_uptodate(state))
 		drbd_agent_report_shared_generation(opts, state, deadline);
 	if (rival && drbd_get_history(state, rival, deadline, &history, &cause) == 0)
 		generation = format_generation(state, history);

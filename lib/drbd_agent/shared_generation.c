@@ -40,7 +40,7 @@ void drbd_agent_report_shared_generation(const struct drbd_agent_opts *opts,
 		if (!generation)
 			continue;
 		value = g_strjoin(" ", generation, g_get_host_name(), peer->name, NULL);
-		call_or_warn(cluster_set_attribute, name, value, opts->probe, deadline);
+		call_or_warn(cluster_set_attribute, name, value, true, deadline);
 		return;
 	}
 }
@@ -84,14 +84,47 @@ static int would_miss_resync(const struct drbd_agent_opts *opts, const struct dr
 	return opts->instance ? is_reported(opts, peer->name, generation, err) : 0;
 }
 
-int drbd_agent_leave_shared_generation(const struct drbd_agent_opts *opts,
-				       const struct drbd_state *state, struct ferry_error *err)
+/* Returns 1 if that holds for any lost replica, or else 0 or -errno. */
+static int needs_generation(const struct drbd_agent_opts *opts, const struct drbd_state *state,
+			    struct ferry_error *err)
 {
 	int r = 0;
 
 	drbd_for_each_peer (peer, state)
 		if (r == 0 && state->npeers > 1 && is_lost_replica(peer))
 			r = would_miss_resync(opts, state, peer, err);
+	return r;
+}
+
+/* Between Secondaries, a disconnection outdates neither. */
+int drbd_agent_prepare_generation(const struct drbd_agent_opts *opts, struct drbd_state *state,
+				  struct ferry_error *err)
+{
+	const struct drbd_peer *connected = NULL;
+	int r;
+
+	drbd_for_each_peer (peer, state)
+		if (peer->connected)
+			connected = peer;
+	if (!opts->instance || !connected || state->role != DRBD_SECONDARY ||
+	    drbd_any_peer_primary(state))
+		return 0;
+	r = needs_generation(opts, state, err);
+	if (r <= 0)
+		return r;
+	r = drbd_disconnect_briefly(opts->resource, connected, opts->deadline, err);
+	if (r == 0)
+		r = drbd_make_standalone(opts->resource, connected, opts->deadline, err);
+	if (r < 0)
+		return r;
+	return drbd_get_state(opts->resource, opts->deadline, state, err);
+}
+
+int drbd_agent_leave_shared_generation(const struct drbd_agent_opts *opts,
+				       const struct drbd_state *state, struct ferry_error *err)
+{
+	const int r = needs_generation(opts, state, err);
+
 	if (r <= 0)
 		return r;
 	trace_event("generation-shared", "%s", opts->resource);

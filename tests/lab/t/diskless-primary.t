@@ -72,6 +72,7 @@ wait_dc_idle 60
 admin 'crm resource start c-disk-vm1' >/dev/null 2>&1
 ok "connected: the guest starts" wait_until "that" 120 prints ^node locate_resource gate-vm1
 ok "connected: the shared generation was noticed" traced "$start" generation-shared
+none "connected: no promotion has failed" failures
 ok "connected: it writes" witness_ticks vg0 20
 heal_all
 heal_between "$(peer_of "$at")" node3

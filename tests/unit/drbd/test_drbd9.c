@@ -161,6 +161,7 @@ static void test_generations(void **state)
 	assert_true(drbd_history_shares_current("AA00:0:0:0\nEE08:EE09:0:0\n"));
 	assert_false(drbd_history_seems_ahead("EE08:EE08:0:0\nAA00:0:0:0\n"));
 	assert_true(drbd_history_seems_ahead("EE08:EE09:0:0\n"));
+	assert_false(drbd_history_shares_current("EE08:EE08:0:0\n"));
 	assert_false(drbd_history_shares_current(history));
 	assert_true(drbd_history_has_crash("EE00:0:0:0:1:1:0:1:0:0:0:0:0:1:0:1\n"));
 	assert_false(drbd_history_has_crash("EE00:0:0:0:1:1:1:0:0:0:0:1:0:1:0:1\n"));
