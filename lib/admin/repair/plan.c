@@ -260,9 +260,10 @@ static int keep_unexamined_apart(struct repair *repair, struct side *side, struc
 			continue;
 		side->kept_apart |= UINT64_C(1) << peer->node_id;
 		for_each_side (other, &repair->sides)
-			if (TASKS(repair, other) & TASK_START)
+			if (TASKS(repair, other) & (TASK_START | TASK_CONFIG))
 				return error_fail(err, EBUSY,
-						  "%s would connect to %s, whose replica cannot be "
+						  "the repair of %s would connect to %s, whose "
+						  "replica cannot be "
 						  "examined; repair that too, or if its data may "
 						  "be overwritten, run on %s: drbdadm connect "
 						  "%s:%s",

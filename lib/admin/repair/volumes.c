@@ -145,6 +145,16 @@ static int find_device(const struct rebuild *rebuild, struct device *device,
 	return 0;
 }
 
+/* Whether DEVICE is known to be gone. A whole volume group may only be absent for a while. */
+static bool is_deleted(const struct rebuild *rebuild, struct device device)
+{
+	g_autoptr(GString) names = g_string_new(NULL);
+	struct lvm_group group;
+
+	return find_device(rebuild, &device, NULL) == 0 && device.missing &&
+	       lvm_find_group(device.vg, rebuild->deadline, &group, names, NULL) > 0;
+}
+
 /*
  * Returns the output of drbdmeta's COMMAND, get-gi or show-gi, which the caller frees; or NULL if
  * VOLUME has no metadata that can be read. What matters here is the same for every peer.
@@ -194,7 +204,7 @@ static bool is_unreadable(const struct rebuild *rebuild)
 	if (rebuild->state.exists || !rebuild->config_only || rebuild->conf.is_tiebreaker)
 		return false;
 	for (unsigned int i = 0; i < rebuild->conf.nvolumes; i++)
-		if (!rebuild->volumes[i].history && !rebuild->volumes[i].data.missing)
+		if (!rebuild->volumes[i].history && !is_deleted(rebuild, rebuild->volumes[i].data))
 			return true;
 	return false;
 }
@@ -550,11 +560,9 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	volume->minor = rebuild->conf.minors[i];
 	volume->data.path = rebuild->conf.disks[i];
 	volume->meta.path = rebuild->conf.meta_disks[i];
-	/* After a failure the device does not count as missing, which is the safe answer. */
-	if (rebuild->config_only)
-		find_device(rebuild, &volume->data, NULL);
 	if (!good && rebuild->config_only) {
-		volume->bytes = volume->data.missing ? 0 : read_last_size(rebuild, volume);
+		volume->bytes =
+			is_deleted(rebuild, volume->data) ? 0 : read_last_size(rebuild, volume);
 		return 0;
 	}
 	if (json_array_length(good) != rebuild->conf.nvolumes ||
