@@ -124,7 +124,7 @@ nonce=$(witness_now vg0 | cut -d' ' -f1)
 # Without the network, the victim of a first choice still waits to discard its data.
 choice=$(now_ms)
 cut_link "$peer" data
-ferry "$at" repair vm1 --keep "$at" --yes --timeout 20
+ferry "$at" repair vm1 --keep "$at" --yes --timeout 20000
 expect_result "a repair without the network does not end" 1 'time'
 ok "... but has told the victim" traced "$choice" repair-rejoin
 choice=$(now_ms)
