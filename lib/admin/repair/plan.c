@@ -263,10 +263,9 @@ static int keep_unexamined_apart(struct repair *repair, struct side *side, struc
 			if (TASKS(repair, other) & (TASK_START | TASK_CONFIG))
 				return error_fail(err, EBUSY,
 						  "the repair of %s would connect to %s, whose "
-						  "replica cannot be "
-						  "examined; repair that too, or if its data may "
-						  "be overwritten, run on %s: drbdadm connect "
-						  "%s:%s",
+						  "replica cannot be examined; repair that too, or "
+						  "if its data may be overwritten, run on %s: "
+						  "drbdadm connect %s:%s",
 						  other->name, peer->name, side->name,
 						  repair->conf.resource, peer->name);
 	}
