@@ -335,9 +335,10 @@ fault_reversed_twice() {
 check_reversed_twice() { traced "$since" "$source ferry-vm stop checkpoint-stored"; }
 
 # Edit the constraint as pcs does: crm_resource refuses while it considers the guest on the source.
+# After a failed migration, ferry settle may have deleted it already.
 fault_second_move() {
-	admin "cibadmin -M -o constraints \
-		-X '<rsc_location id=\"cli-prefer-vm1\" node=\"$source\"/>'"
+	admin "cibadmin -M --allow-create -o constraints -X '<rsc_location id=\"cli-prefer-vm1\"
+		rsc=\"vm1\" role=\"Started\" node=\"$source\" score=\"INFINITY\"/>'"
 }
 
 fault_clear() { admin 'crm_resource --clear -r vm1 -Q'; }
