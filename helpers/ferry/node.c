@@ -68,6 +68,7 @@ static const struct node_op *const operations[] = {
 	&readiness_op_try_start,
 	&repair_op_connect,
 	&repair_op_declare_current,
+	&repair_op_stop_tiebreaker,
 	&repair_op_disconnect,
 	&repair_op_forget,
 	&repair_op_inspect,

@@ -10,6 +10,7 @@
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/sections.h"
+#include "lib/drbd_agent/actions.h"
 #include "lib/util/address.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -510,6 +511,20 @@ static int declare_current(struct json_object *args, struct json_object *reply,
 }
 
 const struct node_op repair_op_declare_current = { "repair-declare-current", declare_current };
+
+static int stop_tiebreaker(struct json_object *args, struct json_object *reply,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	const struct drbd_agent_opts disk = { .resource = state.resource, .deadline = deadline };
+	const int r = read_state(args, deadline, &state, err);
+
+	if (r < 0 || !drbd_is_tiebreaker(&state))
+		return r;
+	return drbd_agent_stop(&disk, err);
+}
+
+const struct node_op repair_op_stop_tiebreaker = { "repair-stop-tiebreaker", stop_tiebreaker };
 
 /* Like read_state(), but keep only the peer "node_id", which must be connected. */
 static int read_link(struct json_object *args, struct ferry_deadline deadline,

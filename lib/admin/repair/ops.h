@@ -58,6 +58,9 @@ extern const struct node_op repair_op_connect;
 /* Make this Secondary UpToDate, if it is Outdated. It must be disconnected from other replicas. */
 extern const struct node_op repair_op_declare_current;
 
+/* Take the resource down, provided that this node is a tiebreaker. */
+extern const struct node_op repair_op_stop_tiebreaker;
+
 /* Overwrite this Secondary from the peer "node_id": the marked blocks, or with "full" all. */
 extern const struct node_op repair_op_invalidate;
 

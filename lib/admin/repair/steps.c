@@ -364,8 +364,11 @@ static int rejoin_victims(void *data, struct ferry_error *err)
 	return r;
 }
 
-/* DRBD 9 does not tell a tiebreaker that a handshake with a victim has made the source UpToDate. */
-static int reconnect_tiebreakers(struct repair *repair, struct ferry_error *err)
+/*
+ * Until it is restarted, a tiebreaker remembers the generation of the last Primary. If that was a
+ * victim, it may refuse every replica.
+ */
+static int restart_tiebreakers(struct repair *repair, struct ferry_error *err)
 {
 	int r = 0;
 
@@ -373,9 +376,12 @@ static int reconnect_tiebreakers(struct repair *repair, struct ferry_error *err)
 		if (r < 0 || !drbd_is_tiebreaker(&side->drbd))
 			continue;
 		TASKS(repair, side) |= TASK_CONNECT;
-		r = disconnect(repair, side, true, err);
+		r = repair_call(repair, side, &repair_op_stop_tiebreaker, NULL, NULL, err);
 		if (r == 0)
-			r = repair_connect(repair, side, NULL, err);
+			r = cluster_refresh_on(cib_id(repair->disk), side->name,
+					       repair->opts->deadline, err);
+		if (r == 0)
+			r = resources_await_idle(repair->opts->deadline, err);
 		if (r == 0)
 			r = repair_update_state(repair, side, 0, err);
 	}
@@ -397,7 +403,7 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 	trace_event("repair-release", "%s", repair->view.guest->id);
 	r = repair_await_resync(repair, err);
 	if (r == 0)
-		r = reconnect_tiebreakers(repair, err);
+		r = restart_tiebreakers(repair, err);
 	if (r == 0)
 		r = repair_await_links(repair, err);
 	if (r < 0)
