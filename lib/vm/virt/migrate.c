@@ -25,13 +25,6 @@
 #define ABORT_TIMEOUT_MS 5000
 #define BEGIN_POLL_MS 10
 
-/*
- * A query blocks while QEMU flushes its disks for the switchover, and is answered just before QEMU
- * enters "pre-switchover". If the migration is cancelled in between, QEMU 7.2 remains "cancelling"
- * and paused for ever. DRBD suspends that flush whenever replication fails, so let QEMU go first.
- */
-#define ABORT_DELAY_MS 20
-
 /* What the monitoring thread waits for. All but the first are only for the callbacks. */
 enum { CALL_RETURNED, STATUS_CHANGED, MONITOR_CLOSED, QEMU_EXITED, JOB_EVENTS };
 
@@ -444,7 +437,6 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 			job->watchdog_started =
 				job->migration->stuck &&
 				pthread_create(&job->watchdog, NULL, watchdog_thread, job) == 0;
-			deadline_sleep(deadline_never(), ABORT_DELAY_MS);
 		}
 		if (cancelled) /* repeatedly: the job may not have started yet */
 			hypervisor_get()->abort_job(job->dom);

@@ -25,6 +25,10 @@
 /* A log that grows by more than this during a migration is not used as evidence. */
 #define LOG_READ_MAX (1024 * 1024)
 
+/* How long an abort waits for a switchover that sends nothing, as when the target has died. */
+#define SWITCHOVER_WAIT_MS 1000
+#define SWITCHOVER_POLL_MS 10
+
 /* struct _virQEMUSaveHeader, in libvirt's src/qemu/qemu_saveimage.h */
 #define SAVE_HEADER_SIZE 92
 #define SAVE_MAGIC_SIZE 16
@@ -263,8 +267,41 @@ static int qemu_finish_save_header(void *header, struct ferry_error *err)
 	return 0;
 }
 
+/* Whether the domain is paused for an outgoing migration, and has more to send. */
+static bool may_be_switching_over(struct virt_dom *dom)
+{
+	const char *name = libvirt.virDomainGetName(dom->dom);
+	struct domstatus status;
+
+	return name && virt_status_read(name, &status) == 0 &&
+	       status.job == VIRT_JOB_MIGRATION_OUT && !status.sent &&
+	       g_str_equal(status.reason_name, "migration");
+}
+
+/*
+ * QEMU 7.2 must not be cancelled between pausing the guest and sending its last memory. As it
+ * enters the state "pre-switchover", it would remain "cancelling" and paused for ever. As it enters
+ * "device", it would resume the guest with inactive disks, and crash at the first write. An abort
+ * is likely to come just then, because a failed replication suspends QEMU's last flush.
+ */
+static void await_last_memory(struct virt_dom *dom)
+{
+	virDomainJobInfo first, now;
+	struct ferry_deadline deadline;
+
+	/* The query blocks for as long as that flush does. */
+	if (!may_be_switching_over(dom) || libvirt.virDomainGetJobInfo(dom->dom, &first) < 0)
+		return;
+	deadline = deadline_in(SWITCHOVER_WAIT_MS);
+	while (deadline_retry(deadline, SWITCHOVER_POLL_MS) && may_be_switching_over(dom))
+		if (libvirt.virDomainGetJobInfo(dom->dom, &now) < 0 ||
+		    now.memProcessed != first.memProcessed)
+			return;
+}
+
 static int qemu_abort_job(struct virt_dom *dom)
 {
+	await_last_memory(dom);
 	return libvirt.virDomainAbortJob(dom->dom);
 }
 

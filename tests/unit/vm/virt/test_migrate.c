@@ -34,6 +34,8 @@ static bool copying; /* the status file does not say that everything is sent */
 static bool aborts, expects_sent;
 static atomic_bool sent;
 static int sent_calls;
+static const char *reason = ""; /* for the domain's state */
+static int queries, idle_queries; /* how many were made, and how many see no progress */
 
 static void wait_for(const atomic_bool *flag)
 {
@@ -49,7 +51,10 @@ int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status)
 {
 	assert_string_equal(domain, "vm1");
 	*ret_status = (struct domstatus){ .pid = qemu, .sent = !copying, .migrated = confirmed };
-	g_strlcpy(ret_status->monitor, monitor, sizeof ret_status->monitor);
+	ret_status->job = VIRT_JOB_MIGRATION_OUT;
+	strcpy(ret_status->reason_name, reason);
+	if (monitor)
+		g_strlcpy(ret_status->monitor, monitor, sizeof ret_status->monitor);
 	/* A TPM whose state is local makes no difference. */
 	strcpy(ret_status->firmware.tpm,
 	       shares_tpm ? "/srv/tpm2-00.permall" : "/var/tpm2-00.permall");
@@ -124,6 +129,13 @@ static int job_stats(virDomainPtr dom, int *type, virTypedParameterPtr *params, 
 	*type = VIR_DOMAIN_JOB_NONE;
 	while (locked && scenario == SUCCEEDS)
 		deadline_sleep(deadline_never(), 5);
+	return 0;
+}
+
+static int job_info(virDomainPtr dom, virDomainJobInfoPtr info)
+{
+	assert_false(cancelled);
+	*info = (virDomainJobInfo){ .memProcessed = ++queries > idle_queries };
 	return 0;
 }
 
@@ -203,6 +215,7 @@ static const struct virt_api api = {
 	.virTypedParamsFree = free_params,
 	.virDomainMigrateToURI3 = migrate,
 	.virDomainGetJobStats = job_stats,
+	.virDomainGetJobInfo = job_info,
 	.virDomainAbortJob = abort_job,
 };
 
@@ -245,7 +258,7 @@ static int run_migration(int behavior, int64_t ms)
 	r = virt_migrate(&d, &migration, deadline_in(ms), NULL, &err);
 	close(fd);
 	unlink(monitor);
-	g_free(monitor);
+	g_clear_pointer(&monitor, g_free);
 	closes_monitor = shares_tpm = copying = false;
 	rewritten = NULL;
 	assert_int_equal(waitpid(qemu, &status, 0), qemu);
@@ -341,6 +354,33 @@ static void test_sent(void **state)
 	}
 }
 
+static void test_abort_waits_for_last_memory(void **state)
+{
+	static const struct {
+		const char *reason;
+		bool copying;
+		int idle_queries, least, most;
+	} rows[] = {
+		{ "booted", true, 2, 0, 0 },
+		{ "migration", false, 2, 0, 0 },
+		{ "migration", true, 2, 3, 3 },
+		{ "migration", true, G_MAXINT, 2, G_MAXINT }, /* the target has died */
+	};
+
+	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+		reason = rows[i].reason;
+		copying = rows[i].copying;
+		idle_queries = rows[i].idle_queries;
+		queries = 0;
+		cancelled = false;
+		hypervisor_get()->abort_job(&(struct virt_dom){ (virDomainPtr)&qemu });
+		assert_true(cancelled);
+		assert_in_range(queries, rows[i].least, rows[i].most);
+	}
+	reason = "";
+	copying = false;
+}
+
 static void test_status_changed(void **state)
 {
 	static const struct {
@@ -397,6 +437,7 @@ int main(void)
 		cmocka_unit_test(test_hang_after_confirm),
 		cmocka_unit_test(test_known_cause_gets_no_guess),
 		cmocka_unit_test(test_sent),
+		cmocka_unit_test(test_abort_waits_for_last_memory),
 		cmocka_unit_test(test_status_changed),
 	};
 
