@@ -255,6 +255,7 @@ static int find_or_add_peer(struct drbd_state *state, const struct event *event,
 		peer = &state->peers[state->npeers++];
 		memset(peer, 0, sizeof *peer);
 		peer->node_id = (int)event->node_id;
+		strcpy(peer->name, "peer"); /* DRBD 8.4 omits even this name while StandAlone */
 	}
 	/* drbd_state_feed() checked the length */
 	if (event->conn_name)

@@ -320,20 +320,9 @@ static int reconnect(const struct drbd_state *state, const struct drbd_peer *pee
 		   drbd_snapshot_path(state->resource, buf), "connect", state->resource, option);
 }
 
-/* DRBD 8.4 has one peer, whose name comes and goes with the network configuration. */
-static bool is_named(const struct drbd_peer *peer, const char *name)
-{
-	return drbd_module_major() < 9 || g_str_equal(peer->name, name);
-}
-
 static bool is_listed(struct json_object *args, const char *list, const struct drbd_peer *peer)
 {
-	const struct lh_table *names = json_object_get_object(json_object_object_get(args, list));
-
-	for (const struct lh_entry *e = names ? names->head : NULL; e; e = e->next)
-		if (json_object_get_boolean(lh_entry_v(e)) && is_named(peer, lh_entry_k(e)))
-			return true;
-	return false;
+	return json_get_bool(json_object_object_get(args, list), peer->name);
 }
 
 static int disconnect_peers(struct json_object *args, struct json_object *reply,
@@ -405,7 +394,7 @@ static int delete_connections(struct json_object *args, const struct drbd_state 
 static bool has_peer(const struct drbd_state *state, const char *host)
 {
 	drbd_for_each_peer (peer, state)
-		if (is_named(peer, host))
+		if (g_str_equal(peer->name, host))
 			return true;
 	return false;
 }
@@ -457,7 +446,7 @@ static int connect_as_victim(struct drbd_state *state, const char *source,
 		r = restore_connection(state, source, deadline, err);
 	/* DRBD 9 would keep the option for a peer that is away, and then revert to its old data. */
 	drbd_for_each_peer (peer, state)
-		if (r == 0 && !peer->connected && is_named(peer, source))
+		if (r == 0 && !peer->connected && g_str_equal(peer->name, source))
 			r = reconnect(state, peer, "--discard-my-data", deadline, err);
 	return r;
 }
