@@ -146,8 +146,7 @@ static int test_configured(struct alert_opts *opts, const xmlNode *alert, struct
 				 "alert %s has no recipient; see ferry-alert(8)", cib_id(alert));
 	if (!xml_xpath_node(alert, ".//meta_attributes/nvpair[@name='timeout']"))
 		log_warning("alert %s has Pacemaker's default timeout, which can end it before it "
-			    "has "
-			    "reported a loss of redundancy; set meta timeout=300s",
+			    "has reported a loss of redundancy; set meta timeout=300s",
 			    cib_id(alert));
 	return test_recipients(opts, alert, err);
 }

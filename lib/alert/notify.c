@@ -94,14 +94,13 @@ static int report_action(const struct alert_opts *opts, const struct alert_event
 	const char *id = event->rsc;
 	g_autofree char *xpath = g_strdup_printf(PRIMITIVES ALERT_IS_GUEST "[@id='%s']", id);
 	g_autofree char *summary = NULL, *advice = NULL;
-	const char *code, *outlook = "";
+	const char *code;
 
 	/* If the CIB does not answer, the resource may be a guest. */
 	if (call_or_warn(cluster_cib_has, xpath, opts->deadline) == 0)
 		return 0;
 	if (what == ALERT_MIGRATION_FAILED) {
 		code = "migration-failed";
-		outlook = "Another alert follows if the guest loses its memory.\n";
 		summary = g_strdup_printf("%s has failed to migrate %s %s", id,
 					  g_str_equal(event->task, "migrate_to") ? "from" : "to",
 					  event->node);
@@ -115,10 +114,10 @@ static int report_action(const struct alert_opts *opts, const struct alert_event
 		summary = g_strdup_printf("%s has failed on %s, and may be restarted", id,
 					  event->node);
 	}
-	advice = g_strdup_printf("The result of %s was: %s\n%s"
+	advice = g_strdup_printf("The result of %s was: %s\n"
 				 "For the guest's state and the reason, run: ferry status\n"
 				 "To clean up, run: ferry recover %s\n",
-				 event->task, event->desc, outlook, id);
+				 event->task, event->desc, id);
 	return alert_send(opts, &(struct alert){ code, id, summary, advice }, err);
 }
 

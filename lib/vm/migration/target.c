@@ -58,7 +58,8 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 			log_error("%s: disappeared during the migration; the memory is lost, and "
 				  "the guest will boot from its disk",
 				  domain);
-			trace_event("memory-lost", "%s", domain);
+			trace_event("memory-abandoned", "%s: it has crashed during a migration",
+				    domain);
 			return true;
 		}
 		if (replied && target_info.state != VIRT_PAUSED_MIGRATING)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # With the command of doc/howto/monitor.md, the cluster sends each alert once to each recipient, and
 # none for what the administrator has asked for. Three nodes, so that two survive a fencing.
+# wants: faults
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab alerts
@@ -112,6 +113,16 @@ admin "crm resource move vm1 $to" >/dev/null 2>&1
 wait_until "the failure to be settled" 120 traced "$since" "$at ferry settle settled" "$at"
 admin 'crm_resource -r vm1 -d migration_downtime' >/dev/null
 adds "a failed migration" migration-failed
+
+locate
+inject "$at" ferry-vm precopy-begin stop
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+must "another begins" wait_until "that" 60 injected "$at" ferry-vm precopy-begin
+on "$at" 'kill -KILL $(cat /run/libvirt/qemu/vm1.pid)'
+continue_helper "$at" ferry-vm
+adds "a crash during a migration" migration-failed memory-lost
+admin 'crm resource clear vm1; crm resource cleanup vm1' >/dev/null 2>&1 && wait_cluster_idle
+locate
 
 both_degraded() { [ "$(admin 'crm_mon -1A' | grep -c ferry-degraded-r0)" = 2 ]; }
 cut_link "$to" data
