@@ -26,8 +26,8 @@
 #define LOG_READ_MAX (1024 * 1024)
 
 /* How long an abort waits for a switchover that sends nothing, as when the target has died. */
-#define SWITCHOVER_WAIT_MS 1000
-#define SWITCHOVER_POLL_MS 10
+#define SWITCHOVER_POLLS 50
+#define SWITCHOVER_POLL_MS 20
 
 /* struct _virQEMUSaveHeader, in libvirt's src/qemu/qemu_saveimage.h */
 #define SAVE_HEADER_SIZE 92
@@ -267,15 +267,13 @@ static int qemu_finish_save_header(void *header, struct ferry_error *err)
 	return 0;
 }
 
-/* Whether the domain is paused for an outgoing migration, and has more to send. */
-static bool may_be_switching_over(struct virt_dom *dom)
+/* Whether the domain has an outgoing migration with more to send. If so, fills *RET_STATUS. */
+static bool is_sending(struct virt_dom *dom, struct domstatus *ret_status)
 {
 	const char *name = libvirt.virDomainGetName(dom->dom);
-	struct domstatus status;
 
-	return name && virt_status_read(name, &status) == 0 &&
-	       status.job == VIRT_JOB_MIGRATION_OUT && !status.sent &&
-	       g_str_equal(status.reason_name, "migration");
+	return name && virt_status_read(name, ret_status) == 0 &&
+	       ret_status->job == VIRT_JOB_MIGRATION_OUT && !ret_status->sent;
 }
 
 /*
@@ -286,17 +284,23 @@ static bool may_be_switching_over(struct virt_dom *dom)
  */
 static void await_last_memory(struct virt_dom *dom)
 {
-	virDomainJobInfo first, now;
-	struct ferry_deadline deadline;
+	unsigned long long processed = 0;
+	struct domstatus status;
 
-	/* The query blocks for as long as that flush does. */
-	if (!may_be_switching_over(dom) || libvirt.virDomainGetJobInfo(dom->dom, &first) < 0)
-		return;
-	deadline = deadline_in(SWITCHOVER_WAIT_MS);
-	while (deadline_retry(deadline, SWITCHOVER_POLL_MS) && may_be_switching_over(dom))
-		if (libvirt.virDomainGetJobInfo(dom->dom, &now) < 0 ||
-		    now.memProcessed != first.memProcessed)
+	for (int i = 0; i < SWITCHOVER_POLLS && is_sending(dom, &status); i++) {
+		const struct ferry_deadline prompt = deadline_in(SWITCHOVER_POLL_MS);
+		virDomainJobInfo info;
+
+		/* After QEMU's answer, the status file shows any pause that came before it. */
+		if (libvirt.virDomainGetJobInfo(dom->dom, &info) < 0 || !is_sending(dom, &status) ||
+		    status.state == VIRT_RUNNING)
 			return;
+		/* A slow query may have waited for the flush, and shows what was sent before it. */
+		if (i > 0 && info.memProcessed != processed && !deadline_passed(prompt))
+			return;
+		processed = info.memProcessed;
+		deadline_sleep(deadline_never(), SWITCHOVER_POLL_MS);
+	}
 }
 
 static int qemu_abort_job(struct virt_dom *dom)

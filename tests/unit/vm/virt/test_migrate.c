@@ -34,8 +34,9 @@ static bool copying; /* the status file does not say that everything is sent */
 static bool aborts, expects_sent;
 static atomic_bool sent;
 static int sent_calls;
-static const char *reason = ""; /* for the domain's state */
+static enum virt_state guest_state = VIRT_RUNNING;
 static int queries, idle_queries; /* how many were made, and how many see no progress */
+static int slow_query;
 
 static void wait_for(const atomic_bool *flag)
 {
@@ -52,7 +53,7 @@ int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status)
 	assert_string_equal(domain, "vm1");
 	*ret_status = (struct domstatus){ .pid = qemu, .sent = !copying, .migrated = confirmed };
 	ret_status->job = VIRT_JOB_MIGRATION_OUT;
-	strcpy(ret_status->reason_name, reason);
+	ret_status->state = guest_state;
 	if (monitor)
 		g_strlcpy(ret_status->monitor, monitor, sizeof ret_status->monitor);
 	/* A TPM whose state is local makes no difference. */
@@ -135,7 +136,9 @@ static int job_stats(virDomainPtr dom, int *type, virTypedParameterPtr *params, 
 static int job_info(virDomainPtr dom, virDomainJobInfoPtr info)
 {
 	assert_false(cancelled);
-	*info = (virDomainJobInfo){ .memProcessed = ++queries > idle_queries };
+	if (++queries == slow_query)
+		deadline_sleep(deadline_never(), 100);
+	*info = (virDomainJobInfo){ .memProcessed = (unsigned int)MAX(queries - idle_queries, 0) };
 	return 0;
 }
 
@@ -357,18 +360,20 @@ static void test_sent(void **state)
 static void test_abort_waits_for_last_memory(void **state)
 {
 	static const struct {
-		const char *reason;
+		enum virt_state state;
 		bool copying;
-		int idle_queries, least, most;
+		int idle_queries, slow_query, least, most;
 	} rows[] = {
-		{ "booted", true, 2, 0, 0 },
-		{ "migration", false, 2, 0, 0 },
-		{ "migration", true, 2, 3, 3 },
-		{ "migration", true, G_MAXINT, 2, G_MAXINT }, /* the target has died */
+		{ VIRT_RUNNING, true, 2, 0, 1, 1 },
+		{ VIRT_PAUSED_MIGRATING, false, 2, 0, 0, 0 },
+		{ VIRT_PAUSED_MIGRATING, true, 2, 0, 3, 20 },
+		{ VIRT_PAUSED_USER, true, 0, 2, 3, 20 },
+		{ VIRT_PAUSED_MIGRATING, true, 1000, 0, 21, 999 }, /* the target has died */
 	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
-		reason = rows[i].reason;
+		guest_state = rows[i].state;
+		slow_query = rows[i].slow_query;
 		copying = rows[i].copying;
 		idle_queries = rows[i].idle_queries;
 		queries = 0;
@@ -377,7 +382,7 @@ static void test_abort_waits_for_last_memory(void **state)
 		assert_true(cancelled);
 		assert_in_range(queries, rows[i].least, rows[i].most);
 	}
-	reason = "";
+	guest_state = VIRT_RUNNING;
 	copying = false;
 }
 
