@@ -19,11 +19,18 @@ static void describe_side(struct repair *repair, const struct side *side)
 	for_each_side (other, &repair->sides) {
 		const uint64_t kib = side_marked_kib(side, other);
 
-		if (split && side_has_data(other) && !side_is_linked(side, other))
+		if (side == other || !side_has_data(other))
+			continue;
+		/* DRBD shows its marks only as a part of a connection. */
+		if (split && !side_find_peer(side, other))
+			g_string_append_printf(text,
+					       "; how much it has changed without %s is unknown",
+					       other->name);
+		else if (split && !side_is_linked(side, other))
 			g_string_append_printf(text,
 					       "; it has changed up to %" PRIu64 " KiB without %s",
 					       kib, other->name);
-		else if (side_has_data(other) && kib > 0)
+		else if (kib > 0)
 			g_string_append_printf(text, "; %" PRIu64 " KiB differ from %s", kib,
 					       other->name);
 	}

@@ -133,6 +133,8 @@ diverge kept
 inject node2 ferry peer-deleted
 ferry node2 repair vm1 --keep node2 --yes
 ok "killed without a connection to the victim" injected node2 ferry peer-deleted
+ferry node1 repair vm1
+expect_result "its changes are not shown as none" 1 'node2 is .* without node1 is unknown'
 repairs "the Secondary is kept" node1 vm1 --keep node2
 is "both have its write" "$(DATA_NODES="node1 node2" && marks)" "kept kept"
 ok "the guest runs" witness_ticks vg0 5
