@@ -176,6 +176,18 @@ static void finish_item(const struct cli *cli, const struct params *options, str
 		say(cli, "%s %s.\n", item->label, outcome);
 }
 
+static void warn_of_victims(const struct item *item)
+{
+	const struct sides *sides = &item->repair.sides;
+
+	for_each_side (side, sides)
+		if (item->repair.victims_may_wait && side->is_victim &&
+		    !side_is_linked(side, sides->source))
+			log_warning("%s: %s may still discard its data when it connects to %s; "
+				    "until then, --keep %s reverses your choice",
+				    item->label, side->name, sides->source->name, side->name);
+}
+
 static int report_errors(const GPtrArray *items, struct ferry_error *err)
 {
 	unsigned int failures = 0;
@@ -185,6 +197,7 @@ static int report_errors(const GPtrArray *items, struct ferry_error *err)
 
 		if (!item->error.code)
 			continue;
+		warn_of_victims(item);
 		json_add_string(item->answer, "error", text);
 		if (items->len == 1)
 			return error_set(err, item->error.code, EIO, "%s: %s", item->label, text);

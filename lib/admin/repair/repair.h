@@ -60,6 +60,7 @@ struct repair {
 	GPtrArray *notes; /* lines that describe the replicas in a dispute */
 	GPtrArray *plan; /* a line for each change */
 	struct ferry_error obstacle; /* what this repair will leave undone, and why */
+	bool victims_may_wait; /* to discard their data when they connect, even after an error */
 };
 
 /*

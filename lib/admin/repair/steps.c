@@ -289,10 +289,11 @@ static int discard_victim(const struct repair *repair, const struct side *side, 
  */
 static int discard_data(void *data, struct ferry_error *err)
 {
-	const struct repair *repair = data;
+	struct repair *repair = data;
 	const struct side *source = repair->sides.source;
 	int r = 0;
 
+	repair->victims_may_wait = repair->sides.dispute == DISPUTE_SPLIT_BRAIN;
 	for (int marked = 0; marked <= 1; marked++)
 		for_each_side (side, &repair->sides)
 			if (r == 0 && side->is_victim &&
@@ -453,8 +454,7 @@ static int renew_plan(struct repair *repair, struct ferry_error *err)
 	if (dispute != DISPUTE_NONE && repair->sides.dispute == DISPUTE_NONE)
 		return error_fail(err, ESTALE,
 				  "the replicas are no longer in dispute, so --keep has had no "
-				  "effect; the "
-				  "kernel's log shows the direction of any resync");
+				  "effect; the kernel's log shows the direction of any resync");
 	ptr_array_for_each (const char, line, repair->plan)
 		if (!id_list_has(agreed, line))
 			return error_fail(err, ESTALE,

@@ -126,7 +126,8 @@ choice=$(now_ms)
 cut_link "$peer" data
 ferry "$at" repair vm1 --keep "$at" --yes --timeout 20000
 expect_result "a repair without the network does not end" 1 'time'
-ok "... but has told the victim" traced "$choice" repair-rejoin
+expect_result "... and warns of what is pending" 1 "$peer may still discard its data"
+ok "... since it has told the victim" traced "$choice" repair-rejoin
 choice=$(now_ms)
 (wait_until "the new choice" 120 traced "$choice" repair-demote; heal_link "$peer" data) &
 repairs "the other side is kept" "$at" vm1 --keep "$peer"
