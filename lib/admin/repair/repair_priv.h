@@ -64,5 +64,8 @@ int repair_save(struct repair *repair, const struct side *side, bool apply,
 /* Wait until the nodes with TASK_AWAIT have the data of the source. */
 int repair_await_resync(struct repair *repair, struct ferry_error *err);
 
-/* Afterwards, wait for the links that do not involve the source, such as a tiebreaker's. */
+/* Afterwards, wait for the links between replicas that do not involve the source. */
 int repair_await_links(struct repair *repair, struct ferry_error *err);
+
+/* Likewise, wait until each tiebreaker accepts the replicas. Restarts one that does not. */
+int repair_await_tiebreakers(struct repair *repair, struct ferry_error *err);

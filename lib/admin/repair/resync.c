@@ -2,7 +2,9 @@
 /* The parts of a repair that take long: the copy of a victim, and the resync. */
 #include <errno.h>
 
+#include "lib/admin/cib/manage.h"
 #include "lib/admin/repair/repair_priv.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/drbd/find.h"
 #include "lib/util/log.h"
@@ -15,6 +17,8 @@
 /* For a connection, or for its resync to begin. The time counts only while Pacemaker is idle. */
 #define STALL_TIMEOUT_MS 90000
 #define CANCELLED_AFTER_MS 15000
+#define REFUSED_AFTER_MS 15000 /* more than DRBD's default connect-int */
+#define REFRESH_TIMEOUT_MS 60000
 
 static uint64_t count_bytes(const struct side *side)
 {
@@ -227,33 +231,18 @@ int repair_await_resync(struct repair *repair, struct ferry_error *err)
 	return 0;
 }
 
+/* Returns a running replica that SIDE should be connected to, and is not; or NULL. */
 static const struct side *find_unconnected(const struct repair *repair, const struct side *side)
 {
 	for_each_side (other, &repair->sides) {
 		const struct drbd_peer *peer = side_find_peer(side, other);
 
 		if (peer && !peer->connected && other->drbd.exists &&
+		    !drbd_is_tiebreaker(&other->drbd) &&
 		    (repair_covers(repair, side) || repair_covers(repair, other)))
 			return other;
 	}
 	return NULL;
-}
-
-/*
- * A tiebreaker remembers the generation of the last Primary. If that was a victim, it refuses the
- * other replicas until it has met that node again.
- */
-static void retry_tiebreaker(const struct repair *repair, const struct side *side,
-			     const struct side *other)
-{
-	const struct drbd_peer *peer = side_find_peer(side, other);
-
-	if (!peer || peer->connected ||
-	    (!drbd_is_tiebreaker(&side->drbd) && !drbd_is_tiebreaker(&other->drbd)))
-		return;
-	/* Either may fail because the connection has just changed, and is then repeated. */
-	repair_connect(repair, side, NULL, NULL);
-	repair_connect(repair, other, NULL, NULL);
 }
 
 int repair_await_links(struct repair *repair, struct ferry_error *err)
@@ -264,20 +253,137 @@ int repair_await_links(struct repair *repair, struct ferry_error *err)
 	for_each_side (side, &repair->sides) {
 		const struct side *other;
 
-		if (side->drbd.npeers < 2 || !(TASKS(repair, side) & (TASK_AWAIT | TASK_CONNECT)))
+		if (side->drbd.npeers < 2 || drbd_is_tiebreaker(&side->drbd) ||
+		    !(TASKS(repair, side) & (TASK_AWAIT | TASK_CONNECT)))
 			continue;
 		while ((other = find_unconnected(repair, side))) {
 			const int r = repair_update_state(repair, side, 0, err);
 
 			if (r < 0)
 				return r;
-			retry_tiebreaker(repair, side, other);
 			if (!deadline_retry(deadline, LINK_POLL_MS))
 				return error_fail(err, ETIMEDOUT,
 						  "%s does not connect to %s; check the "
 						  "replication network",
 						  side->name, other->name);
 		}
+	}
+	return 0;
+}
+
+/* Tiebreakers */
+
+static bool is_current(const struct repair *repair, const struct side *side)
+{
+	return drbd_all_uptodate(&side->drbd) && side_is_linked(side, repair->sides.source);
+}
+
+/* Connect TIEBREAKER to the current replicas. Returns true if it already sees all as UpToDate. */
+static bool offer_replicas(const struct repair *repair, const struct side *tiebreaker)
+{
+	bool accepted = true;
+
+	for_each_side (side, &repair->sides) {
+		const struct drbd_peer *peer = side_find_peer(tiebreaker, side);
+
+		if (!peer || !is_current(repair, side) ||
+		    !(repair_covers(repair, side) || repair_covers(repair, tiebreaker)))
+			continue;
+		drbd_for_each_volume (volume, peer)
+			accepted &= volume->disk == DRBD_UPTODATE;
+		if (peer->connected)
+			continue;
+		accepted = false;
+		/* Either may fail because the connection has just changed, and is then repeated. */
+		repair_connect(repair, tiebreaker, NULL, NULL);
+		repair_connect(repair, side, NULL, NULL);
+	}
+	return accepted;
+}
+
+/* Returns 1 if the tiebreaker SIDE accepts the replicas within TIMEOUT_MS, or else 0 or -errno. */
+static int await_acceptance(const struct repair *repair, struct side *side, int64_t timeout_ms,
+			    struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(repair->opts->deadline, timeout_ms);
+
+	do {
+		const int r = repair_update_state(repair, side, 0, err);
+
+		if (r < 0)
+			return r;
+		if (!side->drbd.exists)
+			return explain_stop(repair, side, err);
+		if (offer_replicas(repair, side))
+			return 1;
+	} while (deadline_retry(deadline, LINK_POLL_MS));
+	return 0;
+}
+
+/*
+ * This does nothing if a Primary may need the tiebreaker SIDE for its quorum, or if the start would
+ * connect it to a replica that could not be examined.
+ */
+static int restart_tiebreaker(const struct repair *repair, const struct side *side,
+			      struct ferry_error *err)
+{
+	struct side *source = repair_find_side(repair, repair->sides.source->name);
+	unsigned int current = 0;
+	int refreshed, r = repair_update_state(repair, source, 0, err);
+
+	for_each_side (other, &repair->sides)
+		current += is_current(repair, other);
+	if (r < 0 || side->kept_apart ||
+	    (drbd_any_peer_primary(&side->drbd) && current < repair->conf.nhosts))
+		return r;
+	if (repair->state.unmanaged ||
+	    view_node_is(view_find_node(&repair->view, side->name), "maintenance"))
+		return error_fail(err, EBUSY,
+				  "the tiebreaker on %s must be restarted, but Pacemaker does not "
+				  "manage it; end any maintenance",
+				  side->name);
+
+	trace_event("repair-tiebreaker", "%s: %s", repair->resource, side->name);
+	r = repair_call(repair, side, &repair_op_stop_tiebreaker, NULL, NULL, err);
+	/* Even after an error or a timeout, it may have stopped. */
+	refreshed = cluster_refresh_on(cib_id(repair->disk), side->name,
+				       deadline_in(REFRESH_TIMEOUT_MS), err);
+	if (r < 0 || refreshed < 0)
+		return r < 0 ? r : refreshed;
+	return resources_await_idle(repair->opts->deadline, err);
+}
+
+/*
+ * A tiebreaker remembers the generation of the last Primary until it is restarted. If that was a
+ * victim, it may refuse every replica, or take them for Outdated.
+ */
+int repair_await_tiebreakers(struct repair *repair, struct ferry_error *err)
+{
+	bool has_connected = repair_stops_guest(repair);
+
+	for_each_side (side, &repair->sides) {
+		if (side->has_diverged) /* nothing may be connected yet */
+			return 0;
+		has_connected |= (TASKS(repair, side) & (TASK_AWAIT | TASK_CONNECT)) != 0;
+	}
+	for_each_side (side, &repair->sides) {
+		int r;
+
+		if (!has_connected || !drbd_is_tiebreaker(&side->drbd))
+			continue;
+		r = await_acceptance(repair, side, REFUSED_AFTER_MS, err);
+		if (r == 0)
+			r = restart_tiebreaker(repair, side, err);
+		if (r == 0)
+			r = await_acceptance(repair, side, STALL_TIMEOUT_MS, err);
+		if (r < 0)
+			return r;
+		if (r == 0)
+			return error_fail(err, ETIMEDOUT,
+					  "the tiebreaker on %s does not see the replicas as "
+					  "UpToDate; check the replication network, and see its "
+					  "kernel's log",
+					  side->name);
 	}
 	return 0;
 }

@@ -365,30 +365,6 @@ static int rejoin_victims(void *data, struct ferry_error *err)
 	return r;
 }
 
-/*
- * Until it is restarted, a tiebreaker remembers the generation of the last Primary. If that was a
- * victim, it may refuse every replica.
- */
-static int restart_tiebreakers(struct repair *repair, struct ferry_error *err)
-{
-	int r = 0;
-
-	for_each_side (side, &repair->sides) {
-		if (r < 0 || !drbd_is_tiebreaker(&side->drbd))
-			continue;
-		TASKS(repair, side) |= TASK_CONNECT;
-		r = repair_call(repair, side, &repair_op_stop_tiebreaker, NULL, NULL, err);
-		if (r == 0)
-			r = cluster_refresh_on(cib_id(repair->disk), side->name,
-					       repair->opts->deadline, err);
-		if (r == 0)
-			r = resources_await_idle(repair->opts->deadline, err);
-		if (r == 0)
-			r = repair_update_state(repair, side, 0, err);
-	}
-	return r;
-}
-
 int repair_release(struct repair *repair, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) ids = g_ptr_array_new();
@@ -404,11 +380,11 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 	trace_event("repair-release", "%s", repair->view.guest->id);
 	r = repair_await_resync(repair, err);
 	if (r == 0)
-		r = restart_tiebreakers(repair, err);
-	if (r == 0)
 		r = repair_await_links(repair, err);
 	if (r < 0)
 		return r;
+	/* The replicas have the quorum without it, and repair_finish() reports a failure. */
+	repair_await_tiebreakers(repair, NULL);
 	g_ptr_array_add(ids, (char *)cib_id(repair->disk));
 	g_ptr_array_add(ids, (char *)repair->view.guest->id);
 	return resources_release(&held, repair->opts->deadline, err);
@@ -566,6 +542,8 @@ int repair_finish(struct repair *repair, struct ferry_error *err)
 
 	if (r == 0)
 		r = repair_await_links(repair, err);
+	if (r == 0)
+		r = repair_await_tiebreakers(repair, err);
 	for_each_side (side, &repair->sides)
 		if (r == 0 && (TASKS(repair, side) & TASK_AWAIT) &&
 		    !drbd_is_tiebreaker(&side->drbd) && !repair->state.unmanaged)

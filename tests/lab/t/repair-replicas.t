@@ -138,4 +138,18 @@ expect_result "its changes are not shown as none" 1 'node2 is .* without node1 i
 repairs "the Secondary is kept" node1 vm1 --keep node2
 is "both have its write" "$(DATA_NODES="node1 node2" && marks)" "kept kept"
 ok "the guest runs" witness_ticks vg0 5
+
+# Without a Primary. The tiebreaker has only the victim's generation, and no link to learn another.
+must "it is in order" replicas_whole
+at=$(locate_resource vm1) && third=$(peer_of "$at")
+diverge demoted
+on node3 "drbdadm disconnect vm1:$third"
+stop_vm
+admin 'crm_resource -r c-disk-vm1 --meta -p target-role -v Unpromoted' >/dev/null && wait_dc_idle 60
+on node3 'drbdadm disconnect vm1'
+since=$(now_ms)
+repairs "a side is kept without a Primary" node1 vm1 --keep "$third"
+diag "$(on node3 'dmesg | grep -i uuid | tail -n 20')"
+ok "... for which the tiebreaker is restarted" traced "$since" repair-tiebreaker
+is "both have its write" "$(DATA_NODES="node1 node2" && marks)" "demoted demoted"
 test_end
