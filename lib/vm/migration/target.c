@@ -82,7 +82,8 @@ bool migration_target_died(const struct migration_worker *worker)
 			log_error("%s: the target %s has left the cluster; the memory is lost, and "
 				  "the guest will boot from its disk",
 				  worker->vm.domain, worker->target);
-			trace_event("memory-lost", "%s", worker->vm.domain);
+			trace_event("memory-abandoned", "%s: its migration's target was lost",
+				    worker->vm.domain);
 			return true;
 		}
 		if (!deadline_retry(deadline, POLL_MS))
