@@ -180,12 +180,17 @@ static void warn_of_victims(const struct item *item)
 {
 	const struct sides *sides = &item->repair.sides;
 
-	for_each_side (side, sides)
-		if (item->repair.victims_may_wait && side->is_victim &&
-		    !side_is_linked(side, sides->source))
+	if (!item->repair.victims_may_wait)
+		return;
+	for_each_side (side, sides) {
+		/* During a resync, only the source's state is renewed. */
+		const struct drbd_peer *peer = side_find_peer(sides->source, side);
+
+		if (side->is_victim && !(peer && peer->connected))
 			log_warning("%s: %s may still discard its data when it connects to %s; "
 				    "until then, --keep %s reverses your choice",
 				    item->label, side->name, sides->source->name, side->name);
+	}
 }
 
 static int report_errors(const GPtrArray *items, struct ferry_error *err)

@@ -188,7 +188,11 @@ static bool takes_part(const struct repair *repair, const struct side *side)
 static bool must_connect(const struct repair *repair, const struct side *side,
 			 const struct side *other)
 {
-	if (!side->drbd.exists || (TASKS(repair, side) & TASK_START) || side_is_linked(side, other))
+	if (!side->drbd.exists || (TASKS(repair, side) & TASK_START))
+		return false;
+	/* See repair_await_tiebreakers(). */
+	if (side_is_linked(side, other) &&
+	    !(drbd_is_tiebreaker(&side->drbd) && side_distrusts(side, other)))
 		return false;
 	if (!repair_covers(repair, side) && !repair_covers(repair, other))
 		return false;

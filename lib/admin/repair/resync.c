@@ -289,11 +289,9 @@ static bool offer_replicas(const struct repair *repair, const struct side *tiebr
 		if (!peer || !is_current(repair, side) ||
 		    !(repair_covers(repair, side) || repair_covers(repair, tiebreaker)))
 			continue;
-		drbd_for_each_volume (volume, peer)
-			accepted &= volume->disk == DRBD_UPTODATE;
+		accepted &= peer->connected && !side_distrusts(tiebreaker, side);
 		if (peer->connected)
 			continue;
-		accepted = false;
 		/* Either may fail because the connection has just changed, and is then repeated. */
 		repair_connect(repair, tiebreaker, NULL, NULL);
 		repair_connect(repair, side, NULL, NULL);
@@ -320,10 +318,6 @@ static int await_acceptance(const struct repair *repair, struct side *side, int6
 	return 0;
 }
 
-/*
- * This does nothing if a Primary may need the tiebreaker SIDE for its quorum, or if the start would
- * connect it to a replica that could not be examined.
- */
 static int restart_tiebreaker(const struct repair *repair, const struct side *side,
 			      struct ferry_error *err)
 {
@@ -333,9 +327,17 @@ static int restart_tiebreaker(const struct repair *repair, const struct side *si
 
 	for_each_side (other, &repair->sides)
 		current += is_current(repair, other);
-	if (r < 0 || side->kept_apart ||
-	    (drbd_any_peer_primary(&side->drbd) && current < repair->conf.nhosts))
+	if (r < 0)
 		return r;
+	/*
+	 * A tiebreaker can keep the source's quorum, but cannot give it back. And its start would
+	 * connect it to a replica that could not be examined.
+	 */
+	if (side->kept_apart || (side_is_linked(side, source) && current < repair->conf.nhosts))
+		return error_fail(err, EBUSY,
+				  "the tiebreaker on %s must be restarted, which is not safe while "
+				  "a replica is away; bring that back, and run this again",
+				  side->name);
 	if (repair->state.unmanaged ||
 	    view_node_is(view_find_node(&repair->view, side->name), "maintenance"))
 		return error_fail(err, EBUSY,

@@ -27,6 +27,18 @@ bool side_is_linked(const struct side *side, const struct side *other)
 	return side == other || (there && there->connected && back && back->connected);
 }
 
+bool side_distrusts(const struct side *side, const struct side *other)
+{
+	const struct drbd_peer *peer = side_find_peer(side, other);
+
+	if (!peer || !peer->connected || !drbd_all_uptodate(&other->drbd))
+		return false;
+	drbd_for_each_volume (volume, peer)
+		if (volume->disk != DRBD_UPTODATE)
+			return true;
+	return false;
+}
+
 uint64_t side_marked_kib(const struct side *side, const struct side *other)
 {
 	const struct drbd_peer *peer = side_find_peer(side, other);

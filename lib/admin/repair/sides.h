@@ -41,6 +41,9 @@ const struct drbd_peer *side_find_peer(const struct side *side, const struct sid
 /* Whether they are the same or connected. */
 bool side_is_linked(const struct side *side, const struct side *other);
 
+/* Whether OTHER is UpToDate, but SIDE, although it is connected, does not see it so. */
+bool side_distrusts(const struct side *side, const struct side *other);
+
 /* The KiB that SIDE has marked as out of sync with OTHER. */
 uint64_t side_marked_kib(const struct side *side, const struct side *other);
 

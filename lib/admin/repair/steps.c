@@ -383,8 +383,6 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 		r = repair_await_links(repair, err);
 	if (r < 0)
 		return r;
-	/* The replicas have the quorum without it, and repair_finish() reports a failure. */
-	repair_await_tiebreakers(repair, NULL);
 	g_ptr_array_add(ids, (char *)cib_id(repair->disk));
 	g_ptr_array_add(ids, (char *)repair->view.guest->id);
 	return resources_release(&held, repair->opts->deadline, err);
@@ -542,14 +540,14 @@ int repair_finish(struct repair *repair, struct ferry_error *err)
 
 	if (r == 0)
 		r = repair_await_links(repair, err);
-	if (r == 0)
-		r = repair_await_tiebreakers(repair, err);
 	for_each_side (side, &repair->sides)
 		if (r == 0 && (TASKS(repair, side) & TASK_AWAIT) &&
 		    !drbd_is_tiebreaker(&side->drbd) && !repair->state.unmanaged)
 			r = await_promotable(repair, side, err);
 	if (r == 0 && !repair->state.node[0] && repair->plan->len > 0)
 		r = resources_await_idle(repair->opts->deadline, err);
+	if (r == 0)
+		r = repair_await_tiebreakers(repair, err);
 	if (r < 0)
 		return r;
 	if (repair->obstacle.code)
