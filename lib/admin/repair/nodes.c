@@ -30,6 +30,13 @@ void repair_clear(struct repair *repair)
 	*repair = (struct repair){ .opts = repair->opts, .disk_index = repair->disk_index };
 }
 
+int repair_lock(const struct repair *repair, struct job_lock *lock, struct ferry_error *err)
+{
+	const char *name = repair->state.name[0] ? repair->state.name : repair->view.guest->id;
+
+	return job_lock_take(lock, name, JOB_REPAIR, false, repair->opts->deadline, err);
+}
+
 int repair_call(const struct repair *repair, const struct side *side, const struct node_op *op,
 		struct json_object *args, struct json_object **ret_reply, struct ferry_error *err)
 {

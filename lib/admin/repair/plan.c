@@ -190,9 +190,7 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 {
 	if (!side->drbd.exists || (TASKS(repair, side) & TASK_START))
 		return false;
-	/* See repair_await_tiebreakers(). */
-	if (side_is_linked(side, other) &&
-	    !(drbd_is_tiebreaker(&side->drbd) && side_distrusts(side, other)))
+	if (side_is_linked(side, other))
 		return false;
 	if (!repair_covers(repair, side) && !repair_covers(repair, other))
 		return false;
@@ -212,6 +210,21 @@ static void plan_resync(struct repair *repair, const struct side *side)
 				is_tiebreaker(repair, side) ? "wait for the connection to"
 							    : "synchronize from",
 				source->name);
+}
+
+/* Whether a tiebreaker accepts a replica shows only when both are connected and synchronized. */
+static void plan_tiebreaker(struct repair *repair, const struct side *side)
+{
+	bool in_doubt = repair_stops_guest(repair);
+
+	for_each_side (other, &repair->sides) {
+		in_doubt |= (TASKS(repair, other) & (TASK_AWAIT | TASK_CONNECT)) != 0;
+		if (repair_covers(repair, side) || repair_covers(repair, other))
+			in_doubt |= side_distrusts(side, other);
+	}
+	if (in_doubt)
+		repair_add_task(repair, side, TASK_TIEBREAKER,
+				"restart the tiebreaker if it does not accept the replicas");
 }
 
 static void note_absent_hosts(struct repair *repair)
@@ -343,6 +356,9 @@ static int plan_disk(struct repair *repair, struct ferry_error *err)
 	for_each_side (side, &repair->sides)
 		if (takes_part(repair, side))
 			plan_resync(repair, side);
+	for_each_side (side, &repair->sides)
+		if (takes_part(repair, side) && is_tiebreaker(repair, side))
+			plan_tiebreaker(repair, side);
 	if (repair_stops_guest(repair))
 		repair_add_task(repair, repair->sides.source, 0,
 				"afterwards, let Pacemaker use the disk again");

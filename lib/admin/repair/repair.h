@@ -37,6 +37,7 @@ enum repair_task {
 	TASK_CLEANUP = 1 << 6, /* forget the guest's failures there */
 	TASK_START = 1 << 7, /* have Pacemaker start the replica */
 	TASK_AWAIT = 1 << 8, /* wait for its resync */
+	TASK_TIEBREAKER = 1 << 9, /* restart this tiebreaker if it refuses the replicas */
 };
 
 struct repair {

@@ -2,6 +2,7 @@
 /* What the files of this directory share. Functions return 0 or -errno. */
 #pragma once
 
+#include "lib/admin/job/lock.h"
 #include "lib/admin/repair/ops.h"
 #include "lib/admin/repair/repair.h"
 
@@ -14,6 +15,9 @@ int repair_observe(struct repair *repair, const char *guest, struct ferry_error 
 
 /* Ask a node that repair_observe() has left out, because the guest cannot run there. */
 int repair_inspect(const struct repair *repair, struct side *side, struct ferry_error *err);
+
+/* Take the guest's lock. It is held for changes, but not while a resync is awaited. */
+int repair_lock(const struct repair *repair, struct job_lock *lock, struct ferry_error *err);
 
 /* Run OP on SIDE for the guest's DRBD resource. Releases ARGS, which may be NULL. */
 int repair_call(const struct repair *repair, const struct side *side, const struct node_op *op,
@@ -67,5 +71,5 @@ int repair_await_resync(struct repair *repair, struct ferry_error *err);
 /* Afterwards, wait for the links between replicas that do not involve the source. */
 int repair_await_links(struct repair *repair, struct ferry_error *err);
 
-/* Likewise, wait until each tiebreaker accepts the replicas. Restarts one that does not. */
+/* Wait until the nodes with TASK_TIEBREAKER accept the replicas. Restarts one that does not. */
 int repair_await_tiebreakers(struct repair *repair, struct ferry_error *err);

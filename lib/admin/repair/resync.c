@@ -323,8 +323,11 @@ static int restart_tiebreaker(const struct repair *repair, const struct side *si
 {
 	struct side *source = repair_find_side(repair, repair->sides.source->name);
 	unsigned int current = 0;
-	int refreshed, r = repair_update_state(repair, source, 0, err);
+	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
+	int refreshed, r = repair_lock(repair, &lock, err);
 
+	if (r == 0)
+		r = repair_update_state(repair, source, 0, err);
 	for_each_side (other, &repair->sides)
 		current += is_current(repair, other);
 	if (r < 0)
@@ -361,17 +364,10 @@ static int restart_tiebreaker(const struct repair *repair, const struct side *si
  */
 int repair_await_tiebreakers(struct repair *repair, struct ferry_error *err)
 {
-	bool has_connected = repair_stops_guest(repair);
-
-	for_each_side (side, &repair->sides) {
-		if (side->has_diverged) /* nothing may be connected yet */
-			return 0;
-		has_connected |= (TASKS(repair, side) & (TASK_AWAIT | TASK_CONNECT)) != 0;
-	}
 	for_each_side (side, &repair->sides) {
 		int r;
 
-		if (!has_connected || !drbd_is_tiebreaker(&side->drbd))
+		if (!(TASKS(repair, side) & TASK_TIEBREAKER) || !drbd_is_tiebreaker(&side->drbd))
 			continue;
 		r = await_acceptance(repair, side, REFUSED_AFTER_MS, err);
 		if (r == 0)

@@ -440,13 +440,12 @@ static int renew_plan(struct repair *repair, struct ferry_error *err)
 int repair_begin(struct repair *repair, struct ferry_error *err)
 {
 	const struct job job = { steps, repair, .announce = trace_step, .arg = repair };
-	const char *name = repair->state.name[0] ? repair->state.name : repair->view.guest->id;
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	int r;
 
 	if (repair->plan->len == 0)
 		return 0;
-	r = job_lock_take(&lock, name, JOB_REPAIR, false, repair->opts->deadline, err);
+	r = repair_lock(repair, &lock, err);
 	if (r == 0 && (repair->disk_index > 0 || now_ms() - repair->planned_ms > PLAN_VALID_MS))
 		r = renew_plan(repair, err);
 	if (r < 0)

@@ -147,6 +147,8 @@ on node3 "drbdadm disconnect vm1:$third"
 stop_vm
 admin 'crm_resource -r c-disk-vm1 --meta -p target-role -v Unpromoted' >/dev/null && wait_dc_idle 60
 on node3 'drbdadm disconnect vm1'
+ferry node1 repair vm1 --keep "$third" --dry-run
+expect_result "the plan announces a restart" 0 'node3: restart the tiebreaker'
 since=$(now_ms)
 repairs "a side is kept without a Primary" node1 vm1 --keep "$third"
 diag "$(on node3 'dmesg | grep -i uuid | tail -n 20')"

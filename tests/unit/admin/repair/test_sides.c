@@ -183,6 +183,19 @@ static void test_mismatch_needs_a_choice(void **state)
 	assert_string_equal(choose(C), "c>ab!");
 }
 
+static void test_distrust_needs_a_connection_and_a_current_replica(void **state)
+{
+	begin(3);
+	assert_false(side_distrusts(&nodes[C], &nodes[A]));
+	peer_of(C, A)->volumes[0].disk = DRBD_OUTDATED;
+	assert_true(side_distrusts(&nodes[C], &nodes[A]));
+	nodes[A].drbd.volumes[0].disk = DRBD_OUTDATED;
+	assert_false(side_distrusts(&nodes[C], &nodes[A]));
+	nodes[A].drbd.volumes[0].disk = DRBD_UPTODATE;
+	lose(C, A, OLD);
+	assert_false(side_distrusts(&nodes[C], &nodes[A]));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -193,6 +206,7 @@ int main(void)
 		cmocka_unit_test(test_split_brain_of_three),
 		cmocka_unit_test(test_a_hold_can_end_without_the_third),
 		cmocka_unit_test(test_mismatch_needs_a_choice),
+		cmocka_unit_test(test_distrust_needs_a_connection_and_a_current_replica),
 	};
 
 	return cmocka_run_group_tests_name("sides", tests, NULL, NULL);
