@@ -188,8 +188,9 @@ static void warn_of_victims(const struct item *item)
 
 		if (side->is_victim && !(peer && peer->connected))
 			log_warning("%s: %s may still discard its data when it connects to %s; "
-				    "until then, --keep %s reverses your choice",
-				    item->label, side->name, sides->source->name, side->name);
+				    "to see whether you can still choose, run: ferry repair %s "
+				    "--dry-run",
+				    item->label, side->name, sides->source->name, item->id);
 	}
 }
 
