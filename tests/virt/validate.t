@@ -156,6 +156,9 @@ agent migrate_from "$@"
 agent reload-agent config="$xml" stop_mode=destroy
 returns "a stop after a reload" 0 stop config="$xml" stop_mode=destroy
 check "uses its own parameters" not ls /srv/new/*.json
+rm -f /run/ferry-alert/*.lost
+returns "migrate_from fails without the guest" 1 migrate_from "$@"
+check "and leaves a note for the alert agent" grep "crashed during" /run/ferry-alert/*.lost
 
 # node_op OPERATION ARGUMENTS: prints the reply to a step of ferry check
 node_op() {

@@ -120,6 +120,11 @@ static int await_guest(struct vm_ctx *vm, const char *source, struct ferry_error
 		if (vm->info.state != VIRT_PAUSED_MIGRATING || !deadline_retry(deadline, POLL_MS))
 			break;
 	}
+	/* Until the gate has opened, the source or the next start reports a loss. */
+	if (vm->info.state == VIRT_OFF &&
+	    (!storage_has_handoff(vm->opts) || storage_get_access(vm->opts) == STORAGE_OPEN))
+		trace_event("memory-abandoned", "%s: it has crashed during a migration",
+			    vm->domain);
 	r = check_arrived(vm, source, err);
 	if (r < 0)
 		return r;
@@ -202,5 +207,6 @@ int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry
 {
 	/* In an idle cluster this action starts before the source has demoted. */
 	takeover_wait(opts->gate, deadline_min(opts->deadline, TAKEOVER_WAIT_MS));
+	trace_event("arrival-check", "from %s", source ? source : "?");
 	return complete_arrival(opts, source, err);
 }

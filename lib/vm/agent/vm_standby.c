@@ -243,6 +243,7 @@ enum standby_result vm_standby_migrate(const struct vm_opts *opts, const char *d
 	effective.deadline = deadline_half(opts->deadline);
 	if (opts->stop_mode == VM_STOP_CHECKPOINT)
 		effective.deadline = deadline_min(effective.deadline, BEFORE_SAVE_MAX_MS);
+	effective.unscheduled = true;
 	/* A takeover is safe only if Pacemaker knows of the migration. */
 	effective.early_handoff = false;
 	/* Any downtime is better than a shutdown. */

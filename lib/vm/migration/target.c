@@ -58,8 +58,10 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 			log_error("%s: disappeared during the migration; the memory is lost, and "
 				  "the guest will boot from its disk",
 				  domain);
-			trace_event("memory-abandoned", "%s: it has crashed during a migration",
-				    domain);
+			/* Otherwise migrate_from reports the loss. */
+			if (storage_has_handoff(opts) || opts->unscheduled)
+				trace_event("memory-abandoned",
+					    "%s: it has crashed during a migration", domain);
 			return true;
 		}
 		if (replied && target_info.state != VIRT_PAUSED_MIGRATING)

@@ -39,6 +39,7 @@ struct vm_opts {
 	unsigned int retries; /* of an interrupted migration */
 	enum virt_convergence convergence;
 	bool early_handoff; /* see lib/vm/storage/gate_handoff.h */
+	bool unscheduled; /* Pacemaker does not know of the migration, so no migrate_from follows */
 	enum vm_stop_mode stop_mode;
 	enum virt_shutdown_mode shutdown_mode;
 	bool shutdown_if_disabled; /* save the guest only if Pacemaker is to start it again */

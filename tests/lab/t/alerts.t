@@ -124,6 +124,18 @@ adds "a crash during a migration" migration-failed memory-lost
 admin 'crm resource clear vm1; crm resource cleanup vm1' >/dev/null 2>&1 && wait_cluster_idle
 locate
 
+since=$(now_ms)
+inject "$to" ferry-vm arrival-check stop
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+must "another reaches migrate_from" wait_until "that" 90 injected "$to" ferry-vm arrival-check
+must "... and is resumed" wait_until "that" 60 traced "$since" ' resumed vm1' "$to"
+on "$to" 'kill -KILL $(cat /run/libvirt/qemu/vm1.pid)'
+wait_until "libvirt to notice" 60 no on "$to" 'test -e /run/libvirt/qemu/vm1.xml'
+continue_helper "$to" ferry-vm
+adds "a crash before migrate_from" migration-failed memory-lost
+admin 'crm resource clear vm1; crm resource cleanup vm1' >/dev/null 2>&1 && wait_cluster_idle
+locate
+
 both_degraded() { [ "$(admin 'crm_mon -1A' | grep -c ferry-degraded-r0)" = 2 ]; }
 cut_link "$to" data
 ok "both nodes notice a broken link" wait_until "that" 90 both_degraded
