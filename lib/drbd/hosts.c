@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Edits of a DRBD resource's hosts. */
+/* Edits of a DRBD resource's hosts and volumes. */
 /* Pure: no I/O, no clock. */
 #include "lib/drbd/hosts.h"
 
@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/drbd/sections.h"
+#include "lib/util/for_each.h"
 
 /* An edit moves the text, so every span is looked up anew after one. */
 static struct drbd_span get_resource(const GString *text, const char *resource)
@@ -78,6 +79,8 @@ static bool set_volume_option(GString *text, const char *resource, const char *h
 bool drbd_hosts_set_disk(GString *text, const char *resource, const char *host, int volume,
 			 const char *disk)
 {
+	if (g_str_equal(disk, "none"))
+		return set_volume_option(text, resource, host, volume, "disk", disk);
 	return set_volume_option(text, resource, host, volume, "meta-disk", "internal") &&
 	       set_volume_option(text, resource, host, volume, "disk", disk);
 }
@@ -183,4 +186,105 @@ bool drbd_hosts_has_id(const GString *text, const char *resource, const char *ho
 
 	return find_block(get_resource(text, resource), "on", host, &on) &&
 	       find_option(on.body, "node-id", &id);
+}
+
+/* Volumes */
+
+/* A volume can be described in scope 0, the resource, and in each further one, which is a host. */
+static bool get_scope(const GString *text, const char *resource, unsigned int index,
+		      struct drbd_span *ret_body)
+{
+	struct drbd_span rest = *ret_body = get_resource(text, resource);
+	struct drbd_statement found;
+
+	while (index > 0 && drbd_statement_next(&rest, &found))
+		if (found.body.begin &&
+		    (drbd_span_is(found.key, "on") || drbd_span_is(found.key, "floating"))) {
+			*ret_body = found.body;
+			index--;
+		}
+	return index == 0;
+}
+
+static void delete_statement(GString *text, struct drbd_span span)
+{
+	while (span.begin[-1] == ' ' || span.begin[-1] == '\t')
+		span.begin--;
+	if (span.begin[-1] == '\n' && *span.end == '\n')
+		span.end++;
+	splice_text(text, span.begin, span.end, "");
+}
+
+static void make_volume_explicit(GString *text, const char *resource)
+{
+	static const char *const keys[] = { "device", "disk", "meta-disk", "flexible-meta-disk" };
+	struct drbd_statement found;
+	struct drbd_span body;
+
+	for (unsigned int i = 0; get_scope(text, resource, i, &body); i++) {
+		g_autoptr(GString) block = g_string_new(NULL);
+
+		array_for_each (key, keys, G_N_ELEMENTS(keys)) {
+			if (!find_option(body, *key, &found))
+				continue;
+			g_string_append_printf(block, " %.*s",
+					       (int)(found.text.end - found.text.begin),
+					       found.text.begin);
+			delete_statement(text, found.text);
+			get_scope(text, resource, i, &body);
+		}
+		if (block->len == 0)
+			continue;
+		g_string_prepend(block, i ? "\n\t\tvolume 0 {" : "\n\tvolume 0 {");
+		g_string_append(block, " }");
+		splice_text(text, body.begin, body.begin, block->str);
+	}
+}
+
+void drbd_volumes_add(GString *text, const char *resource, int volume, unsigned int minor,
+		      const char *disk)
+{
+	g_autofree char *block =
+		g_strdup_printf("\n\tvolume %d {\n\t\tdevice /dev/drbd%u;\n\t\tdisk "
+				"%s;\n\t\tmeta-disk internal;\n\t\tdisk { }\n\t}",
+				volume, minor, disk);
+	struct drbd_statement last;
+	struct drbd_span rest;
+
+	make_volume_explicit(text, resource);
+	rest = get_resource(text, resource);
+	while (find_block(rest, "volume", NULL, &last))
+		rest.begin = last.text.end;
+	splice_text(text, rest.begin, rest.begin, block);
+}
+
+void drbd_volumes_set_size(GString *text, const char *resource, int volume, uint64_t bytes)
+{
+	g_autofree char *number = g_strdup_printf("%d", volume);
+	g_autofree char *size = g_strdup_printf("%" G_GUINT64_FORMAT "s", bytes / 512);
+	g_autofree char *block = g_strdup_printf(" disk { size %s; }", size);
+	struct drbd_statement found, disk;
+	struct drbd_span body;
+
+	make_volume_explicit(text, resource);
+	for (unsigned int i = 0; get_scope(text, resource, i, &body); i++) {
+		if (!find_block(body, "volume", number, &found) ||
+		    (find_option(found.body, "disk", &disk) && drbd_span_is(disk.value, "none")))
+			continue;
+		if (find_block(found.body, "disk", NULL, &disk))
+			set_option(text, disk.body, "size", size);
+		else
+			splice_text(text, found.body.begin, found.body.begin, block);
+	}
+}
+
+void drbd_volumes_remove(GString *text, const char *resource, int volume)
+{
+	g_autofree char *number = g_strdup_printf("%d", volume);
+	struct drbd_statement found;
+	struct drbd_span body;
+
+	for (unsigned int i = 0; get_scope(text, resource, i, &body); i++)
+		if (find_block(body, "volume", number, &found))
+			delete_statement(text, found.text);
 }
