@@ -162,6 +162,9 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
 	if (up_or_adjust(NULL, resource, deadline, &cause) == 0)
 		return 0;
 	log_warning("%s; retrying with the configuration snapshot of %s", cause.text, resource);
+	/* If a backing device has grown without DRBD, internal metadata is still at its old end. */
+	drbd_run_drbdadm(drbd_snapshot_path(resource, path), "check-resize", resource, deadline,
+			 NULL);
 	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
 }
 
