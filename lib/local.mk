@@ -170,6 +170,8 @@ libferry_a_SOURCES += \
 	lib/gate/devmapper.h \
 	lib/gate/empty_loop.c \
 	lib/gate/empty_loop.h \
+	lib/gate/exclusion.c \
+	lib/gate/exclusion.h \
 	lib/gate/firmware.c \
 	lib/gate/firmware.h \
 	lib/gate/gate.c \

@@ -13,6 +13,7 @@
 #include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
+#include "lib/gate/exclusion.h"
 #include "lib/gate/gate.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -271,11 +272,13 @@ static void stop_unconfirmed_gate(const struct drbd_agent_opts *opts)
 
 int drbd_agent_stop(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
+	VOLUMES_SHARE(opts->resource, opts->deadline);
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_set gates = { .count = 0 };
 	int r;
 
+	volumes_end_export(opts->resource, opts->deadline);
 	stop_unconfirmed_gate(opts);
 	r = gate_list(opts->resource, &gates, &cause);
 	/* A kernel without device-mapper has no gate. */

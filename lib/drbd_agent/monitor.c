@@ -9,6 +9,7 @@
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/fence/file.h"
+#include "lib/gate/exclusion.h"
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -165,6 +166,7 @@ static bool report_as_primary(const struct drbd_agent_opts *opts, const struct d
 int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 		       struct drbd_state *ret_state, struct ferry_error *err)
 {
+	VOLUMES_SHARE(opts->resource, opts->deadline);
 	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
 	const struct handoff_record before = read_handoff(opts);
 	bool primary, overdue, lingering = false;
@@ -237,6 +239,7 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 int drbd_agent_notify(const struct drbd_agent_opts *opts, const char *notification,
 		      struct ferry_error *err)
 {
+	VOLUMES_SHARE(opts->resource, opts->deadline);
 	struct drbd_state state;
 	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
 

@@ -12,6 +12,7 @@
 #include "lib/fence/decision.h"
 #include "lib/fence/file.h"
 #include "lib/gate/device.h"
+#include "lib/gate/exclusion.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -242,6 +243,7 @@ int drbd_agent_promote_early(const struct drbd_agent_opts *opts, struct drbd_wat
 
 int drbd_agent_promote(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
+	VOLUMES_SHARE(opts->resource, opts->deadline);
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	ferry_autoclose int lock_fd = lock_role(opts);
 	struct drbd_watch *watch = NULL;
@@ -352,8 +354,10 @@ static int demote(const struct drbd_agent_opts *opts, struct ferry_error *err)
 
 int drbd_agent_demote(const struct drbd_agent_opts *opts, struct ferry_error *err)
 {
+	VOLUMES_SHARE(opts->resource, opts->deadline);
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 
+	volumes_end_export(opts->resource, opts->deadline);
 	return demote(opts, err);
 }
 

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "lib/gate/exclusion.h"
 #include "lib/gate/firmware.h"
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
@@ -36,8 +37,10 @@ static int open_all(const struct drbd_conf *conf, struct ferry_deadline deadline
 
 int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = open_all(conf, deadline, err);
+	int r;
 
+	volumes_end_export(conf->resource, deadline);
+	r = open_all(conf, deadline, err);
 	/* A volume has grown, so the owner record must move before its gate can open. */
 	if (r == -ERANGE) {
 		error_clear(err);

@@ -10,6 +10,7 @@
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/gate/device.h"
+#include "lib/gate/exclusion.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -116,6 +117,7 @@ static int recover_migration(const struct gate_opts *opts, struct ferry_error *e
 
 int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 {
+	VOLUMES_SHARE(opts->resource, opts->deadline);
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	const struct drbd_agent_opts disk = { .resource = opts->resource,
 					      .deadline = opts->deadline };

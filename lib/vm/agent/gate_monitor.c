@@ -10,6 +10,7 @@
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
 #include "lib/gate/device.h"
+#include "lib/gate/exclusion.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/agent/gate.h"
 #include "lib/vm/guest/firmware.h"
@@ -158,6 +159,7 @@ static bool was_released(const struct gate_opts *opts, bool *ret_recent)
 
 int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
 {
+	VOLUMES_SHARE(opts->resource, opts->deadline);
 	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
 	struct migration_record record;
 	bool needs_resize, recent;

@@ -8,6 +8,7 @@
 #include "lib/drbd_agent/actions.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
+#include "lib/gate/exclusion.h"
 #include "lib/util/log.h"
 #include "lib/vm/guest/activate.h"
 #include "lib/vm/guest/resume_policy_file.h"
@@ -77,6 +78,7 @@ static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 
 int gate_start(const struct gate_opts *opts, struct ferry_error *err)
 {
+	VOLUMES_SHARE(opts->resource, opts->deadline);
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	struct drbd_state state;
 	struct drbd_conf conf;

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Mutual exclusion between the agents and an administrator's command that works on the volumes of
+ * a DRBD resource. Unlike maintenance mode, it cannot outlast the command, and never prevents a
+ * failover. See doc/design/disks.md.
+ */
+#pragma once
+
+#include "lib/util/cleanup.h"
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+
+/*
+ * In a command: make the agents wait, for a change that takes a few seconds at most. Returns a
+ * descriptor for volumes_unlock(), or -errno.
+ */
+int volumes_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * In an action that ends at DEADLINE: wait for such a change, and keep others out. The result is
+ * negative if that has not worked; the action goes ahead anyway.
+ */
+int volumes_share(const char *resource, struct ferry_deadline deadline);
+
+/* Release either lock, also in the processes that have inherited it. *FD may be negative. */
+void volumes_unlock(int *fd);
+#define volumes_autounlock ferry_cleanup(volumes_unlock)
+
+/* volumes_share() until the end of the enclosing block */
+#define VOLUMES_SHARE(resource, deadline) \
+	volumes_autounlock int volumes_fd = volumes_share(resource, deadline)
+
+/*
+ * Under volumes_lock(): announce that this process and its children open the DRBD devices of a
+ * stopped guest, until the returned descriptor is closed. Returns -errno on failure.
+ */
+int volumes_begin_export(const char *resource, struct ferry_error *err);
+
+/* Kill that process, if there is one, and wait until the devices are closed. */
+void volumes_end_export(const char *resource, struct ferry_deadline deadline);
