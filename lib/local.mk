@@ -628,6 +628,8 @@ libferry_a_SOURCES += \
 	lib/admin/replica/metadata.h \
 	lib/admin/replica/ops.c \
 	lib/admin/replica/ops.h \
+	lib/admin/replica/zero.c \
+	lib/admin/replica/zero.h \
 	lib/admin/replica/replica.c \
 	lib/admin/replica/replica.h
 

@@ -120,7 +120,7 @@ static void show_plan(const struct command *cmd, const struct conversion *conv, 
 
 static void show_resumption(const struct command *cmd, const struct conversion *conv)
 {
-	static const char *const choices[] = { "peer",	  "tiebreaker", "vg",
+	static const char *const choices[] = { "peer",	  "tiebreaker", "vg",	   "thin_pool",
 					       "network", "params",	"in_place" };
 	bool ignored = !g_str_equal(cmd->options.directory, DEFAULT_IMAGE_DIR);
 
@@ -294,8 +294,9 @@ static int plan_drbd(const struct command *cmd, struct conversion *conv,
 
 static int check_options(const struct command *cmd, struct ferry_error *err)
 {
-	static const char *const only_to_drbd[] = { "peer",   "tiebreaker", "vg",	"network",
-						    "params", "no_wait",    "in_place", "abort" };
+	static const char *const only_to_drbd[] = { "peer",	 "tiebreaker", "vg",
+						    "thin_pool", "network",    "params",
+						    "no_wait",	 "in_place",   "abort" };
 	const struct params *options = &cmd->options;
 
 	for (size_t i = 0; options->to_plain && i < G_N_ELEMENTS(only_to_drbd); i++)
@@ -420,6 +421,7 @@ int cmd_convert(const struct cli *cli, struct params *options, struct ferry_erro
 	const struct convert_opts opts = { .peer = options->peer,
 					   .tiebreaker = options->tiebreaker,
 					   .vg = options->vg,
+					   .thin_pool = options->thin_pool,
 					   .network = options->network,
 					   .directory = options->directory,
 					   .bandwidth_mib = options->bandwidth_mib,

@@ -51,7 +51,7 @@ struct params {
 	const char *to_cluster, *pool, *map_network;
 
 	/* convert; some also apply to migrate --to-cluster */
-	const char *peer, *tiebreaker, *vg, *network, *directory;
+	const char *peer, *tiebreaker, *vg, *thin_pool, *network, *directory;
 	unsigned int bandwidth_mib;
 	bool in_place, no_wait, to_plain, abort;
 };

@@ -318,6 +318,13 @@ static const struct param param_table[] = {
 		.shortdesc = "LVM volume group for new volumes, if there is more than one",
 	},
 	{
+		.name = "thin_pool",
+		PARAM_STRING(thin_pool, param_name),
+		.verbs = V_CONVERT,
+		.metavar = "POOL",
+		.shortdesc = "Thin pool in that volume group for new volumes",
+	},
+	{
 		.name = "network",
 		PARAM_STRING(network, param_text),
 		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR,

@@ -239,6 +239,11 @@ int devmapper_clear(const char *name, struct ferry_error *err)
 	return change(DM_DEVICE_CLEAR, name, NULL, NULL, err);
 }
 
+int devmapper_suspend(const char *name, struct ferry_error *err)
+{
+	return change(DM_DEVICE_SUSPEND, name, NULL, NULL, err);
+}
+
 int devmapper_resume(const char *name, struct ferry_error *err)
 {
 	return change(DM_DEVICE_RESUME, name, NULL, NULL, err);

@@ -43,6 +43,7 @@ int devmapper_create(const char *name, const char *uuid, const struct devmapper_
 		     struct ferry_error *err);
 int devmapper_load(const char *name, const struct devmapper_table *table, struct ferry_error *err);
 int devmapper_clear(const char *name, struct ferry_error *err);
+int devmapper_suspend(const char *name, struct ferry_error *err);
 int devmapper_resume(const char *name, struct ferry_error *err);
 int devmapper_remove(const char *name, struct ferry_error *err);
 

@@ -17,6 +17,7 @@ struct convert_opts {
 	const char *peer; /* one or more, separated by spaces; NULL: the only other node */
 	const char *tiebreaker; /* may be NULL */
 	const char *vg; /* NULL: this node's only volume group */
+	const char *thin_pool; /* in that group; may be NULL */
 	const char *network; /* for replication, ADDRESS/PREFIX; NULL: that of the ssh connection */
 	const char *directory; /* for plain images */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */

@@ -8,6 +8,7 @@
 
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/convert/image.h"
+#include "lib/admin/replica/zero.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
@@ -420,6 +421,22 @@ int copy_recover(struct conversion *conv, struct local_domain *guest,
 	return recover_manual_pivots(conv, guest, opts, err);
 }
 
+/* QEMU writes zeros for a hole, and DRBD cannot leave those unallocated. */
+static int restore_holes(const struct conversion *conv, struct local_domain *guest,
+			 const struct convert_opts *opts, struct ferry_error *err)
+{
+	int r = await_ready(conv, guest, opts, err);
+
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++) {
+		g_autofree char *device = g_strdup_printf("/dev/drbd%u", conv->replica.minors[i]);
+		g_autofree char *gate = g_path_get_basename(conv->disks[i].dest);
+
+		if (!conv->disks[i].switched)
+			r = zero_dig_holes(device, gate, conv->replica.bytes[i], err);
+	}
+	return r;
+}
+
 static int copy_remaining(struct conversion *conv, struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
@@ -440,6 +457,10 @@ static int copy_remaining(struct conversion *conv, struct local_domain *guest,
 	if (r < 0)
 		return r;
 	trace_event("copy-begin", "%s", conv->domain);
+	if (!conv->to_plain && conv->replica.pool[0])
+		r = restore_holes(conv, guest, opts, err);
+	if (r < 0)
+		return r;
 
 	for (;;) {
 		r = await_ready(conv, guest, opts, err);

@@ -83,8 +83,11 @@ int disk_xml_format(const struct conversion *conv, bool all, char **ret_xml,
 			g_strdup_printf("devices/disk[target/@dev='%s']", disk->target);
 		xmlNode *node = xml_xpath_node(xmlDocGetRootElement(doc), xpath);
 
-		if (node && (all || disk->switched))
-			replace_storage(node, disk, !conv->to_plain || conversion_in_place(conv));
+		if (!node || !(all || disk->switched))
+			continue;
+		replace_storage(node, disk, !conv->to_plain || conversion_in_place(conv));
+		if (conv->replica.pool[0] && !xml_xpath_node(node, "driver/@discard"))
+			xml_set(xml_child(node, "driver"), "discard", "unmap");
 	}
 	/* If the guest is booted from this, its TPM state must outlast the definition. */
 	tpm = xml_xpath_node(xmlDocGetRootElement(doc), "devices/tpm/backend[@type='emulator']");

@@ -155,6 +155,8 @@ static int read_guest(struct conversion *conv, struct local_domain *guest,
 		return refuse(conv, err, "is not a domain on this node; see virsh list --all");
 	if (domxml_find_gate(guest->def, resource))
 		return refuse(conv, err, "is on DRBD already; see ferry configure");
+	if (in_place && opts->thin_pool)
+		return refuse(conv, err, "keeps its volumes; leave out --thin-pool");
 	if (in_place)
 		r = read_definition(conv, guest, err);
 	else
@@ -256,6 +258,8 @@ static int inspect_nodes(struct conversion *conv, const struct convert_opts *opt
 	int r;
 
 	json_add_string(args, "vg", opts->vg ? opts->vg : replica->vg);
+	g_strlcpy(replica->pool, opts->thin_pool ? opts->thin_pool : "", NAME_SIZE);
+	json_add_string(args, "pool", replica->pool);
 	json_add_string(args, "network", opts->network);
 	survey->nodes[0] = conv->node;
 	r = node_call(NULL, &replica_op_inspect, args, opts->deadline, &survey->replies[0], err);

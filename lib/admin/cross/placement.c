@@ -605,8 +605,8 @@ int cross_create_storage(struct cross_end *end, struct ferry_error *err)
 		if (conv->to_plain)
 			r = create_image(&end->record, disk, opts.deadline, err);
 		else
-			r = lvm_create(disk->dest + strlen("/dev/"), disk->bytes, end->record.id,
-				       opts.deadline, err);
+			r = lvm_create(disk->dest + strlen("/dev/"), "", disk->bytes,
+				       end->record.id, opts.deadline, err);
 		if (r < 0)
 			return r;
 	}

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <ifaddrs.h>
 
+#include "lib/admin/replica/lvm.h"
 #include "lib/checkpoint/store.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
@@ -20,6 +21,7 @@
 #include "lib/vm/domain/domxml.h"
 #include "lib/vm/guest/checkpoint.h"
 
+#define LVM_TIMEOUT_MS 20000
 #define FILE_MAX (NODE_REQUEST_MAX / 4)
 
 static int read_state(struct json_object *args, struct ferry_deadline deadline,
@@ -115,6 +117,19 @@ static int add_config(const char *resource, struct json_object *reply, struct fe
 	return add_file(reply, "file", path, err);
 }
 
+/* LVM is asked only if thin pools are in use, because it may hang on a failed disk. */
+static void add_pool(const char *resource, int number, struct json_object *volume,
+		     struct ferry_deadline deadline)
+{
+	struct lvm_volume lv;
+	char path[256];
+
+	if (access("/sys/module/dm_thin_pool", F_OK) == 0 &&
+	    drbd_backing_disk(resource, number, deadline, path, sizeof path, NULL) == 0 &&
+	    lvm_find_volume(path, deadline_min(deadline, LVM_TIMEOUT_MS), &lv, NULL) > 0)
+		json_add_string(volume, "pool", lv.pool);
+}
+
 static int add_disks(const struct drbd_state *state, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -133,6 +148,7 @@ static int add_disks(const struct drbd_state *state, struct json_object *reply,
 		json_add_int(obj, "number", volume->volume);
 		json_add_u64(obj, "bytes", bytes);
 		json_add_u64(obj, "block_size", block_size);
+		add_pool(state->resource, volume->volume, obj, deadline);
 	}
 	drbd_for_each_peer (peer, state) {
 		g_autofree char *history = NULL;

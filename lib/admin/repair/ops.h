@@ -27,7 +27,7 @@ extern const struct node_op repair_op_state;
  *   events       as above
  *   split_brain  true if the kernel's log gives that as the reason for StandAlone
  *   histories    by the name of each disconnected peer, drbd_get_history()
- *   volumes      an array of "number", "bytes" and "block_size" of those that are attached
+ *   volumes      an array of "number", "bytes", "block_size" and any thin "pool" of those attached
  */
 extern const struct node_op repair_op_inspect;
 

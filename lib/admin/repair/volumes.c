@@ -38,6 +38,7 @@ static const struct statefile lock_file = { STATEFILE_LOCK, ".rebuild", name_val
 struct device {
 	const char *path; /* "" for internal metadata */
 	char vg[NAME_SIZE], lv[2 * NAME_SIZE]; /* "VG/NAME"; both are "" if PATH has another form */
+	char pool[NAME_SIZE]; /* the thin pool of the good replica, or "" */
 	uint64_t bytes; /* to allocate */
 	bool missing, may_overwrite;
 };
@@ -318,6 +319,17 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 	return MIN(r, 0);
 }
 
+/* A thin volume is replaced by a thin one, if this node has a pool of the same name. */
+static const char *choose_pool(const struct rebuild *rebuild, const struct device *device)
+{
+	uint64_t available;
+
+	if (name_valid(device->pool) &&
+	    lvm_check_pool(device->vg, device->pool, rebuild->deadline, &available, NULL) == 0)
+		return device->pool;
+	return "";
+}
+
 /* Check that the volume group of DEVICE has room, also for the devices that come before it. */
 static int plan_device(const struct rebuild *rebuild, const struct device *device,
 		       struct json_object *needs, struct ferry_error *err)
@@ -334,6 +346,8 @@ static int plan_device(const struct rebuild *rebuild, const struct device *devic
 	}
 	add_change(rebuild, "create the logical volume %s (%" PRIu64 " MiB)", device->lv,
 		   device->bytes / MIB);
+	if (choose_pool(rebuild, device)[0])
+		return 0;
 	r = lvm_find_group(device->vg, rebuild->deadline, &group, names, err);
 	if (r == 0)
 		return error_fail(err, ENOENT,
@@ -369,7 +383,8 @@ static int provide(const struct rebuild *rebuild, const struct device *device, c
 	if (r > 0) /* It has never had data, and the guest may have grown since. */
 		r = RUN(rebuild->deadline, NULL, err, "lvremove", "--yes", lv);
 	if (r == 0)
-		r = lvm_create(lv, device->bytes, rebuild->id, rebuild->deadline, err);
+		r = lvm_create(lv, choose_pool(rebuild, device), device->bytes, rebuild->id,
+			       rebuild->deadline, err);
 	if (r == 0)
 		trace_event("volume-created", "%s", lv);
 	return r;
@@ -575,6 +590,7 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	if (json_read_u64(good, "bytes", INT64_MAX, &volume->bytes, err) < 0 ||
 	    json_read_uint(good, "block_size", INT_MAX, &volume->block_size, err) < 0)
 		return -EINVAL;
+	g_strlcpy(volume->data.pool, json_get_string(good, "pool"), NAME_SIZE);
 	volume->data.bytes = replica_size_with_metadata(volume->bytes);
 	volume->data.may_overwrite = g_strv_contains(overwrite, volume->data.path);
 	volume->meta.bytes = replica_size_of_metadata(volume->bytes);

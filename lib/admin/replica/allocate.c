@@ -63,8 +63,9 @@ static int read_host(struct json_object *own, struct json_object *other, struct 
 static int check_space(const struct replica *replica, const struct replica_survey *survey,
 		       unsigned int host, const char *domain, struct ferry_error *err)
 {
-	g_autofree char *place =
-		g_strdup_printf("%s: volume group %s", survey->nodes[host], replica->vg);
+	g_autofree char *place = g_strdup_printf("%s: %s %s", survey->nodes[host],
+						 replica->pool[0] ? "thin pool" : "volume group",
+						 replica->pool[0] ? replica->pool : replica->vg);
 	const uint64_t extent = MAX(get_number(survey, host, "extent"), 1);
 	uint64_t needed = 0;
 

@@ -2,11 +2,15 @@
 /* LVM's commands. */
 #include "lib/admin/replica/lvm.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "lib/admin/cib/layout.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
 #define STEM_MAX 40 /* LVM doubles each hyphen in a name of at most 127 characters */
@@ -65,13 +69,85 @@ bool lvm_has_our_tag(const char *tags)
 	return false;
 }
 
-int lvm_create(const char *lv, uint64_t bytes, const char *id, struct ferry_deadline deadline,
-	       struct ferry_error *err)
+int lvm_check_pool(const char *vg, const char *pool, struct ferry_deadline deadline,
+		   uint64_t *ret_free, struct ferry_error *err)
+{
+	g_autofree char *selection =
+		g_strdup_printf("lv_full_name=\"%s/%s\" && segtype=thin-pool", vg, pool);
+	g_auto(GStrv) rows = NULL;
+	char attributes[16], discards[16];
+	double bytes, percent = 0; /* unknown while the pool is inactive */
+	const int r = lvm_report("lvs", "lv_attr,discards,lv_size,data_percent", selection,
+				 deadline, &rows, err);
+
+	if (r < 0)
+		return r;
+	if (!rows[0] ||
+	    sscanf(rows[0], "%15s %15s %lf %lf", attributes, discards, &bytes, &percent) < 3)
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+				 "--thin-pool \"%s\": volume group %s has no such thin pool; see "
+				 "lvs",
+				 pool, vg);
+	if (!strchr(attributes, 'z') || g_str_equal(discards, "ignore"))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "the thin pool %s/%s can show old data, which would differ "
+				 "between the replicas; use lvchange to set --zero y and "
+				 "--discards passdown",
+				 vg, pool);
+	*ret_free = (uint64_t)(bytes * (100 - percent) / 100);
+	return 0;
+}
+
+int lvm_find_volume(const char *path, struct ferry_deadline deadline, struct lvm_volume *ret_volume,
+		    struct ferry_error *err)
+{
+	g_autofree char *selection = NULL;
+	g_auto(GStrv) rows = NULL, fields = NULL;
+	struct stat st;
+	int r;
+
+	*ret_volume = (struct lvm_volume){ .bytes = 0 };
+	if (path[0] != '/' || strpbrk(path, "\"\\") || !run_is_installed("lvs"))
+		return 0;
+	if (stat(path, &st) == 0)
+		selection = g_strdup_printf("lv_kernel_major=%u && lv_kernel_minor=%u",
+					    major(st.st_rdev), minor(st.st_rdev));
+	else /* It may be inactive. */
+		selection = g_strdup_printf("lv_path=\"%s\"", path);
+	r = lvm_report("lvs", "vg_name,lv_full_name,pool_lv,lv_tags,lv_attr,lv_size", selection,
+		       deadline, &rows, err);
+	if (r < 0 || !rows[0])
+		return r;
+	fields = g_strsplit(rows[0], " ", 0);
+	if (rows[1] || g_strv_length(fields) != 6)
+		return error_fail(err, EPROTO, "%s: cannot understand the output of lvs", path);
+	g_strlcpy(ret_volume->vg, fields[0], sizeof ret_volume->vg);
+	g_strlcpy(ret_volume->lv, fields[1], sizeof ret_volume->lv);
+	if (fields[4][0] == 'V')
+		g_strlcpy(ret_volume->pool, fields[2], sizeof ret_volume->pool);
+	ret_volume->is_ours = lvm_has_our_tag(fields[3]);
+	ret_volume->has_snapshots = g_ascii_tolower(fields[4][0]) == 'o';
+	ret_volume->bytes = g_ascii_strtoull(fields[5], NULL, 10);
+	return 1;
+}
+
+int lvm_add_tag(const char *lv, const char *id, struct ferry_deadline deadline,
+		struct ferry_error *err)
 {
 	g_autofree char *tag = g_strconcat("--addtag=ferry-", id, NULL);
-	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", bytes);
 
-	return RUN(deadline, NULL, err, "lvcreate", "--yes", size, tag, "--name", lv);
+	return RUN(deadline, NULL, err, "lvchange", tag, lv);
+}
+
+int lvm_create(const char *lv, const char *pool, uint64_t bytes, const char *id,
+	       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *tag = g_strconcat("--addtag=ferry-", id, NULL);
+	g_autofree char *size =
+		g_strdup_printf("--%s=%" PRIu64 "b", pool[0] ? "virtualsize" : "size", bytes);
+
+	return RUN(deadline, NULL, err, "lvcreate", "--yes", size, tag, "--name", lv,
+		   pool[0] ? "--thinpool" : NULL, pool);
 }
 
 int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct ferry_error *err)

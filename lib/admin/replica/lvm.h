@@ -6,6 +6,7 @@
 #pragma once
 
 #include <glib.h>
+#include <stdbool.h>
 
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
@@ -30,9 +31,32 @@ struct lvm_group {
 int lvm_find_group(const char *wanted, struct ferry_deadline deadline, struct lvm_group *ret_group,
 		   GString *names, struct ferry_error *err);
 
-/* Create LV with the tag of ID. LVM rounds BYTES up to whole extents. */
-int lvm_create(const char *lv, uint64_t bytes, const char *id, struct ferry_deadline deadline,
-	       struct ferry_error *err);
+/*
+ * Get the bytes that are free in the thin pool VG/POOL. Returns -ENOENT if there is none, and
+ * -EINVAL if the unwritten or discarded parts of its volumes need not read as zeros.
+ */
+int lvm_check_pool(const char *vg, const char *pool, struct ferry_deadline deadline,
+		   uint64_t *ret_free, struct ferry_error *err);
+
+struct lvm_volume {
+	char vg[NAME_SIZE], lv[2 * NAME_SIZE];
+	char pool[NAME_SIZE]; /* "" unless it is thin */
+	uint64_t bytes;
+	bool is_ours; /* Ferry has created it */
+	bool has_snapshots; /* thick ones, which cannot outlast it */
+};
+
+/* Describe the logical volume at PATH. Returns 1, -errno, or 0 and zeros if that is none. */
+int lvm_find_volume(const char *path, struct ferry_deadline deadline, struct lvm_volume *ret_volume,
+		    struct ferry_error *err);
+
+/* Give LV the tag of ID too. */
+int lvm_add_tag(const char *lv, const char *id, struct ferry_deadline deadline,
+		struct ferry_error *err);
+
+/* Create LV with the tag of ID, in the thin POOL unless that is "". LVM rounds BYTES up. */
+int lvm_create(const char *lv, const char *pool, uint64_t bytes, const char *id,
+	       struct ferry_deadline deadline, struct ferry_error *err);
 
 /* List the volumes with the tag of ID. The caller frees *RET_LVS. */
 int lvm_list_tagged(const char *id, struct ferry_deadline deadline, char ***ret_lvs,

@@ -117,8 +117,8 @@ static int get_block_size(const char *vg, struct ferry_deadline deadline, struct
 	return r < 0 ? r : largest;
 }
 
-static int inspect_vg(const char *wanted, struct json_object *reply, struct ferry_deadline deadline,
-		      struct ferry_error *err)
+static int inspect_vg(const char *wanted, const char *pool, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autoptr(GString) names = g_string_new(NULL);
 	struct json_object *used = json_object_object_get(reply, "used");
@@ -134,7 +134,10 @@ static int inspect_vg(const char *wanted, struct json_object *reply, struct ferr
 				 "--vg \"%s\": name a volume group that both nodes have; this one "
 				 "has:%s",
 				 wanted, names->len ? names->str : " none (see vgcreate)");
-	r = get_block_size(group.name, deadline, err);
+	if (name_valid(pool))
+		r = lvm_check_pool(group.name, pool, deadline, &group.free_bytes, err);
+	if (r >= 0)
+		r = get_block_size(group.name, deadline, err);
 	if (r < 0)
 		return r;
 	json_add_int(reply, "block_size", r);
@@ -194,7 +197,8 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	if (!json_get_bool(args, "diskless")) {
-		r = inspect_vg(json_get_string(args, "vg"), reply, deadline, err);
+		r = inspect_vg(json_get_string(args, "vg"), json_get_string(args, "pool"), reply,
+			       deadline, err);
 		if (r < 0)
 			return r;
 	}
@@ -234,12 +238,12 @@ static int check_still_free(const struct replica *replica, const char *path,
 }
 
 /* Create LV, or only activate it if an earlier attempt has created it. */
-static int provide_lv(const char *lv, uint64_t bytes, const char *id, char **existing,
-		      struct ferry_deadline deadline, struct ferry_error *err)
+static int provide_lv(const char *lv, uint64_t bytes, const struct replica *replica,
+		      char **existing, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	int r = g_strv_contains((const char *const *)existing, lv)
 			? RUN(deadline, NULL, err, "lvchange", "--activate=y", lv)
-			: lvm_create(lv, bytes, id, deadline, err);
+			: lvm_create(lv, replica->pool, bytes, replica->id, deadline, err);
 
 	if (r == 0)
 		trace_event("volume-created", "%s", lv);
@@ -257,11 +261,11 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 
 	/* On the first host, a kept volume is the guest's own, and exists already. */
 	if (!kept || strcmp(g_get_host_name(), replica->hosts[0].name) != 0)
-		r = provide_lv(lv, replica_backing_bytes(replica, volume), replica->id, existing,
+		r = provide_lv(lv, replica_backing_bytes(replica, volume), replica, existing,
 			       deadline, err);
 	if (r == 0 && kept)
-		r = provide_lv(meta_lv, replica_metadata_bytes(replica, volume), replica->id,
-			       existing, deadline, err);
+		r = provide_lv(meta_lv, replica_metadata_bytes(replica, volume), replica, existing,
+			       deadline, err);
 	if (r < 0)
 		return r;
 	return replica_create_metadata(device, kept, (int)replica->minors[volume], DRBD_PEER_SLOTS,

@@ -9,7 +9,8 @@
  * "drbd_major"; "address" in that network, or both ends of the ssh connection as "address" and
  * "caller"; "vg", "free", "extent" and "block_size" in bytes; and "used", an object whose members
  * are the names and numbers in use, such as "minor:0", "port:7789", "resource:r0" or "lv:vg0/a".
- * "link:a" is an entry of /dev/VG. With "diskless", LVM is not inspected.
+ * "link:a" is an entry of /dev/VG. With "diskless", LVM is not inspected. With "pool", "free"
+ * is that of this thin pool.
  */
 extern const struct node_op replica_op_inspect;
 

@@ -31,6 +31,7 @@ static const struct json_field replica_fields[] = {
 	  .optional = true },
 	{ "resource", JSON_MEMBER(replica, resource), .valid = name_valid },
 	{ "vg", JSON_MEMBER(replica, vg), .valid = name_valid },
+	{ "pool", JSON_MEMBER(replica, pool), .valid = name_valid, .sparse = true },
 	{ "port", JSON_MEMBER(replica, port), .max = UINT16_MAX },
 	{ "bandwidth", JSON_MEMBER(replica, bandwidth_mib), .max = REPLICA_BANDWIDTH_MAX },
 	{ "kept", JSON_MEMBER(replica, nkept), .optional = true },
@@ -130,7 +131,7 @@ char *replica_metadata_lv(const struct replica *replica, unsigned int volume)
 static const char header[] =
 	"# Made by ferry convert (%s).\n"
 	"# Keep it the same on all nodes.\n"
-	"# To grow a volume, first delete its size.\n"
+	"# Use ferry disk to add, grow and remove volumes.\n"
 	"resource \"%s\" {\n"
 	"\thandlers {\n"
 	"\t\tfence-peer \"" HANDLER " fence-peer\";\n"
@@ -199,6 +200,8 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 	g_string_append_printf(text, "\tdisk {\n%s", drbd9 ? "" : fencing);
 	if (replica->bandwidth_mib)
 		g_string_append_printf(text, "\t\tc-max-rate %uM;\n", replica->bandwidth_mib);
+	if (replica->pool[0])
+		g_string_append(text, "\t\trs-discard-granularity " REPLICA_THIN_RESYNC ";\n");
 	/*
 	 * With DRBD's defaults, a resync or a verification has only 50 KiB in flight, and slows
 	 * down to 250 KiB/s while the guest is busy. A large disk would then lack redundancy for

@@ -11,6 +11,9 @@
 
 #define REPLICA_BANDWIDTH_MAX 4095 /* MiB/s; DRBD's limit for c-max-rate */
 
+/* With this rs-discard-granularity, a resync leaves the holes of a thin volume unallocated. */
+#define REPLICA_THIN_RESYNC "1048576"
+
 struct replica_host {
 	char name[NAME_SIZE]; /* uname -n */
 	char address[INET6_ADDRSTRLEN];
@@ -21,6 +24,7 @@ struct replica {
 	char secret[NONCE_SIZE]; /* DRBD's shared-secret; "" in the journal of an earlier version */
 	char resource[NAME_SIZE];
 	char vg[NAME_SIZE];
+	char pool[NAME_SIZE]; /* the thin pool in VG, or "" */
 	unsigned int port;
 	unsigned int bandwidth_mib; /* of a resync; 0: DRBD's default */
 	unsigned int nhosts;
