@@ -348,6 +348,8 @@ libferry_a_SOURCES += \
 	lib/vm/virt/guest_agent.h \
 	lib/vm/virt/host_info.c \
 	lib/vm/virt/host_info.h \
+	lib/vm/virt/hotplug.c \
+	lib/vm/virt/hotplug.h \
 	lib/vm/virt/hypervisor.c \
 	lib/vm/virt/hypervisor.h \
 	lib/vm/virt/lifecycle.c \
@@ -592,6 +594,8 @@ libferry_a_SOURCES += \
 
 libferry_a_SOURCES += \
 	lib/admin/definition/definition.c \
+	lib/admin/definition/guest.c \
+	lib/admin/definition/guest.h \
 	lib/admin/definition/definition.h
 
 libferry_a_SOURCES += \

@@ -53,6 +53,8 @@ static const struct node_op *const operations[] = {
 
 	&cross_op_retire,
 	&cross_op_started,
+	&definition_op_file,
+	&definition_op_origin,
 	&definition_op_read,
 	&definition_op_write,
 

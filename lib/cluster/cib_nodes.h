@@ -70,3 +70,10 @@ bool cib_is_true(const char *value);
 
 /* A timeout such as "90", "90s" or "2min" in seconds; 0 if it has another form. */
 uint64_t cib_seconds(const char *value);
+
+/*
+ * A hold (lib/admin/cib/manage.h) has its resource's ID with the first suffix. Ferry's pairs in it
+ * have the second one; crm and pcs may add others, with the ID SET-NAME.
+ */
+#define CIB_HOLD_SUFFIX "-ferry-hold"
+#define CIB_PAIR_SUFFIX "-by-ferry"

@@ -13,9 +13,6 @@
 
 #define POLL_MS 250
 #define SETTLE_TIMEOUT_MS 600000
-#define HOLD_SUFFIX "-ferry-hold"
-/* This marks Ferry's pair in a hold. crm and pcs may add others, with the ID SET-NAME. */
-#define PAIR_SUFFIX "-by-ferry"
 
 int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
 				 struct ferry_error *err)
@@ -104,8 +101,8 @@ int resources_await_probes(const char *id, struct ferry_deadline deadline, struc
 
 void resources_add_hold(xmlNode *resource, const char *name, const char *value)
 {
-	g_autofree char *set_id = g_strconcat(cib_attr(resource, "id"), HOLD_SUFFIX, NULL);
-	g_autofree char *pair_id = g_strconcat(set_id, "-", name, PAIR_SUFFIX, NULL);
+	g_autofree char *set_id = g_strconcat(cib_attr(resource, "id"), CIB_HOLD_SUFFIX, NULL);
+	g_autofree char *pair_id = g_strconcat(set_id, "-", name, CIB_PAIR_SUFFIX, NULL);
 	xmlNode *set =
 		xml_add(resource, "meta_attributes", "id", set_id, "score", "INFINITY", NULL);
 
@@ -132,6 +129,25 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 	return await_idle(NULL, deadline, err);
 }
 
+int resources_hold_role(const xmlNode *resource, const char *role, struct ferry_deadline deadline,
+			struct ferry_error *err)
+{
+	xmlNode *parent = xmlNewNode(NULL, BAD_CAST "resources");
+	xml_autodoc xmlDoc *doc = xml_new_doc(parent);
+	int r;
+
+	if (!xml_is(resource->parent, "resources"))
+		parent = xml_add(parent, (const char *)resource->parent->name, "id",
+				 cib_id(resource->parent), NULL);
+	resources_add_hold(xml_add(parent, (const char *)resource->name, "id", cib_id(resource),
+				   NULL),
+			   "target-role", role);
+	r = resources_merge(doc, deadline, err);
+	if (r < 0)
+		return r;
+	return resources_await_idle(deadline, err);
+}
+
 /* Delete what the XPath step CHILD selects in each of the resources, in one transaction. */
 static int delete_meta(const struct removal *resources, const char *child,
 		       struct ferry_deadline deadline, struct ferry_error *err)
@@ -150,8 +166,8 @@ static int delete_meta(const struct removal *resources, const char *child,
 	return await_idle(NULL, deadline, err);
 }
 
-#define IS_HOLD "@id=concat(../@id, '" HOLD_SUFFIX "')"
-#define IS_OUR_PAIR "@id=concat(../@id, '-', @name, '" PAIR_SUFFIX "')"
+#define IS_HOLD "@id=concat(../@id, '" CIB_HOLD_SUFFIX "')"
+#define IS_OUR_PAIR "@id=concat(../@id, '-', @name, '" CIB_PAIR_SUFFIX "')"
 #define OTHERS "*[not(" IS_OUR_PAIR ")]"
 
 bool resources_has_hold(const xmlNode *resource)

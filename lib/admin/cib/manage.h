@@ -55,6 +55,10 @@ bool resources_is_held(const xmlNode *resource);
 int resources_hold(const xmlNode *cib, const struct removal *resources,
 		   struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Hold RESOURCE in the target-role ROLE, and wait. A guest is not saved for such a stop. */
+int resources_hold_role(const xmlNode *resource, const char *role, struct ferry_deadline deadline,
+			struct ferry_error *err);
+
 /*
  * Delete the holds of RESOURCES, except for pairs that the administrator has added to those sets,
  * and wait until the cluster is idle.

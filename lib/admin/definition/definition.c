@@ -5,10 +5,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/status/drift.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/util/xml.h"
 #include "lib/vm/agent/vm_firmware.h"
 #include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/guest/definition.h"
@@ -83,21 +85,39 @@ static int check_not_replaced(const struct domxml *live, const char *xml, struct
 			  live->name, used->source, defined->source, live->name);
 }
 
+/* Whether the running domain LIVE has other disks, CDs, interfaces, CPUs or memory than XML. */
+static bool has_drifted(const char *xml, const char *live_xml, struct domxml *live)
+{
+	xml_autodoc xmlDoc *doc = NULL, *live_doc = NULL;
+	g_autofree struct domxml *def = NULL;
+
+	if (domxml_new(xml, strlen(xml), &def, NULL) < 0 ||
+	    domxml_read_doc(xml, strlen(xml), &doc, NULL) < 0 ||
+	    domxml_read_doc(live_xml, strlen(live_xml), &live_doc, NULL) < 0 ||
+	    def->ndisks != live->ndisks)
+		return true;
+	domxml_for_each_disk (disk, live)
+		if (!disk->transient && !has_image(def, disk))
+			return true;
+	return drift_find(&(struct parsed_domain){ doc, def },
+			  &(struct parsed_domain){ live_doc, live }) != NULL;
+}
+
 /*
  * Read the definition to save. libvirt shows an undefined domain's old definition for as long as
- * the guest runs; if its disks have been replaced since, use the running domain's XML instead.
+ * the guest runs; if the guest has changed since, use the running domain's XML instead.
  */
 static int read_current(const struct local_domain *guest, char **ret_text, struct ferry_error *err)
 {
 	g_autofree char *xml = NULL;
 	int r = definition_read(guest->dom, ret_text, err);
 
-	if (r < 0 || guest->info.persistent || check_not_replaced(guest->def, *ret_text, NULL) == 0)
+	if (r < 0 || guest->info.persistent)
+		return r;
+	r = virt_get_xml(guest->dom, &xml, err);
+	if (r < 0 || !has_drifted(*ret_text, xml, guest->def))
 		return r;
 	g_clear_pointer(ret_text, g_free);
-	r = virt_get_xml(guest->dom, &xml, err);
-	if (r < 0)
-		return r;
 	return definition_format(xml, ret_text, err);
 }
 
@@ -105,7 +125,8 @@ static int run_read(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
-	g_autofree char *text = NULL;
+	const char *config = json_get_string(args, "config");
+	g_autofree char *text = NULL, *file = io_try_read(DOMXML_MAX, "%s", config);
 	char name[NAME_SIZE];
 	int r;
 
@@ -130,10 +151,50 @@ static int run_read(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	json_add_string(reply, "xml", text);
+	json_add_bool(reply, "defined", guest.info.persistent);
+	json_add_bool(reply, "pending",
+		      file && file[0] && !g_str_equal(file, text) &&
+			      origin_is_outdated(&guest.def->origin, config, file));
 	return 0;
 }
 
 const struct node_op definition_op_read = { "definition-read", run_read };
+
+static int run_file(struct json_object *args, struct json_object *reply,
+		    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *path = json_get_string(args, "config");
+	g_autofree char *xml = NULL;
+	const int r = io_read_file(path, DOMXML_MAX, &xml, NULL);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s; run: ferry repair", path,
+				 strerror(-r));
+	json_add_string(reply, "xml", xml);
+	return 0;
+}
+
+const struct node_op definition_op_file = { "definition-file", run_file };
+
+static int run_origin(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *path = json_get_string(args, "config"), *xml = json_get_string(args, "xml");
+	const char *old = json_get_optional(args, "old");
+	ferry_cleanup(local_domain_clear) struct local_domain guest = { 0 };
+	struct origin origin = { .path = "" };
+	const int r = local_domain_load(&guest, json_get_string(args, "name"), err);
+
+	if (r < 0 || !local_domain_is_active(&guest) ||
+	    (old && origin_is_outdated(&guest.def->origin, path, old)))
+		return r;
+	if (origin_of(path, xml, strlen(xml), &origin) < 0)
+		return file_error(path, -ENAMETOOLONG, err);
+	g_strlcpy(origin.domain, guest.def->uuid, sizeof origin.domain);
+	return virt_set_origin(guest.dom, &origin, err);
+}
+
+const struct node_op definition_op_origin = { "definition-origin", run_origin };
 
 static int write_file(const char *path, const char *text, struct ferry_error *err)
 {
@@ -220,25 +281,39 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 	return result;
 }
 
-int definition_save(const struct view *view, const struct managed_guest *guest, GPtrArray *changed,
-		    struct ferry_deadline deadline, struct ferry_error *err)
+int definition_save(const struct view *view, const struct managed_guest *guest, bool force,
+		    GPtrArray *changed, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	state_auto struct guest_state state = { 0 };
 	json_auto struct json_object *reply = NULL;
+	const char *config = cib_param(guest->primitive, "config"), *xml;
 	int r;
 
-	if (guest->kind != GUEST_VM || !cib_param(guest->primitive, "config")[0])
+	if (guest->kind != GUEST_VM || !config[0])
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "%s is not an ocf:ferry:vm with the parameter config", guest->id);
 	state_get(view, guest, &state);
 	if (!state.node[0])
 		return error_fail(err, ESRCH, "%s is not running", guest->id);
-	r = view_call(view, state.node, &definition_op_read, JSON_STRINGS({ "name", state.name }),
-		      deadline, &reply, err);
+	r = view_call(view, state.node, &definition_op_read,
+		      JSON_STRINGS({ "name", state.name }, { "config", config }), deadline, &reply,
+		      err);
 	if (r < 0)
 		return r;
-	return definition_distribute(view, guest, json_get_string(reply, "xml"), changed, deadline,
-				     err);
+	xml = json_get_string(reply, "xml");
+	if (!force && json_get_bool(reply, "pending"))
+		return error_fail(err, EBUSY,
+				  "the XML of %s has changes that wait for a restart, and this "
+				  "would replace them; add yours with ferry edit, or use --force",
+				  guest->id);
+	r = definition_distribute(view, guest, xml, changed, deadline, err);
+	/* What virsh edit has changed takes effect only at the next boot. */
+	if (!json_get_bool(reply, "defined"))
+		view_call(view, state.node, &definition_op_origin,
+			  JSON_STRINGS({ "name", state.name }, { "config", config },
+				       { "xml", xml }),
+			  deadline, NULL, NULL);
+	return r;
 }
 
 static int run_create(struct json_object *args, struct json_object *reply,

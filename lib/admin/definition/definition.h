@@ -5,8 +5,20 @@
 #include "lib/admin/status/state.h"
 #include "lib/vm/virt/virt.h"
 
-/* Replies with the definition of the active domain "name" as "xml" (lib/admin/remote/call.h). */
+/*
+ * Replies with the definition of the active domain "name" as "xml" (lib/admin/remote/call.h). It
+ * says whether that is "defined" in libvirt, and whether the file "config" has "pending" changes.
+ */
 extern const struct node_op definition_op_read;
+
+/* Replies with the text of the file "config" as "xml". */
+extern const struct node_op definition_op_file;
+
+/*
+ * Record that the domain "name", if it is active, corresponds to "xml" as its file "config". With
+ * "old", do that only if no change was waiting for a restart while the file had that text.
+ */
+extern const struct node_op definition_op_origin;
 
 /* Write "xml" to "path", keeping the old file as PATH~. Replies with "changed". */
 extern const struct node_op definition_op_write;
@@ -19,9 +31,12 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 			  const char *xml, GPtrArray *changed, struct ferry_deadline deadline,
 			  struct ferry_error *err);
 
-/* Read the definition of the running GUEST on its node, and distribute it likewise. */
-int definition_save(const struct view *view, const struct managed_guest *guest, GPtrArray *changed,
-		    struct ferry_deadline deadline, struct ferry_error *err);
+/*
+ * Read the definition of the running GUEST on its node, and distribute it likewise. Without FORCE,
+ * this fails if it would undo changes that wait for a restart.
+ */
+int definition_save(const struct view *view, const struct managed_guest *guest, bool force,
+		    GPtrArray *changed, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
  * Write "xml" to CONFIG_DIR/"domain".xml. A different file there is set aside. Unless the domain

@@ -28,12 +28,18 @@ enum job_kind {
 	JOB_CONVERT,
 	JOB_CONVERT_TO_PLAIN,
 	JOB_CONVERT_ABORT,
+	JOB_RESTORE_NEW, /* while ferry restore creates the guest */
 	JOB_CROSS, /* either end of a cross-cluster migration; its record is its journal */
 	/* These have no journal, so they hold the lock only while they run. */
 	JOB_ADOPT,
+	JOB_BACKUP,
 	JOB_CONFIGURE,
+	JOB_DISK, /* its journal is on all nodes, and excludes only other changes of disks */
+	JOB_EDIT,
 	JOB_REMOVE,
 	JOB_REPAIR,
+	JOB_RESTART,
+	JOB_RESTORE,
 	JOB_SAVE,
 	JOB_UNKNOWN, /* of a newer version of Ferry */
 };

@@ -134,26 +134,6 @@ static int separate_victims(void *data, struct ferry_error *err)
 	return r;
 }
 
-/* Have Pacemaker bring RESOURCE to ROLE. The administrator's target-role stays as it is. */
-static int hold(const struct repair *repair, const xmlNode *resource, const char *role,
-		struct ferry_error *err)
-{
-	xmlNode *parent = xmlNewNode(NULL, BAD_CAST "resources");
-	xml_autodoc xmlDoc *doc = xml_new_doc(parent);
-	int r;
-
-	if (!xml_is(resource->parent, "resources"))
-		parent = xml_add(parent, (const char *)resource->parent->name, "id",
-				 cib_id(resource->parent), NULL);
-	resources_add_hold(xml_add(parent, (const char *)resource->name, "id", cib_id(resource),
-				   NULL),
-			   "target-role", role);
-	r = resources_merge(doc, repair->opts->deadline, err);
-	if (r < 0)
-		return r;
-	return resources_await_idle(repair->opts->deadline, err);
-}
-
 /* Delete the victims' checkpoints from the default stores, and from STORE unless that is "". */
 static int delete_checkpoints(const struct repair *repair, const char *store,
 			      struct ferry_error *err)
@@ -195,7 +175,8 @@ static int forget_replicated_memory(void *data, struct ferry_error *err)
 	if (!repair->sides.must_stop || repair->sides.dispute != DISPUTE_MISMATCH ||
 	    !has_volume_store(repair))
 		return 0;
-	r = hold(repair, repair->view.guest->primitive, "Stopped", err);
+	r = resources_hold_role(repair->view.guest->primitive, "Stopped", repair->opts->deadline,
+				err);
 	if (r < 0)
 		return r;
 	return delete_checkpoints(repair, get_store(repair), err);
@@ -209,7 +190,7 @@ static int demote(void *data, struct ferry_error *err)
 
 	if (!repair->sides.must_stop)
 		return 0;
-	r = hold(repair, repair->disk, "Unpromoted", err);
+	r = resources_hold_role(repair->disk, "Unpromoted", repair->opts->deadline, err);
 	for_each_side (side, &repair->sides) {
 		if (r == 0 && side->is_victim)
 			r = repair_update_state(repair, side, 0, err);

@@ -27,13 +27,14 @@ uint64_t details_free_mib(const char *dir)
 }
 
 /* ferry save takes a PERSISTENT domain's definition, and not what runs. */
-static void note_drift(const char *id, const struct parsed_domain *saved,
-		       const struct parsed_domain *live, bool persistent, GPtrArray *problems)
+static void note_drift(const struct guest_definition *guest, const char *part, bool persistent,
+		       GPtrArray *problems)
 {
-	const struct domxml_disk *stale = drift_find_stale_disk(saved->def, live->def);
-	const char *part = drift_find(saved, live);
-	g_autofree char *save = g_strconcat("run: ferry save ", id, NULL);
-	const char *keep = persistent ? "change its XML likewise on all nodes" : save;
+	const char *id = json_get_string(guest->request, "id"),
+		   *config = json_get_string(guest->request, "config");
+	const struct domxml_disk *stale = drift_find_stale_disk(guest->def, guest->live);
+	g_autofree char *keep =
+		g_strdup_printf("run: ferry %s %s", persistent ? "edit" : "save", id);
 
 	if (stale) {
 		problems_add(problems, PROBLEM_STALE_DISK, "",
@@ -43,24 +44,53 @@ static void note_drift(const char *id, const struct parsed_domain *saved,
 				"do not restart it, but merge that image back, or if all nodes "
 				"share it, %s",
 				keep);
+	} else if (config[0] && origin_is_outdated(&guest->live->origin, config, guest->xml)) {
+		problems_add(problems, PROBLEM_UNSAVED_CHANGE, "",
+			     "has changes to its XML that wait for a restart%s%s",
+			     part ? ", and runs a domain that differs in the " : "",
+			     part ? part : "");
+		problems_advise(problems, "run: ferry restart %s", id);
 	} else if (part) {
 		problems_add(problems, PROBLEM_UNSAVED_CHANGE, "",
-			     "runs a domain that differs from its XML in the %s", part);
-		problems_advise(problems,
-				"shut it down and start it to apply the XML, or to keep what runs, "
-				"%s",
-				keep);
+			     "runs a domain that differs from its XML in the %s, which a failover "
+			     "would undo",
+			     part);
+		problems_advise(problems, "to keep what runs, %s", keep);
 	}
 }
 
-/* Examine the domain that libvirt has. DOC is parsed from the guest's XML. */
-static int examine_domain(const struct guest_definition *guest, xmlDoc *doc, GPtrArray *problems,
+int details_compare(const struct guest_definition *guest, GPtrArray *problems,
+		    struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL, *live_doc = NULL;
+	struct virt_info info = { .persistent = false };
+	struct domstatus status;
+	const char *part;
+	int r;
+
+	if (!virt_status_active(guest->def->name, &status) || status.job == VIRT_JOB_MIGRATION_IN)
+		return 0;
+	if (!guest->live)
+		return error_fail(err, EIO, "libvirt has not described the running domain");
+	r = domxml_read_doc(guest->xml, strlen(guest->xml), &doc, err);
+	if (r == 0)
+		r = domxml_read_doc(guest->live_xml, strlen(guest->live_xml), &live_doc, err);
+	if (r == 0)
+		r = virt_get_info(guest->dom, &info, err);
+	if (r < 0)
+		return r;
+	part = drift_find(&(struct parsed_domain){ doc, guest->def },
+			  &(struct parsed_domain){ live_doc, guest->live });
+	note_drift(guest, part, info.persistent, problems);
+	return 0;
+}
+
+/* Examine the domain that libvirt has. */
+static int examine_domain(const struct guest_definition *guest, GPtrArray *problems,
 			  struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *live_doc = NULL;
-	struct domstatus status;
 	struct virt_info info;
-	int r = virt_get_info(guest->dom, &info, err);
+	const int r = virt_get_info(guest->dom, &info, err);
 
 	if (r < 0)
 		return r;
@@ -69,17 +99,7 @@ static int examine_domain(const struct guest_definition *guest, xmlDoc *doc, GPt
 			     "would start it at boot, bypassing the cluster");
 		problems_advise(problems, "run there: virsh autostart --disable '%s'", info.name);
 	}
-	if (!virt_status_active(guest->def->name, &status) || status.job == VIRT_JOB_MIGRATION_IN)
-		return 0;
-	if (!guest->live)
-		return error_fail(err, EIO, "libvirt has not described the running domain");
-	r = domxml_read_doc(guest->live_xml, strlen(guest->live_xml), &live_doc, err);
-	if (r < 0)
-		return r;
-	note_drift(json_get_string(guest->request, "id"),
-		   &(struct parsed_domain){ doc, guest->def },
-		   &(struct parsed_domain){ live_doc, guest->live }, info.persistent, problems);
-	return 0;
+	return details_compare(guest, problems, err);
 }
 
 static void check_cpu(struct virt_conn *conn, const char *xml, GPtrArray *problems)
@@ -131,7 +151,7 @@ void details_examine(struct virt_conn *conn, struct json_object *servers,
 	check_cpu(conn, guest->xml, problems);
 	reach_check(xmlDocGetRootElement(doc), servers, problems);
 	if (r == 0 && guest->dom)
-		r = examine_domain(guest, doc, problems, &cause);
+		r = examine_domain(guest, problems, &cause);
 	if (r < 0)
 		problems_add(problems, PROBLEM_NO_ANSWER, "", "cannot examine its domain: %s",
 			     cause.text);

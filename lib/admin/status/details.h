@@ -31,6 +31,10 @@ void details_examine(struct virt_conn *conn, struct json_object *servers,
 		     const struct guest_definition *guest, struct json_object *result,
 		     GPtrArray *problems);
 
+/* The part of that which ferry status shows too: how the running domain differs from its XML. */
+int details_compare(const struct guest_definition *guest, GPtrArray *problems,
+		    struct ferry_error *err);
+
 /* Add the host's "cpu", and "versions" with a text for each component. Returns 0 or -errno. */
 int details_describe_host(struct virt_conn *conn, struct json_object *result,
 			  struct ferry_error *err);

@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include "lib/admin/cib/inventory.h"
+#include "lib/admin/job/job.h"
 #include "lib/admin/status/details.h"
+#include "lib/admin/status/drift.h"
 #include "lib/admin/status/problem.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -114,6 +116,17 @@ static void note_hot_plugged(const struct domxml *def, const struct domxml *live
 	}
 }
 
+static void note_disk_job(const char *name, GPtrArray *problems)
+{
+	json_auto struct json_object *journal = NULL;
+
+	if (statefile_read_json(&job_disk_journal, name, &journal, NULL) < 0)
+		return;
+	problems_add(problems, PROBLEM_JOB, "", "has an unfinished change of a disk");
+	problems_advise(problems, "if that was interrupted, run: %s",
+			json_get_string(journal, "command"));
+}
+
 /* Get the XML from which this node would start the guest. The caller frees it. */
 static int read_xml(const struct vm_opts *opts, const char *id, struct virt_dom *dom,
 		    char **ret_xml, struct ferry_error *err)
@@ -156,6 +169,7 @@ static void examine_guest(const struct examiner *examiner, struct json_object *r
 	g_autofree struct domxml *def = NULL, *live = NULL;
 	g_autoptr(GPtrArray) problems = problems_new();
 	struct virt_dom *dom = NULL;
+	struct guest_definition guest;
 	struct domstatus status;
 
 	if (!opts.config && name)
@@ -185,11 +199,12 @@ static void examine_guest(const struct examiner *examiner, struct json_object *r
 	    virt_get_live_xml(dom, &live_xml, NULL) == 0 &&
 	    domxml_new(live_xml, strlen(live_xml), &live, NULL) == 0)
 		note_hot_plugged(def, live, problems);
-	if (examiner->with_details) {
-		const struct guest_definition guest = { request, dom, xml, def, live_xml, live };
-
+	guest = (struct guest_definition){ request, dom, xml, def, live_xml, live };
+	if (examiner->with_details)
 		details_examine(examiner->conn, examiner->servers, &guest, result, problems);
-	}
+	else if (live && !drift_find_stale_disk(def, live)) /* an overlay is reported elsewhere */
+		details_compare(&guest, problems, NULL);
+	note_disk_job(def->name, problems);
 	json_add(result, "problems", problems_to_json(problems));
 }
 

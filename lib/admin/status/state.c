@@ -651,15 +651,17 @@ static void warn_of_missing(const struct view *view, const struct managed_guest 
 
 	attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
 	ptr_array_for_each (const xmlNode, disk, guest->disks)
-		if (resources_hold_sets(disk, "target-role") ||
-		    resources_hold_sets(guest->primitive, "target-role")) {
+		if (resources_hold_sets(disk, "target-role")) {
 			advise(state,
 			       "a repair has stopped it; if that was interrupted, run it again: "
 			       "ferry repair %s",
 			       guest->id);
 			return;
 		}
-	if (disabled)
+	if (resources_hold_sets(guest->primitive, "target-role"))
+		advise(state, "ferry restart, restore or repair has stopped it; if that was "
+			      "interrupted, run it again");
+	else if (disabled)
 		advise(state, "%s is disabled, so run: crm resource start %s", disabled, disabled);
 	else if (lacks_node(view, guest))
 		advise(state, "see crm_mon, and " VIEW_ALONE_GUIDE);

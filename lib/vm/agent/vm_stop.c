@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/drbd_agent/takeover_lock.h"
@@ -677,6 +678,18 @@ static void read_reason(const struct vm_opts *opts, struct stop_reason *reason)
 	reason->side_effect = is_caused_by_history(opts, cib, deadline);
 }
 
+/* ferry restart, restore and repair stop a guest in order to boot it. */
+static bool is_held_by_command(const struct vm_opts *opts, const struct stop_reason *reason)
+{
+	g_autofree char *xpath =
+		g_strdup_printf("configuration/resources//nvpair[@id='%s" CIB_HOLD_SUFFIX
+				"-target-role" CIB_PAIR_SUFFIX "']",
+				opts->instance);
+
+	return name_valid(opts->instance) &&
+	       xml_xpath_node(xmlDocGetRootElement(reason->cib), xpath);
+}
+
 /*
  * Make OPTS keep the memory of a guest that nobody has meant to stop, and give up that of a guest
  * that is disabled or sick. A stop while the handoff is UNCONFIRMED is the recovery of a failed
@@ -698,7 +711,8 @@ static void override_stop_mode(struct vm_opts *opts, const char *domain,
 		if (vm_scripts_have_failed(opts)) {
 			log_warning("%s: not saved, because a monitor script has failed", domain);
 			opts->stop_mode = VM_STOP_SHUTDOWN;
-		} else if (opts->shutdown_if_disabled && opts->instance && !reason->wanted) {
+		} else if (opts->instance && !reason->wanted &&
+			   (opts->shutdown_if_disabled || is_held_by_command(opts, reason))) {
 			opts->stop_mode = VM_STOP_SHUTDOWN;
 		}
 	}

@@ -49,6 +49,16 @@ bool origin_from_xml(const char *xml, const char *name, const char *uuid, struct
 	       parse_origin(xmlDocGetRootElement(doc), name, uuid, ret_origin);
 }
 
+bool origin_is_outdated(const struct origin *origin, const char *path, const char *text)
+{
+	g_autofree char *recreated = g_strdup_printf(ORIGIN_RECREATED, path, origin->hash);
+	struct origin file;
+
+	if (strcmp(origin->path, path) != 0 || origin_of(path, text, strlen(text), &file) < 0)
+		return false;
+	return strcmp(file.hash, origin->hash) != 0 && !strstr(text, recreated);
+}
+
 void origin_from_domain(const xmlNode *domain, const char *name, const char *uuid,
 			struct origin *ret_origin)
 {

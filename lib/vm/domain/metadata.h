@@ -4,7 +4,8 @@
  * migration and in save images.
  *
  * The origin is the path and hash of the XML file that the domain was started from. With it, a node
- * that lacks the file can still identify the domain, and others can detect that theirs differs:
+ * that lacks the file can still identify the domain, and others can detect that theirs differs.
+ * It is updated when a change of the file has been applied to the running domain:
  *
  *   <ferry-origin:file xmlns:ferry-origin="urn:ferry:origin:1" path="..." hash="16 hex digits"
  *                      domain="..."/>
@@ -50,6 +51,8 @@
 #define ORIGIN_URI "urn:ferry:origin:1"
 #define ORIGIN_KEY "ferry-origin"
 #define ORIGIN_HASH 17
+/* The first line of a recreated file ends with this, for the path and the hash. */
+#define ORIGIN_RECREATED ", for %s (%s). -->\n"
 
 #define FROZEN_URI "urn:ferry:frozen:1"
 #define FROZEN_KEY "ferry-frozen"
@@ -78,6 +81,9 @@ struct origin {
 
 /* Build the origin for the file PATH with this content. Returns 0 or -ENAMETOOLONG. */
 int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin);
+
+/* Whether the file PATH, with TEXT, is neither the ORIGIN nor recreated from its domain. */
+bool origin_is_outdated(const struct origin *origin, const char *path, const char *text);
 
 /* The origin in the <metadata> of a <domain>; path "" if there is none, or no valid one. */
 void origin_from_domain(const xmlNode *domain, const char *name, const char *uuid,

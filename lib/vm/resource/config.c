@@ -256,11 +256,11 @@ int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_
 	return domxml_with_origin(vm->xml, vm->xml_len, &origin, ret_xml, err);
 }
 
-/* The first line of a recreated file. A stored format: differs_from_origin() recognises it. */
+/* The first line of a recreated file. A stored format: origin_is_outdated() recognises it. */
 static char *format_header(const struct vm_ctx *vm, const struct origin *origin)
 {
-	return g_strdup_printf("<!-- Recreated by Ferry from the running domain %s, for %s (%s). "
-			       "-->\n",
+	return g_strdup_printf("<!-- Recreated by Ferry from the running domain "
+			       "%s" ORIGIN_RECREATED,
 			       vm->domain, vm->opts->config, origin->hash);
 }
 
@@ -325,19 +325,6 @@ static int recreate_definition(const struct vm_ctx *vm, const char *live_xml,
 	return 0;
 }
 
-/* Whether TEXT is neither the guest's original file nor one recreated from the guest. */
-static bool differs_from_origin(const struct vm_ctx *vm, const char *text, size_t len,
-				const struct origin *origin)
-{
-	ferry_autofree char *header = format_header(vm, origin);
-	struct origin local;
-
-	if (strcmp(origin->path, vm->opts->config) != 0 ||
-	    origin_of(vm->opts->config, text, len, &local) < 0)
-		return false;
-	return strcmp(local.hash, origin->hash) != 0 && !g_str_has_prefix(text, header);
-}
-
 static int recreate_if_missing(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
@@ -356,7 +343,7 @@ static int recreate_if_missing(const struct vm_ctx *vm, struct ferry_error *err)
 	r = io_read_file(vm->opts->config, DOMXML_MAX, &text, &len);
 	if (r == -ENOENT || (r == 0 && len == 0)) /* a crash can leave it empty */
 		return recreate_file(vm, live_xml, &def->origin, err);
-	if (r == 0 && differs_from_origin(vm, text, len, &def->origin))
+	if (r == 0 && origin_is_outdated(&def->origin, vm->opts->config, text))
 		log_warning("%s: %s differs from the XML that the guest was started from and still "
 			    "uses; make it the same on every node",
 			    vm->domain, vm->opts->config);

@@ -26,12 +26,17 @@
 	X(virConnectOpen) \
 	X(virDomainAbortJob) \
 	X(virDomainAgentSetResponseTimeout) \
+	X(virDomainAttachDeviceFlags) \
+	X(virDomainBackupBegin) \
+	X(virDomainBackupGetXMLDesc) \
 	X(virDomainBlockCopy) \
 	X(virDomainBlockJobAbort) \
+	X(virDomainBlockResize) \
 	X(virDomainCreateWithFlags) \
 	X(virDomainCreateXML) \
 	X(virDomainDefineXML) \
 	X(virDomainDestroyFlags) \
+	X(virDomainDetachDeviceFlags) \
 	X(virDomainFSFreeze) \
 	X(virDomainFSThaw) \
 	X(virDomainFree) \
@@ -63,12 +68,15 @@
 	X(virDomainSaveFlags) \
 	X(virDomainSaveParams) \
 	X(virDomainSetAutostart) \
+	X(virDomainSetMemoryFlags) \
 	X(virDomainSetMetadata) \
 	X(virDomainSetTime) \
+	X(virDomainSetVcpusFlags) \
 	X(virDomainShutdownFlags) \
 	X(virDomainSnapshotNum) \
 	X(virDomainSuspend) \
 	X(virDomainUndefineFlags) \
+	X(virDomainUpdateDeviceFlags) \
 	X(virGetLastError) \
 	X(virInitialize) \
 	X(virNWFilterFree) \
