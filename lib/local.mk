@@ -638,6 +638,12 @@ libferry_a_SOURCES += \
 	lib/admin/replica/replica.h
 
 libferry_a_SOURCES += \
+	lib/admin/edit/changes.c \
+	lib/admin/edit/changes.h \
+	lib/admin/edit/edit.c \
+	lib/admin/edit/edit.h
+
+libferry_a_SOURCES += \
 	lib/admin/move/migrate.c \
 	lib/admin/move/move.c \
 	lib/admin/move/move.h \

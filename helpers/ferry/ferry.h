@@ -39,6 +39,7 @@ struct params {
 	const char *ignore; /* verify */
 	bool data; /* verify */
 	const char *output; /* report */
+	const char *file; /* edit */
 	bool incoming; /* admit */
 	const char *firmware_from; /* adopt */
 	const char *resource; /* upgrade-drbd */
@@ -61,7 +62,9 @@ int cmd_adopt(const struct cli *cli, struct params *options, struct ferry_error 
 int cmd_cancel(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_check(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_configure(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_console(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_convert(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_edit(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_evacuate(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_incoming(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_log(const struct cli *cli, struct params *options, struct ferry_error *err);
@@ -71,6 +74,7 @@ int cmd_recover(const struct cli *cli, struct params *options, struct ferry_erro
 int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_repair(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_report(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_restart(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_save(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_settle(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_setup(const struct cli *cli, struct params *options, struct ferry_error *err);

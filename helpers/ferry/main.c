@@ -24,6 +24,9 @@ enum {
 	V_VERIFY = 1 << 18,
 	V_REPORT = 1 << 19,
 	V_REPAIR = 1 << 20,
+	V_EDIT = 1 << 21,
+	V_RESTART = 1 << 22,
+	V_CONSOLE = 1 << 23,
 };
 
 #define GUEST_VERBS \
@@ -114,7 +117,7 @@ static const struct param param_table[] = {
 		.name = "force",
 		PARAM_FLAG(force),
 		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT | V_RECOVER | V_CONVERT | V_CONFIGURE |
-			 V_SAVE,
+			 V_SAVE | V_CONSOLE,
 		.shortdesc = "Accept a risk that has been named, such as a reboot",
 		.longdesc = "Accept a reboot or a likely failure; with adopt, lost settings. With "
 			    "recover, resume a guest that has arrived from a host that is lost for "
@@ -122,7 +125,8 @@ static const struct param param_table[] = {
 			    "may be newer. With configure, restore the checkpoint of a guest "
 			    "that was removed, although nothing proves that its data is "
 			    "unchanged. With save, ignore another command that is working on the "
-			    "guest.",
+			    "guest, and changes that wait for a restart. With console, end another "
+			    "session.",
 	},
 	{
 		.name = "discard",
@@ -360,8 +364,8 @@ static const struct param param_table[] = {
 	{
 		.name = "abort",
 		PARAM_FLAG(abort),
-		.verbs = V_CONVERT,
-		.shortdesc = "Undo an unfinished conversion",
+		.verbs = V_CONVERT | V_EDIT,
+		.shortdesc = "Undo what an interrupted run has left unfinished",
 	},
 	{
 		.name = "directory",
@@ -371,10 +375,17 @@ static const struct param param_table[] = {
 		.shortdesc = "Where --to-plain and --abort put new images",
 	},
 	{
+		.name = "file",
+		PARAM_STRING(file, param_text),
+		.verbs = V_EDIT,
+		.metavar = "FILE",
+		.shortdesc = "New domain XML, usually given as an argument",
+	},
+	{
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
 		.verbs = ~(V_NODE | V_INCOMING | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE |
-			   V_SETTLE | V_ADMIT | V_VERIFY | V_REPORT),
+			   V_SETTLE | V_ADMIT | V_VERIFY | V_REPORT | V_RESTART | V_CONSOLE),
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
@@ -537,6 +548,22 @@ static const char upgrade_drbd_text[] =
 	"serves resources that run on DRBD 9 already.\n"
 	"If this is interrupted, run it again. --dry-run changes nothing but the loaded module.";
 
+static const char edit_text[] =
+	"Open the guest's XML in $VISUAL or $EDITOR, or take it from FILE; - is the standard "
+	"input. Every node that may run the guest checks it. Then all of them get it, or none "
+	"does, and each old file is kept with ~ after its name. What libvirt can change in a "
+	"running guest is applied at once, and the rest waits for ferry restart.\nIf this is "
+	"interrupted, run it again, or give all nodes the same file with --abort.";
+
+static const char restart_text[] =
+	"Have Pacemaker stop and start the guest, to apply the changes to its XML. With "
+	"stop_mode=checkpoint, it is shut down instead of saved. If this is interrupted, the guest "
+	"may stay stopped until it is run again.";
+
+static const char console_text[] =
+	"Run virsh console for the guest, through root's ssh if it is on another node. Ctrl-] ends "
+	"the session, and so does a migration.";
+
 static const struct cli_verb verbs[] = {
 	{
 		.name = "status",
@@ -628,6 +655,33 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_report,
 		.shortdesc = "Collect what a bug report needs from all nodes",
 		.longdesc = report_text,
+	},
+	{
+		.name = "edit",
+		.id = V_EDIT,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "guest", "file" },
+		.run = cmd_edit,
+		.shortdesc = "Change a guest's XML on all nodes",
+		.longdesc = edit_text,
+	},
+	{
+		.name = "restart",
+		.id = V_RESTART,
+		.flags = VERB_SLOW,
+		.args = { "guest" },
+		.run = cmd_restart,
+		.shortdesc = "Shut a guest down, and boot it from its XML",
+		.longdesc = restart_text,
+	},
+	{
+		.name = "console",
+		.id = V_CONSOLE,
+		.flags = VERB_SLOW | VERB_QUIET,
+		.args = { "guest" },
+		.run = cmd_console,
+		.shortdesc = "Connect to a guest's serial console",
+		.longdesc = console_text,
 	},
 	{
 		.name = "save",

@@ -11,6 +11,7 @@
 #include "lib/admin/adopt/ops.h"
 #include "lib/admin/definition/definition.h"
 #include "lib/admin/diagnostics/collect.h"
+#include "lib/admin/edit/edit.h"
 #include "lib/admin/hook/admit.h"
 #include "lib/admin/job/lock.h"
 #include "lib/admin/preflight/facts.h"
@@ -65,6 +66,7 @@ static const struct node_op *const operations[] = {
 	&adopt_op_reserve,
 	&adopt_op_survey,
 	&adopt_op_switch,
+	&edit_op_apply,
 	&move_op_discard,
 	&move_op_start_replica,
 	&readiness_op_try_start,
