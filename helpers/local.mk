@@ -28,6 +28,7 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/configure.c \
 	helpers/ferry/convert.c \
 	helpers/ferry/cross.c \
+	helpers/ferry/disk.c \
 	helpers/ferry/edit.c \
 	helpers/ferry/ferry.h \
 	helpers/ferry/log.c \

@@ -644,6 +644,18 @@ libferry_a_SOURCES += \
 	lib/admin/edit/edit.h
 
 libferry_a_SOURCES += \
+	lib/admin/disk/change.c \
+	lib/admin/disk/change.h \
+	lib/admin/disk/disk.h \
+	lib/admin/disk/disk_priv.h \
+	lib/admin/disk/ops.c \
+	lib/admin/disk/ops.h \
+	lib/admin/disk/plan.c \
+	lib/admin/disk/purge.c \
+	lib/admin/disk/purge.h \
+	lib/admin/disk/steps.c
+
+libferry_a_SOURCES += \
 	lib/admin/move/migrate.c \
 	lib/admin/move/move.c \
 	lib/admin/move/move.h \

@@ -22,7 +22,7 @@
 #define CLI_TIMEOUT_MS 20000
 #define CLI_SLOW_TIMEOUT_MS 3600000
 #define CLI_MAX_TIMEOUT_MS 604800000 /* a week */
-#define CLI_MAX_ARGS 2
+#define CLI_MAX_ARGS 3
 /* Source: Monitoring Plugins Development Guidelines, "Plugin Return Codes" */
 #define CLI_PLUGIN_UNKNOWN 3
 #define ALL_VERBS (~0u) /* as a mask of cli_verb.id */

@@ -3,12 +3,15 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "helpers/ferry/ferry.h"
+#include "helpers/ferry/progress.h"
 #include "lib/admin/job/lock.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
@@ -165,4 +168,21 @@ int ask_to_continue(struct ferry_error *err)
 			return 0;
 	}
 	return error_fail(err, ECANCELED, "cancelled; nothing was changed");
+}
+
+int require_consent(const struct params *options, struct ferry_error *err)
+{
+	if (options->yes)
+		return 0;
+	if (!isatty(STDIN_FILENO))
+		return error_set(err, OCF_ERR_ARGS, ENOTTY,
+				 "nothing was changed; add --yes to do this");
+	return ask_to_continue(err);
+}
+
+void announce_step(void *arg, const struct job_step *step)
+{
+	progress_end();
+	say(arg, "Step: %s\n", step->description);
+	fflush(stdout);
 }

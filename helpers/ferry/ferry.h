@@ -39,6 +39,8 @@ struct params {
 	const char *ignore; /* verify */
 	bool data; /* verify */
 	const char *output; /* report */
+	const char *disk, *size; /* disk */
+	bool purge; /* remove */
 	const char *file; /* edit */
 	bool incoming; /* admit */
 	const char *firmware_from; /* adopt */
@@ -64,6 +66,10 @@ int cmd_check(const struct cli *cli, struct params *options, struct ferry_error 
 int cmd_configure(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_console(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_convert(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_disk_add(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_disk_grow(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_disk_list(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_disk_remove(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_edit(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_evacuate(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_incoming(const struct cli *cli, struct params *options, struct ferry_error *err);
@@ -100,6 +106,12 @@ void say_line(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
 
 /* Ask on the terminal. Returns 0 or -ECANCELED. */
 int ask_to_continue(struct ferry_error *err);
+
+/* Likewise, unless --yes was given. Without a terminal, that is required. */
+int require_consent(const struct params *options, struct ferry_error *err);
+
+/* For struct job: print the description of STEP. ARG is the struct cli. */
+void announce_step(void *arg, const struct job_step *step);
 
 /* Copy TEXT, from the CIB or another node, without control characters. The caller frees it. */
 char *printable(const char *text);

@@ -27,8 +27,13 @@ enum {
 	V_EDIT = 1 << 21,
 	V_RESTART = 1 << 22,
 	V_CONSOLE = 1 << 23,
+	V_DISK_LIST = 1 << 24,
+	V_DISK_ADD = 1 << 25,
+	V_DISK_GROW = 1 << 26,
+	V_DISK_REMOVE = 1 << 27,
 };
 
+#define DISK_VERBS (V_DISK_ADD | V_DISK_GROW | V_DISK_REMOVE)
 #define GUEST_VERBS \
 	~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE | V_ADMIT | V_UPGRADE_DRBD | V_REPORT)
 
@@ -318,13 +323,13 @@ static const struct param param_table[] = {
 	{
 		.name = "vg",
 		PARAM_STRING(vg, param_name),
-		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR,
+		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR | V_DISK_ADD,
 		.shortdesc = "LVM volume group for new volumes, if there is more than one",
 	},
 	{
 		.name = "thin_pool",
 		PARAM_STRING(thin_pool, param_name),
-		.verbs = V_CONVERT,
+		.verbs = V_CONVERT | V_DISK_ADD,
 		.metavar = "POOL",
 		.shortdesc = "Thin pool in that volume group for new volumes",
 	},
@@ -364,7 +369,7 @@ static const struct param param_table[] = {
 	{
 		.name = "abort",
 		PARAM_FLAG(abort),
-		.verbs = V_CONVERT | V_EDIT,
+		.verbs = V_CONVERT | V_EDIT | DISK_VERBS,
 		.shortdesc = "Undo what an interrupted run has left unfinished",
 	},
 	{
@@ -382,15 +387,37 @@ static const struct param param_table[] = {
 		.shortdesc = "New domain XML, usually given as an argument",
 	},
 	{
+		.name = "disk",
+		PARAM_STRING(disk, param_name),
+		.verbs = DISK_VERBS,
+		.flags = PARAM_REQUIRED,
+		.shortdesc = "The disk's target, such as vdb, usually given as an argument",
+	},
+	{
+		.name = "size",
+		PARAM_STRING(size, param_text),
+		.verbs = V_DISK_ADD | V_DISK_GROW,
+		.flags = PARAM_REQUIRED,
+		.metavar = "SIZE",
+		.shortdesc = "Size in M, G or T (powers of 1024), usually given as an argument",
+	},
+	{
+		.name = "purge",
+		PARAM_FLAG(purge),
+		.verbs = V_REMOVE,
+		.shortdesc = "Also delete the volumes, files and checkpoints that Ferry has made",
+	},
+	{
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
 		.verbs = ~(V_NODE | V_INCOMING | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE |
-			   V_SETTLE | V_ADMIT | V_VERIFY | V_REPORT | V_RESTART | V_CONSOLE),
+			   V_SETTLE | V_ADMIT | V_VERIFY | V_REPORT | V_RESTART | V_CONSOLE |
+			   V_DISK_LIST),
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
 		PARAM_YES("Stop a running guest (remove), or do not ask first"),
-		.verbs = V_REMOVE | V_SETUP | V_ADOPT | V_REPAIR,
+		.verbs = V_REMOVE | V_SETUP | V_ADOPT | V_REPAIR | V_DISK_REMOVE,
 	},
 	{ 0 },
 };
@@ -428,18 +455,21 @@ static const char configure_text[] =
 	"transaction, and Pacemaker starts a new guest. Existing resources and constraints are "
 	"never changed, so this can be repeated.";
 
-static const char remove_text[] = "Stop the guest as its stop_mode says, then its gate or file "
-				  "system, then its disk. Then delete these resources, and the "
-				  "constraints that name them, in one transaction. If this is "
-				  "interrupted, run it again. GUEST is a domain name, or else a "
-				  "resource ID.\n"
-				  "Nothing is changed if another resource would have to stop too, "
-				  "or if one of these is in a group, resource set, tag or ACL.\n"
-				  "The disks, their owner record, the domain XML and any "
-				  "checkpoint are kept, so configure can add the guest again. A "
-				  "running container is shut down instead of saved, and so is a "
-				  "domain that has shutdown_if_disabled, or neither a gate nor a "
-				  "checkpoint volume.";
+static const char remove_text[] =
+	"Stop the guest as its stop_mode says, then its gate or file "
+	"system, then its disk. Then delete these resources, and the "
+	"constraints that name them, in one transaction. If this is "
+	"interrupted, run it again. GUEST is a domain name, or else a "
+	"resource ID.\n"
+	"Nothing is changed if another resource would have to stop too, "
+	"or if one of these is in a group, resource set, tag or ACL.\n"
+	"The disks, their owner record, the domain XML and any "
+	"checkpoint are kept, so configure can add the guest again. A "
+	"running container is shut down instead of saved, and so is a "
+	"domain that has shutdown_if_disabled, or neither a gate nor a "
+	"checkpoint volume.\nWith --purge, the volumes, DRBD files, XML and checkpoints that Ferry "
+	"has made for a guest behind a gate are listed, and after asking deleted on all nodes. "
+	"That also works for a guest that has been removed already.";
 
 static const char status_text[] =
 	"Print a line for each guest, or for GUEST: its node and state, "
@@ -564,6 +594,26 @@ static const char console_text[] =
 	"Run virsh console for the guest, through root's ssh if it is on another node. Ctrl-] ends "
 	"the session, and so does a migration.";
 
+static const char disk_list_text[] =
+	"Print each disk's name, bus and size, and its volumes on the nodes. The verbs that begin "
+	"with disk can be written as two words.";
+
+static const char disk_add_text[] =
+	"Add an empty DISK, such as vdb, to a running or stopped guest behind a gate. It becomes a "
+	"further volume of the guest's DRBD resource. Without --vg, each node uses the volume "
+	"group and any thin pool of the first disk. A disk that cannot be hot-plugged appears "
+	"after ferry restart.\nAll replicas must be in sync. If this is interrupted, run it again "
+	"on any node, or add --abort to undo it. The guest can fail over meanwhile.";
+
+static const char disk_grow_text[] = "Grow DISK to SIZE, or by +SIZE, on all nodes, and tell the "
+				     "guest if it is running. The new space reads as zeros. A disk "
+				     "cannot shrink. Interruptions are handled as with disk-add.";
+
+static const char disk_remove_text[] =
+	"After asking, unplug DISK, remove it from the XML and from DRBD, and delete those of its "
+	"logical volumes that Ferry has made. The first disk cannot be removed. Interruptions are "
+	"handled as with disk-add.";
+
 static const struct cli_verb verbs[] = {
 	{
 		.name = "status",
@@ -655,6 +705,42 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_report,
 		.shortdesc = "Collect what a bug report needs from all nodes",
 		.longdesc = report_text,
+	},
+	{
+		.name = "disk-list",
+		.id = V_DISK_LIST,
+		.flags = VERB_SLOW | VERB_QUIET,
+		.args = { "guest" },
+		.run = cmd_disk_list,
+		.shortdesc = "List a guest's disks",
+		.longdesc = disk_list_text,
+	},
+	{
+		.name = "disk-add",
+		.id = V_DISK_ADD,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "guest", "disk", "size" },
+		.run = cmd_disk_add,
+		.shortdesc = "Add a replicated disk to a guest",
+		.longdesc = disk_add_text,
+	},
+	{
+		.name = "disk-grow",
+		.id = V_DISK_GROW,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "guest", "disk", "size" },
+		.run = cmd_disk_grow,
+		.shortdesc = "Enlarge a guest's disk",
+		.longdesc = disk_grow_text,
+	},
+	{
+		.name = "disk-remove",
+		.id = V_DISK_REMOVE,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "guest", "disk" },
+		.run = cmd_disk_remove,
+		.shortdesc = "Remove a disk from a guest, and delete it",
+		.longdesc = disk_remove_text,
 	},
 	{
 		.name = "edit",

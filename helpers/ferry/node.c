@@ -11,6 +11,8 @@
 #include "lib/admin/adopt/ops.h"
 #include "lib/admin/definition/definition.h"
 #include "lib/admin/diagnostics/collect.h"
+#include "lib/admin/disk/ops.h"
+#include "lib/admin/disk/purge.h"
 #include "lib/admin/edit/edit.h"
 #include "lib/admin/hook/admit.h"
 #include "lib/admin/job/lock.h"
@@ -66,6 +68,9 @@ static const struct node_op *const operations[] = {
 	&adopt_op_reserve,
 	&adopt_op_survey,
 	&adopt_op_switch,
+	&disk_op_inspect,
+	&disk_op_step,
+	&purge_op,
 	&edit_op_apply,
 	&move_op_discard,
 	&move_op_start_replica,

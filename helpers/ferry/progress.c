@@ -10,6 +10,7 @@
 #include "lib/util/units.h"
 
 #define BAR_WIDTH 20
+#define TERMINAL_INTERVAL_MS 500
 
 static volatile sig_atomic_t *interrupted;
 
@@ -74,6 +75,27 @@ const char *progress_get_phase(const struct guest_state *state, const char *targ
 void progress_show(const char *subject, const char *text)
 {
 	fprintf(stderr, isatty(STDERR_FILENO) ? "\033[K  %s: %s\r" : "  %s: %s\n", subject, text);
+}
+
+void progress_show_bytes(void *arg, const char *subject, uint64_t done, uint64_t total)
+{
+	static int64_t last_ms;
+	static uint64_t last_done;
+	const int64_t elapsed_ms = now_ms() - last_ms;
+	g_autoptr(GString) text = g_string_new(NULL);
+
+	if (last_ms && done > last_done) {
+		const double rate = (double)(done - last_done) * 1000 / (double)MAX(elapsed_ms, 1);
+
+		if (elapsed_ms <
+		    (isatty(STDERR_FILENO) ? TERMINAL_INTERVAL_MS : PROGRESS_LOG_INTERVAL_MS))
+			return;
+		g_string_printf(text, "%.0f of %.0f MiB", (double)done / MIB, (double)total / MIB);
+		progress_append_rate(text, rate, (double)(total - MIN(done, total)) / rate);
+		progress_show(subject, text->str);
+	}
+	last_ms = now_ms();
+	last_done = done;
 }
 
 void progress_end(void)

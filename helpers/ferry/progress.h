@@ -4,6 +4,7 @@
 
 #include <glib.h>
 #include <signal.h>
+#include <stdint.h>
 
 struct guest_state;
 
@@ -21,6 +22,9 @@ const char *progress_get_phase(const struct guest_state *state, const char *targ
 
 /* Print "SUBJECT: TEXT" to stderr. On a terminal, the next output overwrites that line. */
 void progress_show(const char *subject, const char *text);
+
+/* As progress_show(), for DONE of TOTAL bytes, with their rate. Call it often. ARG is unused. */
+void progress_show_bytes(void *arg, const char *subject, uint64_t done, uint64_t total);
 
 /* Erase that line on a terminal. */
 void progress_end(void);

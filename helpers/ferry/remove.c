@@ -8,6 +8,7 @@
 #include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
 #include "lib/admin/cib/manage.h"
+#include "lib/admin/disk/purge.h"
 #include "lib/admin/job/lock.h"
 #include "lib/admin/status/state.h"
 #include "lib/cluster/cib_nodes.h"
@@ -119,11 +120,10 @@ static bool may_stay_saved(const struct cli *cli, const xmlNode *vm, bool active
 	return state.saved != SAVED_NO;
 }
 
-/* Stop the guest, and delete its resources. ACTIVE says whether it is running. */
-static int stop_and_remove(const struct cli *cli, const struct removal *removal, bool active,
+/* Stop the guest, and delete its resources. If the stop WOULD_SAVE it, prevent that. */
+static int stop_and_remove(const struct cli *cli, const struct removal *removal, bool would_save,
 			   struct ferry_error *err)
 {
-	const bool would_save = active && must_not_be_saved(removal->primitive);
 	int r = 0;
 
 	if (would_save)
@@ -141,7 +141,8 @@ static int stop_and_remove(const struct cli *cli, const struct removal *removal,
 	return r;
 }
 
-int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error *err)
+static int remove_guest(const struct cli *cli, const struct params *options,
+			struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *cib = NULL;
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
@@ -176,7 +177,8 @@ int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error
 		r = job_lock_cluster(&lock, JOB_REMOVE, false, cli_deadline(cli), err);
 		if (r < 0)
 			return r;
-		r = stop_and_remove(cli, &removal, active, err);
+		r = stop_and_remove(cli, &removal, active && must_not_be_saved(removal.primitive),
+				    err);
 		if (r < 0)
 			return r;
 	}
@@ -199,4 +201,63 @@ int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error
 	else if (xml_is(removal.primitive->parent, "clone"))
 		colo_release(cli, removal.primitive);
 	return 0;
+}
+
+static void show_lines(const struct cli *cli, const char *heading, const char *member,
+		       const GPtrArray *lines)
+{
+	add_strings(cli_answer(cli), member, lines);
+	if (lines->len > 0)
+		say(cli, "%s:\n", heading);
+	ptr_array_for_each (const char, line, lines)
+		say_line(cli, "  %s", line);
+}
+
+/* The lock is held while the question is open, so that the list stays true. */
+static int purge_guest(const struct cli *cli, const struct params *options, struct ferry_error *err)
+{
+	ferry_cleanup(purge_clear) struct purge purge = { 0 };
+	ferry_cleanup(removal_clear) struct removal removal = { 0 };
+	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
+	bool active = false;
+	int r = purge_plan(&purge, options->guest, cli_deadline(cli), err);
+
+	if (r == 0 && purge.view.guest)
+		r = resources_plan_remove(purge.view.configuration, purge.view.guest->id, &removal,
+					  err);
+	if (r == 0 && purge.view.guest)
+		r = removal_check(&removal, cli_deadline(cli), &active, err);
+	if (r == 0)
+		r = job_lock_take(&lock, purge.name, JOB_REMOVE, options->dry_run,
+				  cli_deadline(cli), err);
+	if (r < 0)
+		return r;
+	if (purge.view.guest)
+		report_ids(cli, active ? "STOP the running guest, and remove" : "Remove",
+			   "resources", removal.resources);
+	show_lines(cli, "DELETE", "deleted", purge.deleted);
+	show_lines(cli, "Keep", "kept", purge.kept);
+	if (options->dry_run)
+		return 0;
+	r = require_consent(options, err);
+	if (r == 0 && purge.view.guest)
+		r = stop_and_remove(cli, &removal,
+				    active && g_str_equal(cib_param(removal.primitive, "stop_mode"),
+							  "checkpoint"),
+				    err);
+	if (r < 0)
+		return r;
+	r = purge_run(&purge, cli_deadline(cli), err);
+	if (r < 0)
+		log_warning("not finished; run: ferry remove '%s' --purge", purge.name);
+	else
+		say(cli, "%s is purged.\n", purge.name);
+	return r;
+}
+
+int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error *err)
+{
+	if (options->purge)
+		return purge_guest(cli, options, err);
+	return remove_guest(cli, options, err);
 }

@@ -147,16 +147,6 @@ static void plan_item(const struct cli *cli, struct item *item)
 		say_line(cli, "    %s", line);
 }
 
-static int confirm(const struct params *options, struct ferry_error *err)
-{
-	if (options->yes)
-		return 0;
-	if (!isatty(STDIN_FILENO))
-		return error_set(err, OCF_ERR_ARGS, ENOTTY,
-				 "nothing was changed; add --yes to do this");
-	return ask_to_continue(err);
-}
-
 static void finish_item(const struct cli *cli, const struct params *options, struct item *item)
 {
 	const char *outcome = "is repaired";
@@ -255,7 +245,7 @@ static int run_items(const struct cli *cli, const struct params *options, const 
 	if (setup)
 		say(cli, "%s has no certificates, so ferry setup is run too.\n", options->node);
 	if (has_changes && !options->dry_run) {
-		r = confirm(options, err);
+		r = require_consent(options, err);
 		if (r < 0)
 			return r;
 		begin_items(items);

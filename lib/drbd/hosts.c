@@ -258,11 +258,11 @@ void drbd_volumes_add(GString *text, const char *resource, int volume, unsigned 
 	splice_text(text, rest.begin, rest.begin, block);
 }
 
-void drbd_volumes_set_size(GString *text, const char *resource, int volume, uint64_t bytes)
+void drbd_volumes_set_option(GString *text, const char *resource, int volume, const char *key,
+			     const char *value)
 {
 	g_autofree char *number = g_strdup_printf("%d", volume);
-	g_autofree char *size = g_strdup_printf("%" G_GUINT64_FORMAT "s", bytes / 512);
-	g_autofree char *block = g_strdup_printf(" disk { size %s; }", size);
+	g_autofree char *block = g_strdup_printf(" disk { %s %s; }", key, value);
 	struct drbd_statement found, disk;
 	struct drbd_span body;
 
@@ -272,10 +272,17 @@ void drbd_volumes_set_size(GString *text, const char *resource, int volume, uint
 		    (find_option(found.body, "disk", &disk) && drbd_span_is(disk.value, "none")))
 			continue;
 		if (find_block(found.body, "disk", NULL, &disk))
-			set_option(text, disk.body, "size", size);
+			set_option(text, disk.body, key, value);
 		else
 			splice_text(text, found.body.begin, found.body.begin, block);
 	}
+}
+
+void drbd_volumes_set_size(GString *text, const char *resource, int volume, uint64_t bytes)
+{
+	g_autofree char *size = g_strdup_printf("%" G_GUINT64_FORMAT "s", bytes / 512);
+
+	drbd_volumes_set_option(text, resource, volume, "size", size);
 }
 
 void drbd_volumes_remove(GString *text, const char *resource, int volume)

@@ -36,6 +36,10 @@ bool drbd_hosts_has_id(const GString *text, const char *resource, const char *ho
 void drbd_volumes_add(GString *text, const char *resource, int volume, unsigned int minor,
 		      const char *disk);
 
+/* Set an option in VOLUME's disk section. */
+void drbd_volumes_set_option(GString *text, const char *resource, int volume, const char *key,
+			     const char *value);
+
 /* Set the size of VOLUME's DRBD device to BYTES, a multiple of 512. */
 void drbd_volumes_set_size(GString *text, const char *resource, int volume, uint64_t bytes);
 

@@ -237,6 +237,19 @@ static int check_still_free(const struct replica *replica, const char *path,
 			  replica->resource);
 }
 
+int replica_check_minor_free(unsigned int minor, struct ferry_deadline deadline,
+			     struct ferry_error *err)
+{
+	json_auto struct json_object *used = json_object_new_object();
+	const int r = list_drbd(used, deadline, err);
+
+	if (r < 0 || !replica_number_is_used(used, "minor", minor))
+		return r;
+	return error_fail(err, EEXIST,
+			  "/dev/drbd%u has been taken meanwhile; use --abort, and begin again",
+			  minor);
+}
+
 /* Create LV, or only activate it if an earlier attempt has created it. */
 static int provide_lv(const char *lv, uint64_t bytes, const struct replica *replica,
 		      char **existing, struct ferry_deadline deadline, struct ferry_error *err)
@@ -385,6 +398,12 @@ static bool defines_only(const char *path, const char *resource)
 		found = true;
 	}
 	return found;
+}
+
+bool replica_owns_file(const char *path, const char *resource)
+{
+	return io_file_contains(path, RUN_OUTPUT_MAX, "# Made by ferry convert (") &&
+	       defines_only(path, resource);
 }
 
 static int take_down(const struct drbd_agent_opts *disk, struct ferry_error *err)

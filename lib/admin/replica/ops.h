@@ -22,3 +22,10 @@ extern const struct node_op replica_op_create;
  * and the volumes instead, but only those that have this ID.
  */
 extern const struct node_op replica_op_remove;
+
+/* On this node: -EEXIST if a DRBD resource has MINOR. Otherwise 0 or -errno. */
+int replica_check_minor_free(unsigned int minor, struct ferry_deadline deadline,
+			     struct ferry_error *err);
+
+/* Whether ferry convert has made the file PATH, and that still defines nothing but RESOURCE. */
+bool replica_owns_file(const char *path, const char *resource);
