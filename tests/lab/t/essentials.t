@@ -6,7 +6,7 @@
 # lab: two-node
 
 . "${FERRY_LAB:?}/lib.sh"
-test_lab lifecycle
+test_lab essentials
 { ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
 vg_watch
 pid=$(on node1 cat /run/libvirt/qemu/vm1.pid)
