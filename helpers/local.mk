@@ -21,6 +21,7 @@ HELPER_COMMON = \
 ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/admit.c \
 	helpers/ferry/adopt.c \
+	helpers/ferry/backup.c \
 	helpers/ferry/check.c \
 	helpers/ferry/colo.c \
 	helpers/ferry/colo.h \
@@ -41,6 +42,7 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/remove.c \
 	helpers/ferry/repair.c \
 	helpers/ferry/report.c \
+	helpers/ferry/restore.c \
 	helpers/ferry/save.c \
 	helpers/ferry/settle.c \
 	helpers/ferry/setup.c \

@@ -656,6 +656,24 @@ libferry_a_SOURCES += \
 	lib/admin/disk/steps.c
 
 libferry_a_SOURCES += \
+	lib/admin/backup/backup.c \
+	lib/admin/backup/backup.h \
+	lib/admin/backup/client.c \
+	lib/admin/backup/export.h \
+	lib/admin/backup/manifest.c \
+	lib/admin/backup/manifest.h \
+	lib/admin/backup/restore.c \
+	lib/admin/backup/restore.h \
+	lib/admin/backup/restore_xml.c \
+	lib/admin/backup/restore_xml.h \
+	lib/admin/backup/running.c \
+	lib/admin/backup/server.c \
+	lib/admin/backup/server_priv.h \
+	lib/admin/backup/stopped.c \
+	lib/admin/backup/store.c \
+	lib/admin/backup/store.h
+
+libferry_a_SOURCES += \
 	lib/admin/move/migrate.c \
 	lib/admin/move/move.c \
 	lib/admin/move/move.h \

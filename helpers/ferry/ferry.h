@@ -46,6 +46,10 @@ struct params {
 	const char *firmware_from; /* adopt */
 	const char *resource; /* upgrade-drbd */
 
+	/* backup and restore */
+	const char *path, *scratch, *as;
+	bool incremental, verify;
+
 	/* repair */
 	const char *node, *keep, *files_from, *save, *overwrite, *replace;
 	bool add;
@@ -61,6 +65,7 @@ struct params {
 
 int cmd_admit(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_adopt(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_backup(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_cancel(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_check(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_configure(const struct cli *cli, struct params *options, struct ferry_error *err);
@@ -72,6 +77,7 @@ int cmd_disk_list(const struct cli *cli, struct params *options, struct ferry_er
 int cmd_disk_remove(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_edit(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_evacuate(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_export(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_incoming(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_log(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_migrate(const struct cli *cli, struct params *options, struct ferry_error *err);
@@ -81,6 +87,7 @@ int cmd_remove(const struct cli *cli, struct params *options, struct ferry_error
 int cmd_repair(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_report(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_restart(const struct cli *cli, struct params *options, struct ferry_error *err);
+int cmd_restore(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_save(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_settle(const struct cli *cli, struct params *options, struct ferry_error *err);
 int cmd_setup(const struct cli *cli, struct params *options, struct ferry_error *err);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* ferry, the administrator's command: its tables of options and subcommands. */
 #include "helpers/ferry/ferry.h"
+#include "lib/admin/backup/export.h"
 
 enum {
 	V_CONFIGURE = 1 << 0,
@@ -31,11 +32,15 @@ enum {
 	V_DISK_ADD = 1 << 25,
 	V_DISK_GROW = 1 << 26,
 	V_DISK_REMOVE = 1 << 27,
+	V_BACKUP = 1 << 28,
+	V_RESTORE = 1 << 29,
+	V_EXPORT = 1 << 30,
 };
 
 #define DISK_VERBS (V_DISK_ADD | V_DISK_GROW | V_DISK_REMOVE)
 #define GUEST_VERBS \
-	~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE | V_ADMIT | V_UPGRADE_DRBD | V_REPORT)
+	~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE | V_ADMIT | V_UPGRADE_DRBD | V_REPORT | \
+	  V_RESTORE | V_EXPORT)
 
 static const struct param param_table[] = {
 	{
@@ -163,7 +168,7 @@ static const struct param param_table[] = {
 	{
 		.name = "params",
 		PARAM_STRING(params, param_text),
-		.verbs = V_CONFIGURE | V_CONVERT | V_ADOPT | V_MIGRATE,
+		.verbs = V_CONFIGURE | V_CONVERT | V_ADOPT | V_MIGRATE | V_RESTORE,
 		.metavar = "'NAME=VALUE...'",
 		.shortdesc = "Parameters of the guest's resource agent",
 		.longdesc = "Parameters of the guest's resource, separated by spaces and quoted as "
@@ -259,7 +264,7 @@ static const struct param param_table[] = {
 	{
 		.name = "peer",
 		PARAM_STRING(peer, param_name_list),
-		.verbs = V_CONFIGURE | V_CONVERT | V_MIGRATE,
+		.verbs = V_CONFIGURE | V_CONVERT | V_MIGRATE | V_RESTORE,
 		.metavar = "NODE",
 		.shortdesc = "Node for the second replica, if there is more than one other",
 		.longdesc = "The node for the second replica, if the cluster has more than one "
@@ -268,7 +273,7 @@ static const struct param param_table[] = {
 	{
 		.name = "tiebreaker",
 		PARAM_STRING(tiebreaker, param_name),
-		.verbs = V_CONVERT,
+		.verbs = V_CONVERT | V_RESTORE,
 		.metavar = "NODE",
 		.shortdesc = "Node that takes part in DRBD 9's quorum, without a disk",
 	},
@@ -295,9 +300,9 @@ static const struct param param_table[] = {
 	{
 		.name = "keep",
 		PARAM_STRING(keep, param_name),
-		.verbs = V_REPAIR,
-		.metavar = "NODE",
-		.shortdesc = "The node whose data is right, if the replicas differ",
+		.verbs = V_REPAIR | V_BACKUP,
+		.metavar = "NODE|N",
+		.shortdesc = "The node whose data is right (repair), or the number of backups",
 	},
 	{
 		.name = "files_from",
@@ -323,27 +328,27 @@ static const struct param param_table[] = {
 	{
 		.name = "vg",
 		PARAM_STRING(vg, param_name),
-		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR | V_DISK_ADD,
+		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR | V_DISK_ADD | V_RESTORE,
 		.shortdesc = "LVM volume group for new volumes, if there is more than one",
 	},
 	{
 		.name = "thin_pool",
 		PARAM_STRING(thin_pool, param_name),
-		.verbs = V_CONVERT | V_DISK_ADD,
+		.verbs = V_CONVERT | V_DISK_ADD | V_RESTORE,
 		.metavar = "POOL",
 		.shortdesc = "Thin pool in that volume group for new volumes",
 	},
 	{
 		.name = "network",
 		PARAM_STRING(network, param_text),
-		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR,
+		.verbs = V_CONVERT | V_MIGRATE | V_REPAIR | V_RESTORE,
 		.metavar = "ADDRESS/PREFIX",
 		.shortdesc = "Network for DRBD, if not that of the nodes' names",
 	},
 	{
 		.name = "bandwidth",
 		PARAM_INT(bandwidth_mib, 1, REPLICA_BANDWIDTH_MAX),
-		.verbs = V_CONVERT | V_MIGRATE,
+		.verbs = V_CONVERT | V_MIGRATE | V_BACKUP,
 		.shortdesc = "Limit for the copy, and after convert for resyncs, in MiB/s",
 	},
 	{
@@ -369,7 +374,7 @@ static const struct param param_table[] = {
 	{
 		.name = "abort",
 		PARAM_FLAG(abort),
-		.verbs = V_CONVERT | V_EDIT | DISK_VERBS,
+		.verbs = V_CONVERT | V_EDIT | DISK_VERBS | V_RESTORE,
 		.shortdesc = "Undo what an interrupted run has left unfinished",
 	},
 	{
@@ -408,16 +413,52 @@ static const struct param param_table[] = {
 		.shortdesc = "Also delete the volumes, files and checkpoints that Ferry has made",
 	},
 	{
+		.name = "path",
+		PARAM_STRING(path, param_text),
+		.verbs = V_BACKUP | V_RESTORE,
+		.flags = PARAM_REQUIRED,
+		.metavar = "DIR",
+		.shortdesc = "Directory for backups, or of one, usually given as an argument",
+	},
+	{
+		.name = "incremental",
+		PARAM_FLAG(incremental),
+		.verbs = V_BACKUP,
+		.shortdesc = "Store only what differs from the latest backup",
+	},
+	{
+		.name = "verify",
+		PARAM_FLAG(verify),
+		.verbs = V_BACKUP | V_RESTORE,
+		.shortdesc = "Read the backup back; with restore, do nothing else",
+	},
+	{
+		.name = "scratch",
+		PARAM_STRING(scratch, param_path),
+		.verbs = V_BACKUP,
+		.default_value = DEFAULT_IMAGE_DIR,
+		.metavar = "DIR",
+		.shortdesc =
+			"Where the guest's node keeps the blocks that are overwritten meanwhile",
+	},
+	{
+		.name = "as",
+		PARAM_STRING(as, param_domain),
+		.verbs = V_RESTORE,
+		.shortdesc =
+			"Restore a copy with this name, and a UUID and MAC addresses of its own",
+	},
+	{
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
 		.verbs = ~(V_NODE | V_INCOMING | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE |
 			   V_SETTLE | V_ADMIT | V_VERIFY | V_REPORT | V_RESTART | V_CONSOLE |
-			   V_DISK_LIST),
+			   V_DISK_LIST | V_BACKUP | V_EXPORT),
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
 		PARAM_YES("Stop a running guest (remove), or do not ask first"),
-		.verbs = V_REMOVE | V_SETUP | V_ADOPT | V_REPAIR | V_DISK_REMOVE,
+		.verbs = V_REMOVE | V_SETUP | V_ADOPT | V_REPAIR | V_DISK_REMOVE | V_RESTORE,
 	},
 	{ 0 },
 };
@@ -614,6 +655,22 @@ static const char disk_remove_text[] =
 	"logical volumes that Ferry has made. The first disk cannot be removed. Interruptions are "
 	"handled as with disk-add.";
 
+static const char backup_text[] =
+	"Write one point in time of a running or stopped guest to a new directory in PATH/GUEST on "
+	"this node, as qcow2 files and a manifest with checksums. PATH/GUEST/LATEST names it. With "
+	"a guest agent, the file systems are frozen for an instant.\nA backup that fails or is "
+	"interrupted leaves the guest and the earlier backups as they are. A standby cancels it. "
+	"See doc/howto/backup.md.";
+
+static const char restore_text[] =
+	"Verify the backup in the directory PATH. If the cluster has its guest, ask, stop that, "
+	"replace its disks, XML and firmware state, and let it boot. Otherwise, or under the name "
+	"--as, create a stopped guest on new volumes, with the options of ferry convert.\nIf this "
+	"is interrupted, run it again: the guest cannot boot from half-restored disks. Before the "
+	"first write, --abort undoes it.";
+
+static const char export_text[] = "Used by ferry backup and restore, through ssh.";
+
 static const struct cli_verb verbs[] = {
 	{
 		.name = "status",
@@ -770,6 +827,24 @@ static const struct cli_verb verbs[] = {
 		.longdesc = console_text,
 	},
 	{
+		.name = "backup",
+		.id = V_BACKUP,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "guest", "path" },
+		.run = cmd_backup,
+		.shortdesc = "Back up a guest's disks, XML and firmware state",
+		.longdesc = backup_text,
+	},
+	{
+		.name = "restore",
+		.id = V_RESTORE,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "path" },
+		.run = cmd_restore,
+		.shortdesc = "Restore a guest from a backup",
+		.longdesc = restore_text,
+	},
+	{
 		.name = "save",
 		.id = V_SAVE,
 		.flags = VERB_SLOW,
@@ -838,6 +913,14 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_incoming,
 		.shortdesc = "Internal: receive a guest from another cluster's ferry",
 		.longdesc = "Used by ferry migrate --to-cluster, through ssh.",
+	},
+	{
+		.name = EXPORT_VERB,
+		.id = V_EXPORT,
+		.flags = VERB_SLOW | VERB_DAYS | VERB_QUIET | VERB_INTERNAL,
+		.run = cmd_export,
+		.shortdesc = "Internal: serve a guest's disks to another ferry",
+		.longdesc = export_text,
 	},
 	{
 		.name = "admit",

@@ -74,7 +74,24 @@ static off_t find_area(const struct replica *replica, off_t gate_end)
 	return gate_end;
 }
 
-/* Open the DRBD device behind the open gate of volume 0, and read both slots. */
+/* Open the DRBD device PATH, and read both slots. */
+static int replica_open(struct replica *replica, const char *resource, const char *path,
+			off_t gate_end, struct ferry_error *err)
+{
+	int r;
+
+	replica->slots = aligned_alloc(DIRECT_IO_ALIGNMENT, FIRMWARE_SLOTS);
+	if (!replica->slots)
+		return io_error(resource, -ENOMEM, err);
+	replica->fd = open(path, O_RDWR | O_DIRECT | O_DSYNC | O_CLOEXEC);
+	if (replica->fd < 0)
+		return io_error(resource, errno ? -errno : -EIO, err);
+	replica->offset = find_area(replica, gate_end) + FIRMWARE_OFFSET;
+	r = io_pread_all(replica->fd, replica->slots, FIRMWARE_SLOTS, replica->offset);
+	return r < 0 ? io_error(resource, r, err) : 0;
+}
+
+/* Likewise for the device behind the open gate of volume 0. */
 static int replica_read(struct replica *replica, const char *resource, struct ferry_error *err)
 {
 	struct gate_device gate = { .volume = 0 };
@@ -88,15 +105,7 @@ static int replica_read(struct replica *replica, const char *resource, struct fe
 		return r;
 	if (info.state != GATE_OPEN || blockdev_path(info.major, info.minor, path, sizeof path) < 0)
 		return io_error(resource, -EROFS, err);
-	replica->slots = aligned_alloc(DIRECT_IO_ALIGNMENT, FIRMWARE_SLOTS);
-	if (!replica->slots)
-		return io_error(resource, -ENOMEM, err);
-	replica->fd = open(path, O_RDWR | O_DIRECT | O_DSYNC | O_CLOEXEC);
-	if (replica->fd < 0)
-		return io_error(resource, errno ? -errno : -EIO, err);
-	replica->offset = find_area(replica, (off_t)info.sectors * 512) + FIRMWARE_OFFSET;
-	r = io_pread_all(replica->fd, replica->slots, FIRMWARE_SLOTS, replica->offset);
-	return r < 0 ? io_error(resource, r, err) : 0;
+	return replica_open(replica, resource, path, (off_t)info.sectors * 512, err);
 }
 
 int gate_firmware_read(const char *resource, const char *uuid, struct firmware_state *ret_state,
@@ -111,13 +120,28 @@ int gate_firmware_read(const char *resource, const char *uuid, struct firmware_s
 	return 0;
 }
 
+/* Advance the seq of STATE, and write it to the older slot. */
+static int replica_write(const struct replica *replica, const char *resource, const char *uuid,
+			 struct firmware_state *state, struct ferry_error *err)
+{
+	int len, r;
+
+	state->seq++;
+	len = firmware_encode(state, uuid, replica->slots, err);
+	if (len < 0)
+		return len;
+	r = io_pwrite_all(replica->fd, replica->slots, (size_t)len,
+			  replica->offset + (off_t)(state->seq % 2) * FIRMWARE_SLOT);
+	return r < 0 ? io_error(resource, r, err) : 0;
+}
+
 /* Store the files of CHANGES, and keep the others. Returns 1, or 0 if none differs. */
 static int replica_update(const char *resource, const char *uuid,
 			  const struct firmware_state *changes, struct ferry_error *err)
 {
 	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
 	ferry_cleanup(replica_close) struct replica replica = { .fd = -1 };
-	int len, r = replica_read(&replica, resource, err);
+	int r = replica_read(&replica, resource, err);
 
 	if (r < 0)
 		return r;
@@ -130,13 +154,33 @@ static int replica_update(const char *resource, const char *uuid,
 		g_bytes_unref(state.files[i]);
 		state.files[i] = g_bytes_ref(changes->files[i]);
 	}
-	state.seq++;
-	len = firmware_encode(&state, uuid, replica.slots, err);
-	if (len < 0)
-		return len;
-	r = io_pwrite_all(replica.fd, replica.slots, (size_t)len,
-			  replica.offset + (off_t)(state.seq % 2) * FIRMWARE_SLOT);
-	return r < 0 ? io_error(resource, r, err) : 1;
+	r = replica_write(&replica, resource, uuid, &state, err);
+	return r < 0 ? r : 1;
+}
+
+int device_firmware_read(const char *path, uint64_t gate_bytes, const char *uuid,
+			 struct firmware_state *ret_state, struct ferry_error *err)
+{
+	ferry_cleanup(replica_close) struct replica replica = { .fd = -1 };
+	const int r = replica_open(&replica, path, path, (off_t)gate_bytes, err);
+
+	if (r == 0)
+		*ret_state = firmware_decode(replica.slots, uuid);
+	return r;
+}
+
+int device_firmware_replace(const char *path, uint64_t gate_bytes, const char *uuid,
+			    struct firmware_state *state, struct ferry_error *err)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state old = { 0 };
+	ferry_cleanup(replica_close) struct replica replica = { .fd = -1 };
+	const int r = replica_open(&replica, path, path, (off_t)gate_bytes, err);
+
+	if (r < 0)
+		return r;
+	old = firmware_decode(replica.slots, uuid);
+	state->seq = old.seq;
+	return replica_write(&replica, path, uuid, state, err);
 }
 
 int firmware_file_open(const char *path, int flags)

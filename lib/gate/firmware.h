@@ -41,6 +41,15 @@ int gate_firmware_read(const char *resource, const char *uuid, struct firmware_s
 		       struct ferry_error *err);
 
 /*
+ * While the gate is closed: read or replace the state on PATH, the DRBD device of volume 0, whose
+ * gate has GATE_BYTES. The latter sets the seq of STATE.
+ */
+int device_firmware_read(const char *path, uint64_t gate_bytes, const char *uuid,
+			 struct firmware_state *ret_state, struct ferry_error *err);
+int device_firmware_replace(const char *path, uint64_t gate_bytes, const char *uuid,
+			    struct firmware_state *state, struct ferry_error *err);
+
+/*
  * Copy the files to the replica, and make both durable. A file that is missing or empty leaves the
  * replica as it is.
  */

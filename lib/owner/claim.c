@@ -341,6 +341,8 @@ static int get_verdict(const struct owner_store *store, const struct owner_guest
 		return r;
 	if (!found)
 		memset(ret_owner, 0, sizeof *ret_owner);
+	if (ret_owner->restoring)
+		return error_fail(err, EUCLEAN, "%s " OWNER_HALF_RESTORED, guest->name);
 	if (lacks_confirmation(guest, ret_owner)) {
 		r = cluster_migration_is_confirmed(store->resource, meta.migration, store->deadline,
 						   err);

@@ -51,6 +51,7 @@ static const struct json_field checkpoint_fields[] = {
 static const struct json_field storage_fields[] = {
 	{ "disks", JSON_MEMBER(owner_record, disks), .valid = disks_valid, .sparse = true },
 	{ "store", JSON_MEMBER(owner_record, store), .valid = store_name_valid, .sparse = true },
+	{ "restoring", JSON_MEMBER(owner_record, restoring), .sparse = true, .lenient = true },
 	{ "beside", JSON_MEMBER(owner_record, has_sidecar), .sparse = true, .lenient = true },
 	{ 0 },
 };

@@ -31,6 +31,8 @@
 #define OWNER_SLOT 4096
 #define OWNER_SLOTS (2 * OWNER_SLOT)
 
+#define OWNER_HALF_RESTORED "is only partly restored; run ferry restore again"
+
 #define OWNER_REASON_SIZE 160
 #define OWNER_MAX_VOLUMES 32
 #define OWNER_DISKS_SIZE (16 * 17 + 1)
@@ -75,6 +77,7 @@ struct owner_record {
 	bool has_token;
 	struct handoff_token token;
 	bool held; /* the guest has not run since it was held, and may be in any checkpoint */
+	bool restoring; /* ferry restore has not finished writing the disks, so nothing may run */
 	bool saved; /* CHECKPOINT is valid */
 	struct owner_checkpoint checkpoint;
 	bool has_sidecar; /* see reconcile.h; JSON: "beside" */

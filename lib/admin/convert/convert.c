@@ -10,6 +10,8 @@
 
 static const struct job_step *choose_steps(const struct conversion *conv)
 {
+	if (conv->blank)
+		return blank_steps;
 	if (conversion_in_place(conv))
 		return conv->to_plain ? in_place_revert_steps : in_place_steps;
 	return conv->to_plain ? to_plain_steps : to_drbd_steps;

@@ -18,7 +18,7 @@ struct convert_job {
 
 /* to_drbd.c and to_plain.c */
 
-extern const struct job_step to_drbd_steps[], in_place_steps[];
+extern const struct job_step blank_steps[], to_drbd_steps[], in_place_steps[];
 extern const struct job_step to_plain_steps[], in_place_revert_steps[];
 
 /* undo.c */

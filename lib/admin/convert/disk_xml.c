@@ -51,6 +51,14 @@ static void replace_storage(xmlNode *disk, const struct convert_disk *copy, bool
 	}
 }
 
+void disk_xml_set_device(xmlNode *disk, const char *path)
+{
+	struct convert_disk copy = { .sliced = false };
+
+	g_strlcpy(copy.dest, path, sizeof copy.dest);
+	replace_storage(disk, &copy, true);
+}
+
 /* Spell out a UUID that is implicit behind a gate, or else libvirt would generate another. */
 static int add_uuid(const char *xml, xmlNode *domain, struct ferry_error *err)
 {

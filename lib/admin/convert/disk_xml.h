@@ -14,3 +14,6 @@ bool disk_xml_is_copied(const struct domxml_disk *disk);
  */
 int disk_xml_format(const struct conversion *conv, bool all, char **ret_xml,
 		    struct ferry_error *err);
+
+/* Make the raw block device PATH the storage of the element DISK. */
+void disk_xml_set_device(xmlNode *disk, const char *path);

@@ -130,7 +130,7 @@ static int clear_old_data(const struct replica *replica, struct ferry_error *err
 int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
 	       struct ferry_error *err)
 {
-	struct owner_record owner = { .epoch = 0 };
+	struct owner_record owner = { .restoring = conv->blank };
 	g_autofree struct domxml *def = NULL;
 	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
 

@@ -72,7 +72,7 @@ int save_stopped_firmware(const struct conversion *conv, const struct local_doma
 	struct domxml_firmware files;
 	int r;
 
-	if (conv->to_plain || conv->instance[0] || local_domain_is_active(guest))
+	if (conv->to_plain || conv->blank || conv->instance[0] || local_domain_is_active(guest))
 		return 0;
 	if (!def) {
 		r = domxml_new(conv->xml, strlen(conv->xml), &undefined, err);

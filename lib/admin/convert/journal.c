@@ -26,6 +26,7 @@ static const struct json_field conversion_fields[] = {
 	{ "configured", JSON_MEMBER(conversion, configured), .lenient = true },
 	{ "undefined", JSON_MEMBER(conversion, undefined), .lenient = true },
 	{ "tracked", JSON_MEMBER(conversion, tracked), .lenient = true },
+	{ "blank", JSON_MEMBER(conversion, blank), .sparse = true, .lenient = true },
 	{ "bootable", JSON_MEMBER(conversion, bootable), .lenient = true },
 	{ "tiebreakers", JSON_MEMBER(conversion, ntiebreakers), .max = DRBD_MAX_PEERS,
 	  .sparse = true },

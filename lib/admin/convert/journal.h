@@ -29,6 +29,7 @@ struct convert_disk {
 
 struct conversion {
 	bool to_plain; /* from DRBD to qcow2 files, not from anything to DRBD */
+	bool blank; /* for ferry restore: there is no source, and the disks stay unbootable */
 	enum convert_step step;
 	char reached[JOB_STEP_SIZE]; /* as in struct job */
 	char domain[NAME_SIZE];

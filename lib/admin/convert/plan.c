@@ -586,6 +586,8 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 	r = gate_find_owner(conv->resource, &gates.devices[0], opts->deadline, &owner, err);
 	if (r <= 0)
 		return r;
+	if (owner.restoring)
+		return refuse(conv, err, OWNER_HALF_RESTORED);
 	if (owner.saved || owner.held || owner.has_token)
 		return refuse(conv, err, "has a checkpoint, or is being migrated; start it first");
 	return 0;

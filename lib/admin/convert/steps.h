@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The steps that a conversion shares with lib/admin/cross. Functions return 0 or -errno. */
+/* The steps that a conversion shares with other commands. Functions return 0 or -errno. */
 #pragma once
 
 #include "lib/admin/convert/convert.h"

@@ -227,6 +227,36 @@ const struct job_step to_drbd_steps[] = {
 	{ 0 },
 };
 
+/* Any domain of this name is another guest, whose definition the next step would take. */
+static int prepare_blank(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+
+	if (job->guest.dom)
+		return error_fail(err, EEXIST,
+				  "libvirt has a domain %s; undefine it, or use --abort",
+				  job->conv->domain);
+	return prepare(data, err);
+}
+
+/* A guest that has its resources is never aborted, so only the XML is left to undo. */
+static int undo_xml(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+
+	return release_guest(job->conv, &(struct local_domain){ .info.state = VIRT_OFF }, job->opts,
+			     err);
+}
+
+const struct job_step blank_steps[] = {
+	{ "prepare", "create the DRBD resource", .verify = is_configured, .run = prepare_blank,
+	  .undo = undo_replica },
+	{ "configure", "add the resources, unmanaged", .verify = is_configured,
+	  .run = add_resources, .undo = undo_xml, .uninterruptible = true },
+	{ "manage", "hand the guest to Pacemaker", .run = hand_to_pacemaker },
+	{ 0 },
+};
+
 /* The job in_place_revert_steps undoes these, because that may take a switch of its own. */
 const struct job_step in_place_steps[] = {
 	{ "prepare", "create DRBD on the logical volumes", .verify = is_configured,

@@ -103,6 +103,16 @@ int admin_guest_require_gate(const struct admin_guest *guest, struct ferry_error
 			 guest->id);
 }
 
+int admin_guest_require_no_overlay(const struct admin_guest *guest, struct ferry_error *err)
+{
+	if (!view_overlay_note(&guest->view, guest->view.guest))
+		return 0;
+	return error_fail(err, EBUSY,
+			  "%s has an overlay; first see \"External snapshots\" in "
+			  "doc/howto/backup.md",
+			  guest->id);
+}
+
 int admin_guest_require_nodes(const struct admin_guest *guest, struct ferry_error *err)
 {
 	view_for_each_node (node, &guest->view)

@@ -39,6 +39,9 @@ int admin_guest_require_steady(const struct admin_guest *guest, struct ferry_err
 /* Fail unless it is behind a gate. */
 int admin_guest_require_gate(const struct admin_guest *guest, struct ferry_error *err);
 
+/* Fail if its latest data may be in an overlay, and not on DRBD. */
+int admin_guest_require_no_overlay(const struct admin_guest *guest, struct ferry_error *err);
+
 /* Fail unless every node that may run it has answered. */
 int admin_guest_require_nodes(const struct admin_guest *guest, struct ferry_error *err);
 

@@ -50,6 +50,9 @@ struct json_object *disk_get_volume(const struct disk_node *node, unsigned int v
 /* After that: the size of VOLUME as the guest sees it, or 0 if it is down. */
 uint64_t disk_get_bytes(const struct disk_job *job, unsigned int volume);
 
+/* Survey, and fail if a change is unfinished. */
+int disk_require_finished(struct disk_job *job, struct ferry_error *err);
+
 /* Survey, and plan or resume REQUEST. Changes nothing. */
 int disk_plan(struct disk_job *job, const struct disk_request *request, struct ferry_error *err);
 

@@ -160,6 +160,11 @@ int disk_load(struct disk_job *job, const struct disk_request *request, struct f
 			  change->domain, json_get_string(journal, "command"));
 }
 
+int disk_require_finished(struct disk_job *job, struct ferry_error *err)
+{
+	return disk_load(job, &(struct disk_request){ .target = "" }, err);
+}
+
 static int check_ready(const struct disk_job *job, const struct disk_request *request,
 		       struct ferry_error *err)
 {
@@ -180,17 +185,12 @@ static int check_ready(const struct disk_job *job, const struct disk_request *re
 		return error_fail(err, EROFS,
 				  "DRBD resource %s is not Primary on %s; see ferry status",
 				  guest->resource, guest->home);
-	if (view_overlay_note(&guest->view, guest->view.guest))
-		return error_fail(err, EBUSY,
-				  "%s has an overlay; first see \"External snapshots\" in "
-				  "doc/howto/backup.md",
-				  guest->id);
 	if (guest->state.state == STATE_STOPPED && guest->state.saved != SAVED_NO &&
 	    !request->ignore_checkpoint)
 		return error_fail(err, EBUSY,
 				  "%s %s a checkpoint, which has the old disks; first start it",
 				  guest->id, guest->state.saved == SAVED_YES ? "has" : "may have");
-	return 0;
+	return admin_guest_require_no_overlay(guest, err);
 }
 
 /* Choose NODE's volume group and pool, and add its minors and volumes to USED. */

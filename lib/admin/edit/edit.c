@@ -100,26 +100,28 @@ int edit_run(const struct admin_guest *guest, const char *xml, struct json_objec
 	return error_wrap(err, r, "the XML is installed, but waits for a restart");
 }
 
-int edit_restart(struct admin_guest *guest, struct ferry_error *err)
+static int check_restart(const struct admin_guest *guest, struct ferry_error *err)
 {
-	const bool is_resumed = resources_hold_sets(guest->view.guest->primitive, "target-role");
 	const struct preflight preflight = { RULE_LIBVIRT | RULE_DOMAIN, .xml = guest->xml };
-	int r = 0;
+	int r = admin_guest_require_steady(guest, err);
 
-	if (!is_resumed && guest->state.state == STATE_STOPPED)
+	if (guest->state.state == STATE_STOPPED)
 		return error_fail(err, ESRCH,
 				  "%s is not running; to start it, run: crm resource start %s",
 				  guest->id, guest->id);
-	if (!is_resumed && view_overlay_note(&guest->view, guest->view.guest))
-		return error_fail(err, EBUSY,
-				  "%s could not start again; see \"External snapshots\" in "
-				  "doc/howto/backup.md",
-				  guest->id);
-	if (!is_resumed)
-		r = admin_guest_require_steady(guest, err);
-	if (!is_resumed && r == 0)
-		r = preflight_require(node_if_remote(guest->home, guest->view.self), &preflight,
-				      guest->deadline, NULL, err);
+	if (r == 0)
+		r = admin_guest_require_no_overlay(guest, err);
+	if (r < 0)
+		return r;
+	return preflight_require(node_if_remote(guest->home, guest->view.self), &preflight,
+				 guest->deadline, NULL, err);
+}
+
+int edit_restart(struct admin_guest *guest, struct ferry_error *err)
+{
+	const bool is_resumed = resources_hold_sets(guest->view.guest->primitive, "target-role");
+	int r = is_resumed ? 0 : check_restart(guest, err);
+
 	if (r == 0)
 		r = admin_guest_stop(guest, err);
 	if (r < 0)

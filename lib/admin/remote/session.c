@@ -75,6 +75,8 @@ static char **make_command(const char *host, const char *verb, const char *const
 {
 	g_autoptr(GPtrArray) options = g_ptr_array_new_with_free_func(g_free);
 
+	if (!host)
+		return g_strdupv((char **)ARGV((FERRY_SBINDIR "/ferry"), verb));
 	/* A multiplexed connection would outlive the session, and keep forwarding the sockets. */
 	g_ptr_array_add(options, g_strdup("-oControlPath=none"));
 	g_ptr_array_add(options, g_strdup("-oExitOnForwardFailure=yes"));
@@ -92,7 +94,7 @@ int session_open(const char *host, const char *verb, const char *const *sockets,
 	struct run_process *ssh;
 	int fds[2], r;
 
-	if (!name_valid(host))
+	if (host && !name_valid(host))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "not a valid host name");
 	if (log_fd < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
 		return error_errno(err, errno, "cannot run ssh");
@@ -106,7 +108,7 @@ int session_open(const char *host, const char *verb, const char *const *sockets,
 	take_fd(&own);
 	(*ret_session)->ssh = ssh;
 	(*ret_session)->log_fd = take_fd(&log_fd);
-	g_strlcpy((*ret_session)->host, host, NAME_SIZE);
+	g_strlcpy((*ret_session)->host, host ? host : g_get_host_name(), NAME_SIZE);
 	return 0;
 }
 

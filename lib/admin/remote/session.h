@@ -19,6 +19,7 @@ struct session;
 /*
  * Run "ferry VERB" on HOST. SOCKETS ends with NULL; a UNIX socket is created at each of these
  * paths, and forwarded to the same path on HOST. They exist once a message has been received.
+ * If HOST is NULL, the verb runs on this one, and nothing is forwarded.
  */
 int session_open(const char *host, const char *verb, const char *const *sockets,
 		 struct session **ret_session, struct ferry_error *err);

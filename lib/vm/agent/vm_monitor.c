@@ -92,7 +92,10 @@ static int thaw_guest(const struct vm_ctx *vm, struct ferry_error *err)
 	/* Expires before query_libvirt() gives up. */
 	const struct ferry_deadline deadline =
 		deadline_reserve(vm->opts->deadline, REPORT_SHARE / 2, 2 * REPORT_MAX_MS);
-	int r = qemu_ga_thaw(vm->dom, vm->domain, deadline, &cause);
+	/* A backup thaws the guest itself, once it has its point in time. */
+	int r = vm_backup_is_locked(vm->domain)
+			? 0
+			: qemu_ga_thaw(vm->dom, vm->domain, deadline, &cause);
 
 	if (r < 0) {
 		error_clear(err);
@@ -342,6 +345,18 @@ static void record_unannounced_arrival(struct vm_ctx *vm, const struct domstatus
 			     deadline_half(vm->opts->deadline));
 }
 
+/* For bounded(). The job's scratch files would grow until the guest's writes fail. */
+static int abort_backup(void *arg, void *reply, struct ferry_error *err)
+{
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
+	const int r = vm_ctx_connect(vm, err);
+
+	log_warning("%s: aborting a backup whose command has died", vm->domain);
+	if (r == 0 && vm->dom)
+		virt_abort_job(vm->dom);
+	return r;
+}
+
 static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *result,
 			 struct ferry_error *err)
 {
@@ -379,6 +394,9 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 		vm_identity_record(vm);
 		vm_overlay_watch(vm);
 		vm_firmware_protect(vm, &status);
+		if (vm_backup_is_ours(&status) && !vm_backup_is_locked(vm->domain))
+			call_or_warn(bounded, "aborting a backup", abort_backup, vm, NULL, 0,
+				     deadline_half(vm->opts->deadline));
 	}
 	if (active && result->code == OCF_SUCCESS && status.state == VIRT_RUNNING &&
 	    !vm->opts->probe)

@@ -87,8 +87,8 @@ static void undo_freeze(struct virt_dom *dom, const char *name, bool timed_out,
 			    name, cause.text);
 }
 
-static int freeze(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
-		  struct ferry_error *err)
+int qemu_ga_try_freeze(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
+		       struct ferry_error *err)
 {
 	int r;
 
@@ -115,7 +115,7 @@ void qemu_ga_freeze(struct virt_dom *dom, const char *name, struct ferry_deadlin
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (freeze(dom, name, deadline, &cause) < 0)
+	if (qemu_ga_try_freeze(dom, name, deadline, &cause) < 0)
 		log_warning("%s: saving without freezing the file systems: %s", name, cause.text);
 }
 

@@ -17,6 +17,10 @@
 /* Freeze the file systems of a running guest before it is saved. Failure is only logged. */
 void qemu_ga_freeze(struct virt_dom *dom, const char *name, struct ferry_deadline deadline);
 
+/* Likewise, but returns 0 or -errno: -ENOTSUP if the guest has no channel for an agent. */
+int qemu_ga_try_freeze(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
+		       struct ferry_error *err);
+
 /*
  * Thaw the guest's file systems if the frozen flag is set. Returns 1 if they were thawed, 0 if the
  * flag is not set, or -errno if they may still be frozen.

@@ -275,7 +275,7 @@ static int check_responsive(struct vm_ctx *vm, struct ferry_error *err)
 
 	if (!virt_status_active(vm->domain, &status))
 		return 0;
-	if (status.job != VIRT_JOB_NONE)
+	if (status.job != VIRT_JOB_NONE && !vm_backup_is_ours(&status))
 		return vm_busy_error(vm, status.job, err);
 	if (hang_check(&status, &reason) != OCF_SUCCESS)
 		return error_fail(err, EIO, "%s", reason.text);

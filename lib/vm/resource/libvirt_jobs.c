@@ -7,11 +7,44 @@
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "lib/util/statefile.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/virt/hypervisor.h"
 
 #define POLL_MS 200
 #define START_POLL_MS 50
+
+static const struct statefile backup_lock = { STATEFILE_LOCK, ".backup", domain_name_valid };
+
+/* AppArmor and SELinux let QEMU create files in the directory of its monitor. */
+char *vm_backup_socket(const struct domstatus *status)
+{
+	g_autofree char *dir = g_path_get_dirname(status->monitor);
+
+	return g_strconcat(dir, "/ferry-backup.sock", NULL);
+}
+
+bool vm_backup_is_ours(const struct domstatus *status)
+{
+	g_autofree char *path = vm_backup_socket(status);
+
+	return status->job == VIRT_JOB_BACKUP && access(path, F_OK) == 0;
+}
+
+int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const int fd = statefile_lock(&backup_lock, domain, LOCK_EX, deadline, err);
+
+	if (fd == -EWOULDBLOCK)
+		return error_fail(err, EBUSY, "%s: an earlier backup has not ended yet; try again",
+				  domain);
+	return fd;
+}
+
+bool vm_backup_is_locked(const char *domain)
+{
+	return statefile_is_locked(&backup_lock, domain, LOCK_SH);
+}
 
 /*
  * Return the guest's job, ignoring a start and an incoming migration. This reads the status file
@@ -58,6 +91,10 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 	bool suspended = vm->info.state == VIRT_PMSUSPENDED;
 
 	if (job != VIRT_JOB_NONE) {
+		struct domstatus status;
+
+		cancel |= job == VIRT_JOB_BACKUP && virt_status_active(vm->domain, &status) &&
+			  vm_backup_is_ours(&status);
 		trace_event("job-awaited", "%s: %s", vm->domain, virt_job_name(job));
 		log_info("%s: %s its %s job", vm->domain, cancel ? "aborting" : "waiting for",
 			 virt_job_name(job));

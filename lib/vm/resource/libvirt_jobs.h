@@ -20,3 +20,16 @@ int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err);
 
 /* Wait while libvirt is creating the domain, in a child process. VM must not be connected. */
 void vm_await_start(struct vm_ctx *vm, struct ferry_deadline deadline);
+
+/*
+ * A job of ferry backup is known by the path of its socket, and its command by a lock. Unlike other
+ * jobs, it gives way to a migration, and a monitor aborts it if its command has died.
+ */
+
+/* The path of that socket, which the caller frees. */
+char *vm_backup_socket(const struct domstatus *status);
+bool vm_backup_is_ours(const struct domstatus *status);
+
+/* Returns a descriptor that holds the lock, or -errno. */
+int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct ferry_error *err);
+bool vm_backup_is_locked(const char *domain);

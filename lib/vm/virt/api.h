@@ -28,7 +28,6 @@
 	X(virDomainAgentSetResponseTimeout) \
 	X(virDomainAttachDeviceFlags) \
 	X(virDomainBackupBegin) \
-	X(virDomainBackupGetXMLDesc) \
 	X(virDomainBlockCopy) \
 	X(virDomainBlockJobAbort) \
 	X(virDomainBlockResize) \

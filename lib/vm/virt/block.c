@@ -98,6 +98,13 @@ int virt_block_end(struct virt_dom *dom, const char *target, bool pivot, struct 
 	return 0;
 }
 
+int virt_backup_begin(struct virt_dom *dom, const char *xml, struct ferry_error *err)
+{
+	if (libvirt.virDomainBackupBegin(dom->dom, xml, NULL, 0) < 0)
+		return virt_api_error(err, "cannot begin the backup");
+	return 0;
+}
+
 int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *ret_pool,
 		  struct ferry_error *err)
 {

@@ -34,6 +34,9 @@ int virt_block_flush(struct virt_dom *dom, struct ferry_error *err);
  */
 int virt_block_end(struct virt_dom *dom, const char *target, bool pivot, struct ferry_error *err);
 
+/* Begin the job that XML, a <domainbackup>, describes. In pull mode, only an abort ends it. */
+int virt_backup_begin(struct virt_dom *dom, const char *xml, struct ferry_error *err);
+
 struct virt_pool {
 	bool is_vg; /* LOCATION is an LVM volume group, not a directory */
 	char location[256];
