@@ -27,10 +27,12 @@ nobase_dist_doc_DATA = \
 	HACKING.md \
 	doc/architecture.md \
 	doc/index.md \
+	doc/design/backup.md \
 	doc/design/checkpoints.md \
 	doc/design/colo.md \
 	doc/design/containers.md \
 	doc/design/conversion.md \
+	doc/design/disks.md \
 	doc/design/cross-cluster.md \
 	doc/design/xen.md \
 	doc/design/failure-model.md \

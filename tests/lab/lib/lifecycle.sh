@@ -1,0 +1,63 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# For ferry disk, edit, backup and restore: the Linux guest vm1 on vg0, with a shell and an agent.
+# $at is its node, and $peer the other one.
+# shellcheck disable=SC2016,SC2034,SC2154 # expanded on the node; $rc and $output are ferry's
+
+# lifecycle_up: start and convert it, in a volume group whose free space is full of old data
+lifecycle_up() {
+	for node in $DATA_NODES; do
+		on "$node" 'yes 2>&- | head -c "$(blockdev --getsize64 /dev/ubdc)" >/dev/ubdc; sync'
+	done
+	ssh_up && vg_up && guest_build && linux_agent_build &&
+		on node1 "truncate -s 16M $IMAGES/vm1.raw" &&
+		linux_agent_xml vm1 none 160 |
+		plain_define node1 "$(plain_disk vda raw "$IMAGES/vm1.raw")" &&
+		on -t 120 node1 'virsh -q start vm1' >/dev/null &&
+		convert_guest node1 vm1 --network 10.78.0.0/24 >/dev/null || return 1
+	vg_watch
+	at=node1 peer=node2
+	witness_ticks vg0 5 180
+}
+
+# succeeds DESCRIPTION NODE ARGUMENT...: assert that ferry does, or end the test
+succeeds() {
+	succeeds_description=$1
+	shift
+	ferry "$@"
+	diag "$output"
+	must "$succeeds_description" test "$rc" = 0
+}
+
+# in_guest COMMAND: run it in vm1, and print the first word of its output
+in_guest() {
+	in_guest_tag=said$(now_ms)
+	linux_run "$at" vm1 "printf '\\n$in_guest_tag %s\\n' \"\$($1)\"" || return 125
+	on "$at" "grep -a '^$in_guest_tag ' /var/log/vm1.console" | tr -d '\r' |
+		awk 'END { print $2 }'
+}
+
+# guest_mib DISK: print its size as vm1 sees it, or "none"
+guest_mib() { in_guest "awk '{ print \$1 / 2048 }' /sys/block/$1/size 2>&- || echo none"; }
+
+# guest_data DISK MIB: print how many bytes that vm1 reads beyond MIB are not zero
+guest_data() { in_guest "dd if=/dev/$1 bs=1M skip=$2 iflag=direct 2>&- | tr -d '\\0' | wc -c"; }
+
+# gate_sum NODE VOLUME: print the checksum of that disk of vm1
+gate_sum() { on "$1" "dd if=/dev/mapper/ferry-vm1-$2 bs=1M iflag=direct status=none | md5sum"; }
+
+swap_nodes() { at=$peer peer=$(peer_of "$peer") && admin_on "$at"; }
+
+# ferry_killed EVENT NODE ARGUMENT...: assert that ferry is killed at that trace event
+ferry_killed() {
+	inject "$2" ferry "$1"
+	killed_event=$1
+	shift
+	ferry "$@"
+	[ "$rc" -gt 128 ] || diag "$output"
+	must "ferry $2 is killed after $killed_event" injected "$1" ferry "$killed_event"
+}
+
+# volumes_of NODE: print its logical volumes
+volumes_of() { on "$1" 'set -e; names=$(lvs --noheadings -o lv_name); echo $names'; }

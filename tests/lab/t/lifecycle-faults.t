@@ -1,0 +1,134 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# ferry disk, edit, restart and remove --purge with bad input and interruptions; thin pools; a
+# stopped guest.
+# lab: two-node
+# wants: faults
+# shellcheck disable=SC2016 # expanded on the node
+
+. "${FERRY_LAB:?}/lib.sh"
+export FERRY_LAB_DISK_MIB=256
+test_lab lifecycle-faults
+{ ssh_up && vg_up && plain_witness node1 vm1 64; } || bail_out "the ordinary guest does not start"
+must "the nodes have a thin pool" on_each "$DATA_NODES" 'modprobe dm-thin-pool &&
+	echo "global { thin_check_executable = \"\" }" >>/etc/lvm/lvmlocal.conf &&
+	lvcreate -q --monitor n -L 100M -T vg0/pool 2>&1'
+
+# allocated LV: print the MiB that it takes on each node, rounded down to 8 to hide the metadata
+allocated() {
+	on_each "$DATA_NODES" "dmsetup status /dev/vg0/$1" |
+		awk '{ print int($(NF - 1) / 2048 / 8) * 8 }' | xargs
+}
+state() { on_each "$DATA_NODES" 'lvs -o lv_name,lv_size; cat /etc/drbd.d/vm1.res /etc/ferry/vm1.xml'; }
+both() { on_each "$DATA_NODES" "grep -c '$1' /etc/ferry/vm1.xml || true" | awk '{ print $NF }' | xargs; }
+attention() { status_of vm1 '.attention | join(" ")'; }
+qemu() { on "$(locate_resource vm1)" cat /run/libvirt/qemu/vm1.pid; }
+# refused CODE PATTERN ARGUMENT...
+refused() {
+	code=$1 pattern=$2
+	shift 2
+	ferry node2 "$@"
+	expect_result "refused: $*" "$code" "$pattern"
+}
+
+must "convert into the pool" convert_guest node1 vm1 --thin-pool pool
+is "holes stay holes" "$(allocated vm1-drbd0)" "0 0"
+before=$(state) pid=$(qemu)
+
+refused 6 'size "8": expected' disk add vm1 vdb 8
+refused 6 'does not have yet' disk add vm1 vda 8M
+refused 5 'MiB free' disk add vm1 vdb 1G --vg vg0
+refused 5 'no such thin pool' disk add vm1 vdb 8M --thin-pool other
+refused 6 'cannot shrink' disk grow vm1 vda 8M
+refused 6 'no such replicated disk' disk grow vm1 vdz +8M
+refused 6 'owner record' disk remove vm1 vda --yes
+refused 2 'no unfinished change' disk grow vm1 vda +8M --abort
+refused 2 'add --yes' remove vm1 --purge
+draft() { on node2 "sed '$1' /etc/ferry/vm1.xml >/run/new.xml"; }
+draft 's/ferry-vm1-0/ferry-vm1-1/'
+refused 6 'use ferry disk' edit vm1 /run/new.xml
+on node2 'ip link add only2 type bridge'
+draft 's,</devices>,<interface type="bridge"><source bridge="only2"/></interface>&,'
+refused 5 'node1: .*only2' edit vm1 /run/new.xml
+draft 's,</name>,&<title>new</title>,'
+on node1 'mkdir /etc/ferry/vm1.xml~'
+refused 1 'vm1.xml~' edit vm1 /run/new.xml
+on node1 'rmdir /etc/ferry/vm1.xml~'
+is "none of that has changed anything" "$(state)" "$before"
+
+ferry_killed xml-written node2 edit vm1 /run/new.xml
+is "the files differ" "$(both '<title>')" "0 1"
+succeeds "the edit is undone" node1 edit vm1 --abort
+for event in disk-create disk-attach disk-connect; do
+	ferry_killed $event node2 disk add vm1 vdb 8M
+	for node in $DATA_NODES; do
+		run_on "$node" 'ferry-drbd monitor --drbd-resource vm1; [ $? = 0 -o $? = 8 ]'
+		expect_result "the monitor on $node passes" 0
+	done
+	succeeds "it is undone" node1 disk add vm1 vdb 8M --abort
+done
+is "the aborts have left nothing" "$(state)" "$before"
+
+ferry_killed disk-attach node2 disk add vm1 vdb 8M
+ok "ferry status says how to finish" prints 'ferry disk add vm1 vdb 8M' attention
+refused 1 'another change' disk grow vm1 vda +8M
+ferry_killed disk-plug node1 disk add vm1 vdb 8M
+refused 1 'no longer be undone' disk add vm1 vdb 8M --abort
+succeeds "it is finished" node2 disk add vm1 vdb 8M
+succeeds "a thin disk grows" node2 disk grow vm1 vdb 1G
+is "without taking space" "$(allocated vm1-drbd1)" "0 0"
+qemu_io() {
+	on node1 "virsh qemu-monitor-command vm1 --hmp \
+		'qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend \"$1\"'"
+}
+qemu_io 'write 0 16M' >/dev/null
+is "the guest's writes take space" "$(allocated vm1-drbd1)" "16 16"
+qemu_io 'discard 0 16M' >/dev/null
+is "its discards free it on both nodes" "$(allocated vm1-drbd1)" "0 0"
+is "it has the same QEMU" "$(qemu)" "$pid"
+
+echo '<interface type="user"><model type="virtio"/></interface>' |
+	on -i node1 'virsh -q attach-device vm1 /dev/stdin' >/dev/null
+ok "a change by virsh is shown" prints 'interfaces, which a failover.*ferry save' attention
+succeeds "it is saved" node2 save vm1
+is "on both nodes" "$(both '<interface')" "1 1"
+none "and no longer shown" matching . attention
+
+set_stop_mode checkpoint
+# The guest ignores ACPI.
+admin "cibadmin -M -A \"//primitive[@id='vm1']//op[@name='stop']\" -X '<op timeout=\"25s\"/>'"
+succeeds "a disk that cannot be hot-plugged is added" node2 disk add vm1 hdb 4M --vg vg0
+ok "it waits for a restart" prints 'ferry restart vm1' attention
+ferry_killed restart-stopped node2 restart vm1
+ok "ferry status says why it is stopped" prints 'ferry restart.* has stopped it' attention
+succeeds "the restart is finished" node1 restart vm1
+ok "it has applied the XML" prints vm1-2 guest_disks "$(locate_resource vm1)" vm1
+refused 1 'first stop the guest' disk remove vm1 hdb --yes
+
+stop_vm
+refused 1 'has a checkpoint' disk remove vm1 hdb --yes
+on_each "$DATA_NODES" 'ferry-vm discard --domain vm1 --yes' >/dev/null 2>&1
+for event in xml-written disk-detach disk-delete; do
+	ferry_killed $event node1 disk remove vm1 vdb --yes
+done
+succeeds "a stopped guest's disk is removed" node2 disk remove vm1 vdb --yes
+is "its volumes are gone" "$(volumes_of node1); $(volumes_of node2)" \
+	"pool vm1-drbd0 vm1-drbd2; pool vm1-drbd0 vm1-drbd2"
+ferry_killed disk-size node1 disk grow vm1 vda 80M
+succeeds "growing is undone" node2 disk grow vm1 vda 80M --abort
+succeeds "a stopped guest's disk is grown" node2 disk grow vm1 vda 72M
+admin 'crm -w resource start vm1' >/dev/null 2>&1
+must "it starts" wait_until "that" 120 is_protected vm1 "$(locate_resource vm1)"
+other=$(peer_of "$(locate_resource vm1)")
+succeeds "it migrates, with a gap in its volumes" node1 migrate vm1 "$other"
+none "no action has failed" failures
+
+stop_vm
+on node2 'lvchange -q --deltag $(lvs --noheadings -o lv_tags vg0/vm1-drbd2) vg0/vm1-drbd2' >/dev/null
+ferry_killed volume-purged node1 remove vm1 --purge --yes
+succeeds "the purge is finished" node2 remove vm1 --purge --yes
+is "only a foreign volume is kept" "$(volumes_of node1); $(volumes_of node2)" "pool; pool vm1-drbd2"
+on node2 'lvremove -qy vg0/vm1-drbd2' >/dev/null
+none "nothing else is left" convert_leftovers vm1
+is "nor any checkpoint" "$(checkpoint_count node1) $(checkpoint_count node2)" "0 0"
+test_end
