@@ -60,6 +60,10 @@ FUZZ_TARGETS += tests/fuzz/fuzz_drbd_events
 tests_fuzz_fuzz_drbd_events_SOURCES = tests/fuzz/fuzz_drbd_events.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_drbd_events_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_backup
+tests_fuzz_fuzz_backup_SOURCES = tests/fuzz/fuzz_backup.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_backup_LDFLAGS = $(FUZZ_LINK)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_catalog
 tests_fuzz_fuzz_catalog_SOURCES = tests/fuzz/fuzz_catalog.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_catalog_LDFLAGS = $(FUZZ_LINK)

@@ -381,6 +381,10 @@ tests_unit_admin_convert_test_journal_LDFLAGS = $(call wrap, \
 
 UNIT_TESTS += \
 	tests/unit/admin/convert/test_image \
+	tests/unit/admin/backup/test_restore_xml \
+	tests/unit/admin/backup/test_store \
+	tests/unit/admin/disk/test_change \
+	tests/unit/admin/edit/test_changes \
 	tests/unit/admin/repair/test_sides \
 	tests/unit/admin/replica/test_replica \
 	tests/unit/drbd/test_hosts

@@ -122,6 +122,10 @@ static void classify_device(struct xml_change *change, xmlNode *old, xmlNode *ne
 {
 	enum virt_change kind = new ? VIRT_ATTACH : VIRT_DETACH;
 
+	/* A disk that gets another name or bus must not be pulled from the running guest. */
+	if (xml_xpath_node(new ? new : old,
+			   "self::disk[not(readonly)][not(@device='cdrom' or @device='floppy')]"))
+		return;
 	/* libvirt would ignore some changes of a hard disk, and report success. */
 	if (old && new &&
 	    !xml_xpath_node(new, "self::interface | self::graphics | self::disk[@device='cdrom' or "

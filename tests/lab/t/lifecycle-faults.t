@@ -10,7 +10,7 @@
 export FERRY_LAB_DISK_MIB=256
 test_lab lifecycle-faults
 { ssh_up && vg_up && plain_witness node1 vm1 64; } || bail_out "the ordinary guest does not start"
-must "the nodes have a thin pool" on_each "$DATA_NODES" 'modprobe dm-thin-pool &&
+must "the nodes have a thin pool" on_each "$DATA_NODES" 'modprobe -a tun dm-thin-pool &&
 	echo "global { thin_check_executable = \"\" }" >>/etc/lvm/lvmlocal.conf &&
 	lvcreate -q --monitor n -L 100M -T vg0/pool 2>&1'
 

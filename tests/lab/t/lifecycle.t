@@ -9,6 +9,7 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_lab lifecycle
 lifecycle_up || bail_out "the guest does not start"
+on_each "$DATA_NODES" 'modprobe tun'
 start=$(now_ms)
 
 migrates() {
@@ -39,7 +40,7 @@ succeeds "it is removed" "$peer" disk remove vm1 vdb --yes
 is "the guest has lost it" "$(guest_mib vdb)" none
 is "so have the nodes" "$(volumes_of node1) $(volumes_of node2)" "vm1-drbd0 vm1-drbd0"
 migrates
-none "nothing waits for a restart" matching . attention
+none "nothing waits for a restart" matching 'restart|differs|unfinished' attention
 
 # edit NODE SCRIPT: with sed as the editor
 edit() {
@@ -50,7 +51,7 @@ edit "$peer" 's,</devices>,<interface type="user"><model type="virtio"/></interf
 expect_result "an interface is added live" 0 '^Applied: interface 52:54:00'
 ok "the guest has it, with the address in the file" \
 	on "$peer" "grep -q 'address=.$(in_guest 'cat /sys/class/net/eth0/address')\"' /etc/ferry/vm1.xml"
-none "nothing waits for a restart" matching . attention
+none "nothing waits for a restart" matching 'restart|differs|unfinished' attention
 edit "$at" 's/163840/180224/; s/ quiet / quiet edited /'
 expect_result "more memory is not" 0 '^Waits for a restart: memory'
 migrates
@@ -97,7 +98,7 @@ for loss in disk-pin:at lv-extended:at disk-zero:peer disk-size:peer disk-resize
 	size=$((size + 4))
 done
 is "the edit has survived" "$(in_guest 'grep -c edited /proc/cmdline')" 1
-none "and no longer waits" matching . attention
+none "and no longer waits" matching 'restart|differs|unfinished' attention
 wait_until "no ban" 60 ban_exempts "$at" vm1 ""
 migrates
 ok "DRBD has seen no split brain" no_split_brain

@@ -70,12 +70,34 @@ static void test_new_host_gets_a_free_id(void **state)
 	assert_edit(A "on b { }", A "on b { }", drbd_hosts_add, "a", "c", "10.0.0.3");
 }
 
+static void test_volumes_of_a_handwritten_file(void **state)
+{
+	g_autoptr(GString) text =
+		g_string_new(FILE_WITH("device /dev/drbd0; disk { fencing x; } on a { disk /dev/a; "
+				       "} on b { disk none; }"));
+
+	drbd_volumes_add(text, "r0", 2, 7, "/dev/n");
+	drbd_volumes_set_size(text, "r0", 2, 512);
+	drbd_volumes_set_size(text, "r0", 2, 1024);
+	assert_true(drbd_hosts_set_disk(text, "r0", "b", 2, "none"));
+	assert_words(text, FILE_WITH("volume 0 { device /dev/drbd0; } volume 2 { device "
+				     "/dev/drbd7; disk /dev/n; meta-disk internal; disk { size 2s; "
+				     "} } disk { fencing x; } on a { volume 0 { disk /dev/a; } } "
+				     "on b { volume 2 { disk none; } volume 0 { disk none; } }"));
+	drbd_volumes_remove(text, "r0", 2);
+	drbd_volumes_set_size(text, "r0", 0, 4096);
+	assert_words(text, FILE_WITH("volume 0 { disk { size 8s; } device /dev/drbd0; } disk { "
+				     "fencing x; } on a { volume 0 { disk { size 8s; } disk "
+				     "/dev/a; } } on b { volume 0 { disk none; } }"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_disk_of_each_form),
 		cmocka_unit_test(test_replacement_keeps_id_and_port),
 		cmocka_unit_test(test_new_host_gets_a_free_id),
+		cmocka_unit_test(test_volumes_of_a_handwritten_file),
 	};
 
 	return cmocka_run_group_tests_name("hosts", tests, NULL, NULL);
