@@ -602,23 +602,40 @@ static int note_backing_size(const struct context *ctx, struct ferry_error *err)
 
 static int extend(struct context *ctx, struct ferry_error *err)
 {
+	struct replica_layout layout;
 	int r;
 
 	if (ctx->conf.is_tiebreaker)
 		return 0;
 	r = resize_to(ctx, ctx->present, err);
-	if (r == 0)
+	/* After an interruption, the note that is there must stay. */
+	if (r == 0 && replica_read_layout(ctx->conf.disks[ctx->index], &layout, NULL) == 0)
 		r = note_backing_size(ctx, err);
 	if (r == 0)
 		r = extend_devices(ctx, true, err);
-	if (r < 0)
-		return r;
-	trace_event("lv-extended", "%s", ctx->conf.disks[ctx->index]);
-	/* This moves the metadata to the new end. */
-	r = resize_to(ctx, ctx->present, err);
-	if (r < 0)
-		return r;
-	return note_backing_size(ctx, err);
+	if (r == 0 && ctx->state.role == DRBD_PRIMARY)
+		trace_event("lv-extended", "%s", ctx->conf.disks[ctx->index]);
+	return r;
+}
+
+/*
+ * Have DRBD move its metadata to the new end. DRBD 9 ignores a resize that keeps the size, but does
+ * that at both ends of a new connection.
+ */
+static int move_metadata(struct context *ctx, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (drbd_module_major() < 9)
+		return resize_to(ctx, ctx->present, err);
+	if (ctx->conf.is_tiebreaker || ctx->state.role == DRBD_PRIMARY)
+		return 0;
+	drbd_for_each_peer (peer, &ctx->state)
+		if (peer->role == DRBD_PRIMARY)
+			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
+	if (refresh(ctx, err) < 0 || drbd_connect(&ctx->state, ctx->deadline, err) < 0)
+		return -EIO;
+	return r < 0 ? r : await_peers(ctx, err);
 }
 
 static int zero(struct context *ctx, struct ferry_error *err)
@@ -640,6 +657,9 @@ static int zero(struct context *ctx, struct ferry_error *err)
 				  "%s is not attached, or DRBD's metadata is in the way; see ferry "
 				  "status",
 				  path);
+	r = note_backing_size(ctx, err);
+	if (r < 0)
+		return r;
 	return zero_part(ctx, path, ctx->present, lv.pool[0] ? ZERO_DATA : ZERO_ALL, err);
 }
 
@@ -798,6 +818,7 @@ static const struct node_step steps[] = {
 	{ "delete", .run = delete_lvs },
 	{ "pin", .run = pin },
 	{ "extend", .run = extend },
+	{ "move", .run = move_metadata, .is_atomic = true },
 	{ "zero", .run = zero },
 	{ "size", .run = write_size },
 	{ "resize", .run = resize },

@@ -59,6 +59,15 @@ static int extend(void *data, struct ferry_error *err)
 	return disk_call_all(data, "extend", false, NULL, err);
 }
 
+static int move_metadata(void *data, struct ferry_error *err)
+{
+	const int r = disk_call_all(data, "move", false, NULL, err);
+
+	if (r < 0)
+		return r;
+	return disk_call_all(data, "connect", false, NULL, err);
+}
+
 static int zero(void *data, struct ferry_error *err)
 {
 	return disk_call_all(data, "zero", false, NULL, err);
@@ -134,6 +143,7 @@ static const struct job_step add_steps[] = {
 static const struct job_step grow_steps[] = {
 	{ "pin", "hold DRBD at its present size", .verify = has_grown, .run = pin },
 	{ "extend", "extend the logical volumes", .verify = has_grown, .run = extend },
+	{ "move", "move DRBD's metadata", .verify = has_grown, .run = move_metadata },
 	{ "zero", "zero the new space", .verify = has_grown, .run = zero },
 	{ "size", "write the size to DRBD's files", .run = write_size },
 	{ "resize", "resize the DRBD volume", .run = resize },

@@ -11,7 +11,7 @@ lifecycle_up() {
 		on "$node" 'yes 2>&- | head -c "$(blockdev --getsize64 /dev/ubdc)" >/dev/ubdc; sync'
 	done
 	ssh_up && vg_up && guest_build && linux_agent_build &&
-		on node1 "truncate -s 16M $IMAGES/vm1.raw" &&
+		on node1 "truncate -s 20M $IMAGES/vm1.raw" &&
 		linux_agent_xml vm1 none 160 |
 		plain_define node1 "$(plain_disk vda raw "$IMAGES/vm1.raw")" &&
 		on -t 120 node1 'virsh -q start vm1' >/dev/null &&

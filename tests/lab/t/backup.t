@@ -20,7 +20,7 @@ image_sum() { on node1 "qemu-img convert -O raw $1/vdb.qcow2 /run/image && md5su
 latest() { on node1 'realpath /backup/vm1/LATEST'; }
 backups() { on node1 'ls -A /backup/vm1' | sed 's/.*Z-//' | sort | xargs; }
 has_no_job() { on "$at" "virsh domjobinfo vm1 | grep -q None && ! ls $IMAGES | grep scratch"; }
-# begin_slow [OPTION]..., end_slow: a backup that takes 24 seconds
+# begin_slow [OPTION]..., end_slow: a backup that takes 28 seconds
 begin_slow() {
 	since=$(now_ms)
 	on -t 300 node1 "ferry backup vm1 /backup --bandwidth 1 $*" >"$FERRY_LAB_DIR/slow" 2>&1 &

@@ -7,6 +7,7 @@
 # shellcheck disable=SC2016,SC2154 # expanded on the node; lifecycle_up sets $at and $peer
 
 . "${FERRY_LAB:?}/lib.sh"
+export FERRY_LAB_DISK_MIB=96
 test_lab lifecycle
 lifecycle_up || bail_out "the guest does not start"
 on_each "$DATA_NODES" 'modprobe tun'
@@ -25,9 +26,9 @@ in_guest 'echo kept | dd of=/dev/vdb conv=fsync' >/dev/null
 migrates
 
 succeeds "it is grown" "$at" disk grow vm1 vdb +4M
-succeeds "so is the first disk" "$peer" disk grow vm1 vda 20M
-is "the guest sees both sizes" "$(guest_mib vda) $(guest_mib vdb)" "20 12"
-is "the new space has zeros" "$(guest_data vda 16) $(guest_data vdb 8)" "0 0"
+succeeds "so is the first disk" "$peer" disk grow vm1 vda 24M
+is "the guest sees both sizes" "$(guest_mib vda) $(guest_mib vdb)" "24 12"
+is "the new space has zeros" "$(guest_data vda 20) $(guest_data vdb 8)" "0 0"
 migrates
 is "the data is kept" "$(in_guest 'head -n 1 /dev/vdb')" kept
 ferry "$peer" disk list vm1
@@ -84,8 +85,8 @@ epoch() { on "$at" 'virsh metadata vm1 urn:ferry:mark:1' | sed -n 's/.* epoch=.\
 
 # An event follows the first node's part of a step, so the nodes differ when the power is lost. The
 # command runs on the node that dies.
-size=20
-for loss in disk-pin:at lv-extended:at disk-zero:peer disk-size:peer disk-resize:at \
+size=24
+for loss in disk-pin:at lv-extended:at disk-move:peer disk-zero:peer disk-size:peer disk-resize:at \
 	disk-gates:at disk-announce:peer; do
 	victim=$at before=$(epoch)
 	[ "${loss#*:}" = at ] || victim=$peer
