@@ -163,7 +163,8 @@ static int change_disk(const struct cli *cli, const struct params *options, enum
 		r = run(cli, options, &job, err);
 	json_add_string(cli_answer(cli), "pending", job.pending);
 	if (r == 0 && job.pending)
-		log_warning("%s cannot be hot-plugged (%s); to use it, run: ferry restart %s",
+		log_warning("the guest does not see this change of %s yet (%s); run: ferry restart "
+			    "%s",
 			    options->disk, job.pending, guest.id);
 	return r;
 }

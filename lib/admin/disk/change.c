@@ -25,6 +25,7 @@ static const struct json_field change_fields[] = {
 	{ "volume", JSON_MEMBER(disk_change, volume), .max = UINT16_MAX },
 	{ "bytes", JSON_MEMBER(disk_change, bytes), .max = DISK_BYTES_MAX },
 	{ "increase", JSON_MEMBER(disk_change, increase), .max = DISK_BYTES_MAX },
+	{ "uneven", JSON_MEMBER(disk_change, uneven) },
 	{ "committed", JSON_MEMBER(disk_change, committed) },
 	{ "bus", JSON_MEMBER(disk_change, bus), .valid = name_valid, .or_empty = true },
 	{ "minor", JSON_MEMBER(disk_change, minor), .max = INT32_MAX },

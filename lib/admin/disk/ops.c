@@ -27,11 +27,12 @@
 #include "lib/util/xml.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/local.h"
+#include "lib/vm/resource/migration_file.h"
 #include "lib/vm/virt/hotplug.h"
 
 #define ZERO_PER_CALL (1024 * (uint64_t)MIB)
 #define BYTES_PER_BITMAP_BYTE (8 * 4096)
-#define HANDSHAKE_MS 3000
+#define HANDSHAKE_MS 5000
 #define SETTLE_MS 60000
 #define UNPLUG_MS 60000
 #define POLL_MS 200
@@ -176,7 +177,7 @@ static int inspect(struct json_object *args, struct json_object *reply,
 		r = drbd_get_state(resource, deadline, &state, err);
 	if (r < 0)
 		return r;
-	r = job_read_journal(&job_disk_journal, json_get_string(args, "name"), &journal, err);
+	r = job_read_journal(&vm_disk_journal, json_get_string(args, "name"), &journal, err);
 	if (r < 0 && r != -ENOENT)
 		return r;
 	json_add(reply, "journal", journal);
@@ -198,12 +199,12 @@ static int write_journal(struct context *ctx, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = disk_change_to_json(&ctx->change);
 
-	return job_write_journal(&job_disk_journal, ctx->change.domain, obj, err);
+	return job_write_journal(&vm_disk_journal, ctx->change.domain, obj, err);
 }
 
 static int delete_journal(struct context *ctx, struct ferry_error *err)
 {
-	return statefile_remove(&job_disk_journal, ctx->change.domain, err);
+	return statefile_remove(&vm_disk_journal, ctx->change.domain, err);
 }
 
 /* Give the volume BYTES in TEXT, adding it if necessary. With 0 BYTES, delete it. */
@@ -435,10 +436,6 @@ static int join(struct context *ctx, struct ferry_error *err)
 	struct gate_info first;
 	int r;
 
-	/* A promotion before the handshake would begin a generation, and so cause a resync. */
-	if (primary)
-		drbd_wait(ctx->change.resource, is_redundant, NULL, deadline_in(HANDSHAKE_MS),
-			  &ctx->state, NULL);
 	r = drbd_wait(ctx->change.resource, is_uptodate, NULL, deadline_in(HANDSHAKE_MS),
 		      &ctx->state, err);
 	if (r == 0 && primary && drbd_module_major() < 9)
@@ -472,12 +469,27 @@ static int attach(struct context *ctx, struct ferry_error *err)
 		r = refresh(ctx, err);
 	if (r == 0)
 		r = drbd_snapshot_register(&ctx->state, err);
+	/* Alone, the volume would begin a generation, or suspend all I/O for lack of quorum. */
+	if (r == 0 && ctx->state.role == DRBD_PRIMARY)
+		r = drbd_wait(ctx->change.resource, is_redundant, NULL, deadline_in(HANDSHAKE_MS),
+			      &ctx->state, err);
 	if (r == 0 && !ctx->conf.is_tiebreaker && ctx->index >= 0)
 		r = join(ctx, err);
 	/* The next monitor would stop the whole resource for half a volume. */
 	if (r < 0 && refresh(ctx, NULL) == 0)
 		call_or_warn(detach, ctx);
 	return r;
+}
+
+/* The guest may have migrated since the plan was made, so each node looks at its own role. */
+static int attach_secondary(struct context *ctx, struct ferry_error *err)
+{
+	return ctx->state.role == DRBD_PRIMARY ? 0 : attach(ctx, err);
+}
+
+static int attach_primary(struct context *ctx, struct ferry_error *err)
+{
+	return ctx->state.role == DRBD_PRIMARY ? attach(ctx, err) : 0;
 }
 
 static int await_peers(struct context *ctx, struct ferry_error *err)
@@ -494,9 +506,29 @@ static int await_peers(struct context *ctx, struct ferry_error *err)
 
 /* Removing */
 
+/* Fail if the volume's GATE stays in use. */
+static int await_unused(const struct context *ctx, struct gate_device *gate,
+			struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(HANDSHAKE_MS);
+	struct gate_info info;
+	int r;
+
+	*gate = (struct gate_device){ .volume = (int)ctx->change.volume };
+	gate_device_name(ctx->change.resource, gate->volume, gate->name, sizeof gate->name);
+	while ((r = gate_get_info(gate, &info, err)) == 0 && info.open_count > 0)
+		if (!deadline_retry(deadline, POLL_MS))
+			return error_fail(err, EBUSY,
+					  "%s is in use; see ferry-gate status --drbd-resource %s",
+					  gate->name, ctx->change.resource);
+	return r;
+}
+
 static int tag(struct context *ctx, struct ferry_error *err)
 {
-	if (ctx->index < 0)
+	struct gate_device gate;
+
+	if (ctx->index < 0 || ctx->conf.is_tiebreaker)
 		return 0;
 	for (const char *const *path =
 		     ARGV(ctx->conf.disks[ctx->index], ctx->conf.meta_disks[ctx->index]);
@@ -509,22 +541,14 @@ static int tag(struct context *ctx, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	return 0;
+	return await_unused(ctx, &gate, err);
 }
 
 static int remove_gate(const struct context *ctx, struct ferry_error *err)
 {
-	const struct ferry_deadline deadline = deadline_in(HANDSHAKE_MS);
-	struct gate_device gate = { .volume = (int)ctx->change.volume };
-	struct gate_info info;
-	int r;
+	struct gate_device gate;
+	const int r = await_unused(ctx, &gate, err);
 
-	gate_device_name(ctx->change.resource, gate.volume, gate.name, sizeof gate.name);
-	while ((r = gate_get_info(&gate, &info, err)) == 0 && info.open_count > 0)
-		if (!deadline_retry(deadline, POLL_MS))
-			return error_fail(err, EBUSY,
-					  "%s is in use; see ferry-gate status --drbd-resource %s",
-					  gate.name, ctx->change.resource);
 	if (r < 0)
 		return r;
 	return gate_set_state(&gate, GATE_WANT_ABSENT, ctx->deadline, err);
@@ -763,6 +787,10 @@ static int plug(struct context *ctx, struct ferry_error *err)
 	g_autofree char *completed = NULL;
 	int r = load_domain(ctx, &guest, err);
 
+	if (r > 0 && find_live_disk(ctx, &guest) && ctx->change.action == DISK_REMOVE)
+		log_warning("QEMU cannot withdraw a request to unplug %s; if the guest still "
+			    "follows one, the disk returns with: ferry restart '%s'",
+			    ctx->change.target, ctx->change.domain);
 	if (r <= 0 || find_live_disk(ctx, &guest))
 		return MIN(r, 0);
 	r = virt_complete_xml(xml, &completed, err);
@@ -801,6 +829,10 @@ static int announce_size(struct context *ctx, struct ferry_error *err)
 
 	if (r <= 0 || !find_live_disk(ctx, &guest))
 		return MIN(r, 0);
+	if (find_live_disk(ctx, &guest)->readonly) {
+		json_add_string(ctx->reply, "pending", "libvirt cannot resize a read-only disk");
+		return 0;
+	}
 	return virt_grow_disk(guest.dom, find_live_disk(ctx, &guest), ctx->change.bytes, err);
 }
 
@@ -809,7 +841,8 @@ static const struct node_step steps[] = {
 	{ "journal", .run = write_journal },
 	{ "end", .run = delete_journal },
 	{ "create", .run = create },
-	{ "attach", .run = attach, .is_atomic = true },
+	{ "attach", .run = attach_secondary, .is_atomic = true },
+	{ "attach-primary", .run = attach_primary, .is_atomic = true },
 	{ "connect", .run = await_peers },
 	{ "plug", .run = plug },
 	{ "unplug", .run = unplug },

@@ -15,6 +15,7 @@
 #include "lib/util/secret.h"
 #include "lib/util/units.h"
 #include "lib/util/xml.h"
+#include "lib/vm/resource/migration_file.h"
 
 void disk_job_clear(struct disk_job *job)
 {
@@ -149,7 +150,7 @@ int disk_load(struct disk_job *job, const struct disk_request *request, struct f
 		return r;
 	r = disk_change_from_json(journal, change, err);
 	if (r < 0)
-		return error_wrap(err, r, "the journal in %s", job_disk_journal.dir);
+		return error_wrap(err, r, "the journal in %s", vm_disk_journal.dir);
 	if (change->action == request->action && g_str_equal(change->target, request->target) &&
 	    (request->bytes == 0 ||
 	     request->bytes == (request->is_increase ? change->increase : change->bytes)))
@@ -181,6 +182,10 @@ static int check_ready(const struct disk_job *job, const struct disk_request *re
 					  "%s: %s; all replicas must be connected and in sync: see "
 					  "ferry status",
 					  node->name, json_get_string(node->facts, "problem"));
+	if (request->action == DISK_REMOVE && guest->state.state == STATE_PAUSED)
+		return error_fail(err, EBUSY,
+				  "%s is paused, and cannot release a disk; resume or stop it",
+				  guest->id);
 	if (!json_get_bool(job->nodes[0].facts, "primary"))
 		return error_fail(err, EROFS,
 				  "DRBD resource %s is not Primary on %s; see ferry status",

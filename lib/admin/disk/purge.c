@@ -6,7 +6,6 @@
 
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/definition/definition.h"
-#include "lib/admin/job/job.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/ops.h"
 #include "lib/checkpoint/store.h"
@@ -18,9 +17,11 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/util/statefile.h"
 #include "lib/util/xml.h"
 #include "lib/vm/guest/checkpoint.h"
 #include "lib/vm/resource/config.h"
+#include "lib/vm/resource/migration_file.h"
 
 /* On each node */
 
@@ -136,7 +137,7 @@ static int forget_state(const struct sweep *sweep, const char *config, struct fe
 	int r = gate_forget_sizes(sweep->resource, err);
 
 	if (r == 0)
-		r = statefile_remove(&job_disk_journal, sweep->name, err);
+		r = statefile_remove(&vm_disk_journal, sweep->name, err);
 	if (r < 0)
 		return r;
 	return vm_config_delete_cache(config, err);

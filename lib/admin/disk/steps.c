@@ -4,6 +4,7 @@
 
 #include "lib/admin/disk/disk_priv.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 
 static int write_journal(void *data, struct ferry_error *err)
 {
@@ -20,13 +21,20 @@ static int create(void *data, struct ferry_error *err)
 	return disk_call_all(data, "create", false, NULL, err);
 }
 
+static int forbid_migration(struct disk_job *job, struct ferry_error *err)
+{
+	job->change.uneven = true;
+	return write_journal(job, err);
+}
+
 static int attach(void *data, struct ferry_error *err)
 {
-	const int r = disk_call_all(data, "attach", false, NULL, err);
+	int r = forbid_migration(data, err);
 
-	if (r < 0)
-		return r;
-	return disk_call_all(data, "connect", false, NULL, err);
+	for (const char *const *step = ARGV("attach", "attach-primary", "connect"); r == 0 && *step;
+	     step++)
+		r = disk_call_all(data, *step, false, NULL, err);
+	return r;
 }
 
 static int unplug(void *data, struct ferry_error *err)
@@ -34,14 +42,20 @@ static int unplug(void *data, struct ferry_error *err)
 	return disk_call_all(data, "unplug", false, NULL, err);
 }
 
-/* The guest's node comes first, because only that can tell whether the volume is in use. */
+/*
+ * A node that is alone with the volume cannot be promoted after its next start, so that should be
+ * the Primary. With more than two nodes, however, it would lose its quorum.
+ */
 static int detach(void *data, struct ferry_error *err)
 {
-	const int r = disk_call_all(data, "tag", false, NULL, err);
+	struct disk_job *job = data;
+	int r = disk_call_all(job, "tag", true, NULL, err);
 
+	if (r == 0)
+		r = forbid_migration(job, err);
 	if (r < 0)
 		return r;
-	return disk_call_all(data, "detach", true, NULL, err);
+	return disk_call_all(job, "detach", job->nnodes > 2, NULL, err);
 }
 
 static int delete_lvs(void *data, struct ferry_error *err)
@@ -177,13 +191,23 @@ int disk_run(struct disk_job *job, bool dry_run, struct ferry_error *err)
 	return delete_journal(job, err);
 }
 
+/* This works without the peers, because ferry repair needs the true size in the file. */
+static int undo_size(struct disk_job *job, struct ferry_error *err)
+{
+	job->change.bytes = disk_get_bytes(job, job->change.volume);
+	if (job->change.bytes == 0 || !json_get_bool(job->nodes[0].facts, "primary"))
+		return error_fail(err, EROFS,
+				  "only a Primary knows the size of %s; see ferry status",
+				  job->change.target);
+	return write_size(job, err);
+}
+
 static int undo(struct disk_job *job, struct ferry_error *err)
 {
 	int r;
 
-	/* This works without the peers, because ferry repair needs the true size in the file. */
 	if (job->change.action == DISK_GROW)
-		return pin(job, err);
+		return undo_size(job, err);
 	/* A node that is away may know that the change is committed. */
 	r = disk_require_nodes(job, err);
 	if (r < 0)

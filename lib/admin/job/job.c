@@ -9,8 +9,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
-const struct statefile job_disk_journal = { STATEFILE_LIB "/disk", ".json", domain_name_valid };
-
 /* Returns the number of steps that have begun according to the journal, or -EINVAL. */
 static int count_begun(const struct job *job, struct ferry_error *err)
 {

@@ -73,8 +73,5 @@ int job_read_journal(const struct statefile *file, const char *domain, struct js
 int job_write_journal(const struct statefile *file, const char *domain, struct json_object *obj,
 		      struct ferry_error *err);
 
-/* The journal of ferry disk, of which each of the guest's nodes has a copy. */
-extern const struct statefile job_disk_journal;
-
 /* Block the signals that would end or stop this process, for example while a guest is paused. */
 void block_interruptions(sigset_t *ret_old);

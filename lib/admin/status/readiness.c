@@ -8,17 +8,18 @@
 #include <unistd.h>
 
 #include "lib/admin/cib/inventory.h"
-#include "lib/admin/job/job.h"
 #include "lib/admin/status/details.h"
 #include "lib/admin/status/drift.h"
 #include "lib/admin/status/problem.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
 #include "lib/vm/agent/vm_firmware.h"
 #include "lib/vm/agent/vm_overlay.h"
 #include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/guest/definition.h"
+#include "lib/vm/resource/migration_file.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/virt/validate.h"
 
@@ -120,7 +121,7 @@ static void note_disk_job(const char *name, GPtrArray *problems)
 {
 	json_auto struct json_object *journal = NULL;
 
-	if (statefile_read_json(&job_disk_journal, name, &journal, NULL) < 0)
+	if (statefile_read_json(&vm_disk_journal, name, &journal, NULL) < 0)
 		return;
 	problems_add(problems, PROBLEM_JOB, "", "has an unfinished change of a disk");
 	problems_advise(problems, "if that was interrupted, run: %s",

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/json.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
@@ -130,4 +131,18 @@ int migration_check_cancel(const char *domain, struct ferry_error *err)
 	if (!statefile_is_recent(&cancel_file, domain, CANCEL_VALID_S))
 		return 0;
 	return error_fail(err, ECANCELED, "%s: " MIGRATION_CANCELLED, domain);
+}
+
+const struct statefile vm_disk_journal = { STATEFILE_LIB "/disk", ".json", domain_name_valid };
+
+int migration_check_volumes(const char *domain, const char *resource, struct ferry_error *err)
+{
+	json_auto struct json_object *journal = NULL;
+
+	if (statefile_read_json(&vm_disk_journal, domain, &journal, NULL) < 0 ||
+	    !json_get_bool(journal, "uneven") ||
+	    g_strcmp0(json_get_string(journal, "resource"), resource) != 0)
+		return 0;
+	return error_fail(err, EBUSY, "%s cannot migrate until this is finished: %s", domain,
+			  json_get_string(journal, "command"));
 }

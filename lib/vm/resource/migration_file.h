@@ -63,3 +63,9 @@ extern const struct statefile vm_cross_record;
  * remains. The code is OCF_ERR_CONFIGURED, so that Pacemaker tries no other node either.
  */
 int vm_cross_check_start(const char *domain, struct ferry_error *err);
+
+/* The journal of ferry disk (lib/admin/disk/change.h). Each of the guest's nodes has a copy. */
+extern const struct statefile vm_disk_journal;
+
+/* -EBUSY if that says that the nodes may have different volumes of RESOURCE. Otherwise 0. */
+int migration_check_volumes(const char *domain, const char *resource, struct ferry_error *err);

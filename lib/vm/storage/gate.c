@@ -18,6 +18,7 @@
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/locate.h"
+#include "lib/vm/resource/migration_file.h"
 #include "lib/vm/storage/gate_handoff.h"
 #include "lib/vm/storage/storage_priv.h"
 
@@ -218,6 +219,8 @@ static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch *
 				  vm->opts->gate, drbd_role_name(drbd.role));
 	storage_select_peer(*watch, &drbd, target, vm->opts->deadline);
 	r = drbd_check_migration(&drbd, err);
+	if (r == 0)
+		r = migration_check_volumes(vm->domain, vm->opts->gate, err);
 	if (r < 0)
 		return r;
 
