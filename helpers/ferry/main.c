@@ -135,17 +135,17 @@ static const struct param param_table[] = {
 			    "may be newer. With configure, restore the checkpoint of a guest "
 			    "that was removed, although nothing proves that its data is "
 			    "unchanged. With save, ignore another command that is working on the "
-			    "guest, and changes that wait for a restart. With console, end another "
+			    "guest. With console, end another "
 			    "session.",
 	},
 	{
 		.name = "discard",
 		PARAM_FLAG(discard),
-		.verbs = V_RECOVER | V_CONVERT,
+		.verbs = V_RECOVER | V_CONVERT | V_SAVE,
 		.shortdesc = "Give up memory or images that cannot be proved to be current",
-		.longdesc =
-			"With recover, give up memory that cannot be proved to match the disk. "
-			"With convert --abort, go on with DRBD although the images may be newer.",
+		.longdesc = "With recover, give up memory that cannot be proved to match the disk. "
+			    "With convert --abort, go on with DRBD although the images may be "
+			    "newer. With save, replace changes that wait for a restart.",
 	},
 	{
 		.name = "incoming",

@@ -21,7 +21,7 @@ int cmd_save(const struct cli *cli, struct params *options, struct ferry_error *
 		r = job_lock_take(&lock, state.name, JOB_SAVE, false, cli_deadline(cli), err);
 	if (r < 0)
 		return r;
-	r = definition_save(&view, view.guest, options->force, changed, cli_deadline(cli), err);
+	r = definition_save(&view, view.guest, options->discard, changed, cli_deadline(cli), err);
 	report_ids(cli, "Saved the definition on", "nodes", changed);
 	if (r == 0 && changed->len == 0)
 		say(cli, "All nodes have the definition of %s already.\n", options->guest);

@@ -121,6 +121,40 @@ static int read_current(const struct local_domain *guest, char **ret_text, struc
 	return definition_format(xml, ret_text, err);
 }
 
+/* Returns a gate that DEF has, and that both A and B lack; or NULL. */
+static const struct domxml_disk *find_extra_gate(const struct domxml *def, const struct domxml *a,
+						 const struct domxml *b)
+{
+	char resource[NAME_SIZE];
+
+	domxml_for_each_disk (disk, def)
+		if (domxml_gate_resource(disk->source, resource) && !has_image(a, disk) &&
+		    !has_image(b, disk))
+			return disk;
+	return NULL;
+}
+
+/* Returns -ESTALE if XML, in place of FILE (may be NULL), would undo the work of ferry disk. */
+static int check_same_gates(const struct domxml *live, const char *xml, const char *file,
+			    struct ferry_error *err)
+{
+	g_autofree struct domxml *new = NULL, *old = NULL;
+	const struct domxml_disk *disk;
+
+	if (!file || domxml_new(file, strlen(file), &old, NULL) < 0 ||
+	    domxml_new(xml, strlen(xml), &new, NULL) < 0 || !g_str_equal(old->name, new->name))
+		return 0;
+	disk = find_extra_gate(old, new, new);
+	if (!disk)
+		disk = find_extra_gate(new, old, live);
+	if (!disk)
+		return 0;
+	return error_fail(err, ESTALE,
+			  "libvirt and the XML of %s disagree on the replicated disk %s; use ferry "
+			  "disk for that, and ferry edit for other changes",
+			  live->name, disk->target);
+}
+
 static int run_read(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -148,6 +182,8 @@ static int run_read(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	r = check_not_replaced(guest.def, text, err);
+	if (r == 0)
+		r = check_same_gates(guest.def, text, file, err);
 	if (r < 0)
 		return r;
 	json_add_string(reply, "xml", text);
@@ -281,7 +317,7 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 	return result;
 }
 
-int definition_save(const struct view *view, const struct managed_guest *guest, bool force,
+int definition_save(const struct view *view, const struct managed_guest *guest, bool discard,
 		    GPtrArray *changed, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	state_auto struct guest_state state = { 0 };
@@ -301,10 +337,10 @@ int definition_save(const struct view *view, const struct managed_guest *guest, 
 	if (r < 0)
 		return r;
 	xml = json_get_string(reply, "xml");
-	if (!force && json_get_bool(reply, "pending"))
+	if (!discard && json_get_bool(reply, "pending"))
 		return error_fail(err, EBUSY,
 				  "the XML of %s has changes that wait for a restart, and this "
-				  "would replace them; add yours with ferry edit, or use --force",
+				  "would replace them; add yours with ferry edit, or use --discard",
 				  guest->id);
 	r = definition_distribute(view, guest, xml, changed, deadline, err);
 	/* What virsh edit has changed takes effect only at the next boot. */

@@ -32,10 +32,10 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
 			  struct ferry_error *err);
 
 /*
- * Read the definition of the running GUEST on its node, and distribute it likewise. Without FORCE,
- * this fails if it would undo changes that wait for a restart.
+ * Read the definition of the running GUEST on its node, and distribute it likewise. Without
+ * DISCARD, this fails if it would undo changes that wait for a restart.
  */
-int definition_save(const struct view *view, const struct managed_guest *guest, bool force,
+int definition_save(const struct view *view, const struct managed_guest *guest, bool discard,
 		    GPtrArray *changed, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*

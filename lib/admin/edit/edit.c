@@ -228,6 +228,9 @@ static int apply(struct json_object *args, struct json_object *reply,
 	if (!origin_is_outdated(&guest.def->origin, json_get_string(args, "config"),
 				json_get_string(args, "xml")))
 		pending = json_add_array(reply, "pending");
+	else if (origin_is_outdated(&guest.def->origin, json_get_string(args, "config"),
+				    json_get_string(args, "old")))
+		json_append(pending, json_object_new_string("an earlier edit"));
 	if (json_array_length(pending) > 0)
 		return 0;
 	return node_call(NULL, &definition_op_origin, args, deadline, NULL, err);
