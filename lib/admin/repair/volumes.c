@@ -59,6 +59,7 @@ struct rebuild {
 	char id[NONCE_SIZE];
 	char **overwrite;
 	bool id_is_unique, config_only;
+	bool resync_discards; /* instead of writing zeros */
 	struct json_object *changes;
 	struct ferry_deadline deadline;
 };
@@ -330,6 +331,18 @@ static const char *choose_pool(const struct rebuild *rebuild, const struct devic
 	return "";
 }
 
+/* Only a thin volume is sure to read as zeros after a discard. */
+static bool stays_thin(const struct rebuild *rebuild, const struct device *device)
+{
+	struct lvm_volume lv;
+	uint64_t available;
+
+	if (device->missing)
+		return choose_pool(rebuild, device)[0];
+	return lvm_find_volume(device->path, rebuild->deadline, &lv, NULL) > 0 &&
+	       lvm_check_pool(lv.vg, lv.pool, rebuild->deadline, &available, NULL) == 0;
+}
+
 /* Check that the volume group of DEVICE has room, also for the devices that come before it. */
 static int plan_device(const struct rebuild *rebuild, const struct device *device,
 		       struct json_object *needs, struct ferry_error *err)
@@ -339,6 +352,12 @@ static int plan_device(const struct rebuild *rebuild, const struct device *devic
 	uint64_t needed;
 	int r;
 
+	if (device->pool[0] && rebuild->resync_discards && !stays_thin(rebuild, device))
+		return error_fail(err, EINVAL,
+				  "%s must be thin, like the good replica; create a thin pool "
+				  "named %s, or delete rs-discard-granularity from DRBD's file and "
+				  "run drbdadm adjust",
+				  device->path, device->pool);
 	if (!device->missing) {
 		if (device->path[0])
 			add_change(rebuild, "overwrite %s", device->path);
@@ -608,6 +627,7 @@ static int load(struct rebuild *rebuild, const char *resource, struct json_objec
 	const char *template = json_get_optional(args, "template");
 	int r = drbd_load_module(rebuild->deadline, err);
 
+	rebuild->resync_discards = strstr(snapshot, "rs-discard-granularity") != NULL;
 	rebuild->id_is_unique = json_get_bool(args, "id_is_unique");
 	rebuild->config_only = json_get_bool(args, "config_only");
 	rebuild->overwrite = g_strsplit(json_get_string(args, "overwrite"), ",", 0);

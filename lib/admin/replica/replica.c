@@ -164,7 +164,7 @@ static const char volume_section[] = "\tvolume %u {\n"
 				     "\t\tdevice /dev/drbd%u;\n"
 				     "\t\tdisk /dev/%s;\n"
 				     "\t\tmeta-disk %s%s;\n"
-				     "\t\tdisk { size %" PRIu64 "s; }\n"
+				     "\t\tdisk { size %" PRIu64 "s;%s }\n"
 				     "\t}\n";
 
 static void format_host(GString *text, const struct replica *replica, unsigned int id, bool drbd9)
@@ -200,8 +200,6 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 	g_string_append_printf(text, "\tdisk {\n%s", drbd9 ? "" : fencing);
 	if (replica->bandwidth_mib)
 		g_string_append_printf(text, "\t\tc-max-rate %uM;\n", replica->bandwidth_mib);
-	if (replica->pool[0])
-		g_string_append(text, "\t\trs-discard-granularity " REPLICA_THIN_RESYNC ";\n");
 	/*
 	 * With DRBD's defaults, a resync or a verification has only 50 KiB in flight, and slows
 	 * down to 250 KiB/s while the guest is busy. A large disk would then lack redundancy for
@@ -214,7 +212,10 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 
 		g_string_append_printf(text, volume_section, i, replica->minors[i], lv,
 				       meta ? "/dev/" : "internal", meta ? meta : "",
-				       replica_device_bytes(replica, i) / 512);
+				       replica_device_bytes(replica, i) / 512,
+				       replica->pool[0]
+					       ? " rs-discard-granularity " REPLICA_THIN_RESYNC ";"
+					       : "");
 	}
 	for (unsigned int i = 0; i < replica->nhosts; i++)
 		format_host(text, replica, i, drbd9);
