@@ -162,8 +162,9 @@ static const struct param param_table[] = {
 	{
 		.name = "config",
 		PARAM_STRING(config, param_path),
-		.verbs = V_CONFIGURE,
-		.shortdesc = "Domain XML file, if not " CONFIG_DIR "/GUEST.xml",
+		.verbs = V_CONFIGURE | V_REMOVE | V_RESTORE,
+		.shortdesc =
+			"Domain XML file, if not " CONFIG_DIR "/GUEST.xml or that in the backup",
 	},
 	{
 		.name = "params",

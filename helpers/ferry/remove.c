@@ -220,7 +220,9 @@ static int purge_guest(const struct cli *cli, const struct params *options, stru
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	job_lock_auto struct job_lock lock = JOB_LOCK_INIT;
 	bool active = false;
-	int r = purge_plan(&purge, options->guest, cli_deadline(cli), err);
+	g_autofree char *usual = g_strdup_printf(CONFIG_DIR "/%s.xml", options->guest);
+	int r = purge_plan(&purge, options->guest, options->config ? options->config : usual,
+			   cli_deadline(cli), err);
 
 	if (r == 0 && purge.view.guest)
 		r = resources_plan_remove(purge.view.configuration, purge.view.guest->id, &removal,
@@ -240,6 +242,8 @@ static int purge_guest(const struct cli *cli, const struct params *options, stru
 	if (options->dry_run)
 		return 0;
 	r = require_consent(options, err);
+	if (r == 0)
+		r = purge_checkpoints(&purge, cli_deadline(cli), err);
 	if (r == 0 && purge.view.guest)
 		r = stop_and_remove(cli, &removal,
 				    active && g_str_equal(cib_param(removal.primitive, "stop_mode"),
@@ -249,7 +253,8 @@ static int purge_guest(const struct cli *cli, const struct params *options, stru
 		return r;
 	r = purge_run(&purge, cli_deadline(cli), err);
 	if (r < 0)
-		log_warning("not finished; run: ferry remove '%s' --purge", purge.name);
+		log_warning("not finished; run: ferry remove '%s' --purge --config '%s'",
+			    purge.name, json_get_string(purge.args, "config"));
 	else
 		say(cli, "%s is purged.\n", purge.name);
 	return r;

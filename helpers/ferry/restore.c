@@ -161,7 +161,7 @@ int cmd_restore(const struct cli *cli, struct params *options, struct ferry_erro
 	if (options->abort && (options->dry_run || options->verify))
 		return cli_refuse(cli, "abort", err, "not with --dry-run or --verify");
 	node_keep_connections();
-	r = restore_load(&restore, options->path, options->as, err);
+	r = restore_load(&restore, options->path, options->config, options->as, err);
 	if (r == 0 && !options->abort)
 		r = verify(cli, &restore, err);
 	if (r < 0 || options->verify)

@@ -11,6 +11,7 @@
 #include "lib/admin/disk/purge.h"
 #include "lib/admin/edit/edit.h"
 #include "lib/cluster/cib_nodes.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -25,11 +26,25 @@ void restore_clear(struct restore *restore)
 	admin_guest_clear(&restore->guest);
 }
 
-int restore_load(struct restore *restore, const char *path, const char *name,
+static int read_xml(const struct backup *backup, const char *config, char **ret_xml,
+		    struct ferry_error *err)
+{
+	g_autoptr(GBytes) bytes = NULL;
+	int r;
+
+	if (config)
+		return file_error(config, io_read_file(config, DOMXML_MAX, ret_xml, NULL), err);
+	r = backup_read_file(backup, BACKUP_XML, &bytes, err);
+	if (r == 0)
+		*ret_xml = g_strdup(g_bytes_get_size(bytes) ? g_bytes_get_data(bytes, NULL) : "");
+	return r;
+}
+
+int restore_load(struct restore *restore, const char *path, const char *config, const char *name,
 		 struct ferry_error *err)
 {
 	const struct backup_manifest *manifest;
-	g_autoptr(GBytes) xml = NULL;
+	g_autofree char *xml = NULL;
 	int r = backup_load_chain(path, &restore->chain, err);
 
 	if (r < 0)
@@ -37,14 +52,17 @@ int restore_load(struct restore *restore, const char *path, const char *name,
 	restore->plan = g_ptr_array_new_with_free_func(g_free);
 	restore->backup = restore->chain->pdata[0];
 	manifest = &restore->backup->manifest;
-	r = backup_read_file(restore->backup, BACKUP_XML, &xml, err);
+	r = read_xml(restore->backup, config, &xml, err);
 	if (r < 0)
 		return r;
-	r = restore_xml_rename(g_bytes_get_size(xml) ? g_bytes_get_data(xml, NULL) : "", manifest,
-			       name ? name : manifest->domain, &restore->xml, err);
+	r = restore_xml_rename(xml, manifest, name ? name : manifest->domain, &restore->xml, err);
 	if (r == 0)
 		r = domxml_new(restore->xml, strlen(restore->xml), &restore->def, err);
-	return error_wrap(err, r, "%s/" BACKUP_XML, restore->backup->path);
+	array_for_each (disk, manifest->disks, manifest->ndisks)
+		if (r == 0 && !domxml_find_disk(restore->def, disk->target))
+			r = error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				      "it must have the backup's disk %s", disk->target);
+	return error_wrap(err, r, "%s", config ? config : BACKUP_XML);
 }
 
 int restore_plan_new(const struct restore *restore, struct conversion *conv,

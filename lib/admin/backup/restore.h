@@ -21,8 +21,8 @@ struct restore {
 	GPtrArray *plan; /* lines for the administrator */
 };
 
-/* Read the manifests and the XML of the backup PATH, for the guest NAME, or its own if NULL. */
-int restore_load(struct restore *restore, const char *path, const char *name,
+/* Read the backup PATH. If not NULL, the file CONFIG and NAME replace its XML and name. */
+int restore_load(struct restore *restore, const char *path, const char *config, const char *name,
 		 struct ferry_error *err);
 void restore_clear(struct restore *restore);
 

@@ -233,12 +233,11 @@ static int require_unused(const xmlNode *configuration, const char *resource,
 	return 0;
 }
 
-static int identify(struct purge *purge, const char *guest, struct ferry_deadline deadline,
-		    struct ferry_error *err)
+static int identify(struct purge *purge, const char *guest, const char *fallback,
+		    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const xmlNode *primitive = purge->view.guest ? purge->view.guest->primitive : NULL;
-	g_autofree char *config = primitive ? g_strdup(cib_param(primitive, "config"))
-					    : g_strdup_printf(CONFIG_DIR "/%s.xml", guest);
+	const char *config = primitive ? cib_param(primitive, "config") : fallback;
 	g_autofree struct domxml *def = find_definition(&purge->view, config, deadline);
 	char resource[NAME_SIZE];
 
@@ -265,8 +264,8 @@ static void add_lines(GPtrArray *lines, const char *node, struct json_object *it
 		g_ptr_array_add(lines, g_strconcat(node, ": ", json_string_at(items, i), NULL));
 }
 
-int purge_plan(struct purge *purge, const char *guest, struct ferry_deadline deadline,
-	       struct ferry_error *err)
+int purge_plan(struct purge *purge, const char *guest, const char *config,
+	       struct ferry_deadline deadline, struct ferry_error *err)
 {
 	int r = view_load(&purge->view, guest, VIEW_LIVE, deadline, err);
 
@@ -279,7 +278,7 @@ int purge_plan(struct purge *purge, const char *guest, struct ferry_deadline dea
 					  "--purge: %s is offline; start it, or remove the guest "
 					  "now and purge it later",
 					  node->name);
-	r = identify(purge, guest, deadline, err);
+	r = identify(purge, guest, config, deadline, err);
 	if (r < 0)
 		return r;
 	purge->nodes = g_ptr_array_new();
@@ -303,6 +302,26 @@ int purge_plan(struct purge *purge, const char *guest, struct ferry_deadline dea
 	return 0;
 }
 
+static int apply(const struct purge *purge, bool only_checkpoints, struct ferry_deadline deadline,
+		 struct ferry_error *err)
+{
+	int r = 0;
+
+	json_add_bool(purge->args, "only_checkpoints", only_checkpoints);
+	json_add_bool(purge->args, "apply", true);
+	ptr_array_for_each (const char, node, purge->nodes)
+		if (r == 0)
+			r = view_call(&purge->view, node, &purge_op, json_object_get(purge->args),
+				      deadline, NULL, err);
+	return r;
+}
+
+int purge_checkpoints(const struct purge *purge, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	return apply(purge, true, deadline, err);
+}
+
 int purge_run(const struct purge *purge, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *cib = NULL;
@@ -311,10 +330,7 @@ int purge_run(const struct purge *purge, struct ferry_deadline deadline, struct 
 	if (r == 0)
 		r = require_unused(xmlDocGetRootElement(cib),
 				   json_get_string(purge->args, "resource"), err);
-	json_add_bool(purge->args, "apply", true);
-	ptr_array_for_each (const char, node, purge->nodes)
-		if (r == 0)
-			r = view_call(&purge->view, node, &purge_op, json_object_get(purge->args),
-				      deadline, NULL, err);
-	return r;
+	if (r < 0)
+		return r;
+	return apply(purge, false, deadline, err);
 }

@@ -15,10 +15,17 @@ struct purge {
 	GPtrArray *deleted, *kept; /* lines that begin with a node's name */
 };
 
-/* Fill PURGE, which is zeroed. Changes nothing. The caller clears it in any case. */
-int purge_plan(struct purge *purge, const char *guest, struct ferry_deadline deadline,
-	       struct ferry_error *err);
+/*
+ * Fill PURGE, which is zeroed, and which the caller clears in any case. CONFIG is the XML file of a
+ * guest that has no resource. Changes nothing.
+ */
+int purge_plan(struct purge *purge, const char *guest, const char *config,
+	       struct ferry_deadline deadline, struct ferry_error *err);
 void purge_clear(struct purge *purge);
+
+/* Delete only the checkpoints. Do that first, because only the resource names their store. */
+int purge_checkpoints(const struct purge *purge, struct ferry_deadline deadline,
+		      struct ferry_error *err);
 
 /* Delete what was planned. The caller holds the guest's lock, and has removed its resources. */
 int purge_run(const struct purge *purge, struct ferry_deadline deadline, struct ferry_error *err);
