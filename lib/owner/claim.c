@@ -521,6 +521,8 @@ int owner_invalidate(const struct owner_store *store, const struct owner_guest *
 	int r;
 
 	r = store->backend->read(store, &guest->meta, &found, &owner, err);
+	if (r == 0 && found && owner.restoring)
+		return error_fail(err, EUCLEAN, "%s " OWNER_HALF_RESTORED, guest->name);
 	if (r < 0 || !found || owner.epoch == 0)
 		return r;
 	return begin_unowned_epoch(store, guest, owner.epoch, err);

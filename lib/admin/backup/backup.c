@@ -38,7 +38,8 @@ static int describe(const struct admin_guest *guest, struct backup_manifest *man
 	ptr_array_for_each (const char, param, params) {
 		g_autofree char *word = g_shell_quote(param);
 
-		if (!g_regex_match_simple("^(config|gate|domain)=|=$", param, G_REGEX_RAW, 0))
+		if (!g_regex_match_simple("^(config|gate|domain|CRM_meta_\\w+)=|=$", param,
+					  G_REGEX_RAW, 0))
 			g_string_append_printf(text, "%s%s", text->len ? " " : "", word);
 	}
 	if (g_strlcpy(manifest->params, text->str, sizeof manifest->params) >=

@@ -128,17 +128,36 @@ static int plan_room(const struct restore *restore, const struct backup_disk *di
 	return r < 0 ? r : 1;
 }
 
+/* Likewise for such a change that was interrupted. Any other is left to the administrator. */
+static int plan_unfinished(const struct restore *restore, struct disk_job *job,
+			   struct ferry_error *err)
+{
+	int r = disk_require_finished(job, err);
+	const struct backup_disk *disk =
+		backup_find_disk(&restore->backup->manifest, job->change.target);
+
+	if (r != -EBUSY || !disk || job->change.action == DISK_REMOVE)
+		return r;
+	error_clear(err);
+	r = disk_plan(job,
+		      &(struct disk_request){ job->change.action, disk->target,
+					      .ignore_checkpoint = true },
+		      err);
+	return r < 0 ? r : 1;
+}
+
 static int plan_disks(struct restore *restore, struct ferry_error *err)
 {
 	const struct backup_manifest *manifest = &restore->backup->manifest;
 	const struct admin_guest *guest = &restore->guest;
 	disk_job_auto struct disk_job job = { .guest = guest };
-	int r = disk_require_finished(&job, err);
+	int r = plan_unfinished(restore, &job, err);
+	const bool is_unfinished = r > 0;
 
 	for (unsigned int i = 0; r >= 0 && i < manifest->ndisks; i++) {
 		const char *target = manifest->disks[i].target;
 
-		r = plan_room(restore, &manifest->disks[i], &job, err);
+		r = is_unfinished ? 0 : plan_room(restore, &manifest->disks[i], &job, err);
 		if (find_volume(guest, target) < 0)
 			g_ptr_array_add(restore->plan, g_strconcat("add ", target, NULL));
 		else
@@ -208,26 +227,31 @@ static int stop(void *data, struct ferry_error *err)
 	return r;
 }
 
+static int change_disk(struct restore *restore, struct disk_job *job, struct ferry_error *err)
+{
+	const int r = disk_run(job, false, err);
+
+	if (r < 0)
+		return r;
+	return admin_guest_reload(&restore->guest, err);
+}
+
 static int make_room(void *data, struct ferry_error *err)
 {
 	struct restore *restore = data;
 	const struct backup_manifest *manifest = &restore->backup->manifest;
+	disk_job_auto struct disk_job job = { &restore->guest,
+					      .progress = restore->opts->progress };
+	int r = plan_unfinished(restore, &job, err);
 
-	array_for_each (disk, manifest->disks, manifest->ndisks) {
-		disk_job_auto struct disk_job job = { &restore->guest,
-						      .progress = restore->opts->progress };
-		int r = plan_room(restore, disk, &job, err);
-
-		if (r == 0)
-			continue;
+	if (r > 0)
+		r = change_disk(restore, &job, err);
+	for (unsigned int i = 0; r == 0 && i < manifest->ndisks; i++) {
+		r = plan_room(restore, &manifest->disks[i], &job, err);
 		if (r > 0)
-			r = disk_run(&job, false, err);
-		if (r == 0)
-			r = admin_guest_reload(&restore->guest, err);
-		if (r < 0)
-			return r;
+			r = change_disk(restore, &job, err);
 	}
-	return 0;
+	return r;
 }
 
 /* Whether every replica of VOLUME is known to read as zeros after a discard. */
@@ -358,9 +382,12 @@ int restore_run(struct restore *restore, struct ferry_error *err)
 int restore_abort(struct restore *restore, struct ferry_error *err)
 {
 	struct admin_guest *guest = &restore->guest;
+	disk_job_auto struct disk_job job = { .guest = guest };
 	struct nbd_export client = { 0 };
 	int r = load_guest(restore, err);
 
+	if (r > 0)
+		call_or_warn(disk_require_finished, &job);
 	if (r > 0 && guest->state.state == STATE_STOPPED)
 		r = export_open(&client, guest, JSON_STRINGS({ "xml", guest->xml }), err);
 	export_close(&client);

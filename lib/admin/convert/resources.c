@@ -109,7 +109,7 @@ int check_instance(struct conversion *conv, const struct convert_opts *opts,
 	g_autofree char *id = layout_id(conv->domain);
 	int r;
 
-	if (conv->to_plain || conv->step != CONVERT_FINISH)
+	if (conv->to_plain || (!conv->blank && conv->step != CONVERT_FINISH))
 		return 0;
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
 	r = find_resources(conv, opts->deadline, &resources, err);

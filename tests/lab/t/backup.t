@@ -106,6 +106,7 @@ restores() {
 	is "the disk is as it was" "$(gate_sum "$at" 1)" "$3"
 }
 succeeds "a disk is lost" node1 disk remove vm1 vdb --yes
+ferry_killed disk-attach node1 restore "$full" --yes
 restores "the full backup is restored" "$full" "$sum1"
 ferry_killed restore-stopped node1 restore "$second" --yes
 succeeds "a restore is undone" node1 restore "$second" --abort
@@ -139,7 +140,10 @@ set_stop_mode destroy
 ferry_killed replica-created node1 restore "$second" --as vm2
 succeeds "a copy is given up" node1 restore "$second" --as vm2 --abort
 none "nothing is left of it" convert_leftovers vm2
-succeeds "a copy is restored" node1 restore "$second" --as vm2
+ferry_killed configured node1 restore "$second" --as vm2
+ferry node1 restore "$second" --as vm2 --abort
+expect_result "one that has its resources is not" 1 'vm2.* --purge'
+succeeds "a copy is restored" node1 restore "$second" --as vm2 --yes
 admin 'crm -w resource start vm2' >/dev/null 2>&1
 is "it runs with that data" "$(on "$(locate_resource vm2)" 'md5sum </dev/mapper/ferry-vm2-1')" "$sum2"
 succeeds "it is purged" node2 remove vm2 --purge --yes
