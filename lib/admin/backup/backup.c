@@ -3,6 +3,7 @@
 #include "lib/admin/backup/backup.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 
 #include "lib/admin/backup/export.h"
@@ -140,12 +141,16 @@ static int copy_disk(struct copy *copy, const struct backup_disk *disk, struct f
 	g_autofree char *options =
 		g_strdup_printf("size=%" G_GUINT64_FORMAT ",cluster_size=%s", disk->bytes,
 				disk->bytes <= SMALL_CLUSTERS_MAX ? "4k" : "64k");
+	/* Only a descriptor that is open by then is sure to learn of an error in the writeback. */
+	ferry_autoclose int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	int r;
 
+	if (fd < 0)
+		return error_errno(err, errno, "%s", path);
 	if (!disk->incremental)
 		r = export_run(&copy->client,
-			       ARGV("qemu-img", "convert", "-p", "-W", limit, "-t", "writeback",
-				    "-O", "qcow2", source, path),
+			       ARGV("qemu-img", "convert", "-p", "-W", limit, "-O", "qcow2", source,
+				    path),
 			       disk, err);
 	else
 		r = export_run(&copy->client,
@@ -159,6 +164,8 @@ static int copy_disk(struct copy *copy, const struct backup_disk *disk, struct f
 			       disk, err);
 	if (r == 0)
 		r = backup_add_file(copy->backup, name, err);
+	if (r == 0 && fsync(fd) < 0)
+		r = error_errno(err, errno, "%s", path);
 	if (r == 0)
 		r = backup_verify_header(copy->backup, disk, err);
 	if (r < 0 || !copy->opts->verify)

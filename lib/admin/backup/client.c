@@ -136,13 +136,14 @@ int export_run(struct nbd_export *client, const char *const argv[], const struct
 		return r;
 	r = follow(client, out, disk, err);
 	status = run_process_end(process, r < 0 ? deadline_in(0) : client->deadline);
-	if (r < 0 || status == 0)
+	io_pread_upto(log_fd, text, sizeof text - 1, 0);
+	/* qemu-img exits with 0 even if it cannot write an image's tables when it closes that. */
+	if (r < 0 || (status == 0 && !strstr(text, "Failed to")))
 		return r;
 	/* If the export has ended, its server knows why. */
 	r = session_receive(client->session, -1, deadline_in(EXPLAIN_MS), &message, err);
 	if (r < 0)
 		return r;
-	io_pread_upto(log_fd, text, sizeof text - 1, 0);
 	text[strcspn(text, "\n")] = '\0';
 	return error_fail(err, EIO, "disk %s: qemu-img %s has failed (%d)%s%s", disk->target,
 			  argv[1], status, text[0] ? ": " : "", text);
