@@ -437,7 +437,6 @@ static const struct param param_table[] = {
 		.name = "scratch",
 		PARAM_STRING(scratch, param_path),
 		.verbs = V_BACKUP,
-		.default_value = DEFAULT_IMAGE_DIR,
 		.metavar = "DIR",
 		.shortdesc =
 			"Where the guest's node keeps the blocks that are overwritten meanwhile",

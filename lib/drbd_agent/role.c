@@ -19,6 +19,7 @@
 #include "lib/util/run.h"
 
 /* For the DRBD event that confirms a promotion. */
+#define EXPORT_POLL_MS 200
 #define CONFIRM_TIMEOUT_MS 5000
 
 #define RESYNC_TIMEOUT_MS 30000
@@ -356,9 +357,14 @@ int drbd_agent_demote(const struct drbd_agent_opts *opts, struct ferry_error *er
 {
 	VOLUMES_SHARE(opts->resource, opts->deadline);
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
+	const struct ferry_deadline half = deadline_half(opts->deadline);
+	const bool was_exported = volumes_end_export(opts->resource, opts->deadline);
+	int r;
 
-	volumes_end_export(opts->resource, opts->deadline);
-	return demote(opts, err);
+	while ((r = demote(opts, err)) == -EBUSY && was_exported &&
+	       deadline_retry(half, EXPORT_POLL_MS))
+		error_clear(err);
+	return r;
 }
 
 int drbd_agent_demote_unconfirmed(const struct drbd_agent_opts *opts, struct ferry_error *err)

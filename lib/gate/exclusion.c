@@ -49,19 +49,20 @@ int volumes_begin_export(const char *resource, struct ferry_error *err)
 	return fd;
 }
 
-void volumes_end_export(const char *resource, struct ferry_deadline deadline)
+bool volumes_end_export(const char *resource, struct ferry_deadline deadline)
 {
 	const pid_t pid = statefile_find_holder(&export_file, resource);
 	struct drbd_state state;
 	char holder[200];
 
 	if (pid <= 0)
-		return;
+		return false;
 	log_warning("%s: cancelling the backup or restore that uses it", resource);
 	kill(pid, SIGKILL);
 	deadline = deadline_half(deadline);
 	if (drbd_get_state(resource, deadline, &state, NULL) < 0)
-		return;
+		return true;
 	while (deadline_retry(deadline, POLL_MS) && drbd_find_holder(&state, holder, sizeof holder))
 		continue;
+	return true;
 }

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
@@ -36,5 +37,8 @@ void volumes_unlock(int *fd);
  */
 int volumes_begin_export(const char *resource, struct ferry_error *err);
 
-/* Kill that process, if there is one, and wait until the devices are closed. */
-void volumes_end_export(const char *resource, struct ferry_deadline deadline);
+/*
+ * Kill that process, and wait until it has ended. Returns false if there is none. Its last writes
+ * can keep the devices open a little longer.
+ */
+bool volumes_end_export(const char *resource, struct ferry_deadline deadline);

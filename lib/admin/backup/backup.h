@@ -7,7 +7,7 @@
 
 struct backup_opts {
 	const char *directory; /* on this node; absolute */
-	const char *scratch; /* a directory on the guest's node */
+	const char *scratch; /* a directory on the guest's node; NULL: libvirt's for the domain */
 	bool incremental, verify;
 	unsigned int keep; /* 0: all */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */

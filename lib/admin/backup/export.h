@@ -4,7 +4,7 @@
  * server runs on the guest's home, and lasts as long as a session (lib/admin/remote/session.h).
  * Functions return 0 or -errno.
  *
- * The request has "name", "resource", "nonce", "scratch" (a directory), and "xml". With "restore",
+ * The request has "name", "resource", "nonce", any directory "scratch", and "xml". With "restore",
  * the export is writable; that array has the "target", "bytes" and "sparse" of each disk that will
  * be written, and "firmware" is the state to install. The answer has "xml", "frozen",
  * "firmware", and "disks" with "target" and "bytes". The client's second message says whether it

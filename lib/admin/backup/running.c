@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <sys/stat.h>
 
 #include "lib/admin/backup/server_priv.h"
@@ -21,6 +22,7 @@
 #include "lib/vm/resource/local.h"
 #include "lib/vm/virt/block.h"
 
+#define SCRATCH_NAME "ferry-scratch-%s-%s.qcow2" /* for a UUID and a disk */
 #define POLL_MS 100
 #define END_POLL_MS 10
 #define END_MS 60000
@@ -35,14 +37,13 @@ struct pull {
 	const struct export_request *request;
 	struct local_domain guest;
 	struct domstatus status;
-	const char *scratch;
+	char *scratch; /* a directory */
 	struct json_object *answer, *disks;
 };
 
 static char *get_scratch(const struct pull *pull, const char *target)
 {
-	return g_strdup_printf("%s/ferry-scratch-%s-%s.qcow2", pull->scratch, pull->guest.info.uuid,
-			       target);
+	return g_strdup_printf("%s/" SCRATCH_NAME, pull->scratch, pull->guest.info.uuid, target);
 }
 
 static bool has_disks_of(const struct pull *pull, const struct domxml *def,
@@ -222,9 +223,30 @@ static void end_job(const struct pull *pull)
 		continue;
 }
 
+/* A power loss leaves the scratch files, by default in the directory of an earlier instance. */
+static void delete_leftovers(const struct pull *pull)
+{
+	g_autofree char *own = g_path_get_dirname(pull->status.monitor),
+			*base = g_path_get_dirname(own);
+	g_autofree char *pattern =
+		g_strdup_printf("%s/domain-*/" SCRATCH_NAME, base, pull->guest.info.uuid, "*");
+	glob_t found = { .gl_pathc = 0 };
+
+	glob(pattern, 0, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		unlink(found.gl_pathv[i]);
+	globfree(&found);
+	json_for_each (disk, pull->disks) {
+		g_autofree char *path = get_scratch(pull, json_get_string(disk, "target"));
+
+		unlink(path);
+	}
+}
+
 static int prepare(struct pull *pull, struct ferry_error *err)
 {
 	const char *name = pull->request->name;
+	const char *scratch = json_get_optional(pull->request->message, "scratch");
 	int r = local_domain_load(&pull->guest, name, err);
 
 	if (r < 0)
@@ -240,6 +262,8 @@ static int prepare(struct pull *pull, struct ferry_error *err)
 	if (!pull->status.monitor[0])
 		return error_set(err, OCF_ERR_UNIMPLEMENTED, ENOTSUP,
 				 "libvirt can back up only a guest of QEMU");
+	/* AppArmor lets QEMU write there even after libvirt has rebuilt the guest's profile. */
+	pull->scratch = scratch ? g_strdup(scratch) : g_path_get_dirname(pull->status.monitor);
 	if (pull->scratch[0] != '/' || !g_file_test(pull->scratch, G_FILE_TEST_IS_DIR))
 		return error_set(err, OCF_ERR_INSTALLED, ENOTDIR,
 				 "--scratch \"%s\": name a directory on the guest's node",
@@ -249,12 +273,7 @@ static int prepare(struct pull *pull, struct ferry_error *err)
 		r = list_disks(pull, err);
 	if (r < 0)
 		return r;
-	/* A power loss may have left these. */
-	json_for_each (disk, pull->disks) {
-		g_autofree char *path = get_scratch(pull, json_get_string(disk, "target"));
-
-		unlink(path);
-	}
+	delete_leftovers(pull);
 	return reserve_scratch(pull, err);
 }
 
@@ -283,8 +302,7 @@ int export_running(const struct export_request *request, struct ferry_error *err
 {
 	ferry_autoclose int lock = vm_backup_lock(request->name, deadline_in(END_MS), err);
 	json_auto struct json_object *answer = json_object_new_object();
-	struct pull pull = { request, .scratch = json_get_string(request->message, "scratch"),
-			     .answer = answer, .disks = json_add_array(answer, "disks") };
+	struct pull pull = { request, .answer = answer, .disks = json_add_array(answer, "disks") };
 	int r = lock < 0 ? lock : prepare(&pull, err);
 
 	if (r == 0) {
@@ -294,5 +312,6 @@ int export_running(const struct export_request *request, struct ferry_error *err
 		end_job(&pull);
 	}
 	local_domain_clear(&pull.guest);
+	g_free(pull.scratch);
 	return r;
 }

@@ -84,6 +84,15 @@ int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err)
 	return vm_ctx_connect(vm, err);
 }
 
+/* The job gets its socket only a moment after it has begun. */
+static void abort_own_backup(const struct vm_ctx *vm)
+{
+	struct domstatus status;
+
+	if (vm->dom && virt_status_active(vm->domain, &status) && vm_backup_is_ours(&status))
+		virt_abort_job(vm->dom);
+}
+
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
 		  struct ferry_error *err)
 {
@@ -91,10 +100,6 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 	bool suspended = vm->info.state == VIRT_PMSUSPENDED;
 
 	if (job != VIRT_JOB_NONE) {
-		struct domstatus status;
-
-		cancel |= job == VIRT_JOB_BACKUP && virt_status_active(vm->domain, &status) &&
-			  vm_backup_is_ours(&status);
 		trace_event("job-awaited", "%s: %s", vm->domain, virt_job_name(job));
 		log_info("%s: %s its %s job", vm->domain, cancel ? "aborting" : "waiting for",
 			 virt_job_name(job));
@@ -111,6 +116,8 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 
 		if (r < 0)
 			return r;
+		if (job == VIRT_JOB_BACKUP)
+			abort_own_backup(vm);
 		if (suspended && job == VIRT_JOB_NONE)
 			virt_wake_up(vm->dom, NULL);
 		deadline_sleep(deadline, POLL_MS);

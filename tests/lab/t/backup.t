@@ -19,7 +19,9 @@ write_data() { in_guest "dd if=/dev/urandom of=/dev/vdb bs=4k $* oflag=direct 2>
 image_sum() { on node1 "qemu-img convert -O raw $1/vdb.qcow2 /run/image && md5sum </run/image"; }
 latest() { on node1 'realpath /backup/vm1/LATEST'; }
 backups() { on node1 'ls -A /backup/vm1' | sed 's/.*Z-//' | sort | xargs; }
-has_no_job() { on "$at" "virsh domjobinfo vm1 | grep -q None && ! ls $IMAGES | grep scratch"; }
+has_no_job() {
+	on "$at" 'virsh domjobinfo vm1 | grep -q None && ! find /var/lib/libvirt | grep scratch'
+}
 # begin_slow [OPTION]..., end_slow: a backup that takes 28 seconds
 begin_slow() {
 	since=$(now_ms)
