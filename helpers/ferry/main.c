@@ -163,8 +163,7 @@ static const struct param param_table[] = {
 		.name = "config",
 		PARAM_STRING(config, param_path),
 		.verbs = V_CONFIGURE | V_REMOVE | V_RESTORE,
-		.shortdesc =
-			"Domain XML file, if not " CONFIG_DIR "/GUEST.xml or that in the backup",
+		.shortdesc = "Domain XML file, if not " CONFIG_DIR "/GUEST.xml or the backup's",
 	},
 	{
 		.name = "params",
@@ -303,7 +302,7 @@ static const struct param param_table[] = {
 		PARAM_STRING(keep, param_name),
 		.verbs = V_REPAIR | V_BACKUP,
 		.metavar = "NODE|N",
-		.shortdesc = "The node whose data is right (repair), or the number of backups",
+		.shortdesc = "The node whose data is right, or how many backups",
 	},
 	{
 		.name = "files_from",
@@ -405,13 +404,13 @@ static const struct param param_table[] = {
 		.verbs = V_DISK_ADD | V_DISK_GROW,
 		.flags = PARAM_REQUIRED,
 		.metavar = "SIZE",
-		.shortdesc = "Size in M, G or T (powers of 1024), usually given as an argument",
+		.shortdesc = "Size such as 512M, 20G or 1T, usually given as an argument",
 	},
 	{
 		.name = "purge",
 		PARAM_FLAG(purge),
 		.verbs = V_REMOVE,
-		.shortdesc = "Also delete the volumes, files and checkpoints that Ferry has made",
+		.shortdesc = "Also delete the guest's volumes, files and checkpoints",
 	},
 	{
 		.name = "path",
@@ -438,15 +437,13 @@ static const struct param param_table[] = {
 		PARAM_STRING(scratch, param_path),
 		.verbs = V_BACKUP,
 		.metavar = "DIR",
-		.shortdesc =
-			"Where the guest's node keeps the blocks that are overwritten meanwhile",
+		.shortdesc = "Where the guest's node keeps overwritten blocks meanwhile",
 	},
 	{
 		.name = "as",
 		PARAM_STRING(as, param_domain),
 		.verbs = V_RESTORE,
-		.shortdesc =
-			"Restore a copy with this name, and a UUID and MAC addresses of its own",
+		.shortdesc = "Restore a copy, with its own name, UUID and MAC addresses",
 	},
 	{
 		.name = "dry_run",
@@ -631,9 +628,9 @@ static const char restart_text[] =
 	"stop_mode=checkpoint, it is shut down instead of saved. If this is interrupted, the guest "
 	"may stay stopped until it is run again.";
 
-static const char console_text[] =
-	"Run virsh console for the guest, through root's ssh if it is on another node. Ctrl-] ends "
-	"the session, and so does a migration.";
+static const char console_text[] = "Open the guest's console with virsh, through root's ssh if it "
+				   "is on another node. Ctrl-] ends "
+				   "the session, and so does a migration.";
 
 static const char disk_list_text[] =
 	"Print each disk's name, bus and size, and its volumes on the nodes. The verbs that begin "

@@ -90,8 +90,8 @@ static int list_disks(const struct pull *pull, struct ferry_error *err)
 		if (disk->encrypted || !name_valid(disk->target))
 			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 					 "disk %s has an encrypted image, whose backup would not "
-					 "be; use virsh backup-begin",
-					 disk->target);
+					 "be; use virsh backup-begin '%s'",
+					 disk->target, pull->request->name);
 		r = virt_block_capacity(pull->guest.dom, disk, &bytes, err);
 		if (r < 0)
 			return r;

@@ -150,8 +150,8 @@ static int check_same_gates(const struct domxml *live, const char *xml, const ch
 	if (!disk)
 		return 0;
 	return error_fail(err, ESTALE,
-			  "libvirt and the XML of %s disagree on the replicated disk %s; use ferry "
-			  "disk for that, and ferry edit for other changes",
+			  "libvirt and the XML of %s disagree on the replicated disk %s; make your "
+			  "changes with ferry edit",
 			  live->name, disk->target);
 }
 

@@ -220,7 +220,8 @@ int changes_check(const struct domxml *old, const struct domxml *new, const char
 		disk = find_lost_gate(new, old, resource);
 	if (disk)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "disk %s (%s): use ferry disk to add or remove a replicated disk",
+				 "disk %s (%s) is replicated; use ferry disk add, or ferry disk "
+				 "remove",
 				 disk->target, disk->source);
 	return 0;
 }

@@ -255,6 +255,10 @@ struct json_object *job_describe(const struct job_entry *entry, enum job_state s
 	if (state == JOB_RUNNING)
 		g_string_printf(text, "%s: ferry %s is running on %s; wait for it", domain, command,
 				entry->node);
+	else if (state == JOB_UNREACHABLE && entry->kind != JOB_UNKNOWN &&
+		 !kinds[entry->kind].journal)
+		g_string_printf(text, "%s: ferry %s may still be running on %s", domain, command,
+				entry->node);
 	else
 		g_string_printf(text, "%s has an unfinished ferry %s; to finish it, run on %s: %s",
 				domain, command, entry->node, finish);

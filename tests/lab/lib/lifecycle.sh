@@ -61,3 +61,22 @@ ferry_killed() {
 
 # volumes_of NODE: print its logical volumes
 volumes_of() { on "$1" 'set -e; names=$(lvs --noheadings -o lv_name); echo $names'; }
+
+# pool_up: create the thin pool vg0/pool. The nodes have neither thin_check nor dmeventd.
+pool_up() {
+	on_each "$DATA_NODES" 'modprobe dm-thin-pool &&
+		echo "global { thin_check_executable = \"\" }" >>/etc/lvm/lvmlocal.conf &&
+		lvcreate -q --monitor n -L 100M -T vg0/pool 2>&1'
+}
+
+# allocated LV: print the MiB that it takes on each node, rounded down to 8 to hide the metadata
+allocated() {
+	on_each "$DATA_NODES" "dmsetup status /dev/vg0/$1" |
+		awk '{ print int($(NF - 1) / 2048 / 8) * 8 }' | xargs
+}
+
+# attention: list what ferry status has to say about vm1
+attention() {
+	attention_json=$(admin 'ferry status vm1 --json') || return 125
+	printf '%s\n' "$attention_json" | jq -r '.guests[0].attention[]'
+}

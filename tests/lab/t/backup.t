@@ -93,7 +93,10 @@ ok "no error or reboot: $(witness_since vg0 "$start")" witness_since vg0 "$start
 is "only the complete backups are there" "$(backups)" "1 2 3 LATEST"
 
 # --- restores
-flip() { on node1 "perl -e 'open F, \"+<$1\"; seek F, 400000, 0; read F, \$c, 1; seek F, -1, 1; print F ~\$c'"; }
+flip() {
+	on node1 "perl -e 'open F, \"+<$1\"; seek F, 400000, 0; read F, \$c, 1;
+		seek F, -1, 1; print F ~\$c'"
+}
 flip "$full/vdb.qcow2"
 ferry node1 restore "$third" --yes
 expect_result "a damaged parent is found" 1 'vdb.qcow2 is damaged'
@@ -147,7 +150,8 @@ ferry node1 restore "$second" --as vm2 --abort
 expect_result "one that has its resources is not" 1 'vm2.* --purge'
 succeeds "a copy is restored" node1 restore "$second" --as vm2 --yes
 admin 'crm -w resource start vm2' >/dev/null 2>&1
-is "it runs with that data" "$(on "$(locate_resource vm2)" 'md5sum </dev/mapper/ferry-vm2-1')" "$sum2"
+is "it runs with that data" \
+	"$(on "$(locate_resource vm2)" 'md5sum </dev/mapper/ferry-vm2-1')" "$sum2"
 succeeds "it is purged" node2 remove vm2 --purge --yes
 succeeds "--keep prunes" node1 backup vm1 /backup --incremental --keep 2
 is "the old chain is gone" "$(backups)" "4 5 LATEST"
@@ -178,6 +182,7 @@ must "... completely" on_each "$DATA_NODES" "rm -rf /var/lib/ferry/* /var/lib/li
 for node in $DATA_NODES; do replace_disk "$node"; done
 succeeds "the guest is restored" node1 restore /backup/vm1/LATEST
 admin 'crm resource move vm1 node2; crm -w resource start vm1' >/dev/null 2>&1
-is "it has its variable and its TPM index" "$(uefi_wait node2 0)" "state: keys 00 variable 01 tpm 01"
+is "it has its variable and its TPM index" "$(uefi_wait node2 0)" \
+	"state: keys 00 variable 01 tpm 01"
 is "nobody has been fenced" "$(power_count 0 'asks: (reboot|off)')" 0
 test_end

@@ -16,7 +16,8 @@ is_reported() { prints "kill -CONT $pid" on "$at" 'ferry status'; }
 
 # To pause the guest, QEMU's main loop waits for its writes, and does not answer libvirt meanwhile.
 on "$at" 'drbdadm suspend-io r0'
-must "a write is waiting" wait_until "that" 30 prints '[1-9]' on "$at" 'cat /sys/block/dm-*/inflight'
+must "a write is waiting" wait_until "that" 30 \
+	prints '[1-9]' on "$at" 'cat /sys/block/dm-*/inflight'
 on "$at" 'setsid virsh suspend vm1 </dev/null >/dev/null 2>&1 &'
 ok "QEMU does not answer" wait_until "that" 30 prints occupied on "$at" 'virsh domcontrol vm1'
 ok "frozen I/O is no hang" stays_healthy

@@ -10,18 +10,15 @@
 export FERRY_LAB_DISK_MIB=256
 test_lab lifecycle-faults
 { ssh_up && vg_up && plain_witness node1 vm1 64; } || bail_out "the ordinary guest does not start"
-must "the nodes have a thin pool" on_each "$DATA_NODES" 'modprobe -a tun dm-thin-pool &&
-	echo "global { thin_check_executable = \"\" }" >>/etc/lvm/lvmlocal.conf &&
-	lvcreate -q --monitor n -L 100M -T vg0/pool 2>&1'
+must "the nodes have a thin pool" pool_up
+on_each "$DATA_NODES" 'modprobe tun'
 
-# allocated LV: print the MiB that it takes on each node, rounded down to 8 to hide the metadata
-allocated() {
-	on_each "$DATA_NODES" "dmsetup status /dev/vg0/$1" |
-		awk '{ print int($(NF - 1) / 2048 / 8) * 8 }' | xargs
+state() {
+	on_each "$DATA_NODES" 'lvs -o lv_name,lv_size; cat /etc/drbd.d/vm1.res /etc/ferry/vm1.xml'
 }
-state() { on_each "$DATA_NODES" 'lvs -o lv_name,lv_size; cat /etc/drbd.d/vm1.res /etc/ferry/vm1.xml'; }
-both() { on_each "$DATA_NODES" "grep -c '$1' /etc/ferry/vm1.xml || true" | awk '{ print $NF }' | xargs; }
-attention() { status_of vm1 '.attention | join(" ")'; }
+both() {
+	on_each "$DATA_NODES" "grep -c '$1' /etc/ferry/vm1.xml || true" | xargs
+}
 qemu() { on "$(locate_resource vm1)" cat /run/libvirt/qemu/vm1.pid; }
 # refused CODE PATTERN ARGUMENT...
 refused() {
@@ -97,7 +94,7 @@ none "and no longer shown" matching . attention
 
 set_stop_mode checkpoint
 # The guest ignores ACPI.
-admin "cibadmin -M -A \"//primitive[@id='vm1']//op[@name='stop']\" -X '<op timeout=\"25s\"/>'"
+admin 'cibadmin -Q -o resources | sed s/180s/25s/ | cibadmin -R -o resources -p'
 succeeds "a disk that cannot be hot-plugged is added" node2 disk add vm1 hdb 4M --vg vg0
 ok "it waits for a restart" prints 'ferry restart vm1' attention
 ferry_killed restart-stopped node2 restart vm1
@@ -125,7 +122,7 @@ succeeds "it migrates, with a gap in its volumes" node1 migrate vm1 "$other"
 none "no action has failed" failures
 
 stop_vm
-on node2 'lvchange -q --deltag $(lvs --noheadings -o lv_tags vg0/vm1-drbd2) vg0/vm1-drbd2' >/dev/null
+on node2 'lvchange -qq --deltag $(lvs --noheadings -o lv_tags vg0/vm1-drbd2) vg0/vm1-drbd2'
 ferry_killed volume-purged node1 remove vm1 --purge --yes
 succeeds "the purge is finished" node2 remove vm1 --purge --yes
 is "only a foreign volume is kept" "$(volumes_of node1); $(volumes_of node2)" "pool; pool vm1-drbd2"

@@ -10,7 +10,8 @@
 export FERRY_LAB_DISK_MIB=96
 test_lab lifecycle
 lifecycle_up || bail_out "the guest does not start"
-on_each "$DATA_NODES" 'modprobe tun'
+load_tun() { on_each "$DATA_NODES" 'modprobe tun'; }
+load_tun
 start=$(now_ms)
 
 migrates() {
@@ -18,7 +19,6 @@ migrates() {
 	swap_nodes
 	must "it runs on" witness_ticks vg0 5
 }
-attention() { status_of vm1 '.attention | join(" ")' "$at"; }
 
 succeeds "a disk is added, from the other node" "$peer" disk add vm1 vdb 8M
 is "the guest sees it, with zeros" "$(guest_mib vdb) $(guest_data vdb 0)" "8 0"
@@ -50,8 +50,9 @@ edit() {
 }
 edit "$peer" 's,</devices>,<interface type="user"><model type="virtio"/></interface>&,'
 expect_result "an interface is added live" 0 '^Applied: interface 52:54:00'
-ok "the guest has it, with the address in the file" \
-	on "$peer" "grep -q 'address=.$(in_guest 'cat /sys/class/net/eth0/address')\"' /etc/ferry/vm1.xml"
+is "the guest has it, with the address in the file" \
+	"$(in_guest 'until cat /sys/class/net/eth0/address 2>&-; do sleep 1; done')" \
+	"$(on "$peer" "grep -o '52:54:[0-9a-f:]*' /etc/ferry/vm1.xml")"
 none "nothing waits for a restart" matching 'restart|differs|unfinished' attention
 edit "$at" 's/163840/180224/; s/ quiet / quiet edited /'
 expect_result "more memory is not" 0 '^Waits for a restart: memory'
@@ -78,7 +79,7 @@ power_loss() {
 		wait_until "the ban" 120 ban_exempts "$at" vm1 "$at" && wait_dc_idle 120
 		must "the guest runs on" witness_ticks vg0 5 120
 	fi
-	rejoin "$1" >/dev/null
+	rejoin "$1" >/dev/null && ssh_up && load_tun
 	must "it is redundant again" wait_until "that" 180 is_protected vm1 "$at"
 }
 epoch() { on "$at" 'virsh metadata vm1 urn:ferry:mark:1' | sed -n 's/.* epoch=.\([0-9]*\).*/\1/p'; }

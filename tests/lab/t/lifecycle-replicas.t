@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# ferry disk with DRBD's quorum: with a tiebreaker and the external metadata of a conversion in
+# place, and with three thin replicas, one of which is then repaired and restored.
+# lab: three-hosts
+# drbd: 9
+# shellcheck disable=SC2016 # expanded on the node
+
+. "${FERRY_LAB:?}/lib.sh"
+export FERRY_LAB_DISK_MIB=128
+test_lab lifecycle-replicas
+{ ssh_up && vg_up && guest_build; } || bail_out "cannot prepare the nodes"
+on -i node1 'lvcreate -qy -L 8M -n root vg0 && dd of=/dev/vg0/root conv=fsync status=none' \
+	<"$FERRY_LAB_DIR/bin/witness.bin" >/dev/null
+# The guest has no driver that could release a virtio disk. One on SCSI goes without that.
+scsi='<controller type="scsi" model="virtio-scsi"/>'
+guest_xml vm1 none | plain_define node1 "$(plain_disk vda raw /dev/vg0/root)$scsi"
+on -t 120 node1 'virsh -q start vm1' >/dev/null
+
+changes() {
+	must "the replicas are in order" replicas_whole
+	succeeds "a disk is added" node3 disk add vm1 sda 8M
+	succeeds "it is grown" node3 disk grow vm1 sda +8M
+	succeeds "so is the first one" node3 disk grow vm1 vda +8M
+	check_replica node2
+	succeeds "the disk is removed" node3 disk remove vm1 sda --yes
+	check_replica node1
+	none "no action has failed" failures
+}
+
+must "convert with a tiebreaker" convert_guest node1 vm1 --in-place --peer node2 --tiebreaker node3
+vg_watch
+must "the guest runs" witness_ticks vg0 5
+since=$(now_ms)
+changes
+ok "it runs on" witness_ticks vg0 5
+ok "it has kept its memory: $(witness_since vg0 "$since")" witness_since vg0 "$since"
+succeeds "it is backed up" node1 backup vm1 /srv
+succeeds "it is purged" node3 remove vm1 --purge --yes
+is "its own volume is kept" "$(volumes_of node1); $(volumes_of node2)" "vm1-drbd0; "
+on node1 'lvremove -qy vg0' >/dev/null
+none "nothing else is" convert_leftovers vm1
+
+must "the nodes have a thin pool" pool_up
+succeeds "it is restored into that" node1 restore /srv/vm1/LATEST --thin-pool pool \
+	--peer node2 --peer node3
+is "with its holes" "$(allocated vm1-drbd0)" "0 0 0"
+admin 'crm -w resource start vm1' >/dev/null 2>&1
+changes
+break_disk node3
+must "a disk fails" await_disk_only_on "node1 node2"
+on node3 'lvremove -qy vg0/vm1-drbd0' >/dev/null
+repairs "it is repaired" node1 vm1
+is "the new volume is thin too" "$(allocated vm1-drbd0)" "0 0 0"
+check_replica node3
+test_end
