@@ -29,6 +29,7 @@
 #define KERNEL_REFUSED_BY_PEER 10
 #define KERNEL_DEVICE_IN_USE 12
 #define KERNEL_NO_QUORUM 25
+#define KERNEL_PAUSE_IS_CLEAR 135
 #define KERNEL_NEED_ALLOW_TWO_PRI 164
 
 /*
@@ -119,7 +120,7 @@ static int record_fencing(const char *resource, struct ferry_deadline deadline,
 	char peer[16], volume[16];
 	const char *argv[] = { drbd_setup_program(), "pause-sync", resource, peer, volume, NULL };
 	struct drbd_state state;
-	int r;
+	int code, r;
 
 	if (drbd_module_major() < 9)
 		return 0;
@@ -131,7 +132,9 @@ static int record_fencing(const char *resource, struct ferry_deadline deadline,
 	/* Ignore a failure: if the resync is paused already, resuming it is the state change. */
 	run_checked(argv, deadline, NULL, NULL);
 	argv[1] = "resume-sync";
-	return run_checked(argv, deadline_in(RESUME_SYNC_MS), NULL, err);
+	r = run_tool("drbdsetup resume-sync", argv, deadline_in(RESUME_SYNC_MS), &code, err);
+	/* DRBD 9.3 sometimes says so after it has cleared the flag. */
+	return code == KERNEL_PAUSE_IS_CLEAR ? error_ignore(err) : r;
 }
 
 static int up_or_adjust(const char *file, const char *resource, struct ferry_deadline deadline,
@@ -153,6 +156,26 @@ static int up_or_adjust(const char *file, const char *resource, struct ferry_dea
 	return record_fencing(resource, deadline, err);
 }
 
+/*
+ * If a backing device has grown without DRBD, internal metadata is still at its old end. A volume
+ * that is attached is left alone, because this command would resize it.
+ */
+static void find_moved_metadata(const char *resource, struct ferry_deadline deadline)
+{
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	struct drbd_state state;
+
+	if (drbd_get_state(resource, deadline, &state, NULL) < 0)
+		return;
+	drbd_for_each_volume (volume, &state) {
+		g_autofree char *name = g_strdup_printf("%s/%d", resource, volume->volume);
+
+		if (volume->disk == DRBD_DISKLESS && !volume->client)
+			drbd_run_drbdadm(drbd_snapshot_path(resource, path), "check-resize", name,
+					 deadline, NULL);
+	}
+}
+
 int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -162,9 +185,7 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
 	if (up_or_adjust(NULL, resource, deadline, &cause) == 0)
 		return 0;
 	log_warning("%s; retrying with the configuration snapshot of %s", cause.text, resource);
-	/* If a backing device has grown without DRBD, internal metadata is still at its old end. */
-	drbd_run_drbdadm(drbd_snapshot_path(resource, path), "check-resize", resource, deadline,
-			 NULL);
+	find_moved_metadata(resource, deadline);
 	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
 }
 
