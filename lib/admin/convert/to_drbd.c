@@ -236,7 +236,7 @@ static int prepare_blank(void *data, struct ferry_error *err)
 		return error_fail(err, EEXIST,
 				  "libvirt has a domain %s; undefine it, or use --abort",
 				  job->conv->domain);
-	return prepare(data, err);
+	return convert_prepare_replica(job->conv, job->opts, err);
 }
 
 /* A guest that has its resources is never aborted, so only the XML is left to undo. */

@@ -4,10 +4,11 @@
 
 #include "lib/admin/disk/disk.h"
 
-/*
- * Run the STEP of disk_op_step on each node that has answered: on the guest's home last, unless
- * HOME_FIRST. XML may be NULL.
- */
+/* Run the STEP of disk_op_step on NODE. XML may be NULL. */
+int disk_call(struct disk_job *job, const struct disk_node *node, const char *step, const char *xml,
+	      struct ferry_error *err);
+
+/* Likewise on each node that has answered: on the guest's home last, unless HOME_FIRST. */
 int disk_call_all(struct disk_job *job, const char *step, bool home_first, const char *xml,
 		  struct ferry_error *err);
 

@@ -182,6 +182,7 @@ static int inspect(struct json_object *args, struct json_object *reply,
 		return r;
 	json_add(reply, "journal", journal);
 	json_add_string(reply, "host", g_get_host_name());
+	json_add_int(reply, "drbd", drbd_module_major());
 	json_add_bool(reply, "primary", state.role == DRBD_PRIMARY);
 	array_for_each (host, conf.hosts, conf.nhosts)
 		json_append(hosts, json_object_new_string(*host));
@@ -423,23 +424,20 @@ static bool is_redundant(const struct drbd_state *state, void *arg)
 	return !drbd_degradation(state);
 }
 
-static bool is_uptodate(const struct drbd_state *state, void *arg)
-{
-	return drbd_all_uptodate(state);
-}
-
 /* Give the new volume the role of the others, and a gate in the state of theirs. */
 static int join(struct context *ctx, struct ferry_error *err)
 {
 	const bool primary = ctx->state.role == DRBD_PRIMARY;
 	struct gate_set gates = { .count = 0 };
 	struct gate_info first;
-	int r;
+	int r = 0;
 
-	r = drbd_wait(ctx->change.resource, is_uptodate, NULL, deadline_in(HANDSHAKE_MS),
-		      &ctx->state, err);
-	if (r == 0 && primary && drbd_module_major() < 9)
+	if (primary && drbd_module_major() < 9) {
+		/* A promotion before the handshake would begin a generation, and cause a resync. */
+		drbd_wait(ctx->change.resource, is_redundant, NULL, deadline_in(HANDSHAKE_MS),
+			  &ctx->state, NULL);
 		r = drbdsetup(ctx, "primary", NULL, NULL, err);
+	}
 	if (r == 0)
 		r = gate_list_configured(&ctx->conf, &gates, err);
 	if (r == 0)
@@ -469,10 +467,9 @@ static int attach(struct context *ctx, struct ferry_error *err)
 		r = refresh(ctx, err);
 	if (r == 0)
 		r = drbd_snapshot_register(&ctx->state, err);
-	/* Alone, the volume would begin a generation, or suspend all I/O for lack of quorum. */
-	if (r == 0 && ctx->state.role == DRBD_PRIMARY)
-		r = drbd_wait(ctx->change.resource, is_redundant, NULL, deadline_in(HANDSHAKE_MS),
-			      &ctx->state, err);
+	/* Until its peers are back, the new volume has no quorum, which would suspend all I/O. */
+	if (r == 0 && ctx->state.role == DRBD_PRIMARY && drbd_conf_has_quorum(&ctx->conf))
+		r = drbd_lift_quorum(ctx->change.resource, ctx->deadline, err);
 	if (r == 0 && !ctx->conf.is_tiebreaker && ctx->index >= 0)
 		r = join(ctx, err);
 	/* The next monitor would stop the whole resource for half a volume. */
@@ -481,15 +478,30 @@ static int attach(struct context *ctx, struct ferry_error *err)
 	return r;
 }
 
-/* The guest may have migrated since the plan was made, so each node looks at its own role. */
-static int attach_secondary(struct context *ctx, struct ferry_error *err)
+/*
+ * DRBD 9 announces a new volume before its disk is attached. A connected peer then loses the size
+ * or the generation of its own, and the attach can hang. So the Secondaries disconnect meanwhile.
+ */
+static int isolate(struct context *ctx, struct ferry_error *err)
 {
-	return ctx->state.role == DRBD_PRIMARY ? 0 : attach(ctx, err);
+	int r = 0;
+
+	if (drbd_module_major() < 9 || ctx->state.role == DRBD_PRIMARY)
+		return 0;
+	drbd_for_each_peer (peer, &ctx->state) {
+		/* A Primary refuses if it is alone with a volume. It then fences this node. */
+		if (peer->connected && drbd_disconnect_peer(ctx->change.resource, peer, false,
+							    ctx->deadline, NULL) < 0)
+			drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
+		if (r == 0)
+			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
+	}
+	return r;
 }
 
-static int attach_primary(struct context *ctx, struct ferry_error *err)
+static int reconnect(struct context *ctx, struct ferry_error *err)
 {
-	return ctx->state.role == DRBD_PRIMARY ? attach(ctx, err) : 0;
+	return drbd_standalone(&ctx->state) ? drbd_connect(&ctx->state, ctx->deadline, err) : 0;
 }
 
 static int await_peers(struct context *ctx, struct ferry_error *err)
@@ -498,7 +510,9 @@ static int await_peers(struct context *ctx, struct ferry_error *err)
 
 	if (drbd_wait(ctx->change.resource, is_redundant, NULL,
 		      deadline_min(ctx->deadline, SETTLE_MS), &ctx->state, NULL) == 0)
-		return 0;
+		return drbd_conf_has_quorum(&ctx->conf)
+			       ? drbd_restore_quorum(ctx->change.resource, ctx->deadline, err)
+			       : 0;
 	drbd_redundancy_text(&ctx->state, text, sizeof text);
 	return error_fail(err, ENOTCONN, "%s is not redundant: %s; see ferry status",
 			  ctx->change.resource, text);
@@ -841,8 +855,9 @@ static const struct node_step steps[] = {
 	{ "journal", .run = write_journal },
 	{ "end", .run = delete_journal },
 	{ "create", .run = create },
-	{ "attach", .run = attach_secondary, .is_atomic = true },
-	{ "attach-primary", .run = attach_primary, .is_atomic = true },
+	{ "attach", .run = attach, .is_atomic = true },
+	{ "isolate", .run = isolate },
+	{ "reconnect", .run = reconnect },
 	{ "connect", .run = await_peers },
 	{ "plug", .run = plug },
 	{ "unplug", .run = unplug },

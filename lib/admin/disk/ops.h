@@ -10,6 +10,7 @@
  *   host      uname -n
  *   hosts     an array of all hosts of the resource, with the tiebreakers last
  *   journal   a struct disk_change, if one is unfinished
+ *   drbd      the major version of the module
  *   primary   true if the resource is Primary here
  *   problem   why it is not fully redundant, or ""; a volume that is being added or removed does
  *             not count

@@ -82,9 +82,11 @@ uint64_t disk_get_bytes(const struct disk_job *job, unsigned int volume)
 	return (uint64_t)MAX(bytes - (volume == 0 ? OWNER_AREA : 0), 0);
 }
 
-static int call_node(struct disk_job *job, const struct disk_node *node, const char *step,
-		     const char *xml, struct ferry_error *err)
+int disk_call(struct disk_job *job, const struct disk_node *node, const char *step, const char *xml,
+	      struct ferry_error *err)
 {
+	g_autofree char *event = g_strconcat("disk-", step, NULL);
+
 	for (uint64_t done = 0;;) {
 		struct json_object *args = disk_change_to_json(&job->change);
 		json_auto struct json_object *reply = NULL;
@@ -96,8 +98,13 @@ static int call_node(struct disk_job *job, const struct disk_node *node, const c
 		r = admin_guest_call(job->guest, node->name, &disk_op_step, args, &reply, err);
 		if (!job->pending)
 			job->pending = g_strdup(json_get_optional(reply, "pending"));
-		if (r < 0 || !json_get_bool(reply, "more"))
+		if (r < 0)
 			return r;
+		if (!json_get_bool(reply, "more")) {
+			trace_event(event, "%s: %s on %s", job->change.domain, job->change.target,
+				    node->name);
+			return 0;
+		}
 		done = (uint64_t)json_get_number(reply, "done");
 		if (job->progress)
 			job->progress(job->arg, node->name, done,
@@ -108,16 +115,12 @@ static int call_node(struct disk_job *job, const struct disk_node *node, const c
 int disk_call_all(struct disk_job *job, const char *step, bool home_first, const char *xml,
 		  struct ferry_error *err)
 {
-	g_autofree char *event = g_strconcat("disk-", step, NULL);
-
 	for (unsigned int i = 0; i < job->nnodes; i++) {
 		const struct disk_node *node = &job->nodes[home_first ? i : job->nnodes - 1 - i];
-		const int r = node->facts ? call_node(job, node, step, xml, err) : 0;
+		const int r = node->facts ? disk_call(job, node, step, xml, err) : 0;
 
 		if (r < 0)
 			return r;
-		trace_event(event, "%s: %s on %s", job->change.domain, job->change.target,
-			    node->name);
 	}
 	return 0;
 }
@@ -176,8 +179,10 @@ static int check_ready(const struct disk_job *job, const struct disk_request *re
 		r = admin_guest_require_steady(guest, err);
 	if (r < 0)
 		return r;
+	/* Nodes with different volumes may be unable to connect until the change is finished. */
 	array_for_each (node, job->nodes, job->nnodes)
-		if (json_get_optional(node->facts, "problem"))
+		if (json_get_optional(node->facts, "problem") &&
+		    !(job->is_resumed && job->change.uneven))
 			return error_fail(err, ENOTCONN,
 					  "%s: %s; all replicas must be connected and in sync: see "
 					  "ferry status",

@@ -3,8 +3,9 @@
 #include <errno.h>
 
 #include "lib/admin/disk/disk_priv.h"
+#include "lib/util/detach.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/run.h"
 
 static int write_journal(void *data, struct ferry_error *err)
 {
@@ -21,20 +22,66 @@ static int create(void *data, struct ferry_error *err)
 	return disk_call_all(data, "create", false, NULL, err);
 }
 
-static int forbid_migration(struct disk_job *job, struct ferry_error *err)
+/* Forbid migrations, and find the Primary anew, because the guest may have moved. */
+static int hold_primary(struct disk_job *job, const struct disk_node **ret_node,
+			struct ferry_error *err)
 {
+	int r;
+
 	job->change.uneven = true;
-	return write_journal(job, err);
+	r = write_journal(job, err);
+	if (r == 0)
+		r = disk_survey(job, err);
+	*ret_node = job->nodes;
+	if (r < 0)
+		return r;
+	array_for_each (node, job->nodes, job->nnodes)
+		if (json_get_bool(node->facts, "primary"))
+			*ret_node = node;
+	return disk_require_nodes(job, err);
 }
 
+/* Run STEP on the PRIMARY, and either before or after that on the other nodes. */
+static int call_in_order(struct disk_job *job, const char *step, const struct disk_node *primary,
+			 bool primary_first, struct ferry_error *err)
+{
+	int r = primary_first ? disk_call(job, primary, step, NULL, err) : 0;
+
+	array_for_each (node, job->nodes, job->nnodes)
+		if (r == 0 && node != primary)
+			r = disk_call(job, node, step, NULL, err);
+	if (r < 0 || primary_first)
+		return r;
+	return disk_call(job, primary, step, NULL, err);
+}
+
+/*
+ * With DRBD 8.4, the Primary needs its peer's volume to promote its own. With DRBD 9, it must have
+ * the volume before the others connect again, which they do when they get it.
+ */
+static int attach_all(void *data, struct detached *self, struct ferry_error *err)
+{
+	struct disk_job *job = data;
+	const struct disk_node *primary;
+	int r = hold_primary(job, &primary, err);
+
+	if (r < 0)
+		return r;
+	r = disk_call_all(job, "isolate", false, NULL, err);
+	if (r == 0)
+		r = call_in_order(job, "attach", primary,
+				  json_get_number(primary->facts, "drbd") >= 9, err);
+	if (r == 0)
+		return disk_call_all(job, "connect", false, NULL, err);
+	array_for_each (node, job->nodes, job->nnodes)
+		disk_call(job, node, "reconnect", NULL, NULL);
+	return r;
+}
+
+/* A worker does it, so that no replica stays disconnected if the command is killed. */
 static int attach(void *data, struct ferry_error *err)
 {
-	int r = forbid_migration(data, err);
-
-	for (const char *const *step = ARGV("attach", "attach-primary", "connect"); r == 0 && *step;
-	     step++)
-		r = disk_call_all(data, *step, false, NULL, err);
-	return r;
+	return detach_run(attach_all, data, err);
 }
 
 static int unplug(void *data, struct ferry_error *err)
@@ -42,20 +89,20 @@ static int unplug(void *data, struct ferry_error *err)
 	return disk_call_all(data, "unplug", false, NULL, err);
 }
 
-/*
- * A node that is alone with the volume cannot be promoted after its next start, so that should be
- * the Primary. With more than two nodes, however, it would lose its quorum.
- */
+/* The Primary is first. DRBD 8.4 would drop the connection otherwise, and DRBD 9 its quorum. */
 static int detach(void *data, struct ferry_error *err)
 {
 	struct disk_job *job = data;
-	int r = disk_call_all(job, "tag", true, NULL, err);
+	const struct disk_node *primary;
+	int r = hold_primary(job, &primary, err);
 
 	if (r == 0)
-		r = forbid_migration(job, err);
+		r = disk_call_all(job, "tag", true, NULL, err);
+	if (r == 0)
+		r = call_in_order(job, "detach", primary, true, err);
 	if (r < 0)
 		return r;
-	return disk_call_all(job, "detach", job->nnodes > 2, NULL, err);
+	return disk_call_all(job, "reconnect", false, NULL, err);
 }
 
 static int delete_lvs(void *data, struct ferry_error *err)
@@ -121,6 +168,8 @@ static int is_committed(const void *data, struct ferry_error *err)
 static int commit(struct disk_job *job, struct ferry_error *err)
 {
 	job->change.committed = true;
+	if (job->change.action == DISK_ADD)
+		job->change.uneven = false;
 	return write_journal(job, err);
 }
 
@@ -204,6 +253,7 @@ static int undo_size(struct disk_job *job, struct ferry_error *err)
 
 static int undo(struct disk_job *job, struct ferry_error *err)
 {
+	const bool was_uneven = job->change.uneven;
 	int r;
 
 	if (job->change.action == DISK_GROW)
@@ -215,9 +265,11 @@ static int undo(struct disk_job *job, struct ferry_error *err)
 	if (job->change.action == DISK_REMOVE)
 		return disk_call_all(job, "plug", true, job->guest->xml, err);
 	r = detach(job, err);
-	if (r < 0)
-		return r;
-	return delete_lvs(job, err);
+	if (r == 0)
+		r = delete_lvs(job, err);
+	if (r == 0 && was_uneven)
+		call_or_warn(disk_call_all, job, "connect", false, NULL);
+	return r;
 }
 
 int disk_abort(struct disk_job *job, const struct disk_request *request, struct ferry_error *err)

@@ -66,7 +66,7 @@ ok "the console works from the other node" prints 'clock [0-9]+' \
 ok "no error or reboot: $(witness_since vg0 "$start")" witness_since vg0 "$start"
 none "no action has failed" failures
 
-# power_loss NODE: the guest goes on, or boots on the other node, before this one comes back
+# power_loss NODE [uneven]: the guest goes on, or boots on the other node; then NODE comes back
 power_loss() {
 	nonce=$(witness_now vg0 | cut -d' ' -f1)
 	admin_on "$(peer_of "$1")"
@@ -80,7 +80,9 @@ power_loss() {
 		must "the guest runs on" witness_ticks vg0 5 120
 	fi
 	rejoin "$1" >/dev/null && ssh_up && load_tun
-	must "it is redundant again" wait_until "that" 180 is_protected vm1 "$at"
+	wait_until "its replica" 120 is_on c-disk-vm1 "node1 node2" && wait_dc_idle 120
+	[ -n "${2:-}" ] ||
+		must "it is redundant again" wait_until "that" 180 is_protected vm1 "$at"
 }
 epoch() { on "$at" 'virsh metadata vm1 urn:ferry:mark:1' | sed -n 's/.* epoch=.\([0-9]*\).*/\1/p'; }
 
@@ -99,6 +101,18 @@ for loss in disk-pin:at lv-extended:at disk-move:peer disk-zero:peer disk-size:p
 	ok "the owner record is kept" test "$(epoch)" -ge "$before"
 	size=$((size + 4))
 done
+
+# Likewise while only one node has a volume.
+ferry_killed disk-attach "$peer" disk add vm1 vdb 4M
+power_loss "$peer" uneven
+succeeds "a disk is added" "$at" disk add vm1 vdb 4M
+is "the guest has it" "$(guest_mib vdb)" 4
+wait_until "no ban" 60 ban_exempts "$at" vm1 ""
+ferry_killed disk-detach "$at" disk remove vm1 vdb --yes
+power_loss "$at" uneven
+succeeds "it is removed" "$at" disk remove vm1 vdb --yes
+must "the guest is redundant" wait_until "that" 180 is_protected vm1 "$at"
+
 is "the edit has survived" "$(in_guest 'grep -c edited /proc/cmdline')" 1
 none "and no longer waits" matching 'restart|differs|unfinished' attention
 wait_until "no ban" 60 ban_exempts "$at" vm1 ""
