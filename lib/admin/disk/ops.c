@@ -673,7 +673,7 @@ static int move_metadata(struct context *ctx, struct ferry_error *err)
 			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
 	if (refresh(ctx, err) < 0 || drbd_connect(&ctx->state, ctx->deadline, err) < 0)
 		return -EIO;
-	return r < 0 ? r : await_peers(ctx, err);
+	return r;
 }
 
 static int zero(struct context *ctx, struct ferry_error *err)

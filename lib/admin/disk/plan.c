@@ -17,6 +17,9 @@
 #include "lib/util/xml.h"
 #include "lib/vm/resource/migration_file.h"
 
+#define SETTLE_MS 30000
+#define POLL_MS 1000
+
 void disk_job_clear(struct disk_job *job)
 {
 	array_for_each (node, job->nodes, job->nnodes)
@@ -333,10 +336,16 @@ static int plan_existing(struct disk_job *job, const struct disk_request *reques
 int disk_plan(struct disk_job *job, const struct disk_request *request, struct ferry_error *err)
 {
 	struct disk_change *change = &job->change;
-	int r = disk_load(job, request, err);
+	const struct ferry_deadline deadline = deadline_min(job->guest->deadline, SETTLE_MS);
+	int r;
 
-	if (r == 0)
-		r = check_ready(job, request, err);
+	/* After a resync, such as that of the last change, two Secondaries reconnect once more. */
+	do {
+		error_clear(err);
+		r = disk_load(job, request, err);
+		if (r == 0)
+			r = check_ready(job, request, err);
+	} while (r == -ENOTCONN && job->nnodes > 2 && deadline_retry(deadline, POLL_MS));
 	if (r < 0 || job->is_resumed)
 		return r;
 	*change = (struct disk_change){ request->action, .bytes = request->bytes };

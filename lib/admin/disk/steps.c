@@ -120,13 +120,18 @@ static int extend(void *data, struct ferry_error *err)
 	return disk_call_all(data, "extend", false, NULL, err);
 }
 
+/* Only one replica at a time is disconnected. */
 static int move_metadata(void *data, struct ferry_error *err)
 {
-	const int r = disk_call_all(data, "move", false, NULL, err);
+	struct disk_job *job = data;
+	int r = 0;
 
-	if (r < 0)
-		return r;
-	return disk_call_all(data, "connect", false, NULL, err);
+	for (unsigned int i = job->nnodes; r == 0 && i-- > 0;) {
+		r = disk_call(job, &job->nodes[i], "move", NULL, err);
+		if (r == 0)
+			r = disk_call(job, &job->nodes[i], "connect", NULL, err);
+	}
+	return r;
 }
 
 static int zero(void *data, struct ferry_error *err)
