@@ -136,11 +136,10 @@ static void classify_device(struct xml_change *change, xmlNode *old, xmlNode *ne
 	set_live(change, kind, xml_node_to_text(xmlCopyNode(new ? new : old, 1)));
 }
 
-/* One of OLD and NEW may be NULL. */
-static struct xml_change *change_new(xmlNode *old, xmlNode *new)
+/* NODE is the element that differs. It was OLD, and is NEW; either may be NULL. */
+static struct xml_change *change_new(const xmlNode *node, xmlNode *old, xmlNode *new)
 {
 	struct xml_change *change = g_new0(struct xml_change, 1);
-	const xmlNode *node = new ? new : old;
 
 	change->label = get_label(node);
 	change->element = g_strdup((const char *)node->name);
@@ -169,9 +168,9 @@ static void compare(const xmlNode *old, const xmlNode *new, const char *xpath, G
 			g_ptr_array_add(added, node);
 	ptr_array_for_each (xmlNode, node, added)
 		g_ptr_array_add(changes,
-				change_new(take_match(removed, node, has_same_label), node));
+				change_new(node, take_match(removed, node, has_same_label), node));
 	ptr_array_for_each (xmlNode, node, removed)
-		g_ptr_array_insert(changes, 0, change_new(node, NULL));
+		g_ptr_array_insert(changes, 0, change_new(node, node, NULL));
 }
 
 GPtrArray *changes_find(const xmlNode *old, const xmlNode *new)
@@ -180,7 +179,7 @@ GPtrArray *changes_find(const xmlNode *old, const xmlNode *new)
 	g_autofree char *type = xml_xpath_string(old, "@type");
 
 	if (type && !xml_prop_is(new, "type", type))
-		g_ptr_array_add(changes, change_new(NULL, (xmlNode *)new));
+		g_ptr_array_add(changes, change_new(new, NULL, NULL));
 	compare(old, new, SETTINGS, changes);
 	compare(old, new, DEVICES, changes);
 	return changes;
