@@ -27,7 +27,7 @@ struct disk_change {
 	unsigned int volume;
 	uint64_t bytes; /* as the guest will see the disk */
 	uint64_t increase; /* if the size was given so; else 0 */
-	bool uneven; /* the nodes may have different volumes, so the vm agent does not migrate */
+	bool uneven; /* the replicas may be isolated or have different volumes: no migration */
 	bool committed; /* the point of no return has been passed */
 
 	/* Only for DISK_ADD */

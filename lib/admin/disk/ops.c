@@ -449,6 +449,17 @@ static int join(struct context *ctx, struct ferry_error *err)
 			      ctx->deadline, err);
 }
 
+/*
+ * If an Outdated peer connects and needs no resync, a Primary of DRBD 9.3 can miss that it has
+ * become UpToDate, and then sends it no writes. A new generation costs only an empty resync.
+ */
+static int require_resync(const struct context *ctx, struct ferry_error *err)
+{
+	if (drbd_module_major() < 9 || ctx->state.role != DRBD_PRIMARY)
+		return 0;
+	return drbd_begin_generation(&ctx->state, ctx->deadline, err);
+}
+
 static int detach(struct context *ctx, struct ferry_error *err);
 
 static int attach(struct context *ctx, struct ferry_error *err)
@@ -472,6 +483,8 @@ static int attach(struct context *ctx, struct ferry_error *err)
 		r = drbd_lift_quorum(ctx->change.resource, ctx->deadline, err);
 	if (r == 0 && !ctx->conf.is_tiebreaker && ctx->index >= 0)
 		r = join(ctx, err);
+	if (r == 0)
+		r = require_resync(ctx, err);
 	/* The next monitor would stop the whole resource for half a volume. */
 	if (r < 0 && refresh(ctx, NULL) == 0)
 		call_or_warn(detach, ctx);
@@ -645,7 +658,8 @@ static int extend(struct context *ctx, struct ferry_error *err)
 
 	if (ctx->conf.is_tiebreaker)
 		return 0;
-	r = resize_to(ctx, ctx->present, err);
+	/* An interrupted run may have left DRBD disconnected, but has then done this. */
+	r = ctx->change.uneven ? 0 : resize_to(ctx, ctx->present, err);
 	/* After an interruption, the note that is there must stay. */
 	if (r == 0 && replica_read_layout(ctx->conf.disks[ctx->index], &layout, NULL) == 0)
 		r = note_backing_size(ctx, err);
@@ -662,18 +676,9 @@ static int extend(struct context *ctx, struct ferry_error *err)
  */
 static int move_metadata(struct context *ctx, struct ferry_error *err)
 {
-	int r = 0;
-
 	if (drbd_module_major() < 9)
 		return resize_to(ctx, ctx->present, err);
-	if (ctx->conf.is_tiebreaker || ctx->state.role == DRBD_PRIMARY)
-		return 0;
-	drbd_for_each_peer (peer, &ctx->state)
-		if (peer->role == DRBD_PRIMARY)
-			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
-	if (refresh(ctx, err) < 0 || drbd_connect(&ctx->state, ctx->deadline, err) < 0)
-		return -EIO;
-	return r;
+	return ctx->state.role == DRBD_PRIMARY ? require_resync(ctx, err) : reconnect(ctx, err);
 }
 
 static int zero(struct context *ctx, struct ferry_error *err)
@@ -866,7 +871,7 @@ static const struct node_step steps[] = {
 	{ "delete", .run = delete_lvs },
 	{ "pin", .run = pin },
 	{ "extend", .run = extend },
-	{ "move", .run = move_metadata, .is_atomic = true },
+	{ "move", .run = move_metadata },
 	{ "zero", .run = zero },
 	{ "size", .run = write_size },
 	{ "resize", .run = resize },

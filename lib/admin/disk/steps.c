@@ -22,14 +22,18 @@ static int create(void *data, struct ferry_error *err)
 	return disk_call_all(data, "create", false, NULL, err);
 }
 
+static int forbid_migration(struct disk_job *job, bool forbid, struct ferry_error *err)
+{
+	job->change.uneven = forbid;
+	return write_journal(job, err);
+}
+
 /* Forbid migrations, and find the Primary anew, because the guest may have moved. */
 static int hold_primary(struct disk_job *job, const struct disk_node **ret_node,
 			struct ferry_error *err)
 {
-	int r;
+	int r = forbid_migration(job, true, err);
 
-	job->change.uneven = true;
-	r = write_journal(job, err);
 	if (r == 0)
 		r = disk_survey(job, err);
 	*ret_node = job->nodes;
@@ -55,13 +59,19 @@ static int call_in_order(struct disk_job *job, const char *step, const struct di
 	return disk_call(job, primary, step, NULL, err);
 }
 
+struct isolated_step {
+	struct disk_job *job;
+	const char *name;
+};
+
 /*
- * With DRBD 8.4, the Primary needs its peer's volume to promote its own. With DRBD 9, it must have
- * the volume before the others connect again, which they do when they get it.
+ * With DRBD 9, the Secondaries disconnect, and their part of the step connects them again, so the
+ * Primary is first. With 8.4 they stay connected, and the Primary needs their part to be done.
  */
-static int attach_all(void *data, struct detached *self, struct ferry_error *err)
+static int isolate_and_call(void *arg, struct detached *self, struct ferry_error *err)
 {
-	struct disk_job *job = data;
+	const struct isolated_step *step = arg;
+	struct disk_job *job = step->job;
 	const struct disk_node *primary;
 	int r = hold_primary(job, &primary, err);
 
@@ -69,7 +79,7 @@ static int attach_all(void *data, struct detached *self, struct ferry_error *err
 		return r;
 	r = disk_call_all(job, "isolate", false, NULL, err);
 	if (r == 0)
-		r = call_in_order(job, "attach", primary,
+		r = call_in_order(job, step->name, primary,
 				  json_get_number(primary->facts, "drbd") >= 9, err);
 	if (r == 0)
 		return disk_call_all(job, "connect", false, NULL, err);
@@ -79,9 +89,18 @@ static int attach_all(void *data, struct detached *self, struct ferry_error *err
 }
 
 /* A worker does it, so that no replica stays disconnected if the command is killed. */
+static int call_isolated(struct disk_job *job, const char *step, struct ferry_error *err)
+{
+	const int r = detach_run(isolate_and_call, &(struct isolated_step){ job, step }, err);
+
+	if (r < 0)
+		return r;
+	return forbid_migration(job, false, err);
+}
+
 static int attach(void *data, struct ferry_error *err)
 {
-	return detach_run(attach_all, data, err);
+	return call_isolated(data, "attach", err);
 }
 
 static int unplug(void *data, struct ferry_error *err)
@@ -120,18 +139,9 @@ static int extend(void *data, struct ferry_error *err)
 	return disk_call_all(data, "extend", false, NULL, err);
 }
 
-/* Only one replica at a time is disconnected. */
 static int move_metadata(void *data, struct ferry_error *err)
 {
-	struct disk_job *job = data;
-	int r = 0;
-
-	for (unsigned int i = job->nnodes; r == 0 && i-- > 0;) {
-		r = disk_call(job, &job->nodes[i], "move", NULL, err);
-		if (r == 0)
-			r = disk_call(job, &job->nodes[i], "connect", NULL, err);
-	}
-	return r;
+	return call_isolated(data, "move", err);
 }
 
 static int zero(void *data, struct ferry_error *err)
@@ -173,8 +183,6 @@ static int is_committed(const void *data, struct ferry_error *err)
 static int commit(struct disk_job *job, struct ferry_error *err)
 {
 	job->change.committed = true;
-	if (job->change.action == DISK_ADD)
-		job->change.uneven = false;
 	return write_journal(job, err);
 }
 
@@ -253,6 +261,8 @@ static int undo_size(struct disk_job *job, struct ferry_error *err)
 		return error_fail(err, EROFS,
 				  "only a Primary knows the size of %s; see ferry status",
 				  job->change.target);
+	if (job->change.uneven)
+		call_or_warn(disk_call_all, job, "reconnect", false, NULL);
 	return write_size(job, err);
 }
 

@@ -69,7 +69,7 @@ is "the aborts have left nothing" "$(state)" "$before"
 ferry_killed disk-attach node2 disk add vm1 vdb 8M
 ok "ferry status says how to finish" prints 'ferry disk add vm1 vdb 8M' attention
 refused 1 'another change' disk grow vm1 vda +8M
-refused 1 'cannot migrate' migrate vm1 node2
+refused 1 'cannot migrate until|not connected' migrate vm1 node2
 ferry_killed disk-plug node1 disk add vm1 vdb 8M
 refused 1 'no longer be undone' disk add vm1 vdb 8M --abort
 succeeds "it is finished" node2 disk add vm1 vdb 8M
