@@ -187,6 +187,11 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	}
 
 	primary = report_as_primary(opts, ret_state, &before, &overdue);
+	/* A volume that is only half there is no reason to stop the guest. */
+	if (volumes_fd == -EWOULDBLOCK) {
+		*ret_code = primary ? OCF_RUNNING_PROMOTED : OCF_SUCCESS;
+		return 0;
+	}
 	if (opts->probe && opts->instance)
 		cluster_recheck_promotion(opts->instance);
 	drbd_read_last_attempt(ret_state);

@@ -19,7 +19,7 @@ int volumes_lock(const char *resource, struct ferry_deadline deadline, struct fe
 
 /*
  * In an action that ends at DEADLINE: wait for such a change, and keep others out. The result is
- * negative if that has not worked; the action goes ahead anyway.
+ * -EWOULDBLOCK if the change goes on, or another -errno; the action goes ahead anyway.
  */
 int volumes_share(const char *resource, struct ferry_deadline deadline);
 
@@ -27,7 +27,7 @@ int volumes_share(const char *resource, struct ferry_deadline deadline);
 void volumes_unlock(int *fd);
 #define volumes_autounlock ferry_cleanup(volumes_unlock)
 
-/* volumes_share() until the end of the enclosing block */
+/* volumes_share() until the end of the enclosing block, with its result in volumes_fd */
 #define VOLUMES_SHARE(resource, deadline) \
 	volumes_autounlock int volumes_fd = volumes_share(resource, deadline)
 

@@ -166,6 +166,11 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 	const bool released = was_released(opts, &recent);
 	int r = query_tables(opts, ret_code, &needs_resize, err);
 
+	/* A command is still adding, extending or removing one of the open gates. */
+	if (r < 0 && volumes_fd == -EWOULDBLOCK) {
+		*ret_code = OCF_SUCCESS;
+		return error_ignore(err);
+	}
 	if (opts->probe) {
 		if (r == 0)
 			finish_probe(opts, ret_code);

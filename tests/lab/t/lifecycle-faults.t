@@ -56,7 +56,7 @@ is "none of that has changed anything" "$(state)" "$before"
 ferry_killed xml-written node2 edit vm1 /run/new.xml
 is "the files differ" "$(both '<title>')" "0 1"
 succeeds "the edit is undone" node1 edit vm1 --abort
-for event in disk-create disk-attach disk-connect; do
+for event in disk-create disk-attach; do
 	ferry_killed $event node2 disk add vm1 vdb 8M
 	for node in $DATA_NODES; do
 		run_on "$node" 'ferry-drbd monitor --drbd-resource vm1; [ $? = 0 -o $? = 8 ]'
@@ -64,6 +64,14 @@ for event in disk-create disk-attach disk-connect; do
 	done
 	succeeds "it is undone" node1 disk add vm1 vdb 8M --abort
 done
+inject node1 ferry gate-created stop
+on -t 300 node1 'ferry disk add vm1 sda 8M' >/dev/null 2>&1 &
+must "a step hangs with half a gate" wait_until "that" 60 injected node1 ferry gate-created
+ok "the gate's monitor passes" on node1 'ferry-gate monitor --drbd-resource vm1 --timeout 4000'
+inject node1 ferry disk-connect
+continue_helper node1 ferry
+wait $!
+succeeds "it is undone" node1 disk add vm1 sda 8M --abort
 is "the aborts have left nothing" "$(state)" "$before"
 
 ferry_killed disk-attach node2 disk add vm1 vdb 8M
