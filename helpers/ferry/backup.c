@@ -56,6 +56,8 @@ int cmd_backup(const struct cli *cli, struct params *options, struct ferry_error
 	progress_end();
 	if (r == 0)
 		show_result(cli, &backup);
+	if (r == 0 && opts.verify)
+		say(cli, "It was read back, and matches the guest's disks.\n");
 	report_ids(cli, "Deleted", "deleted", pruned);
 	g_free(backup.path);
 	return r;

@@ -2,6 +2,7 @@
 /* Copies an export to a new backup, with qemu-img. */
 #include "lib/admin/backup/backup.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -199,15 +200,27 @@ static int copy_guest(struct copy *copy, const struct admin_guest *guest, struct
 }
 
 /* A backup that has not been published is of no use, and the guest's lock excludes another. */
+static void remove_partial(const char *partial)
+{
+	DIR *dir = fdopendir(open(partial, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+	const struct dirent *entry;
+
+	if (!dir)
+		return;
+	while ((entry = readdir(dir)))
+		unlinkat(dirfd(dir), entry->d_name, 0);
+	closedir(dir);
+	rmdir(partial);
+}
+
 static int make_partial(const char *series, const char *partial, struct ferry_error *err)
 {
-	int r = io_make_dirs(series, 0700);
+	const int r = io_make_dirs(series, 0700);
 
-	if (r == 0)
-		r = io_remove_tree(partial);
-	if (r == 0 && mkdir(partial, 0700) < 0)
-		r = -errno;
-	return file_error(series, r, err);
+	if (r < 0)
+		return file_error(series, r, err);
+	remove_partial(partial);
+	return mkdir(partial, 0700) < 0 ? error_errno(err, errno, "%s", partial) : 0;
 }
 
 int backup_run(const struct admin_guest *guest, const struct backup_opts *opts,
@@ -235,7 +248,7 @@ int backup_run(const struct admin_guest *guest, const struct backup_opts *opts,
 	if (r == 0)
 		r = backup_publish(ret_backup, err);
 	if (r < 0)
-		io_remove_tree(partial);
+		remove_partial(partial);
 	if (r < 0 || opts->keep == 0)
 		return r;
 	r = backup_prune(series, guest->def->uuid, opts->keep, pruned, err);

@@ -305,18 +305,40 @@ static bool is_renamed(const struct backup *backup)
 	return !g_str_equal(name, found);
 }
 
+/* Verify the BACKUPS, which are the newest first, reading each chain only once. */
+static int verify_all(const GPtrArray *backups, struct ferry_error *err)
+{
+	const char *verified = "";
+	int r = 0;
+
+	ptr_array_for_each (const struct backup, backup, backups) {
+		g_autoptr(GPtrArray) chain = NULL;
+
+		if (r == 0 && !g_str_equal(backup->manifest.id, verified))
+			r = backup_load_chain(backup->path, &chain, err);
+		if (r == 0 && chain)
+			r = backup_verify_chain(chain, NULL, err);
+		verified = backup->manifest.parent_id;
+	}
+	return r;
+}
+
 int backup_prune(const char *series, const char *uuid, unsigned int keep, GPtrArray *deleted,
 		 struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) backups = backup_list(series, uuid), obsolete = g_ptr_array_new();
 	g_autoptr(GHashTable) needed = g_hash_table_new(g_str_hash, g_str_equal);
-	unsigned int count = 0;
+	g_autoptr(GPtrArray) newest = g_ptr_array_new();
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	g_hash_table_add(needed, "");
 	ptr_array_for_each (struct backup, backup, backups) {
 		const bool is_needed = g_hash_table_remove(needed, strrchr(backup->path, '/') + 1);
+		const bool is_new = !is_renamed(backup) && newest->len < keep;
 
-		if (is_renamed(backup) || count++ < keep || is_needed)
+		if (is_new)
+			g_ptr_array_add(newest, backup);
+		if (is_new || is_needed || is_renamed(backup))
 			g_hash_table_add(needed, backup->manifest.parent);
 		else
 			g_ptr_array_add(obsolete, backup);
@@ -324,6 +346,10 @@ int backup_prune(const char *series, const char *uuid, unsigned int keep, GPtrAr
 	/* Nothing tells what an unreadable parent needs in turn. */
 	if (g_hash_table_size(needed) > 1 && obsolete->len > 0) {
 		log_warning("%s: a backup lacks its parent, so none is deleted", series);
+		return 0;
+	}
+	if (obsolete->len > 0 && verify_all(newest, &cause) < 0) {
+		log_warning("no older backup is deleted, because %s", cause.text);
 		return 0;
 	}
 	ptr_array_for_each (const struct backup, backup, obsolete) {

@@ -46,7 +46,8 @@ int backup_publish(struct backup *backup, struct ferry_error *err);
 
 /*
  * Delete the backups with UUID, except for the newest KEEP and those that they need. The paths are
- * added to DELETED, which owns them. Only files that a manifest lists are deleted.
+ * added to DELETED, which owns them. Only files that a manifest lists are deleted, and none
+ * unless those KEEP are intact.
  */
 int backup_prune(const char *series, const char *uuid, unsigned int keep, GPtrArray *deleted,
 		 struct ferry_error *err);

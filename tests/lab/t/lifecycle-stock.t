@@ -27,7 +27,9 @@ fill() {
 		dd of=/dev/mapper/ferry-vm1-1 bs=64k iflag=fullblock oflag=direct status=none"
 }
 fill node1 4M
-succeeds "a full backup" node1 backup vm1 /srv --verify
+on -t 120 node1 'ferry backup vm1 /srv --bandwidth 1 &
+	until test -s /srv/vm1/.ferry-partial-*/sda.qcow2; do sleep 0.2; done; kill $!' 2>/dev/null
+succeeds "a full backup, after an interrupted one" node1 backup vm1 /srv --verify
 succeeds "it migrates" node1 migrate vm1 node2
 fill node2 64k
 sum=$(gate_sum node2 1)

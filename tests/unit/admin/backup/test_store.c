@@ -100,6 +100,9 @@ static void test_damage_and_foreign_files_are_found(void **state)
 	assert_int_equal(verify(3), -EBADMSG);
 	make(5, "/etc/shadow");
 	assert_int_equal(verify(5), -EBADMSG);
+	make(6, "");
+	assert_int_equal(prune(UUID, 2), 0);
+	assert_int_equal(prune(UUID, 1), 5);
 	end();
 }
 
