@@ -17,6 +17,8 @@
 #include "lib/util/run.h"
 #include "lib/util/units.h"
 
+#define COMMAND "ferry restore"
+
 void restore_clear(struct restore *restore)
 {
 	g_clear_pointer(&restore->chain, g_ptr_array_unref);
@@ -220,7 +222,7 @@ int restore_plan(struct restore *restore, struct ferry_error *err)
 static int stop(void *data, struct ferry_error *err)
 {
 	struct restore *restore = data;
-	const int r = admin_guest_stop(&restore->guest, err);
+	const int r = admin_guest_stop(&restore->guest, COMMAND, err);
 
 	if (r == 0)
 		trace_event("restore-stopped", "%s", restore->guest.id);
@@ -393,7 +395,7 @@ int restore_abort(struct restore *restore, struct ferry_error *err)
 	export_close(&client);
 	if (r < 0)
 		return r;
-	if (!guest->id || !resources_hold_sets(guest->view.guest->primitive, "target-role"))
+	if (!guest->id || !g_str_equal(resources_held_by(guest->view.guest->primitive), COMMAND))
 		return error_set(err, OCF_ERR_ARGS, ENOENT, "--abort: %s has no unfinished restore",
 				 restore->def->name);
 	return admin_guest_release(guest, err);

@@ -99,14 +99,19 @@ int resources_await_probes(const char *id, struct ferry_deadline deadline, struc
 	return await_idle(score, deadline, err);
 }
 
+static void add_pair(xmlNode *set, const char *name, const char *value)
+{
+	g_autofree char *id = g_strconcat(cib_attr(set, "id"), "-", name, CIB_PAIR_SUFFIX, NULL);
+
+	xml_add(set, "nvpair", "id", id, "name", name, "value", value, NULL);
+}
+
 void resources_add_hold(xmlNode *resource, const char *name, const char *value)
 {
-	g_autofree char *set_id = g_strconcat(cib_attr(resource, "id"), CIB_HOLD_SUFFIX, NULL);
-	g_autofree char *pair_id = g_strconcat(set_id, "-", name, CIB_PAIR_SUFFIX, NULL);
-	xmlNode *set =
-		xml_add(resource, "meta_attributes", "id", set_id, "score", "INFINITY", NULL);
+	g_autofree char *id = g_strconcat(cib_attr(resource, "id"), CIB_HOLD_SUFFIX, NULL);
 
-	xml_add(set, "nvpair", "id", pair_id, "name", name, "value", value, NULL);
+	add_pair(xml_add(resource, "meta_attributes", "id", id, "score", "INFINITY", NULL), name,
+		 value);
 }
 
 int resources_hold(const xmlNode *cib, const struct removal *resources,
@@ -129,8 +134,8 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 	return await_idle(NULL, deadline, err);
 }
 
-int resources_hold_role(const xmlNode *resource, const char *role, struct ferry_deadline deadline,
-			struct ferry_error *err)
+int resources_hold_role(const xmlNode *resource, const char *role, const char *command,
+			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	xmlNode *parent = xmlNewNode(NULL, BAD_CAST "resources");
 	xml_autodoc xmlDoc *doc = xml_new_doc(parent);
@@ -142,6 +147,7 @@ int resources_hold_role(const xmlNode *resource, const char *role, struct ferry_
 	resources_add_hold(xml_add(parent, (const char *)resource->name, "id", cib_id(resource),
 				   NULL),
 			   "target-role", role);
+	add_pair(xml_xpath_node(parent, "*/meta_attributes"), "description", command);
 	r = resources_merge(doc, deadline, err);
 	if (r < 0)
 		return r;
@@ -181,6 +187,13 @@ bool resources_hold_sets(const xmlNode *resource, const char *name)
 		if (xml_prop_is(pair, "name", name))
 			return true;
 	return false;
+}
+
+const char *resources_held_by(const xmlNode *resource)
+{
+	return cib_attr(xml_xpath_node(resource, "meta_attributes[" IS_HOLD
+						 "]/nvpair[@name='description'][" IS_OUR_PAIR "]"),
+			"value");
 }
 
 bool resources_is_held(const xmlNode *resource)

@@ -55,9 +55,12 @@ bool resources_is_held(const xmlNode *resource);
 int resources_hold(const xmlNode *cib, const struct removal *resources,
 		   struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Hold RESOURCE in the target-role ROLE, and wait. A guest is not saved for such a stop. */
-int resources_hold_role(const xmlNode *resource, const char *role, struct ferry_deadline deadline,
-			struct ferry_error *err);
+/* Returns the command, such as "ferry restart", that holds RESOURCE in a role; or "". */
+const char *resources_held_by(const xmlNode *resource);
+
+/* Let COMMAND hold RESOURCE in ROLE, and wait. A guest is not saved for such a stop. */
+int resources_hold_role(const xmlNode *resource, const char *role, const char *command,
+			struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
  * Delete the holds of RESOURCES, except for pairs that the administrator has added to those sets,

@@ -175,14 +175,15 @@ int admin_guest_install(const struct admin_guest *guest, const char *xml, bool i
 	return r;
 }
 
-int admin_guest_stop(struct admin_guest *guest, struct ferry_error *err)
+int admin_guest_stop(struct admin_guest *guest, const char *command, struct ferry_error *err)
 {
 	int r;
 
 	if (guest->state.unmanaged && guest->state.state != STATE_STOPPED)
 		return error_fail(err, EBUSY, "Pacemaker does not manage %s; end its maintenance",
 				  guest->id);
-	r = resources_hold_role(guest->view.guest->primitive, "Stopped", guest->deadline, err);
+	r = resources_hold_role(guest->view.guest->primitive, "Stopped", command, guest->deadline,
+				err);
 	if (r == 0)
 		r = admin_guest_reload(guest, err);
 	if (r == 0 && guest->state.state != STATE_STOPPED)

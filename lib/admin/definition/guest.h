@@ -59,7 +59,8 @@ int admin_guest_install(const struct admin_guest *guest, const char *xml, bool i
 
 /*
  * Have Pacemaker stop it without a checkpoint, and keep it stopped until admin_guest_release(). Its
- * own target-role stays as it is. Both wait for the cluster, and load GUEST again.
+ * own target-role stays as it is. Both wait for the cluster, and load GUEST again. COMMAND is for
+ * resources_held_by().
  */
-int admin_guest_stop(struct admin_guest *guest, struct ferry_error *err);
+int admin_guest_stop(struct admin_guest *guest, const char *command, struct ferry_error *err);
 int admin_guest_release(struct admin_guest *guest, struct ferry_error *err);

@@ -13,6 +13,7 @@
 #include "lib/vm/guest/definition.h"
 #include "lib/vm/resource/local.h"
 
+#define RESTART "ferry restart"
 #define WITHOUT_ADDRESS "devices/interface[not(mac/@address)]"
 
 /* libvirt would choose another address at each boot. */
@@ -103,8 +104,13 @@ int edit_run(const struct admin_guest *guest, const char *xml, struct json_objec
 static int check_restart(const struct admin_guest *guest, struct ferry_error *err)
 {
 	const struct preflight preflight = { RULE_LIBVIRT | RULE_DOMAIN, .xml = guest->xml };
+	const char *holder = resources_held_by(guest->view.guest->primitive);
 	int r = admin_guest_require_steady(guest, err);
 
+	if (holder[0])
+		return error_fail(err, EBUSY,
+				  "%s has stopped %s, and is unfinished; run that again", holder,
+				  guest->id);
 	if (guest->state.state == STATE_STOPPED)
 		return error_fail(err, ESRCH,
 				  "%s is not running; to start it, run: crm resource start %s",
@@ -119,11 +125,12 @@ static int check_restart(const struct admin_guest *guest, struct ferry_error *er
 
 int edit_restart(struct admin_guest *guest, struct ferry_error *err)
 {
-	const bool is_resumed = resources_hold_sets(guest->view.guest->primitive, "target-role");
+	const bool is_resumed =
+		g_str_equal(resources_held_by(guest->view.guest->primitive), RESTART);
 	int r = is_resumed ? 0 : check_restart(guest, err);
 
 	if (r == 0)
-		r = admin_guest_stop(guest, err);
+		r = admin_guest_stop(guest, RESTART, err);
 	if (r < 0)
 		return r;
 	trace_event("restart-stopped", "%s", guest->id);

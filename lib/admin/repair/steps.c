@@ -175,8 +175,8 @@ static int forget_replicated_memory(void *data, struct ferry_error *err)
 	if (!repair->sides.must_stop || repair->sides.dispute != DISPUTE_MISMATCH ||
 	    !has_volume_store(repair))
 		return 0;
-	r = resources_hold_role(repair->view.guest->primitive, "Stopped", repair->opts->deadline,
-				err);
+	r = resources_hold_role(repair->view.guest->primitive, "Stopped", "ferry repair",
+				repair->opts->deadline, err);
 	if (r < 0)
 		return r;
 	return delete_checkpoints(repair, get_store(repair), err);
@@ -190,7 +190,8 @@ static int demote(void *data, struct ferry_error *err)
 
 	if (!repair->sides.must_stop)
 		return 0;
-	r = resources_hold_role(repair->disk, "Unpromoted", repair->opts->deadline, err);
+	r = resources_hold_role(repair->disk, "Unpromoted", "ferry repair", repair->opts->deadline,
+				err);
 	for_each_side (side, &repair->sides) {
 		if (r == 0 && side->is_victim)
 			r = repair_update_state(repair, side, 0, err);

@@ -659,8 +659,8 @@ static void warn_of_missing(const struct view *view, const struct managed_guest 
 			return;
 		}
 	if (resources_hold_sets(guest->primitive, "target-role"))
-		advise(state, "ferry restart, restore or repair has stopped it; if that was "
-			      "interrupted, run it again");
+		advise(state, "%s has stopped it; if that was interrupted, run it again",
+		       resources_held_by(guest->primitive));
 	else if (disabled)
 		advise(state, "%s is disabled, so run: crm resource start %s", disabled, disabled);
 	else if (lacks_node(view, guest))
