@@ -145,10 +145,11 @@ int cli_require(const struct cli *cli, const char *name, struct ferry_error *err
 	if (cli->action)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not set: it is required",
 				 ocf_name(param));
-	if (g_strcmp0(cli->verb->args[0], name) == 0 && cli->program->interactive)
-		return error_set(err, OCF_ERR_ARGS, EINVAL, "missing %s; see %s %s --help",
-				 param->metavar ? param->metavar : name, cli->program->name,
-				 cli->verb->name);
+	for (size_t i = 0; i < CLI_MAX_ARGS; i++)
+		if (g_strcmp0(cli->verb->args[i], name) == 0 && cli->program->interactive)
+			return error_set(err, OCF_ERR_ARGS, EINVAL, "missing %s; see %s %s --help",
+					 param->metavar ? param->metavar : name, cli->program->name,
+					 cli->verb->name);
 	return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s requires --%s %s; see %s %s --help",
 			 cli->verb->name, param_option_name(param, option), param_metavar(param),
 			 cli->program->name, cli->verb->name);
@@ -564,6 +565,15 @@ static int unknown_verb(const struct cli_program *program, const char *name,
 			 list->str);
 }
 
+/* Whether WORD is the first of a verb's two words. */
+static bool begins_verb(const struct cli_program *program, const char *word)
+{
+	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
+		if (g_str_has_prefix(verb->name, word) && verb->name[strlen(word)] == '-')
+			return true;
+	return false;
+}
+
 static int invalid_option(int opt, const char *arg, struct ferry_error *err)
 {
 	if (opt == ':')
@@ -635,6 +645,9 @@ static int parse_command_line(struct cli *cli, int argc, char **argv, struct fer
 			return invalid_option(opt, argv[optind - 1], err);
 		default:
 			opt -= OPT_PARAM;
+			if ((params[opt].flags & PARAM_NOT_EMPTY) && !*optarg)
+				return error_set(err, OCF_ERR_ARGS, EINVAL, "--%s requires a value",
+						 options[opt].name);
 			if (cli->values[opt] && params[opt].type == &param_name_list &&
 			    cli->program->interactive) {
 				g_autofree char *both =
@@ -651,7 +664,7 @@ static int parse_command_line(struct cli *cli, int argc, char **argv, struct fer
 	}
 	if (optind < argc)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\"", argv[optind]);
-	if (seen.first && !cli->verb)
+	if (seen.first && !cli->verb && !(cli->help && begins_verb(cli->program, seen.first)))
 		return unknown_verb(cli->program, seen.first, err);
 	if (!cli->verb && !cli->help && !cli->version)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "missing verb; see %s --help",

@@ -39,6 +39,8 @@ enum param_flags {
 	PARAM_LENIENT = 1 << 3,
 	/* A command-line option only, not a parameter of the agent */
 	PARAM_OPTION = 1 << 4,
+	/* An empty option is an error, instead of the same as none. */
+	PARAM_NOT_EMPTY = 1 << 5,
 };
 
 struct param;

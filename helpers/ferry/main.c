@@ -302,7 +302,7 @@ static const struct param param_table[] = {
 		PARAM_STRING(keep, param_name),
 		.verbs = V_REPAIR | V_BACKUP,
 		.metavar = "NODE|N",
-		.shortdesc = "The node whose data is right, or how many backups",
+		.shortdesc = "Node whose data is right (repair); how many (backup)",
 	},
 	{
 		.name = "files_from",
@@ -442,6 +442,7 @@ static const struct param param_table[] = {
 	{
 		.name = "as",
 		PARAM_STRING(as, param_domain),
+		.flags = PARAM_NOT_EMPTY,
 		.verbs = V_RESTORE,
 		.shortdesc = "Restore a copy, with its own name, UUID and MAC addresses",
 	},
@@ -454,7 +455,7 @@ static const struct param param_table[] = {
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
-		PARAM_YES("Stop a running guest (remove), or do not ask first"),
+		PARAM_YES("Do not ask first; ferry remove may stop a running guest"),
 		.verbs = V_REMOVE | V_SETUP | V_ADOPT | V_REPAIR | V_DISK_REMOVE | V_RESTORE,
 	},
 	{ 0 },

@@ -45,6 +45,25 @@ static int plan_new(const struct cli *cli, const struct params *options,
 	return configure_converted(cli, conv, true, err);
 }
 
+static int plan(const struct cli *cli, const struct params *options, struct restore *restore,
+		struct conversion *conv, struct ferry_error *err)
+{
+	const int r = restore_plan(restore, err);
+
+	if (r < 0)
+		return r;
+	if (r == 0)
+		return plan_new(cli, options, restore, conv, err);
+	if (g_strcmp0(options->as, restore->backup->manifest.domain) == 0)
+		return cli_refuse(cli, "as", err,
+				  "that is the original; to overwrite it, leave this out");
+	if (options->params || options->peer || options->tiebreaker || options->network ||
+	    options->vg || options->thin_pool)
+		log_warning("%s exists, and keeps its parameters, nodes and volumes",
+			    restore->guest.id);
+	return 0;
+}
+
 static void show_plan(const struct cli *cli, const struct restore *restore,
 		      const struct conversion *conv)
 {
@@ -177,14 +196,14 @@ int cmd_restore(const struct cli *cli, struct params *options, struct ferry_erro
 	if (options->abort)
 		return abort_restore(cli, &restore, &conv, err);
 	if (!conv.blank)
-		r = restore_plan(&restore, err);
-	if (!conv.blank && r == 0)
-		r = plan_new(cli, options, &restore, &conv, err);
+		r = plan(cli, options, &restore, &conv, err);
 	if (r < 0)
 		return r;
 	show_plan(cli, &restore, &conv);
-	if (options->dry_run)
+	if (options->dry_run) {
+		say(cli, "Nothing was changed, as this is a dry run.\n");
 		return 0;
+	}
 	r = conv.blank ? 0 : require_consent(options, err);
 	if (r < 0)
 		return r;

@@ -103,6 +103,8 @@ expect_result "a damaged parent is found" 1 'vdb.qcow2 is damaged'
 flip "$full/vdb.qcow2"
 ferry node1 restore "$third"
 expect_result "a restore asks" 2 'OVERWRITE vdb'
+ferry node1 restore "$third" --as= --yes
+expect_result "a copy needs a name" 2 'requires a value'
 ok "the guest is untouched" witness_since vg0 "$start"
 
 restores() {
