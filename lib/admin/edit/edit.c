@@ -3,17 +3,20 @@
 #include "lib/admin/edit/edit.h"
 
 #include <errno.h>
+#include <libxml/relaxng.h>
 
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/definition/definition.h"
 #include "lib/admin/edit/changes.h"
 #include "lib/admin/preflight/check_target.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 #include "lib/vm/guest/definition.h"
 #include "lib/vm/resource/local.h"
 
 #define RESTART "ferry restart"
+#define SCHEMA "/usr/share/libvirt/schemas/domain.rng"
 #define WITHOUT_ADDRESS "devices/interface[not(mac/@address)]"
 
 /* libvirt would choose another address at each boot. */
@@ -32,6 +35,39 @@ static bool add_addresses(const xmlNode *old, const xmlNode *new)
 	return true;
 }
 
+G_GNUC_PRINTF(2, 3)
+static void keep_message(void *arg, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	g_string_append_vprintf(arg, fmt, ap);
+	va_end(ap);
+}
+
+/* libvirt ignores what is misspelt. A file that was not valid before may stay so. */
+static int check_schema(xmlDoc *old, xmlDoc *new, struct ferry_error *err)
+{
+	xmlRelaxNGParserCtxt *parser =
+		access(SCHEMA, R_OK) == 0 ? xmlRelaxNGNewParserCtxt(SCHEMA) : NULL;
+	xmlRelaxNG *schema = xmlRelaxNGParse(parser);
+	xmlRelaxNGValidCtxt *validator = xmlRelaxNGNewValidCtxt(schema);
+	g_autoptr(GString) text = g_string_new(NULL);
+	int r = 0;
+
+	xmlRelaxNGSetValidErrors(validator, keep_message, keep_message, text);
+	if (schema && xmlRelaxNGValidateDoc(validator, old) == 0 &&
+	    xmlRelaxNGValidateDoc(validator, new) > 0)
+		r = error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+			      "the XML does not match libvirt's schema: %s; see "
+			      "virt-xml-validate(1)",
+			      g_strstrip(text->str));
+	xmlRelaxNGFreeValidCtxt(validator);
+	xmlRelaxNGFree(schema);
+	xmlRelaxNGFreeParserCtxt(parser);
+	return r;
+}
+
 static int complete(const struct admin_guest *guest, const char *text, const struct domxml *def,
 		    char **ret_xml, struct ferry_error *err)
 {
@@ -41,6 +77,8 @@ static int complete(const struct admin_guest *guest, const char *text, const str
 
 	if (r == 0)
 		r = domxml_read_doc(text, strlen(text), &new, err);
+	if (r == 0)
+		r = check_schema(old, new, err);
 	if (r < 0)
 		return r;
 	/* The output of virsh dumpxml has Ferry's metadata, and a recreated file has a header. */

@@ -78,6 +78,45 @@ static bool lacks_disk(const struct domxml *saved, const struct domxml *live)
 	return false;
 }
 
+/* An empty drive is no difference: its image may be missing on this node. */
+static bool has_other_cd(const struct domxml *saved, const struct domxml *live)
+{
+	domxml_for_each_disk (disk, live) {
+		const struct domxml_disk *wanted = domxml_find_disk(saved, disk->target);
+
+		if (wanted && disk->readonly && disk->source[0] &&
+		    !g_str_equal(disk->source, wanted->source))
+			return true;
+	}
+	return false;
+}
+
+/* Returns a sum that depends on the names and texts that XPATH selects, but not on their order. */
+static unsigned int digest(const xmlNode *domain, const char *xpath)
+{
+	unsigned int sum = 0;
+
+	xml_for_each_match (node, domain, xpath) {
+		g_autofree char *text = xml_xpath_string(node, "self::*[not(*)]/text()");
+
+		sum += g_str_hash(node->name) * g_str_hash(text ? g_strstrip(text) : "");
+	}
+	return sum;
+}
+
+/* What else virsh can change in a running domain, and libvirt does not add by itself */
+static const struct {
+	const char *name, *xpath;
+} parts[] = {
+	{ "title or description", "title[normalize-space()] | description[normalize-space()]" },
+	{ "devices", "devices/*[self::channel or self::filesystem or self::hostdev or "
+		     "self::redirdev or self::rng or self::shmem or self::vsock]" },
+	{ "link state or bandwidth", "devices/interface/link[@state='down'] | "
+				     "devices/interface[not(source/@network)]/bandwidth/*" },
+	{ "CPU or I/O limits",
+	  "cputune/shares[. > 0] | cputune/quota[. > 0] | devices/disk/iotune/*[. > 0]" },
+};
+
 const char *drift_find(const struct parsed_domain *saved, const struct parsed_domain *live)
 {
 	const xmlNode *saved_root = xmlDocGetRootElement(saved->doc);
@@ -91,5 +130,10 @@ const char *drift_find(const struct parsed_domain *saved, const struct parsed_do
 		return "number of CPUs";
 	if (interfaces_differ(saved_root, live_root))
 		return "network interfaces";
+	if (has_other_cd(saved->def, live->def))
+		return "CD image";
+	array_for_each (part, parts, G_N_ELEMENTS(parts))
+		if (digest(saved_root, part->xpath) != digest(live_root, part->xpath))
+			return part->name;
 	return NULL;
 }

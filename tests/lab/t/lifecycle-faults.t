@@ -44,6 +44,8 @@ refused 2 'add --yes' remove vm1 --purge
 draft() { on node2 "sed '$1' /etc/ferry/vm1.xml >/run/new.xml"; }
 draft 's/ferry-vm1-0/ferry-vm1-1/'
 refused 6 'use ferry disk' edit vm1 /run/new.xml
+draft 's,</name>,&<titel>new</titel>,'
+refused 6 'schema' edit vm1 /run/new.xml
 on node2 'ip link add only2 type bridge'
 draft 's,</devices>,<interface type="bridge"><source bridge="only2"/></interface>&,'
 refused 5 'node1: .*only2' edit vm1 /run/new.xml
@@ -98,6 +100,9 @@ echo '<interface type="user"><model type="virtio"/></interface>' |
 ok "a change by virsh is shown" prints 'interfaces, which a failover.*ferry save' attention
 succeeds "it is saved" node2 save vm1
 is "on both nodes" "$(both '<interface')" "1 1"
+on node1 'virsh -q blkdeviotune vm1 vda --total-iops-sec 5000' >/dev/null
+ok "so is a limit" prints 'I/O limits' attention
+succeeds "it is saved" node1 save vm1
 none "and no longer shown" matching . attention
 
 set_stop_mode checkpoint
