@@ -512,6 +512,21 @@ static int isolate(struct context *ctx, struct ferry_error *err)
 	return r;
 }
 
+/* Nodes of DRBD 9 with different volumes never finish their handshake, which blocks a detach. */
+static int stop_connecting(struct context *ctx, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (drbd_module_major() < 9 || ctx->state.role == DRBD_PRIMARY)
+		return 0;
+	drbd_for_each_peer (peer, &ctx->state)
+		if (r == 0 && !peer->connected) {
+			drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
+			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
+		}
+	return r;
+}
+
 static int reconnect(struct context *ctx, struct ferry_error *err)
 {
 	return drbd_standalone(&ctx->state) ? drbd_connect(&ctx->state, ctx->deadline, err) : 0;
@@ -862,6 +877,7 @@ static const struct node_step steps[] = {
 	{ "create", .run = create },
 	{ "attach", .run = attach, .is_atomic = true },
 	{ "isolate", .run = isolate },
+	{ "stop-connecting", .run = stop_connecting },
 	{ "reconnect", .run = reconnect },
 	{ "connect", .run = await_peers },
 	{ "plug", .run = plug },

@@ -59,6 +59,12 @@ static int call_in_order(struct disk_job *job, const char *step, const struct di
 	return disk_call(job, primary, step, NULL, err);
 }
 
+static void reconnect_after_failure(struct disk_job *job)
+{
+	array_for_each (node, job->nodes, job->nnodes)
+		disk_call(job, node, "reconnect", NULL, NULL);
+}
+
 struct isolated_step {
 	struct disk_job *job;
 	const char *name;
@@ -83,8 +89,7 @@ static int isolate_and_call(void *arg, struct detached *self, struct ferry_error
 				  json_get_number(primary->facts, "drbd") >= 9, err);
 	if (r == 0)
 		return disk_call_all(job, "connect", false, NULL, err);
-	array_for_each (node, job->nodes, job->nnodes)
-		disk_call(job, node, "reconnect", NULL, NULL);
+	reconnect_after_failure(job);
 	return r;
 }
 
@@ -117,11 +122,15 @@ static int detach(void *data, struct ferry_error *err)
 
 	if (r == 0)
 		r = disk_call_all(job, "tag", true, NULL, err);
-	if (r == 0)
-		r = call_in_order(job, "detach", primary, true, err);
 	if (r < 0)
 		return r;
-	return disk_call_all(job, "reconnect", false, NULL, err);
+	r = disk_call_all(job, "stop-connecting", false, NULL, err);
+	if (r == 0)
+		r = call_in_order(job, "detach", primary, true, err);
+	if (r == 0)
+		return disk_call_all(job, "reconnect", false, NULL, err);
+	reconnect_after_failure(job);
+	return r;
 }
 
 static int delete_lvs(void *data, struct ferry_error *err)
