@@ -33,7 +33,9 @@ succeeds() {
 # in_guest COMMAND: run it in vm1, and print the first word of its output
 in_guest() {
 	in_guest_tag=said$(now_ms)
-	linux_run "$at" vm1 "printf '\\n$in_guest_tag %s\\n' \"\$($1)\"" || return 125
+	# A slow command is sent again, but must run only once.
+	linux_run "$at" vm1 "[ x\$last != x$in_guest_tag ] && last=$in_guest_tag && \
+printf '\\n$in_guest_tag %s\\n' \"\$($1)\"" || return 125
 	on "$at" "grep -a '^$in_guest_tag ' /var/log/vm1.console" | tr -d '\r' |
 		awk 'END { print $2 }'
 }
