@@ -491,6 +491,18 @@ static int attach(struct context *ctx, struct ferry_error *err)
 	return r;
 }
 
+static int require_local_data(const struct context *ctx, struct ferry_error *err)
+{
+	struct drbd_state state = ctx->state;
+
+	if (ctx->change.action == DISK_ADD)
+		forget_volume(&state, (int)ctx->change.volume);
+	if (drbd_all_uptodate(&state))
+		return 0;
+	return error_fail(err, EIO, "the Primary of %s depends on a peer's data; see ferry status",
+			  ctx->change.resource);
+}
+
 /*
  * DRBD 9 announces a new volume before its disk is attached. A connected peer then loses the size
  * or the generation of its own, and the attach can hang. So the Secondaries disconnect meanwhile.
@@ -499,8 +511,10 @@ static int isolate(struct context *ctx, struct ferry_error *err)
 {
 	int r = 0;
 
-	if (drbd_module_major() < 9 || ctx->state.role == DRBD_PRIMARY)
+	if (drbd_module_major() < 9)
 		return 0;
+	if (ctx->state.role == DRBD_PRIMARY)
+		return require_local_data(ctx, err);
 	drbd_for_each_peer (peer, &ctx->state) {
 		/* A Primary refuses if it is alone with a volume. It then fences this node. */
 		if (peer->connected && drbd_disconnect_peer(ctx->change.resource, peer, false,

@@ -83,7 +83,7 @@ static int isolate_and_call(void *arg, struct detached *self, struct ferry_error
 
 	if (r < 0)
 		return r;
-	r = disk_call_all(job, "isolate", false, NULL, err);
+	r = call_in_order(job, "isolate", primary, true, err);
 	if (r == 0)
 		r = call_in_order(job, step->name, primary,
 				  json_get_number(primary->facts, "drbd") >= 9, err);
