@@ -281,8 +281,13 @@ int repair_connect(const struct repair *repair, const struct side *side, struct 
 	return repair_call(repair, side, &repair_op_connect, args, NULL, err);
 }
 
+static bool holds_guest(const struct repair *repair)
+{
+	return g_str_equal(resources_held_by(repair->view.guest->primitive), REPAIR_COMMAND);
+}
+
 bool repair_stops_guest(const struct repair *repair)
 {
 	return repair->sides.must_stop || repair->sides.is_held ||
-	       (repair->disk && resources_hold_sets(repair->view.guest->primitive, "target-role"));
+	       (repair->disk && holds_guest(repair));
 }

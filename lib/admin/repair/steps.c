@@ -163,6 +163,14 @@ static bool has_volume_store(const struct repair *repair)
 	return store_name_parse(get_store(repair), &name, NULL) == 0 && name.is_volume;
 }
 
+/* The hold of another command, such as an unfinished restore, stays that command's. */
+static const char *get_holder(const struct repair *repair)
+{
+	const char *holder = resources_held_by(repair->view.guest->primitive);
+
+	return holder[0] ? holder : REPAIR_COMMAND;
+}
+
 /*
  * Between connected replicas, a checkpoint on a volume reaches the side to keep. Only a Primary can
  * delete it, so the guest must stop before the demotion.
@@ -175,7 +183,7 @@ static int forget_replicated_memory(void *data, struct ferry_error *err)
 	if (!repair->sides.must_stop || repair->sides.dispute != DISPUTE_MISMATCH ||
 	    !has_volume_store(repair))
 		return 0;
-	r = resources_hold_role(repair->view.guest->primitive, "Stopped", "ferry repair",
+	r = resources_hold_role(repair->view.guest->primitive, "Stopped", get_holder(repair),
 				repair->opts->deadline, err);
 	if (r < 0)
 		return r;
@@ -190,7 +198,7 @@ static int demote(void *data, struct ferry_error *err)
 
 	if (!repair->sides.must_stop)
 		return 0;
-	r = resources_hold_role(repair->disk, "Unpromoted", "ferry repair", repair->opts->deadline,
+	r = resources_hold_role(repair->disk, "Unpromoted", REPAIR_COMMAND, repair->opts->deadline,
 				err);
 	for_each_side (side, &repair->sides) {
 		if (r == 0 && side->is_victim)
@@ -366,7 +374,8 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	g_ptr_array_add(ids, (char *)cib_id(repair->disk));
-	g_ptr_array_add(ids, (char *)repair->view.guest->id);
+	if (g_str_equal(get_holder(repair), REPAIR_COMMAND))
+		g_ptr_array_add(ids, (char *)repair->view.guest->id);
 	return resources_release(&held, repair->opts->deadline, err);
 }
 
