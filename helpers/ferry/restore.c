@@ -54,7 +54,8 @@ static int plan(const struct cli *cli, const struct params *options, struct rest
 		return r;
 	if (r == 0)
 		return plan_new(cli, options, restore, conv, err);
-	if (g_strcmp0(options->as, restore->backup->manifest.domain) == 0)
+	if (g_strcmp0(options->as, restore->backup->manifest.domain) == 0 &&
+	    !restore_is_unfinished(restore))
 		return cli_refuse(cli, "as", err,
 				  "that is the original; to overwrite it, leave this out");
 	if (options->params || options->peer || options->tiebreaker || options->network ||

@@ -19,6 +19,12 @@
 
 #define COMMAND "ferry restore"
 
+bool restore_is_unfinished(const struct restore *restore)
+{
+	return restore->guest.id &&
+	       g_str_equal(resources_held_by(restore->guest.view.guest->primitive), COMMAND);
+}
+
 void restore_clear(struct restore *restore)
 {
 	g_clear_pointer(&restore->chain, g_ptr_array_unref);
@@ -395,7 +401,7 @@ int restore_abort(struct restore *restore, struct ferry_error *err)
 	export_close(&client);
 	if (r < 0)
 		return r;
-	if (!guest->id || !g_str_equal(resources_held_by(guest->view.guest->primitive), COMMAND))
+	if (!restore_is_unfinished(restore))
 		return error_set(err, OCF_ERR_ARGS, ENOENT, "--abort: %s has no unfinished restore",
 				 restore->def->name);
 	return admin_guest_release(guest, err);

@@ -38,3 +38,6 @@ int restore_run(struct restore *restore, struct ferry_error *err);
 
 /* Let the guest start again. -EUCLEAN if its disks are partly overwritten. */
 int restore_abort(struct restore *restore, struct ferry_error *err);
+
+/* After restore_plan(): whether an interrupted restore holds the guest stopped. */
+bool restore_is_unfinished(const struct restore *restore);
