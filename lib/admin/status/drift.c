@@ -6,6 +6,7 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/util/run.h"
 #include "lib/util/xml.h"
 
 static uint64_t count_vcpus(const xmlNode *domain)
@@ -91,7 +92,7 @@ static bool has_other_cd(const struct domxml *saved, const struct domxml *live)
 	return false;
 }
 
-/* Returns a sum that depends on the names and texts that XPATH selects, but not on their order. */
+/* Returns a sum of the names, texts and rates that XPATH selects, whatever their order. */
 static unsigned int digest(const xmlNode *domain, const char *xpath)
 {
 	unsigned int sum = 0;
@@ -100,6 +101,14 @@ static unsigned int digest(const xmlNode *domain, const char *xpath)
 		g_autofree char *text = xml_xpath_string(node, "self::*[not(*)]/text()");
 
 		sum += g_str_hash(node->name) * g_str_hash(text ? g_strstrip(text) : "");
+		for (const char *const *rate =
+			     ARGV("@average[. > 0]", "@peak[. > 0]", "@burst[. > 0]");
+		     *rate; rate++) {
+			g_autofree char *value = xml_xpath_string(node, *rate);
+
+			sum += g_str_hash(node->name) * g_str_hash(*rate) *
+			       g_str_hash(value ? value : "");
+		}
 	}
 	return sum;
 }
