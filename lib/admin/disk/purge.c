@@ -6,6 +6,8 @@
 
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/definition/definition.h"
+#include "lib/admin/disk/change.h"
+#include "lib/admin/job/job.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/ops.h"
 #include "lib/checkpoint/store.h"
@@ -96,6 +98,33 @@ static int sweep_device(const struct sweep *sweep, const char *path, struct ferr
 	return r;
 }
 
+/* An unfinished ferry disk can have a volume that is not in CONF. */
+static int sweep_unfinished(const struct sweep *sweep, const struct drbd_conf *conf,
+			    struct ferry_error *err)
+{
+	json_auto struct json_object *journal = NULL;
+	g_auto(GStrv) lvs = NULL;
+	struct disk_change change;
+	int r = job_read_journal(&vm_disk_journal, sweep->name, &journal, err);
+
+	if (r == -ENOENT)
+		return error_ignore(err);
+	if (r == 0)
+		r = disk_change_from_json(journal, &change, err);
+	if (r != 0 || conf->is_tiebreaker || !g_str_equal(change.uuid, sweep->uuid))
+		return r;
+	array_for_each (volume, conf->volumes, conf->nvolumes)
+		if (*volume == (int)change.volume)
+			return 0;
+	r = lvm_list_tagged(change.id, sweep->deadline, &lvs, err);
+	for (char **lv = lvs; r == 0 && *lv; lv++) {
+		g_autofree char *path = g_strconcat("/dev/", *lv, NULL);
+
+		r = sweep_device(sweep, path, err);
+	}
+	return r;
+}
+
 static int sweep_volumes(const struct sweep *sweep, struct ferry_error *err)
 {
 	struct drbd_state state;
@@ -116,7 +145,9 @@ static int sweep_volumes(const struct sweep *sweep, struct ferry_error *err)
 		if (r == 0)
 			r = sweep_device(sweep, conf.meta_disks[i], err);
 	}
-	return r;
+	if (r != 0)
+		return r;
+	return sweep_unfinished(sweep, &conf, err);
 }
 
 static int sweep_file(const struct sweep *sweep, const char *path, bool is_ours,
