@@ -221,8 +221,29 @@ int resources_manage(const struct removal *resources, struct ferry_deadline dead
 			   deadline, err);
 }
 
+/* crm_resource fails if there are several target roles, as there are with a hold. */
 int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
+	g_autofree char *xpath = g_strdup_printf("resources//*[@id='%s']//meta_attributes/"
+						 "nvpair[@name='target-role']",
+						 id);
+	xml_autodoc xmlDoc *cib = NULL;
+	unsigned int count = 0;
+	int r = resources_read_configuration(deadline, &cib, err);
+
+	if (r < 0)
+		return r;
+	xml_for_each_match (pair, xmlDocGetRootElement(cib), xpath) {
+		g_autofree char *xml = g_markup_printf_escaped("<nvpair id='%s' name='target-role' "
+							       "value='Stopped'/>",
+							       cib_id(pair));
+
+		if (r == 0)
+			r = pacemaker_merge("resources", xml, deadline, err);
+		count++;
+	}
+	if (r < 0 || count > 1)
+		return r;
 	return RUN(deadline, NULL, err, "crm_resource", "--resource", id, "--meta",
 		   "--set-parameter", "target-role", "--parameter-value", "Stopped");
 }

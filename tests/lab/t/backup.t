@@ -169,6 +169,7 @@ expect_result "a demotion cancels the backup of a stopped guest" 1 'demotes its 
 none "no action has failed" failures
 admin 'crm -w resource start c-disk-vm1' >/dev/null 2>&1
 wait_until "no ban" 60 ban_exempts node1 vm1 ""
+ferry_killed restore-stopped node1 restore /backup/vm1/LATEST --yes
 succeeds "the guest is purged" node2 remove vm1 --purge --yes
 
 # --- UEFI and TPM
