@@ -174,7 +174,12 @@ static int delete_meta(const struct removal *resources, const char *child,
 
 #define IS_HOLD "@id=concat(../@id, '" CIB_HOLD_SUFFIX "')"
 #define IS_OUR_PAIR "@id=concat(../@id, '-', @name, '" CIB_PAIR_SUFFIX "')"
-#define OTHERS "*[not(" IS_OUR_PAIR ")]"
+/* crmsh adds a target role to every set. The copy in a hold would override the next hold. */
+#define IS_COPY \
+	"@name='target-role' and @value=../../meta_attributes[not(" IS_HOLD \
+	")]/nvpair[@name='target-role']/@value"
+#define IS_RELEASED "(" IS_OUR_PAIR " or (" IS_COPY "))"
+#define OTHERS "*[not(" IS_RELEASED ")]"
 
 bool resources_has_hold(const xmlNode *resource)
 {
@@ -209,7 +214,7 @@ int resources_release(const struct removal *resources, struct ferry_deadline dea
 	return delete_meta(resources,
 			   "meta_attributes[" IS_HOLD "]/descendant-or-self::*["
 			   "(self::meta_attributes and not(" OTHERS ")) or "
-			   "(" IS_OUR_PAIR " and ../" OTHERS ")]",
+			   "(" IS_RELEASED " and ../" OTHERS ")]",
 			   deadline, err);
 }
 

@@ -139,6 +139,7 @@ ok "a half-restored guest does not start" prints 'only partly restored' on node1
 ok "nor does it run for a moment" no traced "$since" ' resumed vm1'
 admin 'crm resource stop vm1' >/dev/null 2>&1
 succeeds "the third is restored" node1 restore "$third" --yes
+none "no hold is left" matching ferry-hold admin 'cibadmin -Q -o resources'
 on "$saved_on" "cp -a /run/store/. $STORE"
 admin 'crm -w resource start vm1' >/dev/null 2>&1
 at=$(locate_resource vm1)
