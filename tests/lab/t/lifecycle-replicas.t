@@ -49,7 +49,8 @@ admin 'crm -w resource start vm1' >/dev/null 2>&1
 changes
 break_disk node3
 must "a disk fails" await_disk_only_on "node1 node2"
-on node3 'lvremove -qy vg0/vm1-drbd0' >/dev/null
+# LVM does not recognize the table that break_disk has loaded.
+must "its volume is deleted" on node3 'dmsetup remove vg0-vm1--drbd0 && lvremove -qy vg0/vm1-drbd0'
 repairs "it is repaired" node1 vm1
 is "the new volume is thin too" "$(allocated vm1-drbd0)" "0 0 0"
 check_replica node3
