@@ -36,12 +36,20 @@ struct session {
 	off_t log_read;
 };
 
+/* An end that is too busy to read needs no more heartbeats, and they must not block a message. */
+static int send_heartbeat(int fd)
+{
+	struct pollfd room = { .fd = fd, .events = POLLOUT };
+
+	return poll(&room, 1, 0) > 0 ? io_write_all(fd, "\n", 1) : 0;
+}
+
 static void *beat(void *arg)
 {
 	struct session *session = arg;
 
 	g_mutex_lock(&session->mutex);
-	while (!session->closing && io_write_all(session->out, "\n", 1) == 0)
+	while (!session->closing && send_heartbeat(session->out) == 0)
 		g_cond_wait_until(&session->closed, &session->mutex,
 				  g_get_monotonic_time() + HEARTBEAT_US);
 	g_mutex_unlock(&session->mutex);
