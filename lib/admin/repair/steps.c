@@ -501,7 +501,10 @@ static int check_result(const struct repair *repair, struct ferry_error *err)
 	    !(named && state_has_current_replica(named, view.guest)))
 		return error_fail(err, ENOTCONN, "it is still not redundant: %s; see ferry status",
 				  state.redundancy_problem);
-	if (state.missing || state.failed)
+	if (!g_str_equal(get_holder(repair), REPAIR_COMMAND))
+		log_warning("%s has stopped %s, and is unfinished; run that again",
+			    get_holder(repair), view.guest->id);
+	else if (state.missing || state.failed)
 		return error_fail(err, EIO,
 				  "its replicas and files are in order, but it has failed or is "
 				  "not running; run: ferry recover %s",

@@ -116,7 +116,7 @@ succeeds "a disk is lost" node1 disk remove vm1 vdb --yes
 ferry_killed disk-attach node1 restore "$full" --yes
 restores "the full backup is restored" "$full" "$sum1"
 ferry_killed restore-stopped node1 restore "$second" --yes
-ferry node2 repair vm1
+succeeds "a repair finds no fault" node2 repair vm1
 ferry node2 restart vm1
 expect_result "a repair and a restart leave it alone" 1 'ferry restore has stopped vm1'
 succeeds "a restore is undone" node1 restore "$second" --abort
