@@ -491,13 +491,13 @@ static int attach(struct context *ctx, struct ferry_error *err)
 	return r;
 }
 
-static int require_local_data(const struct context *ctx, struct ferry_error *err)
+static int require_local_data(struct context *ctx, struct ferry_error *err)
 {
 	struct drbd_state state = ctx->state;
 
 	if (ctx->change.action == DISK_ADD)
 		forget_volume(&state, (int)ctx->change.volume);
-	if (drbd_all_uptodate(&state))
+	if (state.role != DRBD_PRIMARY || drbd_all_uptodate(&state))
 		return 0;
 	return error_fail(err, EIO, "the Primary of %s depends on a peer's data; see ferry status",
 			  ctx->change.resource);
@@ -511,10 +511,8 @@ static int isolate(struct context *ctx, struct ferry_error *err)
 {
 	int r = 0;
 
-	if (drbd_module_major() < 9)
+	if (drbd_module_major() < 9 || ctx->state.role == DRBD_PRIMARY)
 		return 0;
-	if (ctx->state.role == DRBD_PRIMARY)
-		return require_local_data(ctx, err);
 	drbd_for_each_peer (peer, &ctx->state) {
 		/* A Primary refuses if it is alone with a volume. It then fences this node. */
 		if (peer->connected && drbd_disconnect_peer(ctx->change.resource, peer, false,
@@ -890,6 +888,7 @@ static const struct node_step steps[] = {
 	{ "end", .run = delete_journal },
 	{ "create", .run = create },
 	{ "attach", .run = attach, .is_atomic = true },
+	{ "check-data", .run = require_local_data },
 	{ "isolate", .run = isolate },
 	{ "stop-connecting", .run = stop_connecting },
 	{ "reconnect", .run = reconnect },

@@ -78,12 +78,17 @@ static int isolate_and_call(void *arg, struct detached *self, struct ferry_error
 {
 	const struct isolated_step *step = arg;
 	struct disk_job *job = step->job;
+	const bool was_uneven = job->change.uneven;
 	const struct disk_node *primary;
 	int r = hold_primary(job, &primary, err);
 
-	if (r < 0)
+	if (r == 0)
+		r = disk_call(job, primary, "check-data", NULL, err);
+	if (r < 0) {
+		call_or_warn(forbid_migration, job, was_uneven);
 		return r;
-	r = call_in_order(job, "isolate", primary, true, err);
+	}
+	r = disk_call_all(job, "isolate", false, NULL, err);
 	if (r == 0)
 		r = call_in_order(job, step->name, primary,
 				  json_get_number(primary->facts, "drbd") >= 9, err);
