@@ -67,10 +67,36 @@ static void test_changes(void **state)
 	expect("</devices>", "<interface type='user'/></devices>", "network interfaces");
 }
 
+static struct parsed_domain parse_with_rate(const char *attributes)
+{
+	g_autofree char *xml =
+		g_strdup_printf("<domain type='kvm'><name>vm1</name><devices><interface "
+				"type='user'><bandwidth><inbound "
+				"%s/></bandwidth></interface></devices></domain>",
+				attributes);
+
+	return parse(xml);
+}
+
+static void test_bandwidth(void **state)
+{
+	const struct parsed_domain saved = parse_with_rate("average='100' peak='0'");
+	const struct parsed_domain same = parse_with_rate("average='100'");
+	const struct parsed_domain other = parse_with_rate("average='200'");
+
+	(void)state;
+	assert_null(drift_find(&saved, &same));
+	assert_non_null(drift_find(&saved, &other));
+	release(saved);
+	release(same);
+	release(other);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_changes),
+		cmocka_unit_test(test_bandwidth),
 	};
 
 	return cmocka_run_group_tests_name("drift", tests, NULL, NULL);
