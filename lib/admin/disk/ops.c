@@ -495,7 +495,7 @@ static int require_local_data(struct context *ctx, struct ferry_error *err)
 {
 	struct drbd_state state = ctx->state;
 
-	if (ctx->change.action == DISK_ADD)
+	if (ctx->change.action != DISK_GROW)
 		forget_volume(&state, (int)ctx->change.volume);
 	if (state.role != DRBD_PRIMARY || drbd_all_uptodate(&state))
 		return 0;
@@ -537,6 +537,17 @@ static int stop_connecting(struct context *ctx, struct ferry_error *err)
 			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
 		}
 	return r;
+}
+
+static int drop_connection(struct context *ctx, struct ferry_error *err)
+{
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+
+	if (ctx->state.role == DRBD_PRIMARY || !ctx->state.exists || drbd_standalone(&ctx->state))
+		return 0;
+	return RUN(ctx->deadline, NULL, err, "drbdadm", "--config-file",
+		   drbd_snapshot_path(ctx->change.resource, path), "disconnect", "--force",
+		   ctx->change.resource);
 }
 
 static int reconnect(struct context *ctx, struct ferry_error *err)
@@ -891,6 +902,7 @@ static const struct node_step steps[] = {
 	{ "check-data", .run = require_local_data },
 	{ "isolate", .run = isolate },
 	{ "stop-connecting", .run = stop_connecting },
+	{ "drop-connection", .run = drop_connection },
 	{ "reconnect", .run = reconnect },
 	{ "connect", .run = await_peers },
 	{ "plug", .run = plug },

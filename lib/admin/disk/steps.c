@@ -65,6 +65,24 @@ static void reconnect_after_failure(struct disk_job *job)
 		disk_call(job, node, "reconnect", NULL, NULL);
 }
 
+static bool has_drbd9(const struct disk_job *job)
+{
+	return json_get_number(job->nodes[0].facts, "drbd") >= 9;
+}
+
+/*
+ * If nodes of DRBD 8.4 have connected while they had different volumes, as after a reboot, that
+ * connection begins no resync and blocks each change of a role. Its state does not show this.
+ */
+static int drop_uneven_connection(struct disk_job *job, const struct disk_node *primary,
+				  struct ferry_error *err)
+{
+	if (has_drbd9(job) || job->change.action == DISK_GROW ||
+	    disk_call(job, primary, "check-data", NULL, NULL) < 0)
+		return 0;
+	return disk_call_all(job, "drop-connection", false, NULL, err);
+}
+
 struct isolated_step {
 	struct disk_job *job;
 	const char *name;
@@ -90,8 +108,11 @@ static int isolate_and_call(void *arg, struct detached *self, struct ferry_error
 	}
 	r = disk_call_all(job, "isolate", false, NULL, err);
 	if (r == 0)
-		r = call_in_order(job, step->name, primary,
-				  json_get_number(primary->facts, "drbd") >= 9, err);
+		r = call_in_order(job, step->name, primary, has_drbd9(job), err);
+	if (r == 0 && was_uneven)
+		r = drop_uneven_connection(job, primary, err);
+	if (r == 0 && !has_drbd9(job))
+		r = disk_call_all(job, "reconnect", false, NULL, err);
 	if (r == 0)
 		return disk_call_all(job, "connect", false, NULL, err);
 	reconnect_after_failure(job);
@@ -122,6 +143,7 @@ static int unplug(void *data, struct ferry_error *err)
 static int detach(void *data, struct ferry_error *err)
 {
 	struct disk_job *job = data;
+	const bool was_uneven = job->change.uneven;
 	const struct disk_node *primary;
 	int r = hold_primary(job, &primary, err);
 
@@ -130,11 +152,16 @@ static int detach(void *data, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = disk_call_all(job, "stop-connecting", false, NULL, err);
+	if (r == 0 && was_uneven)
+		r = drop_uneven_connection(job, primary, err);
 	if (r == 0)
 		r = call_in_order(job, "detach", primary, true, err);
 	if (r == 0)
-		return disk_call_all(job, "reconnect", false, NULL, err);
-	reconnect_after_failure(job);
+		r = disk_call_all(job, "reconnect", false, NULL, err);
+	if (r < 0)
+		reconnect_after_failure(job);
+	else if (was_uneven && !has_drbd9(job))
+		call_or_warn(disk_call_all, job, "connect", false, NULL);
 	return r;
 }
 
