@@ -569,6 +569,11 @@ static int await_peers(struct context *ctx, struct ferry_error *err)
 			  ctx->change.resource, text);
 }
 
+static int adjust(struct context *ctx, struct ferry_error *err)
+{
+	return ctx->state.exists ? drbd_up(ctx->change.resource, ctx->deadline, err) : 0;
+}
+
 /* Removing */
 
 /* Fail if the volume's GATE stays in use. */
@@ -905,6 +910,7 @@ static const struct node_step steps[] = {
 	{ "drop-connection", .run = drop_connection },
 	{ "reconnect", .run = reconnect },
 	{ "connect", .run = await_peers },
+	{ "adjust", .run = adjust, .is_atomic = true },
 	{ "plug", .run = plug },
 	{ "unplug", .run = unplug },
 	{ "tag", .run = tag },

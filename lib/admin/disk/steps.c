@@ -131,7 +131,12 @@ static int call_isolated(struct disk_job *job, const char *step, struct ferry_er
 
 static int attach(void *data, struct ferry_error *err)
 {
-	return call_isolated(data, "attach", err);
+	const int r = call_isolated(data, "attach", err);
+
+	if (r < 0 || has_drbd9(data))
+		return r;
+	/* DRBD 8.4 has taken the default resync settings from the peer that had no disk yet. */
+	return disk_call_all(data, "adjust", false, NULL, err);
 }
 
 static int unplug(void *data, struct ferry_error *err)
