@@ -134,8 +134,8 @@ other=$(peer_of "$(locate_resource vm1)")
 succeeds "it migrates, with a gap in its volumes" node1 migrate vm1 "$other"
 none "no action has failed" failures
 
-stop_vm
 ferry_killed disk-create node1 disk add vm1 vdd 4M
+stop_vm
 on node2 'lvchange -qq --deltag $(lvs --noheadings -o lv_tags vg0/vm1-drbd2) vg0/vm1-drbd2'
 ferry_killed volume-purged node1 remove vm1 --purge --yes
 succeeds "the purge is finished" node2 remove vm1 --purge --yes
