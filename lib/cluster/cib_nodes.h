@@ -77,3 +77,8 @@ uint64_t cib_seconds(const char *value);
  */
 #define CIB_HOLD_SUFFIX "-ferry-hold"
 #define CIB_PAIR_SUFFIX "-by-ferry"
+
+/* The commands that hold a resource in a role, as the hold's pair "description" names them */
+#define CIB_HOLDER_REPAIR "ferry repair"
+#define CIB_HOLDER_RESTART "ferry restart"
+#define CIB_HOLDER_RESTORE "ferry restore"

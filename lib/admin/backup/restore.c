@@ -17,12 +17,11 @@
 #include "lib/util/run.h"
 #include "lib/util/units.h"
 
-#define COMMAND "ferry restore"
-
 bool restore_is_unfinished(const struct restore *restore)
 {
 	return restore->guest.id &&
-	       g_str_equal(resources_held_by(restore->guest.view.guest->primitive), COMMAND);
+	       g_str_equal(resources_held_by(restore->guest.view.guest->primitive),
+			   CIB_HOLDER_RESTORE);
 }
 
 void restore_clear(struct restore *restore)
@@ -228,7 +227,7 @@ int restore_plan(struct restore *restore, struct ferry_error *err)
 static int stop(void *data, struct ferry_error *err)
 {
 	struct restore *restore = data;
-	const int r = admin_guest_stop(&restore->guest, COMMAND, err);
+	const int r = admin_guest_stop(&restore->guest, CIB_HOLDER_RESTORE, err);
 
 	if (r == 0)
 		trace_event("restore-stopped", "%s", restore->guest.id);

@@ -196,9 +196,14 @@ bool resources_hold_sets(const xmlNode *resource, const char *name)
 
 const char *resources_held_by(const xmlNode *resource)
 {
-	return cib_attr(xml_xpath_node(resource, "meta_attributes[" IS_HOLD
-						 "]/nvpair[@name='description'][" IS_OUR_PAIR "]"),
-			"value");
+	const xmlNode *pair =
+		xml_xpath_node(resource, "meta_attributes[" IS_HOLD
+					 "]/nvpair[@name='description'][" IS_OUR_PAIR "]");
+
+	if (pair)
+		return cib_attr(pair, "value");
+	/* Earlier versions named no command, and only their repair held a role. */
+	return resources_hold_sets(resource, "target-role") ? CIB_HOLDER_REPAIR : "";
 }
 
 bool resources_is_held(const xmlNode *resource)

@@ -58,7 +58,10 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 /* Returns the command, such as "ferry restart", that holds RESOURCE in a role; or "". */
 const char *resources_held_by(const xmlNode *resource);
 
-/* Let COMMAND hold RESOURCE in ROLE, and wait. A guest is not saved for such a stop. */
+/*
+ * Let COMMAND, one of CIB_HOLDER_*, hold RESOURCE in ROLE, and wait. A guest that is stopped for a
+ * restart or a restore is shut down, whatever its stop_mode.
+ */
 int resources_hold_role(const xmlNode *resource, const char *role, const char *command,
 			struct ferry_deadline deadline, struct ferry_error *err);
 

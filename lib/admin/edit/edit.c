@@ -9,13 +9,13 @@
 #include "lib/admin/definition/definition.h"
 #include "lib/admin/edit/changes.h"
 #include "lib/admin/preflight/check_target.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 #include "lib/vm/guest/definition.h"
 #include "lib/vm/resource/local.h"
 
-#define RESTART "ferry restart"
 #define SCHEMA "/usr/share/libvirt/schemas/domain.rng"
 #define WITHOUT_ADDRESS "devices/interface[not(mac/@address)]"
 
@@ -164,11 +164,11 @@ static int check_restart(const struct admin_guest *guest, struct ferry_error *er
 int edit_restart(struct admin_guest *guest, struct ferry_error *err)
 {
 	const bool is_resumed =
-		g_str_equal(resources_held_by(guest->view.guest->primitive), RESTART);
+		g_str_equal(resources_held_by(guest->view.guest->primitive), CIB_HOLDER_RESTART);
 	int r = is_resumed ? 0 : check_restart(guest, err);
 
 	if (r == 0)
-		r = admin_guest_stop(guest, RESTART, err);
+		r = admin_guest_stop(guest, CIB_HOLDER_RESTART, err);
 	if (r < 0)
 		return r;
 	trace_event("restart-stopped", "%s", guest->id);

@@ -283,7 +283,7 @@ int repair_connect(const struct repair *repair, const struct side *side, struct 
 
 static bool holds_guest(const struct repair *repair)
 {
-	return g_str_equal(resources_held_by(repair->view.guest->primitive), REPAIR_COMMAND);
+	return g_str_equal(resources_held_by(repair->view.guest->primitive), CIB_HOLDER_REPAIR);
 }
 
 bool repair_stops_guest(const struct repair *repair)

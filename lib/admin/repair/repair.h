@@ -80,9 +80,6 @@ int repair_begin(struct repair *repair, struct ferry_error *err);
 /* Whether this repair, or one that was interrupted, keeps the guest from running. */
 bool repair_stops_guest(const struct repair *repair);
 
-/* For resources_held_by() */
-#define REPAIR_COMMAND "ferry repair"
-
 /*
  * If so, wait for the resync, and let the guest start. The repairs of all its disks must have
  * begun, or it could boot with one disk of each side.

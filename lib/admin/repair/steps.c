@@ -168,7 +168,7 @@ static const char *get_holder(const struct repair *repair)
 {
 	const char *holder = resources_held_by(repair->view.guest->primitive);
 
-	return holder[0] ? holder : REPAIR_COMMAND;
+	return holder[0] ? holder : CIB_HOLDER_REPAIR;
 }
 
 /*
@@ -198,8 +198,8 @@ static int demote(void *data, struct ferry_error *err)
 
 	if (!repair->sides.must_stop)
 		return 0;
-	r = resources_hold_role(repair->disk, "Unpromoted", REPAIR_COMMAND, repair->opts->deadline,
-				err);
+	r = resources_hold_role(repair->disk, "Unpromoted", CIB_HOLDER_REPAIR,
+				repair->opts->deadline, err);
 	for_each_side (side, &repair->sides) {
 		if (r == 0 && side->is_victim)
 			r = repair_update_state(repair, side, 0, err);
@@ -374,7 +374,7 @@ int repair_release(struct repair *repair, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	g_ptr_array_add(ids, (char *)cib_id(repair->disk));
-	if (g_str_equal(get_holder(repair), REPAIR_COMMAND))
+	if (g_str_equal(get_holder(repair), CIB_HOLDER_REPAIR))
 		g_ptr_array_add(ids, (char *)repair->view.guest->id);
 	return resources_release(&held, repair->opts->deadline, err);
 }
@@ -501,7 +501,7 @@ static int check_result(const struct repair *repair, struct ferry_error *err)
 	    !(named && state_has_current_replica(named, view.guest)))
 		return error_fail(err, ENOTCONN, "it is still not redundant: %s; see ferry status",
 				  state.redundancy_problem);
-	if (!g_str_equal(get_holder(repair), REPAIR_COMMAND))
+	if (!g_str_equal(get_holder(repair), CIB_HOLDER_REPAIR))
 		log_warning("%s has stopped %s, and is unfinished; run that again",
 			    get_holder(repair), view.guest->id);
 	else if (state.missing || state.failed)

@@ -644,21 +644,26 @@ static const char *find_disabled_part(const struct view *view, const struct mana
 	return NULL;
 }
 
+static bool is_held_by_repair(const struct managed_guest *guest)
+{
+	ptr_array_for_each (const xmlNode, disk, guest->disks)
+		if (resources_hold_sets(disk, "target-role"))
+			return true;
+	return g_str_equal(resources_held_by(guest->primitive), CIB_HOLDER_REPAIR);
+}
+
 static void warn_of_missing(const struct view *view, const struct managed_guest *guest,
 			    struct guest_state *state)
 {
 	const char *disabled = find_disabled_part(view, guest);
 
 	attend(state, PROBLEM_NOT_RUNNING, "", "it should be running");
-	ptr_array_for_each (const xmlNode, disk, guest->disks)
-		if (resources_hold_sets(disk, "target-role")) {
-			advise(state,
-			       "a repair has stopped it; if that was interrupted, run it again: "
-			       "ferry repair %s",
-			       guest->id);
-			return;
-		}
-	if (resources_hold_sets(guest->primitive, "target-role"))
+	if (is_held_by_repair(guest))
+		advise(state,
+		       "a repair has stopped it; if that was interrupted, run it again: ferry "
+		       "repair %s",
+		       guest->id);
+	else if (resources_hold_sets(guest->primitive, "target-role"))
 		advise(state, "%s has stopped it; if that was interrupted, run it again",
 		       resources_held_by(guest->primitive));
 	else if (disabled)

@@ -678,13 +678,13 @@ static void read_reason(const struct vm_opts *opts, struct stop_reason *reason)
 	reason->side_effect = is_caused_by_history(opts, cib, deadline);
 }
 
-/* ferry restart, restore and repair stop a guest in order to boot it. */
-static bool is_held_by_command(const struct vm_opts *opts, const struct stop_reason *reason)
+/* ferry restart and ferry restore stop a guest in order to boot it. */
+static bool is_held_for_boot(const struct vm_opts *opts, const struct stop_reason *reason)
 {
 	g_autofree char *xpath =
 		g_strdup_printf("configuration/resources//nvpair[@id='%s" CIB_HOLD_SUFFIX
-				"-target-role" CIB_PAIR_SUFFIX "']",
-				opts->instance);
+				"-description" CIB_PAIR_SUFFIX "'][@value='%s' or @value='%s']",
+				opts->instance, CIB_HOLDER_RESTART, CIB_HOLDER_RESTORE);
 
 	return name_valid(opts->instance) &&
 	       xml_xpath_node(xmlDocGetRootElement(reason->cib), xpath);
@@ -712,7 +712,7 @@ static void override_stop_mode(struct vm_opts *opts, const char *domain,
 			log_warning("%s: not saved, because a monitor script has failed", domain);
 			opts->stop_mode = VM_STOP_SHUTDOWN;
 		} else if (opts->instance && !reason->wanted &&
-			   (opts->shutdown_if_disabled || is_held_by_command(opts, reason))) {
+			   (opts->shutdown_if_disabled || is_held_for_boot(opts, reason))) {
 			opts->stop_mode = VM_STOP_SHUTDOWN;
 		}
 	}
