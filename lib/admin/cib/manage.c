@@ -237,12 +237,15 @@ int resources_disable(const char *id, struct ferry_deadline deadline, struct fer
 	g_autofree char *xpath = g_strdup_printf("resources//*[@id='%s']//meta_attributes/"
 						 "nvpair[@name='target-role']",
 						 id);
+	g_autofree char *second = g_strdup_printf("(%s)[2]", xpath);
 	xml_autodoc xmlDoc *cib = NULL;
-	unsigned int count = 0;
 	int r = resources_read_configuration(deadline, &cib, err);
 
 	if (r < 0)
 		return r;
+	if (!xml_xpath_node(xmlDocGetRootElement(cib), second))
+		return RUN(deadline, NULL, err, "crm_resource", "--resource", id, "--meta",
+			   "--set-parameter", "target-role", "--parameter-value", "Stopped");
 	xml_for_each_match (pair, xmlDocGetRootElement(cib), xpath) {
 		g_autofree char *xml = g_markup_printf_escaped("<nvpair id='%s' name='target-role' "
 							       "value='Stopped'/>",
@@ -250,12 +253,8 @@ int resources_disable(const char *id, struct ferry_deadline deadline, struct fer
 
 		if (r == 0)
 			r = pacemaker_merge("resources", xml, deadline, err);
-		count++;
 	}
-	if (r < 0 || count > 1)
-		return r;
-	return RUN(deadline, NULL, err, "crm_resource", "--resource", id, "--meta",
-		   "--set-parameter", "target-role", "--parameter-value", "Stopped");
+	return r;
 }
 
 int resources_set_param(const char *id, const char *name, const char *value,
