@@ -123,20 +123,23 @@ network_disk() {
 		"name='x'><host name='node1' port='$1'/></source><target dev='vdb'/><readonly/>" \
 		"</disk>&,"
 }
-with_edit "$DATA_NODES" $XML "$(network_disk 22)" "a network disk whose port is open" 0
+# An edit on the guest's own node is also a change that waits for a restart.
+waits=unsaved-change:vm1:node1
+with_edit "$DATA_NODES" $XML "$(network_disk 22)" "a network disk whose port is open" "1 $waits"
 with_edit "$DATA_NODES" $XML "$(network_disk 23)" "... and one whose port is closed" \
-	"2 cannot-start:vm1:node1 cannot-start:vm1:node2"
+	"2 cannot-start:vm1:node1 cannot-start:vm1:node2 $waits"
 on node2 "virsh -q define $XML && virsh -q autostart vm1" >/dev/null
 finds "autostart on the peer" "2 autostart:vm1:node2"
 on node2 'virsh -q undefine vm1' >/dev/null
 on node1 'truncate -s 1M /srv/image'
 with_edit "$DATA_NODES" $XML "s,</os>,<loader type='rom'>/srv/image</loader>&," \
-	"missing firmware" "2 cannot-start:vm1:node2"
+	"missing firmware" "2 cannot-start:vm1:node2 $waits"
 drive="<disk type='file' device='cdrom'><source file='/srv/image'/><target dev='hdd'/></disk>"
-with_edit "$DATA_NODES" $XML "s,</devices>,$drive&," "a missing CD image" "1 cd-image:vm1:node2"
+with_edit "$DATA_NODES" $XML "s,</devices>,$drive&," "a missing CD image" \
+	"1 cd-image:vm1:node2 $waits"
 model="<cpu mode='custom' check='full'><model>Skylake-Server</model></cpu>"
 with_edit "$DATA_NODES" $XML "/<cpu /,/<.cpu>/d; s,</os>,&$model," "a CPU that no node has" \
-	"2 cpu:vm1:node1 cpu:vm1:node2"
+	"2 cpu:vm1:node1 cpu:vm1:node2 $waits"
 
 # --- DRBD's files
 with_edit node2 $RES '1i # a comment' "a comment in DRBD's file" 0
