@@ -244,15 +244,28 @@ int backup_add_file(struct backup *backup, const char *name, struct ferry_error 
 	return r < 0 ? error_errno(err, r, "%s/%s", backup->path, name) : 0;
 }
 
-/* Not every file system has symbolic links, and a copy may have made a directory of this one. */
-static void link_latest(const char *series, const char *name)
+/*
+ * The link may be missing, because not every file system has links. But it must never lead a
+ * restore to an older backup, as it would if a copy has made a directory of it.
+ */
+static int link_latest(const char *series, const char *name, struct ferry_error *err)
 {
 	g_autofree char *link = g_build_filename(series, BACKUP_LATEST, NULL);
 	g_autofree char *new = g_build_filename(series, ".ferry-latest", NULL);
+	int cause;
 
 	unlink(new);
-	if (symlink(name, new) < 0 || rename(new, link) < 0)
-		log_warning("%s does not name the latest backup: %s", link, strerror(errno));
+	if (symlink(name, new) == 0 && rename(new, link) == 0)
+		return 0;
+	cause = errno;
+	unlink(new);
+	if (access(link, F_OK) == 0 || errno != ENOENT)
+		return error_fail(err, cause,
+				  "the backup %s is complete, but %s cannot be made to name it "
+				  "(%s); rename that",
+				  name, link, strerror(cause));
+	log_warning("cannot create %s: %s", link, strerror(cause));
+	return 0;
 }
 
 int backup_publish(struct backup *backup, struct ferry_error *err)
@@ -267,7 +280,7 @@ int backup_publish(struct backup *backup, struct ferry_error *err)
 	g_autofree char *series = g_path_get_dirname(backup->path),
 			*name = format_name(&backup->manifest);
 	g_autofree char *path = g_build_filename(series, name, NULL);
-	const int r = io_replace_file(file, text, strlen(text), 0600);
+	int synced, r = io_replace_file(file, text, strlen(text), 0600);
 
 	if (r < 0)
 		return file_error(file, r, err);
@@ -275,8 +288,9 @@ int backup_publish(struct backup *backup, struct ferry_error *err)
 		return error_errno(err, errno, "%s", path);
 	g_free(backup->path);
 	backup->path = take_ptr(path);
-	link_latest(series, name);
-	return file_error(series, io_sync(series), err);
+	r = link_latest(series, name, err);
+	synced = file_error(series, io_sync(series), err);
+	return r < 0 ? r : synced;
 }
 
 /* The manifest goes last, so that the next run can finish this. */

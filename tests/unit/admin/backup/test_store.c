@@ -34,7 +34,7 @@ static void add_file(struct backup *backup, const char *name, const void *data, 
 }
 
 /* The image has only a header, with BACKING. Unless that is "", the previous one is the parent. */
-static void make(int sequence, const char *backing)
+static int publish(int sequence, const char *backing)
 {
 	struct backup backup = { g_build_filename(series, ".new", NULL),
 				 { .domain = "vm1",
@@ -44,6 +44,7 @@ static void make(int sequence, const char *backing)
 				   .ndisks = 1,
 				   .disks = { { "vda", 512, backing[0] } } } };
 	char header[4096] = "QFI\373\0\0\0\3";
+	int r;
 
 	header[14] = 1;
 	header[19] = (char)strlen(backing);
@@ -57,8 +58,14 @@ static void make(int sequence, const char *backing)
 	assert_int_equal(io_make_dirs(backup.path, 0700), 0);
 	add_file(&backup, BACKUP_XML, "x", 1);
 	add_file(&backup, "vda.qcow2", header, sizeof header);
-	assert_int_equal(backup_publish(&backup, NULL), 0);
+	r = backup_publish(&backup, NULL);
 	g_free(backup.path);
+	return r;
+}
+
+static void make(int sequence, const char *backing)
+{
+	assert_int_equal(publish(sequence, backing), 0);
 }
 
 static void begin(void)
@@ -106,6 +113,16 @@ static void test_damage_and_foreign_files_are_found(void **state)
 	end();
 }
 
+static void test_an_old_latest_fails_the_backup(void **state)
+{
+	begin();
+	assert_int_equal(remove(path_of(1, "../" BACKUP_LATEST)), 0);
+	assert_int_equal(io_make_dirs(path_of(1, "../" BACKUP_LATEST), 0700), 0);
+	assert_int_equal(publish(5, ""), -EISDIR);
+	assert_int_equal(verify(5), 0);
+	end();
+}
+
 static void test_only_what_nothing_needs_is_pruned(void **state)
 {
 	begin();
@@ -143,6 +160,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_damage_and_foreign_files_are_found),
+		cmocka_unit_test(test_an_old_latest_fails_the_backup),
 		cmocka_unit_test(test_only_what_nothing_needs_is_pruned),
 		cmocka_unit_test(test_a_renamed_backup_keeps_its_chain),
 		cmocka_unit_test(test_an_unreadable_parent_prevents_pruning),
