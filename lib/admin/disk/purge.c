@@ -31,7 +31,6 @@ struct sweep {
 	char name[NAME_SIZE], uuid[UUID_SIZE], resource[NAME_SIZE];
 	bool apply;
 	struct json_object *deleted, *kept;
-	GPtrArray *ids; /* of the checkpoints in one store */
 	struct ferry_deadline deadline;
 };
 
@@ -42,39 +41,16 @@ static void list(struct json_object *array, const char *what, const char *remark
 	json_append(array, json_object_new_string(text));
 }
 
-static int select_checkpoint(void *arg, const char *id, const struct manifest *manifest,
-			     const struct ferry_error *cause)
+static int sweep_store(const struct sweep *sweep, const char *store_name, struct ferry_error *err)
 {
-	const struct sweep *sweep = arg;
+	const struct checkpoint_filter filter = { sweep->name, sweep->resource,
+						  .uuid = sweep->uuid };
+	const int r = checkpoint_delete_matching(store_name, &filter, !sweep->apply,
+						 sweep->deadline, err);
 
-	if (manifest && g_str_equal(manifest->resource, sweep->resource) &&
-	    g_str_equal(manifest->uuid, sweep->uuid))
-		g_ptr_array_add(sweep->ids, g_strdup(id));
-	return 0;
-}
-
-static int sweep_store(struct sweep *sweep, const char *store_name, struct ferry_error *err)
-{
-	g_autoptr(GPtrArray) ids = sweep->ids = g_ptr_array_new_with_free_func(g_free);
-	char path[STORE_NAME_SIZE];
-	struct drbd_state state;
-	struct store_name name;
-	struct store store;
-	int r = store_name_parse(store_name, &name, err);
-
-	if (r == 0 && name.is_volume)
-		r = drbd_get_state(name.resource, sweep->deadline, &state, err);
-	if (r < 0 || (name.is_volume && state.role != DRBD_PRIMARY))
-		return r;
-	r = checkpoint_store(&name, sweep->deadline, path, &store, err);
-	if (r == 0)
-		r = store_each(&store, sweep->name, select_checkpoint, sweep, err);
-	if (ids->len > 0)
+	if (r > 0)
 		list(sweep->deleted, "its checkpoints in ", store_name);
-	ptr_array_for_each (const char, id, ids)
-		if (r == 0 && sweep->apply)
-			r = store_remove(&store, sweep->name, id, err);
-	return r;
+	return MIN(r, 0);
 }
 
 static int sweep_device(const struct sweep *sweep, const char *path, struct ferry_error *err)

@@ -607,61 +607,22 @@ const struct node_op repair_op_restart_resync = { "repair-restart-resync", resta
 
 /* Checkpoints */
 
-struct selection {
-	char name[NAME_SIZE], resource[NAME_SIZE], saved_by[NAME_SIZE];
-	GPtrArray *ids;
-};
-
-static int select_checkpoint(void *arg, const char *id, const struct manifest *manifest,
-			     const struct ferry_error *cause)
-{
-	const struct selection *selection = arg;
-
-	if (manifest && g_str_equal(manifest->resource, selection->resource) &&
-	    g_str_equal(manifest->node, selection->saved_by))
-		g_ptr_array_add(selection->ids, g_strdup(id));
-	return 0;
-}
-
-static int forget_in(const char *store_name, struct selection *selection,
-		     struct ferry_deadline deadline, struct ferry_error *err)
-{
-	g_autoptr(GPtrArray) ids = selection->ids = g_ptr_array_new_with_free_func(g_free);
-	char path[STORE_NAME_SIZE];
-	struct drbd_state state;
-	struct store_name name;
-	struct store store;
-	int r = store_name_parse(store_name, &name, err);
-
-	if (r == 0 && name.is_volume)
-		r = drbd_get_state(name.resource, deadline, &state, err);
-	if (r < 0 || (name.is_volume && state.role != DRBD_PRIMARY))
-		return r;
-	r = checkpoint_store(&name, deadline, path, &store, err);
-	if (r == 0)
-		r = store_each(&store, selection->name, select_checkpoint, selection, err);
-	ptr_array_for_each (const char, id, ids)
-		if (r == 0)
-			r = store_remove(&store, selection->name, id, err);
-	return r;
-}
-
 static int forget(struct json_object *args, struct json_object *reply,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *store = json_get_optional(args, "store");
-	struct selection selection;
+	char domain[NAME_SIZE], resource[NAME_SIZE], saved_by[NAME_SIZE];
+	const struct checkpoint_filter filter = { domain, resource, .saved_by = saved_by };
 	int r = 0;
 
-	if (json_read_string(args, "name", domain_name_valid, selection.name, NAME_SIZE, err) < 0 ||
-	    json_read_string(args, "resource", name_valid, selection.resource, NAME_SIZE, err) <
-		    0 ||
-	    json_read_string(args, "saved_by", name_valid, selection.saved_by, NAME_SIZE, err) < 0)
+	if (json_read_string(args, "name", domain_name_valid, domain, NAME_SIZE, err) < 0 ||
+	    json_read_string(args, "resource", name_valid, resource, NAME_SIZE, err) < 0 ||
+	    json_read_string(args, "saved_by", name_valid, saved_by, NAME_SIZE, err) < 0)
 		return -EINVAL;
-	for (const char *const *name = ARGV(STORE_DEFAULT, STORE_FALLBACK, store); r == 0 && *name;
+	for (const char *const *name = ARGV(STORE_DEFAULT, STORE_FALLBACK, store); r >= 0 && *name;
 	     name++)
-		r = forget_in(*name, &selection, deadline, err);
-	return r;
+		r = checkpoint_delete_matching(*name, &filter, false, deadline, err);
+	return MIN(r, 0);
 }
 
 const struct node_op repair_op_forget = { "repair-forget", forget };

@@ -44,6 +44,49 @@ int checkpoint_store(const struct store_name *name, struct ferry_deadline deadli
 			 name->volume);
 }
 
+struct selection {
+	const struct checkpoint_filter *filter;
+	GPtrArray *ids;
+};
+
+static int select_checkpoint(void *arg, const char *id, const struct manifest *manifest,
+			     const struct ferry_error *cause)
+{
+	const struct selection *selection = arg;
+	const struct checkpoint_filter *filter = selection->filter;
+
+	if (manifest && g_str_equal(manifest->resource, filter->resource) &&
+	    (!filter->uuid || g_str_equal(manifest->uuid, filter->uuid)) &&
+	    (!filter->saved_by || g_str_equal(manifest->node, filter->saved_by)))
+		g_ptr_array_add(selection->ids, g_strdup(id));
+	return 0;
+}
+
+int checkpoint_delete_matching(const char *store_name, const struct checkpoint_filter *filter,
+			       bool dry_run, struct ferry_deadline deadline,
+			       struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) ids = g_ptr_array_new_with_free_func(g_free);
+	struct selection selection = { filter, ids };
+	char path[STORE_NAME_SIZE];
+	struct drbd_state state;
+	struct store_name name;
+	struct store store;
+	int r = store_name_parse(store_name, &name, err);
+
+	if (r == 0 && name.is_volume)
+		r = drbd_get_state(name.resource, deadline, &state, err);
+	if (r < 0 || (name.is_volume && state.role != DRBD_PRIMARY))
+		return r;
+	r = checkpoint_store(&name, deadline, path, &store, err);
+	if (r == 0)
+		r = store_each(&store, filter->domain, select_checkpoint, &selection, err);
+	ptr_array_for_each (const char, id, ids)
+		if (r == 0 && !dry_run)
+			r = store_remove(&store, filter->domain, id, err);
+	return r < 0 ? r : (int)ids->len;
+}
+
 /* Record what a restore needs to know about the domain and the host. */
 static int init_manifest(struct virt_conn *conn, struct virt_dom *dom, const char *node,
 			 struct manifest *manifest, struct ferry_error *err)

@@ -42,6 +42,20 @@ struct checkpoint_writer {
 int checkpoint_store(const struct store_name *name, struct ferry_deadline deadline, char *path,
 		     struct store *ret_store, struct ferry_error *err);
 
+/* The checkpoints of DOMAIN whose disk is the DRBD RESOURCE */
+struct checkpoint_filter {
+	const char *domain, *resource;
+	const char *uuid, *saved_by; /* NULL: any */
+};
+
+/*
+ * Delete the checkpoints that match FILTER from the store of that name, or with DRY_RUN only count
+ * them. A store on a volume that is not Primary here has none. Returns their number, or -errno.
+ */
+int checkpoint_delete_matching(const char *store_name, const struct checkpoint_filter *filter,
+			       bool dry_run, struct ferry_deadline deadline,
+			       struct ferry_error *err);
+
 /*
  * Prepare a checkpoint of DOM, which may keep running. On success, pass WRITER to checkpoint_save()
  * or checkpoint_abort(); on error nothing is left behind.
