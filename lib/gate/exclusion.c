@@ -3,6 +3,7 @@
 #include "lib/gate/exclusion.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <signal.h>
 
 #include "lib/drbd/drbd.h"
@@ -12,17 +13,30 @@
 #define POLL_MS 50
 
 static const struct statefile volumes_file = { STATEFILE_LOCK, ".volumes", name_valid };
+static const struct statefile changing_file = { STATEFILE_LOCK, ".changing", name_valid };
 static const struct statefile export_file = { STATEFILE_LOCK, ".export", name_valid };
 
-int volumes_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
+int volumes_lock(const char *resource, int volume, struct ferry_deadline deadline,
+		 struct ferry_error *err)
 {
-	const int fd = statefile_lock(&volumes_file, resource, LOCK_EX, deadline, err);
+	ferry_autoclose int fd = statefile_lock(&volumes_file, resource, LOCK_EX, deadline, err);
+	g_autofree char *number = g_strdup_printf("%d", volume);
+	int r;
 
 	if (fd == -EWOULDBLOCK)
 		return error_fail(err, EBUSY,
 				  "%s: an action of the cluster has not ended; see crm_mon",
 				  resource);
-	return fd;
+	r = fd < 0 ? fd : statefile_write(&changing_file, resource, number, err);
+	return r < 0 ? r : take_fd(&fd);
+}
+
+int volumes_find_changing(const char *resource)
+{
+	g_autofree char *number = NULL;
+
+	return statefile_read(&changing_file, resource, &number, NULL, NULL) == 0 ? atoi(number)
+										  : -1;
 }
 
 int volumes_share(const char *resource, struct ferry_deadline deadline)

@@ -12,16 +12,20 @@
 #include "lib/util/error.h"
 
 /*
- * In a command: make the agents wait, for a change that takes a few seconds at most. Returns a
- * descriptor for volumes_unlock(), or -errno.
+ * In a command: make the agents wait, for a change that takes a few seconds at most. VOLUME is the
+ * number of the one that changes, or -1. Returns a descriptor for volumes_unlock(), or -errno.
  */
-int volumes_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
+int volumes_lock(const char *resource, int volume, struct ferry_deadline deadline,
+		 struct ferry_error *err);
 
 /*
  * In an action that ends at DEADLINE: wait for such a change, and keep others out. The result is
  * -EWOULDBLOCK if the change goes on, or another -errno; the action goes ahead anyway.
  */
 int volumes_share(const char *resource, struct ferry_deadline deadline);
+
+/* After -EWOULDBLOCK: returns the number of the volume that is changing, or -1. */
+int volumes_find_changing(const char *resource);
 
 /* Release either lock, also in the processes that have inherited it. *FD may be negative. */
 void volumes_unlock(int *fd);

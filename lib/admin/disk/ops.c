@@ -936,7 +936,8 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	int r = lock;
 
 	if (r >= 0 && ctx->step->is_atomic)
-		r = volumes_fd = volumes_lock(ctx->change.resource, ctx->deadline, err);
+		r = volumes_fd = volumes_lock(ctx->change.resource, (int)ctx->change.volume,
+					      ctx->deadline, err);
 	if (r >= 0)
 		r = refresh(ctx, err);
 	/* A handoff changes roles and gates outside the agents' actions. */

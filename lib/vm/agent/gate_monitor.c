@@ -32,12 +32,15 @@ static bool disk_was_repromoted(const struct gate_opts *opts)
 	       state.role == DRBD_PRIMARY;
 }
 
-/* Derive the OCF code from the tables of all gates. It is an error if only some are open. */
-static int query_tables(const struct gate_opts *opts, int *ret_code, bool *ret_needs_resize,
-			struct ferry_error *err)
+/*
+ * Derive the OCF code from the tables of all gates. It is an error if only some are open. A command
+ * is still adding, extending or removing the volume CHANGING (-1: none), so the others decide.
+ */
+static int query_tables(const struct gate_opts *opts, int changing, int *ret_code,
+			bool *ret_needs_resize, struct ferry_error *err)
 {
 	struct gate_set gates = { .count = 0 };
-	unsigned int nopen = 0;
+	unsigned int nopen = 0, nclosed = 0;
 	int r = gate_list(opts->resource, &gates, err);
 
 	*ret_code = gates.count == 0 ? OCF_NOT_RUNNING : OCF_SUCCESS;
@@ -45,23 +48,29 @@ static int query_tables(const struct gate_opts *opts, int *ret_code, bool *ret_n
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < gates.count; i++) {
+		const bool is_changing = gates.devices[i].volume == changing;
 		struct gate_info info;
 		int code;
 
+		if (is_changing && gates.count > 1)
+			continue;
 		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
 		code = gate_monitor_code(info.state);
+		if (is_changing && code != OCF_NOT_RUNNING && info.state != GATE_FOREIGN)
+			continue;
 		if (code == OCF_ERR_GENERIC)
 			return error_fail(err, EIO, "the gate %s is %s%s%s", gates.devices[i].name,
 					  gate_state_name(info.state), info.reason[0] ? ": " : "",
 					  info.reason);
 		nopen += code == OCF_SUCCESS;
+		nclosed += code != OCF_SUCCESS;
 		*ret_needs_resize |= gate_needs_resize(&gates.devices[i], &info);
 		if (code == OCF_NOT_RUNNING)
 			*ret_code = code;
 	}
-	if (nopen > 0 && nopen < gates.count)
+	if (nopen > 0 && nclosed > 0)
 		return error_fail(err, EIO, "%s: only %u of %u gates are open", opts->resource,
 				  nopen, gates.count);
 	return 0;
@@ -164,13 +173,10 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 	struct migration_record record;
 	bool needs_resize, recent;
 	const bool released = was_released(opts, &recent);
-	int r = query_tables(opts, ret_code, &needs_resize, err);
+	const int changing =
+		volumes_fd == -EWOULDBLOCK ? volumes_find_changing(opts->resource) : -1;
+	int r = query_tables(opts, changing, ret_code, &needs_resize, err);
 
-	/* A command is still adding, extending or removing one of the open gates. */
-	if (r < 0 && volumes_fd == -EWOULDBLOCK) {
-		*ret_code = OCF_SUCCESS;
-		return error_ignore(err);
-	}
 	if (opts->probe) {
 		if (r == 0)
 			finish_probe(opts, ret_code);
