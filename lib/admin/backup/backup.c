@@ -130,39 +130,54 @@ static char *format_source(const struct copy *copy, const struct backup_disk *di
  * An incremental image begins as an empty overlay on the export. Its rebase onto the parent stores
  * whatever differs between the two. That needs no bitmap, which a migration or a crash would lose.
  */
+static int store_differences(struct copy *copy, const struct backup_disk *disk, const char *limit,
+			     const char *path, struct ferry_error *err)
+{
+	g_autofree char *backing = backup_disk_backing(&copy->backup->manifest, disk),
+			*source = format_source(copy, disk);
+	g_autofree char *options =
+		g_strdup_printf("size=%" G_GUINT64_FORMAT ",cluster_size=%s", disk->bytes,
+				disk->bytes <= SMALL_CLUSTERS_MAX ? "4k" : "64k");
+	g_autoptr(GString) image = g_string_new(path);
+	const int r = export_run(&copy->client,
+				 ARGV("qemu-img", "create", "-q", "-f", "qcow2", "-o", options,
+				      "-u", "-F", "raw", "-b", source, path),
+				 disk, err);
+
+	if (r < 0)
+		return r;
+	/* QEMU would cache the tables of the whole disk, although each is needed only once. */
+	g_string_replace(image, ",", ",,", 0);
+	g_string_prepend(image, "driver=qcow2,l2-cache-size=256k,file.filename=");
+	return export_run(&copy->client,
+			  ARGV("qemu-img", "rebase", "-p", limit, "-F", "qcow2", "-b", backing,
+			       "--image-opts", image->str),
+			  disk, err);
+}
+
 static int copy_disk(struct copy *copy, const struct backup_disk *disk, struct ferry_error *err)
 {
 	g_autofree char *name = backup_disk_file(disk),
 			*path = g_build_filename(copy->backup->path, name, NULL);
-	g_autofree char *backing = backup_disk_backing(&copy->backup->manifest, disk),
-			*source = format_source(copy, disk);
+	g_autofree char *source = format_source(copy, disk);
 	g_autofree char *limit = g_strdup_printf("--object=throttle-group,id=limit,limits.bps-"
 						 "total=%" G_GUINT64_FORMAT,
 						 (uint64_t)copy->opts->bandwidth_mib * MIB);
-	g_autofree char *options =
-		g_strdup_printf("size=%" G_GUINT64_FORMAT ",cluster_size=%s", disk->bytes,
-				disk->bytes <= SMALL_CLUSTERS_MAX ? "4k" : "64k");
 	/* Only a descriptor that is open by then is sure to learn of an error in the writeback. */
 	ferry_autoclose int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	int r;
 
 	if (fd < 0)
 		return error_errno(err, errno, "%s", path);
-	if (!disk->incremental)
+	if (disk->incremental)
+		r = store_differences(copy, disk, limit, path, err);
+	else
 		r = export_run(&copy->client,
 			       ARGV("qemu-img", "convert", "-p", "-W", limit, "-O", "qcow2", source,
 				    path),
 			       disk, err);
-	else
-		r = export_run(&copy->client,
-			       ARGV("qemu-img", "create", "-q", "-f", "qcow2", "-o", options, "-u",
-				    "-F", "raw", "-b", source, path),
-			       disk, err);
-	if (r == 0 && disk->incremental)
-		r = export_run(&copy->client,
-			       ARGV("qemu-img", "rebase", "-p", limit, "-f", "qcow2", "-F", "qcow2",
-				    "-b", backing, path),
-			       disk, err);
+	if (r == 0)
+		trace_event("image-written", "%s", path);
 	if (r == 0)
 		r = backup_add_file(copy->backup, name, err);
 	if (r == 0 && fsync(fd) < 0)
