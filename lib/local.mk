@@ -650,6 +650,11 @@ libferry_a_SOURCES += \
 	lib/admin/disk/disk_priv.h \
 	lib/admin/disk/ops.c \
 	lib/admin/disk/ops.h \
+	lib/admin/disk/ops_connection.c \
+	lib/admin/disk/ops_grow.c \
+	lib/admin/disk/ops_guest.c \
+	lib/admin/disk/ops_priv.h \
+	lib/admin/disk/ops_volume.c \
 	lib/admin/disk/plan.c \
 	lib/admin/disk/purge.c \
 	lib/admin/disk/purge.h \

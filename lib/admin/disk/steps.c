@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The steps of a change of a disk. Each node's part of them is in ops.c. */
+/* The steps of a change of a disk. Each node's part of them is in ops*.c. */
 #include <errno.h>
 
 #include "lib/admin/disk/disk_priv.h"

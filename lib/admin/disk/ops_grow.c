@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Grows a volume on this node. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+
+#include "lib/admin/disk/ops_priv.h"
+#include "lib/admin/replica/allocate.h"
+#include "lib/admin/replica/lvm.h"
+#include "lib/admin/replica/metadata.h"
+#include "lib/drbd/drbd.h"
+#include "lib/drbd/metadata.h"
+#include "lib/gate/gate.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/units.h"
+#include "lib/vm/guest/firmware.h"
+
+#define BYTES_PER_BITMAP_BYTE (8 * 4096)
+
+/* Make the backing device PATH at least BYTES large, or only check that. */
+static int extend_device(const struct step_context *ctx, const char *path, uint64_t bytes,
+			 bool apply, struct ferry_error *err)
+{
+	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", bytes);
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct lvm_volume lv;
+	int r;
+
+	if (fd < 0)
+		return error_errno(err, errno, "%s", path);
+	if (lseek(fd, 0, SEEK_END) >= (off_t)bytes)
+		return 0;
+	r = lvm_find_volume(path, ctx->deadline, &lv, err);
+	if (r < 0)
+		return r;
+	if (r == 0)
+		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+				 "%s is not a logical volume; first enlarge it to %" PRIu64 " MiB",
+				 path, bytes / MIB + 1);
+	if (lv.has_snapshots)
+		return error_fail(err, EBUSY,
+				  "%s has snapshots, so LVM cannot extend it; delete them", lv.lv);
+	if (!apply)
+		return step_check_space(ctx, lv.vg, lv.pool, bytes - MIN(lv.bytes, bytes), err);
+	/* LVM may have been interrupted before it told the kernel. */
+	if (lv.bytes >= bytes)
+		return RUN(ctx->deadline, NULL, err, "lvchange", "--refresh", lv.lv);
+	return RUN(ctx->deadline, NULL, err, "lvextend", size, lv.lv);
+}
+
+int step_extend_devices(const struct step_context *ctx, bool apply, struct ferry_error *err)
+{
+	const char *disk = ctx->conf.disks[ctx->index], *meta = ctx->conf.meta_disks[ctx->index];
+	struct replica_layout layout = { .slots = 0 };
+	uint64_t bytes = ctx->wanted;
+	int r = 0;
+
+	/* Metadata with an index has a fixed size. */
+	if (meta[0] && !strchr(meta, '['))
+		r = extend_device(ctx, meta, replica_size_of_metadata(bytes), apply, err);
+	if (r < 0)
+		return r;
+	if (!meta[0] && replica_read_layout(disk, &layout, NULL) == 0 &&
+	    layout.slots > DRBD_PEER_SLOTS)
+		bytes += bytes / BYTES_PER_BITMAP_BYTE * layout.slots;
+	return extend_device(ctx, disk, meta[0] ? bytes : replica_size_with_metadata(bytes), apply,
+			     err);
+}
+
+static int resize_to(const struct step_context *ctx, uint64_t bytes, struct ferry_error *err)
+{
+	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "s", bytes / 512);
+
+	if (ctx->present == 0 || bytes < ctx->present)
+		return error_fail(err, ENXIO,
+				  "volume %u is down, or larger than expected; see ferry status",
+				  ctx->change.volume);
+	return step_drbdsetup(ctx, "resize", size, "--assume-clean", err);
+}
+
+/* Keep DRBD from growing by itself, into space that has not been zeroed. */
+static int pin(struct step_context *ctx, struct ferry_error *err)
+{
+	return ctx->present > 0 ? step_edit_file(ctx, ctx->present, err) : 0;
+}
+
+/* Until DRBD has moved internal metadata, only this note can find it after a power loss. */
+static int note_backing_size(const struct step_context *ctx, struct ferry_error *err)
+{
+	const int r = step_drbdsetup(ctx, "check-resize", NULL, NULL, err);
+
+	if (r < 0)
+		return r;
+	return file_error("/var/lib/drbd", io_sync_file_system("/var/lib/drbd"), err);
+}
+
+static int extend(struct step_context *ctx, struct ferry_error *err)
+{
+	struct replica_layout layout;
+	int r;
+
+	if (ctx->conf.is_tiebreaker)
+		return 0;
+	/* An interrupted run may have left DRBD disconnected, but has then done this. */
+	r = ctx->change.uneven ? 0 : resize_to(ctx, ctx->present, err);
+	/* After an interruption, the note that is there must stay. */
+	if (r == 0 && replica_read_layout(ctx->conf.disks[ctx->index], &layout, NULL) == 0)
+		r = note_backing_size(ctx, err);
+	if (r == 0)
+		r = step_extend_devices(ctx, true, err);
+	if (r == 0 && ctx->state.role == DRBD_PRIMARY)
+		trace_event("lv-extended", "%s", ctx->conf.disks[ctx->index]);
+	return r;
+}
+
+/*
+ * Have DRBD move its metadata to the new end. DRBD 9 ignores a resize that keeps the size, but does
+ * that at both ends of a new connection.
+ */
+static int move_metadata(struct step_context *ctx, struct ferry_error *err)
+{
+	if (drbd_module_major() < 9)
+		return resize_to(ctx, ctx->present, err);
+	return ctx->state.role == DRBD_PRIMARY ? step_require_resync(ctx, err)
+					       : step_reconnect(ctx, err);
+}
+
+static int zero(struct step_context *ctx, struct ferry_error *err)
+{
+	const char *path = ctx->conf.disks[ctx->index];
+	struct replica_layout layout = { .data_bytes = UINT64_MAX };
+	struct lvm_volume lv;
+	int r;
+
+	if (ctx->conf.is_tiebreaker)
+		return 0;
+	r = lvm_find_volume(path, ctx->deadline, &lv, err);
+	if (r >= 0 && !ctx->conf.meta_disks[ctx->index][0])
+		r = replica_read_layout(path, &layout, err);
+	if (r < 0)
+		return r;
+	if (ctx->present == 0 || layout.data_bytes < ctx->wanted)
+		return error_fail(err, ENXIO,
+				  "%s is not attached, or DRBD's metadata is in the way; see ferry "
+				  "status",
+				  path);
+	r = note_backing_size(ctx, err);
+	if (r < 0)
+		return r;
+	return step_zero_part(ctx, path, ctx->present, lv.pool[0] ? ZERO_DATA : ZERO_ALL, err);
+}
+
+static int write_size(struct step_context *ctx, struct ferry_error *err)
+{
+	return step_edit_file(ctx, MAX(ctx->wanted, ctx->present), err);
+}
+
+static int resize(struct step_context *ctx, struct ferry_error *err)
+{
+	return ctx->state.role == DRBD_PRIMARY ? resize_to(ctx, ctx->wanted, err) : 0;
+}
+
+static int await_size(struct step_context *ctx, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(ctx->deadline, STEP_SETTLE_MS);
+
+	while (!ctx->conf.is_tiebreaker && step_device_bytes(ctx->minor) != ctx->wanted)
+		if (!deadline_retry(deadline, STEP_POLL_MS))
+			return error_fail(err, ETIMEDOUT,
+					  "DRBD has not resized volume %u; see the kernel's log",
+					  ctx->change.volume);
+	return 0;
+}
+
+static int extend_gates(struct step_context *ctx, struct ferry_error *err)
+{
+	const bool primary = ctx->state.role == DRBD_PRIMARY;
+	const int r =
+		ctx->conf.is_tiebreaker ? 0 : gate_resize(&ctx->conf, primary, ctx->deadline, err);
+
+	if (r < 0 || !primary || gate_resource_state(ctx->change.resource) != GATE_OPEN)
+		return r;
+	return firmware_start_replicator(ctx->change.resource, ctx->change.domain, ctx->deadline,
+					 err);
+}
+
+const struct node_step disk_grow_steps[] = {
+	{ "pin", .run = pin },
+	{ "extend", .run = extend },
+	{ "move", .run = move_metadata },
+	{ "zero", .run = zero },
+	{ "size", .run = write_size },
+	{ "resize", .run = resize },
+	{ "await-size", .run = await_size },
+	{ "gates", .run = extend_gates, .is_atomic = true },
+	{ 0 },
+};
