@@ -137,6 +137,16 @@ set_gate_state() {
 		none) dmsetup create $GATE -u FERRY-r1-0 --notable ;;
 		esac"
 }
+# while_changing VOLUME: run the monitor while a command is slow to change that volume
+while_changing() {
+	run_on node1 "cd /run/ferry/lock && echo $1 >r1.changing &&
+		flock -o r1.volumes ferry-gate monitor --drbd-resource r1 --timeout 4000"
+}
+set_gate_state open,loaded
+while_changing 0
+expect_result "the monitor excuses half a gate whose volume is changing" 0
+while_changing 1
+expect_result "... but no other" 1 "the gate $GATE is"
 for state in absent closed open closed,suspended open,suspended closed,loaded open,loaded \
 	closed,suspended,loaded open,suspended,loaded; do
 	set_gate_state $state
