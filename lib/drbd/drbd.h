@@ -134,6 +134,10 @@ int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline deadline,
 			    struct ferry_error *err);
 
+/* Copy the marked blocks to drbd_find_neglected_peer(), if there is one (DRBD 9 only). */
+int drbd_resync_neglected_peer(const struct drbd_state *state, struct ferry_deadline deadline,
+			       struct ferry_error *err);
+
 /* Drop what the monitors have noted about the connections of a resource that goes down. */
 void drbd_forget_connections(const char *resource);
 

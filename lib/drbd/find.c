@@ -160,20 +160,27 @@ const struct drbd_peer *drbd_find_stalled_peer(const struct drbd_state *state)
 	return find_secondary(state, exchanges_bitmaps);
 }
 
-static bool stays_outdated(const struct drbd_peer_volume *volume)
+bool drbd_peer_volume_stays_outdated(const struct drbd_peer_volume *volume)
 {
 	return volume->disk == DRBD_OUTDATED && strcmp(volume->replication, "Established") == 0;
 }
 
 const struct drbd_peer *drbd_find_outdated_peer(const struct drbd_state *state)
 {
-	return find_secondary(state, stays_outdated);
+	return find_secondary(state, drbd_peer_volume_stays_outdated);
+}
+
+const struct drbd_peer *drbd_find_neglected_peer(const struct drbd_state *state)
+{
+	if (state->role != DRBD_PRIMARY || !drbd_all_uptodate(state))
+		return NULL;
+	return find_peer(state, DRBD_SECONDARY, drbd_peer_volume_stays_outdated);
 }
 
 bool drbd_resync_seems_cancelled(const struct drbd_state *state)
 {
 	if (state->role == DRBD_PRIMARY)
-		return find_peer(state, DRBD_SECONDARY, stays_outdated) != NULL;
+		return find_peer(state, DRBD_SECONDARY, drbd_peer_volume_stays_outdated) != NULL;
 	return find_peer(state, DRBD_PRIMARY, exchanges_bitmaps) != NULL;
 }
 

@@ -21,6 +21,12 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 /* Whether VOLUME is Outdated, and gets no resync although PEER is an UpToDate Primary. */
 bool drbd_volume_is_left_behind(const struct drbd_volume *volume, const struct drbd_peer *peer);
 
+/* Whether a connected peer's VOLUME is Outdated, and gets neither writes nor a resync. */
+bool drbd_peer_volume_stays_outdated(const struct drbd_peer_volume *volume);
+
+/* A Secondary with such a volume, if this node is an UpToDate Primary; or NULL. */
+const struct drbd_peer *drbd_find_neglected_peer(const struct drbd_state *state);
+
 /*
  * Whether this Primary leaves a connected peer Outdated, or this Secondary waits for its Primary's
  * bitmap. Either alone is normal for a while. If both are true, DRBD has cancelled the resync on

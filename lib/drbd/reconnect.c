@@ -224,6 +224,30 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 	return 0;
 }
 
+/* A reconnection would not do, because DRBD may then clear the marks without a resync. */
+int drbd_resync_neglected_peer(const struct drbd_state *state, struct ferry_deadline deadline,
+			       struct ferry_error *err)
+{
+	const struct drbd_peer *peer = drbd_find_neglected_peer(state);
+	int r = 0;
+
+	if (!peer)
+		return 0;
+	log_warning("%s: %s is connected but stays Outdated; starting a resync", state->resource,
+		    peer->name);
+	drbd_for_each_volume (volume, peer) {
+		g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+		g_autofree char *number = g_strdup_printf("%d", volume->volume);
+
+		if (r == 0 && drbd_peer_volume_stays_outdated(volume))
+			r = RUN(deadline, NULL, err, "drbdsetup", "invalidate-remote",
+				state->resource, id, number, "--reset-bitmap=no");
+	}
+	if (r == 0)
+		trace_event("resync-started", "%s: %s", state->resource, peer->name);
+	return r;
+}
+
 /* Note that PEER (NULL: none) seems stuck. Returns 1 if that has lasted, else 0 or -errno. */
 static int note_stall(const char *resource, const struct drbd_peer *peer, struct ferry_error *err)
 {
@@ -247,7 +271,10 @@ static int note_stall(const char *resource, const struct drbd_peer *peer, struct
  */
 static const struct drbd_peer *find_stuck_peer(const struct drbd_state *state)
 {
-	return state->npeers < 2 ? drbd_find_finished_target(state) : drbd_find_stalled_peer(state);
+	if (drbd_module_major() == 8)
+		return drbd_find_finished_target(state);
+	return state->role == DRBD_PRIMARY ? drbd_find_neglected_peer(state)
+					   : drbd_find_stalled_peer(state);
 }
 
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
@@ -256,8 +283,6 @@ int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_dea
 	const struct drbd_peer *peer = find_stuck_peer(state);
 	int r;
 
-	if (state->npeers < 2 && drbd_module_major() != 8)
-		return 0;
 	if (state->npeers > 1 && drbd_find_unfollowed_primary(state))
 		return drbd_resync_left_behind(state, deadline, err);
 	if (statefile_exists(&restart_file, state->resource))
@@ -265,6 +290,8 @@ int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_dea
 	r = note_stall(state->resource, peer, err);
 	if (r <= 0)
 		return r;
+	if (drbd_module_major() != 8 && state->role == DRBD_PRIMARY)
+		return drbd_resync_neglected_peer(state, deadline, err);
 	return drbd_restart_connection(state->resource, peer, deadline, err);
 }
 

@@ -589,18 +589,9 @@ static int restart_resync(struct json_object *args, struct json_object *reply,
 	struct drbd_state state;
 	int r = read_link(args, deadline, &state, err);
 
-	if (r < 0 || state.role != DRBD_PRIMARY || !drbd_all_uptodate(&state))
+	if (r < 0)
 		return r;
-	drbd_for_each_volume (volume, &state.peers[0]) {
-		g_autofree char *id = g_strdup_printf("%d", state.peers[0].node_id);
-		g_autofree char *number = g_strdup_printf("%d", volume->volume);
-
-		if (r == 0 && volume->disk == DRBD_OUTDATED &&
-		    g_str_equal(volume->replication, "Established"))
-			r = RUN(deadline, NULL, err, "drbdsetup", "invalidate-remote",
-				state.resource, id, number, "--reset-bitmap=no");
-	}
-	return r;
+	return drbd_resync_neglected_peer(&state, deadline, err);
 }
 
 const struct node_op repair_op_restart_resync = { "repair-restart-resync", restart_resync };

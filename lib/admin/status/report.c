@@ -174,7 +174,6 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	json_add_bool(obj, "current", drbd_follows_primary(&owner->drbd));
 	json_add_string(obj, "problem", problem);
 	json_add_int(obj, "repair", drbd_repair_needed(&owner->drbd));
-	json_add_bool(obj, "cancelled", drbd_resync_seems_cancelled(&owner->drbd));
 	if (get_resync_left(&owner->drbd) >= 0 && owner->size_kib > 0) {
 		const uint64_t left = MIN((uint64_t)get_resync_left(&owner->drbd), owner->size_kib);
 

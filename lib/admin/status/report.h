@@ -27,7 +27,7 @@
  *   owner_uuid  of the owner record on DRBD, if a checkpoint is here and all replicas are in sync
  *   owner_epoch of that record
  *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
- *               "cancelled" (drbd_resync_seems_cancelled()), and during a resync "percent"
+ *               and during a resync "percent"
  *   more_drbd   a message, if a resource in the guest's array of that name is not redundant
  *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
  *   off_drbd    a message, if the domain writes to a disk that DRBD does not replicate

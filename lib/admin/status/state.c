@@ -420,22 +420,6 @@ static void locate(const struct view *view, const struct managed_guest *guest,
 	state->placed &= believed && strcmp(believed->name, state->node) == 0;
 }
 
-/* Whether both the Primary and a Secondary report drbd_resync_seems_cancelled(). */
-static bool resync_is_cancelled(const struct view *view, const struct managed_guest *guest)
-{
-	bool primary = false, secondary = false;
-
-	view_for_each_node (node, view) {
-		struct json_object *drbd = state_replica(node, guest);
-
-		if (json_get_bool(drbd, "primary"))
-			primary |= json_get_bool(drbd, "cancelled");
-		else
-			secondary |= json_get_bool(drbd, "cancelled");
-	}
-	return primary && secondary;
-}
-
 /* Whether a replica misses writes, while only one node believes that a resync is running. */
 static bool resync_lacks_target(const struct view *view, const struct managed_guest *guest,
 				const struct guest_state *state)
@@ -472,8 +456,6 @@ static void describe_repair(const struct view *view, const struct managed_guest 
 			 "DRBD has detected a split brain, so choose the data to keep, and run: "
 			 "ferry repair %s --keep NODE",
 			 guest->id);
-	else if (resync_is_cancelled(view, guest))
-		snprintf(hint, size, "see \"A resync that does not begin\" in " DRBD_REPAIR_GUIDE);
 }
 
 /*

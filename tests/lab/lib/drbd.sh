@@ -183,28 +183,17 @@ cancel_resync() {
 	return 1
 }
 
-# resync_is_cancelled NODE: true if ferry status there says so
-resync_is_cancelled() { prints "A resync that does not begin" on "$1" 'ferry status; true'; }
-
-# restart_resync RESOURCE VICTIM PRIMARY: follow that section of recover.md
-restart_resync() {
-	restart_command=$(sed -n "s/^    \(drbdadm invalidate-remote .*\) r0:node2/\1 $1:$2/p" \
-		"$FERRY_LAB/../../doc/howto/recover.md")
-	on "$3" "${restart_command:-false}" && wait_until "the resync" 60 redundant "$1"
-}
-
 # test_cancelled_resync RESOURCE VICTIM PRIMARY: vm1 runs on PRIMARY
 test_cancelled_resync() {
 	cancelled_block="$FERRY_LAB/node/split-brain read $1"
 	admin 'crm_attribute --name maintenance-mode --update true'
 	wait_dc_idle 60
 	ok "cancelled resync: the victim waits for a bitmap" cancel_resync "$@"
-	admin 'crm_attribute --name maintenance-mode --delete' >/dev/null
-	wait_dc_idle 60
-	ok "cancelled resync: ferry status names the procedure" resync_is_cancelled "$3"
-	ferry "$2" recover vm1
-	expect_result "cancelled resync: so does ferry recover" 1 "A resync that does not begin"
 	is "cancelled resync: the victim still has its write" "$(on "$2" "$cancelled_block")" 1
-	ok "cancelled resync: the procedure ends it" restart_resync "$@"
+	cancelled_at=$(now_ms)
+	admin 'crm_attribute --name maintenance-mode --delete' >/dev/null
+	ok "cancelled resync: the Primary's monitor starts it" \
+		wait_until "that" 90 traced "$cancelled_at" "$3 ferry-drbd monitor resync-started"
+	ok "cancelled resync: it ends" wait_until "that" 60 redundant "$1"
 	is "cancelled resync: that write is discarded" "$(on "$2" "$cancelled_block")" 0
 }

@@ -54,12 +54,7 @@ ok "its CIB does not bring its ban back" ban_exempts "$at" r0 "$peer"
 is "the guest stays on the data that was chosen" "$(locate_resource vm1)" "$peer"
 ok "the split brain is reported" wait_until "the attribute" 60 split_is_published
 ssh_up || bail_out "no ssh"
-repaired_or_cancelled() { redundant r0 || resync_is_cancelled "$peer"; }
-repair() {
-	repair_split_brain "$at" "$peer" || return
-	wait_until "the resync" 60 repaired_or_cancelled || return
-	redundant r0 || restart_resync r0 "$at" "$peer"
-}
+repair() { repair_split_brain "$at" "$peer" && wait_until "the resync" 120 redundant r0; }
 ok "the procedures that ferry status names repair it" repair
 if [ "$FERRY_LAB_DRBD" = 9 ]; then
 	test_cancelled_resync r0 "$at" "$peer"

@@ -182,6 +182,9 @@ static void test_resync_that_does_not_begin(void **state)
 	assert_false(drbd_resync_seems_cancelled(&drbd));
 	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Established out-of-sync:5120");
 	assert_true(drbd_resync_seems_cancelled(&drbd));
+	assert_ptr_equal(drbd_find_neglected_peer(&drbd), &drbd.peers[0]);
+	feed(&drbd, "device volume:0 disk:Diskless");
+	assert_null(drbd_find_neglected_peer(&drbd));
 
 	/* The other end. A replica that is merely left behind waits for no bitmap. */
 	feed(&drbd, "resource role:Secondary");

@@ -294,19 +294,6 @@ static void test_colo(void **state)
 	expect("node2 held degraded", "not redundant: no quorum");
 }
 
-static void test_cancelled_resync_needs_both_ends(void **state)
-{
-	(void)state;
-	report(NODE1, "{'drbd':{'primary':true,'problem':'Outdated','cancelled':true}}");
-	expect("node1 running degraded", "Outdated");
-	assert_string_equal(vm.repair_hint, "");
-	report(NODE2, "{'drbd':{'cancelled':true}}");
-	expect("node1 running degraded", "A resync that does not begin");
-	report(NODE1, "{'drbd':{'primary':true,'problem':'Outdated'}}");
-	expect("node1 running degraded", "Outdated");
-	assert_string_equal(vm.repair_hint, "");
-}
-
 static void test_resync_without_target(void **state)
 {
 	(void)state;
@@ -542,8 +529,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_nodes_override_pacemaker, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_resync_without_target, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_cancelled_resync_needs_both_ends, set_up,
-						tear_down),
 		cmocka_unit_test_setup_teardown(test_silence_is_not_a_stop, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_silent_peer_is_not_redundancy, set_up,
 						tear_down),
