@@ -87,6 +87,7 @@ static int run_on_minors(const struct drbd_state *state, const char *command,
 static int set_role(const struct drbd_state *state, const char *role,
 		    struct ferry_deadline deadline, int *ret_code, struct ferry_error *err)
 {
+	drbd_end_stuck_handshake(state, deadline);
 	if (drbd_module_major() != 8)
 		return run_drbdsetup(role, state->resource, deadline, ret_code, err);
 	return run_on_minors(state, role, deadline, ret_code, err);
@@ -393,6 +394,7 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 	if (r < 0 || !state.exists)
 		return r;
 	call_or_warn(drbd_resync_left_behind, &state, retry_deadline);
+	drbd_end_stuck_handshake(&state, retry_deadline);
 	drbd_forget_connections(resource);
 	/*
 	 * Leaving the Primary first outdates this disk while the other Secondaries can see it.

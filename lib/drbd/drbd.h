@@ -98,6 +98,17 @@ int drbd_make_standalone(const char *resource, const struct drbd_peer *peer,
 int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, bool force,
 			 struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Make the connection StandAlone without asking the peer (DRBD 8.4 only). */
+int drbd_drop_connection(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+
+/*
+ * Nodes with different volumes never finish their handshake, and a change of their state would hang
+ * in the kernel. If STATE has a handshake that goes on for 15 s, or for half of the time to
+ * DEADLINE, disconnect. Errors are only logged.
+ */
+void drbd_end_stuck_handshake(const struct drbd_state *state, struct ferry_deadline deadline);
+
 /*
  * Connect the peers that are StandAlone. This never discards data: after a split brain, DRBD itself
  * refuses to connect.
@@ -143,7 +154,7 @@ void drbd_forget_connections(const char *resource);
 
 /*
  * Detect and end a stall: see "Stalled resyncs" in doc/design/drbd9.md. With DRBD 8.4, end a resync
- * that only its target has finished. Each monitor calls this.
+ * that only its target has finished, and a handshake that is stuck. Each monitor calls this.
  */
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err);

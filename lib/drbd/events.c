@@ -17,7 +17,7 @@
 struct event {
 	const char *kind, *object;
 	const char *name, *new_name, *conn_name, *connection, *replication, *suspended;
-	const char *role, *disk, *peer_disk, *client, *peer_client, *upper_pending;
+	const char *role, *disk, *peer_disk, *client, *peer_client, *upper_pending, *established;
 	int64_t volume, minor, node_id, out_of_sync;
 };
 
@@ -96,6 +96,7 @@ static int parse_field(struct event *event, const char *key, const char *value,
 		{ "peer-disk", &event->peer_disk },
 		{ "client", &event->client },
 		{ "peer-client", &event->peer_client },
+		{ "established", &event->established },
 		{ "upper-pending", &event->upper_pending },
 	};
 	const struct {
@@ -291,6 +292,16 @@ static int feed_connection(struct drbd_state *state, const struct event *event, 
 	return 0;
 }
 
+/* The initial state lists all paths to a peer, of which at most one is in use. */
+static int feed_path(struct drbd_state *state, const struct event *event)
+{
+	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
+
+	if (peer && event->established && (!peer->has_link || strcmp(event->kind, "change") == 0))
+		peer->has_link = strcmp(event->established, "yes") == 0;
+	return 0;
+}
+
 static int feed_peer_device(struct drbd_state *state, const struct event *event, bool destroyed,
 			    struct ferry_error *err)
 {
@@ -376,6 +387,8 @@ int drbd_state_feed(struct drbd_state *state, const char *line, size_t len, stru
 		return feed_resource(state, &event, destroyed, err);
 	if (strcmp(event.object, "device") == 0)
 		return feed_device(state, &event, destroyed, err);
+	if (strcmp(event.object, "path") == 0)
+		return feed_path(state, &event);
 	if (strcmp(event.object, "connection") != 0 && strcmp(event.object, "peer-device") != 0)
 		return 0;
 	if (event.node_id < 0)

@@ -58,6 +58,7 @@ struct drbd_peer {
 	int node_id;
 	char name[NAME_SIZE];
 	bool connected; /* connection:Connected */
+	bool has_link; /* a path is established, as it is during the handshake (DRBD 9 only) */
 	char connection[24];
 	enum drbd_role role;
 	unsigned int nvolumes;

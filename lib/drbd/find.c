@@ -206,3 +206,43 @@ const struct drbd_peer *drbd_find_finished_target(const struct drbd_state *state
 
 	return peer && drbd_peer_out_of_sync_kib(peer) == 0 ? peer : NULL;
 }
+
+static bool is_off(const struct drbd_peer_volume *volume)
+{
+	return g_str_equal(volume->replication, "Off");
+}
+
+bool drbd_has_unmatched_volume(const struct drbd_state *state)
+{
+	const struct drbd_peer *peer = &state->peers[0];
+	unsigned int unmatched = 0;
+
+	if (state->npeers != 1 || !peer->connected)
+		return false;
+	drbd_for_each_volume (volume, state) {
+		const struct drbd_peer_volume *remote = drbd_peer_find_volume(peer, volume->volume);
+
+		if (!remote || is_off(remote))
+			unmatched++;
+		else if ((state->role == DRBD_PRIMARY && volume->disk != DRBD_UPTODATE) ||
+			 (peer->role == DRBD_PRIMARY && remote->disk != DRBD_UPTODATE))
+			return false;
+	}
+	return unmatched > 0 && unmatched < state->nvolumes;
+}
+
+static bool awaits_resync(const struct drbd_peer_volume *volume)
+{
+	return g_str_has_prefix(volume->replication, "WF");
+}
+
+bool drbd_handshake_seems_stuck(const struct drbd_state *state)
+{
+	return drbd_has_unmatched_volume(state) && (state->peers[0].role != DRBD_PRIMARY ||
+						    find_peer(state, DRBD_PRIMARY, awaits_resync));
+}
+
+bool drbd_peer_is_in_handshake(const struct drbd_peer *peer)
+{
+	return peer->has_link && g_str_equal(peer->connection, "Connecting");
+}

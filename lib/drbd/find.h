@@ -53,3 +53,15 @@ const struct drbd_peer *drbd_find_marked_peer(const struct drbd_state *state);
 
 /* A Secondary for which this node is still SyncSource, although no block is left; or NULL. */
 const struct drbd_peer *drbd_find_finished_target(const struct drbd_state *state);
+
+/*
+ * Whether the only peer is connected, but has not answered for some of the volumes. False if a
+ * Primary depends on that connection for its data.
+ */
+bool drbd_has_unmatched_volume(const struct drbd_state *state);
+
+/* Likewise, except on a Secondary whose other volumes get its Primary's writes all the same. */
+bool drbd_handshake_seems_stuck(const struct drbd_state *state);
+
+/* Whether DRBD 9 has reached PEER, but has not agreed on a connection with it yet. */
+bool drbd_peer_is_in_handshake(const struct drbd_peer *peer);

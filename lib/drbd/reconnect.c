@@ -86,6 +86,53 @@ int drbd_make_standalone(const char *resource, const struct drbd_peer *peer,
 			 deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &state, err);
 }
 
+int drbd_drop_connection(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+
+	return RUN(deadline, NULL, err, "drbdadm", "--config-file",
+		   drbd_snapshot_path(resource, path), "disconnect", "--force", resource);
+}
+
+/* It stays StandAlone, because another handshake would end in the same way. */
+static int drop_stuck_handshake(const char *resource, struct ferry_deadline deadline,
+				struct ferry_error *err)
+{
+	log_warning("%s has a volume that its peer lacks; disconnecting. See ferry status",
+		    resource);
+	trace_event("handshake-dropped", "%s", resource);
+	return drbd_drop_connection(resource, deadline, err);
+}
+
+static bool has_no_handshake(const struct drbd_state *state, void *arg)
+{
+	drbd_for_each_peer (peer, state)
+		if (drbd_peer_is_in_handshake(peer))
+			return false;
+	return !drbd_has_unmatched_volume(state) || drbd_module_major() != 8;
+}
+
+void drbd_end_stuck_handshake(const struct drbd_state *state, struct ferry_deadline deadline)
+{
+	const struct ferry_deadline patience =
+		deadline_min(deadline_half(deadline), STALL_TIMEOUT_S * 1000);
+	struct drbd_state later;
+
+	if (has_no_handshake(state, NULL) || drbd_wait(state->resource, has_no_handshake, NULL,
+						       patience, &later, NULL) != -ETIMEDOUT)
+		return;
+	if (drbd_module_major() == 8)
+		call_or_warn(drop_stuck_handshake, state->resource, deadline);
+	/* The state of DRBD 9 does not show the cause, so the next monitor tries again. */
+	drbd_for_each_peer (peer, &later)
+		if (drbd_peer_is_in_handshake(peer)) {
+			log_warning("%s: the handshake with %s does not end; disconnecting",
+				    state->resource, peer->name);
+			call_or_warn(drbd_disconnect_briefly, state->resource, peer, deadline);
+		}
+}
+
 int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
@@ -272,7 +319,8 @@ static int note_stall(const char *resource, const struct drbd_peer *peer, struct
 static const struct drbd_peer *find_stuck_peer(const struct drbd_state *state)
 {
 	if (drbd_module_major() == 8)
-		return drbd_find_finished_target(state);
+		return drbd_handshake_seems_stuck(state) ? state->peers
+							 : drbd_find_finished_target(state);
 	return state->role == DRBD_PRIMARY ? drbd_find_neglected_peer(state)
 					   : drbd_find_stalled_peer(state);
 }
@@ -290,6 +338,8 @@ int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_dea
 	r = note_stall(state->resource, peer, err);
 	if (r <= 0)
 		return r;
+	if (drbd_module_major() == 8 && drbd_handshake_seems_stuck(state))
+		return drop_stuck_handshake(state->resource, deadline, err);
 	if (drbd_module_major() != 8 && state->role == DRBD_PRIMARY)
 		return drbd_resync_neglected_peer(state, deadline, err);
 	return drbd_restart_connection(state->resource, peer, deadline, err);

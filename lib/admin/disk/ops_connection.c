@@ -4,8 +4,6 @@
 
 #include "lib/admin/disk/ops_priv.h"
 #include "lib/drbd/drbd.h"
-#include "lib/drbd/files.h"
-#include "lib/util/run.h"
 
 bool step_is_redundant(const struct drbd_state *state, void *arg)
 {
@@ -56,30 +54,26 @@ static int isolate(struct step_context *ctx, struct ferry_error *err)
 	return r;
 }
 
-/* Nodes of DRBD 9 with different volumes never finish their handshake, which blocks a detach. */
-static int stop_connecting(struct step_context *ctx, struct ferry_error *err)
+/*
+ * Nodes with different volumes never finish their handshake, which blocks a change of the volumes.
+ * With DRBD 8.4, the state of the connection does not show that.
+ */
+static int end_handshakes(struct step_context *ctx, struct ferry_error *err)
 {
 	int r = 0;
 
-	if (drbd_module_major() < 9 || ctx->state.role == DRBD_PRIMARY)
+	if (ctx->state.role == DRBD_PRIMARY || !ctx->state.exists)
 		return 0;
+	if (drbd_module_major() < 9)
+		return drbd_standalone(&ctx->state)
+			       ? 0
+			       : drbd_drop_connection(ctx->change.resource, ctx->deadline, err);
 	drbd_for_each_peer (peer, &ctx->state)
 		if (r == 0 && !peer->connected) {
 			drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
 			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
 		}
 	return r;
-}
-
-static int drop_connection(struct step_context *ctx, struct ferry_error *err)
-{
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
-
-	if (ctx->state.role == DRBD_PRIMARY || !ctx->state.exists || drbd_standalone(&ctx->state))
-		return 0;
-	return RUN(ctx->deadline, NULL, err, "drbdadm", "--config-file",
-		   drbd_snapshot_path(ctx->change.resource, path), "disconnect", "--force",
-		   ctx->change.resource);
 }
 
 int step_reconnect(struct step_context *ctx, struct ferry_error *err)
@@ -102,11 +96,7 @@ static int await_peers(struct step_context *ctx, struct ferry_error *err)
 }
 
 const struct node_step disk_connection_steps[] = {
-	{ "check-data", .run = require_local_data },
-	{ "isolate", .run = isolate },
-	{ "stop-connecting", .run = stop_connecting },
-	{ "drop-connection", .run = drop_connection },
-	{ "reconnect", .run = step_reconnect },
-	{ "connect", .run = await_peers },
-	{ 0 },
+	{ "check-data", .run = require_local_data }, { "isolate", .run = isolate },
+	{ "end-handshakes", .run = end_handshakes }, { "reconnect", .run = step_reconnect },
+	{ "connect", .run = await_peers },	     { 0 },
 };

@@ -80,7 +80,7 @@ static int drop_uneven_connection(struct disk_job *job, const struct disk_node *
 	if (has_drbd9(job) || job->change.action == DISK_GROW ||
 	    disk_call(job, primary, "check-data", NULL, NULL) < 0)
 		return 0;
-	return disk_call_all(job, "drop-connection", false, NULL, err);
+	return disk_call_all(job, "end-handshakes", false, NULL, err);
 }
 
 struct isolated_step {
@@ -156,8 +156,9 @@ static int detach(void *data, struct ferry_error *err)
 		r = disk_call_all(job, "tag", true, NULL, err);
 	if (r < 0)
 		return r;
-	r = disk_call_all(job, "stop-connecting", false, NULL, err);
-	if (r == 0 && was_uneven)
+	if (has_drbd9(job))
+		r = disk_call_all(job, "end-handshakes", false, NULL, err);
+	else if (was_uneven)
 		r = drop_uneven_connection(job, primary, err);
 	if (r == 0)
 		r = call_in_order(job, "detach", primary, true, err);

@@ -196,10 +196,37 @@ static void test_resync_that_does_not_begin(void **state)
 	assert_true(drbd_resync_seems_cancelled(&drbd));
 }
 
+static void test_volume_that_the_peer_lacks(void **state)
+{
+	struct drbd_state drbd;
+
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "resource role:Secondary");
+	feed(&drbd, "device volume:0 minor:0 disk:UpToDate");
+	feed(&drbd, "device volume:1 minor:1 disk:UpToDate");
+	feed(&drbd, "connection peer-node-id:0 conn-name:peer connection:Connected role:Primary");
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Off peer-disk:UpToDate");
+	feed(&drbd, "peer-device peer-node-id:0 volume:1 replication:Off peer-disk:DUnknown");
+	assert_false(drbd_has_unmatched_volume(&drbd));
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Established");
+	assert_true(drbd_has_unmatched_volume(&drbd));
+	assert_false(drbd_handshake_seems_stuck(&drbd));
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:WFBitMapT");
+	assert_true(drbd_handshake_seems_stuck(&drbd));
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 peer-disk:Diskless");
+	assert_false(drbd_has_unmatched_volume(&drbd));
+
+	feed(&drbd, "connection peer-node-id:0 connection:Connecting");
+	assert_false(drbd_peer_is_in_handshake(&drbd.peers[0]));
+	feed(&drbd, "path peer-node-id:0 local:ipv4:10.0.0.1:7789 established:yes");
+	assert_true(drbd_peer_is_in_handshake(&drbd.peers[0]));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files),
+		cmocka_unit_test(test_volume_that_the_peer_lacks),
 		cmocka_unit_test(test_generations),
 		cmocka_unit_test(test_metadata),
 		cmocka_unit_test(test_padding_is_ignored),
