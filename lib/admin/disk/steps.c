@@ -145,7 +145,7 @@ static int unplug(void *data, struct ferry_error *err)
 }
 
 /* The Primary is first. DRBD 8.4 would drop the connection otherwise, and DRBD 9 its quorum. */
-static int detach(void *data, struct ferry_error *err)
+static int detach_everywhere(void *data, struct detached *self, struct ferry_error *err)
 {
 	struct disk_job *job = data;
 	const bool was_uneven = job->change.uneven;
@@ -169,6 +169,12 @@ static int detach(void *data, struct ferry_error *err)
 	else if (was_uneven && !has_drbd9(job))
 		call_or_warn(disk_call_all, job, "connect", false, NULL);
 	return r;
+}
+
+/* A worker does it, so that the nodes do not keep different volumes if the command is killed. */
+static int detach(void *data, struct ferry_error *err)
+{
+	return detach_run(detach_everywhere, data, err);
 }
 
 static int delete_lvs(void *data, struct ferry_error *err)
