@@ -130,7 +130,7 @@ void drbd_read_last_attempt(struct drbd_state *state);
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);
 
-/* Disconnect from PEER, a Secondary. drbd_restart_stalled_resync() connects it again. */
+/* Disconnect from PEER. drbd_restart_stalled_resync() connects it again. */
 int drbd_disconnect_briefly(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err);
 

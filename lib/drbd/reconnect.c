@@ -32,7 +32,7 @@ static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnec
  * The node ID of a peer with which a resync is stuck. The mtime is when that was first seen.
  */
 static const struct statefile stalled_file = { STATEFILE_RUN "/drbd", ".stalled", NULL };
-/* The node ID of a peer that was disconnected briefly, until it is connected again. */
+/* The node IDs of the peers that were disconnected briefly, until they are connected again. */
 static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart", NULL };
 
 #define STALL_TIMEOUT_S 15
@@ -172,13 +172,25 @@ void drbd_read_last_attempt(struct drbd_state *state)
 		state->last_attempt = drbd_find_attempt(log, state);
 }
 
+static bool names_peer(const struct statefile *file, const char *resource,
+		       const struct drbd_peer *peer)
+{
+	g_autofree char *ids = NULL, *pattern = g_strdup_printf("\\b%d\\b", peer->node_id);
+
+	return statefile_read(file, resource, &ids, NULL, NULL) == 0 &&
+	       g_regex_match_simple(pattern, ids, G_REGEX_RAW, 0);
+}
+
 /* drbdsetup may return before the connection is StandAlone, so the next monitor connects. */
 int drbd_disconnect_briefly(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-	const int r = statefile_write(&restart_file, resource, id, err);
+	g_autofree char *earlier = NULL, *ids = NULL;
+	int r;
 
+	statefile_read(&restart_file, resource, &earlier, NULL, NULL);
+	ids = g_strdup_printf("%d %s", peer->node_id, earlier ? earlier : "");
+	r = statefile_write(&restart_file, resource, ids, err);
 	if (r < 0)
 		return r;
 	return drbd_disconnect_peer(resource, peer, true, deadline, err);
@@ -192,15 +204,7 @@ int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 	return drbd_disconnect_briefly(resource, peer, deadline, err);
 }
 
-static bool names_peer(const struct statefile *file, const char *resource,
-		       const struct drbd_peer *peer)
-{
-	g_autofree char *id = NULL;
-
-	return statefile_read(file, resource, &id, NULL, NULL) == 0 && atoi(id) == peer->node_id;
-}
-
-/* Connect the peer that drbd_disconnect_briefly() has disconnected, once it is StandAlone. */
+/* Connect the peers that drbd_disconnect_briefly() has disconnected, once they are StandAlone. */
 static int finish_restart(const struct drbd_state *state, struct ferry_deadline deadline,
 			  struct ferry_error *err)
 {
@@ -215,7 +219,7 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 		if (peer->connected &&
 		    statefile_is_recent(&restart_file, state->resource, STALL_TIMEOUT_S))
 			return 0;
-		if (state->npeers > 1)
+		if (r == 0 && state->npeers > 1)
 			r = connect_peer(state->resource, peer, deadline, err);
 	}
 	if (state->npeers <= 1 && drbd_standalone(state))
