@@ -119,10 +119,12 @@ void drbd_end_stuck_handshake(const struct drbd_state *state, struct ferry_deadl
 		deadline_min(deadline_half(deadline), STALL_TIMEOUT_S * 1000);
 	struct drbd_state later;
 
-	if (has_no_handshake(state, NULL) || drbd_wait(state->resource, has_no_handshake, NULL,
-						       patience, &later, NULL) != -ETIMEDOUT)
+	/* A peer that was away may have come back since STATE was read. */
+	if ((drbd_all_peers_connected(state) && has_no_handshake(state, NULL)) ||
+	    drbd_wait(state->resource, has_no_handshake, NULL, patience, &later, NULL) !=
+		    -ETIMEDOUT)
 		return;
-	if (drbd_module_major() == 8)
+	if (drbd_module_major() == 8 && drbd_has_unmatched_volume(&later))
 		call_or_warn(drop_stuck_handshake, state->resource, deadline);
 	/* The state of DRBD 9 does not show the cause, so the next monitor tries again. */
 	drbd_for_each_peer (peer, &later)
