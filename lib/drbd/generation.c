@@ -62,13 +62,29 @@ bool drbd_history_includes(const char *history, const char *generation)
 {
 	g_auto(GStrv) volumes = split_volumes(history);
 	g_auto(GStrv) uuids = g_strsplit(generation, ",", 0);
+	int surplus = (int)g_strv_length(volumes) - (int)g_strv_length(uuids);
+	size_t i = 0, j = 0;
 
-	if (!uuids[0] || g_strv_length(uuids) != g_strv_length(volumes))
+	if (!volumes[0] || !uuids[0] || ABS(surplus) > 1)
 		return false;
-	for (size_t i = 0; volumes[i]; i++)
-		if (!volume_includes(volumes[i], parse_uuid(uuids[i])))
+	while (volumes[i] && uuids[j]) {
+		const bool matches = volume_includes(volumes[i], parse_uuid(uuids[j]));
+
+		if (!matches && (surplus == 0 || i == 0))
 			return false;
+		i += matches || surplus > 0;
+		j += matches || surplus < 0;
+		if (!matches)
+			surplus = 0;
+	}
 	return true;
+}
+
+bool drbd_history_ends_at(const char *history, const char *generation)
+{
+	g_autofree char *current = drbd_generation_of(history);
+
+	return current && drbd_history_includes(g_strdelimit(current, ",", '\n'), generation);
 }
 
 bool drbd_histories_unrelated(const char *history, const char *other)

@@ -13,8 +13,15 @@
 /* The generation at which HISTORY ends, or NULL if that is malformed. The caller frees it. */
 char *drbd_generation_of(const char *history);
 
-/* Whether a replica with HISTORY has all writes of GENERATION. False if either is malformed. */
+/*
+ * Whether a replica with HISTORY has all writes of GENERATION. False if either is malformed. One
+ * side may have one more volume, except the first: ferry disk is adding or removing that, so it has
+ * no data.
+ */
 bool drbd_history_includes(const char *history, const char *generation);
+
+/* Likewise, and the replica has begun no later generation. */
+bool drbd_history_ends_at(const char *history, const char *generation);
 
 /* Whether some volume has no generation in both histories. False if either is malformed. */
 bool drbd_histories_unrelated(const char *history, const char *other);

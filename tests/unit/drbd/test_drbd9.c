@@ -148,7 +148,14 @@ static void test_generations(void **state)
 	assert_false(drbd_history_includes(history, "A5D1C0FFEE000010,EE00000000000088"));
 	assert_false(drbd_history_includes(history, "0C00000000000044,0C00000000000044"));
 	assert_false(drbd_history_includes(history, "A5D1C0FFEE000010,0000000000000000"));
-	assert_false(drbd_history_includes(history, "A5D1C0FFEE000010"));
+	assert_true(drbd_history_includes(history, "A5D1C0FFEE000010"));
+	assert_true(drbd_history_includes("A0:B0\nC0\nE0\n", "B0,E0"));
+	assert_false(drbd_history_ends_at("A0:B0\nC0\nE0\n", "B0,E0"));
+	assert_true(drbd_history_ends_at("A0:B0\nE0\n", "A0,C0,E0"));
+	assert_false(drbd_history_includes("A0\nE0\n", "A0,C0,F0"));
+	assert_false(drbd_history_includes("A0\nC0\nE0\n", "A0,F0"));
+	assert_false(drbd_history_includes("A0\nC0\n", "C0"));
+	assert_false(drbd_history_includes("A0\nC0\nE0\n", "A0"));
 	assert_false(drbd_history_includes("", ""));
 	assert_null(drbd_generation_of("Device has no disk\n"));
 
