@@ -326,11 +326,28 @@ static bool needs_source(const struct repair *repair)
 	       repair->sides.dispute != DISPUTE_NONE || repair_stops_guest(repair);
 }
 
+/* Such replicas cannot connect, and neither's file describes what the other runs. */
+static int require_same_volumes(const struct repair *repair, struct ferry_error *err)
+{
+	for_each_side (side, &repair->sides)
+		for_each_side (other, &repair->sides)
+			if (other->drbd.nvolumes > 0 && side->drbd.nvolumes > other->drbd.nvolumes)
+				return error_fail(err, EBUSY,
+						  "%s has a volume that %s lacks; first finish the "
+						  "ferry disk command that ferry status shows, or "
+						  "else put the Secondary into standby",
+						  side->name, other->name);
+	return 0;
+}
+
 static int plan_disk(struct repair *repair, struct ferry_error *err)
 {
 	struct ferry_error refusal = FERRY_ERROR_INIT;
-	int r = choose_sides(repair, &refusal);
+	int r = require_same_volumes(repair, err);
 
+	if (r < 0)
+		return r;
+	r = choose_sides(repair, &refusal);
 	if (r == -ENODATA && !needs_source(repair))
 		return plan_files_only(repair, &refusal, err);
 	if (r < 0)

@@ -36,7 +36,8 @@ restart_after_losing() {
 	show_drbd
 	must "the guest starts again" witness_ticks vg0 5 30
 	none "no action has failed" failures
-	diag "$(attention)"
+	ferry "$at" repair vm1 --keep "$peer" --yes
+	expect_result "it is not taken for a split brain" 1 'finish the ferry disk command'
 	ok "ferry status says how to finish" prints 'ferry disk (add|remove) vm1 vdb' attention
 }
 
