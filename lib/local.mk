@@ -650,6 +650,7 @@ libferry_a_SOURCES += \
 	lib/admin/disk/disk_priv.h \
 	lib/admin/disk/ops.c \
 	lib/admin/disk/ops.h \
+	lib/admin/disk/ops_common.c \
 	lib/admin/disk/ops_connection.c \
 	lib/admin/disk/ops_grow.c \
 	lib/admin/disk/ops_guest.c \

@@ -21,7 +21,7 @@
 extern const struct node_op disk_op_inspect;
 
 /*
- * Do this node's part of "step" for a struct disk_change. Each file ops*.c ends with its steps.
+ * Do this node's part of "step" for a struct disk_change. The files ops*.c have tables of them.
  * Each can be repeated, and leaves the resource in a state that the agents accept. A long one
  * replies with "more" and how much is "done", and is called again with that.
  */

@@ -47,6 +47,9 @@ void step_forget_volume(struct drbd_state *state, int number);
 /* Give the volume BYTES in DRBD's file, adding it if necessary. With 0 BYTES, delete it. */
 int step_edit_file(const struct step_context *ctx, uint64_t bytes, struct ferry_error *err);
 
+/* Fail if step_edit_file() could not do that. */
+int step_check_edit(const struct step_context *ctx, uint64_t bytes, struct ferry_error *err);
+
 /* Fail unless VG has room for BYTES more or, if POOL is not "", has that thin pool. */
 int step_check_space(const struct step_context *ctx, const char *vg, const char *pool,
 		     uint64_t bytes, struct ferry_error *err);
