@@ -62,29 +62,29 @@ bool drbd_history_includes(const char *history, const char *generation)
 {
 	g_auto(GStrv) volumes = split_volumes(history);
 	g_auto(GStrv) uuids = g_strsplit(generation, ",", 0);
-	int surplus = (int)g_strv_length(volumes) - (int)g_strv_length(uuids);
-	size_t i = 0, j = 0;
+	size_t matched = 0;
 
-	if (!volumes[0] || !uuids[0] || ABS(surplus) > 1)
+	if (!uuids[0] || g_strv_length(volumes) > g_strv_length(uuids) + 1)
 		return false;
-	while (volumes[i] && uuids[j]) {
-		const bool matches = volume_includes(volumes[i], parse_uuid(uuids[j]));
-
-		if (!matches && (surplus == 0 || i == 0))
+	for (size_t i = 0; volumes[i] && uuids[matched]; i++) {
+		if (volume_includes(volumes[i], parse_uuid(uuids[matched])))
+			matched++;
+		else if (i == 0)
 			return false;
-		i += matches || surplus > 0;
-		j += matches || surplus < 0;
-		if (!matches)
-			surplus = 0;
 	}
-	return true;
+	return !uuids[matched];
 }
 
-bool drbd_history_ends_at(const char *history, const char *generation)
+static bool generation_includes(const char *generation, const char *other)
 {
-	g_autofree char *current = drbd_generation_of(history);
+	g_autofree char *history = g_strdelimit(g_strdup(generation), ",", '\n');
 
-	return current && drbd_history_includes(g_strdelimit(current, ",", '\n'), generation);
+	return drbd_history_includes(history, other);
+}
+
+bool drbd_generations_match(const char *a, const char *b)
+{
+	return a && b && (generation_includes(a, b) || generation_includes(b, a));
 }
 
 bool drbd_histories_unrelated(const char *history, const char *other)

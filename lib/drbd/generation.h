@@ -14,14 +14,13 @@
 char *drbd_generation_of(const char *history);
 
 /*
- * Whether a replica with HISTORY has all writes of GENERATION. False if either is malformed. One
- * side may have one more volume, except the first: ferry disk is adding or removing that, so it has
- * no data.
+ * Whether a replica with HISTORY has all writes of GENERATION. False if either is malformed.
+ * HISTORY may have one more volume, except the first, as it does while a disk is added or removed.
  */
 bool drbd_history_includes(const char *history, const char *generation);
 
-/* Likewise, and the replica has begun no later generation. */
-bool drbd_history_ends_at(const char *history, const char *generation);
+/* Whether two generations are the same, but for such a volume. False if either is NULL. */
+bool drbd_generations_match(const char *a, const char *b);
 
 /* Whether some volume has no generation in both histories. False if either is malformed. */
 bool drbd_histories_unrelated(const char *history, const char *other);

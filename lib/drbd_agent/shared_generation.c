@@ -61,7 +61,7 @@ static int is_reported(const struct drbd_agent_opts *opts, const char *host, con
 	while (g_hash_table_iter_next(&iter, NULL, &value)) {
 		g_auto(GStrv) words = g_strsplit(value, " ", 0);
 
-		if (g_strcmp0(words[0], generation) == 0 &&
+		if (drbd_generations_match(words[0], generation) &&
 		    g_strv_contains((const char *const *)words, host))
 			return 1;
 	}

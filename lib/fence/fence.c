@@ -267,7 +267,7 @@ static int compare_generation(const struct view *view, const struct drbd_peer *p
 			      struct ferry_error *err)
 {
 	g_auto(GStrv) words = g_strsplit(report, " ", 0);
-	g_autofree char *history = NULL;
+	g_autofree char *history = NULL, *ours = NULL;
 	const int r = drbd_get_history(&view->drbd, peer, deadline_never(), &history, err);
 
 	if (r < 0)
@@ -275,7 +275,8 @@ static int compare_generation(const struct view *view, const struct drbd_peer *p
 	if (!drbd_history_includes(history, words[0]))
 		facts->flags |= FENCE_RIVAL_NEWER;
 	/* DRBD begins no new generation until all peers have confirmed a write of the last. */
-	if (drbd_history_ends_at(history, words[0]))
+	ours = drbd_generation_of(history);
+	if (drbd_generations_match(ours, words[0]))
 		facts->flags |= compare_marks(view, peer, words);
 	return 0;
 }

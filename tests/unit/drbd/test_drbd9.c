@@ -150,9 +150,9 @@ static void test_generations(void **state)
 	assert_false(drbd_history_includes(history, "A5D1C0FFEE000010,0000000000000000"));
 	assert_true(drbd_history_includes(history, "A5D1C0FFEE000010"));
 	assert_true(drbd_history_includes("A0:B0\nC0\nE0\n", "B0,E0"));
-	assert_false(drbd_history_ends_at("A0:B0\nC0\nE0\n", "B0,E0"));
-	assert_true(drbd_history_ends_at("A0:B0\nE0\n", "A0,C0,E0"));
-	assert_false(drbd_history_includes("A0\nE0\n", "A0,C0,F0"));
+	assert_false(drbd_generations_match("A0,C0,E0", "A0,F0"));
+	assert_true(drbd_generations_match("A0,E0", "A0,C0,E0"));
+	assert_false(drbd_history_includes("A0\nE0\n", "A0,C0,E0"));
 	assert_false(drbd_history_includes("A0\nC0\nE0\n", "A0,F0"));
 	assert_false(drbd_history_includes("A0\nC0\n", "C0"));
 	assert_false(drbd_history_includes("A0\nC0\nE0\n", "A0"));
