@@ -333,9 +333,8 @@ static int require_same_volumes(const struct repair *repair, struct ferry_error 
 		for_each_side (other, &repair->sides)
 			if (other->drbd.nvolumes > 0 && side->drbd.nvolumes > other->drbd.nvolumes)
 				return error_fail(err, EBUSY,
-						  "%s has a volume that %s lacks; first finish the "
-						  "ferry disk command that ferry status shows, or "
-						  "else put the Secondary into standby",
+						  "%s has a volume that %s lacks; see \"Different "
+						  "volumes\" in " DRBD_REPAIR_GUIDE,
 						  side->name, other->name);
 	return 0;
 }

@@ -37,7 +37,7 @@ restart_after_losing() {
 	must "the guest starts again" witness_ticks vg0 5 30
 	none "no action has failed" failures
 	ferry "$at" repair vm1 --keep "$peer" --yes
-	expect_result "it is not taken for a split brain" 1 'finish the ferry disk command'
+	expect_result "it is not taken for a split brain" 1 'Different volumes'
 	ok "ferry status says how to finish" prints 'ferry disk (add|remove) vm1 vdb' attention
 }
 
@@ -46,16 +46,28 @@ is_redundant_again() {
 	wait_until "no ban" 60 ban_exempts "$at" vm1 ""
 }
 
+# give_volume_to NODE: "Different volumes" in doc/howto/recover.md
+give_volume_to() {
+	admin "crm node standby $1" >/dev/null 2>&1
+	must "its replica stops" wait_until "that" 120 is_on c-disk-vm1 "$(peer_of "$1")"
+	ferry "$at" repair vm1 --node "$1" --files-from "$(peer_of "$1")" --yes
+	diag "$output"
+	is "it gets the volume" "$(volume_counts)" "2 2"
+	admin "crm node online $1" >/dev/null 2>&1
+	is_redundant_again
+}
+
 # The Secondary is the last to have a volume that is removed.
-for victim in Primary Secondary; do
+for round in Secondary:repair Primary:repair Primary Secondary; do
 	succeeds "a disk is added" "$at" disk add vm1 vdb 4M
 	stop_vm
 	ferry_killed disk-detach "$at" disk remove vm1 vdb --yes
 	admin 'crm -w resource start vm1' >/dev/null 2>&1
-	case $victim in
-	Primary) restart_after_losing "$at" ;;
-	Secondary) restart_after_losing "$peer" ;;
+	case ${round%:*} in
+	Primary) restart_after_losing "$at" && lacking=$peer ;;
+	Secondary) restart_after_losing "$peer" && lacking=$at ;;
 	esac
+	[ "${round#*:}" != repair ] || give_volume_to "$lacking"
 	succeeds "the removal is finished" "$at" disk remove vm1 vdb --yes
 	is_redundant_again
 done
