@@ -103,6 +103,12 @@ int drbd_drop_connection(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err);
 
 /*
+ * With DRBD 9, end any handshake with a peer that has more volumes, and stay StandAlone. It would
+ * repeat forever, and hold up the Primary's first write to each volume. Errors are only logged.
+ */
+void drbd_reject_unknown_volumes(const struct drbd_state *state, struct ferry_deadline deadline);
+
+/*
  * Nodes with different volumes never finish their handshake, and a change of their state would hang
  * in the kernel. If STATE has a handshake that goes on for 15 s, or for half of the time to
  * DEADLINE, disconnect. Errors are only logged.

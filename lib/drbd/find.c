@@ -246,3 +246,19 @@ bool drbd_peer_is_in_handshake(const struct drbd_peer *peer)
 {
 	return peer->has_link && g_str_equal(peer->connection, "Connecting");
 }
+
+bool drbd_find_unknown_volume(const char *log, const char *resource, const struct drbd_peer *peer)
+{
+	g_autofree char *prefix = g_strdup_printf("drbd %s %s: ", resource, peer->name);
+	bool found = false;
+
+	while ((log = strstr(log, prefix))) {
+		log += strlen(prefix);
+		if (g_str_has_prefix(log, "conn( "))
+			found = false;
+		else if (g_strstr_len(log, (gssize)strcspn(log, "\n"),
+				      ", which is not configured locally"))
+			found = true;
+	}
+	return found;
+}

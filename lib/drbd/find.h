@@ -65,3 +65,9 @@ bool drbd_handshake_seems_stuck(const struct drbd_state *state);
 
 /* Whether DRBD 9 has reached PEER, but has not agreed on a connection with it yet. */
 bool drbd_peer_is_in_handshake(const struct drbd_peer *peer);
+
+/*
+ * Whether the kernel LOG says that PEER, in its present handshake, has named a volume that this
+ * node lacks. Source: config_unknown_volume() in drbd_receiver.c.
+ */
+bool drbd_find_unknown_volume(const char *log, const char *resource, const struct drbd_peer *peer);

@@ -105,6 +105,29 @@ static int drop_stuck_handshake(const char *resource, struct ferry_deadline dead
 	return drbd_drop_connection(resource, deadline, err);
 }
 
+/* Returns NULL on error. The caller frees the result. */
+static char *read_kernel_log(void)
+{
+	ferry_autofree char *log = calloc(1, LOG_BYTES + 1);
+
+	return log && klogctl(SYSLOG_ACTION_READ_ALL, log, LOG_BYTES) >= 0 ? take_ptr(log) : NULL;
+}
+
+void drbd_reject_unknown_volumes(const struct drbd_state *state, struct ferry_deadline deadline)
+{
+	drbd_for_each_peer (peer, state) {
+		ferry_autofree char *log =
+			drbd_peer_is_in_handshake(peer) ? read_kernel_log() : NULL;
+
+		if (!log || !drbd_find_unknown_volume(log, state->resource, peer))
+			continue;
+		log_warning("%s lacks a volume that %s has; disconnecting. See ferry status",
+			    state->resource, peer->name);
+		trace_event("handshake-dropped", "%s", state->resource);
+		call_or_warn(drbd_disconnect_peer, state->resource, peer, true, deadline);
+	}
+}
+
 static bool has_no_handshake(const struct drbd_state *state, void *arg)
 {
 	drbd_for_each_peer (peer, state)
@@ -119,6 +142,7 @@ void drbd_end_stuck_handshake(const struct drbd_state *state, struct ferry_deadl
 		deadline_min(deadline_half(deadline), STALL_TIMEOUT_S * 1000);
 	struct drbd_state later;
 
+	drbd_reject_unknown_volumes(state, deadline);
 	/* A peer that was away may have come back since STATE was read. */
 	if ((drbd_all_peers_connected(state) && has_no_handshake(state, NULL)) ||
 	    drbd_wait(state->resource, has_no_handshake, NULL, patience, &later, NULL) !=
@@ -126,7 +150,7 @@ void drbd_end_stuck_handshake(const struct drbd_state *state, struct ferry_deadl
 		return;
 	if (drbd_module_major() == 8 && drbd_has_unmatched_volume(&later))
 		call_or_warn(drop_stuck_handshake, state->resource, deadline);
-	/* The state of DRBD 9 does not show the cause, so the next monitor tries again. */
+	/* With DRBD 9, only the peer can know the cause, so the next monitor tries again. */
 	drbd_for_each_peer (peer, &later)
 		if (drbd_peer_is_in_handshake(peer)) {
 			log_warning("%s: the handshake with %s does not end; disconnecting",
@@ -168,9 +192,9 @@ bool drbd_address_missing(const struct drbd_conf *conf)
 
 void drbd_read_last_attempt(struct drbd_state *state)
 {
-	ferry_autofree char *log = drbd_standalone(state) ? calloc(1, LOG_BYTES + 1) : NULL;
+	ferry_autofree char *log = drbd_standalone(state) ? read_kernel_log() : NULL;
 
-	if (log && klogctl(SYSLOG_ACTION_READ_ALL, log, LOG_BYTES) >= 0)
+	if (log)
 		state->last_attempt = drbd_find_attempt(log, state);
 }
 

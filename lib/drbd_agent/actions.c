@@ -202,6 +202,7 @@ int drbd_agent_start(const struct drbd_agent_opts *opts, struct ferry_error *err
 		r = drbd_get_state(opts->resource, opts->deadline, &state, err);
 		if (r < 0)
 			return r;
+		drbd_reject_unknown_volumes(&state, opts->deadline);
 	}
 	/* Wait for a short resync, or the disk would get its score late and delay a failover. */
 	if (drbd_is_sync_target(&state))

@@ -107,10 +107,11 @@ static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 		log_warning("%s keeps its last valid configuration: %s", opts->resource,
 			    cause.text);
 	call_or_warn(drbd_snapshot_register, state);
-	if (!opts->probe)
-		call_or_warn(drbd_restart_stalled_resync, state, deadline);
-	if (!opts->probe)
-		call_or_warn(drbd_reconnect, state, deadline);
+	if (opts->probe)
+		return;
+	drbd_reject_unknown_volumes(state, deadline);
+	call_or_warn(drbd_restart_stalled_resync, state, deadline);
+	call_or_warn(drbd_reconnect, state, deadline);
 }
 
 /*

@@ -35,6 +35,8 @@ restart_after_losing() {
 	wait_until "the guest" 120 is_on vm1 "$at"
 	show_drbd
 	must "the guest starts again" witness_ticks vg0 5 30
+	ok "the handshake is not repeated" prints StandAlone \
+		on_each "$DATA_NODES" 'drbdadm cstate vm1'
 	none "no action has failed" failures
 	ferry "$at" repair vm1 --keep "$peer" --yes
 	expect_result "it is not taken for a split brain" 1 'Different volumes'

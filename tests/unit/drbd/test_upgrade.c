@@ -196,6 +196,10 @@ static void test_resync_that_does_not_begin(void **state)
 	assert_true(drbd_resync_seems_cancelled(&drbd));
 }
 
+#define CONNECTING "drbd r0 peer: conn( Unconnected -> Connecting ) [connecting]\n"
+#define UNKNOWN_VOLUME \
+	"drbd r0 peer: P_SIZES packet received for volume 2, which is not configured locally\n"
+
 static void test_volume_that_the_peer_lacks(void **state)
 {
 	struct drbd_state drbd;
@@ -220,6 +224,9 @@ static void test_volume_that_the_peer_lacks(void **state)
 	assert_false(drbd_peer_is_in_handshake(&drbd.peers[0]));
 	feed(&drbd, "path peer-node-id:0 local:ipv4:10.0.0.1:7789 established:yes");
 	assert_true(drbd_peer_is_in_handshake(&drbd.peers[0]));
+	assert_true(drbd_find_unknown_volume(CONNECTING UNKNOWN_VOLUME, "r0", drbd.peers));
+	assert_false(drbd_find_unknown_volume(UNKNOWN_VOLUME CONNECTING, "r0", drbd.peers));
+	assert_false(drbd_find_unknown_volume(CONNECTING UNKNOWN_VOLUME, "r1", drbd.peers));
 }
 
 int main(void)
