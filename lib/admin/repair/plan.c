@@ -297,8 +297,25 @@ static int keep_unexamined_apart(struct repair *repair, struct side *side, struc
 }
 
 /*
+ * If all replicas run and have not diverged, DRBD finds the newest data once they are connected.
+ * Returns false if that is not what they lack.
+ */
+static bool plan_reconnection(struct repair *repair)
+{
+	unsigned int running = 0;
+
+	for_each_side (side, &repair->sides)
+		running += side->drbd.exists && repair_find_host(repair, side->name);
+	for_each_side (side, &repair->sides)
+		if (running == repair->conf.nhosts && drbd_standalone(&side->drbd))
+			repair_add_task(repair, side, TASK_CONNECT,
+					"connect, so that DRBD finds the newest data");
+	return repair->plan->len > 0;
+}
+
+/*
  * No replica is provably good, as REFUSAL says, but a lost file may be why the good one cannot
- * start. Files are copied, and no device is touched.
+ * start. Files are copied, or else the replicas are connected. No device is touched.
  */
 static int plan_files_only(struct repair *repair, const struct ferry_error *refusal,
 			   struct ferry_error *err)
@@ -313,7 +330,7 @@ static int plan_files_only(struct repair *repair, const struct ferry_error *refu
 			   "no replica is provably up to date, so only files can be repaired; to "
 			   "start the disks with them, run: ferry recover %s",
 			   repair->view.guest->id);
-	else
+	else if (r < 0 || !plan_reconnection(repair))
 		error_copy(&repair->obstacle, refusal);
 	return r;
 }

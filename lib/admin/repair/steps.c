@@ -512,16 +512,22 @@ static int check_result(const struct repair *repair, struct ferry_error *err)
 	return 0;
 }
 
-/* The link between two Secondaries may need one of their monitors after a resync. */
+/*
+ * The link between two Secondaries may need one of their monitors after a resync, and so does a
+ * promotion after replicas without a Primary were connected.
+ */
 static int await_result(const struct repair *repair, struct ferry_error *err)
 {
 	const bool may_settle =
 		repair->plan->len > 0 && repair->conf.nhosts + repair->conf.ntiebreakers > 2;
+	const bool may_start =
+		repair->plan->len > 0 && !repair->sides.source && repair->conf.nhosts > 0;
 	const struct ferry_deadline deadline =
 		deadline_min(repair->opts->deadline, SETTLE_TIMEOUT_MS);
 	int r;
 
-	while ((r = check_result(repair, err)) == -ENOTCONN && may_settle &&
+	while ((r = check_result(repair, err)) < 0 &&
+	       (may_start || (r == -ENOTCONN && may_settle)) &&
 	       deadline_retry(deadline, RESULT_POLL_MS))
 		error_clear(err);
 	return r;

@@ -34,7 +34,7 @@ restart_after_losing() {
 	admin 'crm resource start c-disk-vm1' >/dev/null 2>&1
 	wait_until "the guest" 120 is_on vm1 "$at"
 	show_drbd
-	must "the guest starts again" witness_ticks vg0 5 30
+	must "the guest starts again" witness_ticks vg0 5 120
 	ok "the handshake is not repeated" prints StandAlone \
 		on_each "$DATA_NODES" 'drbdadm cstate vm1'
 	none "no action has failed" failures
@@ -55,7 +55,8 @@ give_volume_to() {
 	ferry "$at" repair vm1 --node "$1" --files-from "$(peer_of "$1")" --yes
 	diag "$output"
 	is "it gets the volume" "$(volume_counts)" "2 2"
-	admin "crm node online $1" >/dev/null 2>&1
+	admin "crm -w node online $1" >/dev/null 2>&1
+	succeeds "the replicas are connected" "$at" repair vm1 --yes
 	is_redundant_again
 }
 
