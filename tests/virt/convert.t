@@ -91,9 +91,9 @@ virsh -q destroy vm2 >/dev/null
 mkdir -p /etc/drbd.d
 step convert-create "$(journal vm2 .replica)" OUTPUT=node2
 expect_output "a volume that the other node has created is refused" "is shared with node2"
-check "and is not formatted" not grep drbdmeta "$tmp/output"
+check "and is not formatted" not grep replica_create_metadata "$tmp/output"
 step convert-create "$(journal vm2 .replica)" OUTPUT=node1
-expect_output "that of an earlier attempt is" drbdmeta
+expect_output "that of an earlier attempt is" replica_create_metadata
 
 step volumes "$(journal vm1)" OUTPUT="$volume"
 expect_output "the firmware state of a guest that has stopped meanwhile is copied" \

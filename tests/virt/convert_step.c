@@ -23,6 +23,7 @@
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/admin/definition/definition.h"
+#include "lib/admin/replica/metadata.h"
 #include "lib/admin/replica/ops.h"
 #include "lib/admin/setup/drbd_secret.h"
 #include "lib/drbd_agent/actions.h"
@@ -57,6 +58,8 @@ SUCCEEDS(gate_firmware_read, const char *resource, const char *uuid,
 	 struct firmware_state *ret_state)
 SUCCEEDS(gate_firmware_save, const char *resource, const struct firmware_source *source)
 SUCCEEDS(gate_open, const struct drbd_conf *conf, struct ferry_deadline deadline)
+SUCCEEDS(replica_create_metadata, const char *path, bool external, int minor, int slots,
+	 struct ferry_deadline deadline)
 
 /* The guest that is adopted has no disks. */
 WRAP(void, domxml_check_gated, const struct domxml *def, const char *resource,

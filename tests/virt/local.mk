@@ -18,7 +18,7 @@ tests_virt_convert_step_LDFLAGS = $(call wrap, \
 	domxml_check_gated drbd_conf_load drbd_load_module \
 	drbd_module_major drbd_wait forget_replica gate_close gate_firmware_save \
 	gate_firmware_read gate_open guest_register node_call run_checked virt_restore_file \
-	virt_save_file virt_undefine drbd_get_state gate_find_owner \
+	virt_save_file virt_undefine drbd_get_state gate_find_owner replica_create_metadata \
 	owner_disk_read owner_disk_update resources_await_idle virt_block_end virt_suspend)
 
 dist_check_SCRIPTS += tests/virt/deadlock.t
