@@ -42,7 +42,8 @@ on "$at" "virsh -q dumpxml --inactive vm1 | sed 's|<name>|<title>edited</title>&
 	virsh -q define /dev/stdin"
 ok "status reports a virsh edit" says "$at has a definition .*ferry save vm1"
 ferry "$at" save vm1
-ok "... until ferry save" is_clean
+ok "... and after ferry save, only that it waits for a restart" status_is vm1 \
+	'.redundancy == "redundant" and (.attention | map(test("ferry restart vm1"))) == [true]'
 on "$at" 'virsh -q undefine vm1'
 
 on "$at" 'virsh -q snapshot-create-as vm1 --disk-only --no-metadata --diskspec vda,file=/srv/top'
