@@ -81,6 +81,22 @@ int step_reconnect(struct step_context *ctx, struct ferry_error *err)
 	return drbd_standalone(&ctx->state) ? drbd_connect(&ctx->state, ctx->deadline, err) : 0;
 }
 
+static bool has_met_primary(const struct drbd_state *state, void *arg)
+{
+	drbd_for_each_peer (peer, state)
+		if (g_str_equal(peer->connection, "Disconnecting"))
+			return false;
+	return state->role == DRBD_PRIMARY || drbd_any_peer_primary(state);
+}
+
+/* After a timeout, await_peers() says what is missing. */
+static int await_primary(struct step_context *ctx, struct ferry_error *err)
+{
+	drbd_wait(ctx->change.resource, has_met_primary, NULL,
+		  deadline_min(ctx->deadline, STEP_SETTLE_MS), &ctx->state, NULL);
+	return 0;
+}
+
 static int await_peers(struct step_context *ctx, struct ferry_error *err)
 {
 	char text[256];
@@ -96,7 +112,11 @@ static int await_peers(struct step_context *ctx, struct ferry_error *err)
 }
 
 const struct node_step disk_connection_steps[] = {
-	{ "check-data", .run = require_local_data }, { "isolate", .run = isolate },
-	{ "end-handshakes", .run = end_handshakes }, { "reconnect", .run = step_reconnect },
-	{ "connect", .run = await_peers },	     { 0 },
+	{ "check-data", .run = require_local_data },
+	{ "isolate", .run = isolate },
+	{ "end-handshakes", .run = end_handshakes },
+	{ "await-primary", .run = await_primary },
+	{ "reconnect", .run = step_reconnect },
+	{ "connect", .run = await_peers },
+	{ 0 },
 };

@@ -111,7 +111,10 @@ static int isolate_and_call(void *arg, struct detached *self, struct ferry_error
 		r = call_in_order(job, step->name, primary, has_drbd9(job), err);
 	if (r == 0 && was_uneven)
 		r = drop_uneven_connection(job, primary, err);
-	if (r == 0 && !has_drbd9(job))
+	/* Until it has met the Primary, a tiebreaker refuses a replica in the new generation. */
+	if (r == 0 && job->nnodes > 2)
+		r = disk_call_all(job, "await-primary", false, NULL, err);
+	if (r == 0 && (job->nnodes > 2 || !has_drbd9(job)))
 		r = disk_call_all(job, "reconnect", false, NULL, err);
 	if (r == 0)
 		return disk_call_all(job, "connect", false, NULL, err);

@@ -33,6 +33,26 @@ vg_watch
 must "the guest runs" witness_ticks vg0 5
 since=$(now_ms)
 changes
+
+# The tiebreaker meets the Secondary, which has the new generation, before it meets the Primary.
+meetings() { on node3 'dmesg | grep -c "node2: my exposed UUID"'; }
+have_met() { [ "$(meetings)" -gt "$met" ]; }
+succeeds "another disk is added" node3 disk add vm1 sda 8M
+inject node3 ferry disk-move stop
+on -t 300 node3 'ferry disk grow vm1 sda +8M' >"$FERRY_LAB_DIR/grow" 2>&1 &
+growing=$!
+must "growing it has disconnected the nodes" wait_until "that" 60 injected node3 ferry disk-move
+met=$(meetings)
+cut_between node1 node3
+on node2 'drbdadm connect vm1:node1 && drbdadm wait-sync vm1:node1'
+continue_helper node3 ferry
+ok "the tiebreaker reaches only the Secondary" wait_until "that" 10 have_met
+diag "$(on node3 'dmesg | grep "does not match"')"
+heal_between node1 node3
+wait $growing
+is "the command connects them all" $? 0
+diag "$(cat "$FERRY_LAB_DIR/grow")"
+succeeds "that disk is removed" node3 disk remove vm1 sda --yes
 ok "it runs on" witness_ticks vg0 5
 ok "it has kept its memory: $(witness_since vg0 "$since")" witness_since vg0 "$since"
 succeeds "it is backed up" node1 backup vm1 /srv
