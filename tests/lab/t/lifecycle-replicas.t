@@ -4,6 +4,7 @@
 # place, and with three thin replicas, one of which is then repaired and restored.
 # lab: three-hosts
 # drbd: 9
+# wants: faults
 # shellcheck disable=SC2016 # expanded on the node
 
 . "${FERRY_LAB:?}/lib.sh"
