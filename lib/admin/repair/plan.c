@@ -305,7 +305,8 @@ static bool plan_reconnection(struct repair *repair)
 	unsigned int running = 0;
 
 	for_each_side (side, &repair->sides)
-		running += side->drbd.exists && repair_find_host(repair, side->name);
+		running += side->drbd.exists && repair_find_host(repair, side->name) &&
+			   !is_tiebreaker(repair, side);
 	for_each_side (side, &repair->sides)
 		if (running == repair->conf.nhosts && drbd_standalone(&side->drbd))
 			repair_add_task(repair, side, TASK_CONNECT,

@@ -85,6 +85,14 @@ admin 'crm_standby -N node3 -D' >/dev/null
 ok "power loss: node1 rejoins" replicas_rejoin node1
 ok "power loss: it heals" replicas_whole
 
+ssh_up && stop_vm
+admin 'crm_resource -r c-disk-vm1 --meta -p target-role -v Unpromoted' >/dev/null
+wait_cluster_idle
+on node1 'drbdadm disconnect vm1:node2'
+repairs "no Primary: a repair connects the replicas" node1 vm1
+admin 'crm_resource -r c-disk-vm1 --meta -d target-role; crm -w resource start vm1' >/dev/null 2>&1
+ok "no Primary: it heals" replicas_whole
+
 ok "DRBD never had two Primaries" never_two_primaries vm1
 ok "DRBD has seen no split brain" no_split_brain
 ok "both replicas are identical" vg_replicas_identical
