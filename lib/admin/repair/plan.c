@@ -307,10 +307,18 @@ static bool plan_reconnection(struct repair *repair)
 	for_each_side (side, &repair->sides)
 		running += side->drbd.exists && repair_find_host(repair, side->name) &&
 			   !is_tiebreaker(repair, side);
+	if (running != repair->conf.nhosts)
+		return false;
 	for_each_side (side, &repair->sides)
-		if (running == repair->conf.nhosts && drbd_standalone(&side->drbd))
-			repair_add_task(repair, side, TASK_CONNECT,
-					"connect, so that DRBD finds the newest data");
+		for_each_side (other, &repair->sides)
+			if (drbd_standalone(&side->drbd) && must_connect(repair, side, other))
+				repair_add_task(repair, side, TASK_CONNECT,
+						"connect to %s, so that DRBD finds the newest data",
+						other->name);
+	for_each_side (side, &repair->sides)
+		if (repair->plan->len > 0 && takes_part(repair, side) &&
+		    is_tiebreaker(repair, side))
+			plan_tiebreaker(repair, side);
 	return repair->plan->len > 0;
 }
 

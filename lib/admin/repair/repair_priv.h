@@ -65,6 +65,12 @@ int repair_place(struct repair *repair, bool apply, struct ferry_error *err);
 int repair_save(struct repair *repair, const struct side *side, bool apply,
 		struct ferry_error *err);
 
+/*
+ * If replicas have been connected without a source, wait until DRBD has found one, and give the
+ * others TASK_AWAIT.
+ */
+int repair_await_source(struct repair *repair, struct ferry_error *err);
+
 /* Wait until the nodes with TASK_AWAIT have the data of the source. */
 int repair_await_resync(struct repair *repair, struct ferry_error *err);
 

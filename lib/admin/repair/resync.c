@@ -220,6 +220,36 @@ static int await_side(struct repair *repair, struct side *side, struct ferry_err
 			  "the time is up; the resync goes on, and this command can be run again");
 }
 
+int repair_await_source(struct repair *repair, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline =
+		deadline_min(repair->opts->deadline, STALL_TIMEOUT_MS);
+	bool has_connected = false;
+	int r = 0;
+
+	for_each_side (side, &repair->sides)
+		has_connected |= (TASKS(repair, side) & TASK_CONNECT) != 0;
+	if (repair->sides.source || !has_connected)
+		return 0;
+	while (sides_find_source(&repair->sides, NULL) < 0) {
+		if (!deadline_retry(deadline, LINK_POLL_MS))
+			return error_fail(err, ETIMEDOUT,
+					  "its replicas do not all connect, or none is up to date; "
+					  "check the replication network, and see ferry status");
+		for_each_side (side, &repair->sides)
+			if (r == 0 && side->drbd.exists)
+				r = repair_update_state(repair, side, 0, err);
+		if (r < 0)
+			return r;
+	}
+	for_each_side (side, &repair->sides)
+		if (side != repair->sides.source && side->drbd.exists &&
+		    repair_covers(repair, side) && repair_find_host(repair, side->name) &&
+		    !drbd_is_tiebreaker(&side->drbd))
+			TASKS(repair, side) |= TASK_AWAIT;
+	return 0;
+}
+
 int repair_await_resync(struct repair *repair, struct ferry_error *err)
 {
 	for_each_side (side, &repair->sides) {

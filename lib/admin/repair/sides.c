@@ -159,7 +159,7 @@ static bool may_keep(const struct sides *sides, const struct side *keep)
 	return is_undisputed || is_good(keep);
 }
 
-static int find_source(struct sides *sides, struct ferry_error *err)
+int sides_find_source(struct sides *sides, struct ferry_error *err)
 {
 	for_each_side (side, sides)
 		if (is_good(side) && (!sides->source || side->drbd.role == DRBD_PRIMARY))
@@ -251,7 +251,7 @@ int sides_choose(struct sides *sides, const struct side *keep, struct ferry_erro
 	if (keep && sides->is_held && may_keep(sides, keep))
 		sides->source = keep;
 	if (sides->dispute == DISPUTE_NONE) {
-		const int r = find_source(sides, err);
+		const int r = sides_find_source(sides, err);
 
 		if (r == 0 && keep && !may_keep(sides, keep))
 			return error_fail(err, ENODATA,

@@ -53,6 +53,9 @@ const char *side_get_history(const struct side *side, const struct side *other);
 /* Whether all its volumes have a consistent copy of the disk, however old. */
 bool side_has_data(const struct side *side);
 
+/* Choose the source if nothing is in dispute. Returns 0, or -ENODATA if none is provably good. */
+int sides_find_source(struct sides *sides, struct ferry_error *err);
+
 /*
  * Choose the source and the victims. KEEP is the administrator's choice, or NULL. Returns 0;
  * -ENOTUNIQ if there is a dispute, and no choice; or -ENODATA if no replica is provably good, or

@@ -513,15 +513,13 @@ static int check_result(const struct repair *repair, struct ferry_error *err)
 }
 
 /*
- * The link between two Secondaries may need one of their monitors after a resync, and so does a
- * promotion after replicas without a Primary were connected.
+ * The link between two Secondaries may need one of their monitors after a resync. So does the
+ * promotion of a source that DRBD has only just found, after which the guest MAY_START.
  */
-static int await_result(const struct repair *repair, struct ferry_error *err)
+static int await_result(const struct repair *repair, bool may_start, struct ferry_error *err)
 {
 	const bool may_settle =
 		repair->plan->len > 0 && repair->conf.nhosts + repair->conf.ntiebreakers > 2;
-	const bool may_start =
-		repair->plan->len > 0 && !repair->sides.source && repair->conf.nhosts > 0;
 	const struct ferry_deadline deadline =
 		deadline_min(repair->opts->deadline, SETTLE_TIMEOUT_MS);
 	int r;
@@ -535,8 +533,11 @@ static int await_result(const struct repair *repair, struct ferry_error *err)
 
 int repair_finish(struct repair *repair, struct ferry_error *err)
 {
-	int r = repair_await_resync(repair, err);
+	const struct side *planned_source = repair->sides.source;
+	int r = repair_await_source(repair, err);
 
+	if (r == 0)
+		r = repair_await_resync(repair, err);
 	if (r == 0)
 		r = repair_await_links(repair, err);
 	for_each_side (side, &repair->sides)
@@ -551,5 +552,7 @@ int repair_finish(struct repair *repair, struct ferry_error *err)
 		return r;
 	if (repair->obstacle.code)
 		return error_copy(err, &repair->obstacle);
-	return repair->is_last ? await_result(repair, err) : 0;
+	if (!repair->is_last)
+		return 0;
+	return await_result(repair, repair->sides.source != planned_source, err);
 }

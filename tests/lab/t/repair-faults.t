@@ -120,6 +120,21 @@ repairs "the next run releases it" node1 vm1 --keep node1
 has_data
 ok "the guest runs" witness_ticks vg0 5
 
+# --- no Primary, and a resync that is slow
+stop_vm
+admin 'crm_resource -r c-disk-vm1 --meta -p target-role -v Unpromoted' >/dev/null
+wait_cluster_idle
+on_each "$DATA_NODES" "cp $file /run/fast.res
+	sed -i 's/size 16384s;/& c-plan-ahead 0; resync-rate 500k;/' $file; drbdadm adjust vm1"
+on node2 'drbdadm disconnect vm1 && drbdadm invalidate --force vm1/1 || drbdadm invalidate vm1/1'
+ferry node1 repair vm1 --yes
+expect_result "without a Primary, the resync is followed" 0 'synchronized [0-9]+%'
+must "... to its end" redundant vm1
+has_data
+on_each "$DATA_NODES" "cp /run/fast.res $file; drbdadm adjust vm1"
+admin 'crm_resource -r c-disk-vm1 --meta -d target-role; crm -w resource start vm1' >/dev/null 2>&1
+must "the guest runs again" witness_ticks vg0 5 120
+
 # --- no good side: the Primary is stopped while its peer is behind
 at=$(locate_resource vm1)
 on "$(peer_of "$at")" 'drbdadm disconnect vm1'
