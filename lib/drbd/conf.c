@@ -528,3 +528,11 @@ void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *f
 			  "quorum-lost handler of ferry-fence(8); add them",
 			  conf->resource);
 }
+
+int drbd_conf_find_volume(const struct drbd_conf *conf, int number)
+{
+	for (unsigned int i = 0; i < conf->nvolumes; i++)
+		if (conf->volumes[i] == number)
+			return (int)i;
+	return -1;
+}

@@ -81,3 +81,6 @@ bool drbd_conf_has_quorum(const struct drbd_conf *conf);
 
 /* Whether CONF has more than two replicas, and after-resync-target does not call ferry-fence. */
 bool drbd_conf_lacks_resync_handler(const struct drbd_conf *conf);
+
+/* Returns the index in CONF of the volume with that NUMBER, or -1. */
+int drbd_conf_find_volume(const struct drbd_conf *conf, int number);

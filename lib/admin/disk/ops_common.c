@@ -16,14 +16,6 @@
 
 #define ZERO_PER_CALL (1024 * (uint64_t)MIB)
 
-static int find_index(const struct drbd_conf *conf, unsigned int volume)
-{
-	for (unsigned int i = 0; i < conf->nvolumes; i++)
-		if (conf->volumes[i] == (int)volume)
-			return (int)i;
-	return -1;
-}
-
 uint64_t step_device_bytes(int minor)
 {
 	unsigned int block_size;
@@ -40,7 +32,7 @@ int step_refresh(struct step_context *ctx, struct ferry_error *err)
 		r = drbd_get_state(ctx->change.resource, ctx->deadline, &ctx->state, err);
 	if (r < 0)
 		return r;
-	ctx->index = find_index(&ctx->conf, ctx->change.volume);
+	ctx->index = drbd_conf_find_volume(&ctx->conf, (int)ctx->change.volume);
 	ctx->minor = -1;
 	drbd_for_each_volume (volume, &ctx->state)
 		if (volume->volume == (int)ctx->change.volume)
@@ -102,7 +94,8 @@ int step_check_edit(const struct step_context *ctx, uint64_t bytes, struct ferry
 	text = g_string_new(snapshot);
 	understood = edit_text(ctx, text, bytes);
 	r = drbd_files_parse(text->str, resource, g_get_host_name(), ctx->deadline, &conf, err);
-	if (r == 0 && (!understood || (find_index(&conf, ctx->change.volume) >= 0) != (bytes > 0)))
+	if (r == 0 && (!understood ||
+		       (drbd_conf_find_volume(&conf, (int)ctx->change.volume) >= 0) != (bytes > 0)))
 		r = error_set(err, OCF_ERR_INSTALLED, EINVAL,
 			      "give each host and volume a section");
 	return error_wrap(err, r, "cannot edit DRBD resource %s", resource);

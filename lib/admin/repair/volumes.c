@@ -527,6 +527,37 @@ static bool keeps_node_id(const char *running, const char *commands)
 	return g_strv_length(has) < 2 || (g_strv_length(gets) >= 2 && g_str_equal(has[1], gets[1]));
 }
 
+static int require_volume(const struct rebuild *rebuild, int number, struct ferry_error *err)
+{
+	if (drbd_conf_find_volume(&rebuild->conf, number) >= 0)
+		return 0;
+	return error_fail(err, EEXIST,
+			  "the file to copy lacks volume %d, which this node has; see \"Different "
+			  "volumes\" in " DRBD_REPAIR_GUIDE,
+			  number);
+}
+
+/* Fail if this node has a volume that the file to copy lacks. */
+static int check_volumes_kept(const struct rebuild *rebuild, struct ferry_error *err)
+{
+	struct drbd_conf own;
+	int r = 0;
+
+	drbd_for_each_volume (volume, &rebuild->state)
+		if (r == 0)
+			r = require_volume(rebuild, volume->volume, err);
+	if (rebuild->state.exists)
+		return r;
+	r = drbd_files_read(rebuild->conf.resource, rebuild->deadline, &own, err);
+	if (r < 0) /* A missing or invalid file is what the repair is for. */
+		return r == -ETIMEDOUT ? r : error_ignore(err);
+	for (unsigned int i = 0; r == 0 && i < own.nvolumes; i++)
+		if (require_volume(rebuild, own.volumes[i], NULL) < 0 &&
+		    !is_deleted(rebuild, (struct device){ .path = own.disks[i] }))
+			r = require_volume(rebuild, own.volumes[i], err);
+	return r;
+}
+
 /* Fail if this node could not start the resource again with the configuration SNAPSHOT. */
 static int check_config(const struct rebuild *rebuild, const char *snapshot,
 			struct ferry_error *err)
@@ -540,6 +571,9 @@ static int check_config(const struct rebuild *rebuild, const char *snapshot,
 	if (r == 0 && rebuild->state.exists)
 		r = drbd_show(resource, rebuild->deadline, &running, err);
 	if (r < 0 || rebuild->conf.is_tiebreaker)
+		return r;
+	r = check_volumes_kept(rebuild, err);
+	if (r < 0)
 		return r;
 	array_for_each (volume, rebuild->volumes, rebuild->conf.nvolumes) {
 		if (volume->bytes == UINT64_MAX && is_truncated(commands, volume))

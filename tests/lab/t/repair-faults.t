@@ -143,6 +143,11 @@ await_disk_only_on "$(peer_of "$at")"
 ferry node1 repair vm1 --node "$at" --overwrite "$(on "$at" 'drbdadm sh-ll-dev vm1/1')" --yes
 expect_result "the only current replica is not overwritten" 1 'no replica is provably up to date'
 good=$(sum "$at" $file)
+extra='volume 2 { device minor 99; disk /dev/vg0/extra; meta-disk internal; }'
+on "$at" "lvcreate -qy -L 4M -n extra vg0 &&
+	sed -i 's,^\\son node.*{,& $extra,' $file" >/dev/null
+ferry node1 repair vm1 --files-from "$(peer_of "$at")" --yes
+expect_result "nor does it lose a volume" 1 'lacks volume 2'
 on "$at" "rm $file"
 on "$(peer_of "$at")" "sed -i 's/size 16384s/size 4M/' $file"
 ferry node1 repair vm1 --yes
