@@ -83,6 +83,55 @@ static int drop_uneven_connection(struct disk_job *job, const struct disk_node *
 	return disk_call_all(job, "end-handshakes", false, NULL, err);
 }
 
+/* The Primary is first. DRBD 8.4 would drop the connection otherwise, and DRBD 9 its quorum. */
+static int detach_everywhere(struct disk_job *job, const struct disk_node *primary, bool was_uneven,
+			     struct ferry_error *err)
+{
+	int r = disk_call_all(job, "tag", true, NULL, err);
+
+	if (r < 0)
+		return r;
+	if (has_drbd9(job))
+		r = disk_call_all(job, "end-handshakes", false, NULL, err);
+	else if (was_uneven)
+		r = drop_uneven_connection(job, primary, err);
+	if (r == 0)
+		r = call_in_order(job, "detach", primary, true, err);
+	if (r == 0)
+		r = disk_call_all(job, "reconnect", false, NULL, err);
+	if (r < 0)
+		reconnect_after_failure(job);
+	else if (was_uneven && !has_drbd9(job))
+		call_or_warn(disk_call_all, job, "connect", false, NULL);
+	return r;
+}
+
+static int end_isolation(struct disk_job *job, struct ferry_error *err)
+{
+	/* Until it has met the Primary, a tiebreaker refuses a replica in the new generation. */
+	int r = job->nnodes > 2 ? disk_call_all(job, "await-primary", false, NULL, err) : 0;
+
+	if (r == 0 && (job->nnodes > 2 || !has_drbd9(job)))
+		r = disk_call_all(job, "reconnect", false, NULL, err);
+	if (r == 0)
+		return disk_call_all(job, "connect", false, NULL, err);
+	reconnect_after_failure(job);
+	return r;
+}
+
+/* Nodes with different volumes cannot connect, so a volume that one has refused is given up. */
+static int undo_attach(struct disk_job *job, const struct disk_node *primary, bool was_uneven,
+		       struct ferry_error *err)
+{
+	int r = detach_everywhere(job, primary, was_uneven, err);
+
+	if (r == 0)
+		r = end_isolation(job, err);
+	if (r < 0)
+		return r;
+	return forbid_migration(job, false, err);
+}
+
 struct isolated_step {
 	struct disk_job *job;
 	const char *name;
@@ -109,15 +158,12 @@ static int isolate_and_call(void *arg, struct detached *self, struct ferry_error
 	r = disk_call_all(job, "isolate", false, NULL, err);
 	if (r == 0)
 		r = call_in_order(job, step->name, primary, has_drbd9(job), err);
+	if (r < 0 && job->change.action == DISK_ADD)
+		call_or_warn(undo_attach, job, primary, was_uneven);
 	if (r == 0 && was_uneven)
 		r = drop_uneven_connection(job, primary, err);
-	/* Until it has met the Primary, a tiebreaker refuses a replica in the new generation. */
-	if (r == 0 && job->nnodes > 2)
-		r = disk_call_all(job, "await-primary", false, NULL, err);
-	if (r == 0 && (job->nnodes > 2 || !has_drbd9(job)))
-		r = disk_call_all(job, "reconnect", false, NULL, err);
 	if (r == 0)
-		return disk_call_all(job, "connect", false, NULL, err);
+		return end_isolation(job, err);
 	reconnect_after_failure(job);
 	return r;
 }
@@ -147,37 +193,22 @@ static int unplug(void *data, struct ferry_error *err)
 	return disk_call_all(data, "unplug", false, NULL, err);
 }
 
-/* The Primary is first. DRBD 8.4 would drop the connection otherwise, and DRBD 9 its quorum. */
-static int detach_everywhere(void *data, struct detached *self, struct ferry_error *err)
+static int hold_and_detach(void *data, struct detached *self, struct ferry_error *err)
 {
 	struct disk_job *job = data;
 	const bool was_uneven = job->change.uneven;
 	const struct disk_node *primary;
-	int r = hold_primary(job, &primary, err);
+	const int r = hold_primary(job, &primary, err);
 
-	if (r == 0)
-		r = disk_call_all(job, "tag", true, NULL, err);
 	if (r < 0)
 		return r;
-	if (has_drbd9(job))
-		r = disk_call_all(job, "end-handshakes", false, NULL, err);
-	else if (was_uneven)
-		r = drop_uneven_connection(job, primary, err);
-	if (r == 0)
-		r = call_in_order(job, "detach", primary, true, err);
-	if (r == 0)
-		r = disk_call_all(job, "reconnect", false, NULL, err);
-	if (r < 0)
-		reconnect_after_failure(job);
-	else if (was_uneven && !has_drbd9(job))
-		call_or_warn(disk_call_all, job, "connect", false, NULL);
-	return r;
+	return detach_everywhere(job, primary, was_uneven, err);
 }
 
 /* A worker does it, so that the nodes do not keep different volumes if the command is killed. */
 static int detach(void *data, struct ferry_error *err)
 {
-	return detach_run(detach_everywhere, data, err);
+	return detach_run(hold_and_detach, data, err);
 }
 
 static int delete_lvs(void *data, struct ferry_error *err)

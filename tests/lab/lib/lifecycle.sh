@@ -82,3 +82,18 @@ attention() {
 	attention_json=$(admin 'ferry status vm1 --json') || return 125
 	printf '%s\n' "$attention_json" | jq -r '.guests[0].attention[]'
 }
+
+# volume_counts: print how many volumes of vm1 each node has, in ascending order
+volume_counts() { on_each "$DATA_NODES" 'drbdadm sh-dev vm1 | wc -l' | sort | xargs; }
+
+# fail_attach FIRST SECOND TARGET: add a disk that SECOND cannot attach after FIRST has
+fail_attach() {
+	inject "$1" ferry gate-created stop
+	on -t 300 node1 "ferry disk add vm1 $3 8M" >"$FERRY_LAB_DIR/output" 2>&1 &
+	must "one node has a new volume" wait_until "that" 60 injected "$1" ferry gate-created
+	on "$2" 'lvchange -qq -an vg0/vm1-drbd1'
+	continue_helper "$1" ferry
+	wait $!
+	is "another cannot attach it" $? 1
+	diag "$(cat "$FERRY_LAB_DIR/output")"
+}

@@ -20,6 +20,9 @@ on -t 120 node1 'virsh -q start vm1' >/dev/null
 
 changes() {
 	must "the replicas are in order" replicas_whole
+	fail_attach node1 node2 sda
+	is "no node keeps it" "$(volume_counts)" "1 1 1"
+	must "the replicas are in order again" replicas_whole
 	succeeds "a disk is added" node3 disk add vm1 sda 8M
 	succeeds "it is grown" node3 disk grow vm1 sda +8M
 	succeeds "so is the first one" node3 disk grow vm1 vda +8M

@@ -15,7 +15,6 @@ vg_watch
 admin 'cibadmin -Q -o resources | sed s/180s/25s/ | cibadmin -R -o resources -p'
 at=node1 peer=node2
 
-volume_counts() { on_each "$DATA_NODES" 'drbdadm sh-dev vm1 | wc -l' | sort | xargs; }
 show_drbd() { diag "$(on_each "$DATA_NODES" 'drbdsetup events2 --now vm1')"; }
 
 # restart_after_losing NODE
