@@ -139,19 +139,29 @@ static int store_differences(struct copy *copy, const struct backup_disk *disk, 
 		g_strdup_printf("size=%" G_GUINT64_FORMAT ",cluster_size=%s", disk->bytes,
 				disk->bytes <= SMALL_CLUSTERS_MAX ? "4k" : "64k");
 	g_autoptr(GString) image = g_string_new(path);
-	const int r = export_run(&copy->client,
-				 ARGV("qemu-img", "create", "-q", "-f", "qcow2", "-o", options,
-				      "-u", "-F", "raw", "-b", source, path),
-				 disk, err);
+	ferry_cleanup(backup_image_close) struct backup_image parent = { 0 };
+	int r = export_run(&copy->client,
+			   ARGV("qemu-img", "create", "-q", "-f", "qcow2", "-o", options, "-u",
+				"-F", "raw", "-b", source, path),
+			   disk, err);
 
+	if (r == 0)
+		r = backup_image_open(copy->chain->pdata[0], copy->chain, disk->target, &parent,
+				      err);
 	if (r < 0)
 		return r;
 	/* QEMU would cache the tables of the whole disk, although each is needed only once. */
 	g_string_replace(image, ",", ",,", 0);
 	g_string_prepend(image, "driver=qcow2,l2-cache-size=256k,file.filename=");
+	r = export_run(&copy->client,
+		       ARGV("qemu-img", "rebase", "-p", limit, "-F", "qcow2", "-b", parent.name,
+			    "--image-opts", image->str),
+		       disk, err);
+	if (r < 0)
+		return r;
 	return export_run(&copy->client,
-			  ARGV("qemu-img", "rebase", "-p", limit, "-F", "qcow2", "-b", backing,
-			       "--image-opts", image->str),
+			  ARGV("qemu-img", "rebase", "-u", "-f", "qcow2", "-F", "qcow2", "-b",
+			       backing, path),
 			  disk, err);
 }
 
@@ -165,6 +175,7 @@ static int copy_disk(struct copy *copy, const struct backup_disk *disk, struct f
 						 (uint64_t)copy->opts->bandwidth_mib * MIB);
 	/* Only a descriptor that is open by then is sure to learn of an error in the writeback. */
 	ferry_autoclose int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	ferry_cleanup(backup_image_close) struct backup_image image = { 0 };
 	int r;
 
 	if (fd < 0)
@@ -186,9 +197,12 @@ static int copy_disk(struct copy *copy, const struct backup_disk *disk, struct f
 		r = backup_verify_header(copy->backup, disk, err);
 	if (r < 0 || !copy->opts->verify)
 		return r;
+	r = backup_image_open(copy->backup, copy->chain, disk->target, &image, err);
+	if (r < 0)
+		return r;
 	r = export_run(&copy->client,
-		       ARGV("qemu-img", "compare", "-p", limit, "-f", "qcow2", path, source), disk,
-		       err);
+		       ARGV("qemu-img", "compare", "-p", limit, "-f", "qcow2", image.name, source),
+		       disk, err);
 	return error_wrap(err, r, "--verify");
 }
 

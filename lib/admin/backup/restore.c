@@ -303,15 +303,17 @@ static int write_disk(const struct restore *restore, struct nbd_export *client,
 {
 	const struct backup_disk *disk =
 		backup_find_disk(&restore->backup->manifest, json_get_string(item, "target"));
-	g_autofree char *name = backup_disk_file(disk),
-			*path = g_build_filename(restore->backup->path, name, NULL);
+	ferry_cleanup(backup_image_close) struct backup_image image = { 0 };
 	g_autofree char *uri = export_uri(client, disk->target);
-	const int r = export_run(client,
-				 ARGV("qemu-img", "convert", "-p", "-n", "-W", "-f", "qcow2", "-O",
-				      "raw", path, uri,
-				      json_get_bool(item, "sparse") ? "--target-is-zero" : NULL),
-				 disk, err);
+	int r = backup_image_open(restore->backup, restore->chain, disk->target, &image, err);
 
+	if (r < 0)
+		return r;
+	r = export_run(client,
+		       ARGV("qemu-img", "convert", "-p", "-n", "-W", "-f", "qcow2", "-O", "raw",
+			    image.name, uri,
+			    json_get_bool(item, "sparse") ? "--target-is-zero" : NULL),
+		       disk, err);
 	if (r == 0)
 		trace_event("disk-restored", "%s: %s", restore->guest.id, disk->target);
 	return r;

@@ -17,6 +17,7 @@
 
 #define READ_SIZE (256 * 1024)
 #define HEADER_SIZE 4096
+#define CACHE_LIMIT "'cache-size':'1M'"
 
 void backup_free(void *backup)
 {
@@ -115,6 +116,42 @@ int backup_load_chain(const char *path, GPtrArray **ret_chain, struct ferry_erro
 					  backup->path, child->path);
 	}
 	return 0;
+}
+
+/*
+ * QEMU would cache up to 32 MiB of each image's tables, although each is needed only once, and a
+ * backing file inherits no limit. The name of a backing file has at most 1023 bytes, which is
+ * enough for BACKUP_CHAIN_MAX - 1 images if the path is short.
+ */
+int backup_image_open(const struct backup *backup, const GPtrArray *chain, const char *target,
+		      struct backup_image *ret_image, struct ferry_error *err)
+{
+	const struct backup_disk *disk = backup_find_disk(&backup->manifest, target);
+	g_autofree char *file = backup_disk_file(disk);
+	g_autoptr(GString) options = g_string_new(CACHE_LIMIT);
+
+	ret_image->dir_fd = open(backup->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (ret_image->dir_fd < 0)
+		return error_errno(err, errno, "%s", backup->path);
+	for (unsigned int i = 0; disk->incremental; i++) {
+		const struct backup *ancestor = chain->pdata[i];
+
+		if (ancestor == backup)
+			continue;
+		g_string_prepend(options, CACHE_LIMIT ",'backing':{");
+		g_string_append_c(options, '}');
+		disk = backup_find_disk(&ancestor->manifest, target);
+	}
+	ret_image->name = g_strdup_printf("json:{'file.filename':'/proc/%d/fd/%d/%s',%s}", getpid(),
+					  ret_image->dir_fd, file, options->str);
+	return 0;
+}
+
+void backup_image_close(struct backup_image *image)
+{
+	if (image->name)
+		close(image->dir_fd);
+	g_clear_pointer(&image->name, g_free);
 }
 
 /* Set the size and the checksum in FILE. PROGRESS may be NULL. */

@@ -31,6 +31,21 @@ int backup_verify_chain(const GPtrArray *chain, backup_progress_fn progress,
 int backup_verify_header(const struct backup *backup, const struct backup_disk *disk,
 			 struct ferry_error *err);
 
+/* A disk of a backup, with its backing files. */
+struct backup_image {
+	int dir_fd; /* valid if NAME is set */
+	char *name; /* for qemu-img, in the format qcow2; it fits into an image's header */
+};
+
+/*
+ * Open the disk TARGET of BACKUP so that the memory of qemu-img does not grow with its size. CHAIN
+ * has the ancestors of BACKUP, and may begin with that; it may be NULL for a full backup. The name
+ * is valid until backup_image_close().
+ */
+int backup_image_open(const struct backup *backup, const GPtrArray *chain, const char *target,
+		      struct backup_image *ret_image, struct ferry_error *err);
+void backup_image_close(struct backup_image *image);
+
 /* Read a small file, with a NUL after its bytes. Release *RET_BYTES; NULL if it is not listed. */
 int backup_read_file(const struct backup *backup, const char *name, GBytes **ret_bytes,
 		     struct ferry_error *err);

@@ -113,6 +113,29 @@ static void test_damage_and_foreign_files_are_found(void **state)
 	end();
 }
 
+static void test_the_longest_parent_fits_into_a_header(void **state)
+{
+	const int last = 4 + BACKUP_CHAIN_MAX - 2;
+	struct backup_image image = { 0 };
+	g_autoptr(GPtrArray) chain = NULL;
+	g_auto(GStrv) levels = NULL;
+	struct backup_disk disk;
+
+	begin();
+	for (int i = 5; i <= last; i++) {
+		g_autofree char *backing = g_strdup_printf("../T-%d/vda.qcow2", i - 1);
+
+		make(i, backing);
+	}
+	assert_int_equal(backup_load_chain(path_of(last, ""), &chain, NULL), 0);
+	assert_int_equal(backup_image_open(chain->pdata[0], chain, "vda", &image, NULL), 0);
+	levels = g_strsplit(image.name, "'backing'", 0);
+	assert_int_equal(g_strv_length(levels), BACKUP_CHAIN_MAX - 1);
+	assert_in_range(strlen(image.name) + sizeof disk.target, 0, 1023);
+	backup_image_close(&image);
+	end();
+}
+
 static void test_an_old_latest_fails_the_backup(void **state)
 {
 	begin();
@@ -160,6 +183,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_damage_and_foreign_files_are_found),
+		cmocka_unit_test(test_the_longest_parent_fits_into_a_header),
 		cmocka_unit_test(test_an_old_latest_fails_the_backup),
 		cmocka_unit_test(test_only_what_nothing_needs_is_pruned),
 		cmocka_unit_test(test_a_renamed_backup_keeps_its_chain),
