@@ -22,7 +22,7 @@ changes() {
 	must "the replicas are in order" replicas_whole
 	fail_attach node1 node2 sda
 	is "no node keeps it" "$(volume_counts)" "1 1 1"
-	must "the replicas are in order again" replicas_whole
+	must "the guest stays redundant" redundant vm1
 	succeeds "a disk is added" node3 disk add vm1 sda 8M
 	succeeds "it is grown" node3 disk grow vm1 sda +8M
 	succeeds "so is the first one" node3 disk grow vm1 vda +8M
