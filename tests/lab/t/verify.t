@@ -68,6 +68,7 @@ finds "a cluster without guests" 0
 convert_killed node1 volume-created vm1 --peer node2 --vg vg0 >/dev/null 2>&1
 finds "an interrupted conversion" "1 job::node1"
 must "the conversion is finished" convert_guest node1 vm1 --peer node2 --vg vg0
+wait_until "the first monitor in an idle cluster" 60 traced 0 'vm monitor migration-history-pruned'
 wait_cluster_idle
 start=$(now_ms)
 
