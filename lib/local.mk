@@ -730,6 +730,7 @@ libferry_a_SOURCES += \
 	lib/admin/cross/commit.c \
 	lib/admin/cross/cross.h \
 	lib/admin/cross/cross_priv.h \
+	lib/admin/cross/hold.c \
 	lib/admin/cross/networks.c \
 	lib/admin/cross/networks.h \
 	lib/admin/cross/nvram.c \

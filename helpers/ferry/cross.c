@@ -296,6 +296,7 @@ static void show_outcome(const struct cli *cli, const char *domain,
 			 const struct cross_outcome *outcome)
 {
 	const bool moved = outcome->state == CROSS_COMMITTED;
+	const char *here = cross_is_cluster_node() ? "this cluster" : "this host";
 
 	json_add_string(cli_answer(cli), "state", cross_state_name(outcome->state));
 	if (outcome->state == CROSS_NONE)
@@ -308,7 +309,7 @@ static void show_outcome(const struct cli *cli, const char *domain,
 	else
 		say_line(cli, "The migration of %s is %s: it belongs to %s.", domain,
 			 moved ? "complete" : "undone",
-			 moved == outcome->is_source ? outcome->host : "this host");
+			 moved == outcome->is_source ? outcome->host : here);
 }
 
 int recover_cross_cluster(const struct cli *cli, const struct params *options, const char *domain,

@@ -581,7 +581,8 @@ static const char recover_text[] =
 	"or undo it at both ends; run this on either of the two hosts. Without GUEST, do that for "
 	"all such migrations. If the destination is lost for good, --discard at the source forgets "
 	"it, and boots the guest from its old disks unless the migration was committed. If the "
-	"source is, --force at the destination resumes the guest.";
+	"source is, --force at the destination resumes the guest; first make sure that the "
+	"source's cluster neither runs it nor can start it.";
 
 static const char log_text[] =
 	"Show the guest's last migration or stop, and what has followed, "

@@ -15,7 +15,7 @@ mtype = { unknown, none, sending, receiving, arrived, committed, aborted, off, p
 mtype source = sending, target = receiving;	/* the records */
 mtype from_source = unknown, from_target = unknown; /* the last message, which may be old */
 mtype source_vm = running, target_vm = off;
-bool barred = true;	/* nothing starts the guest at the source */
+bool barred;		/* nothing starts the guest at the source; until then it may fail over */
 bool job = true;	/* libvirt's migration */
 bool proof;		/* of its success, in libvirt's log */
 bool complete;		/* libvirt at the target has all of it */
@@ -73,11 +73,18 @@ active proctype libvirt() {
 #define HAS_ARRIVED (from_target == arrived)
 #endif
 
+#ifdef NO_HOLD
+#define IS_HELD true
+#else
+#define IS_HELD barred
+#endif
+
 active proctype source_end() {
 	do
 	:: from_source = source
 	:: from_source = unknown
-	:: atomic { source == sending && MOVED && HAS_ARRIVED -> source = committed }
+	:: atomic { source == sending -> barred = true }
+	:: atomic { source == sending && MOVED && HAS_ARRIVED && IS_HELD -> source = committed }
 	:: atomic { source == sending && MOVED && (from_target == aborted || from_target == none) ->
 		source = aborted }
 	:: atomic { source == sending && !job && !MOVED -> source = aborted }
@@ -87,7 +94,7 @@ active proctype source_end() {
 #ifdef NO_BAR
 	:: atomic { source_vm == off && !applied -> source_vm = running; check() }
 #endif
-	:: atomic { source_vm == off && !barred -> source_vm = running; check() }
+	:: atomic { source_vm == off && !barred -> source_vm = running; proof = false; check() }
 	:: atomic { crashes < CRASHES ->
 		crashes++; source_vm = off; job = false; from_target = unknown;
 		if :: proof = false :: skip fi }

@@ -715,17 +715,18 @@ commit() {
 	jq -r .state /var/lib/ferry/cross/vm19.json
 }
 cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
-is "without the hold, it commits only if no other node has started the guest" \
+is "it aborts if Pacemaker may have started the guest here again" "$(commit)" aborted
+echo 'shutting down, reason=migrated' >/var/log/libvirt/qemu/vm19.log
+is "without its claim, it commits only if no other node has started the guest" \
 	"$(commit NO_ANSWER=1)" sending
 expect_output "and says so" "until node2 confirms"
-is "it has renewed the hold" "$(crm_resource -r vm19 --meta -g maintenance)" true
-is "with the hold, it need not ask" "$(commit NO_ANSWER=1)" committed
+mkdir -p /run/ferry/cross && touch /run/ferry/cross/vm19.claim
+is "with the claim, it need not ask" "$(commit NO_ANSWER=1)" committed
+rm -f /run/ferry/cross/vm19.claim
 cibadmin -D -o resources -X '<primitive id="vm19"/>'
 add_vm vm19 "<meta_attributes id='vm19-ferry-hold'>
 	<nvpair id='vm19-ferry-hold-maintenance-by-ferry' name='maintenance' value='false'/>
 	</meta_attributes>"
-is "a hold that is switched off does not count" "$(commit NO_ANSWER=1)" sending
-crm_resource -r vm19 --meta -d maintenance >/dev/null
 is "if no node has started it, the migration goes on" "$(commit)" committed
 cibadmin -D -o nodes -X '<node id="2"/>'
 
@@ -811,7 +812,8 @@ for filter in "$sending" "$source"; do
 	expect_output "and says why" "ferry recover vm19"
 	returns "the stop after that succeeds" 0 stop config="$tmp/vm19.xml" stop_mode=destroy
 done
-for filter in "$source | .state = \"aborted\"" "$source | .applied = true" .; do
+for filter in "$source | .state = \"aborted\"" "$source | .applied = true" . \
+	"$sending | .sent = false"; do
 	record "$filter"
 	returns "but one that belongs here" 0 start config="$tmp/vm19.xml"
 	agent stop config="$tmp/vm19.xml" stop_mode=destroy

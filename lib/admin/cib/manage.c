@@ -119,7 +119,6 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 {
 	xmlNode *section = xmlNewNode(NULL, BAD_CAST "resources");
 	xml_autodoc xmlDoc *doc = xml_new_doc(section);
-	int r;
 
 	ptr_array_for_each (const char, id, resources->resources) {
 		g_autofree char *xpath = g_strdup_printf("resources/*[@id='%s']", id);
@@ -128,10 +127,7 @@ int resources_hold(const xmlNode *cib, const struct removal *resources,
 
 		resources_add_hold(resource, "maintenance", "true");
 	}
-	r = resources_merge(doc, deadline, err);
-	if (r < 0)
-		return r;
-	return await_idle(NULL, deadline, err);
+	return resources_merge(doc, deadline, err);
 }
 
 int resources_hold_role(const xmlNode *resource, const char *role, const char *command,

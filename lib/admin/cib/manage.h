@@ -50,7 +50,7 @@ bool resources_is_held(const xmlNode *resource);
 
 /*
  * Put the guest's RESOURCES, which were found in CIB, into maintenance by holds, in one
- * transaction. Waits until no action or monitor runs.
+ * transaction. Actions that have begun go on until resources_await_idle() returns.
  */
 int resources_hold(const xmlNode *cib, const struct removal *resources,
 		   struct ferry_deadline deadline, struct ferry_error *err);

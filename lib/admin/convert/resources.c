@@ -77,17 +77,6 @@ int resource_uses_config(const struct conversion *conv, const struct convert_opt
 	return g_str_equal(cib_param(resources.vm, "config"), conv->config);
 }
 
-int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
-		       struct ferry_error *err)
-{
-	ferry_cleanup(resources_clear) struct resources resources = { 0 };
-	int r = find_primitive(conv, deadline, &resources, err);
-
-	if (r <= 0)
-		return r;
-	return !resources_is_held(resources.vm);
-}
-
 int convert_set_managed(const struct conversion *conv, bool managed, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
@@ -98,8 +87,10 @@ int convert_set_managed(const struct conversion *conv, bool managed, struct ferr
 		return r;
 	if (managed)
 		return resources_release(&resources.removal, deadline, err);
-	return resources_hold(xmlDocGetRootElement(resources.cib), &resources.removal, deadline,
-			      err);
+	r = resources_hold(xmlDocGetRootElement(resources.cib), &resources.removal, deadline, err);
+	if (r < 0)
+		return r;
+	return resources_await_idle(deadline, err);
 }
 
 int check_instance(struct conversion *conv, const struct convert_opts *opts,

@@ -59,10 +59,6 @@ int convert_has_resources(const struct conversion *conv, struct ferry_deadline d
 int convert_set_managed(const struct conversion *conv, bool managed, struct ferry_deadline deadline,
 			struct ferry_error *err);
 
-/* Returns 1 if the cluster has CONV->instance, and no hold is in force for it; else 0 or -errno. */
-int convert_is_managed(const struct conversion *conv, struct ferry_deadline deadline,
-		       struct ferry_error *err);
-
 /* Stop and delete the guest's resources. definition_op_release must have run on every node. */
 int convert_remove_resources(const struct conversion *conv, struct ferry_deadline deadline,
 			     struct ferry_error *err);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/manage.h"
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -45,14 +46,46 @@ int cross_step(struct cross_end *end, enum cross_memory memory, enum cross_state
  */
 static int was_restarted(struct cross_end *end, struct ferry_error *err)
 {
-	const int r = cross_renew_hold(end, err);
+	const struct cross_record *record = &end->record;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
 
+	if (!record->conv.instance[0])
+		return 0;
+	/* A guest that has failed over is not put into maintenance. */
+	r = cross_has_guest(end) ? 0 : cross_started_elsewhere(end, err);
+	if (r != 0)
+		return r;
+	if (cross_hold(end, &cause) < 0)
+		return error_fail(err, EINPROGRESS,
+				  "%s stays paused on %s while the source's cluster may start it "
+				  "(%s); once that is in order, run: ferry recover %s",
+				  record->conv.domain, record->host, cause.text,
+				  record->conv.domain);
+	/* A recovery may come long after the guest has left, so it always asks the other nodes. */
+	if (!end->may_boot && cross_has_guest(end))
+		return 0;
+	r = resources_await_idle(end->opts->deadline, err);
 	if (r < 0)
 		return r;
-	/* A recovery may come long after the guest has left, so it always asks the other nodes. */
-	if (end->may_boot || end->lost_hold)
-		return cross_started_elsewhere(end, err);
-	return 0;
+	return cross_started_elsewhere(end, err);
+}
+
+/*
+ * An administrator has resumed the guest at the destination, perhaps before the source had its
+ * hold. The resource is still that guest's if the cluster has kept this migration's lock.
+ */
+static int hold_after_override(struct cross_end *end, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (end->record.conv.instance[0])
+		r = cross_check_cluster(end->opts->deadline, err);
+	if (r > 0)
+		r = job_lock_reclaim(&end->lock, JOB_CROSS, end->opts->deadline, err);
+	if (r < 0 || !end->lock.entry.nonce[0])
+		return r;
+	return cross_hold(end, err);
 }
 
 /*
@@ -70,6 +103,11 @@ static int decide(struct cross_end *end, enum cross_state peer, struct ferry_err
 		before = end->record.state;
 		if (before == CROSS_SENDING || before == CROSS_RECEIVING) {
 			r = get_role(end)->observe(end, &memory, err);
+			if (r < 0)
+				return r;
+		}
+		if (before == CROSS_SENDING && peer == CROSS_COMMITTED) {
+			r = hold_after_override(end, err);
 			if (r < 0)
 				return r;
 		}
@@ -272,8 +310,8 @@ static int report_unsettled(const struct cross_end *end, const char *cause, stru
 		return error_fail(err, EINPROGRESS,
 				  "%s stays paused, because only %s knows whether it may run here; "
 				  "run there: ferry recover %s. If that host is lost for good, or "
-				  "has neither a record nor the guest, add --force here to resume "
-				  "it",
+				  "has no record, and neither it nor its cluster can run the "
+				  "guest, add --force here to resume it",
 				  domain, host, domain);
 	case CROSS_COMMITTED:
 		return error_fail(err, EINPROGRESS,

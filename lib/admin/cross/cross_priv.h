@@ -47,7 +47,6 @@ struct cross_end {
 	enum cross_state decision; /* RECORD.state, unless that has become CROSS_NONE */
 	bool began; /* this process has created the record */
 	bool met_stranger; /* the host that has answered has not proved to be the other end */
-	bool lost_hold; /* the source's cluster was free to start the guest for a while */
 	bool may_discard; /* the administrator gives up what was written at the destination */
 	bool may_boot; /* boot the guest if it is off; false if its user may have shut it down */
 };
@@ -122,19 +121,24 @@ struct cross_role {
 
 extern const struct cross_role cross_source, cross_destination;
 
+/* hold.c */
+
+/* False if the source's Pacemaker may have stopped or moved the guest: see vm_cross_claim(). */
+bool cross_has_guest(const struct cross_end *end);
+
+/*
+ * Put any resources into maintenance, durably and on all nodes that could start the guest. If
+ * cross_has_guest() is true afterwards, none has started it, and none will.
+ */
+int cross_hold(struct cross_end *end, struct ferry_error *err);
+
 /* source.c */
 
 /* Load the guest, and replace the recorded XML by its definition, if any, without the bar. */
 int cross_refresh_definition(struct cross_end *end, struct ferry_error *err);
 
-/* Keep libvirt and Pacemaker from starting the guest, even after a reboot. */
+/* Keep libvirt from starting the guest, even after a reboot. If it has a resource, claim it. */
 int cross_bar_source(struct cross_end *end, struct ferry_error *err);
-
-/* Returns 1 if somebody has taken the guest's resource out of maintenance; else 0 or -errno. */
-int cross_check_hold(struct cross_end *end, struct ferry_error *err);
-
-/* Put the resource back into maintenance if necessary, and wait until Pacemaker is idle. */
-int cross_renew_hold(struct cross_end *end, struct ferry_error *err);
 
 /*
  * Bar the domain from starting, by defining it with a kernel that does not exist. Undefining it

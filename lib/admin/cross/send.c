@@ -592,6 +592,12 @@ static void follow_rotation(struct cross_end *end)
 	cross_end_write(end, end->record.state, NULL);
 }
 
+static int give_way(struct ferry_error *err)
+{
+	return error_fail(err, ECANCELED,
+			  "Pacemaker is stopping or moving it; try again afterwards");
+}
+
 static int watch(void *arg, const struct virt_progress *progress, struct ferry_error *cause)
 {
 	struct sender *sender = arg;
@@ -601,6 +607,8 @@ static int watch(void *arg, const struct virt_progress *progress, struct ferry_e
 	if (now_ms() - sender->shown_ms >= PROGRESS_MS)
 		follow_rotation(&sender->end);
 	show_progress(sender, progress);
+	if (!cross_has_guest(&sender->end))
+		return give_way(cause);
 	return check_cancelled(sender, cause);
 }
 
@@ -614,9 +622,12 @@ static void commit(struct sender *sender)
 	trace_event("cross-sent", "%s", sender->end.record.conv.domain);
 	if (sender->session && sender->peer_state != CROSS_ARRIVED)
 		send_state(sender);
+	if (sender->end.record.conv.instance[0]) /* The agent reads SENT there. */
+		cross_end_write(&sender->end, CROSS_SENDING, NULL);
+	if (cross_hold(&sender->end, &sender->lost) < 0)
+		return;
 	await_state(sender, CROSS_ARRIVED, ANSWER_TIMEOUT_MS);
-	/* Outside maintenance, the cluster may be starting the guest; cross_settle() checks. */
-	if (sender->peer_state == CROSS_ARRIVED && cross_check_hold(&sender->end, NULL) != 0)
+	if (!cross_has_guest(&sender->end))
 		return;
 	if (cross_step(&sender->end, MEMORY_MOVED, sender->peer_state, &sender->lost) < 0 ||
 	    sender->end.record.state != CROSS_COMMITTED || !sender->session)
@@ -706,6 +717,8 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 	r = await_reply(sender, &ready, err);
 	if (r < 0)
 		return r;
+	if (!cross_has_guest(end))
+		return give_way(err);
 	return migrate(sender, json_get_string(ready, "xml"), err);
 }
 
@@ -737,8 +750,10 @@ static int conclude(struct sender *sender, const struct ferry_error *failure,
 	}
 	cross_acknowledge_cancel(record);
 	log_failure(r, &cause);
-	return error_fail(err, failure->code ? failure->err : EIO, "%s stays on this host: %s",
-			  record->conv.domain, failure->code ? failure->text : sender->lost.text);
+	return error_fail(err, failure->code ? failure->err : EIO, "%s stays %s: %s",
+			  record->conv.domain,
+			  record->conv.instance[0] ? "in this cluster" : "on this host",
+			  failure->code ? failure->text : sender->lost.text);
 }
 
 int cross_send(const struct cross_request *request, const struct cross_opts *opts,

@@ -10,9 +10,9 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/vm/resource/config_file.h"
+#include "lib/vm/resource/migration_file.h"
 
 #define JOB_TIMEOUT_MS 120000
-#define CIB_TIMEOUT_MS 60000
 #define POLL_MS 200
 
 /* virsh start shows this path in its error, which tells the administrator what to do. */
@@ -137,16 +137,17 @@ int cross_drop_definition(const struct cross_end *end, struct ferry_error *err)
 
 int cross_bar_source(struct cross_end *end, struct ferry_error *err)
 {
-	int r = convert_set_managed(&end->record.conv, false, end->opts->deadline, err);
+	int r;
 
-	if (r < 0)
-		return r;
 	/*
 	 * An abort may have to boot a guest that has no resource. Only a definition keeps track of
 	 * its snapshots, so even a transient guest gets one.
 	 */
-	if (end->record.conv.was_persistent || !end->record.conv.instance[0])
+	if (!end->record.conv.instance[0])
 		return cross_bar_definition(end, err);
+	r = vm_cross_claim(end->record.conv.domain, err);
+	if (r < 0 || end->record.conv.was_persistent)
+		return r;
 	r = needs_definition(end, err);
 	if (r <= 0)
 		return r;
@@ -156,39 +157,9 @@ int cross_bar_source(struct cross_end *end, struct ferry_error *err)
 	return cross_bar_definition(end, err);
 }
 
-int cross_check_hold(struct cross_end *end, struct ferry_error *err)
-{
-	const int r = convert_is_managed(&end->record.conv,
-					 deadline_min(end->opts->deadline, CIB_TIMEOUT_MS), err);
-
-	end->lost_hold |= r > 0;
-	return r;
-}
-
-int cross_renew_hold(struct cross_end *end, struct ferry_error *err)
-{
-	const struct conversion *conv = &end->record.conv;
-	int r = cross_check_hold(end, err);
-
-	if (r <= 0)
-		return r;
-	log_warning("%s was taken out of maintenance during its migration, and is put back",
-		    conv->instance);
-	r = convert_set_managed(conv, false, end->opts->deadline, err);
-	if (r == 0)
-		r = cross_check_hold(end, err);
-	if (r <= 0)
-		return r;
-	return error_fail(err, EINPROGRESS,
-			  "%s stays paused on %s while the source's cluster may start it; run on "
-			  "%s: crm_resource -r %s --meta -d maintenance; ferry recover %s",
-			  conv->domain, end->record.host, g_get_host_name(), conv->instance,
-			  conv->domain);
-}
-
 /*
  * Wait for the end of libvirt's migration job, and load the guest. Without the session the job
- * cannot send any more, but it may be about to succeed.
+ * cannot send any more, but it may be about to succeed. Without the claim, a job is the agent's.
  */
 static int await_job(struct cross_end *end, struct ferry_error *err)
 {
@@ -196,7 +167,8 @@ static int await_job(struct cross_end *end, struct ferry_error *err)
 	const char *domain = end->record.conv.domain;
 	struct domstatus status;
 
-	while (virt_status_active(domain, &status) && status.job == VIRT_JOB_MIGRATION_OUT) {
+	while (cross_has_guest(end) && virt_status_active(domain, &status) &&
+	       status.job == VIRT_JOB_MIGRATION_OUT) {
 		if (!deadline_retry(deadline, POLL_MS))
 			return error_fail(err, ETIMEDOUT,
 					  "libvirt is still migrating %s; see virsh domjobinfo",
@@ -216,7 +188,8 @@ bool cross_is_proved_sent(const struct cross_end *end)
 
 	if (!record->sent)
 		return virt_log_migrated(record->conv.domain, &record->log);
-	return !end->may_boot || !virt_log_started(record->conv.domain, &record->log);
+	return (!end->may_boot && cross_has_guest(end)) ||
+	       !virt_log_started(record->conv.domain, &record->log);
 }
 
 /* Find out whether the guest has left this host, and if so, wait until its QEMU has exited. */
@@ -273,6 +246,7 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 {
 	const struct cross_record *record = &end->record;
 	const char *domain = record->conv.domain;
+	struct ferry_error doubt = FERRY_ERROR_INIT;
 	g_auto(GStrv) nodes = NULL;
 	int r;
 
@@ -293,20 +267,19 @@ int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err
 		if (r == -ENOPKG) /* A node without Ferry may serve only for quorum. */
 			continue;
 		if (r < 0)
-			return error_fail(err, EINPROGRESS,
-					  "%s stays paused on %s until %s confirms that it has not "
-					  "run it (%s); then repeat this. If it certainly has not, "
-					  "run on %s: ferry recover %s --force. To boot it at the "
-					  "source, use --discard there",
-					  domain, record->host, *node, cause.text, record->host,
-					  domain);
+			error_fail(&doubt, EINPROGRESS,
+				   "%s stays paused on %s until %s confirms that it has not "
+				   "run it (%s); then repeat this. If it certainly has not, "
+				   "run on %s: ferry recover %s --force. To boot it at the "
+				   "source, use --discard there",
+				   domain, record->host, *node, cause.text, record->host, domain);
 		if (json_get_bool(reply, "started")) {
 			log_warning("%s was started on %s, so its migrated memory is stale", domain,
 				    *node);
 			return 1;
 		}
 	}
-	return 0;
+	return doubt.code ? error_copy(err, &doubt) : 0;
 }
 
 int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err)
@@ -401,6 +374,7 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 {
 	struct conversion *conv = &end->record.conv;
 	int r = await_job(end, err);
+	const bool has_guest = cross_has_guest(end);
 
 	if (r < 0)
 		return r;
@@ -422,7 +396,8 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 			    "other disks; if it has not, run: virsh create %s/%s.xml.unused",
 			    conv->domain, CONFIG_DIR, conv->domain);
 	}
-	r = cross_make_running(end, VIRT_PAUSED_MIGRATING, err);
+	if (has_guest)
+		r = cross_make_running(end, VIRT_PAUSED_MIGRATING, err);
 	if (r < 0)
 		return r;
 	if (!conv->was_persistent) {
@@ -430,8 +405,12 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
+	r = vm_cross_revoke(conv->domain, err);
+	if (r < 0)
+		return r;
 	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
-	if (conv->instance[0] && end->guest.info.state == VIRT_OFF) {
+	if (conv->instance[0] && end->guest.info.state == VIRT_OFF &&
+	    (has_guest || end->record.sent)) {
 		r = resources_refresh(conv->instance, false, end->opts->deadline, err);
 		if (r < 0)
 			return r;
@@ -493,8 +472,10 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 		JSON_STRINGS({ "domain", conv->domain }, { "uuid", end->record.uuid },
 			     { "config", conv->config }, { "instance", conv->instance });
 	g_auto(GStrv) others = NULL;
-	int r = 0;
+	int r = vm_cross_revoke(conv->domain, err);
 
+	if (r < 0)
+		return r;
 	/*
 	 * Only a recovery can come late enough to find another resource. If the sending process
 	 * finds no hold, somebody has just ended the maintenance of the same resource.

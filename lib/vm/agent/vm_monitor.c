@@ -357,6 +357,18 @@ static int abort_backup(void *arg, void *reply, struct ferry_error *err)
 	return r;
 }
 
+/* A recovery would boot the guest, although its memory waits at the destination. */
+static int report_departure(const struct vm_ctx *vm, struct monitor_result *result,
+			    struct ferry_error *err)
+{
+	result->code = OCF_DEGRADED;
+	error_clear(err);
+	error_set(err, OCF_DEGRADED, 0,
+		  "%s: paused in another cluster; if this lasts, run: ferry recover %s", vm->domain,
+		  vm->domain);
+	return 0;
+}
+
 static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *result,
 			 struct ferry_error *err)
 {
@@ -380,12 +392,14 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 			active = virt_status_active(vm->domain, &status);
 		}
 		r = query_state(vm, active ? &status : NULL, deep, result, err);
+		if (vm_cross_has_left(vm->domain))
+			return report_departure(vm, result, err);
 		if (r < 0)
 			return r;
 		if (result->code != OCF_NOT_RUNNING)
 			break;
 		if (attempt == REVERT_TRIES || !is_expected(vm))
-			return 0;
+			return vm_cross_revoke(vm->domain, err);
 		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
 	}
 

@@ -37,6 +37,7 @@
 #include "lib/vm/resource/hang.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/libvirt_jobs.h"
+#include "lib/vm/resource/migration_file.h"
 #include "lib/vm/resource/reboot.h"
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -807,6 +808,8 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	if (identified) {
 		save_config(&vm);
 		r = stop_guest(&vm, &effective, err);
+		if (r == 0)
+			r = vm_cross_revoke(vm.domain, err);
 		if (r < 0)
 			return r;
 		if (standby == STANDBY_TRIED)

@@ -99,6 +99,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 	enum virt_job job = current_job(vm);
 	bool suspended = vm->info.state == VIRT_PMSUSPENDED;
 
+	call_or_warn(vm_cross_revoke, vm->domain);
 	if (job != VIRT_JOB_NONE) {
 		trace_event("job-awaited", "%s: %s", vm->domain, virt_job_name(job));
 		log_info("%s: %s its %s job", vm->domain, cancel ? "aborting" : "waiting for",

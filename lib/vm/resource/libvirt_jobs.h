@@ -6,8 +6,8 @@
 
 /*
  * Wait until the guest has no job, and wake it if it is suspended to RAM; -EBUSY at DEADLINE.
- * CANCEL tries to abort the job. Start and incoming migration jobs are ignored.
- * VM must be connected; VM->info is refreshed.
+ * CANCEL tries to abort the job. Start and incoming migration jobs are ignored. A migration to
+ * another cluster always gives way. VM must be connected; VM->info is refreshed.
  */
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
 		  struct ferry_error *err);

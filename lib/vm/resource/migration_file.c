@@ -9,6 +9,7 @@
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define CANCEL_VALID_S 30
 #define RUN_DIR STATEFILE_RUN "/migration"
@@ -17,6 +18,7 @@ static const struct statefile progress_file = { RUN_DIR, ".json", domain_name_va
 static const struct statefile cancel_file = { RUN_DIR, ".cancel", domain_name_valid };
 static const struct statefile record_file = { STATEFILE_LIB "/move", "", domain_name_valid };
 static const struct statefile lock_file = { STATEFILE_LOCK, ".migration", domain_name_valid };
+static const struct statefile claim_file = { STATEFILE_RUN "/cross", ".claim", domain_name_valid };
 
 const struct statefile vm_cross_record = { STATEFILE_LIB "/cross", ".json", domain_name_valid };
 const struct statefile vm_conversion_journal = { STATEFILE_LIB "/convert", ".json",
@@ -32,9 +34,41 @@ int vm_cross_check_start(const char *domain, struct ferry_error *err)
 	if (!json_get_bool(record, "is_source") || json_get_bool(record, "applied") ||
 	    strcmp(json_get_string(record, "state"), "aborted") == 0)
 		return 0;
+	/* A start during the copy is a failover, after which the migration cannot commit. */
+	if (strcmp(json_get_string(record, "state"), "sending") == 0 &&
+	    !json_get_bool(record, "sent"))
+		return 0;
 	return error_set(err, OCF_ERR_CONFIGURED, EREMOTE,
 			 "%s may be running in another cluster; run: ferry recover %s", domain,
 			 domain);
+}
+
+int vm_cross_claim(const char *domain, struct ferry_error *err)
+{
+	return statefile_write(&claim_file, domain, "", err);
+}
+
+int vm_cross_revoke(const char *domain, struct ferry_error *err)
+{
+	return vm_cross_is_claimed(domain) ? statefile_remove(&claim_file, domain, err) : 0;
+}
+
+bool vm_cross_is_claimed(const char *domain)
+{
+	return statefile_exists(&claim_file, domain);
+}
+
+bool vm_cross_has_left(const char *domain)
+{
+	json_auto struct json_object *record = NULL;
+	struct domlog_position since;
+
+	if (!vm_cross_is_claimed(domain) ||
+	    statefile_read_json(&vm_cross_record, domain, &record, NULL) < 0)
+		return false;
+	since.size = json_object_get_uint64(json_object_object_get(record, "log_size"));
+	since.sum = json_object_get_uint64(json_object_object_get(record, "log_sum"));
+	return json_get_bool(record, "sent") || virt_log_migrated(domain, &since);
 }
 
 int migration_file_read(const char *domain, struct migration_record *ret_record,

@@ -64,6 +64,18 @@ extern const struct statefile vm_cross_record;
  */
 int vm_cross_check_start(const char *domain, struct ferry_error *err);
 
+/*
+ * The guest stays managed while it is copied to another cluster. That migration has a claim on it,
+ * which the agent revokes before it lets Pacemaker run the guest anywhere else. The migration then
+ * aborts. No claim outlasts a reboot. See doc/design/cross-cluster.md.
+ */
+int vm_cross_claim(const char *domain, struct ferry_error *err);
+int vm_cross_revoke(const char *domain, struct ferry_error *err);
+bool vm_cross_is_claimed(const char *domain);
+
+/* Whether the migration that has the claim has provably sent the guest. */
+bool vm_cross_has_left(const char *domain);
+
 /* The journal of ferry disk (lib/admin/disk/change.h). Each of the guest's nodes has a copy. */
 extern const struct statefile vm_disk_journal;
 

@@ -184,39 +184,127 @@ run_overrides() {
 	[ $tap_failed = 0 ] || bail_out "the overrides"
 }
 
+enter_cluster() {
+	[ "$at" = node4 ] || return 0
+	cross_migrate node4 node1
+	ok "it moves to the cluster" guest_goes_on node1
+	delete_storage node4
+	at=node1
+}
+
 # An abort leaves the guest where it is, so the early phases may all have had the same source.
 run_from_cluster() {
-	if [ "$at" = node4 ]; then
-		cross_migrate node4 node1
-		ok "it moves to the cluster" guest_goes_on node1
-		delete_storage node4
-		at=node1
-	fi
+	enter_cluster
 	for kind in kill source-crash target-crash link; do
 		run_case source copying source $kind
 	done
-	run_without_hold
 }
 
-# The maintenance is ended when the source's QEMU has exited, so Pacemaker wants to boot the guest.
-run_without_hold() {
+# Pacemaker manages the guest until the switchover.
+run_with_pacemaker() {
+	enter_cluster
+	run_failover
+	run_standby
+	run_partition
+	run_late_hold
+	enter_cluster
+	run_early_force
+}
+
+# migrate_until EVENT [OPTION]: begin to migrate to node4, and stop the source at EVENT
+migrate_until() {
 	from=$at stopped=$at
-	inject "$from" ferry cross-sent stop
-	{ cross_migrate "$from" node4; diag "$output"; } &
-	wait_until "the switchover" 240 on "$from" 'ps -o stat= -C ferry | grep -q ^T' ||
-		bail_out "without the hold: not reached"
-	on "$from" 'crm_resource -r vm1 --meta -d maintenance' >/dev/null
-	ok "without the hold, the agent refuses the start" wait_until "that" 60 \
-		on "$from" 'crm_mon -1 | grep -q "in another cluster"'
+	inject "$from" ferry "cross-$1" stop
+	{ cross_migrate "$from" node4 "${2:-}"; diag "$output"; } &
+	migrating=$!
+	wait_until "that event" 240 on "$from" 'ps -o stat= -C ferry | grep -q ^T' ||
+		bail_out "$1: not reached"
+}
+
+# fails_over EVENT: the source has been fenced, and stays away
+fails_over() {
+	at=$(peer_of "$from")
+	wait $migrating
+	wait_until "the failover" 180 is_on vm1 "$at"
+	kill_node "$from" # The fencing has rebooted it, without its daemons.
+	must "$1: the guest fails over by itself" guest_goes_on "$at" rebooted
+	wait_until "the destination" 120 no on node4 'pgrep -x ferry'
+	heal_all
+	rejoin "$from" >/dev/null && ssh_up
+	ferry "$from" recover
+	expect_result "... and the source undoes the migration when it returns" 0 "is undone"
+	ok "... which does not disturb the guest" guest_goes_on "$at"
+	none "... and leaves nothing" left_by_rollback "$from" node4
+	must "... but a redundant guest" wait_until "that" 180 is_managed_on "$at"
+}
+
+run_failover() {
+	migrate_until copying '--bandwidth 1'
+	admin_on "$(peer_of "$from")"
+	lose_power "$from"
+	fails_over "the source's node is lost in the copy"
+}
+
+run_standby() {
+	migrate_until copying '--bandwidth 1'
 	go_on
-	wait $!
-	ok "... and the guest goes on at the target, with its memory" guest_goes_on node4
+	at=$(peer_of "$from")
+	admin "crm -w node standby $from" >/dev/null 2>&1
+	wait $migrating
+	must "a standby ends the copy, and migrates the guest" guest_goes_on "$at"
+	none "... and nothing is left" left_by_rollback "$from" node4
+	admin "crm -w node online $from" >/dev/null 2>&1
+	must "... but a redundant guest" wait_until "that" 180 is_managed_on "$at"
+}
+
+# The source loses only its peer, so it could still tell the destination to resume the guest.
+run_partition() {
+	migrate_until sent
+	admin_on "$(peer_of "$from")"
+	autostart "$from" off
+	fencing_fails on node1
+	fencing_fails on node2
+	cut_link "$(peer_of "$from")" cluster
+	go_on
+	wait_until "the source to give up" 240 no on "$from" 'pgrep -x ferry'
+	is "a source that is cut off does not commit" "$(on node4 'virsh -q domstate vm1')" paused
+	lose_power "$from"
+	fencing_fails off "$from"
+	admin "stonith_admin --confirm $from" >/dev/null
+	fails_over "it is fenced"
+	fencing_fails off
+}
+
+run_late_hold() {
+	migrate_until sent
+	ok "a monitor in the switchover does not restart the guest" wait_until "that" 60 \
+		on "$from" 'crm_mon -1 | grep -q "paused in another cluster"'
+	go_on
+	wait $migrating
+	ok "... so it goes on at the target, with its memory" guest_goes_on node4
 	none "... and nothing is left" left_by_move "$from" node4
 	delete_storage "$from"
 	at=node4
 }
 
-for fault in ${CROSS_FAULTS:-kill source-crash target-crash link overrides from-cluster}; do
+run_early_force() {
+	migrate_until sent
+	apply_fault kill
+	wait $migrating
+	wait_until "the destination" 120 no on node4 'pgrep -x ferry'
+	cut_link node4 all
+	ferry node4 recover vm1 --force
+	heal_link node4 all
+	ferry "$from" recover vm1
+	ok "--force before the source has its hold" guest_goes_on node4
+	none "... makes that give the guest up too" left_by_move "$from" node4
+	delete_storage "$from"
+	at=node4
+}
+
+FAULTS="kill source-crash target-crash link overrides from-cluster managed"
+for fault in ${CROSS_FAULTS:-$FAULTS}; do
+	[ "$fault" != managed ] || { run_with_pacemaker; continue; }
 	[ "$fault" != from-cluster ] || { run_from_cluster; continue; }
 	[ "$fault" != overrides ] || { run_overrides; continue; }
 	for phase in ${CROSS_PHASES:-$PHASES}; do

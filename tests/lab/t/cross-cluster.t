@@ -92,7 +92,9 @@ ok "it migrates within its new cluster" on -t 300 node1 'ferry migrate vm1'
 
 cross_migrate node1 node5
 expect_result "refused: the wrong node" 1 "vm1 is on node2; run this there"
-interrupted "Ctrl-C in a cluster" node2 node5 'pkill -INT -o -x ferry'
+interrupted "Ctrl-C in a cluster" node2 node5 'for node in node1 node5 node6; do
+	ssh $node ferry status 2>&1 | grep "vm1: ferry migrate --to-cluster is running" || exit
+	done; pkill -INT -o -x ferry'
 admin 'crm_resource -r vm1 -p migration_downtime -v 700' >/dev/null
 wait_cluster_idle
 moves "on to a second cluster" node2 node5 /dev/mapper/ferry-vm1-0

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Takes the guest from the source's Pacemaker, which may recover it until then. */
+#include <errno.h>
+
+#include "lib/admin/cib/manage.h"
+#include "lib/admin/cross/cross_priv.h"
+#include "lib/admin/status/view.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/util/log.h"
+#include "lib/vm/resource/migration_file.h"
+
+#define HOLD_TIMEOUT_MS 30000
+#define POLL_MS 10
+
+/* The nodes that have neither shut down nor been fenced. */
+#define LIVE_NODES \
+	"status/node_state[not(@remote_node='true')][not(@join='down' and @expected='down')]"
+
+bool cross_has_guest(const struct cross_end *end)
+{
+	return !end->record.conv.instance[0] || vm_cross_is_claimed(end->record.conv.domain);
+}
+
+static const xmlNode *find_primitive(xmlDoc *doc, const char *id)
+{
+	xml_for_each_match (primitive, xmlDocGetRootElement(doc), "//resources//primitive")
+		if (g_str_equal(cib_id(primitive), id))
+			return primitive;
+	return NULL;
+}
+
+static bool is_held(xmlDoc *doc, const char *id)
+{
+	return resources_is_held(find_primitive(doc, id));
+}
+
+/* A node that is cut off from this one would fence it, and start the guest. */
+static int confirm_on(const char *node, const char *id, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	const int r = pacemaker_query(node, "/cib/configuration/resources", deadline, &doc, err);
+
+	if (r < 0)
+		return error_wrap(err, r, "%s", node);
+	if (!is_held(doc, id))
+		return error_fail(err, EAGAIN, "it is not in maintenance on %s", node);
+	return 0;
+}
+
+/* Pacemaker saves the CIB in the background, and the hold must outlast a power loss. */
+static int await_saved(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	do {
+		xml_autodoc xmlDoc *doc = NULL;
+
+		if (view_read_saved_cib(&doc) == 0 && is_held(doc, id))
+			return 0;
+	} while (deadline_retry(deadline, POLL_MS));
+	return error_fail(err, ETIMEDOUT, "Pacemaker has not saved the CIB");
+}
+
+int cross_hold(struct cross_end *end, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(HOLD_TIMEOUT_MS);
+	const char *id = end->record.conv.instance;
+	ferry_cleanup(removal_clear) struct removal resources = { 0 };
+	xml_autodoc xmlDoc *cib = NULL;
+	const xmlNode *configuration;
+	int r;
+
+	if (!id[0])
+		return 0;
+	r = pacemaker_query(NULL, NULL, deadline, &cib, err);
+	if (r < 0)
+		return r;
+	configuration = xml_child(xmlDocGetRootElement(cib), "configuration");
+	if (!find_primitive(cib, id))
+		return 0;
+	r = resources_plan_remove(configuration, id, &resources, err);
+	if (r == 0)
+		r = resources_hold(configuration, &resources, deadline, err);
+	xml_for_each_match (node, xmlDocGetRootElement(cib), LIVE_NODES)
+		if (r == 0)
+			r = confirm_on(cib_attr(node, "uname"), id, deadline, err);
+	if (r == 0)
+		r = await_saved(id, deadline, err);
+	if (r == 0)
+		trace_event("cross-held", "%s", id);
+	return r;
+}
