@@ -35,6 +35,7 @@ struct sender {
 	struct json_object *tpm; /* likewise its TPM state, unless the path has its UUID */
 	struct conversion plan; /* the destination's */
 	char drbd[NAME_SIZE]; /* the DRBD resource that only this guest uses, or "" */
+	bool others_shared; /* for struct virt_migration */
 
 	struct session *session;
 	enum cross_state peer_state;
@@ -478,6 +479,37 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 	sender->request->planned(sender->request->arg, report);
 }
 
+/*
+ * libvirt does not know every shared file system, and the flag that overrules it also skips its
+ * check of the cache mode. So that flag is used only if no shared disk has a cache.
+ */
+static int check_caches(struct sender *sender, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	unsigned int shared = 0, direct = 0;
+	const int r = domxml_read_doc(sender->live_xml, strlen(sender->live_xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	xml_for_each_match (disk, xmlDocGetRootElement(doc),
+			    "devices/disk[source/@*][not(readonly)]") {
+		const char *target = cib_attr(xml_child(disk, "target"), "dev");
+		const char *cache = cib_attr(xml_child(disk, "driver"), "cache");
+
+		if (find_copy(&sender->plan, target))
+			continue;
+		if (g_str_equal(cache, "unsafe"))
+			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+					 "%s: a shared disk with cache='unsafe' would lose writes; "
+					 "set cache='none', and restart the guest",
+					 target);
+		shared++;
+		direct += g_str_equal(cache, "none") || g_str_equal(cache, "directsync");
+	}
+	sender->others_shared = shared > 0 && direct == shared;
+	return 0;
+}
+
 /* Open the session, send the offer, and report the destination's plan. */
 static int agree(struct sender *sender, struct ferry_error *err)
 {
@@ -502,6 +534,8 @@ static int agree(struct sender *sender, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = conversion_from_json(json_object_object_get(reply, "guest"), &sender->plan, err);
+	if (r == 0)
+		r = check_caches(sender, err);
 	if (r == 0)
 		report_plan(sender, reply);
 	return r;
@@ -660,7 +694,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 		.paused = true,
 		.disks = disks,
 		.disks_uri = disks_uri,
-		.others_shared = json_array_length(sender->disks) > ndisks,
+		.others_shared = sender->others_shared,
 		/* libvirt applies the limit to each disk separately. */
 		.bandwidth_mib = limit ? MAX(limit / MAX(ndisks, 1), 1) : 0,
 		.convergence = VIRT_CONVERGE_AUTO,
@@ -676,6 +710,9 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	for (unsigned int i = 0; i < ndisks; i++)
 		disks[i] = sender->plan.disks[i].target;
 	r = virt_migrate(sender->end.guest.dom, &migration, sender->end.opts->deadline, NULL, err);
+	if (r < 0 && strstr(err->text, "Unsafe migration"))
+		g_strlcat(err->text, "; give the shared disks cache='none', and restart the guest",
+			  sizeof err->text);
 	if (r == 0 && !record->sent) {
 		uint64_t start;
 

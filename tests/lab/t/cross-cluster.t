@@ -125,5 +125,18 @@ echo "<domain type='qemu'><name>ro</name><memory>16384</memory><os><type>hvm</ty
 		virsh -q start ro' >/dev/null
 ferry node4 migrate ro --to-cluster node1 --dry-run "$CONVERT_PARAMS"
 expect_result "refused: another read-only disk on the peer" 6 "node2: vdb: the read-only"
+
+# with_cache MODE: migrate a guest whose only disk is on a file system that libvirt takes for local
+with_cache() {
+	on node4 "virsh -q destroy ro; virsh -q detach-disk ro vdb --config
+		virsh -q detach-disk ro vda --config &&
+		virsh -q attach-disk ro /srv/shared/ro.img vda --config --cache $1 &&
+		virsh -q start ro" >/dev/null 2>&1
+	ferry node4 migrate ro --to-cluster node1 "$CONVERT_PARAMS"
+}
+with_cache unsafe
+expect_result "refused: a shared disk that is never flushed" 6 "vda: .*cache='unsafe'"
+with_cache writeback
+expect_result "libvirt checks a shared disk that has a cache" 1 "Unsafe migration.*cache='none'"
 none "no node was fenced" fencing_requests
 test_end
