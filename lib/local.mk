@@ -741,7 +741,8 @@ libferry_a_SOURCES += \
 	lib/admin/cross/record.c \
 	lib/admin/cross/send.c \
 	lib/admin/cross/sockets.c \
-	lib/admin/cross/source.c
+	lib/admin/cross/source.c \
+	lib/admin/cross/stopped.c
 
 libferry_a_SOURCES += \
 	lib/admin/verify/constraints.c \

@@ -57,10 +57,11 @@ static void show_plan(void *arg, struct json_object *report)
 	const char *params = json_get_string(report, "parameters");
 	const bool cluster = json_get_bool(report, "cluster");
 
-	say_line(cmd->cli,
-		 "%s %s migrate live to %s %s, onto %s:", json_get_string(report, "guest"),
-		 cmd->options->dry_run ? "would" : "will", cluster ? "the cluster of" : "the host",
-		 json_get_string(report, "host"), json_get_string(report, "storage"));
+	say_line(cmd->cli, "%s %s %s to %s %s, onto %s:", json_get_string(report, "guest"),
+		 cmd->options->dry_run ? "would" : "will",
+		 json_get_bool(report, "stopped") ? "be copied" : "migrate live",
+		 cluster ? "the cluster of" : "the host", json_get_string(report, "host"),
+		 json_get_string(report, "storage"));
 	json_for_each (disk, disks) {
 		const char *target = json_get_string(disk, "target");
 		const char *source = json_get_string(disk, "source");
@@ -174,7 +175,13 @@ static void show_result(const struct cli *cli, struct json_object *report)
 		 running ? "is running on" : "belongs to", json_get_string(report, "host"),
 		 json_get_bool(report, "cluster") ? ", managed by Pacemaker" : "",
 		 measured ? "; downtime " : "", measured ? downtime : "");
-	if (!running)
+	if (json_get_bool(report, "stopped"))
+		say_line(cli, "It is stopped, as it was here.");
+	else if (json_get_bool(report, "paused"))
+		say_line(cli,
+			 "It is paused, as it was here; to resume it, run there: virsh resume '%s'",
+			 json_get_string(report, "guest"));
+	else if (!running)
 		say_line(cli, "It was not seen running; run there: virsh list --all");
 	if (resource[0])
 		say_line(cli,

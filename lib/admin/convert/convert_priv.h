@@ -30,12 +30,6 @@ int undo_hold(void *data, struct ferry_error *err);
 int undo_by_opposite(struct convert_job *job, struct ferry_error *err);
 int undo_by_discarding(struct convert_job *job, struct ferry_error *err);
 
-/* plan.c */
-
-/* Fail if the guest has a checkpoint or an overlay, which a copy of its gates would lack. */
-int check_replica_complete(const struct conversion *conv, const struct convert_opts *opts,
-			   struct ferry_error *err);
-
 /* in_place.c */
 
 /* Check that the disks of CONV can be converted in place, and describe them in CONV->replica. */

@@ -45,28 +45,54 @@ static bool is_mirrored(const struct local_domain *guest, const struct convert_d
 	return live && live->mirror && strcmp(live->mirror_dest, disk->dest) == 0;
 }
 
-static int create_paused(struct conversion *conv, struct local_domain *guest,
+static int create_paused(const struct conversion *conv, const char *xml, struct local_domain *guest,
 			 struct ferry_error *err)
 {
 	virt_autodom struct virt_dom *dom = NULL;
-	g_autofree char *xml = NULL;
-	int r = disk_xml_format(conv, false, &xml, err);
+	const int r = virt_create_paused(guest->conn, xml, &dom, err);
 
-	if (r < 0)
-		return r;
-	r = virt_create_paused(guest->conn, xml, &dom, err);
 	if (r < 0)
 		return r;
 	return local_domain_load(guest, conv->domain, err);
 }
 
-static int destroy(struct conversion *conv, struct local_domain *guest, struct ferry_error *err)
+static int destroy(const struct conversion *conv, struct local_domain *guest,
+		   struct ferry_error *err)
 {
 	int r = guest_destroy(guest->dom, &guest->info, deadline_never(), err);
 
 	if (r < 0)
 		return r;
 	return local_domain_load(guest, conv->domain, err);
+}
+
+int convert_create_paused(const struct conversion *conv, const char *xml, bool from_replica,
+			  struct local_domain *guest, struct ferry_error *err)
+{
+	struct domxml_firmware files;
+	char uuid[UUID_SIZE];
+	int r;
+
+	r = create_paused(conv, xml, guest, err);
+	if (r < 0)
+		return r;
+	trace_event("created-paused", "%s", conv->domain);
+	if (!from_replica)
+		return 0;
+
+	/* The live XML names the firmware files, which are replaced while there is no QEMU. */
+	files = guest->def->firmware;
+	strcpy(uuid, guest->def->uuid);
+	r = firmware_has_replica(conv->resource, uuid, &files, err);
+	if (r <= 0)
+		return r;
+	r = destroy(conv, guest, err);
+	if (r < 0)
+		return r;
+	r = firmware_install(conv->resource, uuid, &files, err);
+	if (r < 0)
+		return r;
+	return create_paused(conv, xml, guest, err);
 }
 
 /*
@@ -78,8 +104,7 @@ static int activate(struct conversion *conv, struct local_domain *guest, struct 
 {
 	const bool on_drbd = conv->to_plain == (conversion_switched(conv) == 0);
 	const bool may_have_moved = on_drbd && conv->instance[0];
-	struct domxml_firmware files;
-	char uuid[UUID_SIZE];
+	g_autofree char *xml = NULL;
 	int r;
 
 	/* An earlier run may have been killed before it installed the firmware state. */
@@ -99,26 +124,10 @@ static int activate(struct conversion *conv, struct local_domain *guest, struct 
 	r = journal_write(conv, err);
 	if (r < 0)
 		return r;
-	r = create_paused(conv, guest, err);
+	r = disk_xml_format(conv, false, &xml, err);
 	if (r < 0)
 		return r;
-	trace_event("created-paused", "%s", conv->domain);
-	if (!may_have_moved)
-		return 0;
-
-	/* The live XML names the firmware files, which are replaced while there is no QEMU. */
-	files = guest->def->firmware;
-	strcpy(uuid, guest->def->uuid);
-	r = firmware_has_replica(conv->resource, uuid, &files, err);
-	if (r <= 0)
-		return r;
-	r = destroy(conv, guest, err);
-	if (r < 0)
-		return r;
-	r = firmware_install(conv->resource, uuid, &files, err);
-	if (r < 0)
-		return r;
-	return create_paused(conv, guest, err);
+	return convert_create_paused(conv, xml, may_have_moved, guest, err);
 }
 
 static int begin_copy(const struct conversion *conv, const struct local_domain *guest,
@@ -277,7 +286,7 @@ int copy_adopt(const struct conversion *conv, const struct local_domain *guest,
 	};
 	int r;
 
-	if (conv->to_plain || conversion_switched(conv) == 0 || guest->info.state != VIRT_RUNNING)
+	if (conv->to_plain || conversion_switched(conv) == 0 || !convert_is_live(conv, guest))
 		return 0;
 	r = guest_register(guest->dom, &ctx, err);
 	if (r < 0)
@@ -512,7 +521,7 @@ static int drop_definition(const struct conversion *conv, struct local_domain *g
 	r = local_domain_load(guest, conv->domain, err);
 	if (r < 0)
 		return r;
-	if (local_domain_is_active(guest) && guest->info.state != VIRT_RUNNING)
+	if (local_domain_is_active(guest) && !convert_is_live(conv, guest))
 		return ask_to_resume(conv->domain, guest, err);
 	if (!guest->dom || local_domain_is_active(guest))
 		return 0;

@@ -19,6 +19,7 @@ static const struct json_field conversion_fields[] = {
 	{ "instance", JSON_MEMBER(conversion, instance), .valid = name_valid, .or_empty = true },
 	{ "config", JSON_MEMBER(conversion, config) },
 	{ "was_running", JSON_MEMBER(conversion, was_running) },
+	{ "stays_paused", JSON_MEMBER(conversion, stays_paused), .lenient = true },
 	{ "was_persistent", JSON_MEMBER(conversion, was_persistent) },
 	{ "autostart", JSON_MEMBER(conversion, autostart) },
 	{ "created_paused", JSON_MEMBER(conversion, created_paused) },

@@ -43,6 +43,7 @@ struct conversion {
 	char *xml; /* the definition, with the source of each disk */
 	char *params; /* of ocf:ferry:vm, as given; may be "" */
 	bool was_running, was_persistent, autostart;
+	bool stays_paused; /* it migrates between clusters, and its user has paused it */
 	bool created_paused; /* it was stopped, and has been created only to copy its disks */
 	bool tracked; /* libvirt has a definition, in which it records any pivot, also by hand */
 	bool undefined; /* in place: if libvirt lacks the guest, that is this conversion's doing */

@@ -30,7 +30,7 @@ static int refuse(const struct conversion *conv, struct ferry_error *err, const 
 static int check_state(const struct conversion *conv, const struct local_domain *guest,
 		       struct ferry_error *err)
 {
-	if (guest->info.state != VIRT_RUNNING && guest->info.state != VIRT_OFF)
+	if (!convert_is_live(conv, guest) && guest->info.state != VIRT_OFF)
 		return error_fail(err, EBUSY, "%s is %s; resume it, or shut it down", conv->domain,
 				  virt_state_name(guest->info.state));
 	if (guest->info.managed_save)
@@ -104,7 +104,7 @@ static int read_definition(struct conversion *conv, const struct local_domain *g
 			r = add_disk(conv, &def->disks[i], err);
 	if (r < 0)
 		return r;
-	conv->was_running = guest->info.state == VIRT_RUNNING;
+	conv->was_running = convert_is_live(conv, guest);
 	conv->was_persistent = guest->info.persistent;
 	conv->autostart = guest->info.autostart;
 	if (!conv->was_running)
@@ -606,9 +606,9 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
 	if (r < 0)
 		return r;
 	r = check_no_overlay(conv, xmlDocGetRootElement(cib), err);
-	if (r == 0)
-		r = check_primary(conv, &conf, opts, err);
-	return error_wrap(err, r, "end this conversion with --abort");
+	if (r < 0)
+		return r;
+	return check_primary(conv, &conf, opts, err);
 }
 
 static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf *conf,

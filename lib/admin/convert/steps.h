@@ -85,3 +85,21 @@ int sum_statistic(const char *resource, const char *name, struct ferry_deadline 
 
 /* Zero OWNER_AREA bytes at OFFSET of the block device FD, which is -1 after a failed open(). */
 int zero_range(int fd, uint64_t offset, struct ferry_error *err);
+
+/* Whether the guest is running, or has been paused by its user and may stay so. */
+static inline bool convert_is_live(const struct conversion *conv, const struct local_domain *guest)
+{
+	return guest->info.state == VIRT_RUNNING ||
+	       (conv->stays_paused && guest->info.state == VIRT_PAUSED_USER);
+}
+
+/*
+ * Give a stopped guest a paused QEMU for XML, and load GUEST. FROM_REPLICA installs the firmware
+ * state of its DRBD resource first.
+ */
+int convert_create_paused(const struct conversion *conv, const char *xml, bool from_replica,
+			  struct local_domain *guest, struct ferry_error *err);
+
+/* Fail if the guest has a checkpoint or an overlay, which a copy of its gates would lack. */
+int check_replica_complete(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err);

@@ -103,7 +103,7 @@ static int add_resources(void *data, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	trace_event("xml-distributed", "%s", conv->config);
-	if (guest->info.state == VIRT_RUNNING) {
+	if (convert_is_live(conv, guest)) {
 		conv->was_running = true;
 		r = copy_adopt(conv, guest, err);
 	} else if (guest->info.state == VIRT_OFF) {

@@ -45,7 +45,8 @@ static int prepare(void *data, struct ferry_error *err)
 	if (conv->has_replica || conversion_switched(conv) > 0)
 		return 0;
 	/* Pacemaker may have run and stopped the guest since the plan. */
-	return check_replica_complete(conv, job->opts, err);
+	r = check_replica_complete(conv, job->opts, err);
+	return error_wrap(err, r, "end this conversion with --abort");
 }
 
 static int copy(void *data, struct ferry_error *err)

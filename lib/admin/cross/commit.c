@@ -204,7 +204,7 @@ static enum cross_state exchange(struct cross_end *end, struct ferry_error *err)
 	json_add_string(args, "id", end->record.id);
 	json_add_string(args, "state", cross_state_name(end->record.state));
 	json_add_bool(args, "from_source", end->record.is_source);
-	cross_add_nvram(&end->record, args);
+	cross_add_guest_state(&end->record, args);
 	if (node_call(end->record.host, &settle_op, args, end->opts->deadline, &reply, err) < 0)
 		return CROSS_UNKNOWN;
 	end->met_stranger = !is_other_end(&end->record, reply);
@@ -215,7 +215,7 @@ static enum cross_state exchange(struct cross_end *end, struct ferry_error *err)
 			   end->record.host);
 		return CROSS_UNKNOWN;
 	}
-	if (cross_take_nvram(end, reply, err) < 0)
+	if (cross_take_guest_state(end, reply, err) < 0)
 		return CROSS_UNKNOWN;
 	return cross_state_parse(json_get_string(reply, "state"));
 }
@@ -273,14 +273,14 @@ int cross_serve(struct json_object *args, struct json_object *reply, const struc
 		return answer_from_override(id, domain, peer, reply, err);
 	json_add_bool(reply, "knows_id", true);
 	end.may_boot = true;
-	r = cross_take_nvram(&end, args, err);
+	r = cross_take_guest_state(&end, args, err);
 	if (r < 0)
 		return r;
 	r = cross_advance(&end, peer, err);
 	if (r < 0)
 		return r;
 	if (peer == CROSS_ARRIVED)
-		cross_add_nvram(record, reply);
+		cross_add_guest_state(record, reply);
 	json_add_string(reply, "state", cross_state_name(record->state));
 	return 0;
 }
@@ -350,7 +350,10 @@ int cross_settle(struct cross_end *end, enum cross_state peer, struct ferry_erro
 	enum cross_state told = CROSS_UNKNOWN;
 	int r = 0;
 
-	if (!must_ask_first(end, peer))
+	/* A stopped guest has its record before the destination has heard of it. */
+	if (record->stopped && !record->host_id[0])
+		peer = CROSS_NONE;
+	if (peer == CROSS_NONE || !must_ask_first(end, peer))
 		r = cross_advance(end, peer, err);
 	/* This loop ends, because an end never returns to an earlier state. */
 	while (r == 0 && record->state != told && peer != CROSS_NONE) {

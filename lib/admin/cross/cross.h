@@ -42,9 +42,10 @@ struct cross_request {
 /*
  * The source's end. The process must ignore SIGPIPE. It adds to REPORT, as far as it gets: "guest",
  * "host", "cluster", "storage", "parameters"; "disks", each with "target", "source", "bytes", and a
- * "destination" unless it is shared; "state", "downtime_ms"; and "outdated", the paths that are
- * kept, with any other DRBD volumes in "not_copied", and in "remainders" a sentence for each
- * source that has more than was copied. -ECANCELED if it was cancelled.
+ * "destination" unless it is shared; "state", "downtime_ms", "running", "paused", "stopped"; and
+ * "outdated", the paths that are kept, with any other DRBD volumes in "not_copied", and in
+ * "remainders" a sentence for each source that has more than was copied. -ECANCELED if it was
+ * cancelled.
  */
 int cross_send(const struct cross_request *request, const struct cross_opts *opts,
 	       struct json_object *report, struct ferry_error *err);

@@ -19,6 +19,7 @@ struct cross_record {
 	char host_id[NONCE_SIZE]; /* its cross_host_id(); "" in the records of earlier versions */
 	char uuid[UUID_SIZE];
 	bool is_source;
+	bool stopped; /* the guest was, and stays so */
 	enum cross_state state;
 	bool applied; /* this end has done all that CROSS_COMMITTED or CROSS_ABORTED asks for */
 	struct conversion conv;
@@ -28,6 +29,7 @@ struct cross_record {
 
 	/* The source */
 	bool sent; /* libvirt has reported that the migration has succeeded */
+	char gate[NAME_SIZE]; /* the DRBD resource whose gate it has opened, or "" */
 
 	/* The destination */
 	bool is_cluster;
@@ -161,20 +163,39 @@ bool cross_is_proved_sent(const struct cross_end *end);
  */
 int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err);
 
-/* Resume the guest if it is in the state PAUSED. Boot it if it is off and END->may_boot. */
+/*
+ * Resume the guest if it is in the state PAUSED. Boot it if it is off and END->may_boot. A guest
+ * that its user has paused or stopped stays so.
+ */
 int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err);
 
 /*
  * nvram.c. QEMU brings the UEFI variables along, but writes them only when the guest resumes. For a
- * crash before that, they are also sent at the beginning and with the commit.
+ * crash before that, they are also sent at the beginning and with the commit. The commit also
+ * says whether the guest is to stay paused.
  */
-void cross_add_nvram(const struct cross_record *record, struct json_object *message);
+void cross_add_guest_state(const struct cross_record *record, struct json_object *message);
 
 /* Store the variables in MESSAGE, if it has any. */
 int cross_unpack_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err);
 
 /* Likewise, but only if MESSAGE is the commit of a guest that has arrived at this end. */
-int cross_take_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err);
+int cross_take_guest_state(struct cross_end *end, struct json_object *message,
+			   struct ferry_error *err);
+
+/* stopped.c. The carrier is the paused QEMU in which a stopped guest migrates. */
+
+/* Fill the source's record from the guest's definition or XML file. */
+int cross_read_stopped(struct cross_end *end, struct ferry_error *err);
+
+/* Put any resources into maintenance, open any gate, and start it. The record must be written. */
+int cross_create_carrier(struct cross_end *end, struct ferry_error *err);
+
+/* At either end: destroy it if there is one, and close that gate. */
+int cross_destroy_carrier(struct cross_end *end, struct ferry_error *err);
+
+/* Keep libvirt from deleting the TPM state with the domain. The caller frees *RET_XML. */
+int cross_keep_tpm_state(const char *xml, char **ret_xml, struct ferry_error *err);
 
 /* placement.c */
 

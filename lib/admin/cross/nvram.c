@@ -11,7 +11,7 @@
 #include "lib/util/log.h"
 #include "lib/util/xxh3.h"
 
-void cross_add_nvram(const struct cross_record *record, struct json_object *message)
+void cross_add_guest_state(const struct cross_record *record, struct json_object *message)
 {
 	ferry_cleanup(firmware_state_clear) struct firmware_state state = { .seq = 1 };
 	g_autofree unsigned char *slot = NULL;
@@ -19,6 +19,7 @@ void cross_add_nvram(const struct cross_record *record, struct json_object *mess
 	size_t len;
 	int r;
 
+	json_add_bool(message, "paused", record->conv.stays_paused);
 	if (!record->is_source || !record->new_nvram[0] || record->state == CROSS_ABORTED)
 		return;
 	r = io_read_file(record->new_nvram, FIRMWARE_FILE_MAX, &data, &len);
@@ -95,10 +96,12 @@ int cross_unpack_nvram(struct cross_end *end, struct json_object *message, struc
 	return write_nvram(end, state.files[FIRMWARE_NVRAM], err);
 }
 
-int cross_take_nvram(struct cross_end *end, struct json_object *message, struct ferry_error *err)
+int cross_take_guest_state(struct cross_end *end, struct json_object *message,
+			   struct ferry_error *err)
 {
 	if (end->record.state != CROSS_ARRIVED ||
 	    cross_state_parse(json_get_string(message, "state")) != CROSS_COMMITTED)
 		return 0;
+	end->record.conv.stays_paused = json_get_bool(message, "paused");
 	return cross_unpack_nvram(end, message, err);
 }

@@ -471,7 +471,9 @@ static int read_request(struct plan *plan, struct conversion *offered, struct fe
 		    0 ||
 	    domxml_new(live, strlen(live), &plan->live, err) < 0)
 		return -EINVAL;
-	conv->was_running = true;
+	plan->end->record.stopped = json_get_bool(plan->request, "stopped");
+	conv->was_running = !plan->end->record.stopped;
+	conv->stays_paused = offered->stays_paused;
 	conv->autostart = offered->autostart;
 	conv->params = g_strdup(offered->params);
 	if (!g_shell_parse_argv(conv->params, NULL, &plan->params, NULL))

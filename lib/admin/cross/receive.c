@@ -321,12 +321,17 @@ static int has_left_cluster(struct cross_end *end, struct ferry_error *err)
 	return cross_end_write(end, end->record.state, err);
 }
 
+/* Give the guest the state that it had at the source. */
 static int resume(struct cross_end *end, struct ferry_error *err)
 {
 	int r;
 
 	if (!is_active(end) || end->guest.info.state != VIRT_PAUSED_USER)
 		return 0;
+	if (end->record.stopped)
+		return cross_destroy_carrier(end, err);
+	if (end->record.conv.stays_paused)
+		return virt_activate_blocks(end->guest.dom, err);
 	r = local_domain_resume(&end->guest, err);
 	if (r < 0)
 		return r;
@@ -387,24 +392,6 @@ static int await_message(struct session *session, struct json_object **ret_messa
 	return r;
 }
 
-/*
- * Mark the TPM state in XML as persistent. Otherwise libvirt would delete it in an abort, and both
- * ends may have the same directory for it. The caller frees *RET_XML.
- */
-static int keep_tpm_state(const char *xml, char **ret_xml, struct ferry_error *err)
-{
-	xml_autodoc xmlDoc *doc = NULL;
-	xmlNode *tpm;
-	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
-
-	if (r < 0)
-		return r;
-	tpm = xml_xpath_node(xmlDocGetRootElement(doc), DOMXML_TRANSIENT_TPM);
-	if (tpm)
-		xml_set(tpm, "persistent_state", "yes");
-	return xml_print(doc, ret_xml, err);
-}
-
 /* Create the record, the storage and the sockets, and send the XML for the new QEMU. */
 static int prepare(struct cross_end *end, struct session *session, const char *live_xml,
 		   struct json_object *message, struct ferry_error *err)
@@ -441,7 +428,8 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	r = virt_complete_xml(live_xml, &completed, err);
 	if (r < 0)
 		return r;
-	r = keep_tpm_state(completed ? completed : live_xml, &xml, err);
+	/* Both ends may have the same directory for that state. */
+	r = cross_keep_tpm_state(completed ? completed : live_xml, &xml, err);
 	if (r < 0)
 		return r;
 	trace_event("cross-prepared", "%s", record->conv.domain);
@@ -492,7 +480,7 @@ static int follow(struct cross_end *end, struct session *session, struct ferry_e
 {
 	const struct cross_record *record = &end->record;
 	ferry_autoclose int watch = watch_status();
-	int64_t arrived_ms = 0, downtime_ms;
+	int64_t arrived_ms = 0, downtime_ms = -1;
 	int r;
 
 	while (record->state == CROSS_RECEIVING || record->state == CROSS_ARRIVED) {
@@ -513,7 +501,7 @@ static int follow(struct cross_end *end, struct session *session, struct ferry_e
 			if (r < 0)
 				return r;
 		}
-		r = cross_take_nvram(end, message, err);
+		r = cross_take_guest_state(end, message, err);
 		if (r < 0)
 			return r;
 		r = cross_step(end, memory, peer, err);
@@ -527,8 +515,11 @@ static int follow(struct cross_end *end, struct session *session, struct ferry_e
 	r = resume(end, err);
 	if (r < 0)
 		return r;
-	downtime_ms = now_ms() - arrived_ms;
-	send_state(end, session, downtime_ms + MAX(virt_get_downtime(end->guest.dom), 0));
+	if (!record->conv.stays_paused && !record->stopped) {
+		downtime_ms = now_ms() - arrived_ms;
+		downtime_ms += MAX(virt_get_downtime(end->guest.dom), 0);
+	}
+	send_state(end, session, downtime_ms);
 	return 0;
 }
 

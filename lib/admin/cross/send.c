@@ -42,6 +42,7 @@ struct sender {
 	struct ferry_error lost; /* why the session has ended */
 	int64_t shown_ms;
 	bool copying;
+	bool has_begun; /* the destination may have a record */
 };
 
 static void end_proofs(struct sender *sender)
@@ -120,15 +121,20 @@ static int check_resource(const struct view *view, const struct managed_guest *g
 			  const struct guest_state *state, struct removal *ret_removal,
 			  struct ferry_error *err)
 {
+	const bool is_active =
+		(state->state == STATE_RUNNING || state->state == STATE_PAUSED) && !state->in_doubt;
+	const bool is_stopped = state->state == STATE_STOPPED && state->disabled;
+
 	if (guest->kind != GUEST_VM)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not an ocf:ferry:vm%s",
 				 guest->id,
 				 guest->kind == GUEST_VIRTUALDOMAIN ? "; see ferry adopt" : "");
-	if (state->state != STATE_RUNNING || state->pending || state->failed || state->unmanaged)
+	if (!(is_active || is_stopped) || state->pending || state->failed || state->unmanaged)
 		return error_fail(err, EBUSY,
-				  "%s must be running, managed and not failed; see ferry status",
+				  "%s must be running, paused or disabled, and be managed and not "
+				  "failed; see ferry status",
 				  guest->id);
-	if (strcmp(state->node, view->self) != 0)
+	if (is_active && strcmp(state->node, view->self) != 0)
 		return error_fail(err, EREMOTE, "%s is on %s; run this there", guest->id,
 				  state->node);
 	return resources_plan_remove(view->configuration, guest->id, ret_removal, err);
@@ -202,7 +208,7 @@ static void read_config(struct cross_end *end)
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *xml = NULL;
 
-	if (conv->config[0] && !end->guest.info.persistent &&
+	if (!conv->xml && conv->config[0] && !end->guest.info.persistent &&
 	    io_read_file(conv->config, DOMXML_MAX, &xml, NULL) == 0 &&
 	    domxml_new(xml, strlen(xml), &def, NULL) == 0 &&
 	    strcmp(def->uuid, end->record.uuid) == 0)
@@ -218,7 +224,15 @@ static bool is_ferrys(const struct domxml *def)
 	       domxml_find_gate(def, resource);
 }
 
-static int read_guest(struct sender *sender, struct ferry_error *err)
+static int write_record(struct cross_end *end, struct ferry_error *err)
+{
+	end->record.since_ms = wall_ms();
+	end->record.log = qemu_log_flush(end->record.conv.domain);
+	return cross_end_write(end, CROSS_SENDING, err);
+}
+
+/* Find the guest, and give it a paused QEMU if it is stopped. */
+static int find_guest(struct sender *sender, struct ferry_error *err)
 {
 	struct cross_end *end = &sender->end;
 	struct cross_record *record = &end->record;
@@ -232,13 +246,39 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 	r = local_domain_load(&end->guest, domain, err);
 	if (r < 0)
 		return r;
-	if (!end->guest.dom)
+	if (!end->guest.dom && !record->conv.config[0])
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
 				 "this host has no guest '%s'; see virsh list, or ferry status",
 				 domain);
-	if (end->guest.info.state != VIRT_RUNNING || virt_job_active(end->guest.dom, NULL) != 0)
+	record->is_source = true;
+	g_strlcpy(record->host, sender->request->host, sizeof record->host);
+	r = nonce_generate(record->id, err);
+	if (r == 0 && end->guest.info.state == VIRT_OFF)
+		r = cross_read_stopped(end, err);
+	if (r == 0)
+		r = cross_end_lock_cluster(end, sender->request->dry_run && !record->stopped, err);
+	if (r < 0 || !record->stopped)
+		return r;
+	r = write_record(end, err);
+	if (r < 0)
+		return r;
+	return cross_create_carrier(end, err);
+}
+
+static int read_guest(struct sender *sender, struct ferry_error *err)
+{
+	struct cross_end *end = &sender->end;
+	struct cross_record *record = &end->record;
+	const char *domain = record->conv.domain;
+	int r;
+
+	record->conv.stays_paused = end->guest.info.state == VIRT_PAUSED_USER &&
+				    !run_meta_is_waiting(&end->guest.info.meta);
+	if (!convert_is_live(&record->conv, &end->guest) ||
+	    virt_job_active(end->guest.dom, NULL) != 0)
 		return error_fail(err, EBUSY,
-				  "%s is %s; it must be running, without a job such as a backup",
+				  "%s is %s; it must be running, paused or shut off, without a job "
+				  "such as a backup",
 				  domain, virt_state_name(end->guest.info.state));
 	if (!record->conv.instance[0] && is_ferrys(end->guest.def))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
@@ -257,19 +297,14 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 		return r;
 	if (!end->guest.dom)
 		return error_fail(err, ESRCH, "%s has stopped", domain);
-	record->is_source = true;
 	strcpy(record->uuid, end->guest.info.uuid);
-	g_strlcpy(record->host, sender->request->host, sizeof record->host);
 	if (end->guest.def->firmware.nvram[0] == '/')
 		strcpy(record->new_nvram, end->guest.def->firmware.nvram);
 	read_config(end);
 	r = convert_read_disks(&record->conv, &end->guest, err);
 	if (r < 0)
 		return r;
-	r = convert_check_devices(end->guest.def, err);
-	if (r < 0)
-		return r;
-	return nonce_generate(record->id, err);
+	return convert_check_devices(end->guest.def, err);
 }
 
 /* The offer */
@@ -337,7 +372,7 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	guest = conversion_to_json(&record->conv);
 	json_add_string(guest, "params", sender->params);
 	if (record->conv.instance[0]) /* on a single host, nothing else would start it */
-		json_add_bool(guest, "autostart", true);
+		json_add_bool(guest, "autostart", !record->stopped);
 	offer = json_object_new_object();
 	json_add_string(offer, "version", PACKAGE_VERSION);
 	json_add_string(offer, "id", record->id);
@@ -350,6 +385,7 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	json_add(offer, "tpm", json_object_get(sender->tpm));
 	json_add_string(offer, "cpu", source.host.host_cpu);
 	json_add_u64(offer, "resident", source.resident);
+	json_add_bool(offer, "stopped", record->stopped);
 	json_add_bool(offer, "force", request->force);
 	json_add_string(offer, "vg", request->vg);
 	json_add_string(offer, "pool", request->pool);
@@ -471,6 +507,7 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 	json_add_bool(report, "cluster", json_get_bool(reply, "cluster"));
 	json_add_string(report, "storage", json_get_string(reply, "storage"));
 	json_add_string(report, "parameters", sender->plan.params);
+	json_add_bool(report, "stopped", sender->end.record.stopped);
 	json_add(report, "disks", disks);
 	if (sender->drbd[0])
 		list_backing_devices(sender);
@@ -548,7 +585,7 @@ static void send_state(struct sender *sender)
 	struct json_object *message = json_object_new_object();
 
 	json_add_string(message, "state", cross_state_name(sender->end.record.state));
-	cross_add_nvram(&sender->end.record, message);
+	cross_add_guest_state(&sender->end.record, message);
 	session_send(sender->session, message);
 }
 
@@ -626,10 +663,28 @@ static void follow_rotation(struct cross_end *end)
 	cross_end_write(end, end->record.state, NULL);
 }
 
-static int give_way(struct ferry_error *err)
+/*
+ * Fail if the guest is no longer this migration's, and note whether its user has paused it. During
+ * the job, libvirt gives that pause the same reason as the switchover; only QEMU tells them apart.
+ */
+static int follow_guest(struct cross_end *end, struct ferry_error *err)
 {
-	return error_fail(err, ECANCELED,
-			  "Pacemaker is stopping or moving it; try again afterwards");
+	struct conversion *conv = &end->record.conv;
+	struct domstatus status;
+
+	if (!cross_has_guest(end))
+		return error_fail(err, ECANCELED,
+				  "Pacemaker is stopping or moving it; try again afterwards");
+	if (!virt_status_active(conv->domain, &status) || status.sent)
+		return 0;
+	if (status.state == VIRT_RUNNING && end->record.stopped)
+		return error_fail(err, ECANCELED, "somebody has resumed it");
+	if (conv->stays_paused == (status.state != VIRT_RUNNING))
+		return 0;
+	if (!conv->stays_paused && virt_query_hypervisor(end->guest.dom) != VIRT_PAUSED_USER)
+		return 0;
+	conv->stays_paused = !conv->stays_paused;
+	return cross_end_write(end, end->record.state, err);
 }
 
 static int watch(void *arg, const struct virt_progress *progress, struct ferry_error *cause)
@@ -641,8 +696,8 @@ static int watch(void *arg, const struct virt_progress *progress, struct ferry_e
 	if (now_ms() - sender->shown_ms >= PROGRESS_MS)
 		follow_rotation(&sender->end);
 	show_progress(sender, progress);
-	if (!cross_has_guest(&sender->end))
-		return give_way(cause);
+	if (follow_guest(&sender->end, cause) < 0)
+		return -ECANCELED;
 	return check_cancelled(sender, cause);
 }
 
@@ -738,11 +793,10 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	end->record.since_ms = wall_ms();
-	end->record.log = qemu_log_flush(end->record.conv.domain);
-	r = cross_end_write(end, CROSS_SENDING, err);
+	r = write_record(end, err);
 	if (r < 0)
 		return r;
+	sender->has_begun = true;
 	send_state(sender);
 	r = cross_bar_source(end, err);
 	if (r < 0)
@@ -754,8 +808,9 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 	r = await_reply(sender, &ready, err);
 	if (r < 0)
 		return r;
-	if (!cross_has_guest(end))
-		return give_way(err);
+	r = follow_guest(end, err);
+	if (r < 0)
+		return r;
 	return migrate(sender, json_get_string(ready, "xml"), err);
 }
 
@@ -777,6 +832,7 @@ static int conclude(struct sender *sender, const struct ferry_error *failure,
 	r = cross_settle(end, sender->peer_state == CROSS_NONE ? CROSS_NONE : CROSS_UNKNOWN,
 			 &cause);
 	json_add_string(sender->report, "state", cross_state_name(end->decision));
+	json_add_bool(sender->report, "paused", record->conv.stays_paused && !record->stopped);
 	if (end->decision != CROSS_ABORTED || !record->applied) {
 		if (r >= 0)
 			return 0;
@@ -791,6 +847,19 @@ static int conclude(struct sender *sender, const struct ferry_error *failure,
 			  record->conv.domain,
 			  record->conv.instance[0] ? "in this cluster" : "on this host",
 			  failure->code ? failure->text : sender->lost.text);
+}
+
+/* End a dry run, or a refusal with R and FAILURE. Only a stopped guest has anything to undo. */
+static int withdraw(struct cross_end *end, int r, const struct ferry_error *failure,
+		    struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (end->record.state != CROSS_NONE && cross_advance(end, CROSS_NONE, &cause) < 0) {
+		log_failure(r, failure);
+		return error_fail(err, EIO, "%s; fix that, and run ferry recover", cause.text);
+	}
+	return r < 0 ? error_copy_as(err, -r, failure) : 0;
 }
 
 int cross_send(const struct cross_request *request, const struct cross_opts *opts,
@@ -810,20 +879,17 @@ int cross_send(const struct cross_request *request, const struct cross_opts *opt
 	r = open_end(&sender, err);
 	if (r < 0)
 		return r;
-	r = read_guest(&sender, err);
-	if (r < 0)
-		return r;
-	r = cross_end_lock_cluster(&sender.end, request->dry_run, err);
-	if (r < 0)
-		return r;
-	r = agree(&sender, err);
-	if (r == 0 && !request->dry_run) {
+	r = find_guest(&sender, &failure);
+	if (r == 0)
+		r = read_guest(&sender, &failure);
+	if (r == 0)
+		r = agree(&sender, &failure);
+	if (r == 0 && !request->dry_run)
 		r = transfer(&sender, &failure);
-		if (sender.end.record.state == CROSS_NONE)
-			error_copy_as(err, -r, &failure);
-		else
-			r = conclude(&sender, &failure, err);
-	}
+	if (sender.has_begun)
+		r = conclude(&sender, &failure, err);
+	else
+		r = withdraw(&sender.end, r, &failure, err);
 	cross_sockets_delete(&sender.end.record);
 	return r;
 }

@@ -288,10 +288,10 @@ int cross_make_running(struct cross_end *end, enum virt_state paused, struct fer
 	virt_autodom struct virt_dom *created = NULL;
 	int r = local_domain_load(&end->guest, conv->domain, err);
 
-	if (r < 0)
+	if (r < 0 || end->record.stopped)
 		return r;
 	if (end->guest.info.state == paused)
-		return local_domain_resume(&end->guest, err);
+		return conv->stays_paused ? 0 : local_domain_resume(&end->guest, err);
 	if (end->guest.info.state != VIRT_OFF || !end->may_boot)
 		return 0;
 	/* After a boot, a later virsh start would restore the old memory onto changed disks. */
@@ -378,7 +378,9 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	r = cross_refresh_definition(end, err);
+	r = cross_destroy_carrier(end, err);
+	if (r == 0)
+		r = cross_refresh_definition(end, err);
 	if (r < 0)
 		return r;
 	if (conv->was_persistent && end->guest.info.persistent) {
@@ -386,7 +388,8 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	end->may_boot = !conv->instance[0] && (end->may_boot || end->record.sent);
+	end->may_boot =
+		!conv->instance[0] && !end->record.stopped && (end->may_boot || end->record.sent);
 	if (end->may_boot && end->guest.info.state == VIRT_OFF && !is_safe_to_boot(end)) {
 		end->may_boot = false;
 		r = set_definition_aside(end, err);
@@ -489,6 +492,9 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 			    conv->domain, end->record.host);
 	if (r != 0)
 		return MIN(r, 0);
+	r = cross_destroy_carrier(end, err);
+	if (r < 0)
+		return r;
 	if (!conv->config[0]) {
 		r = set_definition_aside(end, err);
 		if (r < 0)

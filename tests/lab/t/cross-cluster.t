@@ -105,6 +105,63 @@ delete_storage node1
 
 moves "from DRBD to a host's logical volume" node5 node4 /dev/vg0/vm1-vda --vg vg0
 
+delete_storage node5
+
+# arrives_paused SOURCE HOST
+arrives_paused() {
+	must "... arrives paused" prints paused on "$2" 'virsh -q domstate vm1'
+	none "... and the source cannot start it" left_by_move "$1" "$2"
+	delete_storage "$1"
+}
+since=$(now_ms)
+{ cross_migrate node4 node1 --bandwidth 4; diag "$output"; } &
+wait_until "the copy" 180 traced "$since" "node4 ferry migrate cross-copying"
+ok "a guest that is paused in the copy" on node4 'virsh -q suspend vm1'
+wait $!
+arrives_paused node4 node1
+cross_migrate node1 node5
+expect_result "a paused guest of a cluster" 0 "^It is paused"
+arrives_paused node1 node5
+ok "... and migrates within its new cluster" on -t 300 node5 'ferry migrate vm1'
+on node6 'virsh -q resume vm1' >/dev/null
+must "... and has its memory" guest_goes_on node6
+
+# copies DESCRIPTION SOURCE HOST [OPTION]...
+copies() {
+	copies_what=$1
+	shift
+	cross_migrate "$@"
+	diag "$output"
+	expect_result "$copies_what" 0 "^It is stopped"
+	ok "... and has no QEMU" no has_qemu "$2"
+	none "... and the source cannot start it" left_by_move "$1" "$2"
+	stop_if_failed
+	delete_storage "$1"
+}
+on -t 300 node6 'crm_resource -r vm1 -p stop_mode -v destroy && crm_resource --wait &&
+	crm -w resource stop vm1' >/dev/null 2>&1
+at=$(nodes_printing "node5 node6" ^Primary 'drbdadm role vm1')
+last=$(read_sector "$at" '$(drbdadm sh-dev vm1/0)')
+cross_migrate "node$((11 - ${at#node}))" node1
+expect_result "refused: a stopped guest on its Secondary" 1 "not Primary here"
+cross_migrate "$at" node1 --dry-run
+expect_result "a dry run for a stopped guest" 0 "would be copied"
+since=$(now_ms)
+cross_migrate "$at" node1 --bandwidth 1 &
+wait_until "the copy" 180 traced "$since" "$at ferry migrate cross-copying"
+ok "its copy is cancelled" on -t 300 "$at" 'ferry cancel vm1'
+wait $!
+ok "... which leaves it stopped" no has_qemu "$at"
+none "... and managed" matching maintenance on "$at" 'cibadmin -Q -o resources'
+none "... and nothing else" left_by_rollback "$at" node1
+copies "a stopped guest is copied to another cluster" "$at" node1
+copies "... and from there to a host" node1 node4
+is "... without having run" "$(sector_on node4)" "$last"
+# Its gate has implied this cache mode. It needs that below, where libvirt sees no shared storage.
+on node4 'virsh dumpxml vm1 | sed "s/<driver /&cache=\"none\" /" | virsh -q define /dev/stdin &&
+	virsh -q start vm1 && virsh -q autostart vm1' >/dev/null
+must "... and boots with its data" guest_goes_on node4 rebooted
+
 for node in node1 node2 node5 node6; do shared_mount $node; done
 on node1 'virsh -q pool-create-as nas dir --target /srv/shared' >/dev/null
 moves "to a cluster's shared pool" node4 node1 /srv/shared/vm1-vda.qcow2 --pool nas
