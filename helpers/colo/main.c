@@ -103,6 +103,17 @@ static const struct param params[] = {
 			    "applies to the next synchronization.",
 	},
 	{
+		.name = "allow_unprotected_output",
+		PARAM_BOOL(action.opts.allow_unprotected_output),
+		.default_value = "false",
+		.shortdesc = "Let the guest send IPv6 and VLAN frames",
+		.longdesc =
+			"QEMU holds back only untagged IPv4 packets until the secondary agrees, so "
+			"by default the guest's IPv6 and VLAN frames are dropped. With this they "
+			"leave at once: such a connection can break in a failover, and a write "
+			"that was acknowledged over it can be lost. A change restarts the guest.",
+	},
+	{
 		.name = "checkpoint_interval",
 		PARAM_INT(action.opts.checkpoint_interval_ms, 50, 600000),
 		.default_value = "2000",

@@ -24,6 +24,7 @@ struct colo_opts {
 	const char *address_attribute; /* may be NULL */
 	unsigned int port; /* the first of COLO_PORTS */
 	bool tls;
+	bool allow_unprotected_output;
 	unsigned int checkpoint_interval_ms, compare_timeout_ms, stall_timeout_s;
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 };

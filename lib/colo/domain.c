@@ -79,8 +79,8 @@ void colo_domain_check(const struct domxml *def, const char *xml, struct finding
 			  "<interface type='%s'> cannot be replicated; use type='bridge'", type);
 	if (xml_xpath_node(root, INTERFACES "[" G_STRINGIFY(COLO_MAX_INTERFACES) " + 1]"))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "domain %s has more than %d interfaces; use VLANs in the guest",
-			  def->name, COLO_MAX_INTERFACES);
+			  "domain %s has more than %d interfaces; remove some", def->name,
+			  COLO_MAX_INTERFACES);
 }
 
 /*

@@ -20,6 +20,7 @@
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
 #include "lib/util/units.h"
+#include "lib/util/xml.h"
 #include "lib/vm/virt/qemu_tls.h"
 #include "lib/vm/virt/tls_file.h"
 #include "lib/vm/virt/validate.h"
@@ -274,6 +275,46 @@ static void check_disk_paths(const struct domxml *def, struct findings *findings
 				  "disk %s: %s: %s; it must exist on both nodes", disk->target,
 				  path, strerror(errno));
 	}
+}
+
+/* Drop what colo-compare would pass on at once. Source: parse_packet_early() in QEMU's net/colo.c.
+ */
+static int filter_device(const char *device, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	g_autofree char *macvtap = g_strdup_printf("/sys/class/net/%s/macvtap", device);
+	const char *direction = access(macvtap, F_OK) == 0 ? "egress" : "ingress";
+	int r = 0;
+
+	/* For a <bandwidth>, libvirt has added an ingress qdisc, which serves as well. */
+	RUN(deadline, NULL, NULL, "tc", "qdisc", "add", "dev", device, "clsact");
+	for (const char *const *type = ARGV("ipv6", "802.1Q", "802.1ad"); r == 0 && *type; type++)
+		r = RUN(deadline, NULL, err, "tc", "filter", "add", "dev", device, direction,
+			"protocol", *type, "matchall", "action", "drop");
+	return r;
+}
+
+int colo_filter_output(const struct colo_opts *opts, struct virt_dom *dom,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree char *xml = NULL;
+	int r;
+
+	if (opts->allow_unprotected_output)
+		return 0;
+	r = virt_get_live_xml(dom, &xml, err);
+	if (r == 0)
+		r = domxml_read_doc(xml, strlen(xml), &doc, err);
+	xml_for_each_match (interface, xmlDocGetRootElement(doc), "devices/interface") {
+		g_autofree char *device = xml_xpath_string(interface, "target/@dev");
+
+		if (r == 0 && !(device && name_valid(device)))
+			r = error_fail(err, EINVAL, "an interface has no tap device");
+		if (r == 0)
+			r = filter_device(device, deadline, err);
+	}
+	return error_wrap(err, r, "cannot block IPv6 (see allow_unprotected_output)");
 }
 
 void colo_check_host(const struct colo_opts *opts, const char *xml, struct ferry_deadline deadline,

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "lib/colo/colo.h"
+#include "lib/vm/virt/virt.h"
 
 /* Read OPTS->config, and check that it is OPTS->domain. The caller frees both results. */
 int colo_config_load(const struct colo_opts *opts, char **ret_xml, struct domxml **ret_def,
@@ -42,3 +43,10 @@ int colo_local_address(const struct colo_opts *opts, struct ferry_deadline deadl
  */
 void colo_check_host(const struct colo_opts *opts, const char *xml, struct ferry_deadline deadline,
 		     uint64_t *ret_version, struct findings *findings);
+
+/*
+ * Unless OPTS allow them, drop the IPv6 and VLAN frames that DOM sends, for as long as its QEMU
+ * lives. QEMU does not hold those back, so they could acknowledge what a failover then loses.
+ */
+int colo_filter_output(const struct colo_opts *opts, struct virt_dom *dom,
+		       struct ferry_deadline deadline, struct ferry_error *err);

@@ -85,6 +85,9 @@ static int create(const struct launch *launch, const char *xml, const char *uuid
 	r = find_process(opts->domain, status, err);
 	if (r < 0)
 		return r;
+	r = colo_filter_output(opts, dom, launch->deadline, err);
+	if (r < 0)
+		return r;
 	r = monitor_add(dom, status->dir, err);
 	if (r < 0)
 		return r;

@@ -75,3 +75,9 @@ wait_protected() {
 		wait_until "the promotion of $1" 60 promoted_on c-vm1 "$1"
 }
 colo_is_promotable() { [ "$(admin "crm_attribute -N $1 -l reboot -n master-vm1 -G -q")" -gt 0 ]; }
+
+# answers_ipv6 NODE: true if the guest answers that node at its link-local address
+answers_ipv6() {
+	prints ' [1-9] packets received' on "$1" \
+		'busybox ping6 -c 3 -W 2 fe80::5054:ff:fe00:1%br0 | grep "3 packets transmitted"'
+}

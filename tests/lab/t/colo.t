@@ -20,6 +20,7 @@ is "both nodes listen on the replication address only" \
 	"10.78.0.1 10.78.0.2"
 is "ferry-colo status" "$(on node1 'ferry-colo status vm1' | paste -sd,)" \
 	"node1: primary (protected),node2: secondary"
+ok "its IPv6 output is blocked" no answers_ipv6 node1
 
 # survives EVENT PRIMARY
 survives() {
@@ -41,6 +42,7 @@ for primary in node1 node2; do
 	lose_power $primary
 	survives "the primary $primary loses power" "$(peer_of $primary)"
 	returns $primary
+	ok "IPv6 is still blocked" no answers_ipv6 $primary
 done
 
 fencing_fails on
