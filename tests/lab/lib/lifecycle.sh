@@ -43,6 +43,9 @@ printf '\\n$in_guest_tag %s\\n' \"\$($1)\"" || return 125
 # guest_mib DISK: print its size as vm1 sees it, or "none"
 guest_mib() { in_guest "awk '{ print \$1 / 2048 }' /sys/block/$1/size 2>&- || echo none"; }
 
+# await_disk DISK: the guest's kernel handles a hotplug in its own time
+await_disk() { wait_until "the guest to find $1" 30 prints '^[0-9]' guest_mib "$1"; }
+
 # guest_data DISK MIB: print how many bytes that vm1 reads beyond MIB are not zero
 guest_data() { in_guest "dd if=/dev/$1 bs=1M skip=$2 iflag=direct 2>&- | tr -d '\\0' | wc -c"; }
 

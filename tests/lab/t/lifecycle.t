@@ -21,6 +21,7 @@ migrates() {
 }
 
 succeeds "a disk is added, from the other node" "$peer" disk add vm1 vdb 8M
+await_disk vdb
 is "the guest sees it, with zeros" "$(guest_mib vdb) $(guest_data vdb 0)" "8 0"
 in_guest 'echo kept | dd of=/dev/vdb conv=fsync' >/dev/null
 migrates
@@ -106,6 +107,7 @@ done
 ferry_killed disk-attach "$peer" disk add vm1 vdb 4M
 power_loss "$peer" uneven
 succeeds "a disk is added" "$at" disk add vm1 vdb 4M
+await_disk vdb
 is "the guest has it" "$(guest_mib vdb)" 4
 wait_until "no ban" 60 ban_exempts "$at" vm1 ""
 ferry_killed disk-detach "$at" disk remove vm1 vdb --yes
