@@ -412,5 +412,6 @@ CHANGES(resources_manage, world.managed = true, const struct removal *resources,
 CHANGES(removal_run, remove_resources(), const struct removal *removal,
 	struct ferry_deadline deadline)
 SUCCEEDS(resources_disable, const char *id, struct ferry_deadline deadline)
+SUCCEEDS(resources_await_idle, struct ferry_deadline deadline)
 SUCCEEDS(resources_await_probes, const char *id, struct ferry_deadline deadline)
 SUCCEEDS(cluster_get_overlay_note, const char *rsc, struct ferry_deadline deadline, char **ret_note)
