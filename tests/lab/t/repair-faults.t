@@ -125,7 +125,8 @@ stop_vm
 admin 'crm_resource -r c-disk-vm1 --meta -p target-role -v Unpromoted' >/dev/null
 wait_cluster_idle
 on_each "$DATA_NODES" "cp $file /run/fast.res
-	sed -i 's/size 16384s;/& c-plan-ahead 0; resync-rate 500k;/' $file; drbdadm adjust vm1"
+	sed -i '/c-max-rate/d; s/^\sdisk {/& c-max-rate 500k; resync-rate 500k;/' $file
+	drbdadm adjust vm1"
 on node2 'drbdadm disconnect vm1 && drbdadm invalidate --force vm1/1 || drbdadm invalidate vm1/1'
 ferry node1 repair vm1 --yes
 expect_result "without a Primary, the resync is followed" 0 'synchronized [0-9]+%'
