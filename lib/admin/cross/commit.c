@@ -56,7 +56,14 @@ static int was_restarted(struct cross_end *end, struct ferry_error *err)
 	r = cross_has_guest(end) ? 0 : cross_started_elsewhere(end, err);
 	if (r != 0)
 		return r;
-	if (cross_hold(end, &cause) < 0)
+	r = cross_end_has_resource(end, &cause);
+	if (r == 0)
+		return error_fail(err, EINPROGRESS,
+				  "%s stays paused on %s, because other commands may have changed "
+				  "it at the source. To keep it at the source, run there: ferry "
+				  "recover %s --discard",
+				  record->conv.domain, record->host, record->conv.domain);
+	if (r < 0 || cross_hold(end, &cause) < 0)
 		return error_fail(err, EINPROGRESS,
 				  "%s stays paused on %s while the source's cluster may start it "
 				  "(%s); once that is in order, run: ferry recover %s",
@@ -77,13 +84,9 @@ static int was_restarted(struct cross_end *end, struct ferry_error *err)
  */
 static int hold_after_override(struct cross_end *end, struct ferry_error *err)
 {
-	int r = 0;
+	const int r = cross_end_has_resource(end, err);
 
-	if (end->record.conv.instance[0])
-		r = cross_check_cluster(end->opts->deadline, err);
-	if (r > 0)
-		r = job_lock_reclaim(&end->lock, JOB_CROSS, end->opts->deadline, err);
-	if (r < 0 || !end->lock.entry.nonce[0])
+	if (r <= 0)
 		return r;
 	return cross_hold(end, err);
 }

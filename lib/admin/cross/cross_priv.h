@@ -73,6 +73,12 @@ int cross_end_lock_cluster(struct cross_end *end, bool dry_run, struct ferry_err
 /* Release that part of the lock, even if an interrupted process took it. Failures are logged. */
 void cross_end_unlock_cluster(struct cross_end *end);
 
+/*
+ * Returns 1 if the guest has a resource at the source, and the cluster has kept this migration's
+ * lock; else 0 or -errno. Other commands may have changed the guest while this node was fenced.
+ */
+int cross_end_has_resource(struct cross_end *end, struct ferry_error *err);
+
 /* Make the record durable, with STATE. CROSS_NONE deletes it. */
 int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_error *err);
 

@@ -112,7 +112,26 @@ int cross_end_lock_cluster(struct cross_end *end, bool dry_run, struct ferry_err
 {
 	if (!cross_is_cluster_node())
 		return 0;
+	if (end->record.is_source)
+		strcpy(end->lock.entry.resource, end->record.conv.instance);
 	return job_lock_cluster(&end->lock, JOB_CROSS, dry_run, end->opts->deadline, err);
+}
+
+int cross_end_has_resource(struct cross_end *end, struct ferry_error *err)
+{
+	int r;
+
+	if (!end->record.conv.instance[0])
+		return 0;
+	if (end->lock.entry.nonce[0])
+		return 1;
+	r = cross_check_cluster(end->opts->deadline, err);
+	if (r <= 0)
+		return r;
+	r = job_lock_reclaim(&end->lock, JOB_CROSS, end->opts->deadline, err);
+	if (r < 0)
+		return r;
+	return end->lock.entry.nonce[0] != '\0';
 }
 
 void cross_end_unlock_cluster(struct cross_end *end)

@@ -411,9 +411,11 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 	r = vm_cross_revoke(conv->domain, err);
 	if (r < 0)
 		return r;
+	r = cross_end_has_resource(end, err);
+	if (r <= 0)
+		return r;
 	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
-	if (conv->instance[0] && end->guest.info.state == VIRT_OFF &&
-	    (has_guest || end->record.sent)) {
+	if (end->guest.info.state == VIRT_OFF && (has_guest || end->record.sent)) {
 		r = resources_refresh(conv->instance, false, end->opts->deadline, err);
 		if (r < 0)
 			return r;

@@ -91,8 +91,9 @@ static char *format_entry(const struct job_entry *entry)
 	g_autofree char *domain = g_uri_escape_string(entry->domain, NULL, FALSE);
 
 	return g_strdup_printf("<template id='%s' class='ocf' provider='ferry' type='vm' "
-			       "description='domain=%s,command=%s,node=%s,nonce=%s'/>",
-			       id, domain, kinds[entry->kind].command, entry->node, entry->nonce);
+			       "description='domain=%s,command=%s,node=%s,nonce=%s%s%s'/>",
+			       id, domain, kinds[entry->kind].command, entry->node, entry->nonce,
+			       entry->resource[0] ? ",resource=" : "", entry->resource);
 }
 
 static const char *get_field(GHashTable *fields, const char *name)
@@ -110,6 +111,7 @@ static bool parse_entry(const xmlNode *template, struct job_entry *ret_entry)
 	const char *domain = get_field(fields, "domain");
 	const char *node = get_field(fields, "node");
 	const char *nonce = get_field(fields, "nonce");
+	const char *resource = get_field(fields, "resource");
 	g_autofree char *id = format_id(domain);
 
 	if (!domain_name_valid(domain) || !name_valid(node) || !nonce_valid(nonce))
@@ -117,6 +119,7 @@ static bool parse_entry(const xmlNode *template, struct job_entry *ret_entry)
 	strcpy(ret_entry->domain, domain);
 	strcpy(ret_entry->node, node);
 	strcpy(ret_entry->nonce, nonce);
+	strcpy(ret_entry->resource, name_valid(resource) ? resource : "");
 	ret_entry->kind = parse_kind(get_field(fields, "command"));
 	return g_str_equal(cib_id(template), id);
 }
@@ -206,6 +209,23 @@ static int run_state(struct json_object *args, struct json_object *reply,
 
 const struct node_op job_op_state = { "job-state", run_state };
 
+/* Whether the guest can do without whatever the job has left on its node. False when in doubt. */
+static bool is_dispensable(const struct job_entry *entry, struct ferry_deadline deadline)
+{
+	g_autofree char *xpath = g_strdup_printf("resources//primitive[@id='%s']", entry->resource);
+	xml_autodoc xmlDoc *cib = NULL;
+	const xmlNode *primitive;
+
+	if (entry->kind == JOB_UNKNOWN)
+		return false;
+	if (!kinds[entry->kind].journal)
+		return true;
+	if (!entry->resource[0] || resources_read_configuration(deadline, &cib, NULL) < 0)
+		return false;
+	primitive = xml_xpath_node(xmlDocGetRootElement(cib), xpath);
+	return primitive && !resources_has_hold(primitive);
+}
+
 enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadline deadline)
 {
 	g_autofree char *is_down =
@@ -215,15 +235,14 @@ enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadl
 	struct cluster_membership members;
 
 	deadline = deadline_min(deadline, ANSWER_TIMEOUT_MS);
-	if (entry->kind == JOB_UNKNOWN || kinds[entry->kind].journal ||
-	    cluster_get_membership(deadline, &members, NULL) < 0)
+	if (cluster_get_membership(deadline, &members, NULL) < 0)
 		return JOB_UNREACHABLE;
 	if (!members.quorate || cluster_has_node(&members, entry->node))
 		return JOB_UNREACHABLE;
 	/* Both halves of a two-node cluster have quorum until one has been fenced. */
 	if (cluster_cib_has(is_down, deadline, NULL) <= 0)
 		return JOB_UNREACHABLE;
-	return JOB_STALE;
+	return is_dispensable(entry, deadline) ? JOB_STALE : JOB_UNREACHABLE;
 }
 
 enum job_state job_get_state(const struct job_entry *entry, const char *self,

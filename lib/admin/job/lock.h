@@ -50,6 +50,11 @@ struct job_entry {
 	char node[NAME_SIZE]; /* runs the command, and has the journal */
 	char nonce[NONCE_SIZE]; /* tells this entry from a later one; "" if there is no entry */
 	enum job_kind kind;
+	/*
+	 * A resource that Pacemaker may recover in spite of the job until that holds it, or "". The
+	 * job sets this before job_lock_cluster(), and must expect to lose its lock with its node.
+	 */
+	char resource[NAME_SIZE];
 };
 
 struct job_lock {
@@ -117,7 +122,8 @@ extern const struct node_op job_op_state;
 
 /*
  * The state of a job whose node does not answer. A job without a journal is stale once that node
- * has been fenced or shut down: it cannot change the CIB, and has left nothing there to finish.
+ * has been fenced or shut down: it cannot change the CIB, and has left nothing there to finish. So
+ * is a job whose entry names a resource that has no hold.
  */
 enum job_state job_infer_state(const struct job_entry *entry, struct ferry_deadline deadline);
 

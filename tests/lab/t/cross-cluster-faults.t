@@ -228,6 +228,7 @@ fails_over() {
 	wait_until "the failover" 180 is_on vm1 "$at"
 	kill_node "$from" # The fencing has rebooted it, without its daemons.
 	must "$1: the guest fails over by itself" guest_goes_on "$at" rebooted
+	succeeds "... and can be backed up" "$at" backup vm1 /srv
 	wait_until "the destination" 120 no on node4 'pgrep -x ferry'
 	heal_all
 	rejoin "$from" >/dev/null && ssh_up

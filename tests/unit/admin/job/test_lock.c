@@ -233,6 +233,23 @@ static void test_node_is_down(void **state)
 	assert_int_equal(command("node2", JOB_REMOVE, false), 0);
 }
 
+static void test_guest_has_failed_over(void **state)
+{
+	leave_unfinished();
+	world.ssh_error = -EHOSTUNREACH;
+	world.members = (struct cluster_membership){ true, 1, { "node2" } };
+	g_string_replace(world.entry, "convert", "migrate --to-cluster,resource=vm1", 0);
+	assert_int_equal(command("node2", JOB_BACKUP, false), -EBUSY);
+	g_string_append(world.entry,
+			"<primitive id='vm1'><meta_attributes id='vm1-ferry-hold'/></primitive>");
+	assert_int_equal(command("node2", JOB_BACKUP, false), -EBUSY);
+	g_string_replace(world.entry, "ferry-hold", "meta", 0);
+	world.unfenced = true;
+	assert_int_equal(command("node2", JOB_BACKUP, false), -EBUSY);
+	world.unfenced = false;
+	assert_int_equal(command("node2", JOB_BACKUP, false), 0);
+}
+
 static void test_abort_with_hung_pacemaker(void **state)
 {
 	leave_unfinished();
@@ -262,6 +279,7 @@ int main(void)
 		cmocka_unit_test(test_no_entry_for_dry_run_or_single_host),
 		cmocka_unit_test(test_strange_entries),
 		cmocka_unit_test(test_node_is_down),
+		cmocka_unit_test(test_guest_has_failed_over),
 		cmocka_unit_test(test_abort_with_hung_pacemaker),
 		cmocka_unit_test(test_no_attributes_for_crmsh_to_reject),
 	};
