@@ -727,6 +727,7 @@ libferry_a_SOURCES += \
 	lib/admin/adopt/ops.h
 
 libferry_a_SOURCES += \
+	lib/admin/cross/access.c \
 	lib/admin/cross/commit.c \
 	lib/admin/cross/cross.h \
 	lib/admin/cross/cross_priv.h \

@@ -237,8 +237,27 @@ if needs swtpm_setup "the TPM state of a transient guest"; then
 	on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
 fi
 
-# --- Changes since the offer. The destination runs qemu-img after it, to create the copy.
+# --- The source's libvirt takes this file system for local, and gives the image back to root.
 on2 sed -i '1a exit 0' /etc/libvirt/hooks/qemu
+(umask 077 && truncate -s 1M /srv/shared/private.img)
+start "$(image /srv/shared/private.img)"
+owner=$(stat -c %u /srv/shared/private.img)
+# With fault injection, the destination resumes the guest only after that.
+on2 sh -c 'mkdir -p /run/ferry/test && echo stop >/run/ferry/test/ferry.cross-committed'
+is_stopped() { pgrep --runstates T -x ferry >/dev/null; }
+has_ended() { is_stopped || [ -e "$tmp/ended" ]; }
+was_given_to_root() { [ "$(stat -c %u /srv/shared/private.img)" = 0 ] || [ -e "$tmp/ended" ]; }
+{ until_true 120 has_ended && until_true 30 was_given_to_root; pkill -CONT -x ferry; } &
+gives "a guest resumes on an image that libvirt has taken from QEMU" 0 "" \
+	ferry migrate vm1 --to-cluster node2
+touch "$tmp/ended"
+wait $!
+is "it is running" "$(on2 virsh -q domstate vm1)" running
+is "and QEMU owns the image" "$(stat -c %u /srv/shared/private.img)" "$owner"
+on2 rm -rf /run/ferry/test
+on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
+
+# --- Changes since the offer. The destination runs qemu-img after it, to create the copy.
 truncate -s 1M /srv/shared/late.img
 start "$(image /srv/shared/late.img)$(image /srv/local/vm1.img | sed s/vda/vdb/)"
 cp "$(command -v qemu-img)" /srv/shared/qemu-img

@@ -129,6 +129,17 @@ struct cross_role {
 
 extern const struct cross_role cross_source, cross_destination;
 
+/* access.c */
+
+/*
+ * Note the owners of the images of DEF, except those whose targets are COPIED, a list that ends
+ * with NULL. The caller frees the result.
+ */
+GArray *cross_note_owners(const struct domxml *def, const char *const *copied);
+
+/* Restore them, once the source's libvirt has finished the migration. Failures are logged. */
+void cross_restore_owners(const GArray *images);
+
 /* hold.c */
 
 /* False if the source's Pacemaker may have stopped or moved the guest: see vm_cross_claim(). */
