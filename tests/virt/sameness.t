@@ -252,6 +252,7 @@ gives "a guest resumes on an image that libvirt has taken from QEMU" 0 "" \
 	ferry migrate vm1 --to-cluster node2
 touch "$tmp/ended"
 wait $!
+lacks "its live XML is not taken for an edit" "was changed"
 is "it is running" "$(on2 virsh -q domstate vm1)" running
 is "and QEMU owns the image" "$(stat -c %u /srv/shared/private.img)" "$owner"
 on2 rm -rf /run/ferry/test

@@ -135,16 +135,29 @@ int cross_drop_definition(const struct cross_end *end, struct ferry_error *err)
 	return config_file_put_back(end->record.conv.config, err);
 }
 
+/*
+ * An abort may have to boot a guest that has no resource. Only a definition keeps track of its
+ * snapshots, so even a transient guest gets one.
+ */
+static int bar_on_host(struct cross_end *end, struct ferry_error *err)
+{
+	int r = cross_bar_definition(end, err);
+
+	if (r < 0 || end->record.conv.was_persistent)
+		return r;
+	/* The record has the live XML, which set_definition_aside() could not compare with it. */
+	r = cross_refresh_definition(end, err);
+	if (r < 0)
+		return r;
+	return cross_end_write(end, end->record.state, err);
+}
+
 int cross_bar_source(struct cross_end *end, struct ferry_error *err)
 {
 	int r;
 
-	/*
-	 * An abort may have to boot a guest that has no resource. Only a definition keeps track of
-	 * its snapshots, so even a transient guest gets one.
-	 */
 	if (!end->record.conv.instance[0])
-		return cross_bar_definition(end, err);
+		return bar_on_host(end, err);
 	r = vm_cross_claim(end->record.conv.domain, err);
 	if (r < 0 || end->record.conv.was_persistent)
 		return r;
