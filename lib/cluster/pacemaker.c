@@ -56,6 +56,11 @@ static int load_libraries(struct ferry_error *err)
 			   G_N_ELEMENTS(symbols), err);
 }
 
+void pacemaker_preload(void)
+{
+	load_libraries(NULL);
+}
+
 /* Like bounded(), but this forks even after bounded_inline_nested(). */
 static int run_in_child(const char *what, bounded_fn fn, void *arg, void *reply, size_t size,
 			struct ferry_deadline deadline, struct ferry_error *err)

@@ -20,6 +20,9 @@
 /* The configuration as last written, for when the CIB manager does not answer. */
 #define CIB_FILE "/var/lib/pacemaker/cib/cib.xml"
 
+/* Map the libraries into this process, without calling them, so that later calls are quicker. */
+void pacemaker_preload(void);
+
 /*
  * Connect now for the next local pacemaker_query() of XPATH, a static string, so that it takes only
  * one round trip. The CIB is not read before that call. Until then, a child process keeps copies of

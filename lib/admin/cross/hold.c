@@ -81,8 +81,9 @@ int cross_hold(struct cross_end *end, struct ferry_error *err)
 	r = resources_plan_remove(configuration, id, &resources, err);
 	if (r == 0)
 		r = resources_hold(configuration, &resources, deadline, err);
+	/* For this node, which has the lock, the saved CIB is the proof. */
 	xml_for_each_match (node, xmlDocGetRootElement(cib), LIVE_NODES)
-		if (r == 0)
+		if (r == 0 && !g_str_equal(cib_attr(node, "uname"), end->lock.entry.node))
 			r = confirm_on(cib_attr(node, "uname"), id, deadline, err);
 	if (r == 0)
 		r = await_saved(id, deadline, err);

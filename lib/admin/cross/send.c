@@ -12,6 +12,7 @@
 #include "lib/admin/remote/session.h"
 #include "lib/admin/status/state.h"
 #include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
 #include "lib/util/io.h"
@@ -807,6 +808,8 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 	r = cross_sockets_link(&end->record, err);
 	if (r < 0)
 		return r;
+	if (end->record.conv.instance[0]) /* cross_hold() is part of the downtime */
+		pacemaker_preload();
 	trace_event("cross-barred", "%s", end->record.conv.domain);
 	r = await_reply(sender, &ready, err);
 	if (r < 0)
