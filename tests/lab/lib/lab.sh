@@ -102,6 +102,7 @@ lab_config() {
 	admin_on "${CLUSTER_NODES##* }"
 	[ "${FERRY_LAB_LIBVIRT:-}" != no ] || : >"$FERRY_LAB_DIR/etc/no-libvirt"
 	[ -z "${FERRY_LAB_BRIDGE:-}" ] || : >"$FERRY_LAB_DIR/etc/bridge"
+	case $DATA_NODES in *node4*) : >"$FERRY_LAB_DIR/etc/stock-host" ;; esac
 	[ "$FERRY_LAB_KIND" != single ] || return 0
 	[ ! -e "$(lab_capabilities)" ] ||
 		cp "$(lab_capabilities)" "$FERRY_LAB_DIR/etc/capabilities.tar"

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: stock
+# release: trixie
+# A guest with UEFI and a TPM enters and leaves a cluster of stock nodes, running and stopped. Each
+# key press advances three counters: in its memory, in a UEFI variable, and in the TPM.
+
+. "${FERRY_LAB:?}/lib.sh"
+NODES="$NODES node4" DATA_NODES=$NODES
+test_lab cross-cluster-uefi
+{ ssh_up && vg_up && on -t 600 node1 'ferry setup' >/dev/null; } || bail_out "no cluster"
+
+# moves DESCRIPTION SOURCE HOST PATTERN
+moves() {
+	on_each "$(cluster_of "$3")" 'rm -f /var/log/vm1.console'
+	cross_migrate "$2" "$3"
+	diag "$output"
+	expect_result "$1" 0 "$4"
+	none "... and the source cannot start it" left_by_move "$2" "$3"
+	stop_if_failed
+	delete_storage "$2"
+}
+
+must "a guest boots on a single host" uefi_start node4
+is "it writes its state" "$(uefi_key node4 w)" "state: keys 01 variable 01 tpm 01"
+
+moves "it migrates into the cluster" node4 node1 '^vm1 is running on node1'
+is "... with its memory and state" "$(uefi_key node1 w)" "state: keys 02 variable 02 tpm 02"
+ok "... confined" on node1 'grep "^libvirt-.*enforce" "/proc/$(pgrep qemu-system)/attr/current"'
+ok "... and managed" is_managed_on node1
+succeeds "it migrates within the cluster" node1 migrate vm1 node2
+is "... with its memory and state" "$(uefi_key node2 w)" "state: keys 03 variable 03 tpm 03"
+
+# node1 has the older state that the guest has left there.
+must "it is stopped" stop_vm
+admin -t 300 'crm -w node standby node2 && crm -w node online node2' >/dev/null 2>&1
+moves "it is copied to the host, from the other node" node1 node4 '^It is stopped'
+moves "and back into the cluster" node4 node1 '^It is stopped'
+admin -t 300 'crm_resource --move -r vm1 -N node2 && crm -w resource start vm1' >/dev/null 2>&1
+is "it boots with its latest state" "$(uefi_wait node2 0)" "state: keys 00 variable 03 tpm 03"
+is "and changes that" "$(uefi_key node2 w)" "state: keys 01 variable 04 tpm 04"
+
+wait_cluster_idle
+moves "it migrates out of the cluster" node2 node4 '^vm1 is running on node4'
+is "... with its memory and state" "$(uefi_key node4 w)" "state: keys 02 variable 05 tpm 05"
+none "no node was fenced" fencing_requests
+test_end
