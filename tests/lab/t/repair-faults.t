@@ -139,6 +139,8 @@ must "the guest runs again" witness_ticks vg0 5 120
 # --- no good side: the Primary is stopped while its peer is behind
 at=$(locate_resource vm1)
 on "$(peer_of "$at")" 'drbdadm disconnect vm1'
+# Before that ban, a standby would try a migration, and keep the guest running when it fails.
+must "the peer is banned" wait_until "that" 60 ban_exempts "$at" vm1 "$at"
 admin "crm node standby $at" >/dev/null 2>&1
 await_disk_only_on "$(peer_of "$at")"
 ferry node1 repair vm1 --node "$at" --overwrite "$(on "$at" 'drbdadm sh-ll-dev vm1/1')" --yes
