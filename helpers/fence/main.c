@@ -173,7 +173,7 @@ static int verb_fence_peer(const struct cli *cli, struct params *params, struct 
  */
 static int verb_unfence_peer(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
-	return run_in_background(fence_update_ban, params, err);
+	return run_in_background(fence_end_resync, params, err);
 }
 
 static int verb_before_resync(const struct cli *cli, struct params *params, struct ferry_error *err)

@@ -6,7 +6,9 @@
 #include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/klog.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -86,6 +88,25 @@ static int parse_events(const struct run_result *res, struct drbd_state *state,
 	return 0;
 }
 
+#define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
+#define LOG_BYTES (1024 * 1024)
+
+char *drbd_read_kernel_log(void)
+{
+	ferry_autofree char *log = calloc(1, LOG_BYTES + 1);
+
+	return log && klogctl(SYSLOG_ACTION_READ_ALL, log, LOG_BYTES) >= 0 ? take_ptr(log) : NULL;
+}
+
+static void correct_peer_disks(struct drbd_state *state)
+{
+	ferry_autofree char *log =
+		drbd_may_have_incomplete_resync(state) ? drbd_read_kernel_log() : NULL;
+
+	if (log)
+		drbd_note_incomplete_resyncs(log, state);
+}
+
 int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 		   struct drbd_state *ret_state, struct ferry_error *err)
 {
@@ -106,7 +127,11 @@ int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 	if (res.status != 0)
 		return error_fail(err, EIO, "drbdsetup events2 failed (%d): %s", res.status,
 				  res.err);
-	return parse_events(&res, ret_state, err);
+	r = parse_events(&res, ret_state, err);
+	if (r < 0)
+		return r;
+	correct_peer_disks(ret_state);
+	return 0;
 }
 
 int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_text,

@@ -39,7 +39,13 @@ const char *drbd_setup_program(void);
 int drbd_run_drbdadm(const char *file, const char *command, const char *resource,
 		     struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Get the current state. A resource that is down is no error: its "exists" is false. */
+/* Returns NULL on error. The caller frees the result. */
+char *drbd_read_kernel_log(void);
+
+/*
+ * Get the current state. A resource that is down is no error: its "exists" is false. A peer that
+ * DRBD wrongly calls UpToDate is Outdated here: see drbd_note_incomplete_resyncs().
+ */
 int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 		   struct drbd_state *ret_state, struct ferry_error *err);
 
@@ -154,6 +160,12 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 /* Copy the marked blocks to drbd_find_neglected_peer(), if there is one (DRBD 9 only). */
 int drbd_resync_neglected_peer(const struct drbd_state *state, struct ferry_deadline deadline,
 			       struct ferry_error *err);
+
+/*
+ * Start a resync of each volume with missed_writes. Only from then on does DRBD's metadata say that
+ * the peer is behind. Failures are logged.
+ */
+void drbd_resend_missed_writes(const struct drbd_state *state, struct ferry_deadline deadline);
 
 /* Drop what the monitors have noted about the connections of a resource that goes down. */
 void drbd_forget_connections(const char *resource);

@@ -50,6 +50,7 @@ struct drbd_peer_volume {
 	int volume;
 	enum drbd_disk disk;
 	bool client; /* intentionally diskless (a DRBD 9 tiebreaker) */
+	bool missed_writes; /* DISK is Outdated only by drbd_note_incomplete_resyncs() */
 	char replication[24]; /* "Established", "SyncSource", "Off", ... */
 	uint64_t out_of_sync_kib; /* as of the latest event; a change of it causes none */
 };

@@ -195,6 +195,51 @@ const struct drbd_peer *drbd_find_marked_peer(const struct drbd_state *state)
 	return drbd_follows_primary(state) ? find_secondary(state, keeps_marks) : NULL;
 }
 
+bool drbd_may_have_incomplete_resync(const struct drbd_state *state)
+{
+	unsigned int replicas = 0;
+
+	drbd_for_each_peer (peer, state)
+		replicas += !drbd_peer_is_tiebreaker(peer);
+	/* Between two Secondaries, marks can also stem from the writes of a third replica. */
+	return (state->role == DRBD_PRIMARY || replicas == 1) && drbd_all_uptodate(state) &&
+	       find_peer(state, DRBD_SECONDARY, keeps_marks);
+}
+
+/* Whether the last change of the replication state that LOG shows after PREFIX is that bad end. */
+static bool ended_without_replication(const char *log, const char *prefix)
+{
+	bool found = false;
+
+	while ((log = strstr(log, prefix))) {
+		g_autofree char *line = g_strndup(log, strcspn(log, "\n"));
+
+		if (strstr(line, " repl( "))
+			found = strstr(line, "SyncS") && strstr(line, " -> Established )") &&
+				strstr(line, " replication( no -> yes )");
+		log += strlen(prefix);
+	}
+	return found;
+}
+
+void drbd_note_incomplete_resyncs(const char *log, struct drbd_state *state)
+{
+	drbd_for_each_peer (peer, state)
+		drbd_for_each_volume (local, state) {
+			struct drbd_peer_volume *remote =
+				drbd_peer_find_volume(peer, local->volume);
+			g_autofree char *prefix =
+				g_strdup_printf("drbd %s/%d drbd%d %s: ", state->resource,
+						local->volume, local->minor, peer->name);
+
+			if (peer->role == DRBD_SECONDARY && remote && keeps_marks(remote) &&
+			    ended_without_replication(log, prefix)) {
+				remote->disk = DRBD_OUTDATED;
+				remote->missed_writes = true;
+			}
+		}
+}
+
 static bool has_nothing_to_send(const struct drbd_peer_volume *volume)
 {
 	return volume->out_of_sync_kib == 0 && strcmp(volume->replication, "SyncSource") == 0;

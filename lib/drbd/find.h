@@ -71,3 +71,12 @@ bool drbd_peer_is_in_handshake(const struct drbd_peer *peer);
  * node lacks. Source: config_unknown_volume() in drbd_receiver.c.
  */
 bool drbd_find_unknown_volume(const char *log, const char *resource, const struct drbd_peer *peer);
+
+/* Whether this node has marks for an UpToDate Secondary, which the kernel's log may explain. */
+bool drbd_may_have_incomplete_resync(const struct drbd_state *state);
+
+/*
+ * Call such a volume of a peer Outdated if the kernel's LOG shows that the marks are writes which
+ * it has missed in its resync, and not a verification's. See doc/design/drbd9.md.
+ */
+void drbd_note_incomplete_resyncs(const char *log, struct drbd_state *state);

@@ -14,7 +14,6 @@
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/klog.h>
 #include <sys/socket.h>
 
 #include "lib/drbd/drbd.h"
@@ -37,9 +36,6 @@ static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart"
 
 #define STALL_TIMEOUT_S 15
 #define DISCONNECT_TIMEOUT_MS 30000
-
-#define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
-#define LOG_BYTES (1024 * 1024)
 
 /* Connect PEER if it is StandAlone (DRBD 9 only). */
 static int connect_peer(const char *resource, const struct drbd_peer *peer,
@@ -105,19 +101,11 @@ static int drop_stuck_handshake(const char *resource, struct ferry_deadline dead
 	return drbd_drop_connection(resource, deadline, err);
 }
 
-/* Returns NULL on error. The caller frees the result. */
-static char *read_kernel_log(void)
-{
-	ferry_autofree char *log = calloc(1, LOG_BYTES + 1);
-
-	return log && klogctl(SYSLOG_ACTION_READ_ALL, log, LOG_BYTES) >= 0 ? take_ptr(log) : NULL;
-}
-
 void drbd_reject_unknown_volumes(const struct drbd_state *state, struct ferry_deadline deadline)
 {
 	drbd_for_each_peer (peer, state) {
 		ferry_autofree char *log =
-			drbd_peer_is_in_handshake(peer) ? read_kernel_log() : NULL;
+			drbd_peer_is_in_handshake(peer) ? drbd_read_kernel_log() : NULL;
 
 		if (!log || !drbd_find_unknown_volume(log, state->resource, peer))
 			continue;
@@ -192,7 +180,7 @@ bool drbd_address_missing(const struct drbd_conf *conf)
 
 void drbd_read_last_attempt(struct drbd_state *state)
 {
-	ferry_autofree char *log = drbd_standalone(state) ? read_kernel_log() : NULL;
+	ferry_autofree char *log = drbd_standalone(state) ? drbd_read_kernel_log() : NULL;
 
 	if (log)
 		state->last_attempt = drbd_find_attempt(log, state);
@@ -302,6 +290,20 @@ int drbd_resync_left_behind(const struct drbd_state *seen, struct ferry_deadline
 }
 
 /* A reconnection would not do, because DRBD may then clear the marks without a resync. */
+static int copy_marked_blocks(const struct drbd_state *state, const struct drbd_peer *peer,
+			      const struct drbd_peer_volume *volume, struct ferry_deadline deadline,
+			      struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	g_autofree char *number = g_strdup_printf("%d", volume->volume);
+	const int r = RUN(deadline, NULL, err, "drbdsetup", "invalidate-remote", state->resource,
+			  id, number, "--reset-bitmap=no");
+
+	if (r == 0)
+		trace_event("resync-started", "%s: %s", state->resource, peer->name);
+	return r;
+}
+
 int drbd_resync_neglected_peer(const struct drbd_state *state, struct ferry_deadline deadline,
 			       struct ferry_error *err)
 {
@@ -312,17 +314,22 @@ int drbd_resync_neglected_peer(const struct drbd_state *state, struct ferry_dead
 		return 0;
 	log_warning("%s: %s is connected but stays Outdated; starting a resync", state->resource,
 		    peer->name);
-	drbd_for_each_volume (volume, peer) {
-		g_autofree char *id = g_strdup_printf("%d", peer->node_id);
-		g_autofree char *number = g_strdup_printf("%d", volume->volume);
-
+	drbd_for_each_volume (volume, peer)
 		if (r == 0 && drbd_peer_volume_stays_outdated(volume))
-			r = RUN(deadline, NULL, err, "drbdsetup", "invalidate-remote",
-				state->resource, id, number, "--reset-bitmap=no");
-	}
-	if (r == 0)
-		trace_event("resync-started", "%s: %s", state->resource, peer->name);
+			r = copy_marked_blocks(state, peer, volume, deadline, err);
 	return r;
+}
+
+void drbd_resend_missed_writes(const struct drbd_state *state, struct ferry_deadline deadline)
+{
+	drbd_for_each_peer (peer, state)
+		drbd_for_each_volume (volume, peer) {
+			if (!volume->missed_writes)
+				continue;
+			log_warning("%s: %s has missed writes in its resync; starting another",
+				    state->resource, peer->name);
+			call_or_warn(copy_marked_blocks, state, peer, volume, deadline);
+		}
 }
 
 /* Note that PEER (NULL: none) seems stuck. Returns 1 if that has lasted, else 0 or -errno. */

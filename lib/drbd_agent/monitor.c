@@ -110,6 +110,7 @@ static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 	if (opts->probe)
 		return;
 	drbd_reject_unknown_volumes(state, deadline);
+	drbd_resend_missed_writes(state, deadline);
 	call_or_warn(drbd_restart_stalled_resync, state, deadline);
 	call_or_warn(drbd_reconnect, state, deadline);
 }

@@ -641,6 +641,16 @@ int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err)
 		       deadline_in(ROUND_TIMEOUT_MS), err);
 }
 
+int fence_end_resync(const struct fence_opts *opts, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(ROUND_TIMEOUT_MS);
+	struct drbd_state state;
+
+	if (drbd_module_major() >= 9 && drbd_get_state(opts->resource, deadline, &state, NULL) == 0)
+		drbd_resend_missed_writes(&state, deadline);
+	return fence_update_ban(opts, err);
+}
+
 int fence_before_resync(const struct fence_opts *opts, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_in(RESYNC_DELAY_MS);

@@ -26,6 +26,9 @@ int fence_peer(const struct fence_opts *opts, struct ferry_error *err);
 /* Remove this node's ban if all replicas are in sync; write it again if it has been lost. */
 int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err);
 
+/* Likewise for the source of a resync, after drbd_resend_missed_writes(). DRBD must not wait. */
+int fence_end_resync(const struct fence_opts *opts, struct ferry_error *err);
+
 /* Do the work of a handler that has died or was never called. */
 int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err);
 

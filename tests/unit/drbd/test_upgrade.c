@@ -196,6 +196,41 @@ static void test_resync_that_does_not_begin(void **state)
 	assert_true(drbd_resync_seems_cancelled(&drbd));
 }
 
+/* From DRBD 9.3.3. */
+#define RESYNC_END(volume, rest) \
+	"drbd r0/" volume \
+	" n1: pdsk( Inconsistent -> UpToDate ) repl( SyncSource -> Established ) " rest \
+	"[resync-finished]\n"
+#define BAD_END(volume) RESYNC_END(volume, "replication( no -> yes ) ")
+#define VERIFIED "drbd r0/0 drbd1 n1: repl( VerifyS -> Established ) [resync-finished]\n"
+
+static bool is_resynced_again(const char *change, const char *log)
+{
+	struct drbd_state drbd;
+
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "resource role:Primary");
+	feed(&drbd, "device volume:0 minor:1 disk:UpToDate");
+	feed(&drbd, "connection peer-node-id:0 conn-name:n1 connection:Connected role:Secondary");
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Established "
+		    "peer-disk:UpToDate out-of-sync:4");
+	feed(&drbd, change);
+	if (drbd_may_have_incomplete_resync(&drbd))
+		drbd_note_incomplete_resyncs(log, &drbd);
+	return drbd.peers[0].volumes[0].disk == DRBD_OUTDATED;
+}
+
+static void test_incomplete_resync(void **state)
+{
+	assert_true(is_resynced_again("-", VERIFIED BAD_END("0 drbd1")));
+	assert_false(is_resynced_again("-", BAD_END("0 drbd1") VERIFIED));
+	assert_false(is_resynced_again("-", BAD_END("1 drbd3") RESYNC_END("0 drbd1", "")));
+	assert_false(is_resynced_again("-", BAD_END("1 drbd3")));
+	assert_false(is_resynced_again("device volume:0 disk:Failed", BAD_END("0 drbd1")));
+	assert_false(is_resynced_again("peer-device peer-node-id:0 volume:0 out-of-sync:0",
+				       BAD_END("0 drbd1")));
+}
+
 #define CONNECTING "drbd r0 peer: conn( Unconnected -> Connecting ) [connecting]\n"
 #define UNKNOWN_VOLUME \
 	"drbd r0 peer: P_SIZES packet received for volume 2, which is not configured locally\n"
@@ -233,6 +268,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files),
+		cmocka_unit_test(test_incomplete_resync),
 		cmocka_unit_test(test_volume_that_the_peer_lacks),
 		cmocka_unit_test(test_generations),
 		cmocka_unit_test(test_metadata),
