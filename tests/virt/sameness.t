@@ -240,22 +240,29 @@ fi
 # --- The source's libvirt takes this file system for local, and gives the image back to root.
 on2 sed -i '1a exit 0' /etc/libvirt/hooks/qemu
 (umask 077 && truncate -s 1M /srv/shared/private.img)
-start "$(image /srv/shared/private.img)"
-owner=$(stat -c %u /srv/shared/private.img)
-# With fault injection, the destination resumes the guest only after that.
-on2 sh -c 'mkdir -p /run/ferry/test && echo stop >/run/ferry/test/ferry.cross-committed'
-is_stopped() { pgrep --runstates T -x ferry >/dev/null; }
-has_ended() { is_stopped || [ -e "$tmp/ended" ]; }
-was_given_to_root() { [ "$(stat -c %u /srv/shared/private.img)" = 0 ] || [ -e "$tmp/ended" ]; }
-{ until_true 120 has_ended && until_true 30 was_given_to_root; pkill -CONT -x ferry; } &
-gives "a guest resumes on an image that libvirt has taken from QEMU" 0 "" \
+is_too_late() {
+	[ ! -e "$tmp/ended" ] || return 0
+	pgrep --runstates T -x ferry >/dev/null && [ "$(stat -c %u /srv/shared/private.img)" = 0 ]
+}
+# migrate_late: with fault injection, the destination goes on only after that
+migrate_late() {
+	rm -f "$tmp/ended"
+	on2 sh -c 'mkdir -p /run/ferry/test && echo stop >/run/ferry/test/ferry.cross-committed'
+	{ until_true 120 is_too_late; pkill -CONT -x ferry; } &
 	ferry migrate vm1 --to-cluster node2
-touch "$tmp/ended"
-wait $!
+	set -- $?
+	touch "$tmp/ended"
+	wait $!
+	return "$1"
+}
+start "$(image /srv/shared/private.img)"
+gives "a guest resumes on an image that libvirt has taken away" 0 "is running on node2" migrate_late
 lacks "its live XML is not taken for an edit" "was changed"
-is "it is running" "$(on2 virsh -q domstate vm1)" running
-is "and QEMU owns the image" "$(stat -c %u /srv/shared/private.img)" "$owner"
-on2 rm -rf /run/ferry/test
+on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
+start "$(image /srv/shared/private.img)"
+virsh -q suspend vm1 >/dev/null
+gives "a paused one arrives" 0 "It is paused" migrate_late
+check "and can be resumed" on2 virsh -q resume vm1
 on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
 
 # --- Changes since the offer. The destination runs qemu-img after it, to create the copy.

@@ -11,52 +11,41 @@
 
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/util/log.h"
+#include "lib/vm/guest/sharing.h"
 
-struct shared_image {
-	char *path; /* only for messages: it may name another file later */
-	int fd;
-	struct stat st;
-};
-
-static void clear_image(void *data)
+/* An image that a group may write to can be the administrator's arrangement, and is left alone. */
+static bool is_closed_to(const struct stat *image, uid_t user)
 {
-	struct shared_image *image = data;
+	const mode_t shared = image->st_gid == 0 ? S_IWOTH : S_IWGRP | S_IWOTH;
 
-	cleanup_close(&image->fd);
-	g_free(image->path);
+	return S_ISREG(image->st_mode) && user != 0 && image->st_uid != user &&
+	       !(image->st_mode & shared);
 }
 
-GArray *cross_note_owners(const struct domxml *def, const char *const *copied)
+static bool grant(const char *path, const struct stat *qemu)
 {
-	GArray *images = g_array_new(FALSE, FALSE, sizeof(struct shared_image));
+	ferry_autoclose int fd = open(path, O_PATH | O_CLOEXEC);
+	struct stat image;
 
-	g_array_set_clear_func(images, clear_image);
-	domxml_for_each_disk (disk, def) {
-		struct shared_image image;
-
-		if (disk->source[0] != '/' || g_strv_contains(copied, disk->target))
-			continue;
-		image.path = g_strdup(disk->source);
-		image.fd = open(disk->source, O_PATH | O_CLOEXEC);
-		if (image.fd >= 0 && fstat(image.fd, &image.st) == 0 && S_ISREG(image.st.st_mode))
-			g_array_append_val(images, image);
-		else
-			clear_image(&image);
-	}
-	return images;
+	if (fd < 0 || fstat(fd, &image) < 0 || !is_closed_to(&image, qemu->st_uid))
+		return false;
+	if (fchownat(fd, "", qemu->st_uid, qemu->st_gid, AT_EMPTY_PATH) == 0)
+		return true;
+	log_warning("%s: cannot give it back to QEMU: %s", path, strerror(errno));
+	return false;
 }
 
-void cross_restore_owners(const GArray *images)
+bool cross_regain_images(const struct domxml *def)
 {
-	for (unsigned int i = 0; i < images->len; i++) {
-		const struct shared_image *image = &g_array_index(images, struct shared_image, i);
-		struct stat st;
+	const pid_t pid = virt_find_instance(def->name, def->uuid);
+	g_autofree char *process = g_strdup_printf("/proc/%d", (int)pid);
+	bool changed = false;
+	struct stat qemu;
 
-		/* Any other owner is the choice of the destination's libvirt. */
-		if (fstat(image->fd, &st) < 0 || st.st_uid != 0 || image->st.st_uid == 0)
-			continue;
-		if (fchownat(image->fd, "", image->st.st_uid, image->st.st_gid, AT_EMPTY_PATH) < 0)
-			log_warning("%s: cannot give it back to QEMU: %s", image->path,
-				    strerror(errno));
-	}
+	if (pid <= 0 || stat(process, &qemu) < 0)
+		return false;
+	domxml_for_each_disk (disk, def)
+		if (sharing_is_needed(disk) && g_str_equal(disk->type, "file"))
+			changed |= grant(disk->source, &qemu);
+	return changed;
 }

@@ -132,13 +132,10 @@ extern const struct cross_role cross_source, cross_destination;
 /* access.c */
 
 /*
- * Note the owners of the images of DEF, except those whose targets are COPIED, a list that ends
- * with NULL. The caller frees the result.
+ * Give the QEMU of the live domain DEF those of its writable images that it can no longer write
+ * to. Returns whether there were any. Failures are logged.
  */
-GArray *cross_note_owners(const struct domxml *def, const char *const *copied);
-
-/* Restore them, once the source's libvirt has finished the migration. Failures are logged. */
-void cross_restore_owners(const GArray *images);
+bool cross_regain_images(const struct domxml *def);
 
 /* hold.c */
 

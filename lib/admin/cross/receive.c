@@ -330,9 +330,15 @@ static int resume(struct cross_end *end, struct ferry_error *err)
 		return 0;
 	if (end->record.stopped)
 		return cross_destroy_carrier(end, err);
-	if (end->record.conv.stays_paused)
+	if (end->record.conv.stays_paused) {
+		cross_regain_images(end->guest.def);
 		return virt_activate_blocks(end->guest.dom, err);
+	}
 	r = local_domain_resume(&end->guest, err);
+	if (r < 0 && end->guest.def && cross_regain_images(end->guest.def)) {
+		error_clear(err);
+		r = local_domain_resume(&end->guest, err);
+	}
 	if (r < 0)
 		return r;
 	trace_event("cross-resumed", "%s", end->record.conv.domain);

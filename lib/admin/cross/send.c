@@ -743,7 +743,6 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	g_autofree char *disks_uri = cross_socket_uri(record, SOCKET_DISKS);
 	const char *disks[DRBD_MAX_VOLUMES + 1] = { NULL };
 	struct endpoint endpoint = { .transport = ENDPOINT_UNIX };
-	g_autoptr(GArray) owners = NULL;
 	const struct virt_migration migration = {
 		.endpoint = &endpoint,
 		.dest_xml = dest_xml,
@@ -766,9 +765,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	g_strlcpy(endpoint.migrate_uri, memory_uri, sizeof endpoint.migrate_uri);
 	for (unsigned int i = 0; i < ndisks; i++)
 		disks[i] = sender->plan.disks[i].target;
-	owners = cross_note_owners(sender->end.guest.def, disks);
 	r = virt_migrate(sender->end.guest.dom, &migration, sender->end.opts->deadline, NULL, err);
-	cross_restore_owners(owners);
 	if (r < 0 && strstr(err->text, "Unsafe migration"))
 		g_strlcat(err->text, "; give the shared disks cache='none', and restart the guest",
 			  sizeof err->text);
