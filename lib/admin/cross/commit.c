@@ -61,8 +61,10 @@ static int was_restarted(struct cross_end *end, struct ferry_error *err)
 		return error_fail(err, EINPROGRESS,
 				  "%s stays paused on %s, because other commands may have changed "
 				  "it at the source. To keep it at the source, run there: ferry "
-				  "recover %s --discard",
-				  record->conv.domain, record->host, record->conv.domain);
+				  "recover %s --discard. Otherwise delete its resources there with "
+				  "ferry remove, and use --force on %s",
+				  record->conv.domain, record->host, record->conv.domain,
+				  record->host);
 	if (r < 0 || cross_hold(end, &cause) < 0)
 		return error_fail(err, EINPROGRESS,
 				  "%s stays paused on %s while the source's cluster may start it "

@@ -148,6 +148,12 @@ bool cross_has_guest(const struct cross_end *end);
  */
 int cross_hold(struct cross_end *end, struct ferry_error *err);
 
+/*
+ * End that maintenance, after a REFRESH of the resource's history if that is wanted. Returns -EBUSY
+ * if another job holds the resource by now.
+ */
+int cross_release(struct cross_end *end, bool refresh, struct ferry_error *err);
+
 /* source.c */
 
 /* Load the guest, and replace the recorded XML by its definition, if any, without the bar. */

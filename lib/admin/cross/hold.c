@@ -91,3 +91,39 @@ int cross_hold(struct cross_end *end, struct ferry_error *err)
 		trace_event("cross-held", "%s", id);
 	return r;
 }
+
+/*
+ * Returns 1 if any hold of the resource is this migration's, else 0 or -errno. Without the lock,
+ * which an administrator may have deleted, that is true only of a maintenance that no job claims.
+ */
+static int owns_hold(struct cross_end *end, xmlDoc *cib, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	int r = cross_end_has_resource(end, err);
+
+	if (r != 0 || !is_held(cib, conv->instance))
+		return r;
+	r = cross_end_lock_cluster(end, false, err);
+	return r < 0 ? r : 1;
+}
+
+int cross_release(struct cross_end *end, bool refresh, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	xml_autodoc xmlDoc *cib = NULL;
+	int r, is_ours;
+
+	if (!conv->instance[0])
+		return 0;
+	r = resources_read_configuration(end->opts->deadline, &cib, err);
+	if (r < 0 || !find_primitive(cib, conv->instance))
+		return r;
+	is_ours = owns_hold(end, cib, err);
+	if (is_ours < 0)
+		return is_ours;
+	if (refresh)
+		r = resources_refresh(conv->instance, false, end->opts->deadline, err);
+	if (r < 0 || !is_ours)
+		return r;
+	return convert_set_managed(conv, true, end->opts->deadline, err);
+}

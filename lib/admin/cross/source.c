@@ -424,16 +424,10 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 	r = vm_cross_revoke(conv->domain, err);
 	if (r < 0)
 		return r;
-	r = cross_end_has_resource(end, err);
-	if (r <= 0)
-		return r;
 	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
-	if (end->guest.info.state == VIRT_OFF && (has_guest || end->record.sent)) {
-		r = resources_refresh(conv->instance, false, end->opts->deadline, err);
-		if (r < 0)
-			return r;
-	}
-	return convert_set_managed(conv, true, end->opts->deadline, err);
+	return cross_release(end,
+			     end->guest.info.state == VIRT_OFF && (has_guest || end->record.sent),
+			     err);
 }
 
 static int retire(struct json_object *args, struct json_object *reply,
