@@ -48,7 +48,10 @@ diag() { printf '%s\n' "$*" | sed 's/^/# /'; }
 no() { "$@"; case $? in 0 | 124 | 125 | 126 | 127) return 1 ;; esac; }
 
 # must DESCRIPTION COMMAND...: like ok, but a failure ends the test
-must() { ok "$@"; [ "$tap_failed" = 0 ] || test_end; }
+must() { ok "$@"; stop_if_failed; }
+
+# stop_if_failed: end the test if a later step would only fail again, and take minutes to do so
+stop_if_failed() { [ "$tap_failed" = 0 ] || test_end; }
 
 # test_end: print the plan and exit; collect the logs after a failure
 test_end() {

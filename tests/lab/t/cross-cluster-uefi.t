@@ -32,15 +32,23 @@ is "... with its memory and state" "$(uefi_key node2 w)" "state: keys 03 variabl
 
 # node1 has the older state that the guest has left there.
 must "it is stopped" stop_vm
-admin -t 300 'crm -w node standby node2 && crm -w node online node2' >/dev/null 2>&1
+must "its disk changes sides" admin -t 300 'crm -w node standby node2 && crm -w node online node2'
+is_ready() { promoted_on c-disk-vm1 node1 && (DATA_NODES=$CLUSTER_NODES && redundant vm1); }
+must "... and is redundant" wait_until "that" 120 is_ready
 moves "it is copied to the host, from the other node" node1 node4 '^It is stopped'
+ok "... and has no QEMU" no has_qemu node4
 moves "and back into the cluster" node4 node1 '^It is stopped'
-admin -t 300 'crm_resource --move -r vm1 -N node2 && crm -w resource start vm1' >/dev/null 2>&1
+ok "... and has no QEMU" no has_qemu node1
+# From here on, only DRBD has its state.
+on_each "$NODES" 'rm -rf /var/lib/libvirt/swtpm/* /var/lib/libvirt/qemu/nvram/*'
+must "it starts" admin -t 300 'crm_resource --move -r vm1 -N node2 && crm -w resource start vm1'
 is "it boots with its latest state" "$(uefi_wait node2 0)" "state: keys 00 variable 03 tpm 03"
 is "and changes that" "$(uefi_key node2 w)" "state: keys 01 variable 04 tpm 04"
 
 wait_cluster_idle
 moves "it migrates out of the cluster" node2 node4 '^vm1 is running on node4'
 is "... with its memory and state" "$(uefi_key node4 w)" "state: keys 02 variable 05 tpm 05"
+on -t 300 node4 'virsh -q destroy vm1 && rm /var/log/vm1.console && virsh -q start vm1' >/dev/null
+is "... which is in its files" "$(uefi_wait node4 0)" "state: keys 00 variable 05 tpm 05"
 none "no node was fenced" fencing_requests
 test_end

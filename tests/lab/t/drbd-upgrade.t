@@ -10,7 +10,6 @@
 EARLIER=2f7768b
 FERRY_LAB_DRBD=8 FERRY_LAB_DISK_MIB=256
 test_lab drbd-upgrade
-stop_if_failed() { [ "$tap_failed" = 0 ] || test_end; }
 
 install_earlier() {
 	built=${FERRY_CACHE:-/var/cache/ferry-lab}/ferry-$EARLIER-${FERRY_LAB_RELEASE:-host}

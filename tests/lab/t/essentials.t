@@ -16,8 +16,6 @@ arrives() {
 	wait_until "vm1 on $1" 120 is_on gate-vm1 "$1" && wait_cluster_idle && is_on vm1 "$1" &&
 		promoted_on c-disk-vm1 "$1" && witness_ticks vg0 5
 }
-# A later step would only fail again, and take minutes to do so.
-stop_if_failed() { [ "$tap_failed" = 0 ] || test_end; }
 
 ok "convert: the running guest is converted" convert_guest node1 vm1 --peer node2 --vg vg0
 ok "convert: Pacemaker has it, and it is redundant" is_protected vm1 node1

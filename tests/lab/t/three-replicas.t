@@ -9,7 +9,6 @@
 test_lab three-replicas
 { ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
 vg_watch
-stop_if_failed() { [ "$tap_failed" = 0 ] || test_end; }
 
 ferry node1 convert vm1 --peer node2 --peer node2
 expect_result "a peer that is named twice is refused" 6 'name another node'

@@ -10,7 +10,6 @@ test_lab tiebreaker
 { ssh_up && vg_up && on node3 'vgremove -q vg0' >/dev/null && libvirtd_kill node3 &&
 	plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
 vg_watch
-stop_if_failed() { [ "$tap_failed" = 0 ] || test_end; }
 has_quorum() { on "$1" 'drbdsetup show vm1 | grep -E "quorum\s+majority"'; }
 set -- --tiebreaker node3 --network 10.78.0.0/24
 
