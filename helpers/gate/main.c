@@ -289,7 +289,7 @@ static const struct cli_verb verbs[] = {
 };
 
 static const struct cli_action actions[] = {
-	{ .name = "start", .verb = V_OPEN, .timeout = 60 },
+	{ .name = "start", .verb = V_OPEN, .timeout = 120 },
 	{ .name = "stop", .verb = V_CLOSE, .timeout = 60 },
 	{ .name = "monitor", .verb = V_MONITOR, .timeout = 20, .interval = 10 },
 	{ .name = "status", .verb = V_MONITOR },

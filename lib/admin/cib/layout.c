@@ -245,7 +245,8 @@ static void add_single_primary(struct builder *b)
 	gate = add_primitive(b, b->resources, id, "ferry", "gate",
 			     PAIRS(text(b, "drbd_resource=%s", b->layout->drbd_resource),
 				   text(b, "domain=%s", b->layout->domain)));
-	add_op(b, gate, "start", "0", 60 + b->checkpoint_s);
+	/* It may have to create the domain again, so it needs as long as the guest's own start. */
+	add_op(b, gate, "start", "0", 120 + b->checkpoint_s);
 	add_op(b, gate, "stop", "0", 60);
 	add_op(b, gate, "monitor", "10s", 20);
 	add_meta(b, gate, "");
