@@ -32,14 +32,15 @@ changes() {
 	none "no action has failed" failures
 }
 
-must "convert with a tiebreaker" convert_guest node1 vm1 --in-place --peer node2 --tiebreaker node3
+must "convert with a tiebreaker" convert_guest node1 vm1 --in-place --peer node2 \
+	--tiebreaker node3 --network 10.78.0.0/24
 vg_watch
 must "the guest runs" witness_ticks vg0 5
 since=$(now_ms)
 changes
 
 # The tiebreaker meets the Secondary, which has the new generation, before it meets the Primary.
-meetings() { on node3 'dmesg | grep -c "node2: my exposed UUID"'; }
+meetings() { grep -ac "node2: my exposed UUID" "$FERRY_LAB_DIR/nodes/node3/console.log"; }
 have_met() { [ "$(meetings)" -gt "$met" ]; }
 succeeds "another disk is added" node3 disk add vm1 sda 8M
 inject node3 ferry disk-move stop
@@ -51,6 +52,7 @@ cut_between node1 node3
 on node2 'drbdadm connect vm1:node1 && drbdadm wait-sync vm1:node1'
 continue_helper node3 ferry
 ok "the tiebreaker reaches only the Secondary" wait_until "that" 10 have_met
+is "... and not the Primary" "$(on node3 'drbdadm cstate vm1:node1')" Connecting
 diag "$(on node3 'dmesg | grep "does not match"')"
 heal_between node1 node3
 wait $growing
