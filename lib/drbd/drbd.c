@@ -98,7 +98,7 @@ char *drbd_read_kernel_log(void)
 	return log && klogctl(SYSLOG_ACTION_READ_ALL, log, LOG_BYTES) >= 0 ? take_ptr(log) : NULL;
 }
 
-static void correct_peer_disks(struct drbd_state *state)
+void drbd_correct_peer_disks(struct drbd_state *state)
 {
 	ferry_autofree char *log =
 		drbd_may_have_incomplete_resync(state) ? drbd_read_kernel_log() : NULL;
@@ -107,8 +107,8 @@ static void correct_peer_disks(struct drbd_state *state)
 		drbd_note_incomplete_resyncs(log, state);
 }
 
-int drbd_get_state(const char *resource, struct ferry_deadline deadline,
-		   struct drbd_state *ret_state, struct ferry_error *err)
+int drbd_get_events(const char *resource, struct ferry_deadline deadline,
+		    struct drbd_state *ret_state, char **ret_events, struct ferry_error *err)
 {
 	ferry_cleanup(run_result_clear) struct run_result res = { 0 };
 	int r;
@@ -130,8 +130,16 @@ int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 	r = parse_events(&res, ret_state, err);
 	if (r < 0)
 		return r;
-	correct_peer_disks(ret_state);
+	drbd_correct_peer_disks(ret_state);
+	if (ret_events)
+		*ret_events = g_strdup(res.out);
 	return 0;
+}
+
+int drbd_get_state(const char *resource, struct ferry_deadline deadline,
+		   struct drbd_state *ret_state, struct ferry_error *err)
+{
+	return drbd_get_events(resource, deadline, ret_state, NULL, err);
 }
 
 int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_text,

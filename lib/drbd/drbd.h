@@ -43,11 +43,18 @@ int drbd_run_drbdadm(const char *file, const char *command, const char *resource
 char *drbd_read_kernel_log(void);
 
 /*
- * Get the current state. A resource that is down is no error: its "exists" is false. A peer that
- * DRBD wrongly calls UpToDate is Outdated here: see drbd_note_incomplete_resyncs().
+ * Apply drbd_note_incomplete_resyncs() to a STATE of this node. The functions below have done so
+ * for every state that they return.
  */
+void drbd_correct_peer_disks(struct drbd_state *state);
+
+/* Get the current state. A resource that is down is no error: its "exists" is false. */
 int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 		   struct drbd_state *ret_state, struct ferry_error *err);
+
+/* Also get the lines that drbdsetup has printed, if it has succeeded. The caller frees them. */
+int drbd_get_events(const char *resource, struct ferry_deadline deadline,
+		    struct drbd_state *ret_state, char **ret_events, struct ferry_error *err);
 
 /*
  * Follow events until DONE returns true. On -ETIMEDOUT, *ret_state is the last state seen. DRBD

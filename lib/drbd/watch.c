@@ -8,7 +8,8 @@
 
 struct drbd_watch {
 	struct run_stream *stream;
-	struct drbd_state all; /* with every peer */
+	struct drbd_state reported;
+	struct drbd_state all; /* corrected, and with every peer */
 	struct drbd_state state;
 	int only_peer; /* the node ID of the peer in STATE, or -1 for all */
 };
@@ -24,10 +25,20 @@ int drbd_watch_open(const char *resource, struct drbd_watch **ret_watch, struct 
 		return r;
 	}
 	drbd_state_init(&watch->state, resource);
-	watch->all = watch->state;
+	watch->reported = watch->all = watch->state;
 	watch->only_peer = -1;
 	*ret_watch = watch;
 	return 0;
+}
+
+static void update_state(struct drbd_watch *watch)
+{
+	watch->all = watch->reported;
+	if (watch->all.initial_done)
+		drbd_correct_peer_disks(&watch->all);
+	watch->state = watch->all;
+	if (watch->only_peer >= 0)
+		drbd_state_select_peer(&watch->state, watch->only_peer);
 }
 
 /* Returns -ETIMEDOUT, without setting ERR, if no event arrives by DEADLINE. */
@@ -38,13 +49,8 @@ static int process_event(struct drbd_watch *watch, struct ferry_deadline deadlin
 	size_t len;
 	int r = run_stream_line(watch->stream, deadline, &line, &len);
 
-	if (r == 1) {
-		r = drbd_state_feed(&watch->all, line, len, err);
-		watch->state = watch->all;
-		if (watch->only_peer >= 0)
-			drbd_state_select_peer(&watch->state, watch->only_peer);
-		return r;
-	}
+	if (r == 1)
+		return drbd_state_feed(&watch->reported, line, len, err);
 	if (r == 0)
 		return error_fail(err, EPIPE, "drbdsetup events2 exited unexpectedly");
 	if (r == -ETIMEDOUT)
@@ -59,8 +65,10 @@ int drbd_watch_until(struct drbd_watch *watch,
 {
 	int r = 0;
 
-	while (r == 0 && (!watch->state.initial_done || (done && !done(&watch->state, arg))))
+	while (r == 0 && (!watch->state.initial_done || (done && !done(&watch->state, arg)))) {
 		r = process_event(watch, deadline, err);
+		update_state(watch);
+	}
 	if (r == -ETIMEDOUT && !watch->state.initial_done)
 		error_fail(err, ETIMEDOUT, "drbdsetup events2 %s: timed out",
 			   watch->state.resource);
@@ -75,11 +83,13 @@ int drbd_watch_until(struct drbd_watch *watch,
 int drbd_watch_poll(struct drbd_watch *watch, const struct drbd_state **ret_state,
 		    struct ferry_error *err)
 {
+	bool changed = false;
 	int r;
 
-	do
-		r = process_event(watch, deadline_in(0), err);
-	while (r == 0);
+	while ((r = process_event(watch, deadline_in(0), err)) == 0)
+		changed = true;
+	if (changed)
+		update_state(watch);
 	if (r != -ETIMEDOUT)
 		return r;
 	*ret_state = &watch->state;

@@ -138,6 +138,13 @@ static int check_settled(const struct repair *repair, struct ferry_error *err)
 					  "its I/O on %s is suspended until the peer is fenced or "
 					  "banned; see ferry status",
 					  side->name);
+	/* Its marks would pass for a verification's, which --keep may resolve either way. */
+	for_each_side (side, &repair->sides)
+		if (json_get_optional(side->facts, "stale_peer"))
+			return error_fail(err, EBUSY,
+					  "the replica on %s has missed writes, and the monitor on "
+					  "%s must resynchronize it first; end any maintenance",
+					  json_get_string(side->facts, "stale_peer"), side->name);
 	/* A change of its connections could make it UpToDate: see drbd_resync_left_behind(). */
 	for_each_side (side, &repair->sides)
 		if (drbd_find_unfollowed_primary(&side->drbd))

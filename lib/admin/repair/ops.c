@@ -37,17 +37,21 @@ static int read_state(struct json_object *args, struct ferry_deadline deadline,
 
 /* Inspection */
 
-static int add_events(const struct drbd_state *state, struct json_object *reply,
+static int add_events(const char *resource, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *events = NULL;
-	int r = 0;
+	struct drbd_state state;
+	const int r = drbd_get_events(resource, deadline, &state, &events, err);
 
-	if (state->exists)
-		r = RUN(deadline, &events, err, drbd_setup_program(), "events2", "--now",
-			"--statistics", state->resource);
+	if (r < 0 || !state.exists)
+		return r;
 	json_add_string(reply, "events", events);
-	return r;
+	drbd_for_each_peer (peer, &state)
+		drbd_for_each_volume (volume, peer)
+			if (volume->missed_writes)
+				json_add_string(reply, "stale_peer", peer->name);
+	return 0;
 }
 
 static bool is_redundant(const struct drbd_state *state, void *arg)
@@ -67,7 +71,7 @@ static int report_state(struct json_object *args, struct json_object *reply,
 	if (state.exists && wait_ms > 0)
 		drbd_wait(state.resource, is_redundant, NULL, deadline_min(deadline, wait_ms),
 			  &later, NULL);
-	return add_events(&state, reply, deadline, err);
+	return add_events(state.resource, reply, deadline, err);
 }
 
 const struct node_op repair_op_state = { "repair-state", report_state };
@@ -184,7 +188,7 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	r = add_disks(&state, reply, deadline, err);
 	if (r < 0)
 		return r;
-	return add_events(&state, reply, deadline, err);
+	return add_events(state.resource, reply, deadline, err);
 }
 
 const struct node_op repair_op_inspect = { "repair-inspect", inspect };

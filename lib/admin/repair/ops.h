@@ -25,6 +25,7 @@ extern const struct node_op repair_op_state;
  *   snapshot     from drbd_files_extract()
  *   common       the text of the common section, or ""
  *   events       as above
+ *   stale_peer   the name of a peer that "events" wrongly calls UpToDate, if there is one
  *   split_brain  true if the kernel's log gives that as the reason for StandAlone
  *   histories    by the name of each disconnected peer, drbd_get_history()
  *   volumes      an array of "number", "bytes", "block_size" and any thin "pool" of those attached

@@ -165,6 +165,7 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	char problem[200];
 
 	owner->drbd.initial_done = true;
+	drbd_correct_peer_disks(&owner->drbd);
 	drbd_read_last_attempt(&owner->drbd);
 	drbd_redundancy_text(&owner->drbd, problem, sizeof problem);
 	json_add_bool(obj, "primary", owner->drbd.role == DRBD_PRIMARY);
