@@ -348,8 +348,10 @@ int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadlin
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	char holder[200] = "an unknown holder";
-	int code, r = set_role(state, "secondary", deadline, &code, &cause);
+	int code, r;
 
+	drbd_resend_missed_writes(state, deadline);
+	r = set_role(state, "secondary", deadline, &code, &cause);
 	if (r < 0 && code == KERNEL_DEVICE_IN_USE) {
 		drbd_find_holder(state, holder, sizeof holder);
 		return error_set(err, cause.code, EBUSY,
@@ -393,6 +395,7 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 
 	if (r < 0 || !state.exists)
 		return r;
+	drbd_resend_missed_writes(&state, retry_deadline);
 	call_or_warn(drbd_resync_left_behind, &state, retry_deadline);
 	drbd_end_stuck_handshake(&state, retry_deadline);
 	drbd_forget_connections(resource);
