@@ -26,6 +26,14 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 /* Major version of the loaded module, or -errno; -ENODEV only if it is certainly not loaded. */
 int drbd_module_major(void);
 
+/* An option of the disk section that Ferry wants to be "no": see doc/design/drbd9.md. */
+#define DRBD_RESYNC_OPTION "resync-without-replication"
+
+enum drbd_support { DRBD_IN_MODULE = 1, DRBD_IN_UTILS = 2, DRBD_IN_BOTH = 3 };
+
+/* Returns the enum drbd_support of that option on this node, 0 if there is none, or -errno. */
+int drbd_get_resync_support(struct ferry_deadline deadline, struct ferry_error *err);
+
 /* drbd_conf_check() for the loaded module's version. */
 int drbd_conf_check_local(const struct drbd_conf *conf, struct ferry_error *err);
 

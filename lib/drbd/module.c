@@ -10,6 +10,10 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
+/* The first versions with DRBD_RESYNC_OPTION, 9.3 and 9.32, as "drbdadm --version" encodes them */
+#define RESYNC_OPTION_MODULE 0x090300
+#define RESYNC_OPTION_UTILS 0x092000
+
 int drbd_module_major(void)
 {
 	ferry_autofree char *text = NULL;
@@ -38,6 +42,30 @@ int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err)
 	if (res.status != 0)
 		r = error_set(err, OCF_ERR_INSTALLED, ENODEV,
 			      "cannot load the DRBD module: modprobe drbd failed: %s", res.err);
+	return r;
+}
+
+static uint64_t parse_version_code(const char *versions, const char *key)
+{
+	const char *field = strstr(versions, key);
+
+	return field ? g_ascii_strtoull(field + strlen(key), NULL, 16) : 0;
+}
+
+int drbd_get_resync_support(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *versions = NULL;
+	int r;
+
+	if (drbd_module_major() == 8)
+		return 0;
+	r = RUN(deadline, &versions, err, "drbdadm", "--version");
+	if (r < 0)
+		return r;
+	if (parse_version_code(versions, "DRBD_KERNEL_VERSION_CODE=") >= RESYNC_OPTION_MODULE)
+		r |= DRBD_IN_MODULE;
+	if (parse_version_code(versions, "DRBDADM_VERSION_CODE=") >= RESYNC_OPTION_UTILS)
+		r |= DRBD_IN_UTILS;
 	return r;
 }
 

@@ -16,6 +16,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/store_name.h"
 #include "lib/vm/domain/domxml.h"
@@ -285,6 +286,27 @@ static int copy_section(const char *model, const char *resource, const char *giv
 	return write_file(path, text, err);
 }
 
+/* An option that drbdadm does not know would make it refuse all resources of this node. */
+static int check_options(struct json_object *args, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	g_autofree char *text = g_strconcat(json_get_string(args, "common"), "\n",
+					    json_get_string(args, "file"), NULL);
+	g_autofree char *words =
+		drbd_span_normalize((struct drbd_span){ text, text + strlen(text) });
+	int r;
+
+	if (!strstr(words, DRBD_RESYNC_OPTION))
+		return 0;
+	r = drbd_get_resync_support(deadline, err);
+	if (r < 0 || (r & DRBD_IN_UTILS))
+		return MIN(r, 0);
+	return error_set(err, OCF_ERR_INSTALLED, ENOTSUP,
+			 "drbdadm does not know the option %s; install DRBD 9 with drbd-utils 9.32 "
+			 "or later, as on the other nodes",
+			 DRBD_RESYNC_OPTION);
+}
+
 static int write_config(struct json_object *args, struct json_object *reply,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -298,6 +320,8 @@ static int write_config(struct json_object *args, struct json_object *reply,
 	if (lock < 0)
 		return lock;
 	r = json_read_string(args, "resource", name_valid, resource, sizeof resource, err);
+	if (r == 0)
+		r = check_options(args, deadline, err);
 	if (r == 0 && json_get_optional(args, "common"))
 		r = copy_section(json_get_string(args, "common"), NULL,
 				 common_path ? common_path : "/etc/drbd.d/global_common.conf", err);

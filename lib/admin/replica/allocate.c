@@ -153,6 +153,7 @@ int replica_allocate(struct replica *replica, const struct replica_survey *surve
 {
 	json_auto struct json_object *used = json_object_new_object(); /* on any host */
 
+	replica->has_resync_option = true;
 	for (unsigned int i = 0; i < replica->nhosts; i++) {
 		struct json_object *other = survey->replies[i == 0 ? 1 : 0];
 		int r = read_host(survey->replies[i], other, &replica->hosts[i], err);
@@ -163,6 +164,8 @@ int replica_allocate(struct replica *replica, const struct replica_survey *surve
 		if (r < 0)
 			return r;
 		json_add_all(used, get_used(survey, i));
+		replica->has_resync_option &=
+			json_get_bool(survey->replies[i], "has_resync_option");
 	}
 	snprintf(replica->resource, NAME_SIZE, "%s", stem);
 	for (unsigned int n = 2; name_is_used(replica, used, get_used(survey, 0)); n++)

@@ -202,6 +202,10 @@ static int inspect(struct json_object *args, struct json_object *reply,
 		if (r < 0)
 			return r;
 	}
+	r = drbd_get_resync_support(deadline, err);
+	if (r < 0)
+		return r;
+	json_add_bool(reply, "has_resync_option", r == DRBD_IN_BOTH);
 	json_add_int(reply, "drbd_major", drbd_module_major());
 	list_busy_ports(used);
 

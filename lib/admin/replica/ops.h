@@ -10,7 +10,7 @@
  * "caller"; "vg", "free", "extent" and "block_size" in bytes; and "used", an object whose members
  * are the names and numbers in use, such as "minor:0", "port:7789", "resource:r0" or "lv:vg0/a".
  * "link:a" is an entry of /dev/VG. With "diskless", LVM is not inspected. With "pool", "free"
- * is that of this thin pool.
+ * is that of this thin pool. "has_resync_option" says whether DRBD_RESYNC_OPTION can be set.
  */
 extern const struct node_op replica_op_inspect;
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/admin/setup/drbd_secret.h"
+#include "lib/drbd/drbd.h"
 #include "lib/owner/record.h"
 #include "lib/util/address.h"
 #include "lib/util/json_fields.h"
@@ -36,6 +37,7 @@ static const struct json_field replica_fields[] = {
 	{ "bandwidth", JSON_MEMBER(replica, bandwidth_mib), .max = REPLICA_BANDWIDTH_MAX },
 	{ "kept", JSON_MEMBER(replica, nkept), .optional = true },
 	{ "owner_volume", JSON_MEMBER(replica, owner_volume), .optional = true },
+	{ "has_resync_option", JSON_MEMBER(replica, has_resync_option), .sparse = true },
 	{ "has_tiebreaker", JSON_MEMBER(replica, has_tiebreaker), .lenient = true },
 	{ 0 },
 };
@@ -198,6 +200,8 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 		g_string_append_printf(text, drbd9_options,
 				       replica->nhosts > 2 ? "majority" : "off");
 	g_string_append_printf(text, "\tdisk {\n%s", drbd9 ? "" : fencing);
+	if (drbd9 && replica->has_resync_option)
+		g_string_append(text, "\t\t" DRBD_RESYNC_OPTION " no;\n");
 	if (replica->bandwidth_mib)
 		g_string_append_printf(text, "\t\tc-max-rate %uM;\n", replica->bandwidth_mib);
 	/*

@@ -27,6 +27,7 @@ struct replica {
 	char pool[NAME_SIZE]; /* the thin pool in VG, or "" */
 	unsigned int port;
 	unsigned int bandwidth_mib; /* of a resync; 0: DRBD's default */
+	bool has_resync_option; /* all hosts can set DRBD_RESYNC_OPTION */
 	unsigned int nhosts;
 	struct replica_host hosts[DRBD_PEER_SLOTS + 1]; /* the index is the node ID */
 	bool has_tiebreaker; /* the last host has no disk */

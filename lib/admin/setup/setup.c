@@ -11,6 +11,7 @@
 #include "lib/admin/setup/certificate.h"
 #include "lib/admin/setup/libvirt_conf.h"
 #include "lib/admin/setup/tls.h"
+#include "lib/drbd/drbd.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
@@ -181,10 +182,14 @@ static int check_drbd(struct host *host, struct ferry_error *err)
 	static const char no_module[] = "the drbd module cannot be loaded; see: modprobe drbd";
 	static const char enabled[] = "drbd.service is enabled, but only Pacemaker may start a "
 				      "guest's DRBD resource; run: systemctl disable drbd";
+	static const char old_utils[] = "a resync of DRBD 9.3 can miss writes, which this "
+					"drbd-utils cannot prevent; install version 9.32 or later";
 
 	/* These are only warnings, because guests on shared storage need no DRBD. */
 	if (!is_installed("drbdadm"))
 		add_warning(host, no_utils);
+	else if (drbd_get_resync_support(host->deadline, NULL) == DRBD_IN_MODULE)
+		add_warning(host, old_utils);
 	if (!exists("/proc/drbd") &&
 	    RUN(host->deadline, NULL, NULL, "modprobe", "--dry-run", "drbd") < 0)
 		add_warning(host, no_module);

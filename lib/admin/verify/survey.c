@@ -182,6 +182,41 @@ static int survey_drbd_options(const struct survey *survey, struct ferry_error *
 	return 0;
 }
 
+/* Whether RESOURCE is defined, and resynchronizes without replication if DRBD can do that. */
+static bool allows_unreplicated_resync(const struct survey *survey, const char *resource)
+{
+	const char *own = g_hash_table_lookup(survey->drbd_sections, resource);
+	const char *common = g_hash_table_lookup(survey->drbd_sections, "");
+
+	if (!own)
+		return false;
+	return !strstr(!common || strstr(own, DRBD_RESYNC_OPTION) ? own : common,
+		       DRBD_RESYNC_OPTION " no");
+}
+
+static int survey_drbd_resync(const struct survey *survey, struct ferry_error *err)
+{
+	json_for_each (disk, json_object_object_get(survey->args, "disks")) {
+		const char *name = json_get_string(disk, "resource");
+		int r;
+
+		if (!allows_unreplicated_resync(survey, name))
+			continue;
+		r = drbd_get_resync_support(survey->deadline, err);
+		if (r != DRBD_IN_BOTH)
+			return MIN(r, 0);
+		note(survey, PROBLEM_DRBD_RESYNC, "",
+		     "a resync of DRBD resource %s can miss writes", name);
+		advise(survey,
+		       "once all nodes have DRBD 9.3 and drbd-utils 9.32, put \"%s no;\" into the "
+		       "disk section of common on each, and run there: drbdadm peer-device-options "
+		       "all",
+		       DRBD_RESYNC_OPTION);
+		break;
+	}
+	return 0;
+}
+
 /* Apply the rules by which ocf:ferry:drbd validates a resource's file. */
 static int survey_drbd_safety(const struct survey *survey, struct ferry_error *err)
 {
@@ -501,6 +536,7 @@ static const struct {
 	{ "DRBD's files", survey_drbd_files, true },
 	{ "DRBD's safety", survey_drbd_safety, false },
 	{ "DRBD's options", survey_drbd_options, true },
+	{ "DRBD's resync", survey_drbd_resync, false },
 	{ "LVM's filter", survey_lvm_filter, false },
 	{ "the logical volumes", survey_volumes, false },
 	{ "the fence devices", survey_fencing, true },

@@ -66,6 +66,19 @@ static void test_numbers(void **state)
 	assert_string_equal(replica.hosts[1].address, "192.0.2.2");
 }
 
+static void test_resync_option_needs_all_hosts(void **state)
+{
+	(void)state;
+	for (unsigned int i = 0; i < replica.nhosts; i++) {
+		g_autofree char *text = NULL;
+
+		set(i, "has_resync_option", "true");
+		assert_allocated("vm1", "vm1");
+		text = replica_format_config(&replica, 9);
+		assert_int_equal(strstr(text, "resync-without-replication no;") != NULL, i == 1);
+	}
+}
+
 static void test_names(void **state)
 {
 	(void)state;
@@ -109,6 +122,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_numbers, setup),
+		cmocka_unit_test_setup(test_resync_option_needs_all_hosts, setup),
 		cmocka_unit_test_setup(test_names, setup),
 		cmocka_unit_test_setup(test_space, setup),
 		cmocka_unit_test_setup(test_hosts, setup),
