@@ -121,7 +121,10 @@ int cross_release(struct cross_end *end, bool refresh, struct ferry_error *err)
 	is_ours = owns_hold(end, cib, err);
 	if (is_ours < 0)
 		return is_ours;
-	if (refresh)
+	if (refresh && !is_ours)
+		r = job_check_unlocked(xmlDocGetRootElement(cib), conv->domain, end->opts->deadline,
+				       err);
+	if (refresh && r == 0)
 		r = resources_refresh(conv->instance, false, end->opts->deadline, err);
 	if (r < 0 || !is_ours)
 		return r;

@@ -212,7 +212,6 @@ const struct node_op job_op_state = { "job-state", run_state };
 /* Whether the guest can do without whatever the job has left on its node. False when in doubt. */
 static bool is_dispensable(const struct job_entry *entry, struct ferry_deadline deadline)
 {
-	g_autofree char *xpath = g_strdup_printf("resources//primitive[@id='%s']", entry->resource);
 	xml_autodoc xmlDoc *cib = NULL;
 	const xmlNode *primitive;
 
@@ -222,7 +221,7 @@ static bool is_dispensable(const struct job_entry *entry, struct ferry_deadline 
 		return true;
 	if (!entry->resource[0] || resources_read_configuration(deadline, &cib, NULL) < 0)
 		return false;
-	primitive = xml_xpath_node(xmlDocGetRootElement(cib), xpath);
+	primitive = cib_find_primitive(xmlDocGetRootElement(cib), entry->resource);
 	return primitive && !resources_has_hold(primitive);
 }
 
