@@ -35,3 +35,14 @@ uefi_key() {
 			sleep 0.1
 		done" && uefi_wait "$1" "$uefi_count"
 }
+
+# allow_slow_starts VM: raise the timeouts of the actions that create its domain. Debian 13's
+# libvirt sends some 55 kB to a new QEMU's monitor, which reads them byte by byte. In a UML node on
+# a slow host, that alone takes 35 s, and longer beside another lab.
+allow_slow_starts() {
+	for slow_id in "$1" "gate-$1"; do
+		admin "cibadmin --modify -X '<op id=\"$slow_id-start-0\" timeout=\"400s\"/>'" ||
+			bail_out "cannot change the timeout of $slow_id"
+	done
+	wait_cluster_idle
+}

@@ -39,6 +39,7 @@ moves "it is copied to the host, from the other node" node1 node4 '^It is stoppe
 ok "... and has no QEMU" no has_qemu node4
 moves "and back into the cluster" node4 node1 '^It is stopped'
 ok "... and has no QEMU" no has_qemu node1
+allow_slow_starts vm1
 # From here on, only DRBD has its state.
 on_each "$NODES" 'rm -rf /var/lib/libvirt/swtpm/* /var/lib/libvirt/qemu/nvram/*'
 admin -t 300 'crm_resource --move -r vm1 -N node2 && crm -w resource start vm1' >/dev/null 2>&1

@@ -12,6 +12,7 @@ admin_on node1
 { ssh_up && vg_up && on -t 600 node1 'ferry setup' >/dev/null; } || bail_out "no cluster"
 must "a UEFI guest boots" uefi_start node1
 must "it is converted" convert_guest node1 vm1
+allow_slow_starts vm1
 is "it writes its state" "$(uefi_key node1 w)" "state: keys 01 variable 01 tpm 01"
 
 succeeds "a disk is added" node2 disk add vm1 vdb 8M
@@ -47,6 +48,7 @@ is "it has its old state" "$(uefi_wait "$at" 0)" "state: keys 00 variable 01 tpm
 is "and its data" "$(gate_sum "$at" 1)" "$sum"
 
 succeeds "a copy is restored" node1 restore /srv/vm1/LATEST --as vm2
+allow_slow_starts vm2
 admin 'crm -w resource start vm2' >/dev/null 2>&1
 ok "it boots with that state" wait_until "that" 180 \
 	on "$(locate_resource vm2)" 'grep -aq "variable 01 tpm 01" /var/log/vm1.console.vm2'
