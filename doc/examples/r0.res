@@ -9,6 +9,7 @@
 # As it stands it is for DRBD 8.4. DRBD 9 has the fencing policy in another section, and a few
 # options more; this makes the file for it (drbd-utils 9 reads both):
 #	sed -e '/# 8\.4$/d' -e 's/\t# DRBD 9: /\t/' r0.res >/etc/drbd.d/r0.res
+# With DRBD 9.3, also see "Resyncs in DRBD 9.3" in doc/howto/drbd9.md.
 #
 # "ferry-drbd validate --drbd-resource r0 --level 10" says what makes a resource unfit for a guest
 # behind a gate.
