@@ -31,7 +31,7 @@ log_bad_end() {
 		"replication( no -> yes ) [resync-finished]" >/dev/kmsg'
 }
 
-replication_changes() { on node1 dmesg | sed -n '/ replication( yes -> no )/p'; }
+replication_changes() { matching ' replication[(] yes -> no [)]' on node1 dmesg; }
 has_resync_option() { on node1 'drbdsetup help peer-device-options 2>&1 | grep -q without-repl'; }
 
 if has_resync_option; then
