@@ -16,6 +16,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/mountinfo.h"
+#include "lib/util/proc.h"
 #include "lib/util/run.h"
 
 /* From OpenZFS, include/sys/fs/zfs.h */
@@ -123,29 +124,17 @@ static bool find_mount(dev_t dev, char *buf, size_t size)
 	return false;
 }
 
-static bool process_has_open(const char *pid, dev_t dev)
-{
-	g_autofree char *path = g_strdup_printf("/proc/%s/fd", pid);
-	ferry_autoclosedir DIR *dir = opendir(path);
-	struct dirent *entry;
-	struct stat st;
-
-	while (dir && (entry = readdir(dir)))
-		if (entry->d_name[0] != '.' && fstatat(dirfd(dir), entry->d_name, &st, 0) == 0 &&
-		    S_ISBLK(st.st_mode) && st.st_rdev == dev)
-			return true;
-	return false;
-}
-
 static bool find_process(dev_t dev, char *buf, size_t size)
 {
+	const struct stat device = { .st_mode = S_IFBLK, .st_rdev = dev };
 	ferry_autoclosedir DIR *dir = opendir("/proc");
 	struct dirent *entry;
 
 	while (dir && (entry = readdir(dir))) {
+		const pid_t pid = (pid_t)g_ascii_strtoll(entry->d_name, NULL, 10);
 		ferry_autofree char *comm = NULL;
 
-		if (!g_ascii_isdigit(entry->d_name[0]) || !process_has_open(entry->d_name, dev))
+		if (pid <= 0 || !proc_has_open(pid, &device))
 			continue;
 		comm = io_try_read(64, "/proc/%s/comm", entry->d_name);
 		if (!comm)

@@ -2,7 +2,9 @@
 /* Watching and terminating processes. */
 #include "lib/util/proc.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <glib.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -100,6 +102,27 @@ bool proc_alive(pid_t pid, uint64_t start)
 	if (r < 0)
 		return r != -ESRCH;
 	return actual_start == start && state != 'Z' && state != 'X';
+}
+
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+	if (S_ISBLK(a->st_mode))
+		return S_ISBLK(b->st_mode) && a->st_rdev == b->st_rdev;
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+bool proc_has_open(pid_t pid, const struct stat *file)
+{
+	g_autofree char *path = g_strdup_printf("/proc/%d/fd", (int)pid);
+	ferry_autoclosedir DIR *dir = opendir(path);
+	const struct dirent *entry;
+	struct stat st;
+
+	while (dir && (entry = readdir(dir)))
+		if (entry->d_name[0] != '.' && fstatat(dirfd(dir), entry->d_name, &st, 0) == 0 &&
+		    is_same_file(file, &st))
+			return true;
+	return false;
 }
 
 int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,

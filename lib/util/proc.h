@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 
 #include "lib/util/deadline.h"
@@ -34,6 +35,12 @@ int proc_start_time(pid_t pid, uint64_t *ret_ticks, char *ret_state);
 
 /* False only if the process is known to have exited. START is from proc_start_time(). */
 bool proc_alive(pid_t pid, uint64_t start);
+
+/*
+ * Whether the process is seen to have FILE open. A block device is identified by st_rdev, whichever
+ * of its device nodes was opened; any other file by st_dev and st_ino.
+ */
+bool proc_has_open(pid_t pid, const struct stat *file);
 
 /* Wait for the process to exit. Returns 0, -ETIMEDOUT or another -errno. */
 int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,

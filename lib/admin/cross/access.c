@@ -4,7 +4,6 @@
  * it resumes. By then the source's libvirt may have given them to root, unless it knows their file
  * system to be shared. Source: libvirt's src/security/security_dac.c.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 
 #include "lib/admin/cross/cross_priv.h"
 #include "lib/util/log.h"
+#include "lib/util/proc.h"
 #include "lib/vm/guest/sharing.h"
 
 /* An image that a group may write to can be the administrator's arrangement, and is left alone. */
@@ -23,21 +23,7 @@ static bool is_closed_to(const struct stat *image, uid_t user)
 	       !(image->st_mode & shared);
 }
 
-static bool has_open(const char *process, const struct stat *file)
-{
-	g_autofree char *path = g_strconcat(process, "/fd", NULL);
-	ferry_autoclosedir DIR *dir = opendir(path);
-	const struct dirent *entry;
-	struct stat st;
-
-	while (dir && (entry = readdir(dir)))
-		if (fstatat(dirfd(dir), entry->d_name, &st, 0) == 0 && st.st_dev == file->st_dev &&
-		    st.st_ino == file->st_ino)
-			return true;
-	return false;
-}
-
-static bool grant(const char *path, const char *process, const struct stat *qemu)
+static bool grant(const char *path, pid_t pid, const struct stat *qemu)
 {
 	ferry_autoclose int fd = open(path, O_PATH | O_CLOEXEC);
 	struct stat image;
@@ -45,7 +31,7 @@ static bool grant(const char *path, const char *process, const struct stat *qemu
 	if (fd < 0 || fstat(fd, &image) < 0 || !is_closed_to(&image, qemu->st_uid))
 		return false;
 	/* Whoever may write to the shared directory can make PATH lead anywhere. */
-	if (!has_open(process, &image)) {
+	if (!proc_has_open(pid, &image)) {
 		log_warning("%s is no longer the file that QEMU has opened", path);
 		return false;
 	}
@@ -66,6 +52,6 @@ bool cross_regain_images(const struct domxml *def)
 		return false;
 	domxml_for_each_disk (disk, def)
 		if (sharing_is_needed(disk) && g_str_equal(disk->type, "file"))
-			changed |= grant(disk->source, process, &qemu);
+			changed |= grant(disk->source, pid, &qemu);
 	return changed;
 }

@@ -146,6 +146,22 @@ static void test_urgent(void **state)
 	assert_int_equal(sched_getscheduler(0), SCHED_OTHER);
 }
 
+static void test_has_open(void **state)
+{
+	const pid_t other = spawn_sleeper();
+	FILE *file = tmpfile();
+	struct stat st;
+
+	(void)state;
+	assert_int_equal(fstat(fileno(file), &st), 0);
+	assert_true(proc_has_open(getpid(), &st));
+	assert_false(proc_has_open(other, &st));
+	st.st_mode = S_IFBLK;
+	assert_false(proc_has_open(getpid(), &st));
+	fclose(file);
+	kill_and_reap(other);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -154,6 +170,7 @@ int main(void)
 		cmocka_unit_test(test_gone_and_zombie),
 		cmocka_unit_test(test_wait_gone),
 		cmocka_unit_test(test_urgent),
+		cmocka_unit_test(test_has_open),
 		cmocka_unit_test(test_thread_outlives_leader),
 	};
 
