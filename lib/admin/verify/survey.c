@@ -203,15 +203,16 @@ static int survey_drbd_resync(const struct survey *survey, struct ferry_error *e
 		if (!allows_unreplicated_resync(survey, name))
 			continue;
 		r = drbd_get_resync_support(survey->deadline, err);
-		if (r != DRBD_IN_BOTH)
+		if (r < 0 || !(r & DRBD_IN_MODULE))
 			return MIN(r, 0);
 		note(survey, PROBLEM_DRBD_RESYNC, "",
 		     "a resync of DRBD resource %s can miss writes", name);
 		advise(survey,
-		       "once all nodes have DRBD 9.3 and drbd-utils 9.32, put \"%s no;\" into the "
+		       "%sonce all nodes have DRBD 9.3 and drbd-utils 9.32, put \"%s no;\" into "
+		       "the "
 		       "disk section of common on each, and run there: drbdadm peer-device-options "
 		       "all",
-		       DRBD_RESYNC_OPTION);
+		       r & DRBD_IN_UTILS ? "" : "upgrade drbd-utils; ", DRBD_RESYNC_OPTION);
 		break;
 	}
 	return 0;

@@ -197,3 +197,16 @@ test_cancelled_resync() {
 	ok "cancelled resync: it ends" wait_until "that" 60 redundant "$1"
 	is "cancelled resync: that write is discarded" "$(on "$2" "$cancelled_block")" 0
 }
+
+# DRBD 9.3 can resynchronize without replication, which only drbd-utils 9.32 can switch off.
+module_has_resync_option() {
+	on node1 'grep -Eq "^9\.([3-9]|[1-9][0-9])" /sys/module/drbd/version'
+}
+utils_have_resync_option() {
+	on node1 'drbdsetup help peer-device-options 2>&1 | grep -q without-replication'
+}
+
+# Print ",CODE" for the finding of ferry verify that the lab's DRBD packages cause, if they do.
+package_findings() {
+	if module_has_resync_option && ! utils_have_resync_option; then echo ,drbd-resync; fi
+}

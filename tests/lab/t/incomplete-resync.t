@@ -13,11 +13,10 @@ test_lab incomplete-resync
 is_banned() { prints drbd-fence-by-handler admin 'cibadmin -Q -o constraints'; }
 has_marks() { on node1 'drbdsetup status --statistics vm1 | grep -q "out-of-sync:[1-9]"'; }
 
-mark_block() {
+damage_block() {
 	on node2 'echo old | dd of=/dev/vg0/vm1-drbd0 bs=4k seek=500 conv=sync oflag=direct' 2>&1
-	ferry node1 verify --data
-	has_marks
 }
+mark_block() { damage_block && ferry node1 verify --data; has_marks; }
 
 read_block() {
 	on "$1" 'set -o pipefail
@@ -32,9 +31,8 @@ log_bad_end() {
 }
 
 replication_changes() { matching ' replication[(] yes -> no [)]' on node1 dmesg; }
-has_resync_option() { on node1 'drbdsetup help peer-device-options 2>&1 | grep -q without-repl'; }
 
-if has_resync_option; then
+if utils_have_resync_option; then
 	none "the conversion's resync has replicated all writes" replication_changes
 	on_each "$DATA_NODES" 'sed -i /resync-without-replication/d /etc/drbd.d/vm1.res &&
 		drbdadm adjust vm1'
@@ -48,6 +46,16 @@ if has_resync_option; then
 else
 	ferry node1 setup --dry-run
 	expect_result "setup asks for a drbd-utils that can prevent it" 0 'version 9.32 or later'
+	ferry node1 verify
+	expect_result "so does verify" 1 'upgrade drbd-utils'
+	# This is what a repair sends from a node with a later version.
+	jq -cn --arg version "$(on node1 'ferry --version' | awk '{ print $NF; exit }')" '{$version,
+		operation: "repair-write", arguments: {resource: "vm2", path: "/etc/drbd.d/vm2.res",
+		file: "resource vm2 { disk { resync-without-replication no; } }"}}' |
+		on -i node2 'cat >/tmp/request'
+	run_on node2 'ferry node </tmp/request; test ! -e /etc/drbd.d/vm2.res'
+	expect_result "a repair writes no option that drbdadm lacks" 0 'does not know the option'
+	on node2 'rm -f /etc/drbd.d/vm2.res'
 fi
 
 # is_copied_by PROGRAM
@@ -89,6 +97,17 @@ log_bad_end
 must "the source is demoted" on node1 'ferry-drbd demote --drbd-resource vm1'
 ok "which starts a resync" traced "$since" "ferry-drbd demote resync-started vm1"
 ok "the marks go" wait_until "that" 60 no has_marks
+is "the block has been copied" "$(read_block node2)" "$(read_block node1)"
+
+{ damage_block && on node1 'drbdadm verify vm1/0'; } >/dev/null
+must "it is marked while both are Secondary" wait_until "that" 60 has_marks
+wait_until "the verification's end" 60 on node1 '! drbdsetup status vm1 | grep -q Verify'
+since=$(now_ms)
+log_bad_end
+must "the source is stopped" on node1 'ferry-drbd stop --drbd-resource vm1'
+ok "which starts a resync" traced "$since" "ferry-drbd stop resync-started vm1"
+must "it starts again" on node1 'ferry-drbd start --drbd-resource vm1'
+wait_until "the resync" 60 redundant vm1
 is "the block has been copied" "$(read_block node2)" "$(read_block node1)"
 none "no action has failed" failures
 test_end

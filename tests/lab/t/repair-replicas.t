@@ -102,7 +102,7 @@ repairs "it is given up" "$at" vm1 --keep "$at"
 is "all have the majority's write" "$(marks)" "majority majority majority"
 scenario
 ok "that has kept the memory: $(witness_since vg0 "$since")" witness_since vg0 "$since"
-ferry "$at" verify --data --ignore lvm-filter
+ferry "$at" verify --data --ignore "lvm-filter$(package_findings)"
 expect_result "the replicas are identical" 0 '^OK: '
 
 # --- two replicas, where the victim has the quorum by a tiebreaker
@@ -111,7 +111,7 @@ on_each "$DATA_NODES" 'rm -f /etc/drbd.d/vm1.res /etc/ferry/vm1.xml; lvremove -q
 plain_witness node1 vm1 24
 must "convert with a tiebreaker" convert_guest node1 vm1 --peer node2 --tiebreaker node3
 must "it is in order" replicas_whole
-ferry node1 verify --ignore lvm-filter
+ferry node1 verify --ignore "lvm-filter$(package_findings)"
 expect_result "verify finds nothing" 0 '^OK: '
 admin 'crm resource ban c-disk-vm1 node3' >/dev/null 2>&1
 await_disk_only_on "node1 node2"

@@ -62,7 +62,7 @@ check_and_swap
 must "$peer is wiped, and comes back" reinstall "$peer"
 repairs "the node is repaired" "$peer" --node "$peer"
 # A monitor may have seen the guest while this test had suspended it.
-ferry "$at" verify vm1 --ignore lvm-filter,past-failure
+ferry "$at" verify vm1 --ignore "lvm-filter,past-failure$(package_findings)"
 expect_result "verify finds nothing" 0 '^OK: '
 check_and_swap
 

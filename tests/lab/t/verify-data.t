@@ -9,7 +9,7 @@ test_begin verify-data
 ssh_up || bail_out "no ssh"
 at=$(locate_resource vm1)
 peer=$(peer_of "$at")
-verify='verify --data --ignore lvm-filter'
+verify="verify --data --ignore lvm-filter$(package_findings)"
 
 set_rate() {
 	options='disk-options 0'

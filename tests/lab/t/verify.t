@@ -8,10 +8,14 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab verify
-XML=/etc/ferry/vm1.xml RES=/etc/drbd.d/vm1.res
+XML=/etc/ferry/vm1.xml RES=/etc/drbd.d/vm1.res packages='' accept=''
 
 # findings [OPTION]...: print the exit code, and then each CODE:GUEST:NODE once, in sorted order
 findings() {
+	case $* in
+	*--ignore*) set -- "$*$packages" ;;
+	*) set -- "$@" "$accept" ;;
+	esac
 	on -t 300 node1 "ferry verify --json $*" >"$FERRY_LAB_DIR/verify.json"
 	jq -r --arg code $? '[$code] + ([.findings[] | select(.ignored | not) |
 		"\(.code):\(.guest):\(.node)"] | unique) | join(" ")' "$FERRY_LAB_DIR/verify.json"
@@ -72,10 +76,24 @@ wait_until "the first monitor in an idle cluster" 60 traced 0 'vm monitor migrat
 wait_cluster_idle
 start=$(now_ms)
 
+# --- DRBD 9.3's resync. With an old drbd-utils the finding stays, and is ignored from here on.
+packages=$(package_findings) exposed="1 drbd-resync::node1 drbd-resync::node2"
+if [ -n "$packages" ]; then
+	finds "DRBD 9.3 with an old drbd-utils" "$exposed"
+	advises drbd-resync '^upgrade drbd-utils; '
+	accept="--ignore ${packages#,}"
+elif module_has_resync_option; then
+	on_each "$DATA_NODES" "sed -i.orig /resync-without-replication/d $RES && drbdadm adjust vm1"
+	finds "a resync without replication" "$exposed"
+	advises drbd-resync '^once all nodes '
+	on_each "$DATA_NODES" "mv $RES.orig $RES && drbdadm adjust vm1"
+fi
+
 # --- a healthy cluster, and bad input
 before=$(fingerprint)
-ferry node2 verify
-expect_result "a healthy cluster" 0 '^OK: no findings \(1 guest checked\)$'
+ferry node2 verify "$accept"
+expect_result "a healthy cluster" 0 \
+	"^OK: no findings \(1 guest checked${accept:+, 2 findings ignored}\)$"
 is "nothing has changed" "$(fingerprint)" "$before"
 ferry node1 verify vm9
 expect_result "an unknown guest" 3 "^UNKNOWN: the cluster has no guest 'vm9'"
@@ -305,7 +323,7 @@ change 'crm configure order data-first Mandatory: c-data:promote vm1:start
 comes_to "two DRBD resources" 0
 with_edit node2 /etc/drbd.d/r0.res 's/md5/crc32c/' "the second one's file" \
 	"1 drbd-file-differs:vm1:node2"
-ferry node1 verify --data
+ferry node1 verify --data "$accept"
 expect_result "its data is compared too" 0 'compared 100% of 64 MiB'
 on node2 'drbdadm disconnect r0'
 comes_to "it is disconnected" "2 not-redundant:vm1:"
