@@ -27,8 +27,6 @@
 #define APPARMOR_PROFILE "/etc/apparmor.d/abstractions/libvirt-qemu"
 #define APPARMOR_LOCAL "/etc/apparmor.d/local/abstractions/libvirt-qemu"
 #define APPARMOR_INCLUDE "<abstractions/libvirt-qemu.d/ferry>"
-#define HOOK "/etc/libvirt/hooks/qemu.d/ferry"
-#define XEN_HOOK "/etc/libvirt/hooks/libxl.d/ferry"
 #define QEMU_CONF "/etc/libvirt/qemu.conf"
 #define MIGRATE_CERT_DIR "migrate_tls_x509_cert_dir"
 #define MIGRATE_VERIFY "migrate_tls_x509_verify"
@@ -709,24 +707,19 @@ static int apply_driver(struct host *host, struct ferry_error *err)
 	return systemctl(host, "restart", host->driver->service, err);
 }
 
-static const char *get_hook(void)
+char *setup_describe_missing_hook(void)
 {
-	return hypervisor_has(HYPERVISOR_HOLD) ? HOOK : XEN_HOOK;
-}
+	const struct hypervisor_driver *driver = hypervisor_get();
 
-const char *setup_describe_missing_hook(void)
-{
-	if (g_file_test(get_hook(), G_FILE_TEST_IS_EXECUTABLE))
+	if (g_file_test(driver->hook, G_FILE_TEST_IS_EXECUTABLE))
 		return NULL;
-	if (hypervisor_has(HYPERVISOR_HOLD))
-		return HOOK " is missing, so migrations have more downtime";
-	return XEN_HOOK " is missing, so nothing refuses virsh start";
+	return g_strdup_printf("%s is missing, so %s", driver->hook, driver->without_hook);
 }
 
 static int check_hook(struct host *host, struct ferry_error *err)
 {
-	const char *hook = get_hook(), *missing = setup_describe_missing_hook();
-	g_autofree char *stamp = NULL;
+	const char *hook = hypervisor_get()->hook;
+	g_autofree char *missing = setup_describe_missing_hook(), *stamp = NULL;
 
 	if (missing)
 		return add_warning(host, missing);

@@ -28,5 +28,5 @@ extern const struct node_op setup_host_op;
 /* Takes "peer", a node name, and connects to its libvirtd by TLS. */
 extern const struct node_op setup_connect_op;
 
-/* Returns a static message if this node lacks libvirt's hook, and otherwise NULL. */
-const char *setup_describe_missing_hook(void);
+/* Returns a message, which the caller frees, if this node lacks libvirt's hook; or else NULL. */
+char *setup_describe_missing_hook(void);

@@ -326,7 +326,7 @@ static int try_start(struct json_object *args, struct json_object *reply,
 	virt_autodom struct virt_dom *dom = NULL;
 	int r;
 
-	if (!hypervisor_has(HYPERVISOR_HOLD))
+	if (!hypervisor_get()->try_create)
 		return 0;
 	r = virt_open(hypervisor_get()->system_uri, &conn, err);
 	if (r < 0)
@@ -342,7 +342,7 @@ static int try_start(struct json_object *args, struct json_object *reply,
 	r = make_trial_xml(xml, &trial, err);
 	if (r < 0)
 		return r;
-	return virt_try_create(conn, trial, err);
+	return hypervisor_get()->try_create(conn, trial, err);
 }
 
 const struct node_op readiness_op_try_start = { "try-start", try_start };

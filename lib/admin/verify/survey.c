@@ -209,9 +209,8 @@ static int survey_drbd_resync(const struct survey *survey, struct ferry_error *e
 		     "a resync of DRBD resource %s can miss writes", name);
 		advise(survey,
 		       "%sonce all nodes have DRBD 9.3 and drbd-utils 9.32, put \"%s no;\" into "
-		       "the "
-		       "disk section of common on each, and run there: drbdadm peer-device-options "
-		       "all",
+		       "the disk section of common on each, and run there: drbdadm "
+		       "peer-device-options all",
 		       r & DRBD_IN_UTILS ? "" : "upgrade drbd-utils; ", DRBD_RESYNC_OPTION);
 		break;
 	}
@@ -365,7 +364,7 @@ static int survey_versions(const struct survey *survey, struct ferry_error *err)
 static int survey_agents(const struct survey *survey, struct ferry_error *err)
 {
 	struct json_object *types = json_object_object_get(survey->args, "agents");
-	const char *missing_hook = setup_describe_missing_hook();
+	g_autofree char *missing_hook = setup_describe_missing_hook();
 
 	for (size_t i = 0; i < json_array_length(types); i++) {
 		const char *type = json_string_at(types, i);
@@ -493,9 +492,7 @@ static int survey_memory(const struct survey *survey, struct ferry_error *err)
 	memory = json_add_object(survey->reply, "memory");
 	json_add_u64(memory, "available",
 		     proc_parse_field(info, "MemAvailable:") / 1024 + unassigned_mib);
-	/* Under Xen, Linux knows only the memory of dom0. */
-	if (hypervisor_has(HYPERVISOR_HOLD))
-		json_add_u64(memory, "total", proc_parse_field(info, "MemTotal:") / 1024);
+	json_add_u64(memory, "total", virt_shared_memory() / MIB);
 	json_add_u64(memory, "huge_pages", count_free_huge_pages());
 	return 0;
 }

@@ -83,34 +83,13 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 	}
 }
 
-/*
- * Refuse a Xen guest with a disk that dom0 caches. libvirt makes such a check only for QEMU. See
- * doc/design/xen.md.
- */
-static int check_uncached(const struct vm_ctx *vm, struct ferry_error *err)
-{
-	ferry_autofree struct domxml *def = NULL;
-	const struct domxml_disk *disk;
-	int r = virt_get_live_def(vm->dom, &def, err);
-
-	if (r < 0)
-		return r;
-	disk = domxml_find_cached_disk(def);
-	if (!disk)
-		return 0;
-	return error_fail(err, EINVAL,
-			  "%s: dom0 caches its disk %s, so a live migration would lose writes; use "
-			  "a raw block device with the driver phy, or set allow-migrate=false",
-			  vm->domain, disk->target);
-}
-
 int migration_check(struct migration_worker *worker, struct ferry_error *err)
 {
 	const struct storage_driver *storage = storage_driver(worker->vm.opts);
 	int r = check_guest(worker, err);
 
-	if (r == 0 && !hypervisor_has(HYPERVISOR_HOLD))
-		r = check_uncached(&worker->vm, err);
+	if (r == 0)
+		r = virt_check_migration(worker->vm.dom, err);
 	if (r < 0)
 		return r;
 	if (!storage_node_allowed(worker->vm.opts, worker->target))

@@ -46,25 +46,6 @@ bool vm_backup_is_locked(const char *domain)
 	return statefile_is_locked(&backup_lock, domain, LOCK_SH);
 }
 
-/*
- * Return the guest's job, ignoring a start and an incoming migration. This reads the status file
- * where possible, because libvirt's API would wait for QEMU, which may be busy with the job.
- */
-static enum virt_job current_job(const struct vm_ctx *vm)
-{
-	struct domstatus status;
-
-	if (!hypervisor_has(HYPERVISOR_JOB_STATUS)) {
-		if (vm->info.state == VIRT_RUNNING && virt_job_active(vm->dom, NULL) == 1)
-			return VIRT_JOB_UNKNOWN;
-		return VIRT_JOB_NONE;
-	}
-	if (!virt_status_active(vm->domain, &status) || status.job == VIRT_JOB_START ||
-	    status.job == VIRT_JOB_MIGRATION_IN)
-		return VIRT_JOB_NONE;
-	return status.job;
-}
-
 int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err)
 {
 	return error_fail(err, EBUSY,
@@ -96,7 +77,7 @@ static void abort_own_backup(const struct vm_ctx *vm)
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
 		  struct ferry_error *err)
 {
-	enum virt_job job = current_job(vm);
+	enum virt_job job = virt_current_job(vm->domain, vm->dom, vm->info.state);
 	bool suspended = vm->info.state == VIRT_PMSUSPENDED;
 
 	call_or_warn(vm_cross_revoke, vm->domain);
@@ -122,7 +103,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		if (suspended && job == VIRT_JOB_NONE)
 			virt_wake_up(vm->dom, NULL);
 		deadline_sleep(deadline, POLL_MS);
-		job = current_job(vm);
+		job = virt_current_job(vm->domain, vm->dom, vm->info.state);
 		r = vm_ctx_connect(vm, err);
 		if (r < 0)
 			return r;

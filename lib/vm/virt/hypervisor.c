@@ -102,6 +102,23 @@ uint64_t virt_unassigned_memory(void)
 	return hypervisor_get()->unassigned_memory ? hypervisor_get()->unassigned_memory() : 0;
 }
 
+uint64_t virt_shared_memory(void)
+{
+	return hypervisor_get()->shared_memory ? hypervisor_get()->shared_memory() : 0;
+}
+
+enum virt_job virt_current_job(const char *domain, struct virt_dom *dom, enum virt_state state)
+{
+	return hypervisor_get()->current_job(domain, dom, state);
+}
+
+int virt_check_migration(struct virt_dom *dom, struct ferry_error *err)
+{
+	if (!hypervisor_get()->check_migration)
+		return 0;
+	return hypervisor_get()->check_migration(dom, err);
+}
+
 int virt_undo_suspend(struct virt_dom *dom, struct ferry_error *err)
 {
 	if (!hypervisor_get()->undo_suspend)

@@ -2,7 +2,8 @@
 /*
  * How hypervisors differ, and what libvirt's API does not cover: their processes or domains, and
  * the private files of their libvirt drivers. The virt_*() functions below dispatch to the selected
- * driver, which is QEMU's or Xen's. Other code asks for a feature, never for a hypervisor.
+ * driver, which is QEMU's or Xen's. Where both do a thing in different ways, the driver has an
+ * operation. A feature says what only one can do. Other code never asks for a hypervisor.
  *
  * An instance is what runs a domain: QEMU's process, or Xen's domain. It has a positive ID, which
  * is a process ID only with QEMU. IDs are reused, so an opaque start value tells instances apart.
@@ -22,29 +23,24 @@
 
 #define HYPERVISOR_SAVE_HEADER_MAX 128
 
+struct virt_conn;
 struct virt_dom;
 struct virt_info;
 
 enum hypervisor_feature {
 	/* A paused domain can be saved and migrated. Gates need that. */
 	HYPERVISOR_HOLD = 1 << 0,
-	/* A save takes flags and XML, and a restore takes XML. */
-	HYPERVISOR_SAVE_OPTIONS = 1 << 1,
-	/* A start can ignore a managed save image (VIR_DOMAIN_START_FORCE_BOOT). */
-	HYPERVISOR_FORCE_BOOT = 1 << 2,
 	/* Disks can be copied while the domain runs, also in a migration. */
-	HYPERVISOR_BLOCK_COPY = 1 << 3,
+	HYPERVISOR_BLOCK_COPY = 1 << 1,
 	/* A migration has statistics, limits, convergence, parallel streams, and TLS of its own. */
-	HYPERVISOR_MIGRATION_CONTROL = 1 << 4,
-	HYPERVISOR_GUEST_AGENT = 1 << 5,
+	HYPERVISOR_MIGRATION_CONTROL = 1 << 2,
+	HYPERVISOR_GUEST_AGENT = 1 << 3,
 	/* libvirt keeps UEFI variables and TPM state for a domain. */
-	HYPERVISOR_FIRMWARE_STATE = 1 << 6,
+	HYPERVISOR_FIRMWARE_STATE = 1 << 4,
 	/* A reboot keeps the instance, and the live metadata. Else libvirt creates a new one. */
-	HYPERVISOR_RESET = 1 << 7,
-	/* The status file names the domain's job. */
-	HYPERVISOR_JOB_STATUS = 1 << 8,
+	HYPERVISOR_RESET = 1 << 5,
 	/* libvirt leaves out a missing image whose startupPolicy allows that. */
-	HYPERVISOR_STARTUP_POLICY = 1 << 9,
+	HYPERVISOR_STARTUP_POLICY = 1 << 6,
 };
 
 struct hypervisor_driver {
@@ -60,9 +56,19 @@ struct hypervisor_driver {
 	const char *managed_save_dir; /* has NAME.save */
 	const char *native_format; /* for virConnectDomainXMLToNative() */
 	const char *inert_interface; /* an <interface type=> for which that creates no device */
+	const char *hook; /* the path of Ferry's hook for this libvirt driver */
+	const char *without_hook; /* a clause that says what follows if that is missing */
+	unsigned int boot_flags; /* for virDomainCreateWithFlags(): ignore a managed save */
+	unsigned int undefine_flags; /* for virDomainUndefineFlags(): keep the firmware state */
 
 	/* Xen only. Returns 1 if this kernel is its dom0, 0 if not, or -errno. */
 	int (*runs_this_host)(void);
+
+	/*
+	 * Save the domain to the FIFO at PATH, uncompressed. XML, unless NULL, replaces the
+	 * domain's if libvirt can do that. 0, or -1 with libvirt's last error.
+	 */
+	int (*save)(struct virt_dom *dom, const char *path, const char *xml);
 
 	/*
 	 * Bytes that libvirt rewrites at the end of a save, at most HYPERVISOR_SAVE_HEADER_MAX; or
@@ -72,7 +78,7 @@ struct hypervisor_driver {
 	int (*finish_save_header)(void *header, struct ferry_error *err);
 
 	/*
-	 * Replace the XML in a save image, for a driver without HYPERVISOR_SAVE_OPTIONS. Consumes
+	 * Replace the XML in a save image, or NULL if libvirt's save and restore do. Consumes
 	 * the image's header and XML through READ, which reads exactly LEN bytes and returns 0 or
 	 * -errno. Returns a new header followed by XML, which the caller frees, or NULL on error.
 	 */
@@ -90,6 +96,9 @@ struct hypervisor_driver {
 	/* Ask the domain's job to end. 0, or -1 with libvirt's last error. */
 	int (*abort_job)(struct virt_dom *dom);
 
+	/* Optional: create a paused domain and destroy it, also if the caller dies. 0 or -errno. */
+	int (*try_create)(struct virt_conn *conn, const char *xml, struct ferry_error *err);
+
 	/* The rest are described at the functions that call them. Those at the end are optional. */
 	pid_t (*find_instance)(const char *domain, const char *uuid);
 	int (*instance_start)(pid_t id, uint64_t *ret_start);
@@ -99,8 +108,12 @@ struct hypervisor_driver {
 	int (*instance_kill)(pid_t id, struct ferry_deadline deadline, struct ferry_error *err);
 	uint64_t (*instance_memory)(pid_t id);
 	enum virt_state (*query_state)(struct virt_dom *dom);
+	enum virt_job (*current_job)(const char *domain, struct virt_dom *dom,
+				     enum virt_state state);
 
 	uint64_t (*unassigned_memory)(void);
+	uint64_t (*shared_memory)(void);
+	int (*check_migration)(struct virt_dom *dom, struct ferry_error *err);
 	int (*undo_suspend)(struct virt_dom *dom, struct ferry_error *err);
 	struct domlog_position (*log_position)(const char *domain);
 	bool (*log_migrated)(const char *domain, const struct domlog_position *since);
@@ -165,6 +178,15 @@ uint64_t virt_instance_memory(pid_t id);
 
 /* The bytes of free memory that the hypervisor keeps outside Linux; 0 if none or unknown. */
 uint64_t virt_unassigned_memory(void);
+
+/* The bytes of memory from which domains take theirs as they use it; 0 if none or unknown. */
+uint64_t virt_shared_memory(void);
+
+/* The job of a domain in STATE, ignoring a start and an incoming migration. DOM may be NULL. */
+enum virt_job virt_current_job(const char *domain, struct virt_dom *dom, enum virt_state state);
+
+/* Check what libvirt omits before a live migration. Returns 0, -EINVAL or another -errno. */
+int virt_check_migration(struct virt_dom *dom, struct ferry_error *err);
 
 /*
  * Resume a local domain if it is VIRT_STRANDED; otherwise do nothing. This is safe, because that

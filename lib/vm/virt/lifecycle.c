@@ -181,23 +181,9 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 	return 0;
 }
 
-int virt_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err)
-{
-	const unsigned int flags = VIR_DOMAIN_START_PAUSED | VIR_DOMAIN_START_AUTODESTROY;
-	virDomainPtr created = libvirt.virDomainCreateXML(conn->conn, xml, flags);
-	virt_autodom struct virt_dom *dom = NULL;
-
-	if (!created)
-		return virt_api_error(err, "cannot create the domain");
-	dom = virt_dom_wrap(created);
-	return virt_destroy(dom, err);
-}
-
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 {
-	const unsigned int flags =
-		VIR_DOMAIN_START_PAUSED |
-		(hypervisor_has(HYPERVISOR_FORCE_BOOT) ? VIR_DOMAIN_START_FORCE_BOOT : 0);
+	const unsigned int flags = VIR_DOMAIN_START_PAUSED | hypervisor_get()->boot_flags;
 	ferry_autoclose int lock = virt_lock_start_by_name(libvirt.virDomainGetName(dom->dom));
 	struct virt_conn conn = { libvirt.virDomainGetConnect(dom->dom) };
 	virt_autodom struct virt_dom *active = NULL;
@@ -236,10 +222,7 @@ int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err
 
 int virt_undefine(struct virt_dom *dom, struct ferry_error *err)
 {
-	const unsigned int keep = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM;
-	const unsigned int flags = hypervisor_has(HYPERVISOR_FIRMWARE_STATE) ? keep : 0;
-
-	if (libvirt.virDomainUndefineFlags(dom->dom, flags) < 0)
+	if (libvirt.virDomainUndefineFlags(dom->dom, hypervisor_get()->undefine_flags) < 0)
 		return virt_api_error(err, "cannot undefine the domain");
 	return 0;
 }

@@ -29,6 +29,8 @@
 #define SWITCHOVER_POLLS 50
 #define SWITCHOVER_POLL_MS 20
 
+#define IMAGE_FORMAT "image_format" /* VIR_DOMAIN_SAVE_PARAM_IMAGE_FORMAT, since libvirt 11.2 */
+
 /* struct _virQEMUSaveHeader, in libvirt's src/qemu/qemu_saveimage.h */
 #define SAVE_HEADER_SIZE 92
 #define SAVE_MAGIC_SIZE 16
@@ -321,6 +323,56 @@ static uint64_t qemu_resident_memory(pid_t pid)
 	return proc_read_size(path, "RssAnon:");
 }
 
+static uint64_t qemu_shared_memory(void)
+{
+	return proc_read_size("/proc/meminfo", "MemTotal:");
+}
+
+/* This reads the status file, because libvirt's API would wait for a QEMU that is busy. */
+static enum virt_job qemu_current_job(const char *domain, struct virt_dom *dom,
+				      enum virt_state state)
+{
+	struct domstatus status;
+
+	if (!virt_status_active(domain, &status) || status.job == VIRT_JOB_START ||
+	    status.job == VIRT_JOB_MIGRATION_IN)
+		return VIRT_JOB_NONE;
+	return status.job;
+}
+
+/*
+ * Override save_image_format in qemu.conf: "sparse" needs a seekable file, and a compressed image
+ * would be compressed twice. Older libvirt rejects the parameter without side effects.
+ */
+static int qemu_save(struct virt_dom *dom, const char *path, const char *xml)
+{
+	virTypedParameterPtr params = NULL;
+	int n = 0, size = 0, r = -1;
+
+	if (libvirt.virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE, path) ==
+		    0 &&
+	    (!xml || libvirt.virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_DXML,
+						     xml) == 0) &&
+	    libvirt.virTypedParamsAddString(&params, &n, &size, IMAGE_FORMAT, "raw") == 0)
+		r = libvirt.virDomainSaveParams(dom->dom, params, n, VIR_DOMAIN_SAVE_PAUSED);
+	libvirt.virTypedParamsFree(params, n);
+	if (r < 0 && virt_api_errno() == VIR_ERR_ARGUMENT_UNSUPPORTED)
+		r = libvirt.virDomainSaveFlags(dom->dom, path, xml, VIR_DOMAIN_SAVE_PAUSED);
+	return r;
+}
+
+static int qemu_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err)
+{
+	const unsigned int flags = VIR_DOMAIN_START_PAUSED | VIR_DOMAIN_START_AUTODESTROY;
+	virDomainPtr created = libvirt.virDomainCreateXML(conn->conn, xml, flags);
+	virt_autodom struct virt_dom *dom = NULL;
+
+	if (!created)
+		return virt_api_error(err, "cannot create the domain");
+	dom = virt_dom_wrap(created);
+	return virt_destroy(dom, err);
+}
+
 const struct hypervisor_driver qemu_driver = {
 	.name = "QEMU",
 	.instance_name = "QEMU process",
@@ -334,16 +386,24 @@ const struct hypervisor_driver qemu_driver = {
 	.managed_save_dir = QEMU_LIB_DIR "/save",
 	.native_format = "qemu-argv",
 	.inert_interface = "user",
+	.hook = "/etc/libvirt/hooks/qemu.d/ferry",
+	.without_hook = "migrations have more downtime",
+	.boot_flags = VIR_DOMAIN_START_FORCE_BOOT,
+	.undefine_flags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM,
+	.save = qemu_save,
 	.save_header_size = SAVE_HEADER_SIZE,
 	.finish_save_header = qemu_finish_save_header,
 	.is_alive = qemu_is_alive,
 	.abort_job = qemu_abort_job,
+	.try_create = qemu_try_create,
 	.find_instance = qemu_find_process,
 	.instance_start = qemu_start_time,
 	.instance_alive = proc_alive,
 	.instance_wait_gone = proc_wait_gone,
 	.instance_kill = proc_terminate,
 	.instance_memory = qemu_resident_memory,
+	.current_job = qemu_current_job,
+	.shared_memory = qemu_shared_memory,
 	.log_position = qemu_log_position,
 	.log_migrated = qemu_log_migrated,
 	.log_started = qemu_log_started,

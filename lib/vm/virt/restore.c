@@ -251,7 +251,7 @@ int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
 			return r;
 	}
 	xml = completed ? completed : xml;
-	if (!xml || hypervisor_has(HYPERVISOR_SAVE_OPTIONS)) {
+	if (!xml || !hypervisor_get()->replace_save_xml) {
 		if (libvirt.virDomainRestoreFlags(conn->conn, path, xml, VIR_DOMAIN_SAVE_PAUSED) <
 		    0)
 			return virt_api_error(err, "cannot restore the domain");

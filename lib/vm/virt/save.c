@@ -13,7 +13,6 @@
 #include "lib/vm/virt/fifo.h"
 #include "lib/vm/virt/save.h"
 
-#define IMAGE_FORMAT "image_format" /* VIR_DOMAIN_SAVE_PARAM_IMAGE_FORMAT, since libvirt 11.2 */
 #define LATCH_POLL_MS 2
 
 struct virt_save {
@@ -30,29 +29,9 @@ struct virt_save {
 	bool has_data, eof;
 };
 
-/*
- * Override save_image_format in qemu.conf: "sparse" needs a seekable file, and a compressed image
- * would be compressed twice. Older libvirt rejects the parameter without side effects.
- */
 static int save_call(struct virt_fifo *fifo)
 {
-	virTypedParameterPtr params = NULL;
-	int n = 0, size = 0, r = -1;
-
-	if (!hypervisor_has(HYPERVISOR_SAVE_OPTIONS))
-		return libvirt.virDomainSaveFlags(fifo->dom, fifo->path, NULL, 0);
-	if (libvirt.virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE,
-					    fifo->path) == 0 &&
-	    (!fifo->dxml ||
-	     libvirt.virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_DXML,
-					     fifo->dxml) == 0) &&
-	    libvirt.virTypedParamsAddString(&params, &n, &size, IMAGE_FORMAT, "raw") == 0)
-		r = libvirt.virDomainSaveParams(fifo->dom, params, n, VIR_DOMAIN_SAVE_PAUSED);
-	libvirt.virTypedParamsFree(params, n);
-	if (r < 0 && virt_api_errno() == VIR_ERR_ARGUMENT_UNSUPPORTED)
-		r = libvirt.virDomainSaveFlags(fifo->dom, fifo->path, fifo->dxml,
-					       VIR_DOMAIN_SAVE_PAUSED);
-	return r;
+	return hypervisor_get()->save(&(struct virt_dom){ fifo->dom }, fifo->path, fifo->dxml);
 }
 
 static int start_save(struct virt_save *save, struct ferry_deadline deadline,

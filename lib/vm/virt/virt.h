@@ -116,7 +116,7 @@ int virt_get_live_def(struct virt_dom *dom, struct domxml **ret_def, struct ferr
 
 /*
  * Create a transient domain from XML, or start a defined one, paused. A managed save is ignored
- * only with HYPERVISOR_FORCE_BOOT.
+ * only by QEMU.
  */
 int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom **ret_dom,
 		       struct ferry_error *err);
@@ -136,9 +136,6 @@ int virt_confirm_migration(struct virt_dom *dom, const char *migration, struct f
 
 /* Resume the domain if its incoming flag (metadata.h) asks for that. Then remove the flag. */
 int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err);
-
-/* QEMU only: create a paused domain and destroy it. If the caller dies, libvirt destroys it. */
-int virt_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err);
 
 /* Delete the managed save image that libvirt keeps for a defined domain. */
 int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err);

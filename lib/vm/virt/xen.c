@@ -239,6 +239,38 @@ static enum virt_state xen_query_state(struct virt_dom *dom)
 
 /* Jobs */
 
+/* The status file does not name the job, and libvirt's API does not tell its kind. */
+static enum virt_job xen_current_job(const char *domain, struct virt_dom *dom,
+				     enum virt_state state)
+{
+	if (dom && state == VIRT_RUNNING && virt_job_active(dom, NULL) == 1)
+		return VIRT_JOB_UNKNOWN;
+	return VIRT_JOB_NONE;
+}
+
+static int xen_save(struct virt_dom *dom, const char *path, const char *xml)
+{
+	return libvirt.virDomainSaveFlags(dom->dom, path, NULL, 0);
+}
+
+/* Refuse a disk that dom0 caches. libvirt makes such a check only for QEMU. */
+static int xen_check_migration(struct virt_dom *dom, struct ferry_error *err)
+{
+	ferry_autofree struct domxml *def = NULL;
+	const struct domxml_disk *disk;
+	int r = virt_get_live_def(dom, &def, err);
+
+	if (r < 0)
+		return r;
+	disk = domxml_find_cached_disk(def);
+	if (!disk)
+		return 0;
+	return error_fail(err, EINVAL,
+			  "%s: dom0 caches its disk %s, so a live migration would lose writes; use "
+			  "a raw block device with the driver phy, or set allow-migrate=false",
+			  def->name, disk->target);
+}
+
 /*
  * Whether PID is the libxl-save-helper of domain ID. The helper's arguments are "--save-domain
  * STREAM_FD CONTROL_FD ID ...".
@@ -369,7 +401,10 @@ const struct hypervisor_driver xen_driver = {
 	.managed_save_dir = "/var/lib/libvirt/libxl/save",
 	.native_format = "xen-xl",
 	.inert_interface = "ethernet",
+	.hook = "/etc/libvirt/hooks/libxl.d/ferry",
+	.without_hook = "nothing refuses virsh start",
 	.runs_this_host = xen_is_dom0,
+	.save = xen_save,
 	.replace_save_xml = xen_replace_save_xml,
 	.is_alive = xen_is_alive,
 	.amend_info = xen_amend_info,
@@ -381,6 +416,8 @@ const struct hypervisor_driver xen_driver = {
 	.instance_kill = xen_instance_kill,
 	.instance_memory = xen_instance_memory,
 	.query_state = xen_query_state,
+	.current_job = xen_current_job,
+	.check_migration = xen_check_migration,
 	.unassigned_memory = xen_unassigned_memory,
 	.undo_suspend = xen_undo_suspend,
 };
