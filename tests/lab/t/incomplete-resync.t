@@ -99,15 +99,16 @@ ok "which starts a resync" traced "$since" "ferry-drbd demote resync-started vm1
 ok "the marks go" wait_until "that" 60 no has_marks
 is "the block has been copied" "$(read_block node2)" "$(read_block node1)"
 
+good=$(read_block node1)
 { damage_block && on node1 'drbdadm verify vm1/0'; } >/dev/null
 must "it is marked while both are Secondary" wait_until "that" 60 has_marks
-wait_until "the verification's end" 60 on node1 '! drbdsetup status vm1 | grep -q Verify'
+must "the verification ends" wait_until "that" 60 on node1 '! drbdsetup status vm1 | grep -q Verify'
 since=$(now_ms)
 log_bad_end
 must "the source is stopped" on node1 'ferry-drbd stop --drbd-resource vm1'
 ok "which starts a resync" traced "$since" "ferry-drbd stop resync-started vm1"
 must "it starts again" on node1 'ferry-drbd start --drbd-resource vm1'
-wait_until "the resync" 60 redundant vm1
-is "the block has been copied" "$(read_block node2)" "$(read_block node1)"
+ok "the resync ends" wait_until "that" 60 redundant vm1
+is "both have the good block" "$(read_block node1) $(read_block node2)" "$good $good"
 none "no action has failed" failures
 test_end

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Process identity and liveness. */
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
 #include <setjmp.h>
@@ -9,8 +10,10 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -162,6 +165,26 @@ static void test_has_open(void **state)
 	kill_and_reap(other);
 }
 
+static void test_has_device_open(void **state)
+{
+	char dir[] = "/tmp/ferry-proc.XXXXXX", path[64];
+	struct stat device = { .st_mode = S_IFBLK, .st_rdev = makedev(240, 1) };
+	int fd = -1;
+
+	(void)state;
+	snprintf(path, sizeof path, "%s/node", mkdtemp(dir));
+	if (mknod(path, S_IFBLK, device.st_rdev) == 0)
+		fd = open(path, O_PATH);
+	unlink(path);
+	rmdir(dir);
+	if (fd < 0)
+		skip();
+	assert_true(proc_has_open(getpid(), &device));
+	device.st_rdev = makedev(240, 2);
+	assert_false(proc_has_open(getpid(), &device));
+	close(fd);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -171,6 +194,7 @@ int main(void)
 		cmocka_unit_test(test_wait_gone),
 		cmocka_unit_test(test_urgent),
 		cmocka_unit_test(test_has_open),
+		cmocka_unit_test(test_has_device_open),
 		cmocka_unit_test(test_thread_outlives_leader),
 	};
 
