@@ -16,6 +16,7 @@
 #include "lib/vm/guest/qemu_ga.h"
 #include "lib/vm/guest/resume_policy_file.h"
 #include "lib/vm/resource/checkpoint.h"
+#include "lib/vm/resource/libvirt_jobs.h"
 #include "lib/vm/resource/replicate.h"
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/host_info.h"
@@ -340,6 +341,14 @@ static int save_running(struct vm_ctx *vm, struct ferry_error *err)
 	return save_guest(vm, &name, false, err);
 }
 
+/* If libvirtd has died in a save, a guest that suspended itself for that is still suspended. */
+static int end_suspension(struct vm_ctx *vm, struct ferry_error *err)
+{
+	if (vm->info.state != VIRT_PMSUSPENDED && vm->info.state != VIRT_STRANDED)
+		return 0;
+	return vm_await_idle(vm, true, deadline_half(vm->opts->deadline), err);
+}
+
 /* Resume a guest that a failed save has left held, and refresh VM->info. Failures are logged. */
 static void resume_after_failure(struct vm_ctx *vm)
 {
@@ -349,7 +358,7 @@ static void resume_after_failure(struct vm_ctx *vm)
 	/* The save may have taken long: read the owner record again. */
 	if (vm->guest.shared)
 		owner_shared_set_caching(vm->guest.shared, false);
-	if (vm_ctx_connect(vm, &err) == 0)
+	if (vm_ctx_connect(vm, &err) == 0 && end_suspension(vm, &err) == 0)
 		held = vm->info.meta.state == RUN_META_HELD &&
 		       (vm->info.state == VIRT_PAUSED_USER || vm->info.state == VIRT_RUNNING);
 	if (held && vm->info.state == VIRT_RUNNING && vm->info.meta.user_paused)

@@ -250,6 +250,11 @@ static bool insists_on_checkpoint(const struct vm_opts *opts)
 	return opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails && !opts->rescue;
 }
 
+static bool may_run_again(enum virt_state state)
+{
+	return domstate_leave_alone(state) || state == VIRT_STRANDED;
+}
+
 /* Whether on_full=fail forbids destroying the guest in its present state. Needs no libvirtd. */
 static bool must_keep_memory(const struct vm_ctx *vm)
 {
@@ -260,7 +265,7 @@ static bool must_keep_memory(const struct vm_ctx *vm)
 		return false;
 	if (status.state == VIRT_SHUTTING_DOWN ||
 	    (status.state != VIRT_RUNNING && status.state != VIRT_PAUSED_IOERROR &&
-	     !domstate_leave_alone(status.state)))
+	     !may_run_again(status.state)))
 		return false;
 	return status.meta.state == RUN_META_HELD ||
 	       (saving && status.meta.state != RUN_META_RESERVED);
@@ -363,7 +368,7 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 			return shut_down(vm, err);
 		break;
 	default:
-		if (domstate_leave_alone(vm->info.state) && must_keep_memory(vm))
+		if (may_run_again(vm->info.state) && must_keep_memory(vm))
 			return error_fail(err, EBUSY, "%s: cannot save while %s (on_full='fail')",
 					  vm->domain, virt_state_name(vm->info.state));
 		break;
