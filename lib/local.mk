@@ -294,6 +294,7 @@ libferry_a_SOURCES += \
 	lib/container/bundle.h \
 	lib/container/checkpoint.c \
 	lib/container/checkpoint.h \
+	lib/container/checkpoint_priv.h \
 	lib/container/command.c \
 	lib/container/container.c \
 	lib/container/container.h \
@@ -304,6 +305,7 @@ libferry_a_SOURCES += \
 	lib/container/fingerprint.h \
 	lib/container/guest.c \
 	lib/container/guest.h \
+	lib/container/load.c \
 	lib/container/name.c \
 	lib/container/name.h \
 	lib/container/network.c \
@@ -311,6 +313,7 @@ libferry_a_SOURCES += \
 	lib/container/oci.c \
 	lib/container/podman.c \
 	lib/container/podman_inspect.c \
+	lib/container/save.c \
 	lib/container/shares.c \
 	lib/container/shares.h \
 	lib/container/validate.c \
