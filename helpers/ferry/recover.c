@@ -128,8 +128,12 @@ int cmd_recover(const struct cli *cli, struct params *options, struct ferry_erro
 
 		if (migrating || options->discard || !cross_is_cluster_node())
 			return recover_cross_cluster(cli, options, unfinished[0], err);
-		/* This cluster manages the guest again, so go on to look for other failures. */
-		call_or_warn(recover_cross_cluster, cli, options, unfinished[0]);
+		/* This cluster manages the guest again, so also look for other failures. */
+		r = recover_cross_cluster(cli, options, unfinished[0], err);
+		if (r < 0 && !options->force)
+			call_or_warn(recover_in_cluster, cli, options);
+		if (r < 0 || options->force)
+			return r;
 	}
 	if (options->force)
 		return cli_refuse(cli, "force", err,
