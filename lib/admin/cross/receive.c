@@ -420,6 +420,10 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	r = cross_unpack_nvram(end, message, err);
 	if (r < 0)
 		return r;
+	/* A running guest's QEMU would write them when it resumes. */
+	if (record->stopped && record->new_nvram[0] && !record->nvram_sum)
+		return error_fail(err, ENODATA,
+				  "its UEFI variables have not arrived; migrate it while it runs");
 	if (!record->conv.has_replica) {
 		r = cross_bar_definition(end, err);
 		if (r < 0)
