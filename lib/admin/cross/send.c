@@ -519,7 +519,7 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 
 /*
  * libvirt does not know every shared file system, and the flag that overrules it also skips its
- * check of the cache mode. So that flag is used only if no shared disk has a cache.
+ * check of the cache mode. So that flag is used only if no cache can hide a write.
  */
 static int check_caches(struct sender *sender, struct ferry_error *err)
 {
@@ -544,7 +544,7 @@ static int check_caches(struct sender *sender, struct ferry_error *err)
 		shared++;
 		direct += g_str_equal(cache, "none") || g_str_equal(cache, "directsync");
 	}
-	sender->others_shared = shared > 0 && direct == shared;
+	sender->others_shared = shared > 0 && (direct == shared || sender->end.record.stopped);
 	return 0;
 }
 
@@ -767,7 +767,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 		disks[i] = sender->plan.disks[i].target;
 	r = virt_migrate(sender->end.guest.dom, &migration, sender->end.opts->deadline, NULL, err);
 	if (r < 0 && strstr(err->text, "Unsafe migration"))
-		g_strlcat(err->text, "; give the shared disks cache='none', and restart the guest",
+		g_strlcat(err->text, "; give the shared disks cache='none', or stop the guest",
 			  sizeof err->text);
 	if (r == 0 && !record->sent) {
 		uint64_t start;

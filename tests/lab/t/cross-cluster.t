@@ -138,8 +138,11 @@ copies() {
 	stop_if_failed
 	delete_storage "$1"
 }
-on -t 300 node6 'crm_resource -r vm1 -p stop_mode -v destroy && crm_resource --wait &&
-	crm -w resource stop vm1' >/dev/null 2>&1
+stop_guest() {
+	on -t 300 "$1" 'crm_resource -r vm1 -p stop_mode -v destroy && crm_resource --wait &&
+		crm -w resource stop vm1' >/dev/null 2>&1
+}
+stop_guest node6
 at=$(nodes_printing "node5 node6" ^Primary 'drbdadm role vm1')
 last=$(read_sector "$at" '$(drbdadm sh-dev vm1/0)')
 cross_migrate "node$((11 - ${at#node}))" node1
@@ -157,9 +160,7 @@ none "... and nothing else" left_by_rollback "$at" node1
 copies "a stopped guest is copied to another cluster" "$at" node1
 copies "... and from there to a host" node1 node4
 is "... without having run" "$(sector_on node4)" "$last"
-# Its gate has implied this cache mode. It needs that below, where libvirt sees no shared storage.
-on node4 'virsh dumpxml vm1 | sed "s/<driver /&cache=\"none\" /" | virsh -q define /dev/stdin &&
-	virsh -q start vm1 && virsh -q autostart vm1' >/dev/null
+on node4 'virsh -q start vm1 && virsh -q autostart vm1' >/dev/null
 must "... and boots with its data" guest_goes_on node4 rebooted
 
 for node in node1 node2 node5 node6; do shared_mount $node; done
@@ -167,9 +168,16 @@ on node1 'virsh -q pool-create-as nas dir --target /srv/shared' >/dev/null
 moves "to a cluster's shared pool" node4 node1 /srv/shared/vm1-vda.qcow2 --pool nas
 none "... and leaves no definition in libvirt" \
 	matching vm1 on node1 'virsh -q list --all --persistent --name'
-moves "between clusters that share the image" node1 node6 /srv/shared/vm1-vda.qcow2
+# That file system has no direct I/O, and libvirt does not know it. virt/sameness has one with it.
+cross_migrate node1 node6
+expect_result "refused: a running guest that caches a shared image" 1 "Unsafe.*stop the guest"
+ok "... which goes on" guest_goes_on node1
+stop_guest node1
+copies "it moves between those clusters while it is stopped" node1 node6
 expect_result "... which is not copied" 0 "vda: /srv/shared/vm1-vda.qcow2 is shared"
 is "... and both nodes may run it" "$(on node6 'crm_resource -r vm1 -g peers')" "node6 node5"
+on node6 'crm_resource --move -r vm1 -N node6 && crm resource start vm1' >/dev/null 2>&1
+ok "... and it boots there with its data" guest_goes_on node6 rebooted
 
 # node2 has another file where node4 and node1 share a read-only disk.
 shared_mount node4
