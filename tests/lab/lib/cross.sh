@@ -38,6 +38,12 @@ has_ticked() {
 		END { exit !ok }'
 }
 
+# is_ticking NODE: its sector there changes, so it is not that of an earlier boot
+is_ticking() {
+	ticking_first=$(sector_on "$1") && sleep 0.5 && ticking_next=$(sector_on "$1")
+	[ -n "$ticking_first" ] && [ -n "$ticking_next" ] && [ "$ticking_first" != "$ticking_next" ]
+}
+
 # running_on: print the nodes on which it is running. One that is off has none, but one must be on.
 running_on() {
 	running_nodes=$(for node in $NODES; do no node_is_on "$node" || echo "$node"; done)
@@ -55,7 +61,10 @@ has_data() {
 # guest_goes_on NODE [rebooted]: it runs only there, with its data, and with the same memory
 guest_goes_on() {
 	read -r goes_nonce goes_counter _ <"$FERRY_LAB_DIR/sector"
-	[ -z "${2:-}" ] || goes_nonce='' goes_counter=0
+	if [ -n "${2:-}" ]; then
+		wait_until "the new boot" 120 is_ticking "$1" || return 1
+		goes_nonce='' goes_counter=0
+	fi
 	goes_now=$(sector_on "$1" | cut -d' ' -f2)
 	[ -n "${2:-}" ] || [ "${goes_now:-0}" -lt "$goes_counter" ] || goes_counter=$goes_now
 	if ! wait_until "the guest's ticks" 60 has_ticked "$1" "$goes_nonce" "$goes_counter" ||

@@ -126,6 +126,7 @@ run_case() {
 	case $4:$outcome:$2 in
 	source-crash:source:* | target-crash:target:* | target-crash:*:arrived | \
 		target-crash:*:sent)
+		ok "$name: its disk can be read" test -n "$won"
 		# Unless its cluster has restarted it already.
 		[ "${won%% *}" != "$(cut -d' ' -f1 "$FERRY_LAB_DIR/sector")" ] ||
 			ok "$name: no write is lost" has_all_writes "$won" "$lost"
@@ -144,12 +145,11 @@ run_case() {
 in_doubt() {
 	from=$at to=node4 since=$(now_ms)
 	[ "$from" != node4 ] || to=node1
-	stopped=$to
 	inject "$to" ferry cross-arrived stop
 	{ cross_migrate "$from" "$to"; diag "$output"; } &
 	wait_until "the switchover" 240 traced "$since" "$from ferry migrate cross-sent"
 	cut_link node4 all
-	go_on
+	continue_helper "$to" ferry
 	wait $!
 	wait_until "both ends to give up" 240 is_quiet
 	none "in doubt, the guest runs nowhere" running_on

@@ -42,8 +42,8 @@ ok "... and has no QEMU" no has_qemu node1
 allow_slow_starts vm1
 # From here on, only DRBD has its state.
 on_each "$NODES" 'rm -rf /var/lib/libvirt/swtpm/* /var/lib/libvirt/qemu/nvram/*'
-admin -t 300 'crm_resource --move -r vm1 -N node2 && crm -w resource start vm1' >/dev/null 2>&1
-must "it starts" is_on vm1 node2
+admin -t 300 'crm_resource --move -r vm1 -N node2 && crm resource start vm1' >/dev/null 2>&1
+must "it starts" wait_until "that" 400 is_on gate-vm1 node2
 is "it boots with its latest state" "$(uefi_wait node2 0)" "state: keys 00 variable 03 tpm 03"
 is "and changes that" "$(uefi_key node2 w)" "state: keys 01 variable 04 tpm 04"
 

@@ -48,13 +48,14 @@ interrupted() {
 		cross_migrate "$2" "$3" --bandwidth 1
 		echo "$rc $output" >"$FERRY_LAB_DIR/output"
 	} &
-	wait_until "the copy" 180 traced "$since" "$2 ferry migrate cross-copying"
+	wait_until "the copy" 180 traced "$since" " cross-copying" "$2"
 	ok "$1" on "$2" "$4"
 	wait $!
 	wait_until "the end" 120 no on "$2" 'pgrep -x ferry'
 	ok "... leaves the guest running" guest_goes_on "$2"
 	ok "... and managed" is_managed_on "$2"
 	none "... and nothing else" left_by_rollback "$2" "$3"
+	stop_if_failed
 }
 interrupted "ferry cancel" node4 node1 '! ferry migrate vm1 --to-cluster node5 &&
 	ferry status 2>&1 | grep "vm1 to node1 is in progress" && ferry cancel vm1'
@@ -93,8 +94,8 @@ ok "it migrates within its new cluster" on -t 300 node1 'ferry migrate vm1'
 cross_migrate node1 node5
 expect_result "refused: the wrong node" 1 "vm1 is on node2; run this there"
 interrupted "Ctrl-C in a cluster" node2 node5 'for node in node1 node5 node6; do
-	ssh $node ferry status 2>&1 | grep "vm1: ferry migrate --to-cluster is running" || exit
-	done; pkill -INT -o -x ferry'
+	ssh -n $node ferry status 2>&1 | grep -m 1 "vm1: ferry migrate --to-cluster is running" &
+	done | wc -l | grep -x 3 && pkill -INT -o -x ferry'
 admin 'crm_resource -r vm1 -p migration_downtime -v 700' >/dev/null
 wait_cluster_idle
 moves "on to a second cluster" node2 node5 /dev/mapper/ferry-vm1-0
@@ -114,8 +115,8 @@ arrives_paused() {
 	delete_storage "$1"
 }
 since=$(now_ms)
-{ cross_migrate node4 node1 --bandwidth 4; diag "$output"; } &
-wait_until "the copy" 180 traced "$since" "node4 ferry migrate cross-copying"
+{ cross_migrate node4 node1 --bandwidth 1; diag "$output"; } &
+wait_until "the copy" 180 traced "$since" " cross-copying" node4
 ok "a guest that is paused in the copy" on node4 'virsh -q suspend vm1'
 wait $!
 arrives_paused node4 node1
@@ -151,7 +152,7 @@ cross_migrate "$at" node1 --dry-run
 expect_result "a dry run for a stopped guest" 0 "would be copied"
 since=$(now_ms)
 cross_migrate "$at" node1 --bandwidth 1 &
-wait_until "the copy" 180 traced "$since" "$at ferry migrate cross-copying"
+wait_until "the copy" 180 traced "$since" " cross-copying" "$at"
 ok "its copy is cancelled" on -t 300 "$at" 'ferry cancel vm1'
 wait $!
 ok "... which leaves it stopped" no has_qemu "$at"
