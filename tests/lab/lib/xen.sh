@@ -21,6 +21,7 @@ xen_install() (
 		gcc -std=gnu11 -O1 -Wall -Wextra -static -o "$root/init" \
 			"$FERRY_LAB/guest/linux-init.c" &&
 		cp "$MODULES/kernel/drivers/block/xen-blkfront.ko" "$root/modules/00.ko" &&
+		cp "$MODULES/kernel/drivers/net/xen-netfront.ko" "$root/modules/01.ko" &&
 		(cd "$root" && find . | cpio -o -H newc --quiet) >"$root/../guest.cpio" &&
 		cp "$BOOT/kernel" "$root/../guest" || exit 1
 	for node in $DATA_NODES; do
