@@ -265,6 +265,21 @@ gives "a paused one arrives" 0 "It is paused" migrate_late
 check "and can be resumed" on2 virsh -q resume vm1
 on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
 
+# --- Only a message carries a stopped guest's UEFI variables, and random ones do not fit into it.
+uefi="<loader type='pflash' readonly='yes'>/srv/shared/code</loader><nvram>/srv/local/vars</nvram>"
+truncate -s 1M /srv/shared/code
+head -c 1M /dev/urandom >/srv/local/vars
+domain_xml efi "$(image /srv/shared/private.img)" |
+	sed "s,</os>,$uefi&," | virsh -q define /dev/stdin >/dev/null
+gives "a stopped guest does not leave without its variables" 1 "variables have not arrived" \
+	ferry migrate efi --to-cluster node2
+truncate -s 64K /srv/local/vars
+sum=$(cksum </srv/local/vars)
+gives "it leaves with them" 0 "It is stopped" ferry migrate efi --to-cluster node2
+vars=$(on2 virsh dumpxml efi | xmllint --xpath 'string(//nvram)' -)
+is "and they are unchanged" "$(on2 cat "$vars" | cksum)" "$sum"
+on2 virsh -q undefine --nvram efi >/dev/null
+
 # --- Changes since the offer. The destination runs qemu-img after it, to create the copy.
 truncate -s 1M /srv/shared/late.img
 start "$(image /srv/shared/late.img)$(image /srv/local/vm1.img | sed s/vda/vdb/)"
