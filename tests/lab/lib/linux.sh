@@ -70,13 +70,14 @@ linux_agent_xml() {
 
 # linux_run NODE VM COMMAND: send it to the console shell of linux-agent.sh until acknowledged
 linux_run() {
+	# The console echoes the command, so the backslash keeps that from being the answer.
 	# shellcheck disable=SC2016 # expanded on the node
-	on -i "$1" 'read -r vm; read -r command; ack="ack $(date +%s%N)"
+	on -i "$1" 'read -r vm; read -r command; id=$(date +%s%N)
 		exec 3>"$(virsh ttyconsole "$vm")"; i=0
 		while [ $((i += 1)) -le 300 ]; do
-			[ $((i % 50)) != 1 ] || echo "$command; echo $ack" >&3
+			[ $((i % 50)) != 1 ] || echo "$command; echo ack\\-$id" >&3
 			sleep 0.1
-			! grep -aq "^$ack" "/var/log/$vm.console" || exit 0
+			! grep -aq "ack-$id" "/var/log/$vm.console" || exit 0
 		done
 		exit 1' <<-END
 	$2
