@@ -31,7 +31,8 @@ class Job:
 def live_groups():
     """Returns the process groups that have a member which is not a zombie."""
     groups = set()
-    for stat in Path("/proc").glob("[0-9]*/stat"):
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        stat = Path("/proc", pid, "stat")
         try:
             state, _, group = stat.read_bytes().rpartition(b")")[2].split()[:3]
         except (OSError, ValueError):
