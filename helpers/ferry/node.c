@@ -55,6 +55,7 @@ static const struct node_op *const operations[] = {
 	&definition_op_create,
 
 	&cross_op_retire,
+	&cross_op_saved,
 	&cross_op_started,
 	&definition_op_file,
 	&definition_op_origin,

@@ -103,3 +103,6 @@ extern const struct node_op cross_op_retire;
  * -ENODATA if "domain" may have run here in the last "age_ms".
  */
 extern const struct node_op cross_op_started;
+
+/* Waits until this node has a saved CIB, with the hold of "instance" unless that is "". */
+extern const struct node_op cross_op_saved;

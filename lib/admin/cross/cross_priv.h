@@ -148,6 +148,9 @@ bool cross_has_guest(const struct cross_end *end);
  */
 int cross_hold(struct cross_end *end, struct ferry_error *err);
 
+/* Check that those nodes answer, so that this is not found out only when the guest is paused. */
+int cross_check_hold(const struct cross_end *end, struct ferry_error *err);
+
 /*
  * End that maintenance, after a REFRESH of the resource's history if that is wanted. Returns -EBUSY
  * if another job holds the resource by now.

@@ -10,7 +10,8 @@
 #include "lib/util/log.h"
 #include "lib/vm/resource/migration_file.h"
 
-#define HOLD_TIMEOUT_MS 30000
+#define HOLD_TIMEOUT_MS 40000
+#define SAVE_TIMEOUT_MS 20000
 #define POLL_MS 10
 
 /* The nodes that have neither shut down nor been fenced. */
@@ -50,15 +51,57 @@ static int confirm_on(const char *node, const char *id, struct ferry_deadline de
 }
 
 /* Pacemaker saves the CIB in the background, and the hold must outlast a power loss. */
-static int await_saved(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+static int await_saved(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
 {
+	const char *id = json_get_string(args, "instance");
+
+	deadline = deadline_min(deadline, SAVE_TIMEOUT_MS);
 	do {
 		xml_autodoc xmlDoc *doc = NULL;
 
-		if (view_read_saved_cib(&doc) == 0 && is_held(doc, id))
+		if (view_read_saved_cib(&doc) == 0 && (!id[0] || is_held(doc, id)))
 			return 0;
 	} while (deadline_retry(deadline, POLL_MS));
 	return error_fail(err, ETIMEDOUT, "Pacemaker has not saved the CIB");
+}
+
+const struct node_op cross_op_saved = { "cross-saved", await_saved };
+
+/* Run cross_op_saved on every live node of CIB: any may be the first back after a power loss. */
+static int confirm_saved(xmlDoc *cib, const char *self, const char *id,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *args = JSON_STRINGS({ "instance", id });
+
+	xml_for_each_match (node, xmlDocGetRootElement(cib), LIVE_NODES) {
+		const char *name = cib_attr(node, "uname");
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		int r = 0;
+
+		if (!g_str_equal(name, self))
+			r = node_call(name, &cross_op_saved, args, deadline, NULL, &cause);
+		if (r < 0 && r != -ENOPKG) /* A node without Ferry cannot start it. */
+			return error_copy(err, &cause);
+	}
+	return node_call(NULL, &cross_op_saved, args, deadline, NULL, err);
+}
+
+int cross_check_hold(const struct cross_end *end, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(HOLD_TIMEOUT_MS);
+	xml_autodoc xmlDoc *cib = NULL;
+	char self[NAME_SIZE];
+	int r;
+
+	if (!end->record.conv.instance[0])
+		return 0;
+	r = pacemaker_local_node(deadline, self, err);
+	if (r == 0)
+		r = pacemaker_query(NULL, NULL, deadline, &cib, err);
+	if (r < 0)
+		return r;
+	return confirm_saved(cib, self, "", deadline, err);
 }
 
 int cross_hold(struct cross_end *end, struct ferry_error *err)
@@ -81,12 +124,11 @@ int cross_hold(struct cross_end *end, struct ferry_error *err)
 	r = resources_plan_remove(configuration, id, &resources, err);
 	if (r == 0)
 		r = resources_hold(configuration, &resources, deadline, err);
-	/* For this node, which has the lock, the saved CIB is the proof. */
 	xml_for_each_match (node, xmlDocGetRootElement(cib), LIVE_NODES)
 		if (r == 0 && !g_str_equal(cib_attr(node, "uname"), end->lock.entry.node))
 			r = confirm_on(cib_attr(node, "uname"), id, deadline, err);
 	if (r == 0)
-		r = await_saved(id, deadline, err);
+		r = confirm_saved(cib, end->lock.entry.node, id, deadline, err);
 	if (r == 0)
 		trace_event("cross-held", "%s", id);
 	return r;

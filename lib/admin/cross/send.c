@@ -880,6 +880,8 @@ int cross_send(const struct cross_request *request, const struct cross_opts *opt
 				 "%s cannot migrate a guest's disks; stop the guest, and copy them",
 				 hypervisor_get()->name);
 	r = open_end(&sender, err);
+	if (r == 0)
+		r = cross_check_hold(&sender.end, err);
 	if (r < 0)
 		return r;
 	r = find_guest(&sender, &failure);

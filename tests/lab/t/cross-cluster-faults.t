@@ -209,6 +209,8 @@ run_with_pacemaker() {
 	run_late_hold
 	enter_cluster
 	run_early_force
+	enter_cluster
+	run_unsaved_hold
 }
 
 # migrate_until EVENT [OPTION]: begin to migrate to node4, and stop the source at EVENT
@@ -299,6 +301,23 @@ run_early_force() {
 	ferry "$from" recover vm1
 	ok "--force before the source has its hold" guest_goes_on node4
 	none "... makes that give the guest up too" left_by_move "$from" node4
+	delete_storage "$from"
+	at=node4
+}
+
+# Pacemaker reads cib.last before it saves the CIB, so a FIFO there stands for a disk that hangs.
+run_unsaved_hold() {
+	migrate_until barred
+	last=/var/lib/pacemaker/cib/cib.last
+	on "$(peer_of "$from")" "mkfifo -m 666 $last.fifo && ln -f $last.fifo $last"
+	go_on
+	wait $migrating
+	is "there is no commit until the peer has saved the hold" \
+		"$(on node4 'virsh -q domstate vm1')" paused
+	on "$(peer_of "$from")" "rm $last && echo 1 1<>$last.fifo"
+	ferry "$from" recover vm1
+	ok "... and then it goes on at the target, with its memory" guest_goes_on node4
+	none "... and nothing is left" left_by_move "$from" node4
 	delete_storage "$from"
 	at=node4
 }

@@ -93,6 +93,10 @@ ok "it migrates within its new cluster" on -t 300 node1 'ferry migrate vm1'
 
 cross_migrate node1 node5
 expect_result "refused: the wrong node" 1 "vm1 is on node2; run this there"
+on node1 'mv /root/.ssh/authorized_keys /root/keys'
+cross_migrate node2 node5 --dry-run
+expect_result "refused: a peer that could not confirm the hold" 1 "^error: node1: .*ssh"
+on node1 'mv /root/keys /root/.ssh/authorized_keys'
 interrupted "Ctrl-C in a cluster" node2 node5 'for node in node1 node5 node6; do
 	ssh -n $node ferry status 2>&1 | grep -m 1 "vm1: ferry migrate --to-cluster is running" &
 	done | wc -l | grep -x 3 && pkill -INT -o -x ferry'
