@@ -168,24 +168,22 @@ is "... without having run" "$(sector_on node4)" "$last"
 on node4 'virsh -q start vm1 && virsh -q autostart vm1' >/dev/null
 must "... and boots with its data" guest_goes_on node4 rebooted
 
-for node in node1 node2 node5 node6; do shared_mount $node; done
-on node1 'virsh -q pool-create-as nas dir --target /srv/shared' >/dev/null
-moves "to a cluster's shared pool" node4 node1 /srv/shared/vm1-vda.qcow2 --pool nas
+nfs_up node4 "node1 node2 node5 node6" || bail_out "no NFS"
+on node1 'virsh -q pool-create-as nas dir --target /srv/nfs' >/dev/null
+moves "to a cluster's pool on NFS" node4 node1 /srv/nfs/vm1-vda.qcow2 --pool nas
 none "... and leaves no definition in libvirt" \
 	matching vm1 on node1 'virsh -q list --all --persistent --name'
-# That file system has no direct I/O, and libvirt does not know it. virt/sameness has one with it.
-cross_migrate node1 node6
-expect_result "refused: a running guest that caches a shared image" 1 "Unsafe.*stop the guest"
-ok "... which goes on" guest_goes_on node1
-stop_guest node1
-copies "it moves between those clusters while it is stopped" node1 node6
-expect_result "... which is not copied" 0 "vda: /srv/shared/vm1-vda.qcow2 is shared"
+moves "between clusters that share its image" node1 node6 /srv/nfs/vm1-vda.qcow2
+expect_result "... which is not copied" 0 "vda: /srv/nfs/vm1-vda.qcow2 is shared"
 is "... and both nodes may run it" "$(on node6 'crm_resource -r vm1 -g peers')" "node6 node5"
-on node6 'crm_resource --move -r vm1 -N node6 && crm resource start vm1' >/dev/null 2>&1
-ok "... and it boots there with its data" guest_goes_on node6 rebooted
+stop_guest node6
+copies "it moves back while it is stopped" node6 node1
+expect_result "... likewise" 0 "vda: /srv/nfs/vm1-vda.qcow2 is shared"
+on node1 'crm_resource --move -r vm1 -N node1 && crm resource start vm1' >/dev/null 2>&1
+ok "... and it boots there with its data" guest_goes_on node1 rebooted
 
 # node2 has another file where node4 and node1 share a read-only disk.
-shared_mount node4
+shared_mount node1 && shared_mount node4
 on_each "node1 node4" 'ln -s /srv/shared/ro.img /srv/ro.img'
 on_each "node2 node4" 'truncate -s 4M /srv/ro.img /srv/rw.img'
 echo "<domain type='qemu'><name>ro</name><memory>16384</memory><os><type>hvm</type></os></domain>" |
