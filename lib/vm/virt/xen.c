@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The hypervisor driver for xen:///system. See doc/design/xen.md. Source: libvirt's src/libxl. */
 #include <errno.h>
+#include <fcntl.h>
 #include <glib.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -22,10 +23,12 @@
 #define SYSFS "/sys/hypervisor"
 #define FEATURE_DOM0 (1U << 11) /* XENFEAT_dom0, in xen/features.h */
 #define SMALL_FILE_MAX 4096
+#define RECORD_MAX (5U << 20) /* bytes; Xen's longest record has 1024 pages and their numbers */
 
 #define XL_TIMEOUT_MS 20000
 #define RESUME_TIMEOUT_MS 60000
 #define POLL_MS 200
+#define STOP_TIMEOUT_MS 10000
 #define SHUTDOWN_EVENT_MS 2000 /* for libvirtd to react when a guest powers off or reboots */
 
 /* struct _libxlSavefileHeader, in libvirt's libxl_conf.h. The XML and Xen's stream follow. */
@@ -272,10 +275,10 @@ static int xen_check_migration(struct virt_dom *dom, struct ferry_error *err)
 }
 
 /*
- * Whether PID is the libxl-save-helper of domain ID. The helper's arguments are "--save-domain
- * STREAM_FD CONTROL_FD ID ...".
+ * If PID is the libxl-save-helper of domain ID, return the descriptor to which it writes; else -1.
+ * The helper's arguments are "--save-domain STREAM_FD CONTROL_FD ID ...".
  */
-static bool is_save_helper(const char *pid, pid_t id)
+static int find_stream(const char *pid, pid_t id)
 {
 	ferry_autofree char *link = g_strdup_printf("/proc/%s/exe", pid);
 	ferry_autofree char *path = g_strdup_printf("/proc/%s/cmdline", pid);
@@ -286,11 +289,65 @@ static bool is_save_helper(const char *pid, pid_t id)
 
 	if (!exe || !g_str_has_suffix(exe, "/libxl-save-helper") || stat(path, &st) < 0 ||
 	    st.st_uid != 0 || io_read_file(path, SMALL_FILE_MAX, &text, &len) < 0)
-		return false;
+		return -1;
 	for (size_t at = 0; at < len && count < G_N_ELEMENTS(args); at += strlen(text + at) + 1)
 		args[count++] = text + at;
-	return count == G_N_ELEMENTS(args) && strcmp(args[1], "--save-domain") == 0 &&
-	       atoi(args[4]) == id;
+	if (count < G_N_ELEMENTS(args) || strcmp(args[1], "--save-domain") != 0 ||
+	    atoi(args[4]) != id)
+		return -1;
+	return atoi(args[2]);
+}
+
+/* Open STREAM of the helper PID if it is a tunnel's pipe, and no socket, file or FIFO; else -1. */
+static int open_tunnel(const char *pid, int stream)
+{
+	g_autofree char *path = g_strdup_printf("/proc/%s/fd/%d", pid, stream);
+	g_autofree char *target = g_file_read_link(path, NULL);
+
+	if (!target || !g_str_has_prefix(target, "pipe:"))
+		return -1;
+	return open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+}
+
+/* Write empty records of a mandatory type that Xen does not define. This never blocks. */
+static void send_invalid_records(int tunnel)
+{
+	g_autofree uint32_t *words = g_malloc0(RECORD_MAX);
+
+	for (size_t i = 0; i < RECORD_MAX / sizeof *words; i += 2)
+		words[i] = INT32_MAX;
+	if (fcntl(tunnel, F_SETPIPE_SZ, 2 * RECORD_MAX) < 0 || write(tunnel, words, RECORD_MAX) < 0)
+		log_warning("cannot end the migration's tunnel: %s", strerror(errno));
+}
+
+/* Stop the helper PID. Returns false if it has exited first, perhaps with success. */
+static bool stop_helper(pid_t pid, int pidfd)
+{
+	const struct ferry_deadline deadline = deadline_in(STOP_TIMEOUT_MS);
+	uint64_t start;
+	char state;
+
+	do {
+		if (proc_signal(pidfd, SIGSTOP) < 0 || proc_start_time(pid, &start, &state) < 0)
+			return false;
+	} while (state != 'T' && deadline_retry(deadline, POLL_MS));
+	return state == 'T';
+}
+
+/*
+ * After a failure, libxlDoMigrateSrcP2P() waits for the target before it closes its tunnel, and the
+ * target waits for more data. So make the target fail too, with invalid records. They are sent
+ * while the helper is stopped, and are longer than any record of its own. The target therefore
+ * meets one before the end of the stream, even if the helper has already written everything.
+ */
+static void abort_helper(const char *pid, int stream)
+{
+	ferry_autoclose int pidfd = proc_open(atoi(pid)), tunnel = open_tunnel(pid, stream);
+	const bool is_stopped = tunnel >= 0 && stop_helper(atoi(pid), pidfd);
+
+	if (proc_signal(pidfd, SIGTERM) == 0 && is_stopped)
+		send_invalid_records(tunnel);
+	proc_signal(pidfd, SIGCONT);
 }
 
 /* libvirt cannot abort a Xen job, so terminate the save helper, as libxl does to cancel. */
@@ -299,9 +356,12 @@ static int xen_abort_job(struct virt_dom *dom)
 	g_autoptr(GDir) dir = g_dir_open("/proc", 0, NULL);
 	const char *name;
 
-	while (dir && (name = g_dir_read_name(dir)))
-		if (atoi(name) > 0 && is_save_helper(name, get_id(dom)) && is_local(dom))
-			kill(atoi(name), SIGTERM);
+	while (dir && (name = g_dir_read_name(dir))) {
+		const int stream = atoi(name) > 0 ? find_stream(name, get_id(dom)) : -1;
+
+		if (stream >= 0 && is_local(dom))
+			abort_helper(name, stream);
+	}
 	return 0;
 }
 

@@ -55,10 +55,16 @@ must "and the connection goes on" server_continues
 since=$(now_ms)
 ok "migrate_to is killed" on -t 600 "$at" "
 	ferry-vm migrate-to $vm --target $(peer_of "$at") >/tmp/out 2>&1 &
-	until pgrep -x libxl-save-help; do kill -0 \$! || ! cat /tmp/out || exit; sleep 0.5; done
+	until ss -Htni 'dport = 16514' | grep -qE 'bytes_acked:[0-9]{7}'; do
+		kill -0 \$! || ! cat /tmp/out || exit; sleep 0.5; done
 	kill -KILL \$!"
 must "it is rolled back" \
 	wait_until "the rollback" 120 traced "$since" "$at ferry-vm migrate-to rolled-back vm1"
 is "only $at has the domain" "$(xen_nodes vm1)" "$at"
 ok "its connection goes on" server_continues
+admin 'crm_attribute -n maintenance-mode -D' >/dev/null && wait_cluster_idle 180
+since=$(now_ms)
+must "it migrates after both" xen_moves vm1 "$(peer_of "$at")"
+ok "live" traced "$since" "ferry-vm migrate-to precopy-done"
+ok "with its connection" server_continues
 test_end
