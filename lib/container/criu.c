@@ -11,9 +11,12 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
 
+#define APPARMOR_PROFILES "/sys/kernel/security/apparmor/profiles"
+#define APPARMOR_PROFILES_MAX (16 * 1024 * 1024)
 #define PROC_FILE_MAX (1024 * 1024)
 
 /* Bytes of a dump besides the pages */
@@ -243,4 +246,22 @@ uint64_t criu_estimate_size(pid_t pid)
 			       proc_parse_field(rollup, "\nSwap:");
 	}
 	return kib * 1024 + DUMP_OVERHEAD;
+}
+
+int criu_check_profile(const char *label, struct ferry_error *err)
+{
+	g_autofree char *list = io_try_read(APPARMOR_PROFILES_MAX, APPARMOR_PROFILES);
+	g_autofree char *lines = g_strconcat("\nunconfined (\n", list, NULL);
+	g_auto(GStrv) profiles = g_strsplit(label, "//&", 0);
+
+	for (char **profile = profiles; *profile; profile++) {
+		g_autofree char *line = g_strconcat("\n", *profile, " (", NULL);
+
+		if (!strstr(lines, line))
+			return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
+					 "this node lacks the checkpoint's AppArmor profile %s; "
+					 "see aa-status",
+					 *profile);
+	}
+	return 0;
 }

@@ -50,3 +50,9 @@ bool criu_has_dumped(const char *dir);
 
 /* Whether the log in DIR shows that a restore has resumed all processes. */
 bool criu_has_restored(const char *dir);
+
+/*
+ * Returns -ENOPKG unless AppArmor has loaded each profile in a process's LABEL, which may be "".
+ * A restore would hang.
+ */
+int criu_check_profile(const char *label, struct ferry_error *err);

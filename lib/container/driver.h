@@ -27,7 +27,7 @@ struct container_driver {
 	 */
 	int (*prepare)(const struct container *ct, GChecksum *fingerprint, struct ferry_error *err);
 
-	/* Optional. -ENOPKG or -ENOSPC if this node cannot restore the extracted dump. */
+	/* -ENOPKG or -ENOSPC if this node cannot restore the extracted dump. */
 	int (*prepare_restore)(const struct container *ct, struct ferry_error *err);
 
 	/*

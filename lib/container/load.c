@@ -241,8 +241,6 @@ static int extract_all(struct container *ct, const struct manifest *manifest, bo
 		if (r < 0)
 			return r;
 	}
-	if (!ct->driver->prepare_restore)
-		return 0;
 	return ct->driver->prepare_restore(ct, err);
 }
 

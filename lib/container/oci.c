@@ -142,6 +142,16 @@ static void read_writable_paths(struct json_object *config, const char *bundle,
 				     json_get_string(mount, "destination"));
 }
 
+/* Ask the kernel, because a runtime may ignore config.json's profile, or pass on its own. */
+static void read_profile(struct container_info *info)
+{
+	g_autofree char *label = io_try_read(PATH_MAX, "/proc/%d/attr/apparmor/current", info->pid);
+	const char *end = label ? g_strrstr(label, " (") : NULL;
+
+	if (end && end - label < NAME_SIZE)
+		g_strlcpy(info->apparmor_profile, label, (size_t)(end - label) + 1);
+}
+
 static int parse_state(const struct container *ct, const struct run_result *result,
 		       struct container_info *info, struct ferry_error *err)
 {
@@ -170,6 +180,7 @@ static int parse_state(const struct container *ct, const struct run_result *resu
 		info->pid = pid;
 	else
 		info->ran_outside = !is_same_directory(bundle, copy);
+	read_profile(info);
 	if (read_config(bundle, &config, NULL) == 0) {
 		info->address_moves = has_own_network(ct, config);
 		read_writable_paths(config, bundle, info);
@@ -303,6 +314,11 @@ static int launch(const struct container *ct, bool restoring, struct ferry_error
 static int oci_create(const struct container *ct, struct ferry_error *err)
 {
 	return launch(ct, false, err);
+}
+
+static int oci_prepare_restore(const struct container *ct, struct ferry_error *err)
+{
+	return criu_check_profile(ct->state.format.apparmor_profile, err);
 }
 
 static int oci_restore(const struct container *ct, struct ferry_error *err)
@@ -459,6 +475,7 @@ const struct container_driver oci_driver = {
 	.prepare = oci_prepare,
 	.create = oci_create,
 	.start = oci_start,
+	.prepare_restore = oci_prepare_restore,
 	.restore = oci_restore,
 	.pre_dump = oci_pre_dump,
 	.dump = oci_dump,

@@ -21,9 +21,6 @@
 /* Bytes that an import must leave free, so that CRIU's log can be trusted */
 #define IMPORT_RESERVE (8 * 1024 * 1024)
 
-#define APPARMOR_PROFILES "/sys/kernel/security/apparmor/profiles"
-#define APPARMOR_PROFILES_MAX (16 * 1024 * 1024)
-
 /* The monitor runs the health check. From a systemd timer it could collide with a dump. */
 #define ENV_NO_TIMER "DISABLE_HC_SYSTEMD=true"
 
@@ -316,31 +313,19 @@ int podman_check_volumes(const struct container *ct, struct ferry_error *err)
 	return 0;
 }
 
-static bool profile_is_loaded(const char *profile)
-{
-	g_autofree char *line = g_strconcat("\n", profile, " (", NULL);
-	g_autofree char *list = io_try_read(APPARMOR_PROFILES_MAX, APPARMOR_PROFILES);
-
-	return list && (g_str_has_prefix(list, line + 1) || strstr(list, line));
-}
-
 /*
- * Make sure that the dump's AppArmor profile is loaded, because CRIU hangs without it. podman loads
- * its profile only when it runs a container, not when it restores one. So this runs a container
- * that fails at once.
+ * podman loads its AppArmor profile only when it runs a container, not when it restores one. So if
+ * that is missing, run a container that fails at once.
  */
 static int load_profile(const struct container *ct, struct ferry_error *err)
 {
 	const char *profile = ct->state.format.apparmor_profile;
 
-	if (!profile[0] || strcmp(profile, "unconfined") == 0 || profile_is_loaded(profile))
+	if (criu_check_profile(profile, NULL) == 0)
 		return 0;
 	PODMAN(ct, NULL, "run", "--rm", "--network=none", "--pull=never", "--image-volume=ignore",
 	       "--entrypoint=/dev/null", ct->opts->image);
-	if (!profile_is_loaded(profile))
-		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
-				 "this node lacks the checkpoint's AppArmor profile %s", profile);
-	return 0;
+	return criu_check_profile(profile, err);
 }
 
 static uint64_t export_size(const char *dir)

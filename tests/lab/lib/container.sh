@@ -26,17 +26,25 @@ redis_bundle() {
 		on -i "$1" "cat >$2/config.json && sync"
 }
 
-# redis_image: build the podman image localhost/redis once, and give every node it and the macvlan
-# network lan
+# redis_image [OPTION]...: build the podman image localhost/redis once, and give every node it and
+# the macvlan network lan, which gets the options
 redis_image() {
 	redis_rootfs node1 /tmp/rootfs &&
 		on node1 'tar -C /tmp/rootfs -c . | podman import -q - redis >/dev/null &&
 			podman save -q redis' >"$FERRY_LAB_DIR/redis.tar" &&
 		on -i node2 'podman load -q >/dev/null' <"$FERRY_LAB_DIR/redis.tar" || return 1
 	for node in $DATA_NODES; do
-		on "$node" 'podman network create -d macvlan -o parent=vec1 \
-			--subnet 10.77.0.0/24 lan >/dev/null && sync' || return 1
+		on "$node" "podman network create -d macvlan -o parent=vec1 \
+			--subnet 10.77.0.0/24 $* lan >/dev/null && sync" || return 1
 	done
+}
+
+# redis_file_system: create one on r0
+redis_file_system() {
+	for node in $NODES; do on -t 120 "$node" 'drbdadm up r0'; done
+	wait_until "r0" 60 redundant r0 &&
+		on -t 120 node1 'drbdadm primary r0 && mkfs.ext4 -qF /dev/drbd0 &&
+			drbdadm secondary r0'
 }
 
 redis_build_client() {

@@ -4,8 +4,8 @@
  * redis_client ADDRESS: on one connection, add a field to the hash "keys" every 50 ms, and print
  * "MS COUNT" for each that is acknowledged. It never reconnects.
  */
-#include <arpa/inet.h>
 #include <errno.h>
+#include <netdb.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,15 +55,17 @@ static void add_keys(void)
 
 int main(int argc, char **argv)
 {
-	struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(6379) };
-	const int fd = socket(AF_INET, SOCK_STREAM, 0);
+	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
+	struct addrinfo *address;
 	const char *reply;
+	int fd;
 
 	signal(SIGPIPE, SIG_IGN);
 	setlinebuf(stdout);
-	if (argc < 2 || inet_pton(AF_INET, argv[1], &address.sin_addr) != 1)
+	if (argc < 2 || getaddrinfo(argv[1], "6379", &hints, &address) != 0)
 		return 2;
-	if (connect(fd, (struct sockaddr *)&address, sizeof address) < 0)
+	fd = socket(address->ai_family, SOCK_STREAM, 0);
+	if (connect(fd, address->ai_addr, address->ai_addrlen) < 0)
 		lost(strerror(errno));
 	in = fdopen(fd, "r");
 	out = fdopen(dup(fd), "w");

@@ -13,10 +13,7 @@ test_lab container
 store=/srv/redis/checkpoint
 
 redis_image || bail_out "no image"
-for node in $NODES; do on -t 120 "$node" 'drbdadm up r0'; done
-{ wait_until "r0" 60 redundant r0 &&
-	on -t 120 node1 'drbdadm primary r0 && mkfs.ext4 -qF /dev/drbd0 &&
-		drbdadm secondary r0'; } || bail_out "no file system"
+redis_file_system || bail_out "no file system"
 
 # The shell leaves Redis an open file on DRBD.
 ok "ferry configure adds it" configure_redis "image=localhost/redis mount_points=/srv/redis/data \

@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Containers that AppArmor confines, with a connection over IPv6: one of podman with a volume on
+# DRBD, and a bundle with a profile of its own, which migrates.
+# engine: qemu
+# lab: stock
+
+export FERRY_LAB_DISK_MIB=256
+. "${FERRY_LAB:?}/lib.sh"
+test_lab container-confined
+REDIS_IP=fd77::100
+ip -n "$NETNS" address add fd77::254/64 dev br-cluster nodad || bail_out "no IPv6"
+redis_image --subnet fd77::/64 --ipv6 || bail_out "no image"
+redis_file_system || bail_out "no file system"
+
+# shellcheck disable=SC2016 # expanded on the node
+profile_on() { on "$1" 'cat /proc/$(pgrep -x redis-server)/attr/current'; }
+
+# moves KIND PROFILE: to the other node
+moves() {
+	at=$(peer_of "$(locate_resource redis)")
+	ok "$1: it moves to $at" redis_moves "$at"
+	must "$1: the connection and all keys survive" client_continues
+	ok "$1: it is still confined" prints "^$2 \(enforce\)" profile_on "$at"
+}
+
+ok "podman: ferry configure adds it" configure_redis "image=localhost/redis \
+	run_opts='--network lan --ip 10.77.0.100 --ip6 $REDIS_IP -v /srv/redis/data:/data' \
+	run_cmd='$REDIS_COMMAND --dir /data --appendonly yes --appendfsync no' \
+	mount_points=/srv/redis/data" \
+	--drbd r0 --mount /srv/redis
+must "podman: a client connects" client_start
+for _ in $NODES; do moves podman 'containers-default-.*'; done
+client_stop
+keys=$(redis hlen keys)
+is "podman: its open file on DRBD has every key" \
+	"$(on "$at" 'cat /srv/redis/data/*/*.aof | grep -c ^hset')" "$keys"
+none "podman: nothing has failed" failures
+must "podman: ferry remove" admin -t 600 'ferry remove redis --yes'
+
+for node in $NODES; do
+	redis_bundle "$node" /srv/bundle '.process.apparmorProfile = "redis"' ||
+		bail_out "no bundle"
+	echo 'profile redis flags=(attach_disconnected) {
+		file, network, signal, capability, deny /data/** w, }' |
+		on -i "$node" 'cat >/etc/apparmor.d/redis && apparmor_parser /etc/apparmor.d/redis'
+done
+ok "bundle: ferry configure adds it" configure_redis "bundle=/srv/bundle ip=$REDIS_IP/64 nic=vec1"
+must "bundle: a client connects" client_start
+moves bundle redis
+is "bundle: the profile denies a write" "$(redis save)" "lost: -ERR"
+none "bundle: nothing has failed" failures
+
+on "$(peer_of "$at")" 'apparmor_parser -R /etc/apparmor.d/redis'
+admin "crm resource move redis $(peer_of "$at")" >/dev/null 2>&1
+wait_cluster_idle 600
+# Pacemaker 3.0 drops the exit reason from the CIB when it rewrites a node's history.
+ok "bundle: a node without the profile says so" \
+	traced 0 "migrate-from end code 5 .* AppArmor profile redis"
+ok "bundle: it goes on where it was" client_continues
+test_end
