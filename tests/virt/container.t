@@ -93,6 +93,13 @@ is "a namesake without mounts leaves the checkpoint valid" "$(after_namesake sta
 is "a start that finds one with mounts makes it stale" "$(after_namesake start -v /srv:/data)" 0
 is "so does a probe" "$(after_namesake probe -v /srv:/data)" 0
 
+agent start && agent stop
+returns "with another name, the resource starts afresh" 0 start name=cache
+agent stop name=cache stop_mode=destroy
+returns "the checkpoint of its former name is then not restored" 1 start on_stale=fail
+expect_output "because it is stale" "checkpoint is stale"
+cibadmin -D --xpath "//template[contains(.//@value, 'cache')]"
+
 # Another cluster has no owner record, and another configuration.
 store=/var/lib/ferry/shared
 shared=checkpoint_store=$store
