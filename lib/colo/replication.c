@@ -787,6 +787,28 @@ static bool colo_has_begun(struct script *s)
 	return has(query_migration(s), "status", "colo") && s->qemu->events.resumed_at;
 }
 
+static const char *hmp(struct script *s, const char *line)
+{
+	const char *output = json_object_get_string(
+		qmp(s, "human-monitor-command", "'command-line':'%s'", line));
+
+	return output ? output : "";
+}
+
+/*
+ * Without KVM, the first checkpoint can miss the writes to pages that are in the emulator's TLB at
+ * the switchover: see tests/lab/t/colo-plain.t. No command flushes the TLB, but on a PC, closing
+ * and opening the A20 gate does for the first vCPU. The guest must be paused.
+ */
+static void flush_emulated_tlb(struct script *s)
+{
+	if (json_get_bool(query(s, "query-kvm"), "enabled") ||
+	    !strstr(hmp(s, "info registers"), " A20=1 "))
+		return;
+	hmp(s, "o /b 0x92 0");
+	hmp(s, "o /b 0x92 2");
+}
+
 int colo_primary_switch_over(struct colo_qemu *qemu, struct ferry_error *err)
 {
 	SCRIPT(s);
@@ -807,6 +829,7 @@ int colo_primary_switch_over(struct colo_qemu *qemu, struct ferry_error *err)
 	}
 	for (unsigned int i = 0; i < s.devices->ninterfaces; i++)
 		add_primary_filters(&s, i);
+	flush_emulated_tlb(&s);
 	qemu->events = (struct colo_events){ 0 };
 	qmp(&s, "migrate-continue", "'state':'pre-switchover'");
 	await(&s, colo_has_begun, "the first checkpoint");

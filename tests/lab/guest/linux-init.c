@@ -25,7 +25,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/reboot.h>
 #include <sys/stat.h>
@@ -103,27 +102,6 @@ static void start_guest_agent(void)
 	if (access("/agent/start", X_OK) == 0 && fork() == 0) {
 		execl("/agent/start", "start", NULL);
 		_exit(1);
-	}
-}
-
-/* Rewrite a function as a JIT compiler would, and report if it does not do what its code says. */
-static void rewrite_code(void)
-{
-	struct __attribute__((packed)) {
-		uint8_t mov_eax;
-		uint32_t value;
-		uint8_t ret;
-	} volatile *code = mmap(NULL, 4096, PROT_READ | PROT_WRITE | PROT_EXEC,
-				MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-
-	code->mov_eax = 0xb8;
-	code->ret = 0xc3;
-	for (unsigned int round = 0;; round++) {
-		if (round % 10 == 0)
-			code->value = (uint32_t)__builtin_ia32_rdtsc();
-		if (((uint32_t (*)(void))code)() != code->value)
-			printf("stale code has run\n");
-		usleep(100000);
 	}
 }
 
@@ -301,8 +279,6 @@ int main(int argc, char **argv)
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	load_modules();
 	start_guest_agent();
-	if (getenv("rewrite_code") && fork() == 0)
-		rewrite_code();
 	disk = open_disk();
 	clock_gettime(CLOCK_REALTIME, &t);
 	if (disk < 0)

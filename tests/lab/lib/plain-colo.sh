@@ -10,8 +10,7 @@ plain_qemu() {
 	on "$node" "ip tuntap add colo0 mode tap && ip link set colo0 master br0 up &&
 		qemu-system-x86_64 -daemonize -pidfile /tmp/qemu.pid -nodefaults -display none \
 		-machine pc-i440fx-7.2 -accel tcg -cpu qemu64 -m 128 -serial file:/tmp/console \
-		-kernel $FERRY_LAB_DIR/bin/linux -initrd $FERRY_LAB_DIR/bin/linux.cpio.gz \
-		-append '$plain_append' \
+		$plain_boot \
 		-qmp unix:/tmp/qmp,server=on,wait=off \
 		-netdev tap,id=hn0,ifname=colo0,script=no,downscript=no,vhost=off,vnet_hdr=off \
 		-device virtio-net-pci,netdev=hn0,mac=52:54:00:00:00:01 $* \
@@ -38,10 +37,12 @@ plain_filters() {
 		"secondary_in":"compare1","outdev":"compare_out0","iothread":"io1"'
 }
 
-# plain_colo [READY [KERNEL_PARAMETER]]: begin COLO once the command READY succeeds; by default when
-# the guest has booted. It has not written by then, so the disks are equal.
+# plain_colo [READY BOOT_OPTIONS cont]: by default with the Linux guest, paused while it is copied.
+# It boots alone, until READY succeeds. It has not written by then, so the disks are equal.
 plain_colo() {
-	plain_append="$(local_server_xml | xmllint --xpath 'string(//cmdline)' -) ${2:-}"
+	plain_boot="-kernel $FERRY_LAB_DIR/bin/linux -initrd $FERRY_LAB_DIR/bin/linux.cpio.gz \
+		-append '$(local_server_xml | xmllint --xpath 'string(//cmdline)' -)'"
+	plain_boot=${2:-$plain_boot}
 	disk=/var/tmp/disk.qcow2
 	quorum=if=none,id=disk0,driver=quorum,read-pattern=fifo,vote-threshold=1
 	server=server=on,wait=off,nodelay=on filter="-object filter-redirector,netdev=hn0"
@@ -61,7 +62,7 @@ plain_colo() {
 		-chardev socket,id=compare_out0,host=127.0.0.1,port=9005,nodelay=on \
 		-drive $quorum,children.0.file.filename=$disk,children.0.driver=qcow2 &&
 		wait_until "the guest to boot" 120 "${1:-server_is_up}" &&
-		qmp node1 stop "" &&
+		qmp node1 "${3:-stop}" "" &&
 		plain_qemu node2 -incoming defer \
 			-chardev socket,id=red0,host=10.78.0.1,port=9003,nodelay=on \
 			-chardev socket,id=red1,host=10.78.0.1,port=9004,nodelay=on \

@@ -3,21 +3,46 @@
 # lab: two-node
 # release: trixie-backports
 #
-# Shows a fault of QEMU, without Ferry or libvirt. Under TCG, colo_flush_ram_cache() replaces the
-# secondary's memory, but keeps the code that was translated from it. Once this test fails because
-# QEMU has been mended, delete it, the wait in colo_boot, and the entry in limitations.md.
+# Two faults of QEMU's COLO without KVM, each of which can crash a guest. They are shown without
+# Ferry and libvirt, so a check fails once QEMU has been mended. Both are in its migration/ram.c.
+#
+# physical_memory_sync_dirty_bitmap() clears the dirty bits, but resets the TLB only if a page is
+# newly dirty. At a switchover often none is, and the first checkpoint then misses the next writes.
+# colo_flush_ram_cache() replaces the secondary's memory, but keeps the code translated from it.
 export FERRY_LAB_BRIDGE=1
 # shellcheck source=tests/lab/lib.sh
 . "${FERRY_LAB:?}/lib.sh"
 test_lab colo-plain
-linux_build || bail_out "no guest"
+probe=$FERRY_LAB_DIR/bin/probe
 
-console_has() { prints "$2" on "$1" 'cat /tmp/console'; }
-checkpoint_every() { qmp node1 migrate-set-parameters "\"x-checkpoint-delay\":$1" >/dev/null; }
+# build [OPTION]...: for the assembler
+build() {
+	as --32 "$@" -o "$probe.o" "$FERRY_LAB/guest/colo-probe.S" &&
+		ld -m elf_i386 -Ttext 0x7c00 --oformat binary -o "$probe" "$probe.o" &&
+		truncate -s 1440K "$probe" || return 1
+	for node in $NODES; do put "$node" "$probe" /tmp/probe || return 1; done
+}
+has_said() { prints "$2" on "$1" "cat ${3:-/tmp/console}"; }
+has_booted() { has_said node1 B; }
 
-must "a guest that rewrites its code runs under COLO" plain_colo server_is_up rewrite_code=1
-checkpoint_every 2000
-ok "the secondary runs code that is no longer in its memory" \
-	wait_until "that" 120 console_has node2 "stale code has run"
-ok "the primary does not" no console_has node1 "stale code has run"
+# shows WHAT LETTER
+shows() {
+	must "plain QEMU enters COLO" plain_colo has_booted \
+		"-drive if=floppy,format=raw,readonly=on,file=/tmp/probe" cont
+	ok "its secondary $1" wait_until "that" 120 has_said node2 "$2"
+	ok "its primary does not" no has_said node1 "$2"
+	plain_destroy
+}
+build --defsym REWRITE=1 || bail_out "no guest"
+shows "runs code that is no longer in memory" C
+build || bail_out "no guest"
+shows "loses writes to memory" M
+
+colo_prepare || bail_out "the nodes cannot be prepared"
+on node1 "qemu-img convert -n -O qcow2 /tmp/probe $SERVER_IMAGE &&
+	sed -i '/<kernel>/d; /<initrd>/d; /<cmdline>/d' /etc/ferry/vm1.xml"
+server_is_up() { has_said node1 B /var/log/vm1.console; }
+must "Ferry protects the second guest" colo_up
+succeeds "and moves it" node2 migrate vm1
+ok "it has lost no write" no has_said node2 M /var/log/vm1.console
 test_end
