@@ -87,7 +87,9 @@ is_managed_on() {
 			! virsh dumpxml --inactive vm1 | grep nonexistent &&
 			virsh -q list --autostart --name | grep -qx vm1'
 	else
-		on "$1" 'ferry status vm1 --json' | jq ".guests[0] |
+		managed_status=$(on "$1" 'ferry status vm1 --json')
+		echo "$managed_status"
+		echo "$managed_status" | jq ".guests[0] |
 			.node == \"$1\" and .state == \"running\" and .attention == []" |
 			grep -qx true # jq 1.6 succeeds without input, even with -e
 	fi
