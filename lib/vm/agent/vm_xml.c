@@ -14,12 +14,25 @@
 #include "lib/vm/storage/storage.h"
 #include "lib/vm/virt/validate.h"
 
+/* NFS remembers for a minute that a file was missing, unless its directory is opened (nfs(5)). */
+static bool is_readable(const char *path)
+{
+	g_autofree char *dir = g_path_get_dirname(path);
+	GDir *listing;
+
+	if (access(path, R_OK) == 0)
+		return true;
+	listing = g_dir_open(dir, 0, NULL);
+	g_clear_pointer(&listing, g_dir_close);
+	return access(path, R_OK) == 0;
+}
+
 static void check_readable(const struct domxml *def, const char *device, const char *path,
 			   bool readonly, struct findings *findings)
 {
 	struct ferry_error *err = findings_next(findings);
 
-	if (access(path, R_OK) < 0)
+	if (!is_readable(path))
 		error_set(err, OCF_ERR_INSTALLED, errno,
 			  "domain %s, %s: %s is not on this node (%s); %s every node that "
 			  "may run the guest, or remove it",

@@ -39,7 +39,8 @@ shared_mount() {
 		$(engine_mount_command "$FERRY_LAB_DIR/shared" /srv/shared); }"
 }
 
-# nfs_up SERVER CLIENTS: export a directory of that node, and mount it on /srv/nfs of the others
+# nfs_up SERVER CLIENTS: export a directory of that node, and mount it on /srv/nfs of the others.
+# They cache directories for long, so that a test does not pass only because it is slow.
 nfs_up() {
 	on -t 120 "$1" 'set -e; mkdir -p /srv/export /var/lib/nfs/v4recovery
 		touch /var/lib/nfs/etab; mount -t tmpfs export /srv/export
@@ -47,7 +48,8 @@ nfs_up() {
 		exportfs -o rw,fsid=0,no_root_squash,no_subtree_check "*:/srv/export"
 		rpc.mountd -N 3 </dev/null >/dev/null 2>&1
 		rpc.nfsd -N 3 --grace-time 10' &&
-		on_each "$2" "modprobe nfsv4 && mkdir /srv/nfs && mount -t nfs4 $1:/ /srv/nfs"
+		on_each "$2" "modprobe nfsv4 && mkdir /srv/nfs &&
+			mount -t nfs4 -o acdirmin=600,acdirmax=600 $1:/ /srv/nfs"
 }
 
 # shared_file NAME: link the disk into /srv/shared and make the domain XML use that file
