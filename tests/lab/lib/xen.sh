@@ -49,7 +49,7 @@ xen_moves() {
 	xen_from=$(xen_nodes "$1")
 	[ "$xen_from" = "$(peer_of "$2")" ] ||
 		{ echo "before the move, $1 is on '$xen_from'"; return 1; }
-	admin -t 120 "crm resource migrate $1 $2" >/dev/null 2>&1
+	admin -t 600 "crm resource migrate $1 $2" || return 1
 	wait_until "$1 on $2" 600 is_on "$1" "$2" && wait_cluster_idle 300 &&
 		admin -t 120 "crm_resource --clear -r $1" >/dev/null && wait_cluster_idle 180 &&
 		[ "$(xen_nodes "$1")" = "$2" ]
