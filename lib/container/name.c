@@ -10,8 +10,10 @@
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/util/secret.h"
 #include "lib/util/xml.h"
 
+#define NO_RESOURCE "no+resource" /* not a valid ID in the CIB */
 #define IS_CONTAINER "@provider='ferry' and @type='container'"
 #define NAME_VALUE "instance_attributes/nvpair[@name='name']/@value"
 /* The container resources with a given name, which may come from a template or from the ID */
@@ -139,6 +141,7 @@ static int revoke_former_name(const struct container *ct, const struct owner_rec
 {
 	struct container_opts opts = *ct->opts;
 	struct container former;
+	struct owner_record next = *owner;
 	int r;
 
 	opts.name = owner->domain;
@@ -149,7 +152,14 @@ static int revoke_former_name(const struct container *ct, const struct owner_rec
 	r = check_unique(&former, "!=", opts.instance, err);
 	if (r < 0)
 		return r == -EEXIST ? error_ignore(err) : r;
-	return owner_shared_revoke(owner, opts.node, ct->deadline, err);
+	r = nonce_generate(next.nonce, err);
+	if (r < 0)
+		return r;
+	next.epoch++;
+	next.held = next.saved = false;
+	g_strlcpy(next.node, opts.node, sizeof next.node);
+	g_strlcpy(next.resource, NO_RESOURCE, sizeof next.resource);
+	return owner_shared_write(&former.shared, &next, ct->deadline, err);
 }
 
 int container_revoke_former_names(const struct container *ct, struct ferry_error *err)

@@ -96,6 +96,10 @@ is "so does a probe" "$(after_namesake probe -v /srv:/data)" 0
 agent start && agent stop
 returns "with another name, the resource starts afresh" 0 start name=cache
 agent stop name=cache stop_mode=destroy
+former() { cibadmin -Q --xpath "//nvpair[@name='stamp'][not(contains(@value, 'cache'))]"; }
+before=$(former)
+agent start name=cache && agent stop name=cache stop_mode=destroy
+is "a second start leaves the former record alone" "$(former)" "${before:-missing}"
 returns "the checkpoint of its former name is then not restored" 1 start on_stale=fail
 expect_output "because it is stale" "checkpoint is stale"
 cibadmin -D --xpath "//template[contains(.//@value, 'cache')]"
