@@ -91,16 +91,16 @@ recovers "the supervisor is killed twice in a takeover" node1
 # The monitor would start the next supervisor before QEMU is blocked.
 admin_on node1
 on node1 'pkill -STOP -x colo-supervisor'
+cut_link node2 data # or it would reset the connections when it has been rebooted
 lose_power node2
 wait_offline node2
-# It blocks once it has more packets to mirror than the socket takes.
-blocked() {
-	head -c 8M /dev/zero | ip netns exec "$NETNS" socat -b 1400 -u - "UDP-SENDTO:$SERVER_IP:9"
-	on node1 'timeout 5 virsh qemu-monitor-command vm1 --hmp info name; [ $? = 124 ]'
-}
-ok "QEMU is blocked" wait_until "that" 60 blocked
+# Whether a checkpoint or a packet blocks it depends on the moment. A read of the replica does.
+ok "QEMU is blocked" on node1 \
+	'timeout 20 virsh qemu-monitor-command vm1 --hmp "qemu-io ferry-nbd0 \"read 0 512\""
+	[ $? = 124 ]'
 on node1 'pkill -KILL -x colo-supervisor'
 ok "a new supervisor unblocks it" server_continues
+heal_all
 rejoin node2 >/dev/null
 ok "the guest is protected again" wait_protected node1
 
