@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 
 #include "lib/util/address.h"
+#include "lib/util/log.h"
 #include "lib/util/proc.h"
 #include "lib/vm/virt/qemu_tls.h"
 
@@ -795,6 +796,13 @@ static const char *hmp(struct script *s, const char *line)
 	return output ? output : "";
 }
 
+/* Whether this is an emulated PC whose registers show STATE. */
+static bool has_emulated_a20(struct script *s, const char *state)
+{
+	return !json_get_bool(query(s, "query-kvm"), "enabled") &&
+	       strstr(hmp(s, "info registers"), state);
+}
+
 /*
  * Without KVM, the first checkpoint can miss the writes to pages that are in the emulator's TLB at
  * the switchover: see tests/lab/t/colo-plain.t. No command flushes the TLB, but on a PC, closing
@@ -802,11 +810,19 @@ static const char *hmp(struct script *s, const char *line)
  */
 static void flush_emulated_tlb(struct script *s)
 {
-	if (json_get_bool(query(s, "query-kvm"), "enabled") ||
-	    !strstr(hmp(s, "info registers"), " A20=1 "))
+	if (!has_emulated_a20(s, " A20=1 "))
 		return;
 	hmp(s, "o /b 0x92 0");
+	trace_event("tlb-flushed", "%s", s->opts->domain);
 	hmp(s, "o /b 0x92 2");
+}
+
+/* After an interrupted flush, the guest must not resume with that gate closed. */
+static void finish_tlb_flush(struct script *s)
+{
+	if (has(query(s, "query-status"), "status", "finish-migrate") &&
+	    has_emulated_a20(s, " A20=0 "))
+		hmp(s, "o /b 0x92 2");
 }
 
 int colo_primary_switch_over(struct colo_qemu *qemu, struct ferry_error *err)
@@ -868,6 +884,7 @@ int colo_primary_detach(struct colo_qemu *qemu, struct ferry_error *err)
 	g_auto(GStrv) jobs = NULL;
 
 	colo_qemu_yank(qemu);
+	finish_tlb_flush(&s);
 	jobs = list_ids(query(&s, "query-jobs"), "id", ID);
 	for (char **id = jobs; *id; id++) {
 		g_autofree char *arguments = g_strdup_printf("'id':'%s'", *id);

@@ -82,6 +82,12 @@ for step in node2:offering node2:copying-memory node2:primary node1:receiving; d
 done
 recovers "supervisors are killed in a synchronization" node2
 
+inject node2 ferry-colo tlb-flushed
+signal_qemu node1 KILL
+ok "the supervisor is killed with the guest's A20 gate closed" \
+	wait_until "that" 180 injected node2 ferry-colo tlb-flushed
+recovers "that switchover is interrupted" node2
+
 inject node1 ferry-colo disk-recorded
 inject node1 ferry-colo phase-unprotected
 signal_qemu node2 KILL
