@@ -32,6 +32,7 @@ const struct json_field dump_format_fields[] = {
 	{ "tcp_established", JSON_MEMBER(dump_format, tcp_established), .lenient = true },
 	{ "parameters", JSON_MEMBER(dump_format, parameters), .lenient = true },
 	{ "written", JSON_MEMBER(dump_format, written_ms), .lenient = true },
+	{ "other_epochs", JSON_MEMBER(dump_format, other_epochs), .lenient = true },
 	{ "writable_paths", JSON_MEMBER(dump_format, writable_paths), .lenient = true },
 	{ "shared_paths", JSON_MEMBER(dump_format, shared_paths), .lenient = true },
 	{ "local_paths", JSON_MEMBER(dump_format, local_paths), .lenient = true },

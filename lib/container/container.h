@@ -66,6 +66,7 @@ struct dump_format {
 	char apparmor_profile[NAME_SIZE]; /* podman's profile for the container, or "" */
 	char parameters[FINGERPRINT_SIZE]; /* container_digest_parameters(); "" if unknown */
 	int64_t written_ms; /* no write by the container has a later time stamp; 0 if unknown */
+	int64_t other_epochs; /* the sum of the resource's epochs under other names */
 	char writable_paths[PATH_MAX]; /* as in struct container_info */
 	char shared_paths[PATH_MAX]; /* shared file systems at or below writable_paths */
 	char local_paths[PATH_MAX]; /* writable_paths that provably were on no shared file system */

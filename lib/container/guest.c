@@ -341,8 +341,6 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	r = container_write_state(ct, err);
 	if (r == 0)
 		r = container_claim_store(ct, err);
-	if (r == 0 && ct->state.meta.state == RUN_META_NONE)
-		call_or_warn(container_revoke_former_names, ct);
 	if (r < 0)
 		return r;
 	shares_note_drbd(ct);
@@ -470,8 +468,6 @@ int container_resume(struct container *ct, bool no_boot, struct ferry_error *err
 		r = container_write_state(ct, err);
 		if (r == 0)
 			r = create(ct, err);
-		if (r == 0)
-			r = container_revoke_former_names(ct, err);
 		if (r < 0)
 			return r;
 	}

@@ -10,10 +10,8 @@
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/util/secret.h"
 #include "lib/util/xml.h"
 
-#define NO_RESOURCE "no+resource" /* not a valid ID in the CIB */
 #define IS_CONTAINER "@provider='ferry' and @type='container'"
 #define NAME_VALUE "instance_attributes/nvpair[@name='name']/@value"
 /* The container resources with a given name, which may come from a template or from the ID */
@@ -133,47 +131,4 @@ int container_check_resource(const struct container *ct, bool starting, struct f
 	if (r == 0 && found && strcmp(owner.resource, self) == 0)
 		return 0;
 	return check_unique(ct, "!=", self, err);
-}
-
-/* Leave OWNER alone if it is a virtual machine's, or if another resource has that name by now. */
-static int revoke_former_name(const struct container *ct, const struct owner_record *owner,
-			      struct ferry_error *err)
-{
-	struct container_opts opts = *ct->opts;
-	struct container former;
-	struct owner_record next = *owner;
-	int r;
-
-	opts.name = owner->domain;
-	opts.deadline = ct->deadline;
-	r = container_init(&former, &opts, err);
-	if (r < 0 || strcmp(owner->uuid, former.uuid) != 0)
-		return r;
-	r = check_unique(&former, "!=", opts.instance, err);
-	if (r < 0)
-		return r == -EEXIST ? error_ignore(err) : r;
-	r = nonce_generate(next.nonce, err);
-	if (r < 0)
-		return r;
-	next.epoch++;
-	next.held = next.saved = false;
-	g_strlcpy(next.node, opts.node, sizeof next.node);
-	g_strlcpy(next.resource, NO_RESOURCE, sizeof next.resource);
-	return owner_shared_write(&former.shared, &next, ct->deadline, err);
-}
-
-int container_revoke_former_names(const struct container *ct, struct ferry_error *err)
-{
-	xml_autodoc xmlDoc *doc = NULL;
-	int r = owner_cib_read_all(ct->deadline, &doc, err);
-	g_autoptr(GArray) records = owner_cib_find_by_disks(xmlDocGetRootElement(doc), NULL);
-
-	for (unsigned int i = 0; r == 0 && i < records->len; i++) {
-		const struct owner_record *owner = &g_array_index(records, struct owner_record, i);
-
-		if (g_strcmp0(owner->resource, ct->opts->instance) == 0 &&
-		    strcmp(owner->uuid, ct->uuid) != 0 && name_valid(owner->domain))
-			r = revoke_former_name(ct, owner, err);
-	}
-	return r;
 }

@@ -17,9 +17,3 @@ int container_claim_store(struct container *ct, struct ferry_error *err);
  * gives -EEXIST, unless the owner record names this one.
  */
 int container_check_resource(const struct container *ct, bool starting, struct ferry_error *err);
-
-/*
- * Make the checkpoints stale that the resource has left under other names, because it is about to
- * change their files. Returns 0 or -errno.
- */
-int container_revoke_former_names(const struct container *ct, struct ferry_error *err);

@@ -366,6 +366,7 @@ static int dump_running(const struct save *save, struct ferry_error *err)
 	memcpy(ct->state.format.writable_paths, ct->info.writable_paths, PATH_MAX);
 	memcpy(ct->state.format.disks, ct->shared.disks, sizeof ct->state.format.disks);
 	ct->state.format.written_ms = 0;
+	volumes_note_names(ct);
 	r = shares_note(ct, &ct->state.format, err);
 	if (r < 0)
 		return r;

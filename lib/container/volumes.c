@@ -8,14 +8,17 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/owner/cib.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
+#include "lib/util/xml.h"
 
 /* File systems whose files are new after every boot */
 #define VOLATILE_TYPES "(dev)?tmpfs|ramfs|proc|sysfs|cgroup2?|devpts|mqueue|hugetlbfs"
 
 /* Allows for a file server that rounds time stamps, or whose clock could not be read. */
 #define MARGIN_MS 1000
+#define CIB_TIMEOUT_MS 10000
 
 static const struct statefile probe_file = { STATEFILE_RUN "/probed", ".container", name_valid };
 static const struct statefile override_file = { STATEFILE_RUN "/probed", ".restore", name_valid };
@@ -39,6 +42,36 @@ static bool probed_since(const struct container *ct, int64_t ms)
 static int64_t to_ms(struct timespec time)
 {
 	return time.tv_sec * INT64_C(1000) + time.tv_nsec / 1000000;
+}
+
+/*
+ * Returns the sum of the epochs that the resource has under other names, or -1 if that is unknown.
+ * It changes with each start under such a name.
+ */
+static int64_t sum_other_epochs(const struct container *ct)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autoptr(GArray) records = NULL;
+	uint64_t sum = 0;
+
+	if (owner_cib_read_all(deadline_min(ct->deadline, CIB_TIMEOUT_MS), &doc, NULL) < 0)
+		return -1;
+	records = owner_cib_find_by_disks(xmlDocGetRootElement(doc), NULL);
+	for (unsigned int i = 0; i < records->len; i++) {
+		const struct owner_record *owner = &g_array_index(records, struct owner_record, i);
+
+		if (g_strcmp0(owner->resource, ct->opts->instance) == 0 &&
+		    strcmp(owner->uuid, ct->uuid) != 0)
+			sum += owner->epoch;
+	}
+	return (int64_t)(sum & INT64_MAX);
+}
+
+void volumes_note_names(struct container *ct)
+{
+	const int64_t sum = ct->state.format.writable_paths[0] ? sum_other_epochs(ct) : 0;
+
+	ct->state.format.other_epochs = MAX(sum, 0);
 }
 
 void volumes_note_time(struct dump_format *format)
@@ -152,7 +185,9 @@ int volumes_check_unchanged(struct container *ct, int64_t made_ms, struct ferry_
 
 	if (!format->writable_paths[0] || !format->written_ms)
 		return 0;
-	if (!probed_since(ct, made_ms) || is_touched_since(override, made_ms))
+	if (is_touched_since(override, made_ms))
+		return 0;
+	if (!probed_since(ct, made_ms) && sum_other_epochs(ct) == format->other_epochs)
 		return 0;
 	if (bounded("searching its volumes for changes", search, ct, NULL, 0,
 		    deadline_reserve(ct->deadline, 3, INT32_MAX), &cause) == 0)

@@ -93,17 +93,6 @@ is "a namesake without mounts leaves the checkpoint valid" "$(after_namesake sta
 is "a start that finds one with mounts makes it stale" "$(after_namesake start -v /srv:/data)" 0
 is "so does a probe" "$(after_namesake probe -v /srv:/data)" 0
 
-agent start && agent stop
-returns "with another name, the resource starts afresh" 0 start name=cache
-agent stop name=cache stop_mode=destroy
-former() { cibadmin -Q --xpath "//nvpair[@name='stamp'][not(contains(@value, 'cache'))]"; }
-before=$(former)
-agent start name=cache && agent stop name=cache stop_mode=destroy
-is "a second start leaves the former record alone" "$(former)" "${before:-missing}"
-returns "the checkpoint of its former name is then not restored" 1 start on_stale=fail
-expect_output "because it is stale" "checkpoint is stale"
-cibadmin -D --xpath "//template[contains(.//@value, 'cache')]"
-
 # Another cluster has no owner record, and another configuration.
 store=/var/lib/ferry/shared
 shared=checkpoint_store=$store
@@ -679,6 +668,17 @@ agent stop "$data" && sleep 2 && rm /srv/data/spool/job
 agent probe "$data"
 returns "nor if one is gone" 1 start "$data"
 agent stop "$data" && "$builddir/ferry-container" discard --name redis --yes
+
+as_cache() { agent start "$data" name=cache && agent stop "$data" name=cache stop_mode=destroy; }
+agent start "$data" && agent stop "$data" && as_cache
+returns "a run under another name leaves the checkpoint valid" 0 start "$data" on_stale=fail
+agent stop "$data" && sleep 2 && echo log >>/srv/data/file
+returns "and later starts do not search the volumes" 0 start "$data" on_stale=fail
+agent stop "$data" && as_cache && sleep 2 && echo new >>/srv/data/file
+returns "it is not restored if such a run has changed a file" 1 start "$data"
+expect_output "but kept" "/srv/data/file has changed since" "checkpoint is kept"
+agent stop "$data" && "$builddir/ferry-container" discard --name redis --yes
+cibadmin -D --xpath "//template[contains(.//@value, 'cache')]"
 add_redis
 
 # shellcheck disable=SC2016 # for the wrapper
