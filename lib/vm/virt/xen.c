@@ -340,9 +340,9 @@ static bool stop_helper(pid_t pid, int pidfd)
  * while the helper is stopped, and are longer than any record of its own. The target therefore
  * meets one before the end of the stream, even if the helper has already written everything.
  */
-static void abort_helper(const char *pid, int stream)
+static void abort_helper(const char *pid, int pidfd, int stream)
 {
-	ferry_autoclose int pidfd = proc_open(atoi(pid)), tunnel = open_tunnel(pid, stream);
+	ferry_autoclose int tunnel = open_tunnel(pid, stream);
 	const bool is_stopped = tunnel >= 0 && stop_helper(atoi(pid), pidfd);
 
 	if (proc_signal(pidfd, SIGTERM) == 0 && is_stopped)
@@ -357,10 +357,12 @@ static int xen_abort_job(struct virt_dom *dom)
 	const char *name;
 
 	while (dir && (name = g_dir_read_name(dir))) {
-		const int stream = atoi(name) > 0 ? find_stream(name, get_id(dom)) : -1;
+		/* If a signal still reaches PIDFD, all that was read since was of that process. */
+		ferry_autoclose int pidfd = atoi(name) > 0 ? proc_open(atoi(name)) : -1;
+		const int stream = pidfd >= 0 ? find_stream(name, get_id(dom)) : -1;
 
 		if (stream >= 0 && is_local(dom))
-			abort_helper(name, stream);
+			abort_helper(name, pidfd, stream);
 	}
 	return 0;
 }
