@@ -107,6 +107,14 @@ struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t 
 	return def;
 }
 
+/* Keep libvirt from missing an image on NFS that another node has just created. */
+static void refresh_images(const struct domxml *def)
+{
+	domxml_for_each_disk (disk, def)
+		if (!disk->readonly && strcmp(disk->type, "file") == 0)
+			is_readable(disk->source);
+}
+
 int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 		    struct ferry_error *err)
 {
@@ -114,8 +122,10 @@ int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 	ferry_autofree struct domxml *def = vm_xml_parse(opts, xml, len, &findings);
 
 	/* Skip writable disks: a libvirt hook may yet provide them. */
-	if (def)
+	if (def) {
 		vm_xml_validate_files(opts, def, false, &findings);
+		refresh_images(def);
+	}
 	return findings_report(&findings, err);
 }
 
