@@ -459,7 +459,7 @@ static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *
 }
 
 /*
- * Shorten an exit reason that is too long for Pacemaker, and save the whole text for ferry status.
+ * Save the exit reason for ferry status, and shorten it if it is too long for Pacemaker.
  * Other callers, which do not set OCF_EXIT_REASON_PREFIX, get the whole reason.
  */
 static void fit_exit_reason(const struct cli *cli, struct ferry_error *err)
@@ -467,12 +467,13 @@ static void fit_exit_reason(const struct cli *cli, struct ferry_error *err)
 	const char *id = getenv("OCF_RESOURCE_INSTANCE");
 	g_autofree char *shortened = NULL;
 
-	if (strlen(err->text) <= EXIT_REASON_MAX || !id || !getenv("OCF_EXIT_REASON_PREFIX"))
+	if (!err->text[0] || !id || !getenv("OCF_EXIT_REASON_PREFIX"))
 		return;
 	/* ferry status shows neither a validation nor a resource that belongs to no guest. */
 	if (cli_verb_is(cli, "validate") || strcmp(cli->program->agent->name, "receiver") == 0)
 		return;
-	if (exit_reason_save(id, cli->action->name, err->text) < 0)
+	if (exit_reason_save(id, cli->action->name, err->text) < 0 ||
+	    strlen(err->text) <= EXIT_REASON_MAX)
 		return;
 	log_info("%s", err->text);
 	shortened = exit_reason_shorten(err->text);

@@ -62,5 +62,5 @@ const char *exit_reason_complete(struct json_object *list, const char *op_key, c
 	const char *text = json_get_string(list, key);
 	g_autofree char *shortened = exit_reason_shorten(text);
 
-	return strcmp(shortened, reason) == 0 ? text : reason;
+	return !reason[0] || strcmp(shortened, reason) == 0 ? text : reason;
 }

@@ -387,7 +387,17 @@ static void unescape_reason(xmlNode *failure)
 	xml_set(failure, "exitreason", reason->str);
 }
 
-/* Replace an exit reason that was shortened for Pacemaker by the node's full text. */
+/* Whether an agent has ended FAILURE itself, with a code for which it always gives a reason. */
+static bool had_reason(const xmlNode *failure)
+{
+	const char *status = cib_attr(failure, "status");
+	const int code = atoi(cib_attr(failure, "exitcode"));
+
+	return (g_str_equal(status, "complete") || g_str_equal(status, "Done")) &&
+	       code != OCF_SUCCESS && code != OCF_NOT_RUNNING && code != OCF_RUNNING_PROMOTED;
+}
+
+/* Replace an exit reason that was shortened, or that Pacemaker has lost, by the node's text. */
 static void complete_reason(const struct view *view, xmlNode *failure)
 {
 	const struct view_node *node = view_find_node(view, cib_attr(failure, "node"));
@@ -395,7 +405,7 @@ static void complete_reason(const struct view *view, xmlNode *failure)
 	const char *reason = cib_attr(failure, "exitreason");
 	const char *whole = exit_reason_complete(list, cib_attr(failure, "op_key"), reason);
 
-	if (whole != reason)
+	if (whole != reason && (reason[0] || had_reason(failure)))
 		xml_set(failure, "exitreason", whole);
 }
 

@@ -54,8 +54,8 @@ none "bundle: nothing has failed" failures
 on "$(peer_of "$at")" 'apparmor_parser -R /etc/apparmor.d/redis'
 admin "crm resource move redis $(peer_of "$at")" >/dev/null 2>&1
 wait_cluster_idle 600
-# Pacemaker 3.0 drops the exit reason from the CIB when it rewrites a node's history.
-ok "bundle: a node without the profile says so" \
-	traced 0 "migrate-from end code 5 .* AppArmor profile redis"
+ssh_up
+ferry "$at" status redis
+ok "bundle: a node without the profile says so" prints "AppArmor profile redis" echo "$output"
 ok "bundle: it goes on where it was" client_continues
 test_end

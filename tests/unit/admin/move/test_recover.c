@@ -73,6 +73,7 @@ static struct cluster {
 	unsigned int recoveries, failing_recoveries; /* of that migration */
 	int identity_reads; /* that find the guest's record, before the stop deletes it */
 	unsigned int removals; /* from the CIB */
+	bool timed_out; /* that failure is a timeout */
 } cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
@@ -122,8 +123,8 @@ WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[
 	if (cluster.failure)
 		dprintf(stdio[1],
 			"<failure op_key='disk_start_0' task='start' node='node2' exitcode='1' "
-			"exitreason='%s'/>",
-			cluster.failure);
+			"exitstatus='error' status='%s' exitreason='%s'/>",
+			cluster.timed_out ? "Timed out" : "Done", cluster.failure);
 	dprintf(stdio[1], "</failures></pacemaker-result>");
 	return 0;
 }
@@ -344,6 +345,10 @@ static void test_reason_is_complete(void **state)
 	expect_attention(line);
 	cluster.failure = "a later one";
 	expect_attention("start of disk has failed on node2: a later one");
+	cluster.failure = "";
+	expect_attention(line);
+	cluster.timed_out = true;
+	expect_attention("start of disk has failed on node2: error");
 }
 
 static void test_guest_stays_stopped(void **state)
