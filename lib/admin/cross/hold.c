@@ -73,18 +73,27 @@ static int confirm_saved(xmlDoc *cib, const char *self, const char *id,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	json_auto struct json_object *args = JSON_STRINGS({ "instance", id });
+	g_autoptr(GArray) results = g_array_new(false, true, sizeof(struct node_result));
+	int r = 0;
 
+	g_array_set_size(results, 1); /* this node */
 	xml_for_each_match (node, xmlDocGetRootElement(cib), LIVE_NODES) {
-		const char *name = cib_attr(node, "uname");
-		struct ferry_error cause = FERRY_ERROR_INIT;
-		int r = 0;
+		const struct node_result peer = { .node = cib_attr(node, "uname") };
 
-		if (!g_str_equal(name, self))
-			r = node_call(name, &cross_op_saved, args, deadline, NULL, &cause);
-		if (r < 0 && r != -ENOPKG) /* A node without Ferry cannot start it. */
-			return error_copy(err, &cause);
+		if (!g_str_equal(peer.node, self))
+			g_array_append_val(results, peer);
 	}
-	return node_call(NULL, &cross_op_saved, args, deadline, NULL, err);
+	node_call_all(&g_array_index(results, struct node_result, 0), results->len, &cross_op_saved,
+		      args, deadline);
+	for (unsigned int i = 0; i < results->len; i++) {
+		const struct node_result *result = &g_array_index(results, struct node_result, i);
+
+		/* A node without Ferry cannot start it. */
+		if (r == 0 && !result->reply && result->error.err != ENOPKG)
+			r = error_copy(err, &result->error);
+		json_object_put(result->reply);
+	}
+	return r;
 }
 
 int cross_check_hold(const struct cross_end *end, struct ferry_error *err)
