@@ -576,6 +576,8 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 	}
 	json_add(reply, "guest", conversion_to_json(conv));
 	json_add_bool(reply, "cluster", end->record.is_cluster);
+	json_add_bool(reply, "detect_zeroes",
+		      conv->to_plain && virt_can_detect_zeroes(end->guest.conn));
 	json_add_string(reply, "storage", plan.storage);
 	return 0;
 }

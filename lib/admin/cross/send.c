@@ -36,7 +36,7 @@ struct sender {
 	struct json_object *tpm; /* likewise its TPM state, unless the path has its UUID */
 	struct conversion plan; /* the destination's */
 	char drbd[NAME_SIZE]; /* the DRBD resource that only this guest uses, or "" */
-	bool others_shared; /* for struct virt_migration */
+	bool others_shared, detect_zeroes; /* for struct virt_migration */
 
 	struct session *session;
 	enum cross_state peer_state;
@@ -571,6 +571,8 @@ static int agree(struct sender *sender, struct ferry_error *err)
 			     err);
 	if (r < 0)
 		return r;
+	sender->detect_zeroes = json_get_bool(reply, "detect_zeroes") &&
+				virt_can_detect_zeroes(sender->end.guest.conn);
 	r = conversion_from_json(json_object_object_get(reply, "guest"), &sender->plan, err);
 	if (r == 0)
 		r = check_caches(sender, err);
@@ -750,6 +752,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 		.paused = true,
 		.disks = disks,
 		.disks_uri = disks_uri,
+		.detect_zeroes = sender->detect_zeroes,
 		.others_shared = sender->others_shared,
 		/* libvirt applies the limit to each disk separately. */
 		.bandwidth_mib = limit ? MAX(limit / MAX(ndisks, 1), 1) : 0,

@@ -24,6 +24,9 @@
 #define LIBVIRT_MESSAGE_MAX 320 /* bytes of libvirt's message, if a hint follows */
 #define ABORT_TIMEOUT_MS 5000
 #define BEGIN_POLL_MS 10
+/* VIR_MIGRATE_PARAM_MIGRATE_DISKS_DETECT_ZEROES, and the first version of libvirt that has it */
+#define PARAM_DETECT_ZEROES "migrate_disks_detect_zeroes"
+#define DETECT_ZEROES_VERSION 10009000
 
 /* What the monitoring thread waits for. All but the first are only for the callbacks. */
 enum { CALL_RETURNED, STATUS_CHANGED, MONITOR_CLOSED, QEMU_EXITED, JOB_EVENTS };
@@ -113,6 +116,14 @@ static int add_string(struct migration_job *job, const char *name, const char *v
 					       value);
 }
 
+bool virt_can_detect_zeroes(struct virt_conn *conn)
+{
+	unsigned long version;
+
+	return libvirt.virConnectGetLibVersion(conn->conn, &version) == 0 &&
+	       version >= DETECT_ZEROES_VERSION;
+}
+
 static int job_build_params(struct migration_job *job, struct ferry_error *err)
 {
 	const struct virt_migration *migration = job->migration;
@@ -130,6 +141,8 @@ static int job_build_params(struct migration_job *job, struct ferry_error *err)
 	for (const char *const *disk = migration->disks; disk && *disk; disk++) {
 		job->flags |= VIR_MIGRATE_NON_SHARED_DISK;
 		r |= add_string(job, VIR_MIGRATE_PARAM_MIGRATE_DISKS, *disk);
+		if (migration->detect_zeroes)
+			r |= add_string(job, PARAM_DETECT_ZEROES, *disk);
 	}
 	if (job->flags & VIR_MIGRATE_NON_SHARED_DISK)
 		r |= add_string(job, VIR_MIGRATE_PARAM_DISKS_URI, migration->disks_uri);

@@ -175,6 +175,9 @@ int virt_destroy(struct virt_dom *dom, struct ferry_error *err);
 /* -ESTALE unless the writable disks and their backing files are as in XML, from virt_get_xml(). */
 int virt_check_same_disks(struct virt_dom *dom, const char *xml, struct ferry_error *err);
 
+/* Whether that libvirt accepts detect_zeroes in a migration, as the source or the target. */
+bool virt_can_detect_zeroes(struct virt_conn *conn);
+
 struct virt_migration {
 	const struct endpoint *endpoint; /* how the source's libvirtd reaches the target's */
 	const char *dest_xml; /* domain XML for the target, including its run metadata */
@@ -183,6 +186,7 @@ struct virt_migration {
 	/* Optional, NULL-terminated: the disks to copy ("vda"). They must exist on the target. */
 	const char *const *disks;
 	const char *disks_uri; /* of the target's NBD server, which receives those disks */
+	bool detect_zeroes; /* blocks of zeros in those disks become holes */
 	bool others_shared; /* the other disks are proved to be shared: VIR_MIGRATE_UNSAFE */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 	unsigned int parallel; /* number of parallel connections; 0: a single stream */

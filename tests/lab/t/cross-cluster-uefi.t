@@ -50,6 +50,8 @@ is "and changes that" "$(uefi_key node2 w)" "state: keys 01 variable 04 tpm 04"
 wait_cluster_idle
 moves "it migrates out of the cluster" node2 node4 '^vm1 is running on node4'
 is "... with its memory and state" "$(uefi_key node4 w)" "state: keys 02 variable 05 tpm 05"
+ok "... and its empty disk takes no space" \
+	test "$(on node4 "du -k $IMAGES/vm1-sda.qcow2" | cut -f1)" -lt 1024
 on -t 300 node4 'virsh -q destroy vm1 && rm /var/log/vm1.console && virsh -q start vm1' >/dev/null
 is "... which is in its files" "$(uefi_wait node4 0)" "state: keys 00 variable 05 tpm 05"
 none "no node was fenced" fencing_requests
