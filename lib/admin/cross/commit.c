@@ -52,10 +52,12 @@ static int was_restarted(struct cross_end *end, struct ferry_error *err)
 
 	if (!record->conv.instance[0])
 		return 0;
-	/* A guest that has failed over is not put into maintenance. */
-	r = cross_has_guest(end) ? 0 : cross_started_elsewhere(end, err);
-	if (r != 0)
-		return r;
+	/*
+	 * A guest that has failed over is not put into maintenance. In doubt it is, because the
+	 * administrator may then resume it at the destination.
+	 */
+	if (!cross_has_guest(end) && cross_started_elsewhere(end, NULL) > 0)
+		return 1;
 	r = cross_end_has_resource(end, &cause);
 	if (r == 0)
 		return error_fail(err, EINPROGRESS,

@@ -374,6 +374,7 @@ static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 {
 	view_auto struct view view = { 0 };
 	const struct managed_guest *guest = NULL;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	char resource[NAME_SIZE];
 	int r;
 
@@ -394,6 +395,8 @@ static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 		return refuse_colo(def->name, err);
 	if (guest && guest->kind != GUEST_VM)
 		return 0;
+	if (guest && !migrating && vm_cross_check_start(def->name, &cause) < 0)
+		return error_set(err, OCF_ERR_PERM, EPERM, "%s", cause.text);
 	if (guest) {
 		r = check_guest(&view, guest, def, migrating, err);
 		if (r < 0)

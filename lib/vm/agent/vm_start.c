@@ -240,6 +240,9 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 			return r;
 		trace_event("reserved", "%s", vm->domain);
 	}
+	/* Only the log tells an unfinished cross-cluster migration that its copy is now stale. */
+	if (statefile_exists(&vm_cross_record, vm->domain))
+		qemu_log_flush(vm->domain);
 	return vm_ctx_connect(vm, err);
 }
 

@@ -198,6 +198,7 @@ run_from_cluster() {
 	for kind in kill source-crash target-crash link; do
 		run_case source copying source $kind
 	done
+	run_case source committed target source-crash
 }
 
 # Pacemaker manages the guest until the switchover.
@@ -211,6 +212,8 @@ run_with_pacemaker() {
 	run_early_force
 	enter_cluster
 	run_unsaved_hold
+	enter_cluster
+	run_silent_peer
 }
 
 # migrate_until EVENT [OPTION]: begin to migrate to node4, and stop the source at EVENT
@@ -317,6 +320,32 @@ run_unsaved_hold() {
 	on "$(peer_of "$from")" "rm $last && echo 1 1<>$last.fifo"
 	ferry "$from" recover vm1
 	ok "... and then it goes on at the target, with its memory" guest_goes_on node4
+	none "... and nothing is left" left_by_move "$from" node4
+	delete_storage "$from"
+	at=node4
+}
+
+# The source has lost its claim, as after a reboot, and cannot ask its peer about a start.
+run_silent_peer() {
+	migrate_until sent
+	admin 'crm_attribute -n maintenance-mode -v true' >/dev/null
+	apply_fault kill
+	wait $migrating
+	wait_until "the destination" 120 no on node4 'pgrep -x ferry'
+	on "$from" 'rm /run/ferry/cross/vm1.claim'
+	on "$(peer_of "$from")" 'mv /usr/sbin/ferry /tmp/ferry && ln -s /bin/false /usr/sbin/ferry'
+	ferry "$from" recover vm1
+	expect_result "while a peer does not answer, the guest stays paused" 1 "stays paused"
+	is "... and in maintenance" "$(admin 'crm_resource -r vm1 --meta -g maintenance')" true
+	on "$(peer_of "$from")" 'mv /tmp/ferry /usr/sbin/ferry'
+	admin 'crm_attribute -n maintenance-mode -D' >/dev/null
+
+	inject "$from" ferry cross-committed
+	ferry "$from" recover vm1
+	ok "after the commit, libvirt's hook refuses a start at the source" \
+		on "$from" 'ferry admit </etc/ferry/vm1.xml 2>&1 | grep "in another cluster"'
+	ferry "$from" recover vm1
+	ok "... and it goes on at the target, with its memory" guest_goes_on node4
 	none "... and nothing is left" left_by_move "$from" node4
 	delete_storage "$from"
 	at=node4
