@@ -45,8 +45,18 @@ static int kill_supervisor(const struct colo_action *action, struct ferry_error 
 
 static int need_supervisor(const struct colo_action *action, struct ferry_error *err)
 {
-	if (colo_supervisor_pid(action->opts.domain))
-		return 0;
+	const char *domain = action->opts.domain;
+
+	if (colo_supervisor_pid(domain)) {
+		int r;
+
+		if (!colo_status_is_stale(domain))
+			return 0;
+		log_warning("%s: the supervisor hangs; starting another", domain);
+		r = kill_supervisor(action, err);
+		if (r < 0)
+			return r;
+	}
 	if (!action->opts.peer)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "nodes does not name %s; ban the resource from this node",
