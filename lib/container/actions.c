@@ -286,6 +286,9 @@ static int load(struct container *ct, bool migrating, struct ferry_error *err)
 		return error_set(err, cause.code, -r, "on_stale='fail': %s; set on_stale=boot",
 				 cause.text);
 	log_warning("%s: %s", ct->opts->name, cause.text);
+	/* The claim would not report a migration's checkpoint, which the owner record lacks. */
+	if (r == -EBADMSG)
+		trace_event("memory-abandoned", "%s: its checkpoint is damaged", ct->opts->name);
 	return 0;
 }
 

@@ -104,6 +104,7 @@ for part in container pre-dump; do
 	start_redis
 	ok "flipped bit in $part: Redis starts afresh" is_fresh "$run_id"
 	ok "flipped bit in $part: the log says why" logged "$at" 'is damaged'
+	ok "flipped bit in $part: so does the trace" traced "$since" 'memory-abandoned .* damaged'
 	ok "flipped bit in $part: CRIU never saw it" no traced "$since" ' restore-begin '
 done
 
