@@ -72,6 +72,7 @@ enter_maintenance() {
 		wait_until "maintenance mode" 60 dc_is_idle || return 1
 	for node in $DATA_NODES; do
 		wait_until "the last action on $node to end" 120 \
-			on "$node" '! pgrep -ax "ferry-(vm|gate|drbd)" | grep -v " replicate "'
+			on "$node" '! pgrep -ax "ferry-(vm|gate|drbd|container)" |
+				grep -v " replicate "'
 	done
 }

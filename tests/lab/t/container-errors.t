@@ -27,8 +27,8 @@ for kind in runc crun podman; do
 	does "$kind: a second start" node1 start
 	client_start
 
-	agent_timeout=60000
 	container node1 stop
+	agent_timeout=$((40000 + 10000 * $(lab_slowness)))
 	freeze_criu
 	container node1 start on_stale=fail
 	agent_timeout=
@@ -40,7 +40,7 @@ for kind in runc crun podman; do
 	does "$kind, hanging restore: the next start" node1 start on_stale=fail
 	ok "$kind, hanging restore: the connection and all keys survive" client_continues
 
-	redis debug sleep 10 >/dev/null &
+	redis debug sleep $((5 + 5 * $(lab_slowness))) >/dev/null &
 	wait_until "the backlog" 60 has_backlog >/dev/null
 	is "$kind, busy: a connection waits to be accepted" $? 0
 	does "$kind, busy: stop" node1 stop on_full=fail pre_dump=false
@@ -98,7 +98,7 @@ on node1 'truncate -s 128M /srv/fs && mkfs.ext4 -q /srv/fs && umount /srv/small 
 	mount -o loop /srv/fs /srv/small && chmod 700 /srv/small'
 container node1 start $small
 on node1 'fsfreeze -f /srv/small'
-agent_timeout=45000
+agent_timeout=$((35000 + 10000 * $(lab_slowness)))
 does "hung store: stop" node1 stop $small
 said "hung store: the stop says why" 'so it is shut down: .* in time'
 agent_timeout=
