@@ -351,7 +351,7 @@ run_silent_peer() {
 	at=node4
 }
 
-FAULTS="kill source-crash target-crash link overrides from-cluster managed"
+FAULTS="managed from-cluster overrides kill source-crash target-crash link"
 for fault in ${CROSS_FAULTS:-$FAULTS}; do
 	[ "$fault" != managed ] || { run_with_pacemaker; continue; }
 	[ "$fault" != from-cluster ] || { run_from_cluster; continue; }
