@@ -106,12 +106,13 @@ static const struct param params[] = {
 		.name = "allow_unprotected_output",
 		PARAM_BOOL(action.opts.allow_unprotected_output),
 		.default_value = "false",
+		.flags = PARAM_RELOADABLE,
 		.shortdesc = "Let the guest send IPv6 and VLAN frames",
 		.longdesc =
 			"QEMU holds back only untagged IPv4 packets until the secondary agrees, so "
 			"by default the guest's IPv6 and VLAN frames are dropped. With this they "
 			"leave at once: such a connection can break in a failover, and a write "
-			"that was acknowledged over it can be lost. A change restarts the guest.",
+			"that was acknowledged over it can be lost.",
 	},
 	{
 		.name = "checkpoint_interval",

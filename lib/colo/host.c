@@ -28,6 +28,7 @@
 /* QEMU 10.0 never enters COLO, 7.2 corrupts its secondary, and monitor_add() needs 11.1. */
 #define QEMU_MIN_VERSION 11001000
 #define DEFAULT_EMULATOR "/usr/bin/qemu-system-x86_64"
+#define FILTER_PRIORITY 7900 /* for tc; before the filters of libvirt, which begin at 49152 */
 #define SERIES(version) (unsigned int)((version) / 1000000), (unsigned int)((version) / 1000 % 1000)
 
 int colo_config_load(const struct colo_opts *opts, char **ret_xml, struct domxml **ret_def,
@@ -279,18 +280,28 @@ static void check_disk_paths(const struct domxml *def, struct findings *findings
 
 /* Drop what colo-compare would pass on at once. Source: parse_packet_early() in QEMU's net/colo.c.
  */
-static int filter_device(const char *device, struct ferry_deadline deadline,
+static int filter_device(const char *device, bool block, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
+	static const char *const types[] = { "ipv6", "802.1Q", "802.1ad" };
 	g_autofree char *macvtap = g_strdup_printf("/sys/class/net/%s/macvtap", device);
 	const char *direction = access(macvtap, F_OK) == 0 ? "egress" : "ingress";
 	int r = 0;
 
 	/* For a <bandwidth>, libvirt has added an ingress qdisc, which serves as well. */
-	RUN(deadline, NULL, NULL, "tc", "qdisc", "add", "dev", device, "clsact");
-	for (const char *const *type = ARGV("ipv6", "802.1Q", "802.1ad"); r == 0 && *type; type++)
-		r = RUN(deadline, NULL, err, "tc", "filter", "add", "dev", device, direction,
-			"protocol", *type, "matchall", "action", "drop");
+	if (block)
+		RUN(deadline, NULL, NULL, "tc", "qdisc", "add", "dev", device, "clsact");
+	for (unsigned int i = 0; r == 0 && i < G_N_ELEMENTS(types); i++) {
+		g_autofree char *priority = g_strdup_printf("%u", FILTER_PRIORITY + i);
+
+		/* This fails if there is no such filter. */
+		RUN(deadline, NULL, NULL, "tc", "filter", "del", "dev", device, direction, "pref",
+		    priority, "protocol", types[i], "matchall");
+		if (block)
+			r = RUN(deadline, NULL, err, "tc", "filter", "add", "dev", device,
+				direction, "pref", priority, "protocol", types[i], "matchall",
+				"action", "drop");
+	}
 	return r;
 }
 
@@ -299,20 +310,19 @@ int colo_filter_output(const struct colo_opts *opts, struct virt_dom *dom,
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	g_autofree char *xml = NULL;
+	const bool block = !opts->allow_unprotected_output;
 	int r;
 
-	if (opts->allow_unprotected_output)
-		return 0;
 	r = virt_get_live_xml(dom, &xml, err);
 	if (r == 0)
 		r = domxml_read_doc(xml, strlen(xml), &doc, err);
 	xml_for_each_match (interface, xmlDocGetRootElement(doc), "devices/interface") {
 		g_autofree char *device = xml_xpath_string(interface, "target/@dev");
 
-		if (r == 0 && !(device && name_valid(device)))
+		if (r == 0 && device && name_valid(device))
+			r = filter_device(device, block, deadline, err);
+		else if (r == 0 && block)
 			r = error_fail(err, EINVAL, "an interface has no tap device");
-		if (r == 0)
-			r = filter_device(device, deadline, err);
 	}
 	return error_wrap(err, r, "cannot block IPv6 (see allow_unprotected_output)");
 }

@@ -45,8 +45,8 @@ void colo_check_host(const struct colo_opts *opts, const char *xml, struct ferry
 		     uint64_t *ret_version, struct findings *findings);
 
 /*
- * Unless OPTS allow them, drop the IPv6 and VLAN frames that DOM sends, for as long as its QEMU
- * lives. QEMU does not hold those back, so they could acknowledge what a failover then loses.
+ * Drop the IPv6 and VLAN frames that DOM sends from now on, or let them pass if OPTS allow them.
+ * QEMU does not hold those back, so they could acknowledge what a failover then loses.
  */
 int colo_filter_output(const struct colo_opts *opts, struct virt_dom *dom,
 		       struct ferry_deadline deadline, struct ferry_error *err);

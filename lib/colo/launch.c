@@ -23,6 +23,7 @@
 #define DESCRIBE_TIMEOUT_MS 30000
 #define WITHDRAW_TIMEOUT_MS 5000
 #define RECORD_TIMEOUT_MS 5000
+#define FILTER_TIMEOUT_MS 15000
 
 struct launch {
 	const struct colo_opts *opts;
@@ -88,6 +89,7 @@ static int create(const struct launch *launch, const char *xml, const char *uuid
 	r = colo_filter_output(opts, dom, launch->deadline, err);
 	if (r < 0)
 		return r;
+	status->filtered = !opts->allow_unprotected_output;
 	r = monitor_add(dom, status->dir, err);
 	if (r < 0)
 		return r;
@@ -311,6 +313,46 @@ int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer 
 		       launch.deadline, err);
 }
 
+static int open_domain(const struct colo_opts *opts, struct virt_conn **ret_conn,
+		       struct virt_dom **ret_dom, struct ferry_error *err)
+{
+	int r = virt_open(opts->hypervisor, ret_conn, err);
+
+	if (r == 0)
+		r = virt_lookup(*ret_conn, opts->domain, ret_dom, err);
+	if (r == 0 && !*ret_dom)
+		return error_fail(err, ENOENT, "libvirt does not know the domain");
+	return r;
+}
+
+static int update_filter(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct launch *launch = arg;
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	const int r = open_domain(launch->opts, &conn, &dom, err);
+
+	if (r < 0)
+		return r;
+	return colo_filter_output(launch->opts, dom, launch->deadline, err);
+}
+
+int colo_update_filter(const struct colo_opts *opts, struct colo_status *status,
+		       struct ferry_error *err)
+{
+	struct launch launch = { opts, NULL, deadline_in(FILTER_TIMEOUT_MS) };
+	const bool block = !opts->allow_unprotected_output;
+	int r;
+
+	if (status->self.member.phase <= COLO_STARTING || status->filtered == block)
+		return 0;
+	r = bounded("tc", update_filter, &launch, NULL, 0, launch.deadline, err);
+	if (r < 0)
+		return error_wrap(err, r, COLO_FILTER_PROBLEM);
+	status->filtered = block;
+	return colo_status_write(opts->domain, status, err);
+}
+
 static int begin_sharing(const struct launch *launch, const struct domxml *def,
 			 struct description *description, struct ferry_error *err)
 {
@@ -335,14 +377,9 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	g_autofree struct domxml *def = NULL;
 	int r;
 
-	r = virt_open(launch->opts->hypervisor, &conn, err);
+	r = open_domain(launch->opts, &conn, &dom, err);
 	if (r < 0)
 		return r;
-	r = virt_lookup(conn, launch->opts->domain, &dom, err);
-	if (r < 0)
-		return r;
-	if (!dom)
-		return error_fail(err, ENOENT, "libvirt does not know the domain");
 	r = virt_get_xml(dom, &xml, err);
 	if (r < 0)
 		return r;

@@ -22,6 +22,14 @@ int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer 
 			  struct colo_status *status, struct ferry_error *err);
 
 /*
+ * Apply allow_unprotected_output to the running QEMU if it has changed, and note that in STATUS.
+ * Returns 0, or -errno with a message that begins with COLO_FILTER_PROBLEM.
+ */
+#define COLO_FILTER_PROBLEM "allow_unprotected_output is not applied yet"
+int colo_update_filter(const struct colo_opts *opts, struct colo_status *status,
+		       struct ferry_error *err);
+
+/*
  * Fill in OFFER's xml and sharing for the running guest, and its devices' aliases. Its disks are
  * recorded, because from then on the peer may take over and synchronize them.
  */

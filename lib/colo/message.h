@@ -54,6 +54,7 @@ struct colo_status {
 	uint64_t port, checkpoint_interval_ms; /* a reload does not change them for QEMU */
 	uint64_t nvram_stamp; /* see get_nvram_stamp(); from when the memory was copied */
 	bool broken, hold;
+	bool filtered; /* its IPv6 and VLAN frames are dropped */
 	bool busy; /* the supervisor is in a step; this is not read back */
 };
 

@@ -443,6 +443,16 @@ static void publish(struct supervisor *sv)
 	send_message(sv);
 }
 
+static void update_filter(struct supervisor *sv)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (colo_update_filter(sv->opts, &sv->status, &err) < 0)
+		set_problem(sv, err.text);
+	else if (g_str_has_prefix(sv->status.self.problem, COLO_FILTER_PROBLEM))
+		set_problem(sv, "");
+}
+
 /*
  * Update the promotion score and the node attribute. Every change runs Pacemaker's scheduler, so
  * progress is rounded down to tens of percent.
@@ -997,6 +1007,7 @@ static void reconcile(void *arg)
 		delay_ms = CIB_POLL_MS / 10;
 	} else if (delay_ms > 0) {
 		/* This is slow, so it is skipped between the steps of a failover. */
+		update_filter(sv);
 		update_cluster(sv);
 	}
 	if (!sv->sent && sv->status.peer_present)

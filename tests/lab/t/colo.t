@@ -21,6 +21,14 @@ is "both nodes listen on the replication address only" \
 is "ferry-colo status" "$(on node1 'ferry-colo status vm1' | paste -sd,)" \
 	"node1: primary (protected),node2: secondary"
 ok "its IPv6 output is blocked" no answers_ipv6 node1
+since=$(now_ms)
+admin 'crm_resource -r vm1 -p allow_unprotected_output -v true' >/dev/null
+ok "it can be allowed" wait_until "that" 60 answers_ipv6 node1
+wait_cluster_idle
+admin 'crm_resource -r vm1 -d allow_unprotected_output' >/dev/null
+ok "and blocked again" wait_until "that" 60 no answers_ipv6 node1
+wait_cluster_idle
+must "while replication goes on" no traced "$since" ' phase-'
 
 # survives EVENT PRIMARY
 survives() {
