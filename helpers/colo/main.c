@@ -458,7 +458,8 @@ static int verb_discard(const struct cli *cli, struct params *p, struct ferry_er
 {
 	if (!p->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
-				 "the local disks will be overwritten; confirm with --yes");
+				 "the local disks will be overwritten, unless a QEMU of the guest "
+				 "runs here; confirm with --yes");
 	if (p->disk)
 		return discard_disk(p, err);
 	return colo_discard(p->action.opts.domain, err);

@@ -159,6 +159,9 @@ static void check_return(const struct check *check, xmlDoc *after)
 	struct prediction prediction;
 	g_autofree char *constraints = NULL;
 
+	/* The promotion scores follow a COLO guest, which the scheduler cannot foresee. */
+	if (check->guest->kind == GUEST_COLO)
+		return;
 	scheduler_set_pin(after, check->guest, NULL);
 	if (scheduler_predict(after, check->guest, check->deadline, &prediction, NULL, NULL) < 0 ||
 	    !prediction.leaves)

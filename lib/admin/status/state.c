@@ -572,6 +572,9 @@ static void warn_of_lost_redundancy(const struct view *view, const struct manage
 		attend(state, code, node, "not redundant: %s", text);
 	if (state->repair_hint[0])
 		advise(state, "%s", state->repair_hint);
+	else if (guest->kind == GUEST_COLO)
+		advise(state, "see: ferry-colo status %s",
+		       inventory_name(guest)[0] ? inventory_name(guest) : guest->id);
 	else if (!lacks_node(view, guest))
 		advise(state, "if that lasts, run: ferry repair %s", guest->id);
 }

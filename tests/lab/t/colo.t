@@ -128,6 +128,7 @@ is "ferry status" "$(status_of vm1 '.node + " " + .state + " " + .redundancy')" 
 	"node1 running redundant"
 ferry node2 migrate vm1
 expect_result "ferry migrate" 0 "^vm1 is running on node2"
+none "it does not expect the guest to return" matching "will be kept" echo "$output"
 ok "the promoted role is moved" wait_protected node2
 survives "a move" node2
 none "its constraint is cleared" move_constraints
