@@ -185,8 +185,8 @@ static void show_result(const struct cli *cli, struct json_object *report)
 		say_line(cli, "It was not seen running; run there: virsh list --all");
 	if (resource[0])
 		say_line(cli,
-			 "These are outdated now. When you wish, delete them, their replicas as "
-			 "drbdadm sh-ll-dev %s names them on each other node, and that resource:",
+			 "These are outdated now, and so are their replicas on the other nodes. "
+			 "When you wish, delete them, and the DRBD resource %s in /etc/drbd.d:",
 			 resource);
 	else if (json_array_length(outdated) > 0)
 		say_line(cli, "These are outdated now. Delete them when you wish:");
@@ -292,9 +292,10 @@ unsigned int show_cross_migrations(const char *guest)
 		if (cross_inspect(*domain, &outcome, NULL) < 0)
 			continue;
 		text = describe(*domain, &outcome);
-		log_warning("%s See: %s", text,
-			    outcome.at_work ? "virsh domjobinfo DOMAIN, at the source"
-					    : "ferry recover");
+		if (outcome.at_work)
+			log_warning("%s See, at the source: virsh domjobinfo '%s'", text, *domain);
+		else
+			log_warning("%s See: ferry recover", text);
 	}
 	return g_strv_length(domains);
 }

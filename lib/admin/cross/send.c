@@ -129,7 +129,9 @@ static int check_resource(const struct view *view, const struct managed_guest *g
 	if (guest->kind != GUEST_VM)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not an ocf:ferry:vm%s",
 				 guest->id,
-				 guest->kind == GUEST_VIRTUALDOMAIN ? "; see ferry adopt" : "");
+				 guest->kind == GUEST_VIRTUALDOMAIN
+					 ? "; see ferry adopt"
+					 : "; only those migrate to another cluster");
 	if (!(is_active || is_stopped) || state->pending || state->failed || state->unmanaged)
 		return error_fail(err, EBUSY,
 				  "%s must be running, paused or disabled, and be managed and not "
@@ -345,6 +347,21 @@ static void begin_proofs(struct sender *sender, const char *xml)
 	}
 }
 
+static int check_assumed(const struct sender *sender, struct ferry_error *err)
+{
+	const char *assumed = sender->request->assume_shared;
+	g_auto(GStrv) targets = g_strsplit(assumed ? assumed : "", ",", 0);
+
+	for (char **target = targets; *target; target++)
+		if (!g_str_equal(*target, "tpm") &&
+		    !domxml_find_disk(sender->end.guest.def, *target))
+			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+					 "--assume-shared \"%s\": the guest has no such disk; see "
+					 "virsh domblklist",
+					 *target);
+	return 0;
+}
+
 static int send_offer(struct sender *sender, struct ferry_error *err)
 {
 	const struct cross_request *request = sender->request;
@@ -367,6 +384,8 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	preflight_read_source(facts, &source);
 	if (request->networks)
 		r = networks_map(live, request->networks, true, NULL, NULL, &mapped, err);
+	if (r == 0)
+		r = check_assumed(sender, err);
 	if (r < 0)
 		return r;
 	begin_proofs(sender, live);

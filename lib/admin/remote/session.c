@@ -34,6 +34,7 @@ struct session {
 	struct run_process *ssh;
 	int log_fd; /* ssh's stderr */
 	off_t log_read;
+	GHashTable *relayed; /* the lines of that log so far */
 };
 
 /* An end that is too busy to read needs no more heartbeats, and they must not block a message. */
@@ -116,6 +117,7 @@ int session_open(const char *host, const char *verb, const char *const *sockets,
 	take_fd(&own);
 	(*ret_session)->ssh = ssh;
 	(*ret_session)->log_fd = take_fd(&log_fd);
+	(*ret_session)->relayed = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
 	g_strlcpy((*ret_session)->host, host ? host : g_get_host_name(), NAME_SIZE);
 	return 0;
 }
@@ -137,6 +139,7 @@ void session_close(struct session **session_ptr)
 	if (session->host[0]) {
 		close(session->in);
 		close(session->log_fd);
+		g_hash_table_unref(session->relayed);
 	}
 	g_mutex_clear(&session->mutex);
 	g_cond_clear(&session->closed);
@@ -176,6 +179,16 @@ static char *read_log(struct session *session)
 	return g_strstrip(text);
 }
 
+/* The other end repeats its checks, and so their warnings. */
+static void relay_new_lines(struct session *session, const char *log)
+{
+	g_auto(GStrv) lines = g_strsplit(log, "\n", 0);
+
+	for (char **line = lines; *line; line++)
+		if (g_hash_table_add(session->relayed, g_strdup(*line)))
+			node_relay_log(session->host, *line);
+}
+
 /*
  * Take the next complete message from the input buffer. Returns 1, 0 if there is none, or -errno.
  * Lines that are not JSON, such as heartbeats or a greeting from root's shell, are skipped.
@@ -197,7 +210,7 @@ static int take_message(struct session *session, struct json_object **ret_messag
 		if (session->ssh) {
 			g_autofree char *log = read_log(session);
 
-			node_relay_log(session->host, log);
+			relay_new_lines(session, log);
 		}
 		r = node_read_answer(answer, ret_message, err);
 		return r < 0 ? r : 1;
@@ -248,12 +261,13 @@ static int read_input(struct session *session, int wake_fd, struct ferry_deadlin
 int session_receive(struct session *session, int wake_fd, struct ferry_deadline deadline,
 		    struct json_object **ret_message, struct ferry_error *err)
 {
+	g_autofree char *prefix = g_strconcat(session->host, ": ", NULL);
 	int r;
 
 	while ((r = take_message(session, ret_message, err)) == 0 &&
 	       (r = read_input(session, wake_fd, deadline, err)) > 0)
 		continue;
-	if (r < 0 && session->host[0])
+	if (r < 0 && session->host[0] && err && !g_str_has_prefix(err->text, prefix))
 		error_context(err, "%s", session->host);
 	return r;
 }

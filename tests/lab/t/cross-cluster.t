@@ -20,6 +20,7 @@ refused "the same host" 6 "the guest's own host" node4
 refused "an unknown volume group" 5 'node1: --vg "vg9": .* vg0' node1 --vg vg9
 refused "an unknown pool" 5 'node1: --pool "none": .*pool-list' node1 --pool none
 refused "an unknown network" 6 "no interface on lan" node1 --map-network lan=br0
+refused "an unknown disk" 6 '"vdz": the guest has no such disk' node1 --assume-shared vdz
 refused "an unknown parameter" 6 "typo" node1 --params "'migration_transport=tcp typo=1'"
 on node1 'mkdir -p /srv/own && virsh -q pool-create-as own dir --target /srv/own' >/dev/null
 refused "a peer without the disk" 5 "peers names .*does not share" node1 --pool own --dry-run \
