@@ -199,8 +199,8 @@ const struct param container_param_table[] = {
 			    "kills it immediately.\n"
 			    "A container whose last health check has failed is shut down, not "
 			    "saved. If saving fails, on_full applies. While a container is "
-			    "checkpointed, nothing may write to its files: Ferry cannot detect "
-			    "that.",
+			    "checkpointed, nothing may write to its files: Ferry cannot always "
+			    "detect that.",
 	},
 	{
 		.name = "force_kill",
