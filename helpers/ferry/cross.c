@@ -185,8 +185,9 @@ static void show_result(const struct cli *cli, struct json_object *report)
 		say_line(cli, "It was not seen running; run there: virsh list --all");
 	if (resource[0])
 		say_line(cli,
-			 "These are outdated now, and so are their replicas on the other nodes. "
-			 "When you wish, delete them, and the DRBD resource %s in /etc/drbd.d:",
+			 "These are outdated now, and so are their replicas. Those may have other "
+			 "names; on each node, see: drbdadm sh-ll-dev %s. When you wish, delete "
+			 "them all, and that resource in /etc/drbd.d:",
 			 resource);
 	else if (json_array_length(outdated) > 0)
 		say_line(cli, "These are outdated now. Delete them when you wish:");
