@@ -90,6 +90,7 @@ static int create(const struct launch *launch, const char *xml, const char *uuid
 	if (r < 0)
 		return r;
 	status->filtered = !opts->allow_unprotected_output;
+	status->filter_unknown = false;
 	r = monitor_add(dom, status->dir, err);
 	if (r < 0)
 		return r;
@@ -344,13 +345,19 @@ int colo_update_filter(const struct colo_opts *opts, struct colo_status *status,
 	const bool block = !opts->allow_unprotected_output;
 	int r;
 
-	if (status->self.member.phase <= COLO_STARTING || status->filtered == block)
+	if (status->self.member.phase <= COLO_STARTING ||
+	    (status->filtered == block && !status->filter_unknown))
 		return 0;
-	r = bounded("tc", update_filter, &launch, NULL, 0, launch.deadline, err);
+	status->filter_unknown = true;
+	r = colo_status_write(opts->domain, status, err);
+	if (r == 0)
+		r = bounded("tc", update_filter, &launch, NULL, 0, launch.deadline, err);
 	if (r < 0)
 		return error_wrap(err, r, COLO_FILTER_PROBLEM);
+	trace_event("filter-changed", "%s", opts->domain);
 	status->filtered = block;
-	return colo_status_write(opts->domain, status, err);
+	status->filter_unknown = false;
+	return error_wrap(err, colo_status_write(opts->domain, status, err), COLO_FILTER_PROBLEM);
 }
 
 static int begin_sharing(const struct launch *launch, const struct domxml *def,

@@ -115,6 +115,7 @@ static const struct json_field status_fields[] = {
 	{ "interval", JSON_MEMBER(colo_status, checkpoint_interval_ms), .max = INT32_MAX },
 	{ "dir", JSON_MEMBER(colo_status, dir), .valid = line_valid },
 	{ "filtered", JSON_MEMBER(colo_status, filtered), .lenient = true },
+	{ "filter_unknown", JSON_MEMBER(colo_status, filter_unknown), .lenient = true },
 	{ "broken", JSON_MEMBER(colo_status, broken), .lenient = true },
 	{ "hold", JSON_MEMBER(colo_status, hold), .lenient = true },
 	{ 0 },

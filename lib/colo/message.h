@@ -55,6 +55,7 @@ struct colo_status {
 	uint64_t nvram_stamp; /* see get_nvram_stamp(); from when the memory was copied */
 	bool broken, hold;
 	bool filtered; /* its IPv6 and VLAN frames are dropped */
+	bool filter_unknown; /* a change of that has not been completed */
 	bool busy; /* the supervisor is in a step; this is not read back */
 };
 

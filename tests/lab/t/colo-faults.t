@@ -53,6 +53,18 @@ ok "a disk of another size is reported" wait_until "that" 60 on node1 \
 on node2 "rm $second"
 wait_protected node1 || bail_out "the guest is not protected"
 is "the second disk is copied" "$(on node2 "cksum <$second")" "$(on node1 "cksum <$second")"
+
+allow_ipv6() { wait_cluster_idle && admin "crm_resource -r vm1 -p allow_unprotected_output -v $1"; }
+allow_ipv6 false
+must "IPv6 is blocked" wait_until "that" 60 no answers_ipv6 node1
+inject node1 ferry-colo filter-changed hang
+allow_ipv6 true
+must "a change of that is interrupted" \
+	wait_until "that" 60 injected node1 ferry-colo filter-changed
+allow_ipv6 false
+ok "it can be taken back" wait_until "that" 60 no answers_ipv6 node1
+wait_cluster_idle
+
 server_client_start
 server_continues || bail_out "the guest does not serve its client"
 
