@@ -733,6 +733,9 @@ cibadmin -D -o nodes -X '<node id="2"/>'
 # stray DOMAIN: what the hook says to its start by hand. For ssh, node2 is this host, but
 # with /run/node2 as its /run/ferry.
 stray() { domain_xml "$1" | "$builddir/ferry" admit >"$tmp/output" 2>&1; }
+stray vm19
+expect_output "the hook refuses a guest that has left" "may be running in another cluster"
+rm /var/lib/ferry/cross/vm19.json
 install /dev/stdin /usr/bin/ssh <<EOF
 #!/bin/sh
 [ ! -e $tmp/lost ] &&
