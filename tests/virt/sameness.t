@@ -146,6 +146,11 @@ rm -f /var/lib/ferry/override/*
 
 in_doubt '.log_size = 0 | .log_sum = 0 | .guest.instance = "vm1"'
 cibadmin -C -o nodes -X '<node id="3" uname="node3"/>'
+gives "without its lock, the source cannot hold its resource" 1 "delete its resources there" \
+	ferry recover vm1
+lock=ferry-job-$(printf vm1 | sha256sum | cut -c1-16)
+cibadmin -C -o resources -X "<template id='$lock' class='ocf' provider='ferry' type='vm'
+	description='domain=vm1,command=migrate --to-cluster,node=node1,nonce=$(printf %032d 1)'/>"
 gives "a silent node of the source's cluster delays the commit" 1 "until node3 confirms" \
 	ferry recover vm1
 echo '192.0.2.2 node3' >>/etc/hosts
@@ -154,6 +159,7 @@ ferry recover vm1
 expect_output "so does a change of its log" "log of it has changed" "use --discard there"
 check "the arrived memory is kept" grep -q arrived "$state2/cross/vm1.json"
 check "the migration is not committed" not grep -s committed $record "$tmp/output"
+cibadmin -D -o resources -X "<template id='$lock'/>"
 cibadmin -M -o nodes -X '<node id="3" uname="node3.invalid"/>'
 in_doubt '.state = "committed" | .guest.instance = "vm1"'
 rm "$state2/cross/vm1.json"
