@@ -347,16 +347,6 @@ static int handle_probe(const struct colo_opts *opts, struct ferry_error *err)
 	return r;
 }
 
-static int keep_supervisor(const struct colo_action *action, struct ferry_error *err)
-{
-	const char *domain = action->opts.domain;
-
-	if (colo_supervisor_pid(domain) && !colo_status_is_stale(domain))
-		return 0;
-	log_warning("%s: the supervisor has died or hangs; starting another", domain);
-	return colo_reload(action, err);
-}
-
 /*
  * Fail if there is a QEMU although the supervisor is idle. The status is read again after a QEMU is
  * found, because the supervisor may just have begun to start one; it reports that first.
@@ -394,7 +384,9 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 		if (r < 0)
 			return r;
 	}
-	r = keep_supervisor(action, err);
+	if (!colo_supervisor_pid(domain))
+		log_warning("%s: the supervisor has died; starting another", domain);
+	r = need_supervisor(action, err);
 	if (r < 0)
 		return r;
 	if (goal == COLO_GOAL_RUN) {

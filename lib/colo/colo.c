@@ -11,8 +11,8 @@
 #include "lib/util/io.h"
 #include "lib/util/statefile.h"
 
-#define STALE_MS 90000
-#define BUSY_STALE_MS 300000 /* longer than any step of the supervisor */
+#define STALE_MS 90000 /* above any stall_timeout, and half the time of a promote */
+#define STARTING_STALE_MS 300000 /* longer than a start of QEMU */
 #define RECORD_SIZE 512
 #define RESERVED_SIZE 8192
 
@@ -155,12 +155,10 @@ int colo_status_read(const char *domain, struct colo_status *ret_status, struct 
 	return statefile_error(&status_file, domain, r, err);
 }
 
-static int write_status(const char *domain, struct json_object *obj, bool busy,
-			struct ferry_error *err)
+static int write_status(const char *domain, struct json_object *obj, struct ferry_error *err)
 {
 	/* monotonic: the wall clock may jump */
 	json_add_int(obj, "written", now_ms());
-	json_add_bool(obj, "busy", busy);
 	return write_reserved(&status_file, domain, obj, err);
 }
 
@@ -168,25 +166,30 @@ int colo_status_write(const char *domain, const struct colo_status *status, stru
 {
 	json_auto struct json_object *obj = colo_status_format(status);
 
-	return write_status(domain, obj, status->busy, err);
+	return write_status(domain, obj, err);
 }
 
-void colo_status_mark_busy(const char *domain)
+void colo_status_renew(const char *domain)
 {
 	json_auto struct json_object *obj = NULL;
 
 	if (read_reserved(&status_file, domain, &obj, NULL) == 0)
-		write_status(domain, obj, true, NULL);
+		write_status(domain, obj, NULL);
 }
 
 bool colo_status_is_stale(const char *domain)
 {
 	json_auto struct json_object *obj = NULL;
+	struct colo_status status = { 0 };
 	int64_t written;
+	bool starting;
 
-	return read_reserved(&status_file, domain, &obj, NULL) == 0 &&
-	       json_read_i64(obj, "written", &written, NULL) == 0 &&
-	       now_ms() - written > (json_get_bool(obj, "busy") ? BUSY_STALE_MS : STALE_MS);
+	if (read_reserved(&status_file, domain, &obj, NULL) < 0 ||
+	    json_read_i64(obj, "written", &written, NULL) < 0)
+		return false;
+	starting = colo_status_parse(obj, &status, NULL) == 0 &&
+		   status.self.member.phase == COLO_STARTING;
+	return now_ms() - written > (starting ? STARTING_STALE_MS : STALE_MS);
 }
 
 int colo_probe_write(const char *domain, struct ferry_error *err)

@@ -53,8 +53,8 @@ int colo_status_read(const char *domain, struct colo_status *ret_status, struct 
 int colo_status_write(const char *domain, const struct colo_status *status,
 		      struct ferry_error *err);
 
-/* Renew the status unchanged, and allow the time of a long step until the next one. */
-void colo_status_mark_busy(const char *domain);
+/* Write the status again, unchanged, as a sign that the supervisor is alive. */
+void colo_status_renew(const char *domain);
 
 /* Whether the status has not been written for so long that the supervisor must be hung. */
 bool colo_status_is_stale(const char *domain);

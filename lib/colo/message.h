@@ -56,7 +56,6 @@ struct colo_status {
 	bool broken, hold;
 	bool filtered; /* its IPv6 and VLAN frames are dropped */
 	bool filter_unknown; /* a change of that has not been completed */
-	bool busy; /* the supervisor is in a step; this is not read back */
 };
 
 /* Static strings, as in JSON and messages. */

@@ -951,10 +951,8 @@ int64_t supervisor_step(struct supervisor *sv, struct colo_decision decision)
 	struct ferry_error err = FERRY_ERROR_INIT;
 	int r;
 
-	sv->status.busy = true;
-	colo_status_mark_busy(sv->opts->domain);
+	colo_status_renew(sv->opts->domain);
 	r = run_step(sv, decision, &err);
-	sv->status.busy = false;
 	if (r == 0) {
 		if (step == COLO_TAKE_OVER)
 			set_problem(sv, "");
@@ -1091,7 +1089,7 @@ int colo_supervise(const struct colo_opts *opts, struct detached *self, struct f
 	r = load_status(sv, err);
 	if (r < 0)
 		return r;
-	colo_status_mark_busy(opts->domain); /* or this one would count as hung too */
+	colo_status_renew(opts->domain); /* or this one would count as hung too */
 	sv->group = group_join(sv->loop, group, &events, sv);
 	trace_event("supervising", "%s: %s", opts->domain,
 		    colo_phase_name(sv->status.self.member.phase));

@@ -109,7 +109,7 @@ recovers "the supervisor is killed twice in a takeover" node1
 # No monitor runs during a promote. The status is backdated instead of waiting for it to expire.
 on node2 'pkill -STOP -x colo-supervisor'
 signal_qemu node1 KILL
-wait_until "the promote" 60 on node2 'pgrep -f "ferry-colo.* [p]romote"'
+ok "the promote begins" wait_until "the promote" 60 on node2 'pgrep -f "ferry-colo.* [p]romote"'
 on node2 'sed -Ei "s/(written.: *)[0-9]+/\\10/" /run/ferry/colo/vm1.status'
 recovers "the secondary's supervisor hangs when the primary fails" node2
 signal_qemu node2 KILL
