@@ -293,11 +293,14 @@ static int filter_device(const char *device, bool block, struct ferry_deadline d
 		RUN(deadline, NULL, NULL, "tc", "qdisc", "add", "dev", device, "clsact");
 	for (unsigned int i = 0; r == 0 && i < G_N_ELEMENTS(types); i++) {
 		g_autofree char *priority = g_strdup_printf("%u", FILTER_PRIORITY + i);
+		g_autofree char *existing = NULL;
 
-		/* This fails if there is no such filter. */
-		RUN(deadline, NULL, NULL, "tc", "filter", "del", "dev", device, direction, "pref",
-		    priority, "protocol", types[i], "matchall");
-		if (block)
+		r = RUN(deadline, &existing, err, "tc", "filter", "show", "dev", device, direction,
+			"pref", priority, "protocol", types[i]);
+		if (r == 0 && strstr(existing, "matchall"))
+			r = RUN(deadline, NULL, err, "tc", "filter", "del", "dev", device,
+				direction, "pref", priority, "protocol", types[i], "matchall");
+		if (r == 0 && block)
 			r = RUN(deadline, NULL, err, "tc", "filter", "add", "dev", device,
 				direction, "pref", priority, "protocol", types[i], "matchall",
 				"action", "drop");
@@ -324,7 +327,8 @@ int colo_filter_output(const struct colo_opts *opts, struct virt_dom *dom,
 		else if (r == 0 && block)
 			r = error_fail(err, EINVAL, "an interface has no tap device");
 	}
-	return error_wrap(err, r, "cannot block IPv6 (see allow_unprotected_output)");
+	return error_wrap(err, r, "cannot %s IPv6 (see allow_unprotected_output)",
+			  block ? "block" : "unblock");
 }
 
 void colo_check_host(const struct colo_opts *opts, const char *xml, struct ferry_deadline deadline,

@@ -446,8 +446,15 @@ static void publish(struct supervisor *sv)
 static void update_filter(struct supervisor *sv)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
+	int r;
 
-	if (colo_update_filter(sv->opts, &sv->status, &err) < 0)
+	if (!deadline_passed(sv->filter_at))
+		return;
+	r = colo_update_filter(sv->opts, &sv->status, &err);
+	/* A hung libvirtd must not keep the supervisor from its other work. */
+	if (r == -ETIMEDOUT)
+		sv->filter_at = deadline_in(RETRY_MAX_MS);
+	if (r < 0)
 		set_problem(sv, err.text);
 	else if (g_str_has_prefix(sv->status.self.problem, COLO_FILTER_PROBLEM))
 		set_problem(sv, "");

@@ -29,7 +29,7 @@ struct supervisor {
 	bool peer_stopped;
 	char *sent; /* the last message; NULL if it must be sent again */
 	unsigned int undelivered;
-	struct ferry_deadline missing_at, cib_poll_at, refresh_at, exit_at, record_at;
+	struct ferry_deadline missing_at, cib_poll_at, refresh_at, exit_at, record_at, filter_at;
 	uint64_t recorded; /* a hash of QEMU's PID and the disks that were last recorded for it */
 	int score;
 	char attribute[64];
