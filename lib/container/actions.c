@@ -264,7 +264,7 @@ static int make_directories(const struct container_opts *opts, struct ferry_erro
  * Extract the checkpoint, so that the container is held. Also returns 0 if the container may start
  * afresh: it has no checkpoint, or an unusable one and on_stale=boot. A migration never may.
  */
-static int load(struct container *ct, bool migrating, struct ferry_error *err)
+static int load(struct container *ct, bool migrating, bool *ret_damaged, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	char fingerprint[FINGERPRINT_SIZE];
@@ -286,10 +286,15 @@ static int load(struct container *ct, bool migrating, struct ferry_error *err)
 		return error_set(err, cause.code, -r, "on_stale='fail': %s; set on_stale=boot",
 				 cause.text);
 	log_warning("%s: %s", ct->opts->name, cause.text);
-	/* The claim would not report a migration's checkpoint, which the owner record lacks. */
-	if (r == -EBADMSG)
-		trace_event("memory-abandoned", "%s: its checkpoint is damaged", ct->opts->name);
+	*ret_damaged = r == -EBADMSG;
 	return 0;
+}
+
+/* After a boot with the RESULT: alert unless it has failed before making the checkpoint stale. */
+static void trace_abandoned_memory(const struct container *ct, int result, const char *reason)
+{
+	if (result == 0 || ct->state.meta.epoch > 0 || ct->state.meta.claim[0])
+		trace_event("memory-abandoned", "%s: %s", ct->opts->name, reason);
 }
 
 /*
@@ -308,12 +313,14 @@ static int restore_or_boot(struct container *ct, bool no_boot, struct ferry_erro
 	r = container_discard_dump(ct, err);
 	if (r < 0)
 		return r;
-	trace_event("memory-abandoned", "%s: CRIU could not restore it", ct->opts->name);
-	return container_resume(ct, false, err);
+	r = container_resume(ct, false, err);
+	trace_abandoned_memory(ct, r, "CRIU could not restore it");
+	return r;
 }
 
 static int create(struct container *ct, bool migrating, struct ferry_error *err)
 {
+	bool damaged = false;
 	int r;
 
 	/* container_destroy() would delete the only dump, which is in podman's own images. */
@@ -324,11 +331,15 @@ static int create(struct container *ct, bool migrating, struct ferry_error *err)
 		return r;
 	if (!ct->state.dumped) {
 		container_forget(ct);
-		r = load(ct, migrating, err);
+		r = load(ct, migrating, &damaged, err);
 		if (r < 0)
 			return r;
 	}
-	return restore_or_boot(ct, migrating || ct->opts->stale_fails, err);
+	r = restore_or_boot(ct, migrating || ct->opts->stale_fails, err);
+	/* The claim would not report a migration's checkpoint, which the owner record lacks. */
+	if (damaged)
+		trace_abandoned_memory(ct, r, "its checkpoint is damaged");
+	return r;
 }
 
 static int activate(struct container *ct, bool migrating, struct ferry_error *err)
