@@ -435,6 +435,8 @@ gives "a copy on each node is refused" 6 "/srv/local/vm1.img is another disk on 
 	configure "$(image /srv/local/vm1.img)"
 gives "whatever the administrator says" 6 "is another disk on node2" \
 	configure "$(image /srv/local/vm1.img)" --assume-shared vda
+gives "an unknown disk cannot be assumed shared" 6 '"vdz": the guest has no such disk' \
+	configure "$(image /srv/shared/vm1.img)" --assume-shared vdz
 truncate -s 1M /srv/local/only.img
 gives "so is an image that only this node has" 6 "only.img is not on node2" \
 	configure "$(image /srv/local/only.img)"

@@ -347,21 +347,6 @@ static void begin_proofs(struct sender *sender, const char *xml)
 	}
 }
 
-static int check_assumed(const struct sender *sender, struct ferry_error *err)
-{
-	const char *assumed = sender->request->assume_shared;
-	g_auto(GStrv) targets = g_strsplit(assumed ? assumed : "", ",", 0);
-
-	for (char **target = targets; *target; target++)
-		if (!g_str_equal(*target, "tpm") &&
-		    !domxml_find_disk(sender->end.guest.def, *target))
-			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-					 "--assume-shared \"%s\": the guest has no such disk; see "
-					 "virsh domblklist",
-					 *target);
-	return 0;
-}
-
 static int send_offer(struct sender *sender, struct ferry_error *err)
 {
 	const struct cross_request *request = sender->request;
@@ -385,7 +370,7 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	if (request->networks)
 		r = networks_map(live, request->networks, true, NULL, NULL, &mapped, err);
 	if (r == 0)
-		r = check_assumed(sender, err);
+		r = sharing_check_assumed(sender->end.guest.def, request->assume_shared, err);
 	if (r < 0)
 		return r;
 	begin_proofs(sender, live);

@@ -16,6 +16,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ids.h"
 #include "lib/util/io.h"
+#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/vm/domain/domstatus.h"
 #include "lib/vm/virt/block.h"
@@ -457,6 +458,19 @@ static bool must_be_shared(const struct domxml_disk *disk)
 	       !domxml_gate_resource(disk->source, resource);
 }
 
+int sharing_check_assumed(const struct domxml *def, const char *assumed, struct ferry_error *err)
+{
+	g_auto(GStrv) targets = g_strsplit(assumed ? assumed : "", ",", 0);
+
+	for (char **target = targets; *target; target++)
+		if (!g_str_equal(*target, "tpm") && !domxml_find_disk(def, *target))
+			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+					 "--assume-shared \"%s\": the guest has no such disk; see "
+					 "virsh domblklist",
+					 *target);
+	return 0;
+}
+
 int sharing_begin_all(const char *xml, const char *assumed, struct json_object *offers,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -465,6 +479,9 @@ int sharing_begin_all(const char *xml, const char *assumed, struct json_object *
 	char id[NONCE_SIZE];
 	int r = domxml_new(xml, strlen(xml), &def, err);
 
+	if (r < 0)
+		return r;
+	r = sharing_check_assumed(def, assumed, err);
 	if (r < 0)
 		return r;
 	r = nonce_generate(id, err);

@@ -54,6 +54,9 @@ char *sharing_identify_device(const char *dir);
 /* Compare the results of sharing_identify_device() from two hosts. */
 enum sharing sharing_compare_devices(const char *ours, const char *theirs);
 
+/* -EINVAL unless each name in ASSUMED, "TARGET,..." or NULL, is a disk of DEF or "tpm". */
+int sharing_check_assumed(const struct domxml *def, const char *assumed, struct ferry_error *err);
+
 /*
  * sharing_begin() for each writable disk of the domain XML that is not on DRBD. Adds them to the
  * object OFFERS, as the array "disks". Returns 0 or -errno.
