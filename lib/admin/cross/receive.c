@@ -57,7 +57,8 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	if (r == 0 && tpm[0] && access(tpm, F_OK) == 0)
 		r = flush_path(tpm, true, err);
 	end->record.since_ms = wall_ms();
-	end->record.log = qemu_log_flush(conv->domain);
+	/* A position that a crash has lost counts as a start, which is the safe side. */
+	qemu_log_flush(conv->domain, &end->record.log, NULL);
 	/* A recovery may find a later QEMU, whose counters lack the writes of the first one. */
 	if (end->began)
 		end->record.qemu_start = get_qemu_start(&end->record);

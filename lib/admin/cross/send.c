@@ -229,8 +229,12 @@ static bool is_ferrys(const struct domxml *def)
 
 static int write_record(struct cross_end *end, struct ferry_error *err)
 {
+	int r;
+
 	end->record.since_ms = wall_ms();
-	end->record.log = qemu_log_flush(end->record.conv.domain);
+	r = qemu_log_flush(end->record.conv.domain, &end->record.log, err);
+	if (r < 0)
+		return r;
 	return cross_end_write(end, CROSS_SENDING, err);
 }
 
@@ -662,7 +666,8 @@ static void follow_rotation(struct cross_end *end)
 
 	if (!virt_log_started(end->record.conv.domain, &end->record.log))
 		return;
-	position = qemu_log_flush(end->record.conv.domain);
+	if (qemu_log_flush(end->record.conv.domain, &position, NULL) < 0)
+		return;
 	/* A log counts as rotated for as long as it is empty. */
 	if (position.sum == end->record.log.sum || virt_job_active(end->guest.dom, NULL) <= 0)
 		return;

@@ -240,9 +240,6 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 			return r;
 		trace_event("reserved", "%s", vm->domain);
 	}
-	/* Only the log tells an unfinished cross-cluster migration that its copy is now stale. */
-	if (statefile_exists(&vm_cross_record, vm->domain))
-		qemu_log_flush(vm->domain);
 	return vm_ctx_connect(vm, err);
 }
 
@@ -479,8 +476,12 @@ static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct fer
 	r = vm_reboot_prepare(vm, err);
 	if (r < 0)
 		return r;
+	/* Only the log tells an unfinished cross-cluster migration that its copy is now stale. */
+	if (vm->info.state != VIRT_RUNNING && statefile_exists(&vm_cross_record, vm->domain))
+		r = qemu_log_flush(vm->domain, NULL, err);
 	/* Revoke only now, so that a start that fails earlier does not cost the saved memory. */
-	r = revoke_other_uuids(vm, err);
+	if (r >= 0)
+		r = revoke_other_uuids(vm, err);
 	if (r < 0) {
 		guard_arm(guard, inactive);
 		return r;

@@ -224,8 +224,12 @@ bool virt_log_migrated(const char *domain, const struct domlog_position *since);
 /* Whether the domain may have been started after SINCE. True when in doubt. */
 bool virt_log_started(const char *domain, const struct domlog_position *since);
 
-/* Like virt_log_position(), but also flush the log, so that the position survives a crash. */
-struct domlog_position qemu_log_flush(const char *domain);
+/*
+ * Flush the log, so that it survives a crash up to *RET_POSITION, its virt_log_position().
+ * RET_POSITION may be NULL. Returns 0, also if there is no log, or -errno.
+ */
+int qemu_log_flush(const char *domain, struct domlog_position *ret_position,
+		   struct ferry_error *err);
 
 /* Whether the domain's last run here may have ended in a migration after SINCE. True in doubt. */
 bool qemu_log_may_have_left(const char *domain, const struct domlog_position *since);

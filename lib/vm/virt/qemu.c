@@ -232,13 +232,19 @@ bool qemu_log_reverting(const char *domain)
 	return !last || g_str_has_prefix(strchr(last, '='), "=from snapshot");
 }
 
-struct domlog_position qemu_log_flush(const char *domain)
+int qemu_log_flush(const char *domain, struct domlog_position *ret_position,
+		   struct ferry_error *err)
 {
 	g_autofree char *path = g_strdup_printf(QEMU_LOG_DIR "/%s.log", domain);
-	const struct domlog_position position = qemu_log_position(domain);
+	int r;
 
-	io_sync(path);
-	return position;
+	if (ret_position)
+		*ret_position = qemu_log_position(domain);
+	r = io_sync(path);
+	/* A missing log is never taken as proof of anything. */
+	if (r < 0 && r != -ENOENT)
+		return error_errno(err, -r, "cannot flush %s", path);
+	return 0;
 }
 
 bool qemu_log_may_have_left(const char *domain, const struct domlog_position *since)
