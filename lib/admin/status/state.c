@@ -213,6 +213,7 @@ static void read_fail_counts(const xmlNode *node_state, const struct managed_gue
 
 		if (g_str_has_prefix(name, FAIL_COUNT))
 			id = find_part(guest, name + strlen(FAIL_COUNT), "#");
+		state->faulted |= id != NULL;
 		if (!id || g_ptr_array_find(state->failed_parts, id, NULL))
 			continue;
 		g_ptr_array_add(state->failed_parts, (char *)id);
@@ -279,6 +280,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		if (!reason[0])
 			reason = cib_attr(xml, "exitstatus");
 		state->refused |= strstr(reason, OWNER_REFUSED_HINT) != NULL;
+		state->faulted |= !strstr(reason, VM_PAUSED_BY_USER);
 		if (is_past_pause(reason, view_report(node, guest)))
 			attend(state, PROBLEM_PAST_FAILURE, name,
 			       "crm_mon still lists an earlier pause on %s", name);
@@ -659,6 +661,15 @@ static void warn_of_missing(const struct view *view, const struct managed_guest 
 		advise(state, "see crm_mon");
 }
 
+/* Whether ferry recover has anything to clean up. A pause that lasts would be reported again. */
+static bool needs_recovery(const struct guest_state *state)
+{
+	const bool only_paused =
+		!state->faulted && state->state == STATE_PAUSED && !state->in_doubt;
+
+	return state->noted_node[0] || (state->failed_parts->len > 0 && !only_paused);
+}
+
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -672,7 +683,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	} else if (state->refused && state->state != STATE_RUNNING) {
 		attend(state, PROBLEM_NOT_RUNNING, "", "it cannot run with its memory");
 		advise(state, OWNER_REFUSED_HINT);
-	} else if (state->failed_parts->len > 0 || state->noted_node[0]) {
+	} else if (needs_recovery(state)) {
 		attend(state, PROBLEM_ADVICE, "", "run: ferry recover %s", guest->id);
 	}
 	if (state->redundancy == REDUNDANCY_LOST)

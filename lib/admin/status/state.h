@@ -48,6 +48,7 @@ struct guest_state {
 	bool disabled; /* target-role is Stopped */
 	bool missing; /* it should be running, but is stopped */
 	GPtrArray *failed_parts; /* the IDs of its resources with failed actions or fail counts */
+	bool faulted; /* one of those is more than a pause by its user */
 
 	/* The nodes' views */
 	bool incomplete; /* an online node that may run it has not answered */

@@ -498,6 +498,7 @@ static void test_past_pause(void **state)
 	expect("node1 running redundant", "an earlier pause on node1 run: ferry recover vm1");
 	report(NODE1, "{'state':'paused'}");
 	expect("node1 paused redundant", "virsh resume");
+	assert_int_equal(vm.attention->len, 1);
 	silence(NODE1);
 	expect("node1 running none", "virsh resume");
 }
