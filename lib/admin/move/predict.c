@@ -11,6 +11,7 @@
 #include "lib/admin/preflight/check_target.h"
 #include "lib/admin/status/readiness.h"
 #include "lib/cluster/cib_nodes.h"
+#include "lib/colo/rules.h"
 #include "lib/fence/cib.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -153,25 +154,47 @@ static bool stays(const struct prediction *prediction, const void *arg)
 	return !prediction->leaves;
 }
 
+/* The promotion scores follow a COLO guest, which the scheduler cannot foresee. */
+static void move_promotion_scores(const struct check *check, xmlDoc *cib)
+{
+	g_autofree char *name = g_strconcat(CIB_PROMOTION_PREFIX, check->guest->id, NULL);
+
+	xml_for_each_match (node, xmlDocGetRootElement(cib), "status/node_state") {
+		const bool is_target = g_str_equal(cib_attr(node, "uname"), check->target->name);
+
+		xml_for_each_match (pair, node, "transient_attributes/*/nvpair")
+			if (g_str_equal(cib_attr(pair, "name"), name))
+				xml_set(pair, "value",
+					is_target ? G_STRINGIFY(COLO_SCORE_GUEST)
+						  : G_STRINGIFY(COLO_SCORE_SECONDARY));
+	}
+}
+
 /* Warn if the guest would leave the target again once the move's constraint is removed. */
 static void check_return(const struct check *check, xmlDoc *after)
 {
 	struct prediction prediction;
-	g_autofree char *constraints = NULL;
+	g_autofree char *constraints = NULL, *advice = NULL;
 
-	/* The promotion scores follow a COLO guest, which the scheduler cannot foresee. */
 	if (check->guest->kind == GUEST_COLO)
-		return;
+		move_promotion_scores(check, after);
 	scheduler_set_pin(after, check->guest, NULL);
 	if (scheduler_predict(after, check->guest, check->deadline, &prediction, NULL, NULL) < 0 ||
 	    !prediction.leaves)
 		return;
 	constraints = scheduler_blame(after, check->guest, stays, NULL, check->deadline);
+	/* Stickiness holds an instance on its node, but not its role. */
+	if (check->guest->kind == GUEST_COLO)
+		advice = g_strdup_printf("keep its preference for a node below %d",
+					 COLO_SCORE_GUEST - COLO_SCORE_SECONDARY);
+	else
+		advice = g_strdup_printf("run: crm resource meta %s set resource-stickiness 20000",
+					 check->guest->placed);
 	note(check, SEVERITY_WARNING, "scheduler",
 	     "the move's constraint will be kept, or %s would leave %s again because of%s; to "
-	     "avoid that, run: crm resource meta %s set resource-stickiness 20000",
+	     "avoid that, %s",
 	     check->guest->id, check->target->name, constraints ? constraints : " the scores",
-	     check->guest->placed);
+	     advice);
 }
 
 /* How the guest gets there if Pacemaker stops and starts it, or migrates it. */

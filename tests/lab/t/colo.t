@@ -126,6 +126,13 @@ admin 'crm_resource -C' >/dev/null
 
 is "ferry status" "$(status_of vm1 '.node + " " + .state + " " + .redundancy')" \
 	"node1 running redundant"
+admin 'cibadmin -C -o constraints -X "<rsc_location id=\"home\" rsc=\"c-vm1\" role=\"Promoted\"
+	node=\"node1\" score=\"50000\"/>"' >/dev/null
+wait_cluster_idle
+ferry node2 check vm1
+expect_result "a constraint that would bring the guest back is named" 0 "again because of home"
+admin 'cibadmin -D -o constraints -X "<rsc_location id=\"home\"/>"' >/dev/null
+wait_cluster_idle
 ferry node2 migrate vm1
 expect_result "ferry migrate" 0 "^vm1 is running on node2"
 none "it does not expect the guest to return" matching "will be kept" echo "$output"
