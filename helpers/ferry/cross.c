@@ -185,10 +185,10 @@ static void show_result(const struct cli *cli, struct json_object *report)
 		say_line(cli, "It was not seen running; run there: virsh list --all");
 	if (resource[0])
 		say_line(cli,
-			 "These are outdated now, and so are their replicas. Those may have other "
-			 "names; on each node, see: drbdadm sh-ll-dev %s. When you wish, delete "
-			 "them all, and that resource in /etc/drbd.d:",
-			 resource);
+			 "The DRBD resource %s is outdated now. When you wish, delete its volumes "
+			 "on each node, which \"drbdadm sh-ll-dev %s\" lists there, and then its "
+			 "definition in /etc/drbd.d. The volumes on this node are:",
+			 resource, resource);
 	else if (json_array_length(outdated) > 0)
 		say_line(cli, "These are outdated now. Delete them when you wish:");
 	for (size_t i = 0; i < json_array_length(outdated); i++)

@@ -110,6 +110,7 @@ is "... the old volumes are kept" "$(storage_on node1 | grep -o drbd0 | xargs)" 
 delete_storage node1
 
 moves "from DRBD to a host's logical volume" node5 node4 /dev/vg0/vm1-vda --vg vg0
+expect_result "... which says how to find the replicas" 0 '^The DRBD resource vm1 .*sh-ll-dev vm1"'
 
 delete_storage node5
 
