@@ -6,10 +6,13 @@
 #include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/scheduler.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/util/log.h"
 #include "lib/util/xml.h"
 
 /* Pacemaker may not answer for a moment, as during an election. */
 #define FAILED_POLLS_MAX 10
+#define DC_SILENCE_WARN_MS 20000
+#define DC_SILENCE_MAX_MS 300000 /* well above Pacemaker's default election-timeout */
 
 void move_clear(struct move *move)
 {
@@ -31,12 +34,15 @@ bool move_is_busy(const struct move *move)
 int move_load(struct move *move, struct ferry_error *err)
 {
 	const struct move_opts *opts = move->opts;
-	bool idle;
-	int r;
+	int idle, r;
 
 	node_keep_connections();
-	idle = pacemaker_is_idle(deadline_min(opts->deadline, MOVE_IDLE_QUERY_MS), NULL) > 0;
-	move->idle_polls = idle ? move->idle_polls + 1 : 0;
+	idle = pacemaker_is_idle(deadline_min(opts->deadline, MOVE_IDLE_QUERY_MS), NULL);
+	move->idle_polls = idle > 0 ? move->idle_polls + 1 : 0;
+	if (idle >= 0)
+		move->silent_since_ms = 0;
+	else if (move->silent_since_ms == 0)
+		move->silent_since_ms = now_ms();
 	r = view_load(&move->view, opts->guest, VIEW_LIVE | move->view_flags, opts->deadline, err);
 	if (r < 0)
 		return r;
@@ -46,6 +52,23 @@ int move_load(struct move *move, struct ferry_error *err)
 	move->result->paused = move->state.state == STATE_PAUSED;
 	move->was_busy |= move_is_busy(move);
 	return 0;
+}
+
+/* Only the DC can tell that a transition has ended, so a wait for that needs its answers. */
+static int check_dc_answers(struct move *move, struct ferry_error *err)
+{
+	const int64_t silent_ms = move->silent_since_ms ? now_ms() - move->silent_since_ms : 0;
+	const bool silent = silent_ms >= DC_SILENCE_WARN_MS;
+
+	if (silent && !move->silence_reported)
+		log_warning("the cluster's DC does not answer; waiting for it");
+	move->silence_reported = silent;
+	if (silent_ms < DC_SILENCE_MAX_MS)
+		return 0;
+	return error_fail(err, ETIMEDOUT,
+			  "the cluster's DC has not answered for %d s, but Pacemaker may go on, "
+			  "and a move's constraint remains; see crm_mon and ferry status %s",
+			  DC_SILENCE_MAX_MS / 1000, move->opts->guest);
 }
 
 int move_poll(struct move *move, struct ferry_error *err)
@@ -62,6 +85,9 @@ int move_poll(struct move *move, struct ferry_error *err)
 		r = move_load(move, attempt == FAILED_POLLS_MAX ? err : NULL);
 		if (r == 0 && opts->progress)
 			opts->progress(opts->arg, &move->state);
+		/* The supervisor waits for as long as this node is a member. */
+		if (r == 0 && !move->supervising)
+			return check_dc_answers(move, err);
 		if (r == 0 || attempt == FAILED_POLLS_MAX)
 			return r;
 	}

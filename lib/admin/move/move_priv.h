@@ -16,6 +16,8 @@ struct move {
 	const struct managed_guest *guest;
 	struct guest_state state;
 	unsigned int idle_polls; /* consecutive polls that found the DC idle before reading STATE */
+	int64_t silent_since_ms; /* the now_ms() since which the DC has not answered, or 0 */
+	bool silence_reported;
 	struct move_result *result;
 	bool supervising; /* this process is the supervisor of the migration */
 	bool noted; /* the supervisor has recorded the reason of the failure */

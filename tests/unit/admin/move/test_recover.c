@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "lib/admin/cib/manage.h"
-#include "lib/admin/move/move.h"
+#include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/scheduler.h"
 #include "lib/admin/preflight/agent.h"
 #include "lib/cluster/cluster.h"
@@ -74,6 +74,7 @@ static struct cluster {
 	int identity_reads; /* that find the guest's record, before the stop deletes it */
 	unsigned int removals; /* from the CIB */
 	bool timed_out; /* that failure is a timeout */
+	bool dc_silent;
 } cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
@@ -193,7 +194,7 @@ WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_de
 
 WRAP(int, pacemaker_is_idle, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	return 1;
+	return cluster.dc_silent ? -ETIMEDOUT : 1;
 }
 
 WRAP(int, resources_await_idle, struct ferry_deadline deadline, struct ferry_error *err)
@@ -303,6 +304,25 @@ static void test_history_is_pruned_first(void **state)
 	cluster.degraded = true;
 	assert_int_equal(recover(), 0);
 	assert_false(cluster.degraded);
+}
+
+static void test_silent_dc_ends_the_wait(void **state)
+{
+	const struct move_opts opts = { .guest = "vm1", .deadline = deadline_never() };
+	struct move_result result;
+	ferry_cleanup(move_clear) struct move move = { .opts = &opts, .result = &result };
+
+	cluster.dc_silent = true;
+	assert_int_equal(move_poll(&move, NULL), 0);
+	assert_int_equal(move.idle_polls, 0);
+
+	move.silent_since_ms -= 3600 * 1000;
+	error_clear(&error);
+	assert_int_equal(move_poll(&move, &error), -ETIMEDOUT);
+	assert_non_null(strstr(error.text, "DC has not answered"));
+
+	cluster.dc_silent = false;
+	assert_int_equal(move_poll(&move, NULL), 0);
 }
 
 static void test_stopped_without_a_failure(void **state)
@@ -620,6 +640,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_cleanup_is_enough, reset),
 		cmocka_unit_test_setup(test_history_is_pruned_first, reset),
+		cmocka_unit_test_setup(test_silent_dc_ends_the_wait, reset),
 		cmocka_unit_test_setup(test_stopped_without_a_failure, reset),
 		cmocka_unit_test_setup(test_refresh_is_needed, reset),
 		cmocka_unit_test_setup(test_failure_returns, reset),
