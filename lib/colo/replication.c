@@ -56,8 +56,13 @@ static struct script script_new(struct colo_qemu *qemu, struct ferry_error *err)
 
 #define SCRIPT(name) ferry_cleanup(script_clear) struct script name = script_new(qemu, err)
 
-static struct ferry_deadline stall_deadline(const struct colo_qemu *qemu)
+/*
+ * Returns the deadline of one wait for QEMU. A procedure has many of them, so each renews the
+ * status: otherwise a slow QEMU would make the supervisor count as hung.
+ */
+static struct ferry_deadline begin_wait(const struct colo_qemu *qemu)
 {
+	colo_status_renew(qemu->opts->domain);
 	return deadline_in(qemu->opts->stall_timeout_s * 1000LL);
 }
 
@@ -73,7 +78,7 @@ static struct json_object *qmp(struct script *s, const char *command, const char
 	va_end(ap);
 	json_object_put(take_ptr(s->result));
 	if (s->r == 0)
-		s->r = monitor_call(s->qemu->monitor, command, arguments, stall_deadline(s->qemu),
+		s->r = monitor_call(s->qemu->monitor, command, arguments, begin_wait(s->qemu),
 				    &s->result, s->err);
 	return s->result;
 }
@@ -91,8 +96,7 @@ static void qmp_if_needed(struct script *s, const char *command, const char *arg
 
 	if (s->r != 0)
 		return;
-	r = monitor_call(s->qemu->monitor, command, arguments, stall_deadline(s->qemu), NULL,
-			 &cause);
+	r = monitor_call(s->qemu->monitor, command, arguments, begin_wait(s->qemu), NULL, &cause);
 	if (r < 0 && r != -EIO)
 		s->r = error_copy_as(s->err, -r, &cause);
 }
@@ -112,7 +116,7 @@ static void fail(struct script *s, int errnum, const char *fmt, ...)
 
 static void await(struct script *s, bool (*is_done)(struct script *s), const char *what)
 {
-	const struct ferry_deadline deadline = stall_deadline(s->qemu);
+	const struct ferry_deadline deadline = begin_wait(s->qemu);
 
 	while (s->r == 0 && !is_done(s)) {
 		if (deadline_passed(deadline))
@@ -191,8 +195,8 @@ void colo_note_event(void *arg, const char *event, struct json_object *data)
 
 int colo_qemu_open(struct colo_qemu *qemu, struct ferry_error *err)
 {
-	return monitor_open(qemu->dir, qemu->pid, colo_note_event, &qemu->events,
-			    stall_deadline(qemu), &qemu->monitor, err);
+	return monitor_open(qemu->dir, qemu->pid, colo_note_event, &qemu->events, begin_wait(qemu),
+			    &qemu->monitor, err);
 }
 
 int colo_qemu_is_running(struct colo_qemu *qemu, struct ferry_error *err)
@@ -316,7 +320,7 @@ static int yank_all(struct colo_qemu *qemu, struct ferry_deadline deadline)
 /* QEMU rejects the whole yank if an instance has gone since the query, so try twice. */
 void colo_qemu_yank(struct colo_qemu *qemu)
 {
-	const struct ferry_deadline deadline = stall_deadline(qemu);
+	const struct ferry_deadline deadline = begin_wait(qemu);
 
 	if (!qemu->monitor)
 		shut_down_sockets(qemu);

@@ -230,7 +230,7 @@ UNIT_TESTS += \
 	tests/unit/colo/test_domain \
 	tests/unit/colo/test_rules
 tests_unit_colo_test_domain_LDFLAGS = $(call wrap, statefile_read_json statefile_write_json)
-tests_unit_colo_test_rules_LDFLAGS = $(call wrap, monitor_call)
+tests_unit_colo_test_rules_LDFLAGS = $(call wrap, colo_status_renew monitor_call)
 
 UNIT_TESTS += \
 	tests/unit/vm/storage/test_handoff \

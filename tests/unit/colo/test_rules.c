@@ -221,6 +221,12 @@ static void a_handover_waits_for_a_synchronization(void **state)
 }
 
 static char last_drive[256];
+static bool renewed; /* the status, since the last command */
+
+WRAP(void, colo_status_renew, const char *domain)
+{
+	renewed = true;
+}
 
 /* As QEMU 11.1 answers after a snapshot. */
 WRAP(int, monitor_call, struct monitor *monitor, const char *command, const char *arguments,
@@ -230,6 +236,8 @@ WRAP(int, monitor_call, struct monitor *monitor, const char *command, const char
 				     "'children':[{'node-name':'ferry-nbd0'},"
 				     "{'node-name':'libvirt-2-format'}]}}]";
 
+	assert_true(renewed);
+	renewed = false;
 	if (strcmp(command, "query-block") == 0)
 		*ret_result = json_tokener_parse(blocks);
 	if (strcmp(command, "qom-set") == 0)
