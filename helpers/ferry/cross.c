@@ -166,7 +166,7 @@ static void show_result(const struct cli *cli, struct json_object *report)
 	struct json_object *outdated = json_object_object_get(report, "outdated");
 	struct json_object *others = json_object_object_get(report, "not_copied");
 	struct json_object *remainders = json_object_object_get(report, "remainders");
-	const char *resource = json_get_string(report, "outdated_drbd_resource");
+	const char *volumes = json_get_string(report, "outdated_drbd_volumes");
 	g_autofree char *downtime = format_duration(json_get_number(report, "downtime_ms"));
 	const bool measured = json_object_object_get(report, "downtime_ms");
 	const bool running = json_get_bool(report, "running");
@@ -183,12 +183,13 @@ static void show_result(const struct cli *cli, struct json_object *report)
 			 json_get_string(report, "guest"));
 	else if (!running)
 		say_line(cli, "It was not seen running; run there: virsh list --all");
-	if (resource[0])
+	if (volumes[0])
 		say_line(cli,
-			 "The DRBD resource %s is outdated now. When you wish, delete its volumes "
-			 "on each node, which \"drbdadm sh-ll-dev %s\" lists there, and then its "
-			 "definition in /etc/drbd.d. The volumes on this node are:",
-			 resource, resource);
+			 "The copied DRBD volumes are outdated now. When you wish, delete their "
+			 "backing devices on each node, which \"drbdadm sh-ll-dev %s\" lists "
+			 "there. Keep the resource's file in /etc/drbd.d only if it has other "
+			 "volumes. The devices on this node are:",
+			 volumes);
 	else if (json_array_length(outdated) > 0)
 		say_line(cli, "These are outdated now. Delete them when you wish:");
 	for (size_t i = 0; i < json_array_length(outdated); i++)

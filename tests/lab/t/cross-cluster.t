@@ -110,8 +110,9 @@ is "... the old volumes are kept" "$(storage_on node1 | grep -o drbd0 | xargs)" 
 delete_storage node1
 
 moves "from DRBD to a host's logical volume" node5 node4 /dev/vg0/vm1-vda --vg vg0
-expect_result "... which says how to find the replicas" 0 '^The DRBD resource vm1 .*sh-ll-dev vm1"'
-
+is "... which says how to find the other node's replica" \
+	"$(on node6 "$(echo "$output" | grep -o 'drbdadm sh-ll-dev [^"]*') 2>/dev/null")" \
+	/dev/vg0/vm1-drbd0
 delete_storage node5
 
 # arrives_paused SOURCE HOST
