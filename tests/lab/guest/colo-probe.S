@@ -4,7 +4,7 @@
  * its boot, M if a write to memory was lost, and C if code has run that is no longer in memory.
  */
 	.code16
-	.set COUNTER, 0x9000
+	.set COUNTER, 0x7000000		/* migrated late; the emulator has no segment limits */
 	.set FUNCTION, 0xa000		/* mov $VALUE, %ax; ret */
 	.set VALUE, FUNCTION + 1
 
@@ -18,16 +18,17 @@
 _start:	cli
 	xor %ebx, %ebx
 	mov %bx, %ds
-	mov %ebx, COUNTER
+	mov $COUNTER, %esi
+	mov %ebx, (%esi)
 	movl $0xc30000b8, FUNCTION
 	say 'B'
 
 count:	inc %ebx
-	incl COUNTER
-	cmp COUNTER, %ebx
+	incl (%esi)
+	cmp (%esi), %ebx
 	je 1f
 	say 'M'
-	mov %ebx, COUNTER
+	mov %ebx, (%esi)
 1:	.ifdef REWRITE
 	call FUNCTION
 	cmp VALUE, %ax

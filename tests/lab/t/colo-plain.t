@@ -23,11 +23,17 @@ build() {
 	for node in $NODES; do put "$node" "$probe" /tmp/probe || return 1; done
 }
 has_said() { prints "$2" on "$1" "cat ${3:-/tmp/console}"; }
-has_booted() { has_said node1 B; }
+
+# These parameters make QEMU switch over before it has sent the guest's counter, so that its page is
+# never newly dirty. Otherwise the loss needs a write in the instant before the guest is paused.
+prepare_primary() {
+	has_said node1 B && qmp node1 migrate-set-parameters \
+		'"max-bandwidth":10240,"avail-switchover-bandwidth":100000000000'
+}
 
 # shows WHAT LETTER
 shows() {
-	must "plain QEMU enters COLO" plain_colo has_booted \
+	must "plain QEMU enters COLO" plain_colo prepare_primary \
 		"-drive if=floppy,format=raw,readonly=on,file=/tmp/probe" cont
 	ok "its secondary $1" wait_until "that" 120 has_said node2 "$2"
 	ok "its primary does not" no has_said node1 "$2"
