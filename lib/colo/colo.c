@@ -13,6 +13,7 @@
 
 #define STALE_MS 90000 /* above any stall_timeout, and half the time of a promote */
 #define STARTING_STALE_MS 300000 /* longer than a start of QEMU */
+#define RENEW_INTERVAL_MS 1000
 #define RECORD_SIZE 512
 #define RESERVED_SIZE 8192
 
@@ -171,8 +172,12 @@ int colo_status_write(const char *domain, const struct colo_status *status, stru
 
 void colo_status_renew(const char *domain)
 {
+	static int64_t due_ms; /* a supervisor has only one domain */
 	json_auto struct json_object *obj = NULL;
 
+	if (now_ms() < due_ms)
+		return;
+	due_ms = now_ms() + RENEW_INTERVAL_MS;
 	if (read_reserved(&status_file, domain, &obj, NULL) == 0)
 		write_status(domain, obj, NULL);
 }

@@ -53,7 +53,10 @@ int colo_status_read(const char *domain, struct colo_status *ret_status, struct 
 int colo_status_write(const char *domain, const struct colo_status *status,
 		      struct ferry_error *err);
 
-/* Write the status again, unchanged, as a sign that the supervisor is alive. */
+/*
+ * Write the status again, unchanged, as a sign that the supervisor is alive. This does so at most
+ * once a second, because it is also called for each command while the guest is paused.
+ */
 void colo_status_renew(const char *domain);
 
 /* Whether the status has not been written for so long that the supervisor must be hung. */
