@@ -47,8 +47,12 @@ shows "loses writes to memory" M
 colo_prepare || bail_out "the nodes cannot be prepared"
 on node1 "qemu-img convert -n -O qcow2 /tmp/probe $SERVER_IMAGE &&
 	sed -i '/<kernel>/d; /<initrd>/d; /<cmdline>/d' /etc/ferry/vm1.xml"
-server_is_up() { has_said node1 B /var/log/vm1.console; }
-must "Ferry protects the second guest" colo_up
+server_is_up() {
+	has_said node1 B /var/log/vm1.console &&
+		prints '"return"' on node1 "virsh qemu-monitor-command vm1 migrate-set-parameters \
+			'{\"avail-switchover-bandwidth\":100000000000}'"
+}
+must "Ferry protects the second guest" colo_up sync_bandwidth=1
 succeeds "and moves it" node2 migrate vm1
 ok "it has lost no write" no has_said node2 M /var/log/vm1.console
 test_end
