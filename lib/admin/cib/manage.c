@@ -51,17 +51,22 @@ static int await_idle(const char *attribute, struct ferry_deadline deadline,
 {
 	/* Two polls in a row are needed, as the DC may not have seen a change at the first. */
 	int idle_polls = 0;
+	bool silent = false;
 
 	deadline = deadline_min(deadline, SETTLE_TIMEOUT_MS);
 	while (idle_polls < 2) {
-		bool idle = false;
+		int idle = 0;
 
 		if (!deadline_retry(deadline, POLL_MS))
-			return error_fail(err, ETIMEDOUT,
-					  "the cluster has not finished its actions; see crm_mon");
+			return error_fail(err, ETIMEDOUT, "%s; see crm_mon",
+					  silent ? "the cluster's DC does not answer"
+						 : "the cluster has not finished its actions");
 		if (!attribute || has_attribute(attribute, deadline))
-			idle = pacemaker_is_idle(deadline, NULL) > 0;
-		idle_polls = idle ? idle_polls + 1 : 0;
+			idle = pacemaker_is_idle(deadline, NULL);
+		/* The last query may only have been cut short. */
+		if (!deadline_passed(deadline))
+			silent = idle < 0;
+		idle_polls = idle > 0 ? idle_polls + 1 : 0;
 	}
 	return 0;
 }

@@ -37,7 +37,7 @@ int move_load(struct move *move, struct ferry_error *err)
 	int idle, r;
 
 	node_keep_connections();
-	idle = pacemaker_is_idle(deadline_min(opts->deadline, MOVE_IDLE_QUERY_MS), NULL);
+	idle = pacemaker_is_idle(opts->deadline, NULL);
 	move->idle_polls = idle > 0 ? move->idle_polls + 1 : 0;
 	if (idle >= 0)
 		move->silent_since_ms = 0;

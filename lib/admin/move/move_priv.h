@@ -5,7 +5,6 @@
 #include "lib/admin/move/move.h"
 
 #define MOVE_POLL_MS 400
-#define MOVE_IDLE_QUERY_MS 5000
 /* The cluster counts as idle after this many polls, as the DC may not see a change at once. */
 #define MOVE_IDLE_POLLS 3
 

@@ -44,7 +44,7 @@ static int await_idle_while_member(struct ferry_error *err)
 		int idle;
 
 		deadline_sleep(deadline_never(), MOVE_POLL_MS);
-		idle = pacemaker_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), NULL);
+		idle = pacemaker_is_idle(deadline_never(), NULL);
 		if (idle < 0) {
 			int r = pacemaker_local_node(deadline_in(SUPERVISOR_QUERY_MS), node, err);
 
@@ -70,8 +70,7 @@ static bool await_stop(const char *id)
 			if (vm_identity_missing(id))
 				return true;
 		} while (deadline_retry(overdue, MOVE_POLL_MS));
-	} while (pacemaker_is_idle(deadline_in(MOVE_IDLE_QUERY_MS), NULL) <= 0 &&
-		 !pacemaker_is_stopped());
+	} while (pacemaker_is_idle(deadline_never(), NULL) <= 0 && !pacemaker_is_stopped());
 	return false;
 }
 

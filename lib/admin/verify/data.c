@@ -46,7 +46,8 @@ static int await_idle(struct comparison *comparison, struct ferry_error *err)
 					  "Pacemaker has been stopped on this node");
 		if (!deadline_retry(deadline, POLL_MS))
 			return error_fail(err, ETIMEDOUT,
-					  "the time is up, or the cluster stays busy");
+					  "the time is up, or the cluster stays busy, or its DC "
+					  "does not answer");
 		comparison->show(&waiting);
 	}
 	return 0;
