@@ -166,7 +166,8 @@ static void show_result(const struct cli *cli, struct json_object *report)
 	struct json_object *outdated = json_object_object_get(report, "outdated");
 	struct json_object *others = json_object_object_get(report, "not_copied");
 	struct json_object *remainders = json_object_object_get(report, "remainders");
-	const char *volumes = json_get_string(report, "outdated_drbd_volumes");
+	struct json_object *volumes = json_object_object_get(report, "outdated_drbd_volumes");
+	g_autoptr(GString) words = g_string_new(NULL);
 	g_autofree char *downtime = format_duration(json_get_number(report, "downtime_ms"));
 	const bool measured = json_object_object_get(report, "downtime_ms");
 	const bool running = json_get_bool(report, "running");
@@ -183,13 +184,15 @@ static void show_result(const struct cli *cli, struct json_object *report)
 			 json_get_string(report, "guest"));
 	else if (!running)
 		say_line(cli, "It was not seen running; run there: virsh list --all");
-	if (volumes[0])
+	for (size_t i = 0; i < json_array_length(volumes); i++)
+		g_string_append_printf(words, " %s", json_string_at(volumes, i));
+	if (words->len > 0)
 		say_line(cli,
 			 "The copied DRBD volumes are outdated now. When you wish, delete their "
-			 "backing devices on each node, which \"drbdadm sh-ll-dev %s\" lists "
+			 "backing devices on each node, which \"drbdadm sh-ll-dev%s\" lists "
 			 "there. Keep the resource's file in /etc/drbd.d only if it has other "
 			 "volumes. The devices on this node are:",
-			 volumes);
+			 words->str);
 	else if (json_array_length(outdated) > 0)
 		say_line(cli, "These are outdated now. Delete them when you wish:");
 	for (size_t i = 0; i < json_array_length(outdated); i++)

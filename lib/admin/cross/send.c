@@ -461,19 +461,19 @@ static void list_backing_devices(const struct sender *sender)
 {
 	struct json_object *outdated = json_add_array(sender->report, "outdated");
 	struct json_object *others = json_add_array(sender->report, "not_copied");
-	g_autoptr(GString) volumes = g_string_new(NULL);
+	struct json_object *volumes = json_add_array(sender->report, "outdated_drbd_volumes");
 	struct drbd_conf conf;
 
 	if (drbd_conf_load(sender->drbd, sender->end.opts->deadline, &conf, NULL) < 0)
 		return;
 	for (unsigned int i = 0; i < conf.nvolumes; i++) {
 		const bool copied = is_copied(sender, conf.volumes[i], conf.minors[i]);
+		g_autofree char *name = g_strdup_printf("%s/%d", sender->drbd, conf.volumes[i]);
 
 		json_append(copied ? outdated : others, json_object_new_string(conf.disks[i]));
 		if (copied)
-			g_string_append_printf(volumes, " %s/%d", sender->drbd, conf.volumes[i]);
+			json_append(volumes, json_object_new_string(name));
 	}
-	json_add_string(sender->report, "outdated_drbd_volumes", g_strchug(volumes->str));
 }
 
 static void list_sources(const struct sender *sender)
