@@ -1,11 +1,11 @@
 dnl SPDX-License-Identifier: GPL-2.0-or-later
-AC_PREREQ([2.71])
+AC_PREREQ([2.69])
 AC_INIT([ferry], [0.1.0], [], [ferry])
 AC_CONFIG_SRCDIR([lib/util/error.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
 AC_REQUIRE_AUX_FILE([tap-driver.sh])
-AM_INIT_AUTOMAKE([1.16 foreign subdir-objects no-define dist-xz no-dist-gzip
+AM_INIT_AUTOMAKE([1.15 foreign subdir-objects no-define dist-xz no-dist-gzip
   -Wall -Wno-portability])
 AM_SILENT_RULES([yes])
 
@@ -35,9 +35,12 @@ FERRY_NEED([PACEMAKER], [pacemaker-cib >= 2.1 pacemaker-fencing],
 # Its headers do not compile with our warnings.
 PACEMAKER_CFLAGS=$(AS_ECHO([" $PACEMAKER_CFLAGS"]) | $SED 's/ -I/ -isystem /g')
 FERRY_NEED([GLIB], [glib-2.0 >= 2.68], [libglib2.0-dev], [glib2-devel])
+# That is the version of EL9. With these macros, the compiler warns of any newer function.
+AC_DEFINE([GLIB_VERSION_MIN_REQUIRED], [GLIB_VERSION_2_68], [The oldest GLib.])
+AC_DEFINE([GLIB_VERSION_MAX_ALLOWED], [GLIB_VERSION_2_68], [The newest interfaces of GLib.])
 FERRY_NEED([CAPNG], [libcap-ng], [libcap-ng-dev], [libcap-ng-devel])
 FERRY_NEED([SYSTEMD], [libsystemd], [libsystemd-dev], [systemd-devel])
-FERRY_NEED([JSONC], [json-c], [libjson-c-dev], [json-c-devel])
+FERRY_NEED([JSONC], [json-c >= 0.14], [libjson-c-dev], [json-c-devel])
 FERRY_NEED([XXHASH], [libxxhash >= 0.8.0], [libxxhash-dev], [xxhash-devel])
 FERRY_NEED([ZSTD], [libzstd >= 1.4.0], [libzstd-dev], [libzstd-devel])
 FERRY_NEED([GNUTLS], [gnutls >= 3.6.13], [libgnutls28-dev], [gnutls-devel])
@@ -72,6 +75,8 @@ AS_CASE([$ac_cv_search_pthread_create], [-l*],
   [THREAD_LIBS=$ac_cv_search_pthread_create], [THREAD_LIBS=])
 LIBS=$ferry_save_LIBS
 AC_SUBST([THREAD_LIBS])
+
+AC_CHECK_FUNC([close_range], [], [FERRY_MISSING([glibc >= 2.34], [libc6-dev], [glibc-devel])])
 
 FERRY_REPORT_MISSING
 

@@ -10,6 +10,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 #include "lib/vm/virt/hypervisor.h"
 
 static const char *get_editor(void)
@@ -34,13 +35,13 @@ static int run_editor(const char *xml, char **ret_path, struct ferry_error *err)
 	if (r < 0)
 		return file_error(*ret_path, r, err);
 	if (g_shell_parse_argv(get_editor(), NULL, &words, &error)) {
-		g_strv_builder_addv(builder, (const char **)words);
+		run_add_arguments(builder, (const char *const *)words);
 		g_strv_builder_add(builder, *ret_path);
 		argv = g_strv_builder_end(builder);
 		if (g_spawn_sync(NULL, argv, NULL,
 				 G_SPAWN_SEARCH_PATH | G_SPAWN_CHILD_INHERITS_STDIN, NULL, NULL,
 				 NULL, NULL, &status, &error))
-			g_spawn_check_wait_status(status, &error);
+			g_spawn_check_exit_status(status, &error);
 	}
 	if (error)
 		return error_fail(err, EIO, "EDITOR \"%s\": %s; nothing was changed", get_editor(),

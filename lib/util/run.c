@@ -396,6 +396,12 @@ int run_checked(const char *const argv[], struct ferry_deadline deadline, char *
 	return run_checked_env(argv, NULL, deadline, ret_out, err);
 }
 
+void run_add_arguments(GStrvBuilder *builder, const char *const arguments[])
+{
+	for (; *arguments; arguments++)
+		g_strv_builder_add(builder, *arguments);
+}
+
 void run_result_clear(struct run_result *result)
 {
 	g_free(result->out);

@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include <glib.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
@@ -21,6 +22,9 @@
 
 /* An argument vector, which ends early at a NULL. It is valid until the end of the block. */
 #define ARGV(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
+/* Append copies of ARGUMENTS, which end with NULL. GLib has this only from 2.70 on. */
+void run_add_arguments(GStrvBuilder *builder, const char *const arguments[]);
 
 struct run_result {
 	int status; /* exit status, or 128 + signal */

@@ -184,8 +184,8 @@ static int start_daemon(const struct devices *devices, struct json_object *disks
 	g_auto(GStrv) argv = NULL;
 	int r;
 
-	g_strv_builder_add_many(builder, "qemu-storage-daemon", "--pidfile", pid_file,
-				"--nbd-server", server, NULL);
+	run_add_arguments(builder, ARGV("qemu-storage-daemon", "--pidfile", pid_file,
+					"--nbd-server", server));
 	json_for_each (disk, disks) {
 		const char *target = json_get_string(disk, "target");
 		const struct gate_device *gate = find_gate(devices, target, NULL);
@@ -199,7 +199,7 @@ static int start_daemon(const struct devices *devices, struct json_object *disks
 			g_strdup_printf("type=nbd,id=nbd-%s,node-name=%s,writable=%s", target,
 					target, devices->restore ? "on" : "off");
 
-		g_strv_builder_add_many(builder, "--blockdev", node, "--export", offer, NULL);
+		run_add_arguments(builder, ARGV("--blockdev", node, "--export", offer));
 	}
 	argv = g_strv_builder_end(builder);
 	r = run_process_start((const char *const *)argv, (int[]){ -1, -1, -1 }, ret_daemon, err);

@@ -18,6 +18,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 #include "lib/vm/guest/sharing.h"
 #include "lib/vm/virt/block.h"
 
@@ -108,7 +109,7 @@ char *cross_format_params(const xmlNode *primitive, char *const *given)
 		if (value)
 			g_strv_builder_add(builder, word);
 	}
-	g_strv_builder_addv(builder, (const char **)given);
+	run_add_arguments(builder, (const char *const *)given);
 	words = g_strv_builder_end(builder);
 	for (char **word = words; *word; word++) {
 		g_autofree char *plain = *word;

@@ -103,10 +103,10 @@ char **node_ssh_command(const char *node, const char *const *options, const char
 {
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
 
-	g_strv_builder_add_many(builder, "ssh", "-T", "-oBatchMode=yes", "-oConnectTimeout=30",
-				"-oServerAliveInterval=10", "-lroot", NULL);
-	g_strv_builder_addv(builder, (const char **)options);
-	g_strv_builder_add_many(builder, node, FERRY_SBINDIR "/ferry", verb, NULL);
+	run_add_arguments(builder, ARGV("ssh", "-T", "-oBatchMode=yes", "-oConnectTimeout=30",
+					"-oServerAliveInterval=10", "-lroot"));
+	run_add_arguments(builder, (const char *const *)options);
+	run_add_arguments(builder, ARGV(node, FERRY_SBINDIR "/ferry", verb));
 	return g_strv_builder_end(builder);
 }
 

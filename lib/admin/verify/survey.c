@@ -136,8 +136,8 @@ static int find_adjustment(const struct survey *survey, const char *const *resou
 	g_auto(GStrv) argv = NULL;
 	int r;
 
-	g_strv_builder_add_many(builder, "drbdadm", "--dry-run", "adjust", NULL);
-	g_strv_builder_addv(builder, (const char **)resources);
+	run_add_arguments(builder, ARGV("drbdadm", "--dry-run", "adjust"));
+	run_add_arguments(builder, (const char *const *)resources);
 	argv = g_strv_builder_end(builder);
 	r = run_checked((const char *const *)argv, survey->deadline, &commands, err);
 	if (r < 0)
