@@ -124,6 +124,12 @@ AS_CASE([$with_systemdsystemunitdir], [/*|'${'*], [],
 AC_SUBST([udevdir], [$with_udevdir])
 AC_SUBST([systemdsystemunitdir], [$with_systemdsystemunitdir])
 
+# None of these needs a library of its own, only programs at run time.
+FERRY_FEATURE([containers], [ocf:ferry:container, which needs CRIU and a runtime])
+FERRY_FEATURE([colo], [ocf:ferry:colo, which needs QEMU 11.1])
+FERRY_FEATURE([xen], [Xen guests, which need libvirt's driver for Xen])
+AS_IF([test "$enable_xen" = no], [AC_DEFINE([FERRY_WITHOUT_XEN], [1], [Xen guests are refused.])])
+
 # --- Kinds of build -------------------------------------------------------------------------------
 FERRY_FLAGS([WARN_CFLAGS],
   [-Wall -Wextra -Wshadow -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Wundef dnl
@@ -183,6 +189,9 @@ AC_OUTPUT
 AS_ECHO(["
   $PACKAGE_NAME $PACKAGE_VERSION
   agents           $ocfdir/resource.d/ferry
+  containers       $enable_containers
+  COLO             $enable_colo
+  Xen              $enable_xen
   unit tests       $ferry_have_cmocka
   sanitizers       $enable_sanitizers
   fuzzers          $enable_fuzzers

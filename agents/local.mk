@@ -6,7 +6,13 @@ AGENTS = agents/colo agents/container agents/drbd agents/gate agents/receiver ag
 # In a pattern rule whose stem is the name of an agent
 AGENT_HELPER = $(patsubst ferry-receiver,ferryd,ferry-$*)
 
-agent_SCRIPTS = $(AGENTS)
+agent_SCRIPTS = agents/drbd agents/gate agents/receiver agents/vm
+if WITH_COLO
+agent_SCRIPTS += agents/colo
+endif
+if WITH_CONTAINERS
+agent_SCRIPTS += agents/container
+endif
 dist_pkgdata_DATA = agents/ra-api-1.1.dtd
 EXTRA_DIST += agents/agent.in
 CLEANFILES += $(AGENTS)

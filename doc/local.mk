@@ -1,14 +1,24 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The helpers generate the agents' manuals, and the verbs and options in their own.
 
-MAN_PAGES = doc/man/ferry.8 doc/man/ferry-colo.8 doc/man/ferry-container.8 doc/man/ferry-drbd.8 \
-	doc/man/ferry-fence.8 doc/man/ferry-gate.8 doc/man/ferry-vm.8 doc/man/ferry-xfer.8 \
-	doc/man/ferryd.8 doc/man/ferry-alert.8
-AGENT_MAN_PAGES = doc/man/ocf_ferry_colo.7 doc/man/ocf_ferry_container.7 doc/man/ocf_ferry_drbd.7 \
-	doc/man/ocf_ferry_gate.7 doc/man/ocf_ferry_receiver.7 doc/man/ocf_ferry_vm.7
+CORE_MAN_PAGES = doc/man/ferry.8 doc/man/ferry-alert.8 doc/man/ferry-drbd.8 doc/man/ferry-fence.8 \
+	doc/man/ferry-gate.8 doc/man/ferry-vm.8 doc/man/ferry-xfer.8 doc/man/ferryd.8
+CORE_AGENT_MAN_PAGES = doc/man/ocf_ferry_drbd.7 doc/man/ocf_ferry_gate.7 \
+	doc/man/ocf_ferry_receiver.7 doc/man/ocf_ferry_vm.7
+MAN_PAGES = $(CORE_MAN_PAGES) doc/man/ferry-colo.8 doc/man/ferry-container.8
+AGENT_MAN_PAGES = $(CORE_AGENT_MAN_PAGES) doc/man/ocf_ferry_colo.7 doc/man/ocf_ferry_container.7
 
-man8_MANS = $(MAN_PAGES)
-man7_MANS = $(AGENT_MAN_PAGES)
+man8_MANS = $(CORE_MAN_PAGES)
+man7_MANS = $(CORE_AGENT_MAN_PAGES)
+if WITH_COLO
+man8_MANS += doc/man/ferry-colo.8
+man7_MANS += doc/man/ocf_ferry_colo.7
+endif
+if WITH_CONTAINERS
+man8_MANS += doc/man/ferry-container.8
+man7_MANS += doc/man/ocf_ferry_container.7
+endif
+check_DATA = $(MAN_PAGES) $(AGENT_MAN_PAGES)
 dist_man7_MANS = doc/man/ferry-host.7
 EXTRA_DIST += $(MAN_PAGES:=.in)
 CLEANFILES += $(MAN_PAGES) $(AGENT_MAN_PAGES)
@@ -18,6 +28,8 @@ $(MAN_PAGES): doc/man/%.8: doc/man/%.8.in %
 		$(SED) '/^@VERBS_AND_OPTIONS[@]$$/,$$d' $< && ./$* --roff && \
 		$(SED) '1,/^@VERBS_AND_OPTIONS[@]$$/d' $<; } >$@.tmp && mv $@.tmp $@
 
+doc/man/ocf_ferry_colo.7: ferry-colo
+doc/man/ocf_ferry_container.7: ferry-container
 $(AGENT_MAN_PAGES): doc/man/ocf_ferry_%.7: $(sbin_PROGRAMS)
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && ./$(AGENT_HELPER) --roff-agent >$@.tmp && mv $@.tmp $@
 

@@ -1,8 +1,20 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # One directory per program, and common/ for their command line.
 
-sbin_PROGRAMS += ferry ferry-alert ferry-colo ferry-container ferry-drbd ferry-fence ferry-gate \
-	ferry-vm ferry-xfer ferryd
+sbin_PROGRAMS += ferry ferry-alert ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
+
+# What is left out is still built for `make check`, so that every build has the same tests.
+if WITH_COLO
+sbin_PROGRAMS += ferry-colo
+else
+check_PROGRAMS += ferry-colo
+endif
+if WITH_CONTAINERS
+sbin_PROGRAMS += ferry-container
+pkglibexec_PROGRAMS = ferry-trial
+else
+check_PROGRAMS += ferry-container ferry-trial
+endif
 
 HELPER_COMMON = \
 	helpers/common/background.c \
@@ -65,7 +77,6 @@ ferry_container_SOURCES = $(HELPER_COMMON) \
 	helpers/container/params.h
 
 # Without sanitizers, whose shadow memory CRIU would dump.
-pkglibexec_PROGRAMS = ferry-trial
 ferry_trial_SOURCES = helpers/container/trial.c
 ferry_trial_CFLAGS = -std=gnu11 $(WARN_CFLAGS)
 ferry_trial_LDFLAGS =

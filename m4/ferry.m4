@@ -54,3 +54,9 @@ LIBS=$ferry_try_LIBS
 AS_IF([test -z "$ferry_soname"], [AC_MSG_FAILURE([cannot find the soname of lib$1])])
 AC_MSG_RESULT([$ferry_soname])
 AC_DEFINE_UNQUOTED(AS_TR_CPP([SONAME_$1]), ["$ferry_soname"], [The soname of lib$1.])])
+
+dnl FERRY_FEATURE(NAME, WHAT): the option --disable-NAME, and the conditional WITH_NAME.
+AC_DEFUN([FERRY_FEATURE],
+[AC_ARG_ENABLE([$1], [AS_HELP_STRING([--disable-$1], [leave out $2])], [], [enable_$1=yes])
+AS_CASE([$enable_$1], [yes|no], [], [AC_MSG_ERROR([--enable-$1=$enable_$1: expected yes or no])])
+AM_CONDITIONAL(m4_toupper([WITH_$1]), [test "$enable_$1" = yes])])

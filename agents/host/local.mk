@@ -20,9 +20,11 @@ agents/host/ferry: agents/host/libvirt-hook.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) 's|@sbindir[@]|$(sbindir)|' $< >$@
 
 libxlhookdir = $(sysconfdir)/libvirt/hooks/libxl.d
+if WITH_XEN
 libxlhook_SCRIPTS = agents/host/libxl.d/ferry
+endif
 EXTRA_DIST += agents/host/libxl-hook.in
-CLEANFILES += $(libxlhook_SCRIPTS)
+CLEANFILES += agents/host/libxl.d/ferry
 
 agents/host/libxl.d/ferry: agents/host/libxl-hook.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) 's|@sbindir[@]|$(sbindir)|' $< >$@
@@ -30,14 +32,17 @@ agents/host/libxl.d/ferry: agents/host/libxl-hook.in Makefile
 unitdir = $(systemdsystemunitdir)
 dist_unit_DATA = agents/host/ferry-verify.service agents/host/ferry-verify.timer
 
-# For containers
+hostdatadir = $(pkgdatadir)/host
+dist_hostdata_DATA = agents/host/lvmlocal.conf
+
+if WITH_CONTAINERS
 tcpclosedir = $(pkglibexecdir)/tcp-close
 dist_tcpclose_SCRIPTS = agents/host/tcp-close/criu
 runtimehelperdir = $(pkglibexecdir)/runtime
 dist_runtimehelper_SCRIPTS = agents/host/runtime/criu
 runtimehelper_SCRIPTS = agents/host/runtime/netavark
-hostdatadir = $(pkgdatadir)/host
-dist_hostdata_DATA = agents/host/lvmlocal.conf agents/host/restore-guard.nft
+dist_hostdata_DATA += agents/host/restore-guard.nft
+endif
 EXTRA_DIST += agents/host/runtime/netavark.in
 CLEANFILES += $(runtimehelper_SCRIPTS)
 
@@ -57,8 +62,7 @@ dest_wants = $(dest_systemd)/multi-user.target.wants
 dest_libpod = $(DESTDIR)$(systemdsystemunitdir)/libpod-.scope.d
 
 install-data-local:
-	$(MKDIR_P) "$(dest_apparmor)" "$(dest_multipath)" "$(dest_pacemaker)" \
-		"$(dest_wants)" "$(dest_libpod)"
+	$(MKDIR_P) "$(dest_apparmor)" "$(dest_multipath)" "$(dest_pacemaker)" "$(dest_wants)"
 	$(MKDIR_P) "$(DESTDIR)$(sysconfdir)/ferry"
 	$(INSTALL_DATA) $(srcdir)/agents/host/apparmor-libvirt-qemu "$(dest_apparmor)/ferry"
 	$(INSTALL_DATA) $(srcdir)/agents/host/ferryd.service "$(dest_systemd)/ferryd.service"
@@ -66,7 +70,10 @@ install-data-local:
 	ln -sf ../ferry-recover.service "$(dest_wants)"
 	$(INSTALL_DATA) $(srcdir)/agents/host/multipath.conf "$(dest_multipath)/ferry.conf"
 	$(INSTALL_DATA) $(srcdir)/agents/host/pacemaker.conf "$(dest_pacemaker)/ferry.conf"
+if WITH_CONTAINERS
+	$(MKDIR_P) "$(dest_libpod)"
 	$(INSTALL_DATA) $(srcdir)/agents/host/libpod.conf "$(dest_libpod)/ferry.conf"
+endif
 
 uninstall-local:
 	rm -f "$(dest_apparmor)/ferry" "$(dest_multipath)/ferry.conf" \

@@ -30,6 +30,13 @@ static int check_names(const char *helper, const char *type, char *const *params
 	g_autofree char *metadata = NULL;
 	int r = RUN(deadline, &metadata, err, helper, "--agent", "meta-data");
 
+	if (r == -ENOENT) {
+		error_clear(err);
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+				 "ocf:ferry:%s is not installed; install a build of Ferry that has "
+				 "it",
+				 type);
+	}
 	for (; r == 0 && *params; params++) {
 		g_autofree char *name = g_strndup(*params, strcspn(*params, "="));
 		g_autofree char *element = g_strdup_printf("<parameter name=\"%s\"", name);

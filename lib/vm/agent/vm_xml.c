@@ -79,7 +79,12 @@ static void check_type(const struct domxml *def, struct ferry_error *err)
 {
 	const struct hypervisor_driver *needed = hypervisor_for_domain(def->domain_type);
 
-	if (needed && needed != hypervisor_get())
+	if (needed && needed->is_disabled)
+		error_set(err, OCF_ERR_INSTALLED, ENOTSUP,
+			  "domain %s has type='%s', but Ferry was built without %s; install a "
+			  "build that has it",
+			  def->name, def->domain_type, needed->name);
+	else if (needed && needed != hypervisor_get())
 		error_set(err, OCF_ERR_INSTALLED, EINVAL,
 			  "domain %s has type='%s', but hypervisor is %s; it needs %s and "
 			  "hypervisor=%s",

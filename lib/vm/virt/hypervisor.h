@@ -51,6 +51,8 @@ struct hypervisor_driver {
 	const char *system_uri;
 	const char *const *domain_types; /* of <domain type=>; ends with NULL */
 	unsigned int features;
+	/* By configure. Its domains are still found and stopped, but none is started. */
+	bool is_disabled;
 	const char *status_dir; /* has NAME.xml for each active domain */
 	const char *config_dir; /* has NAME.xml for each persistent domain */
 	const char *managed_save_dir; /* has NAME.save */

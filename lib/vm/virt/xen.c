@@ -452,6 +452,9 @@ static void *xen_replace_save_xml(int (*read)(void *, void *, size_t, struct fer
 
 const struct hypervisor_driver xen_driver = {
 	.name = "Xen",
+#ifdef FERRY_WITHOUT_XEN
+	.is_disabled = true,
+#endif
 	.instance_name = "Xen domain",
 	.search_error = "cannot run xl list",
 	.scheme = "xen",
