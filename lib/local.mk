@@ -13,6 +13,8 @@ libferry_a_SOURCES += \
 	lib/util/bounded.h \
 	lib/util/bytes.h \
 	lib/util/cleanup.h \
+	lib/util/cluster_shell.c \
+	lib/util/cluster_shell.h \
 	lib/util/deadline.c \
 	lib/util/deadline.h \
 	lib/util/detach.c \

@@ -14,11 +14,13 @@
 
 #include "helpers/common/describe.h"
 #include "helpers/common/watchdog.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/ids.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 
 #define MAX_PARAMS 128
 /* Values are truncated in errors, so that the hint still fits. */
@@ -734,6 +736,7 @@ int cli_main(const struct cli_program *program, int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	log_set_sink(log_to_stderr, NULL);
 	uname(&cli.host);
+	cluster_shell_use_pcs(!run_is_installed("crm") && run_is_installed("pcs"));
 
 	/* The --roff options are for the build (doc/local.mk). */
 	if (argc == 3 && program->agent && strcmp(argv[1], "--agent") == 0)

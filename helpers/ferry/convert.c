@@ -13,6 +13,7 @@
 #include "lib/admin/job/lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -245,7 +246,7 @@ static void show_drbd_result(const struct command *cmd, const struct conversion 
 		    "It can migrate or fail over once DRBD has synchronized: drbdadm status %s\n",
 		    conv->resource);
 	if (!conv->was_running)
-		say(cmd->cli, "To start it: crm resource start %s\n", conv->instance);
+		say(cmd->cli, for_shell("To start it: crm resource start %s\n"), conv->instance);
 	if (!conversion_in_place(conv)) {
 		show_sources(cmd, conv);
 		return;

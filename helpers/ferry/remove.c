@@ -15,6 +15,7 @@
 #include "lib/container/container.h"
 #include "lib/owner/cib.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
@@ -85,9 +86,9 @@ static void report_owner_record(const struct cli *cli, const xmlNode *vm)
 	if (resources_read_configuration(cli_deadline(cli), &cib, NULL) == 0)
 		record = owner_cib_find(xmlDocGetRootElement(cib), def->name, def->uuid);
 	if (record)
-		log_warning("the owner record of %s is kept for its return, and may keep libvirt "
-			    "from starting it while the cluster is down; if it has left for good, "
-			    "run: crm configure delete %s",
+		log_warning(for_shell("the owner record of %s is kept for its return, and may keep "
+				      "libvirt from starting it while the cluster is down; if it "
+				      "has left for good, run: crm configure delete %s"),
 			    cib_attr(vm, "id"), record);
 }
 

@@ -10,6 +10,7 @@
 #include "helpers/ferry/progress.h"
 #include "lib/admin/setup/setup.h"
 #include "lib/admin/setup/tls.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
@@ -103,7 +104,8 @@ static int check_replaced(const struct view *view, const char *name, struct ferr
 	if (!node || !node->online || view_node_is(node, "standby"))
 		return 0;
 	return error_fail(err, EBUSY,
-			  "--replace \"%s\": that node is in use; first run: crm node standby %s",
+			  for_shell("--replace \"%s\": that node is in use; first run: crm node "
+				    "standby %s"),
 			  name, name);
 }
 

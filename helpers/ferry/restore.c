@@ -7,6 +7,7 @@
 
 #include "helpers/ferry/ferry.h"
 #include "helpers/ferry/progress.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
@@ -123,8 +124,8 @@ static int run(const struct cli *cli, struct restore *restore, struct conversion
 	if (guest->state.node[0])
 		say(cli, "%s is restored, and runs on %s.\n", guest->id, guest->state.node);
 	else if (guest->state.disabled)
-		say(cli, "%s is restored. To start it: crm resource start %s\n", guest->id,
-		    guest->id);
+		say(cli, for_shell("%s is restored. To start it: crm resource start %s\n"),
+		    guest->id, guest->id);
 	else
 		return error_fail(err, EIO, "%s is restored, but has not started; see ferry status",
 				  guest->id);

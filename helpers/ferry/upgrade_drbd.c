@@ -7,6 +7,7 @@
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/upgrade.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -25,8 +26,8 @@ static int unload_module(struct ferry_deadline deadline, struct ferry_error *err
 		return r;
 	if (strstr(events, "exists resource"))
 		return error_fail(err, EBUSY,
-				  "DRBD 8.4 is in use; first run: crm node standby && crm_resource "
-				  "--wait");
+				  for_shell("DRBD 8.4 is in use; first run: crm node standby && "
+					    "crm_resource --wait"));
 	return RUN(deadline, NULL, err, "modprobe", "--remove", "drbd");
 }
 
@@ -100,7 +101,7 @@ int cmd_upgrade_drbd(const struct cli *cli, struct params *options, struct ferry
 	else
 		r = upgrade_all(&opts, err);
 	if (r == 0 && !options->dry_run)
-		say(cli, "Done. If a start has failed here, run crm resource cleanup. Then run: "
-			 "crm node online\n");
+		say(cli, for_shell("Done. If a start has failed here, run crm resource cleanup. "
+				   "Then run: crm node online\n"));
 	return r;
 }

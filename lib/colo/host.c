@@ -15,6 +15,7 @@
 #include "lib/fence/cib.h"
 #include "lib/util/address.h"
 #include "lib/util/bounded.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
@@ -224,8 +225,8 @@ int colo_local_address(const struct colo_opts *opts, struct ferry_deadline deadl
 			return r;
 		if (address_kind(value) == ADDRESS_BAD)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-					 "address_attribute='%s': is '%s' on %s; run: crm node "
-					 "attribute %s set %s ADDRESS",
+					 for_shell("address_attribute='%s': is '%s' on %s; run: "
+						   "crm node attribute %s set %s ADDRESS"),
 					 attribute, value, opts->node, opts->node, attribute);
 	}
 	return bounded("finding the replication address", find_address, &lookup, ret_address,

@@ -18,6 +18,7 @@
 #include "lib/drbd/sections.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -650,7 +651,8 @@ static int check_running_resource(const struct upgrade *upgrade, struct ferry_er
 	upgraded = drbd_section_upgrade(text, resource, 0);
 	if (!g_str_equal(text, upgraded) || is_unfinished(resource))
 		return error_fail(err, EBUSY,
-				  "it is up; first run: crm node standby && crm_resource --wait");
+				  for_shell("it is up; first run: crm node standby && crm_resource "
+					    "--wait"));
 	announce(upgrade, "it runs on DRBD 9 already; room for more peers is made only in standby");
 	return 0;
 }

@@ -18,6 +18,7 @@
 #include "lib/fence/peer.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
 
@@ -859,8 +860,8 @@ static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
 				  view.peer);
 	if (facts.node == FENCE_NODE_MEMBER && !fence_may_give_up(&facts))
 		return error_fail(err, EPERM,
-				  "the disk is running on %s; let it connect, or stop it with "
-				  "crm node standby %s",
+				  for_shell("the disk is running on %s; let it connect, or stop it "
+					    "with crm node standby %s"),
 				  view.peer, view.peer);
 	if (!fence_may_give_up(&facts))
 		return error_fail(err, EPERM,

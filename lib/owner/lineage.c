@@ -310,5 +310,5 @@ int lineage_check_seen(const char *uuid, struct ferry_deadline deadline, struct 
 		return 0;
 	return error_fail(err, EAGAIN,
 			  "an absent node may not know its owner record; while all nodes are "
-			  "online, run: crm resource refresh");
+			  "online, run: crm_resource --refresh");
 }

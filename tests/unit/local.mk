@@ -23,6 +23,7 @@ if HAVE_CMOCKA
 UNIT_TESTS += \
 	tests/unit/util/test_address \
 	tests/unit/util/test_bounded \
+	tests/unit/util/test_cluster_shell \
 	tests/unit/util/test_deadline \
 	tests/unit/util/test_error \
 	tests/unit/util/test_ids \

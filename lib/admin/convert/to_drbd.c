@@ -7,6 +7,7 @@
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 
 /*
@@ -205,9 +206,9 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 		r = await_connection(conv, opts->deadline, &state, err);
 	if (r < 0)
 		return error_wrap(err, r,
-				  "a peer may be outdated (if DRBD is down there: drbdadm up %s; "
-				  "if it is lost for good: crm resource manage, for the guest, "
-				  "gate and disk)",
+				  for_shell("a peer may be outdated (if DRBD is down there: "
+					    "drbdadm up %s; if it is lost for good: crm resource "
+					    "manage, for the guest, gate and disk)"),
 				  conv->resource);
 	r = drop_late_definition(conv, &job->guest, managed, opts, err);
 	if (r < 0)

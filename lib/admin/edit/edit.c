@@ -10,6 +10,7 @@
 #include "lib/admin/edit/changes.h"
 #include "lib/admin/preflight/check_target.h"
 #include "lib/cluster/cib_nodes.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
@@ -151,7 +152,8 @@ static int check_restart(const struct admin_guest *guest, struct ferry_error *er
 				  guest->id);
 	if (guest->state.state == STATE_STOPPED)
 		return error_fail(err, ESRCH,
-				  "%s is not running; to start it, run: crm resource start %s",
+				  for_shell("%s is not running; to start it, run: crm resource "
+					    "start %s"),
 				  guest->id, guest->id);
 	if (r == 0)
 		r = admin_guest_require_no_overlay(guest, err);

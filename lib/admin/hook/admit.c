@@ -9,6 +9,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/owner/cib.h"
 #include "lib/owner/disk.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
@@ -237,8 +238,9 @@ static int check_guest(const struct view *view, const struct managed_guest *gues
 	if (!guest->gate[0] && is_revert(view, &state, def->name))
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM,
-			 "%s is a guest of the cluster, and must not be started or restored with "
-			 "libvirt's tools; see ferry status, and use: crm resource start %s",
+			 for_shell("%s is a guest of the cluster, and must not be started or "
+				   "restored with libvirt's tools; see ferry status, and use: crm "
+				   "resource start %s"),
 			 def->name, guest->id);
 }
 

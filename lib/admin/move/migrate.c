@@ -7,6 +7,7 @@
 #include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/scheduler.h"
 #include "lib/admin/status/report.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/vm/resource/migration_file.h"
 
@@ -25,8 +26,9 @@ static int check_cancellable(const struct move *move, struct ferry_error *err)
 				  "migration can be interrupted",
 				  id);
 	if (view_node_is(source, "standby") || view_node_is(source, "shutdown"))
-		return error_fail(err, EALREADY, "%s must leave %s; first run: crm node online %s",
-				  id, source->name, source->name);
+		return error_fail(err, EALREADY,
+				  for_shell("%s must leave %s; first run: crm node online %s"), id,
+				  source->name, source->name);
 	if (move_is_busy(move) &&
 	    strcmp(inventory_op(move->guest, "migrate_to", "on-fail"), "block") != 0)
 		return error_fail(err, EALREADY,

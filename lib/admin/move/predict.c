@@ -13,6 +13,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/colo/rules.h"
 #include "lib/fence/cib.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/units.h"
@@ -86,11 +87,15 @@ static char *explain_by_state(const struct check *check)
 	if (!check->target->online)
 		return g_strdup_printf("%s is offline; start Pacemaker there", target);
 	if (view_node_is(check->target, "standby"))
-		return g_strdup_printf("%s is in standby; run: crm node online %s", target, target);
+		return g_strdup_printf(for_shell("%s is in standby; run: crm node online %s"),
+				       target, target);
 	if (view_node_is(check->target, "maintenance"))
-		return g_strdup_printf("a node is in maintenance; run: crm node ready %s", target);
+		return g_strdup_printf(for_shell(
+					       "a node is in maintenance; run: crm node ready %s"),
+				       target);
 	if (view_node_is(source, "maintenance"))
-		return g_strdup_printf("a node is in maintenance; run: crm node ready %s",
+		return g_strdup_printf(for_shell(
+					       "a node is in maintenance; run: crm node ready %s"),
 				       check->state->node);
 	if (check->guest->drbd[0] && !inventory_may_run(check->guest, target) &&
 	    !state_replica(check->target, check->guest))
@@ -137,7 +142,8 @@ static char *explain(const struct check *check, xmlDoc *cib)
 		return reason;
 	constraints = scheduler_blame(cib, check->guest, arrives, check, check->deadline);
 	if (constraints)
-		return g_strdup_printf("in the way is the constraint%s; see crm configure show",
+		return g_strdup_printf(for_shell("in the way is the constraint%s; see crm "
+						 "configure show"),
 				       constraints);
 	if (would_fit_without_limits(check, cib))
 		return g_strdup_printf("%s lacks the capacity; see its utilization attributes",
@@ -188,7 +194,8 @@ static void check_return(const struct check *check, xmlDoc *after)
 		advice = g_strdup_printf("keep its preference for a node below %d",
 					 COLO_SCORE_GUEST - COLO_SCORE_SECONDARY);
 	else
-		advice = g_strdup_printf("run: crm resource meta %s set resource-stickiness 20000",
+		advice = g_strdup_printf(for_shell("run: crm resource meta %s set "
+						   "resource-stickiness 20000"),
 					 check->guest->placed);
 	note(check, SEVERITY_WARNING, "scheduler",
 	     "the move's constraint will be kept, or %s would leave %s again because of%s; to "

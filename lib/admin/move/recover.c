@@ -9,6 +9,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
@@ -63,7 +64,7 @@ static int clean_up_parts(struct move *move, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	if (refresh && move_announce(move, "crm resource refresh %s", id)) {
+	if (refresh && move_announce(move, for_shell("crm resource refresh %s"), id)) {
 		r = resources_refresh(id, false, move->opts->deadline, err);
 		if (r < 0)
 			return r;
@@ -71,7 +72,7 @@ static int clean_up_parts(struct move *move, struct ferry_error *err)
 	ptr_array_for_each (const char, part, state->failed_parts) {
 		const bool refreshed = refresh && strcmp(part, id) == 0;
 
-		if (refreshed || !move_announce(move, "crm resource cleanup %s", part))
+		if (refreshed || !move_announce(move, for_shell("crm resource cleanup %s"), part))
 			continue;
 		r = resources_refresh(part, true, move->opts->deadline, err);
 		if (r < 0)
@@ -90,7 +91,7 @@ static int refresh_failed_disk(struct move *move, struct ferry_error *err)
 
 	if (!id_list_has(move->state.failed_parts, cib_attr(xml_child(clone, "primitive"), "id")))
 		return 0;
-	move_announce(move, "crm resource refresh %s", cib_attr(clone, "id"));
+	move_announce(move, for_shell("crm resource refresh %s"), cib_attr(clone, "id"));
 	r = resources_refresh(cib_attr(clone, "id"), false, move->opts->deadline, err);
 	if (r < 0)
 		return r;
@@ -128,7 +129,8 @@ static int settle(struct move *move, struct ferry_error *err)
 	const bool releasing = pinning || (after_move && wanted[0]);
 	int r;
 
-	if (pinning && move_announce(move, "crm resource move %s %s", move->guest->placed, node)) {
+	if (pinning &&
+	    move_announce(move, for_shell("crm resource move %s %s"), move->guest->placed, node)) {
 		r = move_keep_on(move, node, err);
 		if (r < 0)
 			return r;
@@ -136,7 +138,8 @@ static int settle(struct move *move, struct ferry_error *err)
 	r = clean_up(move, err);
 	if (r < 0)
 		return r;
-	if (!releasing || !move_announce(move, "crm resource clear %s", move->guest->placed))
+	if (!releasing ||
+	    !move_announce(move, for_shell("crm resource clear %s"), move->guest->placed))
 		return 0;
 	return move_release(move, err);
 }
@@ -225,7 +228,8 @@ int move_acknowledge(const struct move *move, struct ferry_error *err)
 	g_autofree char *xpath = g_strdup_printf(FAILED_MIGRATION_XPATH, move->guest->id);
 	const char *node = move->state.noted_node;
 
-	if (!node[0] || !move_announce(move, "crm node attribute %s delete %s", node, name))
+	if (!node[0] ||
+	    !move_announce(move, for_shell("crm node attribute %s delete %s"), node, name))
 		return 0;
 	return pacemaker_remove(xpath, move->opts->deadline, err);
 }
@@ -276,8 +280,8 @@ int move_recover_guest(struct move *move, struct ferry_error *err)
 	}
 	if (move_has_nowhere_to_go(move))
 		return error_fail(err, EBUSY,
-				  "Pacemaker would stop %s, because no node can run it; first run: "
-				  "crm node online %s",
+				  for_shell("Pacemaker would stop %s, because no node can run it; "
+					    "first run: crm node online %s"),
 				  id, state->node);
 	if (in_doubt && !move->opts->discard) {
 		move->final = true;

@@ -9,6 +9,7 @@
 #include "lib/admin/preflight/agent.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/vm/migration/supervisor.h"
 #include "lib/vm/resource/identity.h"
@@ -195,7 +196,7 @@ static int refresh_guest(const struct move *move, struct ferry_error *err)
 {
 	int r;
 
-	move_announce(move, "crm resource refresh %s", move->guest->id);
+	move_announce(move, for_shell("crm resource refresh %s"), move->guest->id);
 	r = resources_refresh(move->guest->id, false, move->opts->deadline, err);
 	/* Ignore an error: if this node shuts down, Pacemaker exits before it is idle. */
 	if (r == 0)

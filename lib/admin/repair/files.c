@@ -11,6 +11,7 @@
 #include "lib/drbd/metadata.h"
 #include "lib/drbd/sections.h"
 #include "lib/util/address.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
 
@@ -159,8 +160,8 @@ static int check_new_host(const struct repair *repair, const struct side *side,
 				  side->name, opts->replace);
 	if (old && old->drbd.exists)
 		return error_fail(err, EBUSY,
-				  "--replace \"%s\": its replica is in use; first run: crm node "
-				  "standby %s",
+				  for_shell("--replace \"%s\": its replica is in use; first run: "
+					    "crm node standby %s"),
 				  old->name, old->name);
 	for_each_side (other, &repair->sides)
 		if (other != old && repair_find_host(repair, other->name) &&
@@ -181,9 +182,9 @@ static int check_new_host(const struct repair *repair, const struct side *side,
 	if (!xml_prop_is(cib_node_of_host(xml_child(repair->view.configuration, "nodes"), host),
 			 "uname", side->name))
 		return error_fail(err, EINVAL,
-				  "%s calls itself %s; run: crm node attribute %s "
-				  "set " CIB_HOSTNAME_ATTRIBUTE " %s",
-				  side->name, host, side->name, host);
+				  for_shell("%s calls itself %s; run: crm node attribute %s set %s "
+					    "%s"),
+				  side->name, host, side->name, CIB_HOSTNAME_ATTRIBUTE, host);
 	if (drbd9 && !drbd_hosts_has_id(repair->file, repair->conf.resource, repair->conf.hosts[0]))
 		return refuse_edit(repair, err);
 	return 0;

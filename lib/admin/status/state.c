@@ -14,6 +14,7 @@
 #include "lib/colo/rules.h"
 #include "lib/fence/cib.h"
 #include "lib/owner/claim.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 #include "lib/vm/agent/vm.h"
@@ -588,7 +589,7 @@ static void warn_of_move(const struct view *view, const char *constraint, const 
 	if (view_find_location(view, constraint)) {
 		attend(state, PROBLEM_CONSTRAINT, "", "a move has left the constraint %s",
 		       constraint);
-		advise(state, "run: crm resource clear %s", resource);
+		advise(state, for_shell("run: crm resource clear %s"), resource);
 	}
 }
 
@@ -654,7 +655,8 @@ static void warn_of_missing(const struct view *view, const struct managed_guest 
 		advise(state, "%s has stopped it; if that was interrupted, run it again",
 		       resources_held_by(guest->primitive));
 	else if (disabled)
-		advise(state, "%s is disabled, so run: crm resource start %s", disabled, disabled);
+		advise(state, for_shell("%s is disabled, so run: crm resource start %s"), disabled,
+		       disabled);
 	else if (lacks_node(view, guest))
 		advise(state, "see crm_mon, and " VIEW_ALONE_GUIDE);
 	else
@@ -678,7 +680,8 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby")) {
 		attend(state, PROBLEM_ADVICE, "",
-		       "it stays on %s until the cause is mended, or until: crm node online %s",
+		       for_shell("it stays on %s until the cause is mended, or until: crm node "
+				 "online %s"),
 		       state->node, state->node);
 	} else if (state->refused && state->state != STATE_RUNNING) {
 		attend(state, PROBLEM_NOT_RUNNING, "", "it cannot run with its memory");
@@ -786,7 +789,7 @@ static void warn_of_ban(const char *part, const char *node, struct guest_state *
 {
 	attend(state, PROBLEM_CONSTRAINT, node,
 	       "the constraint " BAN_PREFIX "%s-on-%s keeps it off that node", part, node);
-	advise(state, "run: crm resource clear %s", part);
+	advise(state, for_shell("run: crm resource clear %s"), part);
 }
 
 /* A tiebreaker needs the disk, although the guest may not run there. */
@@ -812,7 +815,9 @@ static void advise_of_bans(const struct view *view, const struct managed_guest *
 		if (inventory_is_part(guest, cib_attr(ban, "rsc")))
 			g_string_append_printf(ids, " %s", cib_id(ban));
 	if (ids->len > 0)
-		advise(state, "delete the ban that is not meant, among: crm configure show%s",
+		advise(state,
+		       for_shell("delete the ban that is not meant, among%s; see: crm configure "
+				 "show"),
 		       ids->str);
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/drbd/events.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/for_each.h"
 #include "lib/util/ocf.h"
 
@@ -115,7 +116,7 @@ GPtrArray *verify_findings_new(void)
 
 static char *expand_fix(const char *template, const struct verify_finding *finding)
 {
-	GString *fix = g_string_new(template);
+	GString *fix = g_string_new(for_shell(template));
 
 	if (strstr(template, "NODE"))
 		g_string_replace(fix, "NODE", finding->node, 0);

@@ -11,6 +11,7 @@
 #include "lib/admin/verify/survey.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/fence/cib.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/proc.h"
 #include "lib/util/store_name.h"
 #include "lib/util/xml.h"
@@ -147,7 +148,8 @@ static void judge_fencing(const struct verify_facts *facts, GPtrArray *findings)
 		    cib_child(xml_child(mon, "failures"), "failure", "op_key", start)) {
 			verify_add(findings, PROBLEM_FENCING, "", "",
 				   "the fence device %s has failed", cib_id(device));
-			verify_advise(findings, "repair it, and run: crm resource cleanup %s",
+			verify_advise(findings,
+				      for_shell("repair it, and run: crm resource cleanup %s"),
 				      cib_id(device));
 		}
 	}

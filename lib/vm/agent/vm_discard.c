@@ -7,6 +7,7 @@
 #include "lib/checkpoint/store.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/vm/agent/vm.h"
 #include "lib/vm/agent/vm_checkpoint.h"
@@ -132,8 +133,8 @@ int vm_discard(const struct vm_opts *opts, bool local, struct ferry_error *err)
 	    (vm.info.state != VIRT_PAUSED_USER && vm.info.meta.state != RUN_META_HELD &&
 	     domstate_leave_alone(vm.info.state)))
 		return error_fail(err, EBUSY,
-				  "%s: running, and only a held guest can be discarded; use crm "
-				  "resource stop",
+				  for_shell("%s: running, and only a held guest can be discarded; "
+					    "use crm resource stop"),
 				  vm.domain);
 
 	if (vm.info.state != VIRT_OFF) {

@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/migration/worker.h"
@@ -61,8 +62,9 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 	case VIRT_RUNNING:
 		if (storage_has_handoff(worker->vm.opts) && info->meta.state != RUN_META_RUNNING)
 			return error_fail(err, EINVAL,
-					  "%s: was resumed outside Ferry, according to its run "
-					  "metadata; run: crm resource restart %s",
+					  for_shell(
+						  "%s: was resumed outside Ferry, according to its "
+						  "run metadata; run: crm resource restart %s"),
 					  worker->vm.domain,
 					  worker->vm.opts->instance ? worker->vm.opts->instance
 								    : "RESOURCE");

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 
 #define ATTRIBUTE_TIMEOUT_MS 20000 /* Pacemaker normally answers within 100 ms */
@@ -40,8 +41,8 @@ static int init_by_attribute(const struct vm_opts *opts, const char *node,
 		return r;
 	if (!address[0])
 		return error_fail(err, ENODATA,
-				  "migration_address_attribute='%s': not set on node %s; run: crm "
-				  "node attribute %s set %s ADDRESS",
+				  for_shell("migration_address_attribute='%s': not set on node %s; "
+					    "run: crm node attribute %s set %s ADDRESS"),
 				  attribute, node, node, attribute);
 	snprintf(label, sizeof label, "attribute %s of node %s", attribute, node);
 	r = endpoint_init(opts->hypervisor, opts->transport, node, address, label, ret_endpoint,

@@ -8,6 +8,7 @@
 
 #include "lib/gate/firmware.h"
 #include "lib/util/bounded.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/guest/firmware.h"
 #include "lib/vm/resource/endpoint.h"
@@ -38,7 +39,8 @@ static int check_kept(const struct fetch *fetch, struct virt_conn *conn, enum fi
 
 	if (r < 0 || (copy && g_bytes_equal(copy, bytes)))
 		return r;
-	return error_fail(err, EAGAIN, "no probe has seen %s on %s; run: crm resource refresh %s",
+	return error_fail(err, EAGAIN,
+			  for_shell("no probe has seen %s on %s; run: crm resource refresh %s"),
 			  path, fetch->node, vm->opts->instance ? vm->opts->instance : vm->domain);
 }
 

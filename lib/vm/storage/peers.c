@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/libvirt_jobs.h"
@@ -149,8 +150,9 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 				  failure, target, cause.text);
 	if (target_info.state == VIRT_OFF || target_info.state == VIRT_CRASHED)
 		return error_fail(err, EIO,
-				  "%s; the source instance is gone, and on %s the guest is %s: its "
-				  "memory is lost; crm resource refresh %s boots it from its disk",
+				  for_shell("%s; the source instance is gone, and on %s the guest "
+					    "is %s: its memory is lost; crm resource refresh %s "
+					    "boots it from its disk"),
 				  failure, target, virt_state_name(target_info.state),
 				  opts->instance ? opts->instance : domain);
 	/* A target that has not run may be stale: libvirt may have resumed the source meanwhile. */
