@@ -25,6 +25,7 @@
 #define CONNECT_BACKOFF_MS 500
 /* A ping is never answered if there is no DC. */
 #define DC_TIMEOUT_MS 10000
+#define SOCKET_LIST_ATTEMPTS 3
 
 /* clang-format off */
 #define FUNCTIONS(X) \
@@ -104,6 +105,25 @@ bool pacemaker_is_stopped(void)
 	/* libqb names a socket after its IPC server. pacemakerd restarts a dead CIB manager. */
 	return g_file_get_contents("/proc/net/unix", &sockets, NULL, NULL) &&
 	       !strstr(sockets, "cib_rw") && !strstr(sockets, CRM_SYSTEM_MCP);
+}
+
+char *pacemaker_get_run_id(void)
+{
+	/* The columns are the flags of a listening socket, its type, state, inode and name. */
+	g_autoptr(GRegex) line =
+		g_regex_new(" 00010000 \\S+ \\S+ +(\\d+) (@|(/var)?/run/)" CRM_SYSTEM_MCP "@*$",
+			    G_REGEX_RAW | G_REGEX_MULTILINE, 0, NULL);
+
+	/* The kernel can skip a line if another socket closes between two reads. */
+	for (int attempt = 0; attempt < SOCKET_LIST_ATTEMPTS; attempt++) {
+		g_autofree char *sockets = NULL;
+		g_autoptr(GMatchInfo) match = NULL;
+
+		if (g_file_get_contents("/proc/net/unix", &sockets, NULL, NULL) &&
+		    g_regex_match(line, sockets, 0, &match))
+			return g_match_info_fetch(match, 1);
+	}
+	return NULL;
 }
 
 /* The CIB manager */

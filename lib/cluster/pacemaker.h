@@ -67,6 +67,12 @@ int pacemaker_set_node_attribute(const char *node, const char *name, const char 
 /* Whether Pacemaker is known not to run on this node, as opposed to not answering. */
 bool pacemaker_is_stopped(void);
 
+/*
+ * A string that differs for each start of pacemakerd since the boot, or NULL if that is not seen to
+ * run. This loads no library. The caller frees it. Source: /proc/net/unix in proc(5).
+ */
+char *pacemaker_get_run_id(void);
+
 /* The local node's name in the cluster. */
 int pacemaker_local_node(struct ferry_deadline deadline, char ret_node[NAME_SIZE],
 			 struct ferry_error *err);

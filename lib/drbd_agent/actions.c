@@ -13,6 +13,7 @@
 #include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
+#include "lib/fence/file.h"
 #include "lib/gate/exclusion.h"
 #include "lib/gate/gate.h"
 #include "lib/util/cleanup.h"
@@ -184,6 +185,8 @@ int drbd_agent_start(const struct drbd_agent_opts *opts, struct ferry_error *err
 
 	if (r < 0)
 		return r;
+	if (opts->instance)
+		fence_file_mark_watched(opts->resource);
 	/* With dual-primary migration the guest uses the DRBD devices directly. */
 	if (opts->during_migration) {
 		drbd_agent_dual_reset(opts);

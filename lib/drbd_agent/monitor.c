@@ -200,6 +200,8 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	refresh_config_and_connection(&upkeep, ret_state);
 	if (opts->instance && (opts->probe || ret_state->role == DRBD_PRIMARY))
 		restore_safety(&upkeep);
+	if (opts->instance)
+		fence_file_update_watched(ret_state, opts->probe, upkeep.deadline);
 	/* DRBD never retries a fencing handler, so make up for a failed or missed call. */
 	if (opts->instance && fence_file_reconcile_due(ret_state))
 		call_or_warn(drbd_agent_run_fence, opts, "reconcile", upkeep.deadline);

@@ -26,6 +26,12 @@ static const struct row {
 	{ .local = FENCE_UPTODATE,
 	  .with = FENCE_HANDED_OFF,
 	  .then = { FENCE_REFUSE, "the peer may have taken over a migrated guest" } },
+	{ .node = FENCE_NODE_DOWN | FENCE_NODE_MEMBER,
+	  .ban = FENCE_BAN_NONE | FENCE_BAN_OTHERS,
+	  .with = FENCE_UNWATCHED,
+	  .without = FENCE_PEER_UPTODATE,
+	  .then = { FENCE_REFUSE, "the peer may have written while Pacemaker was stopped here; see "
+				  "A LOST PEER in ferry-fence(8)" } },
 	{ .with = FENCE_RIVAL_NEWER,
 	  .then = { FENCE_REFUSE, "a disconnected replica has newer data" } },
 	{ .with = FENCE_NO_QUORUM, .then = { FENCE_WAIT, "this partition has no quorum" } },

@@ -55,6 +55,7 @@ enum fence_flag {
 	FENCE_RIVAL_SILENT = 1 << 9, /* one that could have such data has not reported yet */
 	FENCE_HANDED_OFF = 1 << 10, /* the peer may have promoted ahead of Pacemaker */
 	FENCE_RIVAL_TIED = 1 << 11, /* a replica's report does not show which of the two is newer */
+	FENCE_UNWATCHED = 1 << 12, /* the peer may have trusted a watchdog that was off here */
 };
 
 /* What one of two disconnected Secondaries has marked as out of sync, in KiB. */

@@ -216,6 +216,9 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	fence_cib_facts(view->cib, &view->rsc, view->self, view->peer, facts);
 	if (fence_file_is_locked(view->opts->resource, FENCE_FILE_CONNECTED))
 		facts->flags |= FENCE_HANDED_OFF;
+	if (fence_cib_has_watchdog(xml_child(view->cib, "configuration")) &&
+	    fence_file_is_unwatched(view->opts->resource))
+		facts->flags |= FENCE_UNWATCHED;
 	if (!fence_is_quorate(view->cib))
 		facts->flags |= FENCE_NO_QUORUM;
 	if (facts->node == FENCE_NODE_MEMBER)
@@ -960,6 +963,8 @@ int fence_outdate_peer(const struct fence_opts *opts,
 	if (r < 0)
 		return r;
 	r = for_each_lost_peer(opts, &state, give_up_peer, err);
+	if (r == 0)
+		fence_file_mark_watched(opts->resource);
 	/* Only a ban makes Pacemaker's promotion ignore the report of a stopped replica. */
 	if (r == 0 && drbd_all_uptodate(&state) && fence_find_rival(&state))
 		r = bounded("writing the ban", ban_in_child, (void *)opts, NULL, 0, opts->deadline,

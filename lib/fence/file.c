@@ -5,7 +5,10 @@
 #include <errno.h>
 #include <glib.h>
 
+#include "lib/cluster/pacemaker.h"
+#include "lib/cluster/quorum.h"
 #include "lib/fence/decision.h"
+#include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/statefile.h"
 #include "lib/util/units.h"
@@ -13,6 +16,8 @@
 /* The CIB can be replaced, by an administrator or a joining node, so the markers expire. */
 #define CLEAR_VALID_S 900
 #define BANNED_VALID_S 60
+
+#define QUORUM_TIMEOUT_MS 3000
 
 /* Where Pacemaker's CIB manager saves the configuration, on each node and after each change. */
 #define SAVED_CIB "/var/lib/pacemaker/cib/cib.xml"
@@ -27,6 +32,7 @@ static const struct statefile files[] = {
 	[FENCE_FILE_CLEAR] = { STATEFILE_RUN "/fence", ".clear", name_valid },
 	[FENCE_FILE_BANNED] = { STATEFILE_RUN "/fence", ".banned", name_valid },
 	[FENCE_FILE_TIMEOUT] = { STATEFILE_RUN "/fence", ".timeout", name_valid },
+	[FENCE_FILE_WATCHED] = { STATEFILE_RUN "/fence", ".watched", name_valid },
 };
 
 int fence_file_lock(const char *resource, enum fence_file kind)
@@ -115,6 +121,50 @@ void fence_file_expire(const char *resource, enum fence_file kind)
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds)
 {
 	return statefile_is_recent(&files[kind], resource, seconds);
+}
+
+bool fence_file_is_unwatched(const char *resource)
+{
+	g_autofree char *current = pacemaker_get_run_id(), *noted = NULL;
+
+	/* A resource of another agent has no marker. */
+	if (statefile_read(&files[FENCE_FILE_WATCHED], resource, &noted, NULL, NULL) == -ENOENT)
+		return false;
+	return !noted || g_strcmp0(current, noted) != 0;
+}
+
+void fence_file_mark_watched(const char *resource)
+{
+	g_autofree char *current = pacemaker_get_run_id();
+
+	/* A full /run must not prevent every failover. The next monitor tries again. */
+	if (current && statefile_write(&files[FENCE_FILE_WATCHED], resource, current, NULL) < 0)
+		statefile_remove(&files[FENCE_FILE_WATCHED], resource, NULL);
+}
+
+/* In a bounded() child. SBD does not reset a node that has never had quorum. */
+static int mark_if_quorate(void *resource, void *reply, struct ferry_error *err)
+{
+	if (quorum_query(NULL) > 0)
+		fence_file_mark_watched(resource);
+	return 0;
+}
+
+void fence_file_update_watched(const struct drbd_state *state, bool is_probe,
+			       struct ferry_deadline deadline)
+{
+	const char *resource = state->resource;
+	const bool is_writing = state->role == DRBD_PRIMARY && !state->suspended;
+	const bool is_marked = fence_file_is_marked(resource, FENCE_FILE_WATCHED);
+
+	if (is_marked && !fence_file_is_unwatched(resource))
+		return;
+	/* Something else has started the resource, so no run of Pacemaker vouches for it. */
+	if (!is_marked && is_probe)
+		fence_file_mark(resource, FENCE_FILE_WATCHED);
+	if (is_writing || drbd_any_peer_primary(state) || drbd_fully_redundant(state))
+		bounded("querying the quorum", mark_if_quorate, (void *)resource, NULL, 0,
+			deadline_min(deadline, QUORUM_TIMEOUT_MS), NULL);
 }
 
 /*

@@ -20,6 +20,8 @@ enum fence_file {
 	FENCE_FILE_CLEAR, /* marker: when the CIB was seen to have no ban by this node */
 	FENCE_FILE_BANNED, /* marker: when it was seen to have one */
 	FENCE_FILE_TIMEOUT, /* marker: when a promotion timed out */
+	FENCE_FILE_WATCHED, /* marker: the last run of Pacemaker that could trust the disk's state
+			     */
 };
 
 /* Wait for the lock. Returns a descriptor, which the caller closes to unlock, or -errno. */
@@ -56,6 +58,19 @@ bool fence_file_is_marked(const char *resource, enum fence_file kind);
 void fence_file_expire(const char *resource, enum fence_file kind);
 
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds);
+
+/*
+ * Whether Pacemaker was stopped here while the resource stayed up, and the resource has not been
+ * seen in sync since. See "Fencing by a watchdog" in doc/design/fencing.md.
+ */
+bool fence_file_is_unwatched(const char *resource);
+
+/* End that state: the resource has just been started, or the administrator accepts its data. */
+void fence_file_mark_watched(const char *resource);
+
+/* For a monitor: end that state if STATE proves that no write was missed. */
+void fence_file_update_watched(const struct drbd_state *state, bool is_probe,
+			       struct ferry_deadline deadline);
 
 /* Whether "ferry-fence reconcile" should run for a resource in state STATE. */
 bool fence_file_reconcile_due(const struct drbd_state *state);
