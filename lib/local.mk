@@ -542,8 +542,12 @@ libferry_a_SOURCES += \
 	lib/admin/setup/certificate.h \
 	lib/admin/setup/drbd_secret.c \
 	lib/admin/setup/drbd_secret.h \
+	lib/admin/setup/firewalld.c \
+	lib/admin/setup/firewalld.h \
 	lib/admin/setup/libvirt_conf.c \
 	lib/admin/setup/libvirt_conf.h \
+	lib/admin/setup/selinux.c \
+	lib/admin/setup/selinux.h \
 	lib/admin/setup/setup.c \
 	lib/admin/setup/setup.h \
 	lib/admin/setup/tls.c \

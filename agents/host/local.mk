@@ -32,6 +32,12 @@ agents/host/libxl.d/ferry: agents/host/libxl-hook.in Makefile
 unitdir = $(systemdsystemunitdir)
 dist_unit_DATA = agents/host/ferry-verify.service agents/host/ferry-verify.timer
 
+firewallddir = $(prefix)/lib/firewalld/services
+dist_firewalld_DATA = agents/host/ferry.xml
+if WITH_COLO
+dist_firewalld_DATA += agents/host/ferry-colo.xml
+endif
+
 hostdatadir = $(pkgdatadir)/host
 dist_hostdata_DATA = agents/host/lvmlocal.conf
 

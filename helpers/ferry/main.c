@@ -461,17 +461,19 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-static const char setup_text[] = "Prepare every node: TLS certificates for libvirt and QEMU, "
-				 "libvirt's TLS socket and hook, LVM's filter, AppArmor, and the "
-				 "order of a shutdown. Then connect from each node to libvirt on "
-				 "every other one. The socket is opened for the cluster's nodes "
-				 "only, and each DRBD resource of a guest gets a shared secret if "
-				 "it has none. Guests keep running.\n"
-				 "All nodes are checked and their changes are listed first; on a "
-				 "terminal, they must be confirmed. A cluster without fencing is "
-				 "refused. A node without libvirt or Ferry is skipped.\n"
-				 "Run it again after adding or removing a node or an address. Only "
-				 "what is missing is done.";
+static const char setup_text[] =
+	"Prepare every node: TLS certificates for libvirt and QEMU, "
+	"libvirt's TLS socket and hook, LVM's filter, AppArmor, firewalld, "
+	"and the order of a shutdown. SELinux is only checked. "
+	"Then connect from each node to libvirt on "
+	"every other one. The socket is opened for the cluster's nodes "
+	"only, and each DRBD resource of a guest gets a shared secret if "
+	"it has none. Guests keep running.\n"
+	"All nodes are checked and their changes are listed first; on a "
+	"terminal, they must be confirmed. A cluster without fencing is "
+	"refused. A node without libvirt or Ferry is skipped.\n"
+	"Run it again after adding or removing a node or an address. Only "
+	"what is missing is done.";
 
 static const char convert_text[] =
 	"Copy the disks of a running or stopped libvirt domain to a new DRBD resource, and add the "

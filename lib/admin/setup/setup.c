@@ -9,10 +9,13 @@
 #include <sys/stat.h>
 
 #include "lib/admin/setup/certificate.h"
+#include "lib/admin/setup/firewalld.h"
 #include "lib/admin/setup/libvirt_conf.h"
+#include "lib/admin/setup/selinux.h"
 #include "lib/admin/setup/tls.h"
 #include "lib/drbd/drbd.h"
 #include "lib/util/bounded.h"
+#include "lib/util/for_each.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -63,6 +66,7 @@ struct host {
 	char *new_qemu_config; /* likewise */
 	bool has_qemu_settings; /* Ferry's, in qemu.conf */
 	const struct daemon *restarted;
+	struct firewalld_plan firewall;
 };
 
 static void host_clear(struct host *host)
@@ -71,6 +75,7 @@ static void host_clear(struct host *host)
 		g_free(host->peers[i]);
 	g_free(host->new_config);
 	g_free(host->new_qemu_config);
+	firewalld_plan_clear(&host->firewall);
 }
 
 /* Describe the change that a check has found necessary. Returns 1, for the check to pass on. */
@@ -741,6 +746,45 @@ static int apply_hook(struct host *host, struct ferry_error *err)
 	return statefile_write(&reloaded, host->driver->service, "", err);
 }
 
+static int check_firewall(struct host *host, struct ferry_error *err)
+{
+	struct firewalld_plan *plan = &host->firewall;
+	g_autoptr(GString) zones = g_string_new(NULL);
+	int r;
+
+	if (!host->driver || !unit_is_active(host, "firewalld.service"))
+		return 0;
+	r = firewalld_make_plan(host->deadline, plan, err);
+	if (r < 0)
+		return r;
+	ptr_array_for_each (const char, zone, plan->closed) {
+		g_autofree char *text =
+			g_strdup_printf("firewalld's zone %s stays closed to Ferry; if it carries "
+					"replication or migration, add the service ferry to it: "
+					"see ferry-host(7)",
+					zone);
+
+		add_warning(host, text);
+	}
+	ptr_array_for_each (const char, zone, plan->zones)
+		g_string_append_printf(zones, " %s", zone);
+	if (zones->len == 0)
+		return 0;
+	return needs(host, "open Ferry's ports in firewalld's zones that admit corosync:%s",
+		     zones->str);
+}
+
+static int apply_firewall(struct host *host, struct ferry_error *err)
+{
+	return firewalld_apply_plan(&host->firewall, host->deadline, err);
+}
+
+static int check_selinux(struct host *host, struct ferry_error *err)
+{
+	selinux_check(host->deadline, host->warnings);
+	return 0;
+}
+
 static const struct step {
 	/* Changes nothing. Returns needs() if APPLY has work to do, else 0 or -errno. */
 	int (*check)(struct host *host, struct ferry_error *err);
@@ -759,6 +803,8 @@ static const struct step {
 	{ check_enabled, apply_enabled },
 	{ check_driver, apply_driver },
 	{ check_hook, apply_hook },
+	{ check_firewall, apply_firewall }, /* once libvirt admits only the nodes */
+	{ check_selinux, NULL },
 };
 
 static int run_steps(struct json_object *args, struct json_object *reply,
