@@ -1,6 +1,6 @@
 dnl SPDX-License-Identifier: GPL-2.0-or-later
 AC_PREREQ([2.69])
-AC_INIT([ferry], [0.1.0], [], [ferry])
+AC_INIT([ferry], [1.0.0], [], [ferry])
 AC_CONFIG_SRCDIR([lib/util/error.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
