@@ -39,5 +39,6 @@ include helpers/local.mk
 include agents/local.mk
 include agents/host/local.mk
 include debian/local.mk
+include rpm/local.mk
 include doc/local.mk
 include tests/local.mk

@@ -74,6 +74,7 @@ EXTRA_DIST += \
 	tests/own_root.sh \
 	tests/package \
 	tests/results \
+	tests/rpm \
 	tests/runner \
 	tests/safeguards \
 	tests/setup \

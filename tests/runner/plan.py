@@ -5,7 +5,8 @@ from suites import DRBD9, TESTS, TOP, is_lab_test, lab_of, runs_on_host_system, 
 
 # These tests read only the sources, or make a build of their own.
 WITHOUT_BUILD = ("configure", "distcheck", "doc/findings", "doc/links", "doc/tested", "format",
-                 "lab/oracles", "model/run", "prometheus", "safeguards/run", "static", "tally")
+                 "lab/oracles", "model/run", "prometheus", "rpm", "safeguards/run", "static",
+                 "tally")
 
 CONFIGURE = 'mkdir "$1" && cd "$1" && shift && ../src/configure --enable-werror "$@"'
 
