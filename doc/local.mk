@@ -39,6 +39,7 @@ nobase_dist_doc_DATA = \
 	HACKING.md \
 	doc/architecture.md \
 	doc/index.md \
+	doc/tutorial.md \
 	doc/design/backup.md \
 	doc/design/checkpoints.md \
 	doc/design/colo.md \
@@ -85,6 +86,7 @@ nobase_dist_doc_DATA = \
 	doc/howto/guests.md \
 	doc/howto/migrate.md \
 	doc/howto/monitor.md \
+	doc/howto/platforms.md \
 	doc/howto/recover.md \
 	doc/howto/storage.md \
 	doc/howto/upgrade.md \

@@ -25,7 +25,7 @@ FERRY_LAB=${FERRY_LAB:-$(cd "$(dirname "$0")" && pwd)}
 export FERRY_LAB
 for ferry_part in wait net power lab cluster guest many linux shared ferry checkpoint fault verify \
 	busy cell agent tap drbd dual fence pki capture convert uefi container colo operator \
-	plain-colo repair lifecycle cross xen replicas observe; do
+	plain-colo repair lifecycle cross xen replicas observe sbd ledger package; do
 	[ -e "$FERRY_LAB/lib/$ferry_part.sh" ] ||
 		{ echo "lib.sh: set FERRY_LAB to the directory of lib.sh" >&2; exit 1; }
 	# shellcheck source=/dev/null

@@ -35,7 +35,8 @@ RECORDS = {results.RESULTS, results.PAGE}
 # Tests get no other variable of ours: most would make one test less, or something else, than what
 # is recorded. Nor do they get git's, with which a hook would point them at this repository.
 SETTINGS = ("FERRY_CACHE", "FERRY_WAIT_FACTOR", "FERRY_LAB_KERNEL", "FERRY_LAB_MODULES",
-            "FERRY_LAB_QEMU_KERNEL", "FERRY_LAB_QEMU_MODULES", "FERRY_LAB_QEMU_ACCEL")
+            "FERRY_LAB_QEMU_KERNEL", "FERRY_LAB_QEMU_MODULES", "FERRY_LAB_QEMU_ACCEL",
+            "FERRY_LAB_MODULAR")
 # A lab test's platform ends with this if one of these settings has replaced the lab's kernel.
 OTHER_KERNEL = ", another kernel or other modules"
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Turns the names of tests into jobs. Each build is made once, and only if a test needs it."""
 from jobs import CORES, LABS, Job
-from suites import DRBD9, TESTS, TOP, is_lab_test, lab_of, runs_on_host_system, source_of
+from suites import DRBD9, SEED, TESTS, TOP, is_lab_test, lab_of, runs_on_host_system, source_of
 
 # These tests read only the sources, or make a build of their own.
 WITHOUT_BUILD = ("configure", "distcheck", "doc/findings", "doc/links", "doc/tested", "format",
@@ -55,6 +55,8 @@ class Plan:
                "FERRY_LAB_REPOSITORY": TOP,     # The copy of the tree has no history.
                "FERRY_LAB_DRBD": "9" if test.endswith(DRBD9) else "8",
                "FERRY_LAB_KEEP": self.logs / test.replace("/", "-")}
+        if seed := SEED.search(test):
+            env["FERRY_LAB_SEED"] = seed[1]
         run = self.tests / "lab/run"
         need = self.shipped() if runs_on_host_system(test) else self.sources()
         prepared = self.step(f"prepare {engine} {release}".strip(), [run, "--prepare", name],

@@ -13,6 +13,7 @@ TOP = Path(__file__).resolve().parents[2]
 TESTS = TOP / "tests"
 CORE = "core"           # the suite that runs without arguments
 DRBD9 = ":drbd9"        # the suffix of a lab test that runs on DRBD 9
+SEED = re.compile(r":seed(\d+)")
 ONLY_FULL = "full"      # the section of the tests that only --full runs
 
 
@@ -49,7 +50,7 @@ def lab_of(test):
     if not test.startswith("matrix/"):
         headers = dict(re.findall(r"(?m)^# (engine|release): (.*)$",
                                   source_of(test).read_text(encoding="utf-8")))
-    release = test.removesuffix(DRBD9).partition(":")[2]
+    release = SEED.sub("", test).removesuffix(DRBD9).partition(":")[2]
     return headers.get("engine", "uml"), headers.get("release", release)
 
 

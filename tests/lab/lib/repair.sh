@@ -46,11 +46,13 @@ repairs() {
 	must "... and the replicas are in sync when it returns" redundant vm1
 }
 
-# replica_sums NODE: print the checksums of vm1's volumes, from that node's backing devices
+# replica_sums NODE [RESOURCE]: print the checksums of vm1's volumes, or of these, from that node's
+# backing devices
 replica_sums() {
-	on "$1" 'set -e; for volume in $(seq 0 $(($(drbdadm sh-minor vm1 | wc -l) - 1))); do
-		sectors=$(cat /sys/block/drbd$(drbdadm sh-minor vm1/$volume)/size)
-		dd if="$(drbdadm sh-ll-dev vm1/$volume)" of=/run/replica bs=1M status=none \
+	on "$1" "res=${2:-vm1}"'; set -e
+		for volume in $(seq 0 $(($(drbdadm sh-minor $res | wc -l) - 1))); do
+		sectors=$(cat /sys/block/drbd$(drbdadm sh-minor $res/$volume)/size)
+		dd if="$(drbdadm sh-ll-dev $res/$volume)" of=/run/replica bs=1M status=none \
 			count=$((sectors * 512)) iflag=direct,count_bytes
 		test -s /run/replica; md5sum </run/replica; rm /run/replica; done'
 }

@@ -8,11 +8,7 @@
 unset FERRY_STAGE	# the nodes begin without Ferry
 . "${FERRY_LAB:?}/lib.sh"
 test_lab stock
-[ -n "${FERRY_PACKAGE:-}" ] || {
-	ok "the package builds, and is lintian-clean" \
-		"$FERRY_LAB/../stage" --package "$FERRY_LAB_DIR/package"
-	FERRY_PACKAGE=$(echo "$FERRY_LAB_DIR"/package/build/ferry_*.deb)
-}
+FERRY_PACKAGE=$(current_package) || bail_out "the package does not build, or lintian objects"
 VM1_DRBD=vm1
 doc=$FERRY_LAB/../../doc
 

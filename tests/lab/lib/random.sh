@@ -1,0 +1,277 @@
+# shellcheck shell=sh disable=SC2016,SC2034,SC2154 # expanded on the node; shared variables
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# The steps of t/random.t. Each is a verb_* for $guest, perhaps with a fault_* on $victim while it
+# runs. The command is typed on $desk, and the guest was on $home when the step began.
+
+GUESTS="vm1 vm2 vm3"
+SAVING_GUEST=vm1 # has stop_mode=checkpoint
+VERBS="migrate move standby cancel stop restart convert grow disk edit backup restore repair cleanup
+	maintenance"
+FAULTS="none none none power data_link cluster_link all_links libvirtd pacemaker corosync qemu
+	command full_disk failed_disk lost_disk"
+
+# draw VARIABLE WORD...: set it to one of them. The generator is Park and Miller's.
+draw() {
+	draw_name=$1
+	random_state=$((random_state * 48271 % 2147483647))
+	shift $((random_state / 256 % ($# - 1) + 1))
+	eval "$draw_name=\$1"
+}
+
+# run NODE COMMAND: an administrator's command, which is logged. Unlike `on`, this returns when the
+# node loses power.
+run() {
+	echo "$(date +%T) $1# $2"
+	run_losses=$(power_count 0 "killing $1")
+	"$FERRY_LAB_DIR/bin/on" -t 900 "$1" "$2" 2>&1 </dev/null &
+	while kill -0 $! 2>/dev/null; do
+		[ "$(power_count 0 "killing $1")" = "$run_losses" ] || kill $!
+		sleep 0.2
+	done
+	wait $!
+}
+
+# may_boot GUEST...: Ferry does not promise to keep their memory in this step
+may_boot() { printf '%s\n' "$@" >>"$FERRY_LAB_DIR/may-boot"; }
+
+is_configured() { prints "<primitive [^>]*id=\"$1\"" admin 'cibadmin -Q -o resources'; }
+drbd_of() { admin "crm_resource -r $1 -g gate"; }
+
+# convert NODE GUEST
+convert() {
+	stop_mode=
+	[ "$2" != $SAVING_GUEST ] || stop_mode=' stop_mode=checkpoint'
+	run "$1" "ferry convert $2 --network 10.78.0.0/24 \
+--params 'migration_transport=tcp$stop_mode'"
+}
+
+# Verbs. A finish_* ends what the administrator has begun on purpose, once the fault is mended.
+
+verb_migrate() { run "$desk" "ferry migrate $guest"; }
+verb_move() { run "$desk" "crm resource move $guest $(peer_of "$home")"; }
+verb_repair() { run "$desk" "ferry repair $guest --yes"; }
+verb_cleanup() { run "$desk" "crm resource refresh"; }
+verb_maintenance() { run "$desk" "crm_attribute -n maintenance-mode -v true"; }
+finish_maintenance() { run "$desk" "crm_attribute -n maintenance-mode -v false"; }
+verb_grow() { run "$desk" "ferry disk grow $guest vda +4M"; }
+
+# Either command can be too late, and then says so.
+verb_cancel() {
+	run "$desk" "ferry migrate $guest & sleep $delay; ferry cancel $guest
+		cancel=\$?; wait \$!; [ \$? -le 1 ] && [ \$cancel -le 1 ]"
+}
+
+# Without a current replica to go to, a guest is stopped as its stop_mode says.
+verb_standby() {
+	case $fault in failed_disk | lost_disk | data_link) may_boot vm2 vm3 ;; esac
+	run "$desk" "crm node standby $home"
+}
+finish_standby() { run "$desk" "crm node online $home"; }
+
+verb_stop() {
+	[ "$guest" = $SAVING_GUEST ] || may_boot "$guest"
+	run "$desk" "crm resource stop $guest"
+}
+finish_stop() { run "$desk" "crm resource start $guest"; }
+
+verb_restart() {
+	may_boot "$guest"
+	run "$desk" "ferry restart $guest"
+}
+
+verb_convert() {
+	run "$home" "ferry convert $guest --to-plain" && convert "$home" "$guest"
+}
+
+verb_disk() {
+	if on "$desk" "grep -q vdb /etc/ferry/$guest.xml"; then
+		run "$desk" "ferry disk remove $guest vdb --yes"
+	else
+		run "$desk" "ferry disk add $guest vdb 4M"
+	fi
+}
+
+verb_edit() {
+	run "$desk" "sed 's|<title>.*</title>||; s|</uuid>|&<title>step $step</title>|' \
+/etc/ferry/$guest.xml | ferry edit $guest -"
+}
+
+verb_backup() { run "$desk" "ferry backup $guest /var/backups --incremental --keep 3 --verify"; }
+
+# The backup is made before the fault, so that the numbers that it may have are known.
+prepare_restore() {
+	first=$(ledger_number "$guest")
+	verb_backup && ledger_writes "$guest" 3 &&
+		ledger_may_rewind "$guest" "$first" "$(ledger_number "$guest")"
+}
+verb_restore() {
+	may_boot "$guest"
+	run "$desk" "ferry restore /var/backups/$guest/LATEST --yes"
+}
+
+# Faults. A mend_* repairs the hardware, or does what systemd would.
+
+fault_power() { kill_node "$victim"; }
+fault_data_link() { cut_link "$victim" data; }
+fault_cluster_link() { cut_link "$victim" cluster; }
+fault_all_links() { cut_link "$victim" all; }
+fault_libvirtd() { libvirtd_kill "$victim" && libvirtd_start "$victim"; }
+fault_pacemaker() { run "$victim" "pkill -KILL -f '^/usr/.*/pacemaker-$daemon'"; }
+fault_corosync() { run "$victim" 'pkill -KILL -x corosync'; }
+fault_command() { on_each "$NODES" 'pkill -KILL -x ferry; true'; }
+
+fault_qemu() {
+	may_boot "$guest"
+	on_each "$NODES" "pkill -KILL -f '^/usr/bin/qemu.* guest=$guest,'; true"
+}
+
+fault_full_disk() {
+	[ "$verb" != stop ] || may_boot "$guest"
+	no run "$victim" 'fallocate -l 8G /var/filler; cat /dev/zero >>/var/filler'
+}
+mend_full_disk() { run "$victim" 'rm /var/filler'; }
+
+fault_failed_disk() { run "$victim" "dmsetup wipe_table --force $volume"; }
+mend_failed_disk() { run "$victim" "lvchange --refresh $volume"; }
+fault_lost_disk() { fault_failed_disk; }
+
+# DRBD keeps a disk in which it has not met the fault.
+mend_lost_disk() { run "$victim" "lvremove -y $volume" || mend_failed_disk; }
+
+# may_fence: true if this fault is a reason to fence a node
+may_fence() {
+	case $fault in power | cluster_link | all_links | corosync | pacemaker) return 0 ;; esac
+	return 1
+}
+
+# Recovery
+
+revive() { restore_nodes && { on_each "$NODES" 'pgrep -x sshd' >/dev/null || ssh_up; }; }
+
+# follow_advice: run the first command that `ferry status` advises and that succeeds. Returns 0 only
+# if it has nothing to say.
+follow_advice() {
+	said=$(on -t 300 "$desk" 'ferry status --json 2>/dev/null') || return 1
+	said=$(printf '%s' "$said" | jq -r '.jobs[].message, .problems[], .guests[].attention[]') ||
+		return 1
+	[ -n "$said" ] || return 0
+	printf '%s\n' "$said" | sed "s/^/$(date +%T) status: /"
+	printf '%s\n' "$said" | sed "s/--files-from NODE/--files-from $home/" | sed -En "
+		s/.*to finish it, run on (node.): ([^;]*).*/\1 \2/p; t
+		s/^(node.) .*run there: ([^;]*).*/\1 \2/p; t
+		s/.*run( it again)?: ((ferry|crm) [^;]*).*/$desk \2/p; t
+		s/.*ferry (restore|restart|edit).* again.*/again \1/p" | awk '!seen[$0]++' |
+		while read -r node command; do
+			case $node:$command in
+			again:*) "verb_$command" ;;
+			*"ferry repair"* | *"disk remove"*) run "$node" "$command --yes" ;;
+			*) run "$node" "$command" ;;
+			esac && break
+		done
+	return 1
+}
+
+# convert_again: for a guest that has left the cluster. Its own node's failure has stopped it.
+convert_again() {
+	run "$home" "virsh domstate $guest | grep -q running || virsh start $guest"
+	convert "$home" "$guest"
+}
+
+# is_healthy: by Pacemaker's and DRBD's own tools
+is_healthy() {
+	for name in $GUESTS; do
+		prints_exactly "$(ledger_node "$name")" nodes_printing "$NODES" "guest=$name," \
+			'ps -o args= -C qemu-system-x86; true' || return
+	done
+	[ "$(admin 'crm_mon -1r --output-as=xml' | xmllint --xpath '
+		count(//nodes/node[@online="true" and @standby="false"]) = 2 and
+		count(//resource[@role="Promoted"]) = 3 and
+		not(//resource[@active="false" or @managed="false" or @failed="true"])
+		' -)" = true ] && redundant all
+}
+
+recover() {
+	for _ in $(seq 12); do
+		{ revive && wait_dc_idle 180; } || return 1
+		if follow_advice; then
+			is_healthy && return
+			! no is_configured "$guest" || convert_again
+		fi
+		sleep 2
+	done
+	echo "the cluster has not returned to health"
+	admin 'crm_mon -1rf'
+	return 1
+}
+
+# A step
+
+# call FUNCTION: if it exists
+call() { ! command -v "$1" >/dev/null || "$1"; }
+
+# disturb: run the verb and the fault, and mend the fault when the cluster has dealt with it
+disturb() {
+	"verb_$verb" &
+	verb_pid=$!
+	if [ "$fault" != none ]; then
+		sleep "$delay"
+		echo "$(date +%T) fault: $fault"
+		"fault_$fault" || { echo "the fault was not injected"; return 1; }
+		# Long enough for DRBD's ping, a monitor, or a delayed fencing.
+		case $fault in *_link* | *_disk | power | corosync) sleep 15 ;; esac
+		heal_all
+		# In maintenance nobody fences a node without corosync.
+		if [ "$fault" = corosync ] && ! power_logged "$since" "killing $victim" 1; then
+			kill_node "$victim"
+		fi
+		revive
+	fi
+	wait $verb_pid || [ "$fault" != none ] || { echo "the command has failed"; return 1; }
+	[ "$fault" != full_disk ] || mend_full_disk
+	wait_dc_idle 180 || return 1
+	[ "$fault" = full_disk ] || call "mend_$fault"
+	call "finish_$verb"
+}
+
+# kept_memory GUEST LINE: it has not booted since that line of its log, or had a reason
+kept_memory() {
+	kept_lines=$(tail -n "+$2" "$FERRY_LAB_DIR/witness.$1" | grep ^boot-)
+	kept_boot=${kept_lines%% *}
+	[ "$kept_boot" != "$(ledger_boot "$1")" ] || return 0
+	! grep -qx "$1" "$FERRY_LAB_DIR/may-boot" || return 0
+	# Its memory was on the node where it last ran, or on its way to the other one.
+	kept_node=$(echo "$kept_lines" | grep "^$kept_boot" | tail -n 1 | cut -d' ' -f4)
+	case $verb:$1 in
+	migrate:"$guest" | move:"$guest" | cancel:"$guest" | standby:*) kept_node= ;;
+	esac
+	power_logged "$since" "killing $kept_node" 1 || { echo "$1 has lost its memory"; return 1; }
+}
+
+# has_had_effect: the verb has done what can be seen from outside, unless a fault was in its way
+has_had_effect() {
+	case $fault:$verb in
+	none:migrate | none:move | none:standby) [ "$(ledger_node "$guest")" != "$home" ] ;;
+	none:restart | none:restore) [ "$(ledger_boot "$guest")" != "$boot" ] ;;
+	none:edit) on "$home" "virsh desc --title $guest | grep -x 'step $step'" ;;
+	esac || { echo "$verb has had no effect"; return 1; }
+}
+
+take_step() {
+	since=$(now_ms) home=$(ledger_node "$guest") boot=$(ledger_boot "$guest")
+	resource=$(drbd_of "$guest")
+	: >"$FERRY_LAB_DIR/may-boot"
+	marks=$(for name in $GUESTS; do
+		echo "$name:$(wc -l <"$FERRY_LAB_DIR/witness.$name")"
+	done)
+	admin_on "$desk"
+	volume=$(on "$victim" "drbdadm sh-ll-dev $resource/0")
+	{ call "prepare_$verb" && disturb && recover; } || return 1
+	for mark in $marks; do
+		name=${mark%:*}
+		ledger_writes "$name" 1 && ledger_may_rewind "$name" && ledger_writes "$name" 1 &&
+			ledger_is_sound "$name" && kept_memory "$name" "${mark#*:}" || return 1
+	done
+	{ has_had_effect && never_two_primaries "$resource"; } || return 1
+	may_fence || ! power_logged "$since" killing 1 || { echo "a node was fenced"; return 1; }
+}
