@@ -32,7 +32,7 @@ check_PROGRAMS =
 TESTS =
 BUILT_SOURCES =
 CLEANFILES =
-EXTRA_DIST = .ci/run .clang-format .gitignore
+EXTRA_DIST = .ci/run .clang-format .github/workflows/check.yml .gitignore
 
 include lib/local.mk
 include helpers/local.mk

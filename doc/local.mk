@@ -35,8 +35,11 @@ $(AGENT_MAN_PAGES): doc/man/ocf_ferry_%.7: $(sbin_PROGRAMS)
 
 # Installed with their paths, so that the links between them work.
 nobase_dist_doc_DATA = \
-	README \
+	CONTRIBUTING.md \
 	HACKING.md \
+	NEWS \
+	README.md \
+	SECURITY.md \
 	doc/architecture.md \
 	doc/index.md \
 	doc/tutorial.md \
@@ -95,6 +98,7 @@ nobase_dist_doc_DATA = \
 	doc/reference/glossary.md \
 	doc/reference/limitations.md \
 	doc/reference/performance.md \
+	doc/reference/stability.md \
 	doc/reference/tested.md \
 	doc/reference/transfer-states.dot \
 	doc/reference/virtualdomain.md \

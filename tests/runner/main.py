@@ -128,7 +128,7 @@ def resumable(tests, recorded):
     for result in (recorded[test] for test in tests if test in recorded):
         reads_readme = result.test == "format" or result.test.startswith("doc/")
         changed = changes[result.commit]
-        same_code = changed == set() or changed == {"README"} and not reads_readme
+        same_code = changed == set() or changed == {"README.md"} and not reads_readme
         same_system = (not suites.runs_on_host_system(result.test) or
                        result.platform.split(",")[0] == host_system())
         # Nothing says whether two such kernels are the same.
