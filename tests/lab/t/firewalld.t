@@ -23,7 +23,9 @@ on node2 "cp /tmp/ferry.xml $service"
 ssh_up || bail_out "no ssh"
 
 # answer HOST: print how it answers node1 at a port of DRBD on which nothing listens
-answer() { on node1 "socat -u /dev/null TCP:$1:7850,connect-timeout=30 2>&1" | sed -n '$s/.*: //p'; }
+answer() {
+	on node1 "socat -u /dev/null TCP:$1:7850,connect-timeout=30 2>&1" | sed -n '$s/.*: //p'
+}
 must "firewalld rejects DRBD" test "$(answer node2)" = "No route to host"
 
 succeeds "ferry setup" node1 setup
