@@ -513,7 +513,7 @@ static void test_banned_gate(void **state)
 	add_xml(view.cib, "//constraints",
 		"<rsc_location id='mine' rsc='gate-vm1' score='-INFINITY'/>");
 	g_ptr_array_add(guest->banned, "node2");
-	expect("node1 running degraded", "crm configure show mine");
+	expect("node1 running degraded", "among mine; see: crm configure show");
 }
 
 static void test_stopped_disk(void **state)
