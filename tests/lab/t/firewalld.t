@@ -6,6 +6,7 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab firewalld
+ssh_up || bail_out "no ssh"
 service=/usr/lib/firewalld/services/ferry.xml
 
 # On node2, Ferry is installed while firewalld runs. The replication network is a closed zone.
@@ -20,7 +21,6 @@ for node in $NODES; do
 done
 for pid in $pids; do wait "$pid" || bail_out "firewalld does not start"; done
 on node2 "cp /tmp/ferry.xml $service"
-ssh_up || bail_out "no ssh"
 
 # answer HOST: print how it answers node1 at a port of DRBD on which nothing listens
 answer() {
