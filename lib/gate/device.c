@@ -50,6 +50,9 @@ static bool fails_all_io(const struct devmapper_table *table)
 	if (strcmp(table->target, "linear") == 0)
 		return sscanf(table->params, "%u:%u", &major, &minor) == 2 &&
 		       empty_loop_is(major, minor);
+	if (strcmp(table->target, "crypt") == 0)
+		return sscanf(table->params, GATE_NO_CIPHER " %u:%u", &major, &minor) == 2 &&
+		       empty_loop_is(major, minor);
 	return strcmp(table->target, "error") == 0;
 }
 
@@ -115,18 +118,21 @@ int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
 	int r = query(gate, ret_info, err);
 
 	/*
-	 * A closed gate looks open if its empty loop device has vanished, because another process
-	 * has replaced the table during the query. Ask again in that case.
+	 * A closed gate looks open or foreign if its empty loop device has vanished, because
+	 * another process has replaced the table during the query. Ask again in that case.
 	 */
-	if (r == 0 && ret_info->major == LOOP_MAJOR)
+	if (r == 0 && (ret_info->major == LOOP_MAJOR || ret_info->state == GATE_FOREIGN))
 		return query(gate, ret_info, err);
 	return r;
 }
 
-bool gate_needs_block_size(const struct gate_device *gate, const struct gate_info *info)
+bool gate_needs_limits(const struct gate_device *gate, const struct gate_info *info)
 {
-	return gate->block_size > 512 && info->state == GATE_CLOSED && info->open_count == 0 &&
-	       blockdev_block_size(info->own_major, info->own_minor) < gate->block_size;
+	if (gate->block_size <= 512 || info->state != GATE_CLOSED || info->open_count > 0)
+		return false;
+	return blockdev_block_size(info->own_major, info->own_minor) < gate->block_size ||
+	       blockdev_memory_alignment(info->own_major, info->own_minor) <
+		       MIN(gate->alignment, gate->block_size);
 }
 
 /* Returns the volume number if NAME is PREFIX followed by one, else -1. */

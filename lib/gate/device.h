@@ -2,7 +2,8 @@
 /*
  * The gate of one DRBD volume: a device-mapper device with an "error" table while closed, and a
  * "linear" table onto the DRBD device while open. For logical blocks of more than 512 bytes, the
- * closed table is "linear" onto an empty loop device instead (empty_loop.h).
+ * closed table is "linear" onto an empty loop device instead (empty_loop.h), or "crypt" onto it if
+ * buffers must be aligned to those blocks too, as on LUKS. No other target asks for that.
  *
  * Its name is ferry-RESOURCE-VOLUME. Its UUID, FERRY-RESOURCE-VOLUME, identifies it to udev and LVM
  * rules and distinguishes it from a foreign device of the same name. Sizes are in 512-byte sectors.
@@ -20,12 +21,16 @@
 #include "lib/util/error.h"
 #include "lib/util/ids.h"
 
+/* The cipher, key and IV offset of a closed "crypt" table. Source: dm-crypt.rst. */
+#define GATE_NO_CIPHER "cipher_null-ecb - 0"
+
 /* A gate as it should be. */
 struct gate_device {
 	char name[NAME_SIZE + 16];
 	int volume;
 	uint64_t sectors; /* 0 if unknown */
 	unsigned int block_size; /* logical, in bytes; 0 if unknown */
+	unsigned int alignment; /* of buffers, in bytes; matters only with blocks over 512 bytes */
 	unsigned int major, minor; /* of the DRBD device; major is 0 if unknown */
 };
 
@@ -69,7 +74,7 @@ int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
 		  struct ferry_error *err);
 
 /* Whether the gate is closed and unused, and reports smaller blocks than its volume has. */
-bool gate_needs_block_size(const struct gate_device *gate, const struct gate_info *info);
+bool gate_needs_limits(const struct gate_device *gate, const struct gate_info *info);
 
 /*
  * Open, close or remove the gate, from any state.

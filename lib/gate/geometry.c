@@ -32,22 +32,6 @@ int gate_check_limits(const char *device, int volume, uint64_t bytes, unsigned i
 	return 0;
 }
 
-/*
- * Refuse a device that needs buffers aligned to more than 512 bytes, as dm-crypt can. QEMU would
- * learn from the closed gate that 512 bytes are enough.
- */
-static int check_memory_alignment(const char *device, int minor, struct ferry_error *err)
-{
-	unsigned int bytes = blockdev_memory_alignment(DRBD_BLOCK_MAJOR, (unsigned int)minor);
-
-	if (bytes > 512)
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "%s needs buffers aligned to %u bytes; "
-				 "put DRBD on a device with a dma_alignment of at most 511",
-				 device, bytes);
-	return 0;
-}
-
 static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_device *gate,
 		     struct ferry_error *err)
 {
@@ -59,8 +43,6 @@ static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_d
 	if (r < 0)
 		return r;
 	r = gate_check_limits(device, conf->volumes[i], bytes, block_size, err);
-	if (r == 0 && block_size > 512)
-		r = check_memory_alignment(device, conf->minors[i], err);
 	if (r < 0)
 		return r;
 	if (conf->volumes[i] == 0)
@@ -71,6 +53,8 @@ static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_d
 	gate->block_size = block_size;
 	gate->major = DRBD_BLOCK_MAJOR;
 	gate->minor = (unsigned int)conf->minors[i];
+	if (block_size > 512)
+		gate->alignment = blockdev_memory_alignment(gate->major, gate->minor);
 	r = gate_device_name(conf->resource, gate->volume, gate->name, sizeof gate->name);
 	if (r < 0)
 		return error_set(err, OCF_ERR_CONFIGURED, -r,

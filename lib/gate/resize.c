@@ -200,8 +200,7 @@ int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadli
 		r = gate_get_info(gate, &info, err);
 		if (r < 0)
 			return r;
-		if (!relocate && info.sectors == gate->sectors &&
-		    gate_needs_block_size(gate, &info)) {
+		if (!relocate && info.sectors == gate->sectors && gate_needs_limits(gate, &info)) {
 			r = gate_set_state(gate, GATE_WANT_CLOSED, deadline, err);
 			if (r < 0)
 				return r;

@@ -102,7 +102,7 @@ static int load_table(const struct gate_device *gate, const struct devmapper_tab
 
 /*
  * Build a table that fails all I/O. The caller keeps *RET_LOOP, a descriptor or -1, open until the
- * kernel has the table. After a failure, *RET_TABLE is an error table, which is usable too.
+ * kernel has the table.
  */
 static int make_closed_table(const struct gate_device *gate, struct devmapper_table *ret_table,
 			     int *ret_loop, struct ferry_error *err)
@@ -119,8 +119,16 @@ static int make_closed_table(const struct gate_device *gate, struct devmapper_ta
 		return error_wrap(err, r, "%s, with blocks of %u bytes", gate->name,
 				  gate->block_size);
 	*ret_loop = r;
-	g_strlcpy(ret_table->target, "linear", sizeof ret_table->target);
-	snprintf(ret_table->params, sizeof ret_table->params, "%u:%u 0", major(dev), minor(dev));
+	if (gate->alignment > 512) {
+		g_strlcpy(ret_table->target, "crypt", sizeof ret_table->target);
+		snprintf(ret_table->params, sizeof ret_table->params,
+			 GATE_NO_CIPHER " %u:%u 0 1 sector_size:%u", major(dev), minor(dev),
+			 gate->block_size);
+	} else {
+		g_strlcpy(ret_table->target, "linear", sizeof ret_table->target);
+		snprintf(ret_table->params, sizeof ret_table->params, "%u:%u 0", major(dev),
+			 minor(dev));
+	}
 	return 0;
 }
 
@@ -135,22 +143,24 @@ static int load_closed_table(const struct gate_device *gate, struct ferry_error 
 	return load_table(gate, &table, err);
 }
 
-/* Load a closed table with the size and the block size that QEMU has seen. */
+/* Load a closed table with the size and the limits that QEMU has seen. */
 static int load_closed_like_live(const struct gate_device *gate, const struct gate_info *info,
 				 struct ferry_error *err)
 {
+	const struct devmapper_table error_table = { "error", "", info->sectors };
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_device live = *gate;
-	struct devmapper_table table;
-	ferry_autoclose int loop = -1;
 
 	live.sectors = info->sectors;
 	live.block_size = blockdev_block_size(info->own_major, info->own_minor);
-	/*
-	 * Without a loop device, use the error table, because a failure to close would get the node
-	 * fenced. gate_resize() corrects the block size later.
-	 */
-	call_or_warn(make_closed_table, &live, &table, &loop);
-	return load_table(gate, &table, err);
+	if (live.block_size > 512) {
+		live.alignment = blockdev_memory_alignment(info->own_major, info->own_minor);
+		if (load_closed_table(&live, &cause) == 0)
+			return 0;
+		/* A failure would get the node fenced. gate_resize() corrects the limits later. */
+		log_warning("%s", cause.text);
+	}
+	return load_table(gate, &error_table, err);
 }
 
 /*
@@ -375,7 +385,7 @@ static int advance(const struct gate_device *gate, enum gate_goal goal,
 	if (goal == GATE_WANT_CLOSED) {
 		if (info.state == GATE_CLOSED && gate->sectors > 0 && info.sectors != gate->sectors)
 			return resize_closed(gate, &info, deadline, err);
-		if (gate_needs_block_size(gate, &info))
+		if (gate_needs_limits(gate, &info))
 			return switch_to_closed(gate, &info, deadline, err);
 		/* No table, and no size to make one from: the device passes no I/O as it is. */
 		if (info.state == GATE_CLOSED_SUSPENDED && info.sectors == 0 && gate->sectors == 0)
