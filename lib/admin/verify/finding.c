@@ -59,6 +59,9 @@ static const struct {
 	[PROBLEM_DRBD_FILE_DIFFERS] = { "drbd-file-differs", HEALTH_WARNING, NULL },
 	[PROBLEM_DRBD_OPTIONS] = { "drbd-options", HEALTH_WARNING, NULL },
 	[PROBLEM_DRBD_RESYNC] = { "drbd-resync", HEALTH_WARNING, NULL },
+	[PROBLEM_BLOCK_SIZE] = { "block-size", HEALTH_CRITICAL,
+				 "replace the disk that was added last by one with the block size "
+				 "of the other: see " DRBD_REPAIR_GUIDE },
 	[PROBLEM_OFF_DRBD] = { "off-drbd", HEALTH_CRITICAL, NULL },
 	[PROBLEM_NOT_RUNNING] = { "not-running", HEALTH_CRITICAL, NULL },
 	[PROBLEM_IN_TRANSITION] = { "in-transition", HEALTH_UNKNOWN,

@@ -350,7 +350,14 @@ static void judge_drbd(const struct verify_facts *facts, const struct managed_gu
 	const char *resource = inventory_drbd(disk);
 	const char *const path[] = { "drbd_files", resource, NULL };
 	const struct difference files = compare(facts, guest, disk, path);
+	const char *const sizes_path[] = { "block_sizes", resource, NULL };
+	const struct difference sizes = compare(facts, guest, disk, sizes_path);
 
+	if (sizes.other && !files.other)
+		verify_add(findings, PROBLEM_BLOCK_SIZE, guest->id, sizes.other,
+			   "its DRBD resource %s has logical blocks of %s bytes here and of %s on "
+			   "%s, so a small write can detach a replica",
+			   resource, sizes.other_value, sizes.value, sizes.node);
 	if (files.other) {
 		verify_add(findings, PROBLEM_DRBD_FILE_DIFFERS, guest->id, files.other,
 			   "the file of its DRBD resource %s differs from that on %s", resource,

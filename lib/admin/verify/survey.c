@@ -3,8 +3,11 @@
 #include "lib/admin/verify/survey.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <linux/fs.h>
 #include <string.h>
+#include <sys/ioctl.h>
 
 #include "lib/admin/preflight/agent.h"
 #include "lib/admin/replica/lvm.h"
@@ -15,6 +18,7 @@
 #include "lib/admin/verify/finding.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
+#include "lib/util/blockdev.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
@@ -178,6 +182,41 @@ static int survey_drbd_options(const struct survey *survey, struct ferry_error *
 			return r;
 		if (r > 0)
 			json_add_string(changes, *name, command);
+	}
+	return 0;
+}
+
+/* Returns a text that the caller frees, or NULL if a disk is missing. */
+static char *describe_block_sizes(const struct drbd_conf *conf)
+{
+	g_autoptr(GString) text = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < conf->nvolumes; i++) {
+		ferry_autoclose int fd = open(conf->disks[i], O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+		/* DRBD 9 can be configured with larger blocks than its disk has. */
+		const unsigned int of_drbd =
+			blockdev_block_size(DRBD_BLOCK_MAJOR, (unsigned int)conf->minors[i]);
+		unsigned int of_disk;
+
+		if (fd < 0 || ioctl(fd, BLKSSZGET, &of_disk) < 0)
+			return NULL;
+		g_string_append_printf(text, "%s%u", i > 0 ? ", " : "", MAX(of_disk, of_drbd));
+	}
+	return g_strdup(text->str);
+}
+
+static int survey_block_sizes(const struct survey *survey, struct ferry_error *err)
+{
+	struct json_object *all = json_add_object(survey->reply, "block_sizes");
+	struct drbd_conf conf;
+
+	for (struct lh_entry *e = first_resource(survey); e; e = e->next) {
+		g_autofree char *sizes = NULL;
+
+		if (name_valid(lh_entry_k(e)) && drbd_snapshot_read(lh_entry_k(e), &conf) == 0)
+			sizes = describe_block_sizes(&conf);
+		if (sizes)
+			json_add_string(all, lh_entry_k(e), sizes);
 	}
 	return 0;
 }
@@ -534,6 +573,7 @@ static const struct {
 	{ "DRBD's files", survey_drbd_files, true },
 	{ "DRBD's safety", survey_drbd_safety, false },
 	{ "DRBD's options", survey_drbd_options, true },
+	{ "DRBD's block sizes", survey_block_sizes, false },
 	{ "DRBD's resync", survey_drbd_resync, false },
 	{ "LVM's filter", survey_lvm_filter, false },
 	{ "the logical volumes", survey_volumes, false },

@@ -30,6 +30,7 @@
  *   memory        "available", "total" (0 if unknown) and "huge_pages" (those that are free)
  *   drbd_files    an object with a digest for each resource in the files, and for SURVEY_COMMON
  *   drbd_changes  an object with the gravest command that "drbdadm adjust" would run, by resource
+ *   block_sizes   an object with a text of the volumes' logical block sizes in bytes, by resource
  *   unused        an array of the logical volumes that Ferry has made for DRBD, and nothing uses
  */
 extern const struct node_op survey_op;

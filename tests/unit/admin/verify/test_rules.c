@@ -216,6 +216,16 @@ static void test_banned_node_needs_nothing(void **state)
 	expect("");
 }
 
+static void test_block_sizes(void **state)
+{
+	(void)state;
+	survey("a", "{'block_sizes':{'r0':'512'}}");
+	survey("b", "{'block_sizes':{'r0':'512'}}");
+	expect("");
+	survey("b", "{'block_sizes':{'r0':'4096'}}");
+	expect("block-size:vm1:b");
+}
+
 static void test_resync(void **state)
 {
 	(void)state;
@@ -313,6 +323,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_failed_fence_device, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_different_hosts, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_banned_node_needs_nothing, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_block_sizes, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_resync, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_volumes_of_a_job_are_not_unused, set_up,
 						tear_down),
