@@ -73,7 +73,7 @@ int gate_resource_state(const char *resource);
 int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
 		  struct ferry_error *err);
 
-/* Whether the gate is closed and unused, and reports smaller blocks than its volume has. */
+/* Whether the gate is closed and unused, and has less strict limits than its volume. */
 bool gate_needs_limits(const struct gate_device *gate, const struct gate_info *info);
 
 /*
