@@ -117,6 +117,24 @@ bool statefile_exists(const struct statefile *file, const char *key)
 	return path && access(path, F_OK) == 0;
 }
 
+char **statefile_list(const struct statefile *file)
+{
+	g_autoptr(GStrvBuilder) keys = g_strv_builder_new();
+	g_autoptr(GDir) dir = g_dir_open(file->dir, 0, NULL);
+	const char *name;
+
+	while (dir && (name = g_dir_read_name(dir))) {
+		g_autofree char *key = NULL;
+
+		if (!g_str_has_suffix(name, file->suffix))
+			continue;
+		key = g_strndup(name, strlen(name) - strlen(file->suffix));
+		if (!file->key_valid || file->key_valid(key))
+			g_strv_builder_add(keys, key);
+	}
+	return g_strv_builder_end(keys);
+}
+
 bool statefile_is_recent(const struct statefile *file, const char *key, int64_t seconds)
 {
 	ferry_autofree char *path = statefile_path(file, key, NULL);

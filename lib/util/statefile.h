@@ -71,6 +71,9 @@ int statefile_remove(const struct statefile *file, const char *key, struct ferry
 
 bool statefile_exists(const struct statefile *file, const char *key);
 
+/* The valid keys of the existing files, which the caller frees with g_strfreev(). */
+char **statefile_list(const struct statefile *file);
+
 /* Whether the file's mtime is less than SECONDS from now, either way: the clock may be set back. */
 bool statefile_is_recent(const struct statefile *file, const char *key, int64_t seconds);
 

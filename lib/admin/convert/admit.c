@@ -40,8 +40,7 @@ static bool forbids_source(const struct conversion *conv, const struct convert_d
 
 int convert_admit(const struct domxml *def, struct ferry_error *err)
 {
-	g_autoptr(GDir) journals = g_dir_open(vm_conversion_journal.dir, 0, NULL);
-	const char *name;
+	g_auto(GStrv) domains = statefile_list(&vm_conversion_journal);
 
 	if (virt_start_is_ours(def->name))
 		return 0;
@@ -50,14 +49,10 @@ int convert_admit(const struct domxml *def, struct ferry_error *err)
 				 "%s is saved, and a boot would lose its memory; run the "
 				 "unfinished ferry convert or adopt again",
 				 def->name);
-	while (journals && (name = g_dir_read_name(journals))) {
+	for (char **domain = domains; *domain; domain++) {
 		ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
-		g_autofree char *domain = g_strdup(name);
 
-		if (!g_str_has_suffix(name, vm_conversion_journal.suffix))
-			continue;
-		domain[strlen(name) - strlen(vm_conversion_journal.suffix)] = '\0';
-		if (journal_read(domain, &conv, NULL) < 0)
+		if (journal_read(*domain, &conv, NULL) < 0)
 			continue;
 		conversion_for_each_disk (disk, &conv)
 			if (forbids_source(&conv, disk, def) && writes_to(def, disk->source))

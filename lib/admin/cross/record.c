@@ -225,18 +225,11 @@ static bool is_record_of(const char *domain, const char *guest)
 char **cross_list(const char *guest)
 {
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
-	g_autoptr(GDir) dir = g_dir_open(vm_cross_record.dir, 0, NULL);
-	const char *name;
+	g_auto(GStrv) domains = statefile_list(&vm_cross_record);
 
-	while (dir && (name = g_dir_read_name(dir))) {
-		g_autofree char *domain = NULL;
-
-		if (!g_str_has_suffix(name, vm_cross_record.suffix))
-			continue;
-		domain = g_strndup(name, strlen(name) - strlen(vm_cross_record.suffix));
-		if (domain_name_valid(domain) && (!guest || is_record_of(domain, guest)))
-			g_strv_builder_add(builder, domain);
-	}
+	for (char **domain = domains; *domain; domain++)
+		if (!guest || is_record_of(*domain, guest))
+			g_strv_builder_add(builder, *domain);
 	return g_strv_builder_end(builder);
 }
 
