@@ -265,7 +265,7 @@ static void print_metrics(const struct status *status)
 static size_t show_jobs(const struct cli *cli, const struct params *options,
 			const struct view *view, const char *domain)
 {
-	g_autoptr(GArray) entries = job_list(view->configuration);
+	g_autoptr(GArray) entries = view_list_jobs(view);
 	struct json_object *jobs = json_add_array(cli_answer(cli), "jobs");
 	unsigned int unfinished = 0;
 

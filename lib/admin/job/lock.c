@@ -172,6 +172,50 @@ bool job_same_configuration(xmlDoc *cib, xmlDoc *other)
 	return text && g_strcmp0(text, other_text) == 0;
 }
 
+static enum job_kind infer_kind(struct json_object *journal)
+{
+	if (json_get_bool(journal, "to_plain"))
+		return json_get_bool(journal, "has_replica") ? JOB_CONVERT_ABORT
+							     : JOB_CONVERT_TO_PLAIN;
+	return json_get_bool(journal, "blank") ? JOB_RESTORE_NEW : JOB_CONVERT;
+}
+
+struct json_object *job_list_journals(void)
+{
+	g_auto(GStrv) domains = statefile_list(&vm_conversion_journal);
+	struct json_object *journals = json_object_new_object();
+
+	for (char **domain = domains; *domain; domain++) {
+		json_auto struct json_object *journal = NULL;
+
+		/* A migration to another cluster finishes its own conversion. */
+		if (!statefile_exists(&vm_cross_record, *domain) &&
+		    statefile_read_json(&vm_conversion_journal, *domain, &journal, NULL) == 0)
+			json_add_string(journals, *domain, kinds[infer_kind(journal)].command);
+	}
+	return journals;
+}
+
+void job_add_journals(GArray *entries, const char *node, struct json_object *journals)
+{
+	struct lh_table *table = json_object_get_object(journals);
+
+	for (struct lh_entry *e = table ? table->head : NULL; e; e = e->next) {
+		const char *domain = lh_entry_k(e);
+		struct job_entry entry = { .kind = parse_kind(json_get_string(journals, domain)) };
+		bool is_listed = false;
+
+		for (unsigned int i = 0; i < entries->len; i++)
+			is_listed |= g_str_equal(g_array_index(entries, struct job_entry, i).domain,
+						 domain);
+		if (is_listed || !domain_name_valid(domain))
+			continue;
+		g_strlcpy(entry.domain, domain, sizeof entry.domain);
+		g_strlcpy(entry.node, node, sizeof entry.node);
+		g_array_append_val(entries, entry);
+	}
+}
+
 /* The state of a job */
 
 bool job_is_running(const char *domain)

@@ -115,6 +115,14 @@ enum job_state {
 /* The valid entries in CONFIGURATION, as an array of struct job_entry that the caller frees. */
 GArray *job_list(const xmlNode *configuration);
 
+/*
+ * A conversion has no entry if Ferry 0.1.0 began it, or if the CIB has been replaced since. So a
+ * node lists its JOURNALS, as an object with the command for each domain, which the caller
+ * releases. Those that ENTRIES lacks are added to it, without a nonce.
+ */
+struct json_object *job_list_journals(void);
+void job_add_journals(GArray *entries, const char *node, struct json_object *journals);
+
 /* Ask the node of ENTRY, by job_op_state. SELF is the name of this node. */
 enum job_state job_get_state(const struct job_entry *entry, const char *self,
 			     struct ferry_deadline deadline);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/admin/cib/inventory.h"
+#include "lib/admin/job/lock.h"
 #include "lib/admin/status/readiness.h"
 #include "lib/admin/status/stores.h"
 #include "lib/admin/status/timeline.h"
@@ -434,6 +435,7 @@ static int run_report(struct json_object *args, struct json_object *reply,
 	json_for_each (request, requests)
 		add_entry(&report, request, guests);
 	json_add_int(reply, "time", wall_ms());
+	json_add(reply, "journals", job_list_journals());
 	collect(&report, args, reply);
 	if (!report.log)
 		json_add(reply, "reasons", exit_reason_list());

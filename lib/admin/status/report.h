@@ -35,7 +35,7 @@
  *
  * The reply also has "time", the node's clock in ms since 1970; and with the argument "readiness",
  * that member (readiness.h), for which each guest needs "has_disks". Without "log", it has
- * "reasons": see exit_reason_list().
+ * "reasons": see exit_reason_list(). For "journals", see job_list_journals().
  */
 extern const struct node_op report_op;
 

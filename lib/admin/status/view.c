@@ -110,6 +110,18 @@ int view_call(const struct view *view, const char *node, const struct node_op *o
 	return node_call(node_if_remote(node, view->self), op, owned, deadline, ret_reply, err);
 }
 
+GArray *view_list_jobs(const struct view *view)
+{
+	json_auto struct json_object *own = job_list_journals();
+	GArray *entries = job_list(view->configuration);
+
+	job_add_journals(entries, view->self, own);
+	view_for_each_node (node, view)
+		job_add_journals(entries, node->name,
+				 json_object_object_get(node->report, "journals"));
+	return entries;
+}
+
 enum job_state view_job_state(const struct view *view, const struct job_entry *entry,
 			      struct ferry_deadline deadline)
 {

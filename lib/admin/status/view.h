@@ -98,6 +98,9 @@ int view_call(const struct view *view, const char *node, const struct node_op *o
 	      struct json_object *args, struct ferry_deadline deadline,
 	      struct json_object **ret_reply, struct ferry_error *err);
 
+/* job_list(), with the journals of this node and of those that have reported. */
+GArray *view_list_jobs(const struct view *view);
+
 /*
  * The state of a job in the view's configuration. Its node is asked, if that has answered so far.
  */

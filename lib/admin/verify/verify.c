@@ -201,7 +201,7 @@ static void check_connections(const struct verification *verification, const str
 
 static void check_jobs(struct verification *verification)
 {
-	g_autoptr(GArray) entries = job_list(verification->view.configuration);
+	g_autoptr(GArray) entries = view_list_jobs(&verification->view);
 
 	for (unsigned int i = 0; i < entries->len; i++) {
 		const struct job_entry *entry = &g_array_index(entries, struct job_entry, i);

@@ -47,8 +47,10 @@ for node in node2 node1; do
 	must "$node: online" admin -t 600 "crm node online $node"
 	must "$node: vm1 is protected" wait_until "that" 120 is_protected vm1 "$(peer_of $node)"
 	wait_until "the ban's end" 60 ban_exempts $node vm1 "" && wait_cluster_idle
-	diag "$(on -t 120 $node 'ferry status 2>&1')"
 done
+ferry node2 status
+expect_result "ferry status knows the running guest" 0 '^vm1 .* redundant'
+expect_result "and the unfinished conversion" 0 'run on node1: ferry convert vm3'
 
 succeeds "one conversion is finished" node1 convert vm3
 succeeds "the other is undone" node1 convert vm4 --abort
@@ -67,5 +69,6 @@ for guest in vm1 vm2 vm3 vm4; do
 done
 none "nothing has failed" failures
 none "nobody was fenced" fencing_requests
-diag "$(admin -t 300 'ferry verify 2>&1')"
+ferry node1 verify
+diag "$output"
 test_end
