@@ -85,9 +85,9 @@ cibadmin -C -o nodes -X '<nodes><node id="2" uname="node2"/><node id="3" uname="
 tcp=migration_transport=tcp
 
 cp "$examples/vm1.xml" /etc/ferry/vm1.xml
-same_as "single-primary checkpoint-peers" --params "$tcp checkpoint_peers=all"
+same_as "single-primary checkpoint-peers" --params checkpoint_peers=all
 sed 's|/dev/mapper/ferry-r0-0|/dev/drbd0|' "$examples/vm1.xml" >/etc/ferry/vm1.xml
-same_as dual-primary --params $tcp --dual-primary r0
+same_as dual-primary --dual-primary r0
 for choice in stop_mode=shutdown checkpoint_store=volume:r0/1; do
 	text vm1 --dual-primary r0 --params $choice
 	is "dual-primary with $choice needs no ferryd" \
@@ -117,7 +117,7 @@ sed 's/r0 {/r1 {/; s/drbd0/drbd1/; s/7788/7789/; s/vm1/vm2/' /etc/drbd.d/r0.res 
 refused "another guest's DRBD resource" 6 "no volume of DRBD resource r1" \
 	configure vm1 --dual-primary r1
 sed "s|<memory .*|<memory unit='GiB'>2</memory>|" "$examples/shared-storage.xml" >/etc/ferry/vm1.xml
-same_as shared-storage --params "$tcp peers='node1 node2'"
+same_as shared-storage --params "peers='node1 node2'"
 
 guest=redis
 same_as container --container --drbd r0 --mount /srv/redis --params "

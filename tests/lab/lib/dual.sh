@@ -5,7 +5,8 @@
 
 # dual_config VM RESOURCE: print the example
 dual_config() {
-	sed "s/vm1/$1/g; s/drbd_resource=r0/drbd_resource=$2/" \
+	sed "s/vm1/$1/g; s/drbd_resource=r0/drbd_resource=$2/
+		s/ peers=.*\"/& migration_transport=tcp/" \
 		"$FERRY_LAB/../../doc/examples/dual-primary.crm"
 }
 

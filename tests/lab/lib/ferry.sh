@@ -39,7 +39,7 @@ ferry_config() {
 	config_params="stop_mode=destroy${FERRY_HANDOFF:+ handoff=$FERRY_HANDOFF}"
 	sed -e "s/vm1/${1:-vm1}/g" \
 		-e "s/drbd_resource=r0/drbd_resource=${2:-r0}/; s/gate=r0/gate=${2:-r0}/" \
-		-e "s/migration_transport=tcp/& $config_params/" \
+		-e "s/params config=[^ ]* gate=[^ ]*/& migration_transport=tcp $config_params/" \
 		-e "${3:+s/op monitor interval=10s/op monitor interval=$3s/}" \
 		-e "${3:+s/op monitor interval=20s/op monitor interval=$(($3 + 1))s/}" \
 		"$FERRY_LAB/../../doc/examples/single-primary.crm"

@@ -82,6 +82,6 @@ shared_down() {
 
 # shared_config NAME: print the shared-storage example for this guest
 shared_config() {
-	sed -e "s/vm1/$1/g; s/migration_transport=tcp/migration_transport=tcp stop_mode=destroy/" \
+	sed -e "s/vm1/$1/g; s/ peers=.*\"/& migration_transport=tcp stop_mode=destroy/" \
 		"$FERRY_LAB/../../doc/examples/shared-storage.crm"
 }
