@@ -20,8 +20,7 @@ enum fence_file {
 	FENCE_FILE_CLEAR, /* marker: when the CIB was seen to have no ban by this node */
 	FENCE_FILE_BANNED, /* marker: when it was seen to have one */
 	FENCE_FILE_TIMEOUT, /* marker: when a promotion timed out */
-	FENCE_FILE_WATCHED, /* marker: the last run of Pacemaker that could trust the disk's state
-			     */
+	FENCE_FILE_WATCHED, /* marker: the last run of Pacemaker that could trust the disk */
 };
 
 /* Wait for the lock. Returns a descriptor, which the caller closes to unlock, or -errno. */
