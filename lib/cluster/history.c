@@ -15,6 +15,7 @@
 #include "lib/util/xml.h"
 
 #define PRUNE_TIMEOUT_MS 5000
+#define RECHECK_S 60
 
 /* The entries to prune. call-id increases with each operation on a node. tests/sim reads this. */
 #define OBSOLETE_ENTRIES \
@@ -51,6 +52,8 @@
 
 static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
+/* A probe has found the guest running on this node. The mtime is that of the last check. */
+static const struct statefile probed_file = { STATEFILE_RUN "/probed", "", name_valid };
 
 static const char *const state_names[] = {
 	[HISTORY_CLEAN] = "clean",
@@ -184,15 +187,35 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 	return pacemaker_remove(obsolete, deadline, err);
 }
 
+/* The controller remembers a probe's second entry, and writes it again after each DC election. */
+static bool has_probe_returned(const char *instance, struct ferry_deadline deadline)
+{
+	g_autofree char *xpath = NULL;
+
+	if (!statefile_exists(&probed_file, instance) ||
+	    statefile_is_recent(&probed_file, instance, RECHECK_S))
+		return false;
+	statefile_renew(&probed_file, instance);
+	xpath = g_strdup_printf(OBSOLETE_XPATH "[@operation='monitor']", instance);
+	return cluster_cib_has(xpath, deadline, NULL) > 0;
+}
+
 void history_monitor(const char *instance, bool probe, struct ferry_deadline deadline)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
-	const enum history history = history_get(instance);
+	enum history history = history_get(instance);
 
-	if (probe)
+	if (probe) {
 		history_set(instance, HISTORY_PROBED);
-	else if ((history == HISTORY_DUE || history == HISTORY_PROBED) &&
-		 history_prune(instance, deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS),
-			       &err) < 0)
+		statefile_write(&probed_file, instance, "", NULL);
+		return;
+	}
+	deadline = deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS);
+	if (history == HISTORY_CLEAN && has_probe_returned(instance, deadline)) {
+		history = HISTORY_DUE;
+		history_set(instance, history);
+	}
+	if ((history == HISTORY_DUE || history == HISTORY_PROBED) &&
+	    history_prune(instance, deadline, &err) < 0)
 		log_info("%s: cannot prune the migration history yet: %s", instance, err.text);
 }

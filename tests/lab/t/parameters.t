@@ -17,6 +17,16 @@ admin 'crm_resource --refresh -r vm1' >/dev/null
 ok "a monitor prunes the history after a refresh" \
 	wait_until "the history to be pruned" 30 traced "$since" 'monitor migration-history-pruned'
 
+# An election brings that history back.
+admin_on "$(peer_of "$to")"
+since=$(now_ms)
+on -t 300 "$to" "pkill -TERM -x pacemakerd; while pgrep -x pacemakerd; do sleep 0.5; done
+	$FERRY_LAB/node/cluster start" >/dev/null
+must "the other node joins again" wait_cluster_online
+ok "a monitor prunes the history again" \
+	wait_until "that" 120 traced "$since" 'monitor migration-history-pruned'
+must "the cluster is healthy" lab_wait_healthy
+
 admin "crm_resource -r vm1 -p checkpoint_store -v $STORE" >/dev/null
 ok "stop_mode and checkpoint_store are changed" set_stop_mode checkpoint
 ok "the parameter change does not restart the guest" no traced "$since" 'ferry-vm stop'
