@@ -145,7 +145,7 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 		return 0;
 
 	if (found && verdict_is_owner(verdict_of(&meta, uuid, &owner)))
-		return 0;
+		return record_error(vm_check_images_unmodified(vm, &owner, err));
 	if (reason[0])
 		return error_fail(err, ESTALE, "%s", reason);
 	return error_fail(err, ESTALE,

@@ -226,6 +226,16 @@ since=$(now_ms)
 ok "the checkpoint is restored once CIB and sidecar file match" start "$at"
 ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 
+# --- an image that is modified while its guest is saved
+since=$(now_ms)
+save "$at"
+on "$at" 'cd /srv/shared && touch -d "1 minute ago" vm3.img.ferry-stamp && touch vm3.img'
+ok "a checkpoint is refused if its image is newer" refused "$at" ""
+ok "the message names the image" prints 'vm3.img has been modified' eval 'start "$at" boot 2>&1; :'
+on "$at" 'touch -c /srv/shared/vm3.img.ferry-stamp'
+ok "the administrator can vouch for the image" start "$at"
+ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
+
 # --- two claims that reach the CIB but not the sidecar file, then a stop
 since=$(now_ms)
 save "$at"
