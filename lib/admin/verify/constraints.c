@@ -150,6 +150,15 @@ static void judge_gated(const struct index *index, const struct managed_guest *g
 		layout.clone_id = find_by_drbd(index, "drbd", resource);
 	if (!guest->gate[0])
 		layout.gate_id = find_by_drbd(index, "gate", resource);
+	if (layout.gate_id && g_strcmp0(g_hash_table_lookup(index->outermost, layout.gate_id),
+					g_hash_table_lookup(index->outermost, guest->id)) == 0) {
+		verify_add(findings, PROBLEM_MISSING_CONSTRAINT, guest->id, "",
+			   "it is in one group with its gate, but must both start and stop before "
+			   "it");
+		verify_advise(findings, "replace the group by the constraints of "
+					"doc/examples/single-primary.crm");
+		return;
+	}
 	if (layout.clone_id && layout.gate_id) {
 		judge_layout(index, guest, layout, findings);
 		return;

@@ -63,6 +63,19 @@ static void test_deleted_gate(void **state)
 	expect(doc, "single-primary.crm");
 }
 
+static void test_group_with_gate(void **state)
+{
+	xml_autodoc xmlDoc *doc = build(LAYOUT_SINGLE_PRIMARY);
+
+	(void)state;
+	add_xml(doc, "resources", "<group id='both'/>");
+	xml_for_each_match (primitive, xmlDocGetRootElement(doc), "resources/primitive") {
+		xmlUnlinkNode(primitive);
+		xmlAddChild(select_node(doc, "//group"), primitive);
+	}
+	expect(doc, "replace the group");
+}
+
 static void test_written_by_hand(void **state)
 {
 	xml_autodoc xmlDoc *doc = build(LAYOUT_ACTIVE_PASSIVE);
@@ -83,6 +96,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_constraint),
 		cmocka_unit_test(test_deleted_gate),
+		cmocka_unit_test(test_group_with_gate),
 		cmocka_unit_test(test_written_by_hand),
 	};
 
