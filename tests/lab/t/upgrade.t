@@ -61,6 +61,13 @@ for guest in vm1 vm2 vm3; do
 	succeeds "$guest gets any new constraints" node1 configure $guest --apply
 	succeeds "$guest migrates" node1 migrate $guest
 done
+
+# The new drop-ins are in force: libvirt-guests would shut a guest down before Pacemaker moves it.
+admin_on node1
+must "libvirt-guests is active" on node2 'systemctl start libvirt-guests'
+must "node2 has a guest" is_on vm3 node2
+on node2 systemctl poweroff
+ok "it shuts down" wait_until "that" 300 no node_is_on node2
 for guest in vm1 vm2 vm3 vm4; do
 	ok "$guest writes" ledger_writes $guest
 	ok "$guest has lost no write" ledger_is_sound $guest
@@ -69,6 +76,4 @@ for guest in vm1 vm2 vm3 vm4; do
 done
 none "nothing has failed" failures
 none "nobody was fenced" fencing_requests
-ferry node1 verify
-diag "$output"
 test_end
