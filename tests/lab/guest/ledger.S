@@ -35,6 +35,20 @@ _start:	xor	%eax, %eax
 	mov	$POWER_BUTTON, %ax
 	out	%ax, %dx
 
+	/* Interrupts are costly in the lab: stop the PIT, and let the RTC tick twice a second. */
+	mov	$0x30, %al		/* channel 0, one shot */
+	out	%al, $0x43
+	out	%al, $0x40
+	out	%al, $0x40
+	mov	$0x2f0a, %ax		/* register A: 2 Hz */
+	out	%al, $0x70
+	mov	%ah, %al
+	out	%al, $0x71
+	mov	$0x420b, %ax		/* register B: periodic interrupts */
+	out	%al, $0x70
+	mov	%ah, %al
+	out	%al, $0x71
+
 	mov	$SLOTS, %ecx		/* find the highest number */
 	xor	%ebp, %ebp
 1:	mov	$READ, %ax
@@ -80,9 +94,7 @@ next:	inc	%ecx
 	mov	$PM1_CONTROL, %dx
 	mov	$0x2000, %ax		/* SLP_EN, state S5 */
 	out	%ax, %dx
-1:	.rept	9			/* ticks of 18.2 Hz */
-	hlt
-	.endr
+1:	hlt
 	jmp	next
 
 slot:	/* Do the operation AX on the slot of the number ECX. */
