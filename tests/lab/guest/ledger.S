@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The ledger: a test guest in one boot sector, whose counter continues over boots and is
- * acknowledged to the outside. Twice a second it writes the next number to one of SLOTS sectors,
+ * acknowledged to the outside. Once a second it writes the next number to one of SLOTS sectors,
  * and then says "BOOT NUMBER ERRORS" on its serial port, each in hexadecimal. BOOT is a nonce.
  * ERRORS counts failed I/O, and sectors that lacked the number that was last written to them.
  *
@@ -10,6 +10,7 @@
  */
 	.set	SLOTS, 16
 	.set	SLOT_SHIFT, 9		/* 512 sectors apart */
+	.set	TRAIL, 8192		/* its first sector, and their number */
 	.set	BUFFER, 0x8000
 	.set	PM1_STATUS, 0x600
 	.set	PM1_ENABLE, 0x602
@@ -70,6 +71,7 @@ next:	inc	%ecx
 1:	mov	%ecx, BUFFER
 	mov	$WRITE, %ax
 	call	slot
+	call	trail
 
 	mov	boot, %ebx
 	call	say
@@ -95,14 +97,21 @@ next:	inc	%ecx
 	mov	$0x2000, %ax		/* SLP_EN, state S5 */
 	out	%ax, %dx
 1:	hlt
+	hlt
 	jmp	next
+
+trail:	/* Write it to a sector that is seldom used again, so that a missed resync stays visible. */
+	pushal
+	and	$TRAIL - 1, %ecx
+	add	$TRAIL, %ecx
+	jmp	1f
 
 slot:	/* Do the operation AX on the slot of the number ECX. */
 	pushal
 	and	$SLOTS - 1, %ecx
 	shl	$SLOT_SHIFT, %ecx
 	inc	%ecx
-	mov	%ecx, sector
+1:	mov	%ecx, sector
 	movw	$1, count
 	mov	$packet, %si
 	mov	drive, %dl

@@ -40,7 +40,7 @@ ledger_node() { ledger_last "$1" 4; }
 # all of its sectors
 ledger_writes() {
 	ledger_lines=$(wc -l "$FERRY_LAB_DIR/witness.$1") || return 125
-	wait_until "$1 to write" 30 awk -v wanted=$((${ledger_lines%% *} + ${2:-17})) \
+	wait_until "$1 to write" 60 awk -v wanted=$((${ledger_lines%% *} + ${2:-17})) \
 		'END { exit NR < wanted }' "$FERRY_LAB_DIR/witness.$1"
 }
 

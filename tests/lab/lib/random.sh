@@ -6,10 +6,10 @@
 
 GUESTS="vm1 vm2 vm3"
 SAVING_GUEST=vm1 # has stop_mode=checkpoint
-VERBS="migrate move standby cancel stop restart convert grow disk edit backup restore repair cleanup
-	maintenance"
-FAULTS="none none none power data_link cluster_link all_links libvirtd pacemaker corosync qemu
-	command full_disk failed_disk lost_disk"
+VERBS="migrate move standby cancel stop start restart convert to_plain grow disk edit backup restore
+	repair cleanup maintenance"
+FAULTS="none none power power data_link cluster_link all_links libvirtd pacemaker corosync qemu
+	command command agent full_disk failed_disk lost_disk"
 
 # draw VARIABLE WORD...: set it to one of them. The generator is Park and Miller's.
 draw() {
@@ -46,15 +46,17 @@ convert() {
 --params 'migration_transport=tcp$stop_mode'"
 }
 
-# Verbs. A finish_* ends what the administrator has begun on purpose, once the fault is mended.
+# Verbs. A prepare_* runs before, undisturbed. A finish_* ends what the administrator has begun on
+# purpose, once the fault is mended.
 
 verb_migrate() { run "$desk" "ferry migrate $guest"; }
 verb_move() { run "$desk" "crm resource move $guest $(peer_of "$home")"; }
-verb_repair() { run "$desk" "ferry repair $guest --yes"; }
 verb_cleanup() { run "$desk" "crm resource refresh"; }
 verb_maintenance() { run "$desk" "crm_attribute -n maintenance-mode -v true"; }
 finish_maintenance() { run "$desk" "crm_attribute -n maintenance-mode -v false"; }
 verb_grow() { run "$desk" "ferry disk grow $guest vda +4M"; }
+prepare_grow() { disks=$(disks_of "$guest"); }
+prepare_disk() { prepare_grow; }
 
 # Either command can be too late, and then says so.
 verb_cancel() {
@@ -75,14 +77,27 @@ verb_stop() {
 }
 finish_stop() { run "$desk" "crm resource start $guest"; }
 
+prepare_start() { verb_stop && wait_cluster_idle; }
+verb_start() { finish_stop; }
+finish_start() { finish_stop; }
+
+# A second failed disk could be the last replica.
+prepare_repair() (
+	case $fault in failed_disk | lost_disk) return 0 ;; esac
+	victim=$(peer_of "$home")
+	fault_failed_disk && wait_until "its release" 60 on "$victim" "lvremove -y $volume" &&
+		wait_until "the failure" 60 prints "disk-$guest" failures && wait_dc_idle 180
+)
+verb_repair() { run "$desk" "ferry repair $guest --yes"; }
+
 verb_restart() {
 	may_boot "$guest"
 	run "$desk" "ferry restart $guest"
 }
 
-verb_convert() {
-	run "$home" "ferry convert $guest --to-plain" && convert "$home" "$guest"
-}
+verb_to_plain() { run "$home" "ferry convert $guest --to-plain"; }
+prepare_convert() { verb_to_plain; }
+verb_convert() { convert "$home" "$guest"; }
 
 verb_disk() {
 	if on "$desk" "grep -q vdb /etc/ferry/$guest.xml"; then
@@ -102,8 +117,8 @@ verb_backup() { run "$desk" "ferry backup $guest /var/backups --incremental --ke
 # The backup is made before the fault, so that the numbers that it may have are known.
 prepare_restore() {
 	first=$(ledger_number "$guest")
-	verb_backup && ledger_writes "$guest" 3 &&
-		ledger_may_rewind "$guest" "$first" "$(ledger_number "$guest")"
+	verb_backup && ledger_writes "$guest" 3 && last=$(ledger_number "$guest") &&
+		ledger_may_rewind "$guest" "$first" "$last"
 }
 verb_restore() {
 	may_boot "$guest"
@@ -121,28 +136,45 @@ fault_pacemaker() { run "$victim" "pkill -KILL -f '^/usr/.*/pacemaker-$daemon'";
 fault_corosync() { run "$victim" 'pkill -KILL -x corosync'; }
 fault_command() { on_each "$NODES" 'pkill -KILL -x ferry; true'; }
 
+# Pacemaker restarts a guest whose monitor has failed, and fences a node after a failed stop.
+fault_agent() {
+	for name in $GUESTS; do may_boot "$name"; done
+	run "$victim" 'for _ in $(seq 30); do
+		pkill -e -KILL -x "ferry-(vm|gate|drbd)" && break; sleep 0.2; done'
+}
+
 fault_qemu() {
-	may_boot "$guest"
-	on_each "$NODES" "pkill -KILL -f '^/usr/bin/qemu.* guest=$guest,'; true"
+	killed=$(on_each "$NODES" "pkill -e -KILL -f '^/usr/bin/qemu.* guest=$guest,'; true") &&
+		{ [ -z "$killed" ] || may_boot "$guest"; }
 }
 
 fault_full_disk() {
-	[ "$verb" != stop ] || may_boot "$guest"
+	[ "$verb:$victim" != "stop:$home" ] || may_boot "$guest"
 	no run "$victim" 'fallocate -l 8G /var/filler; cat /dev/zero >>/var/filler'
 }
 mend_full_disk() { run "$victim" 'rm /var/filler'; }
 
-fault_failed_disk() { run "$victim" "dmsetup wipe_table --force $volume"; }
+# Each conversion makes new volumes, so the guest's is the newest.
+fault_failed_disk() {
+	volume=$(on "$victim" "lvs --noheadings -o path -O lv_time -S 'name=~^$guest.*drbd0\$'" |
+		awk 'END { print $1 }')
+	run "$victim" "dmsetup wipe_table --force $volume"
+}
 mend_failed_disk() { run "$victim" "lvchange --refresh $volume"; }
 fault_lost_disk() { fault_failed_disk; }
 
 # DRBD keeps a disk in which it has not met the fault.
 mend_lost_disk() { run "$victim" "lvremove -y $volume" || mend_failed_disk; }
 
-# may_fence: true if this fault is a reason to fence a node
-may_fence() {
-	case $fault in power | cluster_link | all_links | corosync | pacemaker) return 0 ;; esac
-	return 1
+was_killed() { power_logged "$since" "killing $1" 1; }
+
+# fencing_was_due: no node was fenced without a reason. Either node can lose the race over a link.
+fencing_was_due() {
+	case $fault in
+	power | corosync | pacemaker | agent) ! was_killed "$(peer_of "$victim")" ;;
+	cluster_link | all_links) ! was_killed node1 || ! was_killed node2 ;;
+	*) ! was_killed "" ;;
+	esac || { echo "a node was fenced without a reason"; return 1; }
 }
 
 # Recovery
@@ -158,6 +190,7 @@ follow_advice() {
 	[ -n "$said" ] || return 0
 	printf '%s\n' "$said" | sed "s/^/$(date +%T) status: /"
 	printf '%s\n' "$said" | sed "s/--files-from NODE/--files-from $home/" | sed -En "
+		s/.*to finish it, run on (node.): ([^;]*).*undo it: (.*)/\1 \2\n\1 \3/p; t
 		s/.*to finish it, run on (node.): ([^;]*).*/\1 \2/p; t
 		s/^(node.) .*run there: ([^;]*).*/\1 \2/p; t
 		s/.*run( it again)?: ((ferry|crm) [^;]*).*/$desk \2/p; t
@@ -222,7 +255,7 @@ disturb() {
 		case $fault in *_link* | *_disk | power | corosync) sleep 15 ;; esac
 		heal_all
 		# In maintenance nobody fences a node without corosync.
-		if [ "$fault" = corosync ] && ! power_logged "$since" "killing $victim" 1; then
+		if [ "$fault" = corosync ] && ! was_killed "$victim"; then
 			kill_node "$victim"
 		fi
 		revive
@@ -242,17 +275,43 @@ kept_memory() {
 	! grep -qx "$1" "$FERRY_LAB_DIR/may-boot" || return 0
 	# Its memory was on the node where it last ran, or on its way to the other one.
 	kept_node=$(echo "$kept_lines" | grep "^$kept_boot" | tail -n 1 | cut -d' ' -f4)
-	case $verb:$1 in
-	migrate:"$guest" | move:"$guest" | cancel:"$guest" | standby:*) kept_node= ;;
-	esac
-	power_logged "$since" "killing $kept_node" 1 || { echo "$1 has lost its memory"; return 1; }
+	was_killed "$kept_node" ||
+		{ was_killed "$(peer_of "$kept_node")" && has_migrated "$1" "$kept_node"; } ||
+		{ echo "$1 has lost its memory"; return 1; }
+}
+
+# has_migrated GUEST NODE: libvirt says that its first end there in this step was a migration
+has_migrated() {
+	on "$2" "grep -a 'shutting down' /var/log/libvirt/qemu/$1.log" |
+		awk -v since="$(date -ud "@$((since / 1000))" '+%F %T')" '$0 >= since' |
+		head -n 1 | grep reason=migrated
+}
+
+# disks_of GUEST: the sizes that QEMU has
+disks_of() {
+	on "$(ledger_node "$1")" "virsh -q domblkinfo $1 --all" | awk '{ print $1, $2 }'
+}
+
+has_rewound() {
+	[ "$(grep -m 1 "^$(ledger_boot "$guest")" "$FERRY_LAB_DIR/witness.$guest" |
+		cut -d' ' -f2)" -le "$last" ] && [ "$(ledger_boot "$guest")" != "$boot" ]
+}
+
+# has_equal_replicas GUEST
+has_equal_replicas() {
+	set -- "$1" "$(ledger_node "$1")" "$(drbd_of "$1")"
+	on "$2" "virsh -q suspend $1" >/dev/null && sums1=$(replica_sums node1 "$3") &&
+		sums2=$(replica_sums node2 "$3") && on "$2" "virsh -q resume $1" >/dev/null &&
+		[ "${sums1:?}" = "$sums2" ] || { echo "the replicas of $1 differ"; return 1; }
 }
 
 # has_had_effect: the verb has done what can be seen from outside, unless a fault was in its way
 has_had_effect() {
 	case $fault:$verb in
 	none:migrate | none:move | none:standby) [ "$(ledger_node "$guest")" != "$home" ] ;;
-	none:restart | none:restore) [ "$(ledger_boot "$guest")" != "$boot" ] ;;
+	none:restart) [ "$(ledger_boot "$guest")" != "$boot" ] ;;
+	none:restore) has_rewound ;;
+	none:grow | none:disk) now=$(disks_of "$guest") && [ "${now:?}" != "${disks:?}" ] ;;
 	none:edit) on "$home" "virsh desc --title $guest | grep -x 'step $step'" ;;
 	esac || { echo "$verb has had no effect"; return 1; }
 }
@@ -265,13 +324,20 @@ take_step() {
 		echo "$name:$(wc -l <"$FERRY_LAB_DIR/witness.$name")"
 	done)
 	admin_on "$desk"
-	volume=$(on "$victim" "drbdadm sh-ll-dev $resource/0")
+	# These replace a replica, and with it any evidence from earlier steps.
+	case $verb:$fault in
+	convert:* | to_plain:* | restore:* | repair:* | *:lost_disk)
+		has_equal_replicas "$guest" || return 1
+		;;
+	esac
 	{ call "prepare_$verb" && disturb && recover; } || return 1
+	[ "$verb" != restore ] || { ledger_writes "$guest" 1 && ledger_may_rewind "$guest"; } ||
+		return 1
 	for mark in $marks; do
 		name=${mark%:*}
-		ledger_writes "$name" 1 && ledger_may_rewind "$name" && ledger_writes "$name" 1 &&
-			ledger_is_sound "$name" && kept_memory "$name" "${mark#*:}" || return 1
+		ledger_writes "$name" 1 && ledger_is_sound "$name" &&
+			kept_memory "$name" "${mark#*:}" || return 1
 	done
-	{ has_had_effect && never_two_primaries "$resource"; } || return 1
-	may_fence || ! power_logged "$since" killing 1 || { echo "a node was fenced"; return 1; }
+	has_had_effect && never_two_primaries "$resource" && fencing_was_due &&
+		has_equal_replicas "$guest"
 }

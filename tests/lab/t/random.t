@@ -21,7 +21,7 @@ draw_steps() {
 		draw desk $NODES
 		draw fault $FAULTS
 		draw victim $NODES
-		draw delay 0.5 1 2 3 4 6 9
+		draw delay 0.5 1 2 3 4 5 6 8 10 14
 		draw daemon attrd based controld execd fenced schedulerd
 		echo "$verb $guest $desk $fault $victim $delay $daemon"
 	done
@@ -46,15 +46,13 @@ while read -r verb guest desk fault victim delay daemon <&3; do
 	[ $result = 0 ] || diag "$(cat "$FERRY_LAB_DIR/witness.step$step")"
 	must "$verb $guest $desk $fault $victim $delay $daemon" test $result = 0
 done 3<"${FERRY_LAB_REPLAY:-$FERRY_LAB_DIR/steps}"
+must "there were steps" test $step -gt 0
 
 for guest in $GUESTS; do
 	ok "$guest reads all of its sectors" ledger_writes $guest
 	ok "$guest has lost no write" ledger_is_sound $guest
-	resource=$(drbd_of $guest)
-	on "$(ledger_node $guest)" "virsh -q suspend $guest" >/dev/null
-	is "$guest has equal replicas" \
-		"$(replica_sums node1 "$resource")" "$(replica_sums node2 "$resource")"
-	ok "$guest never had two Primaries" never_two_primaries "$resource"
+	ok "$guest has equal replicas" has_equal_replicas $guest
+	ok "$guest never had two Primaries" never_two_primaries "$(drbd_of $guest)"
 done
 ok "DRBD has seen no split brain" no_split_brain
 test_end
