@@ -229,10 +229,10 @@ ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$sinc
 # --- an image that is modified while its guest is saved
 since=$(now_ms)
 save "$at"
-on "$at" 'cd /srv/shared && touch -d "1 minute ago" vm3.img.ferry-stamp && touch vm3.img'
+on "$at" 'cd /srv/shared && touch -d "1 minute ago" vm3.img.ferry-stamp'
 ok "a checkpoint is refused if its image is newer" refused "$at" ""
 ok "the message names the image" prints 'vm3.img has been modified' eval 'start "$at" boot 2>&1; :'
-on "$at" 'touch -c /srv/shared/vm3.img.ferry-stamp'
+on "$at" 'touch -c -r /srv/shared/vm3.img /srv/shared/vm3.img.ferry-stamp'
 ok "the administrator can vouch for the image" start "$at"
 ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 
