@@ -24,7 +24,6 @@
 
 #define SCRATCH_NAME "ferry-scratch-%s-%s.qcow2" /* for a UUID and a disk */
 #define POLL_MS 100
-#define END_POLL_MS 10
 #define END_MS 60000
 /*
  * A guest's write fails if its scratch file cannot grow. So each has this much reserved beyond its
@@ -194,7 +193,7 @@ static int begin_job(const struct pull *pull, struct ferry_error *err)
 	if (symlink(socket, pull->request->socket) < 0)
 		return error_errno(err, errno, "%s", pull->request->socket);
 	json_add_bool(pull->answer, "frozen", freeze(pull));
-	r = virt_backup_begin(pull->guest.dom, xml, err);
+	r = vm_backup_begin(pull->guest.dom, pull->request->name, xml, err);
 	if (r == 0)
 		r = add_firmware(pull, err);
 	/* If this fails, so must the backup: only then do the monitors thaw the guest. */
@@ -209,18 +208,9 @@ static bool job_is_active(const struct pull *pull)
 	return virt_status_active(pull->request->name, &status) && vm_backup_is_ours(&status);
 }
 
-/* libvirt removes the socket first, and the scratch files last. */
 static void end_job(const struct pull *pull)
 {
-	const struct ferry_deadline deadline = deadline_in(END_MS);
-	struct domstatus status;
-
-	if (!job_is_active(pull))
-		return;
-	virt_abort_job(pull->guest.dom);
-	while (virt_status_active(pull->request->name, &status) && status.job == VIRT_JOB_BACKUP &&
-	       deadline_retry(deadline, END_POLL_MS))
-		continue;
+	vm_backup_abort(pull->guest.dom, pull->request->name, deadline_in(END_MS));
 }
 
 /* A power loss leaves the scratch files, by default in the directory of an earlier instance. */

@@ -352,8 +352,8 @@ static int abort_backup(void *arg, void *reply, struct ferry_error *err)
 	const int r = vm_ctx_connect(vm, err);
 
 	log_warning("%s: aborting a backup whose command has died", vm->domain);
-	if (r == 0 && vm->dom)
-		virt_abort_job(vm->dom);
+	if (r == 0)
+		vm_backup_abort(vm->dom, vm->domain, vm->opts->deadline);
 	return r;
 }
 

@@ -3,14 +3,19 @@
 #include "lib/vm/resource/libvirt_jobs.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/guest/definition.h"
 #include "lib/vm/resource/migration_file.h"
+#include "lib/vm/virt/block.h"
 #include "lib/vm/virt/hypervisor.h"
 
+#define ABORT_POLL_MS 10
 #define POLL_MS 200
 #define START_POLL_MS 50
 
@@ -29,6 +34,90 @@ bool vm_backup_is_ours(const struct domstatus *status)
 	g_autofree char *path = vm_backup_socket(status);
 
 	return status->job == VIRT_JOB_BACKUP && access(path, F_OK) == 0;
+}
+
+/* Whether TEXT is libvirt's file of the transient DOM. Its header tells it from a user's dump. */
+static bool is_former_definition(struct virt_dom *dom, const char *text)
+{
+	const char *xml = strstr(text, "<domain ");
+	g_autofree char *found = NULL, *former = NULL;
+	struct virt_info info;
+
+	if (!xml || !strstr(text, "AUTO-GENERATED FILE") || virt_get_info(dom, &info, NULL) < 0 ||
+	    info.persistent)
+		return false;
+	return definition_format(xml, &found, NULL) == 0 &&
+	       definition_read(dom, &former, NULL) == 0 && g_str_equal(found, former);
+}
+
+/* libvirt's file for a domain, as it was before a block job */
+struct definition_file {
+	char *path; /* NULL if the file could not be read */
+	char *text; /* NULL if it did not exist */
+};
+
+static void definition_file_clear(struct definition_file *file)
+{
+	g_free(file->path);
+	g_free(file->text);
+}
+
+static struct definition_file read_definition_file(const char *name)
+{
+	g_autofree char *path = g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, name);
+	struct definition_file file = { 0 };
+	const int r = io_read_file(path, DOMXML_MAX, &file.text, NULL);
+
+	if (r == 0 || r == -ENOENT)
+		file.path = take_ptr(path);
+	return file;
+}
+
+static int undo_definition(struct virt_dom *dom, const struct definition_file *old,
+			   struct ferry_error *err)
+{
+	g_autofree char *text = old->path ? io_try_read(DOMXML_MAX, "%s", old->path) : NULL;
+	int r;
+
+	if (!text || g_strcmp0(text, old->text) == 0 || !is_former_definition(dom, text))
+		return 0;
+	if (old->text)
+		r = io_replace_file(old->path, old->text, strlen(old->text), 0600);
+	else
+		r = io_remove_file(old->path);
+	if (r < 0)
+		return file_error(old->path, r, err);
+	return virt_sync_definitions(err);
+}
+
+int vm_backup_begin(struct virt_dom *dom, const char *name, const char *xml,
+		    struct ferry_error *err)
+{
+	ferry_cleanup(definition_file_clear) struct definition_file old =
+		read_definition_file(name);
+	/* The scratch files are formatted by block jobs. */
+	const int r = virt_backup_begin(dom, xml, err);
+
+	call_or_warn(undo_definition, dom, &old);
+	return r;
+}
+
+void vm_backup_abort(struct virt_dom *dom, const char *name, struct ferry_deadline deadline)
+{
+	ferry_cleanup(definition_file_clear) struct definition_file old = { 0 };
+	struct domstatus status;
+
+	if (!dom || !virt_status_active(name, &status) || !vm_backup_is_ours(&status))
+		return;
+	old = read_definition_file(name);
+	virt_abort_job(dom);
+	/* libvirt removes the socket first, and the scratch files last. */
+	while (virt_status_active(name, &status) && status.job == VIRT_JOB_BACKUP &&
+	       deadline_retry(deadline, ABORT_POLL_MS))
+		continue;
+	/* This query waits until libvirtd has finished with the end of the block job. */
+	virt_job_active(dom, NULL);
+	call_or_warn(undo_definition, dom, &old);
 }
 
 int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct ferry_error *err)
@@ -65,15 +154,6 @@ int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err)
 	return vm_ctx_connect(vm, err);
 }
 
-/* The job gets its socket only a moment after it has begun. */
-static void abort_own_backup(const struct vm_ctx *vm)
-{
-	struct domstatus status;
-
-	if (vm->dom && virt_status_active(vm->domain, &status) && vm_backup_is_ours(&status))
-		virt_abort_job(vm->dom);
-}
-
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
 		  struct ferry_error *err)
 {
@@ -85,6 +165,8 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		trace_event("job-awaited", "%s: %s", vm->domain, virt_job_name(job));
 		log_info("%s: %s its %s job", vm->domain, cancel ? "aborting" : "waiting for",
 			 virt_job_name(job));
+		if (cancel && job == VIRT_JOB_BACKUP)
+			vm_backup_abort(vm->dom, vm->domain, deadline);
 		if (cancel && vm->dom)
 			virt_abort_job(vm->dom);
 	} else if (vm->info.state == VIRT_PAUSED_JOB) {
@@ -98,8 +180,9 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 
 		if (r < 0)
 			return r;
+		/* The job gets its socket only a moment after it has begun. */
 		if (job == VIRT_JOB_BACKUP)
-			abort_own_backup(vm);
+			vm_backup_abort(vm->dom, vm->domain, deadline);
 		if (suspended && job == VIRT_JOB_NONE)
 			virt_wake_up(vm->dom, NULL);
 		deadline_sleep(deadline, POLL_MS);

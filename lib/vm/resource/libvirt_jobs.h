@@ -30,6 +30,18 @@ void vm_await_start(struct vm_ctx *vm, struct ferry_deadline deadline);
 char *vm_backup_socket(const struct domstatus *status);
 bool vm_backup_is_ours(const struct domstatus *status);
 
+/*
+ * Begin that job by its XML, and return 0 or -errno.
+ * Abort it if DOM, which may be NULL, has one, and wait for its end. Failures are logged.
+ *
+ * A domain that was undefined while it ran, as in a conversion, keeps its former definition in
+ * libvirtd's memory. At the end of any block job, libvirt writes that to NAME.xml again, even if
+ * this is now a resource's config (qemuDomainSaveConfig() in its src/qemu). That is undone here.
+ */
+int vm_backup_begin(struct virt_dom *dom, const char *name, const char *xml,
+		    struct ferry_error *err);
+void vm_backup_abort(struct virt_dom *dom, const char *name, struct ferry_deadline deadline);
+
 /* Returns a descriptor that holds the lock, or -errno. */
 int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct ferry_error *err);
 bool vm_backup_is_locked(const char *domain);
