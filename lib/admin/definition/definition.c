@@ -352,6 +352,24 @@ int definition_save(const struct view *view, const struct managed_guest *guest, 
 	return r;
 }
 
+int definition_drop_saved(const struct local_domain *guest, const char *config, const char *old,
+			  const char *xml, struct ferry_error *err)
+{
+	g_autofree char *defined = NULL;
+	struct domstatus status;
+	int r;
+
+	if (!guest->info.persistent)
+		return 0;
+	r = definition_read(guest->dom, &defined, err);
+	if (r < 0 || g_strcmp0(defined, old) != 0)
+		return r;
+	/* Only a definition keeps libvirt from deleting the state of such a TPM. */
+	if (!virt_status_active(guest->info.name, &status) || status.transient_tpm)
+		return xml ? local_domain_define(guest, xml, err) : 0;
+	return local_domain_undefine_keeping(guest, config, err);
+}
+
 static int run_create(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "lib/admin/status/state.h"
+#include "lib/vm/resource/local.h"
 #include "lib/vm/virt/virt.h"
 
 /*
@@ -37,6 +38,14 @@ int definition_distribute(const struct view *view, const struct managed_guest *g
  */
 int definition_save(const struct view *view, const struct managed_guest *guest, bool discard,
 		    GPtrArray *changed, struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * For a change of the file CONFIG from OLD to XML: remove libvirt's definition if ferry save has
+ * copied it to OLD, because it would now pass for an unsaved change. One that has to stay is
+ * replaced by XML, unless that is NULL. Returns 0 or -errno.
+ */
+int definition_drop_saved(const struct local_domain *guest, const char *config, const char *old,
+			  const char *xml, struct ferry_error *err);
 
 /*
  * Write "xml" to CONFIG_DIR/"domain".xml. A different file there is set aside. Unless the domain

@@ -2,9 +2,11 @@
 /* Shows a change of a disk to the guest that runs on this node. */
 #include <errno.h>
 
+#include "lib/admin/definition/definition.h"
 #include "lib/admin/disk/change.h"
 #include "lib/admin/disk/ops_priv.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
@@ -50,7 +52,7 @@ static const struct domxml_disk *find_live_disk(const struct step_context *ctx,
 	return NULL;
 }
 
-/* Attach or detach the disk as it is in XML. A definition from virsh edit gets the same change. */
+/* Attach or detach the disk as it is in XML. An unsaved definition gets the same change. */
 static int hotplug(const struct step_context *ctx, const struct local_domain *guest,
 		   enum virt_change kind, const char *xml, struct ferry_error *err)
 {
@@ -63,8 +65,14 @@ static int hotplug(const struct step_context *ctx, const struct local_domain *gu
 	device = xml_node_to_text(xmlCopyNode(disk_change_find_element(&ctx->change, doc), 1));
 	if (!device)
 		return error_fail(err, ENOENT, "the XML has no disk %s", ctx->change.target);
-	if (guest->info.persistent)
+	if (guest->info.persistent) {
+		const char *config = json_get_string(ctx->args, "config");
+		g_autofree char *file = io_try_read(DOMXML_MAX, "%s", config);
+
+		call_or_warn(definition_drop_saved, guest, config, file, NULL);
+		/* libvirt refuses this if the definition is gone now. */
 		virt_change(guest->dom, kind, device, true, NULL);
+	}
 	return virt_change(guest->dom, kind, device, false, err);
 }
 

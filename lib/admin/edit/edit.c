@@ -212,25 +212,6 @@ static int apply_change(struct virt_dom *dom, const struct xml_change *change,
 	return MIN(r, 0);
 }
 
-/* A definition that ferry save has copied to the file would now pass for an unsaved change. */
-static int drop_definition(const struct local_domain *guest, struct json_object *args,
-			   struct ferry_error *err)
-{
-	g_autofree char *defined = NULL;
-	struct domstatus status;
-	int r;
-
-	if (!guest->info.persistent)
-		return 0;
-	r = definition_read(guest->dom, &defined, err);
-	if (r < 0 || !g_str_equal(defined, json_get_string(args, "old")))
-		return r;
-	/* Only a definition keeps libvirt from deleting the state of such a TPM. */
-	if (!virt_status_active(guest->info.name, &status) || status.transient_tpm)
-		return local_domain_define(guest, json_get_string(args, "xml"), err);
-	return local_domain_undefine_keeping(guest, json_get_string(args, "config"), err);
-}
-
 /* As at a start, a CD's image becomes optional, so that the guest can migrate without it. */
 static int read_completed(const char *xml, xmlDoc **ret_doc, struct ferry_error *err)
 {
@@ -259,7 +240,8 @@ static int apply(struct json_object *args, struct json_object *reply,
 		r = local_domain_load(&guest, json_get_string(args, "name"), err);
 	if (r < 0 || !local_domain_is_active(&guest))
 		return r;
-	call_or_warn(drop_definition, &guest, args);
+	call_or_warn(definition_drop_saved, &guest, json_get_string(args, "config"),
+		     json_get_string(args, "old"), json_get_string(args, "xml"));
 	applied = json_add_array(reply, "applied");
 	pending = json_add_array(reply, "pending");
 	changes = changes_find(xmlDocGetRootElement(old), xmlDocGetRootElement(new));
