@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: two-node
+# libvirt's own definition of a guest must neither return by itself nor pass for an unsaved change.
+
+. "${FERRY_LAB:?}/lib.sh"
+FERRY_LAB_DISK_MIB=128
+test_lab definitions
+OWN=/etc/libvirt/qemu/vm1.xml
+
+advice() { on -t 120 node1 'ferry status --json' | jq -ec '[.guests[].attention[]]'; }
+
+{ ssh_up && vg_up && ledger_start node1 vm1; } || bail_out "the ordinary guest does not start"
+must "it is converted" convert_guest node1 vm1
+succeeds "a backup" node1 backup vm1 /var/backups
+ok "it has not defined the guest again" on node1 "test ! -e $OWN"
+
+# An adopted guest's config is often that file.
+on node1 "cp /etc/ferry/vm1.xml $OWN"
+succeeds "another backup" node1 backup vm1 /var/backups
+ok "it has not replaced a file of that name" on node1 "cmp /etc/ferry/vm1.xml $OWN"
+
+must "the guest is defined, as by virsh edit" on node1 'virsh define /etc/ferry/vm1.xml'
+succeeds "that is saved" node1 save vm1
+succeeds "it boots with that" node1 restart vm1
+is "ferry status has no advice" "$(advice)" "[]"
+succeeds "it gets a disk" node1 disk add vm1 vdb 4M
+is "ferry status still has none" "$(advice)" "[]"
+test_end
