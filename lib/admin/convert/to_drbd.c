@@ -201,6 +201,9 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
+	/* Pacemaker does not start an unmanaged disk on a peer that has been rebooted. */
+	if (!managed && conv->has_replica && !(state.exists && drbd_all_peers_connected(&state)))
+		call_or_warn(create_on_peers, conv, opts->deadline);
 	/* A peer that was lost without that policy believes itself UpToDate until it connects. */
 	if (!managed)
 		r = await_connection(conv, opts->deadline, &state, err);

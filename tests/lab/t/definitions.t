@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-node
+# wants: faults
 # libvirt's own definition of a guest must neither return by itself nor pass for an unsaved change.
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -10,7 +11,13 @@ OWN=/etc/libvirt/qemu/vm1.xml
 advice() { on -t 120 node1 'ferry status --json' | jq -ec '[.guests[].attention[]]'; }
 
 { ssh_up && vg_up && ledger_start node1 vm1; } || bail_out "the ordinary guest does not start"
-must "it is converted" convert_guest node1 vm1
+inject node1 ferry configured
+must "its conversion is interrupted" eval 'convert_guest node1 vm1; injected node1 ferry configured'
+kill_node node2
+{ restore_nodes && ssh_up && wait_dc_idle 180; } || bail_out "the peer does not return"
+ok "it is finished after a power loss of the peer" convert_guest node1 vm1
+must "the guest is protected" wait_until "that" 60 is_protected vm1 node1
+
 succeeds "a backup" node1 backup vm1 /var/backups
 ok "it has not defined the guest again" on node1 "test ! -e $OWN"
 
