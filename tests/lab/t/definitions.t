@@ -32,4 +32,16 @@ succeeds "it boots with that" node1 restart vm1
 is "ferry status has no advice" "$(advice)" "[]"
 succeeds "it gets a disk" node1 disk add vm1 vdb 4M
 is "ferry status still has none" "$(advice)" "[]"
+
+# interrupt COMMAND: kill it when only the peer has the new XML
+interrupt() {
+	inject node1 ferry xml-written
+	on -t 300 node1 "$1"
+	injected node1 ferry xml-written
+}
+
+must "the next disk is interrupted" interrupt 'ferry disk add vm1 vdc 4M'
+ok "ferry status advises to finish that" prints 'ferry disk add' advice
+ok "and no reboot" no prints 'ferry restart' advice
+succeeds "it is finished" node1 disk add vm1 vdc 4M
 test_end
