@@ -358,6 +358,7 @@ void repair_plan_xml(struct repair *repair)
 		return;
 	}
 	repair->xml = g_strdup(json_get_string(model ? model->facts : reply, "xml"));
+	repair->xml_source = model || json_get_bool(reply, "defined") ? NULL : running;
 	for_each_side (side, &repair->sides) {
 		const char *own = json_get_string(side->facts, "xml");
 

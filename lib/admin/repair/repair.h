@@ -57,6 +57,7 @@ struct repair {
 	GString *file, *snapshot; /* its texts (ops.h), with this repair's edits */
 	struct drbd_conf conf; /* of SNAPSHOT, for its hosts */
 	char *xml; /* the domain XML to copy */
+	const struct side *xml_source; /* whose running domain has exactly that XML, or NULL */
 
 	GPtrArray *notes; /* lines that describe the replicas in a dispute */
 	GPtrArray *plan; /* a line for each change */

@@ -49,7 +49,14 @@ static int copy_files(void *data, struct ferry_error *err)
 					JSON_STRINGS({ "path", path }, { "xml", repair->xml }),
 					NULL, err);
 	}
-	return r;
+	if (r < 0 || !repair->xml_source)
+		return r;
+	/* The new text of the file must not pass for a change that waits for a restart. */
+	call_or_warn(repair_call, repair, repair->xml_source, &definition_op_origin,
+		     JSON_STRINGS({ "name", repair->state.name }, { "config", path },
+				  { "xml", repair->xml }),
+		     NULL);
+	return 0;
 }
 
 static int create_volumes(void *data, struct ferry_error *err)

@@ -199,6 +199,11 @@ follow_advice() {
 			case $node:$command in
 			again:*) "verb_$command" ;;
 			*"ferry repair"* | *"disk remove"*) run "$node" "$command --yes" ;;
+			*"ferry restart"*)
+				# An edit that is installed but not applied waits for a boot.
+				[ "$verb" != edit ] || [ "$fault" = none ] || may_boot "$guest"
+				run "$node" "$command"
+				;;
 			*) run "$node" "$command" ;;
 			esac && break
 		done

@@ -44,4 +44,10 @@ must "the next disk is interrupted" interrupt 'ferry disk add vm1 vdc 4M'
 ok "ferry status advises to finish that" prints 'ferry disk add' advice
 ok "and no reboot" no prints 'ferry restart' advice
 succeeds "it is finished" node1 disk add vm1 vdc 4M
+
+must "an edit is interrupted" interrupt \
+	"sed 's|</uuid>|&<title>new</title>|' /etc/ferry/vm1.xml | ferry edit vm1 -"
+ok "ferry status advises a repair" prints 'ferry repair' advice
+succeeds "the repair" node1 repair vm1 --yes
+is "no reboot is advised after that" "$(advice)" "[]"
 test_end
