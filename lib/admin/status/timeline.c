@@ -109,6 +109,8 @@ struct timeline_summary timeline_summarize(const GArray *timeline)
 
 		if (begins_save(event)) {
 			paused = event->wall;
+			/* A report may have only the last events of the move before. */
+			summary.downtime_ms = -1;
 			restored = false;
 		} else if (is_step(event, "restored")) {
 			restored = true;

@@ -59,6 +59,15 @@ static void test_checkpoint_downtime(void **state)
 	assert_int_equal(timeline_summarize(timeline).downtime_ms, 2500);
 }
 
+static void test_saved_guest_has_no_downtime(void **state)
+{
+	g_autoptr(GArray) timeline = TIMELINE({ 30, "b", "migrate-from", "downtime", "x: 200 ms" },
+					      { 1000, "b", "stop", "checkpoint-begin", "" });
+
+	(void)state;
+	assert_int_equal(timeline_summarize(timeline).downtime_ms, -1);
+}
+
 /* Node b is offline. The guest has moved there and back, which must not look like one move. */
 static void test_missing_node(void **state)
 {
@@ -215,6 +224,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_live_downtime_includes_the_handoff),
 		cmocka_unit_test(test_checkpoint_downtime),
+		cmocka_unit_test(test_saved_guest_has_no_downtime),
 		cmocka_unit_test(test_missing_node),
 		cmocka_unit_test(test_missing_node_between),
 		cmocka_unit_test(test_boot_ends_the_downtime_of_a_move),
