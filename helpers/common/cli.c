@@ -587,6 +587,20 @@ static int invalid_option(int opt, const char *arg, struct ferry_error *err)
 			 arg);
 }
 
+static int unknown_second_word(const struct cli_program *program, const char *first,
+			       const char *word, struct ferry_error *err)
+{
+	g_autofree char *prefix = g_strconcat(first, "-", NULL);
+	g_autoptr(GString) list = g_string_new(NULL);
+
+	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
+		if (g_str_has_prefix(verb->name, prefix))
+			g_string_append_printf(list, " %s", verb->name + strlen(prefix));
+	return error_set(err, OCF_ERR_ARGS, EINVAL,
+			 "unexpected \"%s\" after the verb %s; expected one of:%s", word, first,
+			 list->str);
+}
+
 struct positionals {
 	const char *first;
 	size_t nargs; /* after the verb */
@@ -609,6 +623,8 @@ static int parse_positional(struct cli *cli, struct positionals *seen, const cha
 			cli->verb = cli_find_verb(cli->program, joined);
 		if (cli->verb)
 			return 0;
+		if (begins_verb(cli->program, seen->first))
+			return unknown_second_word(cli->program, seen->first, word, err);
 	} else if (seen->nargs < CLI_MAX_ARGS && cli->verb->args[seen->nargs]) {
 		cli_set(cli, cli->verb->args[seen->nargs++], word);
 		return 0;

@@ -97,6 +97,10 @@ int verb_checkpoint_list(const struct cli *cli, struct params *params, struct fe
 	listing.list = json_add_array(cli_answer(cli), "checkpoints");
 	r = store_each(&req.store, params->vm.domain, list_one, &listing, err);
 	json_add_int(cli_answer(cli), "broken", listing.broken);
+	if (r == 0 && json_array_length(listing.list) == 0 && listing.broken == 0)
+		say(cli,
+		    "This node has no checkpoint%s in %s; ferry status shows those of all nodes.\n",
+		    params->vm.domain ? " of that guest" : "", req.store.path);
 	return r;
 }
 

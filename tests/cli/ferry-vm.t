@@ -58,6 +58,8 @@ expect 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint list --js
 expect 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint-list --json --domain vm1
 expect 3 err "${reason}ferry-vm: unknown verb \"checkpoint\"" checkpoint
 expect 2 err "${reason}unexpected \"now\" after the verb" checkpoint list now
+expect 2 err 'after the verb checkpoint; expected one of:.* list' checkpoint lsit
+expect 0 out '^This node has no checkpoint in ' checkpoint list
 expect 2 err "${reason}.*confirm with --yes" checkpoint discard --domain vm1
 expect 6 err "${reason}checkpoint-show requires --domain NAME" checkpoint show
 expect 6 err "${reason}--id \"latest\": expected 32 hexadecimal digits" \

@@ -108,6 +108,16 @@ static char *format_kib(const xmlNode *node)
 							     << 10 * (prefix - prefixes));
 }
 
+/* Whether NEW is more than the maximum of the domain that has OLD, which may be NULL. */
+static bool exceeds_memory(const xmlNode *old, const xmlNode *new)
+{
+	const xmlNode *memory = old ? xml_child(old->parent, "memory") : NULL;
+	g_autofree char *limit = memory ? format_kib(memory) : NULL, *wanted = format_kib(new);
+
+	return limit && wanted &&
+	       g_ascii_strtoull(wanted, NULL, 10) > g_ascii_strtoull(limit, NULL, 10);
+}
+
 static bool differs_only_in_current(const xmlNode *old, xmlNode *new)
 {
 	xmlNode *a = xmlCopyNode((xmlNode *)old, 1), *b = xmlCopyNode(new, 1);
@@ -149,7 +159,7 @@ static struct xml_change *change_new(const xmlNode *node, xmlNode *old, xmlNode 
 		set_live(change, VIRT_SET_TITLE, get_text(new));
 	else if (xml_is(node, "description"))
 		set_live(change, VIRT_SET_DESCRIPTION, get_text(new));
-	else if (new && xml_is(new, "currentMemory"))
+	else if (new && xml_is(new, "currentMemory") && !exceeds_memory(old, new))
 		set_live(change, VIRT_SET_MEMORY, format_kib(new));
 	else if (old && new && xml_is(new, "vcpu") && differs_only_in_current(old, new))
 		set_live(change, VIRT_SET_VCPUS,

@@ -295,6 +295,8 @@ static void check_redundancy(const struct check *check)
 	else if (state->redundancy == REDUNDANCY_SYNCING)
 		note(check, SEVERITY_ERROR, "replica",
 		     "%d%% synchronized; wait: ferry status --watch", state->sync_percent);
+	else if (state->redundancy == REDUNDANCY_LOST && view_node_is(check->target, "standby"))
+		note(check, SEVERITY_ERROR, "replica", "not connected until the standby ends");
 	else if (state->redundancy == REDUNDANCY_LOST)
 		note(check, SEVERITY_ERROR, "replica", "%s; %s", state->redundancy_problem,
 		     state->repair_hint[0] ? state->repair_hint : "repair the replication");

@@ -55,6 +55,8 @@ static void test_settings(void **state)
 {
 	expect("<memory>1</memory>", "<memory>2</memory>", "memory;");
 	expect("", "<currentMemory unit='GiB'>2</currentMemory>", "=currentMemory2097152;");
+	expect("<memory>8</memory><currentMemory>8</currentMemory>",
+	       "<memory>8</memory><currentMemory>9</currentMemory>", "currentMemory;");
 	expect("", "<currentMemory unit='GB'>2</currentMemory>", "currentMemory;");
 	expect("<vcpu current='1'>4</vcpu>", "<vcpu>4</vcpu>", "=vcpu4;");
 	expect("<vcpu>4</vcpu>", "<vcpu current='2'>4</vcpu>", "=vcpu2;");
