@@ -251,6 +251,21 @@ static const char *describe_status(const char *status)
 	return g_str_equal(status, "Error") ? "the agent was killed, or could not be run" : status;
 }
 
+/* If REASON begins with a parameter's value that the guest still has, a cleanup would not help. */
+static void advise_on_parameter(const struct managed_guest *guest, const char *reason,
+				struct guest_state *state)
+{
+	g_autofree char *name = g_strndup(reason, strcspn(reason, "="));
+	g_autofree char *prefix = NULL;
+
+	if (!name_valid(name))
+		return;
+	prefix = g_strdup_printf("%s=\"%s\":", name, cib_param(guest->primitive, name));
+	if (g_str_has_prefix(reason, prefix))
+		advise(state, "correct that first: crm_resource -r %s -p %s -v VALUE", guest->id,
+		       name);
+}
+
 static void read_failures(const struct view *view, const struct managed_guest *guest,
 			  struct guest_state *state)
 {
@@ -291,6 +306,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		else
 			attend(state, PROBLEM_PAST_FAILURE, name, "%s of %s has failed on %s: %s",
 			       task, id, name, reason);
+		advise_on_parameter(guest, reason, state);
 	}
 	xml_for_each_child (xml, status, "node_state")
 		read_fail_counts(xml, guest, state);

@@ -503,6 +503,20 @@ static void test_past_pause(void **state)
 	expect("node1 running none", "virsh resume");
 }
 
+static void test_mistyped_parameter(void **state)
+{
+	(void)state;
+	add_xml(view.cib, "//primitive[@id='vm1']",
+		"<instance_attributes><nvpair name='on_stale' "
+		"value='fial'/></instance_attributes>");
+	add_xml(view.mon, "failures",
+		"<failure op_key='vm1_monitor_10000' task='monitor' node='node1' exitcode='190' "
+		"exitreason='on_stale=\"fial\": expected'/>");
+	expect("node1 running redundant", "crm_resource -r vm1 -p on_stale");
+	set_attribute(view.cib, "//nvpair[@name='on_stale']", "value", "fail");
+	expect("node1 running redundant", "expected run: ferry recover");
+}
+
 static void test_banned_gate(void **state)
 {
 	const struct managed_guest *guest = view.guests->pdata[0];
@@ -559,6 +573,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_unreadable_store, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_owner_in_cib, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_past_pause, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_mistyped_parameter, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_banned_gate, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_stopped_disk, set_up, tear_down),
 	};
