@@ -1,15 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Selecting and restoring a checkpoint when a guest is started. */
 #include <errno.h>
+#include <fcntl.h>
 #include <glib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/catalog/command.h"
+#include "lib/owner/by_disk.h"
+#include "lib/util/bounded.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/vm/guest/checkpoint.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/checkpoint.h"
 #include "lib/vm/resource/config.h"
+#include "lib/vm/virt/hypervisor.h"
+
+/* By how much an image may seem newer than the sidecar file, on its file system or on another. */
+#define SAME_CLOCK_SLACK_S 1
+#define OTHER_CLOCK_SLACK_S 300
 
 /* The best local checkpoint so far. */
 struct candidate {
@@ -122,6 +132,71 @@ static int record_error(int r)
 	return checkpoint_is_unusable(r) ? -EIO : r;
 }
 
+struct image_check {
+	const struct domxml *def;
+	const struct owner_record *owner;
+	const char *sidecar;
+};
+
+/* stat() alone could answer from NFS's attribute cache, but open() can be denied to root. */
+static bool stat_afresh(const char *path, struct stat *ret)
+{
+	ferry_autoclose int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	return (fd >= 0 ? fstat(fd, ret) : stat(path, ret)) == 0;
+}
+
+static int check_images_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct image_check *check = arg;
+	struct stat sidecar, image;
+
+	if (!stat_afresh(check->sidecar, &sidecar))
+		return error_fail(err, EIO, "%s: %s", check->sidecar, strerror(errno));
+	domxml_for_each_disk (disk, check->def) {
+		g_autoptr(GString) hash = g_string_new(NULL);
+
+		/* A disk that has been added since the save is not in the record. */
+		owner_add_disk(hash, disk->pool, disk->server, disk->source);
+		if (strcmp(disk->type, "file") != 0 || !strstr(check->owner->disks, hash->str) ||
+		    !stat_afresh(disk->source, &image))
+			continue;
+		if (image.st_mtime > sidecar.st_mtime + (image.st_dev == sidecar.st_dev
+								 ? SAME_CLOCK_SLACK_S
+								 : OTHER_CLOCK_SLACK_S))
+			return error_fail(err, EKEYREJECTED,
+					  "%s has been modified since the save; see \"A modified "
+					  "image\" in doc/howto/checkpoints.md",
+					  disk->source);
+	}
+	return 0;
+}
+
+/*
+ * Returns -EKEYREJECTED if an image file is newer than the sidecar file in which OWNER has recorded
+ * a checkpoint. A time is no proof of a change, so that does not make the checkpoint stale.
+ */
+static int check_images(const struct vm_ctx *vm, const struct owner_record *owner,
+			struct ferry_error *err)
+{
+	struct image_check check = { vm->def, owner, vm->shared.file };
+	ferry_autofree struct domxml *defined = NULL;
+
+	/* Xen's device model can still write to an image when the sidecar file has been written. */
+	if (!owner->saved || !owner->has_sidecar || !check.sidecar[0] ||
+	    !hypervisor_has(HYPERVISOR_HOLD))
+		return 0;
+	if (!check.def) {
+		const int r = virt_get_live_def(vm->dom, &defined, err);
+
+		if (r < 0)
+			return r;
+		check.def = defined;
+	}
+	return bounded("examining the images", check_images_in_child, &check, NULL, 0,
+		       vm->opts->deadline, err);
+}
+
 /*
  * On shared storage: -ESTALE if the owner record rules the checkpoint out. This is only an early
  * check; the claim, when the guest is resumed, ensures that a single node uses it.
@@ -145,7 +220,7 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 		return 0;
 
 	if (found && verdict_is_owner(verdict_of(&meta, uuid, &owner)))
-		return record_error(vm_check_images_unmodified(vm, &owner, err));
+		return record_error(check_images(vm, &owner, err));
 	if (reason[0])
 		return error_fail(err, ESTALE, "%s", reason);
 	return error_fail(err, ESTALE,

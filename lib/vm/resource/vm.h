@@ -138,13 +138,6 @@ int vm_read_shared_owner(const struct vm_ctx *vm, bool *ret_found, struct owner_
 void vm_delete_shared_owner(const struct vm_ctx *vm);
 
 /*
- * Returns -EKEYREJECTED if an image file is newer than the sidecar file in which OWNER has recorded
- * a checkpoint. A time is no proof of a change, so that does not make the checkpoint stale.
- */
-int vm_check_images_unmodified(const struct vm_ctx *vm, const struct owner_record *owner,
-			       struct ferry_error *err);
-
-/*
  * Store on_stale, sync_time, a checkpoint volume and VM->guest.downtime_ms for the action that
  * resumes the guest on this node. Failures are logged.
  */
