@@ -16,6 +16,7 @@
 #include "lib/vm/virt/hypervisor.h"
 
 #define ABORT_POLL_MS 10
+#define ABORT_WAIT_MS 5000 /* until a stop or migration tries again, and looks for a cancel */
 #define POLL_MS 200
 #define START_POLL_MS 50
 
@@ -166,7 +167,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		log_info("%s: %s its %s job", vm->domain, cancel ? "aborting" : "waiting for",
 			 virt_job_name(job));
 		if (cancel && job == VIRT_JOB_BACKUP)
-			vm_backup_abort(vm->dom, vm->domain, deadline);
+			vm_backup_abort(vm->dom, vm->domain, deadline_min(deadline, ABORT_WAIT_MS));
 		if (cancel && vm->dom)
 			virt_abort_job(vm->dom);
 	} else if (vm->info.state == VIRT_PAUSED_JOB) {
@@ -182,7 +183,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 			return r;
 		/* The job gets its socket only a moment after it has begun. */
 		if (job == VIRT_JOB_BACKUP)
-			vm_backup_abort(vm->dom, vm->domain, deadline);
+			vm_backup_abort(vm->dom, vm->domain, deadline_min(deadline, ABORT_WAIT_MS));
 		if (suspended && job == VIRT_JOB_NONE)
 			virt_wake_up(vm->dom, NULL);
 		deadline_sleep(deadline, POLL_MS);
