@@ -36,7 +36,6 @@ run() {
 may_boot() { printf '%s\n' "$@" >>"$FERRY_LAB_DIR/may-boot"; }
 
 is_configured() { prints "<primitive [^>]*id=\"$1\"" admin 'cibadmin -Q -o resources'; }
-drbd_of() { admin "crm_resource -r $1 -g gate"; }
 
 # convert NODE GUEST
 convert() {
@@ -300,14 +299,6 @@ disks_of() {
 has_rewound() {
 	[ "$(grep -m 1 "^$(ledger_boot "$guest")" "$FERRY_LAB_DIR/witness.$guest" |
 		cut -d' ' -f2)" -le "$last" ] && [ "$(ledger_boot "$guest")" != "$boot" ]
-}
-
-# has_equal_replicas GUEST
-has_equal_replicas() {
-	set -- "$1" "$(ledger_node "$1")" "$(drbd_of "$1")"
-	on "$2" "virsh -q suspend $1" >/dev/null && sums1=$(replica_sums node1 "$3") &&
-		sums2=$(replica_sums node2 "$3") && on "$2" "virsh -q resume $1" >/dev/null &&
-		[ "${sums1:?}" = "$sums2" ] || { echo "the replicas of $1 differ"; return 1; }
 }
 
 # has_had_effect: the verb has done what can be seen from outside, unless a fault was in its way

@@ -8,7 +8,10 @@ FERRY_LAB_DISK_MIB=128
 test_lab definitions
 OWN=/etc/libvirt/qemu/vm1.xml
 
-advice() { on -t 120 node1 'ferry status --json' | jq -ec '[.guests[].attention[]]'; }
+advice() {
+	said=$(on -t 120 node1 'ferry status --json') || return 125
+	printf '%s' "$said" | jq -c '[.guests[].attention[]]'
+}
 
 { ssh_up && vg_up && ledger_start node1 vm1; } || bail_out "the ordinary guest does not start"
 inject node1 ferry configured

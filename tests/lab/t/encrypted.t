@@ -39,7 +39,10 @@ done
 ok "it has kept its memory" witness_since r0 "$since"
 ok "the replicas are identical" replicas_identical r0 vm1
 
-findings() { on -t 300 node1 'ferry verify --json' | jq -ec '[.findings[].code]'; }
+findings() {
+	on -t 300 node1 'ferry verify --json' | jq -c '[.findings[].code]' | grep . || return 125
+}
+
 ok "ferry verify accepts equal blocks" no prints block-size findings
 must "the guest and one replica stop" admin -t 300 \
 	'crm -w resource stop vm1 && crm node standby node2 && crm_resource --wait'
