@@ -607,6 +607,9 @@ for verb in check migrate remove save; do
 	"$builddir/ferry" $verb vm13 >"$tmp/output" 2>&1
 	expect_output "ferry $verb names its job" "to undo it: ferry convert --abort vm13"
 done
+"$builddir/ferry" status >"$tmp/output" 2>&1
+expect_output "a journal without a lock is shown too" "run on node1: ferry convert vm12;"
+find /var/lib/ferry/convert -name '*.json' ! -name vm13.json -delete
 "$builddir/ferry" status --prometheus >"$tmp/output" 2>&1
 expect_output "the metrics count the job" "ferry_unfinished_jobs 1"
 rm /var/lib/ferry/convert/vm13.json
