@@ -711,8 +711,11 @@ settle
 check "the sender gives its resource up even without the hold" test ! -e /etc/ferry/vm19.xml
 
 sending="$source | .state = \"sending\" | .sent = true"
+lock=ferry-job-$(printf vm19 | sha256sum | cut -c1-16) nonce=$(printf %032d 1)
 # commit [VARIABLE=VALUE]...: print the state of a source whose guest has just arrived
 commit() {
+	cibadmin -M -c -o resources -X "<template id='$lock' class='ocf' provider='ferry' type='vm'
+		description='domain=vm19,command=migrate --to-cluster,node=node1,nonce=$nonce'/>"
 	record "$sending"
 	settle ARRIVED=1 "$@"
 	jq -r .state /var/lib/ferry/cross/vm19.json
@@ -723,6 +726,9 @@ echo 'shutting down, reason=migrated' >/var/log/libvirt/qemu/vm19.log
 is "without its claim, it commits only if no other node has started the guest" \
 	"$(commit NO_ANSWER=1)" sending
 expect_output "and says so" "until node2 confirms"
+cibadmin -D -o resources -X "<template id='$lock'/>"
+settle ARRIVED=1
+expect_output "nor does it commit once it has lost its lock" "other commands may have changed it"
 mkdir -p /run/ferry/cross && touch /run/ferry/cross/vm19.claim
 is "with the claim, it need not ask" "$(commit NO_ANSWER=1)" committed
 rm -f /run/ferry/cross/vm19.claim
