@@ -50,8 +50,9 @@ drbd_of() { admin "crm_resource -r $1 -g gate"; }
 has_equal_replicas() {
 	set -- "$1" "$(ledger_node "$1")" "$(drbd_of "$1")"
 	on "$2" "virsh -q suspend $1" >/dev/null && sums1=$(replica_sums node1 "$3") &&
-		sums2=$(replica_sums node2 "$3") && on "$2" "virsh -q resume $1" >/dev/null &&
-		[ "${sums1:?}" = "$sums2" ] || { echo "the replicas of $1 differ"; return 1; }
+		sums2=$(replica_sums node2 "$3") && on "$2" "virsh -q resume $1" >/dev/null ||
+		return 125
+	[ "${sums1:?}" = "$sums2" ] || { echo "the replicas of $1 differ"; return 1; }
 }
 
 # ledger_may_rewind GUEST FIRST LAST: one of the next boots may continue after one of these numbers,

@@ -81,12 +81,12 @@ verb_start() { finish_stop; }
 finish_start() { finish_stop; }
 
 # A second failed disk could be the last replica.
-prepare_repair() (
+prepare_repair() {
 	case $fault in failed_disk | lost_disk) return 0 ;; esac
-	victim=$(peer_of "$home")
-	fault_failed_disk && wait_until "its release" 60 on "$victim" "lvremove -y $volume" &&
+	set -- "$(peer_of "$home")"
+	fail_volume "$1" && wait_until "its release" 60 on "$1" "lvremove -y $volume" &&
 		wait_until "the failure" 60 prints "disk-$guest" failures && wait_dc_idle 180
-)
+}
 verb_repair() { run "$desk" "ferry repair $guest --yes"; }
 
 verb_restart() {
@@ -153,12 +153,13 @@ fault_full_disk() {
 }
 mend_full_disk() { run "$victim" 'rm /var/filler'; }
 
-# Each conversion makes new volumes, so the guest's is the newest.
-fault_failed_disk() {
-	volume=$(on "$victim" "lvs --noheadings -o path -O lv_time -S 'name=~^$guest.*drbd0\$'" |
+# fail_volume NODE: sets $volume. Each conversion makes new ones, so the guest's is the newest.
+fail_volume() {
+	volume=$(on "$1" "lvs --noheadings -o path -O lv_time -S 'name=~^$guest.*drbd0\$'" |
 		awk 'END { print $1 }')
-	run "$victim" "dmsetup wipe_table --force $volume"
+	run "$1" "dmsetup wipe_table --force $volume"
 }
+fault_failed_disk() { fail_volume "$victim"; }
 mend_failed_disk() { run "$victim" "lvchange --refresh $volume"; }
 fault_lost_disk() { fault_failed_disk; }
 

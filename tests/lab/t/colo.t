@@ -135,7 +135,7 @@ admin 'cibadmin -D -o constraints -X "<rsc_location id=\"home\"/>"' >/dev/null
 wait_cluster_idle
 ferry node2 migrate vm1
 expect_result "ferry migrate" 0 "^vm1 is running on node2"
-none "it does not expect the guest to return" matching "will be kept" echo "$output"
+none "it does not expect the guest to return" matching "will be kept" last_output
 ok "the promoted role is moved" wait_protected node2
 survives "a move" node2
 none "its constraint is cleared" move_constraints
