@@ -123,8 +123,7 @@ static void note_disk_job(const char *name, GPtrArray *problems)
 
 	if (statefile_read_json(&vm_disk_journal, name, &journal, NULL) < 0)
 		return;
-	/* Until that is finished, the XML and the domain differ, and a restart is the wrong cure.
-	 */
+	/* Until then, the XML and the domain differ, and a restart is the wrong cure. */
 	for (unsigned int i = problems->len; i-- > 0;)
 		if (((const struct problem *)problems->pdata[i])->code == PROBLEM_UNSAVED_CHANGE)
 			g_ptr_array_remove_index(problems, i);
