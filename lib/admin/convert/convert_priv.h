@@ -237,7 +237,10 @@ int save_stopped_firmware(const struct conversion *conv, const struct local_doma
 
 /* drbd.c */
 
-/* Create the DRBD resource on each peer that lacks it, and bring it up there. */
+/*
+ * Bring the DRBD resource up on each peer. If one lacks it, it is created there, but only until the
+ * guest has switched to it: from then on that replica may have the only copy of some writes.
+ */
 int create_on_peers(const struct conversion *conv, struct ferry_deadline deadline,
 		    struct ferry_error *err);
 

@@ -350,6 +350,7 @@ int create_on_peers(const struct conversion *conv, struct ferry_deadline deadlin
 	json_auto struct json_object *replica = replica_to_json(&conv->replica);
 	int r = 0;
 
+	json_add_bool(replica, "existing", conversion_switched(conv) > 0 || conv->configured);
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
 		r = node_call(conv->peers[i], &replica_op_create, replica, deadline, NULL, err);
 	return r;

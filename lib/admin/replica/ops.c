@@ -370,7 +370,12 @@ static int create(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	path = drbd_file(replica.resource);
-	r = create_replica(&replica, path, deadline, err);
+	if (!json_get_bool(args, "existing"))
+		r = create_replica(&replica, path, deadline, err);
+	else if (!io_file_contains(path, RUN_OUTPUT_MAX, replica.id))
+		r = error_fail(err, ENOENT,
+			       "%s is missing or has been replaced; copy it from the guest's node",
+			       path);
 	if (r < 0)
 		return r;
 	return drbd_agent_start(&disk, err);

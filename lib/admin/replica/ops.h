@@ -14,7 +14,10 @@
  */
 extern const struct node_op replica_op_inspect;
 
-/* Create the logical volumes and the DRBD resource of a struct replica, and bring it up. */
+/*
+ * Create the logical volumes and the DRBD resource of a struct replica, and bring it up. With
+ * "existing", the volumes may have data, so nothing is created or formatted.
+ */
 extern const struct node_op replica_op_create;
 
 /*

@@ -18,6 +18,11 @@ inject node1 ferry configured
 must "its conversion is interrupted" eval 'convert_guest node1 vm1; injected node1 ferry configured'
 kill_node node2
 { restore_nodes && ssh_up && wait_dc_idle 180; } || bail_out "the peer does not return"
+on node2 'mv /etc/drbd.d/vm1.res /root/'
+ok "a peer that lacks DRBD's file is reported" prints 'vm1.res is missing' \
+	eval 'convert_guest node1 vm1 2>&1; :'
+ok "its replica has not been created again" on node2 'test ! -e /etc/drbd.d/vm1.res'
+on node2 'mv /root/vm1.res /etc/drbd.d/'
 ok "it is finished after a power loss of the peer" convert_guest node1 vm1
 must "the guest is protected" wait_until "that" 60 is_protected vm1 node1
 
