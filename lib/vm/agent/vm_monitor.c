@@ -375,6 +375,9 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 	struct domstatus status;
 	bool active;
 
+	if (!vm_backup_is_locked(vm->domain))
+		vm_backup_unblock_definition(vm->domain);
+
 	/*
 	 * To revert to a snapshot, or to reboot a Xen guest, libvirt replaces the instance, perhaps
 	 * during a query. So if nothing explains an absence, wait for a start, and confirm it.

@@ -3,14 +3,12 @@
 #include "lib/vm/resource/libvirt_jobs.h"
 
 #include <errno.h>
-#include <string.h>
+#include <sys/stat.h>
 
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
-#include "lib/vm/guest/definition.h"
 #include "lib/vm/resource/migration_file.h"
 #include "lib/vm/virt/block.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -37,80 +35,51 @@ bool vm_backup_is_ours(const struct domstatus *status)
 	return status->job == VIRT_JOB_BACKUP && access(path, F_OK) == 0;
 }
 
-/* Whether TEXT is libvirt's file of the transient DOM. Its header tells it from a user's dump. */
-static bool is_former_definition(struct virt_dom *dom, const char *text)
+/* libvirt writes a definition to this path first, and gives up if it is a directory. */
+static char *get_draft_path(const char *name)
 {
-	const char *xml = strstr(text, "<domain ");
-	g_autofree char *found = NULL, *former = NULL;
+	return g_strdup_printf("%s/%s.xml.new", hypervisor_get()->config_dir, name);
+}
+
+static void block_definition(struct virt_dom *dom, const char *name)
+{
+	g_autofree char *path = get_draft_path(name);
 	struct virt_info info;
 
-	if (!xml || !strstr(text, "AUTO-GENERATED FILE") || virt_get_info(dom, &info, NULL) < 0 ||
-	    info.persistent)
-		return false;
-	return definition_format(xml, &found, NULL) == 0 &&
-	       definition_read(dom, &former, NULL) == 0 && g_str_equal(found, former);
+	if (virt_get_info(dom, &info, NULL) == 0 && info.persistent)
+		return;
+	if (mkdir(path, 0700) < 0 && !g_file_test(path, G_FILE_TEST_IS_DIR))
+		log_warning("cannot create %s, so libvirt may write a former definition", path);
 }
 
-/* libvirt's file for a domain, as it was before a block job */
-struct definition_file {
-	char *path; /* NULL if the file could not be read */
-	char *text; /* NULL if it did not exist */
-};
-
-static void definition_file_clear(struct definition_file *file)
+void vm_backup_unblock_definition(const char *name)
 {
-	g_free(file->path);
-	g_free(file->text);
-}
+	g_autofree char *path = get_draft_path(name);
 
-static struct definition_file read_definition_file(const char *name)
-{
-	g_autofree char *path = g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, name);
-	struct definition_file file = { 0 };
-	const int r = io_read_file(path, DOMXML_MAX, &file.text, NULL);
-
-	if (r == 0 || r == -ENOENT)
-		file.path = take_ptr(path);
-	return file;
-}
-
-static int undo_definition(struct virt_dom *dom, const struct definition_file *old,
-			   struct ferry_error *err)
-{
-	g_autofree char *text = old->path ? io_try_read(DOMXML_MAX, "%s", old->path) : NULL;
-	int r;
-
-	if (!text || g_strcmp0(text, old->text) == 0 || !is_former_definition(dom, text))
-		return 0;
-	if (old->text)
-		r = io_replace_file(old->path, old->text, strlen(old->text), 0600);
-	else
-		r = io_remove_file(old->path);
-	if (r < 0)
-		return file_error(old->path, r, err);
-	return virt_sync_definitions(err);
+	if (g_file_test(path, G_FILE_TEST_IS_DIR))
+		rmdir(path);
 }
 
 int vm_backup_begin(struct virt_dom *dom, const char *name, const char *xml,
 		    struct ferry_error *err)
 {
-	ferry_cleanup(definition_file_clear) struct definition_file old =
-		read_definition_file(name);
-	/* The scratch files are formatted by block jobs. */
-	const int r = virt_backup_begin(dom, xml, err);
+	int r;
 
-	call_or_warn(undo_definition, dom, &old);
+	/* The scratch files are formatted by block jobs. */
+	block_definition(dom, name);
+	r = virt_backup_begin(dom, xml, err);
+	trace_event("backup-job-begun", "%s", name);
+	vm_backup_unblock_definition(name);
 	return r;
 }
 
 void vm_backup_abort(struct virt_dom *dom, const char *name, struct ferry_deadline deadline)
 {
-	ferry_cleanup(definition_file_clear) struct definition_file old = { 0 };
 	struct domstatus status;
 
 	if (!dom || !virt_status_active(name, &status) || !vm_backup_is_ours(&status))
 		return;
-	old = read_definition_file(name);
+	block_definition(dom, name);
 	virt_abort_job(dom);
 	/* libvirt removes the socket first, and the scratch files last. */
 	while (virt_status_active(name, &status) && status.job == VIRT_JOB_BACKUP &&
@@ -118,7 +87,7 @@ void vm_backup_abort(struct virt_dom *dom, const char *name, struct ferry_deadli
 		continue;
 	/* This query waits until libvirtd has finished with the end of the block job. */
 	virt_job_active(dom, NULL);
-	call_or_warn(undo_definition, dom, &old);
+	vm_backup_unblock_definition(name);
 }
 
 int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct ferry_error *err)

@@ -36,11 +36,15 @@ bool vm_backup_is_ours(const struct domstatus *status);
  *
  * A domain that was undefined while it ran, as in a conversion, keeps its former definition in
  * libvirtd's memory. At the end of any block job, libvirt writes that to NAME.xml again, even if
- * this is now a resource's config (qemuDomainSaveConfig() in its src/qemu). That is undone here.
+ * this is now a resource's config (qemuDomainSaveConfig() in its src/qemu). So both functions
+ * block that file while they run.
  */
 int vm_backup_begin(struct virt_dom *dom, const char *name, const char *xml,
 		    struct ferry_error *err);
 void vm_backup_abort(struct virt_dom *dom, const char *name, struct ferry_deadline deadline);
+
+/* Let libvirt define the domain NAME again, after a process has died in one of those. */
+void vm_backup_unblock_definition(const char *name);
 
 /* Returns a descriptor that holds the lock, or -errno. */
 int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct ferry_error *err);

@@ -33,6 +33,12 @@ ok "it has not defined the guest again" on node1 "test ! -e $OWN"
 on node1 "cp /etc/ferry/vm1.xml $OWN"
 succeeds "another backup" node1 backup vm1 /var/backups
 ok "it has not replaced a file of that name" on node1 "cmp /etc/ferry/vm1.xml $OWN"
+inject node1 ferry backup-job-begun
+on -t 300 node1 'ferry backup vm1 /var/backups' >/dev/null 2>&1
+ok "a backup is killed while its job begins" injected node1 ferry backup-job-begun
+ok "a monitor cleans up after it" wait_until "that" 120 on node1 \
+	"virsh domjobinfo vm1 | grep -q None && test ! -e $OWN.new"
+ok "the file is still unchanged" on node1 "cmp /etc/ferry/vm1.xml $OWN"
 
 must "the guest is defined, as by virsh edit" on node1 'virsh define /etc/ferry/vm1.xml'
 succeeds "that is saved" node1 save vm1
