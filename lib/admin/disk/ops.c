@@ -3,6 +3,7 @@
 #include "lib/admin/disk/ops.h"
 
 #include <errno.h>
+#include <sys/prctl.h>
 
 #include "lib/admin/disk/change.h"
 #include "lib/admin/disk/ops_priv.h"
@@ -142,9 +143,8 @@ static const struct node_step *find_step(const char *name)
 	return NULL;
 }
 
-static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
+static int run_locked(struct step_context *ctx, struct ferry_error *err)
 {
-	struct step_context *ctx = arg;
 	ferry_autoclose int lock =
 		statefile_lock(&step_lock, ctx->change.resource, LOCK_EX, ctx->deadline, err);
 	volumes_autounlock int volumes_fd = -1;
@@ -163,6 +163,13 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	return ctx->step->run(ctx, err);
 }
 
+/* Whoever kills every ferry means the command. Half a volume would make the agents fail. */
+static int run_detached(void *arg, struct detached *self, struct ferry_error *err)
+{
+	prctl(PR_SET_NAME, "disk-step");
+	return run_locked(arg, err);
+}
+
 static int run_step(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -174,8 +181,7 @@ static int run_step(struct json_object *args, struct json_object *reply,
 	ctx.step = find_step(json_get_string(args, "step"));
 	if (!ctx.step)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid step");
-	return ctx.step->is_atomic ? detach_run(run_locked, &ctx, err)
-				   : run_locked(&ctx, NULL, err);
+	return ctx.step->is_atomic ? detach_run(run_detached, &ctx, err) : run_locked(&ctx, err);
 }
 
 const struct node_op disk_op_step = { "disk-step", run_step };
