@@ -314,6 +314,35 @@ int checkpoint_save(struct virt_dom *dom, const struct guest_ctx *ctx,
 	return r;
 }
 
+/* For store_read(): keep the first chunk, and stop. */
+static int keep_head(void *arg, const void *buf, size_t len)
+{
+	g_string_append_len(arg, buf, (gssize)len);
+	return -ECANCELED;
+}
+
+int checkpoint_read_domain(const struct store *store, const struct manifest *manifest,
+			   struct ferry_deadline deadline, struct domxml **ret_def,
+			   struct ferry_error *err)
+{
+	g_autoptr(GString) head = g_string_new(NULL);
+	struct signing_key key;
+	const char *xml;
+	int r = keyring_verify(manifest, deadline, &key, err);
+
+	if (r < 0)
+		return r;
+	r = store_read(store, manifest, &key.chunks, keep_head, head, err);
+	if (r < 0 && head->len == 0)
+		return r == -EIO ? -EBADMSG : r;
+	error_clear(err);
+	/* With QEMU and Xen alike, the XML follows a short header, and ends with a NUL. */
+	xml = memmem(head->str, head->len, "<domain ", strlen("<domain "));
+	if (!xml || domxml_new(xml, strlen(xml), ret_def, NULL) < 0)
+		return error_fail(err, EPROTO, "its image does not begin with a domain's XML");
+	return 0;
+}
+
 int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 		       const struct manifest *manifest, const char *domain, const char *uuid,
 		       struct ferry_deadline deadline, struct ferry_error *err)

@@ -78,6 +78,14 @@ int checkpoint_save(struct virt_dom *dom, const struct guest_ctx *ctx,
 		    struct ferry_error *err);
 
 /*
+ * Get the domain as it was saved, with any hot-plugged disks. The caller frees *RET_DEF. -EBADMSG:
+ * bad signature or damaged data.
+ */
+int checkpoint_read_domain(const struct store *store, const struct manifest *manifest,
+			   struct ferry_deadline deadline, struct domxml **ret_def,
+			   struct ferry_error *err);
+
+/*
  * Create a paused domain from a checkpoint. Only data that this cluster has signed reaches libvirt.
  * On error there is no domain. -EINVAL: incompatible with DOMAIN, UUID or this node. -EBADMSG: bad
  * signature or damaged data.

@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 
 #include "lib/catalog/command.h"
-#include "lib/owner/by_disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -17,9 +16,12 @@
 #include "lib/vm/resource/config.h"
 #include "lib/vm/virt/hypervisor.h"
 
-/* By how much an image may seem newer than the sidecar file, on its file system or on another. */
-#define SAME_CLOCK_SLACK_S 1
-#define OTHER_CLOCK_SLACK_S 300
+/*
+ * By how much an image may seem newer than the sidecar file. Another file system may have another
+ * clock, and the device model of a guest that cannot be held writes until it exits.
+ */
+#define NARROW_SLACK_S 1
+#define WIDE_SLACK_S 300
 
 /* The best local checkpoint so far. */
 struct candidate {
@@ -134,7 +136,6 @@ static int record_error(int r)
 
 struct image_check {
 	const struct domxml *def;
-	const struct owner_record *owner;
 	const char *sidecar;
 };
 
@@ -154,16 +155,13 @@ static int check_images_in_child(void *arg, void *reply, struct ferry_error *err
 	if (!stat_afresh(check->sidecar, &sidecar))
 		return error_fail(err, EIO, "%s: %s", check->sidecar, strerror(errno));
 	domxml_for_each_disk (disk, check->def) {
-		g_autoptr(GString) hash = g_string_new(NULL);
+		bool exact;
 
-		/* A disk that has been added since the save is not in the record. */
-		owner_add_disk(hash, disk->pool, disk->server, disk->source);
-		if (strcmp(disk->type, "file") != 0 || !strstr(check->owner->disks, hash->str) ||
+		if (strcmp(disk->type, "file") != 0 || disk->readonly ||
 		    !stat_afresh(disk->source, &image))
 			continue;
-		if (image.st_mtime > sidecar.st_mtime + (image.st_dev == sidecar.st_dev
-								 ? SAME_CLOCK_SLACK_S
-								 : OTHER_CLOCK_SLACK_S))
+		exact = image.st_dev == sidecar.st_dev && hypervisor_has(HYPERVISOR_HOLD);
+		if (image.st_mtime > sidecar.st_mtime + (exact ? NARROW_SLACK_S : WIDE_SLACK_S))
 			return error_fail(err, EKEYREJECTED,
 					  "%s has been modified since the save; see \"A modified "
 					  "image\" in doc/howto/checkpoints.md",
@@ -176,33 +174,32 @@ static int check_images_in_child(void *arg, void *reply, struct ferry_error *err
  * Returns -EKEYREJECTED if an image file is newer than the sidecar file in which OWNER has recorded
  * a checkpoint. A time is no proof of a change, so that does not make the checkpoint stale.
  */
-static int check_images(const struct vm_ctx *vm, const struct owner_record *owner,
+static int check_images(const struct vm_ctx *vm, const struct store *store,
+			const struct manifest *manifest, const struct owner_record *owner,
 			struct ferry_error *err)
 {
-	struct image_check check = { vm->def, owner, vm->shared.file };
-	ferry_autofree struct domxml *defined = NULL;
+	struct image_check check = { .sidecar = vm->shared.file };
+	ferry_autofree struct domxml *saved = NULL;
+	int r;
 
-	/* Xen's device model can still write to an image when the sidecar file has been written. */
-	if (!owner->saved || !owner->has_sidecar || !check.sidecar[0] ||
-	    !hypervisor_has(HYPERVISOR_HOLD))
+	if (!owner->saved || !owner->has_sidecar || !check.sidecar[0])
 		return 0;
-	if (!check.def) {
-		const int r = virt_get_live_def(vm->dom, &defined, err);
-
-		if (r < 0)
-			return r;
-		check.def = defined;
-	}
-	return bounded("examining the images", check_images_in_child, &check, NULL, 0,
-		       vm->opts->deadline, err);
+	r = checkpoint_read_domain(store, manifest, vm->opts->deadline, &saved, err);
+	if (r < 0)
+		return r;
+	check.def = saved;
+	return record_error(bounded("examining the images", check_images_in_child, &check, NULL, 0,
+				    vm->opts->deadline, err));
 }
 
 /*
  * On shared storage: -ESTALE if the owner record rules the checkpoint out. This is only an early
- * check; the claim, when the guest is resumed, ensures that a single node uses it.
+ * check; the claim, when the guest is resumed, ensures that a single node uses it. STORE is NULL
+ * for a checkpoint that has not been fetched yet.
  */
-static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *manifest,
-			      const char *uuid, bool epoch_only, struct ferry_error *err)
+static int check_shared_owner(const struct vm_ctx *vm, const struct store *store,
+			      const struct manifest *manifest, const char *uuid, bool epoch_only,
+			      struct ferry_error *err)
 {
 	const struct run_meta meta = manifest_run_meta(manifest);
 	struct owner_record owner;
@@ -220,7 +217,7 @@ static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *ma
 		return 0;
 
 	if (found && verdict_is_owner(verdict_of(&meta, uuid, &owner)))
-		return record_error(check_images(vm, &owner, err));
+		return store ? check_images(vm, store, manifest, &owner, err) : 0;
 	if (reason[0])
 		return error_fail(err, ESTALE, "%s", reason);
 	return error_fail(err, ESTALE,
@@ -280,8 +277,8 @@ static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *rem
 		return 0;
 
 	if (vm->guest.shared)
-		r = check_shared_owner(vm, &remote->manifest, remote->uuid, remote->catalog_only,
-				       &cause);
+		r = check_shared_owner(vm, NULL, &remote->manifest, remote->uuid,
+				       remote->catalog_only, &cause);
 	else
 		r = remote_checkpoint_check(vm, remote, &cause);
 	if (r == -ESTALE) {
@@ -324,7 +321,7 @@ static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best,
 				  "it belongs to another guest of that name, with UUID %s",
 				  best->manifest.uuid);
 	if (vm->guest.shared)
-		r = check_shared_owner(vm, &best->manifest, uuid, false, err);
+		r = check_shared_owner(vm, &store, &best->manifest, uuid, false, err);
 	else if (vm->guest.owner_in_store)
 		r = check_volume_owner(vm, &best->manifest, err);
 	else
