@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
@@ -334,6 +335,26 @@ struct guard {
 	int pipe[2]; /* the last byte says whether the start has a domain that is not yet resumed */
 };
 
+/*
+ * Destroy a domain that has never run. QEMU writes to a qcow2 image with bitmaps when it opens and
+ * closes it. The restore has checked the images, so the next one need only look for later
+ * changes.
+ */
+static int destroy_unused(struct vm_ctx *vm, struct ferry_error *err)
+{
+	ferry_autofree struct domxml *restored = NULL;
+	int r;
+
+	if (vm->info.meta.state == RUN_META_HELD)
+		virt_get_live_def(vm->dom, &restored, NULL);
+	r = guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+	if (r < 0 || !restored)
+		return r;
+	vm_ctx_set_shared_owner(vm, restored);
+	utimensat(AT_FDCWD, vm->shared.file, NULL, AT_SYMLINK_NOFOLLOW);
+	return 0;
+}
+
 static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
 {
 	const struct guard *guard = arg;
@@ -371,7 +392,7 @@ static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
 		if (verdict != VERDICT_RUN_ORIGINAL && verdict != VERDICT_BOOT)
 			return 0;
 	}
-	return guest_destroy(vm->dom, &vm->info, opts.deadline, err);
+	return destroy_unused(vm, err);
 }
 
 static int guard_begin(struct guard *guard, struct ferry_error *err)
