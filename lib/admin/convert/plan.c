@@ -19,7 +19,9 @@
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/util/io.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 #include "lib/vm/virt/block.h"
 
 static int refuse(const struct conversion *conv, struct ferry_error *err, const char *problem)
@@ -299,6 +301,11 @@ static int allocate(struct conversion *conv, const struct convert_opts *opts,
 	r = replica_allocate(replica, &survey, stem, conv->domain, err);
 	if (r < 0)
 		return r;
+	if (replica->port > REPLICA_PORT_LAST_OPEN && run_is_installed("firewall-cmd"))
+		log_warning("DRBD's port %u is not in firewalld's service; on each node, run: "
+			    "firewall-cmd --permanent --service=ferry --add-port=%u/tcp && "
+			    "firewall-cmd --reload",
+			    replica->port, replica->port);
 	strcpy(conv->resource, replica->resource);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		struct convert_disk *disk = &conv->disks[i];

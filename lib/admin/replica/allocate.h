@@ -6,6 +6,8 @@
 
 #define REPLICA_PORT_FIRST 7789
 #define REPLICA_PORT_LAST 8788
+/* The end of the range in agents/host/ferry.xml. A wider one would expose other services. */
+#define REPLICA_PORT_LAST_OPEN 7899
 
 /* What the hosts of a struct replica have, in the same order. The first one is this node. */
 struct replica_survey {
