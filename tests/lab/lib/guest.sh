@@ -140,7 +140,9 @@ witness_rebooted() {
 witness_ticks() {
 	witness_from=$(witness_now "$1" | cut -d' ' -f1,2)
 	witness_nonce=${witness_from% *} witness_from=${witness_from#* }
-	wait_until "$2 ticks of the guest on $1" "${3:-60}" witness_advanced "$1" "$2"
+	wait_until "$2 ticks of the guest on $1" "${3:-60}" witness_advanced "$1" "$2" && return
+	witness_now "$1" >"$FERRY_LAB_DIR/stalled.$1"
+	return 1
 }
 witness_reached() { [ "$(witness_now "$1" | cut -d' ' -f2)" -ge "$2" ]; }
 witness_advanced() {
@@ -151,6 +153,11 @@ witness_advanced() {
 # witness_since RESOURCE SINCE_MS: check that the guest has kept its memory. Prints
 # "kept NONCE from COUNTER to COUNTER, longest pause MS ms, errors 0", or fails with "lost: REASON".
 witness_since() {
+	# Ticks from before a stop or a migration say nothing of a guest that has not resumed.
+	if witness_now "$1" | cmp -s - "$FERRY_LAB_DIR/stalled.$1"; then
+		echo "lost: it no longer ticks"
+		return 1
+	fi
 	awk -v since="$2" '
 	$1 < since { nonce = $3; counter = $4; last = $1; next }
 	{
