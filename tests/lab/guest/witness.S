@@ -2,12 +2,13 @@
 /*
  * The witness: a test guest in one boot sector. On each timer tick (18.2 Hz) it verifies that LBA 1
  * holds what it last wrote, increments a counter and rewrites the sector; likewise on a second
- * disk, if there is one. The sector has four 32-bit fields:
+ * disk, if there is one. The sector has these 32-bit fields:
  *
  *   0   "TICK"
  *   4   nonce of this boot, from the TSC
  *   8   counter
  *   12  errors: disk mismatches, failed I/O and memory mismatches
+ *   16  the nonce, counter and errors that this boot has found in the sector
  *
  * A counter that continues under one nonce proves that the memory survived. The error count stays
  * zero only if memory and disk belong together. To give pre-copy some work, memory from 1 MiB up is
@@ -54,6 +55,13 @@ _start:
 	sti
 	cld
 	mov	%dl, 0x600
+	mov	$0x0201, %ax
+	mov	$0x8200, %bx
+	call	disk
+	mov	$0x8204, %si
+	mov	$0x8010, %di
+	mov	$6, %cx
+	rep	movsw
 	rdtsc
 	movl	$0x4b434954, 0x8000
 	mov	%eax, 0x8004

@@ -21,11 +21,11 @@ cross_migrate() {
 	ferry "$cross_from" migrate vm1 --to-cluster "$cross_to" "$@"
 }
 
-# read_sector NODE PATH: print "NONCE COUNTER ERRORS" from an image or a device
+# read_sector NODE PATH [BYTES]: print "NONCE COUNTER ERRORS", or more, from an image or a device
 read_sector() {
 	case $2 in *.qcow2) sector_format=qcow2 ;; *) sector_format=raw ;; esac
 	on "$1" "qemu-img dd -U -f $sector_format bs=1024 count=1 if=$2 of=/tmp/sector &&
-		od -An -tu4 -j516 -N12 /tmp/sector" 2>/dev/null | xargs
+		od -An -tu4 -j516 -N${3:-12} /tmp/sector" 2>/dev/null | xargs
 }
 
 disk_on() { guest_disks "$1" vm1 2>/dev/null | cut -d' ' -f1; }

@@ -15,14 +15,16 @@ PHASES="source:barred:source target:prepared:source source:copying:source target
 	source:sent:either source:committed:target target:committed:target target:resumed:target
 	source:retired:target"
 
-# stored_sector NODE: read the guest's sector from that end's storage, without its QEMU or DRBD
+# stored_sector NODE: read the guest's sector from that end's storage, without its QEMU or DRBD.
+# If the guest has been restarted since the migration began, print what that boot has found there.
 stored_sector() {
 	if [ "$1" = node4 ]; then
-		read_sector node4 "$(on node4 "ls $IMAGES/vm1*.qcow2" 2>/dev/null)"
+		read_sector node4 "$(on node4 "ls $IMAGES/vm1*.qcow2" 2>/dev/null)" 24
 	else
 		on "$1" 'dd if=/dev/vg0/vm1-drbd0 bs=4096 count=1 iflag=direct |
-			od -An -tu4 -j516 -N12' 2>/dev/null | xargs
-	fi
+			od -An -tu4 -j516 -N24' 2>/dev/null | xargs
+	fi | awk -v nonce="$(cut -d' ' -f1 "$FERRY_LAB_DIR/sector.before")" \
+		'NF { if ($1 "" == nonce) print $1, $2, $3; else print $4, $5, $6 }'
 }
 
 # has_all_writes WINNER LOSER: of two stored sectors, and of the one before the migration
@@ -126,10 +128,7 @@ run_case() {
 	case $4:$outcome:$2 in
 	source-crash:source:* | target-crash:target:* | target-crash:*:arrived | \
 		target-crash:*:sent)
-		ok "$name: its disk can be read" test -n "$won"
-		# Unless its cluster has restarted it already.
-		[ "${won%% *}" != "$(cut -d' ' -f1 "$FERRY_LAB_DIR/sector")" ] ||
-			ok "$name: no write is lost" has_all_writes "$won" "$lost"
+		ok "$name: no write is lost" has_all_writes "$won" "$lost"
 		ok "$name: the guest runs" guest_goes_on "$at" rebooted
 		;;
 	*) ok "$name: the guest goes on with its memory" guest_goes_on "$at" ;;
