@@ -156,4 +156,5 @@ ok "nor can its disks be claimed by mistake" \
 	on node2 'ferry-colo claim vm1 2>&1 | grep "an incomplete copy"'
 rejoin node1 >/dev/null
 ok "the primary returns, and boots the guest" wait_until "that" 120 promoted_on c-vm1 node1
+ok "which accepts connections" wait_until "the guest" 120 server_is_up
 test_end

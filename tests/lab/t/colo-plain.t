@@ -23,6 +23,8 @@ build() {
 	for node in $NODES; do put "$node" "$probe" /tmp/probe || return 1; done
 }
 has_said() { prints "$2" on "$1" "cat ${3:-/tmp/console}"; }
+counter_on() { on "$1" 'virsh qemu-monitor-command vm1 --hmp "xp /1wx 0x7000000"'; }
+counts_on() { first=$(counter_on "$1") && next=$(counter_on "$1") && [ "$first" != "$next" ]; }
 
 # These parameters make QEMU switch over before it has sent the guest's counter, so that its page is
 # never newly dirty. Otherwise the loss needs a write in the instant before the guest is paused.
@@ -54,5 +56,6 @@ server_is_up() {
 }
 must "Ferry protects the second guest" colo_up sync_bandwidth=1
 succeeds "and moves it" node2 migrate vm1
+ok "it counts on" wait_until "that" 60 counts_on node2
 ok "it has lost no write" no has_said node2 M /var/log/vm1.console
 test_end

@@ -57,5 +57,6 @@ wait_cluster_idle 600
 ssh_up
 ferry "$at" status redis
 ok "bundle: a node without the profile says so" prints "AppArmor profile redis" echo "$output"
-ok "bundle: it goes on where it was" client_continues
+ok "bundle: it goes on" client_continues
+ok "bundle: ... confined, where it was" prints '^redis \(enforce\)' profile_on "$at"
 test_end

@@ -131,7 +131,8 @@ REDIS_IP=10.78.0.100
 use_bundle /srv/redis
 does "bridge: start" node1 start nic=br0 gateway=10.78.0.254
 client_start
-container node1 stop nic=br0 gateway=10.78.0.254
+does "bridge: stop" node1 stop nic=br0 gateway=10.78.0.254
+ok "bridge: Redis has ended" no on node1 'pgrep -x redis-server'
 does "bridge: restore" node1 start nic=br0 gateway=10.78.0.254
 ok "bridge: the connection and all keys survive" client_continues
 container node1 stop stop_mode=destroy

@@ -109,8 +109,9 @@ container node1 start
 client_start
 keys=$(client_count)
 address=$(on node1 'podman inspect -f {{.NetworkSettings.IPAddress}} redis')
-container node1 stop
-on node1 "podman run -d --name other --ip $address redis busybox sleep 999" >/dev/null
+does "published port: stop" node1 stop on_full=fail
+ok "published port: another container takes its address" \
+	on node1 "podman run -d --name other --ip $address redis busybox sleep 999"
 does "published port: a restore next to a container with its old address" node1 start on_stale=fail
 ok "published port: the keys survive" [ "$(redis hlen keys)" -ge "$keys" ]
 on node1 'podman rm -f -t0 other; podman tag redis old &&

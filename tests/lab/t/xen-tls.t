@@ -66,5 +66,6 @@ admin 'crm_attribute -n maintenance-mode -D' >/dev/null && wait_cluster_idle 180
 since=$(now_ms)
 must "it migrates after both" xen_moves vm1 "$(peer_of "$at")"
 ok "live" traced "$since" "ferry-vm migrate-to precopy-done"
+ok "not by a checkpoint" no traced "$since" ' restore-begin '
 ok "with its connection" server_continues
 test_end
