@@ -137,9 +137,9 @@ fault_command() { on_each "$NODES" 'pkill -KILL -x ferry; true'; }
 
 # Pacemaker restarts a guest whose monitor has failed, and fences a node after a failed stop.
 fault_agent() {
-	for name in $GUESTS; do may_boot "$name"; done
 	run "$victim" 'for _ in $(seq 30); do
-		pkill -e -KILL -x "ferry-(vm|gate|drbd)" && break; sleep 0.2; done'
+		pkill -e -KILL -x "ferry-(vm|gate|drbd)" && exit; sleep 0.2; done; exit 3'
+	[ $? = 3 ] || for name in $GUESTS; do may_boot "$name"; done
 }
 
 fault_qemu() {
@@ -216,11 +216,12 @@ convert_again() {
 	convert "$home" "$guest"
 }
 
+nodes_running() { nodes_printing "$NODES" "guest=$1," 'ps -o args= -C qemu-system-x86; true'; }
+
 # is_healthy: by Pacemaker's and DRBD's own tools
 is_healthy() {
 	for name in $GUESTS; do
-		prints_exactly "$(ledger_node "$name")" nodes_printing "$NODES" "guest=$name," \
-			'ps -o args= -C qemu-system-x86; true' || return
+		prints_exactly "$(ledger_node "$name")" nodes_running "$name" || return
 	done
 	[ "$(admin 'crm_mon -1r --output-as=xml' | xmllint --xpath '
 		count(//nodes/node[@online="true" and @standby="false"]) = 2 and
@@ -265,10 +266,14 @@ disturb() {
 		fi
 		revive
 	fi
-	wait $verb_pid || [ "$fault" != none ] || { echo "the command has failed"; return 1; }
+	wait $verb_pid
+	verb_code=$?
+	[ $verb_code = 0 ] || [ "$fault" != none ] || { echo "the command has failed"; return 1; }
 	[ "$fault" != full_disk ] || mend_full_disk
 	wait_dc_idle 180 || return 1
 	[ "$fault" = full_disk ] || call "mend_$fault"
+	[ "$fault:$verb" != none:stop ] || prints_nothing nodes_running "$guest" ||
+		{ echo "$guest has not stopped"; return 1; }
 	call "finish_$verb"
 }
 
@@ -302,14 +307,16 @@ has_rewound() {
 		cut -d' ' -f2)" -le "$last" ] && [ "$(ledger_boot "$guest")" != "$boot" ]
 }
 
-# has_had_effect: the verb has done what can be seen from outside, unless a fault was in its way
+# has_had_effect: a verb that has succeeded has done what can be seen from outside. A fault can undo
+# a migration, or hide a restore behind another boot.
 has_had_effect() {
+	[ "$verb_code" = 0 ] || return 0
 	case $fault:$verb in
 	none:migrate | none:move | none:standby) [ "$(ledger_node "$guest")" != "$home" ] ;;
-	none:restart) [ "$(ledger_boot "$guest")" != "$boot" ] ;;
+	*:restart) [ "$(ledger_boot "$guest")" != "$boot" ] ;;
 	none:restore) has_rewound ;;
-	none:grow | none:disk) now=$(disks_of "$guest") && [ "${now:?}" != "${disks:?}" ] ;;
-	none:edit) on "$home" "virsh desc --title $guest | grep -x 'step $step'" ;;
+	*:grow | *:disk) now=$(disks_of "$guest") && [ "${now:?}" != "${disks:?}" ] ;;
+	*:edit) on "$(ledger_node "$guest")" "virsh desc --title $guest | grep -x 'step $step'" ;;
 	esac || { echo "$verb has had no effect"; return 1; }
 }
 
