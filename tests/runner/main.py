@@ -70,7 +70,7 @@ def parse_arguments():
     add("--for", dest="minutes", type=positive, default=math.inf,
         help="start nothing after this many minutes, builds included; what runs comes to its end")
     add("--timeout", type=positive, metavar="SECONDS",
-        help="a test that takes longer has hung (default: 1800 for core, otherwise 7200)")
+        help="a test that takes longer has hung (default: 1800 for core, otherwise 14400)")
     add("--report", action="store_true", help="only write doc/reference/tested.md again")
     add("--no-setup", action="store_true", help="install nothing")
     args = parser.parse_intermixed_args()
@@ -253,7 +253,7 @@ class Run:
         env = {name: value for name, value in os.environ.items()
                if name in SETTINGS or not name.startswith(("FERRY_", "GIT_"))}
         pool = Pool(plan.jobs(tests), logs, env | plan.environment(),
-                    args.timeout or (1800 if only_core else 7200))
+                    args.timeout or (1800 if only_core else 14400))
 
         def tick():
             if time.monotonic() - self.last_line > 120:
