@@ -71,6 +71,7 @@ static const struct node_op *const operations[] = {
 	&adopt_op_switch,
 	&disk_op_inspect,
 	&disk_op_step,
+	&disk_op_recover,
 	&purge_op,
 	&edit_op_apply,
 	&move_op_discard,

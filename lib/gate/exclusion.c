@@ -8,6 +8,7 @@
 
 #include "lib/drbd/drbd.h"
 #include "lib/util/log.h"
+#include "lib/util/run.h"
 #include "lib/util/statefile.h"
 
 #define POLL_MS 50
@@ -16,19 +17,28 @@ static const struct statefile volumes_file = { STATEFILE_LOCK, ".volumes", name_
 static const struct statefile changing_file = { STATEFILE_LOCK, ".changing", name_valid };
 static const struct statefile export_file = { STATEFILE_LOCK, ".export", name_valid };
 
-int volumes_lock(const char *resource, int volume, struct ferry_deadline deadline,
-		 struct ferry_error *err)
+int volumes_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	ferry_autoclose int fd = statefile_lock(&volumes_file, resource, LOCK_EX, deadline, err);
-	g_autofree char *number = g_strdup_printf("%d", volume);
-	int r;
+	const int fd = statefile_lock(&volumes_file, resource, LOCK_EX, deadline, err);
 
 	if (fd == -EWOULDBLOCK)
 		return error_fail(err, EBUSY,
 				  "%s: an action of the cluster has not ended; see crm_mon",
 				  resource);
-	r = fd < 0 ? fd : statefile_write(&changing_file, resource, number, err);
-	return r < 0 ? r : take_fd(&fd);
+	return fd;
+}
+
+int volumes_begin_change(const char *resource, int volume, const char *recovery,
+			 struct ferry_error *err)
+{
+	g_autofree char *text = g_strdup_printf("%d\n%s", volume, recovery);
+
+	return statefile_write(&changing_file, resource, text, err);
+}
+
+int volumes_end_change(const char *resource, struct ferry_error *err)
+{
+	return statefile_remove(&changing_file, resource, err);
 }
 
 int volumes_find_changing(const char *resource)
@@ -39,9 +49,37 @@ int volumes_find_changing(const char *resource)
 										  : -1;
 }
 
+static int run_recovery(const char *resource, const char *request, struct ferry_deadline deadline)
+{
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r;
+
+	log_warning("%s: ferry disk has died while it changed a volume; cleaning up", resource);
+	trace_event("volume-recovery", "%s", resource);
+	r = call_or_warn(run_with_input, ARGV((FERRY_SBINDIR "/ferry"), "node"), request, deadline,
+			 &result);
+	if (r == 0 && statefile_exists(&changing_file, resource))
+		log_warning("%s: the cleanup has failed: %s%s", resource, g_strchomp(result.out),
+			    result.err);
+	return r;
+}
+
 int volumes_share(const char *resource, struct ferry_deadline deadline)
 {
-	return statefile_lock(&volumes_file, resource, LOCK_SH, deadline_half(deadline), NULL);
+	const struct ferry_deadline half = deadline_half(deadline);
+	int fd = statefile_lock(&volumes_file, resource, LOCK_SH, half, NULL);
+	g_autofree char *text = NULL;
+	const char *request;
+
+	if (fd < 0 || statefile_read(&changing_file, resource, &text, NULL, NULL) < 0)
+		return fd;
+	request = strchr(text, '{');
+	if (!request)
+		return fd;
+	volumes_unlock(&fd);
+	if (run_recovery(resource, request, half) == -ETIMEDOUT)
+		return -EWOULDBLOCK;
+	return statefile_lock(&volumes_file, resource, LOCK_SH, half, NULL);
 }
 
 void volumes_unlock(int *fd)

@@ -12,19 +12,27 @@
 #include "lib/util/error.h"
 
 /*
- * In a command: make the agents wait, for a change that takes a few seconds at most. VOLUME is the
- * number of the one that changes, or -1. Returns a descriptor for volumes_unlock(), or -errno.
+ * In a command: make the agents wait, for a change that takes a few seconds at most. Returns a
+ * descriptor for volumes_unlock(), or -errno.
  */
-int volumes_lock(const char *resource, int volume, struct ferry_deadline deadline,
-		 struct ferry_error *err);
+int volumes_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * In an action that ends at DEADLINE: wait for such a change, and keep others out. The result is
- * -EWOULDBLOCK if the change goes on, or another -errno; the action goes ahead anyway.
+ * Under that lock: enclose a change during which VOLUME may be incomplete. If the process dies in
+ * between, the next action passes the request RECOVERY to "ferry node". Both return 0 or -errno.
+ */
+int volumes_begin_change(const char *resource, int volume, const char *recovery,
+			 struct ferry_error *err);
+int volumes_end_change(const char *resource, struct ferry_error *err);
+
+/*
+ * In an action that ends at DEADLINE: wait for such a change or its recovery, and keep others out.
+ * The result is -EWOULDBLOCK if the change goes on, or another -errno; the action goes ahead
+ * anyway.
  */
 int volumes_share(const char *resource, struct ferry_deadline deadline);
 
-/* After -EWOULDBLOCK: returns the number of the volume that is changing, or -1. */
+/* Returns the number of the volume whose change has begun and not ended, or -1. */
 int volumes_find_changing(const char *resource);
 
 /* Release either lock, also in the processes that have inherited it. *FD may be negative. */

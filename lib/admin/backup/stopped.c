@@ -54,7 +54,7 @@ static int claim(struct devices *devices, struct ferry_error *err)
 {
 	const struct export_request *request = devices->request;
 	const struct ferry_deadline deadline = deadline_in(STEP_MS);
-	volumes_autounlock int lock = volumes_lock(request->resource, -1, deadline, err);
+	volumes_autounlock int lock = volumes_lock(request->resource, deadline, err);
 	struct drbd_state state;
 	struct drbd_conf conf;
 	int r = lock < 0 ? lock : drbd_get_state(request->resource, deadline, &state, err);

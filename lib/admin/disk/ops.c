@@ -3,7 +3,6 @@
 #include "lib/admin/disk/ops.h"
 
 #include <errno.h>
-#include <sys/prctl.h>
 
 #include "lib/admin/disk/change.h"
 #include "lib/admin/disk/ops_priv.h"
@@ -14,6 +13,7 @@
 #include "lib/drbd/files.h"
 #include "lib/gate/exclusion.h"
 #include "lib/util/detach.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/resource/migration_file.h"
 
@@ -143,31 +143,42 @@ static const struct node_step *find_step(const char *name)
 	return NULL;
 }
 
-static int run_locked(struct step_context *ctx, struct ferry_error *err)
+static int run_atomic(struct step_context *ctx, struct ferry_error *err)
 {
+	const struct disk_change *change = &ctx->change;
+	json_auto struct json_object *args = disk_change_to_json(change);
+	g_autofree char *recovery = node_format_request(&disk_op_recover, args);
+	volumes_autounlock int lock = volumes_lock(change->resource, ctx->deadline, err);
+	int r = lock < 0 ? lock : step_refresh(ctx, err);
+
+	/* A handoff changes roles and gates outside the agents' actions. */
+	if (r == 0)
+		r = step_require_idle(ctx, err);
+	if (r == 0)
+		r = volumes_begin_change(change->resource, (int)change->volume, recovery, err);
+	if (r < 0)
+		return r;
+	r = ctx->step->run(ctx, err);
+	call_or_warn(volumes_end_change, change->resource);
+	return r;
+}
+
+/* For detach_run(), or with a NULL SELF. */
+static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
+{
+	struct step_context *ctx = arg;
 	ferry_autoclose int lock =
 		statefile_lock(&step_lock, ctx->change.resource, LOCK_EX, ctx->deadline, err);
-	volumes_autounlock int volumes_fd = -1;
-	int r = lock;
+	int r;
 
-	if (r >= 0 && ctx->step->is_atomic)
-		r = volumes_fd = volumes_lock(ctx->change.resource, (int)ctx->change.volume,
-					      ctx->deadline, err);
-	if (r >= 0)
-		r = step_refresh(ctx, err);
-	/* A handoff changes roles and gates outside the agents' actions. */
-	if (r == 0 && ctx->step->is_atomic)
-		r = step_require_idle(ctx, err);
+	if (lock < 0)
+		return lock;
+	if (ctx->step->is_atomic)
+		return run_atomic(ctx, err);
+	r = step_refresh(ctx, err);
 	if (r < 0)
 		return r;
 	return ctx->step->run(ctx, err);
-}
-
-/* Whoever kills every ferry means the command. Half a volume would make the agents fail. */
-static int run_detached(void *arg, struct detached *self, struct ferry_error *err)
-{
-	prctl(PR_SET_NAME, "disk-step");
-	return run_locked(arg, err);
 }
 
 static int run_step(struct json_object *args, struct json_object *reply,
@@ -181,7 +192,68 @@ static int run_step(struct json_object *args, struct json_object *reply,
 	ctx.step = find_step(json_get_string(args, "step"));
 	if (!ctx.step)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid step");
-	return ctx.step->is_atomic ? detach_run(run_detached, &ctx, err) : run_locked(&ctx, err);
+	return ctx.step->is_atomic ? detach_run(run_locked, &ctx, err)
+				   : run_locked(&ctx, NULL, err);
 }
 
 const struct node_op disk_op_step = { "disk-step", run_step };
+
+/* Remove a volume that was half added or half removed, or finish extending the gates. */
+static int recover_volume(struct step_context *ctx, struct ferry_error *err)
+{
+	const struct disk_change *change = &ctx->change;
+	json_auto struct json_object *journal = NULL;
+	int r = job_read_journal(&vm_disk_journal, change->domain, &journal, err);
+
+	if (r == -ENOENT)
+		return error_ignore(err);
+	if (r == 0)
+		r = step_refresh(ctx, err);
+	if (r < 0 || !g_str_equal(json_get_string(journal, "id"), change->id))
+		return r;
+	if (change->action == DISK_GROW) {
+		r = step_require_idle(ctx, err);
+		return r < 0 ? r : find_step("gates")->run(ctx, err);
+	}
+	/* Unless the nodes may be uneven, each has the whole volume. */
+	if (!json_get_bool(journal, "uneven"))
+		return 0;
+	/* Only the journal proves that the volume is not yet the guest's, or no longer. */
+	if (json_get_bool(journal, "committed") != (change->action == DISK_REMOVE))
+		return 0;
+	return find_step("detach")->run(ctx, err);
+}
+
+/* The lock of the volumes excludes the atomic steps. An agent cannot wait for the others. */
+static int recover_locked(void *arg, struct detached *self, struct ferry_error *err)
+{
+	struct step_context *ctx = arg;
+	const char *resource = ctx->change.resource;
+	volumes_autounlock int lock = -1;
+	int r;
+
+	do {
+		error_clear(err);
+		lock = volumes_lock(resource, deadline_in(0), err);
+		/* Another action or a continued command may have been faster. */
+		if (volumes_find_changing(resource) != (int)ctx->change.volume)
+			return error_ignore(err);
+	} while (lock == -EBUSY && deadline_retry(ctx->deadline, STEP_POLL_MS));
+	r = lock < 0 ? lock : recover_volume(ctx, err);
+	if (r < 0)
+		return r;
+	return volumes_end_change(resource, err);
+}
+
+static int recover(struct json_object *args, struct json_object *reply,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct step_context ctx = { .args = args, .reply = reply, .deadline = deadline };
+	const int r = disk_change_from_json(args, &ctx.change, err);
+
+	if (r < 0)
+		return r;
+	return detach_run(recover_locked, &ctx, err);
+}
+
+const struct node_op disk_op_recover = { "disk-recover", recover };

@@ -26,3 +26,6 @@ extern const struct node_op disk_op_inspect;
  * replies with "more" and how much is "done", and is called again with that.
  */
 extern const struct node_op disk_op_step;
+
+/* Clean up after an atomic step that has died. An agent calls it, with that step's change. */
+extern const struct node_op disk_op_recover;

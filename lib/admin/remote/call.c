@@ -110,6 +110,15 @@ char **node_ssh_command(const char *node, const char *const *options, const char
 	return g_strv_builder_end(builder);
 }
 
+char *node_format_request(const struct node_op *op, struct json_object *args)
+{
+	struct json_object *request =
+		JSON_STRINGS({ "version", PACKAGE_VERSION }, { "operation", op->name });
+
+	json_add(request, "arguments", json_object_get(args));
+	return json_write_line(request);
+}
+
 static int call_remote(const char *node, const struct node_op *op, struct json_object *args,
 		       struct ferry_deadline deadline, struct json_object **ret_reply,
 		       struct ferry_error *err)
@@ -120,15 +129,11 @@ static int call_remote(const char *node, const struct node_op *op, struct json_o
 		node_ssh_command(node, control_option[0] ? options : (const char *const[]){ NULL },
 				 "node");
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
-	struct json_object *request;
-	g_autofree char *text = NULL;
+	g_autofree char *text = node_format_request(op, args);
 	int r;
 
 	if (!name_valid(node))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "not a valid node name");
-	request = JSON_STRINGS({ "version", PACKAGE_VERSION }, { "operation", op->name });
-	json_add(request, "arguments", json_object_get(args));
-	text = json_write_line(request);
 	r = run_with_input((const char *const *)argv, text, deadline, &result, err);
 	if (r < 0)
 		return r;

@@ -61,3 +61,6 @@ void node_call_all(struct node_result *results, size_t count, const struct node_
  */
 char *node_serve(const struct node_op *const *ops, const char *request, size_t len,
 		 const char *connection);
+
+/* Returns the line that makes "ferry node" run OP with ARGS. The caller frees it. */
+char *node_format_request(const struct node_op *op, struct json_object *args);

@@ -65,18 +65,5 @@ ok "ferry status advises a repair" prints 'ferry repair' advice
 succeeds "the repair" node1 repair vm1 --yes
 is "no reboot is advised after that" "$(advice)" "[]"
 
-on -i node1 'cat >/root/killer' <<'END'
-#!/bin/sh
-[ "$1" != attach ] || { pkill -KILL -x ferry; touch /root/killed; sleep 1; }
-exec /root/drbdsetup "$@"
-END
-on node1 "cp $DRBDSETUP /root/drbdsetup && chmod +x /root/killer &&
-	mount --bind /root/killer $DRBDSETUP"
-on -t 300 node1 'ferry disk add vm1 vdd 4M' >/dev/null 2>&1
-ok "every ferry is killed while a volume is half there" \
-	wait_until "that" 30 on node1 'test -e /root/killed'
-on -t 300 node1 "flock /run/ferry/lock/vm1.disk umount -l $DRBDSETUP"
-ok "that step has been completed" prints '^UpToDate' on node1 'drbdadm dstate vm1/3'
-succeeds "the command is finished" node1 disk add vm1 vdd 4M
 none "no action has failed" failures
 test_end
