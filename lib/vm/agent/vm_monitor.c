@@ -345,13 +345,25 @@ static void record_unannounced_arrival(struct vm_ctx *vm, const struct domstatus
 			     deadline_half(vm->opts->deadline));
 }
 
-/* For bounded(). The job's scratch files would grow until the guest's writes fail. */
-static int abort_backup(void *arg, void *reply, struct ferry_error *err)
+/*
+ * For bounded(): clean up after a backup whose command has died. Its job's scratch files would grow
+ * until the guest's writes fail.
+ */
+static int clean_up_backup(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
-	const int r = vm_ctx_connect(vm, err);
+	struct domstatus status;
+	const bool active = virt_status_active(vm->domain, &status);
+	ferry_autoclose int lock = -1;
+	int r;
 
+	if (!(active && vm_backup_is_ours(&status)) && !vm_backup_blocks_definition(vm->domain))
+		return 0;
+	lock = vm_backup_lock(vm->domain, deadline_in(0), NULL);
+	if (lock < 0)
+		return 0;
 	log_warning("%s: aborting a backup whose command has died", vm->domain);
+	r = active ? vm_ctx_connect(vm, err) : 0;
 	if (r == 0)
 		vm_backup_abort(vm->dom, vm->domain, vm->opts->deadline);
 	return r;
@@ -374,9 +386,6 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 {
 	struct domstatus status;
 	bool active;
-
-	if (!vm_backup_is_locked(vm->domain))
-		vm_backup_unblock_definition(vm->domain);
 
 	/*
 	 * To revert to a snapshot, or to reboot a Xen guest, libvirt replaces the instance, perhaps
@@ -411,9 +420,6 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 		vm_identity_record(vm);
 		vm_overlay_watch(vm);
 		vm_firmware_protect(vm, &status);
-		if (vm_backup_is_ours(&status) && !vm_backup_is_locked(vm->domain))
-			call_or_warn(bounded, "aborting a backup", abort_backup, vm, NULL, 0,
-				     deadline_half(vm->opts->deadline));
 	}
 	if (active && result->code == OCF_SUCCESS && status.state == VIRT_RUNNING &&
 	    !vm->opts->probe)
@@ -447,6 +453,11 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 		/* A node that has crashed gets no stop, so its probe keeps the firmware files. */
 		if (r == 0 && opts->probe && result.code == OCF_NOT_RUNNING)
 			vm_firmware_keep(&vm);
+		if (r == 0 && (opts->probe || vm_backup_has_run(vm.domain)))
+			call_or_warn(bounded, "cleaning up after a backup", clean_up_backup, &vm,
+				     NULL, 0,
+				     deadline_min(deadline_half(opts->deadline),
+						  RECOVER_TIMEOUT_MS));
 	} else if (r == -EEXIST || (vm.config_error.code && !vm.xml)) {
 		log_warning("%s", cause.text); /* not running; a start will report the error */
 		r = 0;

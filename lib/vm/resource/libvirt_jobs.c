@@ -7,6 +7,7 @@
 
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/resource/migration_file.h"
@@ -41,53 +42,68 @@ static char *get_draft_path(const char *name)
 	return g_strdup_printf("%s/%s.xml.new", hypervisor_get()->config_dir, name);
 }
 
-static void block_definition(struct virt_dom *dom, const char *name)
+static int block_definition(struct virt_dom *dom, const char *name, struct ferry_error *err)
 {
 	g_autofree char *path = get_draft_path(name);
 	struct virt_info info;
+	int r = virt_get_info(dom, &info, err);
 
-	if (virt_get_info(dom, &info, NULL) == 0 && info.persistent)
-		return;
-	if (mkdir(path, 0700) < 0 && !g_file_test(path, G_FILE_TEST_IS_DIR))
-		log_warning("cannot create %s, so libvirt may write a former definition", path);
+	if (r < 0 || info.persistent || g_file_test(path, G_FILE_TEST_IS_DIR))
+		return r;
+	if (access(path, F_OK) == 0)
+		r = io_set_aside_if_present(path, err);
+	if (r < 0)
+		return r;
+	/* On a read-only file system, libvirt cannot write either. */
+	if (mkdir(path, 0700) < 0 && errno != EROFS)
+		return error_errno(err, errno, "cannot create %s", path);
+	return 0;
 }
 
-void vm_backup_unblock_definition(const char *name)
+bool vm_backup_blocks_definition(const char *name)
 {
 	g_autofree char *path = get_draft_path(name);
 
-	if (g_file_test(path, G_FILE_TEST_IS_DIR))
-		rmdir(path);
+	return g_file_test(path, G_FILE_TEST_IS_DIR);
 }
 
 int vm_backup_begin(struct virt_dom *dom, const char *name, const char *xml,
 		    struct ferry_error *err)
 {
-	int r;
+	int r = block_definition(dom, name, err);
 
-	/* The scratch files are formatted by block jobs. */
-	block_definition(dom, name);
+	if (r < 0)
+		return r;
 	r = virt_backup_begin(dom, xml, err);
 	trace_event("backup-job-begun", "%s", name);
-	vm_backup_unblock_definition(name);
 	return r;
+}
+
+static bool has_backup_job(const char *name, struct domstatus *status)
+{
+	return virt_status_active(name, status) && status->job == VIRT_JOB_BACKUP;
 }
 
 void vm_backup_abort(struct virt_dom *dom, const char *name, struct ferry_deadline deadline)
 {
+	g_autofree char *path = get_draft_path(name);
 	struct domstatus status;
 
-	if (!dom || !virt_status_active(name, &status) || !vm_backup_is_ours(&status))
+	if (dom && virt_status_active(name, &status) && vm_backup_is_ours(&status)) {
+		/* The domain may have been undefined since the job began. */
+		call_or_warn(block_definition, dom, name);
+		virt_abort_job(dom);
+		/* libvirt removes the socket first, and the scratch files last. */
+		while (has_backup_job(name, &status) && deadline_retry(deadline, ABORT_POLL_MS))
+			continue;
+	}
+	if (!vm_backup_blocks_definition(name))
 		return;
-	block_definition(dom, name);
-	virt_abort_job(dom);
-	/* libvirt removes the socket first, and the scratch files last. */
-	while (virt_status_active(name, &status) && status.job == VIRT_JOB_BACKUP &&
-	       deadline_retry(deadline, ABORT_POLL_MS))
-		continue;
-	/* This query waits until libvirtd has finished with the end of the block job. */
-	virt_job_active(dom, NULL);
-	vm_backup_unblock_definition(name);
+	/* The query waits until libvirtd has finished with the end of the block job. */
+	if (virt_status_active(name, &status) &&
+	    (!dom || status.job == VIRT_JOB_BACKUP || virt_job_active(dom, NULL) != 0))
+		return;
+	rmdir(path);
 }
 
 int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct ferry_error *err)
@@ -98,6 +114,11 @@ int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct fe
 		return error_fail(err, EBUSY, "%s: an earlier backup has not ended yet; try again",
 				  domain);
 	return fd;
+}
+
+bool vm_backup_has_run(const char *domain)
+{
+	return statefile_exists(&backup_lock, domain);
 }
 
 bool vm_backup_is_locked(const char *domain)

@@ -36,15 +36,18 @@ bool vm_backup_is_ours(const struct domstatus *status);
  *
  * A domain that was undefined while it ran, as in a conversion, keeps its former definition in
  * libvirtd's memory. At the end of any block job, libvirt writes that to NAME.xml again, even if
- * this is now a resource's config (qemuDomainSaveConfig() in its src/qemu). So both functions
- * block that file while they run.
+ * this is now a resource's config (qemuDomainSaveConfig() in its src/qemu). So that file is
+ * blocked from before the job's beginning until a call of vm_backup_abort() has seen its end.
  */
 int vm_backup_begin(struct virt_dom *dom, const char *name, const char *xml,
 		    struct ferry_error *err);
 void vm_backup_abort(struct virt_dom *dom, const char *name, struct ferry_deadline deadline);
 
-/* Let libvirt define the domain NAME again, after a process has died in one of those. */
-void vm_backup_unblock_definition(const char *name);
+/* Whether that file is still blocked, so that libvirt cannot define the domain NAME. */
+bool vm_backup_blocks_definition(const char *name);
+
+/* Whether a backup of DOMAIN has begun on this node since it was booted. */
+bool vm_backup_has_run(const char *domain);
 
 /* Returns a descriptor that holds the lock, or -errno. */
 int vm_backup_lock(const char *domain, struct ferry_deadline deadline, struct ferry_error *err);

@@ -31,8 +31,22 @@ ok "it has not defined the guest again" on node1 "test ! -e $OWN"
 
 # An adopted guest's config is often that file.
 on node1 "cp /etc/ferry/vm1.xml $OWN"
-succeeds "another backup" node1 backup vm1 /var/backups
+on node1 "echo draft >$OWN.new"
+succeeds "another backup, although libvirt has left a draft" node1 backup vm1 /var/backups
 ok "it has not replaced a file of that name" on node1 "cmp /etc/ferry/vm1.xml $OWN"
+ok "the draft has been set aside" on node1 "grep draft $OWN.new.unused"
+inject node1 ferry export-begin stop
+on -t 300 node1 'ferry backup vm1 /var/backups' >/dev/null 2>&1 &
+backup=$!
+must "a backup has its job" wait_until "that" 120 injected node1 ferry export-begin
+ok "an administrator aborts that" on node1 'virsh domjobabort vm1'
+continue_helper node1 ferry
+wait "$backup"
+ok "that has not replaced the file either" on node1 "cmp /etc/ferry/vm1.xml $OWN"
+on node2 "mkdir $OWN.new && crm_resource --refresh -r vm1 -N node2" >/dev/null
+ok "a probe removes what a power loss would leave" \
+	wait_until "that" 120 on node2 "test ! -e $OWN.new"
+wait_cluster_idle
 inject node1 ferry backup-job-begun
 on -t 300 node1 'ferry backup vm1 /var/backups' >/dev/null 2>&1
 ok "a backup is killed while its job begins" injected node1 ferry backup-job-begun
