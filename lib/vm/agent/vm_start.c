@@ -332,20 +332,25 @@ static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_
  */
 struct guard {
 	struct vm_ctx *vm;
-	int pipe[2]; /* the last byte says whether the start has a domain that is not yet resumed */
+	int pipe[2]; /* carries a byte for each enum guard_message */
+};
+
+enum guard_message {
+	GUARD_ARM, /* the start may have a domain that is not yet resumed */
+	GUARD_DISARM,
+	GUARD_IMAGES_CHECKED,
 };
 
 /*
  * Destroy a domain that has never run. QEMU writes to a qcow2 image with bitmaps when it opens and
- * closes it. The restore has checked the images, so the next one need only look for later
- * changes.
+ * closes it. So if this start has CHECKED the images, the next one looks only for later changes.
  */
-static int destroy_unused(struct vm_ctx *vm, struct ferry_error *err)
+static int destroy_unused(struct vm_ctx *vm, bool checked, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *restored = NULL;
 	int r;
 
-	if (vm->info.meta.state == RUN_META_HELD)
+	if (checked && vm->info.meta.state == RUN_META_HELD)
 		virt_get_live_def(vm->dom, &restored, NULL);
 	r = guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	if (r < 0 || !restored)
@@ -363,14 +368,19 @@ static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
 	ferry_autoclose int lock =
 		statefile_lock(&guard_lock, vm->domain, LOCK_SH, opts.deadline, NULL);
 	struct owner_record owner;
-	bool armed = false, found = false;
+	bool armed = false, checked = false, found = false;
+	uint8_t message;
 	enum verdict verdict;
 
 	close(guard->pipe[1]);
 	detach_succeed(self);
 	/* The pipe is closed when the start ends, however it ends. */
-	while (TEMP_FAILURE_RETRY(read(guard->pipe[0], &armed, sizeof armed)) > 0)
-		;
+	while (TEMP_FAILURE_RETRY(read(guard->pipe[0], &message, sizeof message)) > 0) {
+		if (message == GUARD_IMAGES_CHECKED)
+			checked = true;
+		else
+			armed = message == GUARD_ARM;
+	}
 	if (!armed)
 		return 0;
 
@@ -392,20 +402,32 @@ static int guard_main(void *arg, struct detached *self, struct ferry_error *err)
 		if (verdict != VERDICT_RUN_ORIGINAL && verdict != VERDICT_BOOT)
 			return 0;
 	}
-	return destroy_unused(vm, err);
+	return destroy_unused(vm, checked, err);
+}
+
+static void guard_send(const struct guard *guard, uint8_t message)
+{
+	if (guard->pipe[1] >= 0)
+		io_write_all(guard->pipe[1], &message, sizeof message);
+}
+
+static void guard_note_images_checked(void *guard)
+{
+	guard_send(guard, GUARD_IMAGES_CHECKED);
 }
 
 static int guard_begin(struct guard *guard, struct ferry_error *err)
 {
 	if (pipe2(guard->pipe, O_CLOEXEC) < 0)
 		return error_errno(err, errno, "pipe");
+	guard->vm->on_images_checked = guard_note_images_checked;
+	guard->vm->on_images_checked_arg = guard;
 	return detach_run(guard_main, guard, err);
 }
 
 static void guard_arm(const struct guard *guard, bool armed)
 {
-	if (guard->pipe[1] >= 0)
-		io_write_all(guard->pipe[1], &armed, sizeof armed);
+	guard_send(guard, armed ? GUARD_ARM : GUARD_DISARM);
 }
 
 static void guard_end(struct guard *guard)

@@ -188,8 +188,11 @@ static int check_images(const struct vm_ctx *vm, const struct store *store,
 	if (r < 0)
 		return r;
 	check.def = saved;
-	return record_error(bounded("examining the images", check_images_in_child, &check, NULL, 0,
-				    vm->opts->deadline, err));
+	r = bounded("examining the images", check_images_in_child, &check, NULL, 0,
+		    vm->opts->deadline, err);
+	if (r == 0 && vm->on_images_checked)
+		vm->on_images_checked(vm->on_images_checked_arg);
+	return record_error(r);
 }
 
 /*

@@ -79,6 +79,10 @@ struct vm_ctx {
 	struct ferry_deadline connect_deadline; /* for libvirtd to come up; default: no wait */
 	struct ferry_deadline shutdown_deadline; /* after this, a stop destroys the guest */
 
+	/* If set, a restore calls it when it has found the images unchanged since the save. */
+	void (*on_images_checked)(void *arg);
+	void *on_images_checked_arg;
+
 	/* Set by vm_ctx_connect(). */
 	struct virt_conn *conn;
 	struct virt_dom *dom; /* NULL: no such domain */

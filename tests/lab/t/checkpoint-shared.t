@@ -258,14 +258,28 @@ on "$at" 'cp -a /srv/shared /srv/local && mount --bind /srv/local /srv/shared'
 on "$at" 'touch -d "1 minute ago" /srv/shared/vm3.img*'
 ok "a checkpoint is refused if that image is newer" refused "$at" "extra.qcow2 has been"
 on "$at" "touch -r /srv/shared/vm3.img $EXTRA"
-inject "$at" ferry-vm restored
-start "$at" >/dev/null 2>&1
-ok "a start is killed after the restore" injected "$at" ferry-vm restored
+inject "$at" ferry-vm restored stop
+start "$at" >/dev/null 2>&1 &
+ok "a start is killed after the restore" wait_until "that" 120 on "$at" \
+	'pgrep -r T -x ferry-vm && virsh dumpxml vm3 >/root/held.xml &&
+	pkill -KILL -r T -x ferry-vm'
+wait $!
 ok "its QEMU is destroyed" wait_until "that" 60 shared_runs_on ""
 ok "it has written to the image" on "$at" "test $EXTRA -nt /srv/shared/vm3.img"
 since=$(now_ms)
 ok "that does not prevent the next start" start "$at"
 ok "it has restored the guest" traced "$since" "$at ferry-vm start restored"
+
+ok "the guest is saved again" save "$at"
+on "$at" 'touch -d "1 minute ago" /srv/shared/vm3.img*'
+inject "$at" ferry-vm locate stop
+start "$at" >/dev/null 2>&1 &
+wait_until "the start" 120 injected "$at" ferry-vm locate
+ok "somebody creates a held domain during a start" on "$at" 'virsh create --paused /root/held.xml'
+continue_helper "$at" ferry-vm
+wait $!
+ok "that domain is destroyed" wait_until "that" 60 shared_runs_on ""
+ok "the modified image is still refused" refused "$at" "extra.qcow2 has been"
 
 on "$at" "ferry-vm stop $(vm "$at") --stop-mode destroy; umount /srv/shared"
 delete_owner_record
