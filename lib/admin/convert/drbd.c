@@ -348,9 +348,15 @@ int create_on_peers(const struct conversion *conv, struct ferry_deadline deadlin
 		    struct ferry_error *err)
 {
 	json_auto struct json_object *replica = replica_to_json(&conv->replica);
+	const bool in_use = conversion_switched(conv) > 0 || conv->configured;
+	struct drbd_state state;
 	int r = 0;
 
-	json_add_bool(replica, "existing", conversion_switched(conv) > 0 || conv->configured);
+	json_add_bool(replica, "in_use", in_use);
+	/* An empty replica would vouch for a local disk that the lost one knew to be outdated. */
+	if (in_use && (drbd_get_state(conv->resource, deadline, &state, NULL) < 0 ||
+		       state.role != DRBD_PRIMARY))
+		json_add_bool(replica, "existing", true);
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
 		r = node_call(conv->peers[i], &replica_op_create, replica, deadline, NULL, err);
 	return r;

@@ -35,6 +35,9 @@ static char *drbd_file(const char *resource)
 	return g_strdup_printf(DRBD_DIR "/%s.res", resource);
 }
 
+/* This file exists while the volumes are being created, and so proves that they have no data. */
+static const struct statefile creating = { STATEFILE_LIB "/creating", "", nonce_valid };
+
 /* Inspection */
 
 static void mark_used(struct json_object *used, const char *kind, const char *value)
@@ -309,8 +312,9 @@ static int check_not_shared(const char *lv, struct ferry_deadline deadline, stru
 			 lv, creator[0]);
 }
 
-static int create_volumes(const struct replica *replica, struct ferry_deadline deadline,
-			  struct ferry_error *err)
+/* With IN_USE, the guest has written to DRBD, so volumes that exist may have the newest data. */
+static int create_volumes(const struct replica *replica, bool in_use,
+			  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_auto(GStrv) existing = NULL;
 	int r;
@@ -321,16 +325,25 @@ static int create_volumes(const struct replica *replica, struct ferry_deadline d
 	r = lvm_list_tagged(replica->id, deadline, &existing, err);
 	if (r == 0 && existing[0])
 		r = check_not_shared(existing[0], deadline, err);
+	if (r < 0)
+		return r;
+	if (in_use && existing[0] && !statefile_exists(&creating, replica->id))
+		return error_fail(err, ENOENT,
+				  DRBD_DIR "/%s.res is missing; copy it from the guest's node",
+				  replica->resource);
+	r = statefile_write(&creating, replica->id, replica->resource, err);
 	for (unsigned int i = 0; r == 0 && i < replica->nvolumes; i++)
 		r = create_volume(replica, i, existing, deadline, err);
-	return r;
+	if (r < 0)
+		return r;
+	return statefile_remove(&creating, replica->id, err);
 }
 
 /*
  * Create the volumes, and then DRBD's file at PATH. Once that file exists the volumes may have
  * data, so a repeated call must not format them again.
  */
-static int create_replica(const struct replica *replica, const char *path,
+static int create_replica(const struct replica *replica, const char *path, bool in_use,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *text = replica_format_config(replica, drbd_module_major());
@@ -344,10 +357,10 @@ static int create_replica(const struct replica *replica, const char *path,
 	r = check_still_free(replica, path, deadline, err);
 	if (r < 0)
 		return r;
-	r = gate_forget_sizes(replica->resource, err);
+	r = create_volumes(replica, in_use, deadline, err);
 	if (r < 0)
 		return r;
-	r = create_volumes(replica, deadline, err);
+	r = gate_forget_sizes(replica->resource, err);
 	if (r < 0)
 		return r;
 	return file_error(path, io_replace_file(path, text, strlen(text), 0600), err);
@@ -371,7 +384,7 @@ static int create(struct json_object *args, struct json_object *reply,
 		return r;
 	path = drbd_file(replica.resource);
 	if (!json_get_bool(args, "existing"))
-		r = create_replica(&replica, path, deadline, err);
+		r = create_replica(&replica, path, json_get_bool(args, "in_use"), deadline, err);
 	else if (!io_file_contains(path, RUN_OUTPUT_MAX, replica.id))
 		r = error_fail(err, ENOENT,
 			       "%s is missing or has been replaced; copy it from the guest's node",
@@ -454,6 +467,7 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 		if (r < 0)
 			return r;
 	}
+	call_or_warn(statefile_remove, &creating, id);
 	/* A tiebreaker need not have LVM. */
 	if (!run_is_installed("lvs"))
 		return 0;

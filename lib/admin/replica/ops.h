@@ -17,6 +17,7 @@ extern const struct node_op replica_op_inspect;
 /*
  * Create the logical volumes and the DRBD resource of a struct replica, and bring it up. With
  * "existing", the volumes may have data, so nothing is created or formatted.
+ * With "in_use", a lost replica is created again, but volumes that may have data are refused.
  */
 extern const struct node_op replica_op_create;
 

@@ -14,8 +14,18 @@ advice() {
 }
 
 { ssh_up && vg_up && ledger_start node1 vm1; } || bail_out "the ordinary guest does not start"
+inject node1 ferry sync-begin
+must "its conversion is interrupted after the switch" \
+	eval 'convert_guest node1 vm1; injected node1 ferry sync-begin'
+must "the peer loses its replica, as in a new installation" on node2 \
+	'ferry-drbd stop --drbd-resource vm1 && rm /etc/drbd.d/vm1.res && lvremove -qy vg0'
+inject node2 ferry volume-created
+must "the creation of another is interrupted" \
+	eval 'convert_guest node1 vm1; injected node2 ferry volume-created'
 inject node1 ferry configured
-must "its conversion is interrupted" eval 'convert_guest node1 vm1; injected node1 ferry configured'
+must "the next attempt gets as far as the resources" \
+	eval 'convert_guest node1 vm1; injected node1 ferry configured'
+is "the peer has a replica again" "$(on node2 'drbdadm dstate vm1')" UpToDate/UpToDate
 kill_node node2
 { restore_nodes && ssh_up && wait_dc_idle 180; } || bail_out "the peer does not return"
 on node2 'mv /etc/drbd.d/vm1.res /root/'
