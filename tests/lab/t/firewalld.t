@@ -22,9 +22,10 @@ done
 for pid in $pids; do wait "$pid" || bail_out "firewalld does not start"; done
 on node2 "cp /tmp/ferry.xml $service"
 
-# answer HOST: print how it answers node1 at a port of DRBD on which nothing listens
+# answer HOST [PORT]: print how it answers node1 at a port of DRBD on which nothing listens
 answer() {
-	on node1 "socat -u /dev/null TCP:$1:7850,connect-timeout=30 2>&1" | sed -n '$s/.*: //p'
+	on node1 "socat -u /dev/null TCP:$1:${2:-7850},connect-timeout=30 2>&1" |
+		sed -n '$s/.*: //p'
 }
 must "firewalld rejects DRBD" test "$(answer node2)" = "No route to host"
 
@@ -41,6 +42,19 @@ is "the ports stay open" "$(answer node2)" "Connection refused"
 
 { vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
 vg_watch
+
+# With more than 111 resources, DRBD's ports go beyond those of the service.
+on -i node1 'cat >/root/occupy' <<'END'
+import socket, subprocess, sys
+held = [socket.create_server(("", port)) for port in range(7789, 7900)]
+subprocess.run(sys.argv[1:])
+END
+advice=$(on -t 900 node1 'python3 /root/occupy ferry convert vm1 --dry-run 2>&1' |
+	sed -n 's/.*on each node, run: //p')
+is "the next port is closed" "$(answer node2 7900)" "No route to host"
+on -t 300 node2 "${advice:-false}"
+is "the advice of ferry convert opens it" "$(answer node2 7900)" "Connection refused"
+
 must "a guest is converted" convert_guest node1 vm1
 scale_configured_timeouts vm1 && wait_cluster_idle
 since=$(now_ms)
