@@ -315,11 +315,21 @@ static int save_or_fail(struct vm_ctx *vm, struct ferry_error *err)
 	return save_or_shut_down(vm, err);
 }
 
+/* No save is possible without the owner record, so it may take a quarter of a long timeout. */
+static void limit_owner_time(struct vm_ctx *vm)
+{
+	int timeout_ms = storage_driver(vm->opts)->stop_owner_timeout_ms;
+
+	if (!timeout_ms)
+		return;
+	if (vm->opts->stop_mode == VM_STOP_CHECKPOINT)
+		timeout_ms = MAX(timeout_ms, deadline_poll_ms(vm->opts->deadline) / 4);
+	vm->guest.deadline = deadline_min(vm->opts->deadline, timeout_ms);
+}
+
 /* Save, shut down or destroy the domain through libvirt, as its state and stop_mode require. */
 static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 {
-	const int owner_timeout_ms = storage_driver(vm->opts)->stop_owner_timeout_ms;
-
 	if (vm_is_unproved(vm->opts->instance, vm->domain)) {
 		if (vm->opts->must_save || must_keep_memory(vm))
 			return error_fail(err, ESTALE,
@@ -329,8 +339,7 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	}
 	await_idle(vm);
-	if (owner_timeout_ms)
-		vm->guest.deadline = deadline_min(vm->opts->deadline, owner_timeout_ms);
+	limit_owner_time(vm);
 	finish_claim(vm);
 	storage_register_run(vm);
 	vm->guest.deadline = vm->opts->deadline;

@@ -72,7 +72,7 @@ struct storage_driver {
 	/* Every writable disk must be on DRBD, whatever the domain XML says. */
 	bool drbd_only;
 
-	/* How long a stop may wait for the owner record. 0: until the action's deadline. */
+	/* How long a stop waits for the owner record; a save may wait longer. 0: no limit. */
 	int stop_owner_timeout_ms;
 
 	/* Validate the parameters, the XML against them, and this node (VM->def is optional). */

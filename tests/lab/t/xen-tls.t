@@ -45,9 +45,10 @@ vm="--config /etc/ferry/vm1.xml --timeout 500000"
 output=$(on -t 600 "$at" "
 	ferry-vm stop $vm --stop-mode checkpoint --checkpoint-bandwidth 1 --on-full fail & stop=\$!
 	until xl list vm1 | grep -q -e -ss-; do kill -0 \$stop || exit; sleep 1; done
-	pkill -KILL -x libvirtd; pkill -KILL -x libxl-save-help
+	touch /tmp/suspended; pkill -KILL -x libvirtd; pkill -KILL -x libxl-save-help
 	$FERRY_LAB/node/cluster libvirt; wait \$stop" 2>&1)
 rc=$?
+ok "libvirtd is killed during a save" on "$at" 'test -e /tmp/suspended'
 expect_result "with on_full=fail, the stop fails" 1 "no checkpoint saved"
 must "and the connection goes on" server_continues
 

@@ -41,6 +41,7 @@ static int wanted; /* the result of cluster_resource_wanted_in() */
 static bool unfinished; /* the result of history_end_restarts() */
 static bool dangling, shutting_down, rescued;
 static int query_error;
+static int owner_ms; /* the time that the stop has allowed for the owner record */
 static unsigned int queries; /* of the whole CIB */
 
 pid_t __wrap_virt_find_instance(const char *name, const char *uuid);
@@ -110,6 +111,7 @@ void __wrap_virt_dom_free(struct virt_dom *dom)
 
 int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 {
+	owner_ms = deadline_poll_ms(vm->guest.deadline);
 	(void)vm;
 	(void)err;
 	return 0;
@@ -485,6 +487,21 @@ static void test_on_full_fail(void **state)
 	assert_string_equal(calls, "recover saved-held");
 }
 
+static void test_save_waits_for_a_slow_cluster(void **state)
+{
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .stop_mode = VM_STOP_CHECKPOINT,
+				      .deadline = deadline_in(600000) };
+
+	recover_before = recover_after = owner_ms = 0;
+	calls[0] = '\0';
+	run = VIRT_RUNNING;
+	qemu_exists = true;
+	assert_int_equal(vm_stop(&opts, NULL), 0);
+	assert_in_range(owner_ms, 60000, 150000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -498,6 +515,7 @@ int main(void)
 		cmocka_unit_test(test_disabled_guest_is_not_saved),
 		cmocka_unit_test_teardown(test_held_guest_is_saved, reset),
 		cmocka_unit_test_teardown(test_on_full_fail, reset),
+		cmocka_unit_test_teardown(test_save_waits_for_a_slow_cluster, reset),
 		cmocka_unit_test_teardown(test_unknown_is_not_stopped, reset),
 	};
 
