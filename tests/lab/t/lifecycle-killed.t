@@ -42,7 +42,8 @@ kill_and_finish() {
 
 for where in node1 node2; do
 	kill_and_finish "$where" attach add vm1 vdb 4M
-	ok "the guest has the disk" await_disk vdb
+	await_disk vdb
+	is "the guest has the disk" "$(guest_mib vdb)" 4
 	kill_and_finish "$where" del-minor remove vm1 vdb --yes
 done
 
