@@ -275,7 +275,10 @@ on "$at" 'touch -d "1 minute ago" /srv/shared/vm3.img*'
 inject "$at" ferry-vm locate stop
 start "$at" >/dev/null 2>&1 &
 wait_until "the start" 120 injected "$at" ferry-vm locate
+# Where libvirt calls Ferry's hook, that refuses such a domain.
+on "$at" 'mount --bind /bin/true /etc/libvirt/hooks/qemu.d/ferry'
 ok "somebody creates a held domain during a start" on "$at" 'virsh create --paused /root/held.xml'
+on "$at" 'umount /etc/libvirt/hooks/qemu.d/ferry'
 continue_helper "$at" ferry-vm
 wait $!
 ok "that domain is destroyed" wait_until "that" 60 shared_runs_on ""
