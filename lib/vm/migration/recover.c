@@ -175,7 +175,7 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 		return r;
 	while (vm->dom && (r = virt_job_active(vm->dom, err)) == 1) {
 		trace_event("recovery-cancel", "%s", vm->domain);
-		virt_abort_job(vm->dom);
+		virt_abort_job(vm->dom, deadline_half(vm->opts->deadline));
 		if (!deadline_retry(vm->opts->deadline, CANCEL_RETRY_MS))
 			return error_fail(err, ETIMEDOUT, "%s: cannot cancel the migration job",
 					  vm->domain);

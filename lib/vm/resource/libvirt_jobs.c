@@ -92,7 +92,7 @@ void vm_backup_abort(struct virt_dom *dom, const char *name, struct ferry_deadli
 	if (dom && virt_status_active(name, &status) && vm_backup_is_ours(&status)) {
 		/* The domain may have been undefined since the job began. */
 		call_or_warn(block_definition, dom, name);
-		virt_abort_job(dom);
+		virt_abort_job(dom, deadline);
 		/* libvirt removes the socket first, and the scratch files last. */
 		while (has_backup_job(name, &status) && deadline_retry(deadline, ABORT_POLL_MS))
 			continue;
@@ -159,7 +159,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		if (cancel && job == VIRT_JOB_BACKUP)
 			vm_backup_abort(vm->dom, vm->domain, deadline_min(deadline, ABORT_WAIT_MS));
 		if (cancel && vm->dom)
-			virt_abort_job(vm->dom);
+			virt_abort_job(vm->dom, deadline_half(deadline));
 	} else if (vm->info.state == VIRT_PAUSED_JOB) {
 		/* The job has finished since VM->info was read. */
 		return vm_ctx_connect(vm, err);

@@ -95,8 +95,8 @@ struct hypervisor_driver {
 	/* Optional: correct what libvirt has said about a domain. */
 	void (*amend_info)(struct virt_dom *dom, struct virt_info *info);
 
-	/* Ask the domain's job to end. 0, or -1 with libvirt's last error. */
-	int (*abort_job)(struct virt_dom *dom);
+	/* Ask the job to end, as virt_abort_job() does. 0, or -1 with libvirt's last error. */
+	int (*abort_job)(struct virt_dom *dom, struct ferry_deadline deadline);
 
 	/* Optional: create a paused domain and destroy it, also if the caller dies. 0 or -errno. */
 	int (*try_create)(struct virt_conn *conn, const char *xml, struct ferry_error *err);

@@ -452,7 +452,7 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 				pthread_create(&job->watchdog, NULL, watchdog_thread, job) == 0;
 		}
 		if (cancelled) /* repeatedly: the job may not have started yet */
-			hypervisor_get()->abort_job(job->dom);
+			hypervisor_get()->abort_job(job->dom, deadline_never());
 	}
 }
 
@@ -586,10 +586,10 @@ int virt_job_active(struct virt_dom *dom, struct ferry_error *err)
 	return virt_job_type_active(info.type);
 }
 
-void virt_abort_job(struct virt_dom *dom)
+void virt_abort_job(struct virt_dom *dom, struct ferry_deadline deadline)
 {
 	if (virt_job_active(dom, NULL) > 0)
-		hypervisor_get()->abort_job(dom);
+		hypervisor_get()->abort_job(dom, deadline);
 }
 
 int64_t virt_get_downtime(struct virt_dom *dom)

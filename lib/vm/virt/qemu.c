@@ -311,7 +311,7 @@ static void await_last_memory(struct virt_dom *dom)
 	}
 }
 
-static int qemu_abort_job(struct virt_dom *dom)
+static int qemu_abort_job(struct virt_dom *dom, struct ferry_deadline deadline)
 {
 	await_last_memory(dom);
 	return libvirt.virDomainAbortJob(dom->dom);

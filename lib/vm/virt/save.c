@@ -302,7 +302,7 @@ static void abort_save(struct virt_save *save)
 	 * holds the lock that the abort needs.
 	 */
 	if (!save->eof)
-		hypervisor_get()->abort_job(save->dom);
+		hypervisor_get()->abort_job(save->dom, deadline_in(0));
 }
 
 static void undo_suspend(struct virt_dom *dom)

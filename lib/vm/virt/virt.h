@@ -235,8 +235,11 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
  */
 int virt_set_downtime_limit(struct virt_dom *dom, unsigned int ms, struct ferry_error *err);
 
-/* Ask the domain's job to end, if it has one. The caller waits to see whether it does. */
-void virt_abort_job(struct virt_dom *dom);
+/*
+ * Ask the domain's job to end, if it has one. The caller waits to see whether it does. The driver
+ * may wait until DEADLINE for a moment at which that is safe.
+ */
+void virt_abort_job(struct virt_dom *dom, struct ferry_deadline deadline);
 
 /* Returns 1 if a job is active, 0 if not, or -errno. */
 int virt_job_active(struct virt_dom *dom, struct ferry_error *err);

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <xxhash.h>
 
@@ -23,12 +24,14 @@
 #define SYSFS "/sys/hypervisor"
 #define FEATURE_DOM0 (1U << 11) /* XENFEAT_dom0, in xen/features.h */
 #define SMALL_FILE_MAX 4096
+#define STATUS_FILE_MAX 65536 /* /proc/PID/status grows with the number of possible CPUs */
 #define RECORD_MAX (5U << 20) /* bytes; Xen's longest record has 1024 pages and their numbers */
 
 #define XL_TIMEOUT_MS 20000
 #define RESUME_TIMEOUT_MS 60000
 #define POLL_MS 200
 #define STOP_TIMEOUT_MS 10000
+#define TUNNEL_STALL_MS 40000 /* libvirtd gives up a silent target after 30 s by default */
 #define SHUTDOWN_EVENT_MS 2000 /* for libvirtd to react when a guest powers off or reboots */
 
 /* struct _libxlSavefileHeader, in libvirt's libxl_conf.h. The XML and Xen's stream follow. */
@@ -334,24 +337,72 @@ static bool stop_helper(pid_t pid, int pidfd)
 	return state == 'T';
 }
 
+/* Whether the helper's parent, libvirtd, may still have the thread that reads DOMAIN's tunnel. */
+static bool has_tunnel_thread(const char *pid, const char *domain)
+{
+	ferry_autofree char *status = io_try_read(STATUS_FILE_MAX, "/proc/%s/status", pid);
+	g_autofree char *tasks =
+		g_strdup_printf("/proc/%d/task", (int)proc_parse_field(status, "\nPPid:"));
+	/* The kernel keeps 15 bytes of a name, so another domain's thread can match as well. */
+	g_autofree char *wanted = g_strdup_printf("mig-%.11s\n", domain);
+	g_autoptr(GDir) dir = g_dir_open(tasks, 0, NULL);
+	const char *task;
+
+	while (dir && (task = g_dir_read_name(dir))) {
+		ferry_autofree char *name = io_try_read(SMALL_FILE_MAX, "%s/%s/comm", tasks, task);
+
+		if (name && strcmp(name, wanted) == 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Wait until libvirtd has taken everything from TUNNEL, or has stopped reading it. Once the helper
+ * has exited, libxlMigrationSrcStopTunnel() cancels the reading thread. If that is still sending,
+ * the connection stays open and perhaps locked, and then its next keepalive hangs libvirtd.
+ */
+static void await_idle_tunnel(int tunnel, const char *pid, const char *domain,
+			      struct ferry_deadline deadline)
+{
+	struct ferry_deadline stalled = deadline;
+	int left = 0, before = 0;
+
+	while (ioctl(tunnel, FIONREAD, &left) == 0 && left > 0 && has_tunnel_thread(pid, domain)) {
+		if (left != before)
+			stalled = deadline_min(deadline, TUNNEL_STALL_MS);
+		before = left;
+		if (!deadline_retry(stalled, POLL_MS)) {
+			log_warning("%s: cancelling a migration whose tunnel is still busy; "
+				    "restart libvirtd if it stops answering",
+				    domain);
+			return;
+		}
+	}
+	trace_event("tunnel-idle", "%s: %d bytes were not sent", domain, left);
+}
+
 /*
  * After a failure, libxlDoMigrateSrcP2P() waits for the target before it closes its tunnel, and the
  * target waits for more data. So make the target fail too, with invalid records. They are sent
  * while the helper is stopped, and are longer than any record of its own. The target therefore
  * meets one before the end of the stream, even if the helper has already written everything.
  */
-static void abort_helper(const char *pid, int pidfd, int stream)
+static void abort_helper(const char *pid, int pidfd, int stream, const char *domain,
+			 struct ferry_deadline deadline)
 {
 	ferry_autoclose int tunnel = open_tunnel(pid, stream);
 	const bool is_stopped = tunnel >= 0 && stop_helper(atoi(pid), pidfd);
 
-	if (proc_signal(pidfd, SIGTERM) == 0 && is_stopped)
+	if (proc_signal(pidfd, SIGTERM) == 0 && is_stopped) {
 		send_invalid_records(tunnel);
+		await_idle_tunnel(tunnel, pid, domain, deadline);
+	}
 	proc_signal(pidfd, SIGCONT);
 }
 
 /* libvirt cannot abort a Xen job, so terminate the save helper, as libxl does to cancel. */
-static int xen_abort_job(struct virt_dom *dom)
+static int xen_abort_job(struct virt_dom *dom, struct ferry_deadline deadline)
 {
 	g_autoptr(GDir) dir = g_dir_open("/proc", 0, NULL);
 	const char *name;
@@ -362,7 +413,8 @@ static int xen_abort_job(struct virt_dom *dom)
 		const int stream = pidfd >= 0 ? find_stream(name, get_id(dom)) : -1;
 
 		if (stream >= 0 && is_local(dom))
-			abort_helper(name, pidfd, stream);
+			abort_helper(name, pidfd, stream, libvirt.virDomainGetName(dom->dom),
+				     deadline);
 	}
 	return 0;
 }

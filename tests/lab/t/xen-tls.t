@@ -52,17 +52,24 @@ ok "libvirtd is killed during a save" on "$at" 'test -e /tmp/suspended'
 expect_result "with on_full=fail, the stop fails" 1 "no checkpoint saved"
 must "and the connection goes on" server_continues
 
-# --- a cancelled migration
-since=$(now_ms)
-ok "migrate_to is killed" on -t 600 "$at" "
-	ferry-vm migrate-to $vm --target $(peer_of "$at") >/tmp/out 2>&1 &
-	until ss -Htni 'dport = 16514' | grep -qE 'bytes_acked:[0-9]{7}'; do
-		kill -0 \$! || ! cat /tmp/out || exit; sleep 0.5; done
-	kill -KILL \$!"
-must "it is rolled back" \
-	wait_until "the rollback" 120 traced "$since" "$at ferry-vm migrate-to rolled-back vm1"
-is "only $at has the domain" "$(xen_nodes vm1)" "$at"
-ok "its connection goes on" server_continues
+# --- cancelled migrations. What libvirt's tunnel is doing at that moment varies.
+for round in 1 2 3; do
+	since=$(now_ms)
+	must "$round: migrate_to is killed" on -t 600 "$at" "
+		ferry-vm migrate-to $vm --target $(peer_of "$at") >/tmp/out 2>&1 &
+		until ss -Htni 'dport = 16514' | grep -qE 'bytes_acked:[0-9]{7}'; do
+			kill -0 \$! || ! cat /tmp/out || exit; sleep 0.5; done
+		kill -KILL \$!"
+	must "it is rolled back" wait_until "the rollback" 120 \
+		traced "$since" "$at ferry-vm migrate-to rolled-back vm1"
+	# libvirtd leaks the connection if it has cancelled the tunnel's thread in a call.
+	must "libvirtd has closed the tunnel" wait_until "that" 30 on "$at" \
+		'open=$(ss -Htnp "dport = 16514") && ! echo "$open" | grep libvirtd'
+	ok "and answers" on -t 120 "$at" 'virsh -c xen:///system domstate vm1'
+	ok "the tunnel was idle by then" traced "$since" "$at ferry-vm migrate-to tunnel-idle vm1"
+	is "only $at has the domain" "$(xen_nodes vm1)" "$at"
+	ok "its connection goes on" server_continues
+done
 admin 'crm_attribute -n maintenance-mode -D' >/dev/null && wait_cluster_idle 180
 since=$(now_ms)
 must "it migrates after both" xen_moves vm1 "$(peer_of "$at")"

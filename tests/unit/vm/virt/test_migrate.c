@@ -378,7 +378,8 @@ static void test_abort_waits_for_last_memory(void **state)
 		idle_queries = rows[i].idle_queries;
 		queries = 0;
 		cancelled = false;
-		hypervisor_get()->abort_job(&(struct virt_dom){ (virDomainPtr)&qemu });
+		hypervisor_get()->abort_job(&(struct virt_dom){ (virDomainPtr)&qemu },
+					    deadline_never());
 		assert_true(cancelled);
 		assert_in_range(queries, rows[i].least, rows[i].most);
 	}
