@@ -48,13 +48,14 @@ for where in node1 node2; do
 done
 
 # The gate's monitor would race with the command to extend the gate.
+monitor=$(admin 'cibadmin -Q -o resources' |
+	xmllint --xpath "string(//primitive[@type='gate']//op[@name='monitor']/@id)" -)
 enable_monitor() {
-	admin "cibadmin -M --xpath \"//primitive[@type='gate']//op[@name='monitor']\" \
-		-X '<op enabled=\"$1\"/>'" && wait_cluster_idle
+	admin "cibadmin -M -X '<op id=\"$monitor\" enabled=\"$1\"/>'" && wait_cluster_idle
 }
-enable_monitor false
+must "the gate's monitor is disabled" enable_monitor false
 ferry_killed gate-resized node1 disk grow vm1 vda 24M
-enable_monitor true
+must "it is enabled again" enable_monitor true
 ok "an agent cleans up after that too" \
 	wait_until "that" 120 on node1 'test ! -e /run/ferry/lock/vm1.changing'
 succeeds "the command is finished" node1 disk grow vm1 vda 24M
