@@ -130,7 +130,7 @@ static int stop_and_remove(const struct cli *cli, const struct removal *removal,
 	if (would_save)
 		r = prevent_checkpoint(cli, removal->primitive, err);
 	if (r == 0)
-		r = removal_run(removal, cli_deadline(cli), err);
+		r = removal_run(removal, false, cli_deadline(cli), err);
 	if (r < 0)
 		log_warning("%s may be left stopped; run ferry remove again to finish",
 			    removal->vm);

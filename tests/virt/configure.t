@@ -288,7 +288,23 @@ before=$(epoch)
 ferry remove vm1 --dry-run
 expect_output "remove --dry-run lists the administrator's constraints too" "remove: vm1" " mine"
 is "and changes nothing" "$(epoch)" "$before"
-check "remove succeeds" ferry remove vm1 --yes
+
+# remove_meeting ID: ferry remove, during which that constraint appears
+remove_meeting() {
+	mkdir -p /run/ferry/test && echo stop >/run/ferry/test/ferry.resource-stopped
+	"$builddir/ferry" remove vm1 --yes >"$tmp/output" 2>&1 &
+	until_true 120 grep -q '^State:.T' /proc/$!/status &&
+		cibadmin -C -o constraints \
+			-X "<rsc_location id='$1' rsc='vm1' node='node1' score='-INFINITY'/>"
+	added=$?
+	kill -CONT $!
+	wait $! && return $added
+}
+remove_meeting "$ban"
+expect_output "a ban that is set during the stop ends the removal" "has an outdated replica"
+check "and is kept" cibadmin -Q --xpath "//rsc_location[@id='$ban']"
+cibadmin -D -X "<rsc_location id='$ban'/>"
+check "remove succeeds, also if another constraint is added meanwhile" remove_meeting late
 check "the guest has stopped" not qemu_pid vm1
 silent "nothing is left in the configuration" \
 	"$(cibadmin -Q >/dev/null || echo "the CIB cannot be read"; meaning | grep .)"

@@ -273,7 +273,7 @@ int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *re
 				 "--list",
 				 id);
 	add_once(ret_removal->resources, vm);
-	find_parts(cib, id, ret_removal);
+	find_parts(cib, ret_removal->vm, ret_removal);
 	if (id_list_has(ret_removal->resources, filesystem))
 		find_parts(cib, filesystem, ret_removal);
 	for (unsigned int i = 0; r == 0 && i < ret_removal->resources->len; i++)

@@ -5,11 +5,13 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/admin/cib/inventory.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
@@ -74,15 +76,15 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 	}
 }
 
-int removal_check(const struct removal *removal, struct ferry_deadline deadline, bool *ret_active,
-		  struct ferry_error *err)
+/* Fail if a constraint may be the only record of where the newest data is. */
+static int check_bans(const struct removal *removal, struct ferry_error *err)
 {
-	/* These constraints may be the only record of where the newest data is. */
 	ptr_array_for_each (const char, id, removal->constraints) {
 		if (g_str_has_prefix(id, FENCE_BAN_PREFIX))
 			return error_fail(err, EBUSY,
 					  "%s has an outdated replica, which %s keeps from being "
-					  "promoted; let DRBD resynchronize it, or see "
+					  "promoted; let the disk's resource run until DRBD has "
+					  "resynchronized it, or see "
 					  "\"Remove a guest\" in doc/howto/guests.md",
 					  removal->vm, id);
 		if (g_str_has_prefix(id, OVERLAY_BAN_PREFIX))
@@ -91,10 +93,19 @@ int removal_check(const struct removal *removal, struct ferry_deadline deadline,
 					  "first see \"External snapshots\" in doc/howto/backup.md",
 					  removal->vm);
 	}
+	return 0;
+}
+
+int removal_check(const struct removal *removal, struct ferry_deadline deadline, bool *ret_active,
+		  struct ferry_error *err)
+{
+	int r = check_bans(removal, err);
+
+	if (r < 0)
+		return r;
 	/* Go backwards, so that *RET_ACTIVE ends up with the state of the guest itself. */
 	for (unsigned int i = removal->resources->len; i-- > 0;) {
-		int r = await_state(removal->resources->pdata[i], deadline, ret_active, err);
-
+		r = await_state(removal->resources->pdata[i], deadline, ret_active, err);
 		if (r < 0)
 			return r;
 	}
@@ -108,11 +119,39 @@ static void append_ids(GString *xpath, const char *section, const GPtrArray *ids
 				       xpath->len ? "|" : "", section, (const char *)ids->pdata[i]);
 }
 
-int removal_run(const struct removal *removal, struct ferry_deadline deadline,
+/* The agents and the fence-peer handler can add constraints until all has stopped. */
+static int delete_stopped(const struct removal *stopped, bool data_has_left,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	ferry_cleanup(removal_clear) struct removal current = { 0 };
+	g_autoptr(GString) xpath = g_string_new(NULL);
+	int r = resources_read_configuration(deadline, &cib, err);
+
+	if (r == 0)
+		r = resources_plan_remove(xmlDocGetRootElement(cib), stopped->vm, &current, err);
+	if (r == 0 && !data_has_left)
+		r = check_bans(&current, err);
+	if (r < 0)
+		return r;
+	ptr_array_for_each (const char, id, current.resources) {
+		if (!id_list_has(stopped->resources, id))
+			return error_fail(err, EBUSY, "%s has become a part of %s; try again", id,
+					  stopped->vm);
+	}
+	ptr_array_for_each (const char, id, current.constraints) {
+		if (!id_list_has(stopped->constraints, id))
+			log_info("also removing the new constraint %s", id);
+	}
+	append_ids(xpath, "constraints", current.constraints);
+	append_ids(xpath, "resources", stopped->resources);
+	g_string_append_printf(xpath, "|" FAILED_MIGRATION_XPATH, stopped->vm);
+	return pacemaker_remove(xpath->str, deadline, err);
+}
+
+int removal_run(const struct removal *removal, bool data_has_left, struct ferry_deadline deadline,
 		struct ferry_error *err)
 {
-	g_autoptr(GString) xpath = g_string_new(NULL);
-
 	ptr_array_for_each (const char, id, removal->resources) {
 		int r = resources_disable(id, deadline, err);
 
@@ -123,8 +162,5 @@ int removal_run(const struct removal *removal, struct ferry_deadline deadline,
 			return r;
 		trace_event("resource-stopped", "%s", id);
 	}
-	append_ids(xpath, "constraints", removal->constraints);
-	append_ids(xpath, "resources", removal->resources);
-	g_string_append_printf(xpath, "|" FAILED_MIGRATION_XPATH, removal->vm);
-	return pacemaker_remove(xpath->str, deadline, err);
+	return delete_stopped(removal, data_has_left, deadline, err);
 }

@@ -151,5 +151,5 @@ int convert_remove_resources(const struct conversion *conv, struct ferry_deadlin
 	r = resources_manage(&resources.removal, deadline, err);
 	if (r < 0)
 		return r;
-	return removal_run(&resources.removal, deadline, err);
+	return removal_run(&resources.removal, true, deadline, err);
 }

@@ -213,6 +213,8 @@ run_with_pacemaker() {
 	run_unsaved_hold
 	enter_cluster
 	run_silent_peer
+	enter_cluster
+	run_late_ban
 }
 
 # migrate_until EVENT [OPTION]: begin to migrate to node4, and stop the source at EVENT
@@ -345,6 +347,29 @@ run_silent_peer() {
 		on "$from" 'ferry admit </etc/ferry/vm1.xml 2>&1 | grep "in another cluster"'
 	ferry "$from" recover vm1
 	ok "... and it goes on at the target, with its memory" guest_goes_on node4
+	none "... and nothing is left" left_by_move "$from" node4
+	delete_storage "$from"
+	at=node4
+}
+
+# A replica is banned while the source stops its resources, as can happen after a crash.
+run_late_ban() {
+	from=$at
+	inject "$from" ferry resource-stopped stop
+	{ cross_migrate "$from" node4; diag "$output"; } &
+	# Wait for the stop of the disk, whose monitor would lift a ban that has no reason.
+	for next in gate disk; do
+		wait_until "the $next's turn" 240 injected "$from" ferry resource-stopped
+		inject "$from" ferry resource-stopped stop
+		continue_helper "$from" ferry
+	done
+	wait_until "the disk to stop" 240 injected "$from" ferry resource-stopped
+	ban='id="drbd-fence-by-handler-vm1-c-disk-vm1" rsc="c-disk-vm1" role="Promoted"'
+	must "a replica is banned during the removal" admin "cibadmin -C -o constraints \
+		-X '<rsc_location $ban node=\"$(peer_of "$from")\" score=\"-INFINITY\"/>'"
+	continue_helper "$from" ferry
+	wait $!
+	ok "... and the guest goes on at the target" guest_goes_on node4
 	none "... and nothing is left" left_by_move "$from" node4
 	delete_storage "$from"
 	at=node4

@@ -409,7 +409,7 @@ CHANGES(resources_release, world.managed = true, const struct removal *resources
 	struct ferry_deadline deadline)
 CHANGES(resources_manage, world.managed = true, const struct removal *resources,
 	struct ferry_deadline deadline)
-CHANGES(removal_run, remove_resources(), const struct removal *removal,
+CHANGES(removal_run, remove_resources(), const struct removal *removal, bool data_has_left,
 	struct ferry_deadline deadline)
 SUCCEEDS(resources_disable, const char *id, struct ferry_deadline deadline)
 SUCCEEDS(resources_await_idle, struct ferry_deadline deadline)
