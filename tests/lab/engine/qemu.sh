@@ -99,11 +99,12 @@ qemu_unpack() {
 }
 
 # qemu_machine ACCEL: print QEMU's options. TCG emulates AVX, SSE4 and ERMS more slowly than the
-# plain code that programs use without them.
+# plain code that programs use without them. Under QEMU 7.2 a node has panicked with a pointer in
+# its flags register right after a CMPXCHG16B, so the nodes do without that instruction.
 qemu_machine() {
 	case $1 in
 	kvm) echo -accel kvm -cpu host ;;
-	*) echo -accel tcg -cpu "${FERRY_LAB_QEMU_CPU:-qemu64},+rdrand,-svm" ;;
+	*) echo -accel tcg -cpu "${FERRY_LAB_QEMU_CPU:-qemu64},+rdrand,-svm,-cx16" ;;
 	esac
 	echo -machine pc,smm=off -nodefaults -no-user-config -display none -no-reboot
 }
