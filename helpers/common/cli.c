@@ -403,12 +403,26 @@ static int run_traced(struct cli *cli, int *ret_code, struct ferry_error *err)
 	return r;
 }
 
+/* Someone who rehearses with Pacemaker's tools does not expect the live cluster to change. */
+static int check_live_cib(const struct cli *cli, struct ferry_error *err)
+{
+	const char *name = getenv("CIB_shadow") ? "CIB_shadow" : "CIB_file";
+	const char *value = getenv(name);
+
+	if (!value || !cli->program->interactive || (cli->verb->flags & VERB_INTERNAL))
+		return 0;
+	return error_set(err, OCF_ERR_ARGS, EINVAL,
+			 "%s='%s': %s works only on the live cluster; unset this variable", name,
+			 value, cli->program->name);
+}
+
 /* Returns the exit code. ERR is left filled only if there is an exit reason. */
 static int run_verb(struct cli *cli, struct ferry_error *err)
 {
 	int code = OCF_SUCCESS;
 
-	if (set_deadline(cli, err) < 0 || check_usage(cli, err) < 0 || check_root(cli, err) < 0)
+	if (set_deadline(cli, err) < 0 || check_usage(cli, err) < 0 ||
+	    check_live_cib(cli, err) < 0 || check_root(cli, err) < 0)
 		return err->code;
 	if (cli->action && cli->program->agent->prepare)
 		cli->program->agent->prepare(cli, cli->program);

@@ -262,6 +262,10 @@ cp "$tmp/plain.xml" /etc/ferry/vm1.xml
 refused "another value" 6 "exists with stop_mode='destroy'" \
 	configure vm1 --apply --params stop_mode=shutdown
 
+for variable in CIB_file CIB_shadow; do
+	env "$variable=trial" "$builddir/ferry" remove vm1 --yes >"$tmp/output" 2>&1
+	expect_output "a rehearsal with $variable is refused" "$variable='trial'" "live cluster"
+done
 refused "removing a running guest without --yes" 2 "add --yes" remove vm1
 # Until its probe has returned, the guest is shown as stopped.
 # shellcheck disable=SC2016 # for the agent
