@@ -50,6 +50,12 @@
 	RESOURCE_XPATH "/lrm_rsc_op[@operation='migrate_to']" \
 		       "[not(../lrm_rsc_op[@operation='stop'][@rc-code='0']/@call-id>@call-id)]"
 
+/* The failure of a recurring monitor that expected OCF_SUCCESS, and so the unpromoted role. */
+#define UNPROMOTED_FAILURE_XPATH \
+	RESOURCE_XPATH \
+		"/lrm_rsc_op[@id=concat(../@id,'_last_failure_0')][@interval>0]" \
+		"[starts-with(substring-after(substring-after(@transition-key,':'),':'),'0:')]"
+
 static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
 /* A probe has found the guest running on this node. The mtime is that of the last check. */
@@ -185,6 +191,17 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 		return 0;
 	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
 	return pacemaker_remove(obsolete, deadline, err);
+}
+
+void history_promoted(const char *instance, const char *node, struct ferry_deadline deadline)
+{
+	g_autofree char *xpath = NULL;
+
+	if (!instance || !name_valid(instance) || !name_valid(node))
+		return;
+	xpath = g_strdup_printf(UNPROMOTED_FAILURE_XPATH, node, instance);
+	call_or_warn(pacemaker_remove, xpath,
+		     deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS));
 }
 
 /* The controller remembers a probe's second entry, and writes it again after each DC election. */

@@ -51,6 +51,14 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 void history_monitor(const char *instance, bool probe, struct ferry_deadline deadline);
 
 /*
+ * After a promotion on NODE: delete an earlier failure of the unpromoted role's monitor, but not
+ * its fail count. Once a demote has replaced the entry of the start, only that monitor's own entry
+ * shows the recovery, and the next promotion cancels it. If that transition is aborted, Pacemaker
+ * would restart the instance that it is about to promote. An error is logged.
+ */
+void history_promoted(const char *instance, const char *node, struct ferry_deadline deadline);
+
+/*
  * For the stop of an active guest. If the source's controller has restarted during migrate_to,
  * every transition restarts the guest, and a busy cluster may never be idle for a monitor. So this
  * deletes that entry at once. Returns whether CIB, the <cib> element, has one.

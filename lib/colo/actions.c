@@ -7,6 +7,7 @@
 #include <signal.h>
 
 #include "lib/cluster/cluster.h"
+#include "lib/cluster/history.h"
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
 #include "lib/colo/launch.h"
@@ -190,9 +191,14 @@ int colo_start(const struct colo_action *action, struct ferry_error *err)
 
 int colo_promote(const struct colo_action *action, struct ferry_error *err)
 {
+	int r;
+
 	if (!is_started(action->opts.domain))
 		return error_fail(err, ESRCH, "%s has not been started", action->opts.domain);
-	return reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
+	r = reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
+	if (r == 0)
+		history_promoted(action->opts.instance, action->opts.node, action->deadline);
+	return r;
 }
 
 static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)

@@ -156,7 +156,7 @@ static struct colo_decision decide_secondary(const struct colo_view *view)
 		return STEP(WAIT, NULL);
 	if (view->unconfirmed)
 		return STEP(REFUSE, "the primary may have gone on while Pacemaker was down here");
-	/* Pacemaker has demoted or fenced the primary, so wait for its last message. */
+	/* The primary is handing over or has been fenced, so wait for its last message. */
 	if (view->peer_present && colo_has_guest(view->peer.phase))
 		return STEP(WAIT, NULL);
 	return STEP(TAKE_OVER, "the primary is gone");
@@ -224,7 +224,9 @@ static struct colo_decision decide_primary(const struct colo_view *view)
 		return STEP(ISOLATE, "replication has failed");
 	if (view->self.goal == COLO_GOAL_SHUT_DOWN && view->peer_present)
 		return STEP(ISOLATE, "the guest is being stopped");
-	if (is_handing_over(view) && peer_is(view, COLO_SECONDARY))
+	/* After a reload, Pacemaker can promote the secondary without demoting this node. */
+	if ((is_handing_over(view) || view->peer.goal == COLO_GOAL_RUN) &&
+	    peer_is(view, COLO_SECONDARY))
 		return STEP(HAND_OVER, NULL);
 	return STEP(WAIT, NULL);
 }

@@ -76,6 +76,23 @@ recovers() {
 }
 signal_qemu() { on "$1" "pkill -$2 -f '[g]uest=vm1,'"; }
 
+# After those reloads, only its monitor tells Pacemaker that node1 is promoted.
+for change in 'crm_attribute -n maintenance-mode -v true' \
+	'crm_resource -r c-vm1 --ban --promoted -N node1 -Q' \
+	'crm_attribute -n maintenance-mode -D'; do
+	wait_cluster_idle
+	admin "$change" >/dev/null
+done
+wait_phase node2 primary
+recovers "it is moved after a reload and maintenance" node2
+old_failure() { matching 'last_failure_0.*vm1_monitor_6000' admin 'cibadmin -Q -o status'; }
+ok "the monitor that took node1 for a secondary has failed" prints . old_failure
+admin 'crm_resource -r c-vm1 --clear -Q && crm_resource -r c-vm1 --ban --promoted -N node2 -Q'
+wait_phase node1 primary
+recovers "it is moved back" node1
+none "that failure cannot restart a later secondary" old_failure
+admin 'crm_resource -r c-vm1 --clear -Q; attrd_updater -N node1 -Dn fail-count-vm1#monitor_6000'
+
 signal_qemu node2 STOP
 wait_phase node2 idle
 recovers "the secondary's QEMU hangs" node1
