@@ -50,16 +50,18 @@
 	RESOURCE_XPATH "/lrm_rsc_op[@operation='migrate_to']" \
 		       "[not(../lrm_rsc_op[@operation='stop'][@rc-code='0']/@call-id>@call-id)]"
 
-/* The failure of a recurring monitor that expected OCF_SUCCESS, and so the unpromoted role. */
-#define UNPROMOTED_FAILURE_XPATH \
-	RESOURCE_XPATH \
-		"/lrm_rsc_op[@id=concat(../@id,'_last_failure_0')][@interval>0]" \
-		"[starts-with(substring-after(substring-after(@transition-key,':'),':'),'0:')]"
+/* The failure of a recurring monitor that expected OCF_SUCCESS, and a later demote. */
+#define OLD_FAILURE \
+	"lrm_rsc_op[@id=concat(../@id,'_last_failure_0')][@interval>0]" \
+	"[starts-with(substring-after(substring-after(@transition-key,':'),':'),'0:')]" \
+	"[../lrm_rsc_op[@operation='demote'][@rc-code='0']/@call-id>@call-id]"
 
 static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
 /* A probe has found the guest running on this node. The mtime is that of the last check. */
 static const struct statefile probed_file = { STATEFILE_RUN "/probed", "", name_valid };
+/* The instance is unpromoted. The mtime is that of the last search for OLD_FAILURE. */
+static const struct statefile unpromoted_file = { STATEFILE_RUN "/unpromoted", "", name_valid };
 
 static const char *const state_names[] = {
 	[HISTORY_CLEAN] = "clean",
@@ -193,15 +195,28 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 	return pacemaker_remove(obsolete, deadline, err);
 }
 
-void history_promoted(const char *instance, const char *node, struct ferry_deadline deadline)
+void history_demote(const char *instance)
+{
+	if (instance)
+		statefile_remove(&unpromoted_file, instance, NULL);
+}
+
+void history_monitor_unpromoted(const char *instance, const char *node,
+				struct ferry_deadline deadline)
 {
 	g_autofree char *xpath = NULL;
+	int r;
 
-	if (!instance || !name_valid(instance) || !name_valid(node))
+	if (!instance || !name_valid(instance) || !name_valid(node) ||
+	    statefile_is_recent(&unpromoted_file, instance, RECHECK_S))
 		return;
-	xpath = g_strdup_printf(UNPROMOTED_FAILURE_XPATH, node, instance);
-	call_or_warn(pacemaker_remove, xpath,
-		     deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS));
+	deadline = deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS);
+	xpath = g_strdup_printf(RESOURCE_XPATH "/" OLD_FAILURE, node, instance);
+	r = cluster_cib_has(xpath, deadline, NULL);
+	if (r > 0)
+		r = call_or_warn(pacemaker_remove, xpath, deadline);
+	if (r == 0)
+		statefile_write(&unpromoted_file, instance, "", NULL);
 }
 
 /* The controller remembers a probe's second entry, and writes it again after each DC election. */

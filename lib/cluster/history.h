@@ -51,12 +51,16 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 void history_monitor(const char *instance, bool probe, struct ferry_deadline deadline);
 
 /*
- * After a promotion on NODE: delete an earlier failure of the unpromoted role's monitor, but not
- * its fail count. Once a demote has replaced the entry of the start, only that monitor's own entry
- * shows the recovery, and the next promotion cancels it. If that transition is aborted, Pacemaker
- * would restart the instance that it is about to promote. An error is logged.
+ * For a recurring monitor of the unpromoted role on NODE: delete its failure from before the last
+ * demote, but not the fail count. The demote has replaced the entry of the start, so only this
+ * monitor's own entry shows the recovery. If that is cancelled, for a promotion or for maintenance,
+ * the next transition would restart the instance. The controller writes the failure again after a
+ * DC election, so this looks once a minute, and at once after history_demote().
  */
-void history_promoted(const char *instance, const char *node, struct ferry_deadline deadline);
+void history_monitor_unpromoted(const char *instance, const char *node,
+				struct ferry_deadline deadline);
+
+void history_demote(const char *instance);
 
 /*
  * For the stop of an active guest. If the source's controller has restarted during migrate_to,

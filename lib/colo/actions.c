@@ -191,14 +191,9 @@ int colo_start(const struct colo_action *action, struct ferry_error *err)
 
 int colo_promote(const struct colo_action *action, struct ferry_error *err)
 {
-	int r;
-
 	if (!is_started(action->opts.domain))
 		return error_fail(err, ESRCH, "%s has not been started", action->opts.domain);
-	r = reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
-	if (r == 0)
-		history_promoted(action->opts.instance, action->opts.node, action->deadline);
-	return r;
+	return reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
 }
 
 static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
@@ -295,6 +290,7 @@ int colo_demote(const struct colo_action *action, struct ferry_error *err)
 
 	if (!is_started(domain))
 		return error_set(err, OCF_NOT_RUNNING, ESRCH, "%s has not been started", domain);
+	history_demote(action->opts.instance);
 	if (action->peer_stops || hand_over(action, &cause) < 0) {
 		if (cause.code)
 			log_warning("%s; shutting the guest down", cause.text);
@@ -403,6 +399,9 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 		*ret_code = OCF_RUNNING_PROMOTED;
 		return 0;
 	}
+	if (!action->probe)
+		history_monitor_unpromoted(action->opts.instance, action->opts.node,
+					   action->deadline);
 	if (status.self.member.phase == COLO_TAKING_OVER && status.self.problem[0]) {
 		*ret_code = OCF_DEGRADED;
 		error_set(err, OCF_DEGRADED, 0, "%s: %s", domain, status.self.problem);

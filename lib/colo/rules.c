@@ -154,11 +154,11 @@ static struct colo_decision decide_secondary(const struct colo_view *view)
 		return STEP(DESTROY, "it is being stopped");
 	if (view->self.goal != COLO_GOAL_RUN || view->goal_served)
 		return STEP(WAIT, NULL);
-	if (view->unconfirmed)
-		return STEP(REFUSE, "the primary may have gone on while Pacemaker was down here");
 	/* The primary is handing over or has been fenced, so wait for its last message. */
 	if (view->peer_present && colo_has_guest(view->peer.phase))
 		return STEP(WAIT, NULL);
+	if (view->unconfirmed)
+		return STEP(REFUSE, "the primary may have gone on while Pacemaker was down here");
 	return STEP(TAKE_OVER, "the primary is gone");
 }
 

@@ -76,21 +76,28 @@ recovers() {
 }
 signal_qemu() { on "$1" "pkill -$2 -f '[g]uest=vm1,'"; }
 
-# After those reloads, only its monitor tells Pacemaker that node1 is promoted.
-for change in 'crm_attribute -n maintenance-mode -v true' \
-	'crm_resource -r c-vm1 --ban --promoted -N node1 -Q' \
-	'crm_attribute -n maintenance-mode -D'; do
-	wait_cluster_idle
-	admin "$change" >/dev/null
-done
+# Maintenance mode cancels the monitors, which removes them from the operation history.
+maintenance() { wait_cluster_idle && admin "crm_attribute -n maintenance-mode -v $1"; }
+prefer() {
+	admin "crm_resource -r c-vm1 --clear -Q &&
+		crm_resource -r c-vm1 --ban --promoted -N $(peer_of "$1") -Q"
+}
+
+# After the reloads above, only its monitor tells Pacemaker that node1 is promoted.
+maintenance true && wait_cluster_idle && prefer node2 && maintenance false
 wait_phase node2 primary
 recovers "it is moved after a reload and maintenance" node2
-old_failure() { matching 'last_failure_0.*vm1_monitor_6000' admin 'cibadmin -Q -o status'; }
-ok "the monitor that took node1 for a secondary has failed" prints . old_failure
-admin 'crm_resource -r c-vm1 --clear -Q && crm_resource -r c-vm1 --ban --promoted -N node2 -Q'
+ok "the monitor that took node1 for a secondary has failed" \
+	admin 'cibadmin -Q -o status | grep "last_failure_0.*vm1_monitor_6000"'
+for node in node1 node2; do
+	prefer $node
+	must "it is moved to $node" wait_protected $node
+done
+since=$(now_ms)
+maintenance true && wait_cluster_idle && prefer node1 && maintenance false
 wait_phase node1 primary
-recovers "it is moved back" node1
-none "that failure cannot restart a later secondary" old_failure
+recovers "it is moved after that failure and maintenance" node1
+ok "the secondary was not restarted" no traced "$since" "node1 ferry-colo stop begin"
 admin 'crm_resource -r c-vm1 --clear -Q; attrd_updater -N node1 -Dn fail-count-vm1#monitor_6000'
 
 signal_qemu node2 STOP

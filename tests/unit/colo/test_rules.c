@@ -116,6 +116,8 @@ static void the_primary_fails(void **state)
 	EXPECT(TAKE_OVER, .self = promoted, .peer = primary);
 	EXPECT(WAIT, .self = promoted, .peer = primary, PRESENT);
 	EXPECT(REFUSE, .self = promoted, .peer = primary, .unconfirmed = true);
+	EXPECT(WAIT, .self = promoted, .peer = primary, PRESENT, .unconfirmed = true);
+	EXPECT(HAND_OVER, .self = primary, .peer = promoted, PRESENT);
 	EXPECT(WAIT, .self = primary, .peer = secondary, PRESENT, .failed = true);
 	EXPECT(DESTROY, .self = primary, .peer = secondary, PRESENT, .failed = true,
 	       .peer_responded = true);
