@@ -126,7 +126,7 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	if (r <= 0)
 		return r;
 	xpath = g_strdup_printf(OBSOLETE_XPATH, instance);
-	r = pacemaker_remove(xpath, deadline, err);
+	r = pacemaker_remove_history(xpath, deadline, err);
 	if (r < 0)
 		return r;
 	statefile_remove(&history_file, instance, NULL);
@@ -144,7 +144,7 @@ bool history_end_restarts(const xmlNode *cib, const char *instance, struct ferry
 	if (!xml_xpath_node(cib, xpath))
 		return false;
 	trace_event("migration-unfinished", "%s", instance);
-	call_or_warn(pacemaker_remove, xpath, deadline);
+	call_or_warn(pacemaker_remove_history, xpath, deadline);
 	return true;
 }
 
@@ -192,7 +192,7 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 	if (!xml_xpath_node(xmlDocGetRootElement(doc), "lrm_rsc_op" IS_ARRIVAL))
 		return 0;
 	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
-	return pacemaker_remove(obsolete, deadline, err);
+	return pacemaker_remove_history(obsolete, deadline, err);
 }
 
 void history_demote(const char *instance)
@@ -214,7 +214,7 @@ void history_monitor_unpromoted(const char *instance, const char *node,
 	xpath = g_strdup_printf(RESOURCE_XPATH "/" OLD_FAILURE, node, instance);
 	r = cluster_cib_has(xpath, deadline, NULL);
 	if (r > 0)
-		r = call_or_warn(pacemaker_remove, xpath, deadline);
+		r = call_or_warn(pacemaker_remove_history, xpath, deadline);
 	if (r == 0)
 		statefile_write(&unpromoted_file, instance, "", NULL);
 }

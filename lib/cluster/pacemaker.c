@@ -129,6 +129,7 @@ char *pacemaker_get_run_id(void)
 /* The CIB manager */
 
 struct cib_request {
+	const char *client; /* the name to sign on with, if not "ferry" */
 	int (*perform)(cib_t *cib, const struct cib_request *request, struct ferry_error *err);
 	const char *node;
 	const char *path; /* an XPath, or a section */
@@ -153,7 +154,8 @@ static int cib_child_main(void *arg, void *reply, struct ferry_error *err)
 		return -ENOMEM;
 	do {
 		errno = 0;
-		rc = cib->cmds->signon(cib, "ferry", cib_command);
+		rc = cib->cmds->signon(cib, request->client ? request->client : "ferry",
+				       cib_command);
 	} while (rc < 0 && back_off(errno, ++attempt));
 	if (rc < 0)
 		return check_legacy_rc(rc, "connect to the CIB manager", err);
@@ -371,6 +373,18 @@ static int perform_remove(cib_t *cib, const struct cib_request *request, struct 
 int pacemaker_remove(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct cib_request request = { .perform = perform_remove, .path = xpath };
+
+	return call_cib(&request, deadline, err);
+}
+
+int pacemaker_remove_history(const char *xpath, struct ferry_deadline deadline,
+			     struct ferry_error *err)
+{
+	struct cib_request request = {
+		.client = "crm_resource",
+		.perform = perform_remove,
+		.path = xpath,
+	};
 
 	return call_cib(&request, deadline, err);
 }

@@ -60,6 +60,14 @@ int pacemaker_replace_configuration(xmlDoc *cib, const char *xml, struct ferry_d
 /* Remove all matches of XPATH, if there are any. */
 int pacemaker_remove(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err);
 
+/*
+ * The same for entries of the operation history. Pacemaker's log shows this as a change by
+ * crm_resource: after one by an unknown client, Pacemaker 3 holds a DC election, which writes
+ * failures back. Source: cib__client_triggers_refresh().
+ */
+int pacemaker_remove_history(const char *xpath, struct ferry_deadline deadline,
+			     struct ferry_error *err);
+
 /* Set a permanent node attribute. */
 int pacemaker_set_node_attribute(const char *node, const char *name, const char *value,
 				 struct ferry_deadline deadline, struct ferry_error *err);

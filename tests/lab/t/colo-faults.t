@@ -89,16 +89,9 @@ wait_phase node2 primary
 recovers "it is moved after a reload and maintenance" node2
 ok "the monitor that took node1 for a secondary has failed" \
 	admin 'cibadmin -Q -o status | grep "last_failure_0.*vm1_monitor_6000"'
-for node in node1 node2; do
-	prefer $node
-	must "it is moved to $node" wait_protected $node
-done
-since=$(now_ms)
-maintenance true && wait_cluster_idle && prefer node1 && maintenance false
-wait_phase node1 primary
-recovers "it is moved after that failure and maintenance" node1
-ok "the secondary was not restarted" no traced "$since" "node1 ferry-colo stop begin"
-admin 'crm_resource -r c-vm1 --clear -Q; attrd_updater -N node1 -Dn fail-count-vm1#monitor_6000'
+prefer node1
+must "it is moved back" wait_protected node1
+admin 'crm_resource -r c-vm1 --clear -Q'
 
 signal_qemu node2 STOP
 wait_phase node2 idle
@@ -106,6 +99,10 @@ recovers "the secondary's QEMU hangs" node1
 signal_qemu node1 STOP
 wait_phase node1 idle
 recovers "the primary's QEMU hangs" node2
+since=$(now_ms)
+must "maintenance begins and ends" \
+	eval 'maintenance true && maintenance false && wait_cluster_idle'
+ok "the old failure does not restart the secondary" no traced "$since" "node1 ferry-colo stop begin"
 
 # One after the other, in the synchronizations that follow.
 for step in node2:offering node2:copying-memory node2:primary node1:receiving; do
