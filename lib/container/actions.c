@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/checkpoint/keyring.h"
 #include "lib/checkpoint/store_dir.h"
@@ -602,6 +603,11 @@ static int discard(struct container *ct, struct ferry_error *err)
 
 	if (container_is_active(ct))
 		return error_fail(err, EBUSY, "it is running; stop it first");
+	/* Otherwise the checkpoint would survive in the real store, and be restored later. */
+	if (!container_store_is_local(ct->opts) && access(ct->opts->store, F_OK) < 0)
+		return error_set(err, OCF_ERR_ARGS, errno,
+				 "checkpoint_store=%s: %s; correct the path, or mount the store",
+				 ct->opts->store, strerror(errno));
 	r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;

@@ -201,7 +201,10 @@ echo "run --rm" >/run/runtime/fault
 returns "a node that lacks the AppArmor profile fails the start" 5 start
 check "and keeps the checkpoint" ls /var/lib/ferry/checkpoint/redis@container.*.ram
 agent stop stop_mode=destroy
-check "which can be discarded" "$builddir/ferry-container" discard --name redis --yes
+check "a discard fails if its store does not exist" \
+	not "$builddir/ferry-container" discard --name redis --checkpoint-store "$tmp/typo" --yes
+check "and does not create it" not test -e "$tmp/typo"
+check "the checkpoint can be discarded" "$builddir/ferry-container" discard --name redis --yes
 returns "no memory is expected after that" 0 start on_stale=fail
 
 agent start && agent stop CRM_meta_on_node=node2
