@@ -36,7 +36,7 @@ enum {
 
 struct params {
 	struct colo_action action;
-	const char *nodes, *instance, *promoting, *stopping, *disk;
+	const char *nodes, *instance, *promoting, *stopping, *unpromoted, *disk;
 	unsigned int level;
 	bool force, yes, assume_local;
 };
@@ -173,7 +173,7 @@ static const struct param params[] = {
 		.name = "promoting",
 		PARAM_STRING(promoting, param_text),
 		.flags = PARAM_OPTION,
-		.verbs = V_DEMOTE,
+		.verbs = V_DEMOTE | V_STOP | V_NOTIFY,
 		.env = "OCF_RESKEY_CRM_meta_notify_promote_uname",
 		.metavar = "NODES",
 		.shortdesc = "Nodes that are about to be promoted, separated by spaces",
@@ -182,10 +182,19 @@ static const struct param params[] = {
 		.name = "stopping",
 		PARAM_STRING(stopping, param_text),
 		.flags = PARAM_OPTION,
-		.verbs = V_DEMOTE,
+		.verbs = V_DEMOTE | V_STOP | V_PROMOTE,
 		.env = "OCF_RESKEY_CRM_meta_notify_stop_uname",
 		.metavar = "NODES",
 		.shortdesc = "Nodes where the resource is about to be stopped",
+	},
+	{
+		.name = "unpromoted",
+		PARAM_STRING(unpromoted, param_text),
+		.flags = PARAM_OPTION,
+		.verbs = V_PROMOTE,
+		.env = "OCF_RESKEY_CRM_meta_notify_unpromoted_uname",
+		.metavar = "NODES",
+		.shortdesc = "Nodes where Pacemaker considers the resource unpromoted",
 	},
 	{ PARAM_NODE },
 	{ PARAM_PROBE(action.probe), .verbs = V_MONITOR },
@@ -273,6 +282,7 @@ static int read_params(const struct cli *cli, struct params *p, struct ferry_err
 		return -EINVAL;
 	action->peer_promotes = lists(p->promoting, opts->peer);
 	action->peer_stops = lists(p->stopping, opts->peer);
+	action->peer_unpromoted = lists(p->unpromoted, opts->peer);
 	action->self_stops = lists(p->stopping, opts->node);
 	return r;
 }
@@ -316,9 +326,12 @@ static int run_action(const struct cli *cli, struct params *p, struct ferry_erro
 	}
 }
 
-/* Pacemaker tells a demote about the rest of the transition only if the clone has notifications. */
+/* A notification must not fail. The other actions report invalid parameters. */
 static int verb_notify(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
+	if (read_params(cli, p, err) < 0)
+		return error_ignore(err);
+	call_or_warn(colo_notify, &p->action);
 	return 0;
 }
 
@@ -529,6 +542,8 @@ static const struct cli_verb verbs[] = {
 		.flags = VERB_LENIENT,
 		.run = run_action,
 		.shortdesc = "Destroy the secondary, and end the supervisor",
+		.longdesc = "Destroy the secondary, and end the supervisor. A primary is first "
+			    "handed over if --stopping names only this node, and else shut down.",
 	},
 	{
 		.name = "monitor",
@@ -546,7 +561,7 @@ static const struct cli_verb verbs[] = {
 		.id = V_NOTIFY,
 		.flags = VERB_QUIET | VERB_LENIENT,
 		.run = verb_notify,
-		.shortdesc = "Do nothing; notifications only tell demote what else is planned",
+		.shortdesc = "Restart a dead supervisor before the other node is promoted",
 	},
 	{
 		.name = "reload",

@@ -134,6 +134,21 @@ static bool peer_has_taken_over(const struct colo_status *status)
 	       status->peer.member.phase == COLO_IDLE;
 }
 
+/* False if the peer's supervisor is absent, and may have left this secondary's primary behind. */
+static bool is_primary_supervised(const struct colo_status *status)
+{
+	return status->self.member.phase != COLO_SECONDARY || status->peer_present ||
+	       (status->peer.node[0] && !colo_has_guest(status->peer.member.phase));
+}
+
+static bool is_promoted(const char *domain)
+{
+	enum colo_goal goal;
+	uint64_t serial;
+
+	return colo_goal_read(domain, &goal, &serial, NULL) == 0 && goal == COLO_GOAL_RUN;
+}
+
 /* Whether the resource is started here. A goal file that is unreadable counts as started. */
 static bool is_started(const char *domain)
 {
@@ -191,9 +206,27 @@ int colo_start(const struct colo_action *action, struct ferry_error *err)
 
 int colo_promote(const struct colo_action *action, struct ferry_error *err)
 {
-	if (!is_started(action->opts.domain))
-		return error_fail(err, ESRCH, "%s has not been started", action->opts.domain);
+	const char *domain = action->opts.domain;
+
+	if (!is_started(domain))
+		return error_fail(err, ESRCH, "%s has not been started", domain);
+	/* A primary that Pacemaker takes for unpromoted is neither demoted nor fenced. */
+	if (action->peer_unpromoted && !action->peer_stops && !is_promoted(domain)) {
+		const int r = reach(action, COLO_GOAL_STANDBY, is_primary_supervised,
+				    action->deadline, err);
+
+		if (r < 0)
+			return error_wrap(err, r, "waiting for the primary's supervisor");
+	}
 	return reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
+}
+
+int colo_notify(const struct colo_action *action, struct ferry_error *err)
+{
+	if (!action->peer_promotes || !is_started(action->opts.domain) ||
+	    colo_supervisor_pid(action->opts.domain))
+		return 0;
+	return need_supervisor(action, err);
 }
 
 static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
@@ -319,6 +352,14 @@ int colo_stop(const struct colo_action *action, struct ferry_error *err)
 	const bool started = is_started(opts->domain);
 	int r;
 
+	/* After a reload, Pacemaker can stop the primary without demoting it. */
+	if (action->self_stops && !action->peer_stops && is_promoted(opts->domain)) {
+		struct colo_action handover = *action;
+
+		/* A stop's timeout is sized for the shutdown, which must keep most of it. */
+		handover.deadline = deadline_half(deadline_half(action->deadline));
+		call_or_warn(hand_over, &handover);
+	}
 	r = shut_down(action, started, err);
 	if (r < 0)
 		return r;

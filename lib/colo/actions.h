@@ -14,12 +14,16 @@ struct colo_action {
 	int (*daemonize)(struct ferry_error *err);
 	unsigned int shutdown_timeout_s;
 	bool probe;
-	/* For demote: what else the transition does */
+	/* From the notification variables: what else the transition does */
 	bool peer_promotes, peer_stops, self_stops;
+	bool peer_unpromoted; /* before the transition, as far as Pacemaker knows */
 };
 
 int colo_start(const struct colo_action *action, struct ferry_error *err);
 int colo_promote(const struct colo_action *action, struct ferry_error *err);
+
+/* If the peer is about to be promoted, replace a dead supervisor: the promotion waits for it. */
+int colo_notify(const struct colo_action *action, struct ferry_error *err);
 
 /* Hand the guest over if the peer stays, after a synchronization if need be; else shut it down. */
 int colo_demote(const struct colo_action *action, struct ferry_error *err);

@@ -84,14 +84,24 @@ prefer() {
 }
 
 # After the reloads above, only its monitor tells Pacemaker that node1 is promoted.
-maintenance true && wait_cluster_idle && prefer node2 && maintenance false
+maintenance true && wait_cluster_idle && prefer node2
+must "its supervisor dies meanwhile" on node1 'pkill -KILL -x colo-supervisor'
+since=$(now_ms)
+maintenance false
 wait_phase node2 primary
 recovers "it is moved after a reload and maintenance" node2
+ok "the secondary has waited for the handover" traced "$since" "node2 .* has handed the guest over"
 ok "the monitor that took node1 for a secondary has failed" \
 	admin 'cibadmin -Q -o status | grep "last_failure_0.*vm1_monitor_6000"'
-prefer node1
-must "it is moved back" wait_protected node1
 admin 'crm_resource -r c-vm1 --clear -Q'
+
+allow_ipv6 true && allow_ipv6 false
+since=$(now_ms)
+maintenance true && wait_cluster_idle && admin 'crm_standby -N node2 -v on' && maintenance false
+ok "a standby after a reload and maintenance moves it back" wait_phase node1 unprotected
+ok "without a demote" no traced "$since" "node2 ferry-colo demote begin"
+wait_cluster_idle && admin 'crm_standby -N node2 -D -q'
+recovers "that standby" node1
 
 signal_qemu node2 STOP
 wait_phase node2 idle
