@@ -173,7 +173,7 @@ static const struct param params[] = {
 		.name = "promoting",
 		PARAM_STRING(promoting, param_text),
 		.flags = PARAM_OPTION,
-		.verbs = V_DEMOTE | V_STOP | V_NOTIFY,
+		.verbs = V_DEMOTE | V_STOP,
 		.env = "OCF_RESKEY_CRM_meta_notify_promote_uname",
 		.metavar = "NODES",
 		.shortdesc = "Nodes that are about to be promoted, separated by spaces",
@@ -326,12 +326,9 @@ static int run_action(const struct cli *cli, struct params *p, struct ferry_erro
 	}
 }
 
-/* A notification must not fail. The other actions report invalid parameters. */
+/* Pacemaker tells an action about the rest of its transition only if a clone has notifications. */
 static int verb_notify(const struct cli *cli, struct params *p, struct ferry_error *err)
 {
-	if (read_params(cli, p, err) < 0)
-		return error_ignore(err);
-	call_or_warn(colo_notify, &p->action);
 	return 0;
 }
 
@@ -561,7 +558,7 @@ static const struct cli_verb verbs[] = {
 		.id = V_NOTIFY,
 		.flags = VERB_QUIET | VERB_LENIENT,
 		.run = verb_notify,
-		.shortdesc = "Restart a dead supervisor before the other node is promoted",
+		.shortdesc = "Do nothing; notifications only tell other actions what is planned",
 	},
 	{
 		.name = "reload",

@@ -12,6 +12,7 @@
 #include "lib/colo/images.h"
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor.h"
+#include "lib/fence/peer.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -134,11 +135,24 @@ static bool peer_has_taken_over(const struct colo_status *status)
 	       status->peer.member.phase == COLO_IDLE;
 }
 
-/* False if the peer's supervisor is absent, and may have left this secondary's primary behind. */
-static bool is_primary_supervised(const struct colo_status *status)
+/* Whether this node is a secondary whose primary may still have the guest. */
+static bool may_have_primary(const struct colo_status *status)
 {
-	return status->self.member.phase != COLO_SECONDARY || status->peer_present ||
-	       (status->peer.node[0] && !colo_has_guest(status->peer.member.phase));
+	return status->self.member.phase == COLO_SECONDARY &&
+	       (!status->peer_present || colo_has_guest(status->peer.member.phase));
+}
+
+static bool expects_no_handover(const struct colo_status *status)
+{
+	return !status->peer_present || !may_have_primary(status);
+}
+
+/* Whether the guest runs here, or this node's secondary has not refused to take it over. */
+static bool has_promoted_qemu(const struct colo_status *status)
+{
+	return (is_running(status) ||
+		(status->self.member.phase >= COLO_SECONDARY && !status->refusal[0])) &&
+	       proc_alive((pid_t)status->pid, status->start_time);
 }
 
 static bool is_promoted(const char *domain)
@@ -146,7 +160,7 @@ static bool is_promoted(const char *domain)
 	enum colo_goal goal;
 	uint64_t serial;
 
-	return colo_goal_read(domain, &goal, &serial, NULL) == 0 && goal == COLO_GOAL_RUN;
+	return colo_goal_read(domain, &goal, &serial, NULL) == 0 && colo_is_promoted(goal);
 }
 
 /* Whether the resource is started here. A goal file that is unreadable counts as started. */
@@ -210,23 +224,28 @@ int colo_promote(const struct colo_action *action, struct ferry_error *err)
 
 	if (!is_started(domain))
 		return error_fail(err, ESRCH, "%s has not been started", domain);
-	/* A primary that Pacemaker takes for unpromoted is neither demoted nor fenced. */
-	if (action->peer_unpromoted && !action->peer_stops && !is_promoted(domain)) {
-		const int r = reach(action, COLO_GOAL_STANDBY, is_primary_supervised,
-				    action->deadline, err);
+	/* A primary that Pacemaker takes for unpromoted has been neither demoted nor fenced. */
+	if (action->peer_unpromoted && !action->peer_stops) {
+		struct colo_status status;
+		int r;
 
+		r = reach(action, COLO_GOAL_REQUEST, expects_no_handover, action->deadline, err);
 		if (r < 0)
-			return error_wrap(err, r, "waiting for the primary's supervisor");
+			return r;
+		r = colo_status_read(domain, &status, err);
+		if (r < 0)
+			return r;
+		/*
+		 * Pacemaker fences the primary, or has its supervisor restarted, only after this
+		 * action. So the monitor completes the promotion.
+		 */
+		if (may_have_primary(&status)) {
+			log_warning("%s: waiting until %s hands the guest over or is fenced",
+				    domain, action->opts.peer);
+			return 0;
+		}
 	}
 	return reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
-}
-
-int colo_notify(const struct colo_action *action, struct ferry_error *err)
-{
-	if (!action->peer_promotes || !is_started(action->opts.domain) ||
-	    colo_supervisor_pid(action->opts.domain))
-		return 0;
-	return need_supervisor(action, err);
 }
 
 static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
@@ -405,6 +424,29 @@ static int check_idle(const struct colo_opts *opts, struct ferry_error *err)
 	return check_no_process(opts, err);
 }
 
+/* Report a failing takeover only as DEGRADED, because a recovery would give up the memory. */
+static void check_takeover(const struct colo_status *status, const char *domain, int degraded,
+			   int *ret_code, struct ferry_error *err)
+{
+	if (status->self.member.phase != COLO_TAKING_OVER || !status->self.problem[0])
+		return;
+	*ret_code = degraded;
+	error_set(err, degraded, 0, "%s: %s", domain, status->self.problem);
+}
+
+/* Let a secondary that has only requested the guest take it over, once its primary is gone. */
+static int complete_promotion(const struct colo_action *action, const struct colo_status *status,
+			      struct ferry_error *err)
+{
+	const struct colo_opts *opts = &action->opts;
+
+	if (may_have_primary(status) &&
+	    !(opts->instance &&
+	      fence_peer_is_stopped(opts->instance, opts->peer, deadline_half(action->deadline))))
+		return 0;
+	return colo_goal_write(opts->domain, COLO_GOAL_RUN, NULL, err);
+}
+
 int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_error *err)
 {
 	const char *domain = action->opts.domain;
@@ -432,21 +474,21 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 	r = need_supervisor(action, err);
 	if (r < 0)
 		return r;
-	if (goal == COLO_GOAL_RUN) {
-		if (!is_running(&status) || !proc_alive((pid_t)status.pid, status.start_time))
+	if (colo_is_promoted(goal)) {
+		if (!has_promoted_qemu(&status))
 			return error_set(err, OCF_FAILED_PROMOTED, ESRCH, "%s is not running%s%s",
 					 domain, status.self.problem[0] ? ": " : "",
 					 status.self.problem);
 		*ret_code = OCF_RUNNING_PROMOTED;
+		check_takeover(&status, domain, OCF_DEGRADED_PROMOTED, ret_code, err);
+		if (goal == COLO_GOAL_REQUEST && !action->probe)
+			return complete_promotion(action, &status, err);
 		return 0;
 	}
 	if (!action->probe)
 		history_monitor_unpromoted(action->opts.instance, action->opts.node,
 					   action->deadline);
-	if (status.self.member.phase == COLO_TAKING_OVER && status.self.problem[0]) {
-		*ret_code = OCF_DEGRADED;
-		error_set(err, OCF_DEGRADED, 0, "%s: %s", domain, status.self.problem);
-	}
+	check_takeover(&status, domain, OCF_DEGRADED, ret_code, err);
 	if (status.self.member.phase != COLO_IDLE)
 		return 0;
 	/* A demote leaves its goal in place if it expects a stop, but that stop has not come. */

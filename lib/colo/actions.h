@@ -20,10 +20,12 @@ struct colo_action {
 };
 
 int colo_start(const struct colo_action *action, struct ferry_error *err);
-int colo_promote(const struct colo_action *action, struct ferry_error *err);
 
-/* If the peer is about to be promoted, replace a dead supervisor: the promotion waits for it. */
-int colo_notify(const struct colo_action *action, struct ferry_error *err);
+/*
+ * Boot the guest, or take it over. If Pacemaker has neither demoted nor fenced a primary whose
+ * supervisor is absent, this succeeds without a takeover, and leaves that to the monitor.
+ */
+int colo_promote(const struct colo_action *action, struct ferry_error *err);
 
 /* Hand the guest over if the peer stays, after a synchronization if need be; else shut it down. */
 int colo_demote(const struct colo_action *action, struct ferry_error *err);

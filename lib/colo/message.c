@@ -35,6 +35,7 @@ static const char *const goal_names[COLO_GOALS] = {
 	[COLO_GOAL_STANDBY] = "standby",     [COLO_GOAL_RUN] = "run",
 	[COLO_GOAL_HAND_OVER] = "hand-over", [COLO_GOAL_HAND_OVER_HELD] = "hand-over-held",
 	[COLO_GOAL_SHUT_DOWN] = "shut-down", [COLO_GOAL_EXIT] = "exit",
+	[COLO_GOAL_REQUEST] = "request",
 };
 
 const char *colo_phase_name(enum colo_phase phase)

@@ -225,7 +225,7 @@ static struct colo_decision decide_primary(const struct colo_view *view)
 	if (view->self.goal == COLO_GOAL_SHUT_DOWN && view->peer_present)
 		return STEP(ISOLATE, "the guest is being stopped");
 	/* After a reload, Pacemaker can promote the secondary without demoting this node. */
-	if ((is_handing_over(view) || view->peer.goal == COLO_GOAL_RUN) &&
+	if ((is_handing_over(view) || colo_is_promoted(view->peer.goal)) &&
 	    peer_is(view, COLO_SECONDARY))
 		return STEP(HAND_OVER, NULL);
 	return STEP(WAIT, NULL);

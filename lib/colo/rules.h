@@ -41,6 +41,7 @@ enum colo_disk {
 enum colo_goal {
 	COLO_GOAL_STANDBY, /* Unpromoted */
 	COLO_GOAL_RUN, /* Promoted */
+	COLO_GOAL_REQUEST, /* likewise, but only by a handover: the primary may not be fenced */
 	COLO_GOAL_HAND_OVER, /* to the peer, which resumes the guest at once */
 	COLO_GOAL_HAND_OVER_HELD, /* likewise, but it waits for its promotion */
 	COLO_GOAL_SHUT_DOWN, /* end replication, so that the agent can shut the guest down */
@@ -116,6 +117,11 @@ const char *colo_boot_obstacle(const struct colo_view *view);
 
 /* Why a claim of this node's disks needs --force, with a hint; NULL if it does not. Static. */
 const char *colo_claim_obstacle(const struct colo_view *view);
+
+static inline bool colo_is_promoted(enum colo_goal goal)
+{
+	return goal == COLO_GOAL_RUN || goal == COLO_GOAL_REQUEST;
+}
 
 static inline bool colo_has_guest(enum colo_phase phase)
 {

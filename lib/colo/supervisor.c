@@ -390,6 +390,8 @@ static const char *summarize(const struct colo_view *view)
 	case COLO_IDLE:
 		return colo_boot_obstacle(view) ? colo_boot_obstacle(view) : "may be promoted";
 	case COLO_SECONDARY:
+		if (view->self.goal == COLO_GOAL_REQUEST)
+			return "promoted; waiting until the primary hands over or is fenced";
 		return view->unconfirmed ? "may be outdated; waiting for the primary, or see "
 					   "ferry-colo claim"
 					 : "ready to take over";

@@ -103,6 +103,29 @@ ok "without a demote" no traced "$since" "node2 ferry-colo demote begin"
 wait_cluster_idle && admin 'crm_standby -N node2 -D -q'
 recovers "that standby" node1
 
+# The stopped supervisor keeps the handover from beginning before its node is lost.
+allow_ipv6 true && allow_ipv6 false
+maintenance true && wait_cluster_idle && prefer node2
+admin_on node2
+on node1 'pkill -STOP -x colo-supervisor'
+since=$(now_ms)
+maintenance false
+must "a promotion without a demote begins" \
+	wait_until "that" 60 traced "$since" "ferry-colo promote begin" node2
+fencing_fails on
+lose_power node1
+ok "it ends when the primary's node is lost" \
+	wait_until "that" 120 traced "$since" "ferry-colo promote end" node2
+ok "fencing fails" wait_until "that" 120 grep 'node1 refused' "$FERRY_LAB_DIR/power.log"
+ok "the secondary does not take over meanwhile" colo_phase_is node2 secondary
+fencing_fails off
+ok "the guest survives once that node is fenced" server_continues
+rejoin node1 >/dev/null
+must "it is protected again" wait_protected node2
+prefer node1
+recovers "it is moved back" node1
+admin 'crm_resource -r c-vm1 --clear -Q'
+
 signal_qemu node2 STOP
 wait_phase node2 idle
 recovers "the secondary's QEMU hangs" node1

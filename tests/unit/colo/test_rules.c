@@ -127,6 +127,20 @@ static void the_primary_fails(void **state)
 	EXPECT(WAIT, .self = MEMBER(IDLE, NEWEST, RUN), .goal_served = true);
 }
 
+static void the_primary_is_not_demoted(void **state)
+{
+	const struct colo_member requesting = MEMBER(SECONDARY, REPLICA, REQUEST);
+	struct colo_member primary = MEMBER(PRIMARY, ORIGINAL, RUN);
+
+	(void)state;
+	EXPECT(HAND_OVER, .self = primary, .peer = requesting, PRESENT);
+	EXPECT(WAIT, .self = requesting, .peer = primary, PRESENT);
+	EXPECT(WAIT, .self = requesting, .peer = primary, .peer_missing = true);
+	primary.phase = COLO_IDLE;
+	primary.handed_over = true;
+	EXPECT(TAKE_OVER, .self = requesting, .peer = primary);
+}
+
 static void the_primary_cannot_read(void **state)
 {
 	json_auto struct json_object *data = json_object_new_object();
@@ -267,6 +281,7 @@ int main(void)
 		cmocka_unit_test(invariants),
 		cmocka_unit_test(the_secondary_fails),
 		cmocka_unit_test(the_primary_fails),
+		cmocka_unit_test(the_primary_is_not_demoted),
 		cmocka_unit_test(the_primary_cannot_read),
 		cmocka_unit_test(both_nodes_start),
 		cmocka_unit_test(a_failover_follows_a_snapshot),
