@@ -596,6 +596,24 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 	return save(ct, target, err);
 }
 
+/*
+ * The store is not mounted here, or mistyped, as ERRNUM says. The checkpoint then survives in the
+ * real one, and only the owner record can keep it from being restored.
+ */
+static int discard_without_store(struct container *ct, int errnum, struct ferry_error *err)
+{
+	const int r = container_revoke_saved(ct, err);
+
+	if (r < 0)
+		return error_wrap(err, r,
+				  "checkpoint_store=%s: %s, and the owner record is not updated",
+				  ct->opts->store, strerror(errnum));
+	log_warning("%s: checkpoint_store=%s: %s; the checkpoint will not be restored, but its "
+		    "files have not been deleted",
+		    ct->opts->name, ct->opts->store, strerror(errnum));
+	return 0;
+}
+
 static int discard(struct container *ct, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -603,17 +621,14 @@ static int discard(struct container *ct, struct ferry_error *err)
 
 	if (container_is_active(ct))
 		return error_fail(err, EBUSY, "it is running; stop it first");
-	/* Otherwise the checkpoint would survive in the real store, and be restored later. */
-	if (!container_store_is_local(ct->opts) && access(ct->opts->store, F_OK) < 0)
-		return error_set(err, OCF_ERR_ARGS, errno,
-				 "checkpoint_store=%s: %s; correct the path, or mount the store",
-				 ct->opts->store, strerror(errno));
 	r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;
 	r = shut_down(ct, err);
 	if (r < 0)
 		return r;
+	if (!container_store_is_local(ct->opts) && access(ct->opts->store, F_OK) < 0)
+		return discard_without_store(ct, errno, err);
 	r = container_delete_checkpoints(ct, err);
 	/*
 	 * Update the owner record, or a start would go on looking for replicas. A failure is only

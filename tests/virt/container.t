@@ -201,11 +201,17 @@ echo "run --rm" >/run/runtime/fault
 returns "a node that lacks the AppArmor profile fails the start" 5 start
 check "and keeps the checkpoint" ls /var/lib/ferry/checkpoint/redis@container.*.ram
 agent stop stop_mode=destroy
-check "a discard fails if its store does not exist" \
-	not "$builddir/ferry-container" discard --name redis --checkpoint-store "$tmp/typo" --yes
-check "and does not create it" not test -e "$tmp/typo"
 check "the checkpoint can be discarded" "$builddir/ferry-container" discard --name redis --yes
 returns "no memory is expected after that" 0 start on_stale=fail
+
+agent stop
+check "a discard from a store that does not exist says that the files remain" sh -c \
+	"'$builddir/ferry-container' discard --name redis --checkpoint-store '$tmp/typo' --yes \
+		2>&1 | grep 'will not be restored, but its files have not been deleted'"
+check "it does not create the store" not test -e "$tmp/typo"
+changes >/dev/null
+agent start
+is "the container starts afresh" "$(changes | grep -oE '^(create|container restore)')" create
 
 agent start && agent stop CRM_meta_on_node=node2
 mv /var/lib/ferry/checkpoint /var/lib/ferry/elsewhere
