@@ -155,12 +155,17 @@ static bool has_promoted_qemu(const struct colo_status *status)
 	       proc_alive((pid_t)status->pid, status->start_time);
 }
 
+static bool is_promotion(enum colo_goal goal)
+{
+	return goal == COLO_GOAL_RUN || goal == COLO_GOAL_REQUEST;
+}
+
 static bool is_promoted(const char *domain)
 {
 	enum colo_goal goal;
 	uint64_t serial;
 
-	return colo_goal_read(domain, &goal, &serial, NULL) == 0 && colo_is_promoted(goal);
+	return colo_goal_read(domain, &goal, &serial, NULL) == 0 && is_promotion(goal);
 }
 
 /* Whether the resource is started here. A goal file that is unreadable counts as started. */
@@ -474,7 +479,7 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 	r = need_supervisor(action, err);
 	if (r < 0)
 		return r;
-	if (colo_is_promoted(goal)) {
+	if (is_promotion(goal)) {
 		if (!has_promoted_qemu(&status))
 			return error_set(err, OCF_FAILED_PROMOTED, ESRCH, "%s is not running%s%s",
 					 domain, status.self.problem[0] ? ": " : "",

@@ -126,7 +126,7 @@ static struct colo_decision decide_idle(const struct colo_view *view)
 	if (self->goal == COLO_GOAL_RUN && !view->goal_served)
 		return colo_boot_obstacle(view) ? STEP(REFUSE, colo_boot_obstacle(view))
 						: STEP(BOOT, NULL);
-	if (self->goal == COLO_GOAL_STANDBY && self->disk != COLO_DISK_NEWEST &&
+	if (colo_announced_goal(self) == COLO_GOAL_STANDBY && self->disk != COLO_DISK_NEWEST &&
 	    !has_other_copy(self) && peer_is(view, COLO_OFFERING) && !same_session(view))
 		return STEP(RECEIVE, NULL);
 	return STEP(WAIT, NULL);
@@ -225,7 +225,7 @@ static struct colo_decision decide_primary(const struct colo_view *view)
 	if (view->self.goal == COLO_GOAL_SHUT_DOWN && view->peer_present)
 		return STEP(ISOLATE, "the guest is being stopped");
 	/* After a reload, Pacemaker can promote the secondary without demoting this node. */
-	if ((is_handing_over(view) || colo_is_promoted(view->peer.goal)) &&
+	if ((is_handing_over(view) || view->peer.goal == COLO_GOAL_RUN) &&
 	    peer_is(view, COLO_SECONDARY))
 		return STEP(HAND_OVER, NULL);
 	return STEP(WAIT, NULL);

@@ -118,9 +118,12 @@ const char *colo_boot_obstacle(const struct colo_view *view);
 /* Why a claim of this node's disks needs --force, with a hint; NULL if it does not. Static. */
 const char *colo_claim_obstacle(const struct colo_view *view);
 
-static inline bool colo_is_promoted(enum colo_goal goal)
+/* The goal that the peer is told. A node that requests the guest needs a secondary first. */
+static inline enum colo_goal colo_announced_goal(const struct colo_member *self)
 {
-	return goal == COLO_GOAL_RUN || goal == COLO_GOAL_REQUEST;
+	if (self->goal != COLO_GOAL_REQUEST)
+		return self->goal;
+	return self->phase >= COLO_SECONDARY ? COLO_GOAL_RUN : COLO_GOAL_STANDBY;
 }
 
 static inline bool colo_has_guest(enum colo_phase phase)

@@ -416,9 +416,11 @@ static const char *summarize(const struct colo_view *view)
 static void send_message(struct supervisor *sv)
 {
 	const bool offering = sv->status.self.member.phase == COLO_OFFERING;
-	g_autofree char *text = json_write_line(
-		colo_message_format(&sv->status.self, offering ? &sv->offer : NULL));
+	struct colo_message message = sv->status.self;
+	g_autofree char *text = NULL;
 
+	message.member.goal = colo_announced_goal(&message.member);
+	text = json_write_line(colo_message_format(&message, offering ? &sv->offer : NULL));
 	if (!group_joined(sv->group))
 		g_clear_pointer(&sv->sent, g_free);
 	if (g_strcmp0(text, sv->sent) == 0)

@@ -117,12 +117,13 @@ lose_power node1
 ok "it ends when the primary's node is lost" \
 	wait_until "that" 120 traced "$since" "ferry-colo promote end" node2
 ok "fencing fails" wait_until "that" 120 grep 'node1 refused' "$FERRY_LAB_DIR/power.log"
-ok "the secondary does not take over meanwhile" colo_phase_is node2 secondary
+is "the secondary does not take over meanwhile" "$(colo_phase node2)" secondary
 fencing_fails off
 ok "the guest survives once that node is fenced" server_continues
 rejoin node1 >/dev/null
 must "it is protected again" wait_protected node2
 prefer node1
+wait_phase node1 primary
 recovers "it is moved back" node1
 admin 'crm_resource -r c-vm1 --clear -Q'
 

@@ -129,16 +129,22 @@ static void the_primary_fails(void **state)
 
 static void the_primary_is_not_demoted(void **state)
 {
-	const struct colo_member requesting = MEMBER(SECONDARY, REPLICA, REQUEST);
+	struct colo_member requesting = MEMBER(SECONDARY, REPLICA, REQUEST);
 	struct colo_member primary = MEMBER(PRIMARY, ORIGINAL, RUN);
 
 	(void)state;
-	EXPECT(HAND_OVER, .self = primary, .peer = requesting, PRESENT);
+	assert_int_equal(colo_announced_goal(&requesting), COLO_GOAL_RUN);
 	EXPECT(WAIT, .self = requesting, .peer = primary, PRESENT);
 	EXPECT(WAIT, .self = requesting, .peer = primary, .peer_missing = true);
 	primary.phase = COLO_IDLE;
 	primary.handed_over = true;
 	EXPECT(TAKE_OVER, .self = requesting, .peer = primary);
+
+	/* If the handover fails, the demote that follows needs a new secondary. */
+	requesting.phase = COLO_IDLE;
+	primary = (struct colo_member){ .phase = COLO_OFFERING, .session = "2" };
+	assert_int_equal(colo_announced_goal(&requesting), COLO_GOAL_STANDBY);
+	EXPECT(RECEIVE, .self = requesting, .peer = primary, PRESENT);
 }
 
 static void the_primary_cannot_read(void **state)
