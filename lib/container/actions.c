@@ -597,21 +597,31 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 }
 
 /*
- * The store is not mounted here, or mistyped, as ERRNUM says. The checkpoint then survives in the
- * real one, and only the owner record can keep it from being restored.
+ * The store is not mounted here, or mistyped. The checkpoint then survives in the real one, and
+ * only the owner record can keep it from being restored.
  */
-static int discard_without_store(struct container *ct, int errnum, struct ferry_error *err)
+static int discard_without_store(struct container *ct, struct ferry_error *err)
 {
-	const int r = container_revoke_saved(ct, err);
+	struct owner_checkpoint saved;
+	int r = container_find_saved(ct->opts->name, ct->deadline, &saved, err);
 
+	if (r == 0 && !saved.id[0] && !is_held(ct))
+		r = error_fail(err, ENOENT,
+			       "the cluster has no record of one; check the name, or run this "
+			       "where the store is mounted");
+	ct->shared.file[0] = '\0'; /* a sidecar file would make a mount point pass for the store */
+	if (r == 0)
+		r = container_revoke_saved(ct, err);
 	if (r < 0)
 		return error_wrap(err, r,
-				  "checkpoint_store=%s: %s, and the owner record is not updated",
-				  ct->opts->store, strerror(errnum));
-	log_warning("%s: checkpoint_store=%s: %s; the checkpoint will not be restored, but its "
-		    "files have not been deleted",
-		    ct->opts->name, ct->opts->store, strerror(errnum));
-	return 0;
+				  "checkpoint_store=%s has no checkpoint of it, and one that is "
+				  "elsewhere may still be restored",
+				  ct->opts->store);
+	log_warning("%s: checkpoint_store=%s has no checkpoint of it, and may not be mounted; the "
+		    "checkpoint will not be restored, but its files have not been deleted",
+		    ct->opts->name, ct->opts->store);
+	/* Only now: an exited container may be the only sign that the checkpoint is stale. */
+	return shut_down(ct, err);
 }
 
 static int discard(struct container *ct, struct ferry_error *err)
@@ -624,11 +634,11 @@ static int discard(struct container *ct, struct ferry_error *err)
 	r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;
+	if (container_store_is_missing(ct))
+		return discard_without_store(ct, err);
 	r = shut_down(ct, err);
 	if (r < 0)
 		return r;
-	if (!container_store_is_local(ct->opts) && access(ct->opts->store, F_OK) < 0)
-		return discard_without_store(ct, errno, err);
 	r = container_delete_checkpoints(ct, err);
 	/*
 	 * Update the owner record, or a start would go on looking for replicas. A failure is only

@@ -214,3 +214,11 @@ int container_check_store(struct container *ct, struct ferry_error *err)
 	return error_fail(err, ESTALE, "%s is missing, so the store is new or not mounted",
 			  ct->shared.file);
 }
+
+bool container_store_is_missing(struct container *ct)
+{
+	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+
+	return !container_store_is_local(ct->opts) && access(ct->shared.file, F_OK) < 0 &&
+	       container_find_dump(ct, &manifest, NULL) == -ENOENT;
+}

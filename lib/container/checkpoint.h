@@ -41,5 +41,11 @@ bool container_predates_checkpoint(struct container *ct, int64_t finished_ms);
 /* Delete the running container's old checkpoints, here and on the nodes that run ferryd. */
 int container_expire(struct container *ct, struct ferry_error *err);
 
+/*
+ * Whether checkpoint_store is shared, and has neither the container's sidecar file nor a dump of
+ * it. That is so if the path is mistyped, or is a mount point with nothing mounted on it.
+ */
+bool container_store_is_missing(struct container *ct);
+
 /* Delete all checkpoints of the stopped container; on this node also unreadable ones. */
 int container_delete_checkpoints(const struct container *ct, struct ferry_error *err);

@@ -204,14 +204,44 @@ agent stop stop_mode=destroy
 check "the checkpoint can be discarded" "$builddir/ferry-container" discard --name redis --yes
 returns "no memory is expected after that" 0 start on_stale=fail
 
+# discard_from STORE [NAME]
+discard_from() {
+	"$builddir/ferry-container" discard --name "${2:-redis}" --checkpoint-store "$1" --yes \
+		>"$tmp/output" 2>&1
+}
+# starts_by [PARAMETER=VALUE]...: prints whether a start creates the container or restores it
+starts_by() {
+	changes >/dev/null
+	agent start "$@" && changes | grep -oE '^(create|container restore)'
+}
+libcib=$(realpath "$(ldconfig -p | awk '/libcib\.so\./ { print $NF; exit }')")
 agent stop
-check "a discard from a store that does not exist says that the files remain" sh -c \
-	"'$builddir/ferry-container' discard --name redis --checkpoint-store '$tmp/typo' --yes \
-		2>&1 | grep 'will not be restored, but its files have not been deleted'"
+check "a discard fails if it finds neither store nor record" not discard_from "$tmp/typo" reddis
+expect_output "it says so" "may still be restored" "check the name"
+check "a discard from a store that does not exist" discard_from "$tmp/typo"
+expect_output "says that the files remain" \
+	'will not be restored, but its files have not been deleted'
 check "it does not create the store" not test -e "$tmp/typo"
-changes >/dev/null
-agent start
-is "the container starts afresh" "$(changes | grep -oE '^(create|container restore)')" create
+is "the container starts afresh" "$(starts_by)" create
+
+agent stop stop_mode=destroy
+agent start $shared && agent stop $shared
+mount -t tmpfs -o mode=755 empty $store
+podman create --name redis --label ferry.container=redis --network none redis
+mount --bind /dev/null "$libcib"
+check "a discard fails if it has neither store nor CIB" not discard_from $store
+expect_output "it says so too" "may still be restored"
+umount -l "$libcib"
+check "and removes no container" exists
+check "a discard from an empty mount point" discard_from $store
+expect_output "says the same" 'will not be restored, but its files have not been deleted'
+check "it leaves no sidecar file there" not test -e $store/redis.ferry-stamp
+umount $store
+is "the checkpoint in the real store is not restored" "$(starts_by $shared)" create
+agent stop $shared
+rm $store/redis.ferry-stamp
+check "a discard from a store that has only lost its sidecar file" discard_from $store
+check "deletes the checkpoint" not ls $store/redis@*
 
 agent start && agent stop CRM_meta_on_node=node2
 mv /var/lib/ferry/checkpoint /var/lib/ferry/elsewhere
@@ -249,7 +279,6 @@ agent stop
 returns "it does not take the checkpoint" 6 start $second
 cibadmin -D --xpath "//primitive[@id='redis']"
 returns "a renamed resource does" 0 start $second on_stale=fail
-libcib=$(realpath "$(ldconfig -p | awk '/libcib\.so\./ { print $NF; exit }')")
 mount --bind /dev/null "$libcib"
 { sleep 3 && umount -l "$libcib"; } &
 returns "renamed while it runs, its stop outlasts an error of the CIB" 0 stop stop_mode=destroy
