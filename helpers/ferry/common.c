@@ -30,7 +30,9 @@ int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 		const char *value = strchr(*word, '=');
 
 		if (!value || !value[1])
-			return cli_refuse(cli, "params", err, "expected NAME=VALUE, not '%s'",
+			return cli_refuse(cli, "params", err,
+					  "expected NAME=VALUE, not '%s'; quote a value that has "
+					  "spaces",
 					  *word);
 		if (layout_param(word + 1, name) || g_str_equal(name, "gate") ||
 		    g_str_equal(name, "domain"))

@@ -400,7 +400,11 @@ static int describe_container(const struct cli *cli, struct guest *guest, struct
 
 	guest->storage = options->drbd ? LAYOUT_CONTAINER_DRBD : LAYOUT_CONTAINER_SHARED;
 	local = shares_find_local_volume(get_param(guest, "run_opts"), options->mount);
-	if (local)
+	if (local && options->mount)
+		log_warning("%s is not on a shared file system, nor below --mount=%s, so the "
+			    "container will have other files on each node; check the path",
+			    local, options->mount);
+	else if (local)
 		log_warning("%s is not on a shared file system, so the container will have other "
 			    "files on each node; mount one there, or put it on DRBD with --drbd "
 			    "and --mount",

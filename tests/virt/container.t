@@ -684,7 +684,9 @@ ferry configure redis --container --params "image=redis run_opts='-v /etc:/a:ro 
 expect_output "ferry configure warns of a local volume" "/run/vol/b is not on a shared file system"
 ferry configure redis --container --drbd r0 --mount /run/vol/a \
 	--params "image=redis run_opts='-v /run/vol/a/data:/a -v /run/vol/b:/b'"
-expect_output "also beside DRBD" "/run/vol/b is not on a shared file system"
+expect_output "also beside DRBD" "/run/vol/b is not on a shared file system" "--mount=/run/vol/a"
+ferry configure redis --container --params "image=redis run_opts=--network lan"
+expect_output "it explains a value without quotes" "not 'lan'; quote a value that has spaces"
 
 # delete_redis: as crm configure delete does
 delete_redis() {
