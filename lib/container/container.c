@@ -156,7 +156,7 @@ int container_init(struct container *ct, const struct container_opts *opts, stru
 	g_snprintf(ct->dump_dir, PATH_MAX, "%s/dump", ct->staging);
 	ct->store = (struct store){ STORE_DIRECTORY, opts->store };
 	g_snprintf(ct->domains[PART_PRE_DUMP], NAME_SIZE, "%s@pre-dump", opts->name);
-	g_snprintf(ct->domains[PART_DUMP], NAME_SIZE, "%s@container", opts->name);
+	g_snprintf(ct->domains[PART_DUMP], NAME_SIZE, "%s" STORE_CONTAINER_SUFFIX, opts->name);
 
 	derive_uuid(opts->name, ct->uuid);
 	memcpy(ct->shared.uuid, ct->uuid, sizeof ct->shared.uuid);

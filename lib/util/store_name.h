@@ -16,6 +16,9 @@
 /* In RAM. Takes the checkpoint after a failed migration if no disk has enough free space. */
 #define STORE_FALLBACK "/run/ferry/checkpoint"
 
+/* In a store, a container's dump has the container's name with this appended. */
+#define STORE_CONTAINER_SUFFIX "@container"
+
 struct store_name {
 	bool is_volume;
 	char dir[STORE_NAME_SIZE]; /* "" for a volume */

@@ -739,6 +739,8 @@ is "it shuts a container down" "$(changes | grep -oE '^(stop|container checkpoin
 check "which can be added again" not objects
 add_redis && crm_resource -r redis --meta -p target-role -v Stopped >/dev/null
 crm_resource --wait
+ferry status redis
+check "ferry status shows a container's checkpoint" grep '^redis .* old, on node1' "$tmp/output"
 ferry remove redis
 expect_output "ferry remove mentions a checkpoint" "was saved, not shut down"
 check "ferry configure takes that with --force" not objects --force

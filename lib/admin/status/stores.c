@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/admin/cib/inventory.h"
 #include "lib/checkpoint/store.h"
 #include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
@@ -42,12 +43,14 @@ static int note_checkpoint(void *arg, const char *id, const struct manifest *man
 	return 0;
 }
 
-static void search(enum store_kind kind, const char *path, struct json_object *reply)
+/* DOMAIN is the name that the guest's checkpoints have in a store. */
+static void search(enum store_kind kind, const char *path, const char *domain,
+		   struct json_object *reply)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 	const struct store store = { kind, path };
 
-	if (store_each(&store, json_get_string(reply, "name"), note_checkpoint, reply, &err) < 0)
+	if (store_each(&store, domain, note_checkpoint, reply, &err) < 0)
 		json_add_string(reply, "store_error", err.text);
 }
 
@@ -100,11 +103,12 @@ static int check_fstab(const char *store, struct ferry_error *err)
  * A bare mount point looks like an empty store. What the cluster mounts, another node can read
  * instead. What fstab(5) lists may be a local disk, with checkpoints that no other node has.
  */
-static void search_dir(const char *path, struct json_object *filesystems, struct json_object *reply)
+static void search_dir(const char *path, const char *domain, struct json_object *filesystems,
+		       struct json_object *reply)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	search(STORE_DIRECTORY, path, reply);
+	search(STORE_DIRECTORY, path, domain, reply);
 	if (check_fstab(path, &err) < 0)
 		json_add_string(reply, "store_error", err.text);
 	for (size_t i = 0; i < json_array_length(filesystems); i++)
@@ -113,20 +117,21 @@ static void search_dir(const char *path, struct json_object *filesystems, struct
 }
 
 /* A directory that is missing may be on a file system that is mounted by hand. */
-static void search_configured_dir(const char *path, struct json_object *filesystems,
-				  struct json_object *reply)
+static void search_configured_dir(const char *path, const char *domain,
+				  struct json_object *filesystems, struct json_object *reply)
 {
 	if (!g_file_test(path, G_FILE_TEST_EXISTS))
 		json_add_bool(reply, "store_down", true);
-	search_dir(path, filesystems, reply);
+	search_dir(path, domain, filesystems, reply);
 }
 
 /*
  * Search the backing device, unless the replica is not UpToDate or the domain is active here.
  * Opening the DRBD device could make a demotion fail.
  */
-static void search_volume(const struct store_name *store, const struct drbd_state *drbd,
-			  struct ferry_deadline deadline, struct json_object *reply)
+static void search_volume(const struct store_name *store, const char *domain,
+			  const struct drbd_state *drbd, struct ferry_deadline deadline,
+			  struct json_object *reply)
 {
 	char path[PATH_MAX];
 
@@ -135,7 +140,7 @@ static void search_volume(const struct store_name *store, const struct drbd_stat
 		    0)
 		json_add_bool(reply, "store_down", true);
 	else
-		search(STORE_VOLUME, path, reply);
+		search(STORE_VOLUME, path, domain, reply);
 }
 
 /* Report the owner record on the volume NUMBER of RESOURCE, if every replica has that record. */
@@ -171,16 +176,19 @@ void stores_report(struct json_object *request, struct json_object *filesystems,
 {
 	const char *configured = json_get_string(request, "store");
 	const char *gate = json_get_string(request, "gate");
+	const bool is_container = json_get_number(request, "kind") == GUEST_CONTAINER;
+	g_autofree char *domain = g_strconcat(json_get_string(reply, "name"),
+					      is_container ? STORE_CONTAINER_SUFFIX : "", NULL);
 	struct store_name store = { .dir = STORE_DEFAULT };
 
-	search_dir(STORE_DEFAULT, filesystems, reply);
-	search(STORE_DIRECTORY, STORE_FALLBACK, reply);
+	search_dir(STORE_DEFAULT, domain, filesystems, reply);
+	search(STORE_DIRECTORY, STORE_FALLBACK, domain, reply);
 	if (configured[0] && store_name_parse(configured, &store, NULL) < 0)
 		json_add_string(reply, "store_error", "checkpoint_store is invalid");
 	else if (store.is_volume)
-		search_volume(&store, drbd, deadline, reply);
+		search_volume(&store, domain, drbd, deadline, reply);
 	else if (!g_str_equal(store.dir, STORE_DEFAULT))
-		search_configured_dir(store.dir, filesystems, reply);
+		search_configured_dir(store.dir, domain, filesystems, reply);
 
 	if (!json_get_number(reply, "checkpoint"))
 		return;
