@@ -20,7 +20,7 @@
 struct listing {
 	const struct cli *cli;
 	struct json_object *list;
-	unsigned int broken;
+	unsigned int valid, broken;
 };
 
 /* The store that the parameters name */
@@ -73,6 +73,7 @@ static int list_one(void *arg, const char *id, const struct manifest *manifest,
 		say(listing->cli, "%s: invalid checkpoint: %s\n", id, cause->text);
 		return 0;
 	}
+	listing->valid++;
 	if (cli_json(listing->cli)) {
 		describe_manifest(json_append_object(listing->list), manifest);
 		return 0;
@@ -97,7 +98,7 @@ int verb_checkpoint_list(const struct cli *cli, struct params *params, struct fe
 	listing.list = json_add_array(cli_answer(cli), "checkpoints");
 	r = store_each(&req.store, params->vm.domain, list_one, &listing, err);
 	json_add_int(cli_answer(cli), "broken", listing.broken);
-	if (r == 0 && json_array_length(listing.list) == 0 && listing.broken == 0)
+	if (r == 0 && listing.valid == 0 && listing.broken == 0)
 		say(cli,
 		    "This node has no checkpoint%s in %s; ferry status shows those of all nodes.\n",
 		    params->vm.domain ? " of that guest" : "", req.store.path);

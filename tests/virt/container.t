@@ -741,6 +741,9 @@ add_redis && crm_resource -r redis --meta -p target-role -v Stopped >/dev/null
 crm_resource --wait
 ferry status redis
 check "ferry status shows a container's checkpoint" grep '^redis .* old, on node1' "$tmp/output"
+"$builddir/ferry-vm" checkpoint list >"$tmp/output"
+expect_output "so does ferry-vm checkpoint list" " redis@container epoch "
+check "without denying it" not grep "has no checkpoint" "$tmp/output"
 ferry remove redis
 expect_output "ferry remove mentions a checkpoint" "was saved, not shut down"
 check "ferry configure takes that with --force" not objects --force
