@@ -597,57 +597,52 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 }
 
 /*
- * The store is not mounted here, or mistyped. The checkpoint then survives in the real one, and
- * only the owner record can keep it from being restored.
+ * A success lets the administrator change the container's files. The name or the store may be
+ * wrong, and other nodes may have replicas, so deleting files is enough only in a store that has
+ * the sidecar file. Otherwise the owner record must be read, and changed if it allows a restore.
  */
-static int discard_without_store(struct container *ct, struct ferry_error *err)
-{
-	struct owner_checkpoint saved;
-	int r = container_find_saved(ct->opts->name, ct->deadline, &saved, err);
-
-	if (r == 0 && !saved.id[0] && !is_held(ct))
-		r = error_fail(err, ENOENT,
-			       "the cluster has no record of one; check the name, or run this "
-			       "where the store is mounted");
-	ct->shared.file[0] = '\0'; /* a sidecar file would make a mount point pass for the store */
-	if (r == 0)
-		r = container_revoke_saved(ct, err);
-	if (r < 0)
-		return error_wrap(err, r,
-				  "checkpoint_store=%s has no checkpoint of it, and one that is "
-				  "elsewhere may still be restored",
-				  ct->opts->store);
-	log_warning("%s: checkpoint_store=%s has no checkpoint of it, and may not be mounted; the "
-		    "checkpoint will not be restored, but its files have not been deleted",
-		    ct->opts->name, ct->opts->store);
-	/* Only now: an exited container may be the only sign that the checkpoint is stale. */
-	return shut_down(ct, err);
-}
-
 static int discard(struct container *ct, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r;
+	const char *store = ct->opts->store;
+	bool has_sidecar, has_dump;
+	int r, revoked;
 
 	if (container_is_active(ct))
 		return error_fail(err, EBUSY, "it is running; stop it first");
 	r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;
-	if (container_store_is_missing(ct))
-		return discard_without_store(ct, err);
-	r = shut_down(ct, err);
+	has_sidecar = access(ct->shared.file, F_OK) == 0;
+	if (!has_sidecar)
+		ct->shared.file[0] =
+			'\0'; /* a new one would make a mount point pass for the store */
+	has_dump = container_has_any_dump(ct);
+	revoked = container_revoke_memory(ct, &cause);
+	r = container_delete_checkpoints(ct, err);
 	if (r < 0)
 		return r;
-	r = container_delete_checkpoints(ct, err);
-	/*
-	 * Update the owner record, or a start would go on looking for replicas. A failure is only
-	 * logged, because the cluster may be stopped.
-	 */
-	if (r == 0 && container_revoke_saved(ct, &cause) < 0)
+
+	if (revoked < 0 && !has_sidecar)
+		return error_fail(err, -revoked,
+				  "a checkpoint on another node or in another store may still be "
+				  "restored; repeat this while the cluster is running: %s",
+				  cause.text);
+	if (revoked == 0 && !has_sidecar && !has_dump && !is_held(ct))
+		return error_fail(err, ENOENT,
+				  "checkpoint_store=%s has no checkpoint of it, and the cluster "
+				  "knows of none; check the name, and that the store is mounted",
+				  store);
+	if (revoked < 0)
 		log_warning("%s: its owner record still expects the checkpoint: %s", ct->opts->name,
 			    cause.text);
-	return r;
+	else if (revoked && !has_sidecar && !has_dump)
+		log_warning("%s: checkpoint_store=%s has no checkpoint of it; one that is "
+			    "elsewhere "
+			    "will not be restored, but its files have not been deleted",
+			    ct->opts->name, store);
+	/* Only now: an exited container may be the only sign that the checkpoint is stale. */
+	return shut_down(ct, err);
 }
 
 /* ---- running an action ---- */

@@ -215,10 +215,9 @@ int container_check_store(struct container *ct, struct ferry_error *err)
 			  ct->shared.file);
 }
 
-bool container_store_is_missing(struct container *ct)
+bool container_has_any_dump(struct container *ct)
 {
 	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
 
-	return !container_store_is_local(ct->opts) && access(ct->shared.file, F_OK) < 0 &&
-	       container_find_dump(ct, &manifest, NULL) == -ENOENT;
+	return container_find_dump(ct, &manifest, NULL) != -ENOENT || newest_replica(ct).epoch > 0;
 }

@@ -42,10 +42,10 @@ bool container_predates_checkpoint(struct container *ct, int64_t finished_ms);
 int container_expire(struct container *ct, struct ferry_error *err);
 
 /*
- * Whether checkpoint_store is shared, and has neither the container's sidecar file nor a dump of
- * it. That is so if the path is mistyped, or is a mount point with nothing mounted on it.
+ * Whether checkpoint_store or ferryd's catalog has a dump of the container, even a stale or
+ * unreadable one. Also true if the store cannot be read.
  */
-bool container_store_is_missing(struct container *ct);
+bool container_has_any_dump(struct container *ct);
 
 /* Delete all checkpoints of the stopped container; on this node also unreadable ones. */
 int container_delete_checkpoints(const struct container *ct, struct ferry_error *err);

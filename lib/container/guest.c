@@ -7,11 +7,13 @@
 #include <sys/stat.h>
 
 #include "lib/cluster/cluster.h"
+#include "lib/container/checkpoint.h"
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
 #include "lib/container/name.h"
 #include "lib/container/network.h"
 #include "lib/container/shares.h"
+#include "lib/owner/cib.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 
@@ -351,12 +353,28 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	return r;
 }
 
-int container_revoke_saved(struct container *ct, struct ferry_error *err)
+int container_revoke_memory(struct container *ct, struct ferry_error *err)
 {
 	const struct owner_store store = container_owner_store(ct);
 	const struct owner_guest guest = get_guest(ct);
+	struct owner_record owner;
+	bool found = false, has_ended;
+	int r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
 
-	return owner_revoke_saved(&store, &guest, err);
+	if (r < 0 || !found)
+		return r;
+	/*
+	 * The record does not mention the dump of a migration, or of a stop without quorum. And if
+	 * the epoch is that of this node's instance, nothing runs in it.
+	 */
+	has_ended = owner.saved || owner.held || container_has_checkpoint(ct) ||
+		    strcmp(guest.meta.nonce, owner.nonce) == 0 ||
+		    strcmp(guest.meta.claim, owner.nonce) == 0;
+	if (has_ended)
+		r = owner_invalidate(&store, &guest, err);
+	else /* the sidecar file may know more than a CIB that has been rolled back */
+		r = owner_revoke_saved(&store, &guest, err);
+	return r < 0 ? r : has_ended;
 }
 
 int64_t container_revocation_due(const struct container *ct)

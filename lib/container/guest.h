@@ -23,8 +23,12 @@ int container_note_namesake(struct container *ct, bool stopped, struct ferry_err
  */
 int64_t container_revocation_due(const struct container *ct);
 
-/* owner_revoke_saved() for the container. */
-int container_revoke_saved(struct container *ct, struct ferry_error *err);
+/*
+ * Make the saved or held memory of the stopped container stale, wherever it is. Returns 1 if the
+ * CIB allowed it to be restored, 0 if no such memory is known, or a negative errno. A container
+ * that is running on another node keeps its epoch.
+ */
+int container_revoke_memory(struct container *ct, struct ferry_error *err);
 
 /* After a failed restore, end CRIU. The dump is held again if provably nothing has run from it. */
 int container_settle_restore(struct container *ct, struct ferry_error *err);

@@ -217,7 +217,9 @@ starts_by() {
 libcib=$(realpath "$(ldconfig -p | awk '/libcib\.so\./ { print $NF; exit }')")
 agent stop
 check "a discard fails if it finds neither store nor record" not discard_from "$tmp/typo" reddis
-expect_output "it says so" "may still be restored" "check the name"
+expect_output "it says so" "the cluster knows of none" "check the name"
+default=/var/lib/ferry/checkpoint
+check "it fails with the default store too" not discard_from $default reddis
 check "a discard from a store that does not exist" discard_from "$tmp/typo"
 expect_output "says that the files remain" \
 	'will not be restored, but its files have not been deleted'
@@ -231,6 +233,7 @@ podman create --name redis --label ferry.container=redis --network none redis
 mount --bind /dev/null "$libcib"
 check "a discard fails if it has neither store nor CIB" not discard_from $store
 expect_output "it says so too" "may still be restored"
+check "also if --checkpoint-store has been forgotten" not discard_from $default
 umount -l "$libcib"
 check "and removes no container" exists
 check "a discard from an empty mount point" discard_from $store
@@ -242,6 +245,35 @@ agent stop $shared
 rm $store/redis.ferry-stamp
 check "a discard from a store that has only lost its sidecar file" discard_from $store
 check "deletes the checkpoint" not ls $store/redis@*
+agent start $shared && agent stop $shared
+check "a discard without --checkpoint-store" discard_from $default
+expect_output "says that it has deleted nothing" 'its files have not been deleted'
+is "but the checkpoint is not restored" "$(starts_by $shared)" create
+agent stop $shared
+for manifest in "$store"/redis@*.json; do echo damaged >"$manifest"; done
+mount --bind /dev/null "$libcib"
+check "a discard of an unreadable checkpoint needs no CIB" discard_from $store
+umount -l "$libcib"
+check "and deletes it" not ls $store/redis@*
+check "a discard from a shared store can be repeated" discard_from $store
+agent start && agent stop
+podman create --name redis --label ferry.container=redis --network none redis
+mount --bind /dev/null "$libcib"
+check "one from a local store needs the CIB, because of replicas" not discard_from $default
+umount -l "$libcib"
+check "it has removed no container" exists
+check "it succeeds when repeated" discard_from $default
+returns "and no memory is expected" 0 start on_stale=fail
+# The owner record does not mention the dump of a migration, or of a stop without quorum.
+cibadmin -Q --xpath "$record" >"$tmp/record.xml" && agent stop
+check "a container is saved without a note in its record" \
+	cibadmin -R -o resources -x "$tmp/record.xml"
+cp -a $default "$tmp/replicas"
+check "that dump is discarded" discard_from $default
+cp -a "$tmp/replicas/." $default
+is "and a replica of it is not restored" "$(starts_by)" create
+agent stop stop_mode=destroy
+agent start $shared && agent stop $shared stop_mode=destroy
 
 agent start && agent stop CRM_meta_on_node=node2
 mv /var/lib/ferry/checkpoint /var/lib/ferry/elsewhere
@@ -361,6 +393,13 @@ cat /dev/zero >$store/filler 2>/dev/null
 returns "a stale checkpoint makes room for a held dump" 0 stop $shared on_full=fail
 agent stop $shared stop_mode=destroy
 umount $store
+
+hold
+check "a held dump is discarded without its store" discard_from "$tmp/typo"
+expect_output "which ends its epoch, in case it has been stored" "will not be restored"
+returns "nothing is held after that" 7 probe $shared
+is "and its memory is not restored" "$(starts_by $shared)" create
+agent stop $shared stop_mode=destroy
 
 # This ferry-xfer logs its calls, and knows of the replicas in /run/runtime/catalog.
 rm -f /usr/sbin/ferry-xfer /usr/local/sbin/ferry-xfer
