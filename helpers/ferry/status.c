@@ -63,10 +63,19 @@ static char *format_redundancy(const struct guest_state *state)
 							     : redundancy_name(state->redundancy));
 }
 
+/* Whether a node or a store that was not read may have the memory of a guest that is not up. */
+static bool may_have_checkpoint(const struct guest_state *state)
+{
+	return state->saved == SAVED_UNKNOWN &&
+	       (state->state == STATE_STOPPED || state->state == STATE_UNKNOWN);
+}
+
 static char *format_checkpoint(const struct guest_state *state)
 {
 	g_autofree char *age = format_duration(MAX(wall_ms() - state->checkpoint_ms, 0));
 
+	if (may_have_checkpoint(state))
+		return g_strdup("unknown");
 	if (!state->checkpoint_ms)
 		return g_strdup("-");
 	if (state->checkpoint_stale)
@@ -159,6 +168,8 @@ static void describe_guest(struct json_object *obj, const struct view *view,
 		json_add_string(obj, "migration_target", state->target);
 		json_add_int(obj, "migration_percent", state_percent(state));
 	}
+	if (may_have_checkpoint(state))
+		json_add_bool(obj, "checkpoint_unknown", true);
 	if (state->checkpoint_ms) {
 		json_add_int(obj, "checkpoint_time", state->checkpoint_ms / 1000);
 		json_add_string(obj, "checkpoint_node", state->checkpoint_node);

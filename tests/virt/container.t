@@ -783,6 +783,16 @@ check "ferry status shows a container's checkpoint" grep '^redis .* old, on node
 "$builddir/ferry-vm" checkpoint list >"$tmp/output"
 expect_output "so does ferry-vm checkpoint list" " redis@container epoch "
 check "without denying it" not grep "has no checkpoint" "$tmp/output"
+chmod o+w $default
+ferry status redis
+check "ferry status does not deny one that it cannot read" grep '^redis .* unknown ' "$tmp/output"
+ferry status redis --json
+check "nor does its JSON" jq -e '.guests[0].checkpoint_unknown' "$tmp/output"
+chmod o-w $default
+mount -t tmpfs -o mode=700 empty $default
+ferry status redis
+check "nor one that only the owner record knows" grep '^redis .* unknown ' "$tmp/output"
+umount $default
 ferry remove redis
 expect_output "ferry remove mentions a checkpoint" "was saved, not shut down"
 check "ferry configure takes that with --force" not objects --force

@@ -110,6 +110,24 @@ static bool all_were_read(const struct view *view, const struct managed_guest *g
 	return store_read && !state->unread_node[0];
 }
 
+/* Whether GUEST is a container whose owner record names a checkpoint. */
+static bool is_expected(const struct view *view, const struct managed_guest *guest)
+{
+	const char *name = cib_param(guest->primitive, "name");
+	g_autoptr(GArray) records = NULL;
+
+	if (guest->kind != GUEST_CONTAINER)
+		return false;
+	records = owner_cib_find_by_disks(view->configuration, NULL);
+	for (unsigned int i = 0; i < records->len; i++) {
+		const struct owner_record *owner = &g_array_index(records, struct owner_record, i);
+
+		if (owner->saved && g_str_equal(owner->domain, name[0] ? name : guest->id))
+			return true;
+	}
+	return false;
+}
+
 void checkpoints_find(const struct view *view, const struct managed_guest *guest,
 		      struct guest_state *state)
 {
@@ -118,7 +136,11 @@ void checkpoints_find(const struct view *view, const struct managed_guest *guest
 		return;
 	}
 	state->checkpoint_stale = find_newest(view, guest, true, state);
-	state->saved = all_were_read(view, guest, state) ? SAVED_NO : SAVED_UNKNOWN;
+	/* A store that is mounted by hand looks empty while it is not. */
+	if (all_were_read(view, guest, state) && !is_expected(view, guest))
+		state->saved = SAVED_NO;
+	else
+		state->saved = SAVED_UNKNOWN;
 }
 
 char *checkpoints_describe(const struct guest_state *state)
