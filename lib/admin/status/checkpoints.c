@@ -155,7 +155,7 @@ char *checkpoints_describe(const struct guest_state *state)
 	if (state->unread_node[0])
 		return g_strdup_printf("its memory may be on %s, which has not answered",
 				       state->unread_node);
-	return g_strdup("it may have a checkpoint: no node could read its store");
+	return g_strdup("it may have a checkpoint: its store may be unavailable");
 }
 
 /*

@@ -438,7 +438,7 @@ static void test_unread_is_not_lost(void **state)
 	report(NODE1, "{'state':'','store_down':true}");
 	expect_clause("no node has its memory");
 	report(NODE2, "{'store_down':true}");
-	expect_clause("it may have a checkpoint: no node could read its store");
+	expect_clause("it may have a checkpoint: its store may be unavailable");
 	report(NODE1, "{'store_down':false,'store_error':'/srv: I/O error'}");
 	expect_clause("it may have a checkpoint: on node1, /srv: I/O error");
 	/* A node that is offline is not even asked. */
