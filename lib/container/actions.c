@@ -599,7 +599,7 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 /*
  * A success lets the administrator change the container's files. The name or the store may be
  * wrong, and other nodes may have replicas, so deleting files is enough only in a store that has
- * the sidecar file. Otherwise the owner record must be read, and changed if it allows a restore.
+ * the sidecar file. Otherwise the owner record must be changed.
  */
 static int discard(struct container *ct, struct ferry_error *err)
 {
@@ -619,6 +619,8 @@ static int discard(struct container *ct, struct ferry_error *err)
 			'\0'; /* a new one would make a mount point pass for the store */
 	has_dump = container_has_any_dump(ct);
 	revoked = container_revoke_memory(ct, &cause);
+	if (revoked == -EALREADY)
+		return error_copy_as(err, EBUSY, &cause);
 	r = container_delete_checkpoints(ct, err);
 	if (r < 0)
 		return r;
@@ -631,7 +633,7 @@ static int discard(struct container *ct, struct ferry_error *err)
 	if (revoked == 0 && !has_sidecar && !has_dump && !is_held(ct))
 		return error_fail(err, ENOENT,
 				  "checkpoint_store=%s has no checkpoint of it, and the cluster "
-				  "knows of none; check the name, and that the store is mounted",
+				  "does not know it; check the name, and that the store is mounted",
 				  store);
 	if (revoked < 0)
 		log_warning("%s: its owner record still expects the checkpoint: %s", ct->opts->name,

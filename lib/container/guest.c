@@ -7,13 +7,11 @@
 #include <sys/stat.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/container/checkpoint.h"
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
 #include "lib/container/name.h"
 #include "lib/container/network.h"
 #include "lib/container/shares.h"
-#include "lib/owner/cib.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 
@@ -353,30 +351,6 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	return r;
 }
 
-int container_revoke_memory(struct container *ct, struct ferry_error *err)
-{
-	const struct owner_store store = container_owner_store(ct);
-	const struct owner_guest guest = get_guest(ct);
-	struct owner_record owner;
-	bool found = false, has_ended;
-	int r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
-
-	if (r < 0 || !found)
-		return r;
-	/*
-	 * The record does not mention the dump of a migration, or of a stop without quorum. And if
-	 * the epoch is that of this node's instance, nothing runs in it.
-	 */
-	has_ended = owner.saved || owner.held || container_has_checkpoint(ct) ||
-		    strcmp(guest.meta.nonce, owner.nonce) == 0 ||
-		    strcmp(guest.meta.claim, owner.nonce) == 0;
-	if (has_ended)
-		r = owner_invalidate(&store, &guest, err);
-	else /* the sidecar file may know more than a CIB that has been rolled back */
-		r = owner_revoke_saved(&store, &guest, err);
-	return r < 0 ? r : has_ended;
-}
-
 int64_t container_revocation_due(const struct container *ct)
 {
 	g_autofree char *path = statefile_path(&revoke_file, ct->opts->name, NULL);
@@ -385,18 +359,38 @@ int64_t container_revocation_due(const struct container *ct)
 	return path && stat(path, &st) == 0 ? st.st_mtime * INT64_C(1000) : 0;
 }
 
-/* Whether NODE is another member of the cluster, and Pacemaker runs the resource there. */
-static bool runs_elsewhere(const struct container *ct, const char *node)
+/* Whether NODE is another member of the cluster, and Pacemaker has RESOURCE (or NULL) there. */
+static bool runs_elsewhere(const struct container *ct, const char *resource, const char *node)
 {
 	struct cluster_membership members;
 	g_autofree char *out = NULL;
 
-	return ct->opts->instance && strcmp(node, ct->opts->node) != 0 &&
+	return resource && strcmp(node, ct->opts->node) != 0 &&
 	       cluster_get_membership(ct->deadline, &members, NULL) == 0 &&
 	       cluster_has_node(&members, node) &&
 	       RUN(ct->deadline, &out, NULL, "crm_resource", "--locate", "--quiet", "--resource",
-		   ct->opts->instance) == 0 &&
+		   resource) == 0 &&
 	       strcmp(g_strchomp(out), node) == 0;
+}
+
+int container_revoke_memory(struct container *ct, struct ferry_error *err)
+{
+	const struct owner_store store = container_owner_store(ct);
+	const struct owner_guest guest = get_guest(ct);
+	struct owner_record owner;
+	bool found = false;
+	int r = store.backend->read(&store, &guest.meta, &found, &owner, err);
+
+	if (r < 0 || !found)
+		return r;
+	if (!owner.saved && runs_elsewhere(ct, owner.resource, owner.node))
+		return error_fail(err, EALREADY,
+				  "Pacemaker has it on %s; wait until it is stopped, or if it is "
+				  "held there, run this on that node",
+				  owner.node);
+	/* The record does not mention the dump of a migration, or of a stop without quorum. */
+	r = owner_invalidate(&store, &guest, err);
+	return r < 0 ? r : 1;
 }
 
 int container_note_namesake(struct container *ct, bool stopped, struct ferry_error *err)
@@ -439,7 +433,7 @@ int container_note_namesake(struct container *ct, bool stopped, struct ferry_err
 	 * The revocation stays pending if the epoch may have ended with a checkpoint that could not
 	 * be added to the owner record.
 	 */
-	if (!found || stopped || owner.saved || runs_elsewhere(ct, owner.node))
+	if (!found || stopped || owner.saved || runs_elsewhere(ct, ct->opts->instance, owner.node))
 		statefile_remove(&revoke_file, ct->opts->name, NULL);
 	else if (is_new)
 		statefile_write(&revoke_file, ct->opts->name, owner.nonce, NULL);

@@ -24,9 +24,8 @@ int container_note_namesake(struct container *ct, bool stopped, struct ferry_err
 int64_t container_revocation_due(const struct container *ct);
 
 /*
- * Make the saved or held memory of the stopped container stale, wherever it is. Returns 1 if the
- * CIB allowed it to be restored, 0 if no such memory is known, or a negative errno. A container
- * that is running on another node keeps its epoch.
+ * Make all saved or held memory of the stopped container stale, wherever it is. Returns 1, or 0 if
+ * it has no owner record. Fails with -EALREADY if Pacemaker has the container on another node.
  */
 int container_revoke_memory(struct container *ct, struct ferry_error *err);
 

@@ -217,7 +217,7 @@ starts_by() {
 libcib=$(realpath "$(ldconfig -p | awk '/libcib\.so\./ { print $NF; exit }')")
 agent stop
 check "a discard fails if it finds neither store nor record" not discard_from "$tmp/typo" reddis
-expect_output "it says so" "the cluster knows of none" "check the name"
+expect_output "it says so" "the cluster does not know it" "check the name"
 default=/var/lib/ferry/checkpoint
 check "it fails with the default store too" not discard_from $default reddis
 check "a discard from a store that does not exist" discard_from "$tmp/typo"
@@ -272,6 +272,12 @@ cp -a $default "$tmp/replicas"
 check "that dump is discarded" discard_from $default
 cp -a "$tmp/replicas/." $default
 is "and a replica of it is not restored" "$(starts_by)" create
+cibadmin -Q --xpath "$record" >"$tmp/record.xml" && agent stop
+cibadmin -R -o resources -x "$tmp/record.xml"
+mv $default "$tmp/current" && cp -a "$tmp/replicas" $default
+check "a discard on a node that has only a stale dump" discard_from $default
+cp -a "$tmp/current/." $default
+is "keeps the current one from being restored too" "$(starts_by)" create
 agent stop stop_mode=destroy
 agent start $shared && agent stop $shared stop_mode=destroy
 

@@ -36,6 +36,18 @@ keys=$(redis hlen keys)
 is "podman: its open file on DRBD has every key" \
 	"$(on "$at" 'cat /srv/redis/data/*/*.aof | grep -c ^hset')" "$keys"
 none "podman: nothing has failed" failures
+
+discard='ferry-container discard --name redis --checkpoint-store /srv/redis/checkpoint --yes'
+run_on "$(peer_of "$at")" "$discard"
+expect_result "podman: the other node refuses a discard while it runs" 1 "Pacemaker has it on $at"
+admin 'crm_resource -r redis --meta -p target-role -v Stopped' >/dev/null && wait_cluster_idle 600
+ssh_up
+ferry "$at" status redis
+ok "podman: ferry status shows its checkpoint on DRBD" prints "old, on $at" echo "$output"
+run_on "$(peer_of "$at")" "$discard"
+expect_result "podman: the other node discards that" 0 "will not be restored"
+ferry "$at" status redis
+ok "podman: ferry status calls it stale" prints "stale, on $at" echo "$output"
 must "podman: ferry remove" admin -t 600 'ferry remove redis --yes'
 
 for node in $NODES; do
@@ -54,7 +66,6 @@ none "bundle: nothing has failed" failures
 on "$(peer_of "$at")" 'apparmor_parser -R /etc/apparmor.d/redis'
 admin "crm resource move redis $(peer_of "$at")" >/dev/null 2>&1
 wait_cluster_idle 600
-ssh_up
 ferry "$at" status redis
 ok "bundle: a node without the profile says so" prints "AppArmor profile redis" echo "$output"
 ok "bundle: it goes on" client_continues
