@@ -614,9 +614,9 @@ static int discard(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	has_sidecar = access(ct->shared.file, F_OK) == 0;
+	/* A new one would make a mount point pass for the store. */
 	if (!has_sidecar)
-		ct->shared.file[0] =
-			'\0'; /* a new one would make a mount point pass for the store */
+		ct->shared.file[0] = '\0';
 	has_dump = container_has_any_dump(ct);
 	revoked = container_revoke_memory(ct, &cause);
 	if (revoked == -EALREADY)
@@ -640,8 +640,8 @@ static int discard(struct container *ct, struct ferry_error *err)
 			    cause.text);
 	else if (revoked && !has_sidecar && !has_dump)
 		log_warning("%s: checkpoint_store=%s has no checkpoint of it; one that is "
-			    "elsewhere "
-			    "will not be restored, but its files have not been deleted",
+			    "elsewhere will not be restored, but its files have not been "
+			    "deleted",
 			    ct->opts->name, store);
 	/* Only now: an exited container may be the only sign that the checkpoint is stale. */
 	return shut_down(ct, err);
