@@ -598,8 +598,8 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 
 /*
  * A success lets the administrator change the container's files. The name or the store may be
- * wrong, and other nodes may have replicas, so deleting files is enough only in a store that has
- * the sidecar file. Otherwise the owner record must be changed.
+ * wrong, and another node may have a replica or may have read the dump already. So deleting files
+ * is never enough: the owner record must be changed first.
  */
 static int discard(struct container *ct, struct ferry_error *err)
 {
@@ -621,24 +621,21 @@ static int discard(struct container *ct, struct ferry_error *err)
 	revoked = container_revoke_memory(ct, &cause);
 	if (revoked == -EALREADY)
 		return error_copy_as(err, EBUSY, &cause);
+	if (revoked < 0)
+		return error_fail(err, -revoked,
+				  "nothing was discarded, because another node may run or restore "
+				  "it; repeat this when Pacemaker is running and has quorum: %s",
+				  cause.text);
 	r = container_delete_checkpoints(ct, err);
 	if (r < 0)
 		return r;
 
-	if (revoked < 0 && !has_sidecar)
-		return error_fail(err, -revoked,
-				  "a checkpoint on another node or in another store may still be "
-				  "restored; repeat this while the cluster is running: %s",
-				  cause.text);
 	if (revoked == 0 && !has_sidecar && !has_dump && !is_held(ct))
 		return error_fail(err, ENOENT,
 				  "checkpoint_store=%s has no checkpoint of it, and the cluster "
 				  "does not know it; check the name, and that the store is mounted",
 				  store);
-	if (revoked < 0)
-		log_warning("%s: its owner record still expects the checkpoint: %s", ct->opts->name,
-			    cause.text);
-	else if (revoked && !has_sidecar && !has_dump)
+	if (revoked && !has_sidecar && !has_dump)
 		log_warning("%s: checkpoint_store=%s has no checkpoint of it; one that is "
 			    "elsewhere will not be restored, but its files have not been "
 			    "deleted",

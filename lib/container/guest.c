@@ -14,6 +14,8 @@
 #include "lib/container/shares.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
 
 /* A third of the time, up to a limit, is reserved for what follows a restore that hangs. */
 #define RESTORE_SHARE 3
@@ -359,18 +361,63 @@ int64_t container_revocation_due(const struct container *ct)
 	return path && stat(path, &st) == 0 ? st.st_mtime * INT64_C(1000) : 0;
 }
 
-/* Whether NODE is another member of the cluster, and Pacemaker has RESOURCE (or NULL) there. */
-static bool runs_elsewhere(const struct container *ct, const char *resource, const char *node)
+/* Whether NODE is known to be another member of the cluster, and to have this resource. */
+static bool runs_elsewhere(const struct container *ct, const char *node)
 {
 	struct cluster_membership members;
 	g_autofree char *out = NULL;
 
-	return resource && strcmp(node, ct->opts->node) != 0 &&
+	return ct->opts->instance && strcmp(node, ct->opts->node) != 0 &&
 	       cluster_get_membership(ct->deadline, &members, NULL) == 0 &&
 	       cluster_has_node(&members, node) &&
 	       RUN(ct->deadline, &out, NULL, "crm_resource", "--locate", "--quiet", "--resource",
-		   resource) == 0 &&
+		   ct->opts->instance) == 0 &&
 	       strcmp(g_strchomp(out), node) == 0;
+}
+
+/* Fail with -EALREADY if RESOURCE, an element of crm_mon's output, may be on another node. */
+static int check_location(const struct container *ct, const struct owner_record *owner,
+			  const xmlNode *resource, struct ferry_error *err)
+{
+	xml_for_each_child (node, resource, "node") {
+		g_autofree char *name = xml_xpath_string(node, "@name");
+
+		if (name && strcmp(name, ct->opts->node) != 0)
+			return error_fail(err, EALREADY,
+					  "Pacemaker has it on %s; wait until it is stopped, or if "
+					  "it is held there, run this on that node",
+					  name);
+	}
+	/* Pacemaker does not know of a start by hand, but the owner record does. */
+	if (xml_prop_is(resource, "managed", "false") && !owner->saved &&
+	    strcmp(owner->node, ct->opts->node) != 0)
+		return error_fail(err, EALREADY,
+				  "it is unmanaged, and may be running on %s; run this there",
+				  owner->node);
+	return 0;
+}
+
+/* Succeeds only if Pacemaker answers, and does not have OWNER's resource on another node. */
+static int check_not_elsewhere(const struct container *ct, const struct owner_record *owner,
+			       struct ferry_error *err)
+{
+	g_autofree char *filter = g_strconcat("--resource=", owner->resource, NULL);
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree char *out = NULL;
+	int r = RUN(ct->deadline, &out, err, "crm_mon", "--output-as=xml", "--inactive",
+		    "--include=none,resources", filter);
+
+	if (r == 0)
+		r = xml_read_doc(out, strlen(out), RUN_OUTPUT_MAX, "crm_mon's output", &doc, err);
+	if (r < 0)
+		return r;
+	xml_for_each_match (resource, xmlDocGetRootElement(doc), "//resource") {
+		g_autofree char *id = xml_xpath_string(resource, "@id");
+
+		if (r == 0 && g_strcmp0(id, owner->resource) == 0)
+			r = check_location(ct, owner, resource, err);
+	}
+	return r;
 }
 
 int container_revoke_memory(struct container *ct, struct ferry_error *err)
@@ -383,11 +430,9 @@ int container_revoke_memory(struct container *ct, struct ferry_error *err)
 
 	if (r < 0 || !found)
 		return r;
-	if (!owner.saved && runs_elsewhere(ct, owner.resource, owner.node))
-		return error_fail(err, EALREADY,
-				  "Pacemaker has it on %s; wait until it is stopped, or if it is "
-				  "held there, run this on that node",
-				  owner.node);
+	r = check_not_elsewhere(ct, &owner, err);
+	if (r < 0)
+		return r;
 	/* The record does not mention the dump of a migration, or of a stop without quorum. */
 	r = owner_invalidate(&store, &guest, err);
 	return r < 0 ? r : 1;
@@ -433,7 +478,7 @@ int container_note_namesake(struct container *ct, bool stopped, struct ferry_err
 	 * The revocation stays pending if the epoch may have ended with a checkpoint that could not
 	 * be added to the owner record.
 	 */
-	if (!found || stopped || owner.saved || runs_elsewhere(ct, ct->opts->instance, owner.node))
+	if (!found || stopped || owner.saved || runs_elsewhere(ct, owner.node))
 		statefile_remove(&revoke_file, ct->opts->name, NULL);
 	else if (is_new)
 		statefile_write(&revoke_file, ct->opts->name, owner.nonce, NULL);

@@ -25,7 +25,8 @@ int64_t container_revocation_due(const struct container *ct);
 
 /*
  * Make all saved or held memory of the stopped container stale, wherever it is. Returns 1, or 0 if
- * it has no owner record. Fails with -EALREADY if Pacemaker has the container on another node.
+ * it has no owner record. Fails with -EALREADY if the container may be on another node, and
+ * with another error if Pacemaker does not answer.
  */
 int container_revoke_memory(struct container *ct, struct ferry_error *err);
 

@@ -232,7 +232,7 @@ mount -t tmpfs -o mode=755 empty $store
 podman create --name redis --label ferry.container=redis --network none redis
 mount --bind /dev/null "$libcib"
 check "a discard fails if it has neither store nor CIB" not discard_from $store
-expect_output "it says so too" "may still be restored"
+expect_output "it says so too" "nothing was discarded"
 check "also if --checkpoint-store has been forgotten" not discard_from $default
 umount -l "$libcib"
 check "and removes no container" exists
@@ -252,9 +252,14 @@ is "but the checkpoint is not restored" "$(starts_by $shared)" create
 agent stop $shared
 for manifest in "$store"/redis@*.json; do echo damaged >"$manifest"; done
 mount --bind /dev/null "$libcib"
-check "a discard of an unreadable checkpoint needs no CIB" discard_from $store
+check "a discard needs the CIB, since another node may be restoring it" not discard_from $store
 umount -l "$libcib"
-check "and deletes it" not ls $store/redis@*
+mount --bind /bin/false "$(command -v crm_mon)"
+check "and Pacemaker's word on where it runs" not discard_from $store
+umount -l "$(command -v crm_mon)"
+check "without them it deletes nothing" ls $store/redis@container.*.ram
+check "a discard of an unreadable checkpoint" discard_from $store
+check "deletes it" not ls $store/redis@*
 check "a discard from a shared store can be repeated" discard_from $store
 agent start && agent stop
 podman create --name redis --label ferry.container=redis --network none redis
@@ -280,6 +285,26 @@ cp -a "$tmp/current/." $default
 is "keeps the current one from being restored too" "$(starts_by)" create
 agent stop stop_mode=destroy
 agent start $shared && agent stop $shared stop_mode=destroy
+
+agent start $shared CRM_meta_on_node=node2 && agent stop $shared stop_mode=destroy
+cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="ferry" type="container">
+	<meta_attributes id="m"><nvpair id="n" name="is-managed" value="false"/></meta_attributes>
+	</primitive>' && crm_resource --wait
+check "a discard fails if node2 may have started it by hand" not discard_from $store
+expect_output "it names the node" "unmanaged, and may be running on node2"
+crm_resource -r redis --meta -p target-role -v Stopped >/dev/null &&
+	crm_resource -r redis --meta -d is-managed >/dev/null && crm_resource --wait
+check "it succeeds if Pacemaker has stopped it" discard_from $store
+cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait
+# During a start the record still says that it is saved. Here the start is node1's.
+agent start $shared && agent stop $shared
+cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="pacemaker" type="Dummy"/>'
+crm_resource --wait && hostname node2
+check "a discard fails while Pacemaker starts it elsewhere" not discard_from $store
+hostname node1
+expect_output "it names that node" "Pacemaker has it on node1"
+crm_resource -r redis --meta -p target-role -v Stopped >/dev/null && crm_resource --wait
+cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait && discard_from $store
 
 agent start && agent stop CRM_meta_on_node=node2
 mv /var/lib/ferry/checkpoint /var/lib/ferry/elsewhere
