@@ -4,6 +4,7 @@
 
 #include "helpers/common/stop_params.h"
 #include "helpers/container/params.h"
+#include "lib/cluster/cluster.h"
 #include "lib/container/actions.h"
 #include "lib/owner/lineage.h"
 #include "lib/util/log.h"
@@ -108,6 +109,8 @@ static int verb_validate(const struct cli *cli, struct params *params, struct fe
 static int verb_discard(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
+	struct container_opts opts;
+	char node[NAME_SIZE];
 	int r;
 
 	container_params_collect(cli, params, &findings);
@@ -117,7 +120,10 @@ static int verb_discard(const struct cli *cli, struct params *params, struct fer
 	if (!params->yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the container's memory will be lost; confirm with --yes");
-	return container_run(CONTAINER_DISCARD, &params->container, err);
+	/* Pacemaker does not call this verb, so nothing has passed the node's name. */
+	opts = params->container;
+	opts.node = cluster_node_of_host(NULL, opts.node, opts.deadline, node);
+	return container_run(CONTAINER_DISCARD, &opts, err);
 }
 
 static const struct cli_verb verbs[] = {
@@ -197,6 +203,8 @@ static const struct cli_verb verbs[] = {
 		.id = V_DISCARD,
 		.run = verb_discard,
 		.shortdesc = "Delete the checkpoints of a stopped container; requires --yes",
+		.longdesc = "Stop the resource first. Pacemaker must be running on this node and "
+			    "have quorum, so that no other node can restore the container.",
 	},
 	{ 0 },
 };

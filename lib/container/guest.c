@@ -392,7 +392,8 @@ static int check_location(const struct container *ct, const struct owner_record 
 	if (xml_prop_is(resource, "managed", "false") && !owner->saved &&
 	    strcmp(owner->node, ct->opts->node) != 0)
 		return error_fail(err, EALREADY,
-				  "it is unmanaged, and may be running on %s; run this there",
+				  "it is unmanaged, and may be running on %s; let Pacemaker manage "
+				  "the stopped resource, or run this on that node",
 				  owner->node);
 	return 0;
 }

@@ -301,10 +301,12 @@ agent start $shared && agent stop $shared
 cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="pacemaker" type="Dummy"/>'
 crm_resource --wait && hostname node2
 check "a discard fails while Pacemaker starts it elsewhere" not discard_from $store
-hostname node1
 expect_output "it names that node" "Pacemaker has it on node1"
+hostname node1.example.com
+check "a host whose name has a domain does not take itself for that node" discard_from $store
+hostname node1
 crm_resource -r redis --meta -p target-role -v Stopped >/dev/null && crm_resource --wait
-cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait && discard_from $store
+cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait
 
 agent start && agent stop CRM_meta_on_node=node2
 mv /var/lib/ferry/checkpoint /var/lib/ferry/elsewhere
