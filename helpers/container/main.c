@@ -10,6 +10,9 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
+/* An attempt holds the container's lock, which must be free before Pacemaker's stop times out. */
+#define DISCARD_ATTEMPT_MS 60000
+
 static void collect_all(const struct cli *cli, struct params *params, struct findings *findings)
 {
 	if (!cli_get(cli, "image") && !cli_get(cli, "bundle"))
@@ -109,6 +112,7 @@ static int verb_validate(const struct cli *cli, struct params *params, struct fe
 static int verb_discard(const struct cli *cli, struct params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
+	struct ferry_deadline last_attempt;
 	struct container_opts opts;
 	char node[NAME_SIZE];
 	int r;
@@ -123,7 +127,16 @@ static int verb_discard(const struct cli *cli, struct params *params, struct fer
 	/* Pacemaker does not call this verb, so nothing has passed the node's name. */
 	opts = params->container;
 	opts.node = cluster_node_of_host(NULL, opts.node, opts.deadline, node);
-	return container_run(CONTAINER_DISCARD, &opts, err);
+	last_attempt = deadline_half(opts.deadline);
+	for (bool is_first = true;; is_first = false) {
+		opts.deadline = deadline_min(params->container.deadline, DISCARD_ATTEMPT_MS);
+		r = container_run(CONTAINER_DISCARD, &opts, err);
+		if (r != -EINPROGRESS || !deadline_retry(last_attempt, CONTAINER_RETRY_MS))
+			return r;
+		error_clear(err);
+		if (is_first)
+			log_info("%s: waiting for the cluster to finish its actions", opts.name);
+	}
 }
 
 static const struct cli_verb verbs[] = {
@@ -202,9 +215,11 @@ static const struct cli_verb verbs[] = {
 		.name = "discard",
 		.id = V_DISCARD,
 		.run = verb_discard,
+		.flags = VERB_SLOW,
 		.shortdesc = "Delete the checkpoints of a stopped container; requires --yes",
 		.longdesc = "Stop the resource first. Pacemaker must be running on this node and "
-			    "have quorum, so that no other node can restore the container.",
+			    "have quorum, so that no other node can restore the container. The "
+			    "command waits until the cluster has finished its actions.",
 	},
 	{ 0 },
 };

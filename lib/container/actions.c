@@ -621,6 +621,10 @@ static int discard(struct container *ct, struct ferry_error *err)
 	revoked = container_revoke_memory(ct, &cause);
 	if (revoked == -EALREADY)
 		return error_copy_as(err, EBUSY, &cause);
+	if (revoked == -EINPROGRESS)
+		return error_fail(err, EINPROGRESS,
+				  "nothing was discarded, because %s; repeat this later",
+				  cause.text);
 	if (revoked < 0)
 		return error_fail(err, -revoked,
 				  "nothing was discarded, because another node may run or restore "

@@ -15,7 +15,6 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
-#include "lib/util/xml.h"
 
 /* A third of the time, up to a limit, is reserved for what follows a restore that hangs. */
 #define RESTORE_SHARE 3
@@ -375,52 +374,6 @@ static bool runs_elsewhere(const struct container *ct, const char *node)
 	       strcmp(g_strchomp(out), node) == 0;
 }
 
-/* Fail with -EALREADY if RESOURCE, an element of crm_mon's output, may be on another node. */
-static int check_location(const struct container *ct, const struct owner_record *owner,
-			  const xmlNode *resource, struct ferry_error *err)
-{
-	xml_for_each_child (node, resource, "node") {
-		g_autofree char *name = xml_xpath_string(node, "@name");
-
-		if (name && strcmp(name, ct->opts->node) != 0)
-			return error_fail(err, EALREADY,
-					  "Pacemaker has it on %s; wait until it is stopped, or if "
-					  "it is held there, run this on that node",
-					  name);
-	}
-	/* Pacemaker does not know of a start by hand, but the owner record does. */
-	if (xml_prop_is(resource, "managed", "false") && !owner->saved &&
-	    strcmp(owner->node, ct->opts->node) != 0)
-		return error_fail(err, EALREADY,
-				  "it is unmanaged, and may be running on %s; let Pacemaker manage "
-				  "the stopped resource, or run this on that node",
-				  owner->node);
-	return 0;
-}
-
-/* Succeeds only if Pacemaker answers, and does not have OWNER's resource on another node. */
-static int check_not_elsewhere(const struct container *ct, const struct owner_record *owner,
-			       struct ferry_error *err)
-{
-	g_autofree char *filter = g_strconcat("--resource=", owner->resource, NULL);
-	xml_autodoc xmlDoc *doc = NULL;
-	g_autofree char *out = NULL;
-	int r = RUN(ct->deadline, &out, err, "crm_mon", "--output-as=xml", "--inactive",
-		    "--include=none,resources", filter);
-
-	if (r == 0)
-		r = xml_read_doc(out, strlen(out), RUN_OUTPUT_MAX, "crm_mon's output", &doc, err);
-	if (r < 0)
-		return r;
-	xml_for_each_match (resource, xmlDocGetRootElement(doc), "//resource") {
-		g_autofree char *id = xml_xpath_string(resource, "@id");
-
-		if (r == 0 && g_strcmp0(id, owner->resource) == 0)
-			r = check_location(ct, owner, resource, err);
-	}
-	return r;
-}
-
 int container_revoke_memory(struct container *ct, struct ferry_error *err)
 {
 	const struct owner_store store = container_owner_store(ct);
@@ -429,10 +382,9 @@ int container_revoke_memory(struct container *ct, struct ferry_error *err)
 	bool found = false;
 	int r = store.backend->read(&store, &guest.meta, &found, &owner, err);
 
+	if (r == 0)
+		r = container_check_not_elsewhere(ct, found ? &owner : NULL, err);
 	if (r < 0 || !found)
-		return r;
-	r = check_not_elsewhere(ct, &owner, err);
-	if (r < 0)
 		return r;
 	/* The record does not mention the dump of a migration, or of a stop without quorum. */
 	r = owner_invalidate(&store, &guest, err);

@@ -25,8 +25,8 @@ int64_t container_revocation_due(const struct container *ct);
 
 /*
  * Make all saved or held memory of the stopped container stale, wherever it is. Returns 1, or 0 if
- * it has no owner record. Fails with -EALREADY if the container may be on another node, and
- * with another error if Pacemaker does not answer.
+ * it has no owner record. Changes nothing if container_check_not_elsewhere() fails, and returns
+ * its error.
  */
 int container_revoke_memory(struct container *ct, struct ferry_error *err);
 

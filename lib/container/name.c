@@ -10,6 +10,7 @@
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 #include "lib/util/xml.h"
 
 #define IS_CONTAINER "@provider='ferry' and @type='container'"
@@ -77,17 +78,25 @@ int container_claim_store(struct container *ct, struct ferry_error *err)
 }
 
 /*
- * Returns -EEXIST if a resource in the CIB has the container's name. RELATION is "=" to consider
- * only the resource ID, or "!=" to consider all others.
+ * Query the CIB for the resources that have the container's name. RELATION is "=" to consider only
+ * the resource ID, or "!=" to consider all others. *RET_DOC is NULL if there is none.
  */
-static int check_unique(const struct container *ct, const char *relation, const char *id,
-			struct ferry_error *err)
+static int find_resources(const struct container *ct, const char *relation, const char *id,
+			  xmlDoc **ret_doc, struct ferry_error *err)
 {
 	const char *name = ct->opts->name;
 	g_autofree char *xpath = g_strdup_printf(SAME_NAME_XPATH, relation, id, name, name, name);
+
+	return pacemaker_query(NULL, xpath, ct->deadline, ret_doc, err);
+}
+
+/* Returns -EEXIST if find_resources() finds one. */
+static int check_unique(const struct container *ct, const char *relation, const char *id,
+			struct ferry_error *err)
+{
 	ferry_autofree char *other = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
-	int r = pacemaker_query(NULL, xpath, ct->deadline, &doc, err);
+	int r = find_resources(ct, relation, id, &doc, err);
 
 	if (r < 0 || !doc)
 		return r;
@@ -131,4 +140,98 @@ int container_check_resource(const struct container *ct, bool starting, struct f
 	if (r == 0 && found && strcmp(owner.resource, self) == 0)
 		return 0;
 	return check_unique(ct, "!=", self, err);
+}
+
+/* Whether STATUS, which is crm_mon's output, has the node NAME in maintenance mode. */
+static bool is_in_maintenance(const xmlNode *status, const char *name)
+{
+	xml_for_each_match (node, status, "nodes/node[@maintenance='true']") {
+		g_autofree char *other = xml_xpath_string(node, "@name");
+
+		if (g_strcmp0(other, name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Fail with -EALREADY if RESOURCE, an element of STATUS, may be on another node. */
+static int check_location(const struct container *ct, const struct owner_record *owner,
+			  const xmlNode *status, const xmlNode *resource, struct ferry_error *err)
+{
+	xml_for_each_child (node, resource, "node") {
+		g_autofree char *name = xml_xpath_string(node, "@name");
+
+		if (name && strcmp(name, ct->opts->node) != 0)
+			return error_fail(err, EALREADY,
+					  "Pacemaker has it on %s; wait until it is stopped, or if "
+					  "it is held there, run this on that node",
+					  name);
+	}
+	/* Pacemaker does not know of a start by hand, but the owner record does. */
+	if (owner && !owner->saved && strcmp(owner->node, ct->opts->node) != 0 &&
+	    (xml_prop_is(resource, "managed", "false") || is_in_maintenance(status, owner->node)))
+		return error_fail(err, EALREADY,
+				  "it is unmanaged, and may be running on %s; let Pacemaker manage "
+				  "the stopped resource, or run this on that node",
+				  owner->node);
+	return 0;
+}
+
+/* Ask crm_mon where the resource ID is. It need not exist. */
+static int check_resource_location(const struct container *ct, const struct owner_record *owner,
+				   const char *id, struct ferry_error *err)
+{
+	g_autofree char *filter = g_strconcat("--resource=", id, NULL);
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree char *out = NULL;
+	const xmlNode *status;
+	int r = RUN(ct->deadline, &out, err, "crm_mon", "--output-as=xml", "--inactive",
+		    "--include=none,nodes,resources", filter);
+
+	if (r == 0)
+		r = xml_read_doc(out, strlen(out), RUN_OUTPUT_MAX, "crm_mon's output", &doc, err);
+	if (r < 0)
+		return r;
+	status = xmlDocGetRootElement(doc);
+	xml_for_each_match (resource, status, "resources//resource") {
+		g_autofree char *other = xml_xpath_string(resource, "@id");
+
+		if (r == 0 && g_strcmp0(other, id) == 0)
+			r = check_location(ct, owner, status, resource, err);
+	}
+	return r;
+}
+
+/* A running resource is shown as stopped until it has been probed, as after a refresh. */
+static int check_idle(const struct container *ct, struct ferry_error *err)
+{
+	const int r = pacemaker_is_idle(ct->deadline, err);
+
+	if (r == 0)
+		return error_fail(err, EINPROGRESS, "the cluster has not finished its actions");
+	return MIN(r, 0);
+}
+
+int container_check_not_elsewhere(const struct container *ct, const struct owner_record *owner,
+				  struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = check_idle(ct, err);
+
+	/*
+	 * The owner record's resource may be an orphan by now. After a rename or an action that was
+	 * run by hand, only the configuration has the right ID.
+	 */
+	if (r == 0 && owner)
+		r = check_resource_location(ct, owner, owner->resource, err);
+	if (r == 0)
+		r = find_resources(ct, "!=", "", &doc, err);
+	xml_for_each_match (primitive, doc ? xmlDocGetRootElement(doc) : NULL, "//primitive") {
+		g_autofree char *id = xml_xpath_string(primitive, "@id");
+
+		if (r == 0 && id)
+			r = check_resource_location(ct, owner, id, err);
+	}
+	/* A refresh may have begun in the meantime. */
+	return r < 0 ? r : check_idle(ct, err);
 }

@@ -214,6 +214,7 @@ starts_by() {
 	changes >/dev/null
 	agent start "$@" && changes | grep -oE '^(create|container restore)'
 }
+is_shown_stopped() { crm_mon -1 --inactive | grep -q 'redis.*Stopped'; }
 libcib=$(realpath "$(ldconfig -p | awk '/libcib\.so\./ { print $NF; exit }')")
 agent stop
 check "a discard fails if it finds neither store nor record" not discard_from "$tmp/typo" reddis
@@ -296,14 +297,43 @@ crm_resource -r redis --meta -p target-role -v Stopped >/dev/null &&
 	crm_resource -r redis --meta -d is-managed >/dev/null && crm_resource --wait
 check "it succeeds if Pacemaker has stopped it" discard_from $store
 cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait
+# The record of an action that was run by hand has the container's name for the resource's ID.
+agent start $shared CRM_meta_on_node=node2 && agent stop $shared stop_mode=destroy
+cibadmin -C -o resources -X '<primitive id="p_redis" class="ocf" provider="ferry" type="container">
+	<instance_attributes id="i"><nvpair id="o" name="name" value="redis"/></instance_attributes>
+	<meta_attributes id="m"><nvpair id="n" name="is-managed" value="false"/></meta_attributes>
+	</primitive>' && crm_resource --wait
+check "a discard finds a resource whose ID is not the name" not discard_from $store
+expect_output "and knows that it is unmanaged" "unmanaged, and may be running on node2"
+crm_resource -r p_redis --meta -p target-role -v Stopped >/dev/null &&
+	crm_resource -r p_redis --meta -d is-managed >/dev/null
+cibadmin -C -o nodes -X '<node id="2" uname="node2"><instance_attributes id="j">
+	<nvpair id="p" name="maintenance" value="true"/></instance_attributes></node>'
+cibadmin -C -o status -X '<node_state id="2" uname="node2"/>'
+check "a discard fails if only node2 is in maintenance mode" not discard_from $store
+expect_output "for the same reason" "unmanaged, and may be running on node2"
+cibadmin --delete-all --force --xpath "//*[@uname='node2']"
+cibadmin -D --xpath "//primitive[@id='p_redis']" && crm_resource --wait
 # During a start the record still says that it is saved. Here the start is node1's.
 agent start $shared && agent stop $shared
-cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="pacemaker" type="Dummy"/>'
+cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="pacemaker" type="Dummy">
+	<operations><op id="q" name="monitor" interval="0" timeout="300s"/></operations>
+	</primitive>'
 crm_resource --wait && hostname node2
 check "a discard fails while Pacemaker starts it elsewhere" not discard_from $store
 expect_output "it names that node" "Pacemaker has it on node1"
 hostname node1.example.com
 check "a host whose name has a domain does not take itself for that node" discard_from $store
+# After a refresh it is shown as stopped until its probe has ended.
+sed -i '1a while [ -e /run/hold ]; do sleep 0.1; done' /usr/lib/ocf/resource.d/pacemaker/Dummy
+hostname node1 && touch /run/hold && crm_resource --refresh -r redis >/dev/null && hostname node2
+check "a resource whose probe is slow" until_true 60 is_shown_stopped
+: >"$tmp/output"
+discard_from $store &
+check "makes a discard wait" until_true 60 grep -q 'waiting for the cluster' "$tmp/output"
+rm /run/hold
+check "which fails when the probe has found it" not wait $!
+expect_output "it names the node again" "Pacemaker has it on node1"
 hostname node1
 crm_resource -r redis --meta -p target-role -v Stopped >/dev/null && crm_resource --wait
 cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait
