@@ -110,13 +110,15 @@ static bool all_were_read(const struct view *view, const struct managed_guest *g
 	return store_read && !state->unread_node[0];
 }
 
-/* Whether GUEST is a container whose owner record names a checkpoint. */
-static bool is_expected(const struct view *view, const struct managed_guest *guest)
+/* Whether the owner record of GUEST is in the CIB, and names a checkpoint. */
+static bool is_expected(const struct view *view, const struct managed_guest *guest,
+			const struct guest_state *state)
 {
-	const char *name = cib_param(guest->primitive, "name");
+	const char *name =
+		guest->kind == GUEST_CONTAINER ? cib_param(guest->primitive, "name") : state->name;
 	g_autoptr(GArray) records = NULL;
 
-	if (guest->kind != GUEST_CONTAINER)
+	if ((guest->kind != GUEST_VM && guest->kind != GUEST_CONTAINER) || !has_owner_in_cib(guest))
 		return false;
 	records = owner_cib_find_by_disks(view->configuration, NULL);
 	for (unsigned int i = 0; i < records->len; i++) {
@@ -137,7 +139,7 @@ void checkpoints_find(const struct view *view, const struct managed_guest *guest
 	}
 	state->checkpoint_stale = find_newest(view, guest, true, state);
 	/* A store that is mounted by hand looks empty while it is not. */
-	if (all_were_read(view, guest, state) && !is_expected(view, guest))
+	if (all_were_read(view, guest, state) && !is_expected(view, guest, state))
 		state->saved = SAVED_NO;
 	else
 		state->saved = SAVED_UNKNOWN;

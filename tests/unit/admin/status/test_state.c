@@ -452,7 +452,8 @@ static void test_unread_is_not_lost(void **state)
 
 #define SAVED_UUID "11111111-2222-3333-4444-555555555555"
 
-static void test_owner_in_cib(void **state)
+/* Give vm1, which is disabled, an owner record in the CIB. If SAVED, that names a checkpoint. */
+static void add_owner(bool saved)
 {
 	const struct owner_record owner = {
 		.seq = 1,
@@ -462,15 +463,35 @@ static void test_owner_in_cib(void **state)
 		.epoch = 8,
 		.nonce = "00112233445566778899aabbccddeeff",
 		.node = "node1",
+		.saved = saved,
+		.checkpoint = { "ffeeddccbbaa99887766554433221100", "/srv/checkpoint" },
 	};
 	g_autofree char *json = owner_to_json(&owner);
 
-	(void)state;
 	disable_with_shutdown();
 	add_xml(view.cib, "//resources",
 		"<template id='ferry-stamp-" SAVED_UUID "'>"
 		"<meta_attributes><nvpair name='stamp'/></meta_attributes></template>");
 	set_attribute(view.cib, "//nvpair[@name='stamp']", "value", json);
+}
+
+static void test_unmounted_store(void **state)
+{
+	(void)state;
+	add_owner(true);
+	report(NODE1, "{'name':'vm1'}");
+	expect("- stopped redundant", "it may have been saved, so do not change its disks");
+	assert_int_equal(vm.saved, SAVED_UNKNOWN);
+	/* The record is a leftover if the guest has a gate now. */
+	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
+		"<nvpair name='gate' value='r0'/>");
+	expect("- stopped redundant", NULL);
+}
+
+static void test_owner_in_cib(void **state)
+{
+	(void)state;
+	add_owner(false);
 	report(NODE1, "{'checkpoint':2000,'saved_epoch':7,'saved_uuid':'" SAVED_UUID "'}");
 	/* The record counts only for a guest that has neither a gate nor a checkpoint volume. */
 	add_xml(view.cib, "//primitive[@id='vm1']/instance_attributes",
@@ -571,6 +592,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_may_be_saved_on_silent_node, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_unreadable_store, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_unmounted_store, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_owner_in_cib, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_past_pause, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_mistyped_parameter, set_up, tear_down),
