@@ -14,6 +14,24 @@ static int is_switched(const void *data, struct ferry_error *err)
 	return job->conv->step == CONVERT_FINISH;
 }
 
+/* If a run has ended before its hold, Pacemaker may have moved the guest since. */
+static int check_not_moved(const struct conversion *conv, struct ferry_deadline deadline,
+			   struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r;
+
+	if (conv->has_replica || conversion_switched(conv) > 0)
+		return 0;
+	r = load_drbd_state(conv, deadline, &state, err);
+	if (r < 0 || !drbd_any_peer_primary(&state))
+		return r;
+	return error_fail(err, EROFS,
+			  "%s has moved to another node; end this conversion with --abort, and run "
+			  "it again there",
+			  conv->domain);
+}
+
 /*
  * Keep Pacemaker from migrating the guest, or starting it from DRBD. An earlier run may have
  * switched some disks already, in which case DRBD is retired first.
@@ -21,10 +39,14 @@ static int is_switched(const void *data, struct ferry_error *err)
 static int hold(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
-	int r = retire_replica(job->conv, job->opts, err);
+	int r = check_not_moved(job->conv, job->opts->deadline, err);
 
 	if (r < 0)
 		return r;
+	r = retire_replica(job->conv, job->opts, err);
+	if (r < 0)
+		return r;
+	trace_event("hold-begin", "%s", job->conv->domain);
 	return convert_set_managed(job->conv, false, job->opts->deadline, err);
 }
 

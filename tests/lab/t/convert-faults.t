@@ -73,7 +73,17 @@ admin 'crm_resource -r vm1 -p stop_mode -v checkpoint' >/dev/null && wait_cluste
 admin 'crm_resource --restart -r vm1' >/dev/null 2>&1
 ok "a checkpoint keeps its memory" eval 'witness_ticks vg0 5 && witness_since vg0 "$since"'
 ok "and fills in the settings" on node1 "virsh dumpxml vm1 | grep \"cache='none' error_policy\""
-pid=$(qemu_pid)
+
+# The guest moves away before --to-plain has put it into maintenance.
+ok "--to-plain, killed before its hold" convert_killed node1 hold-begin vm1 --to-plain
+move_vm1() { admin "crm_resource -M -r vm1 -N $1" && wait_cluster_idle && is_protected vm1 "$1"; }
+ok "the guest moves" move_vm1 node2
+is "it cannot be continued" "$(convert_error node1 vm1 --to-plain)" "error: vm1 has moved to\
+ another node; end this conversion with --abort, and run it again there (1)"
+ok "the guest is still protected" is_protected vm1 node2
+ok "--abort" convert_guest node1 vm1 --abort
+ok "the guest moves back" move_vm1 node1
+admin 'crm_resource --clear -r vm1' >/dev/null && wait_cluster_idle
 
 # The way back runs out of space after its check.
 on node1 'mkdir /tmp/small && mount -t tmpfs -o size=20m small /tmp/small'
