@@ -63,12 +63,15 @@ verb_cancel() {
 		cancel=\$?; wait \$!; [ \$? -le 1 ] && [ \$cancel -le 1 ]"
 }
 
-# Without a current replica to go to, a guest is stopped as its stop_mode says.
+# Without a node with a current replica to go to, a guest is stopped as its stop_mode says.
 verb_standby() {
 	case $fault in failed_disk | lost_disk | data_link) may_boot vm2 vm3 ;; esac
 	run "$desk" "crm node standby $home"
 }
-finish_standby() { run "$desk" "crm node online $home"; }
+finish_standby() {
+	! was_killed "$(peer_of "$home")" || may_boot vm2 vm3
+	run "$desk" "crm node online $home"
+}
 
 verb_stop() {
 	[ "$guest" = $SAVING_GUEST ] || may_boot "$guest"
