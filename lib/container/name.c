@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/cib.h"
 #include "lib/util/bounded.h"
@@ -154,6 +155,12 @@ static bool is_in_maintenance(const xmlNode *status, const char *name)
 	return false;
 }
 
+/* Whether OWNER, which may be NULL, says that another node has started it and has not saved it. */
+static bool may_be_elsewhere(const struct container *ct, const struct owner_record *owner)
+{
+	return owner && !owner->saved && strcmp(owner->node, ct->opts->node) != 0;
+}
+
 /* Fail with -EALREADY if RESOURCE, an element of STATUS, may be on another node. */
 static int check_location(const struct container *ct, const struct owner_record *owner,
 			  const xmlNode *status, const xmlNode *resource, struct ferry_error *err)
@@ -168,7 +175,7 @@ static int check_location(const struct container *ct, const struct owner_record 
 					  name);
 	}
 	/* Pacemaker does not know of a start by hand, but the owner record does. */
-	if (owner && !owner->saved && strcmp(owner->node, ct->opts->node) != 0 &&
+	if (may_be_elsewhere(ct, owner) &&
 	    (xml_prop_is(resource, "managed", "false") || is_in_maintenance(status, owner->node)))
 		return error_fail(err, EALREADY,
 				  "it is unmanaged, and may be running on %s; let Pacemaker manage "
@@ -212,26 +219,75 @@ static int check_idle(const struct container *ct, struct ferry_error *err)
 	return MIN(r, 0);
 }
 
+/*
+ * Even an idle cluster may not have probed the resource ID yet, if transition-delay is set. That
+ * matters on the node where OWNER says that the container last ran.
+ */
+static int check_probed(const struct container *ct, const struct owner_record *owner,
+			const xmlNode *cib, const char *id, struct ferry_error *err)
+{
+	const xmlNode *state, *history;
+
+	if (!may_be_elsewhere(ct, owner) ||
+	    !cib_find_primitive(xml_child(cib, "configuration"), id))
+		return 0;
+	state = cib_node_state(cib, owner->node);
+	history = xml_child(xml_child(state, "lrm"), "lrm_resources");
+	if (!state || !xml_xpath_node(state, "self::*[@crmd='online' or @crmd>0]") ||
+	    cib_child(history, "lrm_resource", "id", id))
+		return 0;
+	return error_fail(err, EINPROGRESS, "Pacemaker has not probed %s on %s, where it last ran",
+			  id, owner->node);
+}
+
+static int check_resource(const struct container *ct, const struct owner_record *owner,
+			  const xmlNode *cib, const char *id, struct ferry_error *err)
+{
+	const int r = check_resource_location(ct, owner, id, err);
+
+	return r < 0 ? r : check_probed(ct, owner, cib, id, err);
+}
+
+/* Fail if the live CIB differs from CIB, because a refresh may have begun, and even ended, since.
+ */
+static int check_unchanged(const struct container *ct, const xmlNode *cib, struct ferry_error *err)
+{
+	static const char *const counters[] = { "admin_epoch", "epoch", "num_updates" };
+	xml_autodoc xmlDoc *live = NULL;
+	const int r = pacemaker_query(NULL, NULL, ct->deadline, &live, err);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < G_N_ELEMENTS(counters); i++)
+		if (strcmp(cib_attr(cib, counters[i]),
+			   cib_attr(xmlDocGetRootElement(live), counters[i])) != 0)
+			return error_fail(err, EINPROGRESS, "the cluster's state is changing");
+	return 0;
+}
+
 int container_check_not_elsewhere(const struct container *ct, const struct owner_record *owner,
 				  struct ferry_error *err)
 {
+	xml_autodoc xmlDoc *snapshot = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
-	int r = check_idle(ct, err);
+	int r = pacemaker_query(NULL, NULL, ct->deadline, &snapshot, err);
+	const xmlNode *cib = xmlDocGetRootElement(snapshot);
 
+	if (r == 0)
+		r = check_idle(ct, err);
 	/*
 	 * The owner record's resource may be an orphan by now. After a rename or an action that was
 	 * run by hand, only the configuration has the right ID.
 	 */
 	if (r == 0 && owner)
-		r = check_resource_location(ct, owner, owner->resource, err);
+		r = check_resource(ct, owner, cib, owner->resource, err);
 	if (r == 0)
 		r = find_resources(ct, "!=", "", &doc, err);
 	xml_for_each_match (primitive, doc ? xmlDocGetRootElement(doc) : NULL, "//primitive") {
 		g_autofree char *id = xml_xpath_string(primitive, "@id");
 
 		if (r == 0 && id)
-			r = check_resource_location(ct, owner, id, err);
+			r = check_resource(ct, owner, cib, id, err);
 	}
-	/* A refresh may have begun in the meantime. */
-	return r < 0 ? r : check_idle(ct, err);
+	return r < 0 ? r : check_unchanged(ct, cib, err);
 }

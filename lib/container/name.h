@@ -21,8 +21,8 @@ int container_check_resource(const struct container *ct, bool starting, struct f
 /*
  * Succeeds only if Pacemaker answers, and no other node may be running the container. OWNER is its
  * owner record, or NULL if it has none. Returns -EALREADY if another node may be running it, and
- * -EINPROGRESS if that cannot be known until the current transition has ended. Do not wait for that
- * with the container's lock held, because the transition may need it.
+ * -EINPROGRESS if that cannot be known until the cluster has settled. Do not wait for that with the
+ * container's lock held, because a transition may need it.
  */
 int container_check_not_elsewhere(const struct container *ct, const struct owner_record *owner,
 				  struct ferry_error *err);

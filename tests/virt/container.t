@@ -204,10 +204,10 @@ agent stop stop_mode=destroy
 check "the checkpoint can be discarded" "$builddir/ferry-container" discard --name redis --yes
 returns "no memory is expected after that" 0 start on_stale=fail
 
-# discard_from STORE [NAME]
+# discard_from STORE [NAME [TIMEOUT_MS]]
 discard_from() {
 	"$builddir/ferry-container" discard --name "${2:-redis}" --checkpoint-store "$1" --yes \
-		>"$tmp/output" 2>&1
+		--timeout "${3:-}" >"$tmp/output" 2>&1
 }
 # starts_by [PARAMETER=VALUE]...: prints whether a start creates the container or restores it
 starts_by() {
@@ -215,6 +215,7 @@ starts_by() {
 	agent start "$@" && changes | grep -oE '^(create|container restore)'
 }
 is_shown_stopped() { crm_mon -1 --inactive | grep -q 'redis.*Stopped'; }
+is_idle() { crmadmin --status node1 | grep -q S_IDLE; }
 libcib=$(realpath "$(ldconfig -p | awk '/libcib\.so\./ { print $NF; exit }')")
 agent stop
 check "a discard fails if it finds neither store nor record" not discard_from "$tmp/typo" reddis
@@ -334,6 +335,29 @@ check "makes a discard wait" until_true 60 grep -q 'waiting for the cluster' "$t
 rm /run/hold
 check "which fails when the probe has found it" not wait $!
 expect_output "it names the node again" "Pacemaker has it on node1"
+# The next call of crm_mon falls into a refresh, which has ended when that call returns.
+mv /usr/sbin/crm_mon /usr/sbin/crm_mon.real
+cat >/usr/sbin/crm_mon <<'EOF'
+#!/bin/sh
+mv /usr/sbin/crm_mon.real /usr/sbin/crm_mon
+hostname node1 && touch /run/hold && crm_resource --refresh -r redis >/dev/null
+until crm_mon -1 --inactive | grep -q 'redis.*Stopped'; do sleep 0.1; done
+crm_mon "$@"
+rm /run/hold && crm_resource --wait
+until crmadmin --status node1 | grep -q S_IDLE; do sleep 0.1; done
+hostname node2
+EOF
+chmod +x /usr/sbin/crm_mon
+check "a discard notices a refresh that began and ended meanwhile" not discard_from $store
+expect_output "it asks again, and names the node" "Pacemaker has it on node1"
+hostname node1 && agent start $shared && agent stop $shared stop_mode=destroy
+crm_attribute -n transition-delay -v 1h && crm_resource --wait
+until_true 60 is_idle && crm_resource --refresh -r redis >/dev/null && hostname node2
+check "with transition-delay, a refresh is not followed by a probe" until_true 60 is_shown_stopped
+check "although the cluster is idle" is_idle
+check "a discard fails then" not discard_from $store redis 10000
+expect_output "it says what is missing" "has not probed redis on node1"
+hostname node1 && crm_attribute -n transition-delay -D >/dev/null
 hostname node1
 crm_resource -r redis --meta -p target-role -v Stopped >/dev/null && crm_resource --wait
 cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait
