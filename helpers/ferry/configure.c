@@ -657,6 +657,23 @@ static int check_old_checkpoint(const struct cli *cli, const struct guest *guest
 	return 0;
 }
 
+/* Pacemaker runs a guest on a disk that does not replicate, and reports no failure. */
+static void warn_unless_redundant(const struct cli *cli, const struct guest *guest)
+{
+	struct drbd_state state;
+	char problem[200];
+
+	if (!guest->drbd_resource[0] ||
+	    drbd_get_state(guest->drbd_resource, cli_deadline(cli), &state, NULL) < 0 ||
+	    !state.exists)
+		return;
+	drbd_redundancy_text(&state, problem, sizeof problem);
+	if (problem[0])
+		log_warning("DRBD resource %s is not redundant: %s; if that lasts, "
+			    "see " DRBD_REPAIR_GUIDE,
+			    guest->drbd_resource, problem);
+}
+
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
 		 struct ferry_error *err)
 {
@@ -674,7 +691,10 @@ static int check(const struct cli *cli, const struct guest *guest, xmlNode *want
 	r = validate_resources(cli, wanted, err);
 	if (r < 0)
 		return r;
-	return check_sharing(cli, guest, wanted, err);
+	r = check_sharing(cli, guest, wanted, err);
+	if (r >= 0)
+		warn_unless_redundant(cli, guest);
+	return r;
 }
 
 static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,

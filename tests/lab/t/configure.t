@@ -19,6 +19,16 @@ stop_order() {
 		$5 ~ /^(stopped|gate-closed|demoted|disk-stopped)$/ { print $5 }' | paste -sd' '
 }
 
+warns() {
+	ferry node1 configure vm1 --apply --dry-run --params migration_transport=tcp
+	expect_result "$1" 0 "^warning: DRBD resource r0 is not redundant: .*$2"
+}
+on node1 'drbdadm up r0' || bail_out "cannot bring r0 up"
+warns "a disk without its peer gets a warning" "not connected"
+on node1 'drbdadm disconnect r0'
+warns "so does one that is StandAlone" StandAlone
+on node1 'drbdadm down r0'
+
 ok "ferry configure --apply" configure checkpoint
 ok "the guest runs" runs
 at=$(peer_of "$(locate_resource vm1)")
