@@ -622,8 +622,7 @@ static int discard(struct container *ct, struct ferry_error *err)
 	if (revoked == -EALREADY)
 		return error_copy_as(err, EBUSY, &cause);
 	if (revoked == -EINPROGRESS)
-		return error_fail(err, EINPROGRESS,
-				  "nothing was discarded, because %s; repeat this later",
+		return error_fail(err, EINPROGRESS, "nothing was discarded, because %s",
 				  cause.text);
 	if (revoked < 0)
 		return error_fail(err, -revoked,

@@ -143,16 +143,11 @@ int container_check_resource(const struct container *ct, bool starting, struct f
 	return check_unique(ct, "!=", self, err);
 }
 
-/* Whether STATUS, which is crm_mon's output, has the node NAME in maintenance mode. */
-static bool is_in_maintenance(const xmlNode *status, const char *name)
+/* Whether STATUS, which is crm_mon's output, has FLAG set for the node NAME. */
+static bool node_is(const xmlNode *status, const char *name, const char *flag)
 {
-	xml_for_each_match (node, status, "nodes/node[@maintenance='true']") {
-		g_autofree char *other = xml_xpath_string(node, "@name");
-
-		if (g_strcmp0(other, name) == 0)
-			return true;
-	}
-	return false;
+	return cib_is_true(
+		cib_attr(cib_child(xml_child(status, "nodes"), "node", "name", name), flag));
 }
 
 /* Whether OWNER, which may be NULL, says that another node has started it and has not saved it. */
@@ -175,8 +170,8 @@ static int check_location(const struct container *ct, const struct owner_record 
 					  name);
 	}
 	/* Pacemaker does not know of a start by hand, but the owner record does. */
-	if (may_be_elsewhere(ct, owner) &&
-	    (xml_prop_is(resource, "managed", "false") || is_in_maintenance(status, owner->node)))
+	if (may_be_elsewhere(ct, owner) && (xml_prop_is(resource, "managed", "false") ||
+					    node_is(status, owner->node, "maintenance")))
 		return error_fail(err, EALREADY,
 				  "it is unmanaged, and may be running on %s; let Pacemaker manage "
 				  "the stopped resource, or run this on that node",
@@ -184,9 +179,28 @@ static int check_location(const struct container *ct, const struct owner_record 
 	return 0;
 }
 
+/*
+ * Fail unless CIB has a history of the resource ID on NODE, or that node is known to be down. With
+ * transition-delay, even an idle cluster may have yet to probe the resource or to fence the node.
+ */
+static int check_probed(const xmlNode *cib, const xmlNode *status, const char *id, const char *node,
+			struct ferry_error *err)
+{
+	const xmlNode *lrm = xml_child(cib_node_state(cib, node), "lrm");
+	const bool may_be_up = node_is(status, node, "online") ||
+			       node_is(status, node, "pending") || node_is(status, node, "unclean");
+
+	if (!may_be_up || cib_child(xml_child(lrm, "lrm_resources"), "lrm_resource", "id", id))
+		return 0;
+	return error_fail(err, EINPROGRESS,
+			  "Pacemaker has not probed %s on %s, where it last ran; repeat this "
+			  "later, or on that node",
+			  id, node);
+}
+
 /* Ask crm_mon where the resource ID is. It need not exist. */
-static int check_resource_location(const struct container *ct, const struct owner_record *owner,
-				   const char *id, struct ferry_error *err)
+static int check_resource(const struct container *ct, const struct owner_record *owner,
+			  const xmlNode *cib, const char *id, struct ferry_error *err)
 {
 	g_autofree char *filter = g_strconcat("--resource=", id, NULL);
 	xml_autodoc xmlDoc *doc = NULL;
@@ -203,8 +217,11 @@ static int check_resource_location(const struct container *ct, const struct owne
 	xml_for_each_match (resource, status, "resources//resource") {
 		g_autofree char *other = xml_xpath_string(resource, "@id");
 
-		if (r == 0 && g_strcmp0(other, id) == 0)
-			r = check_location(ct, owner, status, resource, err);
+		if (r < 0 || g_strcmp0(other, id) != 0)
+			continue;
+		r = check_location(ct, owner, status, resource, err);
+		if (r == 0 && may_be_elsewhere(ct, owner))
+			r = check_probed(cib, status, id, owner->node, err);
 	}
 	return r;
 }
@@ -215,41 +232,12 @@ static int check_idle(const struct container *ct, struct ferry_error *err)
 	const int r = pacemaker_is_idle(ct->deadline, err);
 
 	if (r == 0)
-		return error_fail(err, EINPROGRESS, "the cluster has not finished its actions");
+		return error_fail(err, EINPROGRESS,
+				  "the cluster has not finished its actions; repeat this later");
 	return MIN(r, 0);
 }
 
-/*
- * Even an idle cluster may not have probed the resource ID yet, if transition-delay is set. That
- * matters on the node where OWNER says that the container last ran.
- */
-static int check_probed(const struct container *ct, const struct owner_record *owner,
-			const xmlNode *cib, const char *id, struct ferry_error *err)
-{
-	const xmlNode *state, *history;
-
-	if (!may_be_elsewhere(ct, owner) ||
-	    !cib_find_primitive(xml_child(cib, "configuration"), id))
-		return 0;
-	state = cib_node_state(cib, owner->node);
-	history = xml_child(xml_child(state, "lrm"), "lrm_resources");
-	if (!state || !xml_xpath_node(state, "self::*[@crmd='online' or @crmd>0]") ||
-	    cib_child(history, "lrm_resource", "id", id))
-		return 0;
-	return error_fail(err, EINPROGRESS, "Pacemaker has not probed %s on %s, where it last ran",
-			  id, owner->node);
-}
-
-static int check_resource(const struct container *ct, const struct owner_record *owner,
-			  const xmlNode *cib, const char *id, struct ferry_error *err)
-{
-	const int r = check_resource_location(ct, owner, id, err);
-
-	return r < 0 ? r : check_probed(ct, owner, cib, id, err);
-}
-
-/* Fail if the live CIB differs from CIB, because a refresh may have begun, and even ended, since.
- */
+/* Fail if the live CIB differs from CIB: a refresh may have begun since, and even ended. */
 static int check_unchanged(const struct container *ct, const xmlNode *cib, struct ferry_error *err)
 {
 	static const char *const counters[] = { "admin_epoch", "epoch", "num_updates" };
@@ -261,7 +249,8 @@ static int check_unchanged(const struct container *ct, const xmlNode *cib, struc
 	for (size_t i = 0; i < G_N_ELEMENTS(counters); i++)
 		if (strcmp(cib_attr(cib, counters[i]),
 			   cib_attr(xmlDocGetRootElement(live), counters[i])) != 0)
-			return error_fail(err, EINPROGRESS, "the cluster's state is changing");
+			return error_fail(err, EINPROGRESS,
+					  "the cluster's state is changing; repeat this later");
 	return 0;
 }
 

@@ -357,7 +357,17 @@ check "with transition-delay, a refresh is not followed by a probe" until_true 6
 check "although the cluster is idle" is_idle
 check "a discard fails then" not discard_from $store redis 10000
 expect_output "it says what is missing" "has not probed redis on node1"
-hostname node1 && crm_attribute -n transition-delay -D >/dev/null
+hostname node1 && agent start $shared CRM_meta_on_node=node2 && agent stop $shared stop_mode=destroy
+crm_attribute -n stonith-enabled -v true
+cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
+cibadmin -C -o status -X '<node_state id="2" uname="node2" in_ccm="false" crmd="offline"
+	join="down" expected="member"/>'
+check "it fails if that node is lost, and not yet fenced" not discard_from $store redis 10000
+expect_output "it names the lost node" "has not probed redis on node2"
+cibadmin -M -o status -X '<node_state id="2" expected="down"/>'
+check "it succeeds when that node has been fenced" discard_from $store
+cibadmin --delete-all --force --xpath "//*[@uname='node2']"
+crm_attribute -n stonith-enabled -v false && crm_attribute -n transition-delay -D >/dev/null
 hostname node1
 crm_resource -r redis --meta -p target-role -v Stopped >/dev/null && crm_resource --wait
 cibadmin -D --xpath "//primitive[@id='redis']" && crm_resource --wait
