@@ -32,6 +32,8 @@ from suites import CORE, ONLY_FULL, TESTS, TOP, UsageError
 
 # Recording changes these files, which does not make the tree another one.
 RECORDS = {results.RESULTS, results.PAGE}
+# These pages are written by hand, from the results of tests and benchmarks.
+REPORTS = {"README.md", "NEWS", "doc/reference/performance.md"}
 # Tests get no other variable of ours: most would make one test less, or something else, than what
 # is recorded. Nor do they get git's, with which a hook would point them at this repository.
 SETTINGS = ("FERRY_CACHE", "FERRY_WAIT_FACTOR", "FERRY_LAB_KERNEL", "FERRY_LAB_MODULES",
@@ -120,15 +122,15 @@ def has_other_kernel(test):
 def resumable(tests, recorded):
     """Returns the recorded results that hold for this code and this machine's system.
 
-    README changes with the results, so only the tests that read it are outdated by that."""
+    The reports change with the results, so only the tests that read them are outdated by that."""
     if reason := why_not_recorded():
         raise UsageError(f"--resume: {reason}")
     changes = {commit: changed_since(commit) for commit in {r.commit for r in recorded.values()}}
     found = []
     for result in (recorded[test] for test in tests if test in recorded):
-        reads_readme = result.test == "format" or result.test.startswith("doc/")
+        reads_reports = result.test == "format" or result.test.startswith("doc/")
         changed = changes[result.commit]
-        same_code = changed == set() or changed == {"README.md"} and not reads_readme
+        same_code = changed is not None and changed <= (set() if reads_reports else REPORTS)
         same_system = (not suites.runs_on_host_system(result.test) or
                        result.platform.split(",")[0] == host_system())
         # Nothing says whether two such kernels are the same.
