@@ -184,6 +184,15 @@ class Run:
         self.began = self.last_line = time.monotonic()
         self.passed = self.failed = self.skipped = 0
         self.failures, self.left = [], []
+        self.interrupted = False
+
+    def interrupt(self, *_):
+        """Only notes a signal: an exception would lose a job that is being started or ended."""
+        self.interrupted = True
+
+    def stop_if_interrupted(self):
+        if self.interrupted:
+            raise KeyboardInterrupt
 
     def say(self, text):
         self.last_line = time.monotonic()
@@ -258,6 +267,7 @@ class Run:
                     args.timeout or (1800 if only_core else 14400))
 
         def tick():
+            self.stop_if_interrupted()
             if time.monotonic() - self.last_line > 120:
                 self.say("still running: " + ", ".join(job.name for job in pool.running))
 
@@ -266,9 +276,8 @@ class Run:
                 judge = self.judge_test if job.is_test else self.judge_step
                 judge(job, pool.log(job))
         finally:
-            for number in STOP_SIGNALS:
-                signal.signal(number, signal.SIG_IGN)
             end(pool.running)
+        self.stop_if_interrupted()
         self.left = [job.name for job in pool.waiting if job.is_test]
 
     def finish(self):
@@ -284,13 +293,6 @@ class Run:
         if self.failed or not (self.passed or self.left):
             return 1
         return 3 if self.left else 0
-
-
-def interrupt(*_):
-    """Raises KeyboardInterrupt only once: a second one would abandon the labs half taken down."""
-    for number in STOP_SIGNALS:
-        signal.signal(number, lambda *_: None)
-    raise KeyboardInterrupt
 
 
 def list_suites(table):
@@ -327,7 +329,7 @@ def main():
         run.count_earlier(earlier)
 
     for number in STOP_SIGNALS:
-        signal.signal(number, interrupt)
+        signal.signal(number, run.interrupt)
     with tempfile.TemporaryDirectory(prefix="ferry-check.") as work:
         logs = Path(f"{work}.logs")
         logs.mkdir()
