@@ -73,6 +73,8 @@ bool fence_peer_is_stopped(const char *primitive, const char *peer, struct ferry
 	fence_cib_facts(claim.cib, &resource, "", peer, &facts);
 	if (!is_stopped(&facts))
 		return false;
+	if (facts.node == FENCE_NODE_MEMBER && !fence_cib_is_probed(claim.cib, peer, primitive))
+		return false;
 	r = bounded("querying the cluster", check_claim, &claim, &facts, sizeof facts, deadline,
 		    NULL);
 	return r == 0 && is_stopped(&facts);

@@ -17,18 +17,23 @@
 #include "lib/util/xml.h"
 #include "tests/unit/wrap.h"
 
-enum { QUORATE = 1, FENCED = 2, PROBED = 4, NO_FENCER = 8 };
+enum { QUORATE = 1, FENCED = 2, PROBED = 4, NO_FENCER = 8, MEMBER = 16, STOPPED = 32 };
 
 static unsigned int cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
      xmlDoc **ret_doc, struct ferry_error *err)
 {
+	static const char member[] = "in_ccm='true' crmd='online' join='member' expected='member'";
+	static const char stop[] = "<lrm_resource id='vm1'><lrm_rsc_op id='vm1_last_0' "
+				   "operation='stop' op-status='0' rc-code='0'/></lrm_resource>";
 	g_autofree char *xml =
 		g_strdup_printf("<cib have-quorum='1'><status><node_state uname='node2' "
-				"in_ccm='false' expected='down'><lrm><lrm_resources>%s"
+				"%s><lrm><lrm_resources>%s%s"
 				"</lrm_resources></lrm></node_state></status></cib>",
-				cluster & PROBED ? "<lrm_resource id='fence'/>" : "");
+				cluster & MEMBER ? member : "in_ccm='false' expected='down'",
+				cluster & PROBED ? "<lrm_resource id='fence'/>" : "",
+				cluster & STOPPED ? stop : "");
 
 	return xml_read_doc(xml, strlen(xml), INT_MAX, "CIB", ret_doc, err);
 }
@@ -65,11 +70,19 @@ static void test_history(void **state)
 	assert_false(is_stopped(QUORATE | NO_FENCER));
 }
 
+/* A refresh erases the history of a resource that is running. */
+static void test_refresh(void **state)
+{
+	assert_true(is_stopped(QUORATE | PROBED | MEMBER | STOPPED));
+	assert_false(is_stopped(QUORATE | PROBED | MEMBER));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_quorum),
 		cmocka_unit_test(test_history),
+		cmocka_unit_test(test_refresh),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
