@@ -348,7 +348,7 @@ int create_on_peers(const struct conversion *conv, struct ferry_deadline deadlin
 		    struct ferry_error *err)
 {
 	json_auto struct json_object *replica = replica_to_json(&conv->replica);
-	const bool in_use = conversion_switched(conv) > 0 || conv->configured;
+	const bool in_use = conversion_switched(conv) > 0 || conv->configured || conv->to_plain;
 	struct drbd_state state;
 	int r = 0;
 

@@ -90,4 +90,19 @@ succeeds "the repair" node1 repair vm1 --yes
 is "no reboot is advised after that" "$(advice)" "[]"
 
 none "no action has failed" failures
+
+must "a second guest starts" ledger_start node1 vm2
+inject node1 ferry sync-begin
+must "its conversion is interrupted after the switch" \
+	eval 'convert_guest node1 vm2; injected node1 ferry sync-begin'
+must "it goes down with its disk, as in a reboot" \
+	on node1 'virsh destroy vm2 && ferry-drbd stop --drbd-resource vm2'
+must "the peer loses DRBD's file" \
+	on node2 'ferry-drbd stop --drbd-resource vm2 && mv /etc/drbd.d/vm2.res /root/'
+ferry node1 convert vm2 --abort
+expect_result "--abort reports that" 1 'vm2.res is missing'
+ok "the peer's replica is untouched" \
+	on node2 'lvs vg0 | grep vm2 && test ! -e /etc/drbd.d/vm2.res'
+on node2 'mv /root/vm2.res /etc/drbd.d/'
+succeeds "with the file, --abort ends the conversion" node1 convert vm2 --abort
 test_end
