@@ -7,9 +7,12 @@
 #pragma once
 
 #include <glib.h>
+#include <stdbool.h>
 
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+
+#define FIREWALLD_LOCAL_DIR "/etc/firewalld/services"
 
 struct firewalld_plan {
 	GPtrArray *zones; /* the names of those in which the ports are to be opened */
@@ -26,3 +29,9 @@ int firewalld_make_plan(struct ferry_deadline deadline, struct firewalld_plan *r
 /* Change the runtime and the permanent configuration. It can be repeated. */
 int firewalld_apply_plan(const struct firewalld_plan *plan, struct ferry_deadline deadline,
 			 struct ferry_error *err);
+
+/*
+ * Copy Ferry's services to FIREWALLD_LOCAL_DIR, where they outlive the package: firewalld rejects a
+ * zone that names an unknown service. No file is replaced. Returns how many were missing there.
+ */
+int firewalld_keep_services(bool dry_run, struct ferry_error *err);

@@ -746,13 +746,32 @@ static int apply_hook(struct host *host, struct ferry_error *err)
 	return statefile_write(&reloaded, host->driver->service, "", err);
 }
 
+static bool has_firewalld(struct host *host)
+{
+	return host->driver && unit_is_active(host, "firewalld.service");
+}
+
+static int check_services(struct host *host, struct ferry_error *err)
+{
+	if (!has_firewalld(host) || firewalld_keep_services(true, err) == 0)
+		return 0;
+	return needs(host, "copy Ferry's services to " FIREWALLD_LOCAL_DIR);
+}
+
+static int apply_services(struct host *host, struct ferry_error *err)
+{
+	const int r = firewalld_keep_services(false, err);
+
+	return MIN(r, 0);
+}
+
 static int check_firewall(struct host *host, struct ferry_error *err)
 {
 	struct firewalld_plan *plan = &host->firewall;
 	g_autoptr(GString) zones = g_string_new(NULL);
 	int r;
 
-	if (!host->driver || !unit_is_active(host, "firewalld.service"))
+	if (!has_firewalld(host))
 		return 0;
 	r = firewalld_make_plan(host->deadline, plan, err);
 	if (r < 0)
@@ -803,6 +822,7 @@ static const struct step {
 	{ check_enabled, apply_enabled },
 	{ check_driver, apply_driver },
 	{ check_hook, apply_hook },
+	{ check_services, apply_services },
 	{ check_firewall, apply_firewall }, /* once libvirt admits only the nodes */
 	{ check_selinux, NULL },
 };

@@ -40,6 +40,24 @@ expect_result "a second run has nothing to do" 0 '^Nothing to do'
 ok "firewalld reloads" on -t 300 node2 'firewall-cmd --reload'
 is "the ports stay open" "$(answer node2)" "Connection refused"
 
+rule='rule family=ipv4 source address=192.0.2.1'
+on -t 300 node2 'firewall-cmd -q --zone=dmz --add-service=high-availability'
+for what in 'port port=7700-7790 protocol=tcp' 'service name=libvirt-tls'; do
+	must "a rich rule restricts the $what" \
+		on -t 300 node2 "firewall-cmd -q --zone=dmz --add-rich-rule='$rule $what accept'"
+	ferry node1 setup
+	expect_result "ferry setup leaves that zone alone" 0 '^Nothing to do'
+	on -t 300 node2 "firewall-cmd -q --zone=dmz --remove-rich-rule='$rule $what accept'"
+done
+is "it is still closed" "$(answer node2-data)" "No route to host"
+on -t 300 node2 "firewall-cmd -q --zone=dmz --add-rich-rule='$rule service name=ssh accept'"
+ferry node1 setup --dry-run
+expect_result "a rule for other ports is no obstacle" 0 'admit corosync: dmz$'
+
+ok "firewalld reloads after a removal of Ferry" on -t 300 node2 "rm $service && firewall-cmd --reload"
+ok "corosync is still admitted" on -t 300 node2 'firewall-cmd --query-service=high-availability'
+on node2 "cp /tmp/ferry.xml $service"
+
 { vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
 vg_watch
 
