@@ -95,14 +95,15 @@ static int complete(const struct admin_guest *guest, const char *text, const str
 	return definition_format(xml, ret_xml, err);
 }
 
-int edit_check_nodes(const struct admin_guest *guest, const char *xml, struct ferry_error *err)
+static int check_nodes(const struct admin_guest *guest, const char *xml, unsigned int more_rules,
+		       struct ferry_error *err)
 {
 	int r = admin_guest_require_nodes(guest, err);
 
 	view_for_each_node (node, &guest->view) {
 		g_autoptr(GPtrArray) params = inventory_params(guest->view.guest, node->name);
-		struct preflight preflight = { RULE_LIBVIRT | RULE_XML | RULE_DOMAIN, RULE_IMAGES,
-					       .xml = xml };
+		struct preflight preflight = { RULE_LIBVIRT | RULE_XML | RULE_DOMAIN | more_rules,
+					       RULE_IMAGES, .xml = xml };
 
 		g_ptr_array_add(params, NULL);
 		preflight.params = (char **)params->pdata;
@@ -111,6 +112,11 @@ int edit_check_nodes(const struct admin_guest *guest, const char *xml, struct fe
 					      &preflight, guest->deadline, NULL, err);
 	}
 	return r;
+}
+
+int edit_check_nodes(const struct admin_guest *guest, const char *xml, struct ferry_error *err)
+{
+	return check_nodes(guest, xml, 0, err);
 }
 
 int edit_check(const struct admin_guest *guest, const char *text, char **ret_xml,
@@ -125,7 +131,9 @@ int edit_check(const struct admin_guest *guest, const char *text, char **ret_xml
 		r = complete(guest, text, def, ret_xml, err);
 	if (r < 0)
 		return r;
-	return edit_check_nodes(guest, *ret_xml, err);
+	/* A node that was too small already is no reason to refuse other changes. */
+	return check_nodes(guest, *ret_xml,
+			   def->memory_mib > guest->def->memory_mib ? RULE_CAPACITY : 0, err);
 }
 
 int edit_run(const struct admin_guest *guest, const char *xml, struct json_object **ret_result,
@@ -142,13 +150,17 @@ int edit_run(const struct admin_guest *guest, const char *xml, struct json_objec
 
 static int check_restart(const struct admin_guest *guest, struct ferry_error *err)
 {
-	const struct preflight preflight = { RULE_LIBVIRT | RULE_DOMAIN, .xml = guest->xml };
+	const struct preflight preflight = { RULE_LIBVIRT | RULE_DOMAIN | RULE_CAPACITY,
+					     .xml = guest->xml };
 	const char *holder = resources_held_by(guest->view.guest->primitive);
 	int r = admin_guest_require_steady(guest, err);
 
 	if (holder[0])
 		return error_fail(err, EBUSY,
 				  "%s has stopped %s, and is unfinished; run that again", holder,
+				  guest->id);
+	if (guest->state.state == STATE_STOPPED && !guest->state.disabled)
+		return error_fail(err, ESRCH, "%s is not running; see ferry status %s", guest->id,
 				  guest->id);
 	if (guest->state.state == STATE_STOPPED)
 		return error_fail(err, ESRCH,

@@ -7,8 +7,10 @@
 
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/preflight/agent.h"
+#include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/util/units.h"
 #include "lib/vm/agent/vm_firmware.h"
 #include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/guest/sharing.h"
@@ -242,6 +244,21 @@ static void list_domain(struct probe *probe, struct findings *problems)
 		findings_add(problems, SEVERITY_WARNING, NULL, findings_get(&warnings, i));
 }
 
+/* Linux refuses an allocation that exceeds its memory and swap: see overcommit_memory in proc(5).
+ */
+static void list_capacity(struct probe *probe, struct findings *problems)
+{
+	g_autofree char *overcommit = io_try_read(NAME_SIZE, "/proc/sys/vm/overcommit_memory");
+	const uint64_t memory = virt_shared_memory();
+	const uint64_t total_mib = (memory + proc_read_size("/proc/meminfo", "SwapTotal:")) / MIB;
+
+	if (memory > 0 && probe->def->memory_mib > total_mib && g_strcmp0(overcommit, "1\n") != 0)
+		error_set(findings_next(problems), OCF_ERR_INSTALLED, ENOMEM,
+			  "the <memory> of %s is %" PRIu64 " MiB, and this node has only %" PRIu64
+			  ", including swap; check its size and unit",
+			  probe->def->name, (uint64_t)probe->def->memory_mib, total_mib);
+}
+
 /* List the missing images that a migration would drop, or that only the next boot needs. */
 static void list_images(struct probe *probe, struct findings *problems)
 {
@@ -298,6 +315,7 @@ static const struct collector {
 	{ "firmware_users", .list = list_firmware_users, .needs_libvirt = true, .needs_def = true },
 	{ "sharing", .get = get_sharing },
 	{ "domain", .list = list_domain, .needs_libvirt = true, .needs_def = true },
+	{ "capacity", .list = list_capacity, .needs_libvirt = true, .needs_def = true },
 	{ "images", .list = list_images, .needs_def = true },
 	{ "connection", .list = list_connection },
 };

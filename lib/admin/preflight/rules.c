@@ -219,6 +219,7 @@ static const struct rule {
 	{ RULE_FIRMWARE_FREE, "firmware_users", json_type_array, no_problems, false },
 	{ RULE_SHARED_DISKS, "sharing", json_type_array, disks_shared, true },
 	{ RULE_DOMAIN, "domain", json_type_array, no_problems, false },
+	{ RULE_CAPACITY, "capacity", json_type_array, no_problems, false },
 	{ RULE_IMAGES, "images", json_type_array, no_problems, false },
 	{ RULE_CONNECTION, "connection", json_type_array, no_problems, false },
 	{ RULE_VERSIONS, "host", json_type_object, could_restore, false },

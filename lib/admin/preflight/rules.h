@@ -29,11 +29,12 @@ enum preflight_rule {
 	RULE_DOMAIN = 1 << 11, /* it has the CPU model, machine type, networks and images of XML */
 	RULE_IMAGES = 1 << 12, /* it has the optional images too, and those for the next boot */
 	RULE_CONNECTION = 1 << 13, /* it reaches libvirt on PEER */
+	RULE_CAPACITY = 1 << 14, /* it could allocate the memory of XML if nothing else ran there */
 	/* These compare the node with SOURCE, and need DEF. */
-	RULE_VERSIONS = 1 << 14, /* it could restore a checkpoint from there */
-	RULE_HOST_CPU = 1 << 15, /* it has the same CPU, if the guest sees that of its host */
-	RULE_MEMORY = 1 << 16, /* it has the memory that the guest uses now */
-	RULE_MAX_MEMORY = 1 << 17, /* it has all the memory that the guest may use */
+	RULE_VERSIONS = 1 << 15, /* it could restore a checkpoint from there */
+	RULE_HOST_CPU = 1 << 16, /* it has the same CPU, if the guest sees that of its host */
+	RULE_MEMORY = 1 << 17, /* it has the memory that the guest uses now */
+	RULE_MAX_MEMORY = 1 << 18, /* it has all the memory that the guest may use */
 };
 
 /* The node that has the guest now. */
