@@ -232,6 +232,10 @@ static int choose_peers(struct conversion *conv, const struct convert_opts *opts
 	r = cluster_get_membership(opts->deadline, &members, err);
 	if (r < 0)
 		return r;
+	if (members.nnodes < 2)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOTCONN,
+				 "no other node is online to hold a replica; start the cluster on "
+				 "one, and see crm_mon -1");
 	conv->npeers = 0;
 	if (!named[0])
 		r = add_peer(conv, &members, "--peer",

@@ -105,4 +105,14 @@ ok "the peer's replica is untouched" \
 	on node2 'lvs vg0 | grep vm2 && test ! -e /etc/drbd.d/vm2.res'
 on node2 'mv /root/vm2.res /etc/drbd.d/'
 succeeds "with the file, --abort ends the conversion" node1 convert vm2 --abort
+
+on node1 'crm_resource --ban -r vm1 -N node2 && crm_resource --ban -r vm1 -N node1' >/dev/null 2>&1
+must "a guest that may run nowhere stops" wait_until "that" 120 status_is vm1 '.state == "stopped"'
+ferry node1 restart vm1
+expect_result "ferry restart does not advise to start it" 1 'not running; see ferry status vm1'
+
+kill_node node2
+must "the peer is lost" wait_offline node2
+ferry node1 convert vm2
+expect_result "a conversion says so" 6 'no other node is online'
 test_end
