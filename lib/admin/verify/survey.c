@@ -353,8 +353,9 @@ static bool is_replica(const char *name, const char *tags)
 
 static int survey_volumes(const struct survey *survey, struct ferry_error *err)
 {
-	static const char selection[] = "lv_device_open=0 && segtype!=thin-pool || "
-					"segtype=thin-pool && (data_percent>=" THIN_POOL_MAX_PERCENT
+	/* A selection by segtype would list a volume once for each of its segments. */
+	static const char selection[] = "lv_device_open=0 && lv_attr!~'^t' || "
+					"lv_attr=~'^t' && (data_percent>=" THIN_POOL_MAX_PERCENT
 					" || metadata_percent>=" THIN_POOL_MAX_PERCENT ")";
 	struct json_object *unused = json_add_array(survey->reply, "unused");
 	g_auto(GStrv) rows = NULL;

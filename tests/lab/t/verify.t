@@ -194,11 +194,20 @@ on node2 'rm -r /etc/pki/libvirt /etc/pki/CA'
 create="lvcreate -qq -y -L 4M vg0" tag="--addtag ferry-$(printf %032d 1)"
 on node2 "$create -n theirs-drbd0 && $create -n web-vda $tag && $create -n old-drbd0 $tag" \
 	2>/dev/null
+must "a volume has two segments" on node2 "$create -n between &&
+	lvextend -qq -L +4M vg0/old-drbd0 && lvs -o seg_count vg0/old-drbd0 | grep 2"
 finds "a volume that is left over" "1 unused-volume::node2"
 advises unused-volume 'lvremove vg0/old-drbd0$'
+is "it is reported once" "$(on -t 300 node1 'ferry verify' | grep -c 'uses vg0/old-drbd0')" 1
 guest_xml vm2 none | plain_define node2 "$(plain_disk vda raw /dev/vg0/old-drbd0)"
 finds "the volumes of stopped ordinary guests" 0
 on node2 'virsh -q undefine vm2 && lvremove -qq -y vg0/old-drbd0' >/dev/null
+must "a thin pool is filled" on node2 'modprobe dm-thin-pool &&
+	echo "global { thin_check_executable = \"\" }" >>/etc/lvm/lvmlocal.conf &&
+	lvcreate -qq --monitor n -L 4M -V 4M -T vg0/pool -n thin 2>&1 &&
+	dd if=/dev/urandom of=/dev/vg0/thin bs=64k count=61 oflag=direct conv=fsync 2>&1'
+comes_to "that" "1 space::node2"
+on node2 'lvremove -qq -y vg0/pool'
 # Both nodes have the same packages, so one of them is made to show another patch level.
 on node2 'sed "s/$/.1/" /sys/module/drbd/version >/tmp/version &&
 	mount --bind /tmp/version /sys/module/drbd/version'
