@@ -6,6 +6,7 @@ EXTRA_DIST += \
 	debian/control \
 	debian/copyright \
 	debian/postinst \
+	debian/prerm \
 	debian/rules \
 	debian/source/format
 

@@ -132,19 +132,26 @@ for unit in libvirtd.service virtqemud.service virtxend.service; do
     fi
 done
 
-%if 0%{?suse_version}
 %preun
+# Without its agent, Pacemaker could neither monitor nor stop a guest.
+if [ "$1" = 0 ] && node=$(crm_node --name 2>/dev/null) &&
+    crm_mon -1 --group-by-node --include=none,nodes --node "$node" | grep 'ocf::\?ferry:'; then
+    echo "error: Ferry's resources are active on $node; put it into standby first" >&2
+    exit 1
+fi
+%if 0%{?suse_version}
 %service_del_preun ferryd.service ferry-recover.service ferry-verify.service ferry-verify.timer
+%else
+%{?systemd_preun:%systemd_preun ferryd.service ferry-verify.timer}
+%endif
 
+%if 0%{?suse_version}
 %postun
 %service_del_postun ferryd.service ferry-verify.timer
 %service_del_postun_without_restart ferry-recover.service ferry-verify.service
 %endif
 
 %if 0%{?fedora}%{?rhel}
-%preun
-%systemd_preun ferryd.service ferry-verify.timer
-
 %postun
 %systemd_postun_with_restart ferryd.service
 %endif

@@ -153,6 +153,8 @@ ok "migration by checkpoint: the checkpoint was restored" \
 admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v true' >/dev/null 2>&1
 
 scenario
+run_on "$at" 'dpkg --remove ferry'
+expect_result "the package is not removed under a guest" 1 'resources are active on'
 ok "ferry remove" on -t 600 "$at" 'ferry remove vm1 --yes'
 none "ferry remove leaves nothing" matching vm1 admin 'cibadmin -Q -o configuration'
 ok "ferry configure --apply" on -t 600 "$at" 'ferry configure vm1 --apply'
