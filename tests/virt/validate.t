@@ -194,6 +194,21 @@ target_says future
 expect_output "what libvirt cannot compare is unknown" "warning: <cpu>" "it is unknown whether"
 check "and no error" not grep ^error "$tmp/output"
 
+# too_large SCRIPT: how many objections a node of 1 MiB has to the running guest, edited with sed
+too_large() {
+	node_op preflight-facts "$(sed "$1" "$xml" | jq -Rsc '{ xml: ., wanted: { capacity: true } }')" |
+		jq '.capacity | arrays | length'
+}
+printf 'MemTotal: 1024 kB\nSwapTotal: 0 kB\n' >"$tmp/meminfo" && echo 0 >"$tmp/overcommit"
+mount --bind "$tmp/meminfo" /proc/meminfo
+mount --bind "$tmp/overcommit" /proc/sys/vm/overcommit_memory
+more='s|</memory>|0&|'
+is "a guest fits a node on which it runs" "$(too_large '')" 0
+is "but not with more memory" "$(too_large "$more")" 1
+echo 1 >"$tmp/overcommit"
+is "unless the node overcommits without limit" "$(too_large "$more")" 0
+umount /proc/meminfo /proc/sys/vm/overcommit_memory
+
 # One report checks all guests against one list of domains, and shares their machines' capabilities.
 domain_xml good >/good.xml
 domain_xml machine | sed "s/'pc'/'pc-q35-99'/" >/machine.xml

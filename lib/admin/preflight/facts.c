@@ -244,15 +244,29 @@ static void list_domain(struct probe *probe, struct findings *problems)
 		findings_add(problems, SEVERITY_WARNING, NULL, findings_get(&warnings, i));
 }
 
-/* Linux refuses an allocation that exceeds its memory and swap: see overcommit_memory in proc(5).
- */
+/* A guest whose memory has several backends can be larger than the node. */
+static bool runs_at_that_size(const struct probe *probe)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+	g_autofree struct domxml *live = NULL;
+	g_autofree char *xml = NULL;
+
+	return virt_find_instance(probe->def->name, NULL) > 0 &&
+	       virt_lookup(probe->conn, probe->def->name, &dom, NULL) >= 0 && dom &&
+	       virt_get_live_xml(dom, &xml, NULL) == 0 &&
+	       domxml_new(xml, strlen(xml), &live, NULL) == 0 &&
+	       live->memory_mib >= probe->def->memory_mib;
+}
+
+/* Linux refuses to allocate more than its memory and swap: see overcommit_memory in proc(5). */
 static void list_capacity(struct probe *probe, struct findings *problems)
 {
 	g_autofree char *overcommit = io_try_read(NAME_SIZE, "/proc/sys/vm/overcommit_memory");
 	const uint64_t memory = virt_shared_memory();
 	const uint64_t total_mib = (memory + proc_read_size("/proc/meminfo", "SwapTotal:")) / MIB;
 
-	if (memory > 0 && probe->def->memory_mib > total_mib && g_strcmp0(overcommit, "1\n") != 0)
+	if (memory > 0 && probe->def->memory_mib > total_mib && g_strcmp0(overcommit, "1\n") != 0 &&
+	    !runs_at_that_size(probe))
 		error_set(findings_next(problems), OCF_ERR_INSTALLED, ENOMEM,
 			  "the <memory> of %s is %" PRIu64 " MiB, and this node has only %" PRIu64
 			  ", including swap; check its size and unit",
