@@ -47,7 +47,8 @@ none "nothing has been recorded" files_in node1 /var/lib/ferry/colo
 
 on node2 "truncate -s 3M $second"
 colo_boot shutdown_timeout=20 allow_unprotected_output=true || bail_out "the guest does not boot"
-ok "IPv6 can be allowed" answers_ipv6 node1
+# The guest listens on IPv4 while it still checks that its IPv6 address is unique.
+ok "IPv6 can be allowed" wait_until "that" 60 answers_ipv6 node1
 ok "a disk of another size is reported" wait_until "that" 60 on node1 \
 	'ferry-colo status vm1 | grep "3145728 bytes here and 4194304 on node1"'
 on node2 "rm $second"
