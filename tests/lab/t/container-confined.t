@@ -30,7 +30,11 @@ ok "podman: ferry configure adds it" configure_redis "image=localhost/redis \
 	mount_points=/srv/redis/data" \
 	--drbd r0 --mount /srv/redis
 must "podman: a client connects" client_start
+# On a fast node, CRIU runs before the detection of duplicate addresses has ended. Ensure that here.
+on_each "$NODES" 'sysctl -q net.core.devconf_inherit_init_net=1 \
+	net.ipv6.conf.default.dad_transmits=600' || bail_out "no sysctl"
 for _ in $NODES; do moves podman 'containers-default-.*'; done
+on_each "$NODES" 'sysctl -q net.core.devconf_inherit_init_net=0'
 client_stop
 keys=$(redis hlen keys)
 is "podman: its open file on DRBD has every key" \
