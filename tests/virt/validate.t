@@ -196,7 +196,8 @@ check "and no error" not grep ^error "$tmp/output"
 
 # too_large SCRIPT: how many objections a node of 1 MiB has to the running guest, edited with sed
 too_large() {
-	node_op preflight-facts "$(sed "$1" "$xml" | jq -Rsc '{ xml: ., wanted: { capacity: true } }')" |
+	node_op preflight-facts \
+		"$(sed "$1" "$xml" | jq -Rsc '{ xml: ., wanted: { capacity: true } }')" |
 		jq '.capacity | arrays | length'
 }
 printf 'MemTotal: 1024 kB\nSwapTotal: 0 kB\n' >"$tmp/meminfo" && echo 0 >"$tmp/overcommit"

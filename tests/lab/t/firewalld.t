@@ -54,7 +54,8 @@ on -t 300 node2 "firewall-cmd -q --zone=dmz --add-rich-rule='$rule service name=
 ferry node1 setup --dry-run
 expect_result "a rule for other ports is no obstacle" 0 'admit corosync: dmz$'
 
-ok "firewalld reloads after a removal of Ferry" on -t 300 node2 "rm $service && firewall-cmd --reload"
+ok "firewalld reloads after a removal of Ferry" \
+	on -t 300 node2 "rm $service && firewall-cmd --reload"
 ok "corosync is still admitted" on -t 300 node2 'firewall-cmd --query-service=high-availability'
 on node2 "cp /tmp/ferry.xml $service"
 
