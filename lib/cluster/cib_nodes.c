@@ -50,6 +50,14 @@ const xmlNode *cib_node_state(const xmlNode *cib, const char *node)
 	return cib_child(xml_child(cib, "status"), "node_state", "uname", node);
 }
 
+const xmlNode *cib_resource_history(const xmlNode *state, const char *primitive)
+{
+	g_autofree char *path = g_strdup_printf(
+		"lrm/*/lrm_resource[@id='%s' or starts-with(@id, '%s:')]", primitive, primitive);
+
+	return xml_xpath_node(state, path);
+}
+
 const xmlNode *cib_find_primitive(const xmlNode *configuration, const char *id)
 {
 	xml_for_each_match (primitive, configuration, "resources//primitive")

@@ -59,6 +59,12 @@ const char *cib_param(const xmlNode *primitive, const char *name);
 /* The <node_state> of NODE in CIB, the <cib> element; or NULL. */
 const xmlNode *cib_node_state(const xmlNode *cib, const char *node);
 
+/*
+ * The <lrm_resource> of PRIMITIVE or of a clone instance of it in STATE, a <node_state> or NULL.
+ * NULL if it has not been probed there. A refresh erases it, also while the resource runs.
+ */
+const xmlNode *cib_resource_history(const xmlNode *state, const char *primitive);
+
 /* The primitive ID, also in a group or clone, in CONFIGURATION, the CIB's element; or NULL. */
 const xmlNode *cib_find_primitive(const xmlNode *configuration, const char *id);
 

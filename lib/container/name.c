@@ -186,11 +186,10 @@ static int check_location(const struct container *ct, const struct owner_record 
 static int check_probed(const xmlNode *cib, const xmlNode *status, const char *id, const char *node,
 			struct ferry_error *err)
 {
-	const xmlNode *lrm = xml_child(cib_node_state(cib, node), "lrm");
 	const bool may_be_up = node_is(status, node, "online") ||
 			       node_is(status, node, "pending") || node_is(status, node, "unclean");
 
-	if (!may_be_up || cib_child(xml_child(lrm, "lrm_resources"), "lrm_resource", "id", id))
+	if (!may_be_up || cib_resource_history(cib_node_state(cib, node), id))
 		return 0;
 	return error_fail(err, EINPROGRESS,
 			  "Pacemaker has not probed %s on %s, where it last ran; repeat this "

@@ -133,27 +133,13 @@ bool fence_cib_has_history(const xmlNode *cib, const char *node)
 	return xml_xpath_node(cib_node_state(cib, node), "lrm/*/lrm_resource") != NULL;
 }
 
-static const xmlNode *resource_history(const xmlNode *state, const char *primitive)
-{
-	char path[2 * NAME_SIZE + 96];
-
-	snprintf(path, sizeof path, "lrm/*/lrm_resource[@id='%s' or starts-with(@id, '%s:')]",
-		 primitive, primitive);
-	return xml_xpath_node(state, path);
-}
-
-bool fence_cib_is_probed(const xmlNode *cib, const char *node, const char *primitive)
-{
-	return resource_history(cib_node_state(cib, node), primitive) != NULL;
-}
-
 /*
  * Derive the role of PRIMITIVE from the history in a node's STATE. The entry RESOURCE_last_0 is the
  * latest non-recurring operation, whether pending, failed or successful.
  */
 static enum fence_role resource_role(const xmlNode *state, const char *primitive)
 {
-	const xmlNode *history = resource_history(state, primitive), *op;
+	const xmlNode *history = cib_resource_history(state, primitive), *op;
 	long rc;
 
 	if (!history)

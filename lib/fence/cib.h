@@ -71,6 +71,3 @@ char *fence_cib_format_ban(const xmlNode *cib, const struct fence_resource *rsc,
 
 /* Whether any operation is recorded for NODE. A shutdown keeps those, and fencing erases them. */
 bool fence_cib_has_history(const xmlNode *cib, const char *node);
-
-/* Whether NODE has a history of PRIMITIVE. A refresh erases it, also while the resource runs. */
-bool fence_cib_is_probed(const xmlNode *cib, const char *node, const char *primitive);

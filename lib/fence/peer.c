@@ -4,6 +4,7 @@
 
 #include <glib.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/quorum.h"
 #include "lib/fence/fencer.h"
@@ -73,7 +74,8 @@ bool fence_peer_is_stopped(const char *primitive, const char *peer, struct ferry
 	fence_cib_facts(claim.cib, &resource, "", peer, &facts);
 	if (!is_stopped(&facts))
 		return false;
-	if (facts.node == FENCE_NODE_MEMBER && !fence_cib_is_probed(claim.cib, peer, primitive))
+	if (facts.node == FENCE_NODE_MEMBER &&
+	    !cib_resource_history(cib_node_state(claim.cib, peer), primitive))
 		return false;
 	r = bounded("querying the cluster", check_claim, &claim, &facts, sizeof facts, deadline,
 		    NULL);
