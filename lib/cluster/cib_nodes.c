@@ -52,8 +52,9 @@ const xmlNode *cib_node_state(const xmlNode *cib, const char *node)
 
 const xmlNode *cib_resource_history(const xmlNode *state, const char *primitive)
 {
-	g_autofree char *path = g_strdup_printf(
-		"lrm/*/lrm_resource[@id='%s' or starts-with(@id, '%s:')]", primitive, primitive);
+	g_autofree char *path =
+		g_strdup_printf("lrm/*/lrm_resource[@id='%s' or starts-with(@id, '%s:')]",
+				primitive, primitive);
 
 	return xml_xpath_node(state, path);
 }

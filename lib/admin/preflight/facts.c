@@ -258,19 +258,16 @@ static bool runs_at_that_size(const struct probe *probe)
 	       live->memory_mib >= probe->def->memory_mib;
 }
 
-/* Linux refuses to allocate more than its memory and swap: see overcommit_memory in proc(5). */
 static void list_capacity(struct probe *probe, struct findings *problems)
 {
-	g_autofree char *overcommit = io_try_read(NAME_SIZE, "/proc/sys/vm/overcommit_memory");
-	const uint64_t memory = virt_shared_memory();
-	const uint64_t total_mib = (memory + proc_read_size("/proc/meminfo", "SwapTotal:")) / MIB;
+	const uint64_t limit_mib = virt_memory_limit() / MIB;
 
-	if (memory > 0 && probe->def->memory_mib > total_mib && g_strcmp0(overcommit, "1\n") != 0 &&
-	    !runs_at_that_size(probe))
+	if (limit_mib > 0 && probe->def->memory_mib > limit_mib && !runs_at_that_size(probe))
 		error_set(findings_next(problems), OCF_ERR_INSTALLED, ENOMEM,
-			  "the <memory> of %s is %" PRIu64 " MiB, and this node has only %" PRIu64
-			  ", including swap; check its size and unit",
-			  probe->def->name, (uint64_t)probe->def->memory_mib, total_mib);
+			  "the <memory> of %s is %" PRIu64
+			  " MiB, and this node could give it only %" PRIu64
+			  "; check its size and unit",
+			  probe->def->name, (uint64_t)probe->def->memory_mib, limit_mib);
 }
 
 /* List the missing images that a migration would drop, or that only the next boot needs. */

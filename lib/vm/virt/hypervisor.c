@@ -97,6 +97,11 @@ uint64_t virt_instance_memory(pid_t id)
 	return id > 0 ? hypervisor_get()->instance_memory(id) : 0;
 }
 
+uint64_t virt_memory_limit(void)
+{
+	return hypervisor_get()->memory_limit();
+}
+
 uint64_t virt_unassigned_memory(void)
 {
 	return hypervisor_get()->unassigned_memory ? hypervisor_get()->unassigned_memory() : 0;

@@ -109,6 +109,7 @@ struct hypervisor_driver {
 				  struct ferry_error *err);
 	int (*instance_kill)(pid_t id, struct ferry_deadline deadline, struct ferry_error *err);
 	uint64_t (*instance_memory)(pid_t id);
+	uint64_t (*memory_limit)(void);
 	enum virt_state (*query_state)(struct virt_dom *dom);
 	enum virt_job (*current_job)(const char *domain, struct virt_dom *dom,
 				     enum virt_state state);
@@ -177,6 +178,9 @@ int virt_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_er
 
 /* The bytes of memory that the instance occupies; 0 if unknown. */
 uint64_t virt_instance_memory(pid_t id);
+
+/* The most memory in bytes that a domain could get on an idle node; 0 if unlimited or unknown. */
+uint64_t virt_memory_limit(void);
 
 /* The bytes of free memory that the hypervisor keeps outside Linux; 0 if none or unknown. */
 uint64_t virt_unassigned_memory(void);

@@ -334,6 +334,16 @@ static uint64_t qemu_shared_memory(void)
 	return proc_read_size("/proc/meminfo", "MemTotal:");
 }
 
+/* Linux refuses to allocate more than its memory and swap: see overcommit_memory in proc(5). */
+static uint64_t qemu_memory_limit(void)
+{
+	g_autofree char *overcommit = io_try_read(NAME_SIZE, "/proc/sys/vm/overcommit_memory");
+
+	if (g_strcmp0(overcommit, "1\n") == 0)
+		return 0;
+	return qemu_shared_memory() + proc_read_size("/proc/meminfo", "SwapTotal:");
+}
+
 /* This reads the status file, because libvirt's API would wait for a QEMU that is busy. */
 static enum virt_job qemu_current_job(const char *domain, struct virt_dom *dom,
 				      enum virt_state state)
@@ -408,6 +418,7 @@ const struct hypervisor_driver qemu_driver = {
 	.instance_wait_gone = proc_wait_gone,
 	.instance_kill = proc_terminate,
 	.instance_memory = qemu_resident_memory,
+	.memory_limit = qemu_memory_limit,
 	.current_job = qemu_current_job,
 	.shared_memory = qemu_shared_memory,
 	.log_position = qemu_log_position,

@@ -150,13 +150,24 @@ static uint64_t xen_instance_memory(pid_t id)
 	return find_by_id(id, &domain) > 0 ? domain.memory_mib << 20 : 0;
 }
 
-static uint64_t xen_unassigned_memory(void)
+/* Returns the size KEY of `xl info` in bytes, or 0. */
+static uint64_t read_info_size(const char *key)
 {
 	ferry_autofree char *out = NULL;
 
-	if (RUN(deadline_in(XL_TIMEOUT_MS), &out, NULL, "xl", "info", "free_memory") < 0)
+	if (RUN(deadline_in(XL_TIMEOUT_MS), &out, NULL, "xl", "info", key) < 0)
 		return 0;
 	return strtoull(out, NULL, 10) << 20;
+}
+
+static uint64_t xen_memory_limit(void)
+{
+	return read_info_size("total_memory");
+}
+
+static uint64_t xen_unassigned_memory(void)
+{
+	return read_info_size("free_memory");
 }
 
 /* States */
@@ -532,6 +543,7 @@ const struct hypervisor_driver xen_driver = {
 	.instance_wait_gone = xen_instance_wait_gone,
 	.instance_kill = xen_instance_kill,
 	.instance_memory = xen_instance_memory,
+	.memory_limit = xen_memory_limit,
 	.query_state = xen_query_state,
 	.current_job = xen_current_job,
 	.check_migration = xen_check_migration,
