@@ -56,6 +56,7 @@ Requires:       kmod
 Requires:       openssh-clients
 Requires:       pacemaker
 Requires:       pacemaker-cli
+Requires:       procps
 Requires:       tar
 %if 0%{?suse_version}
 Requires:       iproute2
@@ -133,11 +134,9 @@ for unit in libvirtd.service virtqemud.service virtxend.service; do
 done
 
 %preun
-# Without its agent, Pacemaker could neither monitor nor stop a guest.
-if [ "$1" = 0 ] && node=$(crm_node --name 2>/dev/null) &&
-    crm_mon -1 --group-by-node --include=none,nodes --node "$node" | grep 'ocf::\?ferry:'; then
-    echo "error: Ferry's resources are active on $node; put it into standby first" >&2
-    exit 1
+check=%{_datadir}/%{name}/host/check-removal
+if [ "$1" = 0 ] && [ -x $check ]; then
+    $check || exit 1
 fi
 %if 0%{?suse_version}
 %service_del_preun ferryd.service ferry-recover.service ferry-verify.service ferry-verify.timer

@@ -40,6 +40,7 @@ endif
 
 hostdatadir = $(pkgdatadir)/host
 dist_hostdata_DATA = agents/host/lvmlocal.conf
+dist_hostdata_SCRIPTS = agents/host/check-removal
 
 if WITH_CONTAINERS
 tcpclosedir = $(pkglibexecdir)/tcp-close
