@@ -29,6 +29,8 @@
 struct cli {
 	const struct cli_program *program;
 	const struct cli_verb *verb;
+	/* If VERB is NULL: the first word of some verbs, or NULL */
+	const char *group;
 	/* NULL unless called by the agent */
 	const struct cli_action *action;
 	/* Indexed like program->params; NULL if unset or empty */
@@ -601,6 +603,7 @@ static int invalid_option(int opt, const char *arg, struct ferry_error *err)
 			 arg);
 }
 
+/* WORD is NULL if nothing follows FIRST. */
 static int unknown_second_word(const struct cli_program *program, const char *first,
 			       const char *word, struct ferry_error *err)
 {
@@ -610,6 +613,10 @@ static int unknown_second_word(const struct cli_program *program, const char *fi
 	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
 		if (g_str_has_prefix(verb->name, prefix))
 			g_string_append_printf(list, " %s", verb->name + strlen(prefix));
+	if (!word)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "missing word after the verb %s; expected one of:%s", first,
+				 list->str);
 	return error_set(err, OCF_ERR_ARGS, EINVAL,
 			 "unexpected \"%s\" after the verb %s; expected one of:%s", word, first,
 			 list->str);
@@ -697,8 +704,13 @@ static int parse_command_line(struct cli *cli, int argc, char **argv, struct fer
 	}
 	if (optind < argc)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\"", argv[optind]);
-	if (seen.first && !cli->verb && !(cli->help && begins_verb(cli->program, seen.first)))
-		return unknown_verb(cli->program, seen.first, err);
+	if (seen.first && !cli->verb) {
+		if (!begins_verb(cli->program, seen.first))
+			return unknown_verb(cli->program, seen.first, err);
+		if (!cli->help)
+			return unknown_second_word(cli->program, seen.first, NULL, err);
+		cli->group = seen.first;
+	}
 	if (!cli->verb && !cli->help && !cli->version)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "missing verb; see %s --help",
 				 cli->program->name);
@@ -714,7 +726,10 @@ static int run_command(struct cli *cli, int argc, char **argv, struct ferry_erro
 		return OCF_SUCCESS;
 	}
 	if (r == 0 && cli->help) {
-		describe_usage(cli->program, cli->verb);
+		if (cli->group)
+			describe_group(cli->program, cli->group);
+		else
+			describe_usage(cli->program, cli->verb);
 		return OCF_SUCCESS;
 	}
 	cli->answer = json_object_new_object();

@@ -202,6 +202,18 @@ void describe_usage(const struct cli_program *program, const struct cli_verb *ve
 	       program->name, program->name);
 }
 
+void describe_group(const struct cli_program *program, const char *group)
+{
+	g_autofree char *prefix = g_strconcat(group, "-", NULL);
+
+	printf("Usage: %s %s VERB [--OPTION VALUE]...\n\nVerbs:\n", program->name, group);
+	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
+		if (g_str_has_prefix(verb->name, prefix))
+			printf("  %-8s  %s\n", verb->name + strlen(prefix), verb->shortdesc);
+	printf("\nSee %s %s VERB --help for the arguments and options of a verb.\n", program->name,
+	       group);
+}
+
 /* Meta-data */
 
 static void metadata_param(const struct param *param)

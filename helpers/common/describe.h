@@ -7,6 +7,9 @@
 /* --help for VERB, or for the whole program if that is NULL. */
 void describe_usage(const struct cli_program *program, const struct cli_verb *verb);
 
+/* --help for the verbs of two words whose first word is GROUP, such as "disk". */
+void describe_group(const struct cli_program *program, const char *group);
+
 /* The agent's meta-data (OCF Resource Agent API 1.1). */
 void describe_metadata(const struct cli_program *program);
 

@@ -56,7 +56,8 @@ expect 2 err "${reason}.*confirm with --yes" discard --domain vm1
 # Checkpoint verbs, as one word or two
 expect 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint list --json
 expect 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint-list --json --domain vm1
-expect 3 err "${reason}ferry-vm: unknown verb \"checkpoint\"" checkpoint
+expect 2 err 'missing word after the verb checkpoint; expected one of:.* list' checkpoint
+expect 0 out '^Usage: ferry-vm checkpoint VERB' checkpoint --help
 expect 2 err "${reason}unexpected \"now\" after the verb" checkpoint list now
 expect 2 err 'after the verb checkpoint; expected one of:.* list' checkpoint lsit
 expect 0 out '^This node has no checkpoint in ' checkpoint list
