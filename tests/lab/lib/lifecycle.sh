@@ -67,11 +67,11 @@ ferry_killed() {
 # volumes_of NODE: print its logical volumes
 volumes_of() { on "$1" 'set -e; names=$(lvs --noheadings -o lv_name); echo $names'; }
 
-# pool_up: create the thin pool vg0/pool. The nodes have neither thin_check nor dmeventd.
+# pool_up [NODES SIZE]: create the thin pool vg0/pool. Nodes have neither thin_check nor dmeventd.
 pool_up() {
-	on_each "$DATA_NODES" 'modprobe dm-thin-pool &&
+	on_each "${1:-$DATA_NODES}" 'modprobe dm-thin-pool &&
 		echo "global { thin_check_executable = \"\" }" >>/etc/lvm/lvmlocal.conf &&
-		lvcreate -q --monitor n -L 100M -T vg0/pool 2>&1'
+		lvcreate -q --monitor n -L '"${2:-100M}"' -T vg0/pool 2>&1'
 }
 
 # allocated LV: print the MiB that it takes on each node, rounded down to 8 to hide the metadata

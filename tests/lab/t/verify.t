@@ -202,9 +202,8 @@ is "it is reported once" "$(on -t 300 node1 'ferry verify' | grep -c 'uses vg0/o
 guest_xml vm2 none | plain_define node2 "$(plain_disk vda raw /dev/vg0/old-drbd0)"
 finds "the volumes of stopped ordinary guests" 0
 on node2 'virsh -q undefine vm2 && lvremove -qq -y vg0/old-drbd0' >/dev/null
-must "a thin pool is filled" on node2 'modprobe dm-thin-pool &&
-	echo "global { thin_check_executable = \"\" }" >>/etc/lvm/lvmlocal.conf &&
-	lvcreate -qq --monitor n -L 4M -V 4M -T vg0/pool -n thin 2>&1 &&
+must "there is a thin pool" pool_up node2 4M
+must "it is filled" on node2 'lvcreate -qq --monitor n -V 4M -T vg0/pool -n thin 2>&1 &&
 	dd if=/dev/urandom of=/dev/vg0/thin bs=64k count=61 oflag=direct conv=fsync 2>&1'
 comes_to "that" "1 space::node2"
 on node2 'lvremove -qq -y vg0/pool'
