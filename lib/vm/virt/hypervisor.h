@@ -179,7 +179,7 @@ int virt_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_er
 /* The bytes of memory that the instance occupies; 0 if unknown. */
 uint64_t virt_instance_memory(pid_t id);
 
-/* The most memory in bytes that a domain could get on an idle node; 0 if unlimited or unknown. */
+/* An upper bound in bytes for the memory of a domain on this node; 0 if none is known. */
 uint64_t virt_memory_limit(void);
 
 /* The bytes of free memory that the hypervisor keeps outside Linux; 0 if none or unknown. */

@@ -154,8 +154,10 @@ admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v tr
 
 scenario
 run_on "$at" 'dpkg --remove ferry'
-expect_result "the package is not removed under a guest" 1 'resources are active on'
-run_on "$at" 'CIB_file=/nonexistent dpkg --remove ferry'
+expect_result "the package is not removed under a guest" 1 "a guest of Ferry's is on this node"
+run_on "$to" 'dpkg --remove ferry'
+expect_result "nor under its replica" 1 'resources are active on'
+run_on "$to" 'CIB_file=/nonexistent dpkg --remove ferry'
 expect_result "nor while Pacemaker gives no answer" 1 'Pacemaker does not say'
 ok "ferry remove" on -t 600 "$at" 'ferry remove vm1 --yes'
 none "ferry remove leaves nothing" matching vm1 admin 'cibadmin -Q -o configuration'
