@@ -141,13 +141,16 @@ static int sync_parent(const char *path)
 	return io_sync(dir);
 }
 
+#define TEMP_INFIX ".ferry-tmp-"
+#define TEMP_RANDOM "XXXXXX"
+
 /*
  * g_file_set_contents_full() ignores a failed fsync of the directory, so it could report an owner
  * record or a migration record as durable when it is not. It also hides the errno.
  */
 int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode)
 {
-	ferry_autofree char *temp = g_strconcat(path, ".XXXXXX", NULL);
+	ferry_autofree char *temp = g_strconcat(path, TEMP_INFIX TEMP_RANDOM, NULL);
 	ferry_autoclose int fd = mkostemp(temp, O_CLOEXEC);
 
 	if (fd < 0)
@@ -160,6 +163,23 @@ int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode)
 		return r;
 	}
 	return sync_parent(path);
+}
+
+void io_remove_leftovers(const char *path)
+{
+	g_autofree char *start = g_strconcat(path, TEMP_INFIX, NULL);
+	g_autofree char *parent = g_path_get_dirname(start), *prefix = g_path_get_basename(start);
+	g_autoptr(GDir) dir = g_dir_open(parent, 0, NULL);
+	const char *name;
+
+	while (dir && (name = g_dir_read_name(dir))) {
+		g_autofree char *file = g_build_filename(parent, name, NULL);
+
+		/* The random part has no dot, unlike the suffix of another key's state file. */
+		if (g_str_has_prefix(name, prefix) && !strchr(name + strlen(prefix), '.') &&
+		    strlen(name) == strlen(prefix) + strlen(TEMP_RANDOM))
+			unlink(file);
+	}
 }
 
 int io_sync_file_system(const char *dir)
