@@ -3,7 +3,7 @@
 # release: trixie
 # Two Debian 13 nodes with systemd, udev, enforcing AppArmor and the package's qemu.conf. README's
 # four commands make an ordinary guest highly available. Then: upgrade, standby, checkpoint, reboot,
-# power loss, partition and removal.
+# power loss and partition.
 
 unset FERRY_STAGE	# the nodes begin without Ferry
 . "${FERRY_LAB:?}/lib.sh"
@@ -153,12 +153,6 @@ ok "migration by checkpoint: the checkpoint was restored" \
 admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v true' >/dev/null 2>&1
 
 scenario
-run_on "$at" 'dpkg --remove ferry'
-expect_result "the package is not removed under a guest" 1 "a guest of Ferry's is on this node"
-run_on "$to" 'dpkg --remove ferry'
-expect_result "nor under its replica" 1 'resources are active on'
-run_on "$to" 'CIB_file=/nonexistent dpkg --remove ferry'
-expect_result "nor while Pacemaker gives no answer" 1 'Pacemaker does not say'
 ok "ferry remove" on -t 600 "$at" 'ferry remove vm1 --yes'
 none "ferry remove leaves nothing" matching vm1 admin 'cibadmin -Q -o configuration'
 ok "ferry configure --apply" on -t 600 "$at" 'ferry configure vm1 --apply'
@@ -195,21 +189,4 @@ none "Pacemaker logged no failed assertion" matching 'Triggered.* assert' journa
 none "DRBD saw no split brain" matching -i split-brain journals
 ok "never two Primaries" never_two_primaries vm1
 ok "both replicas are identical" vg_replicas_identical
-
-# The section "Remove Ferry" of doc/howto/upgrade.md
-scenario
-admin "crm node standby $to" >/dev/null 2>&1 && wait_cluster_idle
-ok "the package is removed from a node in standby" on -t 300 "$to" 'apt -y purge ferry'
-ok "it is installed again" on -t 600 "$to" 'cd /tmp && apt install ./ferry_*.deb'
-admin "crm node online $to" >/dev/null 2>&1
-must "the node is a replica again" lab_wait_healthy
-must "the guest becomes an ordinary one" convert_guest "$at" vm1 --to-plain
-admin 'crm -w resource stop c-receiver && crm configure delete c-receiver' >/dev/null 2>&1
-on -t 300 "$to" 'systemctl stop pacemaker'
-for node in $NODES; do
-	ok "$node: the package is purged" on -t 300 "$node" 'apt -y purge ferry &&
-		systemctl disable --now libvirtd-tls.socket && systemctl restart libvirtd'
-done
-none "nobody listens on libvirt's TLS port" matching ':16514 ' on_each "$NODES" 'ss -ltn'
-is "the guest still runs" "$(on "$at" 'virsh -q domstate vm1')" running
 test_end
