@@ -7,6 +7,7 @@
 #include <ftw.h>
 #include <glib.h>
 #include <libgen.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -141,8 +142,32 @@ static int sync_parent(const char *path)
 	return io_sync(dir);
 }
 
-#define TEMP_INFIX ".ferry-tmp-"
-#define TEMP_RANDOM "XXXXXX"
+/* A temporary file is named after its writer's host and process ID, as in a Maildir. */
+static char *temp_prefix(void)
+{
+	return g_strdup_printf(".ferry-tmp-%08x-", g_str_hash(g_get_host_name()));
+}
+
+/*
+ * Delete the temporary files beside PATH whose writers have died, as far as possible. Those of
+ * other hosts stay, because the directory may be shared.
+ */
+static void remove_leftovers(const char *path)
+{
+	g_autofree char *parent = g_path_get_dirname(path), *prefix = temp_prefix();
+	g_autoptr(GDir) dir = g_dir_open(parent, 0, NULL);
+	const char *name;
+
+	while (dir && (name = g_dir_read_name(dir))) {
+		const pid_t pid = g_str_has_prefix(name, prefix) ? atoi(name + strlen(prefix)) : 0;
+
+		if (pid > 0 && kill(pid, 0) < 0 && errno == ESRCH) {
+			g_autofree char *file = g_build_filename(parent, name, NULL);
+
+			unlink(file);
+		}
+	}
+}
 
 /*
  * g_file_set_contents_full() ignores a failed fsync of the directory, so it could report an owner
@@ -150,9 +175,12 @@ static int sync_parent(const char *path)
  */
 int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode)
 {
-	ferry_autofree char *temp = g_strconcat(path, TEMP_INFIX TEMP_RANDOM, NULL);
-	ferry_autoclose int fd = mkostemp(temp, O_CLOEXEC);
+	g_autofree char *parent = g_path_get_dirname(path), *prefix = temp_prefix();
+	g_autofree char *temp = g_strdup_printf("%s/%s%d-XXXXXX", parent, prefix, (int)getpid());
+	ferry_autoclose int fd = -1;
 
+	remove_leftovers(path);
+	fd = mkostemp(temp, O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
 	if (fchmod(fd, mode) < 0 || io_write_all(fd, buf, len) < 0 || fsync(fd) < 0 ||
@@ -165,23 +193,6 @@ int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode)
 	return sync_parent(path);
 }
 
-void io_remove_leftovers(const char *path)
-{
-	g_autofree char *start = g_strconcat(path, TEMP_INFIX, NULL);
-	g_autofree char *parent = g_path_get_dirname(start), *prefix = g_path_get_basename(start);
-	g_autoptr(GDir) dir = g_dir_open(parent, 0, NULL);
-	const char *name;
-
-	while (dir && (name = g_dir_read_name(dir))) {
-		g_autofree char *file = g_build_filename(parent, name, NULL);
-
-		/* The random part has no dot, unlike the suffix of another key's state file. */
-		if (g_str_has_prefix(name, prefix) && !strchr(name + strlen(prefix), '.') &&
-		    strlen(name) == strlen(prefix) + strlen(TEMP_RANDOM))
-			unlink(file);
-	}
-}
-
 int io_sync_file_system(const char *dir)
 {
 	ferry_autoclose int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -191,6 +202,7 @@ int io_sync_file_system(const char *dir)
 
 int io_remove_file(const char *path)
 {
+	remove_leftovers(path);
 	if (unlink(path) < 0)
 		return errno == ENOENT ? 0 : -errno;
 	return sync_parent(path);

@@ -33,12 +33,10 @@ int io_pwrite_all(int fd, const void *buf, size_t len, off_t off);
 
 /*
  * Create or replace PATH atomically and durably. The umask does not apply to MODE. A process that
- * is killed meanwhile may leave a file PATH.ferry-tmp-XXXXXX behind.
+ * is killed meanwhile may leave a file .ferry-tmp-* beside PATH. This function and io_remove_file()
+ * delete such files of this host from the directory that they change.
  */
 int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode);
-
-/* Delete such files, as far as possible. Nobody may be replacing PATH meanwhile. */
-void io_remove_leftovers(const char *path);
 
 /* fsync(2) for a file, a directory or a block device. */
 int io_sync(const char *path);

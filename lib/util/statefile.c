@@ -110,15 +110,6 @@ int statefile_remove(const struct statefile *file, const char *key, struct ferry
 	return file_error(path, io_remove_file(path), err);
 }
 
-int statefile_purge(const struct statefile *file, const char *key, struct ferry_error *err)
-{
-	ferry_autofree char *path = statefile_path(file, key, NULL);
-
-	if (path)
-		io_remove_leftovers(path);
-	return statefile_remove(file, key, err);
-}
-
 bool statefile_exists(const struct statefile *file, const char *key)
 {
 	ferry_autofree char *path = statefile_path(file, key, NULL);

@@ -69,12 +69,6 @@ int statefile_write_json(const struct statefile *file, const char *key, struct j
 /* Delete the file, if it exists. Never delete a lock file. */
 int statefile_remove(const struct statefile *file, const char *key, struct ferry_error *err);
 
-/*
- * Likewise, together with what killed writers have left of it. The caller must hold a lock that
- * excludes all writers, as a job does for its journal.
- */
-int statefile_purge(const struct statefile *file, const char *key, struct ferry_error *err);
-
 bool statefile_exists(const struct statefile *file, const char *key);
 
 /* The valid keys of the existing files, which the caller frees with g_strfreev(). */

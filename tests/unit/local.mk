@@ -356,8 +356,8 @@ UNIT_TESTS += \
 	tests/unit/admin/convert/test_faults \
 	tests/unit/admin/convert/test_journal
 tests_unit_admin_job_test_job_LDFLAGS = $(call wrap, \
-	statefile_exists statefile_read statefile_read_json statefile_purge statefile_remove \
-	statefile_write statefile_write_json)
+	statefile_exists statefile_read statefile_read_json statefile_remove statefile_write \
+	statefile_write_json)
 tests_unit_admin_job_test_lock_LDFLAGS = $(call wrap, \
 	cluster_get_membership node_call pacemaker_create pacemaker_is_stopped \
 	pacemaker_local_node pacemaker_query pacemaker_remove pacemaker_replace statefile_exists \
@@ -371,16 +371,15 @@ tests_unit_admin_convert_test_faults_LDFLAGS = $(call wrap, \
 	owner_disk_read owner_disk_update removal_run resources_await_idle \
 	resources_await_probes resources_disable resources_hold resources_manage \
 	resources_read_configuration resources_release \
-	run_checked statefile_exists statefile_read statefile_read_json statefile_purge \
-	statefile_remove statefile_write statefile_write_json symlink virt_block_copy \
-	virt_block_end virt_block_flush virt_block_progress virt_check_no_snapshots \
-	virt_check_same_disks \
+	run_checked statefile_exists statefile_read statefile_read_json statefile_remove \
+	statefile_write statefile_write_json symlink virt_block_copy virt_block_end \
+	virt_block_flush virt_block_progress virt_check_no_snapshots virt_check_same_disks \
 	virt_clear_metadata virt_create_paused virt_define virt_find_instance \
 	virt_get_definition virt_get_xml virt_has_never_run virt_job_active virt_restore_file \
 	virt_resume virt_save_file virt_suspend virt_sync_definitions virt_undefine)
 tests_unit_admin_convert_test_journal_LDFLAGS = $(call wrap, \
-	statefile_exists statefile_read statefile_read_json statefile_purge statefile_remove \
-	statefile_write statefile_write_json)
+	statefile_exists statefile_read statefile_read_json statefile_remove statefile_write \
+	statefile_write_json)
 
 UNIT_TESTS += \
 	tests/unit/admin/convert/test_image \

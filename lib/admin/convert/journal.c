@@ -165,5 +165,5 @@ int journal_write(const struct conversion *conv, struct ferry_error *err)
 
 int journal_delete(const struct conversion *conv, struct ferry_error *err)
 {
-	return statefile_purge(&vm_conversion_journal, conv->domain, err);
+	return statefile_remove(&vm_conversion_journal, conv->domain, err);
 }

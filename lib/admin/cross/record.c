@@ -152,7 +152,7 @@ int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_
 	int r;
 
 	if (state == CROSS_NONE)
-		r = statefile_purge(&vm_cross_record, record->conv.domain, err);
+		r = statefile_remove(&vm_cross_record, record->conv.domain, err);
 	else
 		r = write_record(record, state, err);
 	if (r < 0)

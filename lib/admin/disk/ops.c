@@ -103,7 +103,7 @@ static int write_journal(struct step_context *ctx, struct ferry_error *err)
 
 static int delete_journal(struct step_context *ctx, struct ferry_error *err)
 {
-	return statefile_purge(&vm_disk_journal, ctx->change.domain, err);
+	return statefile_remove(&vm_disk_journal, ctx->change.domain, err);
 }
 
 static int check(struct step_context *ctx, struct ferry_error *err)

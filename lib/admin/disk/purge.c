@@ -144,7 +144,7 @@ static int forget_state(const struct sweep *sweep, const char *config, struct fe
 	int r = gate_forget_sizes(sweep->resource, err);
 
 	if (r == 0)
-		r = statefile_purge(&vm_disk_journal, sweep->name, err);
+		r = statefile_remove(&vm_disk_journal, sweep->name, err);
 	if (r < 0)
 		return r;
 	return vm_config_delete_cache(config, err);

@@ -75,7 +75,7 @@ int job_run(const struct job *job, struct ferry_error *err)
 	}
 	if (!job->journal)
 		return 0;
-	return statefile_purge(job->journal, job->domain, err);
+	return statefile_remove(job->journal, job->domain, err);
 }
 
 int job_dry_run(const struct job *job, struct ferry_error *err)
@@ -109,7 +109,7 @@ int job_undo(const struct job *job, struct ferry_error *err)
 		if (r != 0)
 			return r;
 	}
-	return statefile_purge(job->journal, job->domain, err);
+	return statefile_remove(job->journal, job->domain, err);
 }
 
 int job_read_journal(const struct statefile *file, const char *domain, struct json_object **ret_obj,

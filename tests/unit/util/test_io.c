@@ -2,13 +2,18 @@
 /* Reading, replacing and removing files. */
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
+#include <limits.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -81,11 +86,74 @@ static void test_set_aside(void **state)
 	assert_int_equal(io_remove_tree(dir), 0);
 }
 
+static void stop_self(int signo)
+{
+	raise(SIGSTOP);
+}
+
+/* Returns a process that has stopped in its write of PATH, at the limit on a file's size. */
+static pid_t stopped_writer(const char *path)
+{
+	static const struct rlimit zero;
+	const pid_t pid = fork();
+	int status;
+
+	if (pid == 0) {
+		signal(SIGXFSZ, stop_self);
+		setrlimit(RLIMIT_FSIZE, &zero);
+		_exit(io_replace_file(path, "lost", 4, 0600));
+	}
+	assert_int_equal(waitpid(pid, &status, WUNTRACED), pid);
+	assert_true(WIFSTOPPED(status));
+	return pid;
+}
+
+static void kill_writer(pid_t pid)
+{
+	assert_int_equal(kill(pid, SIGKILL), 0);
+	assert_int_equal(waitpid(pid, NULL, 0), pid);
+}
+
+static int count_files(const char *path)
+{
+	g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
+	int count = 0;
+
+	while (g_dir_read_name(dir))
+		count++;
+	return count;
+}
+
+static void test_leftovers(void **state)
+{
+	char dir[] = "/tmp/ferry-test-io.XXXXXX";
+	g_autofree char *a = g_strconcat(mkdtemp(dir), "/a", NULL);
+	g_autofree char *longest = g_strdup_printf("%s/%0*d", dir, NAME_MAX, 0);
+	const pid_t writer = stopped_writer(a);
+	g_autofree char *foreign = g_strdup_printf("%s/.ferry-tmp-00000000-%d-abcdef", dir, writer);
+	const int r = io_replace_file(longest, "x", 1, 0600), while_alive = count_files(dir);
+
+	(void)state;
+	kill_writer(writer);
+	assert_int_equal(r, 0);
+	assert_int_equal(while_alive, 2);
+	assert_int_equal(io_replace_file(longest, "x", 1, 0600), 0);
+	assert_int_equal(count_files(dir), 1);
+
+	assert_int_equal(rename(longest, foreign), 0);
+	kill_writer(stopped_writer(a));
+	assert_int_equal(count_files(dir), 2);
+	assert_int_equal(io_remove_file(a), 0);
+	assert_int_equal(unlink(foreign), 0);
+	assert_int_equal(rmdir(dir), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files),
 		cmocka_unit_test(test_set_aside),
+		cmocka_unit_test(test_leftovers),
 	};
 
 	return cmocka_run_group_tests_name("io", tests, NULL, NULL);

@@ -1,15 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* State files and locks, in a temporary directory. */
 #include <errno.h>
-#include <glib.h>
 #include <setjmp.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <utime.h>
 
 #include <cmocka.h>
@@ -173,36 +169,6 @@ static void test_locks(void **state)
 	assert_false(statefile_is_locked(&file, "r0", LOCK_EX));
 }
 
-/* The limit on a file's size kills the writer after it has created its temporary file. */
-static void kill_writer(void)
-{
-	static const struct rlimit zero;
-	const pid_t pid = fork();
-	int status;
-
-	if (pid == 0) {
-		signal(SIGXFSZ, SIG_DFL);
-		setrlimit(RLIMIT_CORE, &zero);
-		setrlimit(RLIMIT_FSIZE, &zero);
-		_exit(statefile_write(&file, "r0", "lost", NULL));
-	}
-	assert_int_equal(waitpid(pid, &status, 0), pid);
-	assert_true(WIFSIGNALED(status));
-}
-
-static void test_purge(void **state)
-{
-	g_autofree char *copy = g_strconcat(path, ".backup", NULL);
-
-	(void)state;
-	assert_int_equal(statefile_write(&file, "r0", "text", NULL), 0);
-	assert_int_equal(link(path, copy), 0);
-	kill_writer();
-	assert_int_equal(statefile_purge(&file, "r0", NULL), 0);
-	assert_int_equal(unlink(copy), 0);
-	assert_int_equal(rmdir(dir), 0);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -212,7 +178,6 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_json, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_age, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_locks, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_purge, setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("statefile", tests, NULL, NULL);

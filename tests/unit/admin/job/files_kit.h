@@ -46,11 +46,6 @@ WRAP(int, statefile_remove, const struct statefile *file, const char *key, struc
 	return __wrap_statefile_write(file, key, NULL, err);
 }
 
-WRAP(int, statefile_purge, const struct statefile *file, const char *key, struct ferry_error *err)
-{
-	return __wrap_statefile_remove(file, key, err);
-}
-
 WRAP(bool, statefile_exists, const struct statefile *file, const char *key)
 {
 	return file_text(file, key);
