@@ -584,13 +584,12 @@ static int unknown_verb(const struct cli_program *program, const char *name,
 			 list->str);
 }
 
-/* Whether WORD is the first of a verb's two words. */
-static bool begins_verb(const struct cli_program *program, const char *word)
+const struct cli_verb *cli_find_in_group(const struct cli_verb *verb, const char *group)
 {
-	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
-		if (g_str_has_prefix(verb->name, word) && verb->name[strlen(word)] == '-')
-			return true;
-	return false;
+	for (; verb->name; verb++)
+		if (g_str_has_prefix(verb->name, group) && verb->name[strlen(group)] == '-')
+			return verb;
+	return NULL;
 }
 
 static int invalid_option(int opt, const char *arg, struct ferry_error *err)
@@ -607,12 +606,10 @@ static int invalid_option(int opt, const char *arg, struct ferry_error *err)
 static int unknown_second_word(const struct cli_program *program, const char *first,
 			       const char *word, struct ferry_error *err)
 {
-	g_autofree char *prefix = g_strconcat(first, "-", NULL);
 	g_autoptr(GString) list = g_string_new(NULL);
 
-	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
-		if (g_str_has_prefix(verb->name, prefix))
-			g_string_append_printf(list, " %s", verb->name + strlen(prefix));
+	for (const struct cli_verb *v = program->verbs; (v = cli_find_in_group(v, first)); v++)
+		g_string_append_printf(list, " %s", v->name + strlen(first) + 1);
 	if (!word)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "missing word after the verb %s; expected one of:%s", first,
@@ -644,7 +641,7 @@ static int parse_positional(struct cli *cli, struct positionals *seen, const cha
 			cli->verb = cli_find_verb(cli->program, joined);
 		if (cli->verb)
 			return 0;
-		if (begins_verb(cli->program, seen->first))
+		if (cli_find_in_group(cli->program->verbs, seen->first))
 			return unknown_second_word(cli->program, seen->first, word, err);
 	} else if (seen->nargs < CLI_MAX_ARGS && cli->verb->args[seen->nargs]) {
 		cli_set(cli, cli->verb->args[seen->nargs++], word);
@@ -705,7 +702,7 @@ static int parse_command_line(struct cli *cli, int argc, char **argv, struct fer
 	if (optind < argc)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\"", argv[optind]);
 	if (seen.first && !cli->verb) {
-		if (!begins_verb(cli->program, seen.first))
+		if (!cli_find_in_group(cli->program->verbs, seen.first))
 			return unknown_verb(cli->program, seen.first, err);
 		if (!cli->help)
 			return unknown_second_word(cli->program, seen.first, NULL, err);

@@ -172,3 +172,6 @@ const char *cli_node(const struct cli *cli);
 
 /* The object that --json prints, for the verb to add to. It exists without --json too. */
 struct json_object *cli_answer(const struct cli *cli);
+
+/* The first verb of a table, from VERB on, that is named GROUP-WORD; NULL if there is none. */
+const struct cli_verb *cli_find_in_group(const struct cli_verb *verb, const char *group);

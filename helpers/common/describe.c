@@ -204,12 +204,9 @@ void describe_usage(const struct cli_program *program, const struct cli_verb *ve
 
 void describe_group(const struct cli_program *program, const char *group)
 {
-	g_autofree char *prefix = g_strconcat(group, "-", NULL);
-
 	printf("Usage: %s %s VERB [--OPTION VALUE]...\n\nVerbs:\n", program->name, group);
-	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
-		if (g_str_has_prefix(verb->name, prefix))
-			printf("  %-8s  %s\n", verb->name + strlen(prefix), verb->shortdesc);
+	for (const struct cli_verb *v = program->verbs; (v = cli_find_in_group(v, group)); v++)
+		printf("  %-8s  %s\n", v->name + strlen(group) + 1, v->shortdesc);
 	printf("\nSee %s %s VERB --help for the arguments and options of a verb.\n", program->name,
 	       group);
 }
