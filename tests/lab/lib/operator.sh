@@ -13,6 +13,12 @@ ferry() {
 	rc=$?
 }
 
+# ferry_edit NODE GUEST SCRIPT: likewise `ferry edit`, with sed as the editor
+ferry_edit() {
+	echo "$3" | on -i "$1" 'cat >/run/script'
+	run_on "$1" "EDITOR='sed -i -f /run/script' ferry edit $2"
+}
+
 # status_of GUEST FILTER [NODE]: apply a filter of jq to the guest in ferry status --json
 status_of() { on "${3:-node1}" "ferry status $1 --json" | jq -r ".guests[0] | $2"; }
 

@@ -24,3 +24,9 @@ earlier_package() {
 		package_of "$FERRY_LAB_DIR/earlier" \
 			"${FERRY_CACHE:-/var/cache/ferry-lab}/deb-$1-$FERRY_LAB_RELEASE"
 }
+
+# install_package NODE PACKAGE: with the README's command
+install_package() {
+	on "$1" 'rm -f /tmp/ferry_*.deb' && put "$1" "$2" "/tmp/${2##*/}" &&
+		on -t 600 "$1" 'cd /tmp && apt install ./ferry_*.deb'
+}

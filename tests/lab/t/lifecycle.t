@@ -44,24 +44,19 @@ is "so have the nodes" "$(volumes_of node1) $(volumes_of node2)" "vm1-drbd0 vm1-
 migrates
 none "nothing waits for a restart" matching 'restart|differs|unfinished' attention
 
-# edit NODE SCRIPT: with sed as the editor
-edit() {
-	echo "$2" | on -i "$1" 'cat >/run/script'
-	run_on "$1" 'EDITOR="sed -i -f /run/script" ferry edit vm1'
-}
-edit "$peer" 's,</devices>,<interface type="user"><model type="virtio"/></interface>&,'
+ferry_edit "$peer" vm1 's,</devices>,<interface type="user"><model type="virtio"/></interface>&,'
 expect_result "an interface is added live" 0 '^Applied: interface 52:54:00'
 is "the guest has it, with the address in the file" \
 	"$(in_guest 'until cat /sys/class/net/eth0/address 2>&-; do sleep 1; done')" \
 	"$(on "$peer" "grep -o '52:54:[0-9a-f:]*' /etc/ferry/vm1.xml")"
 none "nothing waits for a restart" matching 'restart|differs|unfinished' attention
-edit "$at" 's/163840/163840000/'
+ferry_edit "$at" vm1 's/163840/163840000/'
 expect_result "more memory than a node has is refused" 5 '<memory> of vm1 is 160000 MiB'
 on "$at" 'sed -i.good s/163840/163840000/ /etc/ferry/vm1.xml'
 ferry "$at" restart vm1
 expect_result "so is a restart with it" 5 '<memory> of vm1 is 160000 MiB'
 on "$at" 'mv /etc/ferry/vm1.xml.good /etc/ferry/vm1.xml'
-edit "$at" 's/163840/180224/; s/ quiet / quiet edited /'
+ferry_edit "$at" vm1 's/163840/180224/; s/ quiet / quiet edited /'
 expect_result "more memory is not" 0 '^Waits for a restart: memory'
 migrates
 ok "ferry status says so, after a migration too" prints 'ferry restart vm1' attention

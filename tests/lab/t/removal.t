@@ -10,14 +10,9 @@ test_lab removal
 FERRY_PACKAGE=$(current_package) || bail_out "the package does not build, or lintian objects"
 VM1_DRBD=vm1
 
-installs() {
-	put "$1" "$FERRY_PACKAGE" "/tmp/${FERRY_PACKAGE##*/}" &&
-		on -t 600 "$1" 'cd /tmp && apt install ./ferry_*.deb'
-}
-
 { ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
 vg_watch r0
-for node in $NODES; do must "$node: apt install" installs "$node"; done
+for node in $NODES; do must "$node: apt install" install_package "$node" "$FERRY_PACKAGE"; done
 must "ferry setup" on -t 600 node1 'ferry setup'
 must "ferry convert" convert_guest node1 vm1
 must "the guest is redundant" lab_wait_healthy
@@ -35,7 +30,7 @@ expect_result "nor while Pacemaker gives no answer" 1 'Pacemaker does not say'
 admin_on node1
 admin 'crm node standby node2' >/dev/null 2>&1 && wait_cluster_idle
 ok "it is removed from a node in standby" on -t 300 node2 'apt -y purge ferry'
-must "it is installed again" installs node2
+must "it is installed again" install_package node2 "$FERRY_PACKAGE"
 admin 'crm node online node2' >/dev/null 2>&1
 must "the node is a replica again" lab_wait_healthy
 

@@ -71,8 +71,7 @@ done
 vg_watch r0
 ordinary=$(on node1 cat /run/libvirt/qemu/vm1.pid)
 for node in $NODES; do
-	put "$node" "$FERRY_PACKAGE" "/tmp/${FERRY_PACKAGE##*/}"
-	ok "$node: apt install" on -t 600 "$node" 'cd /tmp && apt install ./ferry_*.deb'
+	ok "$node: apt install" install_package "$node" "$FERRY_PACKAGE"
 done
 ok "ferry setup" on -t 600 node1 'ferry setup'
 ok "ferry convert" on -t 900 node1 'ferry convert vm1 --peer node2 --vg vg0'

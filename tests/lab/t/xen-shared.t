@@ -24,8 +24,7 @@ scale_configured_timeouts vm2
 wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.san" || bail_out "no guest"
 wait_cluster_idle 180
 boot=$(now_ms)
-echo '/<memory/ { s/MiB/GiB/ }' | on -i node1 'cat >/run/script'
-run_on node1 'EDITOR="sed -i -f /run/script" ferry edit vm2'
+ferry_edit node1 vm2 '/<memory/ { s/MiB/GiB/ }'
 expect_result "ferry edit refuses more memory than Xen has" 5 '<memory> of vm2 is 131072 MiB'
 # A leftover definition, with a former disk
 for node in $NODES; do
