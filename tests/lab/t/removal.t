@@ -22,10 +22,21 @@ run_on node1 'dpkg --remove ferry'
 expect_result "the package is not removed under a guest" 1 "a guest of Ferry's is on this node"
 expect_result "the message names its domain" 1 '^/run/libvirt/qemu/vm1.xml$'
 expect_result "and its gate" 1 '^FERRY-vm1-0:'
+run_on node1 'unshare -m sh -c "mount --bind /bin/false /usr/sbin/dmsetup && dpkg --remove ferry"'
+expect_result "nor while dmsetup gives no answer" 1 'dmsetup does not say'
 run_on node2 'dpkg --remove ferry'
 expect_result "nor under its replica" 1 'resources are active on node2'
 run_on node2 'CIB_file=/nonexistent dpkg --remove ferry'
 expect_result "nor while Pacemaker gives no answer" 1 'Pacemaker does not say'
+
+admin_on node2
+admin 'crm_attribute -n maintenance-mode -v true' && wait_cluster_idle
+must "Pacemaker stops, and leaves the guest" on -t 300 node1 'systemctl stop pacemaker'
+run_on node1 'dpkg --remove ferry'
+expect_result "the package still stays" 1 "a guest of Ferry's is on this node"
+must "Pacemaker starts again" on -t 300 node1 'systemctl start pacemaker'
+must "it finds the guest" wait_until "the probe" 120 is_on vm1 node1
+wait_cluster_idle && admin 'crm_attribute -n maintenance-mode -D' >/dev/null && wait_cluster_idle
 
 admin_on node1
 admin 'crm node standby node2' >/dev/null 2>&1 && wait_cluster_idle
