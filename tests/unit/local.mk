@@ -156,11 +156,13 @@ UNIT_TESTS += \
 UNIT_TESTS += \
 	tests/unit/vm/virt/test_endpoint \
 	tests/unit/vm/virt/test_guest_agent \
+	tests/unit/vm/virt/test_memory \
 	tests/unit/vm/virt/test_migrate \
 	tests/unit/vm/virt/test_precopy \
 	tests/unit/vm/virt/test_qemu \
 	tests/unit/vm/virt/test_save \
 	tests/unit/vm/virt/test_store
+tests_unit_vm_virt_test_memory_LDFLAGS = $(call wrap,run_checked io_try_read proc_read_size)
 tests_unit_vm_virt_test_migrate_LDFLAGS = $(call wrap, \
 	virt_status_read inotify_add_watch \
 	io_is_on_file_system)

@@ -206,8 +206,10 @@ mount --bind "$tmp/overcommit" /proc/sys/vm/overcommit_memory
 more='s|</memory>|0&|'
 is "a guest fits a node on which it runs" "$(too_large '')" 0
 is "but not with more memory" "$(too_large "$more")" 1
+cells='s|</os>|&<cpu><numa><cell cpus="0" memory="1024"/></numa></cpu>|'
+is "unless each of its NUMA cells fits" "$(too_large "$more; $cells")" 0
 echo 1 >"$tmp/overcommit"
-is "unless the node overcommits without limit" "$(too_large "$more")" 0
+is "or the node overcommits without limit" "$(too_large "$more")" 0
 umount /proc/meminfo /proc/sys/vm/overcommit_memory
 
 # One report checks all guests against one list of domains, and shares their machines' capabilities.

@@ -133,7 +133,7 @@ int edit_check(const struct admin_guest *guest, const char *text, char **ret_xml
 		return r;
 	/* A node that was too small already is no reason to refuse other changes. */
 	return check_nodes(guest, *ret_xml,
-			   def->memory_mib > guest->def->memory_mib ? RULE_CAPACITY : 0, err);
+			   domxml_has_more_memory(def, guest->def) ? RULE_CAPACITY : 0, err);
 }
 
 int edit_run(const struct admin_guest *guest, const char *xml, struct json_object **ret_result,

@@ -10,7 +10,6 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/util/units.h"
 #include "lib/vm/agent/vm_firmware.h"
 #include "lib/vm/agent/vm_xml.h"
 #include "lib/vm/guest/sharing.h"
@@ -244,7 +243,7 @@ static void list_domain(struct probe *probe, struct findings *problems)
 		findings_add(problems, SEVERITY_WARNING, NULL, findings_get(&warnings, i));
 }
 
-/* A guest whose memory has several backends can be larger than the node. */
+/* A guest that runs here shows that the node can give it that much. */
 static bool runs_at_that_size(const struct probe *probe)
 {
 	virt_autodom struct virt_dom *dom = NULL;
@@ -255,19 +254,13 @@ static bool runs_at_that_size(const struct probe *probe)
 	       virt_lookup(probe->conn, probe->def->name, &dom, NULL) >= 0 && dom &&
 	       virt_get_live_xml(dom, &xml, NULL) == 0 &&
 	       domxml_new(xml, strlen(xml), &live, NULL) == 0 &&
-	       live->memory_mib >= probe->def->memory_mib;
+	       !domxml_has_more_memory(probe->def, live);
 }
 
 static void list_capacity(struct probe *probe, struct findings *problems)
 {
-	const uint64_t limit_mib = virt_memory_limit() / MIB;
-
-	if (limit_mib > 0 && probe->def->memory_mib > limit_mib && !runs_at_that_size(probe))
-		error_set(findings_next(problems), OCF_ERR_INSTALLED, ENOMEM,
-			  "the <memory> of %s is %" PRIu64
-			  " MiB, and this node could give it only %" PRIu64
-			  "; check its size and unit",
-			  probe->def->name, (uint64_t)probe->def->memory_mib, limit_mib);
+	if (!runs_at_that_size(probe))
+		virt_check_memory(probe->def, findings_next(problems));
 }
 
 /* List the missing images that a migration would drop, or that only the next boot needs. */

@@ -204,22 +204,40 @@ static uint64_t scale_to_mib(const char *text, const xmlNode *unit_node)
 	return (value + (1 << 20) - 1) >> 20;
 }
 
-/* The domain's memory in MiB. If <memory> is left out, it is the sum of the NUMA cells. */
-static uint64_t parse_memory(const xmlNode *domain)
+/* The size in ELEMENT in MiB, or FALLBACK if that is NULL. */
+static uint64_t parse_size(const xmlNode *element, uint64_t fallback)
 {
-	const xmlNode *memory = xml_child(domain, "memory");
-	const xmlNode *cell = xml_child(xml_child(xml_child(domain, "cpu"), "numa"), "cell");
-	uint64_t sum = 0;
 	char text[32];
 
-	if (memory && xml_text(memory, text, sizeof text, NULL) < 0)
-		return 0;
-	if (memory)
-		return scale_to_mib(text, memory);
-	for (; cell; cell = xml_next(cell, "cell"))
-		if (xml_attr(cell, "memory", text, sizeof text, NULL) == 0)
-			sum += scale_to_mib(text, cell);
-	return sum;
+	if (!element)
+		return fallback;
+	return xml_text(element, text, sizeof text, NULL) < 0 ? 0 : scale_to_mib(text, element);
+}
+
+/* If <memory> is left out, it is the sum of the NUMA cells. */
+static void parse_memory(const xmlNode *domain, struct domxml *def)
+{
+	const xmlNode *cell = xml_child(xml_child(xml_child(domain, "cpu"), "numa"), "cell");
+	uint64_t sum = 0, largest = 0;
+	char text[32];
+
+	for (; cell; cell = xml_next(cell, "cell")) {
+		if (xml_attr(cell, "memory", text, sizeof text, NULL) == 0) {
+			const uint64_t mib = scale_to_mib(text, cell);
+
+			sum += mib;
+			largest = MAX(largest, mib);
+		}
+	}
+	def->memory_mib = parse_size(xml_child(domain, "memory"), sum);
+	def->current_mib = parse_size(xml_child(domain, "currentMemory"), def->memory_mib);
+	def->cell_mib = largest ? largest : def->memory_mib;
+}
+
+bool domxml_has_more_memory(const struct domxml *def, const struct domxml *other)
+{
+	return def->memory_mib > other->memory_mib || def->current_mib > other->current_mib ||
+	       def->cell_mib > other->cell_mib;
 }
 
 static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_error *err)
@@ -246,7 +264,7 @@ static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_
 		derive_uuid(def);
 	if (domxml_read_firmware(domain, def->uuid, &def->firmware, err) < 0)
 		return -EINVAL;
-	def->memory_mib = parse_memory(domain);
+	parse_memory(domain, def);
 	origin_from_domain(domain, def->name, def->uuid, &def->origin);
 	takeover_request_from_domain(domain, &def->takeover);
 	def->incoming = xml_metadata_next(domain, NULL, INCOMING_URI) != NULL;

@@ -56,6 +56,8 @@ struct domxml {
 	char machine[64]; /* QEMU's, "" if not given */
 	char cpu_mode[32]; /* host-passthrough, host-model, custom, maximum; "" if not given */
 	uint64_t memory_mib; /* rounded up; 0 if not given or invalid */
+	uint64_t current_mib; /* <currentMemory>, likewise; by default MEMORY_MIB */
+	uint64_t cell_mib; /* of the largest NUMA cell, likewise; without cells MEMORY_MIB */
 	struct domxml_host host;
 	struct domxml_firmware firmware;
 	unsigned int ndisks;
@@ -146,3 +148,6 @@ int domxml_gate_volume(const struct domxml_disk *disk, const char *resource);
 
 /* Find a disk whose writes Xen's dom0 caches, which rules out a live migration; or NULL. */
 const struct domxml_disk *domxml_find_cached_disk(const struct domxml *def);
+
+/* Whether any of DEF's three sizes of memory is larger than OTHER's. */
+bool domxml_has_more_memory(const struct domxml *def, const struct domxml *other);

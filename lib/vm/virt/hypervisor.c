@@ -4,12 +4,14 @@
 
 #include <errno.h>
 #include <glib.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/ocf.h"
 #include "lib/vm/domain/domxml.h"
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt.h"
@@ -97,9 +99,21 @@ uint64_t virt_instance_memory(pid_t id)
 	return id > 0 ? hypervisor_get()->instance_memory(id) : 0;
 }
 
-uint64_t virt_memory_limit(void)
+int virt_check_memory(const struct domxml *def, struct ferry_error *err)
 {
-	return hypervisor_get()->memory_limit();
+	return hypervisor_get()->check_memory(def, err);
+}
+
+int virt_require_memory(const struct domxml *def, const char *what, uint64_t mib, uint64_t limit,
+			struct ferry_error *err)
+{
+	if (mib <= limit >> 20)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ENOMEM,
+			 "the %s of %s is %" PRIu64
+			 " MiB, and this node could give it only %" PRIu64
+			 "; check its size and unit",
+			 what, def->name, mib, limit >> 20);
 }
 
 uint64_t virt_unassigned_memory(void)

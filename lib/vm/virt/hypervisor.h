@@ -23,6 +23,7 @@
 
 #define HYPERVISOR_SAVE_HEADER_MAX 128
 
+struct domxml;
 struct virt_conn;
 struct virt_dom;
 struct virt_info;
@@ -109,7 +110,7 @@ struct hypervisor_driver {
 				  struct ferry_error *err);
 	int (*instance_kill)(pid_t id, struct ferry_deadline deadline, struct ferry_error *err);
 	uint64_t (*instance_memory)(pid_t id);
-	uint64_t (*memory_limit)(void);
+	int (*check_memory)(const struct domxml *def, struct ferry_error *err);
 	enum virt_state (*query_state)(struct virt_dom *dom);
 	enum virt_job (*current_job)(const char *domain, struct virt_dom *dom,
 				     enum virt_state state);
@@ -179,8 +180,15 @@ int virt_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_er
 /* The bytes of memory that the instance occupies; 0 if unknown. */
 uint64_t virt_instance_memory(pid_t id);
 
-/* An upper bound in bytes for the memory of a domain on this node; 0 if none is known. */
-uint64_t virt_memory_limit(void);
+/*
+ * Returns -ENOMEM if this node could not give DEF its memory even without other domains, another
+ * -errno if the hypervisor does not tell, and otherwise 0.
+ */
+int virt_check_memory(const struct domxml *def, struct ferry_error *err);
+
+/* For the drivers: fail like that if WHAT, which is MIB in DEF, is more than LIMIT bytes. */
+int virt_require_memory(const struct domxml *def, const char *what, uint64_t mib, uint64_t limit,
+			struct ferry_error *err);
 
 /* The bytes of free memory that the hypervisor keeps outside Linux; 0 if none or unknown. */
 uint64_t virt_unassigned_memory(void);

@@ -13,6 +13,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/proc.h"
+#include "lib/vm/domain/domxml.h"
 #include "lib/vm/virt/qemu_priv.h"
 #include "lib/vm/virt/virt_priv.h"
 
@@ -334,14 +335,19 @@ static uint64_t qemu_shared_memory(void)
 	return proc_read_size("/proc/meminfo", "MemTotal:");
 }
 
-/* Linux refuses to allocate more than its memory and swap: see overcommit_memory in proc(5). */
-static uint64_t qemu_memory_limit(void)
+/*
+ * QEMU allocates each NUMA cell in one piece, and Linux refuses a piece that is larger than its
+ * memory and swap: see overcommit_memory in proc(5).
+ */
+static int qemu_check_memory(const struct domxml *def, struct ferry_error *err)
 {
+	const uint64_t limit = qemu_shared_memory() + proc_read_size("/proc/meminfo", "SwapTotal:");
+	const char *what = def->cell_mib == def->memory_mib ? "<memory>" : "largest NUMA <cell>";
 	g_autofree char *overcommit = io_try_read(NAME_SIZE, "/proc/sys/vm/overcommit_memory");
 
 	if (g_strcmp0(overcommit, "1\n") == 0)
 		return 0;
-	return qemu_shared_memory() + proc_read_size("/proc/meminfo", "SwapTotal:");
+	return virt_require_memory(def, what, def->cell_mib, limit, err);
 }
 
 /* This reads the status file, because libvirt's API would wait for a QEMU that is busy. */
@@ -418,7 +424,7 @@ const struct hypervisor_driver qemu_driver = {
 	.instance_wait_gone = proc_wait_gone,
 	.instance_kill = proc_terminate,
 	.instance_memory = qemu_resident_memory,
-	.memory_limit = qemu_memory_limit,
+	.check_memory = qemu_check_memory,
 	.current_job = qemu_current_job,
 	.shared_memory = qemu_shared_memory,
 	.log_position = qemu_log_position,

@@ -23,7 +23,9 @@
 
 #define SYSFS "/sys/hypervisor"
 #define FEATURE_DOM0 (1U << 11) /* XENFEAT_dom0, in xen/features.h */
+#define AUTOBALLOON "^[ \\t]*autoballoon[ \\t]*=[ \\t]*" /* its line in libxl.conf */
 #define SMALL_FILE_MAX 4096
+#define CONF_FILE_MAX 65536
 #define STATUS_FILE_MAX 65536 /* /proc/PID/status grows with the number of possible CPUs */
 #define RECORD_MAX (5U << 20) /* bytes; Xen's longest record has 1024 pages and their numbers */
 
@@ -150,24 +152,69 @@ static uint64_t xen_instance_memory(pid_t id)
 	return find_by_id(id, &domain) > 0 ? domain.memory_mib << 20 : 0;
 }
 
-/* Returns the size KEY of `xl info` in bytes, or 0. */
-static uint64_t read_info_size(const char *key)
+/* Get the size KEY of `xl info`. Returns 0 or -errno. */
+static int read_info_size(const char *key, uint64_t *ret_bytes, struct ferry_error *err)
 {
 	ferry_autofree char *out = NULL;
+	const int r = RUN(deadline_in(XL_TIMEOUT_MS), &out, err, "xl", "info", key);
 
-	if (RUN(deadline_in(XL_TIMEOUT_MS), &out, NULL, "xl", "info", key) < 0)
-		return 0;
-	return strtoull(out, NULL, 10) << 20;
+	if (r < 0)
+		return r;
+	if (!g_ascii_isdigit(out[0]))
+		return error_fail(err, EPROTO, "xl info does not show %s", key);
+	*ret_bytes = strtoull(out, NULL, 10) << 20;
+	return 0;
 }
 
-static uint64_t xen_memory_limit(void)
+/*
+ * Get the memory that dom0 keeps at least. libvirt takes memory from dom0 for a guest if libxl.conf
+ * says so, and by default unless Xen was booted with dom0_mem: see libxlGetAutoballoonConf().
+ */
+static int read_dom0_reserve(uint64_t *ret_bytes, struct ferry_error *err)
 {
-	return read_info_size("total_memory");
+	g_autofree char *conf = io_try_read(CONF_FILE_MAX, "/etc/libvirt/libxl.conf");
+	g_autofree char *options = NULL;
+	const int r =
+		RUN(deadline_in(XL_TIMEOUT_MS), &options, err, "xl", "info", "xen_commandline");
+	bool is_fixed;
+
+	if (r < 0)
+		return r;
+	if (conf && g_regex_match_simple(AUTOBALLOON, conf, G_REGEX_MULTILINE | G_REGEX_RAW, 0))
+		is_fixed = g_regex_match_simple(AUTOBALLOON "0", conf,
+						G_REGEX_MULTILINE | G_REGEX_RAW, 0);
+	else
+		is_fixed = strstr(options, "dom0_mem=") != NULL;
+	*ret_bytes = is_fixed ? proc_read_size("/proc/meminfo", "MemTotal:") : 0;
+	return 0;
+}
+
+/* A domain starts with its <currentMemory>, and can grow to its <memory>. */
+static int xen_check_memory(const struct domxml *def, struct ferry_error *err)
+{
+	const bool is_ballooned = def->current_mib < def->memory_mib;
+	uint64_t total = 0, dom0 = 0;
+	int r = read_info_size("total_memory", &total, err);
+
+	if (r == 0)
+		r = read_dom0_reserve(&dom0, err);
+	if (r < 0)
+		return r;
+	dom0 = MIN(dom0, total);
+	if (!is_ballooned)
+		return virt_require_memory(def, "<memory>", def->memory_mib, total - dom0, err);
+	r = virt_require_memory(def, "<memory>", def->memory_mib, total, err);
+	if (r < 0)
+		return r;
+	return virt_require_memory(def, "<currentMemory>", def->current_mib, total - dom0, err);
 }
 
 static uint64_t xen_unassigned_memory(void)
 {
-	return read_info_size("free_memory");
+	uint64_t bytes = 0;
+
+	read_info_size("free_memory", &bytes, NULL);
+	return bytes;
 }
 
 /* States */
@@ -543,7 +590,7 @@ const struct hypervisor_driver xen_driver = {
 	.instance_wait_gone = xen_instance_wait_gone,
 	.instance_kill = xen_instance_kill,
 	.instance_memory = xen_instance_memory,
-	.memory_limit = xen_memory_limit,
+	.check_memory = xen_check_memory,
 	.query_state = xen_query_state,
 	.current_job = xen_current_job,
 	.check_migration = xen_check_migration,
