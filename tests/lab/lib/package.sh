@@ -30,3 +30,6 @@ install_package() {
 	on "$1" 'rm -f /tmp/ferry_*.deb' && put "$1" "$2" "/tmp/${2##*/}" &&
 		on -t 600 "$1" 'cd /tmp && apt install ./ferry_*.deb'
 }
+
+# check_removal NODE: run the packages' check on a node that has no package; set $rc and $output
+check_removal() { run_on "$1" "sh $FERRY_LAB/../../agents/host/check-removal"; }

@@ -144,6 +144,10 @@ admin 'crm node standby node2' >/dev/null
 ok "a standby stops the primary" wait_until "its QEMU to exit" 120 no has_qemu node2
 survives "standby" node1
 wait_cluster_idle
+check_removal node1
+expect_result "Ferry cannot be removed under the guest" 1 '^/run/ferry/colo/vm1.uuid$'
+check_removal node2
+expect_result "but from the node in standby" 0
 since=$(now_ms)
 admin 'crm node online node2' >/dev/null
 wait_until "the supervisor" 60 traced "$since" 'node2 .* phase-starting'

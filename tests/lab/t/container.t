@@ -49,6 +49,10 @@ admin "crm_standby -N $at -v on"
 ok "standby: it moves" wait_until "redis" 180 is_on redis "$peer"
 wait_cluster_idle 180
 kept standby
+check_removal "$peer"
+expect_result "Ferry cannot be removed under the container" 1 '^/run/ferry/container/redis.json$'
+check_removal "$at"
+expect_result "but from the node in standby" 0
 admin "crm_standby -N $at -D -q" >/dev/null
 wait_cluster_idle 180
 

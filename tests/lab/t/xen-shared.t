@@ -28,6 +28,8 @@ ferry_edit node1 vm2 '/<memory/ { s/MiB/GiB/ }'
 expect_result "ferry edit refuses more memory than Xen has" 5 '<memory> of vm2 is 131072 MiB'
 ferry_edit node1 vm2 '/<memory/ { s/128/1024/ }'
 expect_result "or than dom0 leaves" 5 '<memory> of vm2 is 1024 MiB'
+check_removal "$(xen_nodes vm2)"
+expect_result "Ferry cannot be removed under the guest" 1 '^/run/libvirt/libxl/vm2.xml$'
 # A leftover definition, with a former disk
 for node in $NODES; do
 	xen_xml vm2 /dev/former | on -i "$node" 'virsh -q define /dev/stdin' >/dev/null
