@@ -15,6 +15,8 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/mountinfo.h"
 
+#define MACHINE_ID_MAX 64
+
 int io_read_fd(int fd, size_t max, char **ret_buf, size_t *ret_len)
 {
 	ferry_autofree char *buf = NULL;
@@ -142,10 +144,16 @@ static int sync_parent(const char *path)
 	return io_sync(dir);
 }
 
-/* A temporary file is named after its writer's host and process ID, as in a Maildir. */
+/*
+ * A temporary file is named after its writer's host and process ID, as in a Maildir. Hosts of two
+ * clusters can have one name, and cloned hosts can have one machine ID, so both are used.
+ */
 static char *temp_prefix(void)
 {
-	return g_strdup_printf(".ferry-tmp-%08x-", g_str_hash(g_get_host_name()));
+	g_autofree char *id = io_try_read(MACHINE_ID_MAX, "/etc/machine-id");
+	g_autofree char *host = g_strconcat(g_get_host_name(), " ", id, NULL);
+
+	return g_strdup_printf(".ferry-tmp-%08x-", g_str_hash(host));
 }
 
 /*

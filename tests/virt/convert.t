@@ -588,7 +588,7 @@ virsh -q destroy vm19 >/dev/null
 choose --abort --discard
 expect_output "then it is" "stays in the cluster"
 is "that leaves no journal, note, hold or definition" "$(
-	find /var/lib/ferry/convert /etc/libvirt/qemu -name 'vm19.*'
+	find /var/lib/ferry/convert /etc/libvirt/qemu -name 'vm19.*' -o -name '.ferry-tmp-*'
 	cibadmin -Q | grep 'vm19-ferry-hold\|overlay-vm19')" ""
 check "but the image" test -e "$tmp/image"
 is "the lock is gone" "$(cibadmin -Q | grep -c ferry-job-)" 0

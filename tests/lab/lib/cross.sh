@@ -106,8 +106,9 @@ remains_on() {
 
 # unfinished_on NODES: print their records and processes of a migration or conversion
 unfinished_on() {
-	on_each "$1" '{ find /var/lib/ferry/cross /var/lib/ferry/convert /run/ferry/cross -mindepth 1
-		find /run/libvirt/ferry-*; } 2>/dev/null; pgrep -ax ferry; true'
+	on_each "$1" 'exec 2>/dev/null
+		find /var/lib/ferry/cross /var/lib/ferry/convert /run/ferry/cross -mindepth 1
+		find /run/libvirt/ferry-*; pgrep -ax ferry; true'
 }
 
 # storage_on NODE: print that end's images, logical volumes and DRBD files for vm1
