@@ -16,6 +16,7 @@
 #include "lib/util/xml.h"
 #include "lib/vm/guest/definition.h"
 #include "lib/vm/resource/local.h"
+#include "lib/vm/virt/hypervisor.h"
 
 #define SCHEMA "/usr/share/libvirt/schemas/domain.rng"
 #define WITHOUT_ADDRESS "devices/interface[not(mac/@address)]"
@@ -133,7 +134,7 @@ int edit_check(const struct admin_guest *guest, const char *text, char **ret_xml
 		return r;
 	/* A node that was too small already is no reason to refuse other changes. */
 	return check_nodes(guest, *ret_xml,
-			   domxml_has_more_memory(def, guest->def) ? RULE_CAPACITY : 0, err);
+			   virt_needs_more_memory(def, guest->def) ? RULE_CAPACITY : 0, err);
 }
 
 int edit_run(const struct admin_guest *guest, const char *xml, struct json_object **ret_result,

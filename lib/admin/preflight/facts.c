@@ -254,7 +254,7 @@ static bool runs_at_that_size(const struct probe *probe)
 	       virt_lookup(probe->conn, probe->def->name, &dom, NULL) >= 0 && dom &&
 	       virt_get_live_xml(dom, &xml, NULL) == 0 &&
 	       domxml_new(xml, strlen(xml), &live, NULL) == 0 &&
-	       !domxml_has_more_memory(probe->def, live);
+	       !virt_needs_more_memory(probe->def, live);
 }
 
 static void list_capacity(struct probe *probe, struct findings *problems)

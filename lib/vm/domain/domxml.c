@@ -234,12 +234,6 @@ static void parse_memory(const xmlNode *domain, struct domxml *def)
 	def->cell_mib = largest ? largest : def->memory_mib;
 }
 
-bool domxml_has_more_memory(const struct domxml *def, const struct domxml *other)
-{
-	return def->memory_mib > other->memory_mib || def->current_mib > other->current_mib ||
-	       def->cell_mib > other->cell_mib;
-}
-
 static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_error *err)
 {
 	const xmlNode *os_type = xml_child(xml_child(domain, "os"), "type");

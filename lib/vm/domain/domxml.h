@@ -148,6 +148,3 @@ int domxml_gate_volume(const struct domxml_disk *disk, const char *resource);
 
 /* Find a disk whose writes Xen's dom0 caches, which rules out a live migration; or NULL. */
 const struct domxml_disk *domxml_find_cached_disk(const struct domxml *def);
-
-/* Whether any of DEF's three sizes of memory is larger than OTHER's. */
-bool domxml_has_more_memory(const struct domxml *def, const struct domxml *other);

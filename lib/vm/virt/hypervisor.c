@@ -116,6 +116,11 @@ int virt_require_memory(const struct domxml *def, const char *what, uint64_t mib
 			 what, def->name, mib, limit >> 20);
 }
 
+bool virt_needs_more_memory(const struct domxml *def, const struct domxml *other)
+{
+	return hypervisor_get()->needs_more_memory(def, other);
+}
+
 uint64_t virt_unassigned_memory(void)
 {
 	return hypervisor_get()->unassigned_memory ? hypervisor_get()->unassigned_memory() : 0;

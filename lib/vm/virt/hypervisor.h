@@ -111,6 +111,7 @@ struct hypervisor_driver {
 	int (*instance_kill)(pid_t id, struct ferry_deadline deadline, struct ferry_error *err);
 	uint64_t (*instance_memory)(pid_t id);
 	int (*check_memory)(const struct domxml *def, struct ferry_error *err);
+	bool (*needs_more_memory)(const struct domxml *def, const struct domxml *other);
 	enum virt_state (*query_state)(struct virt_dom *dom);
 	enum virt_job (*current_job)(const char *domain, struct virt_dom *dom,
 				     enum virt_state state);
@@ -189,6 +190,9 @@ int virt_check_memory(const struct domxml *def, struct ferry_error *err);
 /* For the drivers: fail like that if WHAT, which is MIB in DEF, is more than LIMIT bytes. */
 int virt_require_memory(const struct domxml *def, const char *what, uint64_t mib, uint64_t limit,
 			struct ferry_error *err);
+
+/* Whether virt_check_memory() could fail for DEF on a node where it succeeds for OTHER. */
+bool virt_needs_more_memory(const struct domxml *def, const struct domxml *other);
 
 /* The bytes of free memory that the hypervisor keeps outside Linux; 0 if none or unknown. */
 uint64_t virt_unassigned_memory(void);

@@ -350,6 +350,11 @@ static int qemu_check_memory(const struct domxml *def, struct ferry_error *err)
 	return virt_require_memory(def, what, def->cell_mib, limit, err);
 }
 
+static bool qemu_needs_more_memory(const struct domxml *def, const struct domxml *other)
+{
+	return def->cell_mib > other->cell_mib;
+}
+
 /* This reads the status file, because libvirt's API would wait for a QEMU that is busy. */
 static enum virt_job qemu_current_job(const char *domain, struct virt_dom *dom,
 				      enum virt_state state)
@@ -425,6 +430,7 @@ const struct hypervisor_driver qemu_driver = {
 	.instance_kill = proc_terminate,
 	.instance_memory = qemu_resident_memory,
 	.check_memory = qemu_check_memory,
+	.needs_more_memory = qemu_needs_more_memory,
 	.current_job = qemu_current_job,
 	.shared_memory = qemu_shared_memory,
 	.log_position = qemu_log_position,

@@ -24,6 +24,7 @@
 #define SYSFS "/sys/hypervisor"
 #define FEATURE_DOM0 (1U << 11) /* XENFEAT_dom0, in xen/features.h */
 #define AUTOBALLOON "^[ \\t]*autoballoon[ \\t]*=[ \\t]*" /* its line in libxl.conf */
+#define DOM0_SIZE "(^| )dom0_mem=((min:|max:)?\\d+[BKMGbkmg]?,?)+\\s" /* not 50% or -2G */
 #define SMALL_FILE_MAX 4096
 #define CONF_FILE_MAX 65536
 #define STATUS_FILE_MAX 65536 /* /proc/PID/status grows with the number of possible CPUs */
@@ -168,7 +169,7 @@ static int read_info_size(const char *key, uint64_t *ret_bytes, struct ferry_err
 
 /*
  * Get the memory that dom0 keeps at least. libvirt takes memory from dom0 for a guest if libxl.conf
- * says so, and by default unless Xen was booted with dom0_mem: see libxlGetAutoballoonConf().
+ * says so, and by default unless dom0_mem has an absolute size: see libxlGetAutoballoonConf().
  */
 static int read_dom0_reserve(uint64_t *ret_bytes, struct ferry_error *err)
 {
@@ -184,7 +185,7 @@ static int read_dom0_reserve(uint64_t *ret_bytes, struct ferry_error *err)
 		is_fixed = g_regex_match_simple(AUTOBALLOON "0", conf,
 						G_REGEX_MULTILINE | G_REGEX_RAW, 0);
 	else
-		is_fixed = strstr(options, "dom0_mem=") != NULL;
+		is_fixed = g_regex_match_simple(DOM0_SIZE, options, G_REGEX_RAW, 0);
 	*ret_bytes = is_fixed ? proc_read_size("/proc/meminfo", "MemTotal:") : 0;
 	return 0;
 }
@@ -207,6 +208,11 @@ static int xen_check_memory(const struct domxml *def, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	return virt_require_memory(def, "<currentMemory>", def->current_mib, total - dom0, err);
+}
+
+static bool xen_needs_more_memory(const struct domxml *def, const struct domxml *other)
+{
+	return def->memory_mib > other->memory_mib || def->current_mib > other->current_mib;
 }
 
 static uint64_t xen_unassigned_memory(void)
@@ -591,6 +597,7 @@ const struct hypervisor_driver xen_driver = {
 	.instance_kill = xen_instance_kill,
 	.instance_memory = xen_instance_memory,
 	.check_memory = xen_check_memory,
+	.needs_more_memory = xen_needs_more_memory,
 	.query_state = xen_query_state,
 	.current_job = xen_current_job,
 	.check_migration = xen_check_migration,

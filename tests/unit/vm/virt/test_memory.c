@@ -86,7 +86,7 @@ static void test_xen(void **state)
 
 	libxl_conf = "# a comment\nautoballoon = 1\n";
 	expect(&xen_driver, MEMORY(3), NULL);
-	xen_commandline = "\n";
+	xen_commandline = "dom0_mem=1G+10%\n";
 	libxl_conf = NULL;
 	expect(&xen_driver, MEMORY(3), NULL);
 	libxl_conf = "autoballoon=0\n";
@@ -105,19 +105,22 @@ static void test_xen_without_answer(void **state)
 	expect(&xen_driver, MEMORY(1), "xl has failed");
 }
 
-static bool has_more(const char *elements, const char *other_elements)
+static bool needs_more(const struct hypervisor_driver *driver, const char *elements,
+		       const char *other_elements)
 {
 	g_autofree struct domxml *def = parse(elements), *other = parse(other_elements);
 
-	return domxml_has_more_memory(def, other);
+	return driver->needs_more_memory(def, other);
 }
 
 static void test_growth(void **state)
 {
-	assert_false(has_more(MEMORY(2) CELLS(1, 1), MEMORY(2)));
-	assert_true(has_more(MEMORY(2), MEMORY(2) CELLS(1, 1)));
-	assert_true(has_more(MEMORY(2), MEMORY(2) CURRENT(1)));
-	assert_true(has_more(MEMORY(3) CURRENT(1) CELLS(1, 1), CURRENT(1) CELLS(1, 1)));
+	assert_false(needs_more(&qemu_driver, MEMORY(2) CELLS(1, 1), MEMORY(2)));
+	assert_true(needs_more(&qemu_driver, MEMORY(2), MEMORY(2) CELLS(1, 1)));
+	assert_false(needs_more(&qemu_driver, MEMORY(2), MEMORY(2) CURRENT(1)));
+	assert_true(needs_more(&xen_driver, MEMORY(2), MEMORY(2) CURRENT(1)));
+	assert_true(needs_more(&xen_driver, MEMORY(3) CURRENT(1), MEMORY(2) CURRENT(1)));
+	assert_false(needs_more(&xen_driver, MEMORY(2), MEMORY(2)));
 }
 
 int main(void)
