@@ -77,7 +77,8 @@ is_protected() {
 convert_leftovers() {
 	matching "$1" admin 'cibadmin -Q -o configuration' &&
 		matching "$1|ferry-tmp" on_each "$DATA_NODES" '{ lvs --noheadings; dmsetup ls
-			drbdsetup show; ls -A /etc/drbd.d/*.res /etc/ferry/*.xml /var/lib/ferry/convert
+			drbdsetup show
+			ls -A /etc/drbd.d/*.res /etc/ferry/*.xml /var/lib/ferry/convert
 		} 2>/dev/null; true'
 }
 

@@ -32,4 +32,7 @@ install_package() {
 }
 
 # check_removal NODE: run the packages' check on a node that has no package; set $rc and $output
-check_removal() { run_on "$1" "sh $FERRY_LAB/../../agents/host/check-removal"; }
+check_removal() {
+	cp "$FERRY_LAB/../../agents/host/check-removal" "$FERRY_LAB_DIR"
+	run_on "$1" "$FERRY_LAB_DIR/check-removal"
+}
