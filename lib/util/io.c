@@ -16,6 +16,7 @@
 #include "lib/util/mountinfo.h"
 
 #define MACHINE_ID_MAX 64
+#define TEMP_PREFIX ".ferry-tmp-"
 
 int io_read_fd(int fd, size_t max, char **ret_buf, size_t *ret_len)
 {
@@ -153,7 +154,20 @@ static char *temp_prefix(void)
 	g_autofree char *id = io_try_read(MACHINE_ID_MAX, "/etc/machine-id");
 	g_autofree char *host = g_strconcat(g_get_host_name(), " ", id, NULL);
 
-	return g_strdup_printf(".ferry-tmp-%08x-", g_str_hash(host));
+	return g_strdup_printf(TEMP_PREFIX "%08x-", g_str_hash(host));
+}
+
+/* Whether NAME is a temporary file of a process of this host that has died. */
+static bool is_leftover(const char *name)
+{
+	g_autofree char *prefix = NULL;
+	pid_t pid;
+
+	if (!g_str_has_prefix(name, TEMP_PREFIX))
+		return false;
+	prefix = temp_prefix();
+	pid = g_str_has_prefix(name, prefix) ? atoi(name + strlen(prefix)) : 0;
+	return pid > 0 && kill(pid, 0) < 0 && errno == ESRCH;
 }
 
 /*
@@ -162,14 +176,12 @@ static char *temp_prefix(void)
  */
 static void remove_leftovers(const char *path)
 {
-	g_autofree char *parent = g_path_get_dirname(path), *prefix = temp_prefix();
+	g_autofree char *parent = g_path_get_dirname(path);
 	g_autoptr(GDir) dir = g_dir_open(parent, 0, NULL);
 	const char *name;
 
 	while (dir && (name = g_dir_read_name(dir))) {
-		const pid_t pid = g_str_has_prefix(name, prefix) ? atoi(name + strlen(prefix)) : 0;
-
-		if (pid > 0 && kill(pid, 0) < 0 && errno == ESRCH) {
+		if (is_leftover(name)) {
 			g_autofree char *file = g_build_filename(parent, name, NULL);
 
 			unlink(file);
