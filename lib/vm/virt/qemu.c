@@ -341,13 +341,16 @@ static uint64_t qemu_shared_memory(void)
  */
 static int qemu_check_memory(const struct domxml *def, struct ferry_error *err)
 {
-	const uint64_t limit = qemu_shared_memory() + proc_read_size("/proc/meminfo", "SwapTotal:");
+	const uint64_t ram = qemu_shared_memory();
+	const uint64_t swap = proc_read_size("/proc/meminfo", "SwapTotal:");
 	const char *what = def->cell_mib == def->memory_mib ? "<memory>" : "largest NUMA <cell>";
 	g_autofree char *overcommit = io_try_read(NAME_SIZE, "/proc/sys/vm/overcommit_memory");
 
 	if (g_strcmp0(overcommit, "1\n") == 0)
 		return 0;
-	return virt_require_memory(def, what, def->cell_mib, limit, err);
+	if (ram == 0)
+		return error_fail(err, EIO, "cannot read MemTotal in /proc/meminfo");
+	return virt_require_memory(def, what, def->cell_mib, ram + swap, err);
 }
 
 static bool qemu_needs_more_memory(const struct domxml *def, const struct domxml *other)

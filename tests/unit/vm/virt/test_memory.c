@@ -25,6 +25,7 @@
 
 static const char *total_memory, *xen_commandline; /* NULL: xl fails */
 static const char *libxl_conf;
+static uint64_t mem_total = 1 << 30;
 
 WRAP(int, run_checked, const char *const argv[], struct ferry_deadline deadline, char **ret_out,
      struct ferry_error *err)
@@ -40,7 +41,7 @@ WRAP(char *, io_try_read, size_t max, const char *fmt, ...)
 
 WRAP(uint64_t, proc_read_size, const char *path, const char *name)
 {
-	return g_str_equal(name, "MemTotal:") ? 1 << 30 : 0;
+	return g_str_equal(name, "MemTotal:") ? mem_total : 0;
 }
 
 static struct domxml *parse(const char *elements)
@@ -70,6 +71,13 @@ static void test_qemu(void **state)
 	expect(&qemu_driver, MEMORY(2) CURRENT(1), "the <memory> of a is 2048 MiB");
 	expect(&qemu_driver, MEMORY(2) CELLS(1, 1), NULL);
 	expect(&qemu_driver, CELLS(1, 2), "the largest NUMA <cell> of a is 2048 MiB");
+}
+
+static void test_qemu_without_answer(void **state)
+{
+	mem_total = 0;
+	expect(&qemu_driver, MEMORY(1), "cannot read MemTotal");
+	mem_total = 1 << 30;
 }
 
 static void test_xen(void **state)
@@ -126,9 +134,8 @@ static void test_growth(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_qemu),
-		cmocka_unit_test(test_xen),
-		cmocka_unit_test(test_xen_without_answer),
+		cmocka_unit_test(test_qemu),   cmocka_unit_test(test_qemu_without_answer),
+		cmocka_unit_test(test_xen),    cmocka_unit_test(test_xen_without_answer),
 		cmocka_unit_test(test_growth),
 	};
 
