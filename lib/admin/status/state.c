@@ -145,21 +145,38 @@ static void read_placement(const struct managed_guest *guest, const xmlNode *ins
 		state->state = has_flag(node, "cached") ? STATE_RUNNING : STATE_UNKNOWN;
 }
 
+/* A replica that fails on another node does not affect the guest. Pacemaker merely stops it. */
+static bool affects_guest(const struct managed_guest *guest, const char *id, const char *node,
+			  const struct guest_state *state)
+{
+	if (!state->placed || g_str_equal(node, state->node))
+		return true;
+	ptr_array_for_each (const xmlNode, disk, guest->disks)
+		if (g_str_equal(cib_id(xml_child(disk, "primitive")), id))
+			return false;
+	return true;
+}
+
 static void read_resources(const struct view *view, const struct managed_guest *guest,
 			   struct guest_state *state)
 {
+	const GPtrArray *own = g_hash_table_lookup(view->instances, guest->id);
+
+	for (unsigned int i = 0; own && i < own->len; i++)
+		read_placement(guest, own->pdata[i], state);
 	for (unsigned int i = 0; i < guest->parts->len; i++) {
-		const GPtrArray *instances =
-			g_hash_table_lookup(view->instances, guest->parts->pdata[i]);
+		const char *id = guest->parts->pdata[i];
+		const GPtrArray *instances = g_hash_table_lookup(view->instances, id);
 
 		for (unsigned int j = 0; instances && j < instances->len; j++) {
 			const xmlNode *instance = instances->pdata[j];
 			const char *node = cib_attr(xml_child(instance, "node"), "name");
-			const bool is_guest = strcmp(guest->parts->pdata[i], guest->id) == 0;
+			const bool is_guest = strcmp(id, guest->id) == 0;
 
 			state->pending |= is_pending(cib_attr(instance, "role"));
-			state->failed |=
-				has_flag(instance, "failed") || has_flag(instance, "blocked");
+			state->failed |= has_flag(instance, "blocked") ||
+					 (has_flag(instance, "failed") &&
+					  affects_guest(guest, id, node, state));
 			/*
 			 * The guest is still managed if only the Secondary's node is in
 			 * maintenance.
@@ -167,8 +184,6 @@ static void read_resources(const struct view *view, const struct managed_guest *
 			if (is_guest || !view_node_is(view_find_node(view, node), "maintenance"))
 				state->unmanaged |= !has_flag(instance, "managed") &&
 						    !has_flag(instance, "blocked");
-			if (is_guest)
-				read_placement(guest, instance, state);
 		}
 	}
 }
@@ -296,6 +311,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		if (!reason[0])
 			reason = cib_attr(xml, "exitstatus");
 		state->refused |= strstr(reason, OWNER_REFUSED_HINT) != NULL;
+		state->disk_failed |= strstr(reason, DRBD_FAILED_DISK_HINT) != NULL;
 		state->faulted |= !strstr(reason, VM_PAUSED_BY_USER);
 		if (is_past_pause(reason, view_report(node, guest)))
 			attend(state, PROBLEM_PAST_FAILURE, name,
@@ -679,12 +695,17 @@ static void warn_of_missing(const struct view *view, const struct managed_guest 
 		advise(state, "see crm_mon");
 }
 
-/* Whether ferry recover has anything to clean up. A pause that lasts would be reported again. */
+/*
+ * Whether ferry recover has anything to clean up. A pause that lasts would be reported again. So
+ * would a failed disk, which ferry repair cleans up when it has mended it.
+ */
 static bool needs_recovery(const struct guest_state *state)
 {
 	const bool only_paused =
 		!state->faulted && state->state == STATE_PAUSED && !state->in_doubt;
 
+	if (state->disk_failed && state->redundancy == REDUNDANCY_LOST && !state->failed)
+		return false;
 	return state->noted_node[0] || (state->failed_parts->len > 0 && !only_paused);
 }
 

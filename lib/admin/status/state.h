@@ -42,13 +42,14 @@ struct guest_state {
 	/* Pacemaker's view */
 	bool placed; /* it is active on NODE, and only there */
 	bool pending; /* an action other than a monitor runs on one of its resources */
-	bool failed; /* one of its resources has failed or is blocked */
+	bool failed; /* one of its resources is blocked, or has failed and affects it */
 	bool refused; /* a start has failed because its memory does not match its disk */
 	bool unmanaged;
 	bool disabled; /* target-role is Stopped */
 	bool missing; /* it should be running, but is stopped */
 	GPtrArray *failed_parts; /* the IDs of its resources with failed actions or fail counts */
 	bool faulted; /* one of those is more than a pause by its user */
+	bool disk_failed; /* one of those is a failed or missing backing device */
 
 	/* The nodes' views */
 	bool incomplete; /* an online node that may run it has not answered */

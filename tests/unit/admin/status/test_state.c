@@ -551,6 +551,31 @@ static void test_banned_gate(void **state)
 	expect("node1 running degraded", "among mine; see: crm configure show");
 }
 
+static void test_failed_replica(void **state)
+{
+	GPtrArray *instances = g_ptr_array_new();
+
+	(void)state;
+	add_xml(view.mon, "nodes", "<resource failed='true' managed='true'><node/></resource>");
+	g_ptr_array_add(instances, select_node(view.mon, "nodes/resource"));
+	g_hash_table_insert(view.instances, "disk-vm1", instances);
+	add_xml(view.mon, "failures",
+		"<failure op_key='disk-vm1_monitor_20000' task='monitor' node='node2' "
+		"exitreason='" DRBD_FAILED_DISK_HINT "'/>");
+	report(NODE1, "{'drbd':{'primary':true,'problem':'Diskless'}}");
+	set_attribute(view.mon, "nodes/resource/node", "name", "node2");
+	expect("node1 running degraded", "recover.md not redundant: Diskless");
+	assert_false(vm.failed);
+	set_attribute(view.mon, "nodes/resource/node", "name", "node1");
+	expect("node1 running degraded", "run: ferry recover vm1");
+	assert_true(vm.failed);
+
+	/* The disk is back, but its failure has not been cleaned up. */
+	set_attribute(view.mon, "nodes/resource", "failed", "false");
+	report(NODE1, "{'drbd':{'primary':true}}");
+	expect("node1 running redundant", "run: ferry recover vm1");
+}
+
 static void test_stopped_disk(void **state)
 {
 	(void)state;
@@ -597,6 +622,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_past_pause, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_mistyped_parameter, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_banned_gate, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_failed_replica, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_stopped_disk, set_up, tear_down),
 	};
 
