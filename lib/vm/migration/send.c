@@ -260,7 +260,11 @@ static int begin_record(struct migration_worker *worker, struct ferry_error *err
 	    virt_instance_start(record->source_pid, &record->source_start_time) < 0)
 		return error_fail(err, ESRCH, "%s: cannot find its %s", worker->vm.domain,
 				  hypervisor_get()->instance_name);
-	return migration_advance(record, MIGRATION_EV_BEGIN, err);
+	r = migration_advance(record, MIGRATION_EV_BEGIN, err);
+	if (r == -ENOSPC)
+		return error_wrap(err, r, "free some space on %s, which must record the migration",
+				  record->source);
+	return r;
 }
 
 /*

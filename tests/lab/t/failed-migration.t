@@ -46,6 +46,14 @@ ok "ferry migrate: leaves nothing" wait_until "that" 30 is_untroubled vm1 "$at"
 ok "ferry migrate: the guest keeps its memory" kept
 
 since=$(now_ms)
+on "$at" 'fallocate -l 8G /var/filler; cat /dev/zero >>/var/filler' 2>/dev/null
+ferry "$to" migrate vm1
+expect_result "full disk: ferry migrate says what to do" 1 "free some space on $at.*No space left"
+on "$at" 'rm /var/filler'
+ok "full disk: it leaves nothing" wait_until "that" 30 is_untroubled vm1 "$at"
+ok "full disk: the guest keeps its memory" kept
+
+since=$(now_ms)
 admin 'crm_resource -r vm1 -p migration_downtime -v soon' >/dev/null && wait_cluster_idle
 admin "crm resource move vm1 $to" >/dev/null 2>&1
 ok "invalid parameter: the failure is settled" event settled
