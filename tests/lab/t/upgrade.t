@@ -11,9 +11,6 @@ test_lab upgrade
 earlier=$(earlier_package 2f7768b) || bail_out "cannot build the earlier package"
 current=$(current_package) || bail_out "cannot build the package"
 
-# installs NODE PACKAGE
-installs() { put "$1" "$2" /tmp/ferry.deb && on -t 600 "$1" 'apt-get install -qy /tmp/ferry.deb'; }
-
 # interrupts GUEST: kill its conversion while QEMU copies the disk
 interrupts() {
 	on -t 600 node1 "ferry convert $1 --bandwidth 1 & pid=\$!
@@ -25,7 +22,9 @@ interrupts() {
 }
 
 { ssh_up && vg_up; } || bail_out "cannot prepare the nodes"
-for node in $NODES; do must "$node has the earlier package" installs "$node" "$earlier"; done
+for node in $NODES; do
+	must "$node has the earlier package" install_package "$node" "$earlier"
+done
 succeeds "its ferry setup" node1 setup
 for guest in vm1 vm2 vm3 vm4; do
 	must "$guest starts" ledger_start node1 $guest
@@ -43,7 +42,7 @@ for node in node2 node1; do
 	admin_on "$(peer_of $node)"
 	must "$node: standby" admin -t 600 "crm node standby $node && crm_resource --wait"
 	must "$node: vm1 is on the other node" is_on vm1 "$(peer_of $node)"
-	must "$node: the package is upgraded" installs $node "$current"
+	must "$node: the package is upgraded" install_package $node "$current"
 	must "$node: online" admin -t 600 "crm node online $node"
 	must "$node: vm1 is protected" wait_until "that" 120 is_protected vm1 "$(peer_of $node)"
 	wait_until "the ban's end" 60 ban_exempts $node vm1 "" && wait_cluster_idle
