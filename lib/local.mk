@@ -357,6 +357,8 @@ libferry_a_SOURCES += \
 	lib/vm/virt/hotplug.h \
 	lib/vm/virt/hypervisor.c \
 	lib/vm/virt/hypervisor.h \
+	lib/vm/virt/libvirt_conf.c \
+	lib/vm/virt/libvirt_conf.h \
 	lib/vm/virt/lifecycle.c \
 	lib/vm/virt/migrate.c \
 	lib/vm/virt/monitor.c \
@@ -544,8 +546,6 @@ libferry_a_SOURCES += \
 	lib/admin/setup/drbd_secret.h \
 	lib/admin/setup/firewalld.c \
 	lib/admin/setup/firewalld.h \
-	lib/admin/setup/libvirt_conf.c \
-	lib/admin/setup/libvirt_conf.h \
 	lib/admin/setup/selinux.c \
 	lib/admin/setup/selinux.h \
 	lib/admin/setup/setup.c \

@@ -156,6 +156,7 @@ UNIT_TESTS += \
 UNIT_TESTS += \
 	tests/unit/vm/virt/test_endpoint \
 	tests/unit/vm/virt/test_guest_agent \
+	tests/unit/vm/virt/test_libvirt_conf \
 	tests/unit/vm/virt/test_memory \
 	tests/unit/vm/virt/test_migrate \
 	tests/unit/vm/virt/test_precopy \
@@ -320,7 +321,6 @@ tests_unit_vm_agent_test_vm_standby_LDFLAGS = $(call wrap, \
 
 UNIT_TESTS += \
 	tests/unit/admin/setup/test_certificate \
-	tests/unit/admin/setup/test_libvirt_conf \
 	tests/unit/vm/guest/test_sharing
 
 UNIT_TESTS += \

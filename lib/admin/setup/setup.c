@@ -10,7 +10,6 @@
 
 #include "lib/admin/setup/certificate.h"
 #include "lib/admin/setup/firewalld.h"
-#include "lib/admin/setup/libvirt_conf.h"
 #include "lib/admin/setup/selinux.h"
 #include "lib/admin/setup/tls.h"
 #include "lib/drbd/drbd.h"
@@ -22,6 +21,7 @@
 #include "lib/util/statefile.h"
 #include "lib/vm/storage/lvm_filter.h"
 #include "lib/vm/storage/lvm_scan.h"
+#include "lib/vm/virt/libvirt_conf.h"
 #include "lib/vm/virt/qemu_tls.h"
 #include "lib/vm/virt/virt.h"
 

@@ -18,12 +18,12 @@
 #include "lib/util/run.h"
 #include "lib/vm/domain/domxml.h"
 #include "lib/vm/domain/xl_list.h"
+#include "lib/vm/virt/libvirt_conf.h"
 #include "lib/vm/virt/virt_priv.h"
 #include "lib/vm/virt/xen_priv.h"
 
 #define SYSFS "/sys/hypervisor"
 #define FEATURE_DOM0 (1U << 11) /* XENFEAT_dom0, in xen/features.h */
-#define AUTOBALLOON "^[ \\t]*autoballoon[ \\t]*=[ \\t]*" /* its line in libxl.conf */
 #define DOM0_SIZE "(^| )dom0_mem=((min:|max:)?\\d+[BKMGbkmg]?,?)+\\s" /* not 50% or -2G */
 #define SMALL_FILE_MAX 4096
 #define CONF_FILE_MAX 65536
@@ -174,6 +174,7 @@ static int read_info_size(const char *key, uint64_t *ret_bytes, struct ferry_err
 static int read_dom0_reserve(uint64_t *ret_bytes, struct ferry_error *err)
 {
 	g_autofree char *conf = io_try_read(CONF_FILE_MAX, "/etc/libvirt/libxl.conf");
+	g_auto(GStrv) autoballoon = conf ? libvirt_conf_get(conf, "autoballoon") : NULL;
 	g_autofree char *options = NULL;
 	const int r =
 		RUN(deadline_in(XL_TIMEOUT_MS), &options, err, "xl", "info", "xen_commandline");
@@ -181,9 +182,8 @@ static int read_dom0_reserve(uint64_t *ret_bytes, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	if (conf && g_regex_match_simple(AUTOBALLOON, conf, G_REGEX_MULTILINE | G_REGEX_RAW, 0))
-		is_fixed = g_regex_match_simple(AUTOBALLOON "0", conf,
-						G_REGEX_MULTILINE | G_REGEX_RAW, 0);
+	if (autoballoon)
+		is_fixed = g_strcmp0(autoballoon[0], "0") == 0;
 	else
 		is_fixed = g_regex_match_simple(DOM0_SIZE, options, G_REGEX_RAW, 0);
 	*ret_bytes = is_fixed ? proc_read_size("/proc/meminfo", "MemTotal:") : 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reading and editing libvirt's configuration files. */
 /* Pure: no I/O, no clock. */
-#include "lib/admin/setup/libvirt_conf.h"
+#include "lib/vm/virt/libvirt_conf.h"
 
 #include <glib.h>
 #include <string.h>

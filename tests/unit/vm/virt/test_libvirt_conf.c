@@ -9,7 +9,7 @@
 #include <glib.h>
 #include <cmocka.h>
 
-#include "lib/admin/setup/libvirt_conf.h"
+#include "lib/vm/virt/libvirt_conf.h"
 
 static const struct {
 	const char *text, *values; /* of "a", joined by "|" */

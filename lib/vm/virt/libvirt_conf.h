@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reading libvirtd.conf and qemu.conf, and keeping settings in them; libvirt has no drop-in files.
+ * Reading libvirt's configuration files, and keeping settings in them: it has no drop-in files.
  * Sources: libvirt's src/util/virconf.c and src/rpc/virnettlscontext.c.
  */
 #pragma once
