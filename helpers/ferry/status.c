@@ -52,7 +52,7 @@ static char *format_state(const struct guest_state *state)
 	if (state->target[0])
 		return g_strdup_printf("migrating to %s, %d%%", state->target,
 				       state_percent(state));
-	return g_strconcat(state_name(state->state), state->failed ? ", FAILED" : "", NULL);
+	return g_strconcat(state_name(state->state), state->impaired ? ", FAILED" : "", NULL);
 }
 
 static char *format_redundancy(const struct guest_state *state)

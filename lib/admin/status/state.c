@@ -145,16 +145,12 @@ static void read_placement(const struct managed_guest *guest, const xmlNode *ins
 		state->state = has_flag(node, "cached") ? STATE_RUNNING : STATE_UNKNOWN;
 }
 
-/* A replica that fails on another node does not affect the guest. Pacemaker merely stops it. */
-static bool affects_guest(const struct managed_guest *guest, const char *id, const char *node,
-			  const struct guest_state *state)
+static bool is_disk(const struct managed_guest *guest, const char *id)
 {
-	if (!state->placed || g_str_equal(node, state->node))
-		return true;
 	ptr_array_for_each (const xmlNode, disk, guest->disks)
 		if (g_str_equal(cib_id(xml_child(disk, "primitive")), id))
-			return false;
-	return true;
+			return true;
+	return false;
 }
 
 static void read_resources(const struct view *view, const struct managed_guest *guest,
@@ -172,18 +168,20 @@ static void read_resources(const struct view *view, const struct managed_guest *
 			const xmlNode *instance = instances->pdata[j];
 			const char *node = cib_attr(xml_child(instance, "node"), "name");
 			const bool is_guest = strcmp(id, guest->id) == 0;
+			const bool has_failed = has_flag(instance, "failed");
+			const bool is_blocked = has_flag(instance, "blocked");
+			const bool is_peer_replica = state->placed && is_disk(guest, id) &&
+						     !g_str_equal(node, state->node);
 
 			state->pending |= is_pending(cib_attr(instance, "role"));
-			state->failed |= has_flag(instance, "blocked") ||
-					 (has_flag(instance, "failed") &&
-					  affects_guest(guest, id, node, state));
+			state->failed |= has_failed || is_blocked;
+			state->impaired |= (has_failed && !is_peer_replica) || is_blocked;
 			/*
 			 * The guest is still managed if only the Secondary's node is in
 			 * maintenance.
 			 */
 			if (is_guest || !view_node_is(view_find_node(view, node), "maintenance"))
-				state->unmanaged |= !has_flag(instance, "managed") &&
-						    !has_flag(instance, "blocked");
+				state->unmanaged |= !has_flag(instance, "managed") && !is_blocked;
 		}
 	}
 }
@@ -695,18 +693,24 @@ static void warn_of_missing(const struct view *view, const struct managed_guest 
 		advise(state, "see crm_mon");
 }
 
-/*
- * Whether ferry recover has anything to clean up. A pause that lasts would be reported again. So
- * would a failed disk, which ferry repair cleans up when it has mended it.
- */
-static bool needs_recovery(const struct guest_state *state)
+/* Whether the only failure is a peer's lost disk, which ferry repair both mends and cleans up. */
+static bool needs_only_repair(const struct managed_guest *guest, const struct guest_state *state)
+{
+	ptr_array_for_each (const char, id, state->failed_parts)
+		if (!is_disk(guest, id))
+			return false;
+	return state->disk_failed && state->redundancy == REDUNDANCY_LOST && state->placed &&
+	       !state->impaired;
+}
+
+/* Whether ferry recover has anything to clean up. A pause that lasts would be reported again. */
+static bool needs_recovery(const struct managed_guest *guest, const struct guest_state *state)
 {
 	const bool only_paused =
 		!state->faulted && state->state == STATE_PAUSED && !state->in_doubt;
 
-	if (state->disk_failed && state->redundancy == REDUNDANCY_LOST && !state->failed)
-		return false;
-	return state->noted_node[0] || (state->failed_parts->len > 0 && !only_paused);
+	return state->noted_node[0] ||
+	       (state->failed_parts->len > 0 && !only_paused && !needs_only_repair(guest, state));
 }
 
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
@@ -723,7 +727,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	} else if (state->refused && state->state != STATE_RUNNING) {
 		attend(state, PROBLEM_NOT_RUNNING, "", "it cannot run with its memory");
 		advise(state, OWNER_REFUSED_HINT);
-	} else if (needs_recovery(state)) {
+	} else if (needs_recovery(guest, state)) {
 		attend(state, PROBLEM_ADVICE, "", "run: ferry recover %s", guest->id);
 	}
 	if (state->redundancy == REDUNDANCY_LOST)

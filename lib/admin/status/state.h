@@ -42,7 +42,8 @@ struct guest_state {
 	/* Pacemaker's view */
 	bool placed; /* it is active on NODE, and only there */
 	bool pending; /* an action other than a monitor runs on one of its resources */
-	bool failed; /* one of its resources is blocked, or has failed and affects it */
+	bool failed; /* one of its resources has failed or is blocked */
+	bool impaired; /* that is more than a failed replica on another node than its own */
 	bool refused; /* a start has failed because its memory does not match its disk */
 	bool unmanaged;
 	bool disabled; /* target-role is Stopped */

@@ -565,15 +565,23 @@ static void test_failed_replica(void **state)
 	report(NODE1, "{'drbd':{'primary':true,'problem':'Diskless'}}");
 	set_attribute(view.mon, "nodes/resource/node", "name", "node2");
 	expect("node1 running degraded", "recover.md not redundant: Diskless");
-	assert_false(vm.failed);
+	assert_true(vm.failed);
+	assert_false(vm.impaired);
 	set_attribute(view.mon, "nodes/resource/node", "name", "node1");
 	expect("node1 running degraded", "run: ferry recover vm1");
-	assert_true(vm.failed);
+	assert_true(vm.impaired);
 
 	/* The disk is back, but its failure has not been cleaned up. */
 	set_attribute(view.mon, "nodes/resource", "failed", "false");
 	report(NODE1, "{'drbd':{'primary':true}}");
 	expect("node1 running redundant", "run: ferry recover vm1");
+
+	/* ferry repair cleans up neither another failure, nor that of a stopped guest's disk. */
+	report(NODE1, "{'state':'','drbd':{'primary':true,'problem':'Diskless'}}");
+	expect("- stopped degraded", "run: ferry recover vm1");
+	report(NODE1, "{'state':'running'}");
+	add_xml(view.mon, "failures", "<failure op_key='gate-vm1_start_0' task='start'/>");
+	expect("node1 running degraded", "run: ferry recover vm1");
 }
 
 static void test_stopped_disk(void **state)
